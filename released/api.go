@@ -24,6 +24,14 @@ func _(x api.Adopt) {
 
 var _ map[api.Adopt]bool
 
+func _(x api.AdoptSpace) {
+	var _ *int = &x.Version
+	var _ *int = &x.Expected
+	var _ *api.Steer = &x.Steer
+}
+
+var _ map[api.AdoptSpace]bool
+
 func _(x api.Ahead) {
 	var _ *uint64 = &x.Samples
 	var _ *float64 = &x.Money
@@ -42,6 +50,10 @@ func _(x api.Amendment) {
 	var _ *int = &x.Rounds
 	var _ *float64 = &x.Money
 	var _ *string = &x.Policy
+	var _ *string = &x.Space
+	var _ *string = &x.Gates
+	var _ *string = &x.Priority
+	var _ *string = &x.Deadline
 	var _ *string = &x.At
 	var _ *string = &x.Author
 	var _ *string = &x.Reason
@@ -63,12 +75,25 @@ func _(x api.Because) {
 
 var _ map[api.Because]bool
 
+func _(x api.BreakingSlice) {
+	var _ *string = &x.Name
+	var _ *map[string]string = &x.Slice
+	var _ *int = &x.Rows
+	var _ *float64 = &x.Failures
+	var _ *float64 = &x.Lower
+	var _ *float64 = &x.Upper
+	var _ *float64 = &x.Lift
+	var _ *bool = &x.Uncertain
+	var _ *string = &x.Of
+	var _ *string = &x.Sentence
+}
 func _(x api.Build) {
 	var _ *string = &x.Version
 	var _ *string = &x.Architecture
 }
 
 var _ map[api.Build]bool
+var _ = map[bool]int{false: 0, api.CSV == "text/csv": 1}
 
 func _(x api.Campaign) {
 	var _ *string = &x.Name
@@ -82,18 +107,26 @@ func _(x api.Campaign) {
 	var _ *string = &x.Policy
 	var _ **api.Canary = &x.Canary
 	var _ *string = &x.Generator
+	var _ *map[string]string = &x.Settings
+	var _ *[]string = &x.Gates
 	var _ *string = &x.Owner
 	var _ *uint64 = &x.Seed
+	var _ *float64 = &x.Spent
+	var _ *float64 = &x.Loading
 	var _ *string = &x.Waiting
 	var _ *[]string = &x.Reasons
 	var _ **api.Proposal = &x.Proposal
 	var _ **api.Steered = &x.Steered
 	var _ *uint64 = &x.Samples
 	var _ *float64 = &x.Money
+	var _ *string = &x.Priority
+	var _ *string = &x.Deadline
+	var _ **api.Completion = &x.Completion
 	var _ *int = &x.Version
 	var _ *[]api.Amendment = &x.Amendments
 	var _ *string = &x.Document
 	var _ *uint64 = &x.Sequence
+	var _ *string = &x.Partial
 }
 
 var _ func(*api.Campaign) bool = (*api.Campaign).Ended
@@ -116,6 +149,11 @@ func _(x api.CampaignSummary) {
 	var _ *uint64 = &x.Committed
 	var _ *int = &x.Round
 	var _ *int = &x.Rounds
+	var _ *string = &x.Priority
+	var _ *string = &x.Deadline
+	var _ **api.Completion = &x.Completion
+	var _ *string = &x.Partial
+	var _ *string = &x.Halt
 }
 
 var _ map[api.CampaignSummary]bool
@@ -181,6 +219,11 @@ func _(x api.CanaryYield) {
 
 var _ map[api.CanaryYield]bool
 
+func _(x api.ChangeGates) {
+	var _ *[]string = &x.Gates
+	var _ *int = &x.Version
+	var _ *api.Steer = &x.Steer
+}
 func _(x api.Checkpoint) {
 	var _ *uint64 = &x.Index
 	var _ *uint64 = &x.Sequence
@@ -191,47 +234,71 @@ var _ map[api.Checkpoint]bool
 
 func _(x api.Client) {
 	var _ **api.Servers = &x.Servers
+	var _ *string = &x.Token
 	var _ **http.Client = &x.HTTP
 	var _ *time.Duration = &x.Patience
+	var _ *time.Duration = &x.Election
 	var _ *time.Duration = &x.Pause
 	var _ *bool = &x.Stale
 	var _ *func(sequence string) = &x.Labelled
 	var _ *func(err error) = &x.Waiting
+	var _ *func(now api.Operation) = &x.Working
 }
 
 var _ func(*api.Client, context.Context, string, api.Adopt) (api.Campaign, error) = (*api.Client).AdoptPolicy
+var _ func(*api.Client, context.Context, string, api.AdoptSpace) (api.Campaign, error) = (*api.Client).AdoptSpace
 var _ func(*api.Client, context.Context, string, int, api.Amend) (api.Proposal, error) = (*api.Client).AmendRound
 var _ func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error) = (*api.Client).ApproveRound
 var _ func(*api.Client, context.Context, string, api.Ban) (api.PolicyEdited, error) = (*api.Client).BanSlice
 var _ func(*api.Client, context.Context, string) (api.Campaign, error) = (*api.Client).Campaign
 var _ func(*api.Client, context.Context) ([]api.CampaignSummary, error) = (*api.Client).Campaigns
 var _ func(*api.Client, context.Context, string, int) ([]byte, error) = (*api.Client).CanonicalRound
+var _ func(*api.Client, context.Context, string, api.ChangeGates) (api.Campaign, error) = (*api.Client).ChangeGates
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error) = (*api.Client).CloseCampaign
 var _ func(*api.Client, context.Context) (api.Cluster, error) = (*api.Client).Cluster
 var _ func(*api.Client, context.Context, api.Collect) (api.Collected, error) = (*api.Client).CollectLake
 var _ func(*api.Client, context.Context) (api.Cluster, error) = (*api.Client).ConfirmClock
 var _ func(*api.Client, context.Context, []byte) (api.Put, error) = (*api.Client).CreateCampaign
+var _ func(*api.Client, string) string = (*api.Client).Credentials
 var _ func(*api.Client, context.Context, string, int) (api.Dataset, error) = (*api.Client).Dataset
+var _ func(*api.Client, context.Context, string, int, string, string) (api.DatasetImpact, error) = (*api.Client).DatasetImpact
+var _ func(*api.Client, context.Context, string, []int64, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).DatasetRows
 var _ func(*api.Client, context.Context, string, int64, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).DatasetSamples
 var _ func(*api.Client, context.Context, string) ([]api.Dataset, error) = (*api.Client).DatasetVersions
 var _ func(*api.Client, context.Context) ([]api.Dataset, error) = (*api.Client).Datasets
+var _ func(*api.Client, context.Context, string, int, string) (api.DatasetDiff, error) = (*api.Client).DiffDatasets
+var _ func(*api.Client, context.Context, string, api.Steer) (api.Worker, error) = (*api.Client).DrainWorker
+var _ func(*api.Client, context.Context, string, api.DriftOptions) (api.Drift, error) = (*api.Client).Drift
+var _ func(*api.Client, context.Context, string) (api.Experiment, error) = (*api.Client).Experiment
 var _ func(*api.Client, context.Context, string, api.Extend) (api.Campaign, error) = (*api.Client).ExtendCampaign
+var _ func(*api.Client, context.Context, []byte) (api.Put, error) = (*api.Client).ForceCampaign
 var _ func(*api.Client, context.Context, string, api.Ahead) (api.Forecast, error) = (*api.Client).Forecast
+var _ func(*api.Client, context.Context, string) (api.Gaps, error) = (*api.Client).Gaps
+var _ func(*api.Client, context.Context) ([]api.Gate, error) = (*api.Client).Gates
+var _ func(*api.Client, context.Context, string, api.Steer) (api.Worker, error) = (*api.Client).HoldWorker
 var _ func(*api.Client, context.Context, string, api.Import) (api.Imported, error) = (*api.Client).ImportDataset
 var _ func(*api.Client, context.Context, api.Join) (api.Cluster, error) = (*api.Client).Join
 var _ func(*api.Client, context.Context) ([]api.Defined, error) = (*api.Client).ListPolicies
 var _ func(*api.Client, context.Context) ([]api.Defined, error) = (*api.Client).ListSpaces
+var _ func(*api.Client, context.Context, []api.Rentable, time.Duration) (api.Machines, error) = (*api.Client).Machines
 var _ func(*api.Client, context.Context, string, int) iter.Seq2[api.ManifestRow, error] = (*api.Client).Manifest
 var _ func(*api.Client, context.Context) ([]api.Model, error) = (*api.Client).Models
 var _ func(*api.Client, context.Context) (api.Node, error) = (*api.Client).Node
+var _ func(*api.Client, context.Context, string, string, ...string) (api.Training, error) = (*api.Client).NoteTraining
 var _ func(*api.Client, context.Context, string, int) (io.ReadCloser, error) = (*api.Client).OpenManifest
+var _ func(*api.Client, context.Context, api.Operate) (api.OperationResult, error) = (*api.Client).Operate
+var _ func(*api.Client, context.Context) ([]api.Operation, error) = (*api.Client).Operations
+var _ func(*api.Client, context.Context, string, string, string, string, string) (api.OutcomeSummary, error) = (*api.Client).OutcomeSummary
+var _ func(*api.Client, context.Context, string, uint64) (api.Table, error) = (*api.Client).OwnSQL
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error) = (*api.Client).PauseCampaign
 var _ func(*api.Client, context.Context, string, api.Pin) (api.PolicyEdited, error) = (*api.Client).PinSlice
 var _ func(*api.Client, context.Context, string, int, string) (api.CanaryComparison, error) = (*api.Client).PolicyCanary
 var _ func(*api.Client, context.Context, string, int, int) (api.PolicyDiff, error) = (*api.Client).PolicyDiff
 var _ func(*api.Client, context.Context, string) (api.PolicyHistory, error) = (*api.Client).PolicyHistory
+var _ func(*api.Client, context.Context, api.ObservationsOptions, io.Reader) (api.Posted, error) = (*api.Client).PostObservations
 var _ func(*api.Client, context.Context, api.OutcomesOptions, io.Reader) (api.Posted, error) = (*api.Client).PostOutcomes
 var _ func(*api.Client, context.Context, string, int) (api.Preview, error) = (*api.Client).PreviewRound
+var _ func(*api.Client, context.Context, string, api.Prioritise) (api.Campaign, error) = (*api.Client).PrioritiseCampaign
 var _ func(*api.Client, context.Context, string) (api.Cluster, error) = (*api.Client).Promote
 var _ func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error) = (*api.Client).PromotePolicy
 var _ func(*api.Client, context.Context, string) ([]api.Proposal, error) = (*api.Client).Proposals
@@ -241,21 +308,27 @@ var _ func(*api.Client, context.Context, []byte, float64, api.Because) (api.Poli
 var _ func(*api.Client, context.Context, []byte, api.Because) (api.PolicyPut, error) = (*api.Client).PutPolicy
 var _ func(*api.Client, context.Context, []byte) (api.Put, error) = (*api.Client).PutSpace
 var _ func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error) = (*api.Client).RejectRound
+var _ func(*api.Client, context.Context, string, api.Steer) (api.Worker, error) = (*api.Client).ReleaseWorker
 var _ func(*api.Client, context.Context, string) (api.Cluster, error) = (*api.Client).RemoveMember
 var _ func(*api.Client, context.Context, string, int) (api.Replay, error) = (*api.Client).ReplayRound
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error) = (*api.Client).ResumeCampaign
+var _ func(*api.Client, context.Context, string, api.Retarget) (api.Retargeted, error) = (*api.Client).Retarget
+var _ func(*api.Client, context.Context, string, int, api.Steer) (api.Dataset, error) = (*api.Client).RetireDataset
 var _ func(*api.Client, context.Context, string, api.Rollback) (api.PolicyEdited, error) = (*api.Client).RollbackPolicy
 var _ func(*api.Client, context.Context, string, int, time.Duration) (api.Round, error) = (*api.Client).Round
 var _ func(*api.Client, context.Context, string) ([]api.Round, error) = (*api.Client).Rounds
 var _ func(*api.Client, context.Context, string, int, int64) (api.RowsHeader, iter.Seq2[api.Row, error], error) = (*api.Client).Rows
 var _ func(*api.Client, context.Context, string, uint64) (api.Table, error) = (*api.Client).SQL
+var _ func(*api.Client, context.Context, string, uint64, string) (io.ReadCloser, error) = (*api.Client).SQLRows
 var _ func(*api.Client, context.Context, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).Samples
 var _ func(*api.Client, context.Context, string, string, int64) (api.Model, error) = (*api.Client).SealModel
+var _ func(*api.Client, context.Context, string, api.SetDeadline) (api.Campaign, error) = (*api.Client).SetDeadline
 var _ func(*api.Client, context.Context, string, int) (api.Definition, error) = (*api.Client).ShowPolicy
 var _ func(*api.Client, context.Context, string, int) (api.Definition, error) = (*api.Client).ShowSpace
 var _ func(*api.Client, context.Context, string, api.Simulate) (api.Simulation, error) = (*api.Client).Simulate
 var _ func(*api.Client, context.Context) (io.ReadCloser, error) = (*api.Client).Snapshot
 var _ func(*api.Client, context.Context, string, loop.Unit, string, io.ReadSeeker) error = (*api.Client).Stage
+var _ func(*api.Client, context.Context, string, loop.Unit, string) (api.Staged, error) = (*api.Client).Staged
 var _ func(*api.Client, context.Context) (api.Status, error) = (*api.Client).Status
 var _ func(*api.Client, context.Context, string, int, int, string) (api.Suspects, error) = (*api.Client).Suspects
 var _ func(*api.Client, context.Context, string) (api.Cluster, error) = (*api.Client).Transfer
@@ -264,6 +337,8 @@ var _ func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited,
 var _ func(*api.Client, context.Context) (api.Verification, error) = (*api.Client).Verify
 var _ func(*api.Client, string, time.Duration, func(leader string)) *api.Vigil = (*api.Client).Vigil
 var _ func(*api.Client, context.Context, string) iter.Seq2[api.Campaign, error] = (*api.Client).WatchCampaign
+var _ func(*api.Client, context.Context, loop.Digest) (api.Why, error) = (*api.Client).Why
+var _ func(*api.Client, context.Context, api.Withdraw) (api.Withdrawn, error) = (*api.Client).Withdraw
 var _ func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error) = (*api.Client).WithdrawPolicy
 
 func _(x api.Cluster) {
@@ -286,6 +361,7 @@ func _(x api.Collected) {
 	var _ *uint64 = &x.Epoch
 	var _ *uint64 = &x.Sequence
 	var _ *[]api.CollectedKind = &x.Kinds
+	var _ *bool = &x.Versioned
 	var _ *api.CollectedStaged = &x.Staged
 }
 func _(x api.CollectedKind) {
@@ -304,6 +380,17 @@ func _(x api.CollectedStaged) {
 }
 
 var _ map[api.CollectedStaged]bool
+
+func _(x api.Completion) {
+	var _ *string = &x.Expected
+	var _ *string = &x.Earliest
+	var _ *string = &x.Latest
+	var _ *string = &x.Limit
+	var _ *string = &x.Deadline
+	var _ *string = &x.Possible
+}
+
+var _ map[api.Completion]bool
 
 func _(x api.Component) {
 	var _ *string = &x.Domain
@@ -329,6 +416,15 @@ func _(x api.Cost) {
 var _ map[api.Cost]bool
 var _ func(*api.Cost) string = (*api.Cost).Text
 
+func _(x api.CostlySlice) {
+	var _ *string = &x.Name
+	var _ *map[string]string = &x.Slice
+	var _ *float64 = &x.Deployment
+	var _ *float64 = &x.Rate
+	var _ *float64 = &x.Risk
+	var _ *float64 = &x.PerThousand
+	var _ *string = &x.Of
+}
 func _(x api.Counts) {
 	var _ *uint64 = &x.Requested
 	var _ *uint64 = &x.Committed
@@ -352,13 +448,40 @@ func _(x api.Dataset) {
 	var _ *string = &x.Split
 	var _ *string = &x.Advisory
 	var _ *string = &x.Origin
+	var _ **api.Mixture = &x.Mixture
+	var _ *string = &x.Owner
+	var _ *string = &x.Reason
+	var _ *bool = &x.Retired
 }
 
 var _ map[api.Dataset]bool
 
+func _(x api.DatasetDiff) {
+	var _ *string = &x.A
+	var _ *string = &x.B
+	var _ *[2]int64 = &x.Samples
+	var _ *[]api.ShareDiff = &x.Factors
+	var _ *[]api.ShareDiff = &x.Slices
+	var _ *[]api.ShareDiff = &x.Generators
+	var _ *[]api.ShareDiff = &x.Policies
+}
+func _(x api.DatasetImpact) {
+	var _ *string = &x.A
+	var _ *string = &x.B
+	var _ *[2][]string = &x.Models
+	var _ *bool = &x.Paired
+	var _ *api.ImpactSlice = &x.Everything
+	var _ *[]api.ImpactSlice = &x.Slices
+	var _ *[]string = &x.Notes
+}
 func _(x api.DatasetList) {
 	var _ *[]api.Dataset = &x.Datasets
 }
+
+var _ = map[bool]int{false: 0, api.DeadlineAtRisk == "at_risk": 1}
+var _ = map[bool]int{false: 0, api.DeadlineKept == "kept": 1}
+var _ = map[bool]int{false: 0, api.DeadlineMissed == "missed": 1}
+
 func _(x api.Decision) {
 	var _ *string = &x.Strategy
 	var _ *int = &x.SpaceVersion
@@ -373,6 +496,7 @@ func _(x api.Decision) {
 	var _ *[]api.Marginal = &x.Base
 	var _ *[]api.Memory = &x.Memory
 	var _ *[]string = &x.Notes
+	var _ *[]api.TargetMove = &x.Moved
 	var _ **api.CanaryArm = &x.Canary
 }
 
@@ -398,6 +522,12 @@ func _(x api.Definition) {
 }
 
 var _ map[api.Definition]bool
+
+func _(x api.Demand) {
+	var _ *uint64 = &x.Samples
+}
+
+var _ map[api.Demand]bool
 var _ func(space *loop.Space, scenario loop.Scenario) api.Described = api.Describe
 var _ func(space *loop.Space, s *loop.ImportedSample) api.Described = api.DescribeImported
 
@@ -406,11 +536,62 @@ func _(x api.Described) {
 	var _ *map[string]string = &x.Levels
 	var _ *map[string]string = &x.Labels
 }
+func _(x api.Drift) {
+	var _ *string = &x.Space
+	var _ *int = &x.Version
+	var _ *[]string = &x.Sources
+	var _ *string = &x.From
+	var _ *string = &x.Until
+	var _ *[]string = &x.Drifted
+	var _ *[]api.FactorDrift = &x.Factors
+	var _ *[]api.PairDrift = &x.Pairs
+	var _ *[]api.SliceDrift = &x.Slices
+}
 
+var _ func(*api.Drift, *loop.Space, []loop.PairDrift, []loop.SliceDrift) = (*api.Drift).AddTogether
+var _ func(api.Drift) bool = api.Drift.Any
+var _ func(space *loop.Space, d *loop.Drift) api.Drift = api.DriftOf
+
+func _(x api.DriftOptions) {
+	var _ *string = &x.Since
+	var _ *string = &x.Source
+	var _ *int = &x.Version
+}
+
+var _ map[api.DriftOptions]bool
 var _ = map[bool]int{false: 0, api.EvidenceAltered == "altered": 1}
 var _ = map[bool]int{false: 0, api.EvidenceIntact == "intact": 1}
 var _ = map[bool]int{false: 0, api.EvidenceMissing == "missing": 1}
 var _ = map[bool]int{false: 0, api.EvidenceNone == "none": 1}
+
+func _(x api.Experiment) {
+	var _ *string = &x.Experiment
+	var _ *[]api.ExperimentArm = &x.Arms
+	var _ *[]string = &x.Uneven
+}
+func _(x api.ExperimentArm) {
+	var _ *string = &x.Arm
+	var _ *string = &x.Campaign
+	var _ *string = &x.Policy
+	var _ *string = &x.State
+	var _ *int = &x.Round
+	var _ *uint64 = &x.Requested
+	var _ *uint64 = &x.Committed
+	var _ *uint64 = &x.Rejected
+	var _ *float64 = &x.Boosted
+	var _ *[]api.ExperimentModel = &x.Models
+}
+func _(x api.ExperimentModel) {
+	var _ *string = &x.Model
+	var _ *string = &x.Task
+	var _ *string = &x.Metric
+	var _ *int64 = &x.Rows
+	var _ **loop.Interval = &x.Fails
+	var _ **loop.Interval = &x.Difference
+	var _ **loop.Interval = &x.Yield
+}
+
+var _ map[api.ExperimentModel]bool
 
 func _(x api.Extend) {
 	var _ **uint64 = &x.Samples
@@ -426,9 +607,31 @@ func _(x api.FactorChange) {
 	var _ *string = &x.Factor
 	var _ *[]api.LevelChange = &x.Levels
 }
+func _(x api.FactorDrift) {
+	var _ *string = &x.Factor
+	var _ *bool = &x.Drifted
+	var _ *float64 = &x.Things
+	var _ *float64 = &x.Effect
+	var _ *float64 = &x.Evidence
+	var _ *[]api.LevelDrift = &x.Levels
+	var _ *[]api.NewValue = &x.New
+}
+func _(x api.FactorSummary) {
+	var _ *string = &x.Factor
+	var _ *int64 = &x.Known
+	var _ *int64 = &x.Absent
+	var _ *int64 = &x.Unknown
+	var _ **float64 = &x.KnownRate
+	var _ **float64 = &x.UnknownRate
+}
+
+var _ map[api.FactorSummary]bool
+var _ func(m *loop.Metric, column string) string = api.Fails
+
 func _(x api.Failure) {
 	var _ *string = &x.EvalSet
 	var _ *string = &x.Example
+	var _ *string = &x.Object
 	var _ *string = &x.URI
 	var _ *string = &x.Sample
 	var _ *string = &x.Made
@@ -468,6 +671,27 @@ func _(x api.ForecastPoint) {
 
 var _ map[api.ForecastPoint]bool
 
+func _(x api.Gaps) {
+	var _ *string = &x.Campaign
+	var _ *string = &x.Space
+	var _ *[]string = &x.Sources
+	var _ *[]string = &x.Models
+	var _ *int64 = &x.Samples
+	var _ *float64 = &x.Boosted
+	var _ *int64 = &x.Examples
+	var _ *[]api.Underrepresented = &x.Underrepresented
+	var _ *[]api.BreakingSlice = &x.Breaking
+	var _ *[]api.CostlySlice = &x.Costly
+	var _ *float64 = &x.Rate
+	var _ *float64 = &x.PerThousand
+}
+func _(x api.Gate) {
+	var _ *string = &x.Name
+	var _ *[]string = &x.Members
+}
+func _(x api.GateList) {
+	var _ *[]api.Gate = &x.Gates
+}
 func _(x api.Guards) {
 	var _ *float64 = &x.Floor
 	var _ *int = &x.MinimumRows
@@ -489,11 +713,26 @@ func _(x api.Held) {
 
 var _ map[api.Held]bool
 
+func _(x api.ImpactSlice) {
+	var _ *string = &x.Name
+	var _ *int64 = &x.Examples
+	var _ *float64 = &x.A
+	var _ *float64 = &x.B
+	var _ *loop.Interval = &x.Difference
+	var _ *bool = &x.Differs
+}
+
+var _ map[api.ImpactSlice]bool
+
 func _(x api.Import) {
 	var _ *string = &x.Space
 	var _ *string = &x.Split
 	var _ *string = &x.Origin
 	var _ *[]api.ImportUnit = &x.Units
+}
+func _(x api.ImportInto) {
+	var _ *string = &x.Name
+	var _ *api.Import = &x.Import
 }
 func _(x api.ImportRow) {
 	var _ *string = &x.Example
@@ -519,6 +758,8 @@ func _(x api.Imported) {
 
 var _ map[api.Imported]bool
 var _ func(name string, domain loop.Domain, first uint64, samples int) loop.Unit = api.ImportedUnit
+var _ func(space *loop.Space, slice loop.Slice) string = api.InSlice
+var _ = map[bool]int{false: 0, api.JSON == "application/json": 1}
 
 func _(x api.Join) {
 	var _ *string = &x.Cluster
@@ -527,6 +768,19 @@ func _(x api.Join) {
 
 var _ map[api.Join]bool
 
+func _(x api.JudgedBy) {
+	var _ *string = &x.Schema
+	var _ **loop.Campaign = &x.Campaign
+	var _ *int = &x.Entry
+	var _ *string = &x.Exam
+	var _ *string = &x.Where
+}
+
+var _ map[api.JudgedBy]bool
+var _ func(*api.JudgedBy) string = (*api.JudgedBy).Learned
+var _ func(*api.JudgedBy) string = (*api.JudgedBy).Query
+var _ func(*api.JudgedBy) string = (*api.JudgedBy).Versions
+
 func _(x api.LevelChange) {
 	var _ *string = &x.Level
 	var _ *float64 = &x.From
@@ -534,7 +788,51 @@ func _(x api.LevelChange) {
 }
 
 var _ map[api.LevelChange]bool
+var _ func(f *loop.Factor) string = api.LevelColumn
 
+func _(x api.LevelDrift) {
+	var _ *string = &x.Level
+	var _ *float64 = &x.Target
+	var _ *float64 = &x.Observed
+	var _ *float64 = &x.Next
+	var _ *api.Uses = &x.Uses
+}
+
+var _ map[api.LevelDrift]bool
+var _ = map[bool]int{false: 0, api.LimitDeadlines == "deadlines": 1}
+var _ = map[bool]int{false: 0, api.LimitGates == "gates": 1}
+var _ = map[bool]int{false: 0, api.LimitLoading == "loading": 1}
+var _ = map[bool]int{false: 0, api.LimitMemory == "memory": 1}
+var _ = map[bool]int{false: 0, api.LimitMoney == "money": 1}
+var _ = map[bool]int{false: 0, api.LimitNoWorker == "no_worker": 1}
+var _ = map[bool]int{false: 0, api.LimitOthers == "others": 1}
+var _ = map[bool]int{false: 0, api.LimitWorkers == "workers": 1}
+
+func _(x api.Machines) {
+	var _ *map[string]int = &x.Wanted
+	var _ *map[string]int = &x.There
+	var _ *float64 = &x.Cost
+}
+
+var _ func(server string, pools []api.Rentable, within time.Duration) string = api.MachinesURL
+
+func _(x api.Made) {
+	var _ *string = &x.Sample
+	var _ *string = &x.Campaign
+	var _ *int = &x.Round
+	var _ *string = &x.Shows
+	var _ *string = &x.AskedFor
+	var _ *string = &x.Slice
+	var _ *string = &x.Sentence
+	var _ *int64 = &x.Rows
+	var _ *[]string = &x.LearnedFrom
+	var _ *string = &x.Policy
+	var _ *string = &x.Generator
+	var _ *string = &x.Withdrawn
+	var _ *[]string = &x.Datasets
+	var _ *[]string = &x.Models
+	var _ *[]string = &x.NamedAfter
+}
 func _(x api.ManifestRow) {
 	var _ *int = &x.Round
 	var _ *int = &x.Component
@@ -586,6 +884,16 @@ func _(x api.Memory) {
 	var _ *bool = &x.Quarantined
 	var _ *string = &x.Sentence
 }
+func _(x api.MetricSummary) {
+	var _ *string = &x.Metric
+	var _ *string = &x.Unit
+	var _ *int64 = &x.Measured
+	var _ **float64 = &x.Mean
+	var _ *int64 = &x.Failures
+}
+
+var _ map[api.MetricSummary]bool
+
 func _(x api.Mistake) {
 	var _ *string = &x.Location
 	var _ *string = &x.Message
@@ -595,12 +903,18 @@ func _(x api.Mistake) {
 var _ map[api.Mistake]bool
 var _ func(e *loop.Error) api.Mistake = api.MistakeFrom
 
+func _(x api.Mixture) {
+	var _ *[]api.Source = &x.Sources
+}
 func _(x api.Model) {
 	var _ *string = &x.ModelLine
 	var _ *string = &x.Version
 	var _ *int64 = &x.Rows
 	var _ *bool = &x.Sealed
 	var _ *uint64 = &x.Sequence
+	var _ *string = &x.Partial
+	var _ *string = &x.WaitsFor
+	var _ *string = &x.TrainedOn
 }
 
 var _ map[api.Model]bool
@@ -620,6 +934,13 @@ var _ func(space *loop.Space, round *loop.Round) *api.Decision = api.NewDecision
 var _ func(status int, detail string, mistakes ...api.Mistake) *api.Problem = api.NewProblem
 var _ func(list string) (*api.Servers, error) = api.NewServers
 var _ func(space *loop.Space, price loop.Price, m *loop.Simulation, learned []loop.Learned, last *loop.Round) (api.Simulation, error) = api.NewSimulation
+
+func _(x api.NewValue) {
+	var _ *string = &x.Value
+	var _ *float64 = &x.Things
+}
+
+var _ map[api.NewValue]bool
 
 func _(x api.Node) {
 	var _ *string = &x.Name
@@ -651,8 +972,68 @@ func _(x api.NodeDigest) {
 
 var _ map[api.NodeDigest]bool
 
+func _(x api.ObservationRow) {
+	var _ *string = &x.Example
+	var _ *string = &x.Group
+	var _ *map[string]any = &x.Scenario
+	var _ *string = &x.Factor
+	var _ *string = &x.Level
+	var _ **int64 = &x.Count
+	var _ *string = &x.ObservedAt
+}
+func _(x api.ObservationsOptions) {
+	var _ *string = &x.Space
+	var _ *string = &x.Source
+	var _ *string = &x.From
+	var _ *string = &x.Until
+	var _ *float64 = &x.Weight
+	var _ *string = &x.Key
+	var _ *string = &x.ContentType
+}
+
+var _ map[api.ObservationsOptions]bool
+var _ func(column string, set string) string = api.OnEvalSet
+
+func _(x api.Operate) {
+	var _ **api.Publish = &x.Publish
+	var _ **api.ImportInto = &x.Import
+	var _ **api.Collect = &x.Collect
+}
+
+var _ map[api.Operate]bool
+
+func _(x api.Operation) {
+	var _ *string = &x.ID
+	var _ *string = &x.Kind
+	var _ *string = &x.Dataset
+	var _ *string = &x.State
+	var _ *int64 = &x.Done
+	var _ *int64 = &x.Of
+	var _ *time.Time = &x.Began
+	var _ **time.Time = &x.Ended
+	var _ *api.OperationResult = &x.Result
+	var _ **api.Problem = &x.Problem
+}
+
+var _ map[api.Operation]bool
+var _ = map[bool]int{false: 0, api.OperationDone == "done": 1}
+var _ = map[bool]int{false: 0, api.OperationFailed == "failed": 1}
+
+func _(x api.OperationList) {
+	var _ *[]api.Operation = &x.Operations
+}
+func _(x api.OperationResult) {
+	var _ **api.Published = &x.Published
+	var _ **api.Imported = &x.Imported
+	var _ **api.Collected = &x.Collected
+}
+
+var _ map[api.OperationResult]bool
+var _ = map[bool]int{false: 0, api.OperationRunning == "running": 1}
+
 func _(x api.OutcomeRow) {
 	var _ *string = &x.Example
+	var _ *string = &x.Object
 	var _ *string = &x.Group
 	var _ *string = &x.Sample
 	var _ *map[string]any = &x.Scenario
@@ -665,6 +1046,18 @@ func _(x api.OutcomeRow) {
 
 var _ func(api.OutcomeRow) ([]byte, error) = api.OutcomeRow.MarshalJSON
 
+func _(x api.OutcomeSummary) {
+	var _ *string = &x.Model
+	var _ *int64 = &x.Rows
+	var _ *int64 = &x.Failures
+	var _ **float64 = &x.Rate
+	var _ *int64 = &x.URIs
+	var _ *[]api.FactorSummary = &x.Factors
+	var _ *[]api.MetricSummary = &x.Metrics
+	var _ *uint64 = &x.Sequence
+	var _ *[]api.SetSummary = &x.Sets
+	var _ *string = &x.Partial
+}
 func _(x api.OutcomesOptions) {
 	var _ *string = &x.Space
 	var _ *string = &x.Model
@@ -672,10 +1065,27 @@ func _(x api.OutcomesOptions) {
 	var _ *string = &x.EvalSet
 	var _ *string = &x.Run
 	var _ *string = &x.Key
+	var _ *string = &x.ObservedBy
 	var _ *string = &x.ContentType
 }
 
 var _ map[api.OutcomesOptions]bool
+
+func _(x api.PairDrift) {
+	var _ *[]string = &x.Factors
+	var _ *float64 = &x.Things
+	var _ *float64 = &x.Evidence
+	var _ *[]api.PairLevel = &x.Levels
+}
+func _(x api.PairLevel) {
+	var _ *string = &x.Name
+	var _ *float64 = &x.Target
+	var _ *float64 = &x.Observed
+	var _ *api.Uses = &x.Uses
+}
+
+var _ map[api.PairLevel]bool
+var _ = map[bool]int{false: 0, api.Parquet == "application/vnd.apache.parquet": 1}
 
 func _(x api.Pin) {
 	var _ *map[string]string = &x.Slice
@@ -727,6 +1137,7 @@ func _(x api.Posted) {
 	var _ *int64 = &x.Accepted
 	var _ *uint64 = &x.Sequence
 	var _ *uint64 = &x.DuplicateOf
+	var _ *bool = &x.Sealed
 }
 
 var _ map[api.Posted]bool
@@ -756,13 +1167,23 @@ func _(x api.Price) {
 
 var _ map[api.Price]bool
 
+func _(x api.Prioritise) {
+	var _ *string = &x.Priority
+	var _ *int = &x.Version
+	var _ *api.Steer = &x.Steer
+}
+
+var _ map[api.Prioritise]bool
+
 func _(x api.Problem) {
 	var _ *string = &x.Type
 	var _ *string = &x.Title
 	var _ *int = &x.Status
 	var _ *string = &x.Detail
 	var _ *[]api.Mistake = &x.Errors
+	var _ *[]int = &x.Rows
 	var _ *bool = &x.Unreached
+	var _ *time.Duration = &x.RetryAfter
 }
 
 var _ func(*api.Problem, string) string = (*api.Problem).ContentType
@@ -801,6 +1222,10 @@ func _(x api.Publish) {
 	var _ *string = &x.Name
 	var _ *string = &x.From
 	var _ *map[string]string = &x.Where
+	var _ *[]string = &x.Sources
+	var _ *map[string]float64 = &x.Mix
+	var _ *string = &x.Owner
+	var _ *string = &x.Reason
 }
 func _(x api.Published) {
 	var _ *api.Dataset = &x.Dataset
@@ -825,6 +1250,7 @@ func _(x api.Query) {
 
 var _ map[api.Query]bool
 var _ func(factor *loop.Factor, value any) (code loop.Code, fraction uint32, ok bool) = api.ReadLevel
+var _ func(answer *http.Response) *api.Problem = api.ReadProblem
 var _ func(space *loop.Space, described map[string]any) (s loop.Scenario, refusals []*loop.Error) = api.ReadScenario
 var _ func(answer *http.Response, server string, target string) (to string, err error) = api.Redirected
 
@@ -832,6 +1258,16 @@ func _(x api.Release) {
 	var _ *map[string]string = &x.Slice
 	var _ *api.Because = &x.Because
 }
+func _(x api.Rentable) {
+	var _ *string = &x.Name
+	var _ *string = &x.Type
+	var _ *int = &x.Count
+	var _ *float64 = &x.Price
+	var _ *float64 = &x.Preemptions
+}
+
+var _ map[api.Rentable]bool
+
 func _(x api.Replay) {
 	var _ *string = &x.Campaign
 	var _ *int = &x.Round
@@ -849,6 +1285,24 @@ func _(x api.Replay) {
 func _(x api.ReplayList) {
 	var _ *[]api.Replay = &x.Replays
 }
+func _(x api.Retarget) {
+	var _ *string = &x.Since
+	var _ *string = &x.Source
+	var _ *bool = &x.Approve
+	var _ *api.Because = &x.Because
+}
+
+var _ map[api.Retarget]bool
+
+func _(x api.Retargeted) {
+	var _ *api.Put = &x.Put
+	var _ *bool = &x.Waits
+	var _ *string = &x.Document
+	var _ *string = &x.Diff
+}
+
+var _ map[api.Retargeted]bool
+
 func _(x api.Rollback) {
 	var _ *int = &x.Version
 	var _ *api.Because = &x.Because
@@ -881,6 +1335,7 @@ func _(x api.Row) {
 	var _ *string = &x.Key
 	var _ *uint64 = &x.Seed
 	var _ *string = &x.Example
+	var _ *string = &x.From
 	var _ *api.Described = &x.Described
 }
 func _(x api.RowFactor) {
@@ -900,6 +1355,7 @@ func _(x api.RowsHeader) {
 	var _ *string = &x.Space
 	var _ *[]api.RowFactor = &x.Factors
 	var _ *[]string = &x.Labels
+	var _ *map[string][]string = &x.Levels
 }
 func _(x api.Rule) {
 	var _ *loop.Digest = &x.Digest
@@ -915,6 +1371,8 @@ func _(x api.Ruling) {
 }
 
 var _ map[api.Ruling]bool
+var _ func(name string) string = api.SQLName
+var _ func(text string) string = api.SQLText
 
 func _(x api.Sample) {
 	var _ *loop.Digest = &x.Digest
@@ -923,9 +1381,13 @@ func _(x api.Sample) {
 }
 
 var _ func(*api.Sample, string) []byte = (*api.Sample).Member
+var _ func(ctx context.Context, ask func(ctx context.Context, query string, atLeast uint64) (api.Table, error), space string, atLeast uint64) (string, error) = api.Schema
 
 func _(x api.Seal) {
 	var _ *int64 = &x.Rows
+	var _ *int = &x.Ranks
+	var _ *int = &x.Rank
+	var _ *string = &x.Job
 }
 
 var _ map[api.Seal]bool
@@ -934,6 +1396,25 @@ var _ func(*api.Servers, string) = (*api.Servers).Failed
 var _ func(*api.Servers) string = (*api.Servers).String
 var _ func(*api.Servers) []string = (*api.Servers).Turn
 
+func _(x api.SetDeadline) {
+	var _ *string = &x.Deadline
+	var _ *bool = &x.Force
+	var _ *int = &x.Version
+	var _ *api.Steer = &x.Steer
+}
+
+var _ map[api.SetDeadline]bool
+
+func _(x api.SetSummary) {
+	var _ *string = &x.Task
+	var _ *string = &x.EvalSet
+	var _ *int64 = &x.Rows
+	var _ *int64 = &x.Failures
+	var _ **float64 = &x.Rate
+}
+
+var _ map[api.SetSummary]bool
+
 func _(x api.ShareChange) {
 	var _ *string = &x.Name
 	var _ *map[string]string = &x.Slice
@@ -941,6 +1422,14 @@ func _(x api.ShareChange) {
 	var _ *float64 = &x.To
 	var _ *uint64 = &x.Quota
 }
+func _(x api.ShareDiff) {
+	var _ *string = &x.Name
+	var _ *float64 = &x.A
+	var _ *float64 = &x.B
+}
+
+var _ map[api.ShareDiff]bool
+
 func _(x api.Simulate) {
 	var _ *string = &x.Policy
 	var _ *int = &x.Rounds
@@ -1032,8 +1521,22 @@ func _(x api.Simulation) {
 	var _ *[]string = &x.Decision
 	var _ *[]string = &x.Unpredicted
 }
+func _(x api.SliceDrift) {
+	var _ *string = &x.Name
+	var _ *bool = &x.Drifted
+	var _ *float64 = &x.Target
+	var _ *float64 = &x.Observed
+	var _ *float64 = &x.Things
+	var _ *float64 = &x.Evidence
+	var _ *api.Uses = &x.Uses
+}
+
+var _ map[api.SliceDrift]bool
+
 func _(x api.SliceForecast) {
 	var _ *string = &x.ModelLine
+	var _ *string = &x.Task
+	var _ *string = &x.Metric
 	var _ *string = &x.Name
 	var _ *map[string]string = &x.Slice
 	var _ *uint64 = &x.Samples
@@ -1047,6 +1550,9 @@ func _(x api.SliceForecast) {
 	var _ *[]api.ForecastPoint = &x.Curve
 	var _ *[]api.Failure = &x.Examples
 }
+
+var _ func(*api.SliceForecast) string = (*api.SliceForecast).Learned
+
 func _(x api.SliceYield) {
 	var _ *string = &x.Name
 	var _ *float64 = &x.Share
@@ -1065,6 +1571,13 @@ func _(x api.Snapshot) {
 
 var _ map[api.Snapshot]bool
 
+func _(x api.Source) {
+	var _ *string = &x.Dataset
+	var _ *int64 = &x.Samples
+}
+
+var _ map[api.Source]bool
+
 func _(x api.SpaceList) {
 	var _ *[]api.Defined = &x.Spaces
 }
@@ -1080,6 +1593,14 @@ func _(x api.Spent) {
 
 var _ map[api.Spent]bool
 var _ func(*api.Spent) string = (*api.Spent).Text
+
+func _(x api.Staged) {
+	var _ *int64 = &x.Bytes
+	var _ *loop.Digest = &x.Digest
+}
+
+var _ map[api.Staged]bool
+var _ func(space *loop.Space, slice loop.Slice, quotaBy string) string = api.StandsFor
 
 func _(x api.Status) {
 	var _ *string = &x.Version
@@ -1104,12 +1625,15 @@ func _(x api.Steered) {
 	var _ *string = &x.At
 	var _ *string = &x.Author
 	var _ *string = &x.Reason
+	var _ *bool = &x.Halt
 }
 
 var _ map[api.Steered]bool
 
 func _(x api.SuspectSlice) {
 	var _ *string = &x.ModelLine
+	var _ *string = &x.Task
+	var _ *string = &x.Metric
 	var _ *string = &x.ModelVersion
 	var _ *string = &x.Name
 	var _ *map[string]string = &x.Slice
@@ -1120,6 +1644,9 @@ func _(x api.SuspectSlice) {
 	var _ *int64 = &x.Failures
 	var _ *[]api.Failure = &x.Examples
 }
+
+var _ func(*api.SuspectSlice) string = (*api.SuspectSlice).Learned
+
 func _(x api.Suspects) {
 	var _ *string = &x.Campaign
 	var _ *int = &x.Round
@@ -1133,11 +1660,38 @@ func _(x api.Table) {
 	var _ *uint64 = &x.Sequence
 	var _ *bool = &x.Truncated
 }
+func _(x api.TargetMove) {
+	var _ *string = &x.Factor
+	var _ *string = &x.Level
+	var _ *float64 = &x.From
+	var _ *float64 = &x.To
+}
+
+var _ map[api.TargetMove]bool
+
+func _(x api.Training) {
+	var _ *[]string = &x.Datasets
+}
 func _(x api.Transfer) {
 	var _ *string = &x.To
 }
 
 var _ map[api.Transfer]bool
+
+func _(x api.Underrepresented) {
+	var _ *string = &x.Name
+	var _ *map[string]string = &x.Slice
+	var _ *float64 = &x.Deployment
+	var _ **float64 = &x.Made
+	var _ **float64 = &x.Evaluated
+}
+func _(x api.Uses) {
+	var _ **float64 = &x.Requested
+	var _ **float64 = &x.Made
+	var _ **float64 = &x.Evaluated
+}
+
+var _ map[api.Uses]bool
 var _ func(name string) bool = api.ValidExample
 
 func _(x api.Verification) {
@@ -1151,21 +1705,42 @@ func _(x api.Verification) {
 var _ func(*api.Vigil) = (*api.Vigil).End
 var _ func(*api.Vigil) = (*api.Vigil).Heard
 var _ func(*api.Vigil) = (*api.Vigil).Rest
+var _ = map[bool]int{false: 0, api.WaitsForAnother == "another try of unit ": 1}
+var _ = map[bool]int{false: 0, api.WaitsForWorker == "a worker with generator ": 1}
 
 func _(x api.Wanted) {
 	var _ *[]loop.Digest = &x.Digests
 	var _ *string = &x.Dataset
 	var _ *[]int64 = &x.Rows
 }
+func _(x api.Why) {
+	var _ *[]api.Made = &x.Made
+}
+func _(x api.Withdraw) {
+	var _ *[]loop.Digest = &x.Digests
+	var _ *api.Steer = &x.Steer
+}
+func _(x api.Withdrawn) {
+	var _ *int = &x.Samples
+	var _ *[]string = &x.Versions
+}
 func _(x api.Worker) {
 	var _ *string = &x.Name
 	var _ *string = &x.Type
+	var _ **loop.Pool = &x.Pool
 	var _ *int = &x.Slots
 	var _ *int = &x.Busy
 	var _ *[]string = &x.Generators
 	var _ *uint64 = &x.Committed
 	var _ *uint64 = &x.Rejected
 	var _ *float64 = &x.Rate
+	var _ *string = &x.Standing
+	var _ *string = &x.Why
+	var _ *string = &x.Since
+	var _ *string = &x.Until
+	var _ *string = &x.Idle
+	var _ *[]loop.Card = &x.Cards
+	var _ *float64 = &x.Loading
 }
 func _(x api.Yield) {
 	var _ *loop.Interval = &x.Interval

@@ -15,11 +15,13 @@ import (
 
 var _ map[gate.Blank]bool
 var _ func(gate.Blank, context.Context, *gate.Sample) (bool, string, []loop.Score, error) = gate.Blank.Judge
+var _ func(gate.Blank) []string = gate.Blank.Members
 var _ func(gate.Blank) string = gate.Blank.Name
 var _ func() []gate.Gate = gate.BuiltIn
 var _ = map[bool]int{false: 0, gate.DefaultPackBytes == 134217728: 1}
 var _ map[gate.Format]bool
 var _ func(gate.Format, context.Context, *gate.Sample) (bool, string, []loop.Score, error) = gate.Format.Judge
+var _ func(gate.Format) []string = gate.Format.Members
 var _ func(gate.Format) string = gate.Format.Name
 var _ interface {
 	Judge(ctx context.Context, s *gate.Sample) (ok bool, reason string, scores []loop.Score, err error)
@@ -29,6 +31,9 @@ var _ gate.Gate = (interface {
 	Judge(ctx context.Context, s *gate.Sample) (ok bool, reason string, scores []loop.Score, err error)
 	Name() string
 })(nil)
+var _ map[gate.Labels]bool
+var _ func(gate.Labels, context.Context, *gate.Sample) (bool, string, []loop.Score, error) = gate.Labels.Judge
+var _ func(gate.Labels) string = gate.Labels.Name
 var _ interface {
 	OpenStaged(ctx context.Context, worker string, unitID string, name string) (io.ReadCloser, int64, error)
 	PutPack(ctx context.Context, epoch uint64, samples int64, write func(io.Writer) error) (loop.Object, error)
@@ -63,3 +68,4 @@ var _ func(*gate.Sample, string) (image.Image, error) = (*gate.Sample).Picture
 var _ func(*gate.Stage, []string) error = (*gate.Stage).CheckGates
 var _ func(*gate.Stage, context.Context, uint64, loop.Delivery) (loop.Judged, error) = (*gate.Stage).Import
 var _ func(*gate.Stage, context.Context, gate.Lookup, uint64, []loop.Delivery) ([]loop.Judged, error) = (*gate.Stage).Judge
+var _ func(*gate.Stage) map[string][]string = (*gate.Stage).Members

@@ -19,9 +19,12 @@ var _ func(*gpuworker.Agent, context.Context) error = (*gpuworker.Agent).Run
 
 func _(x gpuworker.AgentOptions) {
 	var _ *string = &x.Server
+	var _ *string = &x.Token
 	var _ *string = &x.Name
 	var _ *int = &x.Slots
 	var _ *string = &x.Type
+	var _ *int64 = &x.Memory
+	var _ *loop.Pool = &x.Pool
 	var _ *string = &x.Dir
 	var _ *[]gpuworker.Generator = &x.Generators
 	var _ *gpuworker.Stage = &x.Stage
@@ -29,6 +32,8 @@ func _(x gpuworker.AgentOptions) {
 	var _ **slog.Logger = &x.Logger
 	var _ *time.Duration = &x.UnitTimeout
 	var _ *time.Duration = &x.Grace
+	var _ *func(ctx context.Context) []loop.Card = &x.Cards
+	var _ *time.Duration = &x.CardsEvery
 	var _ *int = &x.MaxHeld
 	var _ *time.Duration = &x.MinBackoff
 	var _ *time.Duration = &x.MaxBackoff
@@ -38,6 +43,20 @@ func _(x gpuworker.AgentOptions) {
 	var _ *time.Duration = &x.Silence
 }
 
+var _ interface {
+	Ahead()
+	gpuworker.Generator
+} = gpuworker.Ahead(nil)
+var _ gpuworker.Ahead = (interface {
+	Ahead()
+	gpuworker.Generator
+})(nil)
+var _ interface {
+	Cards(session string, cards []loop.Card)
+} = gpuworker.CardWatcher(nil)
+var _ gpuworker.CardWatcher = (interface {
+	Cards(session string, cards []loop.Card)
+})(nil)
 var _ func(dir string) error = gpuworker.CheckDir
 var _ interface {
 	Ask(session string, free int) error
@@ -101,10 +120,21 @@ type gpuworkerKind1[T interface {
 
 var _ gpuworkerKind1[gpuworker.Stage]
 var _ = map[bool]int{false: 0, gpuworker.Subprotocol == "hone.v1": 1}
+var _ interface {
+	Unfinished(session string, unit loop.Unit)
+} = gpuworker.Timekeeper(nil)
+var _ gpuworker.Timekeeper = (interface {
+	Unfinished(session string, unit loop.Unit)
+})(nil)
 
 func _(x gpuworker.Work) {
 	var _ *loop.Unit = &x.Unit
 	var _ **loop.Space = &x.Space
 	var _ *uint64 = &x.Seed
+	var _ *loop.Settings = &x.Settings
 	var _ *[]gpuworker.Sample = &x.Samples
 }
+
+var _ func(*gpuworker.Work, time.Duration) = (*gpuworker.Work).Begin
+var _ func(*gpuworker.Work) = (*gpuworker.Work).Take
+var _ func(*gpuworker.Work, time.Duration) = (*gpuworker.Work).Took

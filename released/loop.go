@@ -7,6 +7,7 @@ package released
 
 import (
 	loop "hone/loop"
+	time "time"
 )
 
 var _ loop.Code = loop.Absent
@@ -37,6 +38,7 @@ func _(x loop.Answer) {
 var _ map[loop.Answer]bool
 var _ func(dst []byte) []byte = loop.AppendEnd
 var _ func(dst []byte, key string, members []loop.Member) ([]byte, loop.Digest, error) = loop.AppendSample
+var _ = map[bool]int{false: 0, loop.ApproveRequired == "required": 1}
 
 func _(x loop.Arms) {
 	var _ **loop.Policy = &x.Stable
@@ -46,6 +48,8 @@ func _(x loop.Arms) {
 
 var _ map[loop.Arms]bool
 var _ func(loop.Arms, *loop.Space, *loop.Round, *loop.Evidence, loop.Budget, uint64) (loop.Round, error) = loop.Arms.Decide
+var _ func(loop.Arms, loop.Executor, *loop.Space, *loop.Round, *loop.Evidence, loop.Budget, uint64) (loop.Round, error) = loop.Arms.DecideBy
+var _ func(loop.Arms, loop.Executor, *loop.Space, *loop.Round, *loop.Evidence, loop.Digest, loop.Budget, uint64) (loop.Round, error) = loop.Arms.DecideEncoded
 
 func _(x loop.Association) {
 	var _ *int = &x.A
@@ -55,6 +59,7 @@ func _(x loop.Association) {
 
 var _ map[loop.Association]bool
 var _ = map[bool]int{false: 0, loop.AtColumn == "_at": 1}
+var _ = map[bool]int{false: 0, loop.AtPowerLimit == "its power limit": 1}
 var _ = map[bool]int{false: 0, loop.BestSamples == 1000: 1}
 
 func _(x loop.Budget) {
@@ -78,6 +83,7 @@ func _(x loop.Campaign) {
 	var _ *string = &x.Space
 	var _ *string = &x.Policy
 	var _ *string = &x.Generator
+	var _ *loop.Settings = &x.Settings
 	var _ *uint64 = &x.Seed
 	var _ *uint64 = &x.Samples
 	var _ *int = &x.Rounds
@@ -96,6 +102,9 @@ func _(x loop.Campaign) {
 	var _ *bool = &x.ByMoney
 	var _ *string = &x.Decide
 	var _ *string = &x.Canaries
+	var _ *bool = &x.FollowTarget
+	var _ *loop.Priority = &x.Priority
+	var _ *loop.Deadline = &x.Deadline
 }
 
 var _ func(*loop.Campaign, *loop.Progress, loop.Extent) (samples uint64, rounds int, why string) = (*loop.Campaign).Afford
@@ -105,6 +114,29 @@ var _ func(*loop.Campaign, *loop.Space, loop.Progress) (int, string) = (*loop.Ca
 var _ func(*loop.Campaign, int) uint64 = (*loop.Campaign).RoundSamples
 var _ func(*loop.Campaign) bool = (*loop.Campaign).TriesCanaries
 var _ func(*loop.Campaign, *loop.Space) error = (*loop.Campaign).Validate
+
+func _(x loop.CampaignRecord) {
+	var _ *string = &x.Campaign
+	var _ *string = &x.State
+	var _ *string = &x.Owner
+	var _ *string = &x.Space
+	var _ *string = &x.Policy
+	var _ *string = &x.Generator
+	var _ *[]string = &x.Gates
+	var _ *uint64 = &x.Samples
+	var _ *uint64 = &x.Committed
+	var _ *uint64 = &x.Rejected
+	var _ *uint64 = &x.Abandoned
+	var _ *int = &x.Round
+	var _ *int = &x.Rounds
+	var _ **float64 = &x.Budget
+	var _ **float64 = &x.Spent
+	var _ *string = &x.Currency
+	var _ *float64 = &x.Seconds
+	var _ *string = &x.Document
+	var _ *time.Time = &x.At
+}
+
 var _ = map[bool]int{false: 0, loop.CanariesNone == "none": 1}
 var _ = map[bool]int{false: 0, loop.CanariesTry == "try": 1}
 
@@ -119,7 +151,21 @@ func _(x loop.CanaryArm) {
 	var _ *loop.Memory = &x.Memory
 	var _ *[]string = &x.Notes
 }
+func _(x loop.Card) {
+	var _ *string = &x.ID
+	var _ *string = &x.Name
+	var _ *int64 = &x.Memory
+	var _ *int = &x.Busy
+	var _ *int64 = &x.Used
+	var _ *int64 = &x.Others
+	var _ *int = &x.Celsius
+	var _ *int = &x.Watts
+	var _ *string = &x.Slowed
+	var _ *int64 = &x.Errors
+	var _ *string = &x.Fault
+}
 
+var _ map[loop.Card]bool
 var _ loop.Kind = loop.Categorical
 var _ = map[bool]int{false: 0, loop.Categorical == "categorical": 1}
 
@@ -145,20 +191,36 @@ func _(x loop.Change) {
 	var _ *int64 = &x.At
 	var _ **loop.Space = &x.Space
 	var _ **loop.DecidedRound = &x.Round
+	var _ **[]loop.LearnFrom = &x.Learn
 	var _ **loop.Part = &x.Part
 	var _ **loop.Void = &x.Void
 	var _ **loop.Replace = &x.Replace
 }
 
 var _ map[loop.Change]bool
+
+type loopKind1[T interface{ ~map[string][]string }] struct{}
+
+var _ loopKind1[loop.Choices]
+var _ func(loop.Choices, string, loop.Settings) *loop.Error = loop.Choices.Allow
+var _ func(loop.Choices, loop.Settings) bool = loop.Choices.Have
+var _ func(loop.Choices) error = loop.Choices.Validate
 var _ loop.Scale = loop.Circular
 var _ = map[bool]int{false: 0, loop.Circular == "circular": 1}
 
-type loopKind1[T interface{ ~uint16 }] struct{}
+type loopKind2[T interface{ ~uint16 }] struct{}
 
-var _ loopKind1[loop.Code]
+var _ loopKind2[loop.Code]
 var _ map[loop.Code]bool
 var _ func(loop.Code) bool = loop.Code.IsLevel
+
+func _(x loop.CodePlace) {
+	var _ *int = &x.Word
+	var _ *int = &x.Shift
+	var _ *int = &x.Bits
+}
+
+var _ map[loop.CodePlace]bool
 
 func _(x loop.Column) {
 	var _ *string = &x.Name
@@ -194,8 +256,28 @@ func _(x loop.Constraint) {
 	var _ *[]loop.LevelSet = &x.When
 	var _ *[]loop.LevelSet = &x.Then
 }
+func _(x loop.ContentRecord) {
+	var _ *string = &x.Dataset
+	var _ *int = &x.Version
+	var _ *string = &x.Campaign
+	var _ *int = &x.Round
+	var _ *string = &x.Split
+	var _ *int = &x.Component
+	var _ *uint64 = &x.Samples
+}
 
+var _ map[loop.ContentRecord]bool
 var _ func(k float64, n float64, otherK float64, otherN float64) loop.Interval = loop.Contrast
+
+func _(x loop.Cost) {
+	var _ *loop.Slice = &x.Slice
+	var _ *float64 = &x.Deployment
+	var _ *float64 = &x.Rate
+	var _ *float64 = &x.Risk
+	var _ *float64 = &x.PerThousand
+}
+
+var _ func(each []loop.Cost, all *loop.Cost) []loop.Cost = loop.Costly
 var _ func(*loop.CountedRows, *loop.Rows) error = (*loop.CountedRows).Add
 var _ func(*loop.CountedRows) loop.Survey = (*loop.CountedRows).Survey
 
@@ -248,6 +330,29 @@ func _(x loop.Damping) {
 }
 
 var _ map[loop.Damping]bool
+
+func _(x loop.DatasetRecord) {
+	var _ *string = &x.Dataset
+	var _ *int = &x.Version
+	var _ *string = &x.Campaign
+	var _ *string = &x.Split
+	var _ *string = &x.Origin
+	var _ *uint64 = &x.Samples
+	var _ *uint64 = &x.Revoked
+	var _ *string = &x.Manifest
+	var _ *uint64 = &x.Sequence
+	var _ *time.Time = &x.At
+}
+
+var _ map[loop.DatasetRecord]bool
+
+func _(x loop.Deadline) {
+	var _ *int64 = &x.At
+	var _ *int64 = &x.Within
+}
+
+var _ map[loop.Deadline]bool
+var _ func(loop.Deadline, int64) int64 = loop.Deadline.By
 var _ func(s *loop.Space, p *loop.Policy, previous *loop.Round, e *loop.Evidence, b loop.Budget, seed uint64) (loop.Round, error) = loop.Decide
 var _ = map[bool]int{false: 0, loop.DecideAuto == "auto": 1}
 var _ = map[bool]int{false: 0, loop.DecidePropose == "propose": 1}
@@ -256,6 +361,7 @@ func _(x loop.DecidedRound) {
 	var _ *loop.Round = &x.Round
 	var _ *string = &x.Space
 	var _ *string = &x.Policy
+	var _ *loop.Settings = &x.Settings
 	var _ *uint64 = &x.Sequence
 	var _ *string = &x.EvidenceKey
 	var _ *[]loop.EvidenceModel = &x.Models
@@ -275,6 +381,7 @@ func _(x loop.Definition) {
 	var _ *string = &x.Campaign
 	var _ *uint64 = &x.Seed
 	var _ *string = &x.Generator
+	var _ *loop.Settings = &x.Settings
 	var _ *loop.Space = &x.Space
 	var _ *loop.Round = &x.Round
 }
@@ -284,6 +391,7 @@ func _(x loop.Delivery) {
 	var _ *loop.Generator = &x.Generator
 	var _ *[]loop.Staged = &x.Samples
 	var _ *int64 = &x.Millis
+	var _ *int64 = &x.Loading
 	var _ *string = &x.Cluster
 	var _ *[]byte = &x.Bytes
 }
@@ -322,23 +430,23 @@ func _(x loop.Difference) {
 
 var _ map[loop.Difference]bool
 
-type loopKind2[T interface{ ~[32]byte }] struct{}
+type loopKind3[T interface{ ~[32]byte }] struct{}
 
-var _ loopKind2[loop.Digest]
+var _ loopKind3[loop.Digest]
 var _ map[loop.Digest]bool
 var _ func(loop.Digest) bool = loop.Digest.IsZero
 var _ func(loop.Digest) ([]byte, error) = loop.Digest.MarshalText
 var _ func(loop.Digest) string = loop.Digest.String
 var _ func(*loop.Digest, []byte) error = (*loop.Digest).UnmarshalText
 
-type loopKind3[T interface{ ~string }] struct{}
+type loopKind4[T interface{ ~string }] struct{}
 
-var _ loopKind3[loop.Direction]
+var _ loopKind4[loop.Direction]
 var _ map[loop.Direction]bool
 
-type loopKind4[T interface{ ~uint8 }] struct{}
+type loopKind5[T interface{ ~uint8 }] struct{}
 
-var _ loopKind4[loop.Domain]
+var _ loopKind5[loop.Domain]
 var _ map[loop.Domain]bool
 var _ func(loop.Domain) ([]byte, error) = loop.Domain.MarshalText
 var _ func(loop.Domain) string = loop.Domain.String
@@ -350,6 +458,9 @@ func _(x loop.Draft) {
 	var _ *[]int = &x.Order
 	var _ *[]loop.Association = &x.Associations
 	var _ *[]loop.Gap = &x.Gaps
+}
+func _(x loop.Drift) {
+	var _ *[]loop.FactorDrift = &x.Factors
 }
 
 var _ *error = &loop.ErrConflict
@@ -401,6 +512,8 @@ func _(x loop.Evidence) {
 
 var _ func(*loop.Evidence, loop.Made) = (*loop.Evidence).AddMade
 var _ func(*loop.Evidence, loop.Line) = (*loop.Evidence).Append
+var _ func(*loop.Evidence, *loop.Space, uint8) (loop.Survey, error) = (*loop.Evidence).Breaking
+var _ func(*loop.Evidence, *loop.Space, uint8, []loop.Slice, []float64) (each []loop.Cost, all loop.Cost) = (*loop.Evidence).Costs
 var _ func(*loop.Evidence) loop.Digest = (*loop.Evidence).Digest
 var _ func(*loop.Evidence) []byte = (*loop.Evidence).Encode
 var _ func(*loop.Evidence) bool = (*loop.Evidence).Graded
@@ -436,10 +549,25 @@ func _(x loop.EvidenceQuery) {
 	var _ *[]loop.Sliced = &x.Sliced
 	var _ *bool = &x.Timed
 }
+func _(x loop.EvidenceRows) {
+	var _ *[][]uint64 = &x.Codes
+	var _ *[]loop.CodePlace = &x.Places
+	var _ *[]uint64 = &x.Kinds
+	var _ *[]loop.Source = &x.Sources
+	var _ *[]loop.Origin = &x.Origins
+	var _ *[]uint32 = &x.Group
+	var _ *[]int64 = &x.Rows
+	var _ *[]int64 = &x.Failures
+	var _ *[]int64 = &x.Loss
+	var _ *[]int64 = &x.Severity
+	var _ *[]int64 = &x.Squares
+}
 
-type loopKind5[T interface{ ~func(n int, do func(i int)) }] struct{}
+var _ func(*loop.EvidenceRows, []int, loop.Executor) loop.Evidence = (*loop.EvidenceRows).Evidence
 
-var _ loopKind5[loop.Executor]
+type loopKind6[T interface{ ~func(n int, do func(i int)) }] struct{}
+
+var _ loopKind6[loop.Executor]
 
 func _(x loop.Extent) {
 	var _ *uint64 = &x.Samples
@@ -458,26 +586,41 @@ func _(x loop.Factor) {
 	var _ *loop.Scale = &x.Scale
 	var _ **int = &x.Pin
 	var _ *int = &x.Sticky
+	var _ *string = &x.Was
 }
 
 var _ func(*loop.Factor, float64) (code loop.Code, ok bool) = (*loop.Factor).Code
 var _ func(*loop.Factor, loop.Code, float64) uint32 = (*loop.Factor).Fraction
+var _ func(*loop.Factor, string) int = (*loop.Factor).Held
 var _ func(*loop.Factor, string) int = (*loop.Factor).Level
 var _ func(*loop.Factor, loop.Predicate) string = (*loop.Factor).Spell
 var _ func(*loop.Factor, loop.Code, uint32) (value float64, ok bool) = (*loop.Factor).Value
 var _ func(*loop.Factor, float64) float64 = (*loop.Factor).Wrap
 
+func _(x loop.FactorDrift) {
+	var _ *int = &x.Factor
+	var _ *float64 = &x.Things
+	var _ *float64 = &x.Evidence
+	var _ *float64 = &x.Effect
+	var _ *bool = &x.Drifted
+	var _ *[]loop.LevelDrift = &x.Levels
+	var _ *[]loop.NewValue = &x.New
+}
 func _(x loop.Finding) {
 	var _ *loop.Slice = &x.Slice
 	var _ *int = &x.Rows
 	var _ *float64 = &x.Effective
 	var _ *float64 = &x.Failures
 	var _ *float64 = &x.Rate
+	var _ *float64 = &x.Expected
 	var _ *float64 = &x.Lower
 	var _ *float64 = &x.Upper
+	var _ *float64 = &x.Elsewhere
 	var _ *float64 = &x.Lift
 	var _ *float64 = &x.Q
+	var _ *float64 = &x.Again
 	var _ *float64 = &x.Known
+	var _ *float64 = &x.Repeated
 	var _ *string = &x.Sentence
 }
 func _(x loop.Forecast) {
@@ -534,6 +677,18 @@ var _ = map[bool]int{false: 0, loop.Hidden == -1: 1}
 var _ loop.Direction = loop.Higher
 var _ = map[bool]int{false: 0, loop.Higher == "higher": 1}
 
+func _(x loop.Hold) {
+	var _ *string = &x.Worker
+	var _ *string = &x.Generator
+	var _ *string = &x.Author
+	var _ *string = &x.Reason
+	var _ **time.Time = &x.Clean
+	var _ *time.Time = &x.At
+	var _ **time.Time = &x.Until
+}
+
+var _ map[loop.Hold]bool
+
 func _(x loop.ImportedSample) {
 	var _ *uint64 = &x.Index
 	var _ *loop.Digest = &x.Digest
@@ -558,11 +713,27 @@ func _(x loop.Judged) {
 	var _ *[]loop.Object = &x.Packs
 	var _ *error = &x.Err
 }
+func _(x loop.JudgedModel) {
+	var _ *string = &x.ModelLine
+	var _ *string = &x.Version
+	var _ *[]string = &x.EvalSets
+}
+func _(x loop.KeptSample) {
+	var _ *loop.Digest = &x.Digest
+	var _ *string = &x.Campaign
+	var _ *loop.Name = &x.Name
+	var _ *uint64 = &x.Reference
+	var _ *uint32 = &x.Row
+	var _ *bool = &x.Imported
+}
 
-type loopKind6[T interface{ ~string }] struct{}
+var _ map[loop.KeptSample]bool
 
-var _ loopKind6[loop.Kind]
+type loopKind7[T interface{ ~string }] struct{}
+
+var _ loopKind7[loop.Kind]
 var _ map[loop.Kind]bool
+var _ func(from uint8, age uint8, source uint8, origin uint8, weight int64) uint64 = loop.KindOf
 
 func _(x loop.Known) {
 	var _ *uint8 = &x.From
@@ -620,9 +791,18 @@ func _(x loop.Level) {
 	var _ *float64 = &x.Target
 	var _ *float64 = &x.Low
 	var _ *float64 = &x.High
+	var _ *string = &x.Was
 }
 
 var _ map[loop.Level]bool
+
+func _(x loop.LevelDrift) {
+	var _ *float64 = &x.Target
+	var _ *float64 = &x.Observed
+	var _ *float64 = &x.Next
+}
+
+var _ map[loop.LevelDrift]bool
 
 func _(x loop.LevelSet) {
 	var _ *int = &x.Factor
@@ -678,12 +858,13 @@ func _(x loop.ManifestRow) {
 
 var _ map[loop.ManifestRow]bool
 
-type loopKind7[T interface{ ~[]uint64 }] struct{}
+type loopKind8[T interface{ ~[]uint64 }] struct{}
 
-var _ loopKind7[loop.Marginal]
+var _ loopKind8[loop.Marginal]
 var _ = map[bool]int{false: 0, loop.MaxAttempt == 65536: 1}
 var _ = map[bool]int{false: 0, loop.MaxClasses == 10000: 1}
 var _ = map[bool]int{false: 0, loop.MaxConstraints == 1000: 1}
+var _ = map[bool]int{false: 0, loop.MaxCount == 1000000000000: 1}
 var _ = map[bool]int{false: 0, loop.MaxDerived == 64: 1}
 var _ = map[bool]int{false: 0, loop.MaxExt == 32: 1}
 var _ = map[bool]int{false: 0, loop.MaxFactors == 256: 1}
@@ -692,7 +873,9 @@ var _ = map[bool]int{false: 0, loop.MaxLevels == 10000: 1}
 var _ = map[bool]int{false: 0, loop.MaxMembers == 64: 1}
 var _ = map[bool]int{false: 0, loop.MaxMetrics == 64: 1}
 var _ = map[bool]int{false: 0, loop.MaxOrder == 6: 1}
+var _ = map[bool]int{false: 0, loop.MaxOutcomeName == 1024: 1}
 var _ = map[bool]int{false: 0, loop.MaxOverrides == 100: 1}
+var _ = map[bool]int{false: 0, loop.MaxPaces == 64: 1}
 var _ = map[bool]int{false: 0, loop.MaxPixels == 33554432: 1}
 var _ = map[bool]int{false: 0, loop.MaxProtected == 64: 1}
 var _ uint64 = loop.MaxQuota
@@ -709,6 +892,8 @@ var _ = map[bool]int{false: 0, loop.MaxTasks == 32: 1}
 var _ = map[bool]int{false: 0, loop.MaxURI == 2048: 1}
 var _ = map[bool]int{false: 0, loop.MaxUnit == 512: 1}
 var _ = map[bool]int{false: 0, loop.MaxUntil == 32: 1}
+var _ time.Duration = loop.MaxWithin
+var _ = map[bool]int{false: 0, loop.MaxWithin == 315360000000000000: 1}
 
 func _(x loop.Member) {
 	var _ *string = &x.Ext
@@ -731,6 +916,17 @@ var _ map[loop.Metric]bool
 var _ func(*loop.Metric, float64) bool = (*loop.Metric).Fails
 var _ = map[bool]int{false: 0, loop.MetricLoss == "loss": 1}
 var _ = map[bool]int{false: 0, loop.MicroUnits == 1000000: 1}
+
+func _(x loop.ModelRecord) {
+	var _ *string = &x.Line
+	var _ *string = &x.Version
+	var _ *uint64 = &x.Outcomes
+	var _ *bool = &x.Sealed
+	var _ **time.Time = &x.At
+	var _ **uint64 = &x.Sequence
+	var _ *[]string = &x.TrainedOn
+}
+
 var _ = map[bool]int{false: 0, loop.MostCanary == 500000: 1}
 
 func _(x loop.Name) {
@@ -743,9 +939,25 @@ func _(x loop.Name) {
 
 var _ map[loop.Name]bool
 var _ func(loop.Name) string = loop.Name.Key
+
+func _(x loop.Need) {
+	var _ *int = &x.Batch
+	var _ *int64 = &x.Memory
+}
+
+var _ map[loop.Need]bool
+var _ func(loop.Need) error = loop.Need.Validate
 var _ func(s *loop.Space, e *loop.Evidence, past []*loop.Sampler) (*loop.OffPolicy, error) = loop.NewOffPolicy
 var _ func(s *loop.Space, r *loop.Round) (*loop.Sampler, error) = loop.NewSampler
 var _ func(s *loop.Space) *loop.Simulation = loop.NewSimulation
+
+func _(x loop.NewValue) {
+	var _ *string = &x.Value
+	var _ *float64 = &x.Things
+}
+
+var _ map[loop.NewValue]bool
+var _ = map[bool]int{false: 0, loop.NoEvalSet == "-": 1}
 var _ loop.Outlook = loop.NoLongerPays
 var _ = map[bool]int{false: 0, loop.NoLongerPays == "no longer pays": 1}
 var _ = map[bool]int{false: 0, loop.None == -1: 1}
@@ -771,6 +983,19 @@ func _(x loop.Objective) {
 
 var _ map[loop.Objective]bool
 
+func _(x loop.Observation) {
+	var _ *int64 = &x.Count
+	var _ *float64 = &x.Weight
+	var _ *int64 = &x.From
+	var _ *int64 = &x.Until
+	var _ *string = &x.NewValues
+}
+
+var _ map[loop.Observation]bool
+var _ *[]loop.OutcomeColumn = &loop.ObservationColumns
+var _ loop.PartKind = loop.ObservationParts
+var _ = map[bool]int{false: 0, loop.ObservationParts == "observations": 1}
+
 func _(x loop.OffPolicy) {
 	var _ *int = &x.Folds
 }
@@ -779,14 +1004,15 @@ var _ func(*loop.OffPolicy, int, *loop.Sampler, ...*loop.Sampler) (*loop.Yield, 
 var _ loop.Kind = loop.Ordinal
 var _ = map[bool]int{false: 0, loop.Ordinal == "ordinal": 1}
 
-type loopKind8[T interface{ ~string }] struct{}
+type loopKind9[T interface{ ~string }] struct{}
 
-var _ loopKind8[loop.Origin]
+var _ loopKind9[loop.Origin]
 var _ map[loop.Origin]bool
 
 func _(x loop.Outcome) {
 	var _ *string = &x.Example
 	var _ *string = &x.Group
+	var _ *string = &x.Object
 	var _ *loop.Digest = &x.Sample
 	var _ *[]loop.Code = &x.Scenario
 	var _ *[]float64 = &x.Values
@@ -798,19 +1024,64 @@ func _(x loop.Outcome) {
 	var _ *loop.Source = &x.Source
 	var _ *float64 = &x.Weight
 	var _ *string = &x.URI
+	var _ **loop.Observation = &x.Observed
+}
+func _(x loop.OutcomeColumn) {
+	var _ *string = &x.Name
+	var _ *string = &x.Doc
+	var _ *loop.OutcomeType = &x.Type
+	var _ *func(*loop.Post, *loop.Outcome) loop.OutcomeValue = &x.Get
+	var _ *func(*loop.Outcome, loop.OutcomeValue) = &x.Set
+	var _ *int = &x.Most
+	var _ *bool = &x.Optional
+	var _ *bool = &x.Key
+	var _ *[]string = &x.Words
+	var _ *bool = &x.Varied
+	var _ *bool = &x.Said
 }
 
+var _ func(*loop.OutcomeColumn) string = (*loop.OutcomeColumn).PartName
+var _ func(*loop.OutcomeColumn) bool = (*loop.OutcomeColumn).Yields
+var _ *[]loop.OutcomeColumn = &loop.OutcomeColumns
+var _ loop.OutcomeType = loop.OutcomeExact
+var _ = map[bool]int{false: 0, loop.OutcomeExact == "exact": 1}
+var _ loop.OutcomeType = loop.OutcomeMoment
+var _ = map[bool]int{false: 0, loop.OutcomeMoment == "moment": 1}
+var _ loop.OutcomeType = loop.OutcomeNumber
+var _ = map[bool]int{false: 0, loop.OutcomeNumber == "number": 1}
 var _ loop.PartKind = loop.OutcomeParts
 var _ = map[bool]int{false: 0, loop.OutcomeParts == "outcomes": 1}
-
-type loopKind9[T interface{ ~string }] struct{}
-
-var _ loopKind9[loop.Outlook]
-var _ map[loop.Outlook]bool
+var _ loop.OutcomeType = loop.OutcomeText
+var _ = map[bool]int{false: 0, loop.OutcomeText == "text": 1}
+var _ loop.OutcomeType = loop.OutcomeTime
+var _ = map[bool]int{false: 0, loop.OutcomeTime == "time": 1}
+var _ loop.OutcomeType = loop.OutcomeTruth
+var _ = map[bool]int{false: 0, loop.OutcomeTruth == "truth": 1}
 
 type loopKind10[T interface{ ~string }] struct{}
 
-var _ loopKind10[loop.Over]
+var _ loopKind10[loop.OutcomeType]
+var _ map[loop.OutcomeType]bool
+
+func _(x loop.OutcomeValue) {
+	var _ *string = &x.Text
+	var _ *float64 = &x.Number
+	var _ *bool = &x.Truth
+	var _ *bool = &x.Known
+}
+
+var _ map[loop.OutcomeValue]bool
+var _ loop.OutcomeType = loop.OutcomeWhole
+var _ = map[bool]int{false: 0, loop.OutcomeWhole == "whole": 1}
+
+type loopKind11[T interface{ ~string }] struct{}
+
+var _ loopKind11[loop.Outlook]
+var _ map[loop.Outlook]bool
+
+type loopKind12[T interface{ ~string }] struct{}
+
+var _ loopKind12[loop.Over]
 var _ map[loop.Over]bool
 var _ loop.Over = loop.OverBase
 var _ = map[bool]int{false: 0, loop.OverBase == "base": 1}
@@ -833,6 +1104,48 @@ var _ func(*loop.Override, *loop.Space, string) (loop.Slice, error) = (*loop.Ove
 var _ func(*loop.Override) string = (*loop.Override).Settings
 var _ func(*loop.Override) string = (*loop.Override).Words
 
+func _(x loop.Pace) {
+	var _ *string = &x.Generator
+	var _ *loop.Settings = &x.Settings
+	var _ *int = &x.Samples
+	var _ *int64 = &x.Millis
+	var _ *int64 = &x.Loading
+}
+
+var _ func(*loop.Pace) float64 = (*loop.Pace).Each
+var _ func(*loop.Pace) error = (*loop.Pace).Validate
+
+type loopKind13[T interface{ ~[]loop.Pace }] struct{}
+
+var _ loopKind13[loop.Paces]
+var _ func(*loop.Paces, string, loop.Settings, int, int64, int64) = (*loop.Paces).Add
+var _ func(loop.Paces, string) time.Duration = loop.Paces.Latest
+
+func _(x loop.PairCell) {
+	var _ *[2]int = &x.Levels
+	var _ *float64 = &x.Target
+	var _ *float64 = &x.Observed
+	var _ *float64 = &x.Explained
+}
+
+var _ map[loop.PairCell]bool
+
+func _(x loop.PairDrift) {
+	var _ *[2]int = &x.Factors
+	var _ *float64 = &x.Things
+	var _ *float64 = &x.Evidence
+	var _ *bool = &x.Drifted
+	var _ *[]loop.PairCell = &x.Cells
+}
+func _(x loop.PairSighting) {
+	var _ *[2]int = &x.Factors
+	var _ *[2]int = &x.Levels
+	var _ *float64 = &x.Things
+}
+
+var _ map[loop.PairSighting]bool
+var _ = map[bool]int{false: 0, loop.PairedLevels == 50: 1}
+
 func _(x loop.Pairs) {
 	var _ *int = &x.Possible
 	var _ *int = &x.Covered
@@ -840,8 +1153,11 @@ func _(x loop.Pairs) {
 }
 
 var _ map[loop.Pairs]bool
+var _ func(text string) (loop.Deadline, error) = loop.ParseDeadline
 var _ func(s string) (loop.Digest, error) = loop.ParseDigest
 var _ func(s string) (loop.Domain, bool) = loop.ParseDomain
+var _ func(name string) (loop.Priority, error) = loop.ParsePriority
+var _ func(text string) (time.Duration, error) = loop.ParseSpan
 var _ func(id string) (loop.Unit, error) = loop.ParseUnit
 
 func _(x loop.Part) {
@@ -851,9 +1167,9 @@ func _(x loop.Part) {
 	var _ *[]uint32 = &x.Void
 }
 
-type loopKind11[T interface{ ~string }] struct{}
+type loopKind14[T interface{ ~string }] struct{}
 
-var _ loopKind11[loop.PartKind]
+var _ loopKind14[loop.PartKind]
 var _ map[loop.PartKind]bool
 var _ loop.Outlook = loop.Pays
 var _ = map[bool]int{false: 0, loop.Pays == "pays": 1}
@@ -863,6 +1179,9 @@ func _(x loop.Pinned) {
 	var _ *loop.Slice = &x.Slice
 	var _ *uint64 = &x.Count
 }
+
+var _ func(numbers []int) (places []loop.CodePlace, words int) = loop.PlaceCodes
+
 func _(x loop.Policy) {
 	var _ *string = &x.Name
 	var _ *int = &x.Version
@@ -896,6 +1215,28 @@ func _(x loop.PolicyChange) {
 var _ map[loop.PolicyChange]bool
 var _ func(loop.PolicyChange) string = loop.PolicyChange.String
 
+func _(x loop.PolicyRecord) {
+	var _ *string = &x.Policy
+	var _ *int = &x.Version
+	var _ *string = &x.Strategy
+	var _ *float64 = &x.Canary
+	var _ *string = &x.Author
+	var _ *string = &x.Reason
+	var _ *string = &x.Document
+	var _ *time.Time = &x.At
+}
+
+var _ map[loop.PolicyRecord]bool
+
+func _(x loop.Pool) {
+	var _ *string = &x.Name
+	var _ *float64 = &x.Price
+	var _ *float64 = &x.Preemptions
+}
+
+var _ map[loop.Pool]bool
+var _ func(*loop.Pool) error = (*loop.Pool).Validate
+
 func _(x loop.Post) {
 	var _ *string = &x.Space
 	var _ *string = &x.ModelLine
@@ -913,6 +1254,25 @@ func _(x loop.PostRows) {
 	var _ *loop.Post = &x.Post
 	var _ *[]loop.Outcome = &x.Rows
 }
+
+var _ func(*loop.PostRows) loop.PartKind = (*loop.PostRows).Kind
+
+func _(x loop.Posted) {
+	var _ *[]loop.PostedSet = &x.Sets
+	var _ *[]loop.Void = &x.Repeated
+}
+func _(x loop.PostedSet) {
+	var _ *string = &x.Space
+	var _ *string = &x.Task
+	var _ *string = &x.EvalSet
+	var _ *int64 = &x.Rows
+	var _ *int64 = &x.Examples
+	var _ *int64 = &x.Objects
+	var _ *bool = &x.Unnamed
+}
+
+var _ map[loop.PostedSet]bool
+
 func _(x loop.Predicate) {
 	var _ *int = &x.Factor
 	var _ *int = &x.Level
@@ -922,6 +1282,15 @@ func _(x loop.Predicate) {
 var _ map[loop.Predicate]bool
 var _ func(loop.Predicate, loop.Code) bool = loop.Predicate.Holds
 var _ func(loop.Predicate) int = loop.Predicate.Last
+
+func _(x loop.Presence) {
+	var _ *float64 = &x.Count
+	var _ *float64 = &x.Of
+}
+
+var _ map[loop.Presence]bool
+var _ func(loop.Presence) float64 = loop.Presence.Share
+var _ func(count float64, told float64, untold float64, absent float64) loop.Presence = loop.PresenceAmong
 
 func _(x loop.Price) {
 	var _ *float64 = &x.GPUHour
@@ -933,6 +1302,20 @@ var _ func(*loop.Price, float64) string = (*loop.Price).Amount
 var _ func(*loop.Price, float64) float64 = (*loop.Price).Buys
 var _ func(*loop.Price) bool = (*loop.Price).Known
 var _ func(*loop.Price, float64) float64 = (*loop.Price).Of
+var _ *[]string = &loop.Priorities
+
+type loopKind15[T interface{ ~int }] struct{}
+
+var _ loopKind15[loop.Priority]
+var _ map[loop.Priority]bool
+var _ func(loop.Priority) string = loop.Priority.String
+var _ func(loop.Priority) bool = loop.Priority.Valid
+var _ loop.Priority = loop.PriorityHigh
+var _ = map[bool]int{false: 0, loop.PriorityHigh == 1: 1}
+var _ loop.Priority = loop.PriorityLow
+var _ = map[bool]int{false: 0, loop.PriorityLow == -1: 1}
+var _ loop.Priority = loop.PriorityNormal
+var _ = map[bool]int{false: 0, loop.PriorityNormal == 0: 1}
 var _ loop.Domain = loop.Probe
 var _ = map[bool]int{false: 0, loop.Probe == 1: 1}
 
@@ -980,6 +1363,18 @@ func _(x loop.ProgressLine) {
 	var _ *[]loop.VersionProgress = &x.Versions
 	var _ *map[int]loop.Proportion = &x.Slices
 }
+func _(x loop.Promise) {
+	var _ *string = &x.Campaign
+	var _ *string = &x.Priority
+	var _ **time.Time = &x.Deadline
+	var _ **time.Time = &x.Expected
+	var _ **time.Time = &x.Earliest
+	var _ **time.Time = &x.Latest
+	var _ *string = &x.Keeps
+}
+
+var _ map[loop.Promise]bool
+
 func _(x loop.Proportion) {
 	var _ *float64 = &x.Rate
 	var _ *float64 = &x.Effective
@@ -994,6 +1389,14 @@ func _(x loop.Protected) {
 }
 
 var _ func(b []byte, limit int) (key string, members []loop.Member, digest loop.Digest, err error) = loop.ReadSample
+
+func _(x loop.Reading) {
+	var _ *string = &x.Worker
+	var _ *time.Time = &x.At
+	var _ *loop.Card = &x.Card
+}
+
+var _ map[loop.Reading]bool
 var _ loop.Origin = loop.Real
 var _ = map[bool]int{false: 0, loop.Real == "real": 1}
 
@@ -1032,11 +1435,19 @@ func _(x loop.Receipt) {
 	var _ *uint64 = &x.Sequence
 	var _ *int64 = &x.Accepted
 	var _ *uint64 = &x.DuplicateOf
+	var _ *bool = &x.Sealed
 	var _ *error = &x.Err
 }
 
 var _ map[loop.Receipt]bool
 
+func _(x loop.Records) {
+	var _ *[]loop.CampaignRecord = &x.Campaigns
+	var _ *[]loop.DatasetRecord = &x.Datasets
+	var _ *[]loop.ContentRecord = &x.Contents
+	var _ *[]loop.ModelRecord = &x.Models
+	var _ *[]loop.PolicyRecord = &x.Policies
+}
 func _(x loop.Remembered) {
 	var _ *loop.Slice = &x.Slice
 	var _ *int = &x.Round
@@ -1059,6 +1470,16 @@ func _(x loop.Replace) {
 	var _ *uint64 = &x.Last
 	var _ *loop.Part = &x.Part
 }
+func _(x loop.Represented) {
+	var _ *loop.Slice = &x.Slice
+	var _ *loop.Presence = &x.Observed
+	var _ *loop.Presence = &x.Made
+	var _ *loop.Presence = &x.Evaluated
+	var _ *float64 = &x.Deployment
+}
+
+var _ func(*loop.Represented, float64) float64 = (*loop.Represented).Deployed
+
 func _(x loop.Request) {
 	var _ *loop.Slice = &x.Slice
 	var _ *uint64 = &x.Count
@@ -1120,6 +1541,7 @@ func _(x loop.Rows) {
 	var _ *[][]loop.Code = &x.Codes
 	var _ *[]float64 = &x.Error
 	var _ *[]uint32 = &x.Group
+	var _ **loop.Rows = &x.Told
 	var _ *loop.Executor = &x.Each
 }
 
@@ -1156,13 +1578,14 @@ var _ func(campaignSeed uint64, name loop.Name) uint64 = loop.SampleSeed
 var _ func(*loop.Sampler, loop.Domain, int) float64 = (*loop.Sampler).Accepted
 var _ func(*loop.Sampler, []loop.Code) float64 = (*loop.Sampler).Density
 var _ func(*loop.Sampler) (float64, error) = (*loop.Sampler).Effective
+var _ func(*loop.Sampler, []loop.Slice) ([]float64, error) = (*loop.Sampler).Requested
 var _ func(*loop.Sampler, loop.Domain, int, uint64) (loop.Scenario, error) = (*loop.Sampler).Scenario
 var _ func(*loop.Sampler, []loop.Code) float64 = (*loop.Sampler).Target
 var _ func(*loop.Sampler, loop.Domain, int, []loop.Code) float64 = (*loop.Sampler).Weight
 
-type loopKind12[T interface{ ~string }] struct{}
+type loopKind16[T interface{ ~string }] struct{}
 
-var _ loopKind12[loop.Scale]
+var _ loopKind16[loop.Scale]
 var _ map[loop.Scale]bool
 
 func _(x loop.Scenario) {
@@ -1218,6 +1641,11 @@ func _(x loop.Selection) {
 var _ map[loop.Selection]bool
 var _ = map[bool]int{false: 0, loop.SequenceColumn == "_sequence": 1}
 
+type loopKind17[T interface{ ~map[string]string }] struct{}
+
+var _ loopKind17[loop.Settings]
+var _ func(loop.Settings) string = loop.Settings.String
+
 func _(x loop.ShareChange) {
 	var _ *loop.Over = &x.Over
 	var _ *loop.Slice = &x.Slice
@@ -1234,6 +1662,14 @@ func _(x loop.Shares) {
 }
 
 var _ map[loop.Shares]bool
+
+func _(x loop.Sighting) {
+	var _ *int = &x.Factor
+	var _ *string = &x.Value
+	var _ *float64 = &x.Things
+}
+
+var _ map[loop.Sighting]bool
 
 func _(x loop.SimulatedRound) {
 	var _ *int = &x.Number
@@ -1264,9 +1700,9 @@ var _ func(*loop.Simulation) (candidate loop.Pairs, current loop.Pairs, ok bool,
 var _ func(*loop.Simulation, func(*loop.SimulatedRound) *loop.Profile) loop.Profile = (*loop.Simulation).Total
 var _ func(*loop.Simulation, bool) []string = (*loop.Simulation).Unpredicted
 
-type loopKind13[T interface{ ~[]loop.Predicate }] struct{}
+type loopKind18[T interface{ ~[]loop.Predicate }] struct{}
 
-var _ loopKind13[loop.Slice]
+var _ loopKind18[loop.Slice]
 var _ func(loop.Slice, loop.Slice) bool = loop.Slice.Equal
 var _ func(loop.Slice, int) int = loop.Slice.Level
 var _ func(loop.Slice, []loop.Code) bool = loop.Slice.Matches
@@ -1274,6 +1710,18 @@ var _ func(loop.Slice, int) *loop.Predicate = loop.Slice.Of
 var _ func(loop.Slice, loop.Predicate) loop.Slice = loop.Slice.With
 var _ func(loop.Slice, loop.Slice) bool = loop.Slice.Within
 
+func _(x loop.SliceDrift) {
+	var _ *loop.Slice = &x.Slice
+	var _ *float64 = &x.Target
+	var _ *float64 = &x.Observed
+	var _ *float64 = &x.Things
+	var _ *float64 = &x.Evidence
+	var _ *bool = &x.Drifted
+}
+func _(x loop.SliceSighting) {
+	var _ *loop.Slice = &x.Slice
+	var _ *loop.Presence = &x.Seen
+}
 func _(x loop.SliceYield) {
 	var _ *loop.Slice = &x.Slice
 	var _ *loop.Over = &x.Over
@@ -1289,9 +1737,9 @@ func _(x loop.Sliced) {
 	var _ *loop.Slice = &x.Slice
 }
 
-type loopKind14[T interface{ ~string }] struct{}
+type loopKind19[T interface{ ~string }] struct{}
 
-var _ loopKind14[loop.Source]
+var _ loopKind19[loop.Source]
 var _ map[loop.Source]bool
 var _ loop.Source = loop.SourceMixture
 var _ = map[bool]int{false: 0, loop.SourceMixture == "mixture": 1}
@@ -1314,6 +1762,7 @@ func _(x loop.Space) {
 	var _ *[]loop.Protected = &x.Protected
 	var _ *[]loop.Derived = &x.Derived
 	var _ *[]loop.Task = &x.Tasks
+	var _ *string = &x.Approve
 }
 
 var _ func(*loop.Space) (loop.Census, error) = (*loop.Space).Census
@@ -1321,15 +1770,26 @@ var _ func(*loop.Space) []loop.Column = (*loop.Space).Columns
 var _ func(*loop.Space, []loop.Code) []loop.Code = (*loop.Space).Derive
 var _ func(*loop.Space, loop.Slice) string = (*loop.Space).Describe
 var _ func(*loop.Space, loop.Slice, int, uint64) ([]loop.Scenario, error) = (*loop.Space).Draw
+var _ func(*loop.Space, []loop.Sighting) (loop.Drift, error) = (*loop.Space).Drift
+var _ func(*loop.Space, []loop.PairSighting) ([]loop.PairDrift, error) = (*loop.Space).DriftOfPairs
+var _ func(*loop.Space, []loop.SliceSighting) ([]loop.SliceDrift, error) = (*loop.Space).DriftOfSlices
+var _ func(*loop.Space) (all []loop.Slice) = (*loop.Space).EachLevel
 var _ func(*loop.Space, string) int = (*loop.Space).Factor
+var _ func(*loop.Space, string) bool = (*loop.Space).HasColumn
 var _ func(*loop.Space, loop.Slice) (float64, error) = (*loop.Space).Mass
 var _ func(*loop.Space) []loop.Metric = (*loop.Space).Metrics
 var _ func(*loop.Space, loop.Slice) map[string]string = (*loop.Space).Names
 var _ func(*loop.Space, string, int, string) (loop.Predicate, error) = (*loop.Space).Predicate
+var _ func(*loop.Space, *loop.Drift) (*loop.Space, error) = (*loop.Space).Retarget
+var _ func(*loop.Space, *loop.Space) bool = (*loop.Space).SameButTarget
 var _ func(*loop.Space, []loop.Marginal) [][]float64 = (*loop.Space).Shares
 var _ func(*loop.Space) float64 = (*loop.Space).Size
+var _ func(*loop.Space, *loop.Space, int, int) (f int, l int) = (*loop.Space).Successor
+var _ func(*loop.Space) ([][]float64, error) = (*loop.Space).TargetShares
 var _ func(*loop.Space, string) *loop.Task = (*loop.Space).Task
 var _ func(*loop.Space, int, loop.Code) string = (*loop.Space).Text
+var _ func(*loop.Space, *loop.Space, loop.Slice) (out loop.Slice, ok bool) = (*loop.Space).Translate
+var _ func(*loop.Space, []loop.Represented, float64) ([]loop.Represented, error) = (*loop.Space).Underrepresented
 var _ func(*loop.Space) error = (*loop.Space).Validate
 var _ func(*loop.Space, string, loop.Slice) error = (*loop.Space).ValidateSlice
 var _ func(*loop.Space, int, loop.Scenario) (float64, bool) = (*loop.Space).Value
@@ -1375,6 +1835,7 @@ func _(x loop.Survey) {
 	var _ *[]int = &x.Tested
 	var _ *int = &x.Order
 	var _ *[]loop.Finding = &x.Findings
+	var _ *[]loop.Finding = &x.Uncertain
 	var _ *[]loop.Detectable = &x.Detectable
 	var _ *int = &x.More
 }
@@ -1480,6 +1941,7 @@ func _(x loop.VerdictRow) {
 	var _ *string = &x.Reason
 	var _ *loop.Scenario = &x.Scenario
 	var _ *[]loop.Score = &x.Scores
+	var _ *float64 = &x.Millis
 }
 func _(x loop.VersionProgress) {
 	var _ *loop.Proportion = &x.Proportion
@@ -1494,9 +1956,16 @@ func _(x loop.Void) {
 }
 func _(x loop.Worker) {
 	var _ *string = &x.Name
+	var _ *string = &x.Process
 	var _ *int = &x.Slots
 	var _ *string = &x.Type
+	var _ *int64 = &x.Memory
+	var _ *loop.Pool = &x.Pool
 	var _ *[]loop.Generator = &x.Generators
+	var _ *map[string][]string = &x.Outputs
+	var _ *map[string]loop.Need = &x.Needs
+	var _ *map[string]loop.Choices = &x.Settings
+	var _ *loop.Paces = &x.Paces
 	var _ *[]loop.Unit = &x.Holds
 }
 func _(x loop.Yield) {

@@ -39,6 +39,14 @@ func _(x program.Finding) {
 }
 
 var _ map[program.Finding]bool
+var _ interface {
+	Gone(process int) error
+	program.Places
+} = program.FleetingPlaces(nil)
+var _ program.FleetingPlaces = (interface {
+	Gone(process int) error
+	program.Places
+})(nil)
 var _ map[program.Gate]bool
 var _ func(*program.Gate) error = (*program.Gate).Close
 var _ func(*program.Gate, context.Context, program.Specimen) (accepted bool, reason string, scores []loop.Score, err error) = (*program.Gate).Judge
@@ -49,8 +57,11 @@ var _ map[program.Generator]bool
 var _ func(*program.Generator) error = (*program.Generator).Close
 var _ func(*program.Generator) loop.Generator = (*program.Generator).Describe
 var _ func(*program.Generator, context.Context, program.Unit, func(index uint64, members []loop.Member) error) error = (*program.Generator).Make
+var _ func(*program.Generator) loop.Need = (*program.Generator).Need
 var _ func(*program.Generator) []string = (*program.Generator).Outputs
+var _ func(*program.Generator) loop.Choices = (*program.Generator).Settings
 var _ func() []byte = program.GeneratorSchema
+var _ func(err error) bool = program.LacksMemory
 var _ interface {
 	Describe() loop.Generator
 	Make(ctx context.Context, u program.Unit, emit func(index uint64, members []loop.Member) error) error
@@ -59,6 +70,15 @@ var _ program.Maker = (interface {
 	Describe() loop.Generator
 	Make(ctx context.Context, u program.Unit, emit func(index uint64, members []loop.Member) error) error
 })(nil)
+var _ interface {
+	Sizes() []int64
+	Taken(ctx context.Context) (program.Taken, error)
+} = program.Memory(nil)
+var _ program.Memory = (interface {
+	Sizes() []int64
+	Taken(ctx context.Context) (program.Taken, error)
+})(nil)
+var _ func(m program.Memory) *program.Room = program.NewRoom
 var _ func(ctx context.Context, o program.Options) (*program.Gate, error) = program.OpenGate
 var _ func(ctx context.Context, o program.Options) (*program.Generator, error) = program.OpenGenerator
 
@@ -67,12 +87,17 @@ func _(x program.Options) {
 	var _ *string = &x.Command
 	var _ *string = &x.Dir
 	var _ *int = &x.Processes
+	var _ *program.Places = &x.Places
+	var _ **program.Room = &x.Room
+	var _ *bool = &x.AtOnce
 	var _ *time.Duration = &x.StartTimeout
 	var _ *time.Duration = &x.UnitTimeout
 	var _ **slog.Logger = &x.Logger
 }
 
 var _ map[program.Options]bool
+var _ interface{ Environment(process int) []string } = program.Places(nil)
+var _ program.Places = (interface{ Environment(process int) []string })(nil)
 var _ = map[bool]int{false: 0, program.Protocol == 1: 1}
 
 type programKind1[T interface{ ~string }] struct{}
@@ -110,10 +135,18 @@ func _(x program.Specimen) {
 
 var _ func(ctx context.Context, m program.Maker, space *loop.Space) ([]program.Specimen, error) = program.Specimens
 
+func _(x program.Taken) {
+	var _ *[]int64 = &x.Cards
+	var _ *map[int]int64 = &x.Processes
+}
 func _(x program.Unit) {
 	var _ *string = &x.ID
 	var _ *string = &x.Campaign
 	var _ *uint64 = &x.CampaignSeed
+	var _ *loop.Settings = &x.Settings
 	var _ **loop.Space = &x.Space
 	var _ *[]program.Sample = &x.Samples
+	var _ *func() = &x.Taken
+	var _ *func(loading time.Duration) = &x.Begun
+	var _ *func(time.Duration) = &x.Took
 }

@@ -8,7 +8,10 @@ package released
 import (
 	loop "hone/loop"
 	spec "hone/spec"
+	time "time"
 )
+
+var _ func(name string, names []string) int = spec.Alike
 
 func _(x spec.Arm) {
 	var _ *string = &x.Experiment
@@ -38,20 +41,85 @@ type specKind1[T interface{ ~[]*spec.Error }] struct{}
 var _ specKind1[spec.Errors]
 var _ func(spec.Errors) string = spec.Errors.Error
 var _ func(spec.Errors) []error = spec.Errors.Unwrap
+var _ func(space *loop.Space, column string) *loop.Factor = spec.FactorOf
+
+func _(x spec.Fleet) {
+	var _ *[]spec.FleetPool = &x.Pools
+	var _ *[]spec.FleetGenerator = &x.Generators
+	var _ *[]spec.FleetCampaign = &x.Campaigns
+	var _ *spec.FleetGates = &x.Gates
+	var _ *[]spec.FleetChange = &x.WhatIf
+}
+
+var _ func(*spec.Fleet) error = (*spec.Fleet).Validate
+var _ func(*spec.Fleet, *spec.FleetChange) (spec.Fleet, error) = (*spec.Fleet).With
+
+func _(x spec.FleetCampaign) {
+	var _ *string = &x.Name
+	var _ *string = &x.Generator
+	var _ *uint64 = &x.Samples
+	var _ *int = &x.UnitSize
+	var _ *loop.Priority = &x.Priority
+	var _ *time.Duration = &x.Starts
+	var _ *time.Duration = &x.Deadline
+}
+
+var _ map[spec.FleetCampaign]bool
+
+func _(x spec.FleetChange) {
+	var _ *string = &x.Name
+	var _ *map[string]int = &x.More
+}
+func _(x spec.FleetGates) {
+	var _ *float64 = &x.Seconds
+	var _ *float64 = &x.Rejects
+	var _ *int = &x.Cores
+}
+
+var _ map[spec.FleetGates]bool
+
+func _(x spec.FleetGenerator) {
+	var _ *string = &x.Name
+	var _ *map[string]float64 = &x.Seconds
+	var _ *float64 = &x.Loading
+	var _ *float64 = &x.Memory
+}
+func _(x spec.FleetPool) {
+	var _ *loop.Pool = &x.Pool
+	var _ *string = &x.Type
+	var _ *int = &x.Count
+	var _ *bool = &x.Rented
+	var _ *float64 = &x.Memory
+}
+
+var _ map[spec.FleetPool]bool
+var _ func(*spec.FleetPool) error = (*spec.FleetPool).Validate
+var _ func() []byte = spec.FleetSchema
+var _ func(word string) string = spec.Fold
+var _ func(factor *loop.Factor) []string = spec.LevelNames
+var _ func(text string, names []string) (name string, ok bool) = spec.LevelOf
 var _ func(doc []byte, err error) error = spec.Locate
 var _ = map[bool]int{false: 0, spec.MaxBytes == 4194304: 1}
+var _ *[]string = &spec.NoWords
 var _ func(doc []byte, lookup func(space string) (*loop.Space, error)) (loop.Campaign, error) = spec.ParseCampaign
+var _ func(doc []byte) (spec.Fleet, error) = spec.ParseFleet
 var _ func(doc []byte) (loop.Policy, error) = spec.ParsePolicy
+var _ func(text string) (spec.FleetPool, error) = spec.ParsePool
+var _ func(doc []byte) ([]spec.FleetPool, error) = spec.ParsePools
 var _ func(typed string) (map[string]string, error) = spec.ParsePredicates
 var _ func(doc []byte, space *loop.Space) ([]loop.Request, error) = spec.ParseScenarios
 var _ func(space *loop.Space, typed string) (loop.Slice, error) = spec.ParseSlice
 var _ func(doc []byte) (loop.Space, error) = spec.ParseSpace
 var _ = map[bool]int{false: 0, spec.Pins == "pins": 1}
+var _ func(word string) string = spec.Plain
 var _ func() []byte = spec.PolicySchema
 var _ func(space *loop.Space, field string, names map[string]string) (loop.Slice, error) = spec.PredicatesOf
 var _ func(doc []byte, list string, slice map[string]string) ([]byte, error) = spec.RemoveOverride
 var _ func(doc []byte, list string, o loop.Override) ([]byte, error) = spec.SetOverride
+var _ func(doc []byte, next *loop.Space) ([]byte, error) = spec.SetTarget
 var _ func(space *loop.Space, names map[string]string) (loop.Slice, error) = spec.SliceOf
 var _ func() []byte = spec.SpaceSchema
 var _ func(got string, known []string) string = spec.Suggest
+var _ func(word string) (yes bool, ok bool) = spec.Truth
 var _ func(nameA string, nameB string, a string, b string) string = spec.Unified
+var _ *[]string = &spec.YesWords
