@@ -11,6 +11,7 @@ import (
 	"maps"
 	"strconv"
 
+	"hone/api"
 	"hone/loop"
 )
 
@@ -192,7 +193,7 @@ func (b *batch) round(ctx context.Context, c *loop.Change) error {
 	if space == nil {
 		return fmt.Errorf("round %d of %q: version %d of space %q has not been added", r.Number, r.Campaign, r.SpaceVersion, l.space)
 	}
-	for _, table := range []string{"rounds", "components", "requested", "evidence_models"} {
+	for _, table := range []string{"rounds", "components", "requested", "tilts", "evidence_models"} {
 		if err := b.exec(ctx, "DELETE FROM "+table+" WHERE campaign = ? AND round = ?", r.Campaign, r.Number); err != nil {
 			return err
 		}
@@ -215,6 +216,9 @@ func (b *batch) round(ctx context.Context, c *loop.Change) error {
 	}
 	if err := b.requested(ctx, r, space); err != nil {
 		return fmt.Errorf("what round %d of %q asks for: %w", r.Number, r.Campaign, err)
+	}
+	if err := b.tilts(ctx, r, space); err != nil {
+		return fmt.Errorf("the tilt of round %d of %q: %w", r.Number, r.Campaign, err)
 	}
 	if err := b.learn(ctx, r.Campaign, space, c.Learn); err != nil {
 		return fmt.Errorf("what campaign %q learns from: %w", r.Campaign, err)
@@ -260,6 +264,9 @@ func (b *batch) components(ctx context.Context, r *loop.Round, space *loop.Space
 		fixed := c.Fixed()
 		rows[i] = componentRow{Split: c.Domain.String(), Component: c.Number, Slice: space.Describe(fixed), Share: float64(c.Share) / (1 << 32),
 			Quota: c.Quota, Source: string(c.Source), Factors: make([]string, len(fixed)), Fixed: make([]string, len(fixed)), Levels: make([][]string, len(fixed))}
+		if c.Replay {
+			rows[i].Slice = api.ReplayName
+		}
 		for k, p := range fixed {
 			f := &space.Factors[p.Factor]
 			rows[i].Factors[k], rows[i].Fixed[k] = f.Name, f.Spell(p)

@@ -120,6 +120,11 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 	if len(q.Learn) > 0 {
 		r.evidence.Learned = learned
 	}
+	if q.Scores {
+		if err := r.scores(ctx, q); err != nil {
+			return err
+		}
+	}
 	return r.made(ctx, q)
 }
 

@@ -27,12 +27,18 @@ type OutcomeNames struct {
 	Rest bool
 	// Observed: the rows are observations, and have the columns of [loop.ObservationColumns].
 	Observed bool
+	// Scored: the rows are sample scores, and have the columns of [loop.ScoreColumns]. Other
+	// columns of the table are left out.
+	Scored bool
 }
 
 // columns are those that a row of outcomes or observations may have in every space.
 func (o *OutcomeNames) columns() []loop.OutcomeColumn {
 	if o.Observed {
 		return loop.ObservationColumns
+	}
+	if o.Scored {
+		return loop.ScoreColumns
 	}
 	return loop.OutcomeColumns
 }
@@ -43,6 +49,7 @@ const (
 	sampleMember   = "sample"
 	correctMember  = "correct"
 	scenarioMember = "scenario"
+	scoreMember    = "score"
 	factorMember   = "factor"
 	momentMember   = "observed_at"
 )
@@ -82,7 +89,7 @@ func formOf(c *loop.OutcomeColumn) Form {
 // named is the member for a column of outcomes whose columns in the table somebody named.
 func (o *OutcomeNames) named(f *TableFile, c *loop.OutcomeColumn) (Member, error) {
 	m, flag := Member{Name: c.Name, As: formOf(c)}, "--"+strings.ReplaceAll(c.Name, "_", "-")
-	if o.Space.HasColumn(c.Name) {
+	if o.Space.HasColumn(c.Name) && !o.Scored {
 		return m, &loop.Error{Field: flag, Problem: fmt.Sprintf("%q is a factor or metric of space %q, and so cannot be said of its outcomes", c.Name, o.Space.Name), Remedy: "leave the flag out"}
 	}
 	columns := []string{o.Named[c.Name]}
@@ -134,6 +141,7 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 		c := &f.Columns[i]
 		m, ok := o.member(c)
 		switch {
+		case o.Scored && (!ok || m.In != ""):
 		case ok && m.In == "" && o.Named[m.Name] != "": // another column was named for that
 		case ok:
 			if i := slices.IndexFunc(members, func(other Member) bool { return other.Name == m.Name && other.In == m.In }); i >= 0 {
@@ -153,6 +161,9 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 			judges = append(judges, m.Name)
 		}
 	}
+	if score := f.Column(scoreMember); score != nil && slices.Contains(strange, score) && !o.Observed && has(sampleMember) && !has(judges...) {
+		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "if the rows are sample scores, push them with --score score; otherwise name that column with --correct"}
+	}
 	if len(strange) > 0 {
 		return nil, o.strange(f, strange, func(column string) bool {
 			switch column {
@@ -164,6 +175,12 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 				return has(column)
 			}
 		})
+	}
+	if o.Scored {
+		if !has(sampleMember) {
+			return nil, &loop.Error{Field: f.Name, Problem: "no column has the digests of the scored samples", Remedy: "name it with --sample; the columns are " + list(f.names())}
+		}
+		return members, nil
 	}
 	if o.Observed {
 		if !slices.ContainsFunc(members, func(m Member) bool { return m.In == scenarioMember }) && !has(factorMember) {
@@ -301,7 +318,7 @@ func (f *TableFile) WriteOutcomes(ctx context.Context, to string, o OutcomeNames
 	if _, err := f.Write(ctx, to, members); err != nil {
 		return nil, err
 	}
-	if o.Observed {
+	if o.Observed || o.Scored {
 		return members, nil
 	}
 	if slices.ContainsFunc(members, func(m Member) bool { return m.As == AsRow }) {

@@ -24,8 +24,13 @@ func (v *View) Posted(ctx context.Context, line, version string, atLeast uint64)
 	var posted loop.Posted
 	_, err := v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		posted = loop.Posted{}
-		voids := map[uint64]*loop.Void{}
+		voids, scoreVoids := map[uint64]*loop.Void{}, map[uint64]*loop.Void{}
 		for _, l := range sorted(spaces) {
+			scores, err := l.postedScores(ctx, conn, line, version, scoreVoids)
+			if err != nil {
+				return err
+			}
+			posted.Scores += scores
 			sets, err := l.posted(ctx, conn, line, version)
 			if err != nil {
 				return err
@@ -46,15 +51,20 @@ func (v *View) Posted(ctx context.Context, line, version string, atLeast uint64)
 				}
 			}
 		}
-		for _, reference := range slices.Sorted(maps.Keys(voids)) {
-			posted.Repeated = append(posted.Repeated, *voids[reference])
-		}
+		posted.Repeated, posted.RepeatedScores = byReference(voids), byReference(scoreVoids)
 		return nil
 	})
 	if err != nil {
 		return loop.Posted{}, fmt.Errorf("posted: %w", err)
 	}
 	return posted, nil
+}
+
+func byReference(voids map[uint64]*loop.Void) (all []loop.Void) {
+	for _, reference := range slices.Sorted(maps.Keys(voids)) {
+		all = append(all, *voids[reference])
+	}
+	return all
 }
 
 // ofVersion is the condition of a model version's outcomes, ofSet that of one of its sets.
@@ -77,14 +87,14 @@ func (l *layout) posted(ctx context.Context, conn *sql.Conn, line, version strin
 		several += " OR " + ident(column) + " IS NOT NULL"
 	}
 	rows, err := conn.QueryContext(ctx, `SELECT coalesce(task, ''), coalesce(eval_set, ''), count(*), count(DISTINCT hash(`+l.key(ident)+`)), coalesce(bool_or(example = sample), false),
-		bool_or(`+several+`) FROM `+l.table("outcomes")+` WHERE `+ofVersion+` GROUP BY ALL ORDER BY ALL`, line, version)
+		coalesce(bool_or(source = 'mixture'), false), bool_or(`+several+`) FROM `+l.table("outcomes")+` WHERE `+ofVersion+` GROUP BY ALL ORDER BY ALL`, line, version)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
 	for rows.Next() {
 		set := postedSet{PostedSet: loop.PostedSet{Space: l.space}}
-		if err := rows.Scan(&set.Task, &set.EvalSet, &set.Rows, &set.distinct, &set.Unnamed, &set.several); err != nil {
+		if err := rows.Scan(&set.Task, &set.EvalSet, &set.Rows, &set.distinct, &set.Unnamed, &set.Mixture, &set.several); err != nil {
 			return nil, err
 		}
 		sets = append(sets, set)
@@ -127,9 +137,14 @@ func (l *layout) key(text func(column string) string) string {
 // digests.
 func (l *layout) repeated(ctx context.Context, conn *sql.Conn, line, version string, set *postedSet, voids map[uint64]*loop.Void) error {
 	key := l.key(func(column string) string { return "md5_number(" + ident(column) + ")" })
-	return readArrow(ctx, conn, `SELECT _reference::UBIGINT, _row::UINTEGER FROM `+l.table("outcomes")+` WHERE `+ofSet+`
+	return replaced(ctx, conn, " FROM "+l.table("outcomes")+" WHERE "+ofSet, key, []any{line, version, set.Task, set.EvalSet}, voids)
+}
+
+// replaced adds the rows of a FROM clause that a later row with the same key follows.
+func replaced(ctx context.Context, conn *sql.Conn, from, key string, args []any, voids map[uint64]*loop.Void) error {
+	return readArrow(ctx, conn, `SELECT _reference::UBIGINT, _row::UINTEGER`+from+`
 		QUALIFY row_number() OVER (PARTITION BY `+key+` ORDER BY `+sequenceColumn+` DESC, _row DESC) > 1 ORDER BY ALL`,
-		[]any{line, version, set.Task, set.EvalSet}, func(b arrow.RecordBatch) error {
+		args, func(b arrow.RecordBatch) error {
 			references, ok0 := b.Column(0).(*array.Uint64)
 			rows, ok1 := b.Column(1).(*array.Uint32)
 			if !ok0 || !ok1 {
@@ -148,13 +163,17 @@ func (l *layout) repeated(ctx context.Context, conn *sql.Conn, line, version str
 }
 
 // Unposted is how many of a post's outcomes are not among those of its model version, task and
-// evaluation set, by their key columns.
+// evaluation set, by their key columns; or how many of its scores are not.
 func (v *View) Unposted(ctx context.Context, post *loop.PostRows, atLeast uint64) (n int, err error) {
 	p := &post.Post
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		l := spaces[p.Space]
 		if l == nil {
 			return loop.NotFound("space", "%q is not a space", p.Space)
+		}
+		if post.Kind() == loop.ScoreParts {
+			n, err = l.unscored(ctx, conn, post)
+			return err
 		}
 		var asked, there, same []string
 		var args []any

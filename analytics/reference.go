@@ -76,13 +76,21 @@ var (
 // the codes of twenty factors.
 var groupHash = sqlColumn{name: "_group", kind: "UBIGINT", part: "group", source: `hash(p."group")`, comment: "Internal: a hash of the group's name."}
 
-// outcomesTable, observationsTable, samplesTable and verdictsTable are in the schema of each space, where they
+// digestPrefix is the column by which samples are looked up, made from the part's column with their digest.
+func digestPrefix(digest string) sqlColumn {
+	return sqlColumn{name: "_digest", kind: "UBIGINT", part: digest, source: "('0x' || p." + digest + "[8:23])::UBIGINT",
+		comment: "Internal: the first 64 bits of the digest, which are found in a tenth of the time."}
+}
+
+// outcomesTable, observationsTable, scoresTable, samplesTable and verdictsTable are in the schema of each space, where they
 // have the space's own columns before these.
 var (
 	outcomesTable = sqlTable{name: string(loop.OutcomeParts), columns: append(outcomesOf(loop.OutcomeColumns), groupHash),
 		comment: "How models did: one row per evaluated example, as it was posted. Until a model version is sealed, an example that was posted again is there again."}
 	observationsTable = sqlTable{name: string(loop.ObservationParts), columns: outcomesOf(loop.ObservationColumns),
 		comment: "What deployment shows: one row per observed thing, or per combination with its count, as it was posted."}
+	scoresTable = sqlTable{name: string(loop.ScoreParts), columns: append(outcomesOf(loop.ScoreColumns), digestPrefix("sample")),
+		comment: "How useful training samples are: one row per sample and model version, with the sample's factors. Until a model version is sealed, a sample that was scored again has several rows."}
 	samplesTable = sqlTable{name: string(loop.SampleParts), comment: "The committed samples: made here, or imported.", columns: []sqlColumn{
 		{name: "digest", kind: "VARCHAR", comment: "What names the sample's bytes: sha256: and 64 hexadecimal digits."},
 		{name: "campaign", kind: "VARCHAR", comment: "The campaign that it was made for; of an imported sample, the dataset."},
@@ -100,7 +108,7 @@ var (
 		scoresColumn,
 		{name: "example", kind: "VARCHAR", optional: true, comment: "What the importer called it; NULL of one that was made here."},
 		{name: "origin", kind: "VARCHAR", optional: true, comment: "Whether an imported sample is real or synthetic; NULL of one that was made here."},
-		{name: "_digest", kind: "UBIGINT", part: "digest", source: "('0x' || p.digest[8:23])::UBIGINT", comment: "Internal: the first 64 bits of the digest, which are found in a tenth of the time."},
+		digestPrefix("digest"),
 	}}
 	verdictsTable = sqlTable{name: string(loop.VerdictParts), comment: "What gates sent back: one row per rejected attempt. The index was made again, with a fresh seed.", columns: []sqlColumn{
 		campaignColumn, roundColumn, componentColumn, indexColumn,
@@ -116,10 +124,10 @@ var (
 
 // partTables are the tables that the rows of parts go into, by the kind of part.
 var partTables = map[loop.PartKind]*sqlTable{loop.OutcomeParts: &outcomesTable, loop.SampleParts: &samplesTable, loop.VerdictParts: &verdictsTable,
-	loop.ObservationParts: &observationsTable}
+	loop.ObservationParts: &observationsTable, loop.ScoreParts: &scoresTable}
 
 // kinds are the keys of partTables, in a fixed order.
-var kinds = []loop.PartKind{loop.OutcomeParts, loop.SampleParts, loop.VerdictParts, loop.ObservationParts}
+var kinds = []loop.PartKind{loop.OutcomeParts, loop.SampleParts, loop.VerdictParts, loop.ObservationParts, loop.ScoreParts}
 
 // internalColumns end the tables that the rows of parts go into.
 var internalColumns = []sqlColumn{
@@ -229,6 +237,15 @@ var sharedTables = []sqlTable{
 		{name: "level", kind: "VARCHAR", comment: "The level."},
 		{name: "samples", kind: "DOUBLE", comment: "How many."},
 	}},
+	{name: "tilts", comment: "How sample scores moved the share of each level in the base of each tilted round.", columns: []sqlColumn{
+		campaignColumn, roundColumn,
+		{name: "models", kind: "VARCHAR[]", comment: "The model versions whose scores were used, as LINE@VERSION: their rows are in the table scores."},
+		{name: "stratum", kind: "VARCHAR", comment: "Where the shares hold: everything, or one level of the stratifying factor, such as digit=4."},
+		{name: "factor", kind: "VARCHAR", comment: "The factor."},
+		{name: "level", kind: "VARCHAR", comment: "The level."},
+		{name: "untilted", kind: "DOUBLE", comment: "Its share without the tilt, before constraints."},
+		{name: "tilted", kind: "DOUBLE", comment: "Its share with the tilt, before constraints."},
+	}},
 	{name: "evidence_models", comment: "Whose outcomes each round's evidence counts.", columns: []sqlColumn{
 		campaignColumn, roundColumn,
 		{name: "model_line", kind: "VARCHAR", comment: "The model's line."},
@@ -258,7 +275,7 @@ var sharedTables = []sqlTable{
 	}},
 	{name: "parts", comment: "The objects of the lake that the rows of all spaces were read from.", columns: []sqlColumn{
 		{name: "reference", kind: "UBIGINT", comment: "The sequence of the change that added the part."},
-		{name: "kind", kind: "VARCHAR", comment: "Whose rows it has: outcomes, samples or verdicts."},
+		{name: "kind", kind: "VARCHAR", comment: "Whose rows it has: outcomes, samples, verdicts, observations or scores."},
 		{name: "space", kind: "VARCHAR", comment: "The space of the rows."},
 		{name: "key", kind: "VARCHAR", comment: "The object's name in the lake."},
 		{name: "digest", kind: "VARCHAR", comment: "The digest of its bytes."},

@@ -3,6 +3,7 @@
 package analytics
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/binary"
@@ -143,7 +144,10 @@ func committedBatch(b arrow.RecordBatch, domain loop.Domain, each func(loop.Comm
 func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error) {
 	resolved := make(map[loop.Digest]loop.Resolved, len(digests))
 	set, version, _ := strings.Cut(evalSet, "@")
-	campaign := loop.EvaluatedCampaign(evalSet)
+	campaign, order := loop.EvaluatedCampaign(evalSet), `s.campaign = ? DESC, `
+	if campaign == "" { // the set may be a campaign's training samples
+		order += `s.split = 'train' AND (s.campaign = ` + literal(set) + ` OR ` + strconv.FormatBool(evalSet == loop.AnyTrainingSet) + `) DESC, `
+	}
 	look := func(among string, args ...any) error {
 		left := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool { _, ok := resolved[d]; return ok })
 		if len(left) == 0 {
@@ -151,7 +155,7 @@ func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loo
 		}
 		found := make(map[loop.Digest]loop.Resolved, len(left))
 		err := v.resolve(ctx, space, `FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest) q JOIN (SELECT * FROM %s`+among+`) s ON s.digest = q.digest`,
-			`s.campaign = ? DESC, `, slices.Concat([]any{texts(left)}, args, []any{campaign}), func(one *loop.Resolved) {
+			order, slices.Concat([]any{texts(left)}, args, []any{cmp.Or(campaign, set)}), func(one *loop.Resolved) {
 				if _, ok := found[one.Digest]; !ok {
 					found[one.Digest] = *one
 				}
@@ -162,7 +166,7 @@ func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loo
 	// Among the samples of one round a thousand are found in 0.06 s, whatever else there is;
 	// among ten million, in a second.
 	if round, err := strconv.Atoi(version); err == nil {
-		if err := look(` WHERE round = ? AND (campaign = ? AND example IS NOT NULL OR campaign = ? AND split = 'evaluation')`, round, set, campaign); err != nil {
+		if err := look(` WHERE round = ? AND (campaign = ? AND (example IS NOT NULL OR split = 'train') OR campaign = ? AND split = 'evaluation')`, round, set, campaign); err != nil {
 			return nil, fmt.Errorf("resolve: %w", err)
 		}
 	}

@@ -419,6 +419,16 @@ func (c *Client) PostOutcomes(ctx context.Context, o OutcomesOptions, body io.Re
 	return c.postRows(ctx, "/v1/outcomes", query, o.Key, o.Run != "", o.ContentType, body)
 }
 
+// PostScores posts the scores of training samples, rows of [ScoreRow], and returns when they are
+// durable. It reads the body as PostOutcomes does. Task, EvalSet and ObservedBy do not apply.
+func (c *Client) PostScores(ctx context.Context, o OutcomesOptions, body io.Reader) (Posted, error) {
+	query := url.Values{"space": {o.Space}, "model": {o.Model}}
+	if o.Run != "" {
+		query.Set("run", o.Run)
+	}
+	return c.postRows(ctx, "/v1/scores", query, o.Key, o.Run != "", o.ContentType, body)
+}
+
 // ObservationsOptions says what all rows of a post of observations share. Space is required.
 type ObservationsOptions struct {
 	Space  string

@@ -166,7 +166,14 @@ type Withdrawn struct {
 
 // Why answers GET /v1/samples/DIGEST/why.
 type Why struct {
-	Made []Made `json:"made" doc:"Equal bytes may have been made more than once"`
+	Made   []Made        `json:"made" doc:"Equal bytes may have been made more than once"`
+	Scores []SampleScore `json:"scores,omitempty" doc:"What model versions scored the sample; the latest 20"`
+}
+
+// SampleScore is the score that a model version gave to a sample.
+type SampleScore struct {
+	Model string  `json:"model" example:"detector@7"`
+	Score float64 `json:"score"`
 }
 
 // Made is a committed sample, with what led to it and what came of it.
@@ -180,6 +187,7 @@ type Made struct {
 	Sentence    string   `json:"sentence,omitempty" doc:"Why"`
 	Rows        int64    `json:"evidence_rows" doc:"Outcomes by which the round was decided"`
 	LearnedFrom []string `json:"learned_from,omitempty" doc:"The model versions that these are of"`
+	TiltedBy    []string `json:"tilted_by,omitempty" doc:"The model versions whose sample scores tilted the distribution that it was drawn from"`
 	Policy      string   `json:"policy,omitempty"`
 	Generator   string   `json:"generator,omitempty"`
 	Withdrawn   string   `json:"withdrawn,omitempty" doc:"Set where it was imported and is withdrawn: the reasons that were given for samples of its dataset"`

@@ -2,7 +2,7 @@ package api
 
 // Seal is the body of POST /v1/models/LINE/VERSION/seal.
 type Seal struct {
-	Rows int64 `json:"rows" minimum:"0" doc:"How many rows were posted of this model version, over all posts; with ranks: by this rank. An example that was posted again, as by a job that was started again, counts once"`
+	Rows int64 `json:"rows" minimum:"0" doc:"How many outcomes (not scores) were posted of this model version, over all posts; with ranks: by this rank. An example that was posted again, as by a job that was started again, counts once"`
 	// Ranks, Rank and Job are of one process of a distributed job that does not know what
 	// the others have posted: the last of them seals the version.
 	Ranks int    `json:"ranks,omitempty" minimum:"1" maximum:"65536" doc:"How many processes post outcomes of this version: it is sealed when all of them have said so, or every example of its evaluation sets is there"`
@@ -21,6 +21,7 @@ type Model struct {
 	ModelLine string `json:"model_line" example:"detector"`
 	Version   string `json:"version" example:"7"`
 	Rows      int64  `json:"rows" doc:"How many outcome rows count"`
+	Scores    int64  `json:"scores,omitempty" doc:"How many sample scores count"`
 	Sealed    bool   `json:"sealed"`
 	Sequence  uint64 `json:"sequence,omitempty" doc:"The change that sealed it, or the latest post"`
 	Partial   string `json:"partial,omitempty" doc:"The evaluation sets of which it was judged on some examples alone, with their numbers"`

@@ -39,6 +39,7 @@ type OutcomeRow struct {
 	// Metrics maps a metric of the post's task to its value; each becomes a member
 	// of the row. Null and missing are the same: not measured.
 	Metrics map[string]float64 `json:"-"`
+	Unseen  bool               `json:"unseen,omitempty"`
 	Loss    *float64           `json:"loss,omitempty"`
 	Origin  string             `json:"origin,omitempty" enum:"real,synthetic"`
 	URI     string             `json:"uri,omitempty" maxLength:"2048" example:"s3://field/3/a17.png"`
@@ -71,4 +72,11 @@ type ObservationRow struct {
 	Count    *int64         `json:"count,omitempty" minimum:"0"`
 	// ObservedAt is a day or a time, where the window of the post does not say when it was seen.
 	ObservedAt string `json:"observed_at,omitempty" example:"2026-12-01T08:00:00Z"`
+}
+
+// ScoreRow is one line of an NDJSON post of sample scores. [loop.ScoreColumns] describes its fields.
+type ScoreRow struct {
+	Sample  string  `json:"sample"`
+	Example string  `json:"example,omitempty"`
+	Score   float64 `json:"score"`
 }

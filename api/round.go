@@ -41,7 +41,9 @@ type Decision struct {
 	KL            float64      `json:"kl" doc:"The divergence from the previous round's mixture, in nats"`
 	Effective     float64      `json:"effective,omitempty" doc:"How many samples of deployment a training sample is worth, by importance weights: 0 to 1"`
 	Components    []Component  `json:"components"`
-	Base          []Marginal   `json:"base,omitempty" doc:"What the base draws each factor from"`
+	Base          []Marginal   `json:"base,omitempty" doc:"What the base draws each factor from, before any tilt"`
+	Tilt          *Tilt        `json:"tilt,omitempty" doc:"How sample scores reweight the base; if scores were posted and this is missing, the notes say why"`
+	Twins         []Twin       `json:"twins,omitempty" doc:"The slices that fail on real examples, beside synthetic samples of the same slices"`
 	Memory        []Memory     `json:"memory,omitempty" doc:"The slices that damping remembers"`
 	Notes         []string     `json:"notes,omitempty" doc:"What was not boosted, and why"`
 	Moved         []TargetMove `json:"moved,omitempty" doc:"The shares of the target that are others than in the round before, by more than half a point"`
@@ -56,6 +58,7 @@ type CanaryArm struct {
 	Quota         uint64   `json:"quota" doc:"How many training samples that is"`
 	Step          float64  `json:"step"`
 	KL            float64  `json:"kl" doc:"The divergence from the arm's last mixture, in nats; from the stable arm's where it is new"`
+	Tilt          *Tilt    `json:"tilt,omitempty"`
 	Memory        []Memory `json:"memory,omitempty"`
 	Notes         []string `json:"notes,omitempty"`
 }
@@ -71,6 +74,7 @@ type Component struct {
 	Share    float64           `json:"share" doc:"Of the domain's mixture"`
 	Quota    uint64            `json:"quota"`
 	Rows     int               `json:"rows,omitempty" doc:"Of the coverage: how many combinations of levels it has a sample of each"`
+	Replay   bool              `json:"replay,omitempty" doc:"Its samples are drawn near real examples that the model failed"`
 	Source   string            `json:"source,omitempty" enum:"target,mixture,probe,pinned" doc:"What an evaluation component was drawn from"`
 	Canary   bool              `json:"canary,omitempty" doc:"It is of the canary's arm"`
 	Accepted float64           `json:"accepted,omitempty" doc:"The part of its draws that the space's constraints leave, exactly; missing where there are none"`
@@ -101,6 +105,9 @@ type MarginalLevel struct {
 	Target float64 `json:"target"`
 }
 
+// ReplayName is the name of the components that replay failures on real examples.
+const ReplayName = "replay of real failures"
+
 // whole is the sum of the shares of a domain's components, and of a marginal.
 const whole = 1 << 32
 
@@ -121,9 +128,11 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		out := Component{
 			Domain: c.Domain.String(), Number: c.Number, Name: space.Describe(c.Fixed()), Over: string(c.Over),
 			Slice: space.Names(c.Slice), Share: float64(c.Share) / whole, Quota: c.Quota,
-			Source: string(c.Source), Reason: c.Reason, Rows: len(c.Cover), Canary: c.Canary,
+			Source: string(c.Source), Reason: c.Reason, Canary: c.Canary, Replay: c.Replay,
 		}
-		if out.Rows > 0 {
+		if c.Replay {
+			out.Name = ReplayName
+		} else if out.Rows = len(c.Cover); out.Rows > 0 {
 			out.Name = "coverage"
 		}
 		if sampler != nil {
@@ -147,9 +156,11 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		d.Base = append(d.Base, m)
 	}
 	d.Memory = memory(space, round.Memory.Slices)
+	d.Tilt, d.Twins = newTilt(space, round), newTwins(space, round.Twins)
 	if k := round.Canary; k != nil {
 		d.Canary = &CanaryArm{PolicyVersion: k.PolicyVersion, Strategy: k.Strategy, Share: float64(k.Share) / loop.MicroUnits,
-			Quota: round.Arm(true).Quota(loop.Train), Step: k.Step, KL: k.KL, Memory: memory(space, k.Memory.Slices), Notes: k.Notes}
+			Quota: round.Arm(true).Quota(loop.Train), Step: k.Step, KL: k.KL, Memory: memory(space, k.Memory.Slices), Notes: k.Notes,
+			Tilt: newTilt(space, round.Arm(true))}
 	}
 	return d
 }

@@ -198,6 +198,8 @@ func newYield(space *loop.Space, y *loop.Yield) *Yield {
 		switch {
 		case s.Cover:
 			name = "coverage"
+		case s.Replay:
+			name = ReplayName
 		case s.Over == loop.OverCurriculum:
 			name += " (curriculum)"
 		}

@@ -222,10 +222,10 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 		if err := d.Read(sequence); err != nil {
 			return nil, err
 		}
-		if read.Len() > 0 {
+		if !read.Empty() {
 			evidence = &read
 		}
-		if read.Len() > 0 && how.epoch > 0 {
+		if !read.Empty() && how.epoch > 0 {
 			encoded := read.Encode()
 			digest = sha256.Sum256(encoded)
 			put.Go(func() error { // while the round is decided

@@ -11,9 +11,12 @@ import (
 	"hone/loop"
 )
 
-// Append proposes a part of outcomes or observations. It is package ingest's Log.
+// Append proposes a part of outcomes, observations or scores. It is package ingest's Log.
 func (c *Coordinator) Append(ctx context.Context, posts []loop.PostRows, object loop.Object) ([]loop.Receipt, error) {
-	command := state.Append{Part: object, Observed: len(posts) > 0 && posts[0].Kind() == loop.ObservationParts}
+	command := state.Append{Part: object}
+	if len(posts) > 0 {
+		command.Observed, command.Scored = posts[0].Kind() == loop.ObservationParts, posts[0].Kind() == loop.ScoreParts
+	}
 	first := uint32(0)
 	for _, p := range posts {
 		command.Posts = append(command.Posts, state.Posted{Post: p.Post, FirstRow: first, Rows: uint32(len(p.Rows))})

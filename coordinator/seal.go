@@ -64,14 +64,19 @@ func (c *Coordinator) trySeal(ctx context.Context, in *Sealing, version func() s
 	repeated := repeated(&posted)
 	if in.Ranks > 1 {
 		var err error
-		if rows, err = together(&v, v.Rows-repeated, objects(posted.Sets), complete(&posted, sizes)); err != nil || rows == waits {
+		if rows, err = together(&v, v.Rows-repeated, objects(posted.Sets), complete(&posted, sizes) && c.allScored(&v, posted.Scores)); err != nil || rows == waits {
 			return v, err
 		}
 	}
 	seal := &state.SealModel{Line: in.Line, Version: in.Version, Rows: rows}
 	again := repeated > 0 && rows != v.Rows && rows == v.Rows-repeated
 	if again {
-		if err := c.void(ctx, in, posted.Repeated); err != nil {
+		if err := c.void(ctx, in, posted.Repeated, false); err != nil {
+			return state.ModelVersion{}, err
+		}
+	}
+	if len(posted.RepeatedScores) > 0 {
+		if err := c.void(ctx, in, posted.RepeatedScores, true); err != nil {
 			return state.ModelVersion{}, err
 		}
 	}
@@ -101,9 +106,9 @@ func repeated(posted *loop.Posted) (n uint64) {
 	return n
 }
 
-// void takes the rows that were posted again out of the counts and the views.
-func (c *Coordinator) void(ctx context.Context, in *Sealing, rows []loop.Void) error {
-	command := &state.VoidOutcomes{Line: in.Line, Version: in.Version}
+// void takes the outcomes or scores that were posted again out of the counts and the views.
+func (c *Coordinator) void(ctx context.Context, in *Sealing, rows []loop.Void, scores bool) error {
+	command := &state.VoidOutcomes{Line: in.Line, Version: in.Version, Scores: scores}
 	for i := range rows {
 		indices := make([]uint64, len(rows[i].Rows))
 		for k, row := range rows[i].Rows {
@@ -158,7 +163,9 @@ func (c *Coordinator) sizes(sets []loop.PostedSet) []int64 {
 		for i := range sets {
 			name, text, _ := strings.Cut(sets[i].EvalSet, "@")
 			version, err := strconv.Atoi(text)
-			if d, ok := s.Dataset(name, version); ok && err == nil && version > 0 {
+			d, ok := s.Dataset(name, version)
+			unseen := sets[i].Mixture && d.Campaign == name // only the newest samples of a training set can be
+			if ok && err == nil && version > 0 && !unseen {
 				sizes[i] = int64(d.Samples)
 			}
 		}
@@ -174,6 +181,19 @@ func complete(posted *loop.Posted, sizes []int64) bool {
 		}
 	}
 	return len(sizes) > 0
+}
+
+// allScored reports whether no other rank can be about to post scores of a version: it has none,
+// or one for each sample that it was trained on.
+func (c *Coordinator) allScored(v *state.ModelVersion, scores int64) bool {
+	trained := uint64(0)
+	c.node.View(func(s *state.State) {
+		for _, name := range v.TrainedOn {
+			d, _ := s.Dataset(name.Name, name.Version)
+			trained = max(trained, d.Samples)
+		}
+	})
+	return scores == 0 || trained > 0 && uint64(scores) >= trained
 }
 
 // partial returns the sets of which examples are missing. With again, each example counts once.

@@ -14,40 +14,58 @@ import (
 	"hone/loop"
 )
 
-// Withdrawn are those of the digests whose samples were revoked after the evaluation set was
-// published. It still holds them (C13), so whoever evaluates it posts their outcomes, too: these
-// are taken and counted like others, and as nothing is known of what they show, nothing is
-// learned from them.
-func Withdrawn(ctx context.Context, n *replica.Node, open func(ctx context.Context, key string) (io.ReadCloser, int64, error), space, evalSet string, digests []loop.Digest) (_ map[loop.Digest]loop.Resolved, err error) {
-	name, text, _ := strings.Cut(evalSet, "@")
-	version, _ := strconv.Atoi(text) // 0 is the latest
-	var set state.DatasetVersion
+// Withdrawn are those of the digests whose samples were withdrawn after the evaluation set was
+// published; loop.AnyTrainingSet stands for every dataset version. The set still holds them (C13),
+// so a job that reads it posts their outcomes or scores too. These are stored like others, and
+// teach nothing: the scenario of a withdrawn sample is unknown.
+func Withdrawn(ctx context.Context, n *replica.Node, open func(ctx context.Context, key string) (io.ReadCloser, int64, error), space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error) {
+	var sets []state.DatasetVersion
 	var latest state.SpaceVersion
 	n.View(func(s *state.State) {
-		set, _ = s.Dataset(name, max(version, 0))
 		latest, _ = s.Space(space, 0)
+		if evalSet == loop.AnyTrainingSet {
+			for _, name := range s.Datasets() {
+				sets = append(sets, s.DatasetVersions(name)...)
+			}
+			return
+		}
+		name, text, _ := strings.Cut(evalSet, "@")
+		version, _ := strconv.Atoi(text) // 0 is the latest
+		set, _ := s.Dataset(name, max(version, 0))
+		sets = append(sets, set)
 	})
-	if len(digests) == 0 || set.Revoked() == 0 || latest.Space == nil {
+	if latest.Space == nil {
 		return nil, nil
 	}
-	manifest, _, err := open(ctx, set.Manifest.Key)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, manifest.Close()) }()
 	codes := slices.Repeat([]loop.Code{loop.Unknown}, len(latest.Space.Factors))
 	asked, found := make(map[loop.Digest]bool, len(digests)), make(map[loop.Digest]loop.Resolved)
 	for _, d := range digests {
 		asked[d] = true
 	}
-	for row, err := range api.DecodeManifest(manifest) {
+	search := func(set *state.DatasetVersion) (err error) {
+		manifest, _, err := open(ctx, set.Manifest.Key)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if asked[row.Digest] {
-			domain, _ := loop.ParseDomain(row.Split)
-			found[row.Digest] = loop.Resolved{SpaceVersion: latest.Space.Version, Digest: row.Digest, Domain: domain, Weight: row.Weight,
-				Scenario: loop.Scenario{Codes: codes, Fractions: make([]uint32, len(codes))}}
+		defer func() { err = errors.Join(err, manifest.Close()) }()
+		for row, err := range api.DecodeManifest(manifest) {
+			if err != nil {
+				return err
+			}
+			if asked[row.Digest] {
+				domain, _ := loop.ParseDomain(row.Split)
+				found[row.Digest] = loop.Resolved{SpaceVersion: latest.Space.Version, Digest: row.Digest, Domain: domain, Weight: row.Weight,
+					Scenario: loop.Scenario{Codes: codes, Fractions: make([]uint32, len(codes))}, Withdrawn: true}
+			}
+		}
+		return nil
+	}
+	for i := len(sets) - 1; i >= 0 && len(found) < len(asked); i-- {
+		if sets[i].Revoked() == 0 {
+			continue
+		}
+		if err := search(&sets[i]); err != nil {
+			return nil, err
 		}
 	}
 	return found, nil

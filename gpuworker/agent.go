@@ -196,7 +196,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 // hello is what the agent says of itself. The caller holds the lock, or is the
 // only one who knows the agent.
 func (a *Agent) hello(instance string) *hello {
-	h := &hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory}
+	h := &hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, Tilts: true}
 	if a.o.Pool != (loop.Pool{}) {
 		of := pool(a.o.Pool)
 		h.Pool = &of

@@ -79,6 +79,8 @@ type hello struct {
 	Memory int64 `cbor:"10,keyasint,omitempty"`
 	// Paces are how fast it has made samples before.
 	Paces loop.Paces `cbor:"11,keyasint,omitempty"`
+	// Tilts says that the worker draws tilted rounds. Older builds would ignore the tilt.
+	Tilts bool `cbor:"12,keyasint,omitempty"`
 }
 
 type pool struct {
@@ -279,7 +281,7 @@ func checkGenerator(g loop.Generator) error {
 
 // worker checks a hello.
 func (h *hello) worker() (loop.Worker, error) {
-	w := loop.Worker{Name: h.Name, Process: h.Process, Slots: h.Slots, Type: h.Type, Memory: max(0, h.Memory)}
+	w := loop.Worker{Name: h.Name, Process: h.Process, Slots: h.Slots, Type: h.Type, Memory: max(0, h.Memory), Tilts: h.Tilts}
 	switch {
 	case !loop.ValidName(h.Name):
 		return w, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a worker's name", clip(h.Name)),

@@ -126,6 +126,13 @@ func (t *binding) column(name string) (c column, known bool) {
 func (t *binding) complete(truths string) bool {
 	b := t.b
 	switch {
+	case b.scored:
+		for _, name := range []string{sampleColumn, scoreColumn} {
+			if !t.seen[name] {
+				t.wrong(name, "missing (scores have the columns sample and score)")
+			}
+		}
+		return !t.broken
 	case b.observed != nil:
 	case t.seen[correctColumn] || t.judged:
 	case len(b.scale.fatal) > 0:

@@ -29,7 +29,7 @@ type answer struct {
 }
 
 // committer writes posts that arrive together as one part, and adds them to the log as one entry.
-// Each version of a space has a lane for outcomes and one for observations, which commits one group of posts at a time: those that
+// Each version of a space has a lane for each kind of row, which commits one group of posts at a time: those that
 // arrive until the next may begin are that group, so groups grow with the load.
 type committer struct {
 	parts    Parts

@@ -1,4 +1,5 @@
-// Package ingest takes outcomes in over HTTP, and observations: what deployment shows.
+// Package ingest takes outcomes in over HTTP, as well as observations (what deployment shows) and
+// the scores of training samples.
 //
 //	POST /v1/outcomes ─▶ decode ─▶ validate ─▶ resolve samples ─┐   one post each
 //	                                                            ▼
@@ -35,7 +36,7 @@
 // # What counts once
 //
 // Observations take the same way, but name no model and no sample. Of them an equal post under
-// an equal key counts once, and the window that a source names is a key. All else is of outcomes:
+// an equal key counts once, and the window that a source names is a key. All else is of outcomes and scores:
 //
 // An equal post under an equal key, at once (C22). An example that was posted in another
 // post, as by a job that was killed and started again, whose order, batches or model may

@@ -17,7 +17,8 @@ type Spaces interface {
 // Samples knows committed samples: all that were committed before the call, for a
 // digest that is not in the answer is one that its poster made up. A view that
 // lags must catch up first. Where samples have the same bytes, the one that
-// belongs to the eval set answers, and otherwise always the same one.
+// belongs to the eval set answers, and otherwise always the same one. With
+// loop.AnyTrainingSet as the eval set, a training sample answers if there is one.
 type Samples interface {
 	Resolve(ctx context.Context, space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error)
 	// Examples looks samples of an imported eval set up by their examples; imported

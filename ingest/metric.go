@@ -109,6 +109,9 @@ func (s *scale) keep(metrics []float64) []float64 {
 // suggests one of the known names where that is spelled alike.
 func (b *builder) unknownColumn(name string, known []string, things ...string) string {
 	s := &b.scale
+	if b.scored {
+		return quote(name) + " is not a column of scores (sample, score, and optionally example)"
+	}
 	if other, ok := s.others[name]; ok {
 		return fmt.Sprintf("%s is a metric of task %q, and the rows are of task %q", quote(name), other, s.task)
 	}

@@ -55,16 +55,11 @@ func (in *Ingest) registerObservations(server huma.API, parameter func(name, des
 			parameter("from", "When the observing began: a day, or a time with its zone. Defaults to until", "2026-12-01", false),
 			parameter("until", "When it ended; a day is included. Defaults to now", "2026-12-07", false),
 			weight,
-			{Name: "Idempotency-Key", In: "header", Description: "The same key with the same body counts once, however often it is sent; with another body it is refused. " +
-				"Keys are kept per space and source", Schema: &huma.Schema{Type: huma.TypeString, MaxLength: new(maxKey)}},
+			keyParameter("space and source"),
 			encodingParameter(),
 		},
 		RequestBody: in.requestBody(row, `{"scenario":{"light":"low","pose":null},"count":812}`, "light,pose,count\nlow,,812\n"),
-		Responses: map[string]*huma.Response{
-			"200": {Description: "The rows count, or counted before", Content: map[string]*huma.MediaType{
-				"application/json": {Schema: schemas.Schema(reflect.TypeFor[api.Posted](), true, "Posted")},
-			}},
-		},
+		Responses:   postedResponse(schemas),
 	}, in.observations)
 }
 

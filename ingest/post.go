@@ -24,8 +24,9 @@ const (
 // ownKeys start the keys that ingest assigns; no poster may choose one.
 const ownKeys = "hone:"
 
-// readPost reads what all rows of a post share from its query and headers.
-func readPost(c huma.Context) (*loop.Post, *api.Problem) {
+// readPost reads what all rows of a post share from its query and headers. known are the
+// parameters of its route.
+func readPost(c huma.Context, known ...string) (*loop.Post, *api.Problem) {
 	wrong := &mistakes{limit: 20}
 	query := func(name string) string { return c.Query(name) }
 	post := &loop.Post{
@@ -50,7 +51,7 @@ func readPost(c huma.Context) (*loop.Post, *api.Problem) {
 	if by := query("observed_by"); len(by) > maxName || !printable(by) {
 		wrong.add("query.observed_by", by, "an observer is named by at most %d bytes of printable text", maxName)
 	}
-	unknownParameters(c, wrong, "space", "model", "task", "eval_set", "run", "observed_by")
+	unknownParameters(c, wrong, known...)
 	if p := wrong.problem(); p != nil {
 		return nil, p
 	}

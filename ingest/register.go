@@ -23,7 +23,7 @@ import (
 // Path is where outcomes are posted.
 const Path = "/v1/outcomes"
 
-// Register adds POST /v1/outcomes to a server and its OpenAPI. The body is read
+// Register adds the routes of outcomes, observations and scores to a server and its OpenAPI. The body is read
 // as a stream, which huma's typed operations cannot do, so the operation is
 // described by hand and served through the adapter.
 func (in *Ingest) Register(server huma.API) {
@@ -62,20 +62,16 @@ func (in *Ingest) Register(server huma.API) {
 			parameter("eval_set", "What the rows were drawn from, NAME or NAME@VERSION", "field@3", false),
 			parameter("run", "The training or evaluation job. With it, and without a key, an equal body is a duplicate", "job-5512", false),
 			parameter("observed_by", "Who saw the real examples, where these are a fair sample of deployment: they count as observations, too, once for all models", "field-test", false),
-			{Name: "Idempotency-Key", In: "header", Description: "The same key with the same body counts once, however often it is sent; with another body it is refused. " +
-				"Keys are kept per space, model and run", Schema: &huma.Schema{Type: huma.TypeString, MaxLength: new(maxKey)}},
+			keyParameter("space, model and run"),
 			encodingParameter(),
 		},
 		RequestBody: in.requestBody(row, `{"example":"a17","group":"clip3","scenario":{"light":"low","pose":null},"correct":false,"loss":1.2,"origin":"real","uri":"s3://field/3/a17.png"}`,
 			"example,group,light,correct\na17,clip3,low,false\n"),
-		Responses: map[string]*huma.Response{
-			"200": {Description: "The rows count, or counted before", Content: map[string]*huma.MediaType{
-				"application/json": {Schema: schemas.Schema(reflect.TypeFor[api.Posted](), true, "Posted")},
-			}},
-		},
+		Responses: postedResponse(schemas),
 	}
 	in.add(server, op, in.outcomes)
 	in.registerObservations(server, parameter)
+	in.registerScores(server, parameter)
 }
 
 // requestBody describes the encodings of rows, with a row as NDJSON and as CSV.
@@ -91,6 +87,20 @@ func (in *Ingest) requestBody(row *huma.Schema, line, table string) *huma.Reques
 			api.Arrow:   {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}},
 			api.Parquet: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}},
 		},
+	}
+}
+
+// keyParameter describes the Idempotency-Key of a route whose keys have that scope.
+func keyParameter(scope string) *huma.Param {
+	return &huma.Param{Name: "Idempotency-Key", In: "header", Description: "The same key with the same body counts once, however often it is sent; with another body it is refused. " +
+		"Keys are kept per " + scope, Schema: &huma.Schema{Type: huma.TypeString, MaxLength: new(maxKey)}}
+}
+
+func postedResponse(schemas huma.Registry) map[string]*huma.Response {
+	return map[string]*huma.Response{
+		"200": {Description: "The rows count, or counted before", Content: map[string]*huma.MediaType{
+			"application/json": {Schema: schemas.Schema(reflect.TypeFor[api.Posted](), true, "Posted")},
+		}},
 	}
 }
 
@@ -133,7 +143,7 @@ func (in *Ingest) serve(c huma.Context, take func(huma.Context) (*api.Posted, er
 
 // outcomes takes one post of outcomes.
 func (in *Ingest) outcomes(c huma.Context) (*api.Posted, error) {
-	post, problem := readPost(c)
+	post, problem := readPost(c, "space", "model", "task", "eval_set", "run", "observed_by")
 	if problem != nil {
 		return nil, problem
 	}

@@ -33,6 +33,7 @@ const (
 var (
 	sampleAt  = placeOf(loop.OutcomeColumns, sampleColumn)
 	correctAt = placeOf(loop.OutcomeColumns, correctColumn)
+	unseenAt  = placeOf(loop.OutcomeColumns, "unseen")
 	factorAt  = placeOf(loop.ObservationColumns, factorColumn)
 	levelAt   = placeOf(loop.ObservationColumns, levelColumn)
 	countAt   = placeOf(loop.ObservationColumns, countColumn)
@@ -68,10 +69,12 @@ type draft struct {
 // draft, so that a row means the same in either encoding.
 type builder struct {
 	space *loop.Space
-	// columns are those of outcomes, or of observations.
+	// columns are those of outcomes, observations or scores.
 	columns []loop.OutcomeColumn
 	// observed is what all rows of a post of observations share; nil for outcomes.
 	observed *loop.Observation
+	// scored says that the rows are sample scores.
+	scored bool
 	// observer is who has seen the examples of a post of outcomes, where these are a fair sample of
 	// deployment.
 	observer string
@@ -312,6 +315,10 @@ func (b *builder) end() {
 		b.endObservation()
 		return
 	}
+	if b.scored {
+		b.endScore()
+		return
+	}
 	d := &b.draft
 	out := &d.out
 	out.Source = loop.SourceTarget
@@ -334,7 +341,7 @@ func (b *builder) end() {
 	}
 	b.checkTexts()
 	b.judge()
-	out.Correct = d.said[correctAt].Truth
+	out.Correct, out.Unseen = d.said[correctAt].Truth, d.said[unseenAt].Truth
 	for i := range d.said {
 		if !d.said[i].Known || !b.isNumeric(i) {
 			continue

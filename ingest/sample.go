@@ -23,8 +23,12 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 			digests = append(digests, d)
 		}
 		slices.SortFunc(digests, func(a, b loop.Digest) int { return slices.Compare(a[:], b[:]) })
+		set := evalSet
+		if b.scored {
+			set = loop.AnyTrainingSet
+		}
 		var err error
-		if known, err = in.Samples.Resolve(ctx, b.space.Name, evalSet, digests); err != nil {
+		if known, err = in.Samples.Resolve(ctx, b.space.Name, set, digests); err != nil {
 			return err
 		}
 	}
@@ -73,6 +77,9 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 			continue
 		case !ok:
 			b.mistake(sampleColumn, out.Sample.String(), "no committed sample of space %q has this digest", b.space.Name)
+			continue
+		case b.scored:
+			b.settleScore(out, &r)
 			continue
 		}
 		b.settle(out, &r)
@@ -132,4 +139,7 @@ func (b *builder) settle(out *loop.Outcome, r *loop.Resolved) {
 		out.Example, out.Sample = r.Example, r.Digest
 	}
 	out.Values, out.Source, out.Origin, out.Weight = values, r.Source, origin, r.Weight
+	if out.Unseen && r.Domain == loop.Train && !r.Withdrawn {
+		out.Source = loop.SourceMixture
+	}
 }

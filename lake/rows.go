@@ -42,17 +42,9 @@ func verdictFields(space *loop.Space, timed bool) ([]field, error) {
 	return withFactors(fields, space)
 }
 
-// postedColumns are those of what is posted: outcomes or observations.
-func postedColumns(kind loop.PartKind) []loop.OutcomeColumn {
-	if kind == loop.ObservationParts {
-		return loop.ObservationColumns
-	}
-	return loop.OutcomeColumns
-}
-
 func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
 	var fields, metrics []field
-	list := postedColumns(kind)
+	list := loop.PostedColumns(kind)
 	for i := range list {
 		c := &list[i]
 		if c.Said {
@@ -199,10 +191,10 @@ func (l *Lake) WriteVerdicts(ctx context.Context, epoch uint64, space *loop.Spac
 	return object, nil
 }
 
-// WriteOutcomes puts a part of outcomes or of observations, post after post, each in the order
+// WriteOutcomes puts a part of outcomes, observations or scores, post after post, each in the order
 // of its body; the first row of a post is the number of rows before it. The columns are
 // loop.OutcomeColumns, then the factors', then one per metric of the space, which is null where
-// none was posted; or loop.ObservationColumns, then the factors'.
+// none was posted; or loop.ObservationColumns or loop.ScoreColumns, then the factors'.
 func (l *Lake) WriteOutcomes(ctx context.Context, epoch uint64, space *loop.Space, posts []loop.PostRows) (loop.Object, error) {
 	kind := loop.OutcomeParts
 	for i := range posts {
@@ -210,7 +202,7 @@ func (l *Lake) WriteOutcomes(ctx context.Context, epoch uint64, space *loop.Spac
 			kind = posts[i].Kind()
 		}
 	}
-	list := postedColumns(kind)
+	list := loop.PostedColumns(kind)
 	fields, err := postedFields(space, kind)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write outcomes: %w", err)
@@ -226,8 +218,8 @@ func (l *Lake) WriteOutcomes(ctx context.Context, epoch uint64, space *loop.Spac
 			post++
 		}
 		p, r := &posts[post].Post, &posts[post].Rows[i-first]
-		if (r.Observed != nil) != (kind == loop.ObservationParts) {
-			return &loop.Error{Field: "posts", Problem: "outcomes and observations in one part"}
+		if r.Kind() != kind {
+			return &loop.Error{Field: "posts", Problem: "rows of different kinds in one part"}
 		}
 		c.posted(list, p, r)
 		err := c.factors(space, r.Scenario, func(f int) (float64, bool) {
@@ -239,7 +231,7 @@ func (l *Lake) WriteOutcomes(ctx context.Context, epoch uint64, space *loop.Spac
 		if err != nil {
 			return err
 		}
-		if kind == loop.ObservationParts {
+		if kind != loop.OutcomeParts {
 			return nil
 		}
 		return c.metrics(metrics, r.Metrics)

@@ -86,6 +86,7 @@ func apart(parts []loop.Part) (lists [][]loop.Part) {
 // shown are the columns as SQL knows them elsewhere.
 var shown = map[loop.PartKind]string{
 	loop.SampleParts: " RENAME (domain AS split)", loop.VerdictParts: " RENAME (domain AS split)",
+	loop.ScoreParts:   " RENAME (_score AS score)",
 	loop.OutcomeParts: fmt.Sprintf(" REPLACE (loss / %d AS loss)", int64(loop.MicroUnits)),
 }
 

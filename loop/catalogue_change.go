@@ -10,6 +10,8 @@ const (
 	OutcomeParts PartKind = "outcomes"
 	// ObservationParts have what deployment showed.
 	ObservationParts PartKind = "observations"
+	// ScoreParts have the scores of training samples.
+	ScoreParts PartKind = "scores"
 )
 
 // Change is one entry of the replicated catalogue. A view applies all of them in order,
@@ -142,6 +144,8 @@ type EvidenceQuery struct {
 	// Timed asks for Made.Millis too. That depends on who worked and when, so a campaign
 	// that is run again may decide otherwise.
 	Timed bool
+	// Scores asks for Evidence.Scores too.
+	Scores bool
 }
 
 // Sliced says which slice the samples of a round's component belong to.

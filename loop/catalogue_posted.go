@@ -7,6 +7,10 @@ type Posted struct {
 	// Repeated are the rows that a later one stands in for, of what was posted again,
 	// ascending by reference and row.
 	Repeated []Void
+	// Scores counts the sample scores, each once. RepeatedScores is to them what Repeated is
+	// to outcomes.
+	Scores         int64
+	RepeatedScores []Void
 }
 
 // PostedSet is what was posted for one task and evaluation set.
@@ -20,12 +24,26 @@ type PostedSet struct {
 	// Unnamed says that examples have no names but the digests of their samples. Samples
 	// with equal bytes share those.
 	Unnamed bool
+	// Mixture says that some outcomes have the source mixture.
+	Mixture bool
 }
 
 // Kind is the kind of part that the rows belong into.
 func (p *PostRows) Kind() PartKind {
-	if len(p.Rows) > 0 && p.Rows[0].Observed != nil {
-		return ObservationParts
+	if len(p.Rows) == 0 {
+		return OutcomeParts
 	}
-	return OutcomeParts
+	return p.Rows[0].Kind()
+}
+
+// Kind is the kind of part that the row belongs into.
+func (o *Outcome) Kind() PartKind {
+	switch {
+	case o.Observed != nil:
+		return ObservationParts
+	case o.Scored:
+		return ScoreParts
+	default:
+		return OutcomeParts
+	}
 }

@@ -7,10 +7,10 @@ import "fmt"
 // previous.Memory. previous is nil for the first round, e is nil if there is no evidence
 // yet, and p is nil if the budget lists what to make. Refused arguments are an *Error.
 //
-// Until the newest model version has Policy.MinimumRows rows of evidence, the round
-// stays on the base; that is how a campaign starts. The base follows the policy's floor
-// and the space's target at once: the trust region limits how shares follow the
-// evidence, and not what a person changed.
+// No slice is boosted until the newest model version has Policy.MinimumRows rows of
+// evidence; that is how a campaign starts. The base follows the policy's floor, the
+// space's target and the sample scores at once: the trust region limits how the shares
+// of components follow the outcomes.
 //
 // After a round with a canary, Decide goes on from the stable arm. Arms.Decide decides a
 // round with one.
@@ -35,7 +35,7 @@ func decideAlone(each Executor, s *Space, p *Policy, previous *Round, e *Evidenc
 // named is the digest by which a round names its evidence. known is that digest, or zero
 // if nobody has computed it.
 func (e *Evidence) named(known Digest) Digest {
-	if e == nil || e.Len() == 0 {
+	if e == nil || e.Empty() {
 		return Digest{}
 	}
 	if known == (Digest{}) {
@@ -105,6 +105,8 @@ type decision struct {
 	round    *Round
 
 	feasibility *feasibility
+	// base is the round's base with its tilt, if it has one.
+	base *distribution
 	// protected is what every mixture must hold for people's sake: protected slices,
 	// pins and bans.
 	protected protection
@@ -122,6 +124,9 @@ func (d *decision) train() error {
 		return refuse("floor", "the constraints leave %.2g of the base; at least %g is needed", accepted, minAcceptance).
 			remedy("a lower floor, so that the base leans less towards what is forbidden; strategy uniform leans all the way")
 	}
+	if d.base, err = d.feasibility.distribution(d.round.Base, nil); err != nil {
+		return err
+	}
 	if d.protected, err = d.protection(); err != nil {
 		return err
 	}
@@ -136,6 +141,9 @@ func (d *decision) train() error {
 		return err
 	}
 	if mixture, err = d.cover(mixture); err != nil {
+		return err
+	}
+	if mixture, err = d.replayFailures(mixture); err != nil {
 		return err
 	}
 	d.round.Notes = append(d.round.Notes, d.protected.note(mixture, shares(mixture))...)

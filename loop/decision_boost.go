@@ -17,8 +17,9 @@ type mixturePart struct {
 	// lesson is the one that gave the reason; nil if no lesson did.
 	lesson *lesson
 	// rows are the slices that a coverage makes one sample of each; nil for any other
-	// part.
-	rows []Slice
+	// part but a replay, whose samples take them in turn.
+	rows   []Slice
+	replay bool
 }
 
 // smoothing is how strongly a slice's rate is shrunk: as if so many rows with the
@@ -33,7 +34,7 @@ func (d *decision) value(c cell, l *lesson) (mixturePart, error) {
 	if err != nil {
 		return mixturePart{}, err
 	}
-	drawable, err := d.feasibility.drawable(d.round.Base, c.slice)
+	drawable, err := d.base.drawable(d.feasibility, c.slice)
 	if err != nil {
 		return mixturePart{}, err
 	}

@@ -130,7 +130,7 @@ func (r *Round) join(canary *Round, share uint32) error {
 		r.Components = append(r.Components, c)
 	}
 	r.Canary = &CanaryArm{PolicyVersion: canary.PolicyVersion, Strategy: canary.Strategy, Share: share,
-		Curriculum: canary.Curriculum, Step: canary.Step, KL: canary.KL, Memory: canary.Memory, Notes: canary.Notes}
+		Curriculum: canary.Curriculum, Tilt: canary.Tilt, Step: canary.Step, KL: canary.KL, Memory: canary.Memory, Notes: canary.Notes}
 	if !slices.EqualFunc(r.Base, canary.Base, slices.Equal[Marginal]) {
 		r.Canary.Base = canary.Base
 	}

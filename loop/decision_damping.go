@@ -228,7 +228,7 @@ func (l *lesson) of(lessons []*lesson) string {
 
 // clone copies the memory, so that a decision never changes the round before. It leaves
 // out the scores: a strategy reads those of the round before and writes new ones.
-func (m *Memory) clone() Memory { return Memory{Slices: slices.Clone(m.Slices)} }
+func (m *Memory) clone() Memory { return Memory{Slices: slices.Clone(m.Slices), Tilted: m.Tilted} }
 
 // forget drops the slices that the space no longer has.
 func (m *Memory) forget(s *Space) {

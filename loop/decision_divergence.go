@@ -154,7 +154,11 @@ func (k *mixtureDivergence) point(drawn []componentDraw, plain int, codes []Code
 // for fewer, so nothing is sticky.
 func (d *decision) trial(number int, over Over, slice Slice, curriculum []Marginal) (componentDraw, error) {
 	r := Round{Number: d.budget.Number, Seed: d.round.Seed, Base: d.round.Base, Target: d.round.Target, Curriculum: curriculum}
-	p, err := newPart(d.feasibility, &r, &Component{Domain: Train, Number: number, Over: over, Slice: slice})
+	var tilted *distribution
+	if over == OverBase && d.round.Tilt != nil {
+		tilted = d.base
+	}
+	p, err := newPart(d.feasibility, &r, &Component{Domain: Train, Number: number, Over: over, Slice: slice}, tilted)
 	p.sticky = nil
 	return p, err
 }

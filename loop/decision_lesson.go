@@ -96,14 +96,6 @@ func (e *Evidence) only(wanted func(i int) bool) *Evidence {
 	return out
 }
 
-func chosen[T any](column []T, lines []int) []T {
-	out := make([]T, len(lines))
-	for at, i := range lines {
-		out[at] = column[i]
-	}
-	return out
-}
-
 // sliceEvidence is what a lesson says of a slice.
 type sliceEvidence struct {
 	// Of the newest version: the plain numbers of rows, groups and failures; how many

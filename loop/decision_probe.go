@@ -70,8 +70,7 @@ func clearer(a, b cell) int { return cmp.Or(cmp.Compare(a.q, b.q), a.slice.compa
 // others that somebody might ask for.
 func (d *decision) probe(found []suspect) error {
 	slices.SortStableFunc(found, func(a, b suspect) int { return clearer(a.cell, b.cell) })
-	probes := int(min(uint64(d.policy.Probes.Slices), d.budget.Evaluation.Probe))
-	told := 0
+	probes, told := d.probeSlices(), 0
 	for _, s := range found {
 		if len(d.round.Memory.Probed) >= probes && told >= mostTold {
 			break
@@ -91,7 +90,7 @@ func (d *decision) probe(found []suspect) error {
 		what := fmt.Sprintf("%s %s (%s), which may be chance among so many slices",
 			d.space.Describe(s.cell.slice), s.lesson.fails(now.rate()), s.lesson.rows(&now))
 		if len(d.round.Memory.Probed) < probes {
-			d.round.Memory.Probed = append(d.round.Memory.Probed, Probed{s.cell.slice, s.lesson.of(d.lessons())})
+			d.round.Memory.Probed = append(d.round.Memory.Probed, Probed{Slice: s.cell.slice, Of: s.lesson.of(d.lessons())})
 			d.note("%s: evaluation samples of it are made to tell.", what)
 			continue
 		}
@@ -99,6 +98,11 @@ func (d *decision) probe(found []suspect) error {
 		d.note("%s: it is not boosted.", what)
 	}
 	return nil
+}
+
+// probeSlices is how many slices the round can probe.
+func (d *decision) probeSlices() int {
+	return int(min(uint64(d.policy.Probes.Slices), d.budget.Evaluation.Probe))
 }
 
 // mostTold is how many suspects are noted that are not probed.
@@ -116,7 +120,7 @@ func (d *decision) confirmed(l *lesson) []cell {
 	var out []cell
 	probed := d.previous.Memory.Probed
 	for i, p := range probed {
-		if p.Of != l.of(d.lessons()) || d.space.ValidateSlice("", p.Slice) != nil || l.overall <= 0 || l.overall >= 1 {
+		if p.Twin || p.Of != l.of(d.lessons()) || d.space.ValidateSlice("", p.Slice) != nil || l.overall <= 0 || l.overall >= 1 {
 			continue
 		}
 		fresh := lesson{evidence: l.probes, correlation: l.correlation}

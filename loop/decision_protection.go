@@ -23,7 +23,8 @@ type protection struct {
 	order []int
 }
 
-// protection prepares what holds in this round.
+// protection prepares what holds in this round. It fits the tilt on the way: the tilt
+// obeys the bans, and decides how much of a protected slice the base has.
 func (d *decision) protection() (protection, error) {
 	g := protection{space: d.space, slices: d.space.Protected, least: d.policy.Shares.Base}
 	var err error
@@ -33,9 +34,19 @@ func (d *decision) protection() (protection, error) {
 	if d.budget.Train == 0 {
 		return protection{}, nil
 	}
+	var needed []Slice
+	for _, p := range g.pins {
+		needed = append(needed, p.slice)
+	}
+	for _, p := range g.slices {
+		needed = append(needed, p.Slice)
+	}
+	if err := d.tilt(g.bans, needed); err != nil {
+		return protection{}, err
+	}
 	for i, p := range g.slices {
 		// Validate has checked the target; but the base may have less of the slice.
-		drawable, err := d.feasibility.drawable(d.round.Base, p.Slice)
+		drawable, err := d.base.drawable(d.feasibility, p.Slice)
 		if err != nil {
 			return protection{}, err
 		}
@@ -43,7 +54,7 @@ func (d *decision) protection() (protection, error) {
 			return protection{}, refuse("floor", "the constraints all but forbid %s, which is protected, in the base", d.space.Describe(p.Slice)).
 				remedy("a lower floor, so that the base leans less towards what is forbidden; strategy uniform leans all the way")
 		}
-		mass, err := d.feasibility.mass(d.round.Base, p.Slice)
+		mass, err := d.base.mass(d.feasibility, p.Slice)
 		if err != nil {
 			return protection{}, err
 		}

@@ -18,7 +18,7 @@ func (d *decision) write(mixture []mixturePart) {
 	shares := quantise(weights)
 	for i, b := range mixture {
 		d.round.Components = append(d.round.Components, Component{
-			Domain: Train, Number: i, Over: b.over, Slice: b.cell.slice, Cover: b.rows, Share: shares.mass(i), Reason: b.reason,
+			Domain: Train, Number: i, Over: b.over, Slice: b.cell.slice, Cover: b.rows, Replay: b.replay, Share: shares.mass(i), Reason: b.reason,
 		})
 	}
 	d.allocateTraining(d.round.Components)
@@ -39,8 +39,11 @@ func (d *decision) write(mixture []mixturePart) {
 func (d *decision) allocateTraining(components []Component) {
 	last := len(components) - 1
 	rows := uint64(len(components[last].Cover))
-	components[last].Quota = rows
+	if components[last].Replay {
+		rows = 0
+	}
 	if rows > 0 {
+		components[last].Quota = rows
 		components = components[:last]
 	}
 	d.allocate(components, d.budget.Train-rows)
@@ -85,7 +88,11 @@ func (d *decision) split() error {
 	var out []Component
 	for _, c := range d.round.Components {
 		if len(c.Cover) > 0 {
-			out = append(out, c.coverBy(factor, len(d.space.Factors[factor].Levels))...)
+			parts := c.coverBy(factor, len(d.space.Factors[factor].Levels))
+			if c.Replay {
+				d.allocate(parts, c.Quota)
+			}
+			out = append(out, parts...)
 			continue
 		}
 		if l := c.Slice.Level(factor); l >= 0 {
@@ -93,33 +100,9 @@ func (d *decision) split() error {
 			out = append(out, c)
 			continue
 		}
-		marginals := d.round.Base
-		if c.Over == OverCurriculum {
-			marginals = d.round.Curriculum
-		}
-		over, _ := d.space.condition(marginals, c.Slice)
-		weights := make([]float64, len(d.space.Factors[factor].Levels))
-		for l := range weights {
-			inside, mass := d.space.condition(over, Slice{{Factor: factor, Level: l}})
-			if inside == nil {
-				continue
-			}
-			accepted, err := d.feasibility.acceptance(inside)
-			if err != nil {
-				return err
-			}
-			if accepted >= minAcceptance {
-				weights[l] = mass * accepted
-				continue
-			}
-			// The constraints leave almost nothing of this level. A boost or the
-			// curriculum can do without it. But the base must keep everything that the
-			// target has, and a request what was asked for.
-			if accepted > 0 && (len(c.Slice) == 0 && c.Over != OverCurriculum || len(d.budget.Make) > 0) {
-				return refuse("quota_by", "the constraints leave %.2g of %s; at least %g is needed for a quota of its own",
-					accepted, d.space.Describe(c.Slice.With(Predicate{Factor: factor, Level: l})), minAcceptance).
-					remedy("split by another factor, or forbid the level altogether")
-			}
+		weights, err := d.levelMasses(&c, factor)
+		if err != nil {
+			return err
 		}
 		shares := quantise(weights)
 		parts := make([]Component, 0, len(weights))
@@ -141,6 +124,47 @@ func (d *decision) split() error {
 	}
 	d.round.Components = out
 	return nil
+}
+
+// levelMasses are proportional to the shares that the levels of quota_by have in a
+// component.
+func (d *decision) levelMasses(c *Component, factor int) ([]float64, error) {
+	weights := make([]float64, len(d.space.Factors[factor].Levels))
+	if d.round.TiltOf(c) != nil {
+		strata, err := d.base.within(d.feasibility, c.Slice)
+		for i := range strata {
+			weights[strata[i].stratum] = strata[i].mass
+		}
+		return weights, err
+	}
+	marginals := d.round.Base
+	if c.Over == OverCurriculum {
+		marginals = d.round.Curriculum
+	}
+	over, _ := d.space.condition(marginals, c.Slice)
+	for l := range weights {
+		inside, mass := d.space.condition(over, Slice{{Factor: factor, Level: l}})
+		if inside == nil {
+			continue
+		}
+		accepted, err := d.feasibility.acceptance(inside)
+		if err != nil {
+			return nil, err
+		}
+		if accepted >= minAcceptance {
+			weights[l] = mass * accepted
+			continue
+		}
+		// The constraints leave almost nothing of this level. A boost or the
+		// curriculum can do without it. But the base must keep everything that the
+		// target has, and a request what was asked for.
+		if accepted > 0 && (len(c.Slice) == 0 && c.Over != OverCurriculum || len(d.budget.Make) > 0) {
+			return nil, refuse("quota_by", "the constraints leave %.2g of %s; at least %g is needed for a quota of its own",
+				accepted, d.space.Describe(c.Slice.With(Predicate{Factor: factor, Level: l})), minAcceptance).
+				remedy("split by another factor, or forbid the level altogether")
+		}
+	}
+	return weights, nil
 }
 
 // evaluation appends the evaluation components: samples of the target, then a component

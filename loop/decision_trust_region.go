@@ -184,6 +184,9 @@ func (d *decision) union(wanted []mixturePart, curriculum []Marginal) (parts []m
 	from = mixture{shares: make([]float64, len(parts))}
 	for i := range d.previous.Components {
 		c := &d.previous.Components[i]
+		if c.Domain == Train && c.Replay { // its share was taken from the base
+			from.shares[0] += float64(c.Share) / whole
+		}
 		if c.Domain != Train || len(c.Cover) > 0 {
 			continue
 		}
@@ -207,7 +210,7 @@ func (d *decision) union(wanted []mixturePart, curriculum []Marginal) (parts []m
 				if c.Reason == nil || d.space.ValidateSlice("", c.Slice) != nil {
 					continue
 				}
-				drawable, err := d.feasibility.drawable(d.round.Base, c.Slice)
+				drawable, err := d.base.drawable(d.feasibility, c.Slice)
 				if err != nil {
 					return nil, mixture{}, mixture{}, err
 				}

@@ -33,6 +33,8 @@ type Worker struct {
 	// Settings are those that its generators have, by their names. Those that have none are
 	// left out, and so are all of an older build, which would not pass settings on.
 	Settings map[string]Choices `json:"settings,omitempty"`
+	// Tilts says that its build draws tilted rounds (see Round.Tilted).
+	Tilts bool `json:"tilts,omitempty"`
 	// Paces are how fast it has made samples before, as far as it remembers.
 	Paces Paces `json:"paces,omitempty"`
 	// Holds are the units that it has made or is making, without a verdict so far. It

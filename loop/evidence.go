@@ -14,6 +14,8 @@ type Evidence struct {
 	Learned []Learned
 	// Made is what samples of each slice took, in order of slices.
 	Made []Made
+	// Scores are the sample scores of each model line that has any, in order of lines.
+	Scores []SampleScores
 
 	// Codes has one column per factor of the space.
 	Codes [][]Code
@@ -205,6 +207,9 @@ func (e *Evidence) Validate(s *Space) error {
 	if err := e.validateMade(s); err != nil {
 		return err
 	}
+	if err := e.validateScores(s); err != nil {
+		return err
+	}
 	total := int64(0)
 	for i := range n {
 		if err := e.validateLine(i); err != nil {
@@ -281,7 +286,7 @@ func (e *Evidence) reachable(s *Space) *Evidence {
 	if len(pins) == 0 || e.Len() == 0 {
 		return e
 	}
-	out := &Evidence{Learned: e.Learned, Made: e.Made}
+	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores}
 	if e.Graded() {
 		out.Severity, out.Squares = []int64{}, []int64{}
 	}

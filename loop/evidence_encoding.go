@@ -16,8 +16,8 @@ var (
 )
 
 // Encode writes the evidence object: a magic line, what was learned and made, the
-// numbers of factors and lines, then one column after the other. Entries are varints,
-// zig-zag if they may be negative. Sort first: only the encoding of sorted evidence is
+// numbers of factors and lines, one column after the other, then any scores. Entries are
+// varints, zig-zag if they may be negative. Sort first: only the encoding of sorted evidence is
 // canonical.
 func (e *Evidence) Encode() []byte {
 	b := []byte(evidenceMagic)
@@ -78,7 +78,7 @@ func (e *Evidence) Encode() []byte {
 	for _, v := range e.Loss {
 		b = appendSmall(b, uint64(v)<<1^uint64(v>>63)) // as binary.AppendVarint
 	}
-	return b
+	return e.appendScores(b)
 }
 
 // appendSmall is binary.AppendUvarint, and sooner done with numbers of one byte: there may be 300 million.
@@ -103,6 +103,7 @@ func DecodeEvidence(b []byte) (Evidence, error) {
 	d.learned(&e)
 	d.made(&e)
 	d.lines(&e)
+	d.scores(&e)
 	if d.bad || len(d.rest) > 0 {
 		return Evidence{}, refuse("evidence", "the evidence object is cut short or damaged")
 	}

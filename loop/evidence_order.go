@@ -109,3 +109,12 @@ func plus(a, b int64) int64 {
 		return sum
 	}
 }
+
+// chosen copies the given lines of a column.
+func chosen[T any](column []T, lines []int) []T {
+	out := make([]T, len(lines))
+	for at, i := range lines {
+		out[at] = column[i]
+	}
+	return out
+}

@@ -43,6 +43,12 @@ type Outcome struct {
 	Scenario []Code
 	Values   []float64
 	Correct  bool
+	// Unseen says that the sample is a training sample which the model had not been trained
+	// on when it was evaluated.
+	Unseen bool
+	// Scored says that the row is no outcome but the Score of a training sample.
+	Scored bool
+	Score  float64
 	// Loss is in whole micro-units, so that sums are exact. HasLoss says whether one was
 	// posted.
 	Loss    int64
@@ -182,13 +188,16 @@ var OutcomeColumns = []OutcomeColumn{
 		Set: func(o *Outcome, v OutcomeValue) { o.Origin = Origin(v.Text) }},
 	{Name: "source", Type: OutcomeText, Optional: true,
 		Doc: "What the example was drawn from: target (as deployment is), mixture (as a round's training samples are), probe (a slice that looked weak) " +
-			"or pinned (a slice that a user named). NULL for a training sample. The first three move a campaign.",
+			"or pinned (a slice that a user named). NULL for a training sample, unless it was posted as unseen: then mixture. The first three move a campaign.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(string(o.Source)) }},
 	{Name: "correct", Type: OutcomeTruth,
 		Doc:   "Whether the model was right. May be left out where a metric that has a threshold says it.",
 		Words: []string{"correct", "ok", "right", "success", "pass", "hit", "match"},
 		Get:   func(_ *Post, o *Outcome) OutcomeValue { return OutcomeValue{Truth: o.Correct, Known: true} },
 		Set:   func(o *Outcome, v OutcomeValue) { o.Correct = v.Truth }},
+	{Name: "unseen", Type: OutcomeTruth, Optional: true, Said: true,
+		Doc: "True for a training sample that was evaluated before the model was trained on it (test, then train). Its outcome then counts as evidence, with the source mixture.",
+		Set: func(o *Outcome, v OutcomeValue) { o.Unseen = v.Truth }},
 	{Name: "loss", Type: OutcomeExact, Most: MaxLoss, Optional: true,
 		Doc: "The model's loss, to six decimals.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue {

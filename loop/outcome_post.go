@@ -36,9 +36,12 @@ type Resolved struct {
 	// Values are those of the numeric factors, and NaN for the others; nil if fractions
 	// say them.
 	Values []float64
+	// Withdrawn says that the sample was withdrawn, and its scenario is unknown.
+	Withdrawn bool
 }
 
-// PostRows is a post and its rows, in the order of its body: outcomes all, or observations.
+// PostRows is a post and its rows, in the order of its body: all outcomes, all observations or all
+// scores.
 type PostRows struct {
 	Post Post
 	Rows []Outcome

@@ -28,6 +28,9 @@ type Component struct {
 	// Cover are the slices of a coverage: its i-th sample is of the i-th slice. Its
 	// density is that of a draw from each slice with equal odds.
 	Cover []Slice `json:"cover,omitempty"`
+	// Replay says that the slices of Cover lie near real examples that the model failed.
+	// Its samples take them in turn.
+	Replay bool `json:"replay,omitempty"`
 	// By is the level that quota_by fixes in this component, in addition to Slice or
 	// within a run of levels of it.
 	By *Predicate `json:"by,omitempty"`
@@ -77,6 +80,8 @@ type Round struct {
 	Target []Marginal `json:"target"`
 	// Curriculum are the marginals of the component over it; nil if there is none.
 	Curriculum []Marginal `json:"curriculum,omitempty"`
+	// Tilt reweights Base by sample scores; nil if nothing is tilted.
+	Tilt *Tilt `json:"tilt,omitempty"`
 	// Components are ordered by domain, then number.
 	Components []Component `json:"components"`
 	// Step is λ in new = (1-λ)·previous + λ·wanted, and KL the divergence of the new
@@ -88,6 +93,8 @@ type Round struct {
 	// importance weight: (Σw)²/(n·Σw²). It is 0 if there are none.
 	Effective float64 `json:"effective,omitempty"`
 	Memory    Memory  `json:"memory"`
+	// Twins compare the slices that fail on real examples with their synthetic samples.
+	Twins []Twin `json:"twins,omitempty"`
 	// Notes are sentences about what was not boosted, and why.
 	Notes []string `json:"notes,omitempty"`
 	// Canary is the round's other arm; nil without one. The fields above describe the

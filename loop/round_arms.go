@@ -13,7 +13,8 @@ type CanaryArm struct {
 	// equals the round's.
 	Base       []Marginal `json:"base,omitempty"`
 	Curriculum []Marginal `json:"curriculum,omitempty"`
-	// Step, KL, Memory and Notes mean the same as in a round.
+	// Tilt, Step, KL, Memory and Notes mean the same as in a round.
+	Tilt   *Tilt    `json:"tilt,omitempty"`
 	Step   float64  `json:"step"`
 	KL     float64  `json:"kl"`
 	Memory Memory   `json:"memory"`
@@ -50,6 +51,18 @@ func (r *Round) over(c *Component) []Marginal {
 	return r.Base
 }
 
+// TiltOf gives the tilt that a component is drawn with, or nil. A coverage completes
+// combinations whatever they scored, and has none.
+func (r *Round) TiltOf(c *Component) *Tilt {
+	switch {
+	case c.Over != OverBase || len(c.Cover) > 0 && !c.Replay:
+		return nil
+	case c.Canary && r.Canary != nil:
+		return r.Canary.Tilt
+	}
+	return r.Tilt
+}
+
 // apportion gives components a share together, each in proportion to its own share.
 // Nothing is lost to rounding, and every component keeps at least one unit.
 func apportion(components []Component, share uint64) {
@@ -79,7 +92,7 @@ func (r *Round) Arm(canary bool) *Round {
 	arm.Canary, arm.Components, arm.Effective = nil, nil, 0
 	if k := r.Canary; canary {
 		arm.PolicyVersion, arm.Strategy, arm.Curriculum = k.PolicyVersion, k.Strategy, k.Curriculum
-		arm.Step, arm.KL, arm.Memory, arm.Notes = k.Step, k.KL, k.Memory, k.Notes
+		arm.Tilt, arm.Step, arm.KL, arm.Memory, arm.Notes = k.Tilt, k.Step, k.KL, k.Memory, k.Notes
 		arm.Memory.Probed = r.Memory.Probed // both arms learn from the same probes
 		if k.Base != nil {
 			arm.Base = k.Base

@@ -20,7 +20,17 @@ type Budget struct {
 	// those of the policy.
 	Pins []Override `json:"pins,omitempty"`
 	Bans []Override `json:"bans,omitempty"`
+	// Revision selects the decision procedure, so that a stored round replays as it was
+	// decided. New rounds should use LatestRevision.
+	Revision int `json:"revision,omitempty"`
 }
+
+// The revisions of the decision procedure after 0.
+const (
+	// RealExamples adds the twin test and the replay of failures on real examples.
+	RealExamples   = 1
+	LatestRevision = RealExamples
+)
 
 // EvaluationPlan counts the evaluation samples of each round by what they are drawn
 // from.

@@ -11,6 +11,8 @@ type Memory struct {
 	// Scores are what a strategy remembers besides, in an order of its own; strategy
 	// hone needs none.
 	Scores []Scored `json:"scores,omitempty"`
+	// Tilted says that this round or an earlier one had a tilt.
+	Tilted bool `json:"tilted,omitempty"`
 }
 
 // Remembered is a slice that was boosted at some time.
@@ -60,6 +62,9 @@ type Probed struct {
 	Slice Slice `json:"slice"`
 	// Of names the lesson that suspected it, if there are several.
 	Of string `json:"of,omitempty"`
+	// Twin says that the slice is known to fail on real examples, and is probed to see
+	// whether synthetic samples fail too.
+	Twin bool `json:"twin,omitempty"`
 }
 
 // Scored is what a strategy remembers of a slice: a number of its own, and the round in

@@ -7,7 +7,18 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 	// A component that has few samples is drawn, which is exact, and quick where a round lists thousands.
 	const few = 64
 	x, counts, work := s.space.feasibility(), make([]float64, len(slices)), 0
-	count := func(p *componentDraw, quota float64) error {
+	var count func(p *componentDraw, quota float64) error
+	count = func(p *componentDraw, quota float64) error {
+		if p.strata != nil {
+			for level := range p.strata {
+				if share := p.choice.share(level); share > 0 {
+					if err := count(&p.strata[level], quota*share); err != nil {
+						return err
+					}
+				}
+			}
+			return nil
+		}
 		for i, slice := range slices {
 			inside, mass := s.space.condition(p.marginals, slice)
 			if inside == nil {

@@ -44,6 +44,11 @@ type componentDraw struct {
 	acceptance float64
 	// rows are the parts of a coverage, which consists of nothing else.
 	rows []componentDraw
+	// strata are the parts of a tilted component, one for each level of the factor by, and
+	// choice has their shares. A stratum without a share is the zero value.
+	strata []componentDraw
+	by     int
+	choice Marginal
 }
 
 // NewSampler prepares the round's components. It returns an *Error if the round does not
@@ -56,9 +61,17 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 	}
 	x := s.feasibility()
 	sampler := &Sampler{space: s, round: r, parts: make([]componentDraw, len(r.Components)), places: make(map[componentName]int, len(r.Components))}
+	tilted := make(map[*Tilt]*distribution)
 	for i := range r.Components {
 		c := &r.Components[i]
-		p, err := newPart(x, r, c)
+		t := r.TiltOf(c)
+		if t != nil && tilted[t] == nil {
+			var err error
+			if tilted[t], err = x.distribution(r.over(c), t); err != nil {
+				return nil, err
+			}
+		}
+		p, err := newPart(x, r, c, tilted[t])
 		if err != nil {
 			return nil, err
 		}
@@ -71,7 +84,7 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 			sampler.train = append(sampler.train, i)
 		}
 	}
-	target, err := newPart(x, r, &Component{Domain: Evaluation, Over: OverTarget})
+	target, err := newPart(x, r, &Component{Domain: Evaluation, Over: OverTarget}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -79,14 +92,16 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 	return sampler, nil
 }
 
-func newPart(x *feasibility, r *Round, c *Component) (componentDraw, error) {
+// newPart prepares a component. tilted is what it is drawn over if it has a tilt, and
+// nil otherwise.
+func newPart(x *feasibility, r *Round, c *Component, tilted *distribution) (componentDraw, error) {
 	if len(c.Cover) > 0 {
 		p := componentDraw{space: x.space, component: c, rows: make([]componentDraw, len(c.Cover))}
 		for i, slice := range c.Cover {
 			row := *c
 			row.Slice, row.Cover = slice, nil
 			var err error
-			if p.rows[i], err = newPart(x, r, &row); err != nil {
+			if p.rows[i], err = newPart(x, r, &row, tilted); err != nil {
 				return componentDraw{}, err
 			}
 		}
@@ -98,6 +113,9 @@ func newPart(x *feasibility, r *Round, c *Component) (componentDraw, error) {
 	s, over := x.space, r.over(c)
 	if over == nil {
 		return componentDraw{}, refuse("round", "a component is over the %s, which the round has not", c.Over)
+	}
+	if tilted != nil && tilted.by < 0 {
+		over = tilted.trees[0]
 	}
 	fixed := c.Fixed()
 	for _, p := range fixed {
@@ -113,7 +131,8 @@ func newPart(x *feasibility, r *Round, c *Component) (componentDraw, error) {
 	if err != nil {
 		return componentDraw{}, err
 	}
-	if acceptance < minAcceptance {
+	stratified := tilted != nil && tilted.by >= 0
+	if acceptance < minAcceptance && !stratified {
 		return componentDraw{}, refuse("round", "the constraints leave %.2g of component %s", acceptance, s.Describe(fixed)).
 			remedy("at least %g is needed", minAcceptance)
 	}
@@ -125,7 +144,38 @@ func newPart(x *feasibility, r *Round, c *Component) (componentDraw, error) {
 		p.keys[f] = mix(base + uint64(f) + 1)
 	}
 	p.sticky = x.sticky()
-	return p, nil
+	if stratified {
+		err = p.stratify(x, tilted)
+	}
+	return p, err
+}
+
+// stratify divides a component into the strata of its tilt. Its own marginals stay
+// untilted: they have the same support.
+func (p *componentDraw) stratify(x *feasibility, tilted *distribution) error {
+	parts, err := tilted.within(x, p.fixed)
+	if err != nil {
+		return err
+	}
+	if len(parts) == 0 {
+		return refuse("round", "the constraints leave next to nothing of component %s under the tilt", p.space.Describe(p.fixed))
+	}
+	stratum := func(part *stratumSlice) componentDraw {
+		own := *p
+		own.marginals, own.fixed, own.acceptance = part.marginals, part.slice, part.acceptance
+		own.classes = x.mixed.shares(p.space, part.marginals)
+		return own
+	}
+	if p.fixed.Level(tilted.by) >= 0 {
+		*p = stratum(&parts[0])
+		return nil
+	}
+	strata, weights := make([]componentDraw, len(tilted.trees)), make([]float64, len(tilted.trees))
+	for i := range parts {
+		strata[parts[i].stratum], weights[parts[i].stratum] = stratum(&parts[i]), parts[i].mass
+	}
+	p.strata, p.by, p.choice, p.classes = strata, tilted.by, quantise(weights), nil
+	return nil
 }
 
 // Scenario gives the scenario of an index of a component. It is the same on any machine
@@ -149,6 +199,16 @@ func (s *Sampler) Scenario(domain Domain, component int, index uint64) (Scenario
 func (s *Sampler) draw(p *componentDraw, index uint32) (Scenario, error) {
 	if len(p.rows) > 0 {
 		return s.draw(p.row(index), index)
+	}
+	if p.strata != nil {
+		level, fraction := p.choice.at(p.point(p.by, index, 0))
+		stratum := p.strata[level]
+		stratum.sticky = p.sticky
+		out, err := s.draw(&stratum, index)
+		if err == nil {
+			out.Fractions[p.by] = fraction
+		}
+		return out, err
 	}
 	out := Scenario{Codes: make([]Code, len(s.space.Factors)), Fractions: make([]uint32, len(s.space.Factors))}
 	for try := range uint64(maxDraws) {
@@ -220,6 +280,13 @@ func (p *componentDraw) density(codes []Code) density {
 		}
 		sum.of /= float64(len(p.rows))
 		return sum
+	}
+	if p.strata != nil {
+		level := int(codes[p.by])
+		if level >= len(p.strata) || p.choice.mass(level) == 0 {
+			return density{}
+		}
+		return p.strata[level].density(codes).times(p.choice.share(level))
 	}
 	d := p.apart(codes)
 	if p.classes != nil && d.of > 0 {

@@ -65,7 +65,7 @@ func TestListEqualsItsTwin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawValid(t, 5, 4)
 		x, r := s.feasibility(), &Round{Base: s.baseMarginals(rapid.SampledFrom([]float64{0, .2, 1}).Draw(t, "floor"))}
-		p, err := newPart(x, r, &Component{})
+		p, err := newPart(x, r, &Component{}, nil)
 		if err != nil {
 			t.Skip(err)
 		}

@@ -5,12 +5,18 @@ import "slices"
 // ShareChange is how the share of one part of the training mixture changed from one
 // round to another. Components that quota_by split are one part.
 type ShareChange struct {
-	// Over and Slice name the part.
-	Over  Over  `json:"over"`
-	Slice Slice `json:"slice,omitempty"`
+	// Over, Slice and Replay name the part.
+	Over   Over  `json:"over"`
+	Slice  Slice `json:"slice,omitempty"`
+	Replay bool  `json:"replay,omitempty"`
 	// From and To are in 1/2^32; 0 if the round lacks the part.
 	From uint64 `json:"from"`
 	To   uint64 `json:"to"`
+}
+
+// Of reports whether a component belongs to the part.
+func (s *ShareChange) Of(c *Component) bool {
+	return s.Over == c.Over && s.Replay == c.Replay && s.Slice.Equal(c.Slice)
 }
 
 // Shift lists how the training mixture changes from this round to another: the parts of
@@ -19,10 +25,10 @@ type ShareChange struct {
 func (r *Round) Shift(to *Round) []ShareChange {
 	var shift []ShareChange
 	find := func(c *Component) *ShareChange {
-		at := slices.IndexFunc(shift, func(s ShareChange) bool { return s.Over == c.Over && s.Slice.Equal(c.Slice) })
+		at := slices.IndexFunc(shift, func(s ShareChange) bool { return s.Of(c) })
 		if at < 0 {
 			at = len(shift)
-			shift = append(shift, ShareChange{Over: c.Over, Slice: c.Slice})
+			shift = append(shift, ShareChange{Over: c.Over, Slice: c.Slice, Replay: c.Replay})
 		}
 		return &shift[at]
 	}

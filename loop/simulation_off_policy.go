@@ -259,7 +259,7 @@ func (e *Evidence) Views() []*Evidence {
 }
 
 func (e *Evidence) without(fold int) *Evidence {
-	out := &Evidence{Learned: e.Learned, Made: e.Made}
+	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores}
 	if e.Graded() {
 		out.Severity, out.Squares = []int64{}, []int64{}
 	}

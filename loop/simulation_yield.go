@@ -35,7 +35,9 @@ type SliceYield struct {
 	Slice Slice
 	Over  Over
 	Cover bool
-	Share float64
+	// Replay marks the part that replays failures on real examples.
+	Replay bool
+	Share  float64
 	// Rate is nil if fewer than 30 effective rows say something of the slice. Optimism
 	// was not subtracted from it.
 	Rate      *Interval
@@ -107,7 +109,7 @@ func (p *yieldPool) estimate(mixtures []*Sampler) *Yield {
 	y.influences(parts)
 	for i := range parts {
 		k := &parts[i]
-		out := SliceYield{Slice: k.slice, Over: k.over, Cover: k.cover, Share: k.share, Effective: k.effective(), variance: k.variance}
+		out := SliceYield{Slice: k.slice, Over: k.over, Cover: k.cover, Replay: k.replay, Share: k.share, Effective: k.effective(), variance: k.variance}
 		if k.weight > 0 {
 			out.rate = intervalOf(k.rate(), k.variance, out.Effective)
 			y.sum += k.share * k.rate()
@@ -284,7 +286,9 @@ func (y *Yield) combine(other *Yield, expected float64) Interval {
 
 // slice returns the same slice of this mixture, or nil.
 func (y *Yield) slice(k *SliceYield) *SliceYield {
-	i := slices.IndexFunc(y.Slices, func(s SliceYield) bool { return s.Over == k.Over && s.Cover == k.Cover && s.Slice.Equal(k.Slice) })
+	i := slices.IndexFunc(y.Slices, func(s SliceYield) bool {
+		return s.Over == k.Over && s.Cover == k.Cover && s.Replay == k.Replay && s.Slice.Equal(k.Slice)
+	})
 	if i < 0 {
 		return nil
 	}

@@ -9,10 +9,11 @@ import (
 type yieldPart struct {
 	slice Slice
 	over  Over
-	// cover says that the part completes a coverage.
-	cover bool
-	share float64
-	parts [][]*componentDraw // by fold
+	// cover says that the part completes a coverage, and replay that it replays
+	// failures.
+	cover, replay bool
+	share         float64
+	parts         [][]*componentDraw // by fold
 
 	weight, failed, squares float64   // Σw, Σw of failures, Σw² over rows and groups
 	groups                  []float64 // Σw by group
@@ -38,12 +39,13 @@ func sections(mixtures []*Sampler, groups int) []yieldPart {
 		for _, i := range s.train {
 			p := &s.parts[i]
 			c := p.component
+			cover := len(c.Cover) > 0 && !c.Replay
 			at := slices.IndexFunc(out, func(k yieldPart) bool {
-				return k.over == c.Over && k.cover == (len(c.Cover) > 0) && k.slice.Equal(c.Slice)
+				return k.over == c.Over && k.cover == cover && k.replay == c.Replay && k.slice.Equal(c.Slice)
 			})
 			if at < 0 {
 				at = len(out)
-				out = append(out, yieldPart{slice: c.Slice, over: c.Over, cover: len(c.Cover) > 0, parts: make([][]*componentDraw, len(mixtures)),
+				out = append(out, yieldPart{slice: c.Slice, over: c.Over, cover: cover, replay: c.Replay, parts: make([][]*componentDraw, len(mixtures)),
 					groups: make([]float64, groups), pull: make([]float64, groups)})
 			}
 			out[at].share += float64(c.Share) / whole / n

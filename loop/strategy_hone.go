@@ -3,6 +3,7 @@ package loop
 import "slices"
 
 // honeStrategy boosts the slices that fail more than the rest, each by what it is worth.
+// It is also the only strategy for which Decide tilts the base and replays failures.
 type honeStrategy struct{}
 
 func (honeStrategy) floor(p *Policy) float64 { return p.Floor }
@@ -120,18 +121,7 @@ func (d *decision) merged(lessons []*lesson, importance float64) ([]mixturePart,
 			d.note("Slices of up to %d predicates were searched for, not the policy's %d: there are too many factors and rows for more.",
 				t.settings.Order, d.policy.Search.Order)
 		}
-		for _, m := range d.round.Memory.Slices {
-			if m.Quarantined {
-				t.remove(m.Slice, d.mending(m.Slice)...)
-			} else {
-				t.remembered = append(t.remembered, m.Slice)
-			}
-		}
-		found := t.cover(nil, nil)
-		for i := range found { // rows of a group count as the independent rows that they are worth
-			c := &found[i]
-			c.n, c.k = c.worth, c.k*c.worth/c.n
-		}
+		found := d.failing(t)
 		for _, c := range d.confirmed(l) {
 			if !slices.ContainsFunc(found, func(f cell) bool { return c.within(f.slice) }) {
 				found = append(found, c)
@@ -139,6 +129,10 @@ func (d *decision) merged(lessons []*lesson, importance float64) ([]mixturePart,
 			}
 		}
 		suspected = append(suspected, suspects(t, l)...)
+		found, err := d.twins(l, found)
+		if err != nil {
+			return nil, err
+		}
 		for _, c := range found {
 			b, err := d.value(c, l)
 			if err != nil {
@@ -167,6 +161,23 @@ func (d *decision) merged(lessons []*lesson, importance float64) ([]mixturePart,
 		}
 	}
 	return boosts, d.probe(suspected)
+}
+
+// failing finds the failing slices outside of quarantined ones.
+func (d *decision) failing(t *sliceCounts) []cell {
+	for _, m := range d.round.Memory.Slices {
+		if m.Quarantined {
+			t.remove(m.Slice, d.mending(m.Slice)...)
+		} else {
+			t.remembered = append(t.remembered, m.Slice)
+		}
+	}
+	found := t.cover(nil, nil)
+	for i := range found { // rows of a group count as the independent rows that they are worth
+		c := &found[i]
+		c.n, c.k = c.worth, c.k*c.worth/c.n
+	}
+	return found
 }
 
 // noteWorthless says why a slice that fails is not boosted.

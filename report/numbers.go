@@ -47,8 +47,11 @@ type Numbers struct {
 	Budget   []RoundBudget   `json:"budget"`   // the latest rounds, ascending
 	Damped   []api.Memory    `json:"damped"`
 	Notes    []string        `json:"notes"` // of the latest round
-	Forecast api.Forecast    `json:"forecast"`
-	Coverage []PairCoverage  `json:"coverage"`
+	// Tilt and Twins are those of the latest round.
+	Tilt     *api.Tilt      `json:"tilt,omitempty"`
+	Twins    []api.Twin     `json:"twins,omitempty"`
+	Forecast api.Forecast   `json:"forecast"`
+	Coverage []PairCoverage `json:"coverage"`
 	// Gaps say what the campaign lacks.
 	Gaps api.Gaps `json:"gaps"`
 	// Drift compares deployment, as it was observed, with the target that the campaign goes by.
@@ -204,6 +207,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 			}
 		}
 		n.Notes = append(n.Notes, n.latest.Notes...)
+		n.Tilt, n.Twins = n.latest.Tilt, n.latest.Twins
 	}
 	if n.Forecast, err = client.Forecast(ctx, o.Campaign, api.Ahead{}); err != nil {
 		return nil, err

@@ -54,6 +54,14 @@ func (t *OutcomeTable) Post(ctx context.Context, client *api.Client, o api.Outco
 	})
 }
 
+// PostScores is Post for a table of sample scores.
+func (t *OutcomeTable) PostScores(ctx context.Context, client *api.Client, o api.OutcomesOptions, posted func(rows int64)) (api.Posted, error) {
+	return t.post(o.Key, o.Run != "", posted, func(key string, body io.Reader) (api.Posted, error) {
+		o.Key = key
+		return client.PostScores(ctx, o, body)
+	})
+}
+
 // PostObservations is Post for a table of observations. Without a key, and without a window, which
 // is one, the table's content is its key.
 func (t *OutcomeTable) PostObservations(ctx context.Context, client *api.Client, o api.ObservationsOptions, posted func(rows int64)) (api.Posted, error) {

@@ -190,6 +190,7 @@ func writeCanaryArm(w io.Writer, k *api.CanaryArm) {
 	if k == nil {
 		return
 	}
+	writeTilt(w, "Tilt of the canary's arm", k.Tilt)
 	writeMemory(w, "Damped or quarantined in the canary's arm", k.Memory)
 	writeNotes(w, "Notes on the canary's arm", k.Notes)
 }

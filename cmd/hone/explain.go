@@ -20,9 +20,12 @@ func explain(w io.Writer, r *api.Round) {
 		return
 	}
 	fmt.Fprintf(w, "Round %d of campaign %s, by strategy %s.\n", r.Round, r.Campaign, d.Strategy)
-	if d.EvidenceRows == 0 {
+	switch {
+	case d.Evidence.IsZero() && d.EvidenceRows == 0:
 		fmt.Fprintln(w, "There was no evidence yet, so the whole mixture is the base.")
-	} else {
+	case d.EvidenceRows == 0:
+		fmt.Fprintf(w, "Decided from sample scores (everything up to sequence %d); there were no outcomes.\n", r.Sequence)
+	default:
 		fmt.Fprintf(w, "Decided from %s outcomes (everything up to sequence %d); %s of them failed.\n",
 			wording.Thousands(d.EvidenceRows), r.Sequence, wording.Percent(d.FailureRate))
 	}
@@ -70,6 +73,8 @@ func explain(w io.Writer, r *api.Round) {
 		fmt.Fprint(w, "\nNo slice was boosted.\n")
 	}
 	writeRest(w, d)
+	writeTilt(w, "Tilt", d.Tilt)
+	writeTwins(w, d.Twins)
 	writeMemory(w, "Damped or quarantined", d.Memory)
 	writeNotes(w, "Notes", d.Notes)
 	writeCanaryArm(w, d.Canary)
@@ -123,12 +128,14 @@ func because(e *loop.Reason) string {
 // writeRest says what is not boosted: the base, and what is made for evaluation.
 func writeRest(w io.Writer, d *api.Decision) {
 	var share float64
-	var base, evaluation uint64
+	var base, evaluation, replayed uint64
 	var sources []string
-	var coverage *loop.Reason
+	var coverage, replay *loop.Reason
 	made := map[string]uint64{}
 	for _, k := range d.Components {
 		switch {
+		case k.Replay && k.Domain == loop.Train.String():
+			replay, replayed = k.Reason, replayed+k.Quota
 		case k.Rows > 0 && k.Domain == loop.Train.String():
 			coverage = k.Reason
 		case k.Domain == loop.Train.String() && len(k.Slice) == 0:
@@ -152,6 +159,10 @@ func writeRest(w io.Writer, d *api.Decision) {
 	}
 	if base > 0 {
 		fmt.Fprintf(w, "\nThe base keeps %s of the mixture, %s samples.\n", wording.Percent(share), wording.Thousands(base))
+	}
+	if replay != nil {
+		fmt.Fprintln(w)
+		paragraph(w, "", fmt.Sprintf("Replay, %s samples: %s", wording.Thousands(replayed), replay.Sentence))
 	}
 	if coverage != nil {
 		fmt.Fprintln(w)

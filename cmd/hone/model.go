@@ -102,6 +102,9 @@ func writeModels(w io.Writer, list []api.Model) {
 		case m.WaitsFor != "":
 			is = "waits for " + m.WaitsFor
 		}
+		if m.Scores > 0 {
+			is += ", with " + counted(m.Scores, "sample score")
+		}
 		rows[i] = []string{m.ModelLine + "@" + m.Version, digits(m.Rows), m.TrainedOn, is}
 	}
 	grid(w, []string{"MODEL", "ROWS", "TRAINED ON", "STATE"}, rows)

@@ -61,7 +61,7 @@ func pushObservations(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	posted, err := pushTable(c, space, args[0], true, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
+	posted, err := pushTable(c, space, args[0], loop.ObservationParts, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
 		return posts.PostObservations(c.Context, client, o, progress)
 	})
 	if err != nil {

@@ -16,7 +16,7 @@ func outcomesCommand() *cli.Command {
 		Usage: "how a model version did, row by row",
 		Subcommands: []*cli.Command{{
 			Name:      "push",
-			Usage:     "post outcomes from a table",
+			Usage:     "post outcomes or sample scores from a table",
 			ArgsUsage: "FILE|-",
 			Flags: slices.Concat([]cli.Flag{
 				&cli.StringFlag{Name: "space", Usage: "the `SPACE` whose factors the rows name"},
@@ -27,6 +27,7 @@ func outcomesCommand() *cli.Command {
 				&cli.StringFlag{Name: "run", Usage: "the job, as `ID`; with it, an equal file is a duplicate"},
 				&cli.StringFlag{Name: "key", Usage: "the Idempotency-`KEY`; a file pushed twice under one key counts once"},
 				&cli.StringFlag{Name: "observed-by", Usage: "the examples are real, and a fair sample of deployment as `SOURCE` saw it: they count as observations, too, once for all models"},
+				&cli.StringFlag{Name: "score", Usage: "post sample scores instead of outcomes: the `COLUMN` that says how useful each training sample is"},
 			}, columnFlags(loop.OutcomeColumns), []cli.Flag{
 				&cli.StringSliceFlag{Name: "ignore", Usage: "`COLUMNS` that are no part of an outcome, divided by commas; '*' is all such"},
 				&cli.StringFlag{Name: "format", Usage: "`FORMAT` of standard input, where it does not show it: " + strings.Join(rowFormats, ", ")},
@@ -36,9 +37,11 @@ func outcomesCommand() *cli.Command {
 				"the example shows; an empty value is unknown. A row may name a sample that Hone made instead; the flags of a COLUMN\n" +
 				"say what else it may have, and a column that is called so needs no flag. NDJSON may hold the factors in \"scenario\": {\"example\":\"a17\",\"scenario\":{\"light\":\"low\"},\"correct\":false}.\n" +
 				"All rows count, or none; more than 500,000 are posted in pieces, each of which does.\n" +
-				"Of an imported eval set (hone import) a row names an example, and what it shows is filled in.\n\n" +
+				"Of an imported eval set (hone import) a row names an example, and what it shows is filled in.\n" +
+				"With --score, a row has the digest of a training sample and its score, higher being more useful; other columns are ignored.\n\n" +
 				"Example:\n   hone outcomes push rows.ndjson --space shapes --model detector@7 --eval-set field@3 --key nightly-7\n" +
-				"   hone outcomes push evals.xlsx --space shapes --model detector@7 --example image_id --group clip --correct prediction_ok --ignore score",
+				"   hone outcomes push evals.xlsx --space shapes --model detector@7 --example image_id --group clip --correct prediction_ok --ignore score\n" +
+				"   hone outcomes push scores.csv --space shapes --model detector@7 --score usefulness",
 			Action: pushOutcomes,
 		}, {
 			Name:      "show",
@@ -63,6 +66,7 @@ func columnFlags(columns []loop.OutcomeColumn) []cli.Flag {
 	usage := map[string]string{
 		"example": "the `COLUMN` that names the example; of several, divided by commas, all together do",
 		"group":   "the `COLUMN` whose value rows that are not independent share, such as a clip",
+		"unseen":  "the `COLUMN` that is true where a training sample was evaluated before the model was trained on it",
 		"correct": "the `COLUMN` that says whether the model was right, or two that are compared: label=predicted",
 	}
 	var flags []cli.Flag

@@ -36,6 +36,11 @@ func pushOutcomes(c *cli.Context) error {
 	if format := c.String("format"); format != "" && !slices.Contains(rowFormats, format) {
 		return usage("--format is %s, not %q", strings.Join(rowFormats, ", "), format)
 	}
+	for _, flag := range []string{"task", "eval-set", "observed-by", "correct", "loss", "unseen"} {
+		if c.IsSet("score") && c.IsSet(flag) {
+			return usage("--%s applies to outcomes, and --score posts sample scores: push each by itself", flag)
+		}
+	}
 	client := client(c)
 	client.Patience = time.Minute // a post is worth waiting for
 	o := api.OutcomesOptions{Space: c.String("space"), Model: c.String("model"), Task: c.String("task"), EvalSet: c.String("eval-set"),
@@ -49,7 +54,14 @@ func pushOutcomes(c *cli.Context) error {
 			return err
 		}
 	}
-	posted, err := pushTable(c, space, args[0], false, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
+	kind := loop.OutcomeParts
+	if c.String("score") != "" {
+		kind = loop.ScoreParts
+	}
+	posted, err := pushTable(c, space, args[0], kind, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
+		if kind == loop.ScoreParts {
+			return posts.PostScores(c.Context, client, o, progress)
+		}
 		return posts.Post(c.Context, client, o, progress)
 	})
 	if err != nil {
@@ -71,8 +83,8 @@ func showPosted(c *cli.Context, posted api.Posted) error {
 // rowFormats are what --format may be.
 var rowFormats = []string{"ndjson", "arrow", "csv", "parquet"}
 
-// pushTable reads a table of outcomes or observations, and has it posted as NDJSON.
-func pushTable(c *cli.Context, space *loop.Space, path string, observed bool, post func(*outcomes.OutcomeTable, func(rows int64)) (api.Posted, error)) (posted api.Posted, err error) {
+// pushTable reads a table of outcomes, observations or scores, and has it posted as NDJSON.
+func pushTable(c *cli.Context, space *loop.Space, path string, kind loop.PartKind, post func(*outcomes.OutcomeTable, func(rows int64)) (api.Posted, error)) (posted api.Posted, err error) {
 	dir, err := os.MkdirTemp("", "hone-push-")
 	if err != nil {
 		return api.Posted{}, err
@@ -91,12 +103,12 @@ func pushTable(c *cli.Context, space *loop.Space, path string, observed bool, po
 	}
 	defer func() { err = errors.Join(err, table.Close()) }()
 	rows := filepath.Join(dir, "rows.ndjson")
-	columns := analytics.OutcomeNames{Space: space, Named: map[string]string{}, Rest: slices.Contains(ignored(c), ignoreRest), Observed: observed}
-	list := loop.ObservationColumns
-	if !observed {
-		list, columns.Metrics = loop.OutcomeColumns, taskMetrics(space, c.String("task"))
+	columns := analytics.OutcomeNames{Space: space, Named: map[string]string{}, Rest: slices.Contains(ignored(c), ignoreRest),
+		Observed: kind == loop.ObservationParts, Scored: kind == loop.ScoreParts}
+	if kind == loop.OutcomeParts {
+		columns.Metrics = taskMetrics(space, c.String("task"))
 	}
-	for _, column := range list {
+	for _, column := range loop.PostedColumns(kind) {
 		if column.Set != nil {
 			columns.Named[column.Name] = c.String(columnFlag(column.Name))
 		}

@@ -90,6 +90,8 @@ func writePreview(w io.Writer, p *api.Preview) {
 	if p.Guards != nil {
 		writeGuards(w, p.Round, p.Guards)
 	}
+	writeTilt(w, "Tilt", p.Decision.Tilt)
+	writeTwins(w, p.Decision.Twins)
 	writeMemory(w, "Damped or quarantined", p.Decision.Memory)
 	writeNotes(w, "Notes", p.Decision.Notes)
 	writeCanaryArm(w, p.Decision.Canary)

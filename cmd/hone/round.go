@@ -108,6 +108,9 @@ func armOf(k *api.Component) string {
 }
 
 func evidence(r *api.Round) string {
+	if r.Decision.EvidenceRows == 0 && !r.Decision.Evidence.IsZero() {
+		return fmt.Sprintf("sample scores at sequence %d, and no outcomes", r.Sequence)
+	}
 	if r.Decision.EvidenceRows == 0 {
 		return "none yet"
 	}

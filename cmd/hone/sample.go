@@ -94,6 +94,7 @@ func writeWhy(w io.Writer, x *api.Why) {
 			"asked for by", m.AskedFor,
 			"because", m.Sentence,
 			"evidence", outcomesOf(m),
+			"tilted by", strings.Join(m.TiltedBy, ", "),
 			"policy", m.Policy,
 			"generator", m.Generator,
 			"withdrawn", m.Withdrawn,
@@ -104,6 +105,13 @@ func writeWhy(w io.Writer, x *api.Why) {
 		if m.Slice != "" && m.Rows > 0 {
 			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n", m.Campaign, m.Round, wording.Printable(m.Slice))
 		}
+	}
+	scores := make([]string, len(x.Scores))
+	for i, s := range x.Scores {
+		scores[i] = fmt.Sprintf("%.4g by %s", s.Score, s.Model)
+	}
+	if len(scores) > 0 {
+		paragraph(w, "", "Scores: "+strings.Join(scores, ", "))
 	}
 }
 

@@ -29,7 +29,7 @@ func fieldDrift(c *cli.Context, name string, version int, path string) (drift ap
 	if _, err := cared.boosted(c, func(of string) bool { of, _, _ = strings.Cut(of, "@"); return of == space.Name }); err != nil {
 		return drift, err
 	}
-	_, err = pushTable(c, space, path, true, func(rows *outcomes.OutcomeTable, _ func(int64)) (api.Posted, error) {
+	_, err = pushTable(c, space, path, loop.ObservationParts, func(rows *outcomes.OutcomeTable, _ func(int64)) (api.Posted, error) {
 		seen := fieldCounts{space: space, scenes: map[string]float64{}, groups: map[string]*fieldGroup{}}
 		of, err := seen.sightings(rows)
 		if err != nil {

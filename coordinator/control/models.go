@@ -97,7 +97,7 @@ func datasetNames(datasets []state.DatasetName) []string {
 
 // model is a model version as the API shows it.
 func model(line string, v *state.ModelVersion) api.Model {
-	m := api.Model{ModelLine: line, Version: v.Version, Rows: int64(v.Rows), Sealed: v.Sealed, Sequence: v.Sequence, WaitsFor: coordinator.AwaitedRanks(v)}
+	m := api.Model{ModelLine: line, Version: v.Version, Rows: int64(v.Rows), Scores: int64(v.Scores), Sealed: v.Sealed, Sequence: v.Sequence, WaitsFor: coordinator.AwaitedRanks(v)}
 	parts := make([]string, len(v.Partial))
 	for i, p := range v.Partial {
 		parts[i] = fmt.Sprintf("%s: %d of %d examples", p.EvalSet, p.Examples, p.Of)

@@ -99,7 +99,7 @@ func sliceChanges(space *loop.Space, before, next *loop.Round) []api.ShareChange
 	for i := range next.Components {
 		c := &next.Components[i]
 		for j := range shift {
-			if c.Domain == loop.Train && c.Over == shift[j].Over && c.Slice.Equal(shift[j].Slice) {
+			if c.Domain == loop.Train && shift[j].Of(c) {
 				out[j].Quota += c.Quota
 			}
 		}

@@ -67,6 +67,9 @@ func shareChanges(space *loop.Space, changes []loop.ShareChange) (out []api.Shar
 		if x.Over == loop.OverCurriculum {
 			name = "the curriculum"
 		}
+		if x.Replay {
+			name = api.ReplayName
+		}
 		out = append(out, api.ShareChange{Name: name, Slice: space.Names(x.Slice), From: float64(x.From) / whole, To: float64(x.To) / whole})
 	}
 	return out

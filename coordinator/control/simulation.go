@@ -189,7 +189,7 @@ func (g *simulated) budget(number int, decided uint64) loop.Budget {
 	more := *c
 	more.Rounds = max(number, c.Rounds)
 	out := leader.Budget(&more, number, decided)
-	out.Day = leader.Day(time.Now())
+	out.Day, out.Revision = leader.Day(time.Now()), loop.LatestRevision
 	if number > c.Rounds {
 		out.Train = c.RoundSamples(c.Rounds)
 	}
@@ -281,7 +281,7 @@ func (c *control) today(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 	if len(q.Models) == 0 {
 		return loop.Evidence{}, nil, nil
 	}
-	q.Timed = true
+	q.Timed, q.Scores = true, true
 	e, _, err := c.o.Samples.Evidence(ctx, q)
 	return e, e.Made, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"hone/api"
@@ -35,7 +36,51 @@ func (c *control) why(ctx context.Context, in *digestOf) (out api.Why, err error
 		}
 		out.Made = append(out.Made, made)
 	}
-	return out, nil
+	out.Scores, err = c.scoresOf(ctx, kept[0].Campaign, digest)
+	return out, err
+}
+
+// scoresOf lists the latest scores of a sample of a campaign or imported dataset.
+func (c *control) scoresOf(ctx context.Context, campaign string, digest loop.Digest) (scores []api.SampleScore, err error) {
+	var space *loop.Space
+	c.node.View(func(s *state.State) {
+		scored := func(v state.ModelVersion) bool { return v.Scores > 0 }
+		if !slices.ContainsFunc(s.ModelLines(), func(l state.ModelLine) bool { return slices.ContainsFunc(slices.Concat(l.Sealed, l.Open), scored) }) {
+			return // the query would take longer than all the rest
+		}
+		name := ""
+		if asked, ok := s.Asked(campaign); ok {
+			name = asked.Space
+		} else if d, ok := s.Dataset(campaign, 0); ok && d.Import != nil {
+			name = d.Import.Space
+		}
+		v, _ := s.Space(name, 0)
+		space = v.Space
+	})
+	if space == nil {
+		return nil, nil
+	}
+	sequence, column := c.node.Sequence(), "score"
+	schema, err := api.Schema(ctx, c.o.Queries.Query, space.Name, sequence)
+	if err != nil {
+		return nil, err
+	}
+	for n := 2; space.HasColumn(column); n++ { // the column yields to factors and metrics
+		column = fmt.Sprintf("score_%d", n)
+	}
+	table, err := c.o.Queries.Query(ctx, fmt.Sprintf(`SELECT model_line || '@' || model_version, arg_max(%s, (_sequence, _row))::VARCHAR FROM %s.scores
+WHERE _digest = '0x%x'::UBIGINT AND sample = '%s' GROUP BY ALL ORDER BY max(_sequence) DESC LIMIT 20`, column, api.SQLName(schema), digest[:8], digest), sequence)
+	if err != nil {
+		return nil, err
+	}
+	for _, row := range table.Rows {
+		score, err := strconv.ParseFloat(fmt.Sprint(row[1]), 64)
+		if err != nil {
+			return nil, err
+		}
+		scores = append(scores, api.SampleScore{Model: fmt.Sprint(row[0]), Score: score})
+	}
+	return scores, nil
 }
 
 // notCommitted refuses a digest that no committed sample has.
@@ -100,6 +145,9 @@ func (c *control) made(ctx context.Context, k *loop.KeptSample) (out api.Made, e
 			if fixed := of.Fixed(); len(fixed) > 0 {
 				out.Slice = x.space.Describe(fixed)
 				out.AskedFor += ", for " + out.Slice
+			}
+			if t := decided.Round.TiltOf(of); t != nil {
+				out.Sentence, out.TiltedBy = "the base draws such scenarios, more often those whose samples scored high", t.Models
 			}
 			if of.Reason != nil {
 				out.Sentence = of.Reason.Sentence

@@ -31,8 +31,9 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 	c := campaign.Campaign
 	space, _ := s.Space(c.Space, campaign.SpaceVersion)
 	d := &Decision{Space: space.Space, Arms: ArmsOf(s, campaign), Budget: Budget(c, campaign.Round+1, campaign.Domains[loop.Train].Quota), unitSize: c.UnitSize}
-	d.Budget.Day = Day(now)
+	d.Budget.Day, d.Budget.Revision = Day(now), s.Revision()
 	d.Query = EvidenceQuery(s, campaign, Widest(d.Arms.Stable, d.Arms.Canary), models)
+	d.Query.Scores = true
 	d.Open = &state.OpenRound{Previous: campaign.Round, CampaignVersion: campaign.Version,
 		SpaceVersion: campaign.SpaceVersion, PolicyVersion: campaign.PolicyVersion, Canary: campaign.Canary, Models: d.Query.Models}
 	if previous != nil {

@@ -1,6 +1,8 @@
 package leader
 
 import (
+	"slices"
+
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
 	"hone/loop"
@@ -33,7 +35,26 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	if l.broken(name) {
 		o.Unjudged = f.problem
 	}
+	if o.Unfit == "" && o.Maker && l.outdated(campaign) {
+		o.Unfit = "its round is tilted by sample scores, and all workers that have its generator run a release that cannot draw tilts (upgrade them)"
+	}
 	return o
+}
+
+// outdated reports whether a campaign has a tilted round open that no worker of its generator
+// can draw.
+func (l *Leader) outdated(campaign *loop.Campaign) bool {
+	for _, s := range l.sessions {
+		if s.worker.Tilts && slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == campaign.Generator }) {
+			return false
+		}
+	}
+	for at, p := range l.places {
+		if p.tilted && at.Campaign == campaign.Name {
+			return true
+		}
+	}
+	return false
 }
 
 // InFlight counts what of a campaign is with workers or before the gates, by domain.

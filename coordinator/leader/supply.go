@@ -27,6 +27,7 @@ type stock struct {
 type place struct {
 	generator string
 	settings  loop.Settings
+	tilted    bool
 	unitSize  int
 	quota     uint64
 	reserved  uint64
@@ -143,6 +144,8 @@ func (l *Leader) lookAt(s *state.State, at schedule.Place, campaign *loop.Campai
 	p := l.places[at]
 	if p == nil {
 		p = &place{generator: campaign.Generator, settings: campaign.Settings, unitSize: campaign.UnitSize}
+		round, _ := s.Round(at.Campaign, at.Round)
+		p.tilted = round.Decided.Round.Tilted()
 		if inherit && !fault.Planted("lease below reserved too early") {
 			p.offered, p.inherited = progress.Reserved, progress.Reserved
 		}
@@ -193,7 +196,7 @@ func (l *Leader) offer(s *state.State, at schedule.Place, p *place, first, end u
 			}
 			count := min(uint64(u.Count), end-u.First)
 			l.schedule.Offer(schedule.Run{Place: at, Attempt: u.Attempt, First: u.First, Count: count,
-				Generator: p.generator, Settings: p.settings, UnitSize: p.unitSize, Avoid: avoid}, now)
+				Generator: p.generator, Settings: p.settings, Tilted: p.tilted, UnitSize: p.unitSize, Avoid: avoid}, now)
 			first = u.First + count
 		}
 		if len(units) < offerLimit {

@@ -16,6 +16,7 @@ type worker struct {
 	generators []string
 	needs      map[string]loop.Need    // by generator
 	settings   map[string]loop.Choices // likewise
+	tilts      bool                    // it draws tilted rounds
 	leases     []*lease
 	// can are the generators of which it may be leased something.
 	can set
@@ -80,9 +81,10 @@ type lease struct {
 	slot    int // in the worker's leases
 }
 
-// has reports whether a worker's generator has what the track's campaign sets of it.
+// has reports whether a worker's generator has what the track's campaign sets of it, and whether its
+// build can draw the track's round.
 func (w *worker) has(t *track) bool {
-	return len(t.claim.settings) == 0 || w.settings[t.by.name].Have(t.claim.settings)
+	return (w.tilts || !t.tilted) && (len(t.claim.settings) == 0 || w.settings[t.by.name].Have(t.claim.settings))
 }
 
 // makes reports whether a worker may be leased units of a generator.

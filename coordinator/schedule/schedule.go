@@ -56,6 +56,8 @@ type Run struct {
 	// Settings are what the campaign sets of the generator: only workers whose generator has them are
 	// leased it.
 	Settings loop.Settings
+	// Tilted says that the round has a tilt: only workers that draw tilts are leased it.
+	Tilted bool
 	// UnitSize is the campaign's, 1..loop.MaxUnit.
 	UnitSize int
 	// Avoid names the worker whose attempt was rejected, if any.
@@ -150,7 +152,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 	t.claim.by, t.claim.making, t.claim.settings = by, with, r.Settings
 	end := r.First + r.Count
 	for _, old := range s.places[r.Place] {
-		old.by, old.making, old.size = by, with, uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
+		old.by, old.making, old.tilted, old.size = by, with, r.Tilted, uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
 		if old.attempt < r.Attempt {
 			old.clear(r.First, end)
 		}

@@ -236,7 +236,7 @@ func (b *builder) addModel(r *modelRecord) error {
 		}
 		l.at[v.Version] = i
 		l.versions = append(l.versions, ModelVersion{Version: v.Version, Rows: v.Rows, At: v.At, Sequence: v.Sequence,
-			Partial: v.Partial, Job: v.Job, Ranks: v.Ranks, Finished: v.Finished, TrainedOn: v.TrainedOn})
+			Partial: v.Partial, Job: v.Job, Ranks: v.Ranks, Finished: v.Finished, TrainedOn: v.TrainedOn, Scores: v.Scores})
 	}
 	for _, i := range r.Sealed {
 		if i < 0 || i >= len(l.versions) || l.versions[i].Sealed {

@@ -346,12 +346,14 @@ type Extension struct {
 }
 
 // Append references a part of outcomes that one or more posts were coalesced
-// into, or one of observations. All posts are of one space. Answer: Appended.
+// into, or one of observations or of scores. All posts are of one space. Answer: Appended.
 type Append struct {
 	Posts []Posted    `cbor:"1,keyasint"`
 	Part  loop.Object `cbor:"2,keyasint"`
 	// Observed says that the rows are observations, which belong to no model version.
 	Observed bool `cbor:"3,keyasint,omitempty"`
+	// Scored says that the rows are sample scores.
+	Scored bool `cbor:"4,keyasint,omitempty"`
 }
 
 // Posted is one post and its rows in the part; the rows of all posts together
@@ -387,6 +389,8 @@ type VoidOutcomes struct {
 	Line    string         `cbor:"1,keyasint"`
 	Version string         `cbor:"2,keyasint"`
 	Parts   []RepeatedRows `cbor:"3,keyasint"`
+	// Scores says that the rows are sample scores.
+	Scores bool `cbor:"4,keyasint,omitempty"`
 }
 
 // RepeatedRows are rows of the part that the change with that sequence added.

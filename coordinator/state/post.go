@@ -6,7 +6,7 @@ import (
 	"hone/loop"
 )
 
-// appendPart references a part of outcomes or observations. Posts are judged in order: by their key
+// appendPart references a part of outcomes, observations or scores. Posts are judged in order: by their key
 // first, so that a resent post is recognised also after its model version was
 // sealed.
 func (s *State) appendPart(c *Append) Event {
@@ -28,7 +28,7 @@ func (s *State) appendPart(c *Append) Event {
 			copy(use.body[:], p.Post.Body[:])
 			s.keys.remember(use)
 			if !c.Observed {
-				s.ownVersion(p.Post.ModelLine, p.Post.Version).Rows += uint64(p.Rows)
+				*s.ownVersion(p.Post.ModelLine, p.Post.Version).count(c.Scored) += uint64(p.Rows)
 			}
 		} else {
 			void = appendRows(void, p.FirstRow, p.Rows)
@@ -36,13 +36,29 @@ func (s *State) appendPart(c *Append) Event {
 		answers[i] = answer
 	}
 	if fresh {
-		kind := loop.OutcomeParts
+		kind := modelParts(c.Scored)
 		if c.Observed {
 			kind = loop.ObservationParts
 		}
 		s.add(loop.Change{Part: newPart(kind, space, c.Part, void)})
 	}
 	return Appended{Posts: answers}
+}
+
+// modelParts is the kind of part that has the scores, or else the outcomes, of model versions.
+func modelParts(scores bool) loop.PartKind {
+	if scores {
+		return loop.ScoreParts
+	}
+	return loop.OutcomeParts
+}
+
+// count is the version's counter of scores, or else of outcomes.
+func (v *ModelVersion) count(scores bool) *uint64 {
+	if scores {
+		return &v.Scores
+	}
+	return &v.Rows
 }
 
 func (s *State) judgePost(p *loop.Post) PostAnswer {
@@ -63,6 +79,9 @@ func (s *State) judgePost(p *loop.Post) PostAnswer {
 func (s *State) checkAppend(c *Append) *Refused {
 	if len(c.Posts) == 0 {
 		return refused(Invalid, "posts", "there is no post")
+	}
+	if c.Observed && c.Scored {
+		return refused(Invalid, "posts", "the rows are both observations and scores")
 	}
 	if r := s.admit("part", &c.Part); r != nil {
 		return r

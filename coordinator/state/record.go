@@ -169,6 +169,8 @@ type modelVersionRecord struct {
 	Finished []Rank       `cbor:"8,keyasint,omitempty"`
 	// TrainedOn is there since Mixing.
 	TrainedOn []DatasetName `cbor:"9,keyasint,omitempty"`
+	// Scores is there since Scoring.
+	Scores uint64 `cbor:"10,keyasint,omitempty"`
 }
 
 type proposalRecord struct {

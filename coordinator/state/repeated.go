@@ -29,8 +29,8 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 			return *refused(Invalid, field, "references ascend")
 		}
 		change, ok := s.find(x.Reference)
-		if !ok || partOf(change) == nil || partOf(change).Kind != loop.OutcomeParts {
-			return *refused(Stale, field, "change %d did not add outcomes", x.Reference)
+		if !ok || partOf(change) == nil || partOf(change).Kind != modelParts(c.Scores) {
+			return *refused(Stale, field, "change %d did not add %s", x.Reference, modelParts(c.Scores))
 		}
 		void := s.void[x.Reference]
 		for row := range x.Rows.All() {
@@ -45,20 +45,20 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 	}
 	switch {
 	case total == 0:
-		return OutcomesVoided{Rows: v.Rows, Duplicate: true}
+		return OutcomesVoided{Rows: *v.count(c.Scores), Duplicate: true}
 	case v.Sealed:
 		return *refused(Conflict, "model", "%s@%s is sealed", c.Line, c.Version)
-	case total > v.Rows:
-		return *refused(Invalid, "parts", "%d rows, but %s@%s has %d", total, c.Line, c.Version, v.Rows)
+	case total > *v.count(c.Scores):
+		return *refused(Invalid, "parts", "%d rows, but %s@%s has %d", total, c.Line, c.Version, *v.count(c.Scores))
 	}
 	for i, rows := range fresh {
 		if len(rows) > 0 {
 			s.add(loop.Change{Void: &loop.Void{Reference: c.Parts[i].Reference, Rows: rows}})
 		}
 	}
-	owned := s.ownVersion(c.Line, c.Version)
-	owned.Rows -= total
-	return OutcomesVoided{Rows: owned.Rows}
+	count := s.ownVersion(c.Line, c.Version).count(c.Scores)
+	*count -= total
+	return OutcomesVoided{Rows: *count}
 }
 
 // finishRank notes that a rank has posted all, or that it did so anew.

@@ -207,7 +207,7 @@ func (e *emitter) component(k *component) {
 func (e *emitter) model(name string, l *modelLine) {
 	r := &modelRecord{Line: name, Sealed: l.sealed}
 	for _, v := range l.versions {
-		r.Versions = append(r.Versions, modelVersionRecord{v.Version, v.Rows, v.At, v.Sequence, v.Partial, v.Job, v.Ranks, v.Finished, v.TrainedOn})
+		r.Versions = append(r.Versions, modelVersionRecord{v.Version, v.Rows, v.At, v.Sequence, v.Partial, v.Job, v.Ranks, v.Finished, v.TrainedOn, v.Scores})
 	}
 	e.put(&record{Model: r})
 }

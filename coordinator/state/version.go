@@ -30,8 +30,11 @@ const (
 	// Mixing is the first in which a dataset version may mix several, have an owner and be
 	// retired, in which samples are withdrawn with a reason, and in which a model version knows
 	// what it was trained on.
-	Mixing        = 4
-	LatestVersion = 4
+	Mixing = 4
+	// Scoring is the first in which there are sample scores and tilts, and in which rounds are
+	// decided by revision loop.RealExamples.
+	Scoring       = 5
+	LatestVersion = 5
 )
 
 // VersionError says that something was encoded by a build that this one does not
@@ -62,6 +65,8 @@ func checkVersion(what string, version byte, known int) error {
 // proposes it only when that version is in force.
 func (c *Command) Needs() int {
 	switch {
+	case c.Append != nil && c.Append.Scored, c.VoidOutcomes != nil && c.VoidOutcomes.Scores, c.OpenRound.isRevised(), c.ProposeRound != nil && c.ProposeRound.Open.isRevised():
+		return Scoring
 	case c.VoidOutcomes != nil, c.FinishRank != nil, c.SealModel != nil && len(c.SealModel.Partial) > 0:
 		return RepeatedOutcomes
 	case c.Append != nil && c.Append.Observed, c.AdoptSpace != nil, c.PutSpace != nil && (c.PutSpace.Author != "" || c.PutSpace.Reason != "" || c.PutSpace.Space.Approve != "" || renames(&c.PutSpace.Space)):
@@ -77,6 +82,19 @@ func (c *Command) Needs() int {
 		return 2
 	}
 	return FirstVersion
+}
+
+// isRevised reports whether a round has a tilt, or was decided by a revision after the first.
+func (o *OpenRound) isRevised() bool {
+	return o != nil && (o.Budget != nil && o.Budget.Revision > 0 || o.Round.Tilted())
+}
+
+// Revision is the latest revision of the decision procedure whose rounds all nodes can read.
+func (s *State) Revision() int {
+	if s.version < Scoring {
+		return 0
+	}
+	return loop.RealExamples
 }
 
 // isLater reports whether a delivery was judged by other than the first gates, or is doubted.

@@ -187,8 +187,9 @@ type ModelLine struct {
 // ModelVersion is one version of a model line.
 type ModelVersion struct {
 	Version string
-	Rows    uint64
-	Sealed  bool
+	// Rows counts its outcomes, and Scores its sample scores.
+	Rows, Scores uint64
+	Sealed       bool
 	// At and Sequence are of the sealing, where sealed: all outcomes of the
 	// version are at or below Sequence.
 	At       int64

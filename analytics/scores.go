@@ -1,0 +1,138 @@
+//go:build duckdb_arrow && cgo
+
+package analytics
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"hone/loop"
+)
+
+// scores adds, for each model line of the query, the sample scores of its newest version that has
+// any.
+func (r *evidenceReader) scores(ctx context.Context, q *loop.EvidenceQuery) error {
+	models := slices.Clone(q.Models)
+	slices.SortStableFunc(models, func(a, b loop.EvidenceModel) int { return int(a.Age) - int(b.Age) })
+	found, tried := map[string]bool{}, map[string]bool{}
+	for _, m := range models {
+		s := loop.SampleScores{Model: m.ModelLine + "@" + m.Version, Age: m.Age}
+		if found[m.ModelLine] || tried[s.Model] {
+			continue
+		}
+		tried[s.Model] = true
+		with := fmt.Sprintf(`WITH scored AS NOT MATERIALIZED (SELECT * FROM %s WHERE model_line = %s AND model_version = %s),
+own AS NOT MATERIALIZED (SELECT * FROM %s WHERE campaign = %s AND split = 'train' AND round <= %d)`,
+			r.layout.table("scores"), literal(m.ModelLine), literal(m.Version), r.layout.table("samples"), literal(q.Campaign), q.LastRound)
+		if err := r.conn.QueryRowContext(ctx, with+" SELECT count(DISTINCT _digest) FROM scored").Scan(&s.Scored); err != nil {
+			return err
+		}
+		if s.Scored == 0 {
+			continue
+		}
+		found[m.ModelLine] = true
+		if err := r.readScores(ctx, with, &s); err != nil {
+			return fmt.Errorf("scores of %s: %w", s.Model, err)
+		}
+		r.evidence.Scores = append(r.evidence.Scores, s)
+	}
+	slices.SortFunc(r.evidence.Scores, func(a, b loop.SampleScores) int { return strings.Compare(a.Model, b.Model) })
+	return nil
+}
+
+// readScores reads the scores of one version, or a subsample chosen by digest.
+//
+// A score belongs to a sample's bytes. If the campaign made those bytes from several scenarios,
+// each scenario gets the score, once. Other samples have the scenario that was resolved when the
+// score was posted.
+func (r *evidenceReader) readScores(ctx context.Context, with string, s *loop.SampleScores) error {
+	samples := r.layout.table("samples")
+	err := r.conn.QueryRowContext(ctx, with+` SELECT (SELECT count(*) FROM own ANTI JOIN scored USING (_digest)),
+	(SELECT count(DISTINCT _digest) FROM scored ANTI JOIN `+samples+` USING (_digest))`).Scan(&s.Unscored, &s.Withdrawn)
+	if err != nil {
+		return err
+	}
+	most, greatest := int64(loop.MaxScored(len(r.space.Factors))), uint64(math.MaxUint64)
+	if s.Scored > most {
+		greatest = greatest / uint64(s.Scored) * uint64(most)
+	}
+	var levels strings.Builder
+	for f := range r.space.Factors {
+		fmt.Fprintf(&levels, ", coalesce(enum_code(%s)::INTEGER, -1) AS _%d", r.layout.level(&r.space.Factors[f]), f)
+	}
+	query := fmt.Sprintf(`%[1]s, latest AS (
+	SELECT _digest, %[2]s AS _value%[3]s FROM scored WHERE _digest <= %[4]d::UBIGINT
+	QUALIFY row_number() OVER (PARTITION BY _digest ORDER BY _sequence DESC, _row DESC) = 1
+), made AS (SELECT DISTINCT _digest%[3]s FROM own WHERE _digest <= %[4]d::UBIGINT)
+SELECT * FROM (
+	SELECT _digest, _value, made.* EXCLUDE (_digest) FROM made JOIN latest USING (_digest)
+	UNION ALL SELECT * FROM latest ANTI JOIN made USING (_digest) SEMI JOIN %[5]s USING (_digest)
+) ORDER BY ALL LIMIT %[6]d`, with, ident(r.layout.named("score")), levels.String(), greatest, samples, most)
+	s.Codes = make([][]loop.Code, len(r.space.Factors))
+	err = readArrow(ctx, r.conn, query, nil, func(b arrow.RecordBatch) error {
+		if !into(&s.Values, 0, (*array.Float64).Float64Values)(b.Column(1)) {
+			return fmt.Errorf("columns of unexpected types: %s", b.Schema())
+		}
+		for f := range s.Codes {
+			column, ok := b.Column(2 + f).(*array.Int32)
+			if !ok {
+				return fmt.Errorf("columns of unexpected types: %s", b.Schema())
+			}
+			codes := append([]loop.Code{loop.Unknown}, r.layout.codes(r.space, f)...)
+			for _, number := range column.Int32Values() {
+				s.Codes[f] = append(s.Codes[f], codes[number+1])
+			}
+		}
+		return nil
+	})
+	s.Sort()
+	return err
+}
+
+// postedScores counts the distinct scores of a model version, and adds the rows that a later
+// score of the same sample replaces.
+func (l *layout) postedScores(ctx context.Context, conn *sql.Conn, line, version string, voids map[uint64]*loop.Void) (distinct int64, err error) {
+	from, args := " FROM "+l.table("scores")+" WHERE "+ofVersion, []any{line, version}
+	var rows int64
+	if err := conn.QueryRowContext(ctx, "SELECT count(*), count(DISTINCT hash(_digest, example))"+from, args...).Scan(&rows, &distinct); err != nil || rows == distinct {
+		return distinct, err
+	}
+	return distinct, replaced(ctx, conn, from, "_digest, md5_number(example)", args, voids)
+}
+
+// unscored is how many samples of a post have no score of its model version.
+func (l *layout) unscored(ctx context.Context, conn *sql.Conn, post *loop.PostRows) (n int, err error) {
+	digests := make([]string, len(post.Rows))
+	for i := range post.Rows {
+		digests[i] = post.Rows[i].Sample.String()
+	}
+	err = conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS sample) ANTI JOIN (SELECT sample FROM `+
+		l.table("scores")+` WHERE `+ofVersion+`) USING (sample)`, digests, post.Post.ModelLine, post.Post.Version).Scan(&n)
+	return n, err
+}
+
+// tilts stores how the tilt of a round moves the share of each level.
+func (b *batch) tilts(ctx context.Context, r *loop.Round, space *loop.Space) error {
+	if r.Tilt == nil {
+		return nil
+	}
+	var factors, levels, strata []string
+	var from, to []float64
+	for _, l := range r.Tilt.Levels(space, r.Base) {
+		f, stratum := &space.Factors[l.Factor], loop.Slice(nil)
+		if l.Stratum >= 0 {
+			stratum = loop.Slice{{Factor: *r.Tilt.By, Level: l.Stratum}}
+		}
+		factors, levels, strata = append(factors, f.Name), append(levels, f.Levels[l.Level].Name), append(strata, space.Describe(stratum))
+		from, to = append(from, l.From), append(to, l.To)
+	}
+	return b.exec(ctx, `INSERT INTO tilts SELECT ?, ?, ?::VARCHAR[], unnest(?::VARCHAR[]), unnest(?::VARCHAR[]), unnest(?::VARCHAR[]), unnest(?::DOUBLE[]), unnest(?::DOUBLE[])`,
+		r.Campaign, r.Number, r.Tilt.Models, strata, factors, levels, from, to)
+}

@@ -1,0 +1,102 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"hone/loop"
+)
+
+// Tilt is how sample scores reweight the base of a round.
+type Tilt struct {
+	Models    []string      `json:"models" doc:"The model versions whose scores were used"`
+	Scores    int           `json:"scores" doc:"How many scores the tilt was fitted to"`
+	By        string        `json:"by,omitempty" doc:"The factor within whose levels scores are ranked and the other factors are tilted; its own shares stay"`
+	Explained float64       `json:"explained" doc:"The part of the variance of the scores' ranks that the factors explain"`
+	Sentence  string        `json:"sentence" doc:"All this in one sentence"`
+	Levels    []TiltedLevel `json:"levels" doc:"The levels of the tilted factors in the whole base, by descending change; at most 200, those that change most"`
+	Within    []TiltedLevel `json:"within,omitempty" doc:"For each level of by, the level that differs most from its tilt in the whole base; at most 200"`
+}
+
+// TiltedLevel is the share of a level without and with the tilt, before constraints.
+type TiltedLevel struct {
+	Factor  string  `json:"factor"`
+	Level   string  `json:"level"`
+	Stratum string  `json:"stratum,omitempty" example:"digit=4"`
+	From    float64 `json:"from"`
+	To      float64 `json:"to"`
+	Rank    float64 `json:"rank,omitempty" doc:"The mean percentile of the scores of the level's samples, 0 to 1; only in the whole base"`
+}
+
+// Twin compares a slice that fails on real examples with synthetic samples of the same slice.
+type Twin struct {
+	Name          string  `json:"name" example:"digit=2 ∧ width=wide"`
+	Of            string  `json:"of,omitempty" doc:"What is learned from, if the campaign learns from several things"`
+	RealRows      float64 `json:"real_rows" doc:"Effective rows; those of older model versions count less"`
+	RealRate      float64 `json:"real_rate" doc:"The failure rate, or the mean severity of a graded metric"`
+	SyntheticRows float64 `json:"synthetic_rows"`
+	SyntheticRate float64 `json:"synthetic_rate"`
+	Verdict       string  `json:"verdict" enum:"untested,reproduced,not reproduced" doc:"Whether the generator reproduces the failure; a slice is not boosted if it does not"`
+}
+
+const mostTiltedLevels = 200
+
+func newTilt(space *loop.Space, round *loop.Round) *Tilt {
+	t := round.Tilt
+	if t == nil {
+		return nil
+	}
+	out, within := &Tilt{Models: t.Models, Scores: t.Scores, Explained: t.Explained, Levels: []TiltedLevel{}}, ""
+	if t.By != nil {
+		out.By = space.Factors[*t.By].Name
+		within = " within each level of " + out.By
+	}
+	out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The factors explain %.0f%% of the variance of their ranks, and pass the permutation test.",
+		t.Scores, strings.Join(t.Models, ", "), within, 100*t.Explained)
+	ranks, overall := make([][]float64, len(space.Factors)), make([][]float64, len(space.Factors))
+	for _, f := range t.Factors {
+		ranks[f.Factor] = f.Ranks
+	}
+	var distances []float64 // of each entry of Within from the whole base
+	at := map[int]int{}     // the entry of each stratum
+	for _, l := range t.Levels(space, round.Base) {
+		level := TiltedLevel{Factor: space.Factors[l.Factor].Name, Level: space.Factors[l.Factor].Levels[l.Level].Name, From: l.From, To: l.To}
+		if l.Stratum < 0 {
+			level.Rank = ranks[l.Factor][l.Level]
+			out.Levels, overall[l.Factor] = append(out.Levels, level), append(overall[l.Factor], l.To)
+			continue
+		}
+		level.Stratum = space.Describe(loop.Slice{{Factor: *t.By, Level: l.Stratum}})
+		distance := l.To - overall[l.Factor][l.Level]
+		if i, known := at[l.Stratum]; !known {
+			at[l.Stratum], out.Within, distances = len(distances), append(out.Within, level), append(distances, distance)
+		} else if distance > distances[i] {
+			out.Within[i], distances[i] = level, distance
+		}
+	}
+	out.Within = out.Within[:min(len(out.Within), mostTiltedLevels)]
+	slices.SortStableFunc(out.Levels, func(a, b TiltedLevel) int { return cmp.Compare(math.Abs(b.To-b.From), math.Abs(a.To-a.From)) })
+	out.Levels = out.Levels[:min(len(out.Levels), mostTiltedLevels)]
+	slices.SortStableFunc(out.Levels, func(a, b TiltedLevel) int { return cmp.Compare(b.To-b.From, a.To-a.From) })
+	return out
+}
+
+// Extremes are the n levels whose shares rise most and the n whose shares fall most, by descending
+// change.
+func (t *Tilt) Extremes(n int) []TiltedLevel {
+	if len(t.Levels) <= 2*n {
+		return t.Levels
+	}
+	return slices.Concat(t.Levels[:n], t.Levels[len(t.Levels)-n:])
+}
+
+func newTwins(space *loop.Space, twins []loop.Twin) (out []Twin) {
+	for _, t := range twins {
+		out = append(out, Twin{Name: space.Describe(t.Slice), Of: t.Of, RealRows: t.RealRows, RealRate: t.RealRate,
+			SyntheticRows: t.SyntheticRows, SyntheticRate: t.SyntheticRate, Verdict: string(t.Verdict)})
+	}
+	return out
+}

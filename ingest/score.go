@@ -1,0 +1,105 @@
+package ingest
+
+import (
+	"math"
+	"net/http"
+	"reflect"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// ScoresPath is where sample scores are posted.
+const ScoresPath = "/v1/scores"
+
+const scoreColumn = "score"
+
+// The places of the required columns of scores.
+var (
+	scoredSampleAt = placeOf(loop.ScoreColumns, sampleColumn)
+	scoreAt        = placeOf(loop.ScoreColumns, scoreColumn)
+)
+
+// registerScores adds POST /v1/scores.
+func (in *Ingest) registerScores(server huma.API, parameter func(name, description, example string, required bool) *huma.Param) {
+	schemas := server.OpenAPI().Components.Schemas
+	row := huma.SchemaFromType(schemas, reflect.TypeFor[api.ScoreRow]())
+	for _, c := range loop.ScoreColumns {
+		if member := row.Properties[c.Name]; member != nil {
+			member.Description = c.Doc
+		}
+	}
+	const digest = "sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
+	in.add(server, &huma.Operation{
+		OperationID: "post-scores",
+		Method:      http.MethodPost,
+		Path:        ScoresPath,
+		Summary:     "Post sample scores",
+		Description: "Stores how useful each training sample is for a model version, and responds when the rows are durable. " +
+			"Once the version is sealed, campaigns that learn from its line tilt their next round towards samples that scored high. " +
+			"Scores are posted, retried and sealed like outcomes: a post counts whole or not at all, and of a sample that is scored again the last row counts. " +
+			"Scores of unknown and evaluation samples are rejected; those of withdrawn samples are stored and ignored.",
+		Tags: []string{"Outcomes"},
+		Parameters: []*huma.Param{
+			parameter("space", "The space of the samples", "shapes", true),
+			parameter("model", "The model version, LINE@VERSION", "detector@7", true),
+			parameter("run", "The training job. With it, and without a key, an equal body is a duplicate", "job-5512", false),
+			keyParameter("space, model and run"),
+			encodingParameter(),
+		},
+		RequestBody: in.requestBody(row, `{"sample":"`+digest+`","score":0.83}`, "sample,score\n"+digest+",0.83\n"),
+		Responses:   postedResponse(schemas),
+	}, in.scores)
+}
+
+// scores takes one post of sample scores.
+func (in *Ingest) scores(c huma.Context) (*api.Posted, error) {
+	post, problem := readPost(c, "space", "model", "run")
+	if problem != nil {
+		return nil, problem
+	}
+	return in.post(c, post, func(space *loop.Space) (*builder, *api.Problem) {
+		return newScoreBuilder(space, &mistakes{limit: in.MaxMistakes}, in.MaxRows), nil
+	})
+}
+
+// newScoreBuilder makes a builder whose rows name no factor, so a factor or metric that is
+// called score does not hide the column.
+func newScoreBuilder(space *loop.Space, m *mistakes, maxRows int) *builder {
+	b := newBuilderOf(loop.ScoreColumns, space, nil, m, maxRows)
+	b.scored, b.members[scoreColumn] = true, scoreAt
+	clear(b.factors)
+	delete(b.members, scenarioColumn)
+	return b
+}
+
+// endScore checks the draft of a score.
+func (b *builder) endScore() {
+	d := &b.draft
+	b.setTexts()
+	b.checkTexts()
+	if sample := d.said[scoredSampleAt].Text; sample == "" {
+		b.mistake(sampleColumn, nil, "missing (the digest of a training sample)")
+	} else if d.out.Sample.IsZero() {
+		b.mistake(sampleColumn, sample, "%s is not a digest (sha256: and 64 lower-case hex digits)", quote(sample))
+	}
+	score := d.said[scoreAt]
+	if !d.broken && (!score.Known || math.IsNaN(score.Number) || math.IsInf(score.Number, 0)) {
+		b.mistake(scoreColumn, nil, "missing, NaN or infinite (a score is a finite number; leave out samples that have none)")
+	}
+	d.out.Score, d.out.Scored = score.Number, true
+	b.keep()
+}
+
+// settleScore gives a score the scenario of its sample.
+func (b *builder) settleScore(out *loop.Outcome, r *loop.Resolved) {
+	if r.Domain != loop.Train {
+		b.mistake(sampleColumn, out.Sample.String(), "this is an evaluation sample (only training samples have scores; post outcomes for it)")
+		return
+	}
+	example := out.Example
+	b.settle(out, r)
+	out.Example = example
+}

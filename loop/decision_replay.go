@@ -1,0 +1,154 @@
+package loop
+
+import (
+	"fmt"
+	"slices"
+)
+
+const (
+	// A round replays failures once there are leastReplayed of them, and gets half of the
+	// share that is free for replay at halfReplayed.
+	leastReplayed = 10
+	halfReplayed  = 50
+	// mostReplayRows bounds the slices of a replay. mostReplayFactors bounds the factors
+	// that each fixes: the others vary, so that a large round does not repeat a few
+	// scenarios.
+	mostReplayRows    = 256
+	mostReplayFactors = 4
+)
+
+// failure is a line of real examples that the newest model version failed.
+type failure struct {
+	evidence *Evidence
+	line     int
+	weight   float64
+}
+
+// replayFailures adds a part that is drawn near the real examples that the newest model version
+// failed: each sample copies levels of one of them, and takes its other factors from the
+// base. It gets what the boosts leave of Shares.Boosted. The trust region does not apply.
+func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) {
+	if d.budget.Revision < RealExamples || d.policy.Strategy != StrategyHone || d.budget.Train == 0 {
+		return mixture, nil
+	}
+	failures, count := d.replayable(mixture)
+	if count < leastReplayed {
+		return mixture, nil
+	}
+	pinned, lacking := d.protected.claimed()
+	free := d.policy.Shares.Boosted * (1 - pinned - lacking)
+	for i := 1; i < len(mixture); i++ {
+		if !d.protected.fixed(&mixture[i]) {
+			free -= mixture[i].share
+		}
+	}
+	share := min(free, mixture[0].share-d.policy.Shares.Base) * d.reached() * count / (count + halfReplayed)
+	if share < d.policy.Shares.Smallest {
+		return mixture, nil
+	}
+	rows, err := d.replayRows(failures, min(mostReplayRows, int(share*float64(d.budget.Train))))
+	if err != nil || len(rows) == 0 {
+		return mixture, err
+	}
+	part := mixturePart{over: OverBase, rows: rows, replay: true, share: share, reason: &Reason{P: 1, Q: 1, Risk: 1, Damping: 1}}
+	part.reason.Sentence = fmt.Sprintf("%s of the round replays %.0f failures on real examples: each sample has levels of one of them, and its other factors from the base.",
+		percent(share), count)
+	out := slices.Clone(mixture)
+	out[0].share -= share
+	// A coverage stays last: see allocateTraining.
+	coverage := out[len(out)-min(1, len(out[len(out)-1].rows)):]
+	out = slices.Concat(d.protected.join(d, slices.Clip(out[:len(out)-len(coverage)])), []mixturePart{part}, coverage)
+	for i, share := range d.protected.raise(out, shares(out)) {
+		out[i].share = share
+	}
+	return slices.DeleteFunc(out, func(b mixturePart) bool { return b.share == 0 }), nil
+}
+
+// replayable lists the failures that name a factor, and counts them. It leaves out those
+// in slices that the round has ruled on: boosted, pinned, banned, damped, or not
+// reproduced by the generator.
+func (d *decision) replayable(mixture []mixturePart) (failures []failure, count float64) {
+	ruled := slices.Clone(d.protected.bans)
+	for i := range mixture {
+		if slice := mixture[i].cell.slice; len(slice) > 0 {
+			ruled = append(ruled, slice)
+		}
+	}
+	for _, m := range d.round.Memory.Slices {
+		if m.Damping < 1 {
+			ruled = append(ruled, m.Slice)
+		}
+	}
+	for _, t := range d.round.Twins {
+		if t.Verdict == TwinNotReproduced {
+			ruled = append(ruled, t.Slice)
+		}
+	}
+	for _, l := range d.lessons() {
+		e := l.evidence
+		for i := range e.Len() {
+			if e.Age[i] > 0 || e.Origin[i] != Real || e.failed(i) == 0 ||
+				!slices.ContainsFunc(e.Codes, func(column []Code) bool { return column[i].IsLevel() }) ||
+				slices.ContainsFunc(ruled, func(slice Slice) bool { return matchesLine(e, slice, i) }) {
+				continue
+			}
+			_, weight, _ := e.weigh(i)
+			failures, count = append(failures, failure{e, i, weight * l.learned.Importance}), count+e.failed(i)
+		}
+	}
+	return failures, count
+}
+
+// replayRows draws n failures by systematic sampling, and returns the slices of those
+// that the base can draw.
+func (d *decision) replayRows(failures []failure, n int) (rows []Slice, err error) {
+	total := 0.0
+	for _, f := range failures {
+		total += f.weight
+	}
+	key := hashInts("hone/replay/1", d.round.Seed, uint64(d.budget.Number))
+	offset, next, passed := float64(key>>32)/whole, 0, failures[0].weight
+	for i := range n {
+		for passed < (float64(i)+offset)*total/float64(n) && next < len(failures)-1 {
+			next++
+			passed += failures[next].weight
+		}
+		row := d.near(failures[next], mix(key+uint64(i)))
+		if d.space.validatePredicates("", row) != nil || banned(d.protected.bans, row) {
+			continue
+		}
+		drawable, err := d.base.drawable(d.feasibility, row)
+		if err != nil {
+			return nil, err
+		}
+		if drawable {
+			rows = append(rows, row)
+		}
+	}
+	return rows, nil
+}
+
+// near is a slice around a failure: a random choice of the levels that it names. The
+// factor of quota_by always has a level, drawn from the base if the failure names none.
+func (d *decision) near(f failure, random uint64) Slice {
+	by := d.space.Factor(d.budget.QuotaBy)
+	var row Slice
+	for factor, column := range f.evidence.Codes {
+		if code := column[f.line]; code.IsLevel() && factor != by {
+			row = append(row, Predicate{Factor: factor, Level: int(code)})
+		}
+	}
+	for len(row) > mostReplayFactors {
+		random = mix(random)
+		at := int(random % uint64(len(row)))
+		row = slices.Delete(row, at, at+1)
+	}
+	if by < 0 {
+		return row
+	}
+	level := int(f.evidence.Codes[by][f.line])
+	if !Code(level).IsLevel() {
+		level, _ = quantise(d.space.shares(d.round.Base, by)).at(uint32(mix(random) >> 32))
+	}
+	return row.With(Predicate{Factor: by, Level: level})
+}

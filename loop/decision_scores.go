@@ -1,0 +1,149 @@
+package loop
+
+import (
+	"slices"
+
+	"hone/loop/statistics"
+)
+
+// rankedScores are the scores of all model versions, ranked within each version and
+// stratum.
+type rankedScores struct {
+	// by is the stratifying factor, or -1.
+	by    int
+	codes [][]Code
+	ranks []float64
+	// ends has the end of each block: the rows of one version and stratum.
+	ends []int
+	// informative says of each stratum whether it has a block. Strata whose scores are
+	// all equal have none.
+	informative []bool
+}
+
+func rankScores(s *Space, all []SampleScores, by int) *rankedScores {
+	r := &rankedScores{by: by, codes: make([][]Code, len(s.Factors)), informative: make([]bool, 1)}
+	if by >= 0 {
+		r.informative = make([]bool, s.width(by))
+	}
+	for i := range all {
+		scores, blocks := &all[i], make([][]int, len(r.informative))
+		for row := range scores.Values {
+			if by < 0 {
+				blocks[0] = append(blocks[0], row)
+			} else if code := scores.Codes[by][row]; code.IsLevel() {
+				blocks[code] = append(blocks[code], row)
+			}
+		}
+		for stratum, rows := range blocks {
+			ranks := chosen(scores.Values, rows)
+			if !statistics.Ranks(ranks) {
+				continue
+			}
+			r.ranks, r.informative[stratum] = append(r.ranks, ranks...), true
+			r.ends = append(r.ends, len(r.ranks))
+			for f := range r.codes {
+				r.codes[f] = append(r.codes[f], chosen(scores.Codes[f], rows)...)
+			}
+		}
+	}
+	return r
+}
+
+// term is the predictor of a factor's level, within each level of another factor unless
+// that is -1. Only every stride-th row takes part.
+func (r *rankedScores) term(s *Space, f, within, stride int) statistics.Term {
+	t := statistics.Term{Cell: make([]int32, 0, len(r.ranks)/stride+1), Cells: s.width(f)}
+	if within >= 0 {
+		t.Cells *= s.width(within)
+	}
+	for row := 0; row < len(r.ranks); row += stride {
+		cell := int32(r.codes[f][row])
+		switch {
+		case !r.codes[f][row].IsLevel() || within >= 0 && !r.codes[within][row].IsLevel():
+			cell = -1
+		case within >= 0:
+			cell += int32(r.codes[within][row]) * int32(s.width(f))
+		}
+		t.Cell = append(t.Cell, cell)
+	}
+	return t
+}
+
+// shuffles is the size of the permutation test: scores that are noise pass it in 1 round
+// of 100.
+const shuffles = 99
+
+// significant is the permutation test: whether the terms predict the ranks better than
+// they predict any of the shuffles, which permute ranks within their blocks.
+func (r *rankedScores) significant(terms []statistics.Term, seed uint64) bool {
+	predictive := func(ranks []float64) (total float64) {
+		for i := range terms {
+			total += terms[i].Predictive(ranks)
+		}
+		return total
+	}
+	observed, shuffled := predictive(r.ranks), slices.Clone(r.ranks)
+	for range shuffles {
+		start := 0
+		for _, end := range r.ends {
+			for i := start + 1; i < end; i++ {
+				seed++
+				j := start + int(mix(seed)%uint64(i-start+1))
+				shuffled[i], shuffled[j] = shuffled[j], shuffled[i]
+			}
+			start = end
+		}
+		if predictive(shuffled) >= observed {
+			return false
+		}
+	}
+	return true
+}
+
+// stratifier chooses the stratifying factor of a campaign without quota_by; -1 if there
+// is none. It is the factor that has no effect of its own but changes the effects of the
+// others most clearly, as the class does when scores were ranked within classes. r must
+// have a single stratum.
+func (r *rankedScores) stratifier(s *Space, tiltable []int) int {
+	const (
+		mostWork   = 20_000_000 // rows times pairs of factors
+		ownEffect  = .01        // variance of the ranks, above which a factor is tilted itself
+		leastScore = 4          // standard errors
+	)
+	stride := 1 + len(r.ranks)*len(tiltable)*len(tiltable)/mostWork
+	var ranks []float64
+	for row := 0; row < len(r.ranks); row += stride {
+		ranks = append(ranks, r.ranks[row])
+	}
+	// residuals are the ranks without each factor's own effect.
+	residuals, candidate := make([][]float64, len(s.Factors)), make([]bool, len(s.Factors))
+	for _, f := range tiltable {
+		t := r.term(s, f, -1, stride)
+		between, _, _ := t.Variances(ranks)
+		candidate[f] = between < ownEffect && s.validateQuotaBy(s.Factors[f].Name) == nil
+		means := t.Means(ranks)
+		residuals[f] = slices.Clone(ranks)
+		for i, cell := range t.Cell {
+			if cell >= 0 {
+				residuals[f][i] -= means[cell]
+			}
+		}
+	}
+	best, most := -1, 0.0
+	for _, by := range tiltable {
+		total := 0.0
+		for _, f := range tiltable {
+			if !candidate[by] || f == by || s.width(f)*s.width(by) > MaxTables {
+				continue
+			}
+			t := r.term(s, f, by, stride)
+			if between, standardError, _ := t.Variances(residuals[f]); between > leastScore*standardError {
+				total += between
+			}
+		}
+		if total > most {
+			best, most = by, total
+		}
+	}
+	return best
+}

@@ -1,0 +1,102 @@
+package loop
+
+import (
+	"math"
+	"slices"
+)
+
+// twins is the twin test. It compares each slice that fails on real examples with the
+// synthetic samples of that slice, and returns the slices worth boosting: more samples
+// cannot fix a failure that the generator does not reproduce. Slices with too few
+// synthetic rows are probed, and boosted meanwhile.
+//
+// found are the failing slices among all rows. Synthetic rows can hide a slice that
+// fails on real ones, so these are also searched alone.
+func (d *decision) twins(l *lesson, found []cell) ([]cell, error) {
+	e := l.evidence
+	isReal := func(i int) bool { return e.Origin[i] == Real }
+	if d.budget.Revision < RealExamples || !slices.Contains(e.Origin, Real) {
+		return found, nil
+	}
+	candidates := slices.Clone(found)
+	if slices.Contains(e.Origin, Synthetic) {
+		for _, c := range d.failing(countSlices(d.space, d.policy.Search, e.only(isReal).lines(d.policy.Memory, d.policy.Window), d.each)) {
+			if !slices.ContainsFunc(candidates, func(f cell) bool { return c.within(f.slice) }) {
+				candidates = append(candidates, c)
+			}
+		}
+	}
+	probes := lesson{evidence: l.probes, correlation: l.correlation}
+	probes.strata, probes.discount = l.probes.strata(d.policy.Memory, d.policy.Window)
+	overall := l.count(nil, isReal)
+	var kept []cell
+	for i, c := range candidates {
+		onReal := l.count(c.slice, isReal)
+		if onReal.n < d.policy.Search.MinimumSupport || onReal.k/onReal.n <= overall.k/overall.n {
+			if i < len(found) {
+				kept = append(kept, c)
+			}
+			continue
+		}
+		drawn := l.count(c.slice, func(i int) bool { return !isReal(i) })
+		probed := probes.count(c.slice, func(i int) bool { return l.probes.Origin[i] == Synthetic })
+		twin := d.compareTwins(onReal.n, onReal.k, drawn.n+probed.n, drawn.k+probed.k)
+		twin.Slice, twin.Of = c.slice, l.of(d.lessons())
+		d.round.Twins = append(d.round.Twins, twin)
+		if twin.Verdict == TwinNotReproduced {
+			d.note("%s %s on real examples and %s on synthetic samples: the generator does not reproduce this failure, so the slice is not boosted.",
+				d.space.Describe(c.slice), l.fails(twin.RealRate), l.fails(twin.SyntheticRate))
+		} else if i < len(found) || twin.Verdict == TwinReproduced {
+			kept = append(kept, c)
+		}
+	}
+	return kept, d.probeTwins(l)
+}
+
+// compareTwins judges a slice by its real and synthetic rows and failures. The generator
+// does not reproduce the failure if synthetic samples fail at most half as often, and
+// significantly less.
+func (d *decision) compareTwins(realRows, realFailures, rows, failures float64) Twin {
+	t := Twin{RealRows: rounded(realRows), RealRate: rounded(realFailures / realRows), SyntheticRows: rounded(rows), Verdict: TwinUntested}
+	if rows == 0 {
+		return t
+	}
+	t.SyntheticRate = rounded(failures / rows)
+	pooled := (realFailures + failures) / (realRows + rows)
+	switch {
+	case rows < d.policy.Damping.Rows:
+	case t.SyntheticRate > t.RealRate/2:
+		t.Verdict = TwinReproduced
+	case t.RealRate-t.SyntheticRate > d.policy.Damping.Errors*math.Sqrt(pooled*(1-pooled)*(1/realRows+1/rows)):
+		t.Verdict = TwinNotReproduced
+	}
+	return t
+}
+
+// probeTwins asks for synthetic samples of a lesson's slices, those with the fewest
+// synthetic rows first. Judged slices are probed again, since their rows age out of the
+// window.
+func (d *decision) probeTwins(l *lesson) error {
+	twins := slices.DeleteFunc(slices.Clone(d.round.Twins), func(t Twin) bool { return t.Of != l.of(d.lessons()) })
+	slices.SortStableFunc(twins, func(a, b Twin) int { return int(a.SyntheticRows) - int(b.SyntheticRows) })
+	untested := 0
+	for _, t := range twins {
+		drawable, err := d.feasibility.drawable(d.round.Target, t.Slice)
+		if err != nil {
+			return err
+		}
+		probed := &d.round.Memory.Probed
+		switch {
+		case !drawable || banned(d.protected.bans, t.Slice) || slices.ContainsFunc(*probed, func(p Probed) bool { return p.Slice.Equal(t.Slice) }):
+		case len(*probed) < d.probeSlices():
+			*probed = append(*probed, Probed{Slice: t.Slice, Of: t.Of, Twin: true})
+		case t.Verdict == TwinUntested:
+			untested++
+		}
+	}
+	if untested > 0 && d.budget.Evaluation.Probe == 0 {
+		d.note("No synthetic samples show whether the generator reproduces the failures on real examples (slices: %d). "+
+			"Set evaluation.probe in the campaign, or post outcomes on unseen training samples.", untested)
+	}
+	return nil
+}

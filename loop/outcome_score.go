@@ -1,0 +1,47 @@
+package loop
+
+// AnyTrainingSet stands for the training samples of every dataset of a space, where the
+// name of an evaluation set is expected. No set has this name.
+const AnyTrainingSet = "*"
+
+// ScoreColumns is the list of the columns of sample scores, as OutcomeColumns is of
+// outcomes. The factors of a row are those of its sample.
+var ScoreColumns = []OutcomeColumn{
+	{Name: "model_line", Type: OutcomeText,
+		Doc: "The line of the model that the score was computed with.",
+		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.ModelLine) }},
+	{Name: "model_version", Type: OutcomeText,
+		Doc: "Its version.",
+		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.Version) }},
+	{Name: "run", Type: OutcomeText,
+		Doc: "The job that posted the row; empty if it gave no name.",
+		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.Run) }},
+	{Name: "sample", Type: OutcomeText, Key: true, Varied: true,
+		Doc: "The digest of the training sample.",
+		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Sample.String()) },
+		Set: func(o *Outcome, v OutcomeValue) { o.Sample, _ = ParseDigest(v.Text) }},
+	{Name: "example", Type: OutcomeText, Most: MaxOutcomeName, Optional: true, Key: true, Varied: true,
+		Doc: "The poster's name for the sample, which tells samples with equal bytes apart. Optional.",
+		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Example) },
+		Set: func(o *Outcome, v OutcomeValue) { o.Example = v.Text }},
+	{Name: "score", Type: OutcomeNumber,
+		Doc: "How useful the sample is for the model on real data: any finite number, higher being more useful. Only ranks matter.",
+		Get: func(_ *Post, o *Outcome) OutcomeValue { return OutcomeValue{Number: o.Score, Known: true} },
+		Set: func(o *Outcome, v OutcomeValue) { o.Score = v.Number }},
+	{Name: "posted_at", Type: OutcomeMoment,
+		Doc: "When the server accepted the row."},
+}
+
+// PostedColumns are the columns of a kind of part that clients post; nil for other kinds.
+func PostedColumns(kind PartKind) []OutcomeColumn {
+	switch kind {
+	case OutcomeParts:
+		return OutcomeColumns
+	case ObservationParts:
+		return ObservationColumns
+	case ScoreParts:
+		return ScoreColumns
+	default:
+		return nil
+	}
+}

@@ -1,0 +1,249 @@
+package loop
+
+import (
+	"math"
+	"slices"
+)
+
+// Tilt reweights the base of a round towards levels whose training samples scored high.
+// Every component over the base is drawn from the tilted base. Within a stratum, a level
+// has the share
+//
+//	Floor/levels + (1-Floor) · target·odds / Σ target·odds
+//
+// so the policy's floor holds whatever the scores say. Strata keep the shares that they
+// have in the untilted base.
+type Tilt struct {
+	// By is the factor whose levels are the strata, typically the class; nil if there is
+	// a single stratum.
+	By *int `json:"by,omitempty"`
+	// Floor is the policy's.
+	Floor float64 `json:"floor"`
+	// Factors are the tilted factors, ascending.
+	Factors []TiltedFactor `json:"factors"`
+	// Models are the model versions, LINE@VERSION, whose scores were used.
+	Models []string `json:"models"`
+	// Scores is how many scores the tilt was fitted to. Explained is the part of the
+	// variance of their ranks that the fitted effects have.
+	Scores    int     `json:"scores"`
+	Explained float64 `json:"explained"`
+}
+
+// TiltedFactor is the tilt of one factor.
+type TiltedFactor struct {
+	Factor int `json:"factor"`
+	// Odds multiply the target share of each level. There is a row for each stratum, or
+	// one row for all of them.
+	Odds [][]float64 `json:"odds"`
+	// Ranks are the mean percentile, 0 to 1, of the scores of each level's samples within
+	// their stratum; 0.5 for a level without scores. They explain, and decide nothing.
+	Ranks []float64 `json:"ranks"`
+}
+
+// maxOdds bounds the odds of a level in both directions.
+const maxOdds = 1e4
+
+// odds is the row of a stratum.
+func (f *TiltedFactor) odds(stratum int) []float64 { return f.Odds[min(stratum, len(f.Odds)-1)] }
+
+// strata is the number of strata in a space.
+func (t *Tilt) strata(s *Space) int {
+	if t.By == nil {
+		return 1
+	}
+	return len(s.Factors[*t.By].Levels)
+}
+
+// validate refuses a tilt that does not fit the space.
+func (t *Tilt) validate(s *Space) error {
+	known := func(f int) bool { return f >= 0 && f < len(s.Factors) }
+	if !(t.Floor >= 0 && t.Floor <= 1) || t.By != nil && (!known(*t.By) || s.Factors[*t.By].When != nil) {
+		return refuse("round", "the tilt has an invalid floor or stratifying factor")
+	}
+	for _, f := range t.Factors {
+		valid := known(f.Factor) && (len(f.Odds) == 1 || len(f.Odds) == t.strata(s))
+		for _, row := range f.Odds {
+			valid = valid && len(row) == len(s.Factors[f.Factor].Levels) &&
+				!slices.ContainsFunc(row, func(odds float64) bool { return !(odds > 0 && odds <= maxOdds) })
+		}
+		if !valid {
+			return refuse("round", "the tilt of factor %d does not fit the space", f.Factor)
+		}
+	}
+	return nil
+}
+
+// apply tilts the base for one stratum. No product is fused with a sum, so the result is
+// the same on every architecture (I4).
+func (t *Tilt) apply(s *Space, base []Marginal, stratum int) []Marginal {
+	out := slices.Clone(base)
+	for i := range t.Factors {
+		f, odds := t.Factors[i].Factor, t.Factors[i].odds(stratum)
+		least := t.Floor / float64(len(odds))
+		out[f] = base[f].each(len(odds), func(_ int, row Marginal) Marginal {
+			weights, free, total := make([]float64, len(odds)), 0.0, 0.0
+			for l := range weights {
+				above := max(0, row.share(l)-least)
+				weights[l] = float64(above * odds[l])
+				free, total = free+above, total+weights[l]
+			}
+			if total == 0 {
+				return row
+			}
+			for l := range weights {
+				weights[l] = min(least, row.share(l)) + float64(weights[l]*(free/total))
+			}
+			return quantise(weights)
+		})
+	}
+	return out
+}
+
+// distribution is what a component is drawn over: one tree of marginals, or one for each
+// level of a stratifying factor.
+type distribution struct {
+	// by is the stratifying factor, or -1.
+	by int
+	// trees has the marginals of each stratum, and shares its probability after the
+	// constraints.
+	trees  [][]Marginal
+	shares []float64
+}
+
+// distribution applies a tilt, which may be nil, to marginals.
+func (x *feasibility) distribution(marginals []Marginal, t *Tilt) (*distribution, error) {
+	if t == nil {
+		return &distribution{by: -1, trees: [][]Marginal{marginals}}, nil
+	}
+	if err := t.validate(x.space); err != nil {
+		return nil, err
+	}
+	if t.By == nil {
+		return &distribution{by: -1, trees: [][]Marginal{t.apply(x.space, marginals, 0)}}, nil
+	}
+	d := &distribution{by: *t.By}
+	for stratum := range t.strata(x.space) {
+		share, err := x.mass(marginals, Slice{{Factor: d.by, Level: stratum}})
+		if err != nil {
+			return nil, err
+		}
+		d.trees, d.shares = append(d.trees, t.apply(x.space, marginals, stratum)), append(d.shares, share)
+	}
+	return d, nil
+}
+
+// stratumSlice is the part of a slice that lies in one stratum.
+type stratumSlice struct {
+	stratum int
+	slice   Slice
+	// marginals are conditioned on the slice. acceptance is the part of their draws that
+	// the constraints leave, and mass the probability of the slice in the distribution.
+	marginals        []Marginal
+	acceptance, mass float64
+}
+
+// within splits a slice by stratum. Strata in which the slice cannot be drawn are left
+// out.
+func (d *distribution) within(x *feasibility, slice Slice) ([]stratumSlice, error) {
+	var out []stratumSlice
+	own := slice.Of(d.by)
+	for stratum, tree := range d.trees {
+		part, whole, share := stratumSlice{stratum: stratum, slice: slice}, Slice(nil), 1.0
+		if d.by >= 0 {
+			if share = d.shares[stratum]; share == 0 || own != nil && !own.Holds(Code(stratum)) {
+				continue
+			}
+			whole = Slice{{Factor: d.by, Level: stratum}}
+			part.slice = slice.With(whole[0])
+		}
+		var err error
+		if part.marginals, part.mass = x.space.condition(tree, part.slice); part.marginals == nil {
+			continue
+		}
+		if part.acceptance, err = x.acceptance(part.marginals); err != nil {
+			return nil, err
+		}
+		if part.acceptance < minAcceptance {
+			continue
+		}
+		all, mass := x.space.condition(tree, whole)
+		accepted, err := x.acceptance(all)
+		if err != nil {
+			return nil, err
+		}
+		part.mass = max(math.SmallestNonzeroFloat64, share*part.mass*part.acceptance/(mass*accepted))
+		out = append(out, part)
+	}
+	return out, nil
+}
+
+// mass is the probability of a slice, with constraints.
+func (d *distribution) mass(x *feasibility, slice Slice) (total float64, err error) {
+	if d.by < 0 {
+		return x.mass(d.trees[0], slice)
+	}
+	parts, err := d.within(x, slice)
+	for i := range parts {
+		total += parts[i].mass
+	}
+	return total, err
+}
+
+// drawable reports whether a component that fixes the slice can be drawn.
+func (d *distribution) drawable(x *feasibility, slice Slice) (bool, error) {
+	if d.by < 0 {
+		return x.drawable(d.trees[0], slice)
+	}
+	parts, err := d.within(x, slice)
+	return len(parts) > 0, err
+}
+
+// Tilted reports whether either arm of the round has a tilt. Workers of releases that
+// know no tilts would draw other scenarios, and must not be given such a round.
+func (r *Round) Tilted() bool { return r.Tilt != nil || r.Canary != nil && r.Canary.Tilt != nil }
+
+// TiltedLevel is how a tilt changes the share of one level in the base.
+type TiltedLevel struct {
+	Factor, Level int
+	// Stratum is a level of Tilt.By, or -1 for the whole base.
+	Stratum int
+	// From and To are the shares without and with the tilt, before constraints.
+	From, To float64
+}
+
+// Levels lists the share of each level of the tilted factors: first in the whole base,
+// then in each stratum for the factors whose odds differ between strata. It is nil if the
+// tilt or the base does not fit the space.
+func (t *Tilt) Levels(s *Space, base []Marginal) []TiltedLevel {
+	if s.checkMarginals(base) != nil {
+		return nil
+	}
+	d, err := s.feasibility().distribution(base, t)
+	if err != nil {
+		return nil
+	}
+	var overall, stratified []TiltedLevel
+	for _, f := range t.Factors {
+		sums := make([]TiltedLevel, len(s.Factors[f.Factor].Levels))
+		for stratum, tree := range d.trees {
+			share, slice := 1.0, Slice(nil)
+			if d.by >= 0 {
+				share, slice = d.shares[stratum], Slice{{Factor: d.by, Level: stratum}}
+			}
+			before, _ := s.condition(base, slice)
+			after, _ := s.condition(tree, slice)
+			if before == nil || after == nil {
+				continue
+			}
+			from, to := s.shares(before, f.Factor), s.shares(after, f.Factor)
+			for l := range sums {
+				sums[l] = TiltedLevel{f.Factor, l, -1, sums[l].From + share*from[l], sums[l].To + share*to[l]}
+				if len(f.Odds) > 1 {
+					stratified = append(stratified, TiltedLevel{f.Factor, l, stratum, from[l], to[l]})
+				}
+			}
+		}
+		overall = append(overall, sums...)
+	}
+	return append(overall, stratified...)
+}

@@ -1,0 +1,140 @@
+package statistics
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// Ranks replaces values by their percentiles, scaled to mean 0 and variance 1 as those of
+// a uniform distribution; ties share their mean rank. It reports false, and changes
+// nothing, if all values are equal.
+func Ranks(values []float64) bool {
+	order := make([]int, len(values))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(i, j int) int { return cmp.Compare(values[i], values[j]) })
+	n := len(order)
+	if n == 0 || values[order[0]] == values[order[n-1]] {
+		return false
+	}
+	for from, to := 0, 0; from < n; from = to {
+		for to < n && values[order[to]] == values[order[from]] {
+			to++
+		}
+		for _, i := range order[from:to] {
+			values[i] = (float64(from+to)/float64(2*n) - .5) * rankScale
+		}
+	}
+	return true
+}
+
+// Percentile is the percentile, 0 to 1, that a value of Ranks stands for.
+func Percentile(rank float64) float64 { return rank/rankScale + .5 }
+
+var rankScale = math.Sqrt(12)
+
+// Term is a categorical predictor: it assigns each row to one of Cells cells, or to none
+// (-1).
+type Term struct {
+	Cell  []int32
+	Cells int
+}
+
+// cellSums has the count, sum and sum of squares of the values in each cell of a term.
+type cellSums struct{ n, sum, squares []float64 }
+
+func (t *Term) sums(values []float64) cellSums {
+	s := cellSums{make([]float64, t.Cells), make([]float64, t.Cells), make([]float64, t.Cells)}
+	for i, c := range t.Cell {
+		if c >= 0 {
+			s.n[c]++
+			s.sum[c] += values[i]
+			s.squares[c] += values[i] * values[i]
+		}
+	}
+	return s
+}
+
+// Means is the mean of the values in each cell; 0 for an empty cell.
+func (t *Term) Means(values []float64) []float64 {
+	s := t.sums(values)
+	for c := range s.sum {
+		s.sum[c] = Ratio(s.sum[c], s.n[c])
+	}
+	return s.sum
+}
+
+// Predictive is the covariance, summed over rows, between a value and the mean of the
+// other values in its cell, shrunk towards 0. It is a leave-one-out measure: a term with
+// a cell for every row predicts nothing.
+func (t *Term) Predictive(values []float64) (total float64) {
+	const shrinkage = 10 // rows of value 0
+	s := t.sums(values)
+	for c, sum := range s.sum {
+		total += (sum*sum - s.squares[c]) / (s.n[c] + shrinkage)
+	}
+	return total
+}
+
+// Variances is a one-way analysis of variance: the variance of the cells' true means, its
+// standard error if there were none, and the variance within cells. All are 0 if the rows
+// are too few to tell them apart.
+func (t *Term) Variances(values []float64) (between, standardError, within float64) {
+	s := t.sums(values)
+	var rows, cells, sum, squares, explained, crowding float64
+	for c, n := range s.n {
+		if n > 0 {
+			rows, cells, sum, squares = rows+n, cells+1, sum+s.sum[c], squares+s.squares[c]
+			explained, crowding = explained+s.sum[c]*s.sum[c]/n, crowding+n*n
+		}
+	}
+	if cells < 2 || rows <= cells {
+		return 0, 0, 0
+	}
+	within = max(0, squares-explained) / (rows - cells)
+	size := (rows - crowding/rows) / (cells - 1)
+	between = ((explained-sum*sum/rows)/(cells-1) - within) / size
+	return between, within * math.Sqrt(2/(cells-1)+2/(rows-cells)) / size, within
+}
+
+// Effects fits values as a sum of one effect per term, by backfitting. It is ridge
+// regression with a penalty for each term, estimated from the data (empirical Bayes): a
+// term whose cells differ by less than a standard error gets no effect. Earlier terms
+// are fitted first, so list main effects before interactions. explained is the variance
+// of the fit.
+func Effects(terms []Term, values []float64) (effects [][]float64, explained float64) {
+	const sweeps, leastPenalty = 6, 3
+	residuals := slices.Clone(values)
+	effects = make([][]float64, len(terms))
+	add := func(t int, sign float64) {
+		for i, c := range terms[t].Cell {
+			if c >= 0 {
+				residuals[i] += sign * effects[t][c]
+			}
+		}
+	}
+	for t := range terms {
+		effects[t] = make([]float64, terms[t].Cells)
+	}
+	for range sweeps {
+		for t := range terms {
+			add(t, 1)
+			clear(effects[t])
+			between, standardError, within := terms[t].Variances(residuals)
+			if between <= standardError {
+				continue
+			}
+			s, penalty := terms[t].sums(residuals), max(leastPenalty, within/between)
+			for c := range effects[t] {
+				effects[t][c] = s.sum[c] / (s.n[c] + penalty)
+			}
+			add(t, -1)
+		}
+	}
+	for i, r := range residuals {
+		explained += (values[i] - r) * (values[i] - r) / float64(len(values))
+	}
+	return effects, explained
+}
