@@ -5,10 +5,14 @@ Post how a model did, and never break its training:
 >>> with hone.Run(space="parts", model="detector@7") as run:                    # doctest: +SKIP
 ...     run.log({"sample": sample, "correct": True, "loss": 0.1})
 
+Score the training samples by how useful they are for real data; the next round makes more like the best:
+
+>>> run.log_scores(samples, hone.usefulness(embeddings, real_embeddings=real))  # doctest: +SKIP
+
 Read what was made, every byte checked:
 
 >>> for sample in hone.dataset("parts-first@1").shuffle(seed=0):                # doctest: +SKIP
-...     learn(sample.members["image.png"], weight=sample.importance_weight)
+...     learn(sample.members["image.png"])
 
 Make samples; this module is then a generator, run by ``hone work --generator-cmd parts="python3 make.py"``:
 
@@ -18,7 +22,7 @@ Make samples; this module is then a generator, run by ``hone work --generator-cm
 >>> if __name__ == "__main__":                                                  # doctest: +SKIP
 ...     hone.serve(make)
 
-It needs nothing but Python's standard library. It logs to the logger ``hone``.
+It needs nothing but Python's standard library, and numpy for scores. It logs to the logger ``hone``.
 """
 
 from .client import Client, Round
@@ -29,6 +33,7 @@ from .manifest import Row
 from .program import Candidate, Draft, Gate, Generator, Verdict, gate, generator, serve
 from .rows import Outcome
 from .run import Run
+from .scores import ScoreCheck, check_scores, usefulness
 
 __version__ = "0.1.0"
 
@@ -46,11 +51,14 @@ __all__ = [
     "Row",
     "Run",
     "Sample",
+    "ScoreCheck",
     "Unavailable",
     "Verdict",
+    "check_scores",
     "collate",
     "dataset",
     "gate",
     "generator",
     "serve",
+    "usefulness",
 ]

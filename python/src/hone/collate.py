@@ -28,7 +28,7 @@ def collate(samples: Sequence[Sample]) -> dict[str, Any]:
     >>> batch = hone.collate(samples)                                           # doctest: +SKIP
     >>> batch["image.png"].shape, batch["label.json"]["class"][:2]              # doctest: +SKIP
     (torch.Size([64, 3, 224, 224]), ['bolt', 'nut'])
-    >>> (loss * batch["importance_weight"]).mean()                              # doctest: +SKIP
+    >>> (correct * batch["importance_weight"]).mean()                           # doctest: +SKIP
     """
     batch: dict[str, Any] = {}
     for name in sorted({name for sample in samples for name in sample.members}):

@@ -37,7 +37,7 @@ def dataset(name: str, *, server: str | None = None, client: Client | None = Non
     """Opens a published dataset version, ``NAME@VERSION``, or with ``NAME`` the latest.
 
     >>> for sample in hone.dataset("parts-first@1"):                            # doctest: +SKIP
-    ...     learn(sample.members["image.png"], weight=sample.importance_weight)
+    ...     learn(sample.members["image.png"])
     """
     return Dataset(client or Client(server), name)
 
@@ -149,7 +149,7 @@ class Dataset:
         It does without a DataLoader and its processes, where decoding is not what takes the time.
 
         >>> for batch in data.shuffle(epoch).batches(64):                       # doctest: +SKIP
-        ...     learn(batch["image.png"], batch["label.json"]["class"], batch["importance_weight"])
+        ...     learn(batch["image.png"], batch["label.json"]["class"])
         """
         if size < 1:
             raise ValueError(f"a batch of {size} samples is none")

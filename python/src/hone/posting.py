@@ -34,6 +34,8 @@ class Batch:
     rows: list[bytes]
     task: str
     eval_set: str
+    scores: bool = False
+    """Whether the rows are sample scores, and not outcomes."""
 
     def cut(self, start: int, end: int | None) -> Batch:
         """Some of its rows."""
@@ -44,6 +46,7 @@ class Posting:
     """Posts batches one after another, from a thread, until each counts or is refused."""
 
     posted: int
+    posted_scores: int
     refused: int
 
     def __init__(self, client: Client, space: str, model: str, name: str, ranks: Ranks, *, observer: str = "") -> None:
@@ -84,29 +87,31 @@ class Posting:
                     waiting += [left] if left.rows else []
             with self._changed:
                 self._queue.popleft()
-                self._waiting -= len(batch.rows)
-                self.posted += posted
+                if batch.scores:  # they take no room from outcomes, which would be dropped for lack of it
+                    self.posted_scores += posted
+                else:
+                    self._waiting -= len(batch.rows)
+                    self.posted += posted
                 self._changed.notify_all()
 
     def _sort_out(self, batch: Batch, error: HoneError) -> Batch:
         """What is left of a refused batch without the rows that are wrong: nothing where it is not about rows."""
         wrong = set(error.rows) & set(range(1, len(batch.rows) + 1))
-        self._refuse(len(wrong) or len(batch.rows), _placed(error, batch))
+        self._refuse(len(wrong) or len(batch.rows), _placed(error, batch), scores=batch.scores)
         kept = [i for i in range(len(batch.rows)) if wrong and i + 1 not in wrong]
         return replace(batch, places=[batch.places[i] for i in kept], rows=[batch.rows[i] for i in kept])
 
     def _post(self, batch: Batch) -> HoneError | None:
         """Posts a batch until it counts or is refused, or the run is closed."""
         query = {"space": self.space, "model": self.model, "run": self.name, "task": batch.task}
-        query |= {"eval_set": batch.eval_set, "observed_by": self._observer}
+        query |= {"eval_set": batch.eval_set, "observed_by": "" if batch.scores else self._observer}
+        path = "/v1/scores" if batch.scores else "/v1/outcomes"
         query = {name: value for name, value in query.items() if value}
         body = b"\n".join(batch.rows) + b"\n"
         headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": self._key(batch, body)}
         for pause in pauses():
             try:
-                with self._client.stream(
-                    "POST", "/v1/outcomes", query=query, body=body, headers=headers, patience=0
-                ) as answer:
+                with self._client.stream("POST", path, query=query, body=body, headers=headers, patience=0) as answer:
                     self._sealed_before = self._sealed_before or _says_sealed(answer)
                 self._last = None
                 return None
@@ -138,12 +143,13 @@ class Posting:
         who = f"rank-{self._ranks.number}-{content}" if self.name else self._process
         return f"{who}-{self._bodies[content]}"
 
-    def _refuse(self, rows: int, error: HoneError) -> None:
+    def _refuse(self, rows: int, error: HoneError, *, scores: bool = False) -> None:
         self.refused += rows
         self._refusals += 1
         self._first_refusal = self._first_refusal or error
         if self._refusals <= WARNINGS:
-            log.warning("%d outcomes of %s were refused: %s", rows, self.model, error.detail)
+            what = "scores" if scores else "outcomes"
+            log.warning("%d %s of %s were refused: %s", rows, what, self.model, error.detail)
         if self._refusals == WARNINGS:
             log.warning("further refusals of outcomes of %s are counted, and not shown", self.model)
 
@@ -171,7 +177,7 @@ def _placed(error: HoneError, batch: Batch) -> HoneError:
         shown = text if len(text) <= 200 else text[:200] + "..."
         return replace(
             mistake,
-            field=f"row {batch.places[int(number) - 1] + 1} of the run{comma}{column}",
+            field=f"{'score' if batch.scores else 'row'} {batch.places[int(number) - 1] + 1} of the run{comma}{column}",
             problem=f"{mistake.problem} in {shown}",
         )
 

@@ -45,6 +45,8 @@ class Outcome(TypedDict, total=False):
     """A value per factor; None where it is unknown."""
     correct: bool
     """Whether the model was right; also 0 and 1. A metric that has a threshold says it, too."""
+    unseen: bool
+    """True for a training sample that was evaluated before the model was trained on it: the outcome is evidence."""
     loss: float
     """The model's loss."""
     origin: str

@@ -19,6 +19,7 @@ from .frame import lines
 from .posting import Batch, Posting
 from .ranks import Ranks, process
 from .rows import encode, is_frame
+from .score_rows import Scored, score_lines
 from .siblings import Siblings
 from .training import TrainedOn, lessons, named
 from .versions import check_version
@@ -30,10 +31,11 @@ log = logging.getLogger("hone")
 AT_EXIT = 10.0  # seconds for a run that nobody closed
 OPEN = 16  # batches that are filled side by side, each of a task and an evaluation set of its own
 FRAME = 10_000  # rows of a table that are posted together
+SCORES = 50_000  # scores that are posted together: the server looks their samples up in one scan
 
 
 class Run(Posting):
-    """The outcomes of one model version, posted in the background.
+    """The outcomes and sample scores of one model version, posted in the background.
 
     >>> with hone.Run(space="parts", model="detector@7", eval_set="parts.eval@7", run="night") as run:  # doctest: +SKIP
     ...     for sample in hone.dataset("parts.eval@7"):
@@ -43,7 +45,7 @@ class Run(Posting):
     A row is a dict with the members of an :class:`Outcome`: a ``sample``, or an ``example`` and its ``scenario``;
     ``correct``, or the metrics of the ``task``, which say it; and whatever else there is to say. Scalars of numpy,
     torch and pandas are taken for what they hold; NaN, NaT, pandas.NA and infinities are unknown. :meth:`log_frame`
-    takes a whole table.
+    takes a whole table, and :meth:`log_scores` the scores of training samples.
 
     Leaving the block seals the model version: all of its outcomes are there, and the campaigns that learn from it move
     on. That, and that alone, waits for the server (up to a minute) and may raise: save your model before it. A block
@@ -110,6 +112,10 @@ class Run(Posting):
         self.rows = 0
         """How many rows were logged, all in all."""
         self.posted = 0
+        """How many of them the server has acknowledged."""
+        self.scores = 0
+        """How many sample scores were logged; they are no part of :attr:`rows`."""
+        self.posted_scores = 0
         """How many of them the server has acknowledged."""
         self._task, self._eval_set = task or "", eval_set or ""
         self._trained_on = None if trained_on is None else named(trained_on)
@@ -182,6 +188,40 @@ class Run(Posting):
             wrong = error if isinstance(error, HoneError) else HoneError(f"{type(error).__name__}: {error}")
             self._miss(max(1, len(frame) if hasattr(frame, "__len__") else 1), wrong)
 
+    def log_scores(self, samples: Scored, scores: Any) -> None:
+        """Takes a number for each training sample, higher being more useful; only ranks matter.
+
+        ``samples`` are a :class:`Dataset` (nothing is fetched), or samples or digests in the order of ``scores``. Once
+        the version is sealed, the next round makes more samples like those that scored high. Score all training samples
+        anew for each version, or a random part of them; ranks may each log their share, if their scores are comparable.
+        Like :meth:`log` it raises nothing: rejected scores, such as NaN, come up in :meth:`seal`.
+
+        >>> run.log_scores(data, hone.usefulness(embeddings, real_embeddings=real))  # doctest: +SKIP
+        """
+        if os.getpid() != self._pid:
+            self._forked()
+            return
+        try:
+            encoded, missing, constant = score_lines(samples, scores)
+        except Exception as error:  # of whatever the scores' own conversion raises, too
+            detail = error.detail if isinstance(error, HoneError) else f"{type(error).__name__}: {error}"
+            with self._changed:
+                self.scores += 1
+                self._refuse(1, HoneError(f"log_scores: {detail}"), scores=True)
+            return
+        if constant:
+            log.warning("all %d scores of %s are equal: they will tilt nothing", len(encoded), self.model)
+        with self._changed:
+            first, self.scores = self.scores, self.scores + len(encoded) + len(missing)
+            if missing:
+                wrong = HoneError(f"score {first + missing[0] + 1} of the run is NaN, infinite or None")
+                self._refuse(len(missing), wrong, scores=True)
+            places = sorted(set(range(first, self.scores)) - {first + at for at in missing})
+            whole = Batch(places, encoded, "", "", scores=True)
+            if encoded and self._start(0):
+                self._queue.extend(whole.cut(at, at + SCORES) for at in range(0, len(encoded), SCORES))
+                self._changed.notify_all()
+
     def flush(self, timeout: float = 60.0) -> None:
         """Waits until everything that was logged is acknowledged or refused; :class:`Unavailable` if that takes longer.
 
@@ -197,7 +237,9 @@ class Run(Posting):
                 left = deadline - time.monotonic()
                 if left <= 0:
                     raise Unavailable(
-                        f"{self._waiting} of {self.rows} rows of {self.model} were not delivered in {timeout:g} s"
+                        f"{self._waiting} of {self.rows} rows"
+                        + (f" and {self.scores - self.posted_scores} scores" if self.scores else "")
+                        + f" of {self.model} were not delivered in {timeout:g} s"
                         + (f": {self._last.detail}" if self._last else "")
                     )
                 self._changed.wait(left)
@@ -399,9 +441,11 @@ class Run(Posting):
         if first := self._first_refusal:
             counted = str(self.posted) if self._ranks.of == 1 else "N, as many as all ranks have posted"
             rest = f"; the other {self.posted} count: seal(rows={counted}) seals the version with them alone"
+            if self.scores:
+                rest = f"; {self.posted} rows and {self.posted_scores} scores count: seal(rows={counted}) seals them"
             raise HoneError(
-                f"{self.refused} of {self.rows} rows of {self.model} were refused: {first.detail}"
-                + (rest if self.posted else ""),
+                f"{self.refused} of {self.rows + self.scores} rows of {self.model} were refused: {first.detail}"
+                + (rest if self.posted or self.posted_scores else ""),
                 status=first.status,
                 mistakes=first.mistakes,
             )
@@ -410,6 +454,8 @@ class Run(Posting):
                 f"{self.rows - self.posted} of {self.rows} rows were not posted ({self.dropped} dropped, "
                 "because the server was away or slow); log all of them again in another Run: every example counts once"
             )
+        if self.posted_scores < self.scores:
+            raise HoneError(f"{self.scores - self.posted_scores} of {self.scores} scores were not posted")
 
     def _stop(self) -> None:
         with self._changed:

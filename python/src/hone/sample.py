@@ -67,7 +67,7 @@ class Sample:
 
     @property
     def importance_weight(self) -> float:
-        """How much the sample counts for deployment; weigh its loss by it."""
+        """Its density in deployment over that in its round: for estimates of deployment, not for the training loss."""
         return self.row.importance_weight
 
     @property
