@@ -21,7 +21,7 @@ func (t *term) follow(ctx context.Context, campaign *state.Campaign) (bool, erro
 	t.c.node.View(func(s *state.State) {
 		now, _ := s.Space(c.Space, campaign.SpaceVersion)
 		latest, _ = s.Space(c.Space, 0)
-		moved = latest.Space.Version > campaign.SpaceVersion && now.Space.SameButTarget(latest.Space)
+		moved = latest.Space.Version > campaign.SpaceVersion && s.Adoptable(now.Space, latest.Space)
 	})
 	if !moved {
 		return false, nil

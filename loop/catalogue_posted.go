@@ -47,3 +47,17 @@ func (o *Outcome) Kind() PartKind {
 		return OutcomeParts
 	}
 }
+
+// PostedColumns are the columns of a kind of part that clients post; nil for other kinds.
+func PostedColumns(kind PartKind) []OutcomeColumn {
+	switch kind {
+	case OutcomeParts:
+		return OutcomeColumns
+	case ObservationParts:
+		return ObservationColumns
+	case ScoreParts:
+		return ScoreColumns
+	default:
+		return nil
+	}
+}

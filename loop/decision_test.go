@@ -109,7 +109,18 @@ func drawBudget(t *rapid.T, s *Space, number int) Budget {
 // every promise about shares and quotas holds.
 func TestDecideKeepsItsPromises(t *testing.T) {
 	t.Parallel()
-	decided, boosted, sheltered, pinned, covered := 0, 0, 0, 0, 0
+	keepsPromises(t, false)
+}
+
+// The same for strategy hone with sample scores and real examples, where rounds are tilted
+// and replay failures.
+func TestTiltAndReplayKeepThePromises(t *testing.T) {
+	t.Parallel()
+	keepsPromises(t, true)
+}
+
+func keepsPromises(t *testing.T, onReal bool) {
+	decided, boosted, sheltered, pinned, covered, tilted, replayed := 0, 0, 0, 0, 0, 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawValid(t, 5, 4)
 		for range rapid.IntRange(0, 2).Draw(t, "risks") {
@@ -128,12 +139,23 @@ func TestDecideKeepsItsPromises(t *testing.T) {
 		p := drawPolicy(t)
 		p.Coverage.Order = rapid.SampledFrom([]int{0, 0, 1, 2}).Draw(t, "coverage")
 		p.Coverage.Share = rapid.SampledFrom([]float64{.05, .5}).Draw(t, "coverage share")
+		if onReal {
+			p.Strategy = StrategyHone
+		}
 		drawOverrides(t, s, p)
 		pinned += len(p.Pins)
 		var previous *Round
 		for number := 1; number <= 4; number++ {
 			e := vary(t, s, drawEvidence(t, s, 400))
 			b := drawBudget(t, s, number)
+			if onReal {
+				b.Revision = LatestRevision
+				for i := range e.Origin {
+					e.Origin[i] = []Origin{Real, Real, Synthetic}[i%3]
+				}
+				e.Sort()
+				drawScores(t, s, e)
+			}
 			if p.Coverage.Order > 0 {
 				b.Train = min(b.Train, 3000) // every sample of the round before is drawn
 			}
@@ -160,6 +182,13 @@ func TestDecideKeepsItsPromises(t *testing.T) {
 					sheltered++
 				}
 				covered += len(c.Cover)
+				if c.Replay {
+					replayed++
+				}
+			}
+			if r.Tilt != nil {
+				tilted++
+				checkDensity(t, s, &r)
 			}
 			checkRound(t, s, p, previous, &r, b)
 			kept, err := DecodeEvidence(e.Encode())
@@ -178,8 +207,9 @@ func TestDecideKeepsItsPromises(t *testing.T) {
 			}
 		}
 	})
-	if (decided == 0 || boosted == 0 || sheltered == 0 || pinned == 0 || covered == 0) && !testing.Short() {
-		t.Errorf("%d rounds decided with %d boosts, %d protected and %d pinned slices, %d rows of coverage: nothing was checked", decided, boosted, sheltered, pinned, covered)
+	if (decided == 0 || boosted == 0 || sheltered == 0 || pinned == 0 || covered == 0 || onReal && (tilted == 0 || replayed == 0)) && !testing.Short() {
+		t.Errorf("%d rounds decided with %d boosts, %d protected and %d pinned slices, %d rows of coverage, %d tilts, %d replays: nothing was checked",
+			decided, boosted, sheltered, pinned, covered, tilted, replayed)
 	}
 }
 
@@ -295,7 +325,7 @@ func checkRound(t rapid.TB, s *Space, p *Policy, previous, r *Round, b Budget) {
 		checkSplit(t, s, r, b)
 	}
 	covers := func(c Component) bool { return len(c.Cover) > 0 } // outside the trust region
-	if previous != nil && !slices.ContainsFunc(r.Components, covers) && !slices.ContainsFunc(previous.Components, covers) {
+	if previous != nil && !r.Tilted() && !previous.Tilted() && !slices.ContainsFunc(r.Components, covers) && !slices.ContainsFunc(previous.Components, covers) {
 		kl := divergence(t, s, r, previous)
 		if math.Abs(kl-r.KL) > .01+.02*kl || kl > 1.02*p.Shares.TrustRegion+.01 {
 			t.Fatalf("the divergence from the previous round is %v by enumeration, said to be %v, allowed %v", kl, r.KL, p.Shares.TrustRegion)

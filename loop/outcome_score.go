@@ -31,17 +31,3 @@ var ScoreColumns = []OutcomeColumn{
 	{Name: "posted_at", Type: OutcomeMoment,
 		Doc: "When the server accepted the row."},
 }
-
-// PostedColumns are the columns of a kind of part that clients post; nil for other kinds.
-func PostedColumns(kind PartKind) []OutcomeColumn {
-	switch kind {
-	case OutcomeParts:
-		return OutcomeColumns
-	case ObservationParts:
-		return ObservationColumns
-	case ScoreParts:
-		return ScoreColumns
-	default:
-		return nil
-	}
-}

@@ -2,6 +2,7 @@ package spec
 
 import (
 	"bytes"
+	"encoding/json"
 	"unicode/utf8"
 
 	"hone/loop"
@@ -74,10 +75,17 @@ func parse(doc []byte) (*node, error) {
 		r.refuse(position(doc, i), "", "remove it, or write it as an escape in quotes", "there is a control character, %#02x", doc[i])
 		return nil, r.err()
 	}
-	if first := bytes.TrimLeft(doc, " \t\r\n"); len(first) > 0 && first[0] == '{' {
+	// A document that starts with { is JSON, or YAML in flow style. If it is neither, the
+	// quotes of its first key tell which error helps.
+	rest, flow := bytes.CutPrefix(bytes.TrimLeft(doc, " \t\r\n"), []byte("{"))
+	if flow && json.Valid(doc) {
 		return parseJSON(doc)
 	}
-	return parseYAML(doc)
+	root, err := parseYAML(doc)
+	if err != nil && flow && bytes.HasPrefix(bytes.TrimLeft(rest, " \t\r\n"), []byte(`"`)) {
+		return parseJSON(doc)
+	}
+	return root, err
 }
 
 // control reports a character that neither YAML nor JSON has as itself.

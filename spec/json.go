@@ -26,7 +26,7 @@ func parseJSON(doc []byte) (*node, error) {
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok && int(syntax.Offset) < len(doc) {
 			at = max(int(syntax.Offset)-1, 0) // Offset counts the wrong byte too
 		}
-		r.refuse(position(doc, at), "", "a document that starts with { is JSON", "this is not JSON: %s", err)
+		r.refuse(position(doc, at), "", "", "this is not JSON: %s", err)
 		return nil, r.err()
 	}
 	r.decoder.UseNumber()

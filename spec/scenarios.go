@@ -2,6 +2,7 @@ package spec
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -130,6 +131,9 @@ func ndjsonList(doc []byte) (*node, error) {
 			continue
 		}
 		n, err := parse(line)
+		if err == nil && !json.Valid(line) && bytes.HasPrefix(bytes.TrimSpace(line), []byte(`{"`)) {
+			n, err = parseJSON(line) // as YAML, a value that was cut off would be null, which leaves the factor free
+		}
 		if mistakes, ok := errors.AsType[Errors](err); ok {
 			for i := range mistakes {
 				mistakes[i].Line = number

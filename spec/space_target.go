@@ -10,11 +10,20 @@ import (
 )
 
 // SetTarget writes the target shares of a space into the document of another version, which keeps
-// every other byte. The two spaces differ in the shares of levels alone.
+// every other byte. The two spaces differ in the shares of levels alone, and in which factors are
+// given another.
 func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	now, err := ParseSpace(doc)
 	if err != nil {
 		return nil, err
+	}
+	uneditable := &loop.Error{Field: "target", Problem: "the document is written so that its shares cannot be edited from here", Remedy: "edit it by hand and put it"}
+	ok := len(now.Factors) == len(next.Factors)
+	if ok {
+		doc, ok = restructure(doc, &now, next)
+	}
+	if now, err = ParseSpace(doc); err != nil || !ok {
+		return nil, uneditable
 	}
 	e, err := newEditor(doc)
 	if err != nil {
@@ -22,7 +31,7 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	}
 	factors := child(e.root, "factors")
 	var changes []targetChange
-	ok := factors != nil && len(factors.items) == len(now.Factors) && len(now.Factors) == len(next.Factors)
+	ok = factors != nil && len(factors.items) == len(now.Factors)
 	for f := 0; ok && f < len(now.Factors); f++ {
 		if !sameShares(now.Factors[f].Levels, next.Factors[f].Levels) {
 			var more []targetChange
@@ -40,11 +49,7 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 		more, ok = e.classes(child(e.root, "target"), next)
 		changes = append(changes, more...)
 	}
-	slices.SortFunc(changes, func(a, b targetChange) int { return b.from - a.from })
-	edited := slices.Clone(doc)
-	for _, c := range changes {
-		edited = slices.Concat(edited[:c.from], []byte(c.text), edited[c.to:])
-	}
+	edited := applied(doc, changes)
 	if ok {
 		got, err := ParseSpace(edited)
 		want := *next
@@ -52,7 +57,7 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 		ok = err == nil && reflect.DeepEqual(got, want)
 	}
 	if !ok {
-		return nil, &loop.Error{Field: "target", Problem: "the document is written so that its shares cannot be edited from here", Remedy: "edit it by hand and put it"}
+		return nil, uneditable
 	}
 	return edited, nil
 }
@@ -65,6 +70,16 @@ func sameShares(a, b []loop.Level) bool {
 type targetChange struct {
 	from, to int
 	text     string
+}
+
+// applied is a document after changes that do not overlap.
+func applied(doc []byte, changes []targetChange) []byte {
+	slices.SortFunc(changes, func(a, b targetChange) int { return b.from - a.from })
+	edited := slices.Clone(doc)
+	for _, c := range changes {
+		edited = slices.Concat(edited[:c.from], []byte(c.text), edited[c.to:])
+	}
+	return edited
 }
 
 func child(n *node, key string) *node {

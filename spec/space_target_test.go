@@ -59,10 +59,10 @@ factors:
 	if got, err := SetTarget([]byte(doc), &space); err != nil || string(got) != want {
 		t.Errorf("%v\n%s", err, Unified("want", "got", want, string(got)))
 	}
-	// Edges alone have equal shares, which stand nowhere.
+	// Edges alone have equal shares, which stand nowhere: the line is added.
 	bare := strings.Replace(doc, "    target: [0.6, 0.4]   # near\n", "", 1)
-	if _, err := SetTarget([]byte(bare), &space); err == nil || !strings.Contains(err.Error(), "edit it by hand") {
-		t.Errorf("shares that are not written were edited: %v", err)
+	if got, err := SetTarget([]byte(bare), &space); err != nil || string(got) != strings.Replace(want, "   # near", "", 1) {
+		t.Errorf("%v\n%s", err, got)
 	}
 }
 

@@ -15,7 +15,8 @@ import (
 func parseYAML(doc []byte) (*node, error) {
 	// The parser recurses and copies; the lexer does neither. So tokens are
 	// judged first, and what could hurt the parser never reaches it.
-	tokens := lexer.Tokenize(string(doc))
+	// The lexer counts a CRLF behind a comment as two lines, which would misplace errors and edits.
+	tokens := lexer.Tokenize(strings.ReplaceAll(string(doc), "\r\n", "\n"))
 	if err := judge(tokens); err != nil {
 		return nil, err
 	}

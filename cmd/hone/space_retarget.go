@@ -23,7 +23,8 @@ func spaceRetargetCommand() *cli.Command {
 			&cli.StringFlag{Name: "source", Usage: "only what `NAME` observed"},
 			&cli.BoolFlag{Name: "approve", Usage: "you approve it, where the space has approve: required"},
 		}, whyFlags()),
-		Description: "The shares of factors that have drifted become those of deployment, shrunk towards the old ones where little was observed. All else\n" +
+		Description: "The shares of factors that have drifted become those of deployment, shrunk towards the old ones where little was observed.\n" +
+			"Where the dependence of two factors has drifted, the later one gets shares for each level of the earlier one (given). All else\n" +
 			"in the document stays as its author wrote it. Campaigns with follow_target: true go by the new target from their next round on;\n" +
 			"hone campaign space has another one do so.\n\n" +
 			"Example:\n   hone space retarget shapes --from observations --since 30d",
@@ -45,6 +46,7 @@ func spaceRetargetCommand() *cli.Command {
 				for line := range strings.Lines(out.Diff) {
 					fmt.Fprintln(w, wording.Printable(strings.TrimRight(line, "\r\n")))
 				}
+				writeNotes(w, "Not followed", out.Unfitted)
 				if fmt.Fprintln(w); out.Waits {
 					fmt.Fprintf(w, "Nothing was put: a person has to approve it. The same command does, with --approve.\n")
 					return

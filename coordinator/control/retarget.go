@@ -7,9 +7,6 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -28,7 +25,7 @@ type retargeting struct {
 
 func (c *control) retargets(to huma.API) {
 	o := operation(http.MethodPost, "/v1/spaces/{name}/retarget", "retarget-space", "Move the target to what was observed", "Spaces")
-	o.Description = "The shares of factors that have drifted become what was observed, shrunk towards the old ones where that is little, in the next version of the space; all else in its document stays as it is. " +
+	o.Description = "The shares of factors that have drifted become what was observed, shrunk towards the old ones where that is little, in the next version of the space. Where the dependence of two factors has drifted, the later one is given the earlier one. All else in its document stays as it is. " +
 		"Campaigns that follow the target go by it from their next round on. Where the space has approve: required, nothing is put until a person approves it."
 	huma.Register(to, o, answering(c, c.retarget))
 	adopt := operation(http.MethodPost, "/v1/campaigns/{name}/space", "adopt-space", "Have a campaign follow another version of its space", "Campaigns")
@@ -49,11 +46,15 @@ func (c *control) retarget(ctx context.Context, in *retargeting) (out api.Retarg
 	if err != nil {
 		return out, err
 	}
-	next, err := space.Retarget(drift.compared)
+	pairs, err := c.together(ctx, space, selected, drift.schema, sequence, &drift.answer)
+	if _, tooTangled := errors.AsType[*loop.Error](err); err != nil && !tooTangled {
+		return out, err
+	}
+	next, left, err := space.RetargetPairs(drift.compared, pairs)
+	if err != nil && len(left) > 0 {
+		return out, &loop.Error{Field: "target", Problem: unfitted(space, &left[0]), Remedy: "write the pair's shares under target: joint in the document, and put it"}
+	}
 	if err != nil {
-		if pairs, failed := c.together(ctx, space, selected, drift.schema, sequence, &drift.answer); failed == nil {
-			err = cmp.Or(apart(space, pairs), err)
-		}
 		return out, err
 	}
 	var old string
@@ -67,6 +68,9 @@ func (c *control) retarget(ctx context.Context, in *retargeting) (out api.Retarg
 	}
 	out = api.Retargeted{Put: api.Put{Name: in.Name, Version: space.Version}, Document: string(document),
 		Diff: spec.Unified(fmt.Sprintf("%s@%d", in.Name, space.Version), fmt.Sprintf("%s@%d", in.Name, space.Version+1), old, string(document))}
+	for i := range left {
+		out.Unfitted = append(out.Unfitted, unfitted(space, &left[i]))
+	}
 	if out.Waits = space.Approve == loop.ApproveRequired && !in.Body.Approve; out.Waits {
 		return out, nil
 	}
@@ -86,56 +90,10 @@ func (c *control) retarget(ctx context.Context, in *retargeting) (out api.Retarg
 	return out, nil
 }
 
-// apart refuses to move a target of which each factor is as it was observed, but not how two of them go
-// together: that takes another kind of target, which a person has to write. It is nil where none do otherwise.
-func apart(s *loop.Space, pairs []loop.PairDrift) error {
-	at := slices.IndexFunc(pairs, func(d loop.PairDrift) bool { return d.Drifted })
-	if at < 0 {
-		return nil
-	}
-	d := &pairs[at]
-	one, other := &s.Factors[d.Factors[0]], &s.Factors[d.Factors[1]]
-	e := &loop.Error{Field: "target", Problem: fmt.Sprintf("%s and %s go together otherwise than the target says, which no shares of single factors can say", one.Name, other.Name),
-		Remedy: "say how they do in the document, by given or by target: joint, and put it"}
-	if one.When != nil || other.When != nil || other.Given != nil || other.Kind == loop.Numeric {
-		return e
-	}
-	const worth = 10 // things, as the old target is worth to a factor
-	table := make([][]float64, len(one.Levels))
-	for l := range table {
-		table[l] = make([]float64, len(other.Levels))
-	}
-	for _, cell := range d.Cells {
-		table[cell.Levels[0]][cell.Levels[1]] = cell.Observed*d.Things + cell.Target*worth
-	}
-	names, rows := make([]string, len(other.Levels)), make([]string, 0, len(one.Levels))
-	for l := range names {
-		names[l] = strconv.Quote(other.Levels[l].Name)
-	}
-	for l, row := range table {
-		sum, shares := 0.0, make([]string, len(row))
-		for _, n := range row {
-			sum += n
-		}
-		if sum == 0 {
-			return e
-		}
-		left, most := 1000, 0
-		counts := make([]int, len(row))
-		for i, n := range row {
-			counts[i] = int(math.Round(1000 * n / sum))
-			if left -= counts[i]; counts[i] > counts[most] {
-				most = i
-			}
-		}
-		counts[most] += left
-		for i, n := range counts {
-			shares[i] = strconv.FormatFloat(float64(n)/1000, 'f', -1, 64)
-		}
-		rows = append(rows, strconv.Quote(one.Levels[l].Name)+": ["+strings.Join(shares, ", ")+"]")
-	}
-	e.Remedy = fmt.Sprintf("in the document give %s, in place of its levels: levels: [%s], given: {%s: {%s}}; then put it", other.Name, strings.Join(names, ", "), one.Name, strings.Join(rows, ", "))
-	return e
+// unfitted says that a target does not follow the dependence of a pair.
+func unfitted(s *loop.Space, pair *loop.PairDrift) string {
+	parent, child := s.Factors[pair.Factors[0]].Name, s.Factors[pair.Factors[1]].Name
+	return fmt.Sprintf("the dependence between %s and %s has drifted, but %s cannot be given %s: a factor is given at most one other, which must be present and sticky wherever it is", parent, child, child, parent)
 }
 
 type adoptingSpace struct {
@@ -164,7 +122,7 @@ func (c *control) adoptSpace(ctx context.Context, in *adoptingSpace) (api.Campai
 			version := space.Space.Version
 			command = state.AdoptSpace{Campaign: in.Name, Version: cmp.Or(in.Body.Expected, campaign.Version), SpaceVersion: version, Author: in.Body.Author, Reason: in.Body.Reason}
 			decide = func() error { return nil }
-			if now, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); len(campaign.Campaign.Make) == 0 && now.Space.SameButTarget(space.Space) {
+			if now, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); len(campaign.Campaign.Make) == 0 && s.Adoptable(now.Space, space.Space) {
 				campaign.SpaceVersion = version
 				decide = trial(s, &campaign, leader.ArmsOf(s, &campaign), fmt.Sprintf("follow %s@%d", campaign.Campaign.Space, version))
 			}
@@ -190,7 +148,7 @@ func moved(s *state.State, round *state.Round) (all []api.TargetMove) {
 	}
 	before, ok1 := s.Space(decided.Space, last.Decided.Round.SpaceVersion)
 	now, ok2 := s.Space(decided.Space, decided.Round.SpaceVersion)
-	if !ok1 || !ok2 || !before.Space.SameButTarget(now.Space) {
+	if !ok1 || !ok2 || !before.Space.SameButDependence(now.Space) {
 		return nil
 	}
 	from, err := before.Space.TargetShares()

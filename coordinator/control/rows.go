@@ -106,13 +106,13 @@ func (c *control) newExpansion(ctx context.Context, d *state.DatasetVersion) (*e
 // scenario returns what a sample shows.
 func (x *expansion) scenario(name loop.Name) (loop.Scenario, error) {
 	if x.sampler == nil || x.round != name.Round {
-		var round state.Round
+		var round loop.Definition
 		ok := false
-		x.node.View(func(s *state.State) { round, ok = s.Round(x.version.Campaign, name.Round) })
+		x.node.View(func(s *state.State) { round, ok = s.Definition(x.version.Campaign, name.Round) })
 		if !ok {
 			return loop.Scenario{}, fmt.Errorf("campaign %q has no round %d", x.version.Campaign, name.Round)
 		}
-		sampler, err := loop.NewSampler(x.space, &round.Decided.Round)
+		sampler, err := loop.NewSampler(&round.Space, &round.Round)
 		if err != nil {
 			return loop.Scenario{}, err
 		}

@@ -1,5 +1,7 @@
 package state
 
+import "hone/loop"
+
 // adoptPolicy makes a campaign follow a version of a policy. The rounds that are
 // there keep the one that they were decided by.
 func (s *State) adoptPolicy(a *AdoptPolicy) Event {
@@ -38,6 +40,12 @@ func (s *State) adoptPolicy(a *AdoptPolicy) Event {
 	return event
 }
 
+// Adoptable reports whether a campaign may go from one version of its space to another. Nodes of
+// a version before Scoring refuse a change of dependence, and all replicas must agree.
+func (s *State) Adoptable(now, next *loop.Space) bool {
+	return now.SameButTarget(next) || s.version >= Scoring && now.SameButDependence(next)
+}
+
 // adoptSpace makes a campaign follow another version of its space. The rounds that are there keep
 // the one that they were decided by.
 func (s *State) adoptSpace(a *AdoptSpace) Event {
@@ -53,7 +61,7 @@ func (s *State) adoptSpace(a *AdoptSpace) Event {
 	if !ok || a.SpaceVersion == 0 {
 		return *refused(NotFound, "space", "there is no version %d of space %q", a.SpaceVersion, c.loop.Space)
 	}
-	if !now.Space.SameButTarget(next.Space) {
+	if !s.Adoptable(now.Space, next.Space) {
 		return *refused(Conflict, "space", "%s@%d differs from version %d, which campaign %q follows, in more than its target", c.loop.Space, a.SpaceVersion, c.spaceVersion, a.Campaign).
 			remedy("create another campaign")
 	}

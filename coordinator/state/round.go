@@ -291,7 +291,7 @@ func (s *State) Definition(campaign string, n int) (loop.Definition, bool) {
 	if c == nil || c.round(n) == nil {
 		return loop.Definition{}, false
 	}
-	space, ok := s.Space(c.loop.Space, c.spaceVersion)
+	space, ok := s.Space(c.loop.Space, c.round(n).decided.Round.SpaceVersion) // the campaign may follow another by now
 	invariant(ok, "campaign %q is of a space that is not there", campaign)
 	return loop.Definition{Campaign: campaign, Seed: c.loop.Seed, Generator: c.loop.Generator, Settings: c.loop.Settings,
 		Space: *space.Space, Round: c.round(n).decided.Round}, true

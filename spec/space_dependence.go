@@ -1,0 +1,160 @@
+package spec
+
+import (
+	"bytes"
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/loop"
+)
+
+// restructure rewrites the factors whose next shares have no place in the document: those that
+// are given another factor anew, and those with edges but no target. It reports false if it cannot.
+func restructure(doc []byte, now, next *loop.Space) ([]byte, bool) {
+	for f := range next.Factors {
+		is, was := &next.Factors[f], &now.Factors[f]
+		var steps []func(e *editor, factor *node) []targetChange
+		switch {
+		case is.Given != nil && is.Given.Factor != loop.Hidden && (was.Given == nil || was.Given.Factor != is.Given.Factor || !slices.Equal(was.Given.Of, is.Given.Of)):
+			steps = append(steps, (*editor).unshare,
+				func(e *editor, factor *node) []targetChange { return e.remove(factor, "target") },
+				func(e *editor, factor *node) []targetChange { return e.remove(factor, "given") },
+				func(e *editor, factor *node) []targetChange { return e.given(factor, next, f) })
+		case !sameShares(was.Levels, is.Levels):
+			steps = append(steps, func(e *editor, factor *node) []targetChange {
+				if child(factor, "levels") != nil || child(factor, "target") != nil {
+					return nil
+				}
+				shares := make([]float64, len(is.Levels))
+				for l := range shares {
+					shares[l] = is.Levels[l].Target
+				}
+				return e.add(factor, e.quote("target")+": "+shareList(shares))
+			})
+		}
+		for _, step := range steps {
+			e, err := newEditor(doc)
+			if err != nil {
+				return nil, false
+			}
+			factors := child(e.root, "factors")
+			if factors == nil || len(factors.items) != len(next.Factors) {
+				return nil, false
+			}
+			doc = applied(doc, step(e, factors.items[f]))
+		}
+	}
+	return doc, true
+}
+
+// unshare leaves the levels of a factor without their shares.
+func (e *editor) unshare(factor *node) (changes []targetChange) {
+	levels := child(factor, "levels")
+	if levels == nil {
+		return nil
+	}
+	if levels.sort == sequence {
+		for _, level := range levels.items {
+			changes = append(changes, e.remove(level, "target")...)
+		}
+		return changes
+	}
+	names := make([]string, len(levels.keys))
+	for l, key := range levels.keys {
+		names[l] = e.quote(key.text)
+	}
+	key := factor.keys[slices.Index(factor.items, levels)]
+	return []targetChange{{e.offset(key), e.after(levels), e.quote("levels") + ": [" + strings.Join(names, ", ") + "]"}}
+}
+
+// given adds the shares of a factor for each level of the factor that it is given.
+func (e *editor) given(factor *node, next *loop.Space, f int) []targetChange {
+	g := next.Factors[f].Given
+	parent := &next.Factors[g.Factor]
+	var rows []string
+	for l, r := range g.Of {
+		if r != loop.None {
+			rows = append(rows, e.quote(parent.Levels[l].Name)+": "+shareList(g.Rows[r]))
+		}
+	}
+	if e.flows(factor) {
+		return e.add(factor, e.quote("given")+": {"+e.quote(parent.Name)+": {"+strings.Join(rows, ", ")+"}}")
+	}
+	return e.add(factor, "given:\n  "+e.quote(parent.Name)+":\n    "+strings.Join(rows, "\n    "))
+}
+
+func shareList(shares []float64) string {
+	texts := make([]string, len(shares))
+	for l, share := range shares {
+		texts[l] = strconv.FormatFloat(share, 'f', -1, 64)
+	}
+	return "[" + strings.Join(texts, ", ") + "]"
+}
+
+// add appends an entry to a mapping. In block style, the entry may have several lines.
+func (e *editor) add(mapping *node, entry string) []targetChange {
+	at := e.after(mapping.items[len(mapping.items)-1])
+	if e.flows(mapping) {
+		return []targetChange{{at, at, ", " + entry}}
+	}
+	at += len(bytes.TrimRight(e.text[at:e.end(e.line(at))], "\r\n")) // behind a comment
+	indent := e.newline() + strings.Repeat(" ", mapping.keys[0].column-1)
+	return []targetChange{{at, at, strings.ReplaceAll("\n"+entry, "\n", indent)}}
+}
+
+// remove takes an entry out of a mapping that has others.
+func (e *editor) remove(mapping *node, key string) []targetChange {
+	at := slices.IndexFunc(mapping.keys, func(k *node) bool { return k.text == key })
+	switch {
+	case at < 0 || len(mapping.keys) < 2:
+		return nil
+	case at+1 < len(mapping.keys):
+		return []targetChange{{e.offset(mapping.keys[at]), e.offset(mapping.keys[at+1]), ""}}
+	case e.flows(mapping):
+		return []targetChange{{e.after(mapping.items[at-1]), e.after(mapping.items[at]), ""}}
+	}
+	return []targetChange{{e.lines[mapping.keys[at].line-1], e.end(e.line(e.after(mapping.items[at]))), ""}}
+}
+
+// flows reports whether a mapping or list is written in brackets.
+func (e *editor) flows(n *node) bool {
+	at := e.offset(n)
+	return !n.scalar() && at < len(e.text) && (e.text[at] == '{' || e.text[at] == '[')
+}
+
+// after is the offset at which a value ends.
+func (e *editor) after(n *node) int {
+	at := e.offset(n)
+	if n.scalar() || n.sort == null {
+		return at + len(e.between(n))
+	}
+	if len(n.items) > 0 {
+		at = e.after(n.items[len(n.items)-1])
+	}
+	if !e.flows(n) {
+		return at
+	}
+	for ; at < len(e.text) && e.text[at] != '}' && e.text[at] != ']'; at++ {
+		if e.text[at] == '#' {
+			at = e.end(e.line(at)) - 1
+		}
+	}
+	return min(at+1, len(e.text))
+}
+
+var plainName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]*$`)
+
+// quote writes a name so that the document reads it as that text.
+func (e *editor) quote(name string) string {
+	if plainName.MatchString(name) && !strings.EqualFold(name, "null") && !json.Valid(bytes.TrimPrefix(e.text, byteOrderMark)) {
+		return name
+	}
+	var quoted bytes.Buffer
+	encoder := json.NewEncoder(&quoted)
+	encoder.SetEscapeHTML(false)
+	encoder.Encode(name) //nolint:errchkjson // a string always encodes
+	return strings.TrimSpace(quoted.String())
+}
