@@ -49,7 +49,7 @@ func (e *Export) writeCard(d *Description) error {
 	for _, f := range d.Factors {
 		fmt.Fprintf(&card, "| %s | %s |\n", cell(f.Name), cell(strings.Join(d.Levels[f.Name], ", ")))
 	}
-	card.WriteString("\n`importance_weight` is how much a sample counts for deployment: weigh its loss by it.\n")
+	card.WriteString("\n`importance_weight` is how much a sample counts for deployment: use it to estimate deployment. As a weight of the training loss it undoes what the campaign boosted.\n")
 	if d.Advisory != "" {
 		fmt.Fprintf(&card, "\n%s\n", d.Advisory)
 	}

@@ -73,15 +73,14 @@ Examples:
 // demoSize is how much the demo does.
 type demoSize struct {
 	rounds, samples    int // training samples per round
-	target, mixture    int // evaluation samples per round
 	examTarget, pinned int // exam samples, of the target and of each planted slice
 	learner            shapes.LearnerOptions
 }
 
 var (
-	fullDemo  = demoSize{rounds: 12, samples: 1500, target: 1500, mixture: 1500, examTarget: 4000, pinned: 400}
-	quickDemo = demoSize{rounds: 4, samples: 1500, target: 1200, mixture: 1200, examTarget: 1000, pinned: 200,
-		learner: shapes.LearnerOptions{Steps: 120, Rate: .003}}
+	fullDemo  = demoSize{rounds: 12, samples: 1500, examTarget: 4000, pinned: 400, learner: shapes.LearnerOptions{Temper: shapes.Temper}}
+	quickDemo = demoSize{rounds: 4, samples: 1500, examTarget: 1000, pinned: 200,
+		learner: shapes.LearnerOptions{Steps: 120, Rate: .003, Temper: shapes.Temper}}
 )
 
 // The campaigns of the demo. Each arm's model line bears its campaign's name.

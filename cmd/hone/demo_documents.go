@@ -20,12 +20,15 @@ type demoDocuments struct {
 	campaigns [][]byte
 }
 
-const policyDocument = `# The demo's {{.}} policy: every setting it does not name has its default.
-name: {{.}}
-strategy: {{.}}
+const policyDocument = `# The demo's {{.Name}} policy: every setting it does not name has its default.
+name: {{.Name}}
+strategy: {{.Name}}
+# A round has only as many outcomes as training samples, and a rare slice has few of them.
+minimum_rows: {{.Rows}}
+search: {minimum_support: {{.Support}}}
 `
 
-const armDocument = `# One arm of the demo: train on {{.Name}}@N, evaluate on {{.Name}}.eval@N, post the
+const armDocument = `# One arm of the demo: test each new sample of {{.Name}}@N, then train on it; post the
 # outcomes as model {{.Name}}@N, seal it, and the next round is decided.
 name: {{.Name}}
 space: shapes
@@ -34,12 +37,9 @@ generator: shapes
 seed: {{.Seed}}
 samples: {{.Samples}}
 rounds: {{.Rounds}}
-evaluation:
-  target: {{.Target}}
-  mixture: {{.Mixture}}
 learn_from:
   - model_line: {{.Name}}
-    eval_set: {{.Name}}.eval
+    eval_set: {{.Name}}
 gates: [format, blank]
 `
 
@@ -64,7 +64,7 @@ gates: [format, blank]
 func (d *demo) documents() (demoDocuments, error) {
 	out := demoDocuments{space: shapes.SpaceDocument}
 	for _, strategy := range []string{"hone", "uniform"} {
-		policy, err := fill(policyDocument, strategy)
+		policy, err := fill(policyDocument, map[string]any{"Name": strategy, "Rows": shapes.MinimumRows, "Support": shapes.MinimumSupport})
 		if err != nil {
 			return out, err
 		}
@@ -88,7 +88,7 @@ func (d *demo) documents() (demoDocuments, error) {
 	out.campaigns = append(out.campaigns, exam)
 	for _, arm := range []struct{ name, policy string }{{armLoop, "hone"}, {armUniform, "uniform"}} {
 		document, err := fill(armDocument, map[string]any{"Name": arm.name, "Policy": arm.policy, "Seed": d.seed,
-			"Samples": d.size.rounds * d.size.samples, "Rounds": d.size.rounds, "Target": d.size.target, "Mixture": d.size.mixture})
+			"Samples": d.size.rounds * d.size.samples, "Rounds": d.size.rounds})
 		if err != nil {
 			return out, err
 		}

@@ -141,7 +141,7 @@ func (s *demoScreen) round(p shapes.Progress, d *api.Decision) {
 	}
 	var b lines
 	fmt.Fprintln(&b)
-	grid(&b, []string{"LOOP ROUND", "SAMPLES", "MEAN", "WORST SLICE", "EVALUATION FAILED"}, [][]string{row})
+	grid(&b, []string{"LOOP ROUND", "SAMPLES", "MEAN", "WORST SLICE", "FAILED WHEN UNSEEN"}, [][]string{row})
 	shown, more := 0, 0
 	for _, c := range d.Components {
 		if c.Domain != loop.Train.String() || c.Reason == nil {

@@ -13,7 +13,7 @@ seed: 20260101
 samples: 900            # training samples over all rounds
 rounds: 3
 # price: {gpu_hour: 2.50, currency: EUR} # and forecasts, previews and reports speak of money
-evaluation: {target: 1000} # made besides, every round, as deployment is: never trained on
+evaluation: {target: 100} # made besides, every round, as deployment is; most evidence comes from testing training samples
 
 learn_from: # each campaign from its own models, also where several train one line
   - model_line: parts-classifier

@@ -2,9 +2,9 @@
 
     python3 examples/python/train.py parts-first
 
-The learner is a softmax regression on pixels, in plain Python, trained by stochastic gradient descent on a loss in
-which each sample counts by its importance weight: so it is trained for deployment, whatever was made more often. Put
-your own model in the place of Model, and keep main.
+The learner is a softmax regression on pixels, in plain Python, trained by stochastic gradient descent. It tests each
+new sample before it trains on it, so evaluation needs almost no samples of its own. Put your own model in the place of
+Model, and keep main.
 
 It may be killed at any row and started again: versions that are sealed are left alone, and each example counts once, as
 it was logged last.
@@ -19,17 +19,20 @@ import random
 from operator import mul
 
 import hone
-from picture import PARTS, Picture, from_png
+from picture import PARTS, SIZE, Picture, from_png
 
-PASSES = 40
+CHUNKS = 5  # of a round: each is tested, then trained on
+PASSES = 8  # over all samples so far, after each chunk
 RATE = 0.15
+TEMPER = 0.25  # the power of the importance weights: 1 would undo the boosts, 0 costs some mean accuracy
 
 
 class Model:
     """One linear score per part, over the pixels and a constant."""
 
-    def __init__(self, pixels: int) -> None:
-        self.weights = [[0.0] * (pixels + 1) for _ in PARTS]
+    def __init__(self) -> None:
+        self.weights = [[0.0] * (SIZE * SIZE + 1) for _ in PARTS]
+        self.seen: list[tuple[Picture, int, float]] = []
 
     def chances(self, picture: Picture) -> list[float]:
         """How likely each part is."""
@@ -52,27 +55,35 @@ def read(sample: hone.Sample) -> tuple[Picture, int]:
     return [p - mean for p in picture], PARTS.index(json.loads(sample.members["label.json"])["part"])
 
 
-def train(data: hone.Dataset) -> Model:
-    """A model of a dataset version, from nothing."""
-    samples = [(*read(sample), sample.importance_weight) for sample in data]
-    model, order = Model(len(samples[0][0])), random.Random(data.version)
+def train(model: Model, samples: list[hone.Sample]) -> None:
+    """Adds samples to those that the model has seen, and goes on training on all of them."""
+    model.seen += [(*read(sample), min(sample.importance_weight, 5.0) ** TEMPER) for sample in samples]
+    order = random.Random(len(model.seen))
     for number in range(PASSES):
-        order.shuffle(samples)
-        for picture, part, weight in samples:
-            model.learn(picture, part, RATE * min(weight, 5.0) * (1 - number / PASSES))
-    return model
+        order.shuffle(model.seen)
+        for picture, part, weight in model.seen:
+            model.learn(picture, part, RATE * weight * (1 - number / PASSES))
 
 
-def evaluate(model: Model, data: hone.Dataset, run: hone.Run) -> float:
-    """Posts how the model does on each sample, and returns its accuracy."""
-    right = 0
-    for sample in data:
+def evaluate(model: Model, samples: list[hone.Sample]) -> list[dict[str, object]]:
+    """How the model does on each sample, as outcomes."""
+    outcomes: list[dict[str, object]] = []
+    for sample in samples:
         picture, part = read(sample)
         chances = model.chances(picture)
-        correct = chances[part] == max(chances)
-        right += correct
-        run.log({"sample": sample, "correct": correct, "loss": -math.log(max(chances[part], 1e-12))})
-    return right / len(data)
+        loss = -math.log(max(chances[part], 1e-12))
+        outcomes.append({"sample": sample, "correct": chances[part] == max(chances), "loss": loss})
+    return outcomes
+
+
+def test_then_train(model: Model, samples: list[hone.Sample]) -> list[dict[str, object]]:
+    """Trains on new samples, chunk by chunk, and returns the outcomes from before the model had seen each."""
+    outcomes: list[dict[str, object]] = []
+    for chunk in range(CHUNKS):
+        if model.seen:
+            outcomes += [{**outcome, "unseen": True} for outcome in evaluate(model, samples[chunk::CHUNKS])]
+        train(model, samples[chunk::CHUNKS])
+    return outcomes
 
 
 def main() -> None:
@@ -92,16 +103,21 @@ def follow(campaign: str, line: str) -> None:
     """Trains on each round of the campaign as it is published."""
     client = hone.Client()  # HONE_SERVER says where
     space = client.campaign(campaign)["space"].partition("@")[0]
+    model = Model()
     for round in client.rounds(campaign):
+        data = hone.dataset(round.dataset, client=client)  # it holds the earlier rounds, too
+        unseen = test_then_train(model, [sample for sample in data if sample.round == round.number])
         version = f"{line}@{campaign}.{round.number}"  # another campaign may train the same line
         if client.sealed(version):
             continue
-        data = hone.dataset(round.dataset, client=client)
-        model = train(data)
+        exam = evaluate(model, list(hone.dataset(round.eval_dataset, client=client)) if round.eval_dataset else [])
         # Leaving the block seals the version, and the next round is decided.
-        with hone.Run(space=space, model=version, eval_set=round.eval_dataset, client=client) as run:
-            accuracy = evaluate(model, hone.dataset(round.eval_dataset, client=client), run)
-        print(f"round {round.number}: {len(data)} samples, accuracy {accuracy:.3f} on {round.eval_dataset}", flush=True)
+        with hone.Run(space=space, model=version, trained_on=data, client=client) as run:
+            run.log(unseen, eval_set=round.dataset)
+            run.log(exam, eval_set=round.eval_dataset)
+        judged, on = (exam, round.eval_dataset) if exam else (unseen, "samples that it had not seen yet")
+        accuracy = sum(bool(outcome["correct"]) for outcome in judged) / max(1, len(judged))
+        print(f"round {round.number}: {len(data)} samples, accuracy {accuracy:.3f} on {on}", flush=True)
 
 
 if __name__ == "__main__":

@@ -14,9 +14,9 @@ type LearnerOptions struct {
 	Batch int
 	// Rate is Adam's learning rate: 0.002.
 	Rate float64
-	// Temper is the power to which importance weights are taken: 0.5. At 1 the
-	// weights pull a boosted slice back to its prevalence in the target, and it
-	// is learned slowly; at 0 the mean pays for the boosts.
+	// Temper is the power to which importance weights are taken: 0, which ignores
+	// them. At 1 they pull a boosted slice back to its prevalence in the target, and
+	// it is learned slowly; at 0 the mean accuracy pays for the boosts.
 	Temper float64
 	// Seed decides the initial weights and the order of training.
 	Seed uint64
@@ -31,9 +31,6 @@ func (o LearnerOptions) withDefaults() LearnerOptions {
 	}
 	if o.Rate == 0 {
 		o.Rate = .002
-	}
-	if o.Temper == 0 {
-		o.Temper = .5
 	}
 	return o
 }
@@ -95,7 +92,59 @@ func (l *Learner) Len() int { return len(l.pictures) }
 // Train takes one round's steps over a fresh permutation of all samples so far,
 // permuting again whenever it has seen them all. It stops early, with the
 // context's error, only between steps. Without samples it does nothing.
-func (l *Learner) Train(ctx context.Context) error {
+func (l *Learner) Train(ctx context.Context) error { return l.train(ctx, l.options.Steps) }
+
+// Sample is a training sample with its importance weight.
+type Sample struct {
+	Picture Picture
+	Class   int
+	Weight  float64
+}
+
+// Tested is the result on a sample from before the learner was trained on it.
+type Tested struct {
+	// At is the sample's position in its round.
+	At int
+	Judgement
+}
+
+// chunks is into how many chunks TestThenTrain divides a round.
+const chunks = 5
+
+// The settings of the demo, which evaluates by TestThenTrain. Temper is its learner's.
+// MinimumRows and MinimumSupport are its policy's: a round yields only as many outcomes
+// as it has training samples, and a rare slice has few of them.
+const (
+	Temper         = .25
+	MinimumRows    = 1000
+	MinimumSupport = 5
+)
+
+// TestThenTrain adds a round's samples in random chunks. It tests each chunk, then trains
+// on everything so far for its part of the round's steps. The results are honest
+// evaluation, since the learner had not seen the samples. The very first chunk is not
+// tested: there is no model yet.
+func (l *Learner) TestThenTrain(ctx context.Context, samples []Sample) ([]Tested, error) {
+	var tested []Tested
+	order := l.random.Perm(len(samples))
+	for k := range chunks {
+		chunk, trained := order[len(order)*k/chunks:len(order)*(k+1)/chunks], l.Len()
+		for _, i := range chunk {
+			l.Add(&samples[i].Picture, samples[i].Class, samples[i].Weight)
+		}
+		if trained > 0 {
+			for i, j := range l.Evaluate(l.pictures[trained:], l.classes[trained:]) {
+				tested = append(tested, Tested{chunk[i], j})
+			}
+		}
+		if err := l.train(ctx, l.options.Steps*(k+1)/chunks-l.options.Steps*k/chunks); err != nil {
+			return nil, err
+		}
+	}
+	return tested, nil
+}
+
+func (l *Learner) train(ctx context.Context, steps int) error {
 	if l.Len() == 0 {
 		return nil
 	}
@@ -110,7 +159,7 @@ func (l *Learner) Train(ctx context.Context) error {
 	l.shuffle()
 	weights := make([]float32, l.options.Batch)
 	classes := make([]uint8, l.options.Batch)
-	for range l.options.Steps {
+	for range steps {
 		if err := ctx.Err(); err != nil {
 			return err
 		}

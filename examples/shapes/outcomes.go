@@ -12,11 +12,13 @@ import (
 	"hone/api"
 )
 
-// outcomes are the judgements on one evaluation version, row by row.
+// outcomes are the judgements on one dataset version, row by row.
 type outcomes struct {
 	evalSet    string
 	rows       []api.ManifestRow
 	judgements []Judgement
+	// unseen says that the rows are training samples, tested before they were trained on.
+	unseen bool
 }
 
 var outcomeSchema = arrow.NewSchema([]arrow.Field{
@@ -25,6 +27,7 @@ var outcomeSchema = arrow.NewSchema([]arrow.Field{
 	{Name: "group", Type: arrow.BinaryTypes.String},
 	{Name: "correct", Type: arrow.FixedWidthTypes.Boolean},
 	{Name: "loss", Type: arrow.PrimitiveTypes.Float64},
+	{Name: "unseen", Type: arrow.FixedWidthTypes.Boolean},
 }, nil)
 
 // arrow encodes the outcomes as an Arrow IPC stream; equal outcomes give equal
@@ -40,6 +43,7 @@ func (o *outcomes) arrow() ([]byte, error) {
 		b.Field(2).(*array.StringBuilder).Append(example)
 		b.Field(3).(*array.BooleanBuilder).Append(o.judgements[i].Correct)
 		b.Field(4).(*array.Float64Builder).Append(o.judgements[i].Loss)
+		b.Field(5).(*array.BooleanBuilder).Append(o.unseen)
 	}
 	batch := b.NewRecordBatch()
 	defer batch.Release()

@@ -21,8 +21,9 @@ const Task = "classify"
 // required.
 type TrainerOptions struct {
 	Client *api.Client
-	// Campaign is what the job trains on: it reads CAMPAIGN@N and CAMPAIGN.eval@N
-	// as they are published.
+	// Campaign is what the job trains on: it reads CAMPAIGN@N as it is published,
+	// and posts under that name how it did on each new sample before it trained on
+	// it. If the campaign makes evaluation samples, it evaluates those too.
 	Campaign string
 	// ModelLine is what it posts outcomes as: MODEL-LINE@N is the model trained on
 	// rounds 1 to N.
@@ -30,7 +31,7 @@ type TrainerOptions struct {
 	// Exam is a campaign whose first evaluation version is judged after every
 	// round too: component 0 is of the target distribution, each other one of a
 	// slice. Its outcomes are posted under EXAM.eval@1, so that a campaign which
-	// learns from CAMPAIGN.eval never sees them. Empty: no exam, no scores.
+	// learns from CAMPAIGN never sees them. Empty: no exam, no scores.
 	Exam string
 	// Rounds is how many rounds to train for. Default: the campaign's.
 	Rounds int
@@ -66,7 +67,7 @@ type Progress struct {
 	Phase    Phase
 	// Samples is how many training samples the learner has.
 	Samples int
-	// Evaluated and Failures count the round's own evaluation rows, once there
+	// Evaluated and Failures count the round's own outcomes, once there
 	// are any.
 	Evaluated, Failures int
 	// Score is that of the exam; nil before PhasePost, and without an exam.
@@ -159,28 +160,39 @@ func (t *trainer) round(ctx context.Context, n int) (*Score, error) {
 		return nil, err
 	}
 	t.tell(PhaseFetch)
-	if err := t.fetch(ctx, round.Dataset); err != nil {
+	rows, samples, err := t.fetch(ctx, round.Dataset)
+	if err != nil {
 		return nil, err
 	}
-	t.at.Samples = t.learner.Len()
+	t.at.Samples += len(samples)
 	t.tell(PhaseTrain)
-	if err := t.learner.Train(ctx); err != nil {
+	tested, err := t.learner.TestThenTrain(ctx, samples)
+	if err != nil {
 		return nil, err
 	}
 	t.tell(PhaseEvaluate)
 	var posts []outcomes
+	if len(tested) > 0 {
+		unseen := outcomes{evalSet: round.Dataset, unseen: true}
+		for _, one := range tested {
+			unseen.rows, unseen.judgements = append(unseen.rows, rows[one.At]), append(unseen.judgements, one.Judgement)
+		}
+		posts = append(posts, unseen)
+	}
 	if round.EvalDataset != "" {
 		judged, err := t.evaluate(ctx, round.EvalDataset)
 		if err != nil {
 			return nil, err
 		}
-		t.at.Evaluated = len(judged.judgements)
-		for _, j := range judged.judgements {
+		posts = append(posts, judged)
+	}
+	for _, p := range posts {
+		t.at.Evaluated += len(p.judgements)
+		for _, j := range p.judgements {
 			if !j.Correct {
 				t.at.Failures++
 			}
 		}
-		posts = append(posts, judged)
 	}
 	if t.Exam != "" {
 		judged, score, err := t.examine(ctx)
@@ -228,23 +240,23 @@ func (t *trainer) published(ctx context.Context, campaign string, n int) (api.Ro
 	}
 }
 
-// fetch adds the samples of a dataset version that the learner does not have
+// fetch reads the samples of a dataset version that the learner does not have
 // yet, in manifest order.
-func (t *trainer) fetch(ctx context.Context, dataset string) error {
+func (t *trainer) fetch(ctx context.Context, dataset string) (fresh []api.ManifestRow, samples []Sample, err error) {
 	rows, err := t.manifest(ctx, dataset)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	fresh := rows[:0]
 	for _, row := range rows {
 		if at := (position{row.Round, row.Component, row.Index, row.Attempt}); !t.known[at] {
 			t.known[at] = true
 			fresh = append(fresh, row)
 		}
 	}
-	return t.samples(ctx, fresh, func(i int, picture *Picture, class int) {
-		t.learner.Add(picture, class, fresh[i].Weight)
+	err = t.samples(ctx, fresh, func(i int, picture *Picture, class int) {
+		samples = append(samples, Sample{*picture, class, fresh[i].Weight})
 	})
+	return fresh, samples, err
 }
 
 func (t *trainer) manifest(ctx context.Context, dataset string) ([]api.ManifestRow, error) {

@@ -218,8 +218,14 @@ func (s *script) takeOutcomes(w http.ResponseWriter, r *http.Request) {
 		batch := reader.RecordBatch()
 		for row := range int(batch.NumRows()) {
 			sample := batch.Column(0).(*array.String).Value(row)
-			if want := s.datasets[evalSet][p.rows].Digest.String(); sample != want {
-				s.t.Errorf("%s: row %d is of %s, want %s", evalSet, p.rows, sample, want)
+			at := slices.IndexFunc(s.datasets[evalSet], func(r api.ManifestRow) bool { return r.Digest.String() == sample })
+			if at < 0 || slices.Contains(p.samples, sample) {
+				s.t.Fatalf("%s: row %d is of %s, which is not in it or came before", evalSet, p.rows, sample)
+			}
+			// Only the round's new training samples are unseen.
+			is := s.datasets[evalSet][at]
+			if unseen := batch.Column(5).(*array.Boolean).Value(row); unseen != (is.Split == "train") || unseen && p.model != fmt.Sprint("net@", is.Round) {
+				s.t.Errorf("%s posts a %s sample of round %d with unseen %t", p.model, is.Split, is.Round, unseen)
 			}
 			if loss := batch.Column(4).(*array.Float64).Value(row); !(loss >= 0 && loss <= loop.MaxLoss) {
 				s.t.Errorf("%s: loss %v", evalSet, loss)
@@ -260,14 +266,15 @@ func TestTrainer(t *testing.T) {
 	if len(scores) != 3 || len(done) != 3 {
 		t.Fatalf("%d scores and %d rounds done, want 3 of each", len(scores), len(done))
 	}
+	unseen := []int{24, 30, 30} // there is no model to test the very first chunk
 	for i, p := range done {
-		if p.Round != i+1 || p.Samples != 30*(i+1) || p.Evaluated != 30 || p.Score.Samples != p.Samples || len(p.Score.Slices) != 2 {
+		if p.Round != i+1 || p.Samples != 30*(i+1) || p.Evaluated != unseen[i]+30 || p.Score.Samples != p.Samples || len(p.Score.Slices) != 2 {
 			t.Errorf("progress %+v after round %d", p, i+1)
 		}
 	}
 	for n := 1; n <= 3; n++ {
-		if got := s.sealed[strconv.Itoa(n)]; got != 30+56 {
-			t.Errorf("version %d sealed with %d rows, want 30 of its own and 56 of the exam", n, got)
+		if got := s.sealed[strconv.Itoa(n)]; got != int64(unseen[n-1]+30+56) {
+			t.Errorf("version %d sealed with %d rows, want %d unseen, 30 of evaluation and 56 of the exam", n, got, unseen[n-1])
 		}
 		if got := s.trainedOn[strconv.Itoa(n)]; !slices.Equal(got, []string{fmt.Sprint("loop@", n)}) {
 			t.Errorf("version %d was trained on %q", n, got)
@@ -292,8 +299,8 @@ func TestTrainer(t *testing.T) {
 			t.Errorf("round %d scores %+v, then %+v", i+1, scores[i], again[i])
 		}
 	}
-	if len(s.posts) != 6 || s.sealed["3"] != 86 {
-		t.Errorf("%d posts, version 3 sealed with %d rows, want 6 and 86", len(s.posts), s.sealed["3"])
+	if len(s.posts) != 9 || s.sealed["3"] != 116 {
+		t.Errorf("%d posts, version 3 sealed with %d rows, want 9 and 116", len(s.posts), s.sealed["3"])
 	}
 }
 

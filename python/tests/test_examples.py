@@ -66,12 +66,17 @@ def test_the_loop_closes(served: Server) -> None:
     assert (state["state"], state["committed"], state["abandoned"]) == ("done", 900, 0)
     assert state["replaced"] > 0  # the gate sent lost frames back
     counts = client.sql(
-        "select model_version as v, count(*) as n, count(distinct example) as d, avg(correct::int) as accuracy "
-        "from parts.outcomes group by all order by all",
+        "select model_version as v, count(*) as n, count(distinct (eval_set, example)) as d, "
+        "avg(correct::int) as accuracy from parts.outcomes group by all order by all",
         at_least=client.status()["sequence"],
     )
-    assert [(c["v"], c["n"], c["d"]) for c in counts] == [(f"parts-first.{n}", 1000, 1000) for n in (1, 2, 3)]
-    assert counts[2]["accuracy"] > 0.95
+    assert [(c["v"], c["n"], c["d"]) for c in counts] == [
+        ("parts-first.1", 340, 340),  # the first chunk has no model to test
+        ("parts-first.2", 400, 400),
+        ("parts-first.3", 400, 400),
+    ]
+    assert counts[2]["accuracy"] > 0.9
+    assert client.get("/v1/campaigns/parts-first/rounds/3")["decision"]["evidence_rows"] == 740
     assert all(client.sealed(f"parts-classifier@parts-first.{n}") for n in (1, 2, 3))
 
     third = training(served)  # nothing is left to do
