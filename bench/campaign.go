@@ -43,6 +43,8 @@ type settings struct {
 	First      uint64 `json:"first,omitempty"`
 	Evaluation uint64 `json:"evaluation"`
 	Steps      int    `json:"steps"`
+	// Temper is the power to which the learner takes importance weights.
+	Temper float64 `json:"temper"`
 }
 
 // campaign is what became of it.
@@ -92,7 +94,10 @@ func (c *campaign) toMark() (*point, bool) {
 func (a *arm) run(ctx context.Context) (*campaign, error) {
 	a.policy = loop.DefaultPolicy()
 	a.policy.Name, a.policy.Version, a.policy.Strategy = a.Strategy, 1, a.Strategy
-	a.learner = shapes.NewLearner(shapes.LearnerOptions{Seed: a.Seed, Steps: a.Steps})
+	if a.Evaluation == 0 {
+		a.policy.MinimumRows, a.policy.Search.MinimumSupport = shapes.MinimumRows, shapes.MinimumSupport
+	}
+	a.learner = shapes.NewLearner(shapes.LearnerOptions{Seed: a.Seed, Steps: a.Steps, Temper: a.Temper})
 	result := &campaign{settings: a.settings}
 	var previous *loop.Round
 	rows, inNoise := 0, 0
@@ -103,7 +108,7 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 				break
 			}
 		}
-		budget := loop.Budget{Campaign: "loop", Number: number, Train: a.Samples, Evaluation: plan(a.Evaluation)}
+		budget := loop.Budget{Campaign: "loop", Number: number, Train: a.Samples, Evaluation: plan(a.Evaluation), Revision: loop.LatestRevision}
 		if number <= a.Rounds {
 			budget.Train = asked.RoundSamples(number)
 		}
@@ -114,13 +119,18 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 		previous = &round
 		a.tell(&round)
 		var drawn [][]loop.Code
+		var fresh []shapes.Sample
 		err = a.world.make(&round, loop.Train, func(s made) {
-			a.learner.Add(&s.picture, s.class, s.weight)
+			fresh = append(fresh, shapes.Sample{Picture: s.picture, Class: s.class, Weight: s.weight})
 			drawn = append(drawn, s.codes)
 			if a.world.unlearnable.Matches(s.codes) {
 				inNoise++
 			}
 		})
+		if err != nil {
+			return nil, err
+		}
+		tested, err := a.train(ctx, fresh)
 		if err != nil {
 			return nil, err
 		}
@@ -131,10 +141,11 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 		if p.Move, p.Turn, err = a.moved(&round, drawn); err != nil {
 			return nil, err
 		}
-		if err := a.learner.Train(ctx); err != nil {
-			return nil, err
+		unseen := &loop.Evidence{}
+		for _, t := range tested {
+			unseen.Append(outcome(drawn[t.At], loop.SourceMixture, fresh[t.At].Weight, t.Judgement))
 		}
-		evaluated, err := a.evaluate(&round)
+		evaluated, err := a.evaluate(&round, unseen)
 		if err != nil {
 			return nil, err
 		}
@@ -149,6 +160,17 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 	return result, nil
 }
 
+// train trains on a round. Without evaluation samples, it tests the training samples first.
+func (a *arm) train(ctx context.Context, samples []shapes.Sample) ([]shapes.Tested, error) {
+	if a.Evaluation == 0 {
+		return a.learner.TestThenTrain(ctx, samples)
+	}
+	for i := range samples {
+		a.learner.Add(&samples[i].Picture, samples[i].Class, samples[i].Weight)
+	}
+	return nil, a.learner.Train(ctx)
+}
+
 // plan divides evaluation rows: half are of the mixture, half of the target or, a
 // sixth of that, of what is suspected; a strategy that suspects nothing has those
 // of the target, too.
@@ -157,8 +179,9 @@ func plan(rows uint64) loop.EvaluationPlan {
 	return loop.EvaluationPlan{Target: rows/2 - probe, Mixture: rows - rows/2, Probe: probe}
 }
 
-// evaluate judges what the round makes for evaluation, and makes evidence of it.
-func (a *arm) evaluate(round *loop.Round) (rows int, err error) {
+// evaluate judges what the round makes for evaluation, and adds it to e, the evidence of
+// the newest model version.
+func (a *arm) evaluate(round *loop.Round, e *loop.Evidence) (rows int, err error) {
 	var pictures []shapes.Picture
 	var classes []uint8
 	var samples []made
@@ -168,20 +191,24 @@ func (a *arm) evaluate(round *loop.Round) (rows int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	e := &loop.Evidence{}
 	for i, j := range a.learner.Evaluate(pictures, classes) {
 		s := &samples[i]
-		line := loop.Line{Codes: s.codes, Source: s.component.Source, Origin: loop.Synthetic, Rows: 1,
-			Weight: min(max(1, int64(math.Round(s.weight*loop.MicroUnits))), 1e6*loop.MicroUnits),
-			Loss:   int64(math.Round(j.Loss * loop.MicroUnits))}
-		if !j.Correct {
-			line.Failures = 1
-		}
-		e.Append(line)
+		e.Append(outcome(s.codes, s.component.Source, s.weight, j))
 	}
 	a.recent = append([]*loop.Evidence{e}, a.recent...)
 	a.recent = a.recent[:min(len(a.recent), a.policy.Window)]
 	return len(samples), nil
+}
+
+// outcome is the line of evidence of one synthetic sample.
+func outcome(codes []loop.Code, source loop.Source, weight float64, j shapes.Judgement) loop.Line {
+	line := loop.Line{Codes: codes, Source: source, Origin: loop.Synthetic, Rows: 1,
+		Weight: min(max(1, int64(math.Round(weight*loop.MicroUnits))), 1e6*loop.MicroUnits),
+		Loss:   int64(math.Round(j.Loss * loop.MicroUnits))}
+	if !j.Correct {
+		line.Failures = 1
+	}
+	return line
 }
 
 // evidence puts the newest model versions together; nil before there is any.

@@ -23,7 +23,7 @@ type part interface {
 }
 
 // parts are run in this order.
-var parts = []part{determinism{}, recall{}, search{}, holdout{}, samples{}, growing{}, stability{}}
+var parts = []part{determinism{}, recall{}, search{}, holdout{}, samples{}, unseen{}, growing{}, stability{}}
 
 // options are those of every part.
 type options struct {

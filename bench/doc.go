@@ -3,13 +3,17 @@
 // decision: what are decisions worth? A file per part, behind the interface
 // part, and a line per measure with --output json. samples: how many samples
 // does a strategy save over uniform sampling, in two worlds with a renderer and
-// a learner, in process? growing: and how many where rounds grow from a small
+// a learner, in process? unseen: and how many where no evaluation samples are
+// generated? growing: and how many where rounds grow from a small
 // first one? recall: which planted slices does the search find?
 // search: how fast is it? holdout: do findings hold up among rows that were not
 // searched, and does what they say to expect? determinism: are equal decisions equal to the byte?
 // stability: how calmly do mixtures move? Decisions, scenarios, seeds and
 // importance weights are the product's own, so that the figures are those of the
 // demo but for what storage and transport could add, which is nothing.
+//
+// real: does a model that is trained on generated samples get better on real data? Three tasks, each
+// through a real server; see REAL.md.
 //
 // accept: the whole demo on fresh seeds, held against what it promises.
 //

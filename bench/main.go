@@ -15,7 +15,7 @@ func main() {
 	app := &cli.App{
 		Name:     "bench",
 		Usage:    "measure what Hone does",
-		Commands: []*cli.Command{decisionCommand(), acceptCommand(), scheduleCommand(), dispatchCommand(), workerCommand(), loaderCommand(), analyticsCommand(), lineageCommand(), coreNodeCommand()},
+		Commands: []*cli.Command{decisionCommand(), acceptCommand(), scheduleCommand(), dispatchCommand(), workerCommand(), loaderCommand(), analyticsCommand(), lineageCommand(), realCommand(), coreNodeCommand()},
 	}
 	if err := app.RunContext(ctx, os.Args); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)

@@ -72,9 +72,12 @@ func (o *options) sampled() []settings {
 	return out
 }
 
+// separateTemper is the power of the importance weights where evaluation samples are generated.
+const separateTemper = .5
+
 func (o *options) settings(world, strategy string, seed uint64, null bool) settings {
 	s := settings{World: world, Null: null, Strategy: strategy, Seed: seed, Rounds: o.rounds, Long: o.rounds,
-		Samples: o.samples, Evaluation: o.evaluation, Steps: o.steps}
+		Samples: o.samples, Evaluation: o.evaluation, Steps: o.steps, Temper: separateTemper}
 	if strategy == loop.StrategyUniform && !null {
 		s.Long = o.long
 	}
