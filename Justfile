@@ -92,6 +92,10 @@ bench *args:
     go test -tags {{tags}} -run '^$' -bench . -benchmem ./...
     go run -tags {{tags}} ./bench decision {{args}}
 
+# Accuracy on real data: an hour of one core; it resumes. E.g. `just real --task digits --python venv/bin/python`.
+real *args:
+    go run -tags {{tags}} ./bench real {{args}}
+
 # The cycle of a unit on three nodes, and in turn with it that of other queues: 40 minutes on two cores, most of it failovers.
 dispatch *args:
     cd bench/peers && go build -o ../../.peers .

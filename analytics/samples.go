@@ -3,7 +3,6 @@
 package analytics
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"encoding/binary"
@@ -144,10 +143,9 @@ func committedBatch(b arrow.RecordBatch, domain loop.Domain, each func(loop.Comm
 func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error) {
 	resolved := make(map[loop.Digest]loop.Resolved, len(digests))
 	set, version, _ := strings.Cut(evalSet, "@")
-	campaign, order := loop.EvaluatedCampaign(evalSet), `s.campaign = ? DESC, `
-	if campaign == "" { // the set may be a campaign's training samples
-		order += `s.split = 'train' AND (s.campaign = ` + literal(set) + ` OR ` + strconv.FormatBool(evalSet == loop.AnyTrainingSet) + `) DESC, `
-	}
+	// The set may be a campaign's evaluation samples, or its training samples.
+	campaign := loop.EvaluatedCampaign(evalSet)
+	const order = `s.campaign = ? DESC, s.split = 'train' AND (s.campaign = ? AND s.example IS NULL OR ?) DESC, `
 	look := func(among string, args ...any) error {
 		left := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool { _, ok := resolved[d]; return ok })
 		if len(left) == 0 {
@@ -155,7 +153,7 @@ func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loo
 		}
 		found := make(map[loop.Digest]loop.Resolved, len(left))
 		err := v.resolve(ctx, space, `FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest) q JOIN (SELECT * FROM %s`+among+`) s ON s.digest = q.digest`,
-			order, slices.Concat([]any{texts(left)}, args, []any{cmp.Or(campaign, set)}), func(one *loop.Resolved) {
+			order, slices.Concat([]any{texts(left)}, args, []any{campaign, set, evalSet == loop.AnyTrainingSet}), func(one *loop.Resolved) {
 				if _, ok := found[one.Digest]; !ok {
 					found[one.Digest] = *one
 				}

@@ -171,7 +171,7 @@ type Retargeted struct {
 	Waits    bool   `json:"waits,omitempty" doc:"Nothing was put: a person has to approve it"`
 	Document string `json:"document" doc:"The document with the new shares"`
 	Diff     string `json:"diff" doc:"What is different in it, as patch reads it"`
-	Unfitted []string `json:"unfitted,omitempty" doc:"The pairs of factors whose dependence has drifted, and which the new target does not follow"`
+	Unfitted string `json:"unfitted,omitempty" doc:"A line for each pair of factors whose dependence has drifted, and which the new target does not follow"`
 }
 
 // Retarget moves the target of a space to what was observed.

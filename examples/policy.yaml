@@ -17,7 +17,7 @@ strategy: hone
 # level is ever starved: (1-floor)*target + floor/levels. 1 is uniform.
 floor: 0.2
 
-# Below so many rows of evidence a round stays on the base.
+# Below so many outcomes no slice is boosted. Sample scores and replay do not need them.
 minimum_rows: 2000
 
 # Evidence of the model version before last counts half, of the one before that
@@ -36,7 +36,7 @@ search:
 
 # How much of the mixture goes where.
 shares:
-  boosted: 0.5          # to all slices together, at most; boosted + base <= 1
+  boosted: 0.5          # to all slices and the replay, at most; boosted + base <= 1
   cap: 0.15             # to one slice, at most
   base: 0.35            # to the base, at least
   prevalence: 0.7       # 1: care for the worst slice alone; 0: for the mean alone

@@ -44,8 +44,11 @@ func TestEveryColumnInEachFormat(t *testing.T) {
 		if err != nil || len(wrong.list) > 0 || len(got.outcomes) != 1 {
 			t.Fatalf("%s: %+v, %v", format, wrong.list, err)
 		}
+		if !got.outcomes[0].Unseen { // which is not stored, but decides the source
+			t.Errorf("%s: the row is not unseen", format)
+		}
 		for _, c := range loop.OutcomeColumns {
-			if c.Set == nil {
+			if c.Set == nil || c.Get == nil {
 				continue
 			}
 			v := c.Get(&loop.Post{}, &got.outcomes[0])

@@ -9,9 +9,13 @@
 // coordination and by integer arithmetic alone; [SampleSeed] is the random seed of one
 // attempt at it.
 //
-//	outcomes ─▶ Evidence ─┐
+//	outcomes, scores
+//	     └────▶ Evidence ─┐
 //	Space, Policy ────────┼─▶ Decide ─▶ Round ─▶ Sampler ─▶ Scenario + seed
 //	previous Round ───────┘                 └──▶ density q, importance weight w
+//
+// Outcomes decide which slices are boosted and which real failures are replayed. Sample
+// scores decide the [Tilt] of the base.
 //
 // [Rows] are outcomes that nobody decides anything from yet, such as somebody's table.
 // [Rows.Survey] finds the slices of it that fail, by the tests that Decide uses.
@@ -29,7 +33,7 @@
 //   - outcome: what an evaluation says of an example, and the columns that it has
 //   - space: what may vary, what deployment has of it, and what constraints leave
 //   - rate: failure rates with their intervals
-//   - evidence: counts of outcomes, as decisions read them
+//   - evidence: counts of outcomes, and sample scores, as decisions read them
 //   - round: what was decided, what people asked for, and the scenarios drawn from it
 //   - search: counts slices of rows and finds those that fail more than the rest
 //   - survey: what a table of rows says by itself

@@ -202,6 +202,16 @@ func (d *distribution) drawable(x *feasibility, slice Slice) (bool, error) {
 // know no tilts would draw other scenarios, and must not be given such a round.
 func (r *Round) Tilted() bool { return r.Tilt != nil || r.Canary != nil && r.Canary.Tilt != nil }
 
+// Revised reports whether the round has anything that the first revision of the decision
+// procedure does not know: a tilt, a replay, or a twin test.
+func (r *Round) Revised() bool {
+	remembers := func(m *Memory) bool {
+		return m.Tilted || slices.ContainsFunc(m.Probed, func(p Probed) bool { return p.Twin })
+	}
+	return r.Tilted() || len(r.Twins) > 0 || remembers(&r.Memory) || r.Canary != nil && remembers(&r.Canary.Memory) ||
+		slices.ContainsFunc(r.Components, func(c Component) bool { return c.Replay })
+}
+
 // TiltedLevel is how a tilt changes the share of one level in the base.
 type TiltedLevel struct {
 	Factor, Level int

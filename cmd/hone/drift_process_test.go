@@ -23,19 +23,7 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 	c := newCrew(t, patient(t))
 	c.worker("w1", 2)
 	c.start("server", "w1")
-	hone := func(command string, code int, want ...string) {
-		t.Helper()
-		got, text := c.hone(strings.Split(command, " ")...)
-		flat := strings.Join(strings.Fields(text), " ")
-		if got != code {
-			t.Errorf("hone %s: exit code %d, want %d\n%s", command, got, code, text)
-		}
-		for _, part := range want {
-			if !strings.Contains(flat, part) {
-				t.Errorf("hone %s prints\n%s\nwithout %q", command, text, part)
-			}
-		}
-	}
+	hone := c.expect
 	document := bytes.Replace(shapes.SpaceDocument, []byte("owner: vision\n"), []byte("owner: vision\napprove: required\n"), 1)
 	c.put(bytes.Replace(document, []byte("\nrisks:\n"), []byte("\nrisks:\n  - slice: {light: dusk, occluder_side: left}\n    weight: 2\n    reason: a sleeve is there\n"), 1),
 		[]string{"name: plain\nstrategy: target\n"}, []string{"name: c\nspace: shapes\npolicy: plain\ngenerator: shapes\nseed: 7\nsamples: 1000\nrounds: 2\n" +

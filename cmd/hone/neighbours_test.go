@@ -165,7 +165,7 @@ func TestTerm(t *testing.T) {
 // tinyDemo is what demo --quick does where tinyDemoEnv asks for it: all that the small
 // demo does, but next to no learning, and too few rows for boosts, which other tests
 // have. It would take a minute of both processors; CI runs the small demo as it is.
-var tinyDemo = demoSize{rounds: 2, samples: 300, target: 300, mixture: 300, examTarget: 100, pinned: 10,
+var tinyDemo = demoSize{rounds: 2, samples: 300, examTarget: 100, pinned: 10,
 	learner: shapes.LearnerOptions{Steps: 5, Rate: .003}}
 
 const tinyDemoEnv = "HONE_TEST_TINY_DEMO"

@@ -167,6 +167,9 @@ func writeFollowing(w io.Writer, d *api.Drift, how string, apart bool) {
 			all = append(all, f.Factor+": "+strings.Join(shares, ", "))
 		}
 	}
+	for _, p := range d.Pairs {
+		all = append(all, "how "+strings.Join(p.Factors, " and ")+" depend on each other")
+	}
 	if len(all) == 0 {
 		return
 	}

@@ -25,6 +25,21 @@ func (c *crew) hone(args ...string) (code int, stdout string) {
 	return code, out.String()
 }
 
+// expect runs a command, whose arguments have no spaces, and checks its exit code and output.
+func (c *crew) expect(command string, code int, want ...string) {
+	c.t.Helper()
+	got, text := c.hone(strings.Split(command, " ")...)
+	flat := strings.Join(strings.Fields(text), " ")
+	if got != code {
+		c.t.Errorf("hone %s: exit code %d, want %d\n%s", command, got, code, text)
+	}
+	for _, part := range want {
+		if !strings.Contains(flat, part) {
+			c.t.Errorf("hone %s prints\n%s\nwithout %q", command, text, part)
+		}
+	}
+}
+
 // look is a campaign as the server shows it, which must add up (I3).
 func (c *crew) look(name string) api.Campaign {
 	c.t.Helper()

@@ -69,7 +69,7 @@ func (c *control) retarget(ctx context.Context, in *retargeting) (out api.Retarg
 	out = api.Retargeted{Put: api.Put{Name: in.Name, Version: space.Version}, Document: string(document),
 		Diff: spec.Unified(fmt.Sprintf("%s@%d", in.Name, space.Version), fmt.Sprintf("%s@%d", in.Name, space.Version+1), old, string(document))}
 	for i := range left {
-		out.Unfitted = append(out.Unfitted, unfitted(space, &left[i]))
+		out.Unfitted += unfitted(space, &left[i]) + "\n"
 	}
 	if out.Waits = space.Approve == loop.ApproveRequired && !in.Body.Approve; out.Waits {
 		return out, nil

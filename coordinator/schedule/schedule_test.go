@@ -118,6 +118,19 @@ func TestSettingsHaveTheirOwnSpeed(t *testing.T) {
 	wantIDs(t, s.Next("a", 1, at(0)), "final.1-t0-0-50-5") // and not the 50 of a draft's speed
 }
 
+// C25: a worker of an earlier release would ignore a tilt, and make other scenarios under the same names.
+func TestTiltedRoundsGoToWorkersThatDrawTilts(t *testing.T) {
+	s := New(Options{})
+	current, tilted := maker("current", "H100", "g"), run("tilted", 1, 0, 50)
+	current.Tilts, tilted.Tilted = true, true
+	s.Join(maker("old", "H100", "g"), at(0))
+	s.Offer(tilted, at(0))
+	s.Offer(run("plain", 1, 0, 50), at(0))
+	wantIDs(t, s.Next("old", 9, at(0)), "plain.1-t0-0-0-50")
+	s.Join(current, at(0))
+	wantIDs(t, s.Next("current", 9, at(0)), "tilted.1-t0-0-0-25")
+}
+
 // Within a campaign the oldest round first, also when it was offered last; what was rejected
 // before what is fresh; components in turn.
 func TestOrder(t *testing.T) {

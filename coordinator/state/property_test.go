@@ -241,7 +241,8 @@ func (m *machine) unit(t *rapid.T) loop.Unit {
 }
 
 func (m *machine) post(t *rapid.T) {
-	c := &Append{Observed: rapid.IntRange(0, 3).Draw(t, "observed") == 0}
+	kind := rapid.IntRange(0, 4).Draw(t, "kind")
+	c := &Append{Observed: kind == 0, Scored: kind == 1}
 	rows := uint32(0)
 	for range rapid.IntRange(1, 2).Draw(t, "posts") {
 		n := uint32(rapid.IntRange(1, 2).Draw(t, "rows"))
@@ -263,9 +264,9 @@ func (m *machine) seal(t *rapid.T) {
 	m.propose(Command{SealModel: &SealModel{Line: "net", Version: version, Rows: v.Rows}})
 }
 
-// repeat says that rows of a part of outcomes were posted again; now and then it is another's.
+// repeat says that rows of a part of outcomes or scores were posted again; now and then it is another's.
 func (m *machine) repeat(t *rapid.T) {
-	parts := m.state.Parts(loop.OutcomeParts, "lab")
+	parts := slices.Concat(m.state.Parts(loop.OutcomeParts, "lab"), m.state.Parts(loop.ScoreParts, "lab"))
 	if len(parts) == 0 {
 		t.Skip("nothing was posted")
 	}
@@ -273,7 +274,7 @@ func (m *machine) repeat(t *rapid.T) {
 	rows := rapid.SliceOfNDistinct(rapid.Uint64Range(0, uint64(part.Part.Object.Rows)), 1, 2, rapid.ID).Draw(t, "rows")
 	reference := part.Reference + uint64(rapid.SampledFrom([]int{0, 0, 0, 0, 1}).Draw(t, "off"))
 	m.propose(Command{VoidOutcomes: &VoidOutcomes{Line: "net", Version: rapid.SampledFrom([]string{"1", "2"}).Draw(t, "version"),
-		Parts: []RepeatedRows{{reference, IndicesOf(rows...)}}}})
+		Parts: []RepeatedRows{{reference, IndicesOf(rows...)}}, Scores: part.Part.Kind == loop.ScoreParts}})
 }
 
 func (m *machine) publish(t *rapid.T) {
@@ -548,7 +549,7 @@ func (m *machine) checkView(t *rapid.T) {
 			switch c.Part.Kind {
 			case loop.SampleParts:
 				view[c.Sequence] = r
-			case loop.OutcomeParts:
+			case loop.OutcomeParts, loop.ScoreParts:
 				outcomes[c.Sequence] = r
 			}
 		case c.Void != nil:
@@ -603,11 +604,11 @@ func (m *machine) checkView(t *rapid.T) {
 	}
 	for _, l := range m.state.ModelLines() {
 		for _, v := range append(l.Sealed, l.Open...) {
-			posted += v.Rows
+			posted += v.Rows + v.Scores
 		}
 	}
 	if rows != posted {
-		t.Fatalf("%d outcomes are visible, %d were counted (I1)", rows, posted)
+		t.Fatalf("%d outcomes and scores are visible, %d were counted (I1)", rows, posted)
 	}
 }
 

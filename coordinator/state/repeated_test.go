@@ -34,6 +34,29 @@ func TestVoidOutcomes(t *testing.T) {
 	}
 }
 
+// C22: scores are counted beside the outcomes of a version, and sealed with them.
+func TestScoresAreCountedApart(t *testing.T) {
+	s := prepared(t, 1, 1, 3)
+	scores := func(key string, rows int) Command {
+		c := post(key, key, rows)
+		c.Append.Scored = true
+		return c
+	}
+	answer[Appended](t, s, post("outcomes", "outcomes", 2))
+	first := answer[Appended](t, s, scores("a", 5)).Posts[0].Sequence
+	refusedAs(t, s, Stale, voiding("1", first, 0)) // as outcomes
+	replaced := voiding("1", first, 0)
+	replaced.VoidOutcomes.Scores = true
+	answer[OutcomesVoided](t, s, replaced)
+	answer[ModelSealed](t, s, Command{SealModel: &SealModel{Line: "net", Version: "1", Rows: 2}})
+	if late := answer[Appended](t, s, scores("b", 1)).Posts[0]; late.Refused == nil {
+		t.Errorf("a sealed version took scores: %+v", late)
+	}
+	if v, _ := restored(t, s).Model("net", "1"); v.Rows != 2 || v.Scores != 4 || visible(s, loop.ScoreParts) != 4 {
+		t.Errorf("after a restart: %+v, want 2 outcomes and 4 scores", v)
+	}
+}
+
 // Ranks are told apart by number, and a job that is started again begins anew.
 func TestFinishRank(t *testing.T) {
 	s := prepared(t, 1, 1, 3)

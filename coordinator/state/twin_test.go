@@ -20,6 +20,7 @@ type twin struct {
 	posts     []twinPost
 	remember  int
 	rows      map[string]uint64
+	scores    map[string]uint64
 	sealed    []string
 	versions  map[string]map[int]twinVersion
 	imports   map[string][]twinImport
@@ -119,7 +120,7 @@ type twinVersion struct {
 
 func newTwin(remember int, campaigns ...loop.Campaign) *twin {
 	w := &twin{campaigns: map[string]*twinCampaign{}, parts: map[uint64]*twinPart{}, remember: remember,
-		rows: map[string]uint64{}, versions: map[string]map[int]twinVersion{}, imports: map[string][]twinImport{},
+		rows: map[string]uint64{}, scores: map[string]uint64{}, versions: map[string]map[int]twinVersion{}, imports: map[string][]twinImport{},
 		policies: map[string][]twinPolicy{"plain": {{}}}, nodes: newTwinNodes(), workers: map[string]SteeredWorker{}, held: map[string]bool{}, sequence: 1} // 1: the space
 	for _, c := range campaigns {
 		w.campaigns[c.Name] = &twinCampaign{samples: c.Samples, evaluation: c.Evaluation.Target + c.Evaluation.Probe, rounds: c.Rounds, maxAttempts: c.MaxAttempts, version: 1, terms: twinTerms{decisive: 1}, steering: 1,
@@ -399,9 +400,18 @@ func (w *twin) reference(p *twinPart) uint64 {
 	return w.sequence
 }
 
+// counts are the kind of part and the rows by model version, of scores or of outcomes.
+func (w *twin) counts(scores bool) (loop.PartKind, map[string]uint64) {
+	if scores {
+		return loop.ScoreParts, w.scores
+	}
+	return loop.OutcomeParts, w.rows
+}
+
 func (w *twin) append(c *Append) Event {
 	var event Appended
-	part := &twinPart{kind: loop.OutcomeParts, void: map[uint32]bool{}}
+	kind, counted := w.counts(c.Scored)
+	part := &twinPart{kind: kind, void: map[uint32]bool{}}
 	if c.Observed {
 		part.kind = loop.ObservationParts
 	}
@@ -427,7 +437,7 @@ func (w *twin) append(c *Append) Event {
 			answer.Accepted, answer.Sequence = uint64(p.Rows), w.sequence+1
 			w.posts = append(w.posts, twinPost{identity, p.Post.Body, w.sequence + 1})
 			if !c.Observed {
-				w.rows[model] += uint64(p.Rows)
+				counted[model] += uint64(p.Rows)
 			}
 		}
 		for i := range p.Rows {
@@ -455,13 +465,15 @@ func (w *twin) seal(c *SealModel) (Event, bool) {
 func (w *twin) voidOutcomes(c *VoidOutcomes) (Event, bool) {
 	model, fresh := c.Line+"@"+c.Version, map[uint64][]uint32{}
 	total, sealed := uint64(0), slices.Contains(w.sealed, model)
-	if _, posted := w.rows[model]; !posted && !sealed {
+	kind, counted := w.counts(c.Scores)
+	_, scored := w.scores[model]
+	if _, posted := w.rows[model]; !posted && !scored && !sealed {
 		return nil, true
 	}
 	for _, x := range c.Parts {
 		part := w.parts[x.Reference]
 		for row := range x.Rows.All() {
-			if part == nil || part.kind != loop.OutcomeParts || int(row) >= part.rows {
+			if part == nil || part.kind != kind || int(row) >= part.rows {
 				return nil, true
 			}
 			if !part.void[uint32(row)] {
@@ -470,7 +482,7 @@ func (w *twin) voidOutcomes(c *VoidOutcomes) (Event, bool) {
 			}
 		}
 	}
-	if total > 0 && (sealed || total > w.rows[model]) {
+	if total > 0 && (sealed || total > counted[model]) {
 		return nil, true
 	}
 	for reference, rows := range fresh {
@@ -479,8 +491,8 @@ func (w *twin) voidOutcomes(c *VoidOutcomes) (Event, bool) {
 		}
 	}
 	w.sequence += uint64(len(fresh))
-	w.rows[model] -= total
-	return OutcomesVoided{Rows: w.rows[model], Duplicate: total == 0}, false
+	counted[model] -= total
+	return OutcomesVoided{Rows: counted[model], Duplicate: total == 0}, false
 }
 
 func (w *twin) publish(c *Publish) (Event, bool) {

@@ -84,9 +84,9 @@ func (c *Command) Needs() int {
 	return FirstVersion
 }
 
-// isRevised reports whether a round has a tilt, or was decided by a revision after the first.
+// isRevised reports whether a round was decided by a revision after the first, or has what only those decide.
 func (o *OpenRound) isRevised() bool {
-	return o != nil && (o.Budget != nil && o.Budget.Revision > 0 || o.Round.Tilted())
+	return o != nil && (o.Budget != nil && o.Budget.Revision > 0 || o.Round.Revised())
 }
 
 // Revision is the latest revision of the decision procedure whose rounds all nodes can read.

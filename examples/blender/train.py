@@ -29,13 +29,13 @@ def read(sample: hone.Sample) -> tuple[Array, Array]:
 
 
 def train(data: hone.Dataset) -> Segmenter:
-    """A model of a dataset version, from nothing. A sample counts by its importance weight, as deployment has it."""
+    """A model of a dataset version, from nothing. Importance weights are tempered, or they would undo the boosts."""
     seen, item, weight = [], [], []
     for sample in data:
         pixels, shown = read(sample)
         seen.append(pixels)
         item.append(shown)
-        weight.append(np.full(len(shown), min(sample.importance_weight, 5.0)))
+        weight.append(np.full(len(shown), min(sample.importance_weight, 5.0) ** 0.25))
     model = Segmenter(seen[0].shape[1])
     model.learn(np.concatenate(seen), np.concatenate(item), np.concatenate(weight), passes=6)
     return model

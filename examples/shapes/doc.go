@@ -7,8 +7,8 @@
 // rotation, background, shape, light and so on. A [Renderer] draws the picture
 // of a scenario; [Generator] is that renderer as Hone's workers call it. A
 // [Learner] is a small network that names the shape in a picture, and
-// [RunTrainer] is a training job: it reads dataset versions, trains, evaluates
-// and posts outcomes, through the public HTTP API and nothing else.
+// [RunTrainer] is a training job: it reads dataset versions, tests each sample, trains
+// on it and posts outcomes, through the public HTTP API and nothing else.
 //
 // # The world is made so that it can be seen to work
 //

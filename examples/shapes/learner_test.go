@@ -127,7 +127,7 @@ func TestGradient(t *testing.T) {
 func TestWeights(t *testing.T) {
 	pictures, classes := school(t, 4, 64)
 	judge := func(weight func(i int) float64) []Judgement {
-		l := NewLearner(LearnerOptions{Seed: 1, Steps: 5, Batch: 32})
+		l := NewLearner(LearnerOptions{Temper: .5, Seed: 1, Steps: 5, Batch: 32})
 		for i := range pictures {
 			l.Add(&pictures[i], int(classes[i]), weight(i))
 		}
