@@ -112,7 +112,7 @@ func TestDecideKeepsItsPromises(t *testing.T) {
 	keepsPromises(t, false)
 }
 
-// The same for strategy hone with sample scores and real examples, where rounds are tilted
+// I9: the same for strategy hone with sample scores and real examples, where rounds are tilted
 // and replay failures.
 func TestTiltAndReplayKeepThePromises(t *testing.T) {
 	t.Parallel()

@@ -24,7 +24,7 @@ func TestViewsAfterCompaction(t *testing.T) {
 	}
 	t.Parallel()
 	r := newRack(t, patient(t))
-	var samples, outcomes atomic.Int64 // how often they were merged
+	var samples, outcomes, scores atomic.Int64 // how often they were merged
 	r.told = func(_, line string) {
 		switch {
 		case !strings.Contains(line, "parts compacted"):
@@ -32,10 +32,12 @@ func TestViewsAfterCompaction(t *testing.T) {
 			samples.Add(1)
 		case strings.Contains(line, "kind=outcomes"):
 			outcomes.Add(1)
+		case strings.Contains(line, "kind=scores"):
+			scores.Add(1)
 		}
 	}
 	rounds := 0
-	work := func() { // makes a part of samples, and one of outcomes
+	work := func() { // makes a part each of samples, outcomes and scores
 		t.Helper()
 		rounds++
 		name := fmt.Sprintf("c%d", rounds)
@@ -44,6 +46,16 @@ func TestViewsAfterCompaction(t *testing.T) {
 		_, err3 := r.client.PostOutcomes(r.ctx, api.OutcomesOptions{Space: "shapes", Model: "net@1"},
 			strings.NewReader(`{"example":"`+name+`","scenario":{"light":"low"},"correct":true,"origin":"real"}`))
 		if err := errors.Join(err1, err2, err3); err != nil {
+			t.Fatal(err)
+		}
+		var body strings.Builder
+		for row, err := range r.client.Manifest(r.ctx, name, 1) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			fmt.Fprintf(&body, "{\"sample\":%q,\"score\":%d}\n", row.Digest, rounds)
+		}
+		if _, err := r.client.PostScores(r.ctx, api.OutcomesOptions{Space: "shapes", Model: "net@1"}, strings.NewReader(body.String())); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -58,7 +70,7 @@ func TestViewsAfterCompaction(t *testing.T) {
 	r.kill(away.name)
 	r.await("parts to be merged", func() bool {
 		work()
-		return samples.Load() > 0 && outcomes.Load() > 0
+		return samples.Load() > 0 && outcomes.Load() > 0 && scores.Load() > 0
 	})
 	collected, err := r.client.CollectLake(r.ctx, api.Collect{})
 	if err != nil {
@@ -72,6 +84,9 @@ func TestViewsAfterCompaction(t *testing.T) {
 	r.start(away.name)
 	work()
 	of := r.views()
+	if sum, err := r.client.SQL(r.ctx, "SELECT sum(score)::INT FROM shapes.scores", 0); err != nil || fmt.Sprint(sum.Rows) != fmt.Sprintf("[[%d]]", 5*rounds*(rounds+1)/2) {
+		t.Errorf("the scores of %d rounds add up to %v, %v", rounds, sum.Rows, err)
+	}
 	for _, n := range r.nodes {
 		got := of[n.name]
 		if len(got.samples) != rounds || !slices.Equal(got.samples, of[leader.name].samples) || !slices.Equal(got.outcomes, []string{joined("net", 1, rounds)}) {

@@ -340,6 +340,8 @@ func TestContract(t *testing.T) {
 		{"POST /v1/observations", observations, api.NDJSON, "{", 400},
 		{"POST /v1/observations", observations, "text/xml", "<light>low</light>", 415},
 		{"POST /v1/observations", "/v1/observations?space=none", api.NDJSON, `{"light":"low"}`, 404},
+		{"POST /v1/scores", "/v1/scores?space=shapes&model=net@1", api.NDJSON, `{"sample":"` + digest.String() + `","score":0.5}`, 200},
+		{"POST /v1/scores", "/v1/scores?space=shapes&model=net@1", api.NDJSON, `{"sample":"` + evaluated.Digest.String() + `","score":0.5}`, 422},
 		{"POST /v1/outcomes", outcomes, api.NDJSON, row, 200},
 		{"POST /v1/outcomes", outcomes + "&run=r", api.NDJSON, row, 200},
 		{"POST /v1/outcomes", outcomes + "&run=r", api.NDJSON, row, 200}, // a duplicate

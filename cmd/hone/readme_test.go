@@ -190,7 +190,7 @@ func (r *reader) shorten(campaign string) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	for whole, less := range map[string]string{"{target: 1000}": "{target: 200}", "samples: 900 ": "samples: 600 "} {
+	for whole, less := range map[string]string{"samples: 900 ": "samples: 600 "} {
 		if !bytes.Contains(text, []byte(whole)) {
 			r.t.Fatalf("%s has no %q", campaign, whole)
 		}

@@ -65,7 +65,7 @@ var commandRoutes = map[string][]string{
 	"round amend":           {"GET /v1/campaigns/{name}/proposals", "POST /v1/campaigns/{name}/rounds/{number}/amend"},
 	"round suspects":        {"GET /v1/campaigns/{name}", "GET /v1/campaigns/{name}/rounds/{number}/suspects"},
 	"round replay":          {"GET /v1/campaigns/{name}/rounds", "POST /v1/campaigns/{name}/rounds/{number}/replay"},
-	"outcomes push":         {"POST /v1/models/{line}/{version}/trained-on", "POST /v1/outcomes", "POST /v1/observations"},
+	"outcomes push":         {"POST /v1/models/{line}/{version}/trained-on", "POST /v1/outcomes", "POST /v1/scores", "POST /v1/observations"},
 	"observe push":          {"GET /v1/spaces/{name}", "POST /v1/observations"},
 	"tag learn":             {"GET /v1/datasets/{name}", "GET /v1/datasets/{name}/{version}", "GET /v1/datasets/{name}/{version}/manifest", "GET /v1/datasets/{name}/{version}/rows", "POST /v1/samples", "GET /v1/campaigns/{name}"},
 	"outcomes show":         {"GET /v1/models/{line}/{version}/outcomes"},

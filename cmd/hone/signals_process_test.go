@@ -94,6 +94,7 @@ func metal(round int) string {
 	return fmt.Sprintf("(SELECT avg((background = 'metal')::INT) FROM shapes.samples WHERE split = 'train' AND round = %d)", round)
 }
 
+// C7, C22: scores are those of training samples, count once, survive a crash, and tilt the next round.
 func TestScoresTiltTheNextRound(t *testing.T) {
 	s := newSignals(t, "", "samples: 2400, rounds: 4, quota_by: shape, evaluation: {target: 20}")
 	s.published(1)

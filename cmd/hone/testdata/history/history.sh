@@ -83,3 +83,15 @@ hone model seal other@1 --rows 2
 await '"state": *"waiting"' hone round proposals asked
 hone round reject asked 2 --reason "the night shift is over"
 hone campaign close asked --reason "enough"
+
+# Sample scores tilt a round, in which real failures are replayed, too.
+sed 's/: second/: tilted/; s/samples: .*/samples: 240/; s/^rounds: 1/rounds: 2\nquota_by: shape/; s/model_line: first/model_line: scorer/' second.yaml >tilted.yaml
+hone campaign create tilted.yaml
+await '"manifest_sha256"' hone dataset show tilted@1
+await '"n": *120' hone sql "select count(*) n from shapes.samples where campaign = 'tilted'"
+hone sql --output csv "select digest as sample, (light = 'day')::int as score from shapes.samples where campaign = 'tilted'" >scores.csv
+hone outcomes push scores.csv --space shapes --model scorer@1 --score score
+printf '{"example":"r%d","scenario":{"blur":"soft"},"correct":false}\n' 1 2 3 4 5 6 7 8 9 10 11 12 >failed.ndjson
+hone outcomes push failed.ndjson --space shapes --model scorer@1
+hone model seal scorer@1 --rows 12
+await '"state": *"done"' hone campaign show tilted
