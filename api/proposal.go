@@ -106,7 +106,7 @@ type Price struct {
 // the decision's memory.
 type Guards struct {
 	Floor       float64         `json:"floor" doc:"How far the base leans from deployment towards uniform"`
-	MinimumRows int             `json:"minimum_rows" doc:"Rows of evidence without which the mixture stays on the base"`
+	MinimumRows int             `json:"minimum_rows" doc:"Outcomes below which no slice is boosted"`
 	Base        float64         `json:"base" doc:"The least that the base keeps"`
 	Boosted     float64         `json:"boosted" doc:"The most that all slices together may take"`
 	Cap         float64         `json:"cap" doc:"The most that one slice may take"`

@@ -41,7 +41,10 @@ func (d *decision) searchable(lessons []*lesson) []*lesson {
 			out = append(out, l)
 			continue
 		}
-		if l.newest > 0 && len(lessons) == 1 {
+		if l.newest > 0 && len(lessons) == 1 && d.round.Tilt != nil {
+			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: no slices were searched. The tilt has no such minimum.",
+				l.newest, d.policy.MinimumRows)
+		} else if l.newest > 0 && len(lessons) == 1 {
 			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: nothing was searched, and the round moves towards the base.",
 				l.newest, d.policy.MinimumRows)
 		} else if len(lessons) > 1 {

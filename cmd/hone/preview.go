@@ -169,7 +169,7 @@ func writeGuards(w io.Writer, round int, g *api.Guards) {
 		"trust region", moved,
 		"base", "at least "+wording.Percent(g.Base)+", which leans "+wording.Percent(g.Floor)+" from deployment towards uniform",
 		"boosted", "at most "+wording.Percent(g.Boosted)+" in all, and "+wording.Percent(g.Cap)+" a slice",
-		"evidence", "at least "+wording.Thousands(g.MinimumRows)+" rows, or the mixture stays on the base",
+		"evidence", "at least "+wording.Thousands(g.MinimumRows)+" rows, or no slice is boosted",
 	)
 	for _, p := range g.Protected {
 		text := fmt.Sprintf("%s is protected by the space: at least %s", p.Name, wording.Percent(p.Share))
