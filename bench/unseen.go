@@ -45,7 +45,11 @@ func (unseen) run(ctx context.Context, o *options) (out []measure, err error) {
 		}
 		for _, c := range compared {
 			c.uniform = uniform[:len(c.with)]
-			for _, m := range []measure{c.worst(), c.lost(), c.toMark(false)} {
+			toMark := c.toMark(false)
+			if c.with[0].Temper == shapes.Temper {
+				toMark = toMark.goal(*toMark.Ratio <= .25 && toMark.Bound != atLeast && toMark.Bound != unbounded, "ratio <= 1/4")
+			}
+			for _, m := range []measure{c.worst(), c.lost(), toMark} {
 				m.Seeds = c.seeds
 				out = append(out, m)
 			}
