@@ -32,15 +32,16 @@ func (d *decision) twins(l *lesson, found []cell) ([]cell, error) {
 	var kept []cell
 	for i, c := range candidates {
 		onReal := l.count(c.slice, isReal)
-		if onReal.n < d.policy.Search.MinimumSupport || onReal.k/onReal.n <= overall.k/overall.n {
+		twin, paired := d.pairTwins(l, &probes, c.slice)
+		if onReal.n < d.policy.Search.MinimumSupport || onReal.k/onReal.n <= overall.k/overall.n || !paired && onReal.rows == 0 {
 			if i < len(found) {
 				kept = append(kept, c)
 			}
 			continue
 		}
-		drawn := l.count(c.slice, func(i int) bool { return !isReal(i) })
-		probed := probes.count(c.slice, func(i int) bool { return l.probes.Origin[i] == Synthetic })
-		twin := d.compareTwins(onReal.n, onReal.k, drawn.n+probed.n, drawn.k+probed.k)
+		if !paired {
+			twin = d.compareTwins(onReal.n, onReal.k, 0, 0)
+		}
 		twin.Slice, twin.Of = c.slice, l.of(d.lessons())
 		d.round.Twins = append(d.round.Twins, twin)
 		if twin.Verdict == TwinNotReproduced {
@@ -51,6 +52,29 @@ func (d *decision) twins(l *lesson, found []cell) ([]cell, error) {
 		}
 	}
 	return kept, d.probeTwins(l)
+}
+
+// pairTwins compares a slice's real and synthetic rows of the model versions that have both.
+// Rows of different versions would show a gap wherever the model has learned in between.
+func (d *decision) pairTwins(l, probes *lesson, slice Slice) (t Twin, paired bool) {
+	var realRows, realFailures, rows, failures float64
+	for age := range d.policy.Window {
+		count := func(l *lesson, origin Origin) sliceEvidence {
+			return l.count(slice, func(i int) bool { return int(l.evidence.Age[i]) == age && l.evidence.Origin[i] == origin })
+		}
+		onReal := count(l, Real)
+		if onReal.n == 0 {
+			continue
+		}
+		if drawn, probed := count(l, Synthetic), count(probes, Synthetic); drawn.n+probed.n > 0 {
+			realRows, realFailures = realRows+onReal.n, realFailures+onReal.k
+			rows, failures = rows+drawn.n+probed.n, failures+drawn.k+probed.k
+		}
+	}
+	if rows == 0 {
+		return t, false
+	}
+	return d.compareTwins(realRows, realFailures, rows, failures), true
 }
 
 // compareTwins judges a slice by its real and synthetic rows and failures. The generator

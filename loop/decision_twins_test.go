@@ -72,6 +72,30 @@ func TestTwinTestSearchesRealRowsAlone(t *testing.T) {
 	}
 }
 
+// A model that has learned a slice fails less on it than its predecessor did, which is no
+// gap between real and synthetic data.
+func TestTwinTestComparesRowsOfTheSameModel(t *testing.T) {
+	evidence := func(synthetic ...Line) *Evidence {
+		e := realFailures()
+		for i := range e.Len() {
+			e.Age[i] = 1
+		}
+		for _, l := range append(synthetic, Line{Codes: []Code{0, 0, 0, 0}, Rows: 2400, Failures: 240}) {
+			l.Source, l.Origin = SourceMixture, Synthetic
+			e.Append(l)
+		}
+		e.Sort()
+		return e
+	}
+	learned, before := Line{Codes: []Code{1, 0, 2, 0}, Rows: 200, Failures: 4}, Line{Codes: []Code{1, 0, 2, 0}, Age: 1, Rows: 60, Failures: 36}
+	if r := nextRound(t, glyphs(), policy(), nil, evidence(learned), ""); len(r.Twins) > 0 {
+		t.Errorf("no model has both kinds of rows: %+v", r.Twins)
+	}
+	if r := nextRound(t, glyphs(), policy(), nil, evidence(learned, before), ""); len(r.Twins) != 1 || r.Twins[0].Verdict != TwinReproduced || r.Twins[0].SyntheticRate != .6 {
+		t.Errorf("the earlier model failed on both alike: %+v", r.Twins)
+	}
+}
+
 // Without probes the round says how to get the twin test.
 func TestTwinTestNeedsSyntheticRows(t *testing.T) {
 	noted(t, nextRound(t, glyphs(), policy(), nil, realFailures(), ""), "Set evaluation.probe")

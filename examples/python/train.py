@@ -115,9 +115,9 @@ def follow(campaign: str, line: str) -> None:
         with hone.Run(space=space, model=version, trained_on=data, client=client) as run:
             run.log(unseen, eval_set=round.dataset)
             run.log(exam, eval_set=round.eval_dataset)
-        judged, on = (exam, round.eval_dataset) if exam else (unseen, "samples that it had not seen yet")
-        accuracy = sum(bool(outcome["correct"]) for outcome in judged) / max(1, len(judged))
-        print(f"round {round.number}: {len(data)} samples, accuracy {accuracy:.3f} on {on}", flush=True)
+        correct = [bool(outcome["correct"]) for outcome in unseen + exam]
+        accuracy = sum(correct) / max(1, len(correct))
+        print(f"round {round.number}: {len(data)} samples, accuracy {accuracy:.3f} on {len(correct)} tests", flush=True)
 
 
 if __name__ == "__main__":
