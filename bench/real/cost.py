@@ -52,7 +52,7 @@ def subsampling() -> None:
     means = [np.concatenate([np.bincount(at, s) / np.bincount(at) for at in levels]) for s in (exact, subsampled)]
     print(
         f"1,500 of {RENDERED:,} samples against all: correlation {np.corrcoef(exact, subsampled)[0, 1]:.2f} of scores, "
-        f"{np.corrcoef(*means)[0, 1]:.2f} of the levels' mean scores"
+        f"{np.corrcoef(means[0], means[1])[0, 1]:.2f} of the levels' mean scores"
     )
 
 

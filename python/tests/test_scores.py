@@ -76,7 +76,7 @@ def test_scores_of_other_samples_are_rejected(server: Server) -> None:
     cases: list[tuple[Any, Any, str]] = [
         (made(server), [1, 2], "2 scores for 1200 samples"),
         (evaluation[:2], [1, 2], "evaluation"),
-        (["sha256:" + "1" * 64], [1], "no sample"),
+        (["sha256:" + "1" * 64], [1], "no committed sample"),
         (list(made(server).rows)[:1], ["high"], "number"),
     ]
     for samples, scores, says in cases:
