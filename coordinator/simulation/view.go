@@ -169,7 +169,7 @@ func (v *view) show(w *world, c *loop.Change) {
 				v.posts[id]++
 			}
 		}
-	case loop.VerdictParts, loop.ObservationParts:
+	case loop.VerdictParts, loop.ObservationParts, loop.ScoreParts:
 	}
 }
 
