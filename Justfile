@@ -47,7 +47,7 @@ torture time="60m":
 
 # Run the deterministic cluster simulation with fault injection, seed after seed; a failing seed prints how to reproduce it.
 simulate time="10m":
-    HONE_SIMULATION={{time}} go test -timeout 0 -run 'TestSimulation$' -v ./coordinator/simulation
+    HONE_SIMULATION={{time}} go test -timeout 0 -run 'TestSimulation$' -v ./internal/testing/simulation
 
 # Simulate days of healthy workers, none of which may be held, and measure how soon faulty ones are; a few minutes.
 machines days="10000":
@@ -117,9 +117,9 @@ fmt:
 # Record this commit's public interfaces as the compatibility baseline, which the tests then enforce.
 release:
     go test -tags {{tags}} -count 1 -run TestReleased ./cmd/hone -release
-    go run -tags {{tags}} ./.ci/gonames released
-    git archive --format zip -9 --output released/testdata/python.zip HEAD:python/src hone
-    git rev-parse HEAD >released/testdata/commit
+    go run -tags {{tags}} ./.ci/gonames internal/testing/released
+    git archive --format zip -9 --output internal/testing/released/testdata/python.zip HEAD:python/src hone
+    git rev-parse HEAD >internal/testing/released/testdata/commit
     go test -tags {{tags}} -run TestReleased ./cmd/hone
 
 # Run everything that CI runs.

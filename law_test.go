@@ -34,75 +34,75 @@ var law = map[string]struct {
 	pure    bool
 	cgo     bool
 }{
-	"":                {},
-	"fault":           {hone: []string{"fault/faulttest"}},
-	"fault/faulttest": {hone: []string{"fault"}},
+	"":                         {},
+	"internal/fault":           {hone: []string{"internal/fault/faulttest"}},
+	"internal/fault/faulttest": {hone: []string{"internal/fault"}},
 
 	"loop":            {hone: []string{"loop/statistics"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 	"loop/statistics": {modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 
-	"wording": {modules: []string{"github.com/goccy/go-yaml"}}, // its test reads what it writes
+	"internal/humanize": {modules: []string{"github.com/goccy/go-yaml"}}, // its test reads what it writes
 
 	"spec": {hone: []string{"loop"}, modules: []string{"github.com/goccy/go-yaml", "github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/text/"}},
 
 	"api": {hone: []string{"loop"}, modules: []string{"*"}},
 
-	"coordinator/state":               {hone: []string{"loop", "fault"}, modules: []string{"github.com/RoaringBitmap/roaring/v2", "github.com/fxamacker/cbor/v2"}, pure: true},
-	"coordinator/schedule":            {hone: []string{"loop", "fault", "coordinator/schedule/simplex"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
+	"coordinator/state":               {hone: []string{"loop", "internal/fault"}, modules: []string{"github.com/RoaringBitmap/roaring/v2", "github.com/fxamacker/cbor/v2"}, pure: true},
+	"coordinator/schedule":            {hone: []string{"loop", "internal/fault", "coordinator/schedule/simplex"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 	"coordinator/schedule/simplex":    {modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 	"coordinator/fleet":               {hone: []string{"loop", "spec", "coordinator/schedule", "coordinator/health"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 	"coordinator/health":              {hone: []string{"loop", "loop/statistics"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
-	"coordinator/leader":              {hone: []string{"loop", "fault", "coordinator/state", "coordinator/schedule", "coordinator/health", "coordinator/fleet"}, pure: true}, // its test plays fleets
-	"coordinator/simulation":          {hone: []string{"loop", "fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/health"}, pure: true},
+	"coordinator/leader":              {hone: []string{"loop", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/health", "coordinator/fleet"}, pure: true}, // its test plays fleets
+	"internal/testing/simulation":     {hone: []string{"loop", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/health"}, pure: true},
 	"coordinator/operations":          {hone: []string{"api"}},
-	"coordinator/replica":             {hone: []string{"loop", "api", "fault", "coordinator/state", "coordinator/replica/replicatest"}, modules: []string{"*"}},
+	"coordinator/replica":             {hone: []string{"loop", "api", "internal/fault", "coordinator/state", "coordinator/replica/replicatest"}, modules: []string{"*"}},
 	"coordinator/replica/replicatest": {hone: []string{"loop", "api", "coordinator/state", "coordinator/replica"}, modules: []string{"github.com/hashicorp/raft"}},
-	"coordinator":                     {hone: []string{"loop", "spec", "api", "fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, tests: []string{"gate"}, modules: []string{"*"}},
-	"coordinator/control":             {hone: []string{"loop", "loop/statistics", "spec", "api", "wording", "fault", "coordinator", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, modules: []string{"*"}},
+	"coordinator":                     {hone: []string{"loop", "spec", "api", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, tests: []string{"gate"}, modules: []string{"*"}},
+	"coordinator/control":             {hone: []string{"loop", "loop/statistics", "spec", "api", "internal/humanize", "internal/fault", "coordinator", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, modules: []string{"*"}},
 	"coordinator/coordinatortest":     {hone: []string{"loop", "api", "coordinator", "coordinator/control", "coordinator/state", "coordinator/schedule", "coordinator/replica"}},
 
-	"gpuworker": {hone: []string{"loop", "spec", "api", "fault"}, modules: []string{"*"}},
+	"gpuworker": {hone: []string{"loop", "spec", "api", "internal/fault"}, modules: []string{"*"}},
 
-	"gate": {hone: []string{"loop", "spec", "api", "fault", "annotation"}, modules: []string{"*"}},
+	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation"}, modules: []string{"*"}},
 
-	"annotation": {hone: []string{"loop"}, modules: []string{"golang.org/x/image/"}},
+	"internal/annotation": {hone: []string{"loop"}, modules: []string{"golang.org/x/image/"}},
 
-	"program": {hone: []string{"loop", "annotation"}, modules: []string{"*"}},
+	"program": {hone: []string{"loop", "internal/annotation"}, modules: []string{"*"}},
 
-	"gpu": {hone: []string{"loop"}},
+	"internal/gpu": {hone: []string{"loop"}},
 
-	"lake":          {hone: []string{"loop", "spec", "api", "fault", "lake/laketest"}, modules: []string{"*"}},
-	"lake/laketest": {modules: []string{"github.com/minio/minio-go/v7"}},
+	"internal/lake":          {hone: []string{"loop", "spec", "api", "internal/fault", "internal/lake/laketest"}, modules: []string{"*"}},
+	"internal/lake/laketest": {modules: []string{"github.com/minio/minio-go/v7"}},
 
-	"ingest": {hone: []string{"loop", "spec", "api", "fault"}, modules: []string{"*"}},
+	"ingest": {hone: []string{"loop", "spec", "api", "internal/fault"}, modules: []string{"*"}},
 
-	"analytics": {hone: []string{"loop", "spec", "api", "fault", "wording"}, modules: []string{"*", duckdb}, cgo: true},
+	"analytics": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/humanize"}, modules: []string{"*", duckdb}, cgo: true},
 
-	"flight": {hone: []string{"loop", "api"}, modules: []string{"github.com/apache/arrow-go/v18", "google.golang.org/grpc"}},
+	"internal/flight": {hone: []string{"loop", "api"}, modules: []string{"github.com/apache/arrow-go/v18", "google.golang.org/grpc"}},
 
-	"export": {hone: []string{"loop", "api", "wording", "annotation"}, modules: []string{"*"}},
+	"internal/export": {hone: []string{"loop", "api", "internal/humanize", "internal/annotation"}, modules: []string{"*"}},
 
-	"report":            {hone: []string{"loop", "spec", "api", "wording", "annotation", "report/reporttest"}, modules: []string{"*"}},
-	"report/reporttest": {modules: []string{"golang.org/x/net/html"}},
+	"internal/report":            {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/report/reporttest"}, modules: []string{"*"}},
+	"internal/report/reporttest": {modules: []string{"golang.org/x/net/html"}},
 
-	"client/outcomes": {hone: []string{"loop", "api"}},
-	"client/draft":    {hone: []string{"loop", "spec", "api", "wording"}},
-	// client/worker is wiring, like cmd/hone, for two programs.
-	"client/worker":           {hone: []string{"api", "examples/shapes", "gpu", "gpuworker", "loop", "program"}, modules: []string{"github.com/urfave/cli/v2"}},
-	"cmd/honeworker":          {hone: []string{"api", "client/worker"}, modules: []string{"github.com/urfave/cli/v2"}},
-	"client/request":          {hone: []string{"loop", "spec", "api", "wording"}},
-	"client/importing":        {hone: []string{"loop", "spec", "api", "wording", "client/importing/folder", "annotation"}},
-	"client/importing/folder": {hone: []string{"loop", "annotation"}, modules: []string{"github.com/goccy/go-yaml", "golang.org/x/text/"}},
-	"client/findings":         {hone: []string{"loop", "wording"}},
+	"internal/cli/outcomes": {hone: []string{"loop", "api"}},
+	"internal/cli/draft":    {hone: []string{"loop", "spec", "api", "internal/humanize"}},
+	// internal/cli/worker is wiring, like cmd/hone, for two programs.
+	"internal/cli/worker":           {hone: []string{"api", "examples/shapes", "internal/gpu", "gpuworker", "loop", "program"}, modules: []string{"github.com/urfave/cli/v2"}},
+	"cmd/honeworker":                {hone: []string{"api", "internal/cli/worker"}, modules: []string{"github.com/urfave/cli/v2"}},
+	"internal/cli/request":          {hone: []string{"loop", "spec", "api", "internal/humanize"}},
+	"internal/cli/importing":        {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/cli/importing/folder", "internal/annotation"}},
+	"internal/cli/importing/folder": {hone: []string{"loop", "internal/annotation"}, modules: []string{"github.com/goccy/go-yaml", "golang.org/x/text/"}},
+	"internal/cli/findings":         {hone: []string{"loop", "internal/humanize"}},
 
-	"released": {hone: []string{"loop", "spec", "api", "gpuworker", "gate", "program"}},
+	"internal/testing/released": {hone: []string{"loop", "spec", "api", "gpuworker", "gate", "program"}},
 
 	"examples/shapes": {hone: []string{"loop", "spec", "api", "gpuworker"}, modules: []string{"*"}},
 
 	"bench": {hone: []string{"*"}, modules: []string{"*", duckdb}, cgo: true},
 
-	"cmd/hone/powerloss": {modules: []string{"github.com/hanwen/go-fuse/v2", "github.com/hashicorp/raft"}},
-	"cmd/hone":           {hone: []string{"*"}, modules: []string{"*", duckdb}, cgo: true},
+	"internal/testing/powerloss": {modules: []string{"github.com/hanwen/go-fuse/v2", "github.com/hashicorp/raft"}},
+	"cmd/hone":                   {hone: []string{"*"}, modules: []string{"*", duckdb}, cgo: true},
 }
 
 const (
@@ -111,10 +111,10 @@ const (
 )
 
 // forTests are the modules and folders that every test may import.
-var forTests = []string{"pgregory.net/rapid", "github.com/anishathalye/porcupine", "hone/fault/faulttest"}
+var forTests = []string{"pgregory.net/rapid", "github.com/anishathalye/porcupine", "hone/internal/fault/faulttest"}
 
 // forAll are the folders that most packages may import; a suggested line begins with them.
-var forAll = []string{"loop", "spec", "api", "fault", "wording"}
+var forAll = []string{"loop", "spec", "api", "internal/fault", "internal/humanize"}
 
 // worldly are the standard packages that do I/O or are nondeterministic.
 var worldly = []string{"os", "net", "log", "io/ioutil", "syscall", "plugin", "database/sql", "math/rand", "crypto/rand"}

@@ -12,9 +12,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
-	"hone/wording"
 )
 
 // Selection chooses the columns of a table that become factors, and defines the error of a row.
@@ -147,7 +147,7 @@ func (t *LoadedTable) Code(ctx context.Context, s Selection) (*Coded, error) {
 func (c *Coded) noteClasses() {
 	for _, f := range c.factors {
 		if own := c.table.File.Column(f.column.Name); own != nil && !own.class && own.Kind == KindNumber && f.factor.Kind == loop.Categorical {
-			c.Notes = append(c.Notes, fmt.Sprintf("%s: its integers are treated as categories; --column %s=number gives them an order", own.Name, wording.ShellWord(own.Name)))
+			c.Notes = append(c.Notes, fmt.Sprintf("%s: its integers are treated as categories; --column %s=number gives them an order", own.Name, humanize.ShellWord(own.Name)))
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"regexp"
 	"slices"
 
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // exampleName matches the names of columns that identify or contain the evaluated example.
@@ -84,10 +84,10 @@ func (c *Coded) groupByRepeats(ctx context.Context, profiles []profile, asked []
 		c.factors = slices.DeleteFunc(c.factors, func(f coded) bool { return f.column.Name == best.column })
 		c.Left = append(slices.DeleteFunc(c.Left, func(l LeftOut) bool { return l.Column == best.column }), LeftOut{best.column, "the rows are grouped by it", true})
 		c.Notes = append(c.Notes, fmt.Sprintf("%s: %.0f values repeat in %d rows, and rows with the same value fail together, so they are grouped as by --group %s; --ignore %[4]s counts them as independent",
-			best.column, best.groups, c.table.Rows, wording.ShellWord(best.column)))
+			best.column, best.groups, c.table.Rows, humanize.ShellWord(best.column)))
 	case doubtful.column != "":
 		c.Notes = append(c.Notes, fmt.Sprintf("Warning: rows with the same %s fail together (%.0f values). If it identifies an example, findings may be chance: add --group %s",
-			doubtful.column, doubtful.groups, wording.ShellWord(doubtful.column)))
+			doubtful.column, doubtful.groups, humanize.ShellWord(doubtful.column)))
 	}
 	return best.column, nil
 }

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
-	"hone/wording"
 )
 
 // OutcomeNames maps the columns of a table to the fields of outcomes. A column without an explicit mapping is matched
@@ -274,7 +274,7 @@ func (o *OutcomeNames) unrecognised(f *TableFile, columns []*FileColumn, has fun
 	if i < 0 || called(lacking[i].Words) != nil || label == nil || guess == nil || label == guess {
 		label, guess = nil, nil
 	} else {
-		flags = append(flags, "--correct "+wording.ShellWord(label.Name+"="+guess.Name))
+		flags = append(flags, "--correct "+humanize.ShellWord(label.Name+"="+guess.Name))
 		lacking = slices.Delete(lacking, i, i+1)
 	}
 	for _, c := range columns {
@@ -291,11 +291,11 @@ func (o *OutcomeNames) unrecognised(f *TableFile, columns []*FileColumn, has fun
 			rest = append(rest, c.Name)
 			continue
 		}
-		flags = append(flags, "--"+strings.ReplaceAll(lacking[i].Name, "_", "-")+" "+wording.ShellWord(c.Name))
+		flags = append(flags, "--"+strings.ReplaceAll(lacking[i].Name, "_", "-")+" "+humanize.ShellWord(c.Name))
 		lacking = slices.Delete(lacking, i, i+1)
 	}
 	if len(rest) > 0 {
-		flags = append(flags, "--ignore "+wording.ShellWord(strings.Join(rest, ",")))
+		flags = append(flags, "--ignore "+humanize.ShellWord(strings.Join(rest, ",")))
 	}
 	const shown = 12
 	more := ""
@@ -307,7 +307,7 @@ func (o *OutcomeNames) unrecognised(f *TableFile, columns []*FileColumn, has fun
 		remedy = strings.Join(append([]string{"say what they are, or leave them out:"}, append(flags[:len(flags)-1], "--ignore '*'")...), " ")
 	}
 	if len(rest) > 0 && slices.ContainsFunc(o.Space.Factors, func(x loop.Factor) bool { return spec.Alike(x.Name, f.names()) < 0 }) {
-		remedy += "; if one is a factor: --rename " + wording.ShellWord(rest[0]+"=FACTOR")
+		remedy += "; if one is a factor: --rename " + humanize.ShellWord(rest[0]+"=FACTOR")
 	}
 	what := fmt.Sprintf("no member of a row, factor of space %q or metric", o.Space.Name)
 	if o.Observed {

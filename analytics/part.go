@@ -13,7 +13,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/parquet/file"
 
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

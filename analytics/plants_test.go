@@ -5,7 +5,7 @@ package analytics
 import (
 	"testing"
 
-	"hone/fault/faulttest"
+	"hone/internal/fault/faulttest"
 )
 
 // The tests of this package notice the bugs that are planted for them.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hone/internal/humanize"
 	"hone/spec"
-	"hone/wording"
 )
 
 // passWords and failWords are how test reports and evaluation tools write a verdict, in lower
@@ -98,7 +98,7 @@ func folded(l *columnScan, sample []phrase) choice {
 	if spellings > 1 {
 		more = ", and likewise " + plural(spellings-1, "more spelling")
 	}
-	c.decided = also(c.decided, fmt.Sprintf("%s%s (%s); --column %s=text keeps them apart", example, more, plural(int(rows), "row"), wording.ShellWord(l.Name)))
+	c.decided = also(c.decided, fmt.Sprintf("%s%s (%s); --column %s=text keeps them apart", example, more, plural(int(rows), "row"), humanize.ShellWord(l.Name)))
 	return c
 }
 

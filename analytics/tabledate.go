@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 var (
@@ -129,7 +129,7 @@ func dates(known string, sample []phrase, l *columnScan) []choice {
 			first := map[string]string{"dmy": "day", "mdy": "month"}[order]
 			c.decided = fmt.Sprintf("its dates begin with the %s (%q)", first, clip(sample[0].text))
 			if d.short {
-				c.decided += fmt.Sprintf("; if they are not dates, use --column %s=text", wording.ShellWord(l.Name))
+				c.decided += fmt.Sprintf("; if they are not dates, use --column %s=text", humanize.ShellWord(l.Name))
 			}
 		}
 		choices = append(choices, c)

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode"
 
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // choice is one candidate interpretation of a column's strings.
@@ -35,7 +35,7 @@ const sampleSize = 2000
 func (f *TableFile) choose(ctx context.Context, l *columnScan) (choice, error) {
 	c, err := f.chosen(ctx, l)
 	if word, rows := f.mostSeen(l.Name); rows > 0 && c.kind == KindText && err == nil {
-		c.decided = also(c.decided, fmt.Sprintf("%q (%s) is treated as a missing value; --keep %s makes it an ordinary value", word, plural(rows, "row"), wording.ShellWord(word)))
+		c.decided = also(c.decided, fmt.Sprintf("%q (%s) is treated as a missing value; --keep %s makes it an ordinary value", word, plural(rows, "row"), humanize.ShellWord(word)))
 	}
 	return c, err
 }
@@ -94,7 +94,7 @@ func (f *TableFile) chosen(ctx context.Context, l *columnScan) (choice, error) {
 		if l.whole < l.numbers { // 007.5 is a zero-padded number
 			return l.plain(), nil
 		}
-		text.decided = fmt.Sprintf("its numbers begin with zeros (%q), so they are read as text; --column %s=number reads them as numbers", padded(sample), wording.ShellWord(l.Name))
+		text.decided = fmt.Sprintf("its numbers begin with zeros (%q), so they are read as text; --column %s=number reads them as numbers", padded(sample), humanize.ShellWord(l.Name))
 		return text, nil
 	}
 	// Some words mark a missing value only if the other values are not words.
@@ -129,13 +129,13 @@ func (f *TableFile) chosen(ctx context.Context, l *columnScan) (choice, error) {
 		}
 	}
 	if len(fits) > 1 && fits[0].kind == KindDate && fits[1].kind == KindDate {
-		text.decided = fmt.Sprintf("%q may begin with the day or with the month, so its values are left as text; say --column %s=date:dmy or --column %[2]s=date:mdy", usual(sample), wording.ShellWord(l.Name))
+		text.decided = fmt.Sprintf("%q may begin with the day or with the month, so its values are left as text; say --column %s=date:dmy or --column %[2]s=date:mdy", usual(sample), humanize.ShellWord(l.Name))
 		return text, nil
 	}
 	if len(fits) > 0 && !fits[0].doubtful {
 		if fits[0].matched < l.known {
 			fits[0].decided = also(fits[0].decided, fmt.Sprintf("%s such as %q are treated as missing, because the others are %ss; --column %s=text keeps all values as text",
-				plural(int(unknown), "value"), missingAmong(sample, l.placeholders), fits[0].kind, wording.ShellWord(l.Name)))
+				plural(int(unknown), "value"), missingAmong(sample, l.placeholders), fits[0].kind, humanize.ShellWord(l.Name)))
 		}
 		return fits[0], nil
 	}
@@ -159,11 +159,11 @@ func (f *TableFile) chosen(ctx context.Context, l *columnScan) (choice, error) {
 		// With so many distinct numbers the column is numeric, and the few other values are typos.
 		if slips := l.known - nearly.matched; nearly.kind == KindNumber && slips*100 <= l.known && l.distinct > 3*fewLevels {
 			nearly.decided = fmt.Sprintf("%d of its %d values are numbers, and %s such as %q treated as missing; --column %s=text keeps all values as text",
-				nearly.matched, l.known, plural(int(slips), "other"), clip(odd), wording.ShellWord(l.Name))
+				nearly.matched, l.known, plural(int(slips), "other"), clip(odd), humanize.ShellWord(l.Name))
 			return nearly, nil
 		}
 		text.decided = fmt.Sprintf("%d of its %d values are %ss, but %q is not, so all are read as text; --column %s=%s treats the others as missing",
-			nearly.matched, l.known, nearly.kind, clip(odd), wording.ShellWord(l.Name), nearly.kind)
+			nearly.matched, l.known, nearly.kind, clip(odd), humanize.ShellWord(l.Name), nearly.kind)
 	}
 	return text, nil
 }

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // Kind is the inferred type of a column.
@@ -243,10 +243,10 @@ func (f *TableFile) column(ctx context.Context, l *columnScan, c *FileColumn) er
 	c.quantity = l.said.kind == "number"
 	c.class = c.Kind == KindNumber && l.said.kind == "" && l.whole == l.known && className.MatchString(l.Name)
 	if c.class && l.distinct > fewLevels && l.distinct*3 < l.known {
-		c.Decided = fmt.Sprintf("its numbers are treated as categories, not as quantities; --column %s=number bins them", wording.ShellWord(l.Name))
+		c.Decided = fmt.Sprintf("its numbers are treated as categories, not as quantities; --column %s=number bins them", humanize.ShellWord(l.Name))
 	}
 	if c.Kind == KindNumber && l.said.kind == "" && whenName.MatchString(l.Name) && (within(l, 36526, 54788) || within(l, 946684800, 2524608000) || within(l, 946684800e3, 2524608000e3)) {
-		c.Decided = fmt.Sprintf("its numbers may be spreadsheet dates or Unix times; --column %s=date reads them as dates", wording.ShellWord(l.Name))
+		c.Decided = fmt.Sprintf("its numbers may be spreadsheet dates or Unix times; --column %s=date reads them as dates", humanize.ShellWord(l.Name))
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 // Text that parses as a number may still mean something else: 2.000 is two thousand in
@@ -108,7 +108,7 @@ func (f *TableFile) plainNumbers(ctx context.Context, l *columnScan) (choice, er
 	if err != nil {
 		return c, err
 	}
-	name := wording.ShellWord(l.Name)
+	name := humanize.ShellWord(l.Name)
 	if version := versionAmong(l.Name, sample); version != "" {
 		return choice{kind: KindText, sql: l.raw,
 			decided: fmt.Sprintf("values such as %q look like versions and are kept as text; --column %s=number reads them as numbers", version, name)}, nil
@@ -145,9 +145,9 @@ func (f *TableFile) thousands(ctx context.Context, l *columnScan) (c choice, ok 
 		return c, true, nil
 	}
 	if l.said.detail == "" {
-		c.decided = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", example, meant, wording.ShellWord(l.Name), other)
+		c.decided = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", example, meant, humanize.ShellWord(l.Name), other)
 		if other == "comma" {
-			c.decided = fmt.Sprintf("the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma", example, wording.ShellWord(l.Name))
+			c.decided = fmt.Sprintf("the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma", example, humanize.ShellWord(l.Name))
 		}
 	}
 	return c, true, nil

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 // numberStyle is a locale- or unit-specific number format.
@@ -103,7 +103,7 @@ func numbersIn(known string, sample []phrase, l *columnScan, comma bool) []choic
 			list(slices.DeleteFunc(units, func(unit string) bool { return unit == "" })))
 	case strange != "":
 		c.doubtful = true
-		c.decided = fmt.Sprintf("each value is a number followed by %q, and is read as text; --column %s=number reads the numbers", strange, wording.ShellWord(l.Name))
+		c.decided = fmt.Sprintf("each value is a number followed by %q, and is read as text; --column %s=number reads the numbers", strange, humanize.ShellWord(l.Name))
 	case note != "":
 		c.decided = note
 	case c.unit != "":
@@ -156,7 +156,7 @@ func (s *numberStyle) decimals(bodies []string, comma bool, l *columnScan) (note
 		// 7.000 km in a file with decimal commas.
 		s.comma, s.group = true, "."
 		if l.said.detail == "" {
-			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:point", bodies[dotted], strings.ReplaceAll(bodies[dotted], ".", ""), wording.ShellWord(l.Name))
+			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:point", bodies[dotted], strings.ReplaceAll(bodies[dotted], ".", ""), humanize.ShellWord(l.Name))
 		}
 		return note
 	case s.comma && thousands == best && l.said.detail != "comma":
@@ -171,7 +171,7 @@ func (s *numberStyle) decimals(bodies []string, comma bool, l *columnScan) (note
 			meant, other = strings.ReplaceAll(first, ",", "."), "point"
 		}
 		if l.said.detail == "" {
-			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", first, meant, wording.ShellWord(l.Name), other)
+			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", first, meant, humanize.ShellWord(l.Name), other)
 		}
 		return note
 	case thousands > best:

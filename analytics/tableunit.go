@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 // unitScales has, for each physical dimension, the size of each unit in the smallest one.
@@ -61,6 +61,6 @@ func converted(known string, style numberStyle, units map[string]int, l *columnS
 		// Twelve digits drop the rounding error of the conversion, which would move a value across an edge.
 		sql: fmt.Sprintf("printf('%%.12g', %s * CASE regexp_extract(%s, %s, 1)%s END / %s)::DOUBLE", number, known, suffix, cases.String(), double(scales[target]))}
 	c.decided = fmt.Sprintf("its values have different units (%s) and are converted to %s; --column %s=number:UNIT chooses another unit",
-		strings.Join(found, ", "), target, wording.ShellWord(l.Name))
+		strings.Join(found, ", "), target, humanize.ShellWord(l.Name))
 	return c, true
 }

@@ -21,7 +21,7 @@ import (
 	"hone/coordinator/control"
 	"hone/coordinator/replica"
 	"hone/gpuworker"
-	"hone/lake"
+	"hone/internal/lake"
 	"hone/loop"
 )
 

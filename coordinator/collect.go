@@ -11,7 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

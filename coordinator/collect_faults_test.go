@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"hone/coordinator"
-	"hone/fault"
+	"hone/internal/fault"
 )
 
 // A collector that takes objects of the open epoch, too, loses what is being

@@ -12,7 +12,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

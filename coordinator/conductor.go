@@ -14,7 +14,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

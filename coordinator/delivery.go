@@ -9,7 +9,7 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

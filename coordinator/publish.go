@@ -8,7 +8,7 @@ import (
 
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

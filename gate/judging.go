@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"hone/annotation"
+	"hone/internal/annotation"
 	"hone/loop"
 )
 

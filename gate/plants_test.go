@@ -3,7 +3,7 @@ package gate
 import (
 	"testing"
 
-	"hone/fault/faulttest"
+	"hone/internal/fault/faulttest"
 )
 
 // The tests of this package notice the bugs that are planted for them.

@@ -9,7 +9,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	faults "hone/fault"
+	faults "hone/internal/fault"
 	"hone/loop"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"hone/annotation"
+	"hone/internal/annotation"
 	"hone/loop"
 )
 

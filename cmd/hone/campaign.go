@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 func campaignCommand() *cli.Command {
@@ -144,7 +144,7 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		given += c.Evaluation.GivenUp
 	}
 	if given > 0 {
-		defer fmt.Fprintf(w, "\n%s more had been requested when the campaign was closed, and will not be generated.\n", wording.Thousands(given))
+		defer fmt.Fprintf(w, "\n%s more had been requested when the campaign was closed, and will not be generated.\n", humanize.Thousands(given))
 	}
 	grid(w, []string{"SAMPLES", "REQUESTED", "COMMITTED", "ABANDONED", "IN FLIGHT", "PENDING", "REJECTED", "REPLACED"}, rows)
 	fmt.Fprint(w, endangered(c))
@@ -167,7 +167,7 @@ func growing(c *api.Campaign) string {
 	if c.FirstSamples == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", growing from %s samples in the first", wording.Thousands(c.FirstSamples))
+	return fmt.Sprintf(", growing from %s samples in the first", humanize.Thousands(c.FirstSamples))
 }
 
 func writeCampaigns(w io.Writer, list []api.CampaignSummary) {
@@ -204,7 +204,7 @@ func writeCampaigns(w io.Writer, list []api.CampaignSummary) {
 	grid(w, heads, rows)
 	for _, s := range list {
 		if s.Halt != "" {
-			fmt.Fprintf(w, "\nCampaign %s is halted: %s\n", wording.Printable(s.Name), wording.Printable(s.Halt))
+			fmt.Fprintf(w, "\nCampaign %s is halted: %s\n", humanize.Printable(s.Name), humanize.Printable(s.Halt))
 		}
 	}
 }

@@ -14,8 +14,8 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // errEndedShort reports a campaign that ended in a state other than done. It causes exit code 1.
@@ -23,7 +23,7 @@ type errEndedShort struct{ campaign *api.Campaign }
 
 func (e *errEndedShort) Error() string {
 	c := e.campaign
-	return fmt.Sprintf("campaign %s ended %s with %s of %s samples", c.Name, c.State, wording.Thousands(c.Committed), wording.Thousands(c.Requested+c.GivenUp))
+	return fmt.Sprintf("campaign %s ended %s with %s of %s samples", c.Name, c.State, humanize.Thousands(c.Committed), humanize.Thousands(c.Requested+c.GivenUp))
 }
 
 func auditFlags() []cli.Flag {
@@ -239,19 +239,19 @@ const watchTimeout = time.Minute
 func watchLine(at time.Time, c *api.Campaign) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s  %-10s  round %d of %d  %s of %s committed", at.UTC().Format(clock), c.State, c.Round, c.Rounds,
-		wording.Thousands(c.Committed), wording.Thousands(c.Requested))
+		humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
 	for _, n := range []struct {
 		what  string
 		count uint64
 	}{{"in flight", c.InFlight}, {"rejected", c.Rejected}, {"abandoned", c.Abandoned}, {"given up", c.GivenUp}} {
 		if n.count > 0 {
-			fmt.Fprintf(&b, ", %s %s", wording.Thousands(n.count), n.what)
+			fmt.Fprintf(&b, ", %s %s", humanize.Thousands(n.count), n.what)
 		}
 	}
 	if c.Waiting != "" {
 		fmt.Fprintf(&b, "; waits for %s", c.Waiting)
 	}
-	return wording.Printable(b.String())
+	return humanize.Printable(b.String())
 }
 
 // stateSince formats a campaign's state and, if a user set it, the time and author.
@@ -285,7 +285,7 @@ func steeredWhy(c *api.Campaign) string {
 func amendments(c *api.Campaign) []string {
 	all := make([]string, len(c.Amendments))
 	for i, a := range c.Amendments {
-		all[i] = fmt.Sprintf("to %s samples in %d rounds", wording.Thousands(a.Samples), a.Rounds)
+		all[i] = fmt.Sprintf("to %s samples in %d rounds", humanize.Thousands(a.Samples), a.Rounds)
 		if a.Money > 0 {
 			all[i] += fmt.Sprintf(", to cost %.2f at most", a.Money)
 		}
@@ -356,7 +356,7 @@ func writeNext(w io.Writer, c *api.Campaign) {
 	case c.Ended():
 		fmt.Fprintf(w, "It is %s.\n", c.State)
 	case c.Waiting != "":
-		fmt.Fprintf(w, "It waits for %s.\n", wording.Printable(c.Waiting))
+		fmt.Fprintf(w, "It waits for %s.\n", humanize.Printable(c.Waiting))
 	default:
 		fmt.Fprintln(w, "Its samples are being made.")
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func canaryFlag() cli.Flag {
@@ -20,7 +20,7 @@ func canaryFlag() cli.Flag {
 // writeCanaryPut lists the campaigns that will try a new canary, and the next commands to run.
 func writeCanaryPut(w io.Writer, made *api.PolicyPut) {
 	for _, user := range made.Campaigns {
-		fmt.Fprintf(w, "campaign %s follows %s@%d, and will try this version on %s of each round from its next one on\n", user.Campaign, made.Name, user.Version, wording.Percent(made.Canary))
+		fmt.Fprintf(w, "campaign %s follows %s@%d, and will try this version on %s of each round from its next one on\n", user.Campaign, made.Name, user.Version, humanize.Percent(made.Canary))
 	}
 	if len(made.Campaigns) == 0 {
 		fmt.Fprintf(w, "no campaign that follows %s has rounds left, so the canary is not in use yet\n", made.Name)
@@ -108,7 +108,7 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 		if t.Running {
 			state = "is running"
 		}
-		fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; the canary %[7]s.\n", t.Campaign, out.Name, t.Canary, wording.Percent(t.Share), len(t.Rounds), t.Stable, state)
+		fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; the canary %[7]s.\n", t.Campaign, out.Name, t.Canary, humanize.Percent(t.Share), len(t.Rounds), t.Stable, state)
 		if len(t.Rounds) == 0 {
 			fmt.Fprint(w, "Its next round will be the first with two arms.\n\n")
 			continue
@@ -122,10 +122,10 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 			}{{"stable", &arms.Stable}, {"canary", &arms.Canary}} {
 				failed := ""
 				if arm.FailureRate != nil {
-					failed = fmt.Sprintf("%s of %d", wording.Percent(*arm.FailureRate), arm.Evaluated)
+					failed = fmt.Sprintf("%s of %d", humanize.Percent(*arm.FailureRate), arm.Evaluated)
 				}
-				rows = append(rows, []string{round, arm.name, digits(arm.Samples), digits(arm.Accepted), optional(arm.RejectionRate, wording.Percent),
-					sampleCost(arm.Cost), wording.Percent(arm.Effective), failed})
+				rows = append(rows, []string{round, arm.name, digits(arm.Samples), digits(arm.Accepted), optional(arm.RejectionRate, humanize.Percent),
+					sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed})
 			}
 		}
 		for j := range t.Rounds {
@@ -148,7 +148,7 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 		}
 		if a := t.Together.Above; a != nil {
 			paragraph(w, "", fmt.Sprintf("The models fail on %s of the canary's samples and on %s of the stable version's: a difference of %s percentage points (95%% confidence interval %s to %s). "+
-				"A higher rate means that the arm finds more failures.", wording.Percent(*t.Together.Canary.FailureRate), wording.Percent(*t.Together.Stable.FailureRate),
+				"A higher rate means that the arm finds more failures.", humanize.Percent(*t.Together.Canary.FailureRate), humanize.Percent(*t.Together.Stable.FailureRate),
 				signed(a.Expected), signed(a.Lower), signed(a.Upper)))
 		} else {
 			paragraph(w, "", "The failure rates of the two arms cannot be compared: "+t.Together.Refused+".")
@@ -185,7 +185,7 @@ func canaryOf(c *api.Campaign) string {
 	if c.Canary == nil {
 		return ""
 	}
-	return fmt.Sprintf("%s on %s of each round", c.Canary.Policy, wording.Percent(c.Canary.Share))
+	return fmt.Sprintf("%s on %s of each round", c.Canary.Policy, humanize.Percent(c.Canary.Share))
 }
 
 // writeCanaryArm prints the tilt, memory and notes of a decision's canary arm, but not its components.
@@ -213,5 +213,5 @@ func canaryPrice(k *api.CanaryArm) string {
 	if k == nil {
 		return ""
 	}
-	return fmt.Sprintf("version %d of the policy decides %s of the samples to train on; the guard rails below are of the stable version", k.PolicyVersion, wording.Thousands(k.Quota))
+	return fmt.Sprintf("version %d of the policy decides %s of the samples to train on; the guard rails below are of the stable version", k.PolicyVersion, humanize.Thousands(k.Quota))
 }

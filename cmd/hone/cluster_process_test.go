@@ -16,7 +16,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
-	"hone/lake/laketest"
+	"hone/internal/lake/laketest"
 )
 
 // threeServers starts n1 to n3, which all vote; n1 leads.

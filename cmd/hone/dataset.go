@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func datasetCommand() *cli.Command {
@@ -121,7 +121,7 @@ func sourcesIn(d *api.Dataset) []api.Source {
 func sourcesOf(d *api.Dataset) string {
 	var all []string
 	for _, source := range sourcesIn(d) {
-		all = append(all, fmt.Sprintf("%s samples of %s", wording.Thousands(source.Samples), source.Dataset))
+		all = append(all, fmt.Sprintf("%s samples of %s", humanize.Thousands(source.Samples), source.Dataset))
 	}
 	return strings.Join(all, ", ")
 }

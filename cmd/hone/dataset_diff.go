@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 func datasetDiffCommand() *cli.Command {
@@ -54,11 +54,11 @@ func twoVersions(c *cli.Context) (name string, version int, with string, err err
 }
 
 func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
-	fmt.Fprintf(w, "%s has %s samples, %s has %s\n", d.A, wording.Thousands(d.Samples[0]), d.B, wording.Thousands(d.Samples[1]))
+	fmt.Fprintf(w, "%s has %s samples, %s has %s\n", d.A, humanize.Thousands(d.Samples[0]), d.B, humanize.Thousands(d.Samples[1]))
 	if training := loop.Train.String(); d.Shared > 0 && (d.Splits[0] == training) != (d.Splits[1] == training) {
-		fmt.Fprintf(w, "Warning: %s samples of %s have the same content as samples of %s, although one is for training and the other for evaluation.\n", wording.Thousands(d.Shared), d.B, d.A)
+		fmt.Fprintf(w, "Warning: %s samples of %s have the same content as samples of %s, although one is for training and the other for evaluation.\n", humanize.Thousands(d.Shared), d.B, d.A)
 	} else if d.Shared > 0 {
-		fmt.Fprintf(w, "%s samples of %s have the same content as samples of %s.\n", wording.Thousands(d.Shared), d.B, d.A)
+		fmt.Fprintf(w, "%s samples of %s have the same content as samples of %s.\n", humanize.Thousands(d.Shared), d.B, d.A)
 	}
 	generators := d.Generators // which also count imported samples
 	if len(d.Versions) > 0 && !slices.ContainsFunc(generators, func(x api.ShareDiff) bool { return strings.HasPrefix(x.Name, "none") }) {
@@ -74,7 +74,7 @@ func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
 		same := 0
 		for _, x := range part.of {
 			if change := difference(x.B - x.A); change != "" {
-				rows = append(rows, []string{x.Name, wording.Percent(x.A), wording.Percent(x.B), change})
+				rows = append(rows, []string{x.Name, humanize.Percent(x.A), humanize.Percent(x.B), change})
 			} else {
 				same++
 			}

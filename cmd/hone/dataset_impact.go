@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func datasetImpactCommand() *cli.Command {
@@ -55,7 +55,7 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 			more++
 			continue
 		}
-		rows = append(rows, []string{x.Name, wording.Thousands(x.Examples), wording.Percent(x.A), wording.Percent(x.B),
+		rows = append(rows, []string{x.Name, humanize.Thousands(x.Examples), humanize.Percent(x.A), humanize.Percent(x.B),
 			fmt.Sprintf("%s (%+.1f to %+.1f)", points(x.Difference.Expected), 100*x.Difference.Lower, 100*x.Difference.Upper)})
 	}
 	grid(w, []string{"slice", "examples", d.A + " fails", d.B + " fails", "difference"}, rows)

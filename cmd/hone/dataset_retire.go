@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func retireDatasetCommand() *cli.Command {
@@ -34,7 +34,7 @@ func retireDatasetCommand() *cli.Command {
 				return err
 			}
 			return show(c, d, func(w io.Writer) {
-				fmt.Fprintf(w, "dataset %s@%d: %s\n", d.Name, d.Version, wording.Printable(d.Advisory))
+				fmt.Fprintf(w, "dataset %s@%d: %s\n", d.Name, d.Version, humanize.Printable(d.Advisory))
 			})
 		},
 	}

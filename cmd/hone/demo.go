@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/api"
-	"hone/client/worker"
 	"hone/examples/shapes"
+	"hone/internal/cli/worker"
 )
 
 func demoCommand() *cli.Command {

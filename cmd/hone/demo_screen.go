@@ -14,8 +14,8 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // demoScreen displays the demo's progress: bars on a terminal, plain lines otherwise. It writes to stderr if
@@ -60,7 +60,7 @@ func (s *demoScreen) started(d *demo) {
 	fmt.Fprintf(s.out, "Hone runs on %s with %d workers; its data is in %s.\n", d.url, d.workers, d.dir)
 	fmt.Fprintf(s.out, "Two models learn to name a part's shape from %s images each, in %d rounds. Both train alike;\n"+
 		"only their training data differs: %q targets the failures, %q does not.\n\n",
-		wording.Thousands(s.size.rounds*s.size.samples), s.size.rounds, armLoop, armUniform)
+		humanize.Thousands(s.size.rounds*s.size.samples), s.size.rounds, armLoop, armUniform)
 	if s.bars == nil {
 		return
 	}
@@ -107,7 +107,7 @@ func (s *demoScreen) phase(p shapes.Progress) {
 	}
 	if p.Phase == shapes.PhaseDone && p.Campaign != armLoop && p.Score != nil {
 		fmt.Fprintf(s.out, "%s, round %d: %s samples, mean %.3f, worst slice %.3f\n",
-			p.Campaign, p.Round, wording.Thousands(p.Samples), p.Score.Mean, p.Score.Worst())
+			p.Campaign, p.Round, humanize.Thousands(p.Samples), p.Score.Mean, p.Score.Worst())
 	}
 }
 
@@ -125,7 +125,7 @@ func (s *demoScreen) samples(made, wanted uint64) {
 	}
 	if s.bars == nil && time.Since(s.told) >= plainEvery {
 		s.told = time.Now()
-		fmt.Fprintf(s.out, "%s of %s samples made\n", wording.Thousands(made), wording.Thousands(wanted))
+		fmt.Fprintf(s.out, "%s of %s samples made\n", humanize.Thousands(made), humanize.Thousands(wanted))
 	}
 }
 
@@ -134,7 +134,7 @@ const topBoosts = 4
 
 // round shows a finished round and the reasons for its boosts.
 func (s *demoScreen) round(p shapes.Progress, d *api.Decision) {
-	row := []string{digits(p.Round), wording.Thousands(p.Samples), "", "", fmt.Sprintf("%d of %d", p.Failures, p.Evaluated)}
+	row := []string{digits(p.Round), humanize.Thousands(p.Samples), "", "", fmt.Sprintf("%d of %d", p.Failures, p.Evaluated)}
 	if p.Score != nil {
 		row[2], row[3] = fmt.Sprintf("%.3f", p.Score.Mean), fmt.Sprintf("%.3f", p.Score.Worst())
 	}
@@ -169,9 +169,9 @@ func (s *demoScreen) result(d *demo, r *demoResult) {
 	row := func(name string, a demoArm) []string {
 		to := "never"
 		if a.SamplesToWorst != nil {
-			to = wording.Thousands(*a.SamplesToWorst)
+			to = humanize.Thousands(*a.SamplesToWorst)
 		}
-		return []string{name, fmt.Sprintf("%.3f", a.WorstSliceAccuracy), fmt.Sprintf("%.3f", a.MeanAccuracy), wording.Percent(a.NoiseSliceShare), to}
+		return []string{name, fmt.Sprintf("%.3f", a.WorstSliceAccuracy), fmt.Sprintf("%.3f", a.MeanAccuracy), humanize.Percent(a.NoiseSliceShare), to}
 	}
 	fmt.Fprintln(&b)
 	grid(&b, []string{"", "WORST SLICE", "MEAN", "SPENT ON THE UNLEARNABLE", "SAMPLES TO WORST .35"},
@@ -181,9 +181,9 @@ func (s *demoScreen) result(d *demo, r *demoResult) {
 		exact = "QUOTAS NOT EXACT"
 	}
 	fmt.Fprintf(&b, "\n%s training samples requested, %s committed, %s rejected by a gate, %s replaced, %s abandoned, %s twice: %s.\n",
-		wording.Thousands(r.Samples.Requested), wording.Thousands(r.Samples.Committed), wording.Thousands(r.Samples.Rejected), wording.Thousands(r.Samples.Replaced),
-		wording.Thousands(r.Samples.Abandoned), wording.Thousands(r.Samples.DuplicateIndices), exact)
-	fmt.Fprintf(&b, "Dataset %s: %s samples, manifest %s. It took %.0f s.\n", r.Dataset.Version, wording.Thousands(r.Dataset.Samples), r.Dataset.Manifest, r.Elapsed)
+		humanize.Thousands(r.Samples.Requested), humanize.Thousands(r.Samples.Committed), humanize.Thousands(r.Samples.Rejected), humanize.Thousands(r.Samples.Replaced),
+		humanize.Thousands(r.Samples.Abandoned), humanize.Thousands(r.Samples.DuplicateIndices), exact)
+	fmt.Fprintf(&b, "Dataset %s: %s samples, manifest %s. It took %.0f s.\n", r.Dataset.Version, humanize.Thousands(r.Dataset.Samples), r.Dataset.Manifest, r.Elapsed)
 	hone, with := self(), ""
 	if d.keep {
 		with = " --server " + d.url

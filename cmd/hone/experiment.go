@@ -10,9 +10,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
-	"hone/wording"
 )
 
 // controlArm names the arm that uses the base document's policy.
@@ -138,7 +138,7 @@ func createExperiment(c *cli.Context) error {
 			if !put.Created {
 				change = "unchanged"
 			}
-			fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, change, arms[i].Policy, wording.Thousands(base.Samples), counted(base.Rounds, "round"))
+			fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, change, arms[i].Policy, humanize.Thousands(base.Samples), counted(base.Rounds, "round"))
 			for _, l := range base.LearnFrom {
 				fmt.Fprintf(w, "   train %s.%s on %s@ROUND, evaluate it on %s@ROUND\n", l.ModelLine, arms[i].Name, put.Name, loop.EvaluationSet(put.Name))
 			}
@@ -184,13 +184,13 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 func writeExperiment(w io.Writer, e *api.Experiment) {
 	rows := [][]string{}
 	for _, a := range e.Arms {
-		rows = append(rows, []string{a.Arm, a.Policy, a.State, digits(a.Round), wording.Thousands(a.Committed), wording.Thousands(a.Rejected), wording.Percent(a.Boosted)})
+		rows = append(rows, []string{a.Arm, a.Policy, a.State, digits(a.Round), humanize.Thousands(a.Committed), humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted)})
 	}
 	grid(w, []string{"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES"}, rows)
 	rows = [][]string{}
 	for _, a := range e.Arms {
 		for _, m := range a.Models {
-			row := []string{a.Arm, strings.Join(strings.Fields(m.Model+" "+m.Task+" "+m.Metric), " "), wording.Thousands(m.Rows), "", "", ""}
+			row := []string{a.Arm, strings.Join(strings.Fields(m.Model+" "+m.Task+" "+m.Metric), " "), humanize.Thousands(m.Rows), "", "", ""}
 			for i, of := range []*loop.Interval{m.Fails, nil, m.Yield} {
 				if of != nil {
 					row[3+i] = interval(of.Expected, of.Lower, of.Upper)
@@ -212,6 +212,6 @@ func writeExperiment(w io.Writer, e *api.Experiment) {
 		grid(w, []string{"ARM", "MODEL", "ROWS", "FAILS IN DEPLOYMENT", "TO THE CONTROL", "YIELD"}, rows)
 	}
 	for _, u := range e.Uneven {
-		fmt.Fprintf(w, "\nNot directly comparable: %s.\n", wording.Printable(u))
+		fmt.Fprintf(w, "\nNot directly comparable: %s.\n", humanize.Printable(u))
 	}
 }

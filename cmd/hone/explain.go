@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // explain prints a round's decision in prose: the boosted slices and their reasons, the rest of the mixture, and
@@ -27,19 +27,19 @@ func explain(w io.Writer, r *api.Round) {
 		fmt.Fprintf(w, "Decided from sample scores (everything up to sequence %d); there were no outcomes.\n", r.Sequence)
 	default:
 		fmt.Fprintf(w, "Decided from %s outcomes (everything up to sequence %d); %s of them failed.\n",
-			wording.Thousands(d.EvidenceRows), r.Sequence, wording.Percent(d.FailureRate))
+			humanize.Thousands(d.EvidenceRows), r.Sequence, humanize.Percent(d.FailureRate))
 	}
 	if r.Round > 1 && d.EvidenceRows > 0 {
 		fmt.Fprintf(w, "The mixture went %s of the way to what the evidence asks for (%s nats from the round before).\n",
-			wording.Percent(d.Step), strconv.FormatFloat(d.KL, 'g', 3, 64))
+			humanize.Percent(d.Step), strconv.FormatFloat(d.KL, 'g', 3, 64))
 	}
 	if k := d.Canary; k != nil {
 		moved := ""
 		if r.Round > 1 && d.EvidenceRows > 0 {
-			moved = fmt.Sprintf("That is of version %d; the canary's arm went %s of the way to what it wants (%s nats). ", d.PolicyVersion, wording.Percent(k.Step), strconv.FormatFloat(k.KL, 'g', 3, 64))
+			moved = fmt.Sprintf("That is of version %d; the canary's arm went %s of the way to what it wants (%s nats). ", d.PolicyVersion, humanize.Percent(k.Step), strconv.FormatFloat(k.KL, 'g', 3, 64))
 		}
 		paragraph(w, "", fmt.Sprintf("%sThe round has two arms: %s samples to train on are decided by version %d of the policy, the canary, by strategy %s; all others by version %d. Shares are of the whole mixture.",
-			moved, wording.Thousands(k.Quota), k.PolicyVersion, k.Strategy, d.PolicyVersion))
+			moved, humanize.Thousands(k.Quota), k.PolicyVersion, k.Strategy, d.PolicyVersion))
 	}
 	writeMoved(w, d)
 	if d.Effective > 0 {
@@ -58,7 +58,7 @@ func explain(w io.Writer, r *api.Round) {
 		if d.Canary != nil {
 			arm = ", in the " + armOf(k) + " arm"
 		}
-		fmt.Fprintf(w, "\n  %s: %s of the mixture, %s samples%s\n", wording.Printable(k.Name), wording.Percent(k.Share), wording.Thousands(k.Quota), arm)
+		fmt.Fprintf(w, "\n  %s: %s of the mixture, %s samples%s\n", humanize.Printable(k.Name), humanize.Percent(k.Share), humanize.Thousands(k.Quota), arm)
 		if k.Reason != nil {
 			paragraph(w, "    ", k.Reason.Sentence)
 			if k.Reason.Value > 0 {
@@ -66,7 +66,7 @@ func explain(w io.Writer, r *api.Round) {
 			}
 		}
 		if k.Accepted > 0 && k.Accepted < 1 {
-			paragraph(w, "    ", fmt.Sprintf("The constraints leave %s of its draws.", wording.Percent(k.Accepted)))
+			paragraph(w, "    ", fmt.Sprintf("The constraints leave %s of its draws.", humanize.Percent(k.Accepted)))
 		}
 	}
 	if boosts == 0 {
@@ -92,11 +92,11 @@ func explainMade(w io.Writer, r *api.Round) {
 		case i >= most:
 			more++
 		default:
-			fmt.Fprintf(w, "  %s: %s samples\n", wording.Printable(k.Name), wording.Thousands(k.Quota))
+			fmt.Fprintf(w, "  %s: %s samples\n", humanize.Printable(k.Name), humanize.Thousands(k.Quota))
 		}
 	}
 	if more > 0 {
-		fmt.Fprintf(w, "  and %s more: hone round show %s %d\n", wording.Thousands(more), r.Campaign, r.Round)
+		fmt.Fprintf(w, "  and %s more: hone round show %s %d\n", humanize.Thousands(more), r.Campaign, r.Round)
 	}
 	writeRest(w, &api.Decision{Components: evaluationOf(r.Decision)})
 }
@@ -114,9 +114,9 @@ func evaluationOf(d *api.Decision) (out []api.Component) {
 func significance(e *loop.Reason) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Decided by a smoothed rate of %s, from an effective sample size of %s (rows count by their weights, and those of earlier models less): %s standard deviations above the rest",
-		wording.Percent(e.Rate), strconv.FormatFloat(e.Support, 'f', 0, 64), strconv.FormatFloat(e.Z, 'f', 1, 64))
+		humanize.Percent(e.Rate), strconv.FormatFloat(e.Support, 'f', 0, 64), strconv.FormatFloat(e.Z, 'f', 1, 64))
 	if e.Groups != e.Rows {
-		fmt.Fprintf(&b, "; the newest model's rows are of %s groups", wording.Thousands(e.Groups))
+		fmt.Fprintf(&b, "; the newest model's rows are of %s groups", humanize.Thousands(e.Groups))
 	}
 	if e.Q > 0 {
 		fmt.Fprintf(&b, "; chance alone would show it with q = %s", strconv.FormatFloat(e.Q, 'g', 2, 64))
@@ -158,11 +158,11 @@ func writeRest(w io.Writer, d *api.Decision) {
 		}
 	}
 	if base > 0 {
-		fmt.Fprintf(w, "\nThe base keeps %s of the mixture, %s samples.\n", wording.Percent(share), wording.Thousands(base))
+		fmt.Fprintf(w, "\nThe base keeps %s of the mixture, %s samples.\n", humanize.Percent(share), humanize.Thousands(base))
 	}
 	if replay != nil {
 		fmt.Fprintln(w)
-		paragraph(w, "", fmt.Sprintf("Replay, %s samples: %s", wording.Thousands(replayed), replay.Sentence))
+		paragraph(w, "", fmt.Sprintf("Replay, %s samples: %s", humanize.Thousands(replayed), replay.Sentence))
 	}
 	if coverage != nil {
 		fmt.Fprintln(w)
@@ -170,12 +170,12 @@ func writeRest(w io.Writer, d *api.Decision) {
 	}
 	if evaluation > 0 {
 		for i, what := range sources {
-			sources[i] = wording.Thousands(made[what]) + " " + what
+			sources[i] = humanize.Thousands(made[what]) + " " + what
 		}
 		if len(sources) > 6 {
 			sources = append(sources[:6], fmt.Sprintf("and %d more", len(sources)-6))
 		}
-		fmt.Fprintf(w, "For evaluation, never for training: %s.\n", wording.Printable(strings.Join(sources, ", ")))
+		fmt.Fprintf(w, "For evaluation, never for training: %s.\n", humanize.Printable(strings.Join(sources, ", ")))
 	}
 }
 
@@ -189,11 +189,11 @@ func writeMemory(w io.Writer, heading string, memory []api.Memory) {
 			fmt.Fprintf(w, "\n%s:\n", heading)
 			said = true
 		}
-		state := "damped to " + wording.Percent(m.Damping)
+		state := "damped to " + humanize.Percent(m.Damping)
 		if m.Quarantined {
 			state = "quarantined"
 		}
-		fmt.Fprintf(w, "  %s: %s; since round %[4]d it has had %[3]s samples, this round's included\n", wording.Printable(m.Name), state, wording.Thousands(m.Samples), m.Since)
+		fmt.Fprintf(w, "  %s: %s; since round %[4]d it has had %[3]s samples, this round's included\n", humanize.Printable(m.Name), state, humanize.Thousands(m.Samples), m.Since)
 		paragraph(w, "    ", m.Sentence)
 	}
 }
@@ -204,7 +204,7 @@ const lineWidth = 100
 // paragraph prints indented, word-wrapped text.
 func paragraph(w io.Writer, indent, text string) {
 	line := indent
-	for word := range strings.FieldsSeq(wording.Printable(text)) {
+	for word := range strings.FieldsSeq(humanize.Printable(text)) {
 		if len(line) > len(indent) && len(line)+1+len(word) > lineWidth {
 			fmt.Fprintln(w, line)
 			line = indent

@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 // writeTilt shows which levels the sample scores moved up or down, and why.
@@ -18,7 +18,7 @@ func writeTilt(w io.Writer, heading string, t *api.Tilt) {
 	paragraph(w, "", heading+": "+t.Sentence)
 	var rows [][]string
 	for _, l := range t.Extremes(levels) {
-		rows = append(rows, []string{l.Factor + "=" + l.Level, wording.Percent(l.From), wording.Percent(l.To), fmt.Sprintf("%.0f", 100*l.Rank)})
+		rows = append(rows, []string{l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To), fmt.Sprintf("%.0f", 100*l.Rank)})
 	}
 	fmt.Fprintln(w)
 	grid(w, []string{"LEVEL", "UNTILTED", "TILTED", "MEAN SCORE PERCENTILE"}, rows)
@@ -27,7 +27,7 @@ func writeTilt(w io.Writer, heading string, t *api.Tilt) {
 	}
 	rows = nil
 	for _, l := range t.Within[:min(len(t.Within), strata)] {
-		rows = append(rows, []string{l.Stratum, l.Factor + "=" + l.Level, wording.Percent(l.From), wording.Percent(l.To)})
+		rows = append(rows, []string{l.Stratum, l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To)})
 	}
 	fmt.Fprintln(w)
 	grid(w, []string{"WITHIN", "FAVOURS MORE THAN OTHERS", "UNTILTED", "TILTED"}, rows)
@@ -48,9 +48,9 @@ func writeTwins(w io.Writer, twins []api.Twin) {
 			name += " (" + t.Of + ")"
 		}
 		if t.SyntheticRows > 0 {
-			synthetic = fmt.Sprintf("%s of %.0f", wording.Percent(t.SyntheticRate), t.SyntheticRows)
+			synthetic = fmt.Sprintf("%s of %.0f", humanize.Percent(t.SyntheticRate), t.SyntheticRows)
 		}
-		rows = append(rows, []string{name, fmt.Sprintf("%s of %.0f", wording.Percent(t.RealRate), t.RealRows), synthetic, t.Verdict})
+		rows = append(rows, []string{name, fmt.Sprintf("%s of %.0f", humanize.Percent(t.RealRate), t.RealRows), synthetic, t.Verdict})
 	}
 	fmt.Fprint(w, "\nTwin test: does the generator reproduce the failures on real examples?\n\n")
 	grid(w, []string{"SLICE", "REAL FAILURES", "SYNTHETIC FAILURES", "VERDICT"}, rows)

@@ -10,9 +10,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/export"
-	"hone/lake"
-	"hone/wording"
+	"hone/internal/export"
+	"hone/internal/humanize"
+	"hone/internal/lake"
 )
 
 func exportFlags() []cli.Flag {
@@ -122,6 +122,6 @@ func exportDataset(ctx context.Context, client *api.Client, d api.Dataset, o exp
 }
 
 func writeExported(w io.Writer, e *export.Description) {
-	facts(w, "dataset", e.Dataset, "directory", e.Dir, "described in", e.About, "format", e.Format, "samples", wording.Thousands(e.Samples),
-		"shards", digits(len(e.Shards)), "size", wording.Size(e.Bytes), "manifest", e.Manifest.String(), "advisory", e.Advisory)
+	facts(w, "dataset", e.Dataset, "directory", e.Dir, "described in", e.About, "format", e.Format, "samples", humanize.Thousands(e.Samples),
+		"shards", digits(len(e.Shards)), "size", humanize.Size(e.Bytes), "manifest", e.Manifest.String(), "advisory", e.Advisory)
 }

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/lake/laketest"
+	"hone/internal/lake/laketest"
 	"hone/loop"
 )
 

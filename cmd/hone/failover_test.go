@@ -24,7 +24,7 @@ import (
 	"hone/coordinator/schedule"
 	"hone/gate"
 	"hone/gpuworker"
-	"hone/lake"
+	"hone/internal/lake"
 	"hone/loop"
 )
 

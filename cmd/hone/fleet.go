@@ -13,11 +13,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/client/draft"
 	"hone/coordinator/fleet"
+	"hone/internal/cli/draft"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
-	"hone/wording"
 )
 
 func fleetCommand() *cli.Command {
@@ -180,7 +180,7 @@ func writeFleets(w io.Writer, answers []fleet.Answer) {
 				cost = fmt.Sprintf("%.2f", a.Cost)
 			}
 		}
-		for j, cell := range []string{rough(a.Seconds), missed, cost, rough(a.Gates), wording.Percent(making / there), wording.Percent(loading / there), wording.Percent(max(0, 1-(making+loading)/there))} {
+		for j, cell := range []string{rough(a.Seconds), missed, cost, rough(a.Gates), humanize.Percent(making / there), humanize.Percent(loading / there), humanize.Percent(max(0, 1-(making+loading)/there))} {
 			sums[j] = append(sums[j], cell)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 func campaignForecastCommand() *cli.Command {
@@ -62,7 +62,7 @@ func writeForecast(w io.Writer, f *api.Forecast) {
 		fmt.Fprintln(w)
 	}
 	if len(f.Slices) == 0 {
-		fmt.Fprintf(w, "Campaign %s learns from no model line, so there is no curve to extrapolate.\n", wording.Printable(f.Campaign))
+		fmt.Fprintf(w, "Campaign %s learns from no model line, so there is no curve to extrapolate.\n", humanize.Printable(f.Campaign))
 		return
 	}
 	fmt.Fprintf(w, "If it goes on as so far: what the next %s are expected to bring (extrapolation, 90%% intervals).\n\n", aheadText(f))
@@ -74,7 +74,7 @@ func writeForecast(w io.Writer, f *api.Forecast) {
 
 // aheadText describes a forecast's horizon.
 func aheadText(f *api.Forecast) string {
-	text := wording.Thousands(f.More) + " samples"
+	text := humanize.Thousands(f.More) + " samples"
 	if f.Cost != nil {
 		text += ", about " + f.Cost.Text() + ","
 	}
@@ -96,9 +96,9 @@ func spentText(s *api.Spent) string {
 		cost.Money = nil
 		text += " (" + cost.Text() + ")"
 	}
-	text += fmt.Sprintf(" went into %s training and %s evaluation samples", wording.Thousands(s.Samples), wording.Thousands(s.Evaluation))
+	text += fmt.Sprintf(" went into %s training and %s evaluation samples", humanize.Thousands(s.Samples), humanize.Thousands(s.Evaluation))
 	if s.Pays != nil && s.Left != nil && *s.Left > 0 {
-		text += fmt.Sprintf("; the rest pays for about %s more to train on, and the campaign asks for %s: %s", wording.Thousands(*s.Pays), wording.Thousands(*s.Left),
+		text += fmt.Sprintf("; the rest pays for about %s more to train on, and the campaign asks for %s: %s", humanize.Thousands(*s.Pays), humanize.Thousands(*s.Left),
 			map[string]string{"money": "the money binds", "samples": "the samples bind"}[s.Binds])
 	}
 	return text + "."
@@ -112,7 +112,7 @@ func writeBought(w io.Writer, f *api.Forecast) {
 		}
 		fmt.Fprintln(w)
 		paragraph(w, "", fmt.Sprintf("The next %s buy about %.2f points: from %s to %s failures of %s (%.2f to %.2f points less).", f.Cost.Text(),
-			100*s.Gain.Expected, wording.Percent(s.Now.Expected), wording.Percent(s.Then.Expected), s.Learned(), 100*s.Gain.Lower, 100*s.Gain.Upper))
+			100*s.Gain.Expected, humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected), s.Learned(), 100*s.Gain.Lower, 100*s.Gain.Upper))
 	}
 }
 
@@ -124,10 +124,10 @@ func writeFlat(w io.Writer, list []api.FlatSlice) {
 		}
 		text := fmt.Sprintf("%s: %s.", s.Name, s.Why)
 		if s.Samples > 0 {
-			text += fmt.Sprintf(" Since round %d %s samples of its own took %s.", s.Since, wording.Thousands(s.Samples), s.Cost.Text())
+			text += fmt.Sprintf(" Since round %d %s samples of its own took %s.", s.Since, humanize.Thousands(s.Samples), s.Cost.Text())
 		}
 		if s.Most > s.Latest {
-			text += fmt.Sprintf(" Round %d made %s, the latest %s: about %s a round is no longer spent on it.", s.MostRound, wording.Thousands(s.Most), wording.Thousands(s.Latest), s.Saved.Text())
+			text += fmt.Sprintf(" Round %d made %s, the latest %s: about %s a round is no longer spent on it.", s.MostRound, humanize.Thousands(s.Most), humanize.Thousands(s.Latest), s.Saved.Text())
 		}
 		paragraph(w, "   ", text)
 	}
@@ -142,7 +142,7 @@ func writeUnlearnable(w io.Writer, list []api.SliceForecast, most int) {
 		fmt.Fprintln(w)
 		paragraph(w, "", s.Sentence)
 		for _, e := range s.Examples[:min(len(s.Examples), most)] {
-			fmt.Fprintf(w, "   %s\n", wording.Printable(strings.Join(strings.Fields(e.EvalSet+" "+e.Example+" "+cmp.Or(e.URI, e.Sample)), " ")))
+			fmt.Fprintf(w, "   %s\n", humanize.Printable(strings.Join(strings.Fields(e.EvalSet+" "+e.Example+" "+cmp.Or(e.URI, e.Sample)), " ")))
 		}
 	}
 }
@@ -160,8 +160,8 @@ func writeForecastGrid(w io.Writer, list []api.SliceForecast) {
 		}
 		rows[i] = []string{name, digits(s.Samples), "", "+" + digits(s.More), "", "", string(s.Outlook)}
 		if s.Now != nil && s.Then != nil && s.Best != nil {
-			rows[i][2], rows[i][4] = wording.Percent(s.Now.Expected), wording.Percent(s.Then.Expected)
-			rows[i][5] = fmt.Sprintf("%s (%s to %s)", wording.Percent(s.Best.Expected), wording.Percent(s.Best.Lower), wording.Percent(s.Best.Upper))
+			rows[i][2], rows[i][4] = humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected)
+			rows[i][5] = fmt.Sprintf("%s (%s to %s)", humanize.Percent(s.Best.Expected), humanize.Percent(s.Best.Lower), humanize.Percent(s.Best.Upper))
 		}
 	}
 	grid(w, []string{"SLICE", "SAMPLES", "FAILS NOW", "MORE", "THEN", "AFTER 1,000 OF IT ALONE", "OUTLOOK FOR THOSE"}, rows)

@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func gapsCommand() *cli.Command {
@@ -37,20 +37,20 @@ func gapsCommand() *cli.Command {
 func writeGaps(w io.Writer, g *api.Gaps) {
 	deployment := "as " + g.Space + " says"
 	if len(g.Sources) > 0 {
-		deployment = "as it was observed (source: " + wording.Printable(strings.Join(g.Sources, ", ")) + ")"
+		deployment = "as it was observed (source: " + humanize.Printable(strings.Join(g.Sources, ", ")) + ")"
 	}
 	samples := "training samples"
 	if g.Samples == 1 {
 		samples = "training sample"
 	}
-	fmt.Fprintf(w, "Deployment is %s. Campaign %s has %s %s", deployment, g.Campaign, wording.Thousands(g.Samples), samples)
+	fmt.Fprintf(w, "Deployment is %s. Campaign %s has %s %s", deployment, g.Campaign, humanize.Thousands(g.Samples), samples)
 	if g.Boosted > 0 {
-		fmt.Fprintf(w, ", %s of them for slices that fail", wording.Percent(g.Boosted))
+		fmt.Fprintf(w, ", %s of them for slices that fail", humanize.Percent(g.Boosted))
 	}
 	fmt.Fprintf(w, ".\n\nWhich scenarios are under-represented?\n")
 	var rows [][]string
 	for _, u := range g.Underrepresented {
-		rows = append(rows, []string{"  " + wording.Printable(u.Name), wording.Percent(u.Deployment), share(u.Made), share(u.Evaluated)})
+		rows = append(rows, []string{"  " + humanize.Printable(u.Name), humanize.Percent(u.Deployment), share(u.Made), share(u.Evaluated)})
 	}
 	if len(rows) > 0 {
 		grid(w, []string{"  slice", "deployment", "made", "evaluated"}, rows)
@@ -68,13 +68,13 @@ func writeGaps(w io.Writer, g *api.Gaps) {
 		if b.Uncertain {
 			line += " Less certain."
 		}
-		fmt.Fprintf(w, "%3d. %s\n", i+1, wording.Printable(line))
+		fmt.Fprintf(w, "%3d. %s\n", i+1, humanize.Printable(line))
 	}
 	switch {
 	case g.Examples == 0:
 		fmt.Fprintln(w, "  Not known yet: no model that the campaign learns from is sealed.")
 	case len(g.Breaking) == 0:
-		fmt.Fprintf(w, "  None: %s fails nowhere more than chance explains.\n", wording.Printable(strings.Join(g.Models, ", ")))
+		fmt.Fprintf(w, "  None: %s fails nowhere more than chance explains.\n", humanize.Printable(strings.Join(g.Models, ", ")))
 	}
 	fmt.Fprintf(w, "\nWhich are rare, but costly?\n")
 	if len(g.Costly) == 0 {
@@ -87,9 +87,9 @@ func writeGaps(w io.Writer, g *api.Gaps) {
 		if k.Risk >= 1.1 || k.Risk <= .9 {
 			risk = fmt.Sprintf("%.3g times", k.Risk)
 		}
-		rows = append(rows, []string{"  " + wording.Printable(k.Name), wording.Percent(k.Deployment), wording.Percent(k.Rate), risk, fmt.Sprintf("%.1f", k.PerThousand)})
+		rows = append(rows, []string{"  " + humanize.Printable(k.Name), humanize.Percent(k.Deployment), humanize.Percent(k.Rate), risk, fmt.Sprintf("%.1f", k.PerThousand)})
 	}
-	rows = append(rows, []string{"  everything", "100%", wording.Percent(g.Rate), "", fmt.Sprintf("%.1f", g.PerThousand)})
+	rows = append(rows, []string{"  everything", "100%", humanize.Percent(g.Rate), "", fmt.Sprintf("%.1f", g.PerThousand)})
 	grid(w, []string{"  slice", "deployment", "fails", "a failure counts", "cost"}, rows)
 	fmt.Fprintf(w, "  Failure rates are for deployment; the evaluation rows above oversample failures.\n")
 	fmt.Fprintf(w, "  Cost: failures in the slice per 1,000 cases in deployment, weighted by the space's risks.\n")

@@ -10,13 +10,13 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/client/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
+	"hone/internal/cli/worker"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/program"
 	"hone/spec"
-	"hone/wording"
 )
 
 func generatorCommand() *cli.Command {
@@ -187,7 +187,7 @@ func writeFindings(w io.Writer, findings []program.Finding) {
 		}
 		got := strings.Split(f.Got, "\n")
 		if f.OK && !f.Warning {
-			fmt.Fprintf(w, "%s %-*s  %s\n", mark, width, f.Check, wording.Printable(got[0]))
+			fmt.Fprintf(w, "%s %-*s  %s\n", mark, width, f.Check, humanize.Printable(got[0]))
 			continue
 		}
 		fmt.Fprintf(w, "%s %s\n", mark, f.Check)
@@ -199,7 +199,7 @@ func writeFindings(w io.Writer, findings []program.Finding) {
 			told = append(told, [2]string{"fix", f.Remedy})
 		}
 		for _, line := range told {
-			fmt.Fprintf(w, "      %-9s %s\n", line[0], wording.Printable(line[1]))
+			fmt.Fprintf(w, "      %-9s %s\n", line[0], humanize.Printable(line[1]))
 		}
 	}
 	if !program.Complete(findings) {

@@ -13,10 +13,10 @@ import (
 
 	"hone/analytics"
 	"hone/api"
-	"hone/client/importing"
+	"hone/internal/cli/importing"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
-	"hone/wording"
 )
 
 func importCommand() *cli.Command {
@@ -96,7 +96,7 @@ Examples:
 			}
 			defer source.Close()
 			for _, note := range source.Notes {
-				fmt.Fprintln(c.App.ErrWriter, wording.Printable(note))
+				fmt.Fprintln(c.App.ErrWriter, humanize.Printable(note))
 			}
 			out, err := runImport(c, i, source, working)
 			if err != nil {
@@ -136,7 +136,7 @@ func runImport(c *cli.Context, i *importing.Import, source *importing.Source, wo
 		Packing: func(samples int64) {
 			stop()
 			packing = true
-			fmt.Fprintf(c.App.ErrWriter, "Hashing and packing %s samples.\n", wording.Thousands(samples))
+			fmt.Fprintf(c.App.ErrWriter, "Hashing and packing %s samples.\n", humanize.Thousands(samples))
 		},
 		Again: func(why error) {
 			fmt.Fprintf(c.App.ErrWriter, "The server is missing some samples, possibly after a leader change (%v): sending them again.\n", why)
@@ -209,21 +209,21 @@ func writeImported(w io.Writer, m *importing.Result) {
 		what = "unchanged: it already has this content"
 	}
 	fmt.Fprintf(w, "dataset %s@%d %s\n", m.Name, m.Version, what)
-	facts(w, "samples", wording.Thousands(m.Samples)+", "+wording.Size(m.Bytes), "split", m.Split, "origin", m.Origin, "manifest", m.Manifest.String())
+	facts(w, "samples", humanize.Thousands(m.Samples)+", "+humanize.Size(m.Bytes), "split", m.Split, "origin", m.Origin, "manifest", m.Manifest.String())
 	if m.LeftOut > 0 {
 		more := ""
 		if n := m.LeftOut - len(m.LeftFiles); n > 0 {
-			more = fmt.Sprintf(" and %s more", wording.Thousands(n))
+			more = fmt.Sprintf(" and %s more", humanize.Thousands(n))
 		}
 		facts(w, "left out", "no part of an example: "+strings.Join(m.LeftFiles, ", ")+more)
 	}
 	rows := make([][]string, len(m.Factors))
 	for f, x := range m.Factors {
-		rows[f] = []string{x.Name, wording.Percent(x.Rate), unlistedText(x.Unlisted)}
+		rows[f] = []string{x.Name, humanize.Percent(x.Rate), unlistedText(x.Unlisted)}
 	}
 	grid(w, []string{"FACTOR", "KNOWN", "NO LEVEL"}, rows)
 	for _, note := range m.Notes {
-		fmt.Fprintln(w, wording.Printable(note))
+		fmt.Fprintln(w, humanize.Printable(note))
 	}
 }
 
@@ -243,7 +243,7 @@ func unlistedText(unlisted map[string]int64) string {
 	})
 	var shown []string
 	for _, v := range values[:min(len(values), maxUnlistedShown)] {
-		shown = append(shown, fmt.Sprintf("%q %s×", v, wording.Thousands(unlisted[v])))
+		shown = append(shown, fmt.Sprintf("%q %s×", v, humanize.Thousands(unlisted[v])))
 	}
 	if n := len(values) - len(shown); n > 0 {
 		shown = append(shown, fmt.Sprintf("and %d more", n))

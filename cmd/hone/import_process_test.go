@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/client/importing"
 	"hone/examples/shapes"
+	"hone/internal/cli/importing"
 )
 
 // Labelled data goes in whole and once, though the command and then the server are

@@ -7,7 +7,7 @@ import (
 
 	"hone/coordinator"
 	"hone/coordinator/state"
-	"hone/lake"
+	"hone/internal/lake"
 	"hone/loop"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/lake"
+	"hone/internal/lake"
 	"hone/loop"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/client/worker"
+	"hone/internal/cli/worker"
 )
 
 // commandGroup is a section of `hone --help` and of docs/cli.md.

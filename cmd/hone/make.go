@@ -13,10 +13,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/client/request"
-	"hone/export"
+	"hone/internal/cli/request"
+	"hone/internal/export"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // makeResult is the output of `make --output json`.
@@ -131,7 +131,7 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 	}
 	m.say("%s.", m.request.Describe())
 	if again {
-		m.say("Campaign %s was started before, with %s samples committed: it goes on.", name, wording.Thousands(there.Committed))
+		m.say("Campaign %s was started before, with %s samples committed: it goes on.", name, humanize.Thousands(there.Committed))
 		if err := m.updateExisting(c, &there); err != nil {
 			return false, err
 		}
@@ -222,8 +222,8 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 		return err
 	}
 	if m.out.Committed < m.out.Requested {
-		return fmt.Errorf("%s of %s samples were made; %s were abandoned: %s", wording.Thousands(m.out.Committed), wording.Thousands(m.out.Requested),
-			wording.Thousands(m.out.Abandoned), strings.Join(m.out.Reasons, "; "))
+		return fmt.Errorf("%s of %s samples were made; %s were abandoned: %s", humanize.Thousands(m.out.Committed), humanize.Thousands(m.out.Requested),
+			humanize.Thousands(m.out.Abandoned), strings.Join(m.out.Reasons, "; "))
 	}
 	return nil
 }
@@ -258,15 +258,15 @@ func closed(c *api.Campaign) error {
 	if c.Steered != nil && c.Steered.Reason != "" {
 		why = fmt.Sprintf(" (%s)", c.Steered.Reason)
 	}
-	return loop.Conflict("", "campaign %s was closed%s, with %s samples made: make the others under another --name", c.Name, why, wording.Thousands(c.Committed))
+	return loop.Conflict("", "campaign %s was closed%s, with %s samples made: make the others under another --name", c.Name, why, humanize.Thousands(c.Committed))
 }
 
 func writeMade(w io.Writer, m *makeResult) {
 	shards, size := "", ""
 	if m.Dir != "" {
-		shards, size = wording.Thousands(uint64(m.Shards)), wording.Size(m.Bytes)
+		shards, size = humanize.Thousands(uint64(m.Shards)), humanize.Size(m.Bytes)
 	}
-	facts(w, "campaign", m.Campaign, "state", m.State, "dataset", m.Dataset, "samples", wording.Thousands(m.Committed)+" of "+wording.Thousands(m.Requested),
-		"rejected", wording.Thousands(m.Rejected), "abandoned", wording.Thousands(m.Abandoned), "reasons", strings.Join(m.Reasons, "; "),
+	facts(w, "campaign", m.Campaign, "state", m.State, "dataset", m.Dataset, "samples", humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
+		"rejected", humanize.Thousands(m.Rejected), "abandoned", humanize.Thousands(m.Abandoned), "reasons", strings.Join(m.Reasons, "; "),
 		"directory", m.Dir, "shards", shards, "size", size)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/analytics"
-	"hone/client/request"
+	"hone/internal/cli/request"
 	"hone/loop"
 	"hone/spec"
 )

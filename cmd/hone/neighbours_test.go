@@ -22,7 +22,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
-	"hone/report/reporttest"
+	"hone/internal/report/reporttest"
 )
 
 // refused runs the program, which must end with that exit code and say so.

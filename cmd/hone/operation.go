@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func operationCommand() *cli.Command {
@@ -41,18 +41,18 @@ func writeOperations(w io.Writer, operations []api.Operation, now time.Time) {
 	rows := make([][]string, len(operations))
 	for i := range operations {
 		o := &operations[i]
-		end, done := now, wording.Thousands(o.Done)
+		end, done := now, humanize.Thousands(o.Done)
 		if o.Ended != nil {
 			end = *o.Ended
 		}
 		if o.Of > 0 {
-			done += " of " + wording.Thousands(o.Of)
+			done += " of " + humanize.Thousands(o.Of)
 		}
 		problem := ""
 		if o.Problem != nil {
 			problem = o.Problem.Detail
 		}
-		rows[i] = []string{o.Kind, o.Dataset, o.State, done, end.Sub(o.Began).Round(time.Second).String(), wording.Printable(problem)}
+		rows[i] = []string{o.Kind, o.Dataset, o.State, done, end.Sub(o.Began).Round(time.Second).String(), humanize.Printable(problem)}
 	}
 	grid(w, []string{"OPERATION", "DATASET", "STATE", "DONE", "TOOK", "PROBLEM"}, rows)
 }
@@ -87,7 +87,7 @@ func (o *operationProgress) at(now api.Operation) {
 		o.bar.at(now.Done)
 	case now.Done > 0 && time.Since(o.told) >= plainEvery:
 		o.told = time.Now()
-		fmt.Fprintf(o.c.App.ErrWriter, "%s objects scanned\n", wording.Thousands(now.Done))
+		fmt.Fprintf(o.c.App.ErrWriter, "%s objects scanned\n", humanize.Thousands(now.Done))
 	}
 }
 

@@ -15,10 +15,10 @@ import (
 
 	"hone/analytics"
 	"hone/api"
-	"hone/client/outcomes"
+	"hone/internal/cli/outcomes"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
-	"hone/wording"
 )
 
 func pushOutcomes(c *cli.Context) error {
@@ -72,7 +72,7 @@ func pushOutcomes(c *cli.Context) error {
 
 func showPosted(c *cli.Context, posted api.Posted) error {
 	for line := range strings.Lines(posted.Warning) {
-		fmt.Fprintln(c.App.ErrWriter, "Warning: "+wording.Printable(strings.TrimSpace(line)))
+		fmt.Fprintln(c.App.ErrWriter, "Warning: "+humanize.Printable(strings.TrimSpace(line)))
 	}
 	return show(c, posted, func(w io.Writer) {
 		if posted.DuplicateOf != 0 {
@@ -173,7 +173,7 @@ func openRows(ctx context.Context, path string, stdin io.Reader, dir string, spa
 // printMemberNotes prints the reader's notes about a table that concern the given members.
 func printMemberNotes(w io.Writer, table *analytics.TableFile, members []analytics.Member) {
 	for _, note := range table.NotesOf(members) {
-		fmt.Fprintln(w, wording.Printable(note))
+		fmt.Fprintln(w, humanize.Printable(note))
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func showOutcomes(c *cli.Context) error {
@@ -32,18 +32,18 @@ func showOutcomes(c *cli.Context) error {
 }
 
 func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
-	fmt.Fprintf(w, "%s: %s outcomes, %s failed (%s)", s.Model, wording.Thousands(s.Rows), wording.Thousands(s.Failures), share(s.Rate))
+	fmt.Fprintf(w, "%s: %s outcomes, %s failed (%s)", s.Model, humanize.Thousands(s.Rows), humanize.Thousands(s.Failures), share(s.Rate))
 	if s.URIs > 0 {
-		fmt.Fprintf(w, "; %s with a uri", wording.Thousands(s.URIs))
+		fmt.Fprintf(w, "; %s with a uri", humanize.Thousands(s.URIs))
 	}
 	if s.Partial != "" {
-		fmt.Fprintf(w, "\nIt was judged on a part of its evaluation set: %s", wording.Printable(s.Partial))
+		fmt.Fprintf(w, "\nIt was judged on a part of its evaluation set: %s", humanize.Printable(s.Partial))
 	}
 	fmt.Fprint(w, "\n\n")
 	var rows [][]string
 	if len(s.Sets) > 1 {
 		for _, s := range s.Sets {
-			rows = append(rows, []string{cmp.Or(s.EvalSet, "(none)"), s.Task, wording.Thousands(s.Rows), share(s.Rate)})
+			rows = append(rows, []string{cmp.Or(s.EvalSet, "(none)"), s.Task, humanize.Thousands(s.Rows), share(s.Rate)})
 		}
 		grid(w, []string{"evaluation set", "task", "rows", "fails"}, rows)
 		fmt.Fprintln(w, "\nThe figures below cover all of them; select one with --eval-set and --task.")
@@ -83,7 +83,7 @@ func shareOf(n, all int64) string {
 	if all == 0 {
 		return ""
 	}
-	return wording.Percent(float64(n) / float64(all))
+	return humanize.Percent(float64(n) / float64(all))
 }
 
 // share formats a fraction as a percentage, or returns "" if x is nil.
@@ -91,5 +91,5 @@ func share(x *float64) string {
 	if x == nil {
 		return ""
 	}
-	return wording.Percent(*x)
+	return humanize.Percent(*x)
 }

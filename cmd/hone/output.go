@@ -12,7 +12,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/urfave/cli/v2"
 
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 // Values of --output.
@@ -32,7 +32,7 @@ func show(c *cli.Context, value any, plain func(w io.Writer)) error {
 	case outputJSON:
 		return writeJSON(c.App.Writer, value)
 	case outputYAML:
-		return wording.WriteYAML(c.App.Writer, value)
+		return humanize.WriteYAML(c.App.Writer, value)
 	}
 	plain(c.App.Writer)
 	return nil
@@ -73,7 +73,7 @@ func cells(row []string) table.Row {
 	out := make(table.Row, len(row))
 	for i, s := range row {
 		// Escape line breaks and control sequences, so that a cell cannot forge output.
-		out[i] = wording.Printable(s)
+		out[i] = humanize.Printable(s)
 	}
 	return out
 }
@@ -102,7 +102,7 @@ func facts(w io.Writer, pairs ...string) {
 	}
 	for i := 0; i < len(pairs); i += 2 {
 		if pairs[i+1] != "" {
-			fmt.Fprintf(w, "%-*s  %s\n", width, pairs[i], wording.Printable(pairs[i+1]))
+			fmt.Fprintf(w, "%-*s  %s\n", width, pairs[i], humanize.Printable(pairs[i+1]))
 		}
 	}
 }

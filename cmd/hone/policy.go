@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 func policyCommand() *cli.Command {
@@ -83,7 +83,7 @@ func writePolicyPut(w io.Writer, made *api.PolicyPut) {
 	}
 	for _, user := range made.Campaigns {
 		if user.Refused != "" {
-			fmt.Fprintf(w, "campaign %s follows %s@%d, and could not follow this: %s\n", user.Campaign, made.Name, user.Version, wording.Printable(user.Refused))
+			fmt.Fprintf(w, "campaign %s follows %s@%d, and could not follow this: %s\n", user.Campaign, made.Name, user.Version, humanize.Printable(user.Refused))
 			continue
 		}
 		fmt.Fprintf(w, "campaign %s follows %s@%d; from its next round on it can follow this: hone campaign policy %s %s@%d\n",
@@ -184,7 +184,7 @@ func policyDiffCommand() *cli.Command {
 
 func writeChanges(w io.Writer, changes []loop.PolicyChange, from, to string) {
 	if len(changes) == 0 {
-		fmt.Fprintf(w, "%s and %s have the same settings.\n", wording.Printable(from), wording.Printable(to))
+		fmt.Fprintf(w, "%s and %s have the same settings.\n", humanize.Printable(from), humanize.Printable(to))
 		return
 	}
 	rows := make([][]string, len(changes))
@@ -197,7 +197,7 @@ func writeChanges(w io.Writer, changes []loop.PolicyChange, from, to string) {
 // writeText prints a document with terminal control sequences escaped.
 func writeText(w io.Writer, text string) {
 	for line := range strings.Lines(text) {
-		fmt.Fprintln(w, wording.Printable(strings.TrimRight(line, "\r\n")))
+		fmt.Fprintln(w, humanize.Printable(strings.TrimRight(line, "\r\n")))
 	}
 }
 

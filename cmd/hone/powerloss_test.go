@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hone/cmd/hone/powerloss"
-	"hone/fault"
-	"hone/lake"
+	"hone/internal/fault"
+	"hone/internal/lake"
+	"hone/internal/testing/powerloss"
 	"hone/loop"
 )
 

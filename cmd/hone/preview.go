@@ -12,7 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func previewCommand() *cli.Command {
@@ -61,10 +61,10 @@ func writePreview(w io.Writer, p *api.Preview) {
 			standing += "; below is what would be decided now"
 		}
 	}
-	price := fmt.Sprintf("%s samples to train on, %s for evaluation", wording.Thousands(p.Price.Training), wording.Thousands(p.Price.Evaluation))
+	price := fmt.Sprintf("%s samples to train on, %s for evaluation", humanize.Thousands(p.Price.Training), humanize.Thousands(p.Price.Evaluation))
 	if s := p.Price.GPUSeconds; s != nil {
 		price += fmt.Sprintf(", about %s of GPU time (by %s samples made so far)",
-			time.Duration(*s*float64(time.Second)).Round(time.Second/10), wording.Thousands(p.Price.Measured))
+			time.Duration(*s*float64(time.Second)).Round(time.Second/10), humanize.Thousands(p.Price.Measured))
 	}
 	if m := p.Price.Money; m != nil {
 		cost := api.Cost{Money: m, Currency: p.Price.Currency}
@@ -105,7 +105,7 @@ func writePreview(w io.Writer, p *api.Preview) {
 func writeMixture(w io.Writer, shares []api.ShareChange) {
 	rows := make([][]string, len(shares))
 	for i, s := range shares {
-		rows[i] = []string{s.Name, wording.Percent(s.To), digits(s.Quota)}
+		rows[i] = []string{s.Name, humanize.Percent(s.To), digits(s.Quota)}
 	}
 	grid(w, []string{"SLICE", "SHARE", "SAMPLES"}, rows)
 }
@@ -150,7 +150,7 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 	rows := make([][]string, min(len(all), most))
 	for i := range rows {
 		l := all[i]
-		rows[i] = []string{l.factor, l.Level, wording.Percent(l.From), wording.Percent(l.To), percentagePoints(l.To - l.From)}
+		rows[i] = []string{l.factor, l.Level, humanize.Percent(l.From), humanize.Percent(l.To), percentagePoints(l.To - l.From)}
 	}
 	fmt.Fprint(w, "\nWhat is made, by factor:\n")
 	grid(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, rows)
@@ -161,26 +161,26 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 
 func writeGuards(w io.Writer, round int, g *api.Guards) {
 	moved := fmt.Sprintf("%s of %s nats used; it went %s of the way to what the evidence asks for",
-		strconv.FormatFloat(g.KL, 'g', 3, 64), strconv.FormatFloat(g.TrustRegion, 'g', 3, 64), wording.Percent(g.Step))
+		strconv.FormatFloat(g.KL, 'g', 3, 64), strconv.FormatFloat(g.TrustRegion, 'g', 3, 64), humanize.Percent(g.Step))
 	if round == 1 {
 		moved = "there is no round before to move from"
 	}
 	fmt.Fprint(w, "\nGuard rails:\n")
 	facts(indented{w},
 		"trust region", moved,
-		"base", "at least "+wording.Percent(g.Base)+", which leans "+wording.Percent(g.Floor)+" from deployment towards uniform",
-		"boosted", "at most "+wording.Percent(g.Boosted)+" in all, and "+wording.Percent(g.Cap)+" a slice",
-		"evidence", "at least "+wording.Thousands(g.MinimumRows)+" rows, or no slice is boosted",
+		"base", "at least "+humanize.Percent(g.Base)+", which leans "+humanize.Percent(g.Floor)+" from deployment towards uniform",
+		"boosted", "at most "+humanize.Percent(g.Boosted)+" in all, and "+humanize.Percent(g.Cap)+" a slice",
+		"evidence", "at least "+humanize.Thousands(g.MinimumRows)+" rows, or no slice is boosted",
 	)
 	for _, p := range g.Protected {
-		text := fmt.Sprintf("%s is protected by the space: at least %s", p.Name, wording.Percent(p.Share))
+		text := fmt.Sprintf("%s is protected by the space: at least %s", p.Name, humanize.Percent(p.Share))
 		if p.Reason != "" {
 			text += " (" + p.Reason + ")"
 		}
 		paragraph(w, "  ", text+".")
 	}
 	for _, o := range g.Pins {
-		paragraph(w, "  ", fmt.Sprintf("Pinned at %s: %s.", wording.Percent(o.Share), o.Describe()))
+		paragraph(w, "  ", fmt.Sprintf("Pinned at %s: %s.", humanize.Percent(o.Share), o.Describe()))
 	}
 	for _, o := range g.Bans {
 		paragraph(w, "  ", fmt.Sprintf("Banned: %s.", o.Describe()))

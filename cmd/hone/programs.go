@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"regexp"
 
-	"hone/client/worker"
 	"hone/gate"
+	"hone/internal/cli/worker"
 	"hone/loop"
 	"hone/program"
 )

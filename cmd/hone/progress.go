@@ -9,7 +9,7 @@ import (
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
 
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 // progressBar shows the progress of a task of known size on stderr: a bar on a terminal, periodic lines otherwise.
@@ -54,7 +54,7 @@ func (m *progressBar) at(n int64) {
 	}
 	if time.Since(m.told) >= plainEvery {
 		m.told = time.Now()
-		fmt.Fprintf(m.out, "%s of %s %s\n", wording.Thousands(m.now), wording.Thousands(m.total), m.what)
+		fmt.Fprintf(m.out, "%s of %s %s\n", humanize.Thousands(m.now), humanize.Thousands(m.total), m.what)
 	}
 }
 

@@ -12,9 +12,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
-	"hone/wording"
 )
 
 // proposalCommands returns the commands for rounds that need approval.
@@ -223,7 +223,7 @@ func writeShares(w io.Writer, changes []api.ShareChange) {
 	rows := make([][]string, len(changes))
 	quotas := false
 	for i, s := range changes {
-		rows[i] = []string{s.Name, wording.Percent(s.From), wording.Percent(s.To), percentagePoints(s.To - s.From), digits(s.Quota)}
+		rows[i] = []string{s.Name, humanize.Percent(s.From), humanize.Percent(s.To), percentagePoints(s.To - s.From), digits(s.Quota)}
 		quotas = quotas || s.Quota > 0
 	}
 	header := []string{"SLICE", "FROM", "TO", "CHANGE", "SAMPLES"}

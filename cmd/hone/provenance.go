@@ -12,8 +12,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // shownCampaign is what hone campaign show prints.
@@ -99,6 +99,6 @@ func warnOfShared(w io.Writer, d *api.Dataset, shared []api.Source) {
 	}
 	for _, s := range shared {
 		fmt.Fprintf(w, "Warning: %s of its %s samples have the same content as %s samples of %s; a model that is trained on one and evaluated on the other will look too good.\n",
-			wording.Thousands(s.Samples), wording.Thousands(d.Samples), other, wording.Printable(s.Dataset))
+			humanize.Thousands(s.Samples), humanize.Thousands(d.Samples), other, humanize.Printable(s.Dataset))
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/spec"
-	"hone/wording"
 )
 
 func publishCommand() *cli.Command {
@@ -96,11 +96,11 @@ func writePublished(w io.Writer, p *api.Published) {
 	if !p.Created {
 		what = "unchanged"
 	}
-	fmt.Fprintf(w, "dataset %s@%d %s: %s samples, split %s, manifest %s\n", p.Name, p.Version, what, wording.Thousands(p.Samples), p.Split, p.Manifest)
+	fmt.Fprintf(w, "dataset %s@%d %s: %s samples, split %s, manifest %s\n", p.Name, p.Version, what, humanize.Thousands(p.Samples), p.Split, p.Manifest)
 	for _, source := range sourcesIn(&p.Dataset) {
-		fmt.Fprintf(w, "  %s of it, %s samples, from %s\n", wording.Percent(float64(source.Samples)/float64(p.Samples)), wording.Thousands(source.Samples), source.Dataset)
+		fmt.Fprintf(w, "  %s of it, %s samples, from %s\n", humanize.Percent(float64(source.Samples)/float64(p.Samples)), humanize.Thousands(source.Samples), source.Dataset)
 	}
 	if p.Revoked > 0 {
-		fmt.Fprintf(w, "left out, as withdrawn: %s\n", wording.Thousands(p.Revoked))
+		fmt.Fprintf(w, "left out, as withdrawn: %s\n", humanize.Thousands(p.Revoked))
 	}
 }

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cmd/hone/powerloss"
+	"hone/internal/testing/powerloss"
 )
 
 // rack is a cluster as it stands in a room: three nodes, each with a disk and a

@@ -12,14 +12,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/released"
+	"hone/internal/testing/released"
 )
 
 // release has the tests of package released write down what this build promises, beside
 // what earlier ones did.
 var release = flag.Bool("release", false, "write down what this build promises")
 
-const promises = "../../released/testdata"
+const promises = "../../internal/testing/released/testdata"
 
 // values are an example of each kind of flag.
 var values = map[string]string{"bool": "", "string": "x", "strings": "x", "int": "7", "float": "0.5", "duration": "90s"}

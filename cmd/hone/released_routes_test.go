@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hone/released"
+	"hone/internal/testing/released"
 )
 
 // Programs send what a release took and read what it answered: no route, parameter or

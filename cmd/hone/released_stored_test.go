@@ -20,7 +20,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"hone/coordinator/state"
-	"hone/released"
+	"hone/internal/testing/released"
 )
 
 // Operators start a new build on what an old one has stored: a server's directory opens
@@ -36,7 +36,7 @@ func TestReleasedData(t *testing.T) {
 	}
 	latest := fmt.Sprintf("%d.tar.zst", state.LatestVersion)
 	if !*release && !slices.ContainsFunc(archives, func(a os.DirEntry) bool { return a.Name() == latest }) {
-		t.Errorf("nobody will notice when data of encoding version %d can no longer be opened: `just release` writes some into released/testdata/stored/%s",
+		t.Errorf("nobody will notice when data of encoding version %d can no longer be opened: `just release` writes some into internal/testing/released/testdata/stored/%s",
 			state.LatestVersion, latest)
 	}
 	for _, a := range archives {

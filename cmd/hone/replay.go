@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func replayCommand() *cli.Command {
@@ -93,12 +93,12 @@ func writeReplays(w io.Writer, replays []api.Replay) {
 			fmt.Fprintf(w, ", decided by %s on %s and replayed by %s on %s", by.Version, by.Architecture, r.ReplayedBy.Version, r.ReplayedBy.Architecture)
 		}
 		if r.Problem != "" {
-			fmt.Fprintf(w, ": %s.\n", wording.Printable(r.Problem))
+			fmt.Fprintf(w, ": %s.\n", humanize.Printable(r.Problem))
 			continue
 		}
 		fmt.Fprintf(w, ": no share differs by more than %s.\n", strconv.FormatFloat(r.ShareDistance, 'g', 3, 64))
 		for _, d := range r.Differences {
-			fmt.Fprintf(w, "  %s: was %s, is %s\n", wording.Printable(d.Field), wording.Printable(orNothing(d.Was)), wording.Printable(orNothing(d.Is)))
+			fmt.Fprintf(w, "  %s: was %s, is %s\n", humanize.Printable(d.Field), humanize.Printable(orNothing(d.Was)), humanize.Printable(orNothing(d.Is)))
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/report"
+	"hone/internal/report"
 )
 
 func reportCommand() *cli.Command {

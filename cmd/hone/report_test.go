@@ -12,9 +12,9 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/report"
+	"hone/internal/report/reporttest"
 	"hone/loop"
-	"hone/report"
-	"hone/report/reporttest"
 	"hone/spec"
 )
 

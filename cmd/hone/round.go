@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 func roundCommand() *cli.Command {
@@ -82,7 +82,7 @@ func writeRound(w io.Writer, r *api.Round) {
 	fmt.Fprintln(w)
 	rows := make([][]string, len(r.Decision.Components))
 	for i, k := range r.Decision.Components {
-		rows[i] = []string{k.Domain, digits(k.Number), k.Name, wording.Percent(k.Share), digits(k.Quota), k.Source, "", "", ""}
+		rows[i] = []string{k.Domain, digits(k.Number), k.Name, humanize.Percent(k.Share), digits(k.Quota), k.Source, "", "", ""}
 		if e := k.Reason; e != nil {
 			rows[i][6], rows[i][7], rows[i][8] = digits(e.Rows), digits(e.Failures), strconv.FormatFloat(e.Lift, 'f', 2, 64)
 		}
@@ -115,5 +115,5 @@ func evidence(r *api.Round) string {
 	if r.Decision.EvidenceRows == 0 {
 		return "none yet"
 	}
-	return fmt.Sprintf("%d rows at sequence %d, of which %s failed", r.Decision.EvidenceRows, r.Sequence, wording.Percent(r.Decision.FailureRate))
+	return fmt.Sprintf("%d rows at sequence %d, of which %s failed", r.Decision.EvidenceRows, r.Sequence, humanize.Percent(r.Decision.FailureRate))
 }

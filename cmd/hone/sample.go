@@ -8,8 +8,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 func sampleCommand() *cli.Command {
@@ -118,7 +118,7 @@ func writeWhy(w io.Writer, x *api.Why) {
 			"perhaps by", strings.Join(m.NamedAfter, ", "),
 		)
 		if m.Slice != "" && m.Rows > 0 {
-			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n", m.Campaign, m.Round, wording.Printable(m.Slice))
+			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n", m.Campaign, m.Round, humanize.Printable(m.Slice))
 		}
 	}
 	scores := make([]string, len(x.Scores))
@@ -134,5 +134,5 @@ func outcomesOf(m *api.Made) string {
 	if m.Rows == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s outcomes of %s", wording.Thousands(m.Rows), strings.Join(m.LearnedFrom, ", "))
+	return fmt.Sprintf("%s outcomes of %s", humanize.Thousands(m.Rows), strings.Join(m.LearnedFrom, ", "))
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/client/worker"
-	"hone/lake"
+	"hone/internal/cli/worker"
+	"hone/internal/lake"
 	"hone/program"
 )
 

@@ -27,11 +27,11 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/control"
 	"hone/coordinator/replica"
-	"hone/flight"
 	"hone/gate"
 	"hone/gpuworker"
 	"hone/ingest"
-	"hone/lake"
+	"hone/internal/flight"
+	"hone/internal/lake"
 	"hone/loop"
 	"hone/program"
 )

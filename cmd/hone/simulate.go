@@ -13,9 +13,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
-	"hone/wording"
 )
 
 func policySimulateCommand() *cli.Command {
@@ -105,7 +105,7 @@ func writeSimulation(w io.Writer, s *api.Simulation) {
 			s.Candidate, s.Campaign, rounds))
 	} else {
 		paragraph(w, "", fmt.Sprintf("What policy %s would make of campaign %s in %s, beside what its own policy %s would: both from today's evidence, %s rows of %s.",
-			s.Candidate, s.Campaign, rounds, s.Current, wording.Thousands(s.Rows), strings.Join(s.Models, ", ")))
+			s.Candidate, s.Campaign, rounds, s.Current, humanize.Thousands(s.Rows), strings.Join(s.Models, ", ")))
 	}
 	fmt.Fprintln(w)
 	writeSimulatedTotal(w, s)
@@ -139,7 +139,7 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 	boosted := api.Move{From: 1 - t.Base.From, To: 1 - t.Base.To}
 	rows := [][]string{
 		{"samples", whole(t.Samples.From), whole(t.Samples.To), change(t.Samples)},
-		{"of them for slices", wording.Percent(boosted.From), wording.Percent(boosted.To), points(boosted.To - boosted.From)},
+		{"of them for slices", humanize.Percent(boosted.From), humanize.Percent(boosted.To), points(boosted.To - boosted.From)},
 		{"worth, as samples of deployment", whole(t.Effective.From), whole(t.Effective.To), change(t.Effective)},
 	}
 	if t.Seconds != nil {
@@ -166,7 +166,7 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 		rows = append(rows, row)
 	}
 	if k := t.Coverage; k != nil {
-		rows = append(rows, []string{fmt.Sprintf("pairs of levels with 5 samples, of %s", wording.Thousands(k.Possible)), whole(k.Covered.From), whole(k.Covered.To), change(k.Covered)},
+		rows = append(rows, []string{fmt.Sprintf("pairs of levels with 5 samples, of %s", humanize.Thousands(k.Possible)), whole(k.Covered.From), whole(k.Covered.To), change(k.Covered)},
 			[]string{"pairs of levels with none", whole(k.Never.From), whole(k.Never.To), change(k.Never)})
 	}
 	now := s.Current
@@ -186,13 +186,13 @@ func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
 	rows := [][]string{}
 	for i := range s.Rounds {
 		r := &s.Rounds[i]
-		row := []string{digits(r.Round), wording.Thousands(uint64(r.Samples.To)), wording.Percent(1 - r.Base.From), wording.Percent(1 - r.Base.To), wording.Percent(r.Step), "infinite", "", ""}
+		row := []string{digits(r.Round), humanize.Thousands(uint64(r.Samples.To)), humanize.Percent(1 - r.Base.From), humanize.Percent(1 - r.Base.To), humanize.Percent(r.Step), "infinite", "", ""}
 		if r.KL != nil {
 			row[5] = fmt.Sprintf("%.3f", *r.KL)
 		}
 		for _, y := range r.Yields {
 			if y.From != nil && y.To != nil && row[6] == "" {
-				row[6], row[7] = wording.Percent(y.From.Expected), wording.Percent(y.To.Expected)
+				row[6], row[7] = humanize.Percent(y.From.Expected), humanize.Percent(y.To.Expected)
 			}
 		}
 		rows = append(rows, row)
@@ -216,7 +216,7 @@ func writeMovedSlices(w io.Writer, s *api.Simulation) {
 			}
 			for _, k := range of.Slices {
 				if k.Rate != nil {
-					fails[k.Name] = wording.Percent(k.Rate.Expected)
+					fails[k.Name] = humanize.Percent(k.Rate.Expected)
 				}
 			}
 		}
@@ -288,7 +288,7 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 		return
 	}
 	text := fmt.Sprintf("The yield for %s is estimated from %s rows that it was evaluated on, worth %s drawn from the mixture itself (95%% intervals)",
-		y.ModelLine, wording.Thousands(y.Rows.Used), whole(y.To.Effective))
+		y.ModelLine, humanize.Thousands(y.Rows.Used), whole(y.To.Effective))
 	if y.To.Optimism > .0005 {
 		text += fmt.Sprintf("; %.1f points are taken off, as the same rows chose the slices", 100*y.To.Optimism)
 	}
@@ -302,7 +302,7 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 		{y.Rows.Unplaced, "were drawn from no mixture of this campaign"}, {y.Rows.Probes, "are of probes"},
 	} {
 		if left.n > 0 {
-			out = append(out, wording.Thousands(left.n)+" "+left.why)
+			out = append(out, humanize.Thousands(left.n)+" "+left.why)
 		}
 	}
 	if len(out) > 0 {
@@ -310,7 +310,7 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 	}
 }
 
-func whole(x float64) string { return wording.Thousands(int64(math.Round(x))) }
+func whole(x float64) string { return humanize.Thousands(int64(math.Round(x))) }
 
 func change(m api.Move) string {
 	d := math.Round(m.To) - math.Round(m.From)
@@ -343,7 +343,7 @@ func seconds(x float64) string {
 }
 
 func interval(expected, lower, upper float64) string {
-	return fmt.Sprintf("%s (%s to %s)", wording.Percent(expected), wording.Percent(lower), wording.Percent(upper))
+	return fmt.Sprintf("%s (%s to %s)", humanize.Percent(expected), humanize.Percent(lower), humanize.Percent(upper))
 }
 
 // points formats a difference of two shares in percentage points.

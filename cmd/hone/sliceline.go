@@ -8,9 +8,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/analytics"
-	"hone/client/findings"
+	"hone/internal/cli/findings"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // Values of --objective.
@@ -77,7 +77,7 @@ func showScores(c *cli.Context, coded *analytics.Coded, table *findings.Table) e
 	screened, leaks := table.Screen()
 	for _, leak := range leaks {
 		warning := findings.Warning(findings.Names(coded.Space, leak), leak)
-		fmt.Fprintln(c.App.ErrWriter, wording.Printable(warning+" It is not ranked unless --factors names it."))
+		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(warning+" It is not ranked unless --factors names it."))
 	}
 	for _, l := range screened.Left {
 		coded.Left = append(coded.Left, analytics.LeftOut(l))
@@ -119,7 +119,7 @@ func showScores(c *cli.Context, coded *analytics.Coded, table *findings.Table) e
 		return err
 	}
 	note := func(format string, args ...any) {
-		fmt.Fprintln(c.App.ErrWriter, wording.Printable(fmt.Sprintf(format, args...)))
+		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(fmt.Sprintf(format, args...)))
 	}
 	note("%s, mean error %.4g; %s: %s.", counted(len(rows.Error), "row"), mean, counted(len(rows.Codes), "factor"), factorNames(rows.Space))
 	leftOutNotes(coded, note)

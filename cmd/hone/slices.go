@@ -12,11 +12,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/analytics"
-	"hone/client/findings"
 	"hone/coordinator/operations"
+	"hone/internal/cli/findings"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
-	"hone/wording"
 )
 
 func slicesCommand() *cli.Command {
@@ -145,7 +145,7 @@ func errorOf(c *cli.Context, t *analytics.LoadedTable) (string, error) {
 	for _, name := range names {
 		if why == "" && verdictName.MatchString(name) {
 			if wrong, _, err := t.Wrong(c.Context, name); wrong != "" && err == nil {
-				why = "; try --error " + wording.ShellWord(wrong)
+				why = "; try --error " + humanize.ShellWord(wrong)
 			}
 		}
 	}
@@ -176,7 +176,7 @@ func pairRows(c *cli.Context, t *analytics.LoadedTable, failed string) (err erro
 	}
 	note, err := t.Pair(c.Context, b)
 	if note != "" {
-		fmt.Fprintln(c.App.ErrWriter, wording.Printable(note))
+		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(note))
 	}
 	return err
 }

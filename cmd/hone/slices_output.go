@@ -10,9 +10,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/analytics"
-	"hone/client/findings"
+	"hone/internal/cli/findings"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // slice is the JSON form of a finding.
@@ -76,7 +76,7 @@ func showSlices(c *cli.Context, coded *analytics.Coded, a *findings.Answer, sear
 		all = slices.Insert(all, 0, a.Overall())
 	}
 	for _, note := range all {
-		fmt.Fprintln(c.App.ErrWriter, wording.Printable(note))
+		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(note))
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func writeSlices(w io.Writer, coded *analytics.Coded, a *findings.Answer, list [
 		if i == len(a.Findings) {
 			fmt.Fprintln(w, "Less certain; as many other rows may not show it again:")
 		}
-		fmt.Fprintf(w, "%2d. %s\n    SQL: %s\n", i+1, wording.Printable(s.Sentence), wording.Printable(s.SQL))
+		fmt.Fprintf(w, "%2d. %s\n    SQL: %s\n", i+1, humanize.Printable(s.Sentence), humanize.Printable(s.SQL))
 		var names []string
 		for _, e := range s.Examples {
 			if e.Name != "" {
@@ -99,7 +99,7 @@ func writeSlices(w io.Writer, coded *analytics.Coded, a *findings.Answer, list [
 			}
 		}
 		if len(names) > 0 {
-			fmt.Fprintf(w, "    Examples: %s\n", wording.Printable(strings.Join(names, ", ")))
+			fmt.Fprintf(w, "    Examples: %s\n", humanize.Printable(strings.Join(names, ", ")))
 		}
 	}
 	if len(list) > 0 {
@@ -108,7 +108,7 @@ func writeSlices(w io.Writer, coded *analytics.Coded, a *findings.Answer, list [
 	if gaps := unsearched(coded, a.Searched); len(gaps) > 0 {
 		fmt.Fprintf(w, "%s among the columns that were searched. These could hold the answer:\n", none)
 		for _, gap := range gaps {
-			fmt.Fprintln(w, "  "+wording.Printable(gap))
+			fmt.Fprintln(w, "  "+humanize.Printable(gap))
 		}
 	} else {
 		fmt.Fprintln(w, none+".")
@@ -130,7 +130,7 @@ func unsearched(coded *analytics.Coded, rows *loop.Rows) (gaps []string) {
 			}
 		}
 		if 2*unknown > len(codes) {
-			gaps = append(gaps, fmt.Sprintf("%s is missing in %s of the rows", rows.Space.Factors[f].Name, wording.Percent(float64(unknown)/float64(len(codes)))))
+			gaps = append(gaps, fmt.Sprintf("%s is missing in %s of the rows", rows.Space.Factors[f].Name, humanize.Percent(float64(unknown)/float64(len(codes)))))
 		}
 	}
 	return gaps
@@ -141,7 +141,7 @@ func unsearched(coded *analytics.Coded, rows *loop.Rows) (gaps []string) {
 func notes(c *analytics.Coded, a *findings.Answer, search loop.Search) []string {
 	rows, s, notes := a.Searched, &a.Survey, slices.Clone(c.Notes)
 	add := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
-	rate := fmt.Sprintf("%s of them failures", wording.Percent(s.Rate))
+	rate := fmt.Sprintf("%s of them failures", humanize.Percent(s.Rate))
 	if s.Loss {
 		rate = fmt.Sprintf("mean loss %.3g", s.Rate)
 	}
@@ -173,7 +173,7 @@ func notes(c *analytics.Coded, a *findings.Answer, search loop.Search) []string 
 		if d.Rows > s.Rows {
 			add("Too small to show: a slice that fails %g times as often would be seen with 80%% power from %d rows, more than there are.", d.Lift, d.Rows)
 		} else {
-			add("Too small to show: a slice that fails %g times as often is seen with 80%% power from %d rows (%s); smaller ones are likelier missed.", d.Lift, d.Rows, wording.Percent(d.Share))
+			add("Too small to show: a slice that fails %g times as often is seen with 80%% power from %d rows (%s); smaller ones are likelier missed.", d.Lift, d.Rows, humanize.Percent(d.Share))
 		}
 	}
 	if len(s.Detectable) > 0 {

@@ -10,10 +10,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/client/draft"
+	"hone/internal/cli/draft"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
-	"hone/wording"
 )
 
 func spaceCheckCommand() *cli.Command {
@@ -88,16 +88,16 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 		"space", out.Name,
 		"scenarios", approximate(out.Scenarios)+" combinations of levels",
 		"constraints", fmt.Sprintf("%d; they leave %s of deployment and %s of what is drawn uniformly",
-			out.Constraints, wording.Percent(out.Acceptance.Target), wording.Percent(out.Acceptance.Uniform)))
+			out.Constraints, humanize.Percent(out.Acceptance.Target), humanize.Percent(out.Acceptance.Uniform)))
 	fmt.Fprintln(w)
 	rows := make([][]string, len(out.Factors))
 	for i, f := range out.Factors {
 		shares := make([]string, len(f.Levels))
 		for l, level := range f.Levels {
-			shares[l] = level.Name + " " + wording.Percent(level.Share)
+			shares[l] = level.Name + " " + humanize.Percent(level.Share)
 		}
 		if f.Absent > 0 {
-			shares = append(shares, "absent "+wording.Percent(f.Absent))
+			shares = append(shares, "absent "+humanize.Percent(f.Absent))
 		}
 		if len(shares) > 8 {
 			shares = append(slices.Clone(shares[:7]), fmt.Sprintf("and %d more", len(shares)-7))
@@ -155,7 +155,7 @@ func writeSpaceExtras(w io.Writer, s *loop.Space) {
 		pairs = append(pairs, "derived "+d.Name, strings.Join(d.Levels, ", "))
 	}
 	for _, p := range s.Protected {
-		pairs = append(pairs, "protected", s.Describe(p.Slice)+": at least "+wording.Percent(p.Share)+" of every training mixture")
+		pairs = append(pairs, "protected", s.Describe(p.Slice)+": at least "+humanize.Percent(p.Share)+" of every training mixture")
 	}
 	for _, r := range s.Risks {
 		pairs = append(pairs, "risk", fmt.Sprintf("%s: a failure counts %g times", s.Describe(r.Slice), r.Weight))
@@ -183,7 +183,7 @@ func writeSpaceExtras(w io.Writer, s *loop.Space) {
 // approximate writes a number of scenarios: 460,800, or 2.1e+26.
 func approximate(n float64) string {
 	if n < 1e15 {
-		return wording.Thousands(int(n))
+		return humanize.Thousands(int(n))
 	}
 	return strconv.FormatFloat(n, 'g', 3, 64)
 }

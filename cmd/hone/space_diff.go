@@ -9,8 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 func spaceDiffCommand() *cli.Command {
@@ -181,10 +181,10 @@ func writeSpaceDiff(w io.Writer, d *spaceDiff) {
 		grid(w, []string{"factor", "level", d.A, d.B}, rows)
 	}
 	for _, c := range d.Removed {
-		fmt.Fprintf(w, "only in %s: %s\n", d.A, wording.Printable(c))
+		fmt.Fprintf(w, "only in %s: %s\n", d.A, humanize.Printable(c))
 	}
 	for _, c := range d.Added {
-		fmt.Fprintf(w, "only in %s: %s\n", d.B, wording.Printable(c))
+		fmt.Fprintf(w, "only in %s: %s\n", d.B, humanize.Printable(c))
 	}
 	if len(d.Slices) > 0 {
 		rows = nil

@@ -12,8 +12,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 func spaceDriftCommand() *cli.Command {
@@ -81,7 +81,7 @@ func showDrift(c *cli.Context) (drift api.Drift, err error) {
 		return drift, err
 	}
 	if len(drift.Factors) == 0 {
-		return drift, errors.New(wording.Printable(nothing))
+		return drift, errors.New(humanize.Printable(nothing))
 	}
 	return drift, nil
 }
@@ -100,7 +100,7 @@ func drifted(drift *api.Drift) error {
 			drifted = append(drifted, s.Name)
 		}
 	}
-	return errors.New(wording.Printable(strings.Join(drifted, ", ")) + " drifted from the target")
+	return errors.New(humanize.Printable(strings.Join(drifted, ", ")) + " drifted from the target")
 }
 
 // retargetHint returns the command that fits the target to the compared data.
@@ -111,7 +111,7 @@ func retargetHint(c *cli.Context, space string) string {
 	}
 	for _, flag := range []string{"since", "source"} {
 		if chosen := c.String(flag); chosen != "" {
-			how += " --" + flag + " " + wording.ShellWord(chosen)
+			how += " --" + flag + " " + humanize.ShellWord(chosen)
 		}
 	}
 	return how
@@ -127,7 +127,7 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, how string) {
 		if d.From == d.Until { // the window has no start
 			from = "until"
 		}
-		fmt.Fprintf(w, "observed by %s, %s %s\n", wording.Printable(strings.Join(d.Sources, ", ")), from, day(d.Until, -time.Microsecond))
+		fmt.Fprintf(w, "observed by %s, %s %s\n", humanize.Printable(strings.Join(d.Sources, ", ")), from, day(d.Until, -time.Microsecond))
 	}
 	fmt.Fprintln(w)
 	var rows [][]string
@@ -154,7 +154,7 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, how string) {
 	}
 	for _, f := range d.Factors {
 		if advice := adviseLevels(&f); advice != "" {
-			fmt.Fprintln(w, wording.Printable(advice))
+			fmt.Fprintln(w, humanize.Printable(advice))
 		}
 	}
 	if len(d.Unobserved) > 0 {
@@ -176,7 +176,7 @@ func adviseLevels(f *api.FactorDrift) string {
 	if value := f.New[0].Value; strings.HasPrefix(value, "above ") || strings.HasPrefix(value, "below ") {
 		how = "Widen the edges of " + f.Factor
 	}
-	return fmt.Sprintf("They are %s of %s, and no sample can show them. %s, and put the space.", wording.Percent(share), f.Factor, how)
+	return fmt.Sprintf("They are %s of %s, and no sample can show them. %s, and put the space.", humanize.Percent(share), f.Factor, how)
 }
 
 // writeRetargetHint prints the shares that retargeting would set, and the command for it. If apart is set, it
@@ -187,7 +187,7 @@ func writeRetargetHint(w io.Writer, d *api.Drift, how string, apart bool) {
 		if f := &d.Factors[i]; f.Drifted && !f.OnlyNew {
 			shares := make([]string, len(f.Levels))
 			for l, level := range f.Levels {
-				shares[l] = level.Level + " " + wording.Percent(level.Next)
+				shares[l] = level.Level + " " + humanize.Percent(level.Next)
 			}
 			all = append(all, f.Factor+": "+strings.Join(shares, ", "))
 		}
@@ -209,7 +209,7 @@ func writeRetargetHint(w io.Writer, d *api.Drift, how string, apart bool) {
 func writeJointDrift(w io.Writer, d *api.Drift, all bool) {
 	var rows [][]string
 	add := func(name string, target, observed float64, u api.Uses) {
-		rows = append(rows, append([]string{name, wording.Percent(target), wording.Percent(observed), difference(observed - target)}, uses(u)...))
+		rows = append(rows, append([]string{name, humanize.Percent(target), humanize.Percent(observed), difference(observed - target)}, uses(u)...))
 	}
 	for _, p := range d.Pairs {
 		for _, l := range p.Levels {
@@ -255,7 +255,7 @@ func uses(u api.Uses) (cells []string) {
 		if share == nil {
 			cells = append(cells, "")
 		} else {
-			cells = append(cells, wording.Percent(*share))
+			cells = append(cells, humanize.Percent(*share))
 		}
 	}
 	return cells
@@ -268,11 +268,11 @@ const minNewShare = .01
 func driftRows(f *api.FactorDrift) (rows [][]string) {
 	name := f.Factor
 	for _, l := range f.Levels {
-		rows = append(rows, append([]string{name, l.Level, wording.Percent(l.Target), wording.Percent(l.Observed), difference(l.Observed - l.Target)}, uses(l.Uses)...))
+		rows = append(rows, append([]string{name, l.Level, humanize.Percent(l.Target), humanize.Percent(l.Observed), difference(l.Observed - l.Target)}, uses(l.Uses)...))
 		name = ""
 	}
 	add := func(value string, share float64) {
-		rows = append(rows, []string{"", value, "", wording.Percent(share), difference(share), "", "", ""})
+		rows = append(rows, []string{"", value, "", humanize.Percent(share), difference(share), "", "", ""})
 	}
 	rest := 0.0
 	for _, v := range f.New {
@@ -309,7 +309,7 @@ func newValues(d *api.Drift) string {
 			all = append(all, fmt.Sprintf("%s (%s)", newValue(f.Factor, v.Value), things(v.Things)))
 		}
 	}
-	return wording.Printable(strings.Join(all, ", "))
+	return humanize.Printable(strings.Join(all, ", "))
 }
 
 func newValue(factor, value string) string {
@@ -320,7 +320,7 @@ func newValue(factor, value string) string {
 }
 
 // things formats an observation count, rounding a fraction of a group up to one.
-func things(n float64) string { return wording.Thousands(int64(math.Round(min(max(n, 1), 1e18)))) }
+func things(n float64) string { return humanize.Thousands(int64(math.Round(min(max(n, 1), 1e18)))) }
 
 // day returns the UTC date of a server timestamp plus an offset. Callers need the offset because a window's end is
 // exclusive.

@@ -15,7 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/client/outcomes"
+	"hone/internal/cli/outcomes"
 	"hone/loop"
 )
 

@@ -11,10 +11,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/analytics"
-	"hone/client/draft"
-	"hone/client/findings"
+	"hone/internal/cli/draft"
+	"hone/internal/cli/findings"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 func spaceInitCommand() *cli.Command {
@@ -113,7 +113,7 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 		}
 	}
 	for _, note := range slices.Concat(d.Warnings, coded.Notes) {
-		fmt.Fprintln(c.App.ErrWriter, wording.Printable(note))
+		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(note))
 	}
 	for f := range coded.Space.Factors {
 		if reason := draft.Unsuitable(coded.Columns[f].Type, &coded.Space.Factors[f]); reason != "" {

@@ -12,13 +12,13 @@ import (
 	"github.com/google/renameio/v2"
 	"github.com/urfave/cli/v2"
 
-	"hone/client/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
+	"hone/internal/cli/worker"
+	"hone/internal/humanize"
+	"hone/internal/report"
 	"hone/loop"
 	"hone/program"
-	"hone/report"
-	"hone/wording"
 )
 
 // previewResult is the output of `space preview --output json`.
@@ -167,7 +167,7 @@ func contactOf(space *loop.Space, scenario loop.Scenario, members []loop.Member)
 		sample.Facts = append(sample.Facts, report.Fact{Name: space.Derived[i].Name, Value: space.Derived[i].Levels[level]})
 	}
 	for _, m := range members {
-		sample.Files = append(sample.Files, m.Ext+" "+wording.Size(int64(len(m.Bytes))))
+		sample.Files = append(sample.Files, m.Ext+" "+humanize.Size(int64(len(m.Bytes))))
 	}
 	var err error
 	if sample.Picture, sample.Width, sample.Height, err = report.Thumbnail(members, thumbnailSize); err != nil {

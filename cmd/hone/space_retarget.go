@@ -9,7 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func spaceRetargetCommand() *cli.Command {
@@ -45,7 +45,7 @@ func spaceRetargetCommand() *cli.Command {
 			}
 			return show(c, out, func(w io.Writer) {
 				for line := range strings.Lines(out.Diff) {
-					fmt.Fprintln(w, wording.Printable(strings.TrimRight(line, "\r\n")))
+					fmt.Fprintln(w, humanize.Printable(strings.TrimRight(line, "\r\n")))
 				}
 				if out.Note != "" {
 					paragraph(w, "", out.Note)
@@ -111,7 +111,7 @@ func writeMoved(w io.Writer, d *api.Decision) {
 		} else {
 			all[len(all)-1] += ", "
 		}
-		all[len(all)-1] += fmt.Sprintf("%s from %s to %s", m.Level, wording.Percent(m.From), wording.Percent(m.To))
+		all[len(all)-1] += fmt.Sprintf("%s from %s to %s", m.Level, humanize.Percent(m.From), humanize.Percent(m.To))
 	}
 	paragraph(w, "", fmt.Sprintf("The target has moved since the round before, with version %d of the space. Its base and the samples that are drawn from the target follow it. %s.", d.SpaceVersion, strings.Join(all, "; ")))
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 // streamFormats are the additional --output formats of hone sql, which print all rows, with their content types.
@@ -75,7 +75,7 @@ func sqlCommand() *cli.Command {
 				if err := writeObjects(&objects, &answer); err != nil {
 					return err
 				}
-				return wording.WriteYAML(c.App.Writer, json.RawMessage(objects.Bytes()))
+				return humanize.WriteYAML(c.App.Writer, json.RawMessage(objects.Bytes()))
 			}
 			writeAnswer(c.App.Writer, &answer)
 			fmt.Fprintf(c.App.ErrWriter, "%s, as of sequence %d\n", counted(len(answer.Rows), "row"), answer.Sequence)

@@ -12,7 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func statusCommand() *cli.Command {
@@ -46,7 +46,7 @@ func writeStatus(w io.Writer, s *api.Status) {
 		writeCampaigns(w, s.Campaigns)
 		for _, c := range s.Campaigns {
 			if c.Partial != "" {
-				fmt.Fprintf(w, "%s learns from a part: %s\n", c.Name, wording.Printable(c.Partial))
+				fmt.Fprintf(w, "%s learns from a part: %s\n", c.Name, humanize.Printable(c.Partial))
 			}
 		}
 	}
@@ -91,7 +91,7 @@ func writeWorkers(w io.Writer, workers []api.Worker) {
 func writeWorkerStatuses(w io.Writer, workers []api.Worker) {
 	for _, k := range workers {
 		if k.Standing != "" {
-			fmt.Fprintf(w, "\nWorker %s is %s%s: %s.\n", wording.Printable(k.Name), k.Standing, statusPeriod(&k), wording.Printable(cmp.Or(k.Why, "no reason given")))
+			fmt.Fprintf(w, "\nWorker %s is %s%s: %s.\n", humanize.Printable(k.Name), k.Standing, statusPeriod(&k), humanize.Printable(cmp.Or(k.Why, "no reason given")))
 		}
 	}
 }

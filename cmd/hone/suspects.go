@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func suspectsCommand() *cli.Command {
@@ -60,7 +60,7 @@ func suspectsCommand() *cli.Command {
 
 func writeSuspects(w io.Writer, s *api.Suspects) {
 	if len(s.Slices) == 0 {
-		fmt.Fprintf(w, "Round %d of campaign %s has no slice in quarantine and damps none, and none looks unlearnable.\n", s.Round, wording.Printable(s.Campaign))
+		fmt.Fprintf(w, "Round %d of campaign %s has no slice in quarantine and damps none, and none looks unlearnable.\n", s.Round, humanize.Printable(s.Campaign))
 		return
 	}
 	for i := range s.Slices {
@@ -81,20 +81,20 @@ func writeSuspectSlice(w io.Writer, s *api.SuspectSlice) {
 	case s.Quarantined:
 		sentence = s.Name + " is in quarantine."
 	case s.Damping < 1:
-		sentence = s.Name + " is damped to " + wording.Percent(s.Damping) + "."
+		sentence = s.Name + " is damped to " + humanize.Percent(s.Damping) + "."
 	default:
 		sentence = s.Name + " is not damped."
 	}
 	paragraph(w, "", sentence)
 	switch {
 	case s.ModelVersion == "":
-		fmt.Fprintf(w, "   no version of %s is sealed yet\n", wording.Printable(s.ModelLine))
+		fmt.Fprintf(w, "   no version of %s is sealed yet\n", humanize.Printable(s.ModelLine))
 		return
 	case len(s.Examples) == 0:
-		fmt.Fprintf(w, "   %s fails nothing in it\n", wording.Printable(s.Learned()))
+		fmt.Fprintf(w, "   %s fails nothing in it\n", humanize.Printable(s.Learned()))
 		return
 	}
-	fmt.Fprintf(w, "   %s of %s failed; to look at:\n", counted(s.Failures, "group"), wording.Printable(s.Learned()))
+	fmt.Fprintf(w, "   %s of %s failed; to look at:\n", counted(s.Failures, "group"), humanize.Printable(s.Learned()))
 	rows := make([][]string, len(s.Examples))
 	for i, e := range s.Examples {
 		rows[i] = []string{e.EvalSet, failureName(&e), "", failureLocation(&e)}

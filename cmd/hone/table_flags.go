@@ -7,7 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/analytics"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 // readingFlags returns the flags that control how a table file is parsed. Every command that reads a table has
@@ -49,7 +49,7 @@ const longFile = 16 << 20
 // printNotes prints the reader's notes about how it parsed a table.
 func printNotes(w io.Writer, f *analytics.TableFile) {
 	for _, note := range f.Notes() {
-		fmt.Fprintln(w, wording.Printable(note))
+		fmt.Fprintln(w, humanize.Printable(note))
 	}
 }
 
@@ -59,6 +59,6 @@ const longTable = 300_000
 // announceStep prints the current processing step if the table is large.
 func announceStep(w io.Writer, rows int, what string) {
 	if rows >= longTable {
-		fmt.Fprintf(w, "%s rows: %s\n", wording.Thousands(int64(rows)), what)
+		fmt.Fprintf(w, "%s rows: %s\n", humanize.Thousands(int64(rows)), what)
 	}
 }

@@ -18,8 +18,8 @@ import (
 
 	root "hone"
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 func tagCommand() *cli.Command {
@@ -142,7 +142,7 @@ func tagLearn(c *cli.Context) error {
 	return show(c, answer, func(w io.Writer) {
 		var rows [][]string
 		for _, f := range answer.Factors {
-			rows = append(rows, []string{f.Factor, wording.Percent(f.Right), f.View, strings.Join(f.Levels, ", ")})
+			rows = append(rows, []string{f.Factor, humanize.Percent(f.Right), f.View, strings.Join(f.Levels, ", ")})
 		}
 		grid(w, []string{"factor", "right", "seen by", "levels"}, rows)
 		fmt.Fprintf(w, "\nThese are the taggers' accuracies on held-out samples of %s.\nTo measure them on real images: hone tag check PICTURES\n", answer.Dataset)
@@ -160,7 +160,7 @@ func tagCheck(c *cli.Context) error {
 		return err
 	}
 	return show(c, answer, func(w io.Writer) {
-		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n", answer.Checked, wording.ShellWord(args[0]))
+		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n", answer.Checked, humanize.ShellWord(args[0]))
 	})
 }
 
@@ -190,9 +190,9 @@ func writeApplied(w io.Writer, a *taggedImages) {
 		}
 	}
 	grid(w, []string{"factor", "level", "share", "90% interval", "tagged"}, rows)
-	fmt.Fprintf(w, "\nOf %s images, %d are checked.\n", wording.Thousands(int64(a.Pictures)), a.Checked)
+	fmt.Fprintf(w, "\nOf %s images, %d are checked.\n", humanize.Thousands(int64(a.Pictures)), a.Checked)
 	if a.Seen < a.Pictures {
-		fmt.Fprintf(w, "The taggers ran on %s of them, which is enough for the shares; with --tags they run on all.\n", wording.Thousands(int64(a.Seen)))
+		fmt.Fprintf(w, "The taggers ran on %s of them, which is enough for the shares; with --tags they run on all.\n", humanize.Thousands(int64(a.Seen)))
 	}
 	for _, f := range a.Factors {
 		if f.Tagged == 0 {
@@ -203,10 +203,10 @@ func writeApplied(w io.Writer, a *taggedImages) {
 		fmt.Fprintf(w, "%s has no shares: its level could be identified in only %d checked images.\n", f.Factor, f.Checked)
 	}
 	if a.Tags != "" {
-		fmt.Fprintf(w, "Tags are in %s.\n", wording.Printable(a.Tags))
+		fmt.Fprintf(w, "Tags are in %s.\n", humanize.Printable(a.Tags))
 	}
 	if a.Observations != "" {
-		fmt.Fprintf(w, "To use this for drift detection and targets: hone observe push %s --space %s --source NAME\n", wording.ShellWord(a.Observations), cmp.Or(a.Space, "SPACE"))
+		fmt.Fprintf(w, "To use this for drift detection and targets: hone observe push %s --space %s --source NAME\n", humanize.ShellWord(a.Observations), cmp.Or(a.Space, "SPACE"))
 	}
 }
 

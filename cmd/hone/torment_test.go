@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/fault"
+	"hone/internal/fault"
 )
 
 // tormentor disturbs a rack, in one way after another.

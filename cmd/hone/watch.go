@@ -12,7 +12,7 @@ import (
 	"github.com/vbauerster/mpb/v8/cwriter"
 
 	"hone/api"
-	"hone/wording"
+	"hone/internal/humanize"
 )
 
 func watchCommand() *cli.Command {
@@ -176,7 +176,7 @@ func watchLines(w io.Writer) func(*liveView) error {
 	return func(v *liveView) error {
 		if v.Trouble != trouble {
 			if trouble = v.Trouble; trouble != "" {
-				fmt.Fprintf(w, "%s  %s\n", time.Now().UTC().Format(clock), wording.Printable(trouble))
+				fmt.Fprintf(w, "%s  %s\n", time.Now().UTC().Format(clock), humanize.Printable(trouble))
 			}
 		}
 		for i := range v.Campaigns {

@@ -11,8 +11,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // frame is the live view as lines, before they are cropped to the terminal. Each part begins with its header.
@@ -31,10 +31,10 @@ func (v *liveView) frame() *frame {
 	head := fmt.Sprintf("Hone %s at %s, %s for %s   %s", s.Version, v.client.Servers, s.Role,
 		(time.Duration(s.UptimeSeconds) * time.Second).String(), v.At.UTC().Format(clock))
 	if lag := s.Sequence - min(s.Sequence, s.ViewSequence); lag > 0 {
-		head += fmt.Sprintf("   queries are %s changes behind", wording.Thousands(lag))
+		head += fmt.Sprintf("   queries are %s changes behind", humanize.Thousands(lag))
 	}
 	if v.Trouble != "" {
-		head += "\nOLD: " + wording.Printable(v.Trouble)
+		head += "\nOLD: " + humanize.Printable(v.Trouble)
 	}
 	f.add(head)
 	f.add(v.campaignRows())
@@ -62,7 +62,7 @@ func (v *liveView) campaignRows() string {
 	grid(&b, []string{"CAMPAIGN", "STATE", "ROUND", "", "COMMITTED", "REQUESTED", "PER SECOND", "LEFT", "REJECTED"}, rows)
 	for i := range v.Campaigns {
 		if c := &v.Campaigns[i]; c.Waiting != "" {
-			fmt.Fprintf(&b, "%s waits for %s\n", wording.Printable(c.Name), wording.Printable(c.Waiting))
+			fmt.Fprintf(&b, "%s waits for %s\n", humanize.Printable(c.Name), humanize.Printable(c.Waiting))
 		}
 	}
 	if more := len(v.Status.Campaigns) - len(v.Campaigns); more > 0 {
@@ -113,7 +113,7 @@ func (v *liveView) boostRows(c *api.Campaign) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, ROUND %d: %d BOOSTS\n", c.Name, round.Round, len(boosts))
 	for _, k := range boosts[:min(len(boosts), watchedBoosts)] {
-		fmt.Fprintf(&b, "%6s  %s: %s\n", wording.Percent(k.Share), wording.Printable(k.Name), wording.Printable(k.Reason.Sentence))
+		fmt.Fprintf(&b, "%6s  %s: %s\n", humanize.Percent(k.Share), humanize.Printable(k.Name), humanize.Printable(k.Reason.Sentence))
 	}
 	return b.String()
 }
@@ -159,7 +159,7 @@ func rejectedShare(rejected, committed uint64) string {
 	if rejected == 0 {
 		return ""
 	}
-	return wording.Percent(float64(rejected) / float64(rejected+committed))
+	return humanize.Percent(float64(rejected) / float64(rejected+committed))
 }
 
 // ANSI colour codes.

@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 func workerCommand() *cli.Command {
@@ -58,10 +58,10 @@ automatic decision.`,
 						if len(k.Generators) > 0 {
 							writeWorkers(w, []api.Worker{k.Worker})
 							if k.Idle != "" {
-								fmt.Fprintf(w, "\nIt makes less than it could: %s.\n", wording.Printable(k.Idle))
+								fmt.Fprintf(w, "\nIt makes less than it could: %s.\n", humanize.Printable(k.Idle))
 							}
 						} else {
-							fmt.Fprintf(w, "worker %s is not connected\n", wording.Printable(k.Name))
+							fmt.Fprintf(w, "worker %s is not connected\n", humanize.Printable(k.Name))
 						}
 						writePool(w, k.Pool)
 						writeGPUs(w, k.Cards)
@@ -113,7 +113,7 @@ func writePool(w io.Writer, of *loop.Pool) {
 	if of == nil {
 		return
 	}
-	fmt.Fprintf(w, "\nPool %s: an hour costs %s; ", wording.Printable(of.Name), strconv.FormatFloat(of.Price, 'f', -1, 64))
+	fmt.Fprintf(w, "\nPool %s: an hour costs %s; ", humanize.Printable(of.Name), strconv.FormatFloat(of.Price, 'f', -1, 64))
 	if of.Preemptions == 0 {
 		fmt.Fprintln(w, "its machines are not preempted.")
 		return
@@ -130,7 +130,7 @@ func writeGPUs(w io.Writer, cards []loop.Card) {
 		if n < 0 {
 			return ""
 		}
-		return wording.Thousands(n) + unit
+		return humanize.Thousands(n) + unit
 	}
 	rows := make([][]string, len(cards))
 	for i, c := range cards {

@@ -7,8 +7,8 @@ import (
 	"io"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // shownWorker is a worker with its holds, most recent first.
@@ -75,6 +75,6 @@ func writeHolds(w io.Writer, k shownWorker) {
 	grid(w, []string{"HELD SINCE", "UNTIL", "GENERATOR", "DOUBTFUL", "WHY"}, rows)
 	if doubtful {
 		fmt.Fprintf(w, "\nDoubtful samples passed the gates while the worker was already suspect. To list them:\n"+
-			"   hone sql \"SELECT campaign, digest FROM doubtful WHERE worker = '%s'\"\n", wording.Printable(k.Name))
+			"   hone sql \"SELECT campaign, digest FROM doubtful WHERE worker = '%s'\"\n", humanize.Printable(k.Name))
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/client/worker"
+	"hone/internal/cli/worker"
 )
 
 func main() {

@@ -12,8 +12,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/wording"
 )
 
 // controlArm is the arm that runs the experiment's document unchanged. Each arm is a campaign named EXPERIMENT.ARM.
@@ -101,7 +101,7 @@ func compareArms(e *api.Experiment) {
 	for i := range e.Arms[1:] {
 		a := &e.Arms[i+1]
 		if a.Requested != first.Requested {
-			e.Uneven = append(e.Uneven, fmt.Sprintf("%s asks for %s samples, and the control for %s", a.Arm, wording.Thousands(a.Requested), wording.Thousands(first.Requested)))
+			e.Uneven = append(e.Uneven, fmt.Sprintf("%s asks for %s samples, and the control for %s", a.Arm, humanize.Thousands(a.Requested), humanize.Thousands(first.Requested)))
 		}
 		if a.Round != first.Round {
 			e.Uneven = append(e.Uneven, fmt.Sprintf("%s is in round %d, and the control in round %d", a.Arm, a.Round, first.Round))

@@ -11,7 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 )
 
 // The query parameter that allows a stale read.

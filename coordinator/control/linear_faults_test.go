@@ -3,7 +3,7 @@ package control_test
 import (
 	"testing"
 
-	"hone/fault"
+	"hone/internal/fault"
 )
 
 // The check can fail: it finds reads that ask nobody whether the node still leads. What runs at

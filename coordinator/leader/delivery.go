@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 )
 
 // Extensions returns the next reservations, made ahead of time so that workers do not wait for the log (C2). A commit

@@ -6,7 +6,7 @@ import (
 
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

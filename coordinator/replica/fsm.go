@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 )
 
 // machine adapts the state to raft.FSM. Readers hold mu for reading, and Apply holds it for writing.

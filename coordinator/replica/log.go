@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 
-	"hone/fault"
+	"hone/internal/fault"
 )
 
 // nodeLog is the on-disk Raft log. It wraps raft-wal and adds four things that neither raft-wal nor raft provides.

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"hone/coordinator/state"
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

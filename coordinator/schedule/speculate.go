@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -3,7 +3,7 @@ package state
 import (
 	"strconv"
 
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

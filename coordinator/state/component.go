@@ -3,7 +3,7 @@ package state
 import (
 	"slices"
 
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

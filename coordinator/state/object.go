@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strconv"
 
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"hone/fault"
+	"hone/internal/fault"
 )
 
 // set is a copy-on-write bitset of indices. A snapshot copies one pointer per leaf, and a later write copies one leaf,

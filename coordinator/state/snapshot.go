@@ -9,7 +9,7 @@ import (
 	"maps"
 	"slices"
 
-	"hone/fault"
+	"hone/internal/fault"
 	"hone/loop"
 )
 

@@ -1,0 +1,238 @@
+package draft
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// writer writes a drafted space as YAML with comments.
+type writer struct {
+	strings.Builder
+	*Draft
+	found  loop.Draft
+	names  []string
+	levels [][]string
+	tree   []*loop.Dependence // indexed by factor; nil for an independent factor
+	order  []int
+}
+
+// line writes exactly one line, even if a name from the user's file contains a line break.
+func (w *writer) line(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	w.WriteString(strings.TrimRight(singleLine(text), " ") + "\n")
+}
+
+// singleLine removes line breaks, control characters and invalid UTF-8 from text.
+func singleLine(text string) string {
+	return strings.NewReplacer("\u0085", " ", "\u2028", " ", "\u2029", " ", "\ufeff", "").Replace(humanize.Printable(strings.ToValidUTF8(text, "?")))
+}
+
+func (w *writer) write() {
+	w.line("# yaml-language-server: $schema=space.schema.json")
+	w.line("# (hone schema space > space.schema.json lets an editor complete and check this file)")
+	w.line("#")
+	w.line("# What may vary, drafted from the %d rows of %s. Read it, edit it, then", len(w.Rows.Error), w.From)
+	w.line("#")
+	w.line("#   hone space check FILE")
+	w.line("#")
+	if w.FieldRows != nil {
+		w.line("# Each share is what the level has of the %d rows of %s: what deployment looks like.", len(w.FieldRows.Error), w.Field)
+	} else {
+		w.line("# Each share is what the level has of these very rows, for want of better: if they are")
+		w.line("# not what deployment looks like, give a table that is by --field, or edit the shares.")
+	}
+	for _, warning := range w.Warnings {
+		w.line("#")
+		w.line("# %s", warning)
+	}
+	w.line("")
+	w.line("name: %s", w.Name)
+	w.line("")
+	w.line("factors:")
+	for i, f := range w.order {
+		if i > 0 {
+			w.line("")
+		}
+		w.factor(f)
+	}
+	w.constraints()
+	w.associations()
+	if len(w.Left) > 0 {
+		w.line("")
+		w.line("# Columns that are no factors:")
+		for _, l := range w.Left {
+			w.line("#   %s: %s", l.Column, l.Reason)
+		}
+	}
+}
+
+func (w *writer) factor(f int) {
+	factor := &w.Rows.Space.Factors[f]
+	if w.names[f] != w.Columns[f] {
+		w.line("  # column %q: a factor's name is a letter, then letters, digits or '_'", w.Columns[f])
+	}
+	if unknown := w.found.Unknown[f]; unknown > 0 && w.found.When[f] == nil {
+		w.line("  # unknown in %s of the rows", humanize.Percent(unknown))
+	}
+	dependence := w.tree[f]
+	if dependence != nil {
+		w.line("  # given %s, which tells %.2g nats about it in %d rows", w.names[dependence.On], dependence.Information, dependence.Counted)
+	}
+	shares := w.Rows.Shares(f)
+	if w.FieldRows != nil {
+		if field := w.FieldRows.Shares(f); field != nil {
+			shares = field
+		} else {
+			w.line("  # %s says nothing of it: these are its shares in %s", w.Field, w.From)
+		}
+	}
+	w.line("  - name: %s", humanize.YAMLText(w.names[f]))
+	w.line("    kind: %s", factor.Kind)
+	if when := w.found.When[f]; when != nil {
+		w.line("    when: {%s: %s}", humanize.YAMLText(w.names[when.Factor]), w.set(*when))
+	}
+	if factor.Kind == loop.Numeric {
+		edges := []string{edgeText(factor.Levels[0].Low)}
+		for _, l := range factor.Levels {
+			edges = append(edges, edgeText(l.High))
+		}
+		w.line("    edges: [%s]", strings.Join(edges, ", "))
+		if dependence != nil {
+			w.given(f)
+		} else if shares != nil {
+			w.line("    target: [%s]", strings.Join(shareTexts(shares), ", "))
+		}
+		return
+	}
+	texts := shareTexts(shares)
+	if texts == nil || dependence != nil { // list the levels without shares
+		names := make([]string, len(w.levels[f]))
+		for l, name := range w.levels[f] {
+			names[l] = humanize.YAMLText(name)
+		}
+		w.line("    levels: [%s]", strings.Join(names, ", "))
+		if dependence != nil {
+			w.given(f)
+		}
+		return
+	}
+	pairs, width := make([]string, len(texts)), 0
+	for l, name := range w.levels[f] {
+		pairs[l] = humanize.YAMLText(name) + ": " + texts[l]
+		width += len(pairs[l]) + 2
+	}
+	if width <= 110 {
+		w.line("    levels: {%s}", strings.Join(pairs, ", "))
+		return
+	}
+	w.line("    levels:")
+	for _, pair := range pairs {
+		w.line("      %s", pair)
+	}
+}
+
+// given writes a factor's conditional shares for each level of its parent factor.
+func (w *writer) given(f int) {
+	d := w.tree[f]
+	w.line("    given:")
+	w.line("      %s:", humanize.YAMLText(w.names[d.On]))
+	for l, row := range d.Rows {
+		if row == nil {
+			continue
+		}
+		texts := shareTexts(row)
+		text := "[" + strings.Join(texts, ", ") + "]"
+		if w.Rows.Space.Factors[f].Kind != loop.Numeric {
+			for y, name := range w.levels[f] {
+				texts[y] = humanize.YAMLText(name) + ": " + texts[y]
+			}
+			if named := "{" + strings.Join(texts, ", ") + "}"; len(named) <= 110 {
+				text = named
+			}
+		}
+		w.line("        %s: %s", w.level(d.On, l), text)
+	}
+}
+
+// set formats a set of levels as a YAML list.
+func (w *writer) set(s loop.LevelSet) string {
+	names := make([]string, len(s.Levels))
+	for i, l := range s.Levels {
+		names[i] = w.level(s.Factor, l)
+	}
+	return "[" + strings.Join(names, ", ") + "]"
+}
+
+// level formats a level's name. Package spec names a bin by its edges.
+func (w *writer) level(f, l int) string {
+	if w.Rows.Space.Factors[f].Kind == loop.Numeric {
+		bin := w.Rows.Space.Factors[f].Levels[l]
+		return humanize.YAMLText("[" + edgeText(bin.Low) + "," + edgeText(bin.High) + ")")
+	}
+	return humanize.YAMLText(w.levels[f][l])
+}
+
+func (w *writer) constraints() {
+	if len(w.found.Gaps) == 0 {
+		return
+	}
+	w.line("")
+	w.line("# These never occur in the rows, though they would in so many if the factors were")
+	w.line("# independent. Uncomment those that cannot be; the others nobody has looked at.")
+	w.line("#constraints:")
+	for _, g := range w.found.Gaps {
+		a, b := g.Slice[0], g.Slice[1]
+		w.line("#  - forbid: {%s: %s, %s: %s} # in %.0f rows", humanize.YAMLText(w.names[a.Factor]), w.level(a.Factor, a.Level),
+			humanize.YAMLText(w.names[b.Factor]), w.level(b.Factor, b.Level), g.Expected)
+	}
+}
+
+func (w *writer) associations() {
+	var left []loop.Association
+	for _, a := range w.found.Associations {
+		if w.root(a.A) != w.root(a.B) {
+			left = append(left, a)
+		}
+	}
+	if len(left) == 0 {
+		return
+	}
+	w.line("")
+	w.line("# These go together (Cramér's V, 1 is completely). A space draws its factors")
+	w.line("# independently, but for `when`, `given`, `target` and `constraints`: if that makes")
+	w.line("# scenarios that are not realistic, let one depend on the other (--dependence fits")
+	w.line("# that), or forbid what cannot be.")
+	for _, a := range left {
+		w.line("#   %s and %s: %.2f", w.names[a.A], w.names[a.B], a.Strength)
+	}
+}
+
+// root returns the root of f's tree of declared dependences. Factors with the same root are already sampled
+// dependently, so their association needs no comment.
+func (w *writer) root(f int) int {
+	for w.tree[f] != nil {
+		f = w.tree[f].On
+	}
+	return f
+}
+
+func shareTexts(shares []float64) []string {
+	var texts []string
+	for _, s := range shares {
+		texts = append(texts, strconv.FormatFloat(s, 'f', -1, 64))
+	}
+	return texts
+}
+
+// edgeText formats a bin edge as package spec does in bin names.
+func edgeText(v float64) string {
+	if size := math.Abs(v); size != 0 && (size < 1e-6 || size >= 1e15) {
+		return strconv.FormatFloat(v, 'g', -1, 64)
+	}
+	return strconv.FormatFloat(v, 'f', -1, 64)
+}

@@ -1,0 +1,148 @@
+package draft
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/spec"
+)
+
+// Draft is a space inferred from a table of evaluations.
+type Draft struct {
+	Name string
+	// From and Field are the file names as the user gave them; Field may be empty.
+	From, Field string
+	// Rows are the evaluation rows. FieldRows are rows from deployment with the same coding, or nil if there is no such
+	// file.
+	Rows, FieldRows *loop.Rows
+	// Columns has the source column of each factor. Left lists the columns that did not become factors.
+	Columns []string
+	Left    []LeftOut
+	// Warnings are written above the factors.
+	Warnings []string
+	// Dependence allows a factor's shares to be conditional on another factor.
+	Dependence bool
+}
+
+// LeftOut is a column that did not become a factor, with the reason.
+type LeftOut struct{ Column, Reason string }
+
+// maxLevels is the largest number of levels per factor that a user can reasonably review.
+const maxLevels = 500
+
+// Unsuitable returns the reason why a column should not become a factor even though its values can be grouped into
+// levels, or "" if it is suitable. columnType is an SQL type.
+func Unsuitable(columnType string, f *loop.Factor) string {
+	if len(f.Levels) > maxLevels {
+		return fmt.Sprintf("%d levels; group them first", len(f.Levels))
+	}
+	if strings.HasPrefix(columnType, "TIMESTAMP") || columnType == "DATE" {
+		return "when something was recorded is nothing that can be varied"
+	}
+	if loop.Reserved(plainName(f.Name)) {
+		return "every table of outcomes has a column of that name; rename it if it is a condition"
+	}
+	return ""
+}
+
+// validateNames checks a factor name and a level name by validating a minimal space that uses them.
+func validateNames(factor string, level loop.Level) error {
+	level.Target = 1
+	s := loop.Space{Name: "probe", Factors: []loop.Factor{{Name: factor, Kind: loop.Categorical, Levels: []loop.Level{level}}}}
+	return s.Validate()
+}
+
+// NameOf derives a space name from a file name.
+func NameOf(path string) string {
+	base, _, _ := strings.Cut(filepath.Base(path), ".")
+	name := strings.Trim(strings.Map(func(r rune) rune {
+		if r < 0x80 && loop.ValidName("a"+string(r)) {
+			return r
+		}
+		return '-'
+	}, base), "-_")
+	if len(name) > 63 {
+		name = name[:63]
+	}
+	if !loop.ValidName(name) {
+		return "space"
+	}
+	return name
+}
+
+// plainName strips the characters that factor names cannot contain: "SNR (dB)" becomes SNR_dB. [spec.FactorOf] still
+// matches the column to the factor.
+func plainName(column string) string {
+	words := strings.FieldsFunc(spec.Plain(column), func(r rune) bool {
+		return r >= 0x80 || r == '_' || r == '.' || r == '-' || !loop.ValidName("a"+string(r))
+	})
+	return strings.Join(words, "_")
+}
+
+// factorName derives a valid, unique factor name from a column name.
+func factorName(column string, taken map[string]bool) string {
+	name := plainName(column)
+	if name == "" || name[0] >= '0' && name[0] <= '9' {
+		name = strings.TrimSuffix("factor_"+name, "_")
+	}
+	name = name[:min(len(name), 50)]
+	if validateNames(name, loop.Level{Name: "a"}) != nil {
+		name += "_value"
+	}
+	free := name
+	for n := 2; taken[strings.ToLower(free)]; n++ {
+		free = fmt.Sprintf("%s_%d", name, n)
+	}
+	taken[strings.ToLower(free)] = true
+	return free
+}
+
+// levelNames derives valid, unique level names from a column's values.
+func levelNames(f *loop.Factor) []string {
+	names, taken := make([]string, len(f.Levels)), make(map[string]bool)
+	for l, level := range f.Levels {
+		name := strings.TrimSpace(humanize.Printable(strings.ToValidUTF8(level.Name, "?")))
+		if len(name) > 120 {
+			name = strings.ToValidUTF8(name[:120], "")
+		}
+		if name == "" {
+			name = "blank"
+		}
+		if validateNames("a", loop.Level{Name: name}) != nil {
+			name += " value"
+		}
+		free := name
+		for n := 2; taken[free]; n++ {
+			free = fmt.Sprintf("%s %d", name, n)
+		}
+		taken[free] = true
+		names[l] = free
+	}
+	return names
+}
+
+// Document returns the space as YAML, after checking that it parses.
+func (d *Draft) Document() (string, error) {
+	w := &writer{Draft: d, found: d.Rows.Draft(), names: make([]string, len(d.Columns)), levels: make([][]string, len(d.Columns))}
+	taken := make(map[string]bool)
+	for f, column := range d.Columns {
+		w.names[f], w.levels[f] = factorName(column, taken), levelNames(&d.Rows.Space.Factors[f])
+	}
+	w.order, w.tree = w.found.Order, make([]*loop.Dependence, len(d.Columns))
+	if d.Dependence {
+		rows := d.Rows
+		if d.FieldRows != nil {
+			rows = d.FieldRows
+		}
+		w.tree, w.order = rows.Tree(&w.found)
+	}
+	w.write()
+	text := w.String()
+	if _, err := spec.ParseSpace([]byte(text)); err != nil {
+		return "", fmt.Errorf("the drafted space does not parse: %w", err)
+	}
+	return text, nil
+}

@@ -1,0 +1,105 @@
+package draft
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// Review summarises the space that a user's document defines.
+type Review struct {
+	Name        string   `json:"name"`
+	Factors     []Factor `json:"factors"`
+	Constraints int      `json:"constraints"`
+	// Classes is the number of classes of a mixture target; a joint table has one per row.
+	Classes    int        `json:"classes,omitempty"`
+	Scenarios  float64    `json:"scenarios"`
+	Acceptance Acceptance `json:"acceptance"`
+	Warnings   []string   `json:"warnings"`
+	// Drawn holds example scenarios sampled from the space.
+	Drawn []map[string]any `json:"drawn"`
+}
+
+// Acceptance is the share of draws that satisfy the constraints.
+type Acceptance struct {
+	Target  float64 `json:"target"`
+	Uniform float64 `json:"uniform"`
+}
+
+// Factor is a factor with its shares in deployment, after applying the constraints.
+type Factor struct {
+	Name   string     `json:"name"`
+	Kind   loop.Kind  `json:"kind"`
+	Scale  loop.Scale `json:"scale,omitempty"`
+	Pin    string     `json:"pin,omitempty"`
+	Sticky int        `json:"sticky,omitempty"`
+	// Given is the factor on which the shares are conditional, or "the class".
+	Given  string  `json:"given,omitempty"`
+	Levels []Level `json:"levels"`
+	// Absent is the share of scenarios that do not have the factor.
+	Absent float64 `json:"absent,omitempty"`
+}
+
+// Level is a level, or a bin, with its share.
+type Level struct {
+	Name  string  `json:"name"`
+	Share float64 `json:"share"`
+}
+
+// Examine reviews a space from its census. The warnings point out probable mistakes.
+func Examine(s *loop.Space, census *loop.Census) Review {
+	out := Review{Name: s.Name, Constraints: len(s.Constraints), Classes: len(s.Classes), Scenarios: census.Scenarios,
+		Acceptance: Acceptance{Target: census.Target, Uniform: census.Uniform}, Warnings: []string{}, Drawn: []map[string]any{}}
+	for f := range s.Factors {
+		factor := Factor{Name: s.Factors[f].Name, Kind: s.Factors[f].Kind, Scale: s.Factors[f].Scale, Sticky: s.Factors[f].Sticky}
+		if pin := s.Factors[f].Pin; pin != nil {
+			factor.Pin = s.Factors[f].Levels[*pin].Name
+		}
+		if given := s.Factors[f].Given; given != nil {
+			if factor.Given = "the class"; given.Factor != loop.Hidden {
+				factor.Given = s.Factors[given.Factor].Name
+			}
+		}
+		present, never := 0.0, []string{}
+		for l, share := range census.Levels[f] {
+			name := s.Factors[f].Levels[l].Name
+			share = math.Round(share*1e8) / 1e8 // shares are stored as multiples of 2^-32
+			factor.Levels = append(factor.Levels, Level{Name: name, Share: share})
+			present += share
+			if share == 0 && s.Factors[f].Pin == nil {
+				never = append(never, name)
+			}
+		}
+		if s.Factors[f].When != nil {
+			factor.Absent = max(0, 1-present)
+		}
+		if len(never) > 0 {
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s is never %s in deployment: give it a share if it should be explored, or remove it",
+				factor.Name, orList(never)))
+		}
+		out.Factors = append(out.Factors, factor)
+	}
+	for _, i := range census.Idle {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("constraints[%d] excludes no scenario that occurs in deployment", i))
+	}
+	if census.Target < .1 {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("the constraints leave %s of the draws: make what is forbidden rarer in the shares, or the factor conditional (when)",
+			humanize.Percent(census.Target)))
+	}
+	return out
+}
+
+// orList joins words as "a, b or c", abbreviating lists of more than five.
+func orList(words []string) string {
+	if len(words) > 5 {
+		words = append(slices.Clone(words[:4]), fmt.Sprintf("%d others", len(words)-4))
+	}
+	if len(words) == 1 {
+		return words[0]
+	}
+	return strings.Join(words[:len(words)-1], ", ") + " or " + words[len(words)-1]
+}

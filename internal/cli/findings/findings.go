@@ -1,0 +1,218 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// Table is a coded table of evaluations.
+type Table struct {
+	// Rows are the rows whose error is known.
+	Rows *loop.Rows
+	// All has every row, with error 1 where the real error is missing or not finite. It is nil if there is no such row.
+	All *loop.Rows
+	// Asked reports whether the user named a column as a factor. Such a column is never excluded.
+	Asked func(column string) bool
+	// Describe formats a slice as text, and Condition as SQL. The space may lack some of the table's factors.
+	Describe, Condition func(*loop.Space, loop.Slice) string
+}
+
+// Kind is the type of a finding.
+type Kind string
+
+// The kinds of findings.
+const (
+	// Failing is a slice with a higher failure rate or loss than the other rows.
+	Failing Kind = "failing"
+	// Leakage is a failing slice of columns that explain nearly all errors.
+	Leakage Kind = "possible_leakage"
+	// Unknown is a slice whose error is unknown or not finite more often than elsewhere.
+	Unknown Kind = "unknown_error"
+	// Regression is a slice in which the model is worse than the baseline.
+	Regression Kind = "regression"
+)
+
+// Finding is a slice to report.
+type Finding struct {
+	loop.Finding
+	Kind Kind
+	// Space is the space that Slice refers to. Name describes the slice, and SQL selects its rows.
+	Space     *loop.Space
+	Name, SQL string
+	// Paired is set for a regression.
+	Paired *loop.Paired
+}
+
+// Answer holds all findings for a table.
+type Answer struct {
+	// Findings are likely to replicate on new rows. Uncertain findings also pass the test, but may not replicate.
+	Findings, Uncertain []Finding
+	// Searched has the rows restricted to the searchable factors, and Survey is the result of searching them.
+	Searched *loop.Rows
+	Survey   loop.Survey
+	// Left lists the factors that were neither searched nor reported.
+	Left []LeftOut
+	// Comparison is set by [Compare].
+	Comparison *loop.Comparison
+}
+
+// LeftOut is a factor that was not searched, with the reason. Redundant means that it duplicates a searched factor.
+type LeftOut struct {
+	Column, Reason string
+	Redundant      bool
+}
+
+// Screen excludes the factors that are unfit for searching. It returns an Answer without findings, and the possible
+// leaks that the search must report.
+func (t *Table) Screen() (Answer, []loop.Leak) {
+	unfit, leaks := t.Rows.Screen()
+	for f := range unfit {
+		if t.Asked(t.Rows.Space.Factors[f].Name) {
+			delete(unfit, f)
+		}
+	}
+	leaks = slices.DeleteFunc(leaks, func(l loop.Leak) bool {
+		return !slices.ContainsFunc(l.Factors, func(f int) bool { return unfit[f] != "" })
+	})
+	a := Answer{Searched: t.Rows.Without(unfit)}
+	a.Searched.Each = t.Rows.Each
+	for f := range t.Rows.Codes {
+		if reason := unfit[f]; reason != "" {
+			a.Left = append(a.Left, LeftOut{t.Rows.Space.Factors[f].Name, reason, strings.HasPrefix(reason, "it says the same") && !strings.Contains(reason, "the error")})
+		}
+	}
+	return a, leaks
+}
+
+// Search finds the failing slices of a table.
+func Search(t *Table, search loop.Search) (Answer, error) {
+	a, leaks := t.Screen()
+	outside, err := a.reportLeaks(t, leaks, search)
+	if err != nil {
+		return a, err
+	}
+	leaked := slices.Clone(a.Findings)
+	if a.Survey, err = a.add(t, a.Searched, search, Failing, nil); err != nil {
+		return a, err
+	}
+	// If the leak is the true cause, its failures hide the smaller slices of the other rows.
+	if len(leaked) > 0 {
+		conditions := make([]string, len(leaked))
+		for i := range leaked {
+			conditions[i] = leaked[i].SQL
+		}
+		_, err := a.add(t, a.Searched.Where(outside), search, Failing, func(f *Finding) {
+			f.Sentence += " Rows of the findings with a warning are not counted."
+			f.SQL += " AND (" + strings.Join(conditions, " OR ") + ") IS NOT TRUE"
+		})
+		if err != nil {
+			return a, err
+		}
+	}
+	if err := a.reportUnknown(t, search); err != nil {
+		return a, err
+	}
+	a.Findings = a.Findings[:min(len(a.Findings), search.Slices)]
+	a.Uncertain = a.Uncertain[:min(len(a.Uncertain), search.Slices-len(a.Findings))]
+	return a, nil
+}
+
+// add runs slice discovery on rows and appends the slices that are not yet listed. edit, if not nil, adjusts each
+// first.
+func (a *Answer) add(t *Table, rows *loop.Rows, search loop.Search, kind Kind, edit func(*Finding)) (loop.Survey, error) {
+	rows.Listed = len(a.Findings)
+	survey, err := rows.Survey(search)
+	for i, found := range slices.Concat(survey.Findings, survey.Uncertain) {
+		f := t.finding(rows.Space, found, kind)
+		f.Sentence = f.Name + strings.TrimPrefix(f.Sentence, rows.Space.Describe(f.Slice))
+		if slices.ContainsFunc(slices.Concat(a.Findings, a.Uncertain), func(g Finding) bool { return g.Name == f.Name && (g.Kind == Unknown) == (kind == Unknown) }) {
+			continue
+		}
+		if edit != nil {
+			edit(&f)
+		}
+		if i < len(survey.Findings) {
+			a.Findings = append(a.Findings, f)
+		} else {
+			a.Uncertain = append(a.Uncertain, f)
+		}
+	}
+	return survey, err
+}
+
+func (t *Table) finding(space *loop.Space, f loop.Finding, kind Kind) Finding {
+	return Finding{Finding: f, Kind: kind, Space: space, Name: t.Describe(space, f.Slice), SQL: t.Condition(space, f.Slice)}
+}
+
+// maxSlicesPerLeak limits the slices reported for one leak.
+const maxSlicesPerLeak = 3
+
+// reportLeaks adds the failing slices of each leak, and returns a mask of the rows outside all of them.
+func (a *Answer) reportLeaks(t *Table, leaks []loop.Leak, search loop.Search) (outside []bool, err error) {
+	if len(leaks) > 0 {
+		outside = slices.Repeat([]bool{true}, len(t.Rows.Error))
+	}
+	for _, leak := range leaks {
+		others := make(map[int]string)
+		for f := range t.Rows.Codes {
+			if !slices.Contains(leak.Factors, f) {
+				others[f] = ""
+			}
+		}
+		rows, names := t.Rows.Without(others), Names(t.Rows.Space, leak)
+		search.Order, search.Slices = len(leak.Factors), maxSlicesPerLeak
+		if search.Runs > 1 {
+			search.Runs = max(search.Runs, 8)
+		}
+		warning := " " + Warning(names, leak)
+		_, err := a.add(t, rows, search, Leakage, func(f *Finding) {
+			f.Sentence += warning
+			a.Left = slices.DeleteFunc(a.Left, func(l LeftOut) bool { return slices.Contains(names, l.Column) })
+			for i := range outside {
+				outside[i] = outside[i] && slices.ContainsFunc(f.Slice, func(p loop.Predicate) bool { return !p.Holds(rows.Codes[p.Factor][i]) })
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return outside, nil
+}
+
+// Names returns the names of a leak's factors.
+func Names(space *loop.Space, leak loop.Leak) []string {
+	names := make([]string, len(leak.Factors))
+	for i, f := range leak.Factors {
+		names[i] = space.Factors[f].Name
+	}
+	return names
+}
+
+// Warning returns the warning that a leak may be a by-product of the outcome.
+func Warning(names []string, leak loop.Leak) string {
+	who := names[0] + " alone explains"
+	if len(names) > 1 {
+		who = strings.Join(names, " and ") + " together explain"
+	}
+	return fmt.Sprintf("Warning: %s %s of the errors. That is either their cause or a by-product of the outcome (target leakage), which --ignore leaves out.", who, humanize.Percent(leak.Explained))
+}
+
+// reportUnknown adds the slices in which errors are missing or not finite, such as a NaN loss.
+func (a *Answer) reportUnknown(t *Table, search loop.Search) error {
+	if t.All == nil || len(t.All.Codes) == 0 {
+		return nil
+	}
+	what := " has no outcome in "
+	if a.Survey.Loss {
+		what = " has no finite loss in "
+	}
+	t.All.Each = t.Rows.Each
+	_, err := a.add(t, t.All, search, Unknown, func(f *Finding) {
+		f.Sentence = f.Name + strings.Replace(strings.TrimPrefix(f.Sentence, f.Name), " fails in ", what, 1)
+	})
+	return err
+}

@@ -1,0 +1,97 @@
+package folder
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"hone/internal/annotation"
+	"hone/loop"
+)
+
+// ReadYOLO reads the class names of the YOLO dataset in dir, and returns the file that they came from: a YAML file with
+// the key names, classes.txt or obj.names. It searches dir, dir/labels and, because dir may be a single split, up to
+// two parent folders. It returns nil if there is no such file.
+func ReadYOLO(dir string) (y *annotation.YOLOLabel, file string, err error) {
+	for _, place := range []string{".", "labels", "..", "../.."} {
+		entries, _ := os.ReadDir(filepath.Join(dir, place)) // skip folders that cannot be listed
+		for _, entry := range entries {
+			name := strings.ToLower(entry.Name())
+			isYAML, isList := Type(name) == "yaml" || Type(name) == "yml", name == "classes.txt" || Type(name) == "names"
+			if strings.HasPrefix(place, "..") {
+				isYAML = name == "data.yaml" || name == "dataset.yaml"
+			}
+			if info, err := entry.Info(); !isYAML && !isList || err != nil || info.Size() > 4<<20 || info.IsDir() {
+				continue
+			}
+			file = filepath.Join(dir, place, entry.Name())
+			text, err := os.ReadFile(file)
+			if err != nil {
+				return nil, "", err
+			}
+			if text = bytes.TrimPrefix(text, []byte("\ufeff")); isList {
+				return &annotation.YOLOLabel{Names: byNumber(strings.Split(strings.TrimSpace(string(text)), "\n"))}, file, nil
+			}
+			if y, err := yoloData(file, text); y != nil || err != nil {
+				return y, file, err
+			}
+		}
+	}
+	return nil, "", nil
+}
+
+func byNumber[T any](names []T) map[string]string {
+	numbered := make(map[string]string, len(names))
+	for i, name := range names {
+		numbered[strconv.Itoa(i)] = strings.TrimSpace(fmt.Sprint(name))
+	}
+	return numbered
+}
+
+// yoloData reads a data.yaml; it returns nil for other YAML.
+func yoloData(file string, text []byte) (*annotation.YOLOLabel, error) {
+	if !bytes.HasPrefix(text, []byte("names:")) && !bytes.Contains(text, []byte("\nnames:")) {
+		return nil, nil
+	}
+	var data struct {
+		Names     any              `yaml:"names"`
+		Shape     []int            `yaml:"kpt_shape"`
+		Flip      []int            `yaml:"flip_idx"`
+		Keypoints map[int][]string `yaml:"kpt_names"`
+	}
+	if err := yaml.Unmarshal(text, &data); err != nil {
+		problem, _, _ := strings.Cut(err.Error(), "\n")
+		return nil, &loop.Error{Field: file, Problem: "its class names cannot be read: " + problem}
+	}
+	y := &annotation.YOLOLabel{Names: map[string]string{}, Flip: data.Flip, Keypoints: map[string][]string{}}
+	copy(y.Shape[:], data.Shape)
+	for number, names := range data.Keypoints {
+		y.Keypoints[strconv.Itoa(number)] = names
+	}
+	switch names := data.Names.(type) {
+	case []any:
+		y.Names = byNumber(names)
+	case map[string]any:
+		for number, name := range names {
+			y.Names[number] = fmt.Sprint(name)
+		}
+	}
+	return y, nil
+}
+
+// YOLOClasses returns the classes in numeric order, and their numbers.
+func YOLOClasses(y *annotation.YOLOLabel) (classes []loop.ObjectClass, numbers []string) {
+	numbers = slices.SortedFunc(maps.Keys(y.Names), func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })
+	for _, number := range numbers {
+		classes = append(classes, y.Class(number))
+	}
+	return classes, numbers
+}

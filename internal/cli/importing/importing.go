@@ -1,0 +1,329 @@
+package importing
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/spec"
+)
+
+// Result summarises a completed import.
+type Result struct {
+	api.Imported
+	Bytes   int64    `json:"bytes"`
+	Factors []Factor `json:"factors"`
+	// LeftOut counts the files that belong to no example; LeftFiles lists the first few.
+	LeftOut   int      `json:"left_out,omitempty"`
+	LeftFiles []string `json:"left_out_files,omitempty"`
+	// Shared counts the examples whose content is also in the other split, by dataset. The caller fills it in.
+	Shared []api.Source `json:"shared,omitempty"`
+	// Notes are messages for the user about class numbering.
+	Notes []string `json:"notes,omitempty"`
+}
+
+// Factor counts the examples for which a factor's value is known.
+type Factor struct {
+	Name  string  `json:"name"`
+	Known int64   `json:"known"`
+	Rate  float64 `json:"known_rate"`
+	// Unlisted counts the occurrences of values that match no level and are therefore treated as unknown.
+	Unlisted map[string]int64 `json:"unlisted,omitempty"`
+}
+
+// Progress holds the callbacks through which an import reports progress.
+type Progress struct {
+	// Read is called after each sample is read. Packing is called when all samples are uploaded and the server starts
+	// to hash and pack them. Again is called before a retry, when the server turns out to lack some of them.
+	Read    func(samples, of int64)
+	Packing func(samples int64)
+	Again   func(why error)
+}
+
+// Import creates a dataset from a source. It makes two passes, so that all examples are validated before anything is
+// uploaded.
+type Import struct {
+	// Space is the latest version of the space whose factors the examples use.
+	Space *loop.Space
+
+	client  *api.Client
+	name    string
+	domain  loop.Domain
+	request api.Import
+	source  *Source
+
+	latest      int64 // samples in the dataset's latest version; 0 if there is none
+	samples     int64
+	bytes       int64 // total size of the files
+	factors     []Factor
+	errs        []error
+	omittedErrs int // errors beyond maxErrors, which are only counted
+
+	// The unit being assembled.
+	first  uint64
+	bundle []byte
+	rows   bytes.Buffer
+	count  int
+}
+
+// Limits on the size of a unit and on the length of reported lists.
+const (
+	unitBytes   = 64 << 20
+	maxErrors   = 20
+	maxUnlisted = 100
+	maxLeft     = 10
+)
+
+// Begin fetches the space and checks that the dataset name is available, so that a conflict is found before a large
+// folder is read. request must be complete except for its units.
+func Begin(ctx context.Context, client *api.Client, name string, request api.Import) (*Import, error) {
+	i := &Import{client: client, name: name, request: request}
+	var ok bool
+	if i.domain, ok = loop.ParseDomain(request.Split); !ok {
+		return nil, fmt.Errorf("there is no split %q", request.Split)
+	}
+	written, err := client.ShowSpace(ctx, request.Space, 0)
+	if err != nil {
+		return nil, err
+	}
+	space, err := spec.ParseSpace([]byte(written.Document))
+	if err != nil {
+		return nil, err
+	}
+	i.Space = &space
+	d, err := client.Dataset(ctx, name, 0)
+	if err == nil && d.Origin == "" {
+		return nil, loop.Conflict("--name", "dataset %q belongs to campaign %q; choose another name", name, d.Campaign)
+	}
+	if err != nil && !errors.Is(err, loop.ErrNotFound) {
+		return nil, err
+	}
+	i.latest = d.Samples
+	return i, nil
+}
+
+// maxTries limits the upload attempts. Retries are needed because a new leader does not have the data staged with the
+// previous one.
+const maxTries = 5
+
+// Run imports the examples of a source. It is idempotent and skips data that the server already has, so an interrupted
+// import is resumed by running it again.
+func (i *Import) Run(ctx context.Context, source *Source, p Progress) (*Result, error) {
+	i.source = source
+	if err := i.validate(ctx); err != nil {
+		return nil, err
+	}
+	// The latest version may contain exactly these samples, so first try without uploading.
+	uploaded := i.latest == i.samples
+	for tries := 1; ; tries++ {
+		if err := i.send(ctx, uploaded, p.Read); err != nil {
+			return nil, err
+		}
+		if !uploaded {
+			p.Packing(i.samples)
+		}
+		answer, err := i.client.ImportDataset(ctx, i.name, i.request)
+		if err == nil {
+			return &Result{Imported: answer, Bytes: i.bytes, Factors: i.factors, LeftOut: len(source.LeftOut), LeftFiles: source.LeftOut[:min(len(source.LeftOut), maxLeft)],
+				Notes: i.registerClasses(ctx)}, nil
+		}
+		if !isMissingUnits(err) || tries == maxTries {
+			return nil, err
+		}
+		if !uploaded {
+			p.Again(err)
+		}
+		uploaded = false
+	}
+}
+
+// isMissingUnits reports whether the server rejected an import because it lacks some of the units.
+func isMissingUnits(err error) bool {
+	p, ok := errors.AsType[*api.Problem](err)
+	return ok && errors.Is(p, loop.ErrConflict) && len(p.Errors) > 0 && p.Errors[0].Location == "units"
+}
+
+func (i *Import) addError(err error) {
+	if len(i.errs) == maxErrors {
+		i.omittedErrs++
+		return
+	}
+	i.errs = append(i.errs, err)
+}
+
+// validate checks every example without reading its members' contents, and counts samples, bytes and factor values.
+func (i *Import) validate(ctx context.Context) error {
+	i.factors = make([]Factor, len(i.Space.Factors))
+	for f := range i.factors {
+		i.factors[f] = Factor{Name: i.Space.Factors[f].Name, Unlisted: map[string]int64{}}
+	}
+	seen := map[string]bool{}
+	for x, err := range i.source.examples() {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil {
+			if refusal, ok := errors.AsType[*loop.Error](err); ok {
+				i.addError(refusal)
+				continue
+			}
+			return err
+		}
+		if !api.ValidExample(x.id) {
+			i.addError(&loop.Error{Field: x.where, Problem: fmt.Sprintf("%q is not a valid example ID: use 1 to 1024 bytes of UTF-8 without control characters", x.id)})
+		}
+		if seen[x.id] {
+			i.addError(&loop.Error{Field: x.where, Problem: fmt.Sprintf("there is another example %q", x.id), Remedy: "specify a column of unique IDs with --id"})
+		}
+		seen[x.id] = true
+		size := int64(0)
+		var members []loop.Member
+		for _, f := range x.files {
+			n, err := i.source.size(f.Path)
+			if err != nil {
+				i.addError(&loop.Error{Field: x.where, Problem: err.Error()})
+				continue
+			}
+			size += n
+			members = append(members, loop.Member{Ext: f.Ext})
+		}
+		if len(members) > 0 {
+			if _, err := loop.SampleDigest(members); err != nil { // validates the member names
+				i.addError(&loop.Error{Field: x.where, Problem: err.Error()})
+			}
+		}
+		if size > loop.MaxSampleBytes {
+			i.addError(&loop.Error{Field: x.where, Problem: fmt.Sprintf("the example has %s; at most %s are allowed", humanize.Size(size), humanize.Size(loop.MaxSampleBytes))})
+		}
+		if _, refusals := api.ReadScenario(i.Space, i.scenario(x, true)); len(refusals) > 0 {
+			i.addError(&loop.Error{Field: x.where + ", column " + refusals[0].Field, Problem: refusals[0].Problem, Remedy: refusals[0].Remedy})
+		}
+		i.samples++
+		i.bytes += size
+	}
+	if len(i.errs) > 0 {
+		if i.omittedErrs > 0 {
+			i.errs = append(i.errs, fmt.Errorf("and %s more", humanize.Thousands(int64(i.omittedErrs))))
+		}
+		return fmt.Errorf("nothing was imported:\n%w", errors.Join(i.errs...))
+	}
+	if i.samples == 0 {
+		return &loop.Error{Field: i.source.name, Problem: "it contains no examples"}
+	}
+	for f := range i.factors {
+		i.factors[f].Rate = float64(i.factors[f].Known) / float64(i.samples)
+	}
+	return nil
+}
+
+// scenario returns the example's factor values that the space accepts. If tally is set, it also updates the per-factor
+// counts.
+func (i *Import) scenario(x *labelledExample, tally bool) map[string]any {
+	scenario := make(map[string]any, len(i.Space.Factors))
+	for f := range i.Space.Factors {
+		factor := &i.Space.Factors[f]
+		value := x.factor(factor)
+		if value == nil {
+			continue
+		}
+		code, _, ok := api.ReadLevel(factor, value)
+		if text, is := value.(string); is && !ok && factor.Kind != loop.Numeric {
+			if level, same := spec.LevelOf(text, spec.LevelNames(factor)); same {
+				value = level
+				code, _, ok = api.ReadLevel(factor, value)
+			}
+		}
+		if x, err := strconv.ParseFloat(fmt.Sprint(value), 64); !ok && err == nil && factor.Beyond(x) != "" {
+			scenario[factor.Name], value = x, factor.Beyond(x)+" (kept without a bin)"
+		}
+		switch t := &i.factors[f]; {
+		case ok && code != loop.Unknown:
+			scenario[factor.Name] = value
+			if tally {
+				t.Known++
+			}
+		case !ok && tally:
+			if text := fmt.Sprint(value); len(t.Unlisted) < maxUnlisted || t.Unlisted[text] > 0 {
+				t.Unlisted[text]++
+			}
+		}
+	}
+	return scenario
+}
+
+// send stages all examples, unit by unit. If uploaded is set, it only computes the list of units.
+func (i *Import) send(ctx context.Context, uploaded bool, read func(samples, of int64)) error {
+	i.first, i.count, i.request.Units = 0, 0, nil
+	read(0, i.samples)
+	for x, err := range i.source.examples() {
+		if err == nil {
+			err = i.add(x)
+		}
+		if err == nil && (i.count == loop.MaxUnit || len(i.bundle) >= unitBytes) {
+			err = i.flush(ctx, uploaded)
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil {
+			return err
+		}
+		read(int64(i.first)+int64(i.count), i.samples)
+	}
+	return i.flush(ctx, uploaded)
+}
+
+// add appends an example to the current unit.
+func (i *Import) add(x *labelledExample) error {
+	members, err := i.source.members(x)
+	if err != nil {
+		return fmt.Errorf("%s: %w", x.where, err)
+	}
+	name := loop.Name{Domain: i.domain, Round: 1, Index: i.first + uint64(i.count)}
+	before := len(i.bundle)
+	var digest loop.Digest
+	if i.bundle, digest, err = loop.AppendSample(i.bundle, name.Key(), members); err != nil {
+		return fmt.Errorf("%s: %w", x.where, err)
+	}
+	i.count++
+	return json.NewEncoder(&i.rows).Encode(api.ImportRow{Example: x.id, Scenario: i.scenario(x, false), Digest: digest, Bytes: int64(len(i.bundle) - before)})
+}
+
+// flush completes the current unit, if it is not empty, and stages it unless uploaded is set.
+func (i *Import) flush(ctx context.Context, uploaded bool) error {
+	if i.count == 0 {
+		return nil
+	}
+	unit := api.ImportedUnit(i.name, i.domain, i.first, i.count)
+	if !uploaded {
+		if err := i.stage(ctx, unit, loop.Bundle, i.bundle); err != nil {
+			return err
+		}
+		if err := i.stage(ctx, unit, api.ImportRows, i.rows.Bytes()); err != nil {
+			return err
+		}
+	}
+	i.request.Units = append(i.request.Units, api.ImportUnit{Samples: i.count, Rows: sha256.Sum256(i.rows.Bytes())})
+	i.first, i.count, i.bundle = i.first+uint64(i.count), 0, i.bundle[:0]
+	i.rows.Reset()
+	return nil
+}
+
+// stage uploads one file of a unit, unless an earlier attempt already staged the same content.
+func (i *Import) stage(ctx context.Context, unit loop.Unit, name string, content []byte) error {
+	staged, err := i.client.Staged(ctx, api.ImportWorker, unit, name)
+	if err == nil && staged.Digest == sha256.Sum256(content) {
+		return nil
+	}
+	if err != nil && !errors.Is(err, loop.ErrNotFound) {
+		return err
+	}
+	return i.client.Stage(ctx, api.ImportWorker, unit, name, bytes.NewReader(content))
+}

@@ -1,0 +1,124 @@
+package request
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/spec"
+)
+
+// Request is a single-round campaign that generates the requested samples without a feedback loop.
+type Request struct {
+	Space    *loop.Space
+	Campaign loop.Campaign
+	// Document is the campaign document to submit; see [Request.Is].
+	Document []byte
+}
+
+// Options are a request's settings other than the scenarios. Only Generator is required; the server has defaults for
+// the rest.
+type Options struct {
+	// Name is the campaign's name. If empty, it is derived from the request's content, so that repeating a request
+	// finds the same campaign.
+	Name      string
+	Generator string
+	// Settings are the generator's settings.
+	Settings loop.Settings
+	Seed     *uint64
+	Gates    []string
+	QuotaBy  string
+	UnitSize int
+	// Priority and Deadline are as in a campaign document. They do not affect the derived name.
+	Priority, Deadline string
+}
+
+// document is a campaign's document, in JSON.
+type document struct {
+	Name      string        `json:"name"`
+	Space     string        `json:"space"`
+	Generator string        `json:"generator"`
+	Settings  loop.Settings `json:"settings,omitempty"`
+	Seed      *uint64       `json:"seed,omitempty"`
+	Make      []wanted      `json:"make"`
+	Gates     []string      `json:"gates,omitempty"`
+	QuotaBy   string        `json:"quota_by,omitempty"`
+	UnitSize  int           `json:"unit_size,omitempty"`
+	Priority  string        `json:"priority,omitempty"`
+	Deadline  string        `json:"deadline,omitempty"`
+}
+
+type wanted struct {
+	Where map[string]string `json:"where,omitempty"`
+	Count uint64            `json:"count"`
+}
+
+// New builds a request for the given number of samples in each slice. It returns a *loop.Error for anything that the
+// server would reject.
+func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error) {
+	d := document{Name: o.Name, Space: space.Name, Generator: o.Generator, Settings: o.Settings, Seed: o.Seed, Gates: o.Gates, QuotaBy: o.QuotaBy, UnitSize: o.UnitSize}
+	for _, s := range samples {
+		d.Make = append(d.Make, wanted{space.Names(s.Slice), s.Count})
+	}
+	var err error
+	if d.Name == "" {
+		if d.Name, err = nameOf(&d, space); err != nil {
+			return nil, err
+		}
+	}
+	d.Priority, d.Deadline = o.Priority, o.Deadline
+	r := &Request{Space: space}
+	if r.Document, err = json.Marshal(&d); err != nil {
+		return nil, err
+	}
+	r.Campaign, err = spec.ParseCampaign(r.Document, func(string) (*loop.Space, error) { return space, nil })
+	// The document is generated, so omit its line and column from the error.
+	if refusal, ok := errors.AsType[*loop.Error](err); ok {
+		return nil, refusal
+	}
+	return r, err
+}
+
+// Is reports whether a campaign document equals the request's, ignoring priority and deadline.
+func (r *Request) Is(text string) bool {
+	var mine, other map[string]json.RawMessage
+	if json.Unmarshal(r.Document, &mine) != nil || json.Unmarshal([]byte(text), &other) != nil {
+		return false
+	}
+	for _, terms := range []string{"priority", "deadline"} {
+		delete(mine, terms)
+		delete(other, terms)
+	}
+	return maps.EqualFunc(mine, other, func(a, b json.RawMessage) bool { return string(a) == string(b) })
+}
+
+// nameOf derives a campaign name from a hash of the document and the space's version.
+func nameOf(d *document, space *loop.Space) (string, error) {
+	content, err := json.Marshal(d)
+	if err != nil {
+		return "", err
+	}
+	sum := sha256.Sum256(fmt.Appendf(content, "%d", space.Version))
+	return fmt.Sprintf("make-%.40s-%s", space.Name, hex.EncodeToString(sum[:5])), nil
+}
+
+// Describe summarises the request for the user.
+func (r *Request) Describe() string {
+	what := r.Space.Describe(r.Campaign.Make[0].Slice)
+	if n := len(r.Campaign.Make); n > 1 {
+		what = humanize.Thousands(n) + " scenarios"
+	}
+	generator := r.Campaign.PinnedGenerator()
+	if len(r.Campaign.Settings) > 0 {
+		generator += " with " + r.Campaign.Settings.String()
+	}
+	return fmt.Sprintf("%s samples of %s, from space %s, by generator %s, gates: %s", humanize.Thousands(r.Campaign.Samples), what,
+		r.Space.Name, generator, cmp.Or(strings.Join(r.Campaign.Gates, ", "), "none"))
+}

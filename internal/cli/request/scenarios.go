@@ -1,0 +1,123 @@
+package request
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/spec"
+)
+
+// columnar matches the start of column-oriented JSON, as pandas writes it.
+var columnar = regexp.MustCompile(`^\{\s*"([^"]*)"\s*:\s*[\[{]`)
+
+// IsList reports whether a file is a YAML, JSON or NDJSON list rather than a table.
+func IsList(path string, start []byte) bool {
+	switch strings.ToLower(filepath.Ext(path)) {
+	case ".yaml", ".yml":
+		return true
+	case ".csv", ".tsv", ".tab":
+		return false
+	}
+	text := bytes.TrimSpace(bytes.TrimPrefix(start, []byte("\xEF\xBB\xBF")))
+	if len(text) == 0 {
+		return true // the list parser reports that it is empty
+	}
+	if by := columnar.FindSubmatch(text); by != nil && string(by[1]) != "where" {
+		return false
+	}
+	return strings.ContainsRune("-[{#%", rune(text[0]))
+}
+
+// ScenarioTable is a user's table of partial scenarios. Each row has levels for some factors, and a count.
+type ScenarioTable struct {
+	// Name is the user's name for the table.
+	Name string
+	// Rows holds the rows as NDJSON. Columns maps their fields to the table's columns.
+	Rows    []byte
+	Columns map[string]string
+	// Place returns the location of a 1-based row in the user's table, such as "line 7".
+	Place func(row int64) string
+}
+
+// Scenarios returns the samples that the table requests, and a note if the user may have forgotten a count. Empty rows
+// are skipped.
+func (t *ScenarioTable) Scenarios(space *loop.Space) (samples []loop.Request, note string, err error) {
+	list, rows, uncounted, err := wantedRows(t.Rows)
+	if err != nil {
+		return nil, "", err
+	}
+	if len(rows) == 0 {
+		return nil, "", &loop.Error{Field: t.Name, Problem: "it asks for nothing: all rows are empty"}
+	}
+	if t.Columns[count] != "" && len(uncounted) > 0 {
+		note = fmt.Sprintf("%s has no count in %s, which asks for 1 sample (rows without a count: %d).", humanize.Printable(t.Name), t.Place(int64(uncounted[0])), len(uncounted))
+	}
+	samples, err = spec.ParseScenarios(list, space)
+	if many, ok := errors.AsType[spec.Errors](err); ok {
+		err = t.locate(many, rows)
+	}
+	return samples, note, err
+}
+
+// count is the field that holds the number of requested samples.
+const count = "count"
+
+// wantedRows returns the non-empty rows as NDJSON, their row numbers in the table, and the numbers of the rows without
+// a count.
+func wantedRows(text []byte) (list []byte, rows, uncounted []int, err error) {
+	row := 0
+	for line := range bytes.Lines(text) {
+		row++
+		var r map[string]any
+		decoder := json.NewDecoder(bytes.NewReader(line))
+		decoder.UseNumber()
+		if err := decoder.Decode(&r); err != nil {
+			return nil, nil, nil, fmt.Errorf("row %d: %w", row, err)
+		}
+		for name, value := range r {
+			if value == nil {
+				delete(r, name)
+			}
+		}
+		if len(r) == 0 {
+			continue
+		}
+		said, err := json.Marshal(r)
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		list, rows = append(append(list, said...), '\n'), append(rows, row)
+		if r[count] == nil {
+			uncounted = append(uncounted, row)
+		}
+	}
+	return list, rows, uncounted, nil
+}
+
+// locate rewrites the locations of validation errors in terms of the user's table.
+func (t *ScenarioTable) locate(mistakes spec.Errors, rows []int) error {
+	var all []error
+	for _, m := range mistakes {
+		refusal := *m.Refusal
+		_, member, _ := strings.Cut(refusal.Field, "].")
+		refusal.Field = t.Name
+		if m.Line <= len(rows) {
+			refusal.Field += ", " + t.Place(int64(rows[m.Line-1]))
+		}
+		if column := t.Columns[member]; column != "" {
+			refusal.Field += ", column " + column
+		}
+		if member == count && refusal.Remedy == "" {
+			refusal.Remedy = "write it in digits alone, such as 1200"
+		}
+		all = append(all, &refusal)
+	}
+	return errors.Join(all...)
+}

@@ -1,0 +1,126 @@
+package export
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// cardFile is the dataset card, which dataset hubs display and from which Hugging Face `datasets` reads the column
+// types. It is written next to the shards, except for table formats, whose readers would mistake it for a shard.
+const cardFile = "README.md"
+
+func (e *Export) cardPath() string {
+	if e.target.format.table {
+		return e.target.aboutPath(cardFile)
+	}
+	return filepath.Join(e.target.dir, cardFile)
+}
+
+func (e *Export) writeCard(d *Description) error {
+	shards := "*." + e.target.format.ext
+	if e.target.format.table {
+		shards = "../" + filepath.Base(strings.TrimSuffix(e.target.about, aboutSuffix)) + "/" + shards
+	}
+	var card strings.Builder
+	fmt.Fprintf(&card, "---\npretty_name: %s\n", quoted(d.Dataset))
+	if d.Lineage.Origin != "real" {
+		card.WriteString("tags:\n- synthetic\n")
+	}
+	if e.target.format.finish == nil {
+		split := "train"
+		if d.Split == loop.Evaluation.String() {
+			split = "test"
+		}
+		fmt.Fprintf(&card, "configs:\n- config_name: default\n  data_files:\n  - split: %s\n    path: %s\n", split, quoted(shards))
+		if columns := e.columns(); len(columns) > 0 {
+			card.WriteString("dataset_info:\n  features:\n")
+			writeFeatures(&card, columns, "  ")
+		}
+	}
+	fmt.Fprintf(&card, "---\n\n# %s\n\n%s\n\n", d.Dataset, d.sentence())
+	card.WriteString("| factor | levels |\n| --- | --- |\n")
+	for _, f := range d.Factors {
+		fmt.Fprintf(&card, "| %s | %s |\n", cell(f.Name), cell(strings.Join(d.Levels[f.Name], ", ")))
+	}
+	if len(d.Lineage.Made) > 0 {
+		card.WriteString("\n| samples | generator | settings | gates |\n| --- | --- | --- | --- |\n")
+	}
+	for _, m := range d.Lineage.Made {
+		fmt.Fprintf(&card, "| %s | %s | %s | %s |\n", humanize.Thousands(m.Samples), cell(m.Generator), cell(m.Settings), cell(m.Gates))
+	}
+	card.WriteString("\n`importance_weight` is how much a sample counts for deployment: use it to estimate deployment. As a weight of the training loss it undoes what the campaign boosted.\n")
+	if d.Advisory != "" {
+		fmt.Fprintf(&card, "\n%s\n", cell(d.Advisory))
+	}
+	return writeAtomic(e.cardPath(), []byte(card.String()))
+}
+
+// sentence summarises the samples and their origin.
+func (d *Description) sentence() string {
+	samples := humanize.Thousands(d.Samples) + " samples"
+	if d.Lineage.Campaign != "" {
+		return fmt.Sprintf("%s that %s, of scenarios of the space %s.", samples, d.Lineage.made(), d.Space)
+	}
+	if len(d.Lineage.Sources) == 0 {
+		return fmt.Sprintf("%s that %s, described in the words of the space %s.", samples, d.Lineage.made(), d.Space)
+	}
+	text := fmt.Sprintf("%s of several datasets, described in the words of the space %s:\n", samples, d.Space)
+	for i := range d.Lineage.Sources {
+		source := &d.Lineage.Sources[i]
+		text += fmt.Sprintf("\n- %s of %s, which %s", humanize.Thousands(source.Samples), source.Dataset, source.Lineage.made())
+	}
+	return text
+}
+
+// made returns a clause that says how the samples were produced.
+func (l *Lineage) made() string {
+	if l.Campaign == "" {
+		return fmt.Sprintf("were imported (%s)", l.Origin)
+	}
+	return fmt.Sprintf("the generator %s made for the campaign %s", l.Generator, l.Campaign)
+}
+
+// markup matches inline Markdown syntax. An underscore inside a word and a bracket that starts no link (as in a bin's
+// name) need no escaping.
+var markup = regexp.MustCompile("[\\\\`*~|$]|\\b_|_\\b|\\][(\\[]|://")
+
+// cell escapes user-supplied text as a single line of plain Markdown.
+func cell(text string) string {
+	text = markup.ReplaceAllStringFunc(humanize.Printable(strings.Join(strings.Fields(text), " ")), func(m string) string { return `\` + m })
+	return strings.NewReplacer("&", "&amp;", "<", "&lt;").Replace(text)
+}
+
+// columns returns the types of all columns. It returns nil if any type is unknown, so that readers infer the types
+// themselves.
+func (e *Export) columns() (out []column) {
+	if e.target.format.table {
+		return e.tableColumns()
+	}
+	all := make(map[string]*feature)
+	for _, s := range e.target.shards {
+		for member, f := range s.Features {
+			if there, ok := all[member]; ok {
+				f = there.merge(f)
+			}
+			if f == nil || f.Type == mixed {
+				return nil
+			}
+			all[member] = f
+		}
+	}
+	for _, member := range slices.Sorted(maps.Keys(all)) {
+		if all[member].empty() {
+			return nil
+		}
+		out = append(out, column{member, all[member]})
+	}
+	text := &feature{Type: "string"}
+	return append(out, column{metadataMember, metadataFeature(&e.header)}, column{"__key__", text}, column{"__url__", text})
+}

@@ -1,0 +1,149 @@
+package export
+
+import (
+	"bufio"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/annotation"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// imagesDir holds the images in formats that store one file per sample.
+const imagesDir = "images"
+
+// imageRecord is one line of a shard that lists images.
+type imageRecord struct {
+	File    string              `json:"file"` // in imagesDir
+	SHA256  loop.Digest         `json:"sha256"`
+	Width   int                 `json:"width"`
+	Height  int                 `json:"height"`
+	Sample  loop.Digest         `json:"sample"`
+	Weight  jsonFloat           `json:"importance_weight"`
+	Objects []annotation.Object `json:"objects"`
+	api.MadeBy
+	// Example is the name under which the image was imported. Unlabelled is set if the image has no labels.
+	Example    string `json:"example,omitempty"`
+	Unlabelled bool   `json:"unlabelled,omitempty"`
+	// Rotated is set if the image has an EXIF orientation.
+	Rotated bool `json:"rotated,omitempty"`
+}
+
+// imageWriter writes each sample's image to its own file, and a shard that lists the images with their annotations.
+type imageWriter struct {
+	lines *json.Encoder
+	e     *Export
+	bytes int64
+}
+
+func beginImages(to io.Writer, e *Export) shardWriter {
+	return &imageWriter{lines: json.NewEncoder(to), e: e}
+}
+
+func (p *imageWriter) write(group []entry, _ []string) error {
+	if err := os.MkdirAll(filepath.Join(p.e.target.dir, imagesDir), 0o777); err != nil {
+		return err
+	}
+	for _, x := range group {
+		reader, imported := annotation.Read, x.row.Example != "" && x.row.Generator == ""
+		if imported {
+			reader = annotation.ReadImported
+		}
+		read, err := reader(x.sample.Members)
+		if err != nil && imported {
+			return fmt.Errorf("example %s: %w", humanize.Printable(x.row.Example), err)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w; hone sample withdraw %s withdraws it, and hone dataset publish creates a version without it; the labels gate rejects such samples",
+				x.row.Key, err, x.row.Digest)
+		}
+		labelled := read != nil && slices.ContainsFunc(read.Declares, annotation.Kind.Locates)
+		if read == nil || !labelled && !imported { // YOLO has no label file for an image without objects
+			return fmt.Errorf("%s: %w", x.row.Key, p.e.unlabelled())
+		}
+		_, ending, _ := strings.Cut(read.Name, ".")
+		line := imageRecord{File: x.row.Key + "." + ending, SHA256: sha256.Sum256(read.Content), Width: read.Width, Height: read.Height,
+			Sample: x.row.Digest, Weight: jsonFloat(x.row.Weight), Objects: read.Objects,
+			MadeBy: x.row.MadeBy, Example: x.row.Example, Unlabelled: !labelled, Rotated: read.Orientation != 1}
+		// Images are not synced individually: a rerun detects a file lost in a power failure by its digest.
+		if err := writeAtomic(filepath.Join(p.e.target.dir, imagesDir, line.File), read.Content); err != nil {
+			return err
+		}
+		p.bytes += int64(len(read.Content))
+		if err := p.lines.Encode(&line); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *Export) unlabelled() error {
+	return &loop.Error{Problem: fmt.Sprintf("a sample for --format %s has an image and boxes.json, keypoints.json or mask.png, or was imported with COCO or YOLO labels", e.o.Format),
+		Remedy: "docs/generators.md describes these files; webdataset and parquet accept any files"}
+}
+
+func (p *imageWriter) end() (Shard, error) { return Shard{Bytes: p.bytes}, nil }
+
+// writeAtomic writes a small file under a temporary name and renames it. It does not sync.
+func writeAtomic(path string, content []byte) error {
+	partial := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+partialSuffix)
+	err := os.WriteFile(partial, content, 0o666)
+	if err == nil {
+		err = os.Rename(partial, path)
+	}
+	if err != nil {
+		_ = os.Remove(partial)
+	}
+	return err
+}
+
+// imagesIntact reports whether all images that a shard lists exist and match their digests.
+func (t *target) imagesIntact(s Shard) (bool, error) {
+	for line, err := range t.imageRecords(s) {
+		if err != nil {
+			return false, err
+		}
+		digest, err := hashFile(filepath.Join(t.dir, imagesDir, line.File))
+		if errors.Is(err, fs.ErrNotExist) || err == nil && digest != line.SHA256 {
+			return false, nil
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// imageRecords iterates over the lines of the given shards, in order.
+func (t *target) imageRecords(shards ...Shard) iter.Seq2[imageRecord, error] {
+	return func(yield func(imageRecord, error) bool) {
+		for _, s := range shards {
+			file, err := os.Open(t.path(s.File))
+			if err != nil {
+				yield(imageRecord{}, err)
+				return
+			}
+			lines := json.NewDecoder(bufio.NewReader(file))
+			for range s.Samples {
+				var line imageRecord
+				err := lines.Decode(&line)
+				if !yield(line, err) || err != nil {
+					file.Close()
+					return
+				}
+			}
+			file.Close()
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package export
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/internal/annotation"
+)
+
+const (
+	labelsDir = "labels"
+	dataFile  = "data.yaml"
+)
+
+// finishYOLO writes a label file for each image, and data.yaml with the class names. If any object has keypoints, every
+// line has the keypoints of all classes.
+func finishYOLO(ctx context.Context, e *Export) error {
+	known, err := e.indexClasses(ctx)
+	if err != nil {
+		return err
+	}
+	known.noteYOLO(e.progress)
+	labels := filepath.Join(e.target.dir, labelsDir)
+	if err := os.MkdirAll(labels, 0o777); err != nil {
+		return err
+	}
+	var points []string
+	for _, class := range known.classes {
+		for _, name := range class.Keypoints {
+			if known.keypoints && !slices.Contains(points, name) {
+				points = append(points, name)
+			}
+		}
+	}
+	for p, err := range e.target.imageRecords(e.target.shards...) {
+		if err != nil {
+			return err
+		}
+		var lines bytes.Buffer
+		for i := range p.Objects {
+			if o := &p.Objects[i]; o.Seen() && !o.Crowd {
+				if line := known.relative(o, points, float64(p.Width), float64(p.Height)); line != "" {
+					fmt.Fprintf(&lines, "%d%s\n", known.number[o.Class], line)
+				}
+			}
+		}
+		name, _, _ := strings.Cut(p.File, ".")
+		if err := writeAtomic(filepath.Join(labels, name+".txt"), lines.Bytes()); err != nil {
+			return err
+		}
+	}
+	return writeAtomic(filepath.Join(e.target.dir, dataFile), known.dataYAML(e.target.head.Dataset, points))
+}
+
+// noteYOLO warns about annotations and images that YOLO does not support.
+func (c *classIndex) noteYOLO(p Progress) {
+	if c.segmented > 0 && !c.polygons {
+		p.note("The masks of %d objects are written as boxes: YOLO holds one polygon for each object, or none. --format coco keeps them.", c.segmented)
+	}
+	if c.crowds > 0 {
+		p.note("%d crowd annotations are left out: YOLO has none.", c.crowds)
+	}
+	if c.gifs > 0 {
+		p.note("%d images are GIFs, which Ultralytics does not load.", c.gifs)
+	}
+}
+
+func (c *classIndex) dataYAML(dataset string, points []string) []byte {
+	flow := func(value any) []byte {
+		text, _ := json.Marshal(value) // strings and integers always marshal, and JSON is valid YAML
+		return text
+	}
+	var data bytes.Buffer
+	fmt.Fprintf(&data, "# %s\ntrain: %s\nval: %s # name another export of this space here: a class has the same number in all\n", dataset, imagesDir, imagesDir)
+	if len(points) > 0 {
+		fmt.Fprintf(&data, "kpt_shape: [%d, 3]\n", len(points))
+		if flip := flipIndex(points, c.classes); flip != nil {
+			fmt.Fprintf(&data, "flip_idx: %s\n", flow(flip))
+		}
+		fmt.Fprint(&data, "kpt_names:\n")
+		for i := range c.classes {
+			fmt.Fprintf(&data, "  %d: %s\n", i, flow(points))
+		}
+	}
+	fmt.Fprint(&data, "names:\n")
+	for i := range c.classes {
+		fmt.Fprintf(&data, "  %d: %s\n", i, flow(c.classes[i].Name))
+	}
+	return data.Bytes()
+}
+
+// relative formats an object in normalised coordinates, clipped to the image: either its polygon, or its box's centre
+// and size followed by its keypoints. It returns "" for a box outside the image.
+func (c *classIndex) relative(o *annotation.Object, points []string, width, height float64) string {
+	var line strings.Builder
+	clip := func(x, size float64) float64 { return min(max(x, 0), size) / size }
+	if c.polygons {
+		for i, x := range o.Polygons()[0] {
+			fmt.Fprintf(&line, " %.6g", clip(x, [2]float64{width, height}[i%2]))
+		}
+		return line.String()
+	}
+	left, right, top, bottom := clip(o.Box.X, width), clip(o.Box.X+o.Box.Width, width), clip(o.Box.Y, height), clip(o.Box.Y+o.Box.Height, height)
+	if left == right || top == bottom {
+		return ""
+	}
+	fmt.Fprintf(&line, " %.6g %.6g %.6g %.6g", (left+right)/2, (top+bottom)/2, right-left, bottom-top)
+	for _, name := range points {
+		if p := o.Points[name]; p != nil {
+			fmt.Fprintf(&line, " %.6g %.6g %d", clip(p.X, width), clip(p.Y, height), p.Visibility())
+		} else {
+			line.WriteString(" 0 0 0")
+		}
+	}
+	return line.String()
+}

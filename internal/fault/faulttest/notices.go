@@ -1,0 +1,49 @@
+package faulttest
+
+// test identifies a test by package directory and name.
+type test struct{ folder, test string }
+
+// simulation is the deterministic simulation, which runs seeds until an invariant is violated.
+var simulation = test{"internal/testing/simulation", "TestSimulation"}
+
+// notices maps each injected bug to the test that must fail while it is enabled.
+var notices = map[string]test{
+	"accept a stale attempt":                     {"coordinator/state", "TestJudgement"},
+	"acknowledge before apply":                   {"coordinator", "TestFailuresAreUnknown"},
+	"admit a key of a closed epoch":              {"coordinator/state", "TestClosedEpoch"},
+	"answer a post before the log":               {"ingest", "TestAcknowledgedAfterAppend"},
+	"answer committed instead of again":          {"coordinator", "TestStagingGone"},
+	"assign instead of maximise reserved":        {"coordinator/state", "TestTraceLateExtension"},
+	"change what a snapshot shares":              simulation,
+	"compact what has changed":                   {"coordinator/state", "TestTraceCompact"},
+	"count duplicates":                           {"coordinator/state", "TestTraceReferencesByDigest"},
+	"delete a key of the open epoch":             {"coordinator", "TestCommitWhileCollecting"},
+	"forget a committed index's attempt":         {"coordinator/state", "TestTraceRevokedSampleRevived"},
+	"forget a sync":                              {"internal/lake", "TestDurableWhenReturned"},
+	"forget keys on restart":                     {"coordinator/state", "TestTraceIdempotencyKeys"},
+	"forget what a worker held that left":        simulation,
+	"go on making what cannot be judged":         simulation,
+	"iterate a map in Apply":                     simulation,
+	"judge by the round that is open":            {"coordinator/state", "TestTraceLateExtension"},
+	"lease below reserved too early":             {"coordinator", "TestRestartWithinReconnectWindow"},
+	"lease of a paused campaign":                 simulation,
+	"lease on credit":                            {"coordinator", "TestMoneyIsAHardStop"},
+	"lease to a machine that makes nothing good": {"coordinator", "TestBadWorkersAreHeld"},
+	"lease to others what a worker keeps":        simulation,
+	"lease what is in flight":                    simulation,
+	"let an extension slip in":                   {"coordinator/state", "TestTraceExtensionBetweenDecisionAndOpening"},
+	"let evidence go backwards":                  {"coordinator/state", "TestOpenRoundExpectations"},
+	"publish revoked samples":                    {"coordinator/state", "TestTracePublishOfRevokedSample"},
+	"report a timed-out proposal as failed":      {"coordinator", "TestLostTerm"},
+	"read without asking the others":             {"coordinator/control", "TestFront"},
+	"reserve whole blocks only":                  simulation,
+	"reuse an index after failover":              simulation,
+	"revoke without the attempt":                 {"coordinator/state", "TestTraceResentRevoke"},
+	"settle a unit by what a deposed leader has": {"coordinator/control", "TestDeposedLeaderSettlesNothing"},
+	"skip the void bitmap":                       {"analytics", "TestVoid"},
+	"sum the readings of a meter":                {"coordinator/state", "TestMeters"},
+	"try for ever what nobody can make":          simulation,
+	"trust a worker's digest":                    {"gate", "TestLies"},
+	"wait for ever for who is slow":              {"coordinator/schedule", "TestOneSlowWorker"},
+	"write a version that is not in force":       {"coordinator/replica", "TestRollingUpgrade"},
+}

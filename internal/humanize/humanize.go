@@ -1,0 +1,68 @@
+package humanize
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// Thousands formats 12345 as 12,345.
+func Thousands[T int | int64 | uint64](n T) string {
+	s := fmt.Sprint(n)
+	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}
+
+// Percent formats a fraction as a percentage: three significant digits from 1% up, two below.
+func Percent(x float64) string {
+	switch p := 100 * x; {
+	case p == 0 || p >= 10:
+		return strconv.FormatFloat(p, 'f', 1, 64) + "%"
+	case p >= 1:
+		return strconv.FormatFloat(p, 'f', 2, 64) + "%"
+	default:
+		return strconv.FormatFloat(p, 'g', 2, 64) + "%"
+	}
+}
+
+// Size formats a byte count in binary units, such as 1.5 MiB.
+func Size(bytes int64) string {
+	switch {
+	case bytes < 1<<10:
+		return fmt.Sprintf("%d bytes", bytes)
+	case bytes < 1<<20:
+		return fmt.Sprintf("%.1f KiB", float64(bytes)/(1<<10))
+	case bytes < 1<<30:
+		return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
+	default:
+		return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
+	}
+}
+
+// Printable puts s on one line and strips control characters, so that untrusted text cannot pass for this program's own
+// output.
+func Printable(s string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case r == '\n' || r == '\t':
+			return ' '
+		case r < 0x20 || r >= 0x7f && r < 0xa0:
+			return -1
+		}
+		return r
+	}, s)
+}
+
+// ShellWord returns Printable(s), quoted for a POSIX shell if necessary.
+func ShellWord(s string) string {
+	s = Printable(s)
+	plain := func(r rune) bool {
+		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("_-.,/=", r)
+	}
+	if s != "" && !strings.ContainsFunc(s, func(r rune) bool { return !plain(r) }) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}

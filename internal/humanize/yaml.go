@@ -1,0 +1,125 @@
+package humanize
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+)
+
+// WriteYAML writes the JSON of value as block YAML with the keys in the same order. Numbers
+// keep their digits.
+func WriteYAML(w io.Writer, value any) error {
+	var b bytes.Buffer
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(value); err != nil {
+		return err
+	}
+	decoder := json.NewDecoder(&b)
+	decoder.UseNumber()
+	y := &yamlWriter{in: decoder}
+	if err := y.value(0, ""); err != nil {
+		return err
+	}
+	_, err := w.Write(y.out.Bytes())
+	return err
+}
+
+// yamlWriter converts a stream of JSON tokens to YAML, which preserves the order of keys.
+type yamlWriter struct {
+	in  *json.Decoder
+	out bytes.Buffer
+}
+
+// value writes the next value. before is the prefix of its line. A scalar follows the prefix; a collection starts on
+// the next line, or on the same line if it is a list item.
+func (y *yamlWriter) value(depth int, before string) error {
+	token, err := y.in.Token()
+	if err != nil {
+		return err
+	}
+	delimiter, collection := token.(json.Delim)
+	if !collection {
+		y.line(before, scalar(token))
+		return nil
+	}
+	if !y.in.More() {
+		end, err := y.in.Token()
+		y.line(before, fmt.Sprint(delimiter)+fmt.Sprint(end))
+		return err
+	}
+	indent := strings.Repeat("  ", depth)
+	first := indent
+	if strings.HasSuffix(before, "- ") {
+		first = before // the first entry shares the line with the dash
+	} else if before != "" {
+		y.line(before, "")
+	}
+	for ; y.in.More(); first = indent {
+		if delimiter == '[' {
+			err = y.value(depth+1, first+"- ")
+		} else {
+			var key json.Token
+			if key, err = y.in.Token(); err == nil {
+				err = y.value(depth+1, first+scalar(key)+": ")
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	_, err = y.in.Token()
+	return err
+}
+
+func (y *yamlWriter) line(before, text string) {
+	y.out.WriteString(strings.TrimRight(before+text, " "))
+	y.out.WriteByte('\n')
+}
+
+// unquoted matches strings that cannot be mistaken for a number, a date or YAML syntax. ambiguous matches those among
+// them that could be read as a boolean, null or a special float.
+var unquoted = regexp.MustCompile(`^[A-Za-z_/][A-Za-z0-9_./@%()=∧ -]*$`)
+
+var ambiguous = regexp.MustCompile(`(?i)^(yes|no|on|off|true|false|null|nan|inf)$`)
+
+// YAMLText formats s as a YAML scalar. If a YAML 1.1 or 1.2 parser could read it as another type, it is quoted as a
+// JSON string, which is also valid YAML.
+func YAMLText(s string) string {
+	if unquoted.MatchString(s) && !ambiguous.MatchString(s) && strings.TrimSpace(s) == s {
+		return s
+	}
+	quoted, _ := json.Marshal(s) // cannot fail for a string
+	return string(quoted)
+}
+
+func scalar(token json.Token) string {
+	switch v := token.(type) {
+	case nil:
+		return "null"
+	case json.Number:
+		return number(v.String())
+	case string:
+		return YAMLText(v)
+	default:
+		return fmt.Sprint(v)
+	}
+}
+
+// number adds a decimal point and an exponent sign to scientific notation, because YAML 1.1 reads 1e-9 as a string.
+func number(s string) string {
+	mantissa, exponent, ok := strings.Cut(strings.ToLower(s), "e")
+	if !ok {
+		return s
+	}
+	if !strings.Contains(mantissa, ".") {
+		mantissa += ".0"
+	}
+	if exponent[0] != '-' && exponent[0] != '+' {
+		exponent = "+" + exponent
+	}
+	return mantissa + "e" + exponent
+}

@@ -1,0 +1,86 @@
+package report
+
+import (
+	"hash/fnv"
+	"image"
+	"image/color"
+	"math"
+	"slices"
+
+	"golang.org/x/image/draw"
+
+	"hone/internal/annotation"
+	"hone/loop"
+)
+
+// classColour derives a bright colour from a class name, so that a class looks the same in every image.
+func classColour(class string) color.RGBA {
+	h := fnv.New32a()
+	_, _ = h.Write([]byte(class))
+	hue := float64(h.Sum32()%360) / 60
+	channel := func(at float64) uint8 { // at is the channel's hue: 0 for red, 2 for green, 4 for blue
+		away := math.Abs(math.Mod(hue-at+9, 6) - 3)
+		return uint8(55 + 200*min(1, max(0, 2-away)))
+	}
+	return color.RGBA{channel(0), channel(2), channel(4), 255}
+}
+
+// annotated draws a sample's annotations over its possibly downscaled image: masks as tints, boxes as outlines and
+// keypoints as dots. If there is nothing to draw, it returns the image unchanged.
+func annotated(small image.Image, name string, members []loop.Member) image.Image {
+	p, err := annotation.Read(members)
+	if err != nil || p == nil || p.Name != name || len(p.Objects) == 0 {
+		return small // hone generator check reports invalid annotations
+	}
+	bounds := small.Bounds()
+	out := image.NewRGBA(image.Rect(0, 0, bounds.Dx(), bounds.Dy()))
+	draw.Draw(out, out.Bounds(), small, bounds.Min, draw.Src)
+	scale := float64(bounds.Dx()) / float64(p.Width)
+	at := func(x float64) int { return int(math.Round(x * scale)) }
+	for i := range p.Objects {
+		o := &p.Objects[i]
+		ink := classColour(o.Class)
+		tint(out, o.Runs, p.Height, scale, ink)
+		if slices.Contains(p.Declares, annotation.Boxes) {
+			frame(out, image.Rect(at(o.Box.X), at(o.Box.Y), at(o.Box.X+o.Box.Width), at(o.Box.Y+o.Box.Height)), ink)
+		}
+		for _, point := range o.Points {
+			if point != nil {
+				dot := image.Rect(at(point.X)-1, at(point.Y)-1, at(point.X)+2, at(point.Y)+2)
+				draw.Draw(out, dot, image.NewUniform(ink), image.Point{}, draw.Src)
+			}
+		}
+	}
+	return out
+}
+
+// tint blends ink at 50% opacity over a mask. The runs refer to the original image; out is that image scaled by scale.
+func tint(out *image.RGBA, runs []annotation.Run, height int, scale float64, ink color.RGBA) {
+	ink.A = 128
+	over := image.NewUniform(color.NRGBA(ink))
+	done := make([]bool, out.Rect.Dx()*out.Rect.Dy())
+	for _, r := range runs {
+		for i := r.From; i < r.From+r.Length; i++ {
+			p := image.Pt(int(float64(i/height)*scale), int(float64(i%height)*scale))
+			if !p.In(out.Rect) || done[p.Y*out.Rect.Dx()+p.X] {
+				continue
+			}
+			done[p.Y*out.Rect.Dx()+p.X] = true
+			draw.Draw(out, image.Rectangle{Min: p, Max: p.Add(image.Pt(1, 1))}, over, image.Point{}, draw.Over)
+		}
+	}
+}
+
+// frame draws a rectangle's outline, one pixel wide.
+func frame(out *image.RGBA, r image.Rectangle, ink color.RGBA) {
+	if r.Max.X = max(r.Min.X+1, min(r.Max.X, out.Rect.Max.X)); r.Max.Y <= r.Min.Y {
+		r.Max.Y = r.Min.Y + 1
+	}
+	r.Max.Y = min(r.Max.Y, out.Rect.Max.Y)
+	for _, edge := range []image.Rectangle{
+		{r.Min, image.Pt(r.Max.X, r.Min.Y+1)}, {image.Pt(r.Min.X, r.Max.Y-1), r.Max},
+		{r.Min, image.Pt(r.Min.X+1, r.Max.Y)}, {image.Pt(r.Max.X-1, r.Min.Y), r.Max},
+	} {
+		draw.Draw(out, edge, image.NewUniform(ink), image.Point{}, draw.Src)
+	}
+}

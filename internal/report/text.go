@@ -1,0 +1,97 @@
+package report
+
+import (
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// accuracyText formats an accuracy as a percentage with one decimal.
+func accuracyText(x float64) string { return strconv.FormatFloat(100*x, 'f', 1, 64) + "%" }
+
+// ratioText formats the ratio of a heat map cell.
+func ratioText(c CoverageCell) string {
+	switch {
+	case c.Target == 0 && c.Samples == 0:
+		return ""
+	case c.Target == 0:
+		return "∞"
+	case c.Ratio >= 9.95:
+		return strconv.FormatFloat(c.Ratio, 'f', 0, 64)
+	}
+	return strconv.FormatFloat(c.Ratio, 'f', 1, 64)
+}
+
+// durationText formats seconds in a suitable unit.
+func durationText(seconds float64) string {
+	switch {
+	case seconds >= 2*3600:
+		return strconv.FormatFloat(seconds/3600, 'f', 1, 64) + " h"
+	case seconds >= 120:
+		return strconv.FormatFloat(seconds/60, 'f', 1, 64) + " min"
+	case seconds >= 10:
+		return strconv.FormatFloat(seconds, 'f', 0, 64) + " s"
+	}
+	return strconv.FormatFloat(seconds, 'f', 2, 64) + " s"
+}
+
+// moneyText formats an amount in the campaign's currency, or without a currency if the reader supplied the price.
+func moneyText(x float64, c Cost) string {
+	price := loop.Price{Currency: c.Currency}
+	return price.Amount(x)
+}
+
+// thousandsOf is humanize.Thousands for the untyped integers that templates pass.
+func thousandsOf(n any) string {
+	switch n := n.(type) {
+	case int:
+		return humanize.Thousands(n)
+	case int64:
+		return humanize.Thousands(n)
+	case uint64:
+		return humanize.Thousands(n)
+	}
+	return fmt.Sprint(n)
+}
+
+func plurality(n any) string {
+	if fmt.Sprint(n) == "1" {
+		return ""
+	}
+	return "s"
+}
+
+// plural formats a count and a noun in singular or plural.
+func plural[T int | int64 | uint64](n T, one string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	if strings.HasSuffix(one, "y") {
+		return humanize.Thousands(n) + " " + strings.TrimSuffix(one, "y") + "ies"
+	}
+	return humanize.Thousands(n) + " " + one + "s"
+}
+
+// webLink returns uri if it is an HTTP or HTTPS URL, and "" otherwise. Other user-supplied URIs are shown as text, not
+// as links.
+func webLink(uri string) string {
+	u, err := url.Parse(uri)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return ""
+	}
+	return uri
+}
+
+// timestampText reformats an RFC 3339 time for display, to the second.
+func timestampText(at string) string {
+	t, err := time.Parse(time.RFC3339Nano, at)
+	if err != nil {
+		return at
+	}
+	return t.UTC().Format("2006-01-02 15:04:05Z")
+}

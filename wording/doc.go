@@ -1,3 +1,0 @@
-// Package wording formats numbers and untrusted text for human readers, consistently across command output, messages
-// and HTML pages.
-package wording
