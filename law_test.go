@@ -76,7 +76,9 @@ var law = map[string]struct {
 
 	"ingest": {hone: []string{"loop", "spec", "api", "internal/fault"}, modules: []string{"*"}},
 
-	"analytics": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/humanize"}, modules: []string{"*", duckdb}, cgo: true},
+	"analytics":          {hone: []string{"loop", "spec", "api", "internal/fault", "internal/humanize", "internal/duck"}, modules: []string{"*", duckdb}, cgo: true},
+	"internal/tablefile": {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/duck"}, modules: []string{"*", duckdb}, cgo: true},
+	"internal/duck":      {modules: []string{"github.com/apache/arrow-go/v18", duckdb}, cgo: true},
 
 	"internal/flight": {hone: []string{"loop", "api"}, modules: []string{"github.com/apache/arrow-go/v18", "google.golang.org/grpc"}},
 

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"hone/internal/duck"
 	"hone/loop"
 )
 
@@ -484,7 +485,7 @@ func FuzzStatement(f *testing.F) {
 		"from x", "SELECT 1); SELECT (1", "select 'a''b;c'", "(select 1)", "select 1 /*", "select $1", "select a$b$c;d$b$", "U&'\\0041'", "select 'a' 'b;'", "\u00a0select 1", "select x'41;'", "{}", "select $é$;$é$"} {
 		f.Add(seed)
 	}
-	db, err := openDB("", "enable_external_access=false&lock_configuration=true&memory_limit=100MiB&threads=1")
+	db, err := duck.Open("", "enable_external_access=false&lock_configuration=true&memory_limit=100MiB&threads=1")
 	if err != nil {
 		f.Fatal(err)
 	}

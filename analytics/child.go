@@ -23,6 +23,7 @@ import (
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
+	"hone/internal/duck"
 	"hone/loop"
 )
 
@@ -263,7 +264,7 @@ func locked(limits QueryLimits) url.Values {
 func openLocked(ctx context.Context, path string, limits QueryLimits) (*sql.DB, error) {
 	settings := locked(limits)
 	settings.Set("lock_configuration", "true")
-	db, err := openDB(path, settings.Encode())
+	db, err := duck.Open(path, settings.Encode())
 	if err != nil {
 		return nil, err
 	}

@@ -3,9 +3,7 @@
 // replicated catalogue and the lake (the object store). It holds only derived data:
 // if its directory is deleted, the view is rebuilt.
 //
-// It is the only package of Hone that needs cgo. It needs the build tag
-// duckdb_arrow, which enables Arrow in the DuckDB driver. Without the tag, or with
-// CGO_ENABLED=0, the build fails on an undefined name that explains the problem.
+// It needs cgo and the build tag duckdb_arrow: see package duck.
 //
 // # What it owns
 //
@@ -33,10 +31,6 @@
 // queries plus two. [QueryLimits].AtOnce queries run concurrently, plus as many slow ones.
 // Further slow queries are preempted when a new query waits, and retried later (see
 // queryLimiter). Evidence and the other internal reads bypass this admission control.
-//
-// The package also reads users' table files, in the user's own process. A [TableFile]
-// is a parsed file with inferred column types, whose rows are converted to NDJSON for
-// posting, importing or generating. A [LoadedTable] is such a file loaded for analysis.
 //
 // # Tables
 //
@@ -88,3 +82,5 @@
 // the sequence of their add, so that one object may count twice). I2 is checked
 // on read: [View.Committed] returns an error for a duplicate name.
 package analytics
+
+import _ "hone/internal/duck" // explains the build failure if the tag or cgo is missing

@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
+	"hone/internal/duck"
 	"hone/loop"
 )
 
@@ -137,7 +138,7 @@ func (r *evidenceReader) outcomes(ctx context.Context, from uint8, x *entry) err
 	columns := append(r.columns(x, &names), into(&kinds[0], 0, (*array.Uint8).Uint8Values), into(&kinds[1], 0, (*array.Uint8).Uint8Values),
 		into(&kinds[2], 0, (*array.Uint8).Uint8Values), into(&weights, 0, (*array.Int64).Int64Values))
 	s := x.lines(r)
-	err := readArrow(ctx, r.conn, s.String(), s.args, func(b arrow.RecordBatch) error {
+	err := duck.ReadArrow(ctx, r.conn, s.String(), s.args, func(b arrow.RecordBatch) error {
 		kinds, weights = [3][]uint8{kinds[0][:0], kinds[1][:0], kinds[2][:0]}, weights[:0]
 		for i, appended := range columns {
 			if !appended(b.Column(i)) {
@@ -195,4 +196,17 @@ func (r *evidenceReader) columns(x *entry, names *[]uint64) (all []func(arrow.Ar
 		all = append(all, into(column, rows, (*array.Int64).Int64Values))
 	}
 	return all
+}
+
+// into reserves capacity for room more values in *to, and returns a function that appends a column's values to it. The
+// function reports whether the column has type A.
+func into[T any, A arrow.Array](to *[]T, room int, values func(A) []T) func(arrow.Array) bool {
+	*to = slices.Grow(*to, room)
+	return func(column arrow.Array) bool {
+		a, ok := column.(A)
+		if ok {
+			*to = append(*to, values(a)...)
+		}
+		return ok
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
+	"hone/internal/duck"
 	"hone/loop"
 )
 
@@ -33,7 +34,7 @@ func (x *entry) groups(ctx context.Context, r *evidenceReader, hashes []uint64) 
 	s.add(fmt.Sprintf("SELECT _group FROM (SELECT _name, _group FROM o WHERE _name IS NOT NULL GROUP BY ALL HAVING count(*) > 1) ORDER BY substr(_name, %d)", commonPrefixLen(first, last)+1))
 	var several []uint64
 	column := into(&several, 0, (*array.Uint64).Uint64Values)
-	err := readArrow(ctx, r.conn, s.String(), s.args, func(b arrow.RecordBatch) error {
+	err := duck.ReadArrow(ctx, r.conn, s.String(), s.args, func(b arrow.RecordBatch) error {
 		if !column(b.Column(0)) {
 			return fmt.Errorf("hashes are %s", b.Column(0).DataType())
 		}

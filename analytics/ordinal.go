@@ -7,6 +7,8 @@ import (
 	"database/sql"
 	"slices"
 	"strings"
+
+	"hone/internal/duck"
 )
 
 // DuckDB sorts an ENUM in the order of its levels, but compares it with a string as text, so
@@ -23,7 +25,7 @@ type sqlTokens []sqlToken
 
 func tokensOf(query string) (all sqlTokens) {
 	for i := 0; i < len(query); {
-		n, blank := token(query[i:])
+		n, blank := duck.Token(query[i:])
 		last := len(all) - 1
 		switch c := query[i]; {
 		case blank:
@@ -50,7 +52,7 @@ func (t sqlTokens) at(i int) string {
 
 func (t sqlTokens) isName(i int) bool {
 	text := t.at(i)
-	return text != "" && (text[0] == '"' || plainWord.MatchString(text) && !sqlKeyword.MatchString(text))
+	return text != "" && (text[0] == '"' || duck.IsBareName(text))
 }
 
 // binds reports whether a token is an operator that makes its neighbour part of a larger operand.

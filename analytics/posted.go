@@ -14,6 +14,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
+	"hone/internal/duck"
 	"hone/loop"
 )
 
@@ -139,7 +140,7 @@ func (l *layout) repeated(ctx context.Context, conn *sql.Conn, line, version str
 
 // replaced adds to voids the rows of a FROM clause that a later row with the same key supersedes.
 func replaced(ctx context.Context, conn *sql.Conn, from, key string, args []any, voids map[uint64]*loop.Void) error {
-	return readArrow(ctx, conn, `SELECT _reference::UBIGINT, _row::UINTEGER`+from+`
+	return duck.ReadArrow(ctx, conn, `SELECT _reference::UBIGINT, _row::UINTEGER`+from+`
 		QUALIFY row_number() OVER (PARTITION BY `+key+` ORDER BY `+sequenceColumn+` DESC, _row DESC) > 1 ORDER BY ALL`,
 		args, func(b arrow.RecordBatch) error {
 			references, ok0 := b.Column(0).(*array.Uint64)

@@ -16,6 +16,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
+	"hone/internal/duck"
 	"hone/loop"
 )
 
@@ -35,7 +36,7 @@ func (v *View) Committed(ctx context.Context, s loop.Selection) iter.Seq2[loop.C
 			}
 			last := loop.Name{Round: -1}
 			for _, page := range pages {
-				err := readArrow(ctx, conn, `SELECT round::BIGINT, component::BIGINT, "index"::UBIGINT, attempt::BIGINT, digest, importance_weight, pack, "offset", length
+				err := duck.ReadArrow(ctx, conn, `SELECT round::BIGINT, component::BIGINT, "index"::UBIGINT, attempt::BIGINT, digest, importance_weight, pack, "offset", length
 				FROM `+l.table("samples")+` WHERE campaign = ? AND split = ? AND `+page+` ORDER BY round, component, "index"`, []any{s.Campaign, s.Domain.String()}, func(b arrow.RecordBatch) error {
 					return committedBatch(b, s.Domain, func(c loop.CommittedSample) error {
 						name := c.Row.Name

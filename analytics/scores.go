@@ -13,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
+	"hone/internal/duck"
 	"hone/loop"
 )
 
@@ -76,7 +77,7 @@ SELECT * FROM (
 	UNION ALL SELECT * FROM latest ANTI JOIN made USING (_digest) SEMI JOIN %[5]s USING (_digest)
 ) ORDER BY ALL LIMIT %[6]d`, with, ident(r.layout.named("score")), levels.String(), greatest, samples, most)
 	s.Codes = make([][]loop.Code, len(r.space.Factors))
-	err = readArrow(ctx, r.conn, query, nil, func(b arrow.RecordBatch) error {
+	err = duck.ReadArrow(ctx, r.conn, query, nil, func(b arrow.RecordBatch) error {
 		if !into(&s.Values, 0, (*array.Float64).Float64Values)(b.Column(1)) {
 			return fmt.Errorf("columns of unexpected types: %s", b.Schema())
 		}

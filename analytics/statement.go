@@ -14,6 +14,7 @@ import (
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
+	"hone/internal/duck"
 	"hone/loop"
 )
 
@@ -45,7 +46,7 @@ func parseStatement(text string) (statement, error) {
 	s := statement{text: text}
 	end := -1
 	for i := 0; i < len(text); {
-		n, blank := token(text[i:])
+		n, blank := duck.Token(text[i:])
 		switch {
 		case blank:
 		case text[i] == ';':
@@ -75,97 +76,6 @@ func parseStatement(text string) (statement, error) {
 		return refuse("follow it by SELECT, WITH, FROM, VALUES, TABLE or PIVOT", "only queries are explained here, not %.40q", strings.ToUpper(s.explained))
 	}
 	return s, nil
-}
-
-// token returns the length of the first token of s: white space or a comment (both blank), a quoted string, a word, or
-// one other character.
-func token(s string) (n int, blank bool) {
-	until := func(start int, end string) int {
-		if i := strings.Index(s[start:], end); i >= 0 {
-			return start + i + len(end)
-		}
-		return len(s)
-	}
-	switch c := s[0]; {
-	case strings.ContainsRune(" \t\r\n\f\v", rune(c)):
-		return 1, true
-	case strings.HasPrefix(s, "\u00a0"):
-		return len("\u00a0"), true
-	case strings.HasPrefix(s, "--"):
-		if i := strings.IndexAny(s, "\r\n"); i >= 0 {
-			return i, true
-		}
-		return len(s), true
-	case strings.HasPrefix(s, "/*"):
-		return comment(s), true
-	case c == '\'', c == '"':
-		return until(1, string(c)), false
-	case (c == 'e' || c == 'E') && strings.HasPrefix(s[1:], "'"):
-		return escaped(s), false
-	case c == '$':
-		if tag, ok := dollarTag(s); ok {
-			return until(len(tag), tag), false
-		}
-		return 1, false
-	case isWord(c):
-		for n < len(s) && (isWord(s[n]) || s[n] == '$') {
-			n++
-		}
-		return n, false
-	default:
-		return 1, false
-	}
-}
-
-func isWord(c byte) bool {
-	return c == '_' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= 0x80
-}
-
-// comment returns the length of a block comment, which may be nested.
-func comment(s string) int {
-	depth := 0
-	for i := 0; i < len(s); {
-		switch {
-		case strings.HasPrefix(s[i:], "/*"):
-			depth++
-			i += 2
-		case strings.HasPrefix(s[i:], "*/"):
-			depth--
-			i += 2
-			if depth == 0 {
-				return i
-			}
-		default:
-			i++
-		}
-	}
-	return len(s)
-}
-
-// escaped returns the length of an E'...' string, in which a backslash escapes the next character.
-func escaped(s string) int {
-	for i := 2; i < len(s); i++ {
-		switch s[i] {
-		case '\\':
-			i++
-		case '\'':
-			return i + 1
-		}
-	}
-	return len(s)
-}
-
-// dollarTag returns the opening $tag$ of a dollar-quoted string.
-func dollarTag(s string) (string, bool) {
-	for i := 1; i < len(s); i++ {
-		if s[i] == '$' {
-			return s[:i+1], true
-		}
-		if !isWord(s[i]) || i == 1 && s[i] >= '0' && s[i] <= '9' {
-			return "", false
-		}
-	}
-	return "", false
 }
 
 // limited returns the query with a LIMIT. DuckDB materializes the whole result, so the limit must be in the SQL.

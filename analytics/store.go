@@ -9,13 +9,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"strings"
-	"sync"
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
+	"hone/internal/duck"
 	"hone/loop"
 )
 
@@ -78,7 +77,7 @@ func openStore(ctx context.Context, path, settings, cluster string) (s *store, f
 func tryOpen(ctx context.Context, path, settings, cluster string) (*store, error) {
 	_, err := os.Stat(path)
 	exists := err == nil
-	db, err := openDB(path, settings)
+	db, err := duck.Open(path, settings)
 	if err != nil {
 		return nil, err
 	}
@@ -92,37 +91,6 @@ func tryOpen(ctx context.Context, path, settings, cluster string) (*store, error
 		return nil, errors.Join(err, db.Close())
 	}
 	return s, nil
-}
-
-// openDB opens a file with settings in the form of a DSN query string. Every instance runs in UTC, so that results do
-// not depend on the machine's time zone. The DSN cannot set that, so the first connection does, and then locks the
-// configuration if requested.
-func openDB(path, settings string) (*sql.DB, error) {
-	values, err := url.ParseQuery(settings)
-	if err != nil {
-		return nil, err
-	}
-	first := []string{"SET GLOBAL TimeZone = 'UTC'"}
-	if values.Get("lock_configuration") == "true" {
-		values.Del("lock_configuration")
-		first = append(first, "SET GLOBAL lock_configuration = true")
-	}
-	var once sync.Once
-	var failed error // permanent: an unlocked instance must not be used
-	connector, err := duckdb.NewConnector(path+"?"+values.Encode(), func(conn driver.ExecerContext) error {
-		once.Do(func() {
-			for _, statement := range first {
-				if failed == nil {
-					_, failed = conn.ExecContext(context.Background(), statement, nil)
-				}
-			}
-		})
-		return failed
-	})
-	if err != nil {
-		return nil, err
-	}
-	return sql.OpenDB(connector), nil
 }
 
 // removeFile deletes a database, its WAL and its spill directory.

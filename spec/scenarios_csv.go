@@ -10,7 +10,7 @@ import (
 )
 
 // csvList parses plain, comma-separated CSV with a header into a list node. Empty cells are omitted. Other table
-// formats are read by package analytics, which spec cannot import.
+// formats are read by package tablefile, which spec cannot import.
 func csvList(doc []byte) (*node, error) {
 	var r errorList
 	if len(doc) > MaxBytes {

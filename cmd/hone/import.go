@@ -11,10 +11,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/analytics"
 	"hone/api"
 	"hone/internal/cli/importing"
 	"hone/internal/humanize"
+	"hone/internal/tablefile"
 	"hone/loop"
 	"hone/spec"
 )
@@ -162,17 +162,17 @@ func exampleTable(c *cli.Context, space *loop.Space) func(ctx context.Context, n
 			return nil, err
 		}
 		defer func() { err = errors.Join(err, f.Close()) }()
-		members, err := analytics.ExampleMembers(f, space)
+		members, err := tablefile.ExampleMembers(f, space)
 		if err != nil {
 			return nil, err
 		}
-		table := &importing.ExampleTable{Rows: filepath.Join(dir, "rows.ndjson"), Whole: analytics.WholeRow, Place: f.Place, Notes: f.NotesOf(members)}
+		table := &importing.ExampleTable{Rows: filepath.Join(dir, "rows.ndjson"), Whole: tablefile.WholeRow, Place: f.Place, Notes: f.NotesOf(members)}
 		for _, column := range f.Columns {
 			factor := spec.FactorOf(space, column.Name)
 			switch {
-			case factor != nil && members[0].Name != analytics.WholeRow:
+			case factor != nil && members[0].Name != tablefile.WholeRow:
 				table.Columns = append(table.Columns, factor.Name)
-			case column.Name != analytics.WholeRow:
+			case column.Name != tablefile.WholeRow:
 				table.Columns = append(table.Columns, column.Name)
 			}
 		}

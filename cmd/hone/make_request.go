@@ -10,8 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/analytics"
 	"hone/internal/cli/request"
+	"hone/internal/tablefile"
 	"hone/loop"
 	"hone/spec"
 )
@@ -121,7 +121,7 @@ func scenarioTable(c *cli.Context, path string, space *loop.Space) (samples []lo
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	members, err := analytics.ScenarioMembers(f, space)
+	members, err := tablefile.ScenarioMembers(f, space)
 	if err != nil {
 		printMemberNotes(c.App.ErrWriter, f, nil) // the notes may show that the wrong sheet was read
 		return nil, err

@@ -13,10 +13,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/analytics"
 	"hone/api"
 	"hone/internal/cli/outcomes"
 	"hone/internal/humanize"
+	"hone/internal/tablefile"
 	"hone/loop"
 	"hone/spec"
 )
@@ -106,7 +106,7 @@ func pushTable(c *cli.Context, space *loop.Space, path string, kind loop.PartKin
 	}
 	defer func() { err = errors.Join(err, table.Close()) }()
 	rows := filepath.Join(dir, "rows.ndjson")
-	columns := analytics.OutcomeNames{Space: space, Named: map[string]string{}, Rest: slices.Contains(ignored(c), ignoreRest),
+	columns := tablefile.OutcomeNames{Space: space, Named: map[string]string{}, Rest: slices.Contains(ignored(c), ignoreRest),
 		Observed: kind == loop.ObservationParts, Scored: kind == loop.ScoreParts}
 	if kind == loop.OutcomeParts {
 		columns.Metrics = taskMetrics(space, c.String("task"))
@@ -151,7 +151,7 @@ func shownSpace(c *cli.Context, client *api.Client, name string, version int) (*
 
 // openRows opens a table of rows for a space. The path "-" means standard input, which is copied into dir and
 // named r.Name. Level names of the space are never treated as missing-value markers.
-func openRows(ctx context.Context, path string, stdin io.Reader, dir string, space *loop.Space, r analytics.Reading) (*analytics.TableFile, error) {
+func openRows(ctx context.Context, path string, stdin io.Reader, dir string, space *loop.Space, r tablefile.Reading) (*tablefile.TableFile, error) {
 	for i := range space.Factors {
 		for _, l := range space.Factors[i].Levels {
 			r.Keep = append(r.Keep, l.Name)
@@ -166,12 +166,12 @@ func openRows(ctx context.Context, path string, stdin io.Reader, dir string, spa
 	} else {
 		r.Name = path
 	}
-	f, err := analytics.OpenTableFile(ctx, path, r)
+	f, err := tablefile.OpenTableFile(ctx, path, r)
 	return f, flagError(err)
 }
 
 // printMemberNotes prints the reader's notes about a table that concern the given members.
-func printMemberNotes(w io.Writer, table *analytics.TableFile, members []analytics.Member) {
+func printMemberNotes(w io.Writer, table *tablefile.TableFile, members []tablefile.Member) {
 	for _, note := range table.NotesOf(members) {
 		fmt.Fprintln(w, humanize.Printable(note))
 	}

@@ -7,9 +7,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/analytics"
 	"hone/internal/cli/findings"
 	"hone/internal/humanize"
+	"hone/internal/tablefile"
 	"hone/loop"
 )
 
@@ -73,14 +73,14 @@ type scored struct {
 }
 
 // showScores prints the slices with the highest SliceLine scores.
-func showScores(c *cli.Context, coded *analytics.Coded, table *findings.Table) error {
+func showScores(c *cli.Context, coded *tablefile.Coded, table *findings.Table) error {
 	screened, leaks := table.Screen()
 	for _, leak := range leaks {
 		warning := findings.Warning(findings.Names(coded.Space, leak), leak)
 		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(warning+" It is not ranked unless --factors names it."))
 	}
 	for _, l := range screened.Left {
-		coded.Left = append(coded.Left, analytics.LeftOut(l))
+		coded.Left = append(coded.Left, tablefile.LeftOut(l))
 	}
 	rows := screened.Searched
 	if len(rows.Codes) == 0 {

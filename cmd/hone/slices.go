@@ -11,10 +11,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/analytics"
 	"hone/coordinator/operations"
 	"hone/internal/cli/findings"
 	"hone/internal/humanize"
+	"hone/internal/tablefile"
 	"hone/loop"
 	"hone/spec"
 )
@@ -109,7 +109,7 @@ func tableFlags() []cli.Flag {
 }
 
 // codeTable encodes the table's columns as factors, after pairing its rows with the baseline if there is one.
-func codeTable(c *cli.Context, t *analytics.LoadedTable) (coded *analytics.Coded, err error) {
+func codeTable(c *cli.Context, t *tablefile.LoadedTable) (coded *tablefile.Coded, err error) {
 	s := selection(c)
 	if s.Error, err = errorOf(c, t); err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func codeTable(c *cli.Context, t *analytics.LoadedTable) (coded *analytics.Coded
 }
 
 // errorOf returns the --error expression, or else one derived from the table's column "correct".
-func errorOf(c *cli.Context, t *analytics.LoadedTable) (string, error) {
+func errorOf(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 	if given := c.String("error"); given != "" {
 		return given, nil
 	}
@@ -149,7 +149,7 @@ func errorOf(c *cli.Context, t *analytics.LoadedTable) (string, error) {
 			}
 		}
 	}
-	return "", usage("%s needs --error, an expression over the columns %s%s", c.Command.HelpName, strings.Join(analytics.Spelled(names), ", "), why)
+	return "", usage("%s needs --error, an expression over the columns %s%s", c.Command.HelpName, strings.Join(tablefile.Spelled(names), ", "), why)
 }
 
 // verdictName matches the names that evaluation tools give to a column that says whether the model was right.
@@ -159,9 +159,9 @@ var verdictName = regexp.MustCompile(`(?i)(^|[_ .-])(correct|pass|passed|success
 var twoModels = regexp.MustCompile(`^([^=]+)=([^,']+),([^,']+)$`)
 
 // pairRows pairs the table's rows with those of the baseline that --compare names.
-func pairRows(c *cli.Context, t *analytics.LoadedTable, failed string) (err error) {
+func pairRows(c *cli.Context, t *tablefile.LoadedTable, failed string) (err error) {
 	said := c.String("compare")
-	b := analytics.Baseline{Error: said, Example: split(c.String("example"))}
+	b := tablefile.Baseline{Error: said, Example: split(c.String("example"))}
 	files, _ := filepath.Glob(said) // an SQL expression need not be a valid glob
 	if _, missing := os.Stat(said); missing == nil || len(files) > 0 || tableName.MatchString(said) {
 		if b.Table, err = openTable(c, said); err != nil {
@@ -184,11 +184,11 @@ func pairRows(c *cli.Context, t *analytics.LoadedTable, failed string) (err erro
 var tableName = regexp.MustCompile(`(?i)\.(csv|tsv|parquet|jsonl?|ndjson|xlsx|arrow|feather)(\.gz|\.zst)?$`)
 
 // selection returns the column selection from the flags.
-func selection(c *cli.Context) analytics.Selection {
-	return analytics.Selection{Error: c.String("error"), Group: c.String("group"), Factors: split(c.String("factors")), Ignore: split(c.String("ignore"))}
+func selection(c *cli.Context) tablefile.Selection {
+	return tablefile.Selection{Error: c.String("error"), Group: c.String("group"), Factors: split(c.String("factors")), Ignore: split(c.String("ignore"))}
 }
 
-func columnNames(columns []analytics.Column) []string {
+func columnNames(columns []tablefile.Column) []string {
 	names := make([]string, len(columns))
 	for i, c := range columns {
 		names[i] = c.Name

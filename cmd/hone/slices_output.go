@@ -9,9 +9,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/analytics"
 	"hone/internal/cli/findings"
 	"hone/internal/humanize"
+	"hone/internal/tablefile"
 	"hone/loop"
 )
 
@@ -33,7 +33,7 @@ type slice struct {
 	Name     string              `json:"name"`
 	Kind     findings.Kind       `json:"kind"`
 	SQL      string              `json:"sql"`
-	Examples []analytics.Example `json:"examples"`
+	Examples []tablefile.Example `json:"examples"`
 	// Elsewhere is the rate of the rows outside the slice.
 	Elsewhere float64 `json:"elsewhere"`
 	// Baseline is set for a regression, which has no expected rate, interval or lift.
@@ -52,7 +52,7 @@ type baseline struct {
 const examplesShown = 3
 
 // showSlices prints the findings, and the notes on stderr.
-func showSlices(c *cli.Context, coded *analytics.Coded, a *findings.Answer, search loop.Search) error {
+func showSlices(c *cli.Context, coded *tablefile.Coded, a *findings.Answer, search loop.Search) error {
 	list := []slice{}
 	for _, f := range slices.Concat(a.Findings, a.Uncertain) {
 		examples, err := coded.Examples(c.Context, f.SQL, f.Kind == findings.Unknown, examplesShown)
@@ -66,7 +66,7 @@ func showSlices(c *cli.Context, coded *analytics.Coded, a *findings.Answer, sear
 		list = append(list, s)
 	}
 	for _, l := range a.Left {
-		coded.Left = append(coded.Left, analytics.LeftOut(l))
+		coded.Left = append(coded.Left, tablefile.LeftOut(l))
 	}
 	if err := show(c, list, func(w io.Writer) { writeSlices(w, coded, a, list) }); err != nil {
 		return err
@@ -81,7 +81,7 @@ func showSlices(c *cli.Context, coded *analytics.Coded, a *findings.Answer, sear
 	return nil
 }
 
-func writeSlices(w io.Writer, coded *analytics.Coded, a *findings.Answer, list []slice) {
+func writeSlices(w io.Writer, coded *tablefile.Coded, a *findings.Answer, list []slice) {
 	none := "No slice fails more than chance allows"
 	if a.Comparison != nil {
 		fmt.Fprintln(w, a.Overall())
@@ -116,7 +116,7 @@ func writeSlices(w io.Writer, coded *analytics.Coded, a *findings.Answer, list [
 }
 
 // unsearched lists the columns that could hide a finding: those left out, and those unknown in most rows.
-func unsearched(coded *analytics.Coded, rows *loop.Rows) (gaps []string) {
+func unsearched(coded *tablefile.Coded, rows *loop.Rows) (gaps []string) {
 	for _, l := range coded.Left {
 		if !l.Redundant {
 			gaps = append(gaps, l.Column+" was left out: "+l.Reason)
@@ -138,7 +138,7 @@ func unsearched(coded *analytics.Coded, rows *loop.Rows) (gaps []string) {
 
 // notes describes the searched and skipped columns, the false discovery control, and the search's statistical
 // power.
-func notes(c *analytics.Coded, a *findings.Answer, search loop.Search) []string {
+func notes(c *tablefile.Coded, a *findings.Answer, search loop.Search) []string {
 	rows, s, notes := a.Searched, &a.Survey, slices.Clone(c.Notes)
 	add := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
 	rate := fmt.Sprintf("%s of them failures", humanize.Percent(s.Rate))
@@ -183,7 +183,7 @@ func notes(c *analytics.Coded, a *findings.Answer, search loop.Search) []string 
 }
 
 // leftOutNotes reports the skipped rows and columns, with reasons.
-func leftOutNotes(c *analytics.Coded, add func(format string, args ...any)) {
+func leftOutNotes(c *tablefile.Coded, add func(format string, args ...any)) {
 	if c.Unknown > 0 {
 		add("%d more rows are left out: their error is unknown or not finite.", c.Unknown)
 	}

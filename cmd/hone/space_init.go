@@ -10,10 +10,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/analytics"
 	"hone/internal/cli/draft"
 	"hone/internal/cli/findings"
 	"hone/internal/humanize"
+	"hone/internal/tablefile"
 	"hone/loop"
 )
 
@@ -123,7 +123,7 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 	left := coded.Left
 	for f, column := range coded.Columns {
 		if drop[f] != "" {
-			left = append(left, analytics.LeftOut{Column: column.Name, Reason: drop[f]})
+			left = append(left, tablefile.LeftOut{Column: column.Name, Reason: drop[f]})
 		} else {
 			d.Columns = append(d.Columns, column.Name)
 		}
@@ -146,9 +146,9 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 }
 
 // openTable opens a table, fails if it has no rows, and prints the reader's notes.
-func openTable(c *cli.Context, path string) (*analytics.LoadedTable, error) {
+func openTable(c *cli.Context, path string) (*tablefile.LoadedTable, error) {
 	r, done := reading(c)
-	t, err := analytics.ReadTable(c.Context, path, c.String("where"), r)
+	t, err := tablefile.ReadTable(c.Context, path, c.String("where"), r)
 	done()
 	if err != nil {
 		return nil, flagError(err)
@@ -165,7 +165,7 @@ func openTable(c *cli.Context, path string) (*analytics.LoadedTable, error) {
 	return t, nil
 }
 
-func leftOut(left []analytics.LeftOut) string {
+func leftOut(left []tablefile.LeftOut) string {
 	reasons := make([]string, len(left))
 	for i, l := range left {
 		reasons[i] = l.Column + ": " + l.Reason

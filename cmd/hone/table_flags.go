@@ -6,15 +6,15 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/analytics"
 	"hone/internal/humanize"
+	"hone/internal/tablefile"
 )
 
 // readingFlags returns the flags that control how a table file is parsed. Every command that reads a table has
 // them.
 func readingFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "column", Usage: "set a column's kind, as `NAME=KIND`: " + analytics.ColumnKinds + "; repeatable"},
+		&cli.StringSliceFlag{Name: "column", Usage: "set a column's kind, as `NAME=KIND`: " + tablefile.ColumnKinds + "; repeatable"},
 		&cli.StringSliceFlag{Name: "rename", Usage: "rename a column, as `OLD=NEW`: 'SNR (dB)=snr' maps it to the factor snr; repeatable"},
 		&cli.StringFlag{Name: "sheet", Usage: "the `NAME` of a workbook's sheet, or the path of the rows in a JSON document", DefaultText: "the first sheet, or the longest list"},
 		&cli.StringFlag{Name: "keep", Usage: "treat these comma-separated `WORDS` as values; by default NA, None, - and similar words mean missing"},
@@ -26,9 +26,9 @@ const tableFormats = "Parquet, CSV or similar, an Excel workbook, NDJSON, JSON o
 
 // reading returns the table parsing options from the flags, and a function that closes the progress bar shown for
 // large files.
-func reading(c *cli.Context) (r analytics.Reading, close func()) {
+func reading(c *cli.Context) (r tablefile.Reading, close func()) {
 	var bar *progressBar
-	return analytics.Reading{Sheet: c.String("sheet"), Columns: c.StringSlice("column"), Rename: c.StringSlice("rename"), Keep: split(c.String("keep")),
+	return tablefile.Reading{Sheet: c.String("sheet"), Columns: c.StringSlice("column"), Rename: c.StringSlice("rename"), Keep: split(c.String("keep")),
 			Progress: func(read, size int64) {
 				if bar == nil && size >= longFile {
 					bar = newProgressBar(c.App.ErrWriter, "MB read", size>>20)
@@ -47,7 +47,7 @@ func reading(c *cli.Context) (r analytics.Reading, close func()) {
 const longFile = 16 << 20
 
 // printNotes prints the reader's notes about how it parsed a table.
-func printNotes(w io.Writer, f *analytics.TableFile) {
+func printNotes(w io.Writer, f *tablefile.TableFile) {
 	for _, note := range f.Notes() {
 		fmt.Fprintln(w, humanize.Printable(note))
 	}

@@ -5,7 +5,7 @@
 // # What it owns
 //
 // Name sanitization: a file's column names and values are arbitrary, but factor and level names are restricted. Every
-// choice that is left to the user appears as a comment in the document. Package analytics reads the table and groups
+// choice that is left to the user appears as a comment in the document. Package tablefile reads the table and groups
 // its values into levels. [Fleet] likewise drafts a fleet document for capacity planning, starting from the connected
 // workers.
 //

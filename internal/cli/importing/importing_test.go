@@ -94,7 +94,7 @@ func surveyed(t *testing.T, layout map[string]string, name string, options Optio
 }
 
 // readPlain reads a table whose values are texts (.csv), or are as JSON has them (.jsonl).
-// What people really have is read by package analytics.
+// What people really have is read by package tablefile.
 func readPlain(_ context.Context, name, dir string) (*ExampleTable, error) {
 	table := &ExampleTable{Rows: filepath.Join(dir, "rows"), Place: func(row int64) string { return fmt.Sprint("line ", row) }}
 	text, err := os.ReadFile(name)

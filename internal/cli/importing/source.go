@@ -80,7 +80,7 @@ type Options struct {
 	Members []string
 	// As renames members, for example png to image.png.
 	As map[string]string
-	// Read converts a table into files under dir. It is injected because its implementation, in package analytics,
+	// Read converts a table into files under dir. It is injected because its implementation, in package tablefile,
 	// needs cgo.
 	Read func(ctx context.Context, name, dir string) (*ExampleTable, error)
 }

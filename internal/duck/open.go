@@ -1,0 +1,44 @@
+//go:build duckdb_arrow && cgo
+
+package duck
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"net/url"
+	"sync"
+
+	duckdb "github.com/duckdb/duckdb-go/v2"
+)
+
+// Open opens a file with settings in the form of a DSN query string. Every instance runs in UTC, so that results do
+// not depend on the machine's time zone. The DSN cannot set that, so the first connection does, and then locks the
+// configuration if requested.
+func Open(path, settings string) (*sql.DB, error) {
+	values, err := url.ParseQuery(settings)
+	if err != nil {
+		return nil, err
+	}
+	first := []string{"SET GLOBAL TimeZone = 'UTC'"}
+	if values.Get("lock_configuration") == "true" {
+		values.Del("lock_configuration")
+		first = append(first, "SET GLOBAL lock_configuration = true")
+	}
+	var once sync.Once
+	var failed error // permanent: an unlocked instance must not be used
+	connector, err := duckdb.NewConnector(path+"?"+values.Encode(), func(conn driver.ExecerContext) error {
+		once.Do(func() {
+			for _, statement := range first {
+				if failed == nil {
+					_, failed = conn.ExecContext(context.Background(), statement, nil)
+				}
+			}
+		})
+		return failed
+	})
+	if err != nil {
+		return nil, err
+	}
+	return sql.OpenDB(connector), nil
+}

@@ -1,0 +1,111 @@
+package duck
+
+import (
+	"regexp"
+	"strings"
+)
+
+// sqlKeyword matches the reserved words of DuckDB that are plausible names of columns.
+var sqlKeyword = regexp.MustCompile(`(?i)^(all|analy[sz]e|and|anti|any|array|as|asc|asof|at|between|binary|both|by|case|cast|check|collate|column|constraint|create|cross|default|desc|describe|` +
+	`distinct|do|else|end|except|false|fetch|for|foreign|freeze|from|full|glob|group|having|ilike|in|inner|intersect|into|is|join|lambda|lateral|leading|left|like|limit|natural|not|null|offset|on|only|or|` +
+	`order|outer|overlaps|pivot|placing|positional|primary|qualify|references|returning|right|select|semi|show|similar|some|summarize|symmetric|table|then|to|trailing|true|union|unique|unpack|unpivot|` +
+	`using|variadic|verbose|when|where|window|with)$`)
+
+// plainWord matches a name that needs no quotes, unless it is an SQL keyword.
+var plainWord = regexp.MustCompile(`^[\pL_][\pL\pN_]*$`)
+
+// IsBareName reports whether name is an identifier that needs no quotes.
+func IsBareName(name string) bool {
+	return plainWord.MatchString(name) && !sqlKeyword.MatchString(name)
+}
+
+// Token returns the length of the first token of s: white space or a comment (both blank), a quoted string, a word, or
+// one other character.
+func Token(s string) (n int, blank bool) {
+	until := func(start int, end string) int {
+		if i := strings.Index(s[start:], end); i >= 0 {
+			return start + i + len(end)
+		}
+		return len(s)
+	}
+	switch c := s[0]; {
+	case strings.ContainsRune(" \t\r\n\f\v", rune(c)):
+		return 1, true
+	case strings.HasPrefix(s, "\u00a0"):
+		return len("\u00a0"), true
+	case strings.HasPrefix(s, "--"):
+		if i := strings.IndexAny(s, "\r\n"); i >= 0 {
+			return i, true
+		}
+		return len(s), true
+	case strings.HasPrefix(s, "/*"):
+		return comment(s), true
+	case c == '\'', c == '"':
+		return until(1, string(c)), false
+	case (c == 'e' || c == 'E') && strings.HasPrefix(s[1:], "'"):
+		return escaped(s), false
+	case c == '$':
+		if tag, ok := dollarTag(s); ok {
+			return until(len(tag), tag), false
+		}
+		return 1, false
+	case isWord(c):
+		for n < len(s) && (isWord(s[n]) || s[n] == '$') {
+			n++
+		}
+		return n, false
+	default:
+		return 1, false
+	}
+}
+
+func isWord(c byte) bool {
+	return c == '_' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= 0x80
+}
+
+// comment returns the length of a block comment, which may be nested.
+func comment(s string) int {
+	depth := 0
+	for i := 0; i < len(s); {
+		switch {
+		case strings.HasPrefix(s[i:], "/*"):
+			depth++
+			i += 2
+		case strings.HasPrefix(s[i:], "*/"):
+			depth--
+			i += 2
+			if depth == 0 {
+				return i
+			}
+		default:
+			i++
+		}
+	}
+	return len(s)
+}
+
+// escaped returns the length of an E'...' string, in which a backslash escapes the next character.
+func escaped(s string) int {
+	for i := 2; i < len(s); i++ {
+		switch s[i] {
+		case '\\':
+			i++
+		case '\'':
+			return i + 1
+		}
+	}
+	return len(s)
+}
+
+// dollarTag returns the opening $tag$ of a dollar-quoted string.
+func dollarTag(s string) (string, bool) {
+	for i := 1; i < len(s); i++ {
+		if s[i] == '$' {
+			return s[:i+1], true
+		}
+		if !isWord(s[i]) || i == 1 && s[i] >= '0' && s[i] <= '9' {
+			return "", false
+		}
+	}
+	return "", false
+}

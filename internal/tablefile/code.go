@@ -1,0 +1,357 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"hone/internal/duck"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/spec"
+)
+
+// Selection chooses the columns of a table that become factors, and defines the error of a row.
+type Selection struct {
+	// Error is an SQL expression that yields a boolean, 0 or 1, or a non-negative loss. If it is empty, every
+	// row has the error 0.
+	Error string
+	// Group names the column whose value is shared by rows that are not independent.
+	Group string
+	// Factors are the columns to use, Ignore the columns to skip. Empty Factors means all usable columns.
+	Factors, Ignore []string
+	// Search prepares the rows for slice discovery: a column whose missing values correlate with errors gets an
+	// indicator factor, and rows with an unknown error are kept in Coded.All.
+	Search bool
+	// AutoGroup groups the rows by an identifier that repeats, if Group is empty.
+	AutoGroup bool
+}
+
+// Coded holds the rows of a table with their values encoded as levels.
+type Coded struct {
+	loop.Rows
+	// Columns are the source columns of the factors.
+	Columns []Column
+	// Left lists the columns that did not become factors, in table order, with reasons.
+	Left []LeftOut
+	// Unknown counts the rows that were dropped because their error is unknown.
+	Unknown int
+	// All are all rows, with the error 1 where the error is unknown or not finite, and 0
+	// elsewhere. It is nil unless there are such rows and the selection is for a search.
+	All *loop.Rows
+	// Baseline has the baseline's error for each row, after [LoadedTable.Pair].
+	Baseline []float64
+	// Notes explain the inferences about columns and how to override them.
+	Notes []string
+
+	factors  []coded
+	table    *LoadedTable
+	errorSQL string
+	// identifier is the column that names each row; empty if there is none.
+	identifier string
+}
+
+// Code turns columns into factors and encodes the rows. An expression or column name that does not fit the table yields
+// an error that names the flag.
+func (t *LoadedTable) Code(ctx context.Context, s Selection) (*Coded, error) {
+	c := &Coded{table: t}
+	var e expression
+	var err error
+	if s.Error != "" {
+		if e, err = t.expression(ctx, "error", s.Error); err != nil {
+			return nil, err
+		}
+		if err := t.checkError(ctx, &e); err != nil {
+			return nil, err
+		}
+	}
+	if s.Group, err = t.column("group", s.Group); err != nil {
+		return nil, err
+	}
+	for _, flag := range []struct {
+		name  string
+		names []string
+	}{{"factors", s.Factors}, {"ignore", s.Ignore}} {
+		for i, name := range flag.names {
+			if flag.names[i], err = t.column(flag.name, name); err != nil {
+				return nil, err
+			}
+		}
+	}
+	var columns, told []Column
+	relation, all := "evals", t.Columns
+	if t.pooled != nil {
+		relation, all = "pooled", t.pooled
+	}
+	for _, column := range all {
+		// A flag that names a list column also applies to its tag columns.
+		own := t.File.Column(column.Name)
+		among := func(names []string) bool {
+			return slices.Contains(names, column.Name) || own != nil && own.tagOf != "" && slices.Contains(names, own.tagOf)
+		}
+		switch {
+		case len(s.Factors) > 0 && !among(s.Factors), among(s.Ignore), own != nil && own.list != "":
+		case among(e.columns):
+			c.Left = append(c.Left, LeftOut{column.Name, "--error uses it", true})
+			told = append(told, column)
+		case among(t.compared):
+			c.Left = append(c.Left, LeftOut{column.Name, "--compare uses it", true})
+		case column.Name == s.Group:
+			c.Left = append(c.Left, LeftOut{column.Name, "--group uses it", true})
+		default:
+			columns = append(columns, column)
+		}
+	}
+	profiles, err := t.profiles(ctx, relation, slices.Concat(columns, told))
+	if err != nil {
+		return nil, err
+	}
+	factors, left, err := t.factors(ctx, relation, profiles[:len(columns)], s.Factors, 0)
+	if err != nil {
+		return nil, err
+	}
+	outcomes, _, err := t.factors(ctx, relation, profiles[len(columns):], nil, len(factors))
+	if err != nil {
+		return nil, err
+	}
+	c.factors, c.Left, c.errorSQL, profiles = factors, append(c.Left, left...), e.text, profiles[:len(columns)]
+	if s.AutoGroup && s.Group == "" {
+		if s.Group, err = c.groupByRepeats(ctx, profiles, s.Factors); err != nil {
+			return nil, e.failed(ctx, err)
+		}
+	}
+	c.noteClasses()
+	if i := slices.IndexFunc(profiles, func(p profile) bool { return p.namesRows() && p.distinct == int64(t.Rows) }); i >= 0 {
+		c.identifier = profiles[i].Name
+	}
+	if s.Search {
+		if err := c.addMissing(ctx, profiles); err != nil {
+			return nil, e.failed(ctx, err)
+		}
+	}
+	if err := t.read(ctx, "evals", c, slices.Concat(c.factors, outcomes), &e, s.Group); err != nil {
+		return nil, err
+	}
+	c.dropUnknown(s.Search)
+	c.splitTold(len(c.factors))
+	return c, nil
+}
+
+// noteClasses adds a note for each integer column that is treated as categorical although its name does not suggest it.
+func (c *Coded) noteClasses() {
+	for _, f := range c.factors {
+		if own := c.table.File.Column(f.column.Name); own != nil && !own.class && own.Kind == KindNumber && f.factor.Kind == loop.Categorical {
+			c.Notes = append(c.Notes, fmt.Sprintf("%s: its integers are treated as categories; --column %s=number gives them an order", own.Name, humanize.ShellWord(own.Name)))
+		}
+	}
+}
+
+// dropUnknown removes the rows whose error is not finite, and keeps all rows in All if asked to.
+func (c *Coded) dropUnknown(keep bool) {
+	known := make([]bool, len(c.Error))
+	for i, e := range c.Error {
+		if known[i] = !math.IsNaN(e) && !math.IsInf(e, 0); !known[i] {
+			c.Unknown++
+		}
+	}
+	if c.Unknown == 0 {
+		return
+	}
+	if keep {
+		n := len(c.factors)
+		c.All = &loop.Rows{Space: &loop.Space{Name: "rows", Factors: slices.Clone(c.Space.Factors[:n])}, Codes: c.Codes[:n], Group: c.Group, Error: make([]float64, len(known))}
+		for i := range known {
+			if !known[i] {
+				c.All.Error[i] = 1
+			}
+		}
+	}
+	c.Rows = *c.Where(known)
+	if c.Baseline != nil {
+		c.Baseline = (&loop.Rows{Error: c.Baseline}).Where(known).Error
+	}
+}
+
+// splitTold moves the columns that the error is computed from, which follow the factors, to Told.
+func (c *Coded) splitTold(factors int) {
+	if factors < len(c.Columns) {
+		c.Told = &loop.Rows{Space: &loop.Space{Name: "told", Factors: slices.Clone(c.Space.Factors[factors:])}, Codes: slices.Clone(c.Codes[factors:]), Error: c.Error}
+	}
+	c.Columns, c.Codes, c.Space.Factors = slices.Clip(c.Columns[:factors]), slices.Clip(c.Codes[:factors]), slices.Clip(c.Space.Factors[:factors])
+}
+
+// column resolves the column name given to a flag, ignoring case as SQL does.
+func (t *LoadedTable) column(flag, name string) (string, error) {
+	if name == "" {
+		return "", nil
+	}
+	known := t.names()
+	if slices.Contains(known, name) {
+		return name, nil
+	}
+	if i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); i >= 0 {
+		return known[i], nil
+	}
+	e := expression{flag: flag, known: known}
+	refusal := e.refuse(fmt.Sprintf("there is no column %q", name))
+	if near := spec.Suggest(name, known); strings.HasPrefix(near, "did you mean") {
+		refusal.Remedy = near + " T" + refusal.Remedy[1:]
+	}
+	return "", refusal
+}
+
+// maxLoss is the largest allowed loss of a row. It keeps sums of squares from overflowing.
+const maxLoss = 1e100
+
+// checkError rejects an error expression that is neither boolean nor a non-negative number, and casts it to DOUBLE.
+func (t *LoadedTable) checkError(ctx context.Context, e *expression) error {
+	switch s := sortOf(e.kind); {
+	case e.kind == "BOOLEAN":
+		e.text = "(" + e.text + "\n)::BOOLEAN::INT::DOUBLE"
+		return nil
+	case s == integral || s == real:
+		e.text = "(" + e.text + "\n)::DOUBLE"
+	default:
+		return e.refuse(fmt.Sprintf("it gives %s; a condition such as 'correct = false', 0 or 1, or a loss is expected", strings.ToLower(e.kind)))
+	}
+	var low, high *float64
+	if err := t.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT min(%s), max(%[1]s) FILTER (isfinite(%[1]s)) FROM evals", e.text)).Scan(&low, &high); err != nil {
+		return e.failed(ctx, err)
+	}
+	switch {
+	case low != nil && *low < 0:
+		return e.refuse(fmt.Sprintf("it gives %v; a loss is 0 or more", *low))
+	case high != nil && *high > maxLoss:
+		return e.refuse(fmt.Sprintf("it gives %v; a loss is at most %v", *high, maxLoss))
+	}
+	return nil
+}
+
+// factors turns columns into factors and lists the columns that it cannot use. before is the number
+// of existing factors.
+func (t *LoadedTable) factors(ctx context.Context, relation string, profiles []profile, asked []string, before int) ([]coded, []LeftOut, error) {
+	var factors []coded
+	var left []LeftOut
+	for i := range profiles {
+		p := &profiles[i]
+		c, reason, err := t.factor(ctx, relation, p, slices.Contains(asked, p.Name))
+		if err != nil {
+			return nil, nil, err
+		}
+		if reason == "" && len(factors) == loop.MaxFactors {
+			reason = fmt.Sprintf("there are %d factors already", loop.MaxFactors)
+		}
+		if reason != "" {
+			left = append(left, LeftOut{p.Name, reason, p.sort != unusable && p.distinct <= 1 || p.namesRows() && p.distinct == p.known && p.words < 1})
+			continue
+		}
+		if c.enum != "" {
+			name := fmt.Sprintf("_levels%d", before+len(factors))
+			if _, err := t.conn.ExecContext(ctx, "DROP TYPE IF EXISTS "+name); err != nil {
+				return nil, nil, err
+			}
+			if _, err := t.conn.ExecContext(ctx, "CREATE TYPE "+name+" AS "+c.enum); err != nil {
+				return nil, nil, fmt.Errorf("levels of %s: %w", p.Name, err)
+			}
+			c.code = strings.Replace(c.code, "%s", name, 1)
+		}
+		if own := t.File.Column(p.Name); own != nil && own.tagOf != "" {
+			c.yes, c.no = own.tagOf+" has "+own.tag, own.tagOf+" lacks "+own.tag
+		}
+		factors = append(factors, c)
+	}
+	return factors, left, nil
+}
+
+// read loads the encoded rows into c. An unknown error is NaN.
+func (t *LoadedTable) read(ctx context.Context, relation string, c *Coded, factors []coded, e *expression, group string) error {
+	c.Space = &loop.Space{Name: "rows"}
+	c.Codes = make([][]loop.Code, len(factors))
+	var query strings.Builder
+	query.WriteString("SELECT ")
+	if e.text == "" {
+		query.WriteString("0::DOUBLE")
+	} else {
+		query.WriteString(e.text)
+	}
+	if group == "" {
+		query.WriteString(", NULL::VARCHAR")
+	} else {
+		query.WriteString(", " + ident(group) + "::VARCHAR")
+		c.Group = []uint32{}
+	}
+	for _, f := range factors {
+		c.Columns = append(c.Columns, f.column)
+		c.Space.Factors = append(c.Space.Factors, f.factor)
+		query.WriteString(", (" + f.code + ")::USMALLINT")
+	}
+	if t.paired {
+		query.WriteString(", " + baselineColumn)
+	}
+	query.WriteString(" FROM " + relation)
+	groups := make(map[string]uint32)
+	alone := uint32(0)
+	err := duck.ReadArrow(ctx, t.conn, query.String(), nil, func(b arrow.RecordBatch) error {
+		errors, ok := b.Column(0).(*array.Float64)
+		names, ok2 := b.Column(1).(*array.String)
+		if !ok || !ok2 {
+			return fmt.Errorf("columns of %s and %s", b.Column(0).DataType(), b.Column(1).DataType())
+		}
+		if baseline, ok := b.Column(int(b.NumCols()) - 1).(*array.Float64); ok && t.paired {
+			c.Baseline = append(c.Baseline, baseline.Float64Values()...)
+		}
+		for i := range errors.Len() {
+			v := errors.Value(i)
+			if errors.IsNull(i) {
+				v = math.NaN()
+			}
+			c.Error = append(c.Error, v)
+			if group == "" {
+				continue
+			}
+			// A row without a group is a group of its own.
+			key := "\x00" + fmt.Sprint(alone)
+			if names.IsNull(i) {
+				alone++
+			} else {
+				key = names.Value(i)
+			}
+			n, known := groups[key]
+			if !known {
+				n = uint32(len(groups))
+				groups[strings.Clone(key)] = n
+			}
+			c.Group = append(c.Group, n)
+		}
+		for f := range factors {
+			codes, ok := b.Column(2 + f).(*array.Uint16)
+			if !ok {
+				return fmt.Errorf("codes of %s", b.Column(2+f).DataType())
+			}
+			column := c.Codes[f]
+			for i := range codes.Len() {
+				if codes.IsNull(i) {
+					column = append(column, loop.Unknown)
+				} else {
+					column = append(column, loop.Code(codes.Value(i)))
+				}
+			}
+			c.Codes[f] = column
+		}
+		return nil
+	})
+	if err != nil {
+		if e.text != "" {
+			return e.failed(ctx, err)
+		}
+		return fmt.Errorf("read: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,149 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hone/internal/duck"
+	"hone/loop"
+)
+
+// spelled returns a column name as written in an expression, quoted only if necessary.
+func spelled(name string) string {
+	if duck.IsBareName(name) {
+		return name
+	}
+	return ident(name)
+}
+
+// levelCondition returns a function that renders predicates as SQL, for a column whose values are the levels.
+func (p *profile) levelCondition(levels []loop.Level, values []counted) func(loop.Predicate) string {
+	column, text := spelled(p.Name), func(l int) string { return literal(values[l].value) }
+	switch {
+	case p.sort == temporal || p.sort == hourly:
+		plain := column
+		if p.Type != "DATE" && p.Type != "TIMESTAMP" && p.sort == temporal {
+			plain += "::TIMESTAMP"
+		}
+		if column = p.value; p.sort == temporal {
+			column = strings.ReplaceAll(column, valueOf(p.Column, temporal), plain)
+		}
+	case p.Type == "BOOLEAN" || p.class || p.sort != textual:
+		text = func(l int) string { return levels[l].Name }
+	}
+	return func(q loop.Predicate) string {
+		if q.Run == 0 {
+			return column + " = " + text(q.Level)
+		}
+		return column + " BETWEEN " + text(q.Level) + " AND " + text(q.Last())
+	}
+}
+
+// binCondition returns a function that renders predicates as SQL, for a binned numeric column.
+func (p *profile) binCondition(edges []float64) func(loop.Predicate) string {
+	column := spelled(p.Name)
+	if p.Type == "FLOAT" { // or the edges would be rounded to 32 bits
+		column += "::DOUBLE"
+	}
+	return func(q loop.Predicate) string {
+		return fmt.Sprintf("%s >= %s AND %[1]s < %[3]s", column, number(edges[q.Level]), number(edges[q.Last()+1]))
+	}
+}
+
+// each maps part over the predicates of a slice and their factors. The space may lack some of c's factors.
+func (c *Coded) each(space *loop.Space, slice loop.Slice, part func(*coded, loop.Predicate) string) []string {
+	parts := make([]string, len(slice))
+	for i, p := range slice {
+		at := slices.IndexFunc(c.factors, func(f coded) bool { return f.factor.Name == space.Factors[p.Factor].Name })
+		parts[i] = part(&c.factors[at], p)
+	}
+	return parts
+}
+
+// Condition is the SQL that selects the rows of a slice, over the columns as they were read.
+func (c *Coded) Condition(space *loop.Space, slice loop.Slice) string {
+	return strings.Join(c.each(space, slice, func(f *coded, p loop.Predicate) string { return f.condition(p) }), " AND ")
+}
+
+// Describe is [loop.Space.Describe] with words for tags and missing values.
+func (c *Coded) Describe(space *loop.Space, slice loop.Slice) string {
+	return strings.Join(c.each(space, slice, func(f *coded, p loop.Predicate) string {
+		switch {
+		case f.yes == "":
+			return f.factor.Name + "=" + f.factor.Spell(p)
+		case f.factor.Levels[p.Level].Name == "true":
+			return f.yes
+		}
+		return f.no
+	}), " ∧ ")
+}
+
+// Example is one row of the table, for display.
+type Example struct {
+	// Name is the row's identifier, or else its position in the file.
+	Name string `json:"name"`
+	// Values has the row's scalar columns; long strings are truncated.
+	Values json.RawMessage `json:"values"`
+}
+
+// Examples returns up to n rows that meet a condition and fail, the greatest errors first. After
+// [LoadedTable.Pair] these are rows that got worse; with unknown, rows whose error is not known.
+// The table must still be open.
+func (c *Coded) Examples(ctx context.Context, condition string, unknown bool, n int) ([]Example, error) {
+	t, excess := c.table, c.errorSQL
+	if t.paired {
+		excess += " - " + baselineColumn
+	}
+	failed := "isfinite(" + excess + ") AND " + excess + " > 0"
+	if unknown {
+		failed, excess = "isfinite("+c.errorSQL+") IS NOT TRUE", "NULL::DOUBLE"
+	}
+	var values []string
+	for _, column := range t.Columns {
+		value := ident(column.Name)
+		switch own := t.File.Column(column.Name); {
+		case own.tagOf != "" || own.list == "" && sortOf(column.Type) == unusable:
+			continue
+		case column.Type == "VARCHAR":
+			value = "left(" + value + ", 200)"
+		case sortOf(column.Type) == real:
+			value = valueOf(column, real)
+		}
+		values = append(values, literal(column.Name), value)
+	}
+	name, position := "NULL", "NULL"
+	if c.identifier != "" {
+		name = ident(c.identifier) + "::VARCHAR"
+	}
+	if t.rowSQL != "" {
+		position = t.rowSQL
+	}
+	rows, err := t.conn.QueryContext(ctx, fmt.Sprintf("SELECT %[1]s, _hone_at, json_object(%[3]s)::VARCHAR FROM (SELECT *, %[2]s::BIGINT AS _hone_at FROM evals WHERE (%[4]s) AND %[5]s ORDER BY %[6]s DESC, _hone_at LIMIT %[7]d)",
+		name, position, strings.Join(values, ", "), condition, failed, excess, n))
+	if err != nil {
+		return nil, fmt.Errorf("examples: %w", err)
+	}
+	defer rows.Close()
+	examples := []Example{}
+	for rows.Next() {
+		var id *string
+		var at *int64
+		var values string
+		if err := rows.Scan(&id, &at, &values); err != nil {
+			return nil, err
+		}
+		e := Example{Values: json.RawMessage(values)}
+		if id != nil {
+			e.Name = c.identifier + "=" + clip(*id)
+		} else if at != nil {
+			e.Name = t.File.Place(*at + 1)
+		}
+		examples = append(examples, e)
+	}
+	return examples, rows.Err()
+}

@@ -1,0 +1,189 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/loop"
+	"hone/spec"
+)
+
+// baselineColumn holds the baseline's error beside each row of a paired table.
+const baselineColumn = "_hone_baseline"
+
+// Baseline locates the errors of the model to compare with, in one of three ways.
+type Baseline struct {
+	// Table is a separate table; Error is an expression over its columns.
+	Table *LoadedTable
+	// Column distinguishes the baseline's rows, where it equals Value, from the model's rows, where it equals Model.
+	// Error is the expression for both.
+	Column, Value, Model string
+	// Error, if neither Table nor Column is set, is an expression over the model's own rows.
+	Error string
+	// Example lists the columns that identify an example on both sides. If empty, they are detected.
+	Example []string
+}
+
+// Has reports whether the table has a column.
+func (t *LoadedTable) Has(column string) bool {
+	_, err := t.column("", column)
+	return err == nil && column != ""
+}
+
+// Pair keeps the rows for which a baseline has a finite error, and stores that error with each.
+// It returns a note on how rows were matched, if they were.
+func (t *LoadedTable) Pair(ctx context.Context, b Baseline) (note string, err error) {
+	source := t
+	if b.Table != nil {
+		source = b.Table
+	}
+	e, err := source.expression(ctx, "compare", b.Error)
+	if err == nil {
+		err = source.checkError(ctx, &e)
+	}
+	if err == nil {
+		err = t.numberRows(ctx)
+	}
+	if err == nil {
+		_, err = t.conn.ExecContext(ctx, "ALTER TABLE evals ADD COLUMN "+baselineColumn+" DOUBLE")
+	}
+	if err != nil {
+		return "", err
+	}
+	if b.Table == nil && b.Column == "" {
+		t.compared = e.columns
+		_, err = t.conn.ExecContext(ctx, "UPDATE evals SET "+baselineColumn+" = "+e.text)
+	} else {
+		note, err = t.match(ctx, source, b, e.text)
+	}
+	if err != nil {
+		return "", err
+	}
+	before := t.Rows
+	if _, err := t.conn.ExecContext(ctx, "DELETE FROM evals WHERE isfinite("+baselineColumn+") IS NOT TRUE"); err != nil {
+		return "", err
+	}
+	if err := t.restrict(ctx, ""); err != nil {
+		return "", err
+	}
+	if t.paired = true; t.Rows == 0 {
+		return "", &loop.Error{Field: "--compare", Problem: "no example has an error of both models", Remedy: "name the columns that identify an example with --example"}
+	}
+	if t.Rows < before {
+		note = strings.TrimSpace(note + fmt.Sprintf(" %s without an error of the baseline %s left out.", plural(before-t.Rows, "row"), are(before-t.Rows)))
+	}
+	return note, nil
+}
+
+// match copies the baseline's rows into a table of their own, and joins them by example.
+func (t *LoadedTable) match(ctx context.Context, source *LoadedTable, b Baseline, errorSQL string) (note string, err error) {
+	theirs := "true"
+	if b.Column != "" {
+		if b.Column, err = t.column("compare", b.Column); err != nil {
+			return "", err
+		}
+		if theirs, err = t.modelRows(ctx, b.Column, b.Value); err != nil {
+			return "", err
+		}
+		t.compared = []string{b.Column}
+	}
+	var shared, copied []string
+	for _, c := range t.Columns {
+		if s := sortOf(c.Type); source.Has(c.Name) && s != unusable {
+			shared, copied = append(shared, c.Name), append(copied, ident(c.Name)+"::VARCHAR AS "+ident(c.Name))
+		}
+	}
+	file := literal(filepath.Join(t.store.dir, "baseline.parquet"))
+	copied = append(copied, errorSQL+" AS "+baselineColumn)
+	if _, err := source.conn.ExecContext(ctx, "COPY (SELECT "+strings.Join(copied, ", ")+" FROM evals WHERE "+theirs+") TO "+file); err != nil {
+		return "", plain(err)
+	}
+	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW baseline AS FROM read_parquet("+file+")"); err != nil {
+		return "", err
+	}
+	if b.Column != "" {
+		ours, err := t.modelRows(ctx, b.Column, b.Model)
+		if err == nil {
+			err = t.restrict(ctx, ours)
+		}
+		if err != nil {
+			return "", err
+		}
+	}
+	keys, err := t.exampleColumns(ctx, b.Example, shared)
+	if err != nil {
+		return "", err
+	}
+	same := make([]string, len(keys))
+	for i, key := range keys {
+		same[i] = "evals." + ident(key) + "::VARCHAR = baseline." + ident(key)
+	}
+	_, err = t.conn.ExecContext(ctx, "UPDATE evals SET "+baselineColumn+" = baseline."+baselineColumn+" FROM baseline WHERE "+strings.Join(same, " AND "))
+	return "Examples are paired by " + strings.Join(keys, " and ") + ".", err
+}
+
+// modelRows returns the condition that selects the rows whose model column equals value.
+func (t *LoadedTable) modelRows(ctx context.Context, column, value string) (string, error) {
+	text := ident(column) + "::VARCHAR"
+	values, err := t.distinct(ctx, "evals", text, "count(*) DESC, 1 LIMIT 1000")
+	if err != nil {
+		return "", err
+	}
+	names := make([]string, len(values))
+	for i, v := range values {
+		names[i] = v.value
+	}
+	if !slices.Contains(names, value) {
+		return "", &loop.Error{Field: "--compare", Problem: fmt.Sprintf("no row has %s=%s", column, value), Remedy: spec.Suggest(value, names)}
+	}
+	return text + " = " + literal(value), nil
+}
+
+// exampleColumns are the columns that identify an example: those that the user names, or else
+// the first text or identifier that is unique on both sides. Rows are never paired by position.
+func (t *LoadedTable) exampleColumns(ctx context.Context, named, shared []string) ([]string, error) {
+	unique := func(columns ...string) (ok bool, err error) {
+		keys := make([]string, len(columns))
+		for i, c := range columns {
+			keys[i] = ident(c)
+		}
+		side := "(SELECT count(*) = count(DISTINCT row(" + strings.Join(keys, ", ") + ")) FROM "
+		err = t.conn.QueryRowContext(ctx, "SELECT "+side+"evals) AND "+side+"baseline)").Scan(&ok)
+		return ok, err
+	}
+	remedy := "name the columns that identify an example together, as --example doc_id,filter, or select rows with --where; both sides have " + list(shared)
+	if len(named) > 0 {
+		for i, name := range named {
+			var err error
+			if named[i], err = columnAmong("--example", name, shared); err != nil {
+				return nil, err
+			}
+		}
+		ok, err := unique(named...)
+		if err == nil && !ok {
+			err = &loop.Error{Field: "--example", Problem: "a model has several rows with the same " + strings.Join(named, " and "), Remedy: remedy}
+		}
+		return named, err
+	}
+	var likely, others []string
+	for _, c := range t.Columns {
+		switch p := (profile{Column: c, sort: sortOf(c.Type)}); {
+		case !slices.Contains(shared, c.Name):
+		case p.namesRows():
+			likely = append(likely, c.Name)
+		case p.sort == textual:
+			others = append(others, c.Name)
+		}
+	}
+	for _, name := range slices.Concat(likely, others) {
+		if ok, err := unique(name); ok || err != nil {
+			return []string{name}, err
+		}
+	}
+	return nil, &loop.Error{Field: "--compare", Problem: "no column identifies the examples of both models", Remedy: remedy}
+}

@@ -1,0 +1,127 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"hone/loop"
+)
+
+// textLines reads the lines of a delimited text file.
+type textLines struct {
+	path string
+	csv  *csv.Reader
+	// above is the number of lines consumed before csv started.
+	above int
+	// last is the last byte other than a newline or space. quoted is the number of the last line read if it ended in a
+	// multi-line value, else 0. Together they detect an unterminated quote.
+	last   lastByte
+	quoted int
+}
+
+const delimiters = ",;\t|"
+
+// newTextLines detects the delimiter, from a first line such as sep=; or else with sniffDelimiter.
+func newTextLines(path string, r io.Reader) (*textLines, error) {
+	t := &textLines{path: path}
+	from := bufio.NewReaderSize(io.TeeReader(r, &t.last), 256<<10)
+	head, err := from.Peek(256 << 10)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	first, _, _ := bytes.Cut(head, []byte("\n"))
+	separator := rune(0)
+	if said, ok := bytes.CutPrefix(bytes.ToLower(bytes.Trim(first, `" `)), []byte("sep=")); ok && len(said) <= 1 {
+		separator = '\t'
+		if len(said) == 1 {
+			separator = rune(said[0])
+		}
+		t.above = 1
+		if _, err := from.Discard(min(len(first)+1, len(head))); err != nil {
+			return nil, err
+		}
+	} else {
+		if err == nil { // the file is longer: drop the partial last line
+			head = head[:bytes.LastIndexByte(head, '\n')+1]
+		}
+		separator = sniffDelimiter(head)
+	}
+	t.csv = newCSV(from, separator)
+	return t, nil
+}
+
+func newCSV(r io.Reader, separator rune) *csv.Reader {
+	c := csv.NewReader(r)
+	c.Comma = separator
+	c.FieldsPerRecord = -1
+	c.ReuseRecord = true
+	c.LazyQuotes = true
+	c.TrimLeadingSpace = separator != '\t'
+	return c
+}
+
+// sniffDelimiter returns the delimiter that gives the most lines the same number of fields.
+func sniffDelimiter(head []byte) rune {
+	best, alike, wide := ',', 0, 1
+	for _, d := range delimiters {
+		c := newCSV(bytes.NewReader(head), d)
+		count := make(map[int]int)
+		for range headLines {
+			cells, err := c.Read()
+			if err != nil {
+				break
+			}
+			count[len(cells)]++
+		}
+		for n, lines := range count {
+			if n > 1 && (lines > alike || lines == alike && n > wide) {
+				best, alike, wide = d, lines, n
+			}
+		}
+	}
+	return best
+}
+
+func (t *textLines) next() (line, error) {
+	cells, err := t.csv.Read()
+	if errors.Is(err, io.EOF) {
+		if t.quoted > 0 && t.last != '"' {
+			return line{}, &loop.Error{Field: t.path, Problem: fmt.Sprintf("line: %d has an unterminated quote", t.quoted), Remedy: "close the quote, or double it to write a literal one"}
+		}
+		return line{}, err
+	}
+	if parse, ok := errors.AsType[*csv.ParseError](err); ok {
+		return line{}, &loop.Error{Field: t.path, Problem: fmt.Sprintf("line: %d: %s", parse.Line+t.above, parse.Err)}
+	}
+	if err != nil {
+		return line{}, err
+	}
+	number, _ := t.csv.FieldPos(0)
+	number += t.above
+	t.quoted = 0
+	if strings.Contains(cells[len(cells)-1], "\n") {
+		t.quoted = number
+	}
+	return line{cells, number}, nil
+}
+
+// lastByte records the last byte written that is neither a newline nor a space.
+type lastByte byte
+
+// Write implements io.Writer.
+func (l *lastByte) Write(p []byte) (int, error) {
+	for i := len(p) - 1; i >= 0; i-- {
+		if p[i] != '\n' && p[i] != ' ' {
+			*l = lastByte(p[i])
+			break
+		}
+	}
+	return len(p), nil
+}

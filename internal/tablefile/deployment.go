@@ -1,0 +1,91 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"hone/loop"
+)
+
+// Field reads a second file, with rows from deployment. Code then chooses levels that suit the rows of both files. The
+// column options in r apply only to columns that this file has.
+func (t *LoadedTable) Field(ctx context.Context, path string, r Reading) (*TableFile, error) {
+	r.Some, r.noneIsLevel = true, true
+	f, err := t.store.read(ctx, "field_file", path, r)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.alignField(ctx, f); err != nil {
+		return nil, err
+	}
+	columns, err := f.typed(ctx, "field")
+	if err != nil {
+		return nil, err
+	}
+	var shared []string
+	for _, c := range columns {
+		if slices.ContainsFunc(t.Columns, func(own Column) bool { return strings.EqualFold(own.Name, c.Name) }) {
+			shared = append(shared, ident(c.Name))
+			t.field = append(t.field, c.Name)
+		}
+	}
+	if len(shared) == 0 {
+		names := make([]string, len(columns))
+		for i, c := range columns {
+			names[i] = c.Name
+		}
+		return nil, &loop.Error{Field: "--field", Problem: path + " has no column of " + t.Path, Remedy: "its columns are " + list(names)}
+	}
+	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW pooled AS SELECT * FROM evals UNION ALL BY NAME SELECT "+strings.Join(shared, ", ")+" FROM field"); err != nil {
+		return nil, plain(err)
+	}
+	t.pooled, err = describe(ctx, t.conn, "pooled")
+	return f, err
+}
+
+// alignField makes the deployment file use the booleans and spellings of the evaluation table, so that yes
+// there equals true here.
+func (t *LoadedTable) alignField(ctx context.Context, f *TableFile) error {
+	for _, own := range t.Columns {
+		c := f.Column(own.Name)
+		if c == nil {
+			continue
+		}
+		switch {
+		case own.Type == "BOOLEAN" && (c.Kind == KindYesNo || c.truth):
+			c.sql = truthSQL(c.text)
+		case own.Type == "VARCHAR" && (c.Kind == KindYesNo || c.Kind == KindText || c.truth):
+			words, err := t.distinct(ctx, "evals", ident(own.Name), "count(*) DESC, 1")
+			if err != nil {
+				return err
+			}
+			if len(words) > manyLevels {
+				continue
+			}
+			levels := make([]string, len(words))
+			for i, w := range words {
+				levels[i] = w.value
+			}
+			if c.sql, err = f.level(ctx, c, levels); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// CodeField encodes the rows of the deployment file with the levels of c. A factor without a column in that file is
+// unknown in every row.
+func (t *LoadedTable) CodeField(ctx context.Context, c *Coded) (*Coded, error) {
+	factors := slices.Clone(c.factors)
+	for i := range factors {
+		if !slices.ContainsFunc(t.field, func(name string) bool { return strings.EqualFold(name, factors[i].column.Name) }) {
+			factors[i].code = "NULL"
+		}
+	}
+	field := &Coded{}
+	return field, t.read(ctx, "field", field, factors, &expression{}, "")
+}

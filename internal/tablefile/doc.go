@@ -1,0 +1,17 @@
+// Package tablefile reads users' table files (CSV, Excel, JSON, Parquet and Arrow) in the user's own process, with a
+// private DuckDB instance. It needs no server.
+//
+// A [TableFile] is a parsed file with inferred column types, whose rows are converted to NDJSON for posting, importing
+// or generating. A [LoadedTable] is such a file loaded for analysis: [LoadedTable.Code] profiles its columns and encodes
+// them as factors for slice discovery.
+//
+// # Failures
+//
+// A file that cannot be interpreted yields a [loop.Error] with the problem and, where there is one, the option of
+// [Reading] that resolves it. Input files are never modified. Large tables spill to a temporary directory, which Close
+// removes.
+//
+// The package needs cgo and the build tag duckdb_arrow: see package duck.
+package tablefile
+
+import _ "hone/internal/duck" // explains the build failure if the tag or cgo is missing

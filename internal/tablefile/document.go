@@ -1,0 +1,258 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hone/loop"
+)
+
+// document is a table within a single JSON value, held either as names and rows or as JSON objects.
+type document struct {
+	names   []string
+	rows    [][]string
+	objects json.RawMessage
+}
+
+type jsonMember struct {
+	name  string
+	value json.RawMessage
+}
+
+// membersOf returns the fields of a JSON object in order, or nil if raw is not an object.
+func membersOf(raw json.RawMessage) []jsonMember {
+	d := json.NewDecoder(bytes.NewReader(raw))
+	if t, err := d.Token(); err != nil || t != json.Delim('{') {
+		return nil
+	}
+	var members []jsonMember
+	for d.More() {
+		key, err := d.Token()
+		if err != nil {
+			return nil
+		}
+		m := jsonMember{}
+		m.name, _ = key.(string)
+		if d.Decode(&m.value) != nil {
+			return nil
+		}
+		members = append(members, m)
+	}
+	return members
+}
+
+// listOf returns the elements of a JSON array, or nil if raw is not an array.
+func listOf(raw json.RawMessage) []json.RawMessage {
+	var list []json.RawMessage
+	if len(raw) == 0 || raw[0] != '[' || json.Unmarshal(raw, &list) != nil {
+		return nil
+	}
+	return list
+}
+
+// nestedTable is a table within a JSON document, with its dotted path.
+type nestedTable struct {
+	path string
+	rows int
+	*document
+}
+
+// findTable returns the table of a JSON document that path names, or else the one with the
+// most rows, and a note if there was a choice. It returns nil for an object that is a row.
+func findTable(raw json.RawMessage, file, path string) (d *document, note string, err error) {
+	tables := tablesIn(raw, "", 0)
+	slices.SortStableFunc(tables, func(a, b nestedTable) int { return b.rows - a.rows })
+	described := make([]string, len(tables))
+	for i, t := range tables {
+		if t.path == path && path != "" {
+			return t.document, "", nil
+		}
+		described[i] = fmt.Sprintf("%s (%s)", t.path, plural(t.rows, "row"))
+	}
+	switch {
+	case len(tables) == 0:
+		return nil, "", nil
+	case path != "" && tables[0].path != "":
+		return nil, "", &loop.Error{Field: "--sheet", Problem: fmt.Sprintf("%s has no rows at %q", file, path), Remedy: "it has " + list(described)}
+	case len(tables) > 1:
+		note = fmt.Sprintf("The rows of %s are read from %s; --sheet names another list: %s.", file, described[0], list(described[1:min(len(described), 6)]))
+	}
+	return tables[0].document, note, nil
+}
+
+// tablesIn lists the tables in a JSON value, up to four levels deep.
+func tablesIn(raw json.RawMessage, path string, depth int) (tables []nestedTable) {
+	if rows := listOf(raw); len(rows) > 0 && rows[0][0] == '{' {
+		return []nestedTable{{path, len(rows), &document{objects: raw}}}
+	}
+	members := membersOf(raw)
+	if t := objectTable(members, depth == 0); t.document != nil {
+		t.path = path
+		return []nestedTable{t}
+	}
+	for _, m := range members {
+		if depth < 4 && (m.value[0] == '{' || m.value[0] == '[') {
+			tables = append(tables, tablesIn(m.value, strings.TrimPrefix(path+"."+m.name, "."), depth+1)...)
+		}
+	}
+	// Deep in an object that is itself a row, a short list is a value.
+	return slices.DeleteFunc(tables, func(t nestedTable) bool { return depth > 0 && t.rows < 2 })
+}
+
+// objectTable reads an object that is a table: pandas' orients split, columns and index, lists
+// by column, or rows by their keys. Below the top of a document it must be rectangular.
+func objectTable(members []jsonMember, top bool) nestedTable {
+	if len(members) == 0 {
+		return nestedTable{}
+	}
+	by := make(map[string]json.RawMessage)
+	lists, objects := 0, 0
+	for _, m := range members {
+		by[m.name] = m.value
+		switch m.value[0] {
+		case '[':
+			lists++
+		case '{':
+			objects++
+		}
+	}
+	d := &document{}
+	switch names, rows := listOf(by["columns"]), listOf(by["data"]); {
+	case names != nil && (rows != nil || string(by["data"]) == "[]") && (len(rows) == 0 || rows[0][0] != '{'):
+		d.names = cellsOf(names)
+		for _, r := range rows {
+			cells := cellsOf(listOf(r))
+			d.rows = append(d.rows, append(cells, make([]string, max(0, len(names)-len(cells)))...)[:len(names)])
+		}
+	case lists == len(members):
+		lengths, plain := map[int]bool{}, 0
+		for i, m := range members {
+			cells := listOf(m.value)
+			if lengths[len(cells)] = true; len(cells) == 0 || cells[0][0] != '{' {
+				plain++
+			}
+			d.names = append(d.names, m.name)
+			for r, cell := range cellsOf(cells) {
+				d.set(r, i, cell, len(members))
+			}
+		}
+		if plain == 0 || len(lengths) > 1 && (plain < lists || !top) || lists == 1 && !top {
+			return nestedTable{}
+		}
+	case objects == len(members) && (objects > 1 && shareKeys(members) || objects == 1 && top && numbered(members[0].value) && !holdsObjects(members[0].value)):
+		if rowsOutside(members) {
+			return nestedTable{rows: objects, document: &document{objects: keyedRows(members)}}
+		}
+		d = keyedColumns(members)
+	default:
+		return nestedTable{}
+	}
+	return nestedTable{rows: len(d.rows), document: d}
+}
+
+// shareKeys reports whether the first two objects have a member of the same name.
+func shareKeys(objects []jsonMember) bool {
+	names := make(map[string]bool)
+	for _, m := range membersOf(objects[0].value) {
+		names[m.name] = true
+	}
+	return slices.ContainsFunc(membersOf(objects[1].value), func(m jsonMember) bool { return names[m.name] })
+}
+
+func holdsObjects(raw json.RawMessage) bool { return membersOf(raw)[0].value[0] == '{' }
+
+// rowsOutside reports whether the outer keys of objects in an object name rows, and not columns.
+// Numbers name rows; the values of a column have one type; and a table has more rows than columns.
+func rowsOutside(members []jsonMember) bool {
+	if numbered(members[0].value) {
+		return false
+	}
+	inner, types := membersOf(members[0].value), map[byte]bool{}
+	for _, m := range inner {
+		switch first := m.value[0]; first {
+		case 'n':
+		case '"', '{', '[', 't':
+			types[first] = true
+		case 'f':
+			types['t'] = true
+		default:
+			types['0'] = true
+		}
+	}
+	return isNumber(members[0].name) || len(types) > 1 || len(members) > len(inner)
+}
+
+func isNumber(key string) bool { return strings.Trim(key, "0123456789") == "" }
+
+// keyedRows lists the objects as rows. Keys that are not numbers become the column example.
+func keyedRows(members []jsonMember) json.RawMessage {
+	named := !isNumber(members[0].name) && !slices.ContainsFunc(membersOf(members[0].value), func(m jsonMember) bool { return strings.EqualFold(m.name, exampleMember) })
+	var rows bytes.Buffer
+	for _, m := range members {
+		rest := bytes.TrimSpace(m.value[1:])
+		rows.WriteByte('{')
+		if named {
+			key, _ := json.Marshal(m.name) // a string always encodes
+			fmt.Fprintf(&rows, "%q:%s", exampleMember, key)
+			if len(rest) > 1 {
+				rows.WriteByte(',')
+			}
+		}
+		rows.Write(rest)
+		rows.WriteByte('\n')
+	}
+	return rows.Bytes()
+}
+
+func (d *document) set(row, column int, cell string, width int) {
+	for len(d.rows) <= row {
+		d.rows = append(d.rows, make([]string, width))
+	}
+	d.rows[row][column] = cell
+}
+
+// numbered reports whether an object's first key is a number, which suggests a row index.
+func numbered(raw json.RawMessage) bool {
+	members := membersOf(raw)
+	return len(members) > 0 && isNumber(members[0].name)
+}
+
+// keyedColumns reads objects that are columns, each with its values by row.
+func keyedColumns(members []jsonMember) *document {
+	d, rows := &document{}, make(map[string]int)
+	for column, outer := range members {
+		d.names = append(d.names, outer.name)
+		for _, inner := range membersOf(outer.value) {
+			if _, ok := rows[inner.name]; !ok {
+				rows[inner.name] = len(rows)
+			}
+			d.set(rows[inner.name], column, cellOf(inner.value), len(members))
+		}
+	}
+	return d
+}
+
+func cellsOf(list []json.RawMessage) []string {
+	cells := make([]string, len(list))
+	for i, v := range list {
+		cells[i] = cellOf(v)
+	}
+	return cells
+}
+
+// cellOf returns a JSON value as text, and "" for null.
+func cellOf(raw json.RawMessage) string {
+	if string(raw) == "null" {
+		return ""
+	}
+	var text string
+	if json.Unmarshal(raw, &text) == nil {
+		return text
+	}
+	return string(raw)
+}

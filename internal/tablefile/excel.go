@@ -1,0 +1,164 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/xuri/excelize/v2"
+
+	"hone/loop"
+)
+
+// loadWorkbook loads one sheet of an Excel workbook into a table.
+func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet string) (err error) {
+	// Formatted values are used only to detect dates, and this pattern is easy to detect.
+	book, err := excelize.OpenFile(path, excelize.Options{ShortDatePattern: "yyyy-mm-dd", TmpDir: f.store.dir, UnzipXMLSizeLimit: 64 << 20, UnzipSizeLimit: 64 << 30})
+	if err != nil {
+		return &loop.Error{Field: name, Problem: "cannot be read as an Excel workbook: " + err.Error(), Remedy: "save the sheet as CSV UTF-8"}
+	}
+	defer func() { err = errors.Join(err, book.Close()) }()
+	sheets := book.GetSheetList()
+	if len(sheets) == 0 {
+		return &loop.Error{Field: name, Problem: "the workbook has no sheet"}
+	}
+	if sheet == "" {
+		sheet = sheets[0]
+		if len(sheets) > 1 {
+			f.notes = append(f.notes, fmt.Sprintf("Reading the sheet %q of %s; --sheet selects another: %s.", sheet, name, strings.Join(sheets[1:], ", ")))
+		}
+	} else if at, err := book.GetSheetIndex(sheet); err != nil || at < 0 {
+		return &loop.Error{Field: "--sheet", Problem: fmt.Sprintf("there is no sheet %q", sheet), Remedy: "the sheets are " + strings.Join(sheets, ", ")}
+	}
+	b, err := newBookLines(book, sheet)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, b.rows.Close()) }()
+	if b.merges, err = mergesOf(book, path, sheet); err != nil {
+		return err
+	}
+	f.workbook = true
+	return f.loadLines(ctx, part, name, b, true)
+}
+
+// bookLines reads the rows of a sheet. A workbook stores dates as numbers, and only the cell format identifies them.
+type bookLines struct {
+	rows   *excelize.Rows
+	number int
+	merges merges
+	dates  map[int]bool // by column
+	truths map[int]bool
+	// since1904 is set if the workbook uses the 1904 date system of old Macs.
+	since1904 bool
+}
+
+var shownDate = regexp.MustCompile(`^\d{1,4}[-/. ][\p{L}\d]{1,9}\.?[-/., ]|^\d{1,2}:\d{2}|^\d{1,2}[-/ ]?\p{L}{3,9}\b|^\p{L}{3,9}[-,. ]+\d{1,4}\b`)
+
+func newBookLines(book *excelize.File, sheet string) (*bookLines, error) {
+	b := &bookLines{dates: make(map[int]bool), truths: make(map[int]bool)}
+	if properties, err := book.GetWorkbookProps(); err == nil && properties.Date1904 != nil {
+		b.since1904 = *properties.Date1904
+	}
+	if err := b.look(book, sheet); err != nil {
+		return nil, err
+	}
+	var err error
+	b.rows, err = book.Rows(sheet)
+	return b, err
+}
+
+// look detects date and boolean columns by comparing the raw and formatted values of the first rows.
+func (b *bookLines) look(book *excelize.File, sheet string) (err error) {
+	kept, err := book.Rows(sheet)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, kept.Close()) }()
+	shown, err := book.Rows(sheet)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, shown.Close()) }()
+	for range headLines {
+		if !kept.Next() || !shown.Next() {
+			break
+		}
+		raw, err := kept.Columns(excelize.Options{RawCellValue: true})
+		if err != nil {
+			return err
+		}
+		seen, err := shown.Columns()
+		if err != nil {
+			return err
+		}
+		for i := range min(len(raw), len(seen)) {
+			if raw[i] == seen[i] {
+				continue
+			}
+			if _, err := strconv.ParseFloat(raw[i], 64); err != nil {
+				continue
+			}
+			switch {
+			case seen[i] == "TRUE" || seen[i] == "FALSE":
+				b.truths[i] = true
+			case shownDate.MatchString(seen[i]):
+				if _, err := strconv.ParseFloat(seen[i], 64); err != nil {
+					b.dates[i] = true
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (b *bookLines) next() (line, error) {
+	if !b.rows.Next() {
+		if err := b.rows.Error(); err != nil {
+			return line{}, err
+		}
+		return line{}, io.EOF
+	}
+	cells, err := b.rows.Columns(excelize.Options{RawCellValue: true})
+	if err != nil {
+		return line{}, err
+	}
+	b.number++
+	for i, c := range cells {
+		switch {
+		case b.truths[i] && c == "1":
+			cells[i] = "true"
+		case b.truths[i] && c == "0":
+			cells[i] = "false"
+		case b.dates[i]:
+			cells[i] = b.date(c)
+		}
+	}
+	return line{b.merges.fill(b.number, cells), b.number}, nil
+}
+
+// date formats a serial day number as a date, a date and time, or only a time of day if it is below 1.
+func (b *bookLines) date(cell string) string {
+	days, err := strconv.ParseFloat(cell, 64)
+	if err != nil {
+		return cell
+	}
+	at, err := excelize.ExcelDateToTime(days, b.since1904)
+	if err != nil {
+		return cell
+	}
+	switch at = at.Round(time.Second); {
+	case days < 1:
+		return at.Format(time.TimeOnly)
+	case at.Equal(at.Truncate(24 * time.Hour)):
+		return at.Format(time.DateOnly)
+	}
+	return at.Format(time.DateTime)
+}

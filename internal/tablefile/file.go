@@ -1,0 +1,212 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/loop"
+)
+
+// Reading holds the user's options for reading a table, which supplement or override what is inferred from the file.
+// The zero value infers everything.
+type Reading struct {
+	// Name is the file's display name, for example if it is a copy of standard input. Empty means the path.
+	Name string
+	// Sheet names the sheet of a workbook, or the path of the rows in a JSON document, such
+	// as results.samples. Empty: the first sheet, or the longest list.
+	Sheet string
+	// Columns has entries NAME=KIND, as given to --column: see [ColumnKinds].
+	Columns []string
+	// Rename has entries OLD=NEW. Columns and Ignore use the old names, everything else the new ones.
+	Rename []string
+	// Keep lists missing-value markers, such as NA or None, that are ordinary values in this file.
+	Keep []string
+	// Ignore names columns that are left out.
+	Ignore []string
+	// Progress, if not nil, is called periodically with the bytes read and the file's size.
+	Progress func(read, size int64)
+
+	// Whole disables the flattening of nested objects, except for scenario, and adds each JSON row verbatim in
+	// the column [WholeRow].
+	Whole bool
+
+	// Some allows the options to name columns that the file lacks.
+	Some bool
+
+	// noneIsLevel keeps None as a value in columns of a few words, such as None, Partial,
+	// Heavy. It is set where no space says which levels exist.
+	noneIsLevel bool
+}
+
+// TableFile is a user's table, written by any program: Parquet, CSV and similar formats, an Excel workbook, JSON,
+// NDJSON or Arrow IPC. All commands read tables through it, so they interpret a file in the same way.
+//
+//	f, err := analytics.OpenTableFile(ctx, path, analytics.Reading{Columns: c.StringSlice("column")})
+//	defer f.Close()
+//	for _, note := range f.Notes() { ... }           // for the user, on stderr
+//	rows, err := f.Write(ctx, "rows.ndjson", []analytics.Member{
+//		{Name: "example", Column: "image", As: analytics.AsText},
+//		{Name: "correct", Column: "correct", As: analytics.AsTruth},
+//		{In: "scenario", Name: "light", Column: "light", As: analytics.AsLevel, Levels: []string{"day", "low"}},
+//	})
+//
+// The type of each column is inferred from all of its rows. The original text remains available, and the caller
+// chooses with [Member.As] whether to read a value as a category or a quantity. Memory use is bounded
+// regardless of the file's size.
+//
+// An invalid file or option yields a [loop.Error] whose field is Name or the flag.
+type TableFile struct {
+	// Name is the file's display name, Rows its number of rows.
+	Name string
+	Rows int64
+	// Columns are the usable columns, in file order.
+	Columns []FileColumn
+	// Left lists the dropped columns with reasons: a generated row index, or columns that Reading ignores.
+	Left []LeftOut
+
+	store *fileStore
+	own   bool // whether Close closes the store
+	// relation is the name of the view with the raw rows.
+	relation string
+	// comma and point say which decimal sign the file uses; neither is set if that is unknown.
+	comma, point bool
+	// workbook is set if the rows come from a spreadsheet.
+	workbook    bool
+	noneIsLevel bool
+	// tags are the columns that are derived from lists, one for each tag.
+	tags  []FileColumn
+	notes []string
+	// places maps rows to line numbers. It is empty if the rows come from several files.
+	places places
+	// tables lists the tables in store that relation reads.
+	tables []string
+	// missing is the set of missing-value markers, and seen counts them by column and marker. unclean is set if the raw
+	// tables still contain markers, because DuckDB loaded them directly.
+	missing map[string]bool
+	seen    map[string]map[string]int
+	unclean bool
+}
+
+// FileColumn is a column of a [TableFile].
+type FileColumn struct {
+	Name string
+	Kind Kind
+	// Decided describes a debatable inference and how to override it, in one sentence; empty if there is none.
+	Decided string
+
+	stored string // the column's type in the relation
+	// list is the SQL for the column's list of tags, if it is a list. For a derived tag column, tagOf names the list
+	// column and tag is the tag.
+	list, tagOf, tag string
+	allTags          []string
+	value
+}
+
+// OpenTableFile reads a file, or the files that match path as a glob if no file has that name. Several files are
+// combined by column name; a column that a file lacks is NULL in its rows. The caller must close the result.
+func OpenTableFile(ctx context.Context, path string, r Reading) (*TableFile, error) {
+	store, err := newFileStore(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	f, err := store.read(ctx, "file", path, r)
+	if err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
+	f.own = true
+	return f, nil
+}
+
+// Close releases the file's resources.
+func (f *TableFile) Close() error {
+	if !f.own {
+		return nil
+	}
+	return f.store.Close()
+}
+
+// Column finds a column by name, ignoring case. It returns nil if there is none.
+func (f *TableFile) Column(name string) *FileColumn {
+	at := slices.IndexFunc(f.Columns, func(c FileColumn) bool { return c.Name == name })
+	if at < 0 {
+		at = slices.IndexFunc(f.Columns, func(c FileColumn) bool { return strings.EqualFold(c.Name, name) })
+	}
+	if at >= 0 {
+		return &f.Columns[at]
+	}
+	if at = slices.IndexFunc(f.tags, func(c FileColumn) bool { return c.Name == name }); at >= 0 {
+		return &f.tags[at]
+	}
+	return nil
+}
+
+// Notes returns sentences for the user about skipped parts of the file and about debatable inferences.
+func (f *TableFile) Notes() []string {
+	notes := slices.Clone(f.notes)
+	for _, c := range f.Columns {
+		if c.Decided != "" {
+			notes = append(notes, c.Name+": "+c.Decided)
+		}
+	}
+	return notes
+}
+
+// read loads a file into the named relation and infers the types of its columns.
+func (s *fileStore) read(ctx context.Context, relation, path string, r Reading) (*TableFile, error) {
+	f := &TableFile{Name: r.Name, store: s, relation: relation, missing: missingIn(r), seen: make(map[string]map[string]int),
+		noneIsLevel: r.noneIsLevel && !slices.Contains(r.Keep, "None")}
+	if f.Name == "" {
+		f.Name = path
+	}
+	files, err := tableFiles(ctx, s.conn, path)
+	if err != nil {
+		return nil, err
+	}
+	var parts []string
+	for i, file := range files {
+		part := fmt.Sprintf("%s_part%d", relation, i)
+		name := f.Name
+		if len(files) > 1 {
+			name = file
+		}
+		if err := f.load(ctx, part, file, name, r); err != nil {
+			return nil, f.failed(ctx, name, err)
+		}
+		parts = append(parts, "SELECT * FROM "+part)
+	}
+	if len(files) > 1 {
+		f.places = places{}
+	}
+	if _, err = s.conn.ExecContext(ctx, "CREATE VIEW "+relation+"_parts AS "+strings.Join(parts, " UNION ALL BY NAME ")); err == nil {
+		err = f.flatten(ctx, relation+"_parts", r.Whole)
+	}
+	if err == nil {
+		err = s.conn.QueryRowContext(ctx, "SELECT count(*) FROM "+relation).Scan(&f.Rows)
+	}
+	if err == nil {
+		err = f.decide(ctx, r)
+	}
+	if err != nil {
+		return nil, f.failed(ctx, f.Name, err)
+	}
+	return f, nil
+}
+
+// failed turns an error in reading a file into an error for the user.
+func (f *TableFile) failed(ctx context.Context, name string, err error) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if _, ok := errors.AsType[*loop.Error](err); ok || errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	problem := strings.ReplaceAll(plain(err).Error(), f.store.dir+string(filepath.Separator), "")
+	return &loop.Error{Field: name, Problem: problem}
+}

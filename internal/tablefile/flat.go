@@ -1,0 +1,72 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// flatten turns the fields of nested objects into columns called OBJECT.FIELD. Fields of scenario keep their own names.
+func (f *TableFile) flatten(ctx context.Context, from string, whole bool) error {
+	conn := f.store.conn
+	for depth := 0; ; depth++ {
+		columns, err := describe(ctx, conn, from)
+		if err != nil {
+			return err
+		}
+		taken := make(map[string]bool)
+		for _, c := range columns {
+			taken[strings.ToLower(c.Name)] = true
+		}
+		var list []string
+		flat := true
+		for _, c := range columns {
+			if !strings.HasPrefix(c.Type, "STRUCT(") || strings.HasSuffix(c.Type, "]") || depth == 5 || whole && !strings.EqualFold(c.Name, "scenario") {
+				list = append(list, ident(c.Name))
+				continue
+			}
+			flat = false
+			members, err := describeQuery(ctx, conn, "SELECT unnest("+ident(c.Name)+") FROM "+from)
+			if err != nil {
+				return err
+			}
+			for _, m := range members {
+				name := c.Name + "." + m.Name
+				if strings.EqualFold(c.Name, "scenario") && !taken[strings.ToLower(m.Name)] {
+					name = m.Name
+				}
+				for taken[strings.ToLower(name)] {
+					name += "_"
+				}
+				taken[strings.ToLower(name)] = true
+				list = append(list, "struct_extract("+ident(c.Name)+", "+literal(m.Name)+") AS "+ident(name))
+			}
+		}
+		name := fmt.Sprintf("%s_flat%d", f.relation, depth)
+		if flat {
+			name = f.relation
+			for i, c := range columns {
+				if f.unclean && c.Type == "VARCHAR" {
+					list[i] = f.clean(c.Name) + " AS " + list[i]
+				}
+			}
+		}
+		if _, err := conn.ExecContext(ctx, "CREATE VIEW "+name+" AS SELECT "+strings.Join(list, ", ")+" FROM "+from); err != nil {
+			return err
+		}
+		if flat {
+			return nil
+		}
+		from = name
+	}
+}
+
+// clean returns SQL that trims a string column and turns missing-value markers into NULL.
+func (f *TableFile) clean(column string) string {
+	words := slices.DeleteFunc(slices.Sorted(maps.Keys(f.missing)), func(w string) bool { return !f.missing[w] })
+	return "CASE WHEN NOT list_contains([" + quotedWords(words) + "], trim(" + ident(column) + ")) THEN trim(" + ident(column) + ") END"
+}

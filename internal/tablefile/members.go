@@ -1,0 +1,90 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/spec"
+)
+
+// ofFactor sets m up to read the values of a factor.
+func (m *Member) ofFactor(factor *loop.Factor) {
+	if m.Name, m.As = factor.Name, AsNumber; factor.Kind != loop.Numeric {
+		m.As, m.Levels = AsLevel, spec.LevelNames(factor)
+	}
+}
+
+// ScenarioMembers maps the columns of a table of partial scenarios to output fields: a level per factor, and a count.
+func ScenarioMembers(f *TableFile, space *loop.Space) ([]Member, error) {
+	const count = "count"
+	var members []Member
+	for _, c := range f.Columns {
+		name := c.Name
+		for _, within := range []string{scenarioMember + ".", "where."} {
+			name = strings.TrimPrefix(name, within)
+		}
+		m := Member{Name: name, Column: c.Name}
+		if factor := spec.FactorOf(space, name); factor != nil {
+			if m.ofFactor(factor); m.As == AsNumber {
+				m.As = AsText // the value names a bin or a range of bins
+			}
+		} else if spec.Alike(name, []string{count}) == 0 {
+			if words := slices.Sorted(maps.Keys(f.seen[c.Name])); len(words) > 0 {
+				return nil, &loop.Error{Field: f.Name + ", column " + c.Name, Problem: fmt.Sprintf("%q is not a number of samples", words[0]),
+					Remedy: "write a whole number, or nothing for 1"}
+			}
+			m.Name, m.As = count, AsNumber
+		} else {
+			known := []string{count}
+			for i := range space.Factors {
+				known = append(known, space.Factors[i].Name)
+			}
+			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("no factor of space %q is called %q", space.Name, c.Name),
+				Remedy: spec.Suggest(c.Name, known) + "; --column " + humanize.ShellWord(c.Name+"=ignore") + " leaves it out"}
+		}
+		if slices.ContainsFunc(members, func(other Member) bool { return other.Name == m.Name }) {
+			return nil, &loop.Error{Field: f.Name, Problem: "two of its columns are " + m.Name, Remedy: "leave one out: --column " + humanize.ShellWord(c.Name+"=ignore")}
+		}
+		members = append(members, m)
+	}
+	return members, nil
+}
+
+// ExampleMembers maps the columns of a table of labelled examples to output fields: factors by name, and other columns
+// as written. If the table has the column [WholeRow], that is the only field.
+func ExampleMembers(f *TableFile, space *loop.Space) ([]Member, error) {
+	if f.Column(WholeRow) != nil {
+		return []Member{{Name: WholeRow, Column: WholeRow, As: AsText}}, nil
+	}
+	var members []Member
+	for _, c := range f.Columns {
+		m := Member{Name: c.Name, Column: c.Name, As: AsWritten}
+		if factor := spec.FactorOf(space, c.Name); factor != nil {
+			m.ofFactor(factor)
+		}
+		if strings.Contains(c.stored, "BLOB") {
+			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("column %q holds binary data, which must be given as files", c.Name), Remedy: "leave it out with --ignore " + humanize.ShellWord(c.Name)}
+		}
+		members = append(members, m)
+	}
+	return members, nil
+}
+
+// NotesOf returns the notes about the file, and about the columns that members read as more than raw text.
+func (f *TableFile) NotesOf(members []Member) []string {
+	notes := slices.Clone(f.notes)
+	for _, c := range f.Columns {
+		if c.Decided != "" && slices.ContainsFunc(members, func(m Member) bool {
+			return m.Column == c.Name && m.As != AsText && (m.As != AsWritten || c.stored != "VARCHAR")
+		}) {
+			notes = append(notes, c.Name+": "+c.Decided)
+		}
+	}
+	return notes
+}

@@ -1,0 +1,112 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"archive/zip"
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+)
+
+// merged is a range of merged cells: rows from 1 and columns from 0, ends included. A
+// workbook stores its value in the first cell only.
+type merged struct {
+	top, bottom, left, right int
+	value                    string
+}
+
+// merges copies the value of each merged range into all its cells, row by row.
+type merges struct {
+	// ahead are the ranges that begin below the current row, from the top; open those that cover it.
+	ahead, open []merged
+}
+
+// mergesOf lists the merged ranges of a sheet.
+func mergesOf(book *excelize.File, path, sheet string) (m merges, err error) {
+	// The library loads the whole sheet to list them, so ask only if there are any.
+	if some, err := hasMerges(path); err != nil || !some {
+		return m, err
+	}
+	ranges, err := book.GetMergeCells(sheet, true)
+	if err != nil {
+		return m, err
+	}
+	for _, r := range ranges {
+		left, top, err := excelize.CellNameToCoordinates(r.GetStartAxis())
+		if err != nil {
+			return m, err
+		}
+		right, bottom, err := excelize.CellNameToCoordinates(r.GetEndAxis())
+		if err != nil {
+			return m, err
+		}
+		m.ahead = append(m.ahead, merged{top: top, bottom: bottom, left: left - 1, right: right - 1})
+	}
+	slices.SortFunc(m.ahead, func(a, b merged) int { return a.top - b.top })
+	return m, nil
+}
+
+// hasMerges reports whether any sheet of a workbook has merged cells.
+func hasMerges(path string) (bool, error) {
+	archive, err := zip.OpenReader(path)
+	if err != nil {
+		return false, err
+	}
+	defer archive.Close()
+	for _, file := range archive.File {
+		if !strings.Contains(strings.ToLower(file.Name), "sheet") {
+			continue
+		}
+		r, err := file.Open()
+		if err != nil {
+			return false, err
+		}
+		found, err := streamContains(r, []byte("mergeCell "))
+		if err = errors.Join(err, r.Close()); found || err != nil {
+			return found, err
+		}
+	}
+	return false, nil
+}
+
+func streamContains(r io.Reader, word []byte) (bool, error) {
+	buffer, kept := make([]byte, 256<<10), 0
+	for {
+		n, err := io.ReadFull(r, buffer[kept:])
+		if bytes.Contains(buffer[:kept+n], word) {
+			return true, nil
+		}
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			return false, nil
+		}
+		if err != nil {
+			return false, err
+		}
+		kept = copy(buffer, buffer[len(buffer)-len(word):])
+	}
+}
+
+// fill fills in the merged cells of the next row. A range that is alone in its first row is a
+// title or a remark, and is left as it is.
+func (m *merges) fill(row int, cells []string) []string {
+	m.open = slices.DeleteFunc(m.open, func(r merged) bool { return r.bottom < row })
+	alone := len(m.open) == 0 && line{cells: cells}.filled() == 1
+	for ; len(m.ahead) > 0 && m.ahead[0].top <= row; m.ahead = m.ahead[1:] {
+		if r := m.ahead[0]; r.left < len(cells) && cells[r.left] != "" && (!alone || r.left > 0 || r.right == 0) {
+			r.value = cells[r.left]
+			m.open = append(m.open, r)
+		}
+	}
+	for _, r := range m.open {
+		cells = append(cells, make([]string, max(0, r.right+1-len(cells)))...)
+		for i := r.left; i <= r.right; i++ {
+			cells[i] = r.value
+		}
+	}
+	return cells
+}

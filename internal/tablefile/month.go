@@ -1,0 +1,105 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// monthNames are the months in English, German, French, Spanish, Italian, Portuguese, Dutch,
+// the Scandinavian languages, Polish, Turkish and Russian.
+var monthNames = [12]string{
+	"january januar jänner janvier enero gennaio janeiro januari stycznia styczeń ocak января январь",
+	"february februar février fevrier febrero febbraio fevereiro februari lutego luty şubat февраля февраль",
+	"march märz maerz mrz mars marzo março maart mrt marts marca marzec mart марта",
+	"april avril abril aprile kwietnia kwiecień nisan апреля апрель",
+	"may mai mayo maggio maio mei maj maja mayıs мая май",
+	"june juni juin junio giugno junho czerwca czerwiec haziran июня июнь",
+	"july juli juillet julio luglio julho lipca lipiec temmuz июля июль",
+	"august août aout agosto augustus augusti sierpnia sierpień ağustos августа",
+	"september septembre septiembre setiembre settembre setembro września wrzesień eylül сентября сентябрь",
+	"october oktober octobre octubre ottobre outubro października październik ekim октября октябрь",
+	"november novembre noviembre novembro listopada kasım ноября ноябрь",
+	"december dezember décembre diciembre dicembre dezembro desember grudnia grudzień aralık декабря декабрь",
+}
+
+// months maps each name, and each unambiguous abbreviation of three letters or more, to its month.
+var months = func() map[string]int {
+	all := make(map[string]int)
+	for i, names := range monthNames {
+		for name := range strings.FieldsSeq(names) {
+			for letters := []rune(name); len(letters) >= 3; letters = letters[:len(letters)-1] {
+				if month, ok := all[string(letters)]; ok && month != i+1 {
+					all[string(letters)] = 0
+				} else {
+					all[string(letters)] = i + 1
+				}
+			}
+		}
+	}
+	maps.DeleteFunc(all, func(_ string, month int) bool { return month == 0 })
+	return all
+}()
+
+const (
+	weekdayPart = `^(?:[\pL-]+\.?,? +)??`
+	dayPart     = `(\d{1,2})(?:\.|st|nd|rd|th|er|º)?`
+	yearPart    = `(\d{4}|\d{2})(?: г\.?)?`
+	timePart    = `(?:(?:t|,? +(?:at |um |à )?)(\d.*))?$`
+)
+
+// dateLayouts match dates in lower case. The numbers are the groups of year, month and day;
+// the fourth group is the time.
+var dateLayouts = []struct {
+	pattern          *regexp.Regexp
+	year, month, day int
+}{
+	{regexp.MustCompile(weekdayPart + dayPart + `[ /-]*(?:de |of )?(\pL{3,})\.?,?[ /-]*(?:del? )?` + yearPart + timePart), 3, 2, 1},
+	{regexp.MustCompile(weekdayPart + `(\pL{3,})\.?[ /-]` + dayPart + `(?:, ?|[ /-])` + yearPart + timePart), 3, 1, 2},
+	{regexp.MustCompile(`^(\d{4})[ /-](\pL{3,})\.?[ /-](\d{1,2})` + timePart), 1, 2, 3},
+	{regexp.MustCompile(`^(\d{4}) ?[年년] ?(\d{1,2}) ?[月월] ?(\d{1,2}) ?[日일]` + timePart), 1, 2, 3},
+	{regexp.MustCompile(`^(\d{1,2})\. (\d{1,2})\. (\d{4})` + timePart), 3, 2, 1},
+}
+
+// namedDates reads dates whose month is a word or is marked by one: 4. Dez 2025, March 3rd, 2025.
+func namedDates(known string, sample []phrase) []choice {
+	for _, layout := range dateLayouts {
+		matched, clocks := 0, []string{""}
+		for _, s := range sample {
+			m := layout.pattern.FindStringSubmatch(strings.ToLower(s.text))
+			if m == nil || months[m[layout.month]] == 0 && m[layout.month][0] > '9' {
+				continue
+			}
+			matched++
+			if format := clockFormat(m[4]); format != "" && !slices.Contains(clocks, " "+format) {
+				clocks = append(clocks, " "+format)
+			}
+		}
+		if matched*2 <= len(sample) {
+			continue
+		}
+		part := func(group int) string {
+			return fmt.Sprintf("regexp_extract(lower(%s), %s, %d)", known, literal(layout.pattern.String()), group)
+		}
+		names := slices.Sorted(maps.Keys(months))
+		numbers := make([]string, len(names))
+		for i, name := range names {
+			numbers[i] = fmt.Sprint(months[name])
+		}
+		month := fmt.Sprintf("coalesce([%s][list_position([%s], %s)], %[3]s)", quotedWords(numbers), quotedWords(names), part(layout.month))
+		var formats []string
+		for _, clock := range clocks {
+			formats = append(formats, "%y-%m-%d"+clock, "%Y-%m-%d"+clock)
+		}
+		c := choice{kind: KindDate, sql: fmt.Sprintf("try_strptime(rtrim(%s || '-' || %s || '-' || %s || ' ' || %s), [%s])", part(layout.year), month, part(layout.day), part(4), quotedWords(formats))}
+		if len(clocks) == 1 {
+			c.sql += "::DATE"
+		}
+		return []choice{c}
+	}
+	return nil
+}

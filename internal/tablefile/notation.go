@@ -1,0 +1,199 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/internal/humanize"
+)
+
+// Text that parses as a number may still mean something else: 2.000 is two thousand in
+// a German file, and 3.10 is a version. This file decides such columns.
+
+// headRows is how many rows are sampled to detect the notation of a file.
+const headRows = 2000
+
+var (
+	// A decimal sign is certain unless it could be a thousands separator.
+	certainComma = regexp.MustCompile(`^[-+]?(0,\d+|[\d.]+,(\d\d?|\d{4,})|\d{4,},\d+)( ?[^\d.,]{0,5})?$`)
+	certainPoint = regexp.MustCompile(`^[-+]?(0\.\d+|[\d,]+\.(\d\d?|\d{4,})|\d{4,}\.\d+)( ?[^\d.,]{0,5})?$`)
+	versionName  = regexp.MustCompile(`(?i)(^|[_ .-])(version|ver|v|release|build|firmware|fw|python|py|sdk|api|os|ios|ubuntu|driver|cuda|kernel|section|chapter|code|icd)($|[_ .-])|version$`)
+	majorMinor   = regexp.MustCompile(`^(\d{1,4})(?:\.(\d{1,3}))?$`)
+)
+
+// pointThousands matches an integer with points as thousands separators, or one too small to have any.
+const pointThousands = `[-+]?(0|[1-9][0-9]{0,2}(\.[0-9]{3})*)`
+
+var pointGrouped = regexp.MustCompile("^" + pointThousands + "$")
+
+// readHead samples the text columns, and detects the file's decimal sign from the values
+// in which it is certain. Without such values, semicolons as separators imply commas.
+func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
+	var list []string
+	var texts []*columnScan
+	for i := range scans {
+		if l := &scans[i]; l.texts {
+			list, texts = append(list, "left("+l.raw+", 40)"), append(texts, l)
+		}
+	}
+	if len(texts) == 0 {
+		return nil
+	}
+	rows, err := f.store.conn.QueryContext(ctx, fmt.Sprintf("SELECT %s FROM %s LIMIT %d", strings.Join(list, ", "), f.relation, headRows))
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	cells, into := make([]*string, len(texts)), make([]any, len(texts))
+	for i := range into {
+		into[i] = &cells[i]
+	}
+	for rows.Next() {
+		if err := rows.Scan(into...); err != nil {
+			return err
+		}
+		for i, cell := range cells {
+			if cell != nil {
+				texts[i].head = append(texts[i].head, *cell)
+			}
+		}
+	}
+	commas, points := 0, 0
+	for _, l := range texts {
+		if versionName.MatchString(l.Name) {
+			continue
+		}
+		some := l.head[:min(len(l.head), 200)]
+		if matching(certainComma, some)*4 > len(some) {
+			commas++
+		} else if matching(certainPoint, some)*4 > len(some) {
+			points++
+		}
+	}
+	if commas != points {
+		f.comma, f.point = commas > points, points > commas
+	}
+	return rows.Err()
+}
+
+func matching(r *regexp.Regexp, texts []string) (n int) {
+	for _, text := range texts {
+		if r.MatchString(text) {
+			n++
+		}
+	}
+	return n
+}
+
+// plainNumbers reads the values of a column that parse as numbers. It returns text only
+// if all values are numbers and they are versions.
+func (f *TableFile) plainNumbers(ctx context.Context, l *columnScan) (choice, error) {
+	c := l.plain()
+	if l.pointed == 0 || l.said.detail == "point" {
+		return c, nil
+	}
+	if c, ok, err := f.thousands(ctx, l); ok || err != nil {
+		return c, err
+	}
+	if l.said.kind != "" || l.distinct > 5*fewLevels || l.numbers < l.known {
+		return c, nil
+	}
+	sample, _, err := f.sample(ctx, l)
+	if err != nil {
+		return c, err
+	}
+	name := humanize.ShellWord(l.Name)
+	if version := versionAmong(l.Name, sample); version != "" {
+		return choice{kind: KindText, sql: l.raw,
+			decided: fmt.Sprintf("values such as %q look like versions and are kept as text; --column %s=number reads them as numbers", version, name)}, nil
+	}
+	if a, b := twoSpellings(sample); a != "" {
+		c.decided = fmt.Sprintf("%q and %q are read as the same number; --column %s=text keeps them apart", a, b, name)
+	}
+	return c, nil
+}
+
+// thousands decides a column in which every point could be a thousands separator. ok is
+// false for any other column.
+func (f *TableFile) thousands(ctx context.Context, l *columnScan) (c choice, ok bool, err error) {
+	if l.least <= -1000 || l.most >= 1000 || slices.ContainsFunc(l.head, func(text string) bool { return plainNumber.MatchString(text) && !pointGrouped.MatchString(text) }) {
+		return c, false, nil
+	}
+	var all, zero bool
+	var example string
+	err = f.store.conn.QueryRowContext(ctx, "SELECT bool_and(regexp_full_match(k, "+literal(pointThousands)+")), bool_or(k LIKE '%.%0'), coalesce(min(k) FILTER (k LIKE '%.%'), '') FROM (SELECT "+
+		l.raw+" AS k FROM "+f.relation+") WHERE k < ':' AND TRY_CAST(k AS DOUBLE) IS NOT NULL").Scan(&all, &zero, &example)
+	if err != nil || !all || example == "" {
+		return c, false, err
+	}
+	// No program writes 2.000 beside 500: a fixed format writes 500.000, and the shortest
+	// one writes 2. A workbook stores numbers in the shortest one.
+	unformatted := zero && (l.pointed < l.numbers || f.workbook)
+	meant, other := example, "comma"
+	switch c = l.plain(); {
+	case l.said.detail == "comma" || f.comma || unformatted:
+		style := numberStyle{comma: true, group: "."}
+		c.sql = "TRY_CAST(" + style.sql(l.raw) + " AS BIGINT)"
+		meant, other = strings.ReplaceAll(example, ".", ""), "point"
+	case f.point:
+		return c, true, nil
+	}
+	if l.said.detail == "" {
+		c.decided = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", example, meant, humanize.ShellWord(l.Name), other)
+		if other == "comma" {
+			c.decided = fmt.Sprintf("the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma", example, humanize.ShellWord(l.Name))
+		}
+	}
+	return c, true, nil
+}
+
+// versionAmong returns a value that would lose a significant zero as a number, as 3.10
+// does, if the column's name or its other values suggest versions.
+func versionAmong(column string, sample []phrase) string {
+	minors, widths := map[string][]int{}, map[int]bool{}
+	var zeros [][]string
+	for _, s := range sample {
+		m := majorMinor.FindStringSubmatch(s.text)
+		if m == nil {
+			return ""
+		}
+		if minor, err := strconv.Atoi(m[2]); err == nil {
+			minors[m[1]], widths[len(m[2])] = append(minors[m[1]], minor), true
+			if minor > 0 && minor%10 == 0 {
+				zeros = append(zeros, m)
+			}
+		}
+	}
+	for _, m := range zeros {
+		minor, _ := strconv.Atoi(m[2])
+		adjacent := slices.ContainsFunc(minors[m[1]], func(other int) bool {
+			return other != minor && max(other-minor, minor-other) <= 3 || minor == 10 && other == 1
+		})
+		if versionName.MatchString(column) || adjacent && m[1] != "0" && (len(widths) > 1 || len(sample) <= 6) {
+			return m[0]
+		}
+	}
+	return ""
+}
+
+// twoSpellings returns two strings that are the same fractional number, such as 1.5 and 1.50.
+func twoSpellings(sample []phrase) (a, b string) {
+	first := make(map[float64]string)
+	for _, s := range sample {
+		x, err := strconv.ParseFloat(s.text, 64)
+		if err != nil || x == float64(int64(x)) {
+			continue
+		}
+		if other, ok := first[x]; ok {
+			return other, s.text
+		}
+		first[x] = s.text
+	}
+	return "", ""
+}

@@ -1,0 +1,362 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/spec"
+)
+
+// OutcomeNames maps the columns of a table to the fields of outcomes. A column without an explicit mapping is matched
+// by name to one of [loop.OutcomeColumns], a factor or a metric.
+type OutcomeNames struct {
+	Space *loop.Space
+	// Metrics are those that the table may have.
+	Metrics []loop.Metric
+	// Named maps outcome columns to the table columns that the user chose. A value is one column ("image_id"), several
+	// that identify an example together ("clip,frame"), or, for correct, two that are equal if the model was right
+	// ("label=predicted").
+	Named map[string]string
+	// Rest ignores the columns that match no field of an outcome.
+	Rest bool
+	// Observed means that the rows are observations, with the columns of [loop.ObservationColumns].
+	Observed bool
+	// Scored means that the rows are sample scores, with the columns of [loop.ScoreColumns]. Other columns of
+	// the table are ignored.
+	Scored bool
+}
+
+// columns returns the built-in columns of this kind of row.
+func (o *OutcomeNames) columns() []loop.OutcomeColumn {
+	if o.Observed {
+		return loop.ObservationColumns
+	}
+	if o.Scored {
+		return loop.ScoreColumns
+	}
+	return loop.OutcomeColumns
+}
+
+// The outcome columns that get special handling here.
+const (
+	exampleMember  = "example"
+	sampleMember   = "sample"
+	correctMember  = "correct"
+	scenarioMember = "scenario"
+	scoreMember    = "score"
+	factorMember   = "factor"
+	momentMember   = "observed_at"
+)
+
+// posted returns the columns that a row of the space may have in addition to factors and metrics.
+func (o *OutcomeNames) posted() []loop.OutcomeColumn {
+	return slices.DeleteFunc(slices.Clone(o.columns()), func(c loop.OutcomeColumn) bool { return c.Set == nil && !c.Said || o.Space.HasColumn(c.Name) })
+}
+
+// known returns the names of the posted columns, followed by those of the metrics.
+func (o *OutcomeNames) known() []string {
+	var names []string
+	for _, c := range o.posted() {
+		names = append(names, c.Name)
+	}
+	for _, m := range o.Metrics {
+		names = append(names, m.Name)
+	}
+	return names
+}
+
+// formOf returns the Form in which values are read for an outcome column.
+func formOf(c *loop.OutcomeColumn) Form {
+	if c.Name == momentMember {
+		return AsMoment
+	}
+	switch c.Type {
+	case loop.OutcomeText:
+		return AsText
+	case loop.OutcomeTruth:
+		return AsTruth
+	default:
+		return AsNumber
+	}
+}
+
+// named returns the member for an outcome column that the user mapped explicitly.
+func (o *OutcomeNames) named(f *TableFile, c *loop.OutcomeColumn) (Member, error) {
+	m, flag := Member{Name: c.Name, As: formOf(c)}, "--"+strings.ReplaceAll(c.Name, "_", "-")
+	if o.Space.HasColumn(c.Name) && !o.Scored {
+		return m, &loop.Error{Field: flag, Problem: fmt.Sprintf("%q is a factor or metric of space %q, so it cannot also be a column of its outcomes", c.Name, o.Space.Name), Remedy: "leave the flag out"}
+	}
+	columns := []string{o.Named[c.Name]}
+	if f.Column(columns[0]) == nil {
+		if left, right, ok := strings.Cut(columns[0], "="); ok && m.As == AsTruth {
+			m.As, columns = AsSame, []string{left, right}
+		} else if m.As == AsText {
+			columns = strings.FieldsFunc(columns[0], func(r rune) bool { return r == ',' })
+		}
+	}
+	for i, name := range columns {
+		in := f.Column(name)
+		if in == nil {
+			name = strings.TrimSpace(name)
+			in = f.Column(name)
+		}
+		if in == nil {
+			return m, &loop.Error{Field: flag, Problem: fmt.Sprintf("%s has no column %q", f.Name, name), Remedy: spec.Suggest(name, f.names())}
+		}
+		if i == 0 {
+			m.Column = in.Name
+		} else {
+			m.Joined = append(m.Joined, in.Name)
+		}
+	}
+	return m, nil
+}
+
+// Members maps a table's columns to the fields of an outcome. Unrecognised columns and missing required columns yield a
+// *loop.Error that names the flags to use.
+func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
+	var members []Member
+	named := map[string]bool{} // table columns that the user mapped
+	all := o.columns()
+	for i := range all {
+		if c := &all[i]; o.Named[c.Name] != "" {
+			m, err := o.named(f, c)
+			if err != nil {
+				return nil, err
+			}
+			members = append(members, m)
+			for _, name := range append([]string{m.Column}, m.Joined...) {
+				named[name] = true
+			}
+		}
+	}
+	var unknown []*FileColumn
+	for i := range f.Columns {
+		c := &f.Columns[i]
+		m, ok := o.member(c)
+		if tags := f.tagMembers(c, o.Space); len(tags) > 0 && !ok && !o.Scored {
+			members = append(members, tags...)
+			continue
+		}
+		switch {
+		case !ok && c.Kind == KindOther && !named[c.Name]:
+			if !o.Rest && !o.Scored {
+				f.notes = append(f.notes, fmt.Sprintf("%s: the column holds lists or objects and is left out.", c.Name))
+			}
+		case o.Scored && (!ok || m.In != ""):
+		case ok && m.In == "" && o.Named[m.Name] != "": // the user mapped another column to this field
+		case ok:
+			if i := slices.IndexFunc(members, func(other Member) bool { return other.Name == m.Name && other.In == m.In }); i >= 0 {
+				return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("its columns %q and %q are both %s", members[i].Column, m.Column, m.Name), Remedy: "leave one out with --ignore"}
+			}
+			members = append(members, m)
+		case !named[c.Name] && !o.Rest:
+			unknown = append(unknown, c)
+		}
+	}
+	has := func(names ...string) bool {
+		return slices.ContainsFunc(members, func(m Member) bool { return m.In == "" && slices.Contains(names, m.Name) })
+	}
+	judges := []string{correctMember}
+	for _, m := range o.Metrics {
+		if m.Fail != nil {
+			judges = append(judges, m.Name)
+		}
+	}
+	if score := f.Column(scoreMember); score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleMember) && !has(judges...) {
+		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "if the rows are sample scores, push them with --score score; otherwise name that column with --correct"}
+	}
+	if len(unknown) > 0 {
+		return nil, o.unrecognised(f, unknown, func(column string) bool {
+			switch column {
+			case exampleMember:
+				return has(exampleMember, sampleMember)
+			case correctMember:
+				return has(judges...)
+			default:
+				return has(column)
+			}
+		})
+	}
+	if o.Scored {
+		if !has(sampleMember) {
+			return nil, &loop.Error{Field: f.Name, Problem: "no column has the digests of the scored samples", Remedy: "name it with --sample; the columns are " + list(f.names())}
+		}
+		return members, nil
+	}
+	if o.Observed {
+		if !slices.ContainsFunc(members, func(m Member) bool { return m.In == scenarioMember }) && !has(factorMember) {
+			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("no column is named after a factor of space %q", o.Space.Name),
+				Remedy: "rename the columns, or have columns factor, level and count; the columns are " + list(f.names())}
+		}
+		return members, nil
+	}
+	if !has(judges...) {
+		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "name one that says yes or no with --correct, or two that are compared, as --correct label=predicted; the columns are " + list(f.names())}
+	}
+	if !has(exampleMember, sampleMember) {
+		members = append([]Member{{Name: exampleMember, As: AsRow}}, members...)
+	}
+	return members, nil
+}
+
+func (f *TableFile) names() []string {
+	names := make([]string, len(f.Columns))
+	for i, c := range f.Columns {
+		names[i] = c.Name
+	}
+	return names
+}
+
+// member matches a column to a field by its name.
+func (o *OutcomeNames) member(c *FileColumn) (Member, bool) {
+	m := Member{Name: c.Name, Column: c.Name, As: AsNumber}
+	name, within := strings.CutPrefix(c.Name, scenarioMember+".")
+	if factor := spec.FactorOf(o.Space, name); factor != nil {
+		m.In = scenarioMember
+		m.ofFactor(factor)
+		return m, true
+	}
+	if within {
+		return m, false
+	}
+	known, posted := o.known(), o.posted()
+	i := spec.Alike(c.Name, known)
+	if i < 0 {
+		return m, false
+	}
+	if m.Name = known[i]; i < len(posted) {
+		m.As = formOf(&posted[i])
+	}
+	return m, true
+}
+
+// Common words in the names of label and prediction columns. Like loop.OutcomeColumn.Words, they are used only to
+// suggest flags in a remedy.
+var (
+	labelWords = []string{"label", "target", "true", "truth", "gt", "actual", "expected"}
+	guessWords = []string{"predicted", "prediction", "pred", "output", "guess"}
+)
+
+func calledAfter(column string, words []string) bool {
+	parts := strings.FieldsFunc(strings.ToLower(column), func(r rune) bool { return r < 'a' || r > 'z' })
+	return slices.ContainsFunc(parts, func(p string) bool {
+		return slices.Contains(words, p) || slices.Contains(words, strings.TrimSuffix(p, "ed")) || slices.Contains(words, strings.TrimSuffix(p, "id"))
+	})
+}
+
+// unrecognised returns the error for columns that match no field of an outcome, with the flags that would map them. has
+// reports whether an outcome column is already mapped.
+func (o *OutcomeNames) unrecognised(f *TableFile, columns []*FileColumn, has func(column string) bool) error {
+	known := o.known()
+	for _, c := range o.Space.Columns() {
+		known = append(known, c.Name)
+	}
+	called := func(words []string) *FileColumn {
+		if i := slices.IndexFunc(columns, func(c *FileColumn) bool { return calledAfter(c.Name, words) }); i >= 0 {
+			return columns[i]
+		}
+		return nil
+	}
+	// The unmapped outcome columns, in reverse order: an id column is suggested for example only if
+	// it fits nothing else.
+	lacking := slices.DeleteFunc(o.posted(), func(c loop.OutcomeColumn) bool { return len(c.Words) == 0 || has(c.Name) })
+	slices.Reverse(lacking)
+	var quoted, flags, rest []string
+	label, guess := called(labelWords), called(guessWords)
+	i := slices.IndexFunc(lacking, func(c loop.OutcomeColumn) bool { return c.Name == correctMember })
+	if i < 0 || called(lacking[i].Words) != nil || label == nil || guess == nil || label == guess {
+		label, guess = nil, nil
+	} else {
+		flags = append(flags, "--correct "+humanize.ShellWord(label.Name+"="+guess.Name))
+		lacking = slices.Delete(lacking, i, i+1)
+	}
+	for _, c := range columns {
+		text := fmt.Sprintf("%q", c.Name)
+		if s := spec.Suggest(c.Name, known); strings.HasPrefix(s, "did") {
+			text += " (" + s + ")"
+		}
+		quoted = append(quoted, text)
+		if label != nil && (c == label || c == guess) {
+			continue
+		}
+		i := slices.IndexFunc(lacking, func(l loop.OutcomeColumn) bool { return calledAfter(c.Name, l.Words) })
+		if i < 0 {
+			rest = append(rest, c.Name)
+			continue
+		}
+		flags = append(flags, "--"+strings.ReplaceAll(lacking[i].Name, "_", "-")+" "+humanize.ShellWord(c.Name))
+		lacking = slices.Delete(lacking, i, i+1)
+	}
+	if len(rest) > 0 {
+		flags = append(flags, "--ignore "+humanize.ShellWord(strings.Join(rest, ",")))
+	}
+	const shown = 12
+	more := ""
+	if n := len(quoted) - shown; n > 0 {
+		quoted, more = quoted[:shown], fmt.Sprintf(" and %d more", n)
+	}
+	remedy := "say what they are, or leave them out: " + strings.Join(flags, " ")
+	if len(rest) > shown {
+		remedy = strings.Join(append([]string{"say what they are, or leave them out:"}, append(flags[:len(flags)-1], "--ignore '*'")...), " ")
+	}
+	if len(rest) > 0 && slices.ContainsFunc(o.Space.Factors, func(x loop.Factor) bool { return spec.Alike(x.Name, f.names()) < 0 }) {
+		remedy += "; if one is a factor: --rename " + humanize.ShellWord(rest[0]+"=FACTOR")
+	}
+	what := fmt.Sprintf("no member of a row, factor of space %q or metric", o.Space.Name)
+	if o.Observed {
+		what = fmt.Sprintf("no factor of space %q, nor a column of observations,", o.Space.Name)
+	}
+	return &loop.Error{Field: f.Name, Problem: fmt.Sprintf("%s is called %s%s", what, strings.Join(quoted, ", "), more), Remedy: remedy}
+}
+
+// WriteOutcomes writes the rows as NDJSON, in the format in which outcomes or observations are posted, and
+// returns their members.
+func (f *TableFile) WriteOutcomes(ctx context.Context, to string, o OutcomeNames) ([]Member, error) {
+	members, err := o.Members(f)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := f.Write(ctx, to, members); err != nil {
+		return nil, err
+	}
+	if o.Observed || o.Scored {
+		return members, nil
+	}
+	if slices.ContainsFunc(members, func(m Member) bool { return m.As == AsRow }) {
+		f.notes = append(f.notes, fmt.Sprintf("No column names the examples: they are called %s and so on; --example names one.", f.rowName(1)))
+		return members, nil
+	}
+	return members, f.noteRepeated(ctx, members)
+}
+
+// noteRepeated adds a note if rows repeat the example of an earlier row.
+func (f *TableFile) noteRepeated(ctx context.Context, members []Member) error {
+	var columns, keys []string
+	for _, m := range members {
+		key := slices.ContainsFunc(loop.OutcomeColumns, func(c loop.OutcomeColumn) bool { return c.Name == m.Name && c.Key })
+		if m.In != "" || !key && m.Name != sampleMember {
+			continue
+		}
+		text, err := f.form(ctx, f.Column(m.Column), m)
+		if err != nil {
+			return err
+		}
+		columns, keys = append(columns, m.Column), append(keys, text)
+	}
+	var again int64
+	if err := f.store.conn.QueryRowContext(ctx, "SELECT count(*) - count(DISTINCT k) FROM (SELECT row("+strings.Join(keys, ", ")+") AS k FROM "+f.relation+")").Scan(&again); err != nil {
+		return f.failed(ctx, f.Name, err)
+	}
+	if again > 0 {
+		f.notes = append(f.notes, fmt.Sprintf("%s: %d of %d rows repeat the example of an earlier row, and each example counts once in a sealed model version. To identify examples by several columns: --example %s,OTHER.",
+			strings.Join(columns, ", "), again, f.Rows, columns[0]))
+	}
+	return nil
+}

@@ -1,0 +1,221 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/ipc"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+	duckdb "github.com/duckdb/duckdb-go/v2"
+
+	"hone/internal/duck"
+)
+
+// batchRows is how many rows are handed to DuckDB at once.
+const batchRows = 8192
+
+// batches adapts next, which returns record batches until io.EOF, to array.RecordReader.
+type batches struct {
+	ctx     context.Context
+	schema  *arrow.Schema
+	next    func() (arrow.RecordBatch, error)
+	current arrow.RecordBatch
+	err     error
+}
+
+var _ array.RecordReader = (*batches)(nil)
+
+func (b *batches) Retain()                        {}
+func (b *batches) Release()                       {}
+func (b *batches) Schema() *arrow.Schema          { return b.schema }
+func (b *batches) RecordBatch() arrow.RecordBatch { return b.current }
+func (b *batches) Record() arrow.RecordBatch      { return b.current }
+func (b *batches) Err() error                     { return b.err }
+
+// Next implements array.RecordReader.
+func (b *batches) Next() (more bool) {
+	// The Arrow reader may panic on a damaged file; report that as an input error.
+	defer func() {
+		if p := recover(); p != nil {
+			b.err, more = fmt.Errorf("damaged: %v", p), false
+		}
+	}()
+	if b.current != nil {
+		b.current.Release()
+		b.current = nil
+	}
+	if b.err == nil {
+		b.err = b.ctx.Err()
+	}
+	if b.err != nil {
+		return false
+	}
+	next, err := b.next()
+	if errors.Is(err, io.EOF) {
+		return false
+	}
+	b.current, b.err = next, err
+	return err == nil
+}
+
+// textBatches returns batches of string columns, with cells trimmed and missing-value markers turned into NULL.
+func (f *TableFile) textBatches(ctx context.Context, names []string, next func() (line, error)) *batches {
+	fields := make([]arrow.Field, len(names))
+	for i, name := range names {
+		fields[i] = arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
+	}
+	b := &batches{ctx: ctx, schema: arrow.NewSchema(fields, nil)}
+	build := array.NewRecordBuilder(memory.DefaultAllocator, b.schema)
+	columns := make([]*array.StringBuilder, len(names))
+	for i := range columns {
+		columns[i], _ = build.Field(i).(*array.StringBuilder)
+	}
+	b.next = func() (arrow.RecordBatch, error) {
+		for n := range batchRows {
+			r, err := next()
+			if errors.Is(err, io.EOF) && n > 0 {
+				break
+			}
+			if err != nil {
+				return nil, err
+			}
+			for i, column := range columns {
+				cell := strings.TrimSpace(r.cells[i])
+				if len(cell) > longestMissing || !f.missing[cell] {
+					column.Append(cell)
+					continue
+				}
+				column.AppendNull()
+				if cell != "" {
+					f.see(names[i], cell)
+				}
+			}
+		}
+		return build.NewRecordBatch(), nil
+	}
+	return b
+}
+
+// longestMissing is the maximum length of a missing-value marker.
+const longestMissing = 9
+
+// see counts one occurrence of a missing-value marker.
+func (f *TableFile) see(column, word string) {
+	if f.seen[column] == nil {
+		f.seen[column] = make(map[string]int)
+	}
+	f.seen[column][strings.Clone(word)]++
+}
+
+// arrowBatches returns the batches of an Arrow file or stream. DuckDB has no float16, so such columns become float32.
+func arrowBatches(ctx context.Context, f *os.File, format string) (b *batches, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("damaged: %v", p)
+		}
+	}()
+	b = &batches{ctx: ctx}
+	if format == formatArrowFile {
+		r, err := ipc.NewFileReader(f)
+		if err != nil {
+			return nil, err
+		}
+		at := 0
+		b.schema, b.next = r.Schema(), func() (arrow.RecordBatch, error) {
+			if at == r.NumRecords() {
+				return nil, io.EOF
+			}
+			at++
+			return r.RecordBatchAt(at - 1)
+		}
+	} else {
+		r, err := ipc.NewReader(f)
+		if err != nil {
+			return nil, err
+		}
+		b.schema, b.next = r.Schema(), func() (arrow.RecordBatch, error) {
+			if !r.Next() {
+				if r.Err() != nil {
+					return nil, r.Err()
+				}
+				return nil, io.EOF
+			}
+			r.RecordBatch().Retain()
+			return r.RecordBatch(), nil
+		}
+	}
+	b.widen()
+	return b, nil
+}
+
+// widen converts float16 columns to float32.
+func (b *batches) widen() {
+	fields, narrow := b.schema.Fields(), false
+	for i := range fields {
+		if fields[i].Type.ID() == arrow.FLOAT16 {
+			fields[i].Type, narrow = arrow.PrimitiveTypes.Float32, true
+		}
+	}
+	if !narrow {
+		return
+	}
+	b.schema = arrow.NewSchema(fields, nil)
+	next := b.next
+	b.next = func() (arrow.RecordBatch, error) {
+		batch, err := next()
+		if err != nil {
+			return nil, err
+		}
+		defer batch.Release()
+		columns := make([]arrow.Array, batch.NumCols())
+		for i := range columns {
+			columns[i] = batch.Column(i)
+			if half, ok := columns[i].(*array.Float16); ok {
+				columns[i] = singles(half)
+				defer columns[i].Release()
+			}
+		}
+		return array.NewRecordBatch(b.schema, columns, batch.NumRows()), nil
+	}
+}
+
+func singles(half *array.Float16) arrow.Array {
+	build := array.NewFloat32Builder(memory.DefaultAllocator)
+	defer build.Release()
+	for i := range half.Len() {
+		if half.IsNull(i) {
+			build.AppendNull()
+		} else {
+			build.Append(half.Value(i).Float32())
+		}
+	}
+	return build.NewArray()
+}
+
+// take creates a table from the batches.
+func (b *batches) take(ctx context.Context, conn *sql.Conn, table string) error {
+	var drop func()
+	err := duck.WithArrow(conn, func(handle *duckdb.Arrow) (err error) {
+		drop, err = handle.RegisterView(b, "_arrow")
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer drop()
+	_, err = conn.ExecContext(ctx, "CREATE TABLE "+table+" AS SELECT * FROM _arrow")
+	if b.err != nil { // prefer the original error; DuckDB keeps only its text
+		err = b.err
+	}
+	_, dropped := conn.ExecContext(context.WithoutCancel(ctx), "DROP VIEW _arrow")
+	return errors.Join(err, dropped)
+}

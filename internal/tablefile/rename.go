@@ -1,0 +1,54 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"hone/loop"
+	"hone/spec"
+)
+
+// rename renames columns according to the user's OLD=NEW pairs.
+func (f *TableFile) rename(pairs []string, some bool) error {
+	names := f.names()
+	for _, text := range pairs {
+		at := strings.LastIndex(text, "=")
+		from, to := strings.TrimSpace(text[:max(at, 0)]), strings.TrimSpace(text[at+1:])
+		if from == "" || to == "" {
+			return &loop.Error{Field: "--rename", Problem: fmt.Sprintf("%q is not OLD=NEW", text), Remedy: "as in 'SNR (dB)=snr'"}
+		}
+		name, err := columnAmong("--rename", from, names)
+		if err != nil && some {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if other := f.Column(to); other != nil && other.Name != name {
+			return &loop.Error{Field: "--rename", Problem: fmt.Sprintf("there is a column %q already", other.Name), Remedy: "leave one of the two out with --ignore"}
+		}
+		f.Columns[slices.Index(names, name)].Name = to
+		if words := f.seen[name]; words != nil {
+			delete(f.seen, name)
+			f.seen[to] = words
+		}
+	}
+	return nil
+}
+
+// columnAmong resolves the column name given to a flag to its spelling in the table.
+func columnAmong(flag, name string, names []string) (string, error) {
+	for _, same := range []func(string) bool{func(n string) bool { return n == name }, func(n string) bool { return strings.EqualFold(n, name) }} {
+		if i := slices.IndexFunc(names, same); i >= 0 {
+			return names[i], nil
+		}
+	}
+	refusal := &loop.Error{Field: flag, Problem: fmt.Sprintf("there is no column %q", name), Remedy: "the columns are " + list(names)}
+	if near := spec.Suggest(name, names); strings.HasPrefix(near, "did you mean") {
+		refusal.Remedy = near + " T" + refusal.Remedy[1:]
+	}
+	return "", refusal
+}

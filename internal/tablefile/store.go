@@ -1,0 +1,112 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"hone/api"
+	"hone/internal/duck"
+)
+
+// fileStore is a private, in-process DuckDB instance for reading files.
+type fileStore struct {
+	db   *sql.DB
+	conn *sql.Conn
+	dir  string // temporary directory for spill files and links
+}
+
+// bigFile is the file size from which a table is kept on disk instead of in memory.
+const bigFile = 64 << 20
+
+func newFileStore(ctx context.Context, path string) (s *fileStore, err error) {
+	s = &fileStore{}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, s.Close())
+		}
+	}()
+	if s.dir, err = os.MkdirTemp("", "hone-rows-"); err != nil {
+		return nil, err
+	}
+	name := ""
+	if info, err := os.Stat(path); err != nil || info.Size() >= bigFile || bare(path) != strings.ToLower(path) && info.Size() >= bigFile/8 {
+		name = filepath.Join(s.dir, "rows.duckdb")
+	}
+	if s.db, err = duck.Open(name, "autoinstall_known_extensions=false&autoload_known_extensions=false"); err != nil {
+		return nil, fmt.Errorf("open DuckDB: %w", err)
+	}
+	if s.conn, err = s.db.Conn(ctx); err != nil {
+		return nil, fmt.Errorf("open DuckDB: %w", err)
+	}
+	for _, setting := range []string{"memory_limit = '2GB'", "temp_directory = " + literal(filepath.Join(s.dir, "spill"))} {
+		if _, err := s.conn.ExecContext(ctx, "SET "+setting); err != nil {
+			return nil, fmt.Errorf("set up DuckDB: %w", err)
+		}
+	}
+	return s, nil
+}
+
+// Close closes the instance and removes its temporary directory.
+func (s *fileStore) Close() error {
+	var err error
+	if s.conn != nil {
+		err = s.conn.Close()
+	}
+	if s.db != nil {
+		err = errors.Join(err, s.db.Close())
+	}
+	if s.dir != "" {
+		err = errors.Join(err, os.RemoveAll(s.dir))
+	}
+	return err
+}
+
+// link creates a symlink to a file, under a name that DuckDB does not treat as a glob.
+func (s *fileStore) link(path, name string) (string, error) {
+	absolute, err := filepath.Abs(path)
+	if err != nil {
+		return "", err
+	}
+	link := filepath.Join(s.dir, name)
+	return link, os.Symlink(absolute, link)
+}
+
+// ident quotes an identifier, literal a string.
+func ident(name string) string   { return api.SQLName(name) }
+func literal(text string) string { return api.SQLText(text) }
+
+// Column is a column of a table; Type is the name of its DuckDB type.
+type Column struct {
+	Name string
+	Type string
+}
+
+// describe lists the columns of a table or view.
+func describe(ctx context.Context, conn *sql.Conn, table string) ([]Column, error) {
+	return describeQuery(ctx, conn, "SELECT * FROM "+table)
+}
+
+// describeQuery lists the columns that a query gives.
+func describeQuery(ctx context.Context, conn *sql.Conn, query string) ([]Column, error) {
+	rows, err := conn.QueryContext(ctx, "SELECT column_name, column_type FROM (DESCRIBE "+query+")")
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var columns []Column
+	for rows.Next() {
+		var c Column
+		if err := rows.Scan(&c.Name, &c.Type); err != nil {
+			return nil, err
+		}
+		columns = append(columns, c)
+	}
+	return columns, rows.Err()
+}

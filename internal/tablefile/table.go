@@ -1,0 +1,164 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"slices"
+	"strings"
+
+	duckdb "github.com/duckdb/duckdb-go/v2"
+)
+
+// LoadedTable is a [TableFile] loaded for analysis, with its values converted to the inferred types. Both the data and
+// the process are the user's own, so expressions over it are not sandboxed.
+type LoadedTable struct {
+	store *fileStore
+	conn  *sql.Conn
+	// File is the source file.
+	File *TableFile
+	// Path is the file's path, Rows the number of rows.
+	Path string
+	Rows int
+	// Columns are those of the file, in its order.
+	Columns []Column
+	// field lists the columns shared with the deployment file, and pooled the columns of the union of both files. Both
+	// are nil unless Field was called.
+	field  []string
+	pooled []Column
+	// paired is set if rows have a baseline's error; compared lists the columns that it came from.
+	paired   bool
+	compared []string
+	// rowSQL is the position of a row in the file, from 0; empty if it is not known.
+	rowSQL string
+}
+
+// OpenTable reads a file with default options. If where is not empty, it keeps only the rows that satisfy that
+// expression. The caller must close the table.
+func OpenTable(ctx context.Context, path, where string) (*LoadedTable, error) {
+	return ReadTable(ctx, path, where, Reading{})
+}
+
+// ReadTable is [OpenTable] with the user's options for reading the file.
+func ReadTable(ctx context.Context, path, where string, r Reading) (*LoadedTable, error) {
+	store, err := newFileStore(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	r.noneIsLevel = true
+	t := &LoadedTable{store: store, conn: store.conn, Path: path}
+	if t.File, err = store.read(ctx, "file", path, r); err == nil {
+		t.Columns, err = t.File.typed(ctx, "evals")
+	}
+	if err == nil && t.File.Column("rowid") == nil {
+		t.rowSQL = "rowid"
+	}
+	if err == nil {
+		err = t.restrict(ctx, where)
+	}
+	if err != nil {
+		return nil, errors.Join(err, t.Close())
+	}
+	return t, nil
+}
+
+// typed creates a table with the values converted to their inferred types, and drops the raw tables.
+func (f *TableFile) typed(ctx context.Context, table string) ([]Column, error) {
+	columns := slices.Concat(f.Columns, f.tags)
+	list := make([]string, len(columns))
+	for i, c := range columns {
+		if list[i] = c.sql + " AS " + ident(c.Name); c.stored == "BLOB" {
+			list[i] = "NULL::BLOB AS " + ident(c.Name) // such as images, which are not needed here
+		}
+	}
+	conn := f.store.conn
+	if _, err := conn.ExecContext(ctx, "CREATE TABLE "+table+" AS SELECT "+strings.Join(list, ", ")+" FROM "+f.relation); err != nil {
+		return nil, f.failed(ctx, f.Name, err)
+	}
+	for _, part := range f.tables {
+		if _, err := conn.ExecContext(ctx, "DROP TABLE "+part); err != nil {
+			return nil, err
+		}
+	}
+	return describe(ctx, conn, table)
+}
+
+// Close releases the table's resources.
+func (t *LoadedTable) Close() error { return t.store.Close() }
+
+// restrict keeps only the rows that satisfy where, if it is not empty, and updates t.Rows.
+func (t *LoadedTable) restrict(ctx context.Context, where string) error {
+	if where != "" {
+		e, err := t.expression(ctx, "where", where)
+		if err != nil {
+			return err
+		}
+		if err := t.numberRows(ctx); err != nil {
+			return err
+		}
+		if _, err := t.conn.ExecContext(ctx, "DELETE FROM evals WHERE ("+e.text+"\n) IS NOT TRUE"); err != nil {
+			return e.failed(ctx, err)
+		}
+	}
+	return t.conn.QueryRowContext(ctx, "SELECT count(*) FROM evals").Scan(&t.Rows)
+}
+
+// numberRows stores each row's position before rows are deleted, which may change rowid.
+func (t *LoadedTable) numberRows(ctx context.Context) error {
+	if t.rowSQL != "rowid" {
+		return nil
+	}
+	t.rowSQL = "_hone_row"
+	_, err := t.conn.ExecContext(ctx, "ALTER TABLE evals ADD COLUMN _hone_row BIGINT; UPDATE evals SET _hone_row = rowid")
+	return err
+}
+
+// plain strips from a DuckDB error the quoted query, which the user did not write, and advice about options that
+// the user cannot set.
+func plain(err error) error {
+	de, ok := errors.AsType[*duckdb.Error](err)
+	if !ok {
+		return err
+	}
+	message, _, _ := strings.Cut(de.Msg, "\n\nLINE ")
+	message, _, _ = strings.Cut(message, "\nLINE ")
+	message, _, _ = strings.Cut(message, "\nPossible fixes")
+	message, _, _ = strings.Cut(message, "\nPossible Solution")
+	message, _, _ = strings.Cut(message, "\nThe search space")
+	message = strings.ReplaceAll(message, "\n", "; ")
+	return errors.New(strings.TrimSpace(message))
+}
+
+// Wrong is the expression for the rows in which a column says that the model failed: false,
+// no, 0, FAIL and the like. If the column has other values, it returns some of them instead.
+func (t *LoadedTable) Wrong(ctx context.Context, name string) (expression string, others []string, err error) {
+	c := t.File.Column(name)
+	i := slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name })
+	if i < 0 || c == nil || sortOf(t.Columns[i].Type) == unusable {
+		return "", nil, nil
+	}
+	if t.Columns[i].Type == "BOOLEAN" || c.truth && c.Kind == KindNumber {
+		return ident(name) + " = false", nil, nil
+	}
+	values, err := t.distinct(ctx, "evals", ident(name), "count(*) DESC, 1 LIMIT 40")
+	if err != nil {
+		return "", nil, err
+	}
+	var failed []string
+	for _, v := range values {
+		if passed, ok := verdict(v.value); !ok {
+			others = append(others, clip(v.value))
+		} else if !passed {
+			failed = append(failed, v.value)
+		}
+	}
+	switch {
+	case len(others) > 0 || len(values) == 0:
+		return "", others[:min(len(others), 5)], nil
+	case len(failed) == 0:
+		return "NOT " + truthSQL(ident(name)), nil, nil
+	}
+	return ident(name) + " IN (" + quotedWords(failed) + ")", nil, nil
+}

@@ -1,0 +1,118 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/loop"
+	"hone/spec"
+)
+
+const (
+	// maxTags is how many tags of a column become columns: the most frequent ones.
+	maxTags = 32
+	// maxVocabulary is the most distinct elements that a column of tags may have. Lists with more are
+	// tokens or identifiers.
+	maxVocabulary = 500
+)
+
+// listText matches the start of a list of strings as JSON, Python and NumPy print it.
+var listText = regexp.MustCompile(`^\[(\]$|['"])`)
+
+// tagList is the SQL of a column's value as a list of strings; empty if it is no list of tags.
+func tagList(l *columnScan, c *FileColumn) string {
+	element, isList := strings.CutSuffix(l.Type, "[]")
+	printed := l.texts && len(l.head) > 0 && matching(listText, l.head) == len(l.head)
+	switch s := sortOf(element); {
+	case isList && (s == textual && element != "BOOLEAN" || s == integral && (l.said.kind == "tags" || tagName.MatchString(l.Name))):
+		return ident(l.Name) + "::VARCHAR[]"
+	case printed && (l.said.kind == "" || l.said.kind == "tags"):
+		return "list_transform(regexp_extract_all(" + c.text + `, '"[^"]*"|\x27[^\x27]*\x27'), lambda tag: tag[2:-2])`
+	case l.texts && l.said.kind == "tags":
+		return "regexp_split_to_array(coalesce(" + c.text + `, ''), '\s*[,;|]\s*')`
+	}
+	return ""
+}
+
+// tagName matches the names of columns whose integers are classes, not coordinates or tokens.
+var tagName = regexp.MustCompile(`(?i)tag|label|class|categor|attribute|topic`)
+
+// findTags derives a yes-no column, LIST.TAG, for each frequent tag of a list column.
+func (f *TableFile) findTags(ctx context.Context, l *columnScan, c *FileColumn) error {
+	elements := tagList(l, c)
+	if elements == "" {
+		return nil
+	}
+	rows, err := f.store.conn.QueryContext(ctx, fmt.Sprintf("SELECT tag FROM (SELECT unnest(list_distinct(%s)) AS tag FROM %s) WHERE tag <> '' GROUP BY tag ORDER BY count(*) DESC, tag LIMIT %d",
+		elements, f.relation, maxVocabulary+1))
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	var tags []string
+	for rows.Next() {
+		var tag string
+		if err := rows.Scan(&tag); err != nil {
+			return err
+		}
+		tags = append(tags, tag)
+	}
+	if err := rows.Err(); err != nil || len(tags) == 0 {
+		return err
+	}
+	if l.said.kind == "" && (len(tags) > maxVocabulary || slices.ContainsFunc(tags, func(tag string) bool { return len(tag) > 60 })) {
+		return nil
+	}
+	c.list, c.allTags = elements, tags
+	if len(tags) > maxTags {
+		c.Decided = also(c.Decided, fmt.Sprintf("only its %d most frequent tags become columns", maxTags))
+	}
+	for _, tag := range tags[:min(len(tags), maxTags)] {
+		f.addTag(c, tag)
+	}
+	return nil
+}
+
+// addTag returns the column that says whether a list has a tag, and derives it if necessary.
+func (f *TableFile) addTag(list *FileColumn, tag string) *FileColumn {
+	if i := slices.IndexFunc(f.tags, func(c FileColumn) bool { return c.tagOf == list.Name && c.tag == tag }); i >= 0 {
+		return &f.tags[i]
+	}
+	name := list.Name + "." + tag
+	for slices.ContainsFunc(slices.Concat(f.Columns, f.tags), func(c FileColumn) bool { return strings.EqualFold(c.Name, name) }) {
+		name += "_"
+	}
+	has := "list_contains(" + list.list + ", " + literal(tag) + ")"
+	f.tags = append(f.tags, FileColumn{Name: name, Kind: KindYesNo, stored: "BOOLEAN", tagOf: list.Name, tag: tag, value: value{sql: has, text: has + "::VARCHAR"}})
+	return &f.tags[len(f.tags)-1]
+}
+
+// tagMembers reads the factors that are named after a list column and a tag, such as
+// tags_glare, from that list. A tag that no row has is false in all rows.
+func (f *TableFile) tagMembers(list *FileColumn, space *loop.Space) (members []Member) {
+	if list.list == "" {
+		return nil
+	}
+	names := make([]string, len(list.allTags))
+	for i, tag := range list.allTags {
+		names[i] = list.Name + "." + tag
+	}
+	for i := range space.Factors {
+		factor := &space.Factors[i]
+		tag, ok := strings.CutPrefix(factor.Name, list.Name+"_")
+		if at := spec.Alike(factor.Name, names); at >= 0 {
+			tag, ok = list.allTags[at], true
+		}
+		if _, yesNo := spec.LevelOf("false", spec.LevelNames(factor)); ok && yesNo && spec.Alike(factor.Name, f.names()) < 0 {
+			m := Member{In: scenarioMember, Column: f.addTag(list, tag).Name}
+			m.ofFactor(factor)
+			members = append(members, m)
+		}
+	}
+	return members
+}

@@ -1,0 +1,144 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/unicode"
+)
+
+// cleanText is a reader that converts text in any common encoding to UTF-8 with "\n" line endings, and removes
+// byte-order marks and NULs. Its memory use is bounded.
+type cleanText struct {
+	from *bufio.Reader
+	out  []byte // what has not been read yet
+	raw  []byte
+	err  error
+	// western is set if some input was invalid UTF-8 and was decoded as Windows-1252, which includes the printable part
+	// of Latin-1. wide is set if the input is UTF-16.
+	western, wide bool
+	returned      bool // whether the last byte was a carriage return
+}
+
+// newCleanText detects the encoding from the first bytes.
+func newCleanText(r io.Reader) *cleanText {
+	from := bufio.NewReaderSize(r, 64<<10)
+	head, _ := from.Peek(1 << 10) // a later read returns the error again
+	t := &cleanText{from: from, raw: make([]byte, 64<<10)}
+	if order, ok := detectUTF16(head); ok {
+		t.wide = true
+		t.from = bufio.NewReaderSize(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(from), 64<<10)
+		head, _ = t.from.Peek(3)
+	}
+	if bytes.HasPrefix(head, []byte("\xef\xbb\xbf")) {
+		_, t.err = t.from.Discard(3)
+	}
+	return t
+}
+
+// detectUTF16 detects UTF-16 by its byte-order mark, or by the zero in every other byte of Latin text.
+func detectUTF16(head []byte) (order unicode.Endianness, ok bool) {
+	switch {
+	case bytes.HasPrefix(head, []byte{0xff, 0xfe}):
+		return unicode.LittleEndian, true
+	case bytes.HasPrefix(head, []byte{0xfe, 0xff}):
+		return unicode.BigEndian, true
+	case len(head) < 4:
+		return unicode.LittleEndian, false
+	}
+	var zeros [2]int
+	for i, b := range head {
+		if b == 0 {
+			zeros[i%2]++
+		}
+	}
+	switch most := len(head) * 2 / 5; {
+	case zeros[1] > most && zeros[0] == 0:
+		return unicode.LittleEndian, true
+	case zeros[0] > most && zeros[1] == 0:
+		return unicode.BigEndian, true
+	}
+	return unicode.LittleEndian, false
+}
+
+// Read implements io.Reader.
+func (t *cleanText) Read(p []byte) (int, error) {
+	for len(t.out) == 0 {
+		if t.err != nil {
+			return 0, t.err
+		}
+		t.fill()
+	}
+	n := copy(p, t.out)
+	t.out = t.out[n:]
+	return n, nil
+}
+
+func (t *cleanText) fill() {
+	n, err := t.from.Read(t.raw)
+	block := t.raw[:n]
+	// Complete a rune that is split at the end of the block.
+	for cut := incomplete(block); err == nil && cut > 0; cut = incomplete(block) {
+		var b byte
+		if b, err = t.from.ReadByte(); err == nil {
+			block = append(block, b)
+		}
+	}
+	t.err = err
+	if !utf8.Valid(block) {
+		t.western = true
+		block = repairUTF8(block)
+	}
+	if bytes.IndexByte(block, 0) >= 0 {
+		block = bytes.ReplaceAll(block, []byte{0}, nil)
+	}
+	t.out = t.lines(block)
+}
+
+// incomplete returns the length of the partial rune at the end of block, or 0.
+func incomplete(block []byte) int {
+	for n := 1; n < utf8.UTFMax && n <= len(block); n++ {
+		if b := block[len(block)-n]; utf8.RuneStart(b) {
+			if b >= utf8.RuneSelf && !utf8.FullRune(block[len(block)-n:]) {
+				return n
+			}
+			return 0
+		}
+	}
+	return 0
+}
+
+// repairUTF8 decodes each byte that is not valid UTF-8 as Windows-1252.
+func repairUTF8(block []byte) []byte {
+	out := make([]byte, 0, len(block)+len(block)/8)
+	for len(block) > 0 {
+		r, n := utf8.DecodeRune(block)
+		if r == utf8.RuneError && n == 1 {
+			r = charmap.Windows1252.DecodeByte(block[0])
+		}
+		out = utf8.AppendRune(out, r)
+		block = block[n:]
+	}
+	return out
+}
+
+// lines normalises line endings to "\n".
+func (t *cleanText) lines(block []byte) []byte {
+	if len(block) == 0 {
+		return nil
+	}
+	if t.returned && block[0] == '\n' {
+		block = block[1:]
+	}
+	t.returned = len(block) > 0 && block[len(block)-1] == '\r'
+	if bytes.IndexByte(block, '\r') < 0 {
+		return block
+	}
+	block = bytes.ReplaceAll(block, []byte("\r\n"), []byte("\n"))
+	return bytes.ReplaceAll(block, []byte("\r"), []byte("\n"))
+}

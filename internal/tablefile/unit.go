@@ -1,0 +1,66 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"hone/internal/humanize"
+)
+
+// unitScales has, for each physical dimension, the size of each unit in the smallest one.
+var unitScales = []map[string]float64{
+	{"ns": 1, "us": 1e3, "µs": 1e3, "μs": 1e3, "ms": 1e6, "s": 1e9, "sec": 1e9, "min": 6e10, "h": 3.6e12, "hr": 3.6e12, "hrs": 3.6e12, "d": 8.64e13, "days": 8.64e13},
+	{"nm": 1, "um": 1e3, "µm": 1e3, "μm": 1e3, "mm": 1e6, "cm": 1e7, "dm": 1e8, "m": 1e9, "km": 1e12, "in": 2.54e7, "inch": 2.54e7, "ft": 3.048e8, "yd": 9.144e8, "mi": 1.609344e12},
+	{"mg": 1, "g": 1e3, "kg": 1e6, "t": 1e9, "oz": 28349.523125, "lb": 453592.37, "lbs": 453592.37},
+	{"Hz": 1, "kHz": 1e3, "MHz": 1e6, "GHz": 1e9},
+	{"B": 1, "kB": 1e3, "KB": 1e3, "MB": 1e6, "GB": 1e9, "TB": 1e12, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40},
+	{"km/h": 1, "kph": 1, "m/s": 3.6, "mph": 1.609344},
+	{"mV": 1, "V": 1e3, "kV": 1e6}, {"mA": 1, "A": 1e3}, {"mW": 1, "W": 1e3, "kW": 1e6, "MW": 1e9}, {"Wh": 1, "kWh": 1e3},
+	{"Pa": 1, "hPa": 100, "mbar": 100, "kPa": 1e3, "bar": 1e5}, {"ml": 1, "mL": 1, "l": 1e3, "L": 1e3},
+	{"lx": 1, "lux": 1, "klx": 1e3}, {"px": 1, "pixel": 1, "pixels": 1}, {"°": 1, "deg": 1}, {"‰": 1, "%": 10},
+}
+
+// dimensionOf returns the scales of the dimension that has all the units, or nil.
+func dimensionOf(units ...string) map[string]float64 {
+	for _, scales := range unitScales {
+		if !slices.ContainsFunc(units, func(unit string) bool { return scales[unit] == 0 }) {
+			return scales
+		}
+	}
+	return nil
+}
+
+// converted reads numbers that have different units of one dimension. The target unit is
+// the one that the user names, else the one in the column's name, else the most frequent.
+// It returns false if the units cannot be converted.
+func converted(known string, style numberStyle, units map[string]int, l *columnScan) (choice, bool) {
+	found := slices.Sorted(maps.Keys(units))
+	scales := dimensionOf(found...)
+	named := ""
+	if words := strings.FieldsFunc(l.Name, func(r rune) bool { return strings.ContainsRune(" _.()[]", r) }); len(words) > 1 && scales[words[len(words)-1]] != 0 {
+		named = words[len(words)-1]
+	}
+	target := cmp.Or(l.said.unit, named, mostly(units))
+	if scales[target] == 0 {
+		return choice{}, false
+	}
+	// All units of the dimension are accepted, since the sample may lack a rare one.
+	var cases strings.Builder
+	for _, unit := range slices.Sorted(maps.Keys(scales)) {
+		fmt.Fprintf(&cases, " WHEN %s THEN %s", literal(unit), double(scales[unit]))
+	}
+	const suffix = `'\s*([^\d\s]+)$'`
+	style.behind = ""
+	number := style.sql("regexp_replace(" + known + ", " + suffix + ", '')")
+	c := choice{kind: KindNumber, unit: target,
+		// Twelve digits drop the rounding error of the conversion, which would move a value across an edge.
+		sql: fmt.Sprintf("printf('%%.12g', %s * CASE regexp_extract(%s, %s, 1)%s END / %s)::DOUBLE", number, known, suffix, cases.String(), double(scales[target]))}
+	c.decided = fmt.Sprintf("its values have different units (%s) and are converted to %s; --column %s=number:UNIT chooses another unit",
+		strings.Join(found, ", "), target, humanize.ShellWord(l.Name))
+	return c, true
+}

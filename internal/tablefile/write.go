@@ -1,0 +1,204 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/loop"
+	"hone/spec"
+)
+
+// Member is a field of the JSON objects that [TableFile.Write] writes, one object per row.
+type Member struct {
+	// Name is the field's name. In names the nested object that holds it, such as scenario; empty means the top level.
+	Name, In string
+	// Column is the source column. The values of the columns in Joined are appended, each after a slash.
+	Column string
+	Joined []string
+	As     Form
+	// Levels are the names that AsLevel may give.
+	Levels []string
+}
+
+// Form is the way in which the caller wants a value converted. A missing value is null in every form.
+type Form int
+
+// The forms of a value.
+const (
+	// AsValue is a number or boolean if the column has that kind, and otherwise a string. Dates and times
+	// are ISO 8601 strings.
+	AsValue Form = iota
+	// AsText is the text as the file has it: 007 stays 007.
+	AsText
+	// AsNumber is the number, parsed in the column's notation. NaN is missing; any other value that is not a finite
+	// number stays a string, for the consumer to validate.
+	AsNumber
+	// AsTruth is a boolean, in any recognised spelling. Other values stay strings.
+	AsTruth
+	// AsLevel is the element of Levels that matches the value: exactly, ignoring case, as the same boolean (True, 1 and
+	// yes are equal), as the same number, or as the hour of a time. Other values stay strings.
+	AsLevel
+	// AsWritten is AsValue, except that a column stored as strings, as in CSV, stays a string.
+	AsWritten
+	// AsSame is whether the column equals the column in Joined, as for a label and a prediction.
+	AsSame
+	// AsMoment is a date or timestamp in ISO 8601, whatever its format in the file. Other values stay strings.
+	AsMoment
+	// AsRow uses no column: it is the file name and the row number, such as evals.csv#17.
+	AsRow
+)
+
+// Write writes the rows in order as NDJSON to the file named to, and returns their number. If members is nil, it writes
+// every scalar column AsValue.
+func (f *TableFile) Write(ctx context.Context, to string, members []Member) (int64, error) {
+	if members == nil {
+		for _, c := range f.Columns {
+			if c.Kind != KindOther {
+				members = append(members, Member{Name: c.Name, Column: c.Name})
+			}
+		}
+	}
+	var list []string
+	held := make(map[string][]string)
+	for _, m := range members {
+		if m.As == AsRow {
+			list = append(list, literal(f.rowName(0))+" || row_number() OVER () AS "+ident(m.Name))
+			continue
+		}
+		c := f.Column(m.Column)
+		if c == nil {
+			return 0, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("there is no column %q", m.Column)}
+		}
+		text, err := f.form(ctx, c, m)
+		if err != nil {
+			return 0, f.failed(ctx, f.Name, err)
+		}
+		if m.In == "" {
+			list = append(list, text+" AS "+ident(m.Name))
+			continue
+		}
+		if held[m.In] == nil {
+			list = append(list, m.In)
+		}
+		held[m.In] = append(held[m.In], literal(m.Name), text)
+	}
+	for in, members := range held {
+		list[slices.Index(list, in)] = "json_object(" + strings.Join(members, ", ") + ") AS " + ident(in)
+	}
+	if len(list) == 0 {
+		return 0, &loop.Error{Field: f.Name, Problem: "it has no usable column"}
+	}
+	result, err := f.store.conn.ExecContext(ctx, fmt.Sprintf("COPY (SELECT %s FROM %s) TO %s (FORMAT json)", strings.Join(list, ", "), f.relation, literal(to)))
+	if err != nil {
+		return 0, f.failed(ctx, f.Name, err)
+	}
+	return result.RowsAffected()
+}
+
+// rowName returns the generated name of a row, or only the prefix if number is 0.
+func (f *TableFile) rowName(number int) string {
+	name := filepath.Base(f.Name) + "#"
+	if number > 0 {
+		name += strconv.Itoa(number)
+	}
+	return name
+}
+
+// form returns SQL for a column's value in the member's form.
+func (f *TableFile) form(ctx context.Context, c *FileColumn, m Member) (string, error) {
+	switch m.As {
+	case AsText:
+		text := c.text
+		for _, name := range m.Joined {
+			if c := f.Column(name); c != nil {
+				text += " || '/' || " + c.text
+			}
+		}
+		return text, nil
+	case AsNumber:
+		number := c.sql
+		if c.Kind != KindNumber {
+			number = "TRY_CAST(" + c.text + " AS DOUBLE)"
+		}
+		return fmt.Sprintf("CASE WHEN isfinite((%s)::DOUBLE) THEN to_json(%[1]s) WHEN NOT coalesce(isnan((%[1]s)::DOUBLE), false) THEN to_json(%s) END", number, c.text), nil
+	case AsTruth:
+		if c.stored == "BOOLEAN" {
+			return c.sql, nil
+		}
+		return fmt.Sprintf("coalesce(to_json(%s), to_json(%s))", truthSQL(c.text), c.text), nil
+	case AsLevel:
+		return f.level(ctx, c, m.Levels)
+	case AsMoment:
+		if c.Kind == KindDate {
+			return "coalesce((" + c.sql + ")::VARCHAR, " + c.text + ")", nil
+		}
+		return c.text, nil
+	case AsSame:
+		other := f.Column(m.Joined[0])
+		if c.Kind == KindNumber && other.Kind == KindNumber {
+			return c.sql + " = " + other.sql, nil
+		}
+		return c.text + " = " + other.text, nil
+	case AsWritten:
+		if c.stored == "VARCHAR" {
+			return c.text, nil
+		}
+	case AsValue, AsRow:
+	}
+	if c.Kind == KindNumber {
+		return "CASE WHEN isfinite((" + c.sql + ")::DOUBLE) THEN " + c.sql + " END", nil
+	}
+	return c.sql, nil
+}
+
+// level returns SQL that maps a column's values to levels.
+func (f *TableFile) level(ctx context.Context, c *FileColumn, levels []string) (string, error) {
+	rows, err := f.store.conn.QueryContext(ctx, fmt.Sprintf("SELECT DISTINCT %s, (%s)::VARCHAR FROM %s LIMIT %d", c.text, c.sql, f.relation, 2*manyLevels))
+	if err != nil {
+		return "", err
+	}
+	defer rows.Close()
+	var cases strings.Builder
+	for rows.Next() {
+		var text, value *string
+		if err := rows.Scan(&text, &value); err != nil {
+			return "", err
+		}
+		if text == nil || slices.Contains(levels, *text) {
+			continue
+		}
+		if level, ok := levelOf(*text, value, c.Kind, levels); ok {
+			cases.WriteString(" WHEN " + literal(*text) + " THEN " + literal(level))
+		}
+	}
+	if cases.Len() == 0 {
+		return c.text, rows.Err()
+	}
+	return "CASE " + c.text + cases.String() + " ELSE " + c.text + " END", rows.Err()
+}
+
+// levelOf returns the level that matches a string, or else its parsed value.
+func levelOf(text string, value *string, kind Kind, levels []string) (string, bool) {
+	level, ok := spec.LevelOf(text, levels)
+	if value == nil || ok && spec.Fold(level) == spec.Fold(text) {
+		return level, ok
+	}
+	said := *value
+	switch kind {
+	case KindTime:
+		said = said[:min(len(said), 2)] + ":00"
+	case KindNumber:
+		said = strings.TrimSuffix(said, ".0")
+	default:
+	}
+	if i := slices.IndexFunc(levels, func(l string) bool { return l == said || kind == KindNumber && strings.TrimSuffix(l, ".0") == said }); i >= 0 {
+		return levels[i], true
+	}
+	return level, ok
+}
