@@ -55,19 +55,21 @@ var law = map[string]struct {
 	"coordinator/leader":              {hone: []string{"loop", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/health", "coordinator/fleet"}, pure: true}, // its test plays fleets
 	"internal/testing/simulation":     {hone: []string{"loop", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/health"}, pure: true},
 	"coordinator/operations":          {hone: []string{"api"}},
-	"coordinator/replica":             {hone: []string{"loop", "api", "internal/fault", "coordinator/state", "coordinator/replica/replicatest"}, modules: []string{"*"}},
+	"coordinator/replica":             {hone: []string{"loop", "api", "internal/fault", "coordinator/state", "coordinator/replica/replicatest", "internal/filelock"}, modules: []string{"*"}},
 	"coordinator/replica/replicatest": {hone: []string{"loop", "api", "coordinator/state", "coordinator/replica"}, modules: []string{"github.com/hashicorp/raft"}},
 	"coordinator":                     {hone: []string{"loop", "spec", "api", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, tests: []string{"gate"}, modules: []string{"*"}},
 	"coordinator/control":             {hone: []string{"loop", "loop/statistics", "spec", "api", "internal/humanize", "internal/fault", "coordinator", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, modules: []string{"*"}},
 	"coordinator/coordinatortest":     {hone: []string{"loop", "api", "coordinator", "coordinator/control", "coordinator/state", "coordinator/schedule", "coordinator/replica"}},
 
-	"gpuworker": {hone: []string{"loop", "spec", "api", "internal/fault"}, modules: []string{"*"}},
+	"gpuworker": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/filelock"}, modules: []string{"*"}},
 
 	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation"}, modules: []string{"*"}},
 
 	"internal/annotation": {hone: []string{"loop"}, modules: []string{"golang.org/x/image/"}},
 
-	"program": {hone: []string{"loop", "internal/annotation"}, modules: []string{"*"}},
+	"program": {hone: []string{"loop", "internal/annotation", "internal/filelock"}, modules: []string{"*"}},
+
+	"internal/filelock": {},
 
 	"internal/gpu": {hone: []string{"loop"}},
 
@@ -76,13 +78,13 @@ var law = map[string]struct {
 
 	"ingest": {hone: []string{"loop", "spec", "api", "internal/fault"}, modules: []string{"*"}},
 
-	"analytics":          {hone: []string{"loop", "spec", "api", "internal/fault", "internal/humanize", "internal/duck"}, modules: []string{"*", duckdb}, cgo: true},
+	"analytics":          {hone: []string{"loop", "spec", "api", "internal/fault", "internal/humanize", "internal/duck", "internal/filelock"}, modules: []string{"*", duckdb}, cgo: true},
 	"internal/tablefile": {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/duck"}, modules: []string{"*", duckdb}, cgo: true},
 	"internal/duck":      {modules: []string{"github.com/apache/arrow-go/v18", duckdb}, cgo: true},
 
 	"internal/flight": {hone: []string{"loop", "api"}, modules: []string{"github.com/apache/arrow-go/v18", "google.golang.org/grpc"}},
 
-	"internal/export": {hone: []string{"loop", "api", "internal/humanize", "internal/annotation"}, modules: []string{"*"}},
+	"internal/export": {hone: []string{"loop", "api", "internal/humanize", "internal/annotation", "internal/filelock"}, modules: []string{"*"}},
 
 	"internal/report":            {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/report/reporttest"}, modules: []string{"*"}},
 	"internal/report/reporttest": {modules: []string{"golang.org/x/net/html"}},
@@ -116,7 +118,7 @@ const (
 var forTests = []string{"pgregory.net/rapid", "github.com/anishathalye/porcupine", "hone/internal/fault/faulttest"}
 
 // forAll are the folders that most packages may import; a suggested line begins with them.
-var forAll = []string{"loop", "spec", "api", "internal/fault", "internal/humanize"}
+var forAll = []string{"loop", "spec", "api", "internal/fault", "internal/humanize", "internal/filelock"}
 
 // worldly are the standard packages that do I/O or are nondeterministic.
 var worldly = []string{"os", "net", "log", "io/ioutil", "syscall", "plugin", "database/sql", "math/rand", "crypto/rand"}

@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
+
+	"hone/internal/filelock"
 )
 
 // lockDir locks the directory for this process. DuckDB locks its files too, but only its message text distinguishes a
@@ -17,9 +18,9 @@ func lockDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock: %w", err)
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := filelock.TryLock(f); err != nil {
 		_ = f.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
+		if errors.Is(err, filelock.ErrLocked) {
 			return nil, fmt.Errorf("lock %s: another process is using it: %w", dir, err)
 		}
 		return nil, fmt.Errorf("lock %s: its file system does not support locks, choose another: %w", dir, err)

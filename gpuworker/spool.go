@@ -11,8 +11,8 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"syscall"
 
+	"hone/internal/filelock"
 	"hone/loop"
 )
 
@@ -64,9 +64,9 @@ func lockDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open: %w", err)
 	}
-	if err := lockFile(lock); err != nil {
+	if err := filelock.TryLock(lock); err != nil {
 		why := "the file system does not support locks, choose another directory"
-		if errors.Is(err, syscall.EWOULDBLOCK) {
+		if errors.Is(err, filelock.ErrLocked) {
 			why = "another worker uses this directory"
 		}
 		return nil, errors.Join(fmt.Errorf("%s: %w", why, err), lock.Close())

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"hone/internal/filelock"
 	"hone/loop"
 )
 
@@ -34,7 +35,7 @@ func openScratch(base string) (*scratch, error) {
 		return nil, fmt.Errorf("open %s: %w", base, err)
 	}
 	// Lock base, so that a new directory that is not yet locked is not mistaken for a leftover.
-	turn, err := lockDir(base, syscall.LOCK_EX)
+	turn, err := lockDir(base, filelock.Lock)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", base, err)
 	}
@@ -45,7 +46,7 @@ func openScratch(base string) (*scratch, error) {
 	}
 	for _, e := range entries {
 		dir := filepath.Join(base, e.Name())
-		if lock, err := lockDir(dir, syscall.LOCK_EX|syscall.LOCK_NB); e.IsDir() && err == nil {
+		if lock, err := lockDir(dir, filelock.TryLock); e.IsDir() && err == nil {
 			err = removeAll(dir)
 			lock.Close()
 			if err != nil {
@@ -57,19 +58,19 @@ func openScratch(base string) (*scratch, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", base, err)
 	}
-	lock, err := lockDir(dir, syscall.LOCK_EX|syscall.LOCK_NB)
+	lock, err := lockDir(dir, filelock.TryLock)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open %s: %w", base, err), os.Remove(dir))
 	}
 	return &scratch{dir: dir, lock: lock}, nil
 }
 
-func lockDir(dir string, how int) (*os.File, error) {
+func lockDir(dir string, lock func(*os.File) error) (*os.File, error) {
 	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(f.Fd()), how); err != nil {
+	if err := lock(f); err != nil {
 		f.Close()
 		return nil, err
 	}

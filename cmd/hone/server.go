@@ -30,6 +30,7 @@ import (
 	"hone/gate"
 	"hone/gpuworker"
 	"hone/ingest"
+	"hone/internal/filelock"
 	"hone/internal/flight"
 	"hone/internal/lake"
 	"hone/loop"
@@ -400,9 +401,9 @@ func lockDir(dir string) (unlock func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", dir, err)
 	}
-	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := filelock.TryLock(file); err != nil {
 		file.Close()
-		if !errors.Is(err, syscall.EWOULDBLOCK) {
+		if !errors.Is(err, filelock.ErrLocked) {
 			return nil, &loop.Error{Field: "data", Problem: fmt.Sprintf("%s cannot be locked: %v", dir, err), Remedy: "choose a --data on a disk of this machine"}
 		}
 		return nil, loop.Conflict("data", "%s is in use by another process: stop that one, or choose another --data", dir)

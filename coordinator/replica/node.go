@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -19,6 +18,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/filelock"
 	"hone/loop"
 )
 
@@ -183,7 +183,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 			_ = n.lock.Close() // nothing was written to it
 		}
 	}()
-	if err := lockFile(n.lock); errors.Is(err, syscall.EWOULDBLOCK) {
+	if err := filelock.TryLock(n.lock); errors.Is(err, filelock.ErrLocked) {
 		return fmt.Errorf("open node: another one runs in %s: %w", n.o.Dir, err)
 	} else if err != nil {
 		return fmt.Errorf("open node: the file system of %s does not lock, choose another: %w", n.o.Dir, err)

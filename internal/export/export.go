@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"hone/api"
 	"hone/loop"
@@ -129,7 +130,7 @@ func (e *Export) Close() { _ = e.target.close() }
 func (e *Export) Run(ctx context.Context, p Progress) (*Description, error) {
 	e.progress = p
 	out, err := e.run(ctx)
-	if isFull(err) {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		disk := e.o.Dir
 		if e.o.Remote != nil {
 			disk = os.TempDir() // shards are written here before they are uploaded

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hone/internal/filelock"
 	"hone/loop"
 )
 
@@ -72,7 +73,7 @@ func openTarget(dir string, head Head) (*target, error) {
 	if t.lock, err = os.OpenFile(filepath.Join(t.about, lockName), os.O_CREATE|os.O_RDWR, 0o666); err != nil {
 		return nil, err
 	}
-	if isLocked(lockFile(t.lock)) { // on a file system without locks, concurrent exports go undetected
+	if errors.Is(filelock.TryLock(t.lock), filelock.ErrLocked) { // on a file system without locks, concurrent exports go undetected
 		err = loop.Conflict("--to", "another export into %s is running", dir)
 	} else {
 		err = t.read()
