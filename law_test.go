@@ -103,7 +103,8 @@ var law = map[string]struct {
 
 	"examples/shapes": {hone: []string{"loop", "spec", "api", "gpuworker"}, modules: []string{"*"}},
 
-	"bench": {hone: []string{"*"}, modules: []string{"*", duckdb}, cgo: true},
+	"bench":       {hone: []string{"*"}, modules: []string{"*", duckdb}, cgo: true},
+	"bench/gates": {hone: []string{"*"}, modules: []string{"*", duckdb}, cgo: true},
 
 	"internal/testing/powerloss": {modules: []string{"github.com/hanwen/go-fuse/v2", "github.com/hashicorp/raft"}},
 	"cmd/hone":                   {hone: []string{"*"}, modules: []string{"*", duckdb}, cgo: true},

@@ -27,6 +27,8 @@
 // posts, with and without expensive queries, and the time from new outcomes to the next lease with ten million rows
 // stored.
 //
+// gates measures the speed and the accuracy of the quality gates; see GATES.md.
+//
 // lineage measures the latency of tracing one of ten million samples to its causes.
 //
 // schedule compares the scheduler's makespan and cost with a lower bound and with baseline schedulers. Fleets are

@@ -11,6 +11,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 	"gonum.org/v1/gonum/stat"
 	"gonum.org/v1/gonum/stat/distuv"
+
+	"hone/bench/gates"
 )
 
 // measure is one figure of the benchmark: one line of --output json.
@@ -88,6 +90,22 @@ func writeLines(w io.Writer, measures []measure) error {
 			return err
 		}
 	}
+	return nil
+}
+
+// writeGates prints the measures of the gates benchmark as a table or as JSON lines.
+func writeGates(w io.Writer, output string, measured []gates.Measure) error {
+	measures := make([]measure, len(measured))
+	for i, m := range measured {
+		measures[i] = measure{Name: m.Name, Value: m.Value, Unit: m.Unit, Lower: m.Lower, Upper: m.Upper, Note: m.Note}
+		if m.Baseline != nil {
+			measures[i] = measures[i].against(*m.Baseline)
+		}
+	}
+	if output == "json" {
+		return writeLines(w, measures)
+	}
+	writeTable(w, measures)
 	return nil
 }
 

@@ -1,0 +1,105 @@
+package gates
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+)
+
+// part is one part of the benchmark. It reports progress to options.log and returns early when the context ends.
+type part struct {
+	name string
+	// flags are the flags that only this part reads, from options.flags.
+	flags []cli.Flag
+	run   func(ctx context.Context, o *options) ([]Measure, error)
+}
+
+// parts are run in this order.
+var parts = []part{}
+
+// options are shared by all parts.
+type options struct {
+	log   io.Writer
+	flags *cli.Context
+	// dir is an empty directory of the running part, which is removed afterwards.
+	dir  string
+	seed uint64
+}
+
+// Measure is one figure of the benchmark.
+type Measure struct {
+	// Name says what was measured, from the general to the particular: decode/rgb.
+	Name  string
+	Value float64
+	Unit  string
+	// Baseline is the figure that Value is compared with, if there is one.
+	Baseline *float64
+	// Lower and Upper are the 95 % confidence interval of Value / Baseline, or of Value if there is no baseline.
+	Lower, Upper *float64
+	// Note explains the figure.
+	Note string
+}
+
+// Command returns the command `gates`. It passes the measures of each part to write, with the value of --output.
+func Command(write func(w io.Writer, output string, measures []Measure) error) *cli.Command {
+	var names []string
+	var flags []cli.Flag
+	for _, p := range parts {
+		names, flags = append(names, p.name), append(flags, p.flags...)
+	}
+	return &cli.Command{
+		Name:      "gates",
+		Usage:     "measure the speed and the accuracy of the quality gates",
+		UsageText: "bench gates --part decode\nbench gates --part recall --seed 2 --output json",
+		Flags: append([]cli.Flag{
+			&cli.StringSliceFlag{Name: "part", Usage: "a `PART` to run, repeatable: " + strings.Join(names, ", ") + " (default: all)"},
+			&cli.StringFlag{Name: "output", Usage: "the `FORMAT`: table or json", Value: "table"},
+			&cli.Uint64Flag{Name: "seed", Usage: "the seed of images and planted faults", Value: 1},
+			&cli.StringFlag{Name: "python", Usage: "a Python `PROGRAM` with the packages of bench/gates/requirements.txt (default: install them into a cached environment)"},
+		}, flags...),
+		Action: func(c *cli.Context) error {
+			if c.NArg() > 0 {
+				return fmt.Errorf("gates takes no argument, got %q", c.Args().First())
+			}
+			output, chosen := c.String("output"), c.StringSlice("part")
+			if output != "table" && output != "json" {
+				return fmt.Errorf("--output %q: table or json", output)
+			}
+			for _, name := range chosen {
+				if !slices.Contains(names, name) {
+					return fmt.Errorf("--part %q: one of %s", name, strings.Join(names, ", "))
+				}
+			}
+			for _, p := range parts {
+				if len(chosen) > 0 && !slices.Contains(chosen, p.name) {
+					continue
+				}
+				measures, err := p.measure(c)
+				if len(measures) > 0 {
+					err = errors.Join(err, write(c.App.Writer, output, measures))
+				}
+				if err != nil {
+					return fmt.Errorf("%s: %w", p.name, err)
+				}
+			}
+			return nil
+		},
+	}
+}
+
+// measure runs the part in a temporary directory.
+func (p part) measure(c *cli.Context) ([]Measure, error) {
+	dir, err := os.MkdirTemp("", "hone-gates-")
+	if err != nil {
+		return nil, err
+	}
+	o := &options{log: os.Stderr, flags: c, dir: dir, seed: c.Uint64("seed")}
+	measures, err := p.run(c.Context, o)
+	return measures, errors.Join(err, os.RemoveAll(dir))
+}
