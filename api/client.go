@@ -323,7 +323,7 @@ func (c *Client) ask(ctx context.Context, r request, server string) (*http.Respo
 // body is a response body that watches for a leader change while a Read blocks.
 type body struct {
 	io.ReadCloser
-	vigil  *Vigil
+	vigil  *LeaderWatch
 	cancel context.CancelCauseFunc
 }
 

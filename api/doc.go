@@ -23,7 +23,7 @@
 // The Client can be given several nodes of a cluster ([Servers]). A follower responds with 307, and the Client
 // repeats the request on the leader and remembers it. It follows at most five redirects, and never to another URL
 // scheme. A node that fails is retried after all the others. While a node is silent, the Client polls the others for
-// the leader ([Vigil]), so it abandons a suspended or partitioned leader when, and only when, another node leads.
+// the leader ([LeaderWatch]), so it abandons a suspended or partitioned leader when, and only when, another node leads.
 //
 // # Rules
 //

@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// Vigil is a leader watchdog: it detects a leader change while a request waits on a silent server. A killed server
+// LeaderWatch is a leader watchdog: it detects a leader change while a request waits on a silent server. A killed server
 // closes its connections, but a suspended or partitioned one only goes silent, and a busy one can be silent for any
-// length of time. So Vigil polls the other nodes while the server is silent, and ends the wait only when another
+// length of time. So LeaderWatch polls the other nodes while the server is silent, and ends the wait only when another
 // node leads. Requests to a slow leader keep waiting, and the polling costs that leader nothing.
 //
-// A nil Vigil does nothing.
-type Vigil struct {
+// A nil LeaderWatch does nothing.
+type LeaderWatch struct {
 	client  *Client
 	server  string
 	silence time.Duration
@@ -32,6 +32,9 @@ type Vigil struct {
 	unresponsive bool
 }
 
+// Vigil is the former name of [LeaderWatch].
+type Vigil = LeaderWatch
+
 // Bounds of the backoff between probes.
 const (
 	minProbePause = 300 * time.Millisecond
@@ -45,8 +48,8 @@ const (
 
 // Vigil starts watching a server. If the server stays silent for the given duration and another node leads, found
 // is called once with the new leader's URL, and the watch ends.
-func (c *Client) Vigil(server string, silence time.Duration, found func(leader string)) *Vigil {
-	v := &Vigil{client: c, server: server, silence: silence, found: found}
+func (c *Client) Vigil(server string, silence time.Duration, found func(leader string)) *LeaderWatch {
+	v := &LeaderWatch{client: c, server: server, silence: silence, found: found}
 	v.ctx, v.end = context.WithCancel(context.Background())
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -55,28 +58,28 @@ func (c *Client) Vigil(server string, silence time.Duration, found func(leader s
 }
 
 // Heard records activity from the server, and restarts the silence timer.
-func (v *Vigil) Heard() {
+func (v *LeaderWatch) Heard() {
 	if v != nil {
 		v.reset(true)
 	}
 }
 
 // Rest suspends the watch while the caller is not waiting on the server.
-func (v *Vigil) Rest() {
+func (v *LeaderWatch) Rest() {
 	if v != nil {
 		v.reset(false)
 	}
 }
 
 // End stops the watch.
-func (v *Vigil) End() {
+func (v *LeaderWatch) End() {
 	if v != nil {
 		v.end()
 		v.reset(false)
 	}
 }
 
-func (v *Vigil) reset(wait bool) {
+func (v *LeaderWatch) reset(wait bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.activity++
@@ -88,7 +91,7 @@ func (v *Vigil) reset(wait bool) {
 }
 
 // probe probes one other server for the leader. Each call probes the next server.
-func (v *Vigil) probe() {
+func (v *LeaderWatch) probe() {
 	v.mu.Lock()
 	activity, unresponsive := v.activity, v.unresponsive
 	v.mu.Unlock()

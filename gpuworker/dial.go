@@ -34,7 +34,7 @@ var errMoved = errors.New("the server is silent, and another one leads")
 type opened struct {
 	conn   *websocket.Conn
 	server string
-	vigil  *api.Vigil
+	vigil  *api.LeaderWatch
 	over   context.Context
 	end    context.CancelCauseFunc
 }

@@ -17,9 +17,9 @@ const (
 	RuleMade        Rule = "made"        // it does not answer "failed"
 )
 
-// Breach is a protocol violation by a program. Any violation except RuleMade kills the process, because its
+// ProtocolViolation describes how a program broke the protocol. Any violation except RuleMade kills the process, because its
 // later output can no longer be matched to requests.
-type Breach struct {
+type ProtocolViolation struct {
 	Rule     Rule
 	Expected string
 	Got      string
@@ -29,7 +29,10 @@ type Breach struct {
 	Last string
 }
 
-func (b *Breach) Error() string {
+// Breach is the former name of [ProtocolViolation].
+type Breach = ProtocolViolation
+
+func (b *ProtocolViolation) Error() string {
 	s := fmt.Sprintf("expected %s, got %s", b.Expected, b.Got)
 	if b.Rule == RuleMade {
 		s = b.Got

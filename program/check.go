@@ -65,7 +65,7 @@ type checker struct {
 	ctx      context.Context
 	findings []Finding
 	// violations holds the first violation of each rule.
-	violations map[Rule]*Breach
+	violations map[Rule]*ProtocolViolation
 	// other is the first error that is not a protocol violation.
 	other error
 	// labelled counts the samples whose annotation files were validated. labelErr is the first file whose content
@@ -77,7 +77,7 @@ type checker struct {
 	// space is the name of the space that the scenarios come from.
 	space string
 	// idleViolation returns the first violation that occurred between units.
-	idleViolation func() *Breach
+	idleViolation func() *ProtocolViolation
 	// prints returns the first non-protocol line on standard output.
 	prints func() string
 }
@@ -94,7 +94,7 @@ func (x *checker) fails(err error) bool {
 	if err == nil {
 		return false
 	}
-	if breach, ok := errors.AsType[*Breach](err); ok {
+	if breach, ok := errors.AsType[*ProtocolViolation](err); ok {
 		if x.violations[breach.Rule] == nil {
 			x.violations[breach.Rule] = breach
 		}
@@ -145,7 +145,7 @@ func (x *checker) hint(rule Rule, remedy string) string {
 }
 
 func newChecker(ctx context.Context) *checker {
-	return &checker{ctx: ctx, violations: map[Rule]*Breach{}, names: maps.Clone(checkOf), idleViolation: func() *Breach { return nil }, prints: func() string { return "" }}
+	return &checker{ctx: ctx, violations: map[Rule]*ProtocolViolation{}, names: maps.Clone(checkOf), idleViolation: func() *ProtocolViolation { return nil }, prints: func() string { return "" }}
 }
 
 // CheckGenerator runs a program on scenarios of the space and reports how it conforms to docs/generators.md.
@@ -224,7 +224,7 @@ func (x *checker) open(start func() (openedProgram, error)) (openedProgram, bool
 		return t, true
 	}
 	f := Finding{Check: checkDescribes, Expected: "that it starts", Got: err.Error()}
-	if b, ok := errors.AsType[*Breach](err); ok {
+	if b, ok := errors.AsType[*ProtocolViolation](err); ok {
 		f.Expected, f.Got, f.Remedy = b.Expected, b.Got, b.Remedy
 		if b.Last != "" {
 			f.Got += "; standard error ends with:\n" + b.Last
@@ -255,7 +255,7 @@ func (x *checker) try(m Maker, u Unit) (made, bool) {
 	err := m.Make(x.ctx, u, func(index uint64, members []loop.Member) error {
 		digest, err := loop.SampleDigest(members)
 		if err != nil {
-			return &Breach{Rule: RuleFiles, Expected: "members with names", Got: err.Error()}
+			return &ProtocolViolation{Rule: RuleFiles, Expected: "members with names", Got: err.Error()}
 		}
 		out[index] = digest
 		mu.Lock()

@@ -12,7 +12,7 @@ import (
 
 // CheckGate runs a program on samples and reports how it conforms to docs/generators.md. The error is that of
 // ctx.
-func CheckGate(ctx context.Context, o Options, samples []Specimen) ([]Finding, error) {
+func CheckGate(ctx context.Context, o Options, samples []TestSample) ([]Finding, error) {
 	x := newChecker(ctx)
 	x.names[RuleOutputs], x.names[RuleFiles] = "has the scores it describes", "leaves the samples' files alone"
 	t, ok := x.open(func() (openedProgram, error) { return OpenGate(ctx, o) })
@@ -36,7 +36,7 @@ type judged struct {
 }
 
 // judge runs a gate on the samples, in order.
-func (x *checker) judge(g *Gate, samples []Specimen) (map[uint64]judged, bool) {
+func (x *checker) judge(g *Gate, samples []TestSample) (map[uint64]judged, bool) {
 	out := map[uint64]judged{}
 	for _, s := range samples {
 		accepted, reason, scores, err := g.Judge(x.ctx, s)
@@ -45,7 +45,7 @@ func (x *checker) judge(g *Gate, samples []Specimen) (map[uint64]judged, bool) {
 		}
 		for _, score := range scores {
 			if declared := g.pool.described.Scores; !slices.Contains(declared, score.Name) {
-				return nil, !x.fails(&Breach{Rule: RuleOutputs, Expected: fmt.Sprintf("scores of the description, %v", declared), Got: score.Name,
+				return nil, !x.fails(&ProtocolViolation{Rule: RuleOutputs, Expected: fmt.Sprintf("scores of the description, %v", declared), Got: score.Name,
 					Remedy: "name every score in the description's scores"})
 			}
 		}
@@ -55,7 +55,7 @@ func (x *checker) judge(g *Gate, samples []Specimen) (map[uint64]judged, bool) {
 }
 
 // judges runs the checks of a gate, and reports whether it judged all samples.
-func (x *checker) judges(g *Gate, o Options, samples []Specimen) bool {
+func (x *checker) judges(g *Gate, o Options, samples []TestSample) bool {
 	if len(samples) > 0 {
 		x.space = samples[0].Space.Name
 	}
@@ -103,7 +103,7 @@ func (x *checker) judges(g *Gate, o Options, samples []Specimen) bool {
 	return true
 }
 
-func (x *checker) same(samples []Specimen, first map[uint64]judged, others map[string]map[uint64]judged) {
+func (x *checker) same(samples []TestSample, first map[uint64]judged, others map[string]map[uint64]judged) {
 	const check, expected = "same sample, same verdict", "the same verdict and scores whenever a sample is judged again"
 	for _, where := range sortedKeys(others) {
 		for _, s := range samples {
@@ -118,7 +118,7 @@ func (x *checker) same(samples []Specimen, first map[uint64]judged, others map[s
 }
 
 // Specimens generates test samples for checking gates.
-func Specimens(ctx context.Context, m Maker, space *loop.Space) ([]Specimen, error) {
+func Specimens(ctx context.Context, m Maker, space *loop.Space) ([]TestSample, error) {
 	u, _, err := checkUnit(space)
 	if err != nil {
 		return nil, err
@@ -133,10 +133,10 @@ func Specimens(ctx context.Context, m Maker, space *loop.Space) ([]Specimen, err
 	if err != nil {
 		return nil, err
 	}
-	var samples []Specimen
+	var samples []TestSample
 	for i := range u.Samples {
 		s := &u.Samples[i]
-		samples = append(samples, Specimen{Space: space, Index: s.Index, Scenario: s.Scenario, Members: members[s.Index]})
+		samples = append(samples, TestSample{Space: space, Index: s.Index, Scenario: s.Scenario, Members: members[s.Index]})
 	}
 	return samples, nil
 }

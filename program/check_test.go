@@ -47,7 +47,7 @@ func TestCheckPassesWhatIsRight(t *testing.T) {
 		t.Errorf("the checks are %q", got)
 	}
 	p.gone(t)
-	findings, err = CheckGate(t.Context(), p.options, []Specimen{specimenOf("good"), {Space: world(), Index: 1, Scenario: specimenOf("").Scenario, Members: specimenOf("blank").Members}})
+	findings, err = CheckGate(t.Context(), p.options, []TestSample{specimenOf("good"), {Space: world(), Index: 1, Scenario: specimenOf("").Scenario, Members: specimenOf("blank").Members}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,13 +26,16 @@ type Gate struct {
 // itself is presumed broken.
 const gateFailureGrace = 15 * time.Minute
 
-// Specimen is a sample submitted to a gate.
-type Specimen struct {
+// TestSample is a sample submitted to a gate.
+type TestSample struct {
 	Space    *loop.Space
 	Index    uint64
 	Scenario loop.Scenario
 	Members  []loop.Member
 }
+
+// Specimen is the former name of [TestSample].
+type Specimen = TestSample
 
 // OpenGate starts the program's first process and waits for its description. The caller must close the Gate.
 func OpenGate(ctx context.Context, o Options) (*Gate, error) {
@@ -57,9 +60,9 @@ func (g *Gate) Version() string { return g.pool.described.Version }
 func (g *Gate) Slots() int { return g.pool.o.Processes }
 
 // Judge has a process judge one sample. The reason is valid UTF-8; scores are finite and sorted by name. An
-// error means that there is no verdict; it is a *Breach if the program is at fault, and omits the gate's name,
+// error means that there is no verdict; it is a *ProtocolViolation if the program is at fault, and omits the gate's name,
 // which the caller knows. Judge may be called concurrently.
-func (g *Gate) Judge(ctx context.Context, s Specimen) (accepted bool, reason string, scores []loop.Score, err error) {
+func (g *Gate) Judge(ctx context.Context, s TestSample) (accepted bool, reason string, scores []loop.Score, err error) {
 	asked := make(map[string]string)
 	err = g.pool.use(ctx, request{samples: 1,
 		encode: func(dir string) ([]byte, error) { return g.encode(dir, &s, asked) },
@@ -74,7 +77,7 @@ func (g *Gate) Judge(ctx context.Context, s Specimen) (accepted bool, reason str
 }
 
 // encode writes a sample's files, records their names in files, and returns the "judge" message.
-func (g *Gate) encode(dir string, s *Specimen, files map[string]string) ([]byte, error) {
+func (g *Gate) encode(dir string, s *TestSample, files map[string]string) ([]byte, error) {
 	c, err := conditionsOf(s.Space, s.Scenario)
 	if err != nil {
 		return nil, err
@@ -94,7 +97,7 @@ func (g *Gate) encode(dir string, s *Specimen, files map[string]string) ([]byte,
 }
 
 // receive reads a process's verdict on a sample.
-func (g *Gate) receive(ctx context.Context, process *process, dir string, s *Specimen, files map[string]string) (accepted bool, reason string, scores []loop.Score, err error) {
+func (g *Gate) receive(ctx context.Context, process *process, dir string, s *TestSample, files map[string]string) (accepted bool, reason string, scores []loop.Score, err error) {
 	fail := func(err error) (bool, string, []loop.Score, error) { return false, "", nil, err }
 	open := map[uint64]bool{s.Index: true}
 	for {
@@ -134,7 +137,7 @@ func unchanged(dir string, files map[string]string, members []loop.Member) error
 	for _, m := range members {
 		b, err := os.ReadFile(filepath.Join(dir, files[m.Ext]))
 		if err != nil || !bytes.Equal(b, m.Bytes) {
-			return &Breach{Rule: RuleFiles, Expected: "the sample's files as they were", Got: "another " + files[m.Ext],
+			return &ProtocolViolation{Rule: RuleFiles, Expected: "the sample's files as they were", Got: "another " + files[m.Ext],
 				Remedy: "write elsewhere, for example beside them in dir"}
 		}
 	}

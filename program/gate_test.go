@@ -10,8 +10,8 @@ import (
 	"hone/loop"
 )
 
-func specimenOf(text string) Specimen {
-	return Specimen{Space: world(), Index: 1 << 31, Scenario: loop.Scenario{Codes: []loop.Code{0, 1, 0, loop.Absent}, Fractions: make([]uint32, 4)},
+func specimenOf(text string) TestSample {
+	return TestSample{Space: world(), Index: 1 << 31, Scenario: loop.Scenario{Codes: []loop.Code{0, 1, 0, loop.Absent}, Fractions: make([]uint32, 4)},
 		Members: []loop.Member{{Ext: "a.txt", Bytes: []byte(text)}, {Ext: "b.txt"}}}
 }
 

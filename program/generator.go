@@ -93,7 +93,7 @@ func (g *Generator) DownUntil() time.Time {
 
 // Make has a process make the unit, and emits each sample once, in response order, from the calling goroutine.
 // It may be called concurrently, and blocks while all processes are busy. An error from emit is final; a
-// *Breach describes the program's protocol violation.
+// *ProtocolViolation describes the program's protocol violation.
 func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
 	err := g.pool.use(ctx, request{samples: len(u.Samples), taken: u.Taken,
 		encode: func(dir string) ([]byte, error) { return encode(dir, &u) },
@@ -166,7 +166,7 @@ func (g *Generator) receive(ctx context.Context, process *process, dir string, u
 		}
 		for _, name := range g.pool.described.Outputs {
 			if _, ok := made.Files[name]; !ok {
-				return &Breach{Rule: RuleOutputs, Expected: fmt.Sprintf("%s in every sample, as the description says", name),
+				return &ProtocolViolation{Rule: RuleOutputs, Expected: fmt.Sprintf("%s in every sample, as the description says", name),
 					Got: fmt.Sprintf("sample %d without it", *made.Index), Remedy: "name every member in files, or leave it out of outputs"}
 			}
 		}
@@ -196,7 +196,7 @@ func (g *Generator) sampleFailed(u *Unit, index uint64, reason string) error {
 // expect marks an index as answered. An unknown or repeated index is a violation.
 func expect(index *uint64, asked int, open map[uint64]bool) error {
 	refuse := func(got string) error {
-		return &Breach{Rule: RuleIndices, Expected: fmt.Sprintf("each of the %d samples that were asked for, once", asked), Got: got,
+		return &ProtocolViolation{Rule: RuleIndices, Expected: fmt.Sprintf("each of the %d samples that were asked for, once", asked), Got: got,
 			Remedy: "answer with the index of the sample in the unit"}
 	}
 	if index == nil {
@@ -217,7 +217,7 @@ func expect(index *uint64, asked int, open map[uint64]bool) error {
 func complete(end done, asked int, open map[uint64]bool) error {
 	for _, index := range slices.Sorted(maps.Keys(open)) {
 		if open[index] {
-			return &Breach{Rule: RuleIndices, Expected: fmt.Sprintf("each of the %d samples that were asked for, once", asked),
+			return &ProtocolViolation{Rule: RuleIndices, Expected: fmt.Sprintf("each of the %d samples that were asked for, once", asked),
 				Got: fmt.Sprintf("\"done\" before index %d", index), Remedy: `if a sample cannot be made, answer {"type":"sample","index":N,"error":"why"}; if the unit cannot, {"type":"failed","error":"why"}`}
 		}
 	}
@@ -226,7 +226,7 @@ func complete(end done, asked int, open map[uint64]bool) error {
 		if end.Samples != nil {
 			got = fmt.Sprint(*end.Samples)
 		}
-		return &Breach{Rule: RuleIndices, Expected: fmt.Sprintf("\"done\" with samples %d", asked), Got: got, Remedy: "count the lines that were answered"}
+		return &ProtocolViolation{Rule: RuleIndices, Expected: fmt.Sprintf("\"done\" with samples %d", asked), Got: got, Remedy: "count the lines that were answered"}
 	}
 	return nil
 }
@@ -236,5 +236,5 @@ func gaveUp(f failed) error {
 	if reason == "" {
 		reason = "without a reason"
 	}
-	return &Breach{Rule: RuleMade, Expected: "an answer", Got: "the program says that it failed: " + reason}
+	return &ProtocolViolation{Rule: RuleMade, Expected: "an answer", Got: "the program says that it failed: " + reason}
 }

@@ -449,9 +449,9 @@ func await(t *testing.T, what string, holds func() bool) {
 	}
 }
 
-func breachOf(t *testing.T, err error) *Breach {
+func breachOf(t *testing.T, err error) *ProtocolViolation {
 	t.Helper()
-	breach, ok := errors.AsType[*Breach](err)
+	breach, ok := errors.AsType[*ProtocolViolation](err)
 	if !ok {
 		t.Fatalf("%v is no breach", err)
 	}

@@ -7,12 +7,12 @@ import (
 
 // LacksMemory reports whether err suggests that a program ran out of memory.
 func LacksMemory(err error) bool {
-	breach, ok := errors.AsType[*Breach](err)
+	breach, ok := errors.AsType[*ProtocolViolation](err)
 	return ok && breach.shortage() != ""
 }
 
 // shortage returns the last line in which the program reports running out of memory, or "".
-func (b *Breach) shortage() (last string) {
+func (b *ProtocolViolation) shortage() (last string) {
 	for line := range strings.SplitSeq(b.Got+"\n"+b.Last, "\n") {
 		for _, said := range []string{"out of memory", "outofmemory", "cannot allocate memory", "memoryerror", tooLittle} {
 			if strings.Contains(strings.ToLower(line), said) {
@@ -30,10 +30,10 @@ func (b *Breach) shortage() (last string) {
 const tooLittle = "too little memory"
 
 // ofMemory condenses a load failure to one line if the program ran out of memory, and otherwise returns b.
-func (b *Breach) ofMemory() *Breach {
+func (b *ProtocolViolation) ofMemory() *ProtocolViolation {
 	line := b.shortage()
 	if line == "" {
 		return b
 	}
-	return &Breach{Rule: b.Rule, Expected: "that it loads", Got: tooLittle + ": " + line, Remedy: "end what else has memory there, or run it where there is more"}
+	return &ProtocolViolation{Rule: b.Rule, Expected: "that it loads", Got: tooLittle + ": " + line, Remedy: "end what else has memory there, or run it where there is more"}
 }

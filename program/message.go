@@ -179,10 +179,10 @@ func valueOf(t reflect.Type) string {
 }
 
 // parse decodes a line as one of the awaited messages, given as a map from message type to decoding target, and
-// returns the type. The error is a *Breach of RuleMessages.
+// returns the type. The error is a *ProtocolViolation of RuleMessages.
 func parse(line []byte, awaited map[string]any) (kind string, err error) {
 	breach := func(got, remedy string) (string, error) {
-		return "", &Breach{Rule: RuleMessages, Expected: "a line with " + oneOf(awaited), Got: got, Remedy: remedy}
+		return "", &ProtocolViolation{Rule: RuleMessages, Expected: "a line with " + oneOf(awaited), Got: got, Remedy: remedy}
 	}
 	if !utf8.Valid(line) {
 		return breach("a line that is not UTF-8: "+quoted(line), "write text as UTF-8, and bytes into files")
@@ -229,7 +229,7 @@ func oneOf(awaited map[string]any) string {
 // check validates a description.
 func (d *description) check() error {
 	refuse := func(expected, got, remedy string) error {
-		return &Breach{Rule: RuleDescription, Expected: expected, Got: got, Remedy: remedy}
+		return &ProtocolViolation{Rule: RuleDescription, Expected: expected, Got: got, Remedy: remedy}
 	}
 	switch {
 	case d.Protocol != Protocol:
@@ -265,7 +265,7 @@ func (d *description) need() loop.Need { return loop.Need{Batch: d.Batch, Memory
 // check rejects a sample that has both files and an error.
 func (s *sample) check() error {
 	if s.Error != nil && s.Files != nil {
-		return &Breach{Rule: RuleMessages, Expected: "a sample with files or with an error", Got: "both", Remedy: "leave files out where the sample has failed"}
+		return &ProtocolViolation{Rule: RuleMessages, Expected: "a sample with files or with an error", Got: "both", Remedy: "leave files out where the sample has failed"}
 	}
 	return nil
 }
@@ -279,7 +279,7 @@ func checkMember(name string) error {
 // answer validates a verdict and returns its fields, with scores sorted by name.
 func (v *verdict) answer() (accepted bool, reason string, scores []loop.Score, err error) {
 	refuse := func(expected, got, remedy string) (bool, string, []loop.Score, error) {
-		return false, "", nil, &Breach{Rule: RuleMessages, Expected: expected, Got: got, Remedy: remedy}
+		return false, "", nil, &ProtocolViolation{Rule: RuleMessages, Expected: expected, Got: got, Remedy: remedy}
 	}
 	switch {
 	case v.Accepted == nil:

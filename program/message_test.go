@@ -59,7 +59,7 @@ func FuzzLines(f *testing.F) {
 				}
 			}
 			if err != nil {
-				if _, ok := errors.AsType[*Breach](err); !ok || !utf8.ValidString(err.Error()) {
+				if _, ok := errors.AsType[*ProtocolViolation](err); !ok || !utf8.ValidString(err.Error()) {
 					t.Fatalf("%q gives %q", l, err)
 				}
 			}

@@ -106,8 +106,8 @@ type pool struct {
 	closed  bool
 	idle    []*process // a stack: the most recently used process is reused first
 	pause   time.Duration
-	ready   time.Time // when the next process may be started
-	stray   *Breach   // the first violation by an idle process
+	ready   time.Time          // when the next process may be started
+	stray   *ProtocolViolation // the first violation by an idle process
 	// news is closed, and replaced, when a busy process asks for more.
 	news chan struct{}
 }
@@ -326,7 +326,7 @@ func (p *pool) notePrinted(process *process) {
 }
 
 // idleViolation returns the first violation by an idle process, or nil.
-func (p *pool) idleViolation() *Breach {
+func (p *pool) idleViolation() *ProtocolViolation {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.stray
@@ -334,16 +334,16 @@ func (p *pool) idleViolation() *Breach {
 
 // watch monitors an idle process until it is claimed, and discards it if it exits or sends a message.
 func (p *pool) watch(process *process) {
-	var breach *Breach
+	var breach *ProtocolViolation
 	select {
 	case <-process.taken:
 		return
 	case l, ok := <-process.lines:
 		if ok {
-			breach = &Breach{Rule: RuleMessages, Expected: "no line before the next unit", Got: quoted(l),
+			breach = &ProtocolViolation{Rule: RuleMessages, Expected: "no line before the next unit", Got: quoted(l),
 				Remedy: "standard output is for the protocol alone; print everything else to standard error"}
-		} else if breach, ok = errors.AsType[*Breach](process.eofError("that it waits for the next unit")); !ok {
-			breach = &Breach{Rule: RuleAlive}
+		} else if breach, ok = errors.AsType[*ProtocolViolation](process.eofError("that it waits for the next unit")); !ok {
+			breach = &ProtocolViolation{Rule: RuleAlive}
 		}
 	}
 	p.mu.Lock()
@@ -371,7 +371,7 @@ func (p *pool) start(ctx context.Context, slot int) (*process, error) {
 		return nil, err
 	}
 	d, err := p.handshake(ctx, process)
-	if breach, ok := errors.AsType[*Breach](err); ok {
+	if breach, ok := errors.AsType[*ProtocolViolation](err); ok {
 		p.discard(process, breach)
 		return nil, breach.ofMemory()
 	}
@@ -432,7 +432,7 @@ func (p *pool) handshake(ctx context.Context, process *process) (*description, e
 		p.o.Logger.Warn("the program is still starting", "command", p.o.Command, "timeout", p.o.StartTimeout)
 	})
 	defer slow.Stop()
-	ctx, cancel := context.WithTimeoutCause(ctx, p.o.StartTimeout, &Breach{Rule: RuleTime,
+	ctx, cancel := context.WithTimeoutCause(ctx, p.o.StartTimeout, &ProtocolViolation{Rule: RuleTime,
 		Expected: fmt.Sprintf("a description within %v", p.o.StartTimeout), Got: "none",
 		Remedy: "answer \"describe\" when everything is loaded, or allow more by --start-timeout"})
 	defer cancel()
@@ -447,7 +447,7 @@ func (p *pool) handshake(ctx context.Context, process *process) (*description, e
 		return nil, err
 	}
 	if kind == "failed" {
-		return nil, &Breach{Rule: RuleDescription, Expected: "a description", Got: fmt.Sprintf("the answer that it failed: %s", gave.Error)}
+		return nil, &ProtocolViolation{Rule: RuleDescription, Expected: "a description", Got: fmt.Sprintf("the answer that it failed: %s", gave.Error)}
 	}
 	if err := d.check(); err != nil {
 		return nil, err
@@ -458,14 +458,14 @@ func (p *pool) handshake(ctx context.Context, process *process) (*description, e
 		p.described = d
 	}
 	if !reflect.DeepEqual(d, p.described) {
-		return nil, &Breach{Rule: RuleDescription, Expected: fmt.Sprintf("the description it began with, %+v", *p.described),
+		return nil, &ProtocolViolation{Rule: RuleDescription, Expected: fmt.Sprintf("the description it began with, %+v", *p.described),
 			Got: fmt.Sprintf("%+v", *d), Remedy: "start Hone's process again to run the new version"}
 	}
 	return d, nil
 }
 
 // discard kills a failed process and adds the tail of its standard error to the violation.
-func (p *pool) discard(process *process, breach *Breach) {
+func (p *pool) discard(process *process, breach *ProtocolViolation) {
 	process.kill()
 	breach.Last = process.outputLog.end()
 	p.failed()

@@ -107,7 +107,7 @@ func call(t *testing.T, g *Generator, u Unit, caller int) {
 		answered++
 		return refusal
 	})
-	breach, _ := errors.AsType[*Breach](err)
+	breach, _ := errors.AsType[*ProtocolViolation](err)
 	switch {
 	case err == nil:
 		if u.ID != "right" && !strings.HasSuffix(u.ID, "sample fails") || answered != len(u.Samples) {

@@ -138,7 +138,7 @@ func (p *process) read(stdout *os.File) {
 			p.outputLog.print(rest)
 		}
 		if errors.Is(err, errLongLine) && of != nil {
-			p.cut = &Breach{Rule: RuleMessages, Expected: fmt.Sprintf("lines of at most %d bytes", maxLine),
+			p.cut = &ProtocolViolation{Rule: RuleMessages, Expected: fmt.Sprintf("lines of at most %d bytes", maxLine),
 				Got: "a longer one, which begins " + quoted(line), Remedy: "bytes go into files, never through the pipes"}
 			return // the violation kills the process
 		}
@@ -204,7 +204,7 @@ func (p *process) send(line []byte) {
 	}()
 }
 
-// next reads the next message, as parse does. Its error is a *Breach, or the cause of ctx.
+// next reads the next message, as parse does. Its error is a *ProtocolViolation, or the cause of ctx.
 func (p *process) next(ctx context.Context, awaited map[string]any) (kind string, err error) {
 	var wish more
 	if p.more != nil {
@@ -219,7 +219,7 @@ func (p *process) next(ctx context.Context, awaited map[string]any) (kind string
 			kind, err = parse(l, awaited)
 			if err == nil && kind == "more" {
 				if wish.Samples < 1 {
-					return "", &Breach{Rule: RuleMessages, Expected: `"more" with samples, 1 at least`, Got: quoted(l)}
+					return "", &ProtocolViolation{Rule: RuleMessages, Expected: `"more" with samples, 1 at least`, Got: quoted(l)}
 				}
 				p.more(wish.Samples)
 				continue
@@ -239,7 +239,7 @@ func (p *process) eofError(expected string) error {
 	if p.cut != nil {
 		return p.cut
 	}
-	b := &Breach{Rule: RuleAlive, Expected: expected, Remedy: "a program reads standard input until it ends, and ends then"}
+	b := &ProtocolViolation{Rule: RuleAlive, Expected: expected, Remedy: "a program reads standard input until it ends, and ends then"}
 	timer := time.NewTimer(drained)
 	defer timer.Stop()
 	select {

@@ -101,12 +101,12 @@ func (p *pool) run(ctx context.Context, e *request) (again bool, err error) {
 		return true, nil
 	}
 	process.tried, process.busy = true, true
-	timed, done := context.WithTimeoutCause(ctx, p.o.UnitTimeout, &Breach{Rule: RuleTime,
+	timed, done := context.WithTimeoutCause(ctx, p.o.UnitTimeout, &ProtocolViolation{Rule: RuleTime,
 		Expected: fmt.Sprintf("the unit within %v", p.o.UnitTimeout), Got: "no end of it",
 		Remedy: "ask for smaller units, or allow more by --unit-timeout"})
 	err = e.receive(timed, process, dir)
 	done()
-	breach, broken := errors.AsType[*Breach](err)
+	breach, broken := errors.AsType[*ProtocolViolation](err)
 	switch {
 	case err == nil:
 		process.failed = 0

@@ -189,7 +189,7 @@ func (r *Room) fail(g *resident, err error) {
 
 // noteOutOfMemory reports whether a process ran out of memory during a unit while sharing its GPU. If so, it
 // marks the program to be loaded with the GPU to itself.
-func (r *Room) noteOutOfMemory(g *resident, breach *Breach) bool {
+func (r *Room) noteOutOfMemory(g *resident, breach *ProtocolViolation) bool {
 	if r == nil || !LacksMemory(breach) {
 		return false
 	}

@@ -123,7 +123,7 @@ func (c *collector) close() { c.root.Close() }
 // members reads a sample's files, given by member name. Its errors are violations of RuleFiles.
 func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 	refuse := func(expected, got, remedy string) ([]loop.Member, error) {
-		return nil, &Breach{Rule: RuleFiles, Expected: expected, Got: got, Remedy: remedy}
+		return nil, &ProtocolViolation{Rule: RuleFiles, Expected: expected, Got: got, Remedy: remedy}
 	}
 	if len(files) == 0 || len(files) > loop.MaxMembers {
 		return refuse(fmt.Sprintf("1 to %d files for a sample", loop.MaxMembers), strconv.Itoa(len(files)), `"files":{"image.png":"the file's path below dir"}`)
@@ -157,7 +157,7 @@ func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 // read reads a regular file of at most most bytes. Larger files and other file types are rejected unread.
 func (c *collector) read(path string, most int64) ([]byte, error) {
 	refuse := func(expected, got, remedy string) ([]byte, error) {
-		return nil, &Breach{Rule: RuleFiles, Expected: expected, Got: got, Remedy: remedy}
+		return nil, &ProtocolViolation{Rule: RuleFiles, Expected: expected, Got: got, Remedy: remedy}
 	}
 	cause := func(err error) string {
 		if e := (*fs.PathError)(nil); errors.As(err, &e) {

@@ -115,7 +115,7 @@ func builtInGates() (names []string) {
 }
 
 // checkBuiltInGate reports the files that a built-in gate requires and its verdicts on the samples.
-func checkBuiltInGate(ctx context.Context, name string, samples []program.Specimen) ([]program.Finding, error) {
+func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSample) ([]program.Finding, error) {
 	for _, g := range gate.BuiltIn() {
 		if g.Name() != name {
 			continue
@@ -146,7 +146,7 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.Specim
 }
 
 // testSamples generates samples for checking a gate.
-func testSamples(c *cli.Context, o program.Options, space *loop.Space) (samples []program.Specimen, err error) {
+func testSamples(c *cli.Context, o program.Options, space *loop.Space) (samples []program.TestSample, err error) {
 	var maker program.Maker = builtIn{shapes.Generator{}}
 	if c.IsSet("generator-cmd") {
 		o.Command = c.String("generator-cmd")

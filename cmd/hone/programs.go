@@ -16,7 +16,7 @@ import (
 type gateProgram struct{ *program.Gate }
 
 func (g gateProgram) Judge(ctx context.Context, s *gate.Sample) (bool, string, []loop.Score, error) {
-	return g.Gate.Judge(ctx, program.Specimen{Space: s.Space, Index: s.Name.Index, Scenario: s.Scenario, Members: s.Members})
+	return g.Gate.Judge(ctx, program.TestSample{Space: s.Space, Index: s.Name.Index, Scenario: s.Scenario, Members: s.Members})
 }
 
 // namePrefix matches a command of the form NAME="CMD ...". Requiring lower case excludes environment assignments
