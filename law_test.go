@@ -21,7 +21,7 @@ import (
 //
 //   - hone: folders of this module. Any package may use loop, spec and api, and a folder may
 //     import its subpackages. Siblings never import each other: a package that needs one
-//     declares a small interface, and cmd/hone passes the sibling in.
+//     declares a small interface, and internal/server passes the sibling in.
 //   - tests: folders that only its tests may import.
 //   - modules: other modules, as prefixes of import paths. "*" is any but DuckDB.
 //   - pure: the package decides from values alone: no clock, no global randomness, no I/O,
@@ -89,9 +89,25 @@ var law = map[string]struct {
 	"internal/report":            {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/report/reporttest"}, modules: []string{"*"}},
 	"internal/report/reporttest": {modules: []string{"golang.org/x/net/html"}},
 
-	"internal/cli/outcomes": {hone: []string{"loop", "api"}},
-	"internal/cli/draft":    {hone: []string{"loop", "spec", "api", "internal/humanize"}},
-	// internal/cli/worker is wiring, like cmd/hone, for two programs.
+	// Wiring and commands may import any package. Those without cgo stay cheap to test.
+	"internal/server":          {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
+	"internal/demo":            {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
+	"internal/cli":             {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
+	"internal/cli/analysiscmd": {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
+	"internal/cli/campaigncmd": {hone: []string{"*"}, modules: []string{"*"}},
+	"internal/cli/datacmd":     {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
+	"internal/cli/fleetcmd":    {hone: []string{"*"}, modules: []string{"*"}},
+	"internal/cli/servercmd":   {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
+	"internal/cli/spacecmd":    {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
+	"internal/cli/sqlcmd":      {hone: []string{"*"}, modules: []string{"*"}},
+
+	"internal/buildinfo":      {hone: []string{""}},
+	"internal/cli/cmdutil":    {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/cli/worker"}, modules: []string{"*"}},
+	"internal/cli/tableinput": {hone: []string{"loop", "api", "internal/humanize", "internal/tablefile", "internal/cli/cmdutil", "internal/cli/outcomes"}, modules: []string{"github.com/urfave/cli/v2"}, cgo: true},
+	"internal/cli/spacediff":  {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/cli/cmdutil"}, modules: []string{"github.com/urfave/cli/v2"}},
+	"internal/cli/outcomes":   {hone: []string{"loop", "api"}},
+	"internal/cli/draft":      {hone: []string{"loop", "spec", "api", "internal/humanize"}},
+	// internal/cli/worker is wiring, like internal/server, for two programs.
 	"internal/cli/worker":           {hone: []string{"api", "examples/shapes", "internal/gpu", "gpuworker", "loop", "program"}, modules: []string{"github.com/urfave/cli/v2"}},
 	"cmd/honeworker":                {hone: []string{"api", "internal/cli/worker"}, modules: []string{"github.com/urfave/cli/v2"}},
 	"internal/cli/request":          {hone: []string{"loop", "spec", "api", "internal/humanize"}},
@@ -149,7 +165,7 @@ func TestImportLaw(t *testing.T) {
 			for _, imported := range s.imports() {
 				if other, ok := own(imported); ok {
 					if other != folder && !slices.Contains(rule.hone, other) && !slices.Contains(rule.hone, "*") && !(s.test && (allowed(forTests, imported) || slices.Contains(rule.tests, other))) {
-						t.Errorf("%s imports %s, which the law in law_test.go does not allow it. Siblings never import each other: declare the interface that is needed and let cmd/hone pass it in", s.path, imported)
+						t.Errorf("%s imports %s, which the law in law_test.go does not allow it. Siblings never import each other: declare the interface that is needed and let internal/server pass it in", s.path, imported)
 					}
 					continue
 				}
@@ -202,7 +218,7 @@ func missing(folder string, files []source) string {
 		return slices.Contains(forAll, other) || strings.HasPrefix(other, folder+"/")
 	})
 	if len(siblings) > 0 {
-		text += fmt.Sprintf("\nFirst look at %s: siblings never import each other. Declare the interface that is needed, and let cmd/hone pass it in.\n", strings.Join(siblings, ", "))
+		text += fmt.Sprintf("\nFirst look at %s: siblings never import each other. Declare the interface that is needed, and let internal/server pass it in.\n", strings.Join(siblings, ", "))
 	}
 	return text + "\nThen add a row to the table of packages in docs/architecture.md."
 }

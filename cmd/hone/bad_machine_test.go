@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/cli/cmdutil"
 )
 
 // Beside three good workers, which take their time, there is one that returns blank pictures at
@@ -80,7 +81,7 @@ func TestBadMachine(t *testing.T) {
 			words[i] = strings.ReplaceAll(words[i], "+", " ")
 		}
 		code, stdout, stderr := hone(t, "", append(words, "--server", c.server)...)
-		if code != exitOK || !strings.Contains(stdout, x.want) {
+		if code != cmdutil.ExitOK || !strings.Contains(stdout, x.want) {
 			t.Errorf("hone %s: %d\n%.3000s\n%s", x.command, code, stdout, stderr)
 		}
 	}

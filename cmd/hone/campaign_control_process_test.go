@@ -12,6 +12,8 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/cli"
+	"hone/internal/cli/cmdutil"
 )
 
 // hone runs a command of the program against the crew's server and returns its exit
@@ -19,7 +21,7 @@ import (
 func (c *crew) hone(args ...string) (code int, stdout string) {
 	c.t.Helper()
 	var out, errs bytes.Buffer
-	if code = run(c.ctx, append(append([]string{"hone"}, args...), "--server", c.server), strings.NewReader(""), &out, &errs); code > 1 {
+	if code = cli.Run(c.ctx, append(append([]string{"hone"}, args...), "--server", c.server), strings.NewReader(""), &out, &errs); code > 1 {
 		c.t.Logf("hone %s: exit code %d: %s", strings.Join(args, " "), code, &errs)
 	}
 	return code, out.String()
@@ -156,10 +158,10 @@ func TestSteeredWhileWorkersMakeIt(t *testing.T) {
 	if code, out := c.hone("campaign", "watch", "d"); code != 0 || !strings.Contains(out, "200 of 200 committed") {
 		t.Errorf("exit code %d: %s", code, out)
 	}
-	if code, _ := c.hone("campaign", "watch", "none"); code != exitNotFound {
+	if code, _ := c.hone("campaign", "watch", "none"); code != cmdutil.ExitNotFound {
 		t.Errorf("exit code %d of a campaign that there is not", code)
 	}
-	if code, _ := c.hone("campaign", "pause", "d"); code != exitConflict {
+	if code, _ := c.hone("campaign", "pause", "d"); code != cmdutil.ExitConflict {
 		t.Errorf("exit code %d of pausing what is done", code)
 	}
 	c.check()

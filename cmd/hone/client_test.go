@@ -20,6 +20,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	honecli "hone/internal/cli"
 	"hone/loop"
 )
 
@@ -61,7 +62,7 @@ func (s *service) answer(pattern string, value any) {
 func hone(t *testing.T, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	code = run(t.Context(), append([]string{"hone"}, args...), strings.NewReader(stdin), &out, &errs)
+	code = honecli.Run(t.Context(), append([]string{"hone"}, args...), strings.NewReader(stdin), &out, &errs)
 	return code, out.String(), errs.String()
 }
 
@@ -327,7 +328,7 @@ func TestInterrupted(t *testing.T) {
 	defer close(leave)
 	go func() { <-asked; cancel() }()
 	var out, errs bytes.Buffer
-	if code := run(ctx, []string{"hone", "status", "--server", server.URL}, nil, &out, &errs); code != 130 || out.Len()+errs.Len() > 0 {
+	if code := honecli.Run(ctx, []string{"hone", "status", "--server", server.URL}, nil, &out, &errs); code != 130 || out.Len()+errs.Len() > 0 {
 		t.Errorf("exit code %d, stdout %q, stderr %q", code, out.String(), errs.String())
 	}
 }
@@ -354,7 +355,7 @@ func TestHelp(t *testing.T) {
 			}
 		}
 	}
-	for _, c := range newApp(nil, io.Discard, io.Discard).Commands {
+	for _, c := range honecli.NewApp(nil, io.Discard, io.Discard).Commands {
 		visit([]string{"hone"}, c)
 	}
 	if code, stdout, _ := hone(t, "", "gaps", "loop", "--help"); code != 0 || !strings.Contains(stdout, "hone gaps") {

@@ -16,6 +16,8 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/datacmd"
 	"hone/internal/lake/laketest"
 )
 
@@ -120,8 +122,8 @@ func TestClusterSharesABucket(t *testing.T) {
 		_, err := c.client.Dataset(c.ctx, "one", 0) // the last that is published
 		return err == nil
 	})
-	var v verified
-	if code, text := c.hone("dataset", "verify", "one", "--output", "json"); code != exitOK || json.Unmarshal([]byte(text), &v) != nil || v.Samples != 1500 {
+	var v datacmd.VerifyResult
+	if code, text := c.hone("dataset", "verify", "one", "--output", "json"); code != cmdutil.ExitOK || json.Unmarshal([]byte(text), &v) != nil || v.Samples != 1500 {
 		t.Errorf("verify: exit code %d: %s", code, text)
 	}
 	now, err := c.client.SQL(c.ctx, "SELECT 1", 0)

@@ -7,10 +7,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"hone/internal/cli"
+	"hone/internal/cli/cmdutil"
 )
 
 func TestComplete(t *testing.T) {
-	app := newApp(strings.NewReader(""), nil, nil)
+	app := cli.NewApp(strings.NewReader(""), nil, nil)
 	for _, c := range []struct {
 		line string
 		want []string
@@ -27,7 +30,7 @@ func TestComplete(t *testing.T) {
 		{"work --data ", nil},
 		{"nonsense ", nil},
 	} {
-		got := complete(app.Commands, strings.Split(c.line, " "))
+		got := cli.Complete(app.Commands, strings.Split(c.line, " "))
 		if c.line == "nonsense " {
 			continue // it must not panic; what it offers is no matter
 		}
@@ -35,7 +38,7 @@ func TestComplete(t *testing.T) {
 			t.Errorf("%q: %q, want %q", c.line, got, c.want)
 		}
 	}
-	if got := complete(app.Commands, nil); !slices.Contains(got, "demo") || slices.Contains(got, "words") {
+	if got := cli.Complete(app.Commands, nil); !slices.Contains(got, "demo") || slices.Contains(got, "words") {
 		t.Errorf("the commands are %q", got)
 	}
 }
@@ -61,7 +64,7 @@ func TestCompletionScripts(t *testing.T) {
 				t.Skipf("%s is not installed", shell)
 			}
 			code, script, _ := hone(t, "", "completion", shell)
-			if code != exitOK {
+			if code != cmdutil.ExitOK {
 				t.Fatalf("exit code %d", code)
 			}
 			if shell == "zsh" {

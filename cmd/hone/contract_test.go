@@ -23,6 +23,7 @@ import (
 	"hone/coordinator/state"
 	"hone/examples/shapes"
 	"hone/gpuworker"
+	"hone/internal/cli/cmdutil"
 	"hone/loop"
 )
 
@@ -505,7 +506,7 @@ func TestContract(t *testing.T) {
 		{"--where light=low", "c.eval@1  c/" + evaluated.Key + "        /v1/samples/" + evaluated.Digest.String() + "\n"},
 	} {
 		code, stdout, stderr := hone(t, "", append([]string{"round", "suspects", "c", "--server", c.server}, strings.Fields(x.more)...)...)
-		if code != exitOK || !strings.Contains(stdout, x.want) {
+		if code != cmdutil.ExitOK || !strings.Contains(stdout, x.want) {
 			t.Errorf("suspects %s: %d\n%s\nwant\n%s\n%s", x.more, code, stdout, x.want, stderr)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/cli/datacmd"
 )
 
 // site is a machine without any way out, on which a batch system places workers of the server that
@@ -101,7 +102,7 @@ func (s *site) workers() (there []api.Worker) {
 func (s *site) made(n int) {
 	s.t.Helper()
 	out, err := s.on("hone", "make", "--space", "shapes", "-n", fmt.Sprint(n), "--unit-size", "10", "--generator", "shapes", "--to", s.data("out"), "--yes", "--output", "json").Output()
-	var result makeResult
+	var result datacmd.MakeResult
 	if err == nil {
 		err = json.Unmarshal(out, &result)
 	}

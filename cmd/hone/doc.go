@@ -1,15 +1,7 @@
-// Command hone is Hone's main binary: server, worker, demo and command-line client. It is the only package that
-// imports all others. A command parses its flags, calls the API and prints the result. Client-side logic belongs
-// in a package under client/, where it is tested without starting a process.
+// Command hone is Hone's main binary: server, worker, demo and command-line client. The commands are in internal/cli,
+// and the server's wiring is in internal/server.
 //
-// # Layout
-//
-// Each command has its own file and is listed in main.go. Commands talk to a server only through package api, so a
-// script can do anything that they can. Data goes to stdout, everything else to stderr. docs/cli.md is generated
-// from the commands' help by TestCLIPage.
-//
-// # Failures
-//
-// The exit codes are 0 success, 1 failure, 2 usage error, 3 not found, 4 conflict, 6 server unavailable and 130
-// interrupted.
+// The tests in this directory are Hone's integration tests: they run commands against real servers and workers, in
+// this process and as child processes. They form one package because each test binary that links DuckDB is slow to
+// build.
 package main

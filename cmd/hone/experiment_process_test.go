@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/cli/cmdutil"
 )
 
 // An experiment's arms have the same budget and the same evaluation, train on what
@@ -40,24 +41,24 @@ func TestExperiment(t *testing.T) {
 		args []string
 		code int
 	}{
-		"no arm":              {[]string{base}, exitUsage},
-		"an arm called eval":  {[]string{base, "--arm", "eval=flat"}, exitUsage},
-		"two controls":        {[]string{base, "--arm", "control=flat"}, exitUsage},
-		"a policy not put":    {[]string{base, "--arm", "a=none"}, exitNotFound},
-		"a document, refused": {[]string{bold, "--arm", "a=flat"}, exitFailure},
+		"no arm":              {[]string{base}, cmdutil.ExitUsage},
+		"an arm called eval":  {[]string{base, "--arm", "eval=flat"}, cmdutil.ExitUsage},
+		"two controls":        {[]string{base, "--arm", "control=flat"}, cmdutil.ExitUsage},
+		"a policy not put":    {[]string{base, "--arm", "a=none"}, cmdutil.ExitNotFound},
+		"a document, refused": {[]string{bold, "--arm", "a=flat"}, cmdutil.ExitFailure},
 	} {
 		if code, _ := c.hone(append([]string{"experiment", "create"}, x.args...)...); code != x.code {
 			t.Errorf("%s: exit code %d, want %d", name, code, x.code)
 		}
 	}
-	if code, _ := c.hone("experiment", "show", "trial"); code != exitNotFound {
+	if code, _ := c.hone("experiment", "show", "trial"); code != cmdutil.ExitNotFound {
 		t.Errorf("an experiment that there is not: exit code %d", code)
 	}
 
 	for try := range 2 {
 		code, text := c.hone("experiment", "create", base, "--arm", "bold="+bold, "--output", "json")
 		var made []api.Put
-		if err := json.Unmarshal([]byte(text), &made); code != exitOK || err != nil || len(made) != 2 || made[0].Name != "trial.control" || made[1].Name != "trial.bold" || made[0].Created != (try == 0) {
+		if err := json.Unmarshal([]byte(text), &made); code != cmdutil.ExitOK || err != nil || len(made) != 2 || made[0].Name != "trial.control" || made[1].Name != "trial.bold" || made[0].Created != (try == 0) {
 			t.Fatalf("try %d: exit code %d, %v: %s", try, code, err, text)
 		}
 	}
@@ -87,7 +88,7 @@ func TestExperiment(t *testing.T) {
 	}
 	code, text := c.hone("experiment", "show", "trial", "--output", "json")
 	var e api.Experiment
-	if err := json.Unmarshal([]byte(text), &e); code != exitOK || err != nil || len(e.Arms) != 2 {
+	if err := json.Unmarshal([]byte(text), &e); code != cmdutil.ExitOK || err != nil || len(e.Arms) != 2 {
 		t.Fatalf("exit code %d, %v: %s", code, err, text)
 	}
 	control, other := e.Arms[0], e.Arms[1]
@@ -100,7 +101,7 @@ func TestExperiment(t *testing.T) {
 	if m := other.Models[0]; m.Model != "net.bold@1" || m.Difference == nil || m.Difference.Upper >= 0 || m.Fails.Expected != .1 {
 		t.Errorf("the other: %+v, %+v", m, m.Difference)
 	}
-	if code, text := c.hone("experiment", "show", "trial"); code != exitOK || !strings.Contains(text, "-30.0 points") {
+	if code, text := c.hone("experiment", "show", "trial"); code != cmdutil.ExitOK || !strings.Contains(text, "-30.0 points") {
 		t.Errorf("exit code %d:\n%s", code, text)
 	}
 	c.check()

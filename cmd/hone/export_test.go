@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/cli/cmdutil"
 	"hone/internal/lake/laketest"
 	"hone/loop"
 )
@@ -73,7 +74,7 @@ func newVersion(t *testing.T) (*service, []api.Row) {
 func TestExportedTableInDuckDB(t *testing.T) {
 	s, listed := newVersion(t)
 	dir := filepath.Join(t.TempDir(), "out")
-	if code, _, stderr := hone(t, "", "dataset", "export", "loop@2", "--server", s.URL, "--to", dir, "--format", "parquet", "--shard-samples", "3"); code != exitOK {
+	if code, _, stderr := hone(t, "", "dataset", "export", "loop@2", "--server", s.URL, "--to", dir, "--format", "parquet", "--shard-samples", "3"); code != cmdutil.ExitOK {
 		t.Fatalf("exit code %d: %s", code, stderr)
 	}
 	if shards, _ := filepath.Glob(filepath.Join(dir, "*.parquet")); len(shards) != 3 {
@@ -142,7 +143,7 @@ func TestExportIntoABucket(t *testing.T) {
 		return stderr
 	}
 	here := filepath.Join(t.TempDir(), "loop")
-	export(here, exitOK)
+	export(here, cmdutil.ExitOK)
 	same := func(when string) {
 		t.Helper()
 		for _, dir := range []string{"", ".about"} {
@@ -152,29 +153,29 @@ func TestExportIntoABucket(t *testing.T) {
 			}
 		}
 	}
-	export(url+"/sets/loop", exitOK)
+	export(url+"/sets/loop", cmdutil.ExitOK)
 	same("exported")
-	export(url+"/sets/loop/", exitOK)
+	export(url+"/sets/loop/", cmdutil.ExitOK)
 	same("verified")
 	if err := os.Remove(filepath.Join(bucket, "sets", "loop", "loop-000001.parquet")); err != nil {
 		t.Fatal(err)
 	}
-	if stderr := export(url+"/sets/loop", exitOK); !strings.Contains(stderr, "loop-000001.parquet is damaged or gone") {
+	if stderr := export(url+"/sets/loop", cmdutil.ExitOK); !strings.Contains(stderr, "loop-000001.parquet is damaged or gone") {
 		t.Error(stderr)
 	}
 	same("mended")
-	if stderr := export(url+"/sets", exitConflict); !strings.Contains(stderr, "is not empty") {
+	if stderr := export(url+"/sets", cmdutil.ExitConflict); !strings.Contains(stderr, "is not empty") {
 		t.Error(stderr)
 	}
 	for _, to := range []string{"gs://hone/loop", "s3://hone", "https://example.com/x"} {
-		if stderr := export(to, exitUsage); !strings.Contains(stderr, "--to is a directory, or s3://BUCKET/PREFIX") {
+		if stderr := export(to, cmdutil.ExitUsage); !strings.Contains(stderr, "--to is a directory, or s3://BUCKET/PREFIX") {
 			t.Error(stderr)
 		}
 	}
 	if err := os.RemoveAll(bucket); err != nil {
 		t.Fatal(err)
 	}
-	if stderr := export(url+"/sets/loop", exitUnavailable); !strings.Contains(stderr, "bucket") {
+	if stderr := export(url+"/sets/loop", cmdutil.ExitUnavailable); !strings.Contains(stderr, "bucket") {
 		t.Error(stderr)
 	}
 }

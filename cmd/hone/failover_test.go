@@ -25,6 +25,7 @@ import (
 	"hone/gate"
 	"hone/gpuworker"
 	"hone/internal/lake"
+	"hone/internal/server"
 	"hone/loop"
 )
 
@@ -59,7 +60,7 @@ func (h *house) lead() {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	judges := gates{gate.New(gate.Options{Lake: h.store})}
+	judges := server.GateStage{gate.New(gate.Options{Lake: h.store})}
 	coord := coordinator.New(coordinator.Options{Node: node, Gates: judges, Schedule: schedule.Options{Unhurried: true},
 		Parts: parts{h.store}, Staging: h.store, Collection: h.store, View: blank{node}, Logger: log})
 	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: log, Grace: time.Millisecond})
@@ -67,7 +68,7 @@ func (h *house) lead() {
 	routes := control.NewAPI(mux, "test")
 	control.Register(routes, control.Options{Coordinator: coord, Gates: judges, Staging: h.store, Objects: h.store, Samples: blank{node},
 		Queries: blank{node}, Logger: log, Version: "test", Started: time.Now()})
-	registerWorkers(mux, routes, hub)
+	server.RegisterWorkers(mux, routes, hub)
 	ctx, cancel := context.WithCancel(context.Background())
 	server := &http.Server{Handler: control.Front(coord, mux)}
 	var wg sync.WaitGroup

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"hone/coordinator/fleet"
+	"hone/internal/cli"
+	"hone/internal/cli/cmdutil"
 )
 
 const smallFleet = `
@@ -19,7 +21,7 @@ what_if: [{name: twice, more: {a: 2}}]
 func simulateFleet(t *testing.T, document string, more ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, err bytes.Buffer
-	code = run(t.Context(), append([]string{"hone", "fleet", "simulate", "-"}, more...), strings.NewReader(document), &out, &err)
+	code = cli.Run(t.Context(), append([]string{"hone", "fleet", "simulate", "-"}, more...), strings.NewReader(document), &out, &err)
 	return code, out.String(), err.String()
 }
 
@@ -27,7 +29,7 @@ func simulateFleet(t *testing.T, document string, more ...string) (code int, std
 func TestFleetSimulate(t *testing.T) {
 	code, text, problem := simulateFleet(t, smallFleet, "--more", "a=-1,b=3", "--output", "json")
 	var got []fleet.Answer
-	if err := json.Unmarshal([]byte(text), &got); code != exitOK || err != nil || len(got) != 3 {
+	if err := json.Unmarshal([]byte(text), &got); code != cmdutil.ExitOK || err != nil || len(got) != 3 {
 		t.Fatalf("exit code %d, %v: %s%s", code, err, text, problem)
 	}
 	for i, want := range []struct {
@@ -40,7 +42,7 @@ func TestFleetSimulate(t *testing.T) {
 	}
 	code, text, _ = simulateFleet(t, smallFleet)
 	for _, want := range []string{"as it is", "twice", "1 of 1", "0 of 1", "LATE", "█", "of 4"} {
-		if code != exitOK || !strings.Contains(text, want) {
+		if code != cmdutil.ExitOK || !strings.Contains(text, want) {
 			t.Errorf("exit code %d, no %q in\n%s", code, want, text)
 		}
 	}
@@ -53,22 +55,15 @@ func TestFleetSimulateRefuses(t *testing.T) {
 		code     int
 		want     string
 	}{
-		{smallFleet, "a", exitUsage, `--more "a" is not POOL=N`},
-		{smallFleet, "h100=2", exitUsage, `there is no pool "h100"`},
-		{smallFleet, "a=-3", exitUsage, "the pool has 2 GPUs, so 3 cannot be removed"},
-		{smallFleet, "a=-2", exitUsage, "the suitable pools have no GPUs"},
-		{strings.Replace(smallFleet, "count: 2", "count: two", 1), "a=1", exitFailure, `-:2:26: pools[0].count: a whole number is expected, not "two"`},
-		{strings.Replace(smallFleet, "1000", "1000000000", 1), "a=1", exitFailure, "more cards, or fewer samples"},
+		{smallFleet, "a", cmdutil.ExitUsage, `--more "a" is not POOL=N`},
+		{smallFleet, "h100=2", cmdutil.ExitUsage, `there is no pool "h100"`},
+		{smallFleet, "a=-3", cmdutil.ExitUsage, "the pool has 2 GPUs, so 3 cannot be removed"},
+		{smallFleet, "a=-2", cmdutil.ExitUsage, "the suitable pools have no GPUs"},
+		{strings.Replace(smallFleet, "count: 2", "count: two", 1), "a=1", cmdutil.ExitFailure, `-:2:26: pools[0].count: a whole number is expected, not "two"`},
+		{strings.Replace(smallFleet, "1000", "1000000000", 1), "a=1", cmdutil.ExitFailure, "more cards, or fewer samples"},
 	} {
 		if code, _, problem := simulateFleet(t, c.document, "--more", c.more); code != c.code || !strings.Contains(problem, c.want) {
 			t.Errorf("--more %s: exit code %d, %s; want %d, %s", c.more, code, problem, c.code, c.want)
 		}
-	}
-}
-
-func TestBars(t *testing.T) {
-	p := fleet.PoolAnswer{Count: 4, Making: []float64{4, 4, 2, 0.01}}
-	if got := bars(&p, 15, 1); got != strings.Repeat("█", 30)+strings.Repeat("▄", 15)+strings.Repeat("▁", 15) {
-		t.Errorf("%q", got)
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/datacmd"
 	"hone/loop"
 )
 
@@ -70,7 +72,7 @@ func TestImportSendsWhatIsLacking(t *testing.T) {
 	}{{"all, and one unit twice", 2 * (units + 1)}, {"nothing again", 0}, {"nothing that may be a version", 0}} {
 		sent = nil
 		code, _, stderr := hone(t, table, "import", "-", "--space", "lab", "--name", "eval", "--server", s.URL)
-		if code != exitOK || len(sent) != x.sent {
+		if code != cmdutil.ExitOK || len(sent) != x.sent {
 			t.Errorf("%s: exit code %d, %d files were sent: %v\n%s", x.what, code, len(sent), sent, stderr)
 		}
 		if x.sent == 0 {
@@ -126,14 +128,14 @@ func TestImportOfTables(t *testing.T) {
 		}
 		rows = nil
 		code, _, stderr := hone(t, "", "import", path, "--space", "lab", "--name", "eval", "--server", s.URL)
-		if got := strings.Join(rows, "\n"); got != x.rows || (code == exitOK) != (x.refusal == "") || !strings.Contains(stderr, x.refusal) {
+		if got := strings.Join(rows, "\n"); got != x.rows || (code == cmdutil.ExitOK) != (x.refusal == "") || !strings.Contains(stderr, x.refusal) {
 			t.Errorf("%s: exit code %d, rows %s, want %s\n%s", name, code, got, x.rows, stderr)
 		}
 	}
-	if code, _, stderr := hone(t, "", "import", dir, "--space", "lab", "--name", "eval", "--root", dir, "--server", s.URL); code != exitUsage || !strings.Contains(stderr, "hone: --root is of a table, and ") {
+	if code, _, stderr := hone(t, "", "import", dir, "--space", "lab", "--name", "eval", "--root", dir, "--server", s.URL); code != cmdutil.ExitUsage || !strings.Contains(stderr, "hone: --root is of a table, and ") {
 		t.Errorf("--root of a folder: exit code %d: %s", code, stderr)
 	}
-	if text := unlistedText(map[string]int64{"a": 1, "b": 2000, "c": 3, "d": 3}); text != `"b" 2,000×, "c" 3×, "d" 3×, and 1 more` {
+	if text := datacmd.UnlistedText(map[string]int64{"a": 1, "b": 2000, "c": 3, "d": 3}); text != `"b" 2,000×, "c" 3×, "d" 3×, and 1 more` {
 		t.Error(text)
 	}
 }

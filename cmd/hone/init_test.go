@@ -8,12 +8,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/spacecmd"
 )
 
 func TestInit(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "task")
 	code, stdout, stderr := hone(t, "", "init", dir)
-	if code != exitOK || !strings.Contains(stdout, "hone space check space.yaml") {
+	if code != cmdutil.ExitOK || !strings.Contains(stdout, "hone space check space.yaml") {
 		t.Fatalf("exit code %d, %s%s", code, stdout, stderr)
 	}
 	for _, what := range []string{"space", "policy", "campaign"} {
@@ -23,14 +26,14 @@ func TestInit(t *testing.T) {
 		}
 		line, rest, _ := strings.Cut(string(text), "\n")
 		schema := strings.TrimPrefix(line, "# yaml-language-server: $schema=")
-		if kept, err := os.ReadFile(filepath.Join(dir, schema)); err != nil || !bytes.Equal(kept, schemas[what]()) {
+		if kept, err := os.ReadFile(filepath.Join(dir, schema)); err != nil || !bytes.Equal(kept, spacecmd.Schemas[what]()) {
 			t.Errorf("%s.yaml names its schema by %q: %v", what, line, err)
 		}
-		if strings.Contains(rest, examplePath) {
-			t.Errorf("%s.yaml speaks of %s", what, examplePath)
+		if strings.Contains(rest, spacecmd.ExamplePath) {
+			t.Errorf("%s.yaml speaks of %s", what, spacecmd.ExamplePath)
 		}
 	}
-	if code, stdout, _ := hone(t, "", "space", "check", filepath.Join(dir, "space.yaml")); code != exitOK {
+	if code, stdout, _ := hone(t, "", "space", "check", filepath.Join(dir, "space.yaml")); code != cmdutil.ExitOK {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
 	before, err := filesBelow(dir)
@@ -42,10 +45,10 @@ func TestInit(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, stderr = hone(t, "", "init", dir)
-	if text, _ := os.ReadFile(filepath.Join(dir, "space.yaml")); code != exitConflict || string(text) != "mine" || !strings.Contains(stderr, "is there already") {
+	if text, _ := os.ReadFile(filepath.Join(dir, "space.yaml")); code != cmdutil.ExitConflict || string(text) != "mine" || !strings.Contains(stderr, "is there already") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
-	if code, _, _ := hone(t, "", "init"); code != exitUsage {
+	if code, _, _ := hone(t, "", "init"); code != cmdutil.ExitUsage {
 		t.Errorf("exit code %d without a directory", code)
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/api"
+	"hone/internal/server"
 )
 
 // bodyRoute is an operation that takes a body, with one of its content types.
@@ -154,7 +155,7 @@ func TestEveryBodyIsLimited(t *testing.T) {
 	}
 	c.start("server")
 	c.put([]byte(greySpace), nil, nil)
-	defer capMemory(t, c.up["server"], minMemory)()
+	defer capMemory(t, c.up["server"], server.MinMemory)()
 
 	transport := &http.Transport{ExpectContinueTimeout: time.Hour, DisableKeepAlives: true}
 	var requests errgroup.Group

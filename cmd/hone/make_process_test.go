@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/cli/datacmd"
 )
 
 // From nothing to files, with real processes: asked for before there is a
@@ -64,7 +65,7 @@ func TestMakeKilled(t *testing.T) {
 		t.Fatalf("exit code %d", code)
 	}
 	out := strings.Split(strings.TrimSpace(p.stdout.String()), "\n")
-	var result makeResult
+	var result datacmd.MakeResult
 	if err := json.Unmarshal([]byte(out[len(out)-1]), &result); err != nil {
 		t.Fatalf("%v: %s", err, p.stdout.String())
 	}

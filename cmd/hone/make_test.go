@@ -10,6 +10,8 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/datacmd"
 )
 
 // newMaker serves what `make` needs before it starts anything.
@@ -43,7 +45,7 @@ func TestMakeRequest(t *testing.T) {
 	posted := func(args ...string) (document string, stderr string) {
 		t.Helper()
 		code, _, stderr := hone(t, "", append([]string{"make", "--server", s.URL, "--space", "shapes", "--generator", "shapes"}, args...)...)
-		if code != exitConflict || !strings.Contains(stderr, "enough of the test") {
+		if code != cmdutil.ExitConflict || !strings.Contains(stderr, "enough of the test") {
 			t.Fatalf("%q: exit code %d, %s", args, code, stderr)
 		}
 		return string(s.body), stderr
@@ -100,19 +102,19 @@ func TestMakeRefusesOnTheCommandLine(t *testing.T) {
 		code int
 		says string
 	}{
-		{[]string{"-n", "5"}, exitUsage, "needs --space"},
-		{[]string{"--space", "shapes", "-n", "5"}, exitUsage, "needs --generator"},
-		{[]string{"--space", "shapes", "--generator", "g"}, exitUsage, "needs -n, a number of samples from 1"},
-		{[]string{"--space", "shapes", "--generator", "g", "-n", "0"}, exitUsage, "needs -n"},
-		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--scenarios", list}, exitUsage, "leave out --where and --samples"},
-		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--to", "x", "--format", "zip"}, exitUsage, "webdataset, parquet, coco or yolo"},
-		{[]string{"--space", "none", "--generator", "g", "-n", "5"}, exitNotFound, "there is no space"},
-		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--where", "lihgt=low"}, exitFailure, `--where.lihgt: there is no factor "lihgt" (did you mean "light"?)`},
-		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--where", "light=lo"}, exitFailure, `--where.light: factor "light" has no level "lo" (did you mean "low"?)`},
-		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--where", "light"}, exitFailure, "is not factor=level"},
-		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--where", "background=foliage & occlusion=light & occluder_side=bottom"}, exitFailure, "the constraints all but forbid it"},
-		{[]string{"--space", "shapes", "--generator", "g", "--scenarios", list}, exitFailure, `wanted.yaml:2:11: scenarios[1].light: factor "light" has no level "lo"`},
-		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--name", "taken"}, exitConflict, `there is another campaign "taken"`},
+		{[]string{"-n", "5"}, cmdutil.ExitUsage, "needs --space"},
+		{[]string{"--space", "shapes", "-n", "5"}, cmdutil.ExitUsage, "needs --generator"},
+		{[]string{"--space", "shapes", "--generator", "g"}, cmdutil.ExitUsage, "needs -n, a number of samples from 1"},
+		{[]string{"--space", "shapes", "--generator", "g", "-n", "0"}, cmdutil.ExitUsage, "needs -n"},
+		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--scenarios", list}, cmdutil.ExitUsage, "leave out --where and --samples"},
+		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--to", "x", "--format", "zip"}, cmdutil.ExitUsage, "webdataset, parquet, coco or yolo"},
+		{[]string{"--space", "none", "--generator", "g", "-n", "5"}, cmdutil.ExitNotFound, "there is no space"},
+		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--where", "lihgt=low"}, cmdutil.ExitFailure, `--where.lihgt: there is no factor "lihgt" (did you mean "light"?)`},
+		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--where", "light=lo"}, cmdutil.ExitFailure, `--where.light: factor "light" has no level "lo" (did you mean "low"?)`},
+		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--where", "light"}, cmdutil.ExitFailure, "is not factor=level"},
+		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--where", "background=foliage & occlusion=light & occluder_side=bottom"}, cmdutil.ExitFailure, "the constraints all but forbid it"},
+		{[]string{"--space", "shapes", "--generator", "g", "--scenarios", list}, cmdutil.ExitFailure, `wanted.yaml:2:11: scenarios[1].light: factor "light" has no level "lo"`},
+		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--name", "taken"}, cmdutil.ExitConflict, `there is another campaign "taken"`},
 	} {
 		code, _, stderr := hone(t, "", append([]string{"make", "--server", s.URL}, c.args...)...)
 		if code != c.code || !strings.Contains(stderr, c.says) {
@@ -124,7 +126,7 @@ func TestMakeRefusesOnTheCommandLine(t *testing.T) {
 func TestConfirmed(t *testing.T) {
 	for answer, want := range map[string]bool{"y\n": true, "YES": true, "\n": false, "": false, "no\n": false} {
 		var asked strings.Builder
-		if got, err := confirmed(strings.NewReader(answer), &asked); got != want || err != nil || !strings.HasPrefix(asked.String(), "Make them? [y/N] ") {
+		if got, err := datacmd.Confirmed(strings.NewReader(answer), &asked); got != want || err != nil || !strings.HasPrefix(asked.String(), "Make them? [y/N] ") {
 			t.Errorf("%q: %v, %v, %q", answer, got, err, asked.String())
 		}
 	}

@@ -22,7 +22,10 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/demo"
 	"hone/internal/report/reporttest"
+	"hone/internal/server"
 )
 
 // refused runs the program, which must end with that exit code and say so.
@@ -45,8 +48,8 @@ func TestTwoServersOnOneDirectory(t *testing.T) {
 	c := newCrew(t, patient(t))
 	c.start("server")
 	c.put(shapes.SpaceDocument, nil, nil)
-	refused(t, exitConflict, "is in use by another process: stop that one, or choose another --data", "serve", "--data", c.data("server"), "--listen", "127.0.0.1:0")
-	refused(t, exitConflict, "is in use, perhaps by another server", "serve", "--data", c.data("other"), "--listen", strings.TrimPrefix(c.server, "http://"))
+	refused(t, cmdutil.ExitConflict, "is in use by another process: stop that one, or choose another --data", "serve", "--data", c.data("server"), "--listen", "127.0.0.1:0")
+	refused(t, cmdutil.ExitConflict, "is in use, perhaps by another server", "serve", "--data", c.data("other"), "--listen", strings.TrimPrefix(c.server, "http://"))
 	if _, err := c.client.ShowSpace(c.ctx, "shapes", 1); err != nil {
 		t.Errorf("the first server has suffered: %v", err)
 	}
@@ -67,7 +70,7 @@ func TestListenBeyondLoopback(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for _, address := range []string{"0.0.0.0:0", ":0", "[::]:0"} {
-		refused(t, exitUsage, "--insecure-listen", "serve", "--data", dir, "--listen", address)
+		refused(t, cmdutil.ExitUsage, "--insecure-listen", "serve", "--data", dir, "--listen", address)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("a server that was refused left %v, %v", left, err)
@@ -136,7 +139,7 @@ func TestTerm(t *testing.T) {
 	if err := c.up["server"].cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	if code := c.up["server"].wait(c.ctx, t); code != exitOK {
+	if code := c.up["server"].wait(c.ctx, t); code != cmdutil.ExitOK {
 		t.Errorf("the server: exit code %d", code)
 	}
 	t.Logf("the server stopped after %v", time.Since(began).Round(time.Millisecond))
@@ -153,7 +156,7 @@ func TestTerm(t *testing.T) {
 	if err := c.up["w1"].cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	if code := c.up["w1"].wait(c.ctx, t); code != exitOK {
+	if code := c.up["w1"].wait(c.ctx, t); code != cmdutil.ExitOK {
 		t.Errorf("the worker: exit code %d", code)
 	}
 	t.Logf("the worker stopped after %v", time.Since(began).Round(time.Millisecond))
@@ -165,8 +168,8 @@ func TestTerm(t *testing.T) {
 // tinyDemo is what demo --quick does where tinyDemoEnv asks for it: all that the small
 // demo does, but next to no learning, and too few rows for boosts, which other tests
 // have. It would take a minute of both processors; CI runs the small demo as it is.
-var tinyDemo = demoSize{rounds: 2, samples: 300, examTarget: 100, pinned: 10,
-	learner: shapes.LearnerOptions{Steps: 5, Rate: .003}}
+var tinyDemo = demo.Size{Rounds: 2, Samples: 300, ExamTarget: 100, Pinned: 10,
+	Learner: shapes.LearnerOptions{Steps: 5, Rate: .003}}
 
 const tinyDemoEnv = "HONE_TEST_TINY_DEMO"
 
@@ -213,8 +216,8 @@ func TestDemoInterrupted(t *testing.T) {
 			code := p.wait(patient(t), t)
 			// Before the program has come to itself, the signal just ends it.
 			ended := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
-			if code != exitInterrupted && !(when == "" && ended.Signaled() && ended.Signal() == syscall.SIGINT) {
-				t.Errorf("exit code %d, want %d:\n%s", code, exitInterrupted, p.stdout.String())
+			if code != cmdutil.ExitInterrupted && !(when == "" && ended.Signaled() && ended.Signal() == syscall.SIGINT) {
+				t.Errorf("exit code %d, want %d:\n%s", code, cmdutil.ExitInterrupted, p.stdout.String())
 			}
 			if err := syscall.Kill(-p.cmd.Process.Pid, 0); !errors.Is(err, syscall.ESRCH) {
 				t.Errorf("a child is left: %v", err)
@@ -236,7 +239,7 @@ func TestDemoQuick(t *testing.T) {
 	p := launch(t, t.ArtifactDir(), "demo", tinyDemoCommand(t, "--output", "json", "--data", filepath.Join(t.TempDir(), "demo")), nil)
 	twinDir := filepath.Join(t.TempDir(), "twin")
 	twin := launch(t, t.ArtifactDir(), "twin", tinyDemoCommand(t, "--output", "json", "--workers", "4", "--data", twinDir), nil)
-	if code := p.wait(patient(t), t); code != exitOK {
+	if code := p.wait(patient(t), t); code != cmdutil.ExitOK {
 		t.Fatalf("exit code %d", code)
 	}
 	text, ok := strings.CutSuffix(p.stdout.String(), "\n")
@@ -245,16 +248,16 @@ func TestDemoQuick(t *testing.T) {
 	}
 	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.DisallowUnknownFields()
-	var r demoResult
+	var r demo.Result
 	if err := decoder.Decode(&r); err != nil {
 		t.Fatalf("%v: %s", err, text)
 	}
-	wanted := uint64(2 * tinyDemo.rounds * tinyDemo.samples)
-	if s := r.Samples; r.Rounds != tinyDemo.rounds || !s.QuotaExact || s.Requested != wanted || s.Committed != wanted || s.Abandoned != 0 ||
+	wanted := uint64(2 * tinyDemo.Rounds * tinyDemo.Samples)
+	if s := r.Samples; r.Rounds != tinyDemo.Rounds || !s.QuotaExact || s.Requested != wanted || s.Committed != wanted || s.Abandoned != 0 ||
 		s.DuplicateIndices != 0 || s.Replaced == 0 || s.Rejected < s.Replaced {
 		t.Errorf("the accounting: %s", text)
 	}
-	if r.Dataset.Version != fmt.Sprintf("loop@%d", tinyDemo.rounds) || uint64(r.Dataset.Samples) != wanted/2 || r.Dataset.Manifest.IsZero() {
+	if r.Dataset.Version != fmt.Sprintf("loop@%d", tinyDemo.Rounds) || uint64(r.Dataset.Samples) != wanted/2 || r.Dataset.Manifest.IsZero() {
 		t.Errorf("the dataset: %s", text)
 	}
 	page, err := os.ReadFile(filepath.Join(p.cmd.Args[len(p.cmd.Args)-1], "report.html"))
@@ -268,10 +271,10 @@ func TestDemoQuick(t *testing.T) {
 	// Everything is on disk as it says.
 	dir := filepath.Join(p.cmd.Args[len(p.cmd.Args)-1], "server")
 	judge := newChecker(t, filepath.Join(dir, "lake"), readHistory(t, dir))
-	for _, campaign := range []string{armLoop, armUniform, examName} {
+	for _, campaign := range []string{demo.ArmLoop, demo.ArmUniform, demo.ExamName} {
 		judge.campaign(campaign, nil)
 	}
-	if code := twin.wait(patient(t), t); code != exitOK {
+	if code := twin.wait(patient(t), t); code != cmdutil.ExitOK {
 		t.Fatalf("the twin's exit code is %d", code)
 	}
 	if ours, its := decided(t, dir), decided(t, filepath.Join(twinDir, "server")); !slices.Equal(ours, its) {
@@ -285,8 +288,8 @@ func TestDemoQuick(t *testing.T) {
 		return exec.Command(honeBinary(t), "serve", "--data", filepath.Join(twinDir, "server"), "--listen", strings.TrimPrefix(c.server, "http://"))
 	}
 	c.start("server")
-	for _, campaign := range []string{armLoop, armUniform} {
-		c.replays(campaign, tinyDemo.rounds)
+	for _, campaign := range []string{demo.ArmLoop, demo.ArmUniform} {
+		c.replays(campaign, tinyDemo.Rounds)
 	}
 }
 
@@ -300,7 +303,7 @@ func (c *crew) simulates(campaign string, rounds int) {
 			c.t.Fatal(err)
 		}
 		code, text := c.hone(append([]string{"policy", "simulate", file, "--campaign", campaign, "--output", "json"}, flags...)...)
-		if err := json.Unmarshal([]byte(text), &s); code != exitOK || err != nil {
+		if err := json.Unmarshal([]byte(text), &s); code != cmdutil.ExitOK || err != nil {
 			c.t.Fatalf("policy simulate %v: exit code %d, %v: %s", flags, code, err, text)
 		}
 		return s
@@ -320,7 +323,7 @@ func (c *crew) simulates(campaign string, rounds int) {
 			c.t.Errorf("nothing is boosted, and the yield is %+v", y)
 		}
 	}
-	if code, text := c.hone("policy", "simulate", "-", "--campaign", "none"); code != exitFailure || text != "" { // an empty document
+	if code, text := c.hone("policy", "simulate", "-", "--campaign", "none"); code != cmdutil.ExitFailure || text != "" { // an empty document
 		c.t.Errorf("an empty document: exit code %d: %s", code, text)
 	}
 }
@@ -333,7 +336,7 @@ func (c *crew) replays(campaign string, rounds int) {
 	if err := json.Unmarshal([]byte(text), &list); err != nil {
 		c.t.Fatalf("%v: %s", err, text)
 	}
-	if code != exitOK || len(list.Replays) != rounds {
+	if code != cmdutil.ExitOK || len(list.Replays) != rounds {
 		c.t.Errorf("%s: exit code %d, %d rounds of %d: %s", campaign, code, len(list.Replays), rounds, text)
 	}
 	for i, r := range list.Replays {
@@ -367,7 +370,7 @@ func TestStopWithUnusedConnections(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		h := &house{calls: make(chan net.Conn)}
 		served := make(chan error, 1)
-		go func() { served <- serveHTTP(ctx, newExchange(h.calls), http.NotFoundHandler(), func() {}) }()
+		go func() { served <- server.RunHTTP(ctx, newExchange(h.calls), http.NotFoundHandler(), func() {}) }()
 		var conns []net.Conn
 		for range 3 {
 			conn, err := h.dial(ctx, "", "")
@@ -382,7 +385,7 @@ func TestStopWithUnusedConnections(t *testing.T) {
 		if err := <-served; err != nil {
 			t.Error(err)
 		}
-		if took := time.Since(began); took >= shutdownGrace {
+		if took := time.Since(began); took >= server.ShutdownGrace {
 			t.Errorf("stopping took %v", took)
 		}
 		for _, conn := range conns {

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/sqlcmd"
 )
 
 const partsSpace = `
@@ -115,7 +117,7 @@ func TestOutcomesOfTables(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s\n%s", got, want, stderr)
 	}
 	askAsToolsDo(t, flight)
-	for query, want := range map[string]string{tablesQuery: `"parts.outcomes"`, columnsQuery("parts.outcomes"): `"column":"iou"`} { // as \d asks
+	for query, want := range map[string]string{sqlcmd.TablesQuery: `"parts.outcomes"`, sqlcmd.ColumnsQuery("parts.outcomes"): `"column":"iou"`} { // as \d asks
 		if code, stdout, stderr := run("sql", query); code != 0 || !strings.Contains(stdout, want) {
 			t.Errorf("%s: %d, %s\n%s", query, code, stdout, stderr)
 		}
@@ -149,7 +151,7 @@ func TestOutcomesOfTables(t *testing.T) {
 	if code != 0 || !strings.HasPrefix(stdout, shown) {
 		t.Errorf("show: %d\n%s\nwant\n%s\n%s", code, stdout, shown, stderr)
 	}
-	if code, _, stderr := run("outcomes", "show", "detector@9", "--space", "parts"); code != exitNotFound || !strings.Contains(stderr, "detector@9 has no outcomes") {
+	if code, _, stderr := run("outcomes", "show", "detector@9", "--space", "parts"); code != cmdutil.ExitNotFound || !strings.Contains(stderr, "detector@9 has no outcomes") {
 		t.Errorf("show of nothing: %d %s", code, stderr)
 	}
 	code, stdout, _ = hone(t, "", "outcomes", "show", "detector@7", "--space", "parts", "--server", c.server)

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/demo"
 )
 
 // TestMain lets this test binary play other roles too, so that they can be killed
@@ -28,7 +29,7 @@ import (
 func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) == "hone" {
 		if os.Getenv(tinyDemoEnv) != "" {
-			quickDemo = tinyDemo
+			demo.Quick = tinyDemo
 		}
 		main() // exits
 	}

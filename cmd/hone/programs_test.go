@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/cli/cmdutil"
 	"hone/loop"
 	"hone/program"
 )
@@ -129,7 +130,7 @@ unit_size: 20
 		if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 			t.Fatal(err)
 		}
-		if code := p.wait(c.ctx, t); code != exitOK {
+		if code := p.wait(c.ctx, t); code != cmdutil.ExitOK {
 			t.Errorf("%s ended with exit code %d", name, code)
 		}
 		if left, err := os.ReadDir(filepath.Join(c.data(name), "programs")); err != nil || len(left) > 0 {
@@ -160,15 +161,15 @@ func TestProgramsThatDoNotStart(t *testing.T) {
 		code int
 		says []string
 	}{
-		{[]string{"work", "--generator-cmd", "parts=echo 'no module named torch' >&2; exit 3"}, exitFailure, []string{"generator parts", "exit status 3", "no module named torch"}},
-		{[]string{"work", "--generator-cmd", "parts=hone-has-no-such-program"}, exitFailure, []string{"exit status 127", "not found"}},
-		{[]string{"work", "--generator-cmd", "parts"}, exitUsage, []string{`NAME="CMD ..."`}},
-		{[]string{"work", "--generator-cmd", "a name=cat"}, exitUsage, []string{`NAME="CMD ..."`}},
-		{[]string{"work", "--generator-cmd", "shapes=cat"}, exitUsage, []string{`"shapes" already`}},
-		{[]string{"work", "--generator-cmd", "grey=" + exampleGenerator, "--generator-cmd", "grey=" + exampleGenerator}, exitUsage, []string{`"grey" already`}},
-		{[]string{"work", "--unit-timeout", "0s"}, exitUsage, []string{"--unit-timeout"}},
-		{[]string{"serve", "--listen", "127.0.0.1:0", "--gate-cmd", "sharp=echo '{}'"}, exitFailure, []string{"gate sharp", `"description"`}},
-		{[]string{"serve", "--listen", "127.0.0.1:0", "--gate-cmd", "blank=cat"}, exitUsage, []string{`"blank" already`}},
+		{[]string{"work", "--generator-cmd", "parts=echo 'no module named torch' >&2; exit 3"}, cmdutil.ExitFailure, []string{"generator parts", "exit status 3", "no module named torch"}},
+		{[]string{"work", "--generator-cmd", "parts=hone-has-no-such-program"}, cmdutil.ExitFailure, []string{"exit status 127", "not found"}},
+		{[]string{"work", "--generator-cmd", "parts"}, cmdutil.ExitUsage, []string{`NAME="CMD ..."`}},
+		{[]string{"work", "--generator-cmd", "a name=cat"}, cmdutil.ExitUsage, []string{`NAME="CMD ..."`}},
+		{[]string{"work", "--generator-cmd", "shapes=cat"}, cmdutil.ExitUsage, []string{`"shapes" already`}},
+		{[]string{"work", "--generator-cmd", "grey=" + exampleGenerator, "--generator-cmd", "grey=" + exampleGenerator}, cmdutil.ExitUsage, []string{`"grey" already`}},
+		{[]string{"work", "--unit-timeout", "0s"}, cmdutil.ExitUsage, []string{"--unit-timeout"}},
+		{[]string{"serve", "--listen", "127.0.0.1:0", "--gate-cmd", "sharp=echo '{}'"}, cmdutil.ExitFailure, []string{"gate sharp", `"description"`}},
+		{[]string{"serve", "--listen", "127.0.0.1:0", "--gate-cmd", "blank=cat"}, cmdutil.ExitUsage, []string{`"blank" already`}},
 	} {
 		code, out, errs := hone(t, "", append(c.args, "--data", dir)...)
 		if code != c.code || out != "" {
@@ -192,15 +193,15 @@ func TestGeneratorAndGateCheck(t *testing.T) {
 	} {
 		code, out, errs := hone(t, "", append(args, "--output", "json")...)
 		var findings []program.Finding
-		if err := json.Unmarshal([]byte(out), &findings); err != nil || code != exitOK || errs != "" || len(findings) < 7 {
+		if err := json.Unmarshal([]byte(out), &findings); err != nil || code != cmdutil.ExitOK || errs != "" || len(findings) < 7 {
 			t.Errorf("%q ends with %d:\n%s%s(%v)", args, code, out, errs, err)
 		}
-		if code, out, _ := hone(t, "", args...); code != exitOK || strings.Contains(out, "FAIL") || strings.Count(out, "\n") < len(findings) {
+		if code, out, _ := hone(t, "", args...); code != cmdutil.ExitOK || strings.Contains(out, "FAIL") || strings.Count(out, "\n") < len(findings) {
 			t.Errorf("%q ends with %d:\n%s", args, code, out)
 		}
 	}
 	code, out, errs := hone(t, "", "generator", "check", "echo", "Loading  model", "--output", "table")
-	if code != exitFailure || !strings.Contains(out, "FAIL") || !strings.Contains(out, "Loading  model") || !strings.Contains(errs, "1 of 1 checks failed") {
+	if code != cmdutil.ExitFailure || !strings.Contains(out, "FAIL") || !strings.Contains(out, "Loading  model") || !strings.Contains(errs, "1 of 1 checks failed") {
 		t.Errorf("what prints garbage: %d\n%s%s", code, out, errs)
 	}
 	for _, c := range []struct {
@@ -211,7 +212,7 @@ func TestGeneratorAndGateCheck(t *testing.T) {
 		{"there is shapes", []string{"generator", "check", "--builtin", "circles"}},
 		{"takes no CMD", []string{"generator", "check", "--builtin", "shapes", "cat"}},
 	} {
-		if code, _, errs := hone(t, "", c.args...); code != exitUsage || !strings.Contains(errs, c.says) {
+		if code, _, errs := hone(t, "", c.args...); code != cmdutil.ExitUsage || !strings.Contains(errs, c.says) {
 			t.Errorf("%q ends with %d: %s", c.args, code, errs)
 		}
 	}

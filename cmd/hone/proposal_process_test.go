@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/cli/cmdutil"
 )
 
 // proposal waits until a round of a campaign is proposed and waits for approval.
@@ -29,7 +30,7 @@ func (c *crew) proposal(campaign string, n int) (p api.Proposal) {
 func (c *crew) proposes(args ...string) (p api.Proposal) {
 	c.t.Helper()
 	code, text := c.hone(append(args, "--output", "json")...)
-	if err := json.Unmarshal([]byte(text), &p); code != exitOK || err != nil {
+	if err := json.Unmarshal([]byte(text), &p); code != cmdutil.ExitOK || err != nil {
 		c.t.Fatalf("%v: exit code %d, %v: %s", args, code, err, text)
 	}
 	return p
@@ -70,7 +71,7 @@ func TestProposedRounds(t *testing.T) {
 	}
 	code, page := c.hone("round", "preview", "three")
 	for _, want := range []string{"round     2 of campaign three", "waiting for approval", "trust region", "base", " EUR\n", "hone round approve three 2 --digest " + second.Digest.String()[7:19]} {
-		if code != exitOK || !strings.Contains(page, want) {
+		if code != cmdutil.ExitOK || !strings.Contains(page, want) {
 			t.Errorf("exit code %d, no %q in the preview:\n%s", code, want, page)
 		}
 	}
@@ -84,7 +85,7 @@ func TestProposedRounds(t *testing.T) {
 	if _, text := c.hone("campaign", "show", "three"); !strings.Contains(text, "rejected at") || !strings.Contains(text, "too much glare") {
 		t.Errorf("campaign show does not say that the round was rejected:\n%s", text)
 	}
-	if code, _ := c.hone("round", "amend", "three", "2", "--where", "light=low", "--share", "10%"); code != exitConflict {
+	if code, _ := c.hone("round", "amend", "three", "2", "--where", "light=low", "--share", "10%"); code != cmdutil.ExitConflict {
 		t.Errorf("amending what was rejected: exit code %d", code)
 	}
 	asked := c.proposes("round", "propose", "three", "--author", "bob")
@@ -97,7 +98,7 @@ func TestProposedRounds(t *testing.T) {
 	}
 	c.kill("server")
 	c.start("server")
-	if code, _ := c.hone("round", "approve", "three", "2", "--digest", second.Digest.String()); code != exitConflict {
+	if code, _ := c.hone("round", "approve", "three", "2", "--digest", second.Digest.String()); code != cmdutil.ExitConflict {
 		t.Errorf("approving what was amended since: exit code %d", code)
 	}
 	if p := c.proposes("round", "approve", "three", "2", "--digest", amended.Digest.String()[7:19]); p.Digest != amended.Digest || p.State != api.ProposalApproved {

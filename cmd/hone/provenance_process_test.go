@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"hone/internal/cli/cmdutil"
 )
 
 // C13: the replacement of a withdrawn sample is published, and every sample says what made it.
@@ -167,5 +169,5 @@ func TestPolicyFile(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 	s.expect("policy diff "+file, 0, "pins", "night")
-	s.expect("policy show p@2", exitNotFound)
+	s.expect("policy show p@2", cmdutil.ExitNotFound)
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"hone/examples/shapes"
+	"hone/internal/cli/cmdutil"
 )
 
 // nginx runs nginx before three servers: at the first address as the page about proxies has it, and
@@ -123,7 +124,7 @@ func TestBehindNginx(t *testing.T) {
 		_, err := through.client.Dataset(c.ctx, "one", 0)
 		return err == nil
 	})
-	if code, text := through.hone("dataset", "verify", "one"); code != exitOK {
+	if code, text := through.hone("dataset", "verify", "one"); code != cmdutil.ExitOK {
 		t.Errorf("verify: exit code %d: %s", code, text)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	honecli "hone/internal/cli"
 )
 
 // TestCLIPage checks that docs/cli.md matches the help of every command.
@@ -30,9 +32,9 @@ func TestCLIPage(t *testing.T) {
 // TestHelpIsGrouped checks that `hone --help` lists every command under its group, in order.
 func TestHelpIsGrouped(t *testing.T) {
 	_, rest, _ := hone(t, "", "--help")
-	for _, g := range commandGroups() {
-		lines := []string{"\n  " + g.title + ":"}
-		for _, c := range g.commands {
+	for _, g := range honecli.CommandGroups() {
+		lines := []string{"\n  " + g.Title + ":"}
+		for _, c := range g.Commands {
 			lines = append(lines, "\n   "+c.Name+" ")
 		}
 		for _, line := range lines {
@@ -45,27 +47,27 @@ func TestHelpIsGrouped(t *testing.T) {
 }
 
 func cliPage() string {
-	app := newApp(nil, io.Discard, io.Discard)
+	app := honecli.NewApp(nil, io.Discard, io.Discard)
 	var b strings.Builder
 	b.WriteString("<!-- Generated from the commands' help: go test -tags duckdb_arrow ./cmd/hone -run TestCLIPage -update -->\n\n" +
 		"# CLI reference\n\n" +
 		"This page lists every command and flag of `hone`. `hone help COMMAND` prints the same text.\n" +
 		"See [commands.md](commands.md) for output formats, exit codes and other conventions.\n\n" +
 		"| group | command | summary |\n| --- | --- | --- |\n")
-	for _, g := range commandGroups() {
-		title := g.title
-		for _, c := range g.commands {
+	for _, g := range honecli.CommandGroups() {
+		title := g.Title
+		for _, c := range g.Commands {
 			fmt.Fprintf(&b, "| %s | [`hone %s`](#hone-%[2]s) | %s |\n", title, c.Name, markdown(c.Usage))
 			title = ""
 		}
 	}
 	b.WriteString("\n## Global flags\n\nThese flags may appear anywhere on the command line. " +
 		"`--server` and `--stale` apply only to commands that contact a server.\n")
-	writeFlagTable(&b, commonFlags())
-	for _, g := range commandGroups() {
-		fmt.Fprintf(&b, "\n## %s\n", g.title)
-		for _, c := range g.commands {
-			writeCommandReference(&b, "###", "hone", find(app.Commands, c.Name))
+	writeFlagTable(&b, honecli.CommonFlags())
+	for _, g := range honecli.CommandGroups() {
+		fmt.Fprintf(&b, "\n## %s\n", g.Title)
+		for _, c := range g.Commands {
+			writeCommandReference(&b, "###", "hone", honecli.FindCommand(app.Commands, c.Name))
 		}
 	}
 	return b.String()
@@ -82,7 +84,7 @@ func writeCommandReference(b *strings.Builder, heading, parent string, c *cli.Co
 	}
 	writeDescription(b, c.Description)
 	writeFlagTable(b, slices.DeleteFunc(slices.Clone(c.Flags), func(f cli.Flag) bool {
-		_, global := declared(commonFlags(), f.Names()[0])
+		_, global := honecli.LookupFlag(honecli.CommonFlags(), f.Names()[0])
 		return global || !f.(cli.VisibleFlag).IsVisible()
 	}))
 	for _, sub := range c.Subcommands {

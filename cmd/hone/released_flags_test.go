@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	honecli "hone/internal/cli"
 	"hone/internal/testing/released"
 )
 
@@ -61,7 +62,7 @@ func offered() (lines []string) {
 			walk(here, c.Subcommands)
 		}
 	}
-	app := newApp(nil, io.Discard, io.Discard)
+	app := honecli.NewApp(nil, io.Discard, io.Discard)
 	add("", app.Flags)
 	walk("", app.Commands)
 	return lines
@@ -93,10 +94,10 @@ func TestReleasedFlags(t *testing.T) {
 // stillParses reads the command line `hone COMMAND --NAME VALUE argument` as far as the
 // flag, and runs nothing. Without a name the command need only be there.
 func stillParses(command, name, kind string) error {
-	app := newApp(nil, io.Discard, io.Discard)
+	app := honecli.NewApp(nil, io.Discard, io.Discard)
 	level, flags := app.Commands, app.Flags
 	for word := range strings.FieldsSeq(command) {
-		c := find(level, word)
+		c := honecli.FindCommand(level, word)
 		if c == nil {
 			return fmt.Errorf("the command is gone")
 		}

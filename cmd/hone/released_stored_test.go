@@ -20,6 +20,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"hone/coordinator/state"
+	"hone/internal/cli"
+	"hone/internal/cli/cmdutil"
 	"hone/internal/testing/released"
 )
 
@@ -101,7 +103,7 @@ func (c *crew) answersAsRecorded(of string) {
 func ask(ctx context.Context, server string, words []string) (got any, err error) {
 	var out, errs bytes.Buffer
 	line := append(append([]string{"hone"}, words...), "--server", server, "--output", "json")
-	if code := run(ctx, line, strings.NewReader(""), &out, &errs); code != exitOK {
+	if code := cli.Run(ctx, line, strings.NewReader(""), &out, &errs); code != cmdutil.ExitOK {
 		return nil, fmt.Errorf("hone %s: exit code %d: %s", strings.Join(words, " "), code, &errs)
 	}
 	return got, exactly(out.Bytes(), &got)
@@ -177,7 +179,7 @@ func (c *crew) stop(name string) {
 	p := c.up[name]
 	c.mu.Unlock()
 	_ = p.cmd.Process.Signal(os.Interrupt) // or it has ended, which the code tells
-	if code := p.wait(c.ctx, c.t); code != exitOK && code != exitInterrupted {
+	if code := p.wait(c.ctx, c.t); code != cmdutil.ExitOK && code != cmdutil.ExitInterrupted {
 		c.t.Errorf("%s stopped with code %d", name, code)
 	}
 }

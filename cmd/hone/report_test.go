@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/cli/cmdutil"
 	"hone/internal/report"
 	"hone/internal/report/reporttest"
 	"hone/loop"
@@ -24,7 +25,7 @@ func TestSaveReport(t *testing.T) {
 	n := &report.Numbers{Accuracy: []report.SliceAccuracy{{Name: "everything"}}}
 	path := filepath.Join(dir, "r.html")
 	for range 2 { // the second replaces the first
-		if err := saveReport(path, n); err != nil {
+		if err := report.Save(path, n); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -36,7 +37,7 @@ func TestSaveReport(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, bad := range []string{filepath.Join(dir, "none", "r.html"), taken} {
-		if err := saveReport(bad, n); err == nil || !strings.Contains(err.Error(), bad) {
+		if err := report.Save(bad, n); err == nil || !strings.Contains(err.Error(), bad) {
 			t.Errorf("%s: %v", bad, err)
 		}
 	}
@@ -126,7 +127,7 @@ factors:
 		t.Errorf("for as much again there are %d samples, %v", dear.More, err)
 	}
 	for _, command := range []string{"show", "forecast"} {
-		if code, text, stderr := hone(t, "", "campaign", command, "three", "--server", c.server); code != exitOK ||
+		if code, text, stderr := hone(t, "", "campaign", command, "three", "--server", c.server); code != cmdutil.ExitOK ||
 			!strings.Contains(text, spent.Cost.Text()+" of 1000000000.00 EUR") || !strings.Contains(text, "about "+forecast.Cost.Text()) {
 			t.Errorf("campaign %s: %s%s", command, text, stderr)
 		}
@@ -134,7 +135,7 @@ factors:
 	path := filepath.Join(t.TempDir(), "r.html")
 	for _, campaign := range []string{"none", "three"} {
 		code, stdout, stderr := hone(t, "", "report", campaign, "--server", c.server, "-o", path, "--control", campaign, "--price-per-hour", "2")
-		if code != exitOK || stdout != "" || !strings.Contains(stderr, "wrote "+path) {
+		if code != cmdutil.ExitOK || stdout != "" || !strings.Contains(stderr, "wrote "+path) {
 			t.Fatalf("%s: code %d, %q, %q", campaign, code, stdout, stderr)
 		}
 		page, err := os.ReadFile(path)
@@ -153,7 +154,7 @@ factors:
 		Gates    []report.PassRate
 		Cost     report.Cost
 	}
-	if err := json.Unmarshal([]byte(stdout), &numbers); code != exitOK || err != nil || strings.Count(stdout, "\n") != 1 || stderr != "" {
+	if err := json.Unmarshal([]byte(stdout), &numbers); code != cmdutil.ExitOK || err != nil || strings.Count(stdout, "\n") != 1 || stderr != "" {
 		t.Fatalf("code %d, %v: %.200s %s", code, err, stdout, stderr)
 	}
 	var samples int64
@@ -175,11 +176,11 @@ factors:
 		want int
 		args []string
 	}{
-		{exitNotFound, []string{"nothing"}},
-		{exitNotFound, []string{"three", "--control", "nothing"}},
-		{exitUsage, []string{"three", "--control", "none"}},
-		{exitUsage, []string{"three", "--price-per-hour", "-1"}},
-		{exitUsage, nil},
+		{cmdutil.ExitNotFound, []string{"nothing"}},
+		{cmdutil.ExitNotFound, []string{"three", "--control", "nothing"}},
+		{cmdutil.ExitUsage, []string{"three", "--control", "none"}},
+		{cmdutil.ExitUsage, []string{"three", "--price-per-hour", "-1"}},
+		{cmdutil.ExitUsage, nil},
 	} {
 		if code, _, stderr := hone(t, "", append(append([]string{"report"}, bad.args...), "--server", c.server, "-o", path)...); code != bad.want {
 			t.Errorf("%v: code %d, not %d: %s", bad.args, code, bad.want, stderr)

@@ -12,6 +12,8 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/control"
 	"hone/ingest"
+	honecli "hone/internal/cli"
+	"hone/internal/server"
 )
 
 // commandRoutes are the routes that each command is made of; one that asks no
@@ -121,7 +123,7 @@ func openAPI(t *testing.T) []byte {
 	routes := control.NewAPI(mux, "test")
 	control.Register(routes, control.Options{Coordinator: coordinator.New(coordinator.Options{})})
 	ingest.New(ingest.Options{}).Register(routes)
-	registerWorkers(mux, routes, http.NotFoundHandler())
+	server.RegisterWorkers(mux, routes, http.NotFoundHandler())
 	answer := httptest.NewRecorder()
 	mux.ServeHTTP(answer, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/openapi.json", nil))
 	return answer.Body.Bytes()
@@ -175,8 +177,8 @@ func TestEveryCommandsRoute(t *testing.T) {
 			}
 		}
 	}
-	for _, g := range commandGroups() {
-		walk("", g.commands)
+	for _, g := range honecli.CommandGroups() {
+		walk("", g.Commands)
 	}
 
 	used := map[string]bool{}

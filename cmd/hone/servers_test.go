@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/cli/cmdutil"
 )
 
 // Any of a cluster's nodes may be named: the command goes where they send it.
@@ -16,18 +17,18 @@ func TestServers(t *testing.T) {
 		http.Redirect(w, r, leader.URL+r.RequestURI, http.StatusTemporaryRedirect)
 	})
 	for _, servers := range []string{follower.URL, "127.0.0.1:1," + follower.URL, leader.URL + "," + follower.URL} {
-		if code, out, errs := hone(t, "", "status", "--server", servers); code != exitOK || !strings.Contains(out, "n2 (leader)") || errs != "" {
+		if code, out, errs := hone(t, "", "status", "--server", servers); code != cmdutil.ExitOK || !strings.Contains(out, "n2 (leader)") || errs != "" {
 			t.Errorf("%s: exit %d\n%s%s", servers, code, out, errs)
 		}
 	}
 	t.Setenv("HONE_SERVER", "127.0.0.1:1,"+follower.URL)
-	if code, out, _ := hone(t, "", "status"); code != exitOK || !strings.Contains(out, "n2 (leader)") {
+	if code, out, _ := hone(t, "", "status"); code != cmdutil.ExitOK || !strings.Contains(out, "n2 (leader)") {
 		t.Errorf("HONE_SERVER: exit %d\n%s", code, out)
 	}
-	if code, _, errs := hone(t, "", "status", "--server", "ftp://n1"); code != exitFailure || !strings.Contains(errs, `"ftp://n1" is not a server's URL`) {
+	if code, _, errs := hone(t, "", "status", "--server", "ftp://n1"); code != cmdutil.ExitFailure || !strings.Contains(errs, `"ftp://n1" is not a server's URL`) {
 		t.Errorf("exit %d: %s", code, errs)
 	}
-	if code, _, errs := hone(t, "", "work", "--server", "n1,ftp://n2", "--name", "w", "--data", t.TempDir()); code != exitFailure || !strings.Contains(errs, `"ftp://n2" is not a server's URL`) {
+	if code, _, errs := hone(t, "", "work", "--server", "n1,ftp://n2", "--name", "w", "--data", t.TempDir()); code != cmdutil.ExitFailure || !strings.Contains(errs, `"ftp://n2" is not a server's URL`) {
 		t.Errorf("work: exit %d: %s", code, errs)
 	}
 }
@@ -43,7 +44,7 @@ func TestStaleFlag(t *testing.T) {
 		w.Write([]byte(`{"node":"n3","role":"follower"}`))
 	})
 	code, out, errs := hone(t, "", "status", "--stale", "--server", s.URL)
-	if code != exitOK || !strings.Contains(out, "n3 (follower)") || errs != "stale: read from one node's local state, up to sequence 41\n" {
+	if code != cmdutil.ExitOK || !strings.Contains(out, "n3 (follower)") || errs != "stale: read from one node's local state, up to sequence 41\n" {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 	if _, _, errs = hone(t, "", "--stale", "status", "--server", s.URL); !strings.HasPrefix(errs, "stale: ") {

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/cli/cmdutil"
 )
 
 // signals is a server with a campaign c on the space shapes, steered by commands as they are typed.
@@ -104,7 +105,7 @@ func TestScoresTiltTheNextRound(t *testing.T) {
 		first + ",NaN", first + ",", first + ",high", "sha256:" + strings.Repeat("1", 64) + ",1",
 		s.query("SELECT digest, 1 FROM shapes.samples WHERE split <> 'train' LIMIT 1"),
 	} {
-		s.push(1, "sample,worth", rejected, "--score worth", exitFailure)
+		s.push(1, "sample,worth", rejected, "--score worth", cmdutil.ExitFailure)
 	}
 	s.holds("count(*) = 0 FROM shapes.scores")
 

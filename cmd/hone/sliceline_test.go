@@ -10,6 +10,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"hone/internal/cli/analysiscmd"
+	"hone/internal/cli/cmdutil"
 )
 
 // The score of SliceLine, from a table, is what its formula says of every conjunction.
@@ -21,7 +24,7 @@ func TestSliceLineOfATable(t *testing.T) {
 	if code != 0 || !strings.Contains(stderr, "SliceLine's score (alpha 0.9, support 50)") {
 		t.Fatalf("code %d: %s", code, stderr)
 	}
-	var got []scored
+	var got []analysiscmd.ScoredSlice
 	if err := json.Unmarshal([]byte(stdout), &got); err != nil {
 		t.Fatal(err)
 	}
@@ -86,12 +89,12 @@ func TestObjectiveRefusals(t *testing.T) {
 		"--order: -1 conditions: 1 or more":       {"--objective", "sliceline", "--order", "-1"},
 	} {
 		code, stdout, stderr := hone(t, "", append([]string{"slices", file, "--error", "correct = false"}, args...)...)
-		if code != exitUsage || stdout != "" || !strings.Contains(stderr, want) {
+		if code != cmdutil.ExitUsage || stdout != "" || !strings.Contains(stderr, want) {
 			t.Errorf("%v: code %d, %q, want %q", args, code, stderr, want)
 		}
 	}
 	code, stdout, _ := hone(t, "", "slices", file, "--error", "correct = false", "--objective", "sliceline", "--support", "9000")
-	if code != exitOK || stdout != "No slice of at least 9000 rows has a score above 0.\n" {
+	if code != cmdutil.ExitOK || stdout != "No slice of at least 9000 rows has a score above 0.\n" {
 		t.Errorf("code %d: %q", code, stdout)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/internal/cli/cmdutil"
 	"hone/loop"
 	"hone/spec"
 )
@@ -152,45 +153,45 @@ func TestHostileTables(t *testing.T) {
 		code  int
 		words string
 	}{
-		"slices":                                                {exitUsage, "needs FILE"},
-		"slices missing.csv --error 1":                          {exitFailure, "no such file"},
-		"slices dir --error 1":                                  {exitFailure, "it is a directory"},
-		"slices empty.csv --error 1":                            {exitFailure, "the file is empty"},
-		"slices header.csv --error 1":                           {exitFailure, "there are no rows"},
-		"slices ragged.csv --error 1":                           {exitFailure, "3002"},
-		"slices cut.parquet --error 1":                          {exitFailure, "as Parquet"},
-		"slices cut.arrow --error 1":                            {exitFailure, "not an Arrow IPC file"},
-		"slices cut.arrows --error 1":                           {exitFailure, "not an Arrow IPC file"},
-		"slices cut.ndjson --error 1":                           {exitFailure, "as JSON"},
-		"slices binary --error 1":                               {exitFailure, "its format is not recognized"},
-		"slices one.csv":                                        {exitFailure, "correct: --error uses it"},
-		"slices null.csv --error correct=false":                 {exitFailure, "no value of it is known"},
-		"slices never.csv --error correct=false":                {exitOK, "their error is unknown"},
-		"slices german.csv":                                     {exitOK, "150 rows, 33.3% of them failures"},
-		"slices distinct.csv":                                   {exitFailure, "an identifier"},
-		"slices wide.csv --error correct=false":                 {exitFailure, "it is always"},
-		"slices evals.csv --error corect=false":                 {exitUsage, `did you mean "correct"?`},
-		"slices evals.csv --error correct=":                     {exitUsage, "--error"},
-		"slices evals.csv --error correct;correct":              {exitUsage, "several statements"},
-		"slices evals.csv --error light":                        {exitUsage, "it gives varchar"},
-		"slices evals.csv --group klip":                         {exitUsage, `did you mean "clip"?`},
-		"slices evals.csv --order 7":                            {exitUsage, "--order"},
-		"slices evals.csv --fdr 0":                              {exitUsage, "--fdr"},
-		"slices evals.csv --top 0":                              {exitUsage, "--top"},
-		"slices evals.csv --where people>9":                     {exitFailure, "no rows for which --where holds"},
-		"space init":                                            {exitUsage, "--from"},
-		"space init --from one.csv --name 1":                    {exitUsage, "--name"},
-		"space init --from one.csv --error correct":             {exitFailure, "no column makes a factor"},
-		"space init --from evals.csv --field one.csv --error 1": {exitOK, ""},
-		"space init --from evals.csv --field distinct.csv --factors light --error 1": {exitOK, "says nothing of it"},
-		"space init --from one.csv --field null.csv --factors correct":               {exitFailure, "no column makes a factor"},
-		"space init --from evals.csv --to one.csv":                                   {exitConflict, "there already"},
+		"slices":                                                {cmdutil.ExitUsage, "needs FILE"},
+		"slices missing.csv --error 1":                          {cmdutil.ExitFailure, "no such file"},
+		"slices dir --error 1":                                  {cmdutil.ExitFailure, "it is a directory"},
+		"slices empty.csv --error 1":                            {cmdutil.ExitFailure, "the file is empty"},
+		"slices header.csv --error 1":                           {cmdutil.ExitFailure, "there are no rows"},
+		"slices ragged.csv --error 1":                           {cmdutil.ExitFailure, "3002"},
+		"slices cut.parquet --error 1":                          {cmdutil.ExitFailure, "as Parquet"},
+		"slices cut.arrow --error 1":                            {cmdutil.ExitFailure, "not an Arrow IPC file"},
+		"slices cut.arrows --error 1":                           {cmdutil.ExitFailure, "not an Arrow IPC file"},
+		"slices cut.ndjson --error 1":                           {cmdutil.ExitFailure, "as JSON"},
+		"slices binary --error 1":                               {cmdutil.ExitFailure, "its format is not recognized"},
+		"slices one.csv":                                        {cmdutil.ExitFailure, "correct: --error uses it"},
+		"slices null.csv --error correct=false":                 {cmdutil.ExitFailure, "no value of it is known"},
+		"slices never.csv --error correct=false":                {cmdutil.ExitOK, "their error is unknown"},
+		"slices german.csv":                                     {cmdutil.ExitOK, "150 rows, 33.3% of them failures"},
+		"slices distinct.csv":                                   {cmdutil.ExitFailure, "an identifier"},
+		"slices wide.csv --error correct=false":                 {cmdutil.ExitFailure, "it is always"},
+		"slices evals.csv --error corect=false":                 {cmdutil.ExitUsage, `did you mean "correct"?`},
+		"slices evals.csv --error correct=":                     {cmdutil.ExitUsage, "--error"},
+		"slices evals.csv --error correct;correct":              {cmdutil.ExitUsage, "several statements"},
+		"slices evals.csv --error light":                        {cmdutil.ExitUsage, "it gives varchar"},
+		"slices evals.csv --group klip":                         {cmdutil.ExitUsage, `did you mean "clip"?`},
+		"slices evals.csv --order 7":                            {cmdutil.ExitUsage, "--order"},
+		"slices evals.csv --fdr 0":                              {cmdutil.ExitUsage, "--fdr"},
+		"slices evals.csv --top 0":                              {cmdutil.ExitUsage, "--top"},
+		"slices evals.csv --where people>9":                     {cmdutil.ExitFailure, "no rows for which --where holds"},
+		"space init":                                            {cmdutil.ExitUsage, "--from"},
+		"space init --from one.csv --name 1":                    {cmdutil.ExitUsage, "--name"},
+		"space init --from one.csv --error correct":             {cmdutil.ExitFailure, "no column makes a factor"},
+		"space init --from evals.csv --field one.csv --error 1": {cmdutil.ExitOK, ""},
+		"space init --from evals.csv --field distinct.csv --factors light --error 1": {cmdutil.ExitOK, "says nothing of it"},
+		"space init --from one.csv --field null.csv --factors correct":               {cmdutil.ExitFailure, "no column makes a factor"},
+		"space init --from evals.csv --to one.csv":                                   {cmdutil.ExitConflict, "there already"},
 	} {
 		code, stdout, stderr := hone(t, "", strings.Fields(line)...)
 		if code != want.code || !strings.Contains(stdout+stderr, want.words) {
 			t.Errorf("%s: exit code %d, %q, want %d with %q", line, code, stdout+stderr, want.code, want.words)
 		}
-		if code != exitOK && (stdout != "" || strings.Contains(stderr, "LINE 1") || strings.Contains(stderr, "panic")) {
+		if code != cmdutil.ExitOK && (stdout != "" || strings.Contains(stderr, "LINE 1") || strings.Contains(stderr, "panic")) {
 			t.Errorf("%s: %q %q", line, stdout, stderr)
 		}
 	}

@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/spacecmd"
 )
 
 // A generator in shell: a text file per sample, no picture.
@@ -41,8 +44,8 @@ func TestSpacePreview(t *testing.T) {
 	page := filepath.Join(dir, "sheet.html")
 	code, stdout, stderr := hone(t, "", "space", "preview", "../../examples/shapes/space.yaml", "--generator", "shapes", "-n", "7",
 		"--where", "light=low & shape=ring", "--to", page, "--output", "json")
-	var out previewResult
-	if code != exitOK || json.Unmarshal([]byte(stdout), &out) != nil || out != (previewResult{File: page, Generator: "shapes@1", Samples: 7, Pictures: 7}) {
+	var out spacecmd.PreviewResult
+	if code != cmdutil.ExitOK || json.Unmarshal([]byte(stdout), &out) != nil || out != (spacecmd.PreviewResult{File: page, Generator: "shapes@1", Samples: 7, Pictures: 7}) {
 		t.Fatalf("exit code %d, %s%s", code, stdout, stderr)
 	}
 	html, err := os.ReadFile(page)
@@ -56,7 +59,7 @@ func TestSpacePreview(t *testing.T) {
 	}
 
 	picture := filepath.Join(dir, "sheet.png")
-	if code, _, stderr := hone(t, "", "space", "preview", "../../examples/shapes/space.yaml", "--generator=shapes", "--samples=6", "--to", picture); code != exitOK {
+	if code, _, stderr := hone(t, "", "space", "preview", "../../examples/shapes/space.yaml", "--generator=shapes", "--samples=6", "--to", picture); code != cmdutil.ExitOK {
 		t.Fatalf("exit code %d, %s", code, stderr)
 	}
 	file, err := os.Open(picture)
@@ -78,7 +81,7 @@ func TestSpacePreviewOfAProgram(t *testing.T) {
 	}
 	page := filepath.Join(dir, "sheet.html")
 	code, stdout, stderr := hone(t, "", "space", "preview", filepath.Join(dir, "space.yaml"), "--generator-cmd", filepath.Join(dir, "generator.sh"), "--to", page)
-	if code != exitOK || !strings.Contains(stdout, "shows 20 samples of all of deployment") {
+	if code != cmdutil.ExitOK || !strings.Contains(stdout, "shows 20 samples of all of deployment") {
 		t.Fatalf("exit code %d, %s%s", code, stdout, stderr)
 	}
 	html, err := os.ReadFile(page)
@@ -91,14 +94,14 @@ func TestSpacePreviewOfAProgram(t *testing.T) {
 		code int
 		text string
 	}{
-		"--generator-cmd false":                     {exitFailure, "preview"},
-		"--generator nonsense":                      {exitUsage, "no built-in generator"},
-		"--generator shapes --generator-cmd true":   {exitUsage, "one of"},
-		"--generator shapes --where select=maybe":   {exitFailure, "--where"},
-		"--generator shapes --samples 0":            {exitUsage, "--samples"},
-		"--generator shapes --to " + dir + "/no/no": {exitFailure, "no/no"},
-		"--generator shapes":                        {exitFailure, "the shapes generator"}, // of another space
-		"--generator-cmd strange=true":              {exitUsage, "without a NAME: \"true\""},
+		"--generator-cmd false":                     {cmdutil.ExitFailure, "preview"},
+		"--generator nonsense":                      {cmdutil.ExitUsage, "no built-in generator"},
+		"--generator shapes --generator-cmd true":   {cmdutil.ExitUsage, "one of"},
+		"--generator shapes --where select=maybe":   {cmdutil.ExitFailure, "--where"},
+		"--generator shapes --samples 0":            {cmdutil.ExitUsage, "--samples"},
+		"--generator shapes --to " + dir + "/no/no": {cmdutil.ExitFailure, "no/no"},
+		"--generator shapes":                        {cmdutil.ExitFailure, "the shapes generator"}, // of another space
+		"--generator-cmd strange=true":              {cmdutil.ExitUsage, "without a NAME: \"true\""},
 	} {
 		code, _, stderr := hone(t, "", append([]string{"space", "preview", filepath.Join(dir, "space.yaml")}, strings.Fields(line)...)...)
 		if code != want.code || !strings.Contains(stderr, want.text) {

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"hone/internal/cli/cmdutil"
 )
 
 // What the Python part answers is shown in words: which factors have no tags, and why.
@@ -33,16 +35,16 @@ part gets no tags: its tagger is right on 20 of 48 checked images.
 hand has no shares: its level could be identified in only 7 checked images.
 To use this for drift detection and targets: hone observe push 'field 1.csv' --space parts --source NAME
 `
-	if code != exitOK || stdout != want {
+	if code != cmdutil.ExitOK || stdout != want {
 		t.Errorf("%d %s\n%s", code, stderr, stdout)
 	}
-	if code, _, stderr := hone(t, "", "tag", "apply", "none"); code != exitNotFound || stderr != "hone: there is no such folder\n" {
+	if code, _, stderr := hone(t, "", "tag", "apply", "none"); code != cmdutil.ExitNotFound || stderr != "hone: there is no such folder\n" {
 		t.Errorf("%d %q", code, stderr)
 	}
 
 	t.Setenv("HONE_PYTHON", "")
 	t.Setenv("PATH", t.TempDir())
-	if code, _, stderr := hone(t, "", "tag", "check", "field"); code != exitFailure || !strings.Contains(stderr, "pip install numpy") {
+	if code, _, stderr := hone(t, "", "tag", "check", "field"); code != cmdutil.ExitFailure || !strings.Contains(stderr, "pip install numpy") {
 		t.Errorf("%d %q", code, stderr)
 	}
 }

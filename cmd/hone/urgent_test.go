@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/cli/datacmd"
 )
 
 // unhurriedGenerator waits for a second before each unit.
@@ -32,7 +33,7 @@ func TestUrgentMake(t *testing.T) {
 	if code := p.wait(c.ctx, t); code != 0 {
 		t.Fatalf("exit code %d", code)
 	}
-	var result makeResult
+	var result datacmd.MakeResult
 	if err := json.Unmarshal([]byte(strings.TrimSpace(p.stdout.String())), &result); err != nil || result.Committed != 50 {
 		t.Fatalf("%v: %s", err, p.stdout.String())
 	}

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"hone/internal/buildinfo"
 )
 
 // TestVersion: a build says its release, which is that of the Python package, as a command
@@ -15,7 +17,7 @@ func TestVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"version", "--output", "json"}, {"--version", "--output", "json"}} {
-		var b build
+		var b buildinfo.Build
 		code, out, notes := hone(t, "", args...)
 		if err := json.Unmarshal([]byte(out), &b); code != 0 || err != nil || notes != "" {
 			t.Fatalf("hone %s: %d, %v, %q, %s", args, code, err, out, notes)
@@ -25,7 +27,7 @@ func TestVersion(t *testing.T) {
 		}
 	}
 	_, plain, _ := hone(t, "", "--version")
-	if !strings.HasPrefix(plain, "hone "+thisBuild().Version+", ") || strings.Count(plain, "\n") != 1 {
+	if !strings.HasPrefix(plain, "hone "+buildinfo.Current().Version+", ") || strings.Count(plain, "\n") != 1 {
 		t.Errorf("hone --version prints %q", plain)
 	}
 	if code, _, notes := hone(t, "", "--version", "--output", "xml"); code != 2 {

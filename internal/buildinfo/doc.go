@@ -1,0 +1,2 @@
+// Package buildinfo identifies this binary: its release, commit and toolchain.
+package buildinfo

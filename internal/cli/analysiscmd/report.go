@@ -1,0 +1,80 @@
+package analysiscmd
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/internal/cli/cmdutil"
+	"hone/internal/report"
+)
+
+// ReportCommand returns `hone report`.
+func ReportCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "report",
+		Usage:     "write an HTML report on a campaign",
+		ArgsUsage: "CAMPAIGN",
+		Description: `Writes one self-contained file for sharing or printing. It covers accuracy by round and slice, how
+the budget was spent and why, damped and seemingly unlearnable slices, coverage, gates, cost, the
+forecast for more samples, and the newest samples of boosted slices.
+
+With --output json or yaml, prints the report's data instead, and writes a file only if --to is
+given.
+
+Examples:
+   hone report loop --to report.html --control uniform --exam exam.eval
+   hone report loop --price-per-hour 2.50
+   hone report loop --output json`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "to", Aliases: []string{"file", "o"}, Usage: "write `FILE`; - is stdout", Value: "report.html"},
+			&cli.StringFlag{Name: "control", Usage: "compare with `CAMPAIGN`"},
+			&cli.StringFlag{Name: "exam", Usage: "evaluate both campaigns on `EVALSET` instead of the outcomes that each learns from"},
+			&cli.Float64Flag{Name: "price-per-hour", Usage: "the price `X` of one hour of generation, for reporting costs", DefaultText: "the campaign's price, if any"},
+			// -o names the output file here, as in compilers.
+			&cli.StringFlag{Name: "output", Usage: "the output `FORMAT`: table, json or yaml", Value: cmdutil.OutputTable},
+		},
+		Action: func(c *cli.Context) error {
+			args, err := cmdutil.Arguments(c, "CAMPAIGN")
+			if err != nil {
+				return err
+			}
+			o := report.Options{Campaign: args[0], Control: c.String("control"), Exam: c.String("exam"), Price: c.Float64("price-per-hour"), Now: time.Now()}
+			if !(o.Price >= 0 && o.Price <= 1e9) {
+				return cmdutil.UsageError("--price-per-hour %v: 0 or more", o.Price)
+			}
+			numbers, err := report.Gather(c.Context, cmdutil.NewClient(c), o)
+			if mismatch, ok := errors.AsType[*report.Mismatch](err); ok {
+				return cmdutil.UsageError("--control %v", mismatch)
+			}
+			if err != nil {
+				return err
+			}
+			plain := c.String("output") == cmdutil.OutputTable
+			if plain || c.IsSet("to") {
+				if err := putReport(c, numbers); err != nil {
+					return err
+				}
+			}
+			if plain {
+				return nil
+			}
+			return cmdutil.Show(c, numbers, nil)
+		},
+	}
+}
+
+// putReport writes the report to the destination given by --to.
+func putReport(c *cli.Context, n *report.Numbers) error {
+	path := c.String("to")
+	if path == "-" {
+		return n.WriteHTML(c.App.Writer)
+	}
+	if err := report.Save(path, n); err != nil {
+		return err
+	}
+	fmt.Fprintf(c.App.ErrWriter, "wrote %s\n", path)
+	return nil
+}

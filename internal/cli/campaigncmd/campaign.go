@@ -1,0 +1,213 @@
+package campaigncmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// CampaignCommand returns `hone campaign`.
+func CampaignCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "campaign",
+		Usage: "create, inspect and control campaigns (requests for samples)",
+		Subcommands: []*cli.Command{
+			{
+				Name:      "create",
+				Usage:     "create a campaign from a YAML or JSON file, and start it",
+				ArgsUsage: "FILE|-",
+				Description: "Submitting the same document again has no effect. A campaign pauses automatically if none of its\n" +
+					"samples pass its gates; hone gate list shows the files that each gate requires.\n\n" +
+					"Example:\n   hone campaign create examples/campaign.yaml",
+				Flags: []cli.Flag{ForceFlag()},
+				Action: func(c *cli.Context) error {
+					args, err := cmdutil.Arguments(c, "FILE")
+					if err != nil {
+						return err
+					}
+					text, err := cmdutil.ReadDocument(c, args[0])
+					if err != nil {
+						return err
+					}
+					return createCampaign(c, text)
+				},
+			},
+			{
+				Name:      "show",
+				Usage:     "show a campaign and its sample counts",
+				ArgsUsage: "NAME",
+				Description: "At all times, requested = committed + abandoned + in flight + pending.\n\n" +
+					"Example:\n   hone campaign show loop --output json",
+				Action: func(c *cli.Context) error {
+					args, err := cmdutil.Arguments(c, "NAME")
+					if err != nil {
+						return err
+					}
+					campaign, err := cmdutil.NewClient(c).Campaign(c.Context, args[0])
+					if err != nil {
+						return err
+					}
+					shown := cmdutil.ShownCampaign{campaign, cmdutil.GeneratorsOf(c, &campaign)}
+					return cmdutil.Show(c, shown, func(w io.Writer) {
+						writeCampaign(w, &campaign)
+						cmdutil.WarnOfVersions(w, shown.Generators)
+						writeOutlook(c, w, campaign.Name)
+					})
+				},
+			},
+			campaignForecastCommand(),
+			{
+				Name:        "list",
+				Usage:       "list the campaigns",
+				Description: "Example:\n   hone campaign list",
+				Action: func(c *cli.Context) error {
+					if _, err := cmdutil.Arguments(c); err != nil {
+						return err
+					}
+					list, err := cmdutil.NewClient(c).Campaigns(c.Context)
+					if err != nil {
+						return err
+					}
+					return cmdutil.Show(c, cmdutil.OrEmpty(list), func(w io.Writer) { WriteCampaigns(w, list) })
+				},
+			},
+			steerCommand("pause", "stop deciding rounds and assigning work; units in flight finish and are counted", (*api.Client).PauseCampaign),
+			steerCommand("resume", "resume a paused campaign", (*api.Client).ResumeCampaign),
+			steerCommand("close", "end a campaign permanently; units in flight may still count, the rest is given up", (*api.Client).CloseCampaign),
+			extendCommand(),
+			gatesCommand(),
+			prioritiseCommand(),
+			deadlineCommand(),
+			adoptCommand(),
+			adoptSpaceCommand(),
+			watchCampaignCommand(),
+		},
+	}
+}
+
+func writeCampaign(w io.Writer, c *api.Campaign) {
+	lines := []string{
+		"campaign", c.Name,
+		"state", stateSince(c),
+		"why", steeredWhy(c),
+		"waiting for", c.Waiting,
+		"learns from a part", c.Partial,
+		"proposed", proposed(c.Proposal),
+		"round", fmt.Sprintf("%d of %d", c.Round, c.Rounds) + growing(c),
+		"priority", unlessNormal(c.Priority),
+		"deadline", deadlineOf(c),
+		"ends", endOf(c.Completion),
+		"held up by", limitOf(c),
+		"space", c.Space,
+		"policy", c.Policy,
+		"canary", canaryOf(c),
+		"generator", strings.TrimSuffix(c.Generator+"@"+c.GeneratorVersion, "@"),
+		"settings", loop.Settings(c.Settings).String(),
+		"gates", strings.Join(c.Gates, ", "),
+		"took", generatorTime(c),
+		"owner", c.Owner,
+		"seed", cmdutil.Digits(c.Seed),
+	}
+	for i, change := range amendments(c) {
+		name := ""
+		if i == 0 {
+			name = "changed"
+		}
+		lines = append(lines, name, change)
+	}
+	cmdutil.WriteFields(w, append(lines, "reasons", strings.Join(c.Reasons, "; "))...)
+	if c.Steered != nil && c.Steered.Halt && c.State == api.CampaignPaused {
+		fmt.Fprintf(w, "\n%s\n", HaltRemedy(c.Name))
+	}
+	fmt.Fprintln(w)
+	rows := [][]string{}
+	add := func(name string, n api.Counts) {
+		rows = append(rows, []string{name, cmdutil.Digits(n.Requested), cmdutil.Digits(n.Committed), cmdutil.Digits(n.Abandoned), cmdutil.Digits(n.InFlight),
+			cmdutil.Digits(n.Pending), cmdutil.Digits(n.Rejected), cmdutil.Digits(n.Replaced)})
+	}
+	if c.Samples == 0 && c.Evaluation == nil {
+		add("evaluation", c.Counts) // the campaign has no training samples
+	} else {
+		add("training", c.Counts)
+	}
+	if c.Evaluation != nil {
+		add("evaluation", *c.Evaluation)
+	}
+	given := c.GivenUp
+	if c.Evaluation != nil {
+		given += c.Evaluation.GivenUp
+	}
+	if given > 0 {
+		defer fmt.Fprintf(w, "\n%s more had been requested when the campaign was closed, and will not be generated.\n", humanize.Thousands(given))
+	}
+	cmdutil.WriteTable(w, []string{"SAMPLES", "REQUESTED", "COMMITTED", "ABANDONED", "IN FLIGHT", "PENDING", "REJECTED", "REPLACED"}, rows)
+	fmt.Fprint(w, Endangered(c))
+}
+
+// generatorTime formats a campaign's total generator time and the part spent loading.
+func generatorTime(c *api.Campaign) string {
+	if c.Spent == 0 {
+		return ""
+	}
+	text := cmdutil.Seconds(c.Spent) + " of generator time"
+	if c.Loading > 0 {
+		text += ", " + cmdutil.Seconds(c.Loading) + " of it loading"
+	}
+	return text
+}
+
+// growing describes the growth of a campaign's rounds, if any.
+func growing(c *api.Campaign) string {
+	if c.FirstSamples == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", growing from %s samples in the first", humanize.Thousands(c.FirstSamples))
+}
+
+// WriteCampaigns prints a table with one row per campaign.
+func WriteCampaigns(w io.Writer, list []api.CampaignSummary) {
+	heads := []string{"NAME", "STATE", "SPACE", "ROUND", "COMMITTED", "REQUESTED"}
+	rows := make([][]string, len(list))
+	for i, s := range list {
+		rows[i] = []string{s.Name, s.State, s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds), cmdutil.Digits(s.Committed), cmdutil.Digits(s.Requested)}
+	}
+	for _, more := range []struct {
+		head string
+		of   func(*api.CampaignSummary) string
+	}{
+		{"PRIORITY", func(s *api.CampaignSummary) string { return s.Priority }},
+		{"ENDS", func(s *api.CampaignSummary) string {
+			if s.Completion == nil || s.Completion.Expected == "" {
+				return ""
+			}
+			return cmdutil.UTC(s.Completion.Expected)
+		}},
+		{"DEADLINE", func(s *api.CampaignSummary) string {
+			if s.Deadline == "" || s.Completion == nil || s.Completion.Deadline == "" {
+				return cmdutil.UTC(s.Deadline)
+			}
+			return cmdutil.UTC(s.Deadline) + " " + strings.ReplaceAll(s.Completion.Deadline, "_", " ")
+		}},
+	} {
+		if slices.ContainsFunc(list, func(s api.CampaignSummary) bool { return more.of(&s) != "" }) {
+			heads = append(heads, more.head)
+			for i := range rows {
+				rows[i] = append(rows[i], more.of(&list[i]))
+			}
+		}
+	}
+	cmdutil.WriteTable(w, heads, rows)
+	for _, s := range list {
+		if s.Halt != "" {
+			fmt.Fprintf(w, "\nCampaign %s is halted: %s\n", humanize.Printable(s.Name), humanize.Printable(s.Halt))
+		}
+	}
+}

@@ -1,0 +1,344 @@
+package campaigncmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/examples/shapes"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// errEndedShort reports a campaign that ended in a state other than done. It causes exit code 1.
+type errEndedShort struct{ campaign *api.Campaign }
+
+func (e *errEndedShort) Error() string {
+	c := e.campaign
+	return fmt.Sprintf("campaign %s ended %s with %s of %s samples", c.Name, c.State, humanize.Thousands(c.Committed), humanize.Thousands(c.Requested+c.GivenUp))
+}
+
+// steerCommand returns the pause, resume or close command.
+func steerCommand(verb, what string, steer func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error)) *cli.Command {
+	return &cli.Command{
+		Name:      verb,
+		Usage:     what,
+		ArgsUsage: "NAME",
+		Description: fmt.Sprintf("Repeating the command has no effect.\n\n"+
+			"Example:\n   hone campaign %s loop --reason \"the GPUs are needed elsewhere\"", verb),
+		Flags: cmdutil.AuditFlags(),
+		Action: func(c *cli.Context) error {
+			args, err := cmdutil.Arguments(c, "NAME")
+			if err != nil {
+				return err
+			}
+			now, err := steer(cmdutil.NewClient(c), c.Context, args[0], cmdutil.AuditInfo(c))
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
+		},
+	}
+}
+
+func extendCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "extend",
+		Usage:     "change a campaign's total samples, rounds or cost limit",
+		ArgsUsage: "NAME",
+		Description: "A number with a sign is relative to the current value. Later rounds share the remaining samples, and\n" +
+			"a finished campaign restarts. The totals cannot go below what past rounds have already decided. If\n" +
+			"the sample count is derived from money, future rounds are planned like the first until their actual\n" +
+			"cost is known.\n\n" +
+			"Examples:\n   hone campaign extend loop --samples +6000 --rounds +4\n   hone campaign extend loop --samples 12000 --rounds 8\n   hone campaign extend loop --money +200 --rounds +2",
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "samples", Usage: "`N` training samples in total, or +N more"},
+			&cli.StringFlag{Name: "rounds", Usage: "`N` rounds in total, or +N more"},
+			&cli.StringFlag{Name: "money", Usage: "a cost limit of `X` in total, or +X more; the campaign must have a price"},
+		}, cmdutil.AuditFlags()...),
+		Action: func(c *cli.Context) error {
+			args, err := cmdutil.Arguments(c, "NAME")
+			if err != nil {
+				return err
+			}
+			if !c.IsSet("samples") && !c.IsSet("rounds") && !c.IsSet("money") {
+				return cmdutil.UsageError("%s needs --samples, --rounds or --money (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+			}
+			now, err := cmdutil.NewClient(c).Campaign(c.Context, args[0])
+			if err != nil {
+				return err
+			}
+			// Send absolute values with the expected version, which makes a retry idempotent.
+			to := api.Extend{Steer: cmdutil.AuditInfo(c), Version: now.Version}
+			samples, err := adjusted("--samples", c.String("samples"), now.Samples)
+			if err != nil {
+				return err
+			}
+			n, err := adjusted("--rounds", c.String("rounds"), uint64(now.Rounds))
+			if err != nil {
+				return err
+			}
+			rounds := int(n)
+			to.Samples, to.Rounds = &samples, &rounds
+			if text := c.String("money"); text != "" {
+				money, err := strconv.ParseFloat(text, 64)
+				if strings.HasPrefix(text, "+") {
+					money += now.Money
+				}
+				if err != nil || !(money > 0 && money <= loop.MaxMoney) {
+					return cmdutil.UsageError("--money is an amount above 0, or one to add as in +200, not %q", text)
+				}
+				if to.Money = &money; !c.IsSet("samples") {
+					to.Samples = nil
+				}
+			}
+			if now, err = cmdutil.NewClient(c).ExtendCampaign(c.Context, args[0], to); err != nil {
+				return err
+			}
+			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
+		},
+	}
+}
+
+func gatesCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "gates",
+		Usage:     "change a campaign's gates, even while it runs",
+		ArgsUsage: "NAME",
+		Description: "The new gates apply to all samples that are not yet committed. hone gate list shows the available\n" +
+			"gates and the files that each requires.\n\n" +
+			"Example:\n   hone campaign gates loop --gates format,visible --reason \"blank images were accepted\"",
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "gates", Usage: "the complete new list of `GATES`, comma-separated; '' for none"},
+		}, cmdutil.AuditFlags()...),
+		Action: func(c *cli.Context) error {
+			args, err := cmdutil.Arguments(c, "NAME")
+			if err != nil {
+				return err
+			}
+			if !c.IsSet("gates") {
+				return cmdutil.UsageError("%s needs --gates, all gates that the campaign is to have (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+			}
+			now, err := cmdutil.NewClient(c).ChangeGates(c.Context, args[0], api.ChangeGates{Gates: cmdutil.SplitNames(c.String("gates")), Steer: cmdutil.AuditInfo(c)})
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
+		},
+	}
+}
+
+// HaltRemedy explains how to recover a campaign that was paused automatically because none of its samples pass its
+// gates.
+func HaltRemedy(campaign string) string {
+	return fmt.Sprintf("To continue, fix the generator and restart its workers, or change the gates; then resume the campaign.\n"+
+		"Every sample's attempts are reset:\n   hone campaign gates %s --gates NAME,...\n   hone campaign resume %s", campaign, campaign)
+}
+
+// adjusted applies a flag value to now: N replaces it, and +N or -N changes it.
+func adjusted(flag, s string, now uint64) (uint64, error) {
+	if s == "" {
+		return now, nil
+	}
+	number, sign := s, byte(0)
+	if s[0] == '+' || s[0] == '-' {
+		number, sign = s[1:], s[0]
+	}
+	n, err := strconv.ParseUint(number, 10, 40)
+	switch {
+	case err != nil:
+		return 0, cmdutil.UsageError("%s is a number, or a number to add as in +6000, not %q", flag, s)
+	case sign == '+':
+		return now + n, nil
+	case sign == '-' && n > now:
+		return 0, cmdutil.UsageError("%s %s would be negative: the current value is %d", flag, s, now)
+	case sign == '-':
+		return now - n, nil
+	}
+	return n, nil
+}
+
+func watchCampaignCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "watch",
+		Usage:     "print a line whenever a campaign changes, until it ends",
+		ArgsUsage: "NAME",
+		Description: "Exits with 0 if the campaign ends as done, and with 1 if it ends as done_short or closed.\n\n" +
+			"Example:\n   hone campaign watch loop --output json",
+		Action: func(c *cli.Context) error {
+			args, err := cmdutil.Arguments(c, "NAME")
+			if err != nil {
+				return err
+			}
+			if _, err := cmdutil.NewClient(c).Campaign(c.Context, args[0]); err != nil {
+				return err
+			}
+			// Keep watching across a server restart.
+			patient := cmdutil.NewClient(c)
+			patient.Patience = watchTimeout
+			for now, err := range patient.WatchCampaign(c.Context, args[0]) {
+				if err != nil {
+					return err
+				}
+				if err := cmdutil.Show(c, now, func(w io.Writer) { fmt.Fprintln(w, WatchLine(time.Now(), &now)) }); err != nil {
+					return err
+				}
+				if now.Ended() && now.State != api.CampaignDone {
+					return &errEndedShort{&now}
+				}
+			}
+			return nil
+		},
+	}
+}
+
+// watchTimeout is how long watch retries an unreachable server.
+const watchTimeout = time.Minute
+
+// WatchLine summarises a campaign in one line.
+func WatchLine(at time.Time, c *api.Campaign) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s  %-10s  round %d of %d  %s of %s committed", at.UTC().Format(cmdutil.ClockLayout), c.State, c.Round, c.Rounds,
+		humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
+	for _, n := range []struct {
+		what  string
+		count uint64
+	}{{"in flight", c.InFlight}, {"rejected", c.Rejected}, {"abandoned", c.Abandoned}, {"given up", c.GivenUp}} {
+		if n.count > 0 {
+			fmt.Fprintf(&b, ", %s %s", humanize.Thousands(n.count), n.what)
+		}
+	}
+	if c.Waiting != "" {
+		fmt.Fprintf(&b, "; waits for %s", c.Waiting)
+	}
+	return humanize.Printable(b.String())
+}
+
+// stateSince formats a campaign's state and, if a user set it, the time and author.
+func stateSince(c *api.Campaign) string {
+	s := c.Steered
+	if s == nil || s.To != c.State {
+		return c.State
+	}
+	out := c.State + " since " + cmdutil.UTC(s.At)
+	if s.Author != "" {
+		out += " by " + s.Author
+	}
+	return out
+}
+
+// steeredWhy returns the reason given for the campaign's state, or the stop condition that ended it early.
+func steeredWhy(c *api.Campaign) string {
+	switch n := len(c.Amendments); {
+	case c.Steered != nil && c.Steered.To == c.State:
+		if c.Steered.Halt {
+			return "" // shown under "waiting for" instead
+		}
+		return c.Steered.Reason
+	case n > 0 && strings.HasPrefix(c.State, api.CampaignDone) && strings.HasPrefix(c.Amendments[n-1].Reason, "until["):
+		return c.Amendments[n-1].Reason
+	}
+	return ""
+}
+
+// amendments describes the changes made to a campaign since its creation.
+func amendments(c *api.Campaign) []string {
+	all := make([]string, len(c.Amendments))
+	for i, a := range c.Amendments {
+		all[i] = fmt.Sprintf("to %s samples in %d rounds", humanize.Thousands(a.Samples), a.Rounds)
+		if a.Money > 0 {
+			all[i] += fmt.Sprintf(", to cost %.2f at most", a.Money)
+		}
+		if a.Policy != "" {
+			all[i] = "to follow " + a.Policy
+		}
+		if a.Space != "" {
+			all[i] = "to go by the target of " + a.Space
+		}
+		if a.Gates != "" {
+			all[i] = "to have the gates " + a.Gates
+		}
+		if a.Priority != "" {
+			all[i] = "to have priority " + a.Priority
+		}
+		if a.Deadline != "" {
+			all[i] = "to be done by " + cmdutil.UTC(a.Deadline)
+			if a.Deadline == "none" {
+				all[i] = "to have no deadline"
+			}
+		}
+		if a.Author != "" {
+			all[i] += " by " + a.Author
+		}
+		if a.Reason != "" {
+			all[i] += " (" + a.Reason + ")"
+		}
+	}
+	return all
+}
+
+// createCampaign creates a campaign and prints the next steps.
+func createCampaign(c *cli.Context, text []byte) error {
+	var name string
+	err := cmdutil.PutDocument(c, "campaign", text, func(ctx context.Context, text []byte) (api.Put, error) {
+		create := cmdutil.NewClient(c).CreateCampaign
+		if c.Bool("force") {
+			create = cmdutil.NewClient(c).ForceCampaign
+		}
+		put, err := create(ctx, text)
+		name = put.Name
+		return put, err
+	})
+	if err != nil {
+		return err
+	}
+	now, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+	if err != nil {
+		return nil //nolint:nilerr // the campaign was created; the rest is only a hint
+	}
+	if fmt.Fprint(c.App.ErrWriter, Endangered(&now)); c.String("output") == cmdutil.OutputTable {
+		writeNext(c.App.ErrWriter, &now)
+	}
+	return nil
+}
+
+// WorkerOf returns the command line that starts a worker for a generator.
+func WorkerOf(generator string) string {
+	if generator == shapes.GeneratorName {
+		return "hone work"
+	}
+	return fmt.Sprintf("hone work --generator-cmd %s=\"CMD ...\"", generator)
+}
+
+// writeNext prints a new campaign's status and the commands to run next.
+func writeNext(w io.Writer, c *api.Campaign) {
+	switch {
+	case c.Ended():
+		fmt.Fprintf(w, "It is %s.\n", c.State)
+	case c.Waiting != "":
+		fmt.Fprintf(w, "It waits for %s.\n", humanize.Printable(c.Waiting))
+	default:
+		fmt.Fprintln(w, "Its samples are being made.")
+	}
+	if generator, ok := strings.CutPrefix(c.Waiting, api.WaitsForWorker); ok {
+		fmt.Fprintf(w, "Start one:     %s\n", WorkerOf(generator))
+	}
+	if c.Rounds > 1 {
+		if c.Samples == 0 {
+			fmt.Fprintf(w, "Evaluate:      each round is published as %s@ROUND; seal a model evaluated on it, and the next is decided\n", loop.EvaluationSet(c.Name))
+		} else {
+			fmt.Fprintf(w, "Train on it:   each round is published as %s@ROUND; seal the model trained on it, and the next is decided\n", c.Name)
+		}
+	}
+	if deadline := deadlineOf(c); strings.Contains(deadline, ",") {
+		fmt.Fprintf(w, "Its deadline:  %s\n", deadline)
+	}
+	fmt.Fprintf(w, "Follow it:     hone campaign watch %s\n", c.Name)
+}

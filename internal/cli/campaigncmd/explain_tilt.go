@@ -1,0 +1,58 @@
+package campaigncmd
+
+import (
+	"fmt"
+	"io"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+// writeTilt shows which levels the sample scores moved up or down, and why.
+func writeTilt(w io.Writer, heading string, t *api.Tilt) {
+	const levels, strata = 6, 12
+	if t == nil {
+		return
+	}
+	fmt.Fprintln(w)
+	cmdutil.Paragraph(w, "", heading+": "+t.Sentence)
+	var rows [][]string
+	for _, l := range t.Extremes(levels) {
+		rows = append(rows, []string{l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To), fmt.Sprintf("%.0f", 100*l.Rank)})
+	}
+	fmt.Fprintln(w)
+	cmdutil.WriteTable(w, []string{"LEVEL", "UNTILTED", "TILTED", "MEAN SCORE PERCENTILE"}, rows)
+	if len(t.Within) == 0 {
+		return
+	}
+	rows = nil
+	for _, l := range t.Within[:min(len(t.Within), strata)] {
+		rows = append(rows, []string{l.Stratum, l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To)})
+	}
+	fmt.Fprintln(w)
+	cmdutil.WriteTable(w, []string{"WITHIN", "FAVOURS MORE THAN OTHERS", "UNTILTED", "TILTED"}, rows)
+	if more := len(t.Within) - strata; more > 0 {
+		fmt.Fprintf(w, "and %d more; the SQL table tilts has all.\n", more)
+	}
+}
+
+// writeTwins shows the gap between real and synthetic failure rates, by slice.
+func writeTwins(w io.Writer, twins []api.Twin) {
+	if len(twins) == 0 {
+		return
+	}
+	var rows [][]string
+	for _, t := range twins {
+		name, synthetic := t.Name, "no rows"
+		if t.Of != "" {
+			name += " (" + t.Of + ")"
+		}
+		if t.SyntheticRows > 0 {
+			synthetic = fmt.Sprintf("%s of %.0f", humanize.Percent(t.SyntheticRate), t.SyntheticRows)
+		}
+		rows = append(rows, []string{name, fmt.Sprintf("%s of %.0f", humanize.Percent(t.RealRate), t.RealRows), synthetic, t.Verdict})
+	}
+	fmt.Fprint(w, "\nTwin test: does the generator reproduce the failures on real examples?\n\n")
+	cmdutil.WriteTable(w, []string{"SLICE", "REAL FAILURES", "SYNTHETIC FAILURES", "VERDICT"}, rows)
+}

@@ -1,0 +1,159 @@
+package campaigncmd
+
+import (
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/spec"
+)
+
+// The commands pin, unpin, ban and unban each name a slice and edit the policy's document.
+
+func sliceFlags(more ...cli.Flag) []cli.Flag {
+	flags := []cli.Flag{&cli.StringFlag{Name: "where", Usage: "the `SLICE`, as in 'light=low & scale=near'"}}
+	return append(append(flags, more...), tuningFlags()...)
+}
+
+func expiresFlag() cli.Flag {
+	return &cli.StringFlag{Name: "expires", Usage: "the last `DAY` on which it applies, as YYYY-MM-DD in UTC", DefaultText: "never"}
+}
+
+const keepsDocument = "The command edits the policy document, keeping its comments and order, and creates the next version.\n\n"
+
+// namedSlice parses NAME and --where, and checks that the needed flags are set.
+func namedSlice(c *cli.Context, needed ...string) (policy string, slice map[string]string, reason api.Because, err error) {
+	args, err := cmdutil.Arguments(c, "NAME")
+	if err != nil {
+		return "", nil, reason, err
+	}
+	if err := cmdutil.RequireFlags(c, append([]string{"where"}, needed...)...); err != nil {
+		return "", nil, reason, err
+	}
+	if slice, err = spec.ParsePredicates(c.String("where")); err != nil {
+		return "", nil, reason, cmdutil.UsageError("--where: %v", err)
+	}
+	if day := c.String("expires"); day != "" {
+		if _, err := time.Parse(time.DateOnly, day); err != nil {
+			return "", nil, reason, cmdutil.UsageError("--expires is a day, as in 2030-12-31, not %q", day)
+		}
+	}
+	reason, err = tuning(c)
+	return args[0], slice, reason, err
+}
+
+func edited(c *cli.Context, out api.PolicyEdited, err error) error {
+	if err != nil {
+		return err
+	}
+	return cmdutil.Show(c, out, func(w io.Writer) { writeEdited(w, &out) })
+}
+
+func pinCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "pin",
+		Usage:     "fix a slice's share of every training mixture, regardless of the evidence",
+		ArgsUsage: "NAME",
+		Description: "The slice gets its own component with this share; other components can still draw from the slice.\nPinning a slice again updates its share.\n" +
+			keepsDocument + "Example:\n   hone policy pin careful --where 'light=low & scale=near' --share 10% --reason \"the night shift begins\" --expires 2030-12-31",
+		Flags: sliceFlags(&cli.StringFlag{Name: "share", Usage: "the slice's `SHARE`, such as 10% or 0.1"}, expiresFlag()),
+		Action: func(c *cli.Context) error {
+			name, slice, reason, err := namedSlice(c, "share", "reason")
+			if err != nil {
+				return err
+			}
+			share, err := fraction("share", c.String("share"))
+			if err != nil {
+				return err
+			}
+			out, err := cmdutil.NewClient(c).PinSlice(c.Context, name, api.Pin{Slice: slice, Share: share, Expires: c.String("expires"), Because: reason})
+			return edited(c, out, err)
+		},
+	}
+}
+
+func unpinCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "unpin",
+		Usage:       "remove a pin, so that the evidence determines the slice's share again",
+		ArgsUsage:   "NAME",
+		Description: "The slice gives up its pinned share gradually, over the next rounds.\n" + keepsDocument + "Example:\n   hone policy unpin careful --where 'light=low & scale=near'",
+		Flags:       sliceFlags(),
+		Action: func(c *cli.Context) error {
+			name, slice, reason, err := namedSlice(c)
+			if err != nil {
+				return err
+			}
+			out, err := cmdutil.NewClient(c).UnpinSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
+			return edited(c, out, err)
+		},
+	}
+}
+
+func banCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "ban",
+		Usage:     "exclude a slice and its sub-slices from boosting and probing",
+		ArgsUsage: "NAME",
+		Description: "The base component still draws from the slice, and its rows still count as evidence.\n" + keepsDocument +
+			"Example:\n   hone policy ban careful --where background=metal --reason \"the renderer is broken there\"",
+		Flags: sliceFlags(expiresFlag()),
+		Action: func(c *cli.Context) error {
+			name, slice, reason, err := namedSlice(c, "reason")
+			if err != nil {
+				return err
+			}
+			out, err := cmdutil.NewClient(c).BanSlice(c.Context, name, api.Ban{Slice: slice, Expires: c.String("expires"), Because: reason})
+			return edited(c, out, err)
+		},
+	}
+}
+
+func unbanCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "unban",
+		Usage:       "remove a ban",
+		ArgsUsage:   "NAME",
+		Description: keepsDocument + "Example:\n   hone policy unban careful --where background=metal",
+		Flags:       sliceFlags(),
+		Action: func(c *cli.Context) error {
+			name, slice, reason, err := namedSlice(c)
+			if err != nil {
+				return err
+			}
+			out, err := cmdutil.NewClient(c).UnbanSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
+			return edited(c, out, err)
+		},
+	}
+}
+
+// adoptCommand switches a campaign to a policy version.
+func adoptCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "policy",
+		Usage:     "switch a campaign to a policy version from its next round on",
+		ArgsUsage: "NAME POLICY[@VERSION]",
+		Description: "VERSION defaults to the latest. Decided rounds keep their policy. The command fails if the policy\n" +
+			"cannot decide the campaign's next round. Repeating it has no effect.\n\n" +
+			"Example:\n   hone campaign policy loop careful@4 --reason \"more exploration\"",
+		Flags: cmdutil.AuditFlags(),
+		Action: func(c *cli.Context) error {
+			args, err := cmdutil.Arguments(c, "NAME", "POLICY")
+			if err != nil {
+				return err
+			}
+			policy, version, err := cmdutil.ParseVersioned(args[1])
+			if err != nil {
+				return err
+			}
+			now, err := cmdutil.NewClient(c).AdoptPolicy(c.Context, args[0], api.Adopt{Policy: policy, Version: version, Steer: cmdutil.AuditInfo(c)})
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
+		},
+	}
+}

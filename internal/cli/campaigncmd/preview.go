@@ -1,0 +1,207 @@
+package campaigncmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+func previewCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "preview",
+		Usage:     "preview the next round: its changes, cost and guard rails",
+		ArgsUsage: "CAMPAIGN [N]",
+		Description: "Shows the proposal that awaits approval or, if the campaign needs no approval, the round that would\n" +
+			"be decided now. Changes nothing.\n\n" +
+			"Examples:\n   hone round preview loop\n   hone round preview loop 4 --output json",
+		Action: func(c *cli.Context) error {
+			names := []string{"CAMPAIGN"}
+			if c.NArg() > 1 {
+				names = append(names, "N")
+			}
+			args, err := cmdutil.Arguments(c, names...)
+			if err != nil {
+				return err
+			}
+			n := 0
+			if len(args) == 2 {
+				if n, err = cmdutil.ParseCount("N", args[1]); err != nil {
+					return err
+				}
+			} else {
+				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, args[0])
+				if err != nil {
+					return err
+				}
+				n = campaign.Round + 1
+			}
+			p, err := cmdutil.NewClient(c).PreviewRound(c.Context, args[0], n)
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, p, func(w io.Writer) { writePreview(w, &p) })
+		},
+	}
+}
+
+func writePreview(w io.Writer, p *api.Preview) {
+	standing := "nothing is proposed: this is what would be decided now"
+	if p.Proposal != nil {
+		standing = proposalState(p.Proposal)
+		if p.Standing != "proposed" {
+			standing += "; below is what would be decided now"
+		}
+	}
+	price := fmt.Sprintf("%s samples to train on, %s for evaluation", humanize.Thousands(p.Price.Training), humanize.Thousands(p.Price.Evaluation))
+	if s := p.Price.GPUSeconds; s != nil {
+		price += fmt.Sprintf(", about %s of GPU time (by %s samples made so far)",
+			time.Duration(*s*float64(time.Second)).Round(time.Second/10), humanize.Thousands(p.Price.Measured))
+	}
+	if m := p.Price.Money; m != nil {
+		cost := api.Cost{Money: m, Currency: p.Price.Currency}
+		price += ": about " + cost.Text()
+	}
+	cmdutil.WriteFields(w,
+		"round", fmt.Sprintf("%d of campaign %s", p.Round, p.Campaign),
+		"state", standing,
+		"proposed", proposedBy(p),
+		"void", p.Void,
+		"digest", p.Digest.String(),
+		"price", price,
+		"evidence", evidenceOf(p),
+		"canary", canaryPrice(p.Decision.Canary),
+	)
+	if p.Round == 1 {
+		fmt.Fprint(w, "\nThe mixture:\n")
+		writeMixture(w, p.Slices)
+	} else {
+		fmt.Fprint(w, "\nThe mixture, from the round before:\n")
+		writeShares(w, p.Slices)
+	}
+	writeFactors(w, p.Factors)
+	if p.Guards != nil {
+		writeGuards(w, p.Round, p.Guards)
+	}
+	writeTilt(w, "Tilt", p.Decision.Tilt)
+	writeTwins(w, p.Decision.Twins)
+	writeMemory(w, "Damped or quarantined", p.Decision.Memory)
+	writeNotes(w, "Notes", p.Decision.Notes)
+	writeCanaryArm(w, p.Decision.Canary)
+	if p.Standing == "proposed" {
+		fmt.Fprintf(w, "\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Digest.String()[7:19])
+	}
+}
+
+// writeMixture prints the shares of a first round.
+func writeMixture(w io.Writer, shares []api.ShareChange) {
+	rows := make([][]string, len(shares))
+	for i, s := range shares {
+		rows[i] = []string{s.Name, humanize.Percent(s.To), cmdutil.Digits(s.Quota)}
+	}
+	cmdutil.WriteTable(w, []string{"SLICE", "SHARE", "SAMPLES"}, rows)
+}
+
+func proposedBy(p *api.Preview) string {
+	if p.Standing != "proposed" || p.Proposal == nil {
+		return ""
+	}
+	out := cmdutil.UTC(p.Proposal.At) + " by " + p.Proposal.Author
+	if p.Proposal.Reason != "" {
+		out += ": " + p.Proposal.Reason
+	}
+	return out
+}
+
+func evidenceOf(p *api.Preview) string {
+	return evidence(&api.Round{Sequence: p.Sequence, Decision: p.Decision})
+}
+
+// minLevelChange is the smallest change in a level's share that is shown.
+const minLevelChange = .002
+
+// writeFactors prints the levels whose share changes, largest change first.
+func writeFactors(w io.Writer, factors []api.FactorChange) {
+	type moved struct {
+		factor string
+		api.LevelChange
+	}
+	var all []moved
+	for _, f := range factors {
+		for _, l := range f.Levels {
+			if l.From > 0 && math.Abs(l.To-l.From) >= minLevelChange {
+				all = append(all, moved{f.Factor, l})
+			}
+		}
+	}
+	if len(all) == 0 {
+		return
+	}
+	slices.SortStableFunc(all, func(a, b moved) int { return cmp.Compare(math.Abs(b.To-b.From), math.Abs(a.To-a.From)) })
+	const most = 16
+	rows := make([][]string, min(len(all), most))
+	for i := range rows {
+		l := all[i]
+		rows[i] = []string{l.factor, l.Level, humanize.Percent(l.From), humanize.Percent(l.To), percentagePoints(l.To - l.From)}
+	}
+	fmt.Fprint(w, "\nWhat is made, by factor:\n")
+	cmdutil.WriteTable(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, rows)
+	if len(all) > most {
+		fmt.Fprintf(w, "and %d levels that move less (--output json has all)\n", len(all)-most)
+	}
+}
+
+func writeGuards(w io.Writer, round int, g *api.Guards) {
+	moved := fmt.Sprintf("%s of %s nats used; it went %s of the way to what the evidence asks for",
+		strconv.FormatFloat(g.KL, 'g', 3, 64), strconv.FormatFloat(g.TrustRegion, 'g', 3, 64), humanize.Percent(g.Step))
+	if round == 1 {
+		moved = "there is no round before to move from"
+	}
+	fmt.Fprint(w, "\nGuard rails:\n")
+	cmdutil.WriteFields(indented{w},
+		"trust region", moved,
+		"base", "at least "+humanize.Percent(g.Base)+", which leans "+humanize.Percent(g.Floor)+" from deployment towards uniform",
+		"boosted", "at most "+humanize.Percent(g.Boosted)+" in all, and "+humanize.Percent(g.Cap)+" a slice",
+		"evidence", "at least "+humanize.Thousands(g.MinimumRows)+" rows, or no slice is boosted",
+	)
+	for _, p := range g.Protected {
+		text := fmt.Sprintf("%s is protected by the space: at least %s", p.Name, humanize.Percent(p.Share))
+		if p.Reason != "" {
+			text += " (" + p.Reason + ")"
+		}
+		cmdutil.Paragraph(w, "  ", text+".")
+	}
+	for _, o := range g.Pins {
+		cmdutil.Paragraph(w, "  ", fmt.Sprintf("Pinned at %s: %s.", humanize.Percent(o.Share), o.Describe()))
+	}
+	for _, o := range g.Bans {
+		cmdutil.Paragraph(w, "  ", fmt.Sprintf("Banned: %s.", o.Describe()))
+	}
+}
+
+// indented prefixes each write with two spaces. Each write must be one whole line.
+type indented struct{ w io.Writer }
+
+func (i indented) Write(line []byte) (int, error) {
+	if _, err := io.WriteString(i.w, "  "); err != nil {
+		return 0, err
+	}
+	return i.w.Write(line)
+}
+
+// proposed summarises a pending or rejected proposal in one line.
+func proposed(p *api.Proposal) string {
+	if p == nil || p.State != api.ProposalWaiting && p.State != api.ProposalRejected {
+		return ""
+	}
+	return fmt.Sprintf("round %d, %s (hone round preview %s %d)", p.Round, proposalState(p), p.Campaign, p.Round)
+}

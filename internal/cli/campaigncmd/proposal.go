@@ -1,0 +1,249 @@
+package campaigncmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/spec"
+)
+
+// proposalCommands returns the commands for rounds that need approval.
+func proposalCommands() []*cli.Command {
+	return []*cli.Command{
+		previewCommand(),
+		{
+			Name:      "proposals",
+			Usage:     "list a campaign's proposals with their author and status",
+			ArgsUsage: "CAMPAIGN",
+			Description: "Applies to campaigns with `decide: propose`.\n\n" +
+				"Example:\n   hone round proposals loop",
+			Action: func(c *cli.Context) error {
+				args, err := cmdutil.Arguments(c, "CAMPAIGN")
+				if err != nil {
+					return err
+				}
+				list, err := cmdutil.NewClient(c).Proposals(c.Context, args[0])
+				if err != nil {
+					return err
+				}
+				return cmdutil.Show(c, api.ProposalList{Proposals: list}, func(w io.Writer) { writeProposals(w, list) })
+			},
+		},
+		{
+			Name:      "propose",
+			Usage:     "request a new proposal for the next round",
+			ArgsUsage: "CAMPAIGN",
+			Description: "Decides the round again, without earlier amendments, and replaces any pending proposal. After a\n" +
+				"rejection, a campaign proposes again automatically only when it has new evidence or a different\n" +
+				"policy.\n\n" +
+				"Example:\n   hone round propose loop --reason \"the labels are fixed\"",
+			Flags: cmdutil.AuditFlags(),
+			Action: func(c *cli.Context) error {
+				args, err := cmdutil.Arguments(c, "CAMPAIGN")
+				if err != nil {
+					return err
+				}
+				p, err := cmdutil.NewClient(c).ProposeRound(c.Context, args[0], cmdutil.AuditInfo(c))
+				if err != nil {
+					return err
+				}
+				return cmdutil.Show(c, p, func(w io.Writer) { writeProposal(w, &p) })
+			},
+		},
+		ruleCommand("approve", "approve a proposed round and open it exactly as proposed", "Repeating the command has no effect.",
+			"the night shift needs it", (*api.Client).ApproveRound),
+		ruleCommand("reject", "reject a proposed round", "The campaign waits for new evidence, another policy, or `hone round propose`.",
+			"too much glare", (*api.Client).RejectRound),
+		amendCommand(),
+	}
+}
+
+// digestFlag identifies the proposal that the user reviewed.
+func digestFlag() cli.Flag {
+	return &cli.StringFlag{Name: "digest", Usage: "act only if the proposal's digest, as shown by preview, starts with `DIGEST`"}
+}
+
+// waitingProposal returns the last proposal of the round named by CAMPAIGN N. It need not be pending, which makes
+// repeated commands idempotent.
+func waitingProposal(c *cli.Context) (api.Proposal, error) {
+	args, err := cmdutil.Arguments(c, "CAMPAIGN", "N")
+	if err != nil {
+		return api.Proposal{}, err
+	}
+	n, err := cmdutil.ParseCount("N", args[1])
+	if err != nil {
+		return api.Proposal{}, err
+	}
+	list, err := cmdutil.NewClient(c).Proposals(c.Context, args[0])
+	if err != nil {
+		return api.Proposal{}, err
+	}
+	var last *api.Proposal
+	for i := range list {
+		if list[i].Round == n {
+			last = &list[i]
+		}
+	}
+	if last == nil {
+		return api.Proposal{}, loop.NotFound("round", "no round %d of campaign %q is proposed (decide: propose, in the campaign's document, makes one wait)", n, args[0])
+	}
+	if seen := strings.TrimPrefix(c.String("digest"), "sha256:"); !strings.HasPrefix(strings.TrimPrefix(last.Digest.String(), "sha256:"), seen) {
+		return api.Proposal{}, loop.Conflict("digest", "the proposal has changed to %s: review it first (hone round preview %s %d)", last.Digest, args[0], n)
+	}
+	return *last, nil
+}
+
+func ruleCommand(verb, what, more, because string, rule func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error)) *cli.Command {
+	return &cli.Command{
+		Name:        verb,
+		Usage:       what,
+		ArgsUsage:   "CAMPAIGN N",
+		Description: fmt.Sprintf("%s\n\nExample:\n   hone round %s loop 4 --reason %q", more, verb, because),
+		Flags:       append(cmdutil.AuditFlags(), digestFlag()),
+		Action: func(c *cli.Context) error {
+			p, err := waitingProposal(c)
+			if err != nil {
+				return err
+			}
+			p, err = rule(cmdutil.NewClient(c), c.Context, p.Campaign, p.Round, api.Rule{Digest: p.Digest, Steer: cmdutil.AuditInfo(c)})
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, p, func(w io.Writer) { writeProposal(w, &p) })
+		},
+	}
+}
+
+func amendCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "amend",
+		Usage:     "pin or ban a slice in a proposed round",
+		ArgsUsage: "CAMPAIGN N",
+		Description: "Decides the round again from the same evidence, with the change applied to this round only, and\n" +
+			"creates a new proposal to review and approve. Earlier amendments are kept. To affect all future\n" +
+			"rounds, change the policy.\n\n" +
+			"Examples:\n   hone round amend loop 4 --where 'light=low & glove=yes' --share 10% --reason \"the night shift\"\n" +
+			"   hone round amend loop 4 --where 'light=glare' --ban --reason \"the camera is being replaced\"",
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "where", Usage: "the `SLICE`, such as 'light=low & glove=yes'"},
+			&cli.StringFlag{Name: "share", Usage: "give the slice this `SHARE` of the training mixture, such as 10% or 0.1"},
+			&cli.BoolFlag{Name: "ban", Usage: "exclude the slice and its sub-slices from boosting and probing"},
+		}, append(cmdutil.AuditFlags(), digestFlag())...),
+		Action: func(c *cli.Context) error {
+			if err := cmdutil.RequireFlags(c, "where"); err != nil {
+				return err
+			}
+			slice, err := spec.ParsePredicates(c.String("where"))
+			if err != nil {
+				return cmdutil.UsageError("--where: %v", err)
+			}
+			if c.IsSet("share") == c.Bool("ban") {
+				return cmdutil.UsageError("%s needs --share or --ban, and not both (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+			}
+			override := loop.Override{Slice: slice}
+			amend := api.Amend{}
+			if c.Bool("ban") {
+				amend.Bans = []loop.Override{override}
+			} else {
+				if override.Share, err = fraction("share", c.String("share")); err != nil {
+					return err
+				}
+				amend.Pins = []loop.Override{override}
+			}
+			p, err := waitingProposal(c)
+			if err != nil {
+				return err
+			}
+			amend.Rule = api.Rule{Digest: p.Digest, Steer: cmdutil.AuditInfo(c)}
+			if p, err = cmdutil.NewClient(c).AmendRound(c.Context, p.Campaign, p.Round, amend); err != nil {
+				return err
+			}
+			return cmdutil.Show(c, p, func(w io.Writer) { writeProposal(w, &p) })
+		},
+	}
+}
+
+func writeProposals(w io.Writer, list []api.Proposal) {
+	rows := make([][]string, len(list))
+	for i, p := range list {
+		rows[i] = []string{cmdutil.Digits(p.Serial), cmdutil.Digits(p.Round), cmdutil.UTC(p.At), p.Author, p.Reason, p.State, "", "", p.Digest.String()[:19]}
+		if r := p.Ruling; r != nil {
+			rows[i][6], rows[i][7] = r.Author, r.Reason
+		}
+	}
+	cmdutil.WriteTable(w, []string{"SERIAL", "ROUND", "PROPOSED", "BY", "WHY", "STATE", "RULED BY", "BECAUSE", "DIGEST"}, rows)
+}
+
+func writeProposal(w io.Writer, p *api.Proposal) {
+	cmdutil.WriteFields(w,
+		"round", fmt.Sprintf("%d of campaign %s, proposal %d", p.Round, p.Campaign, p.Serial),
+		"state", proposalState(p),
+		"proposed", fmt.Sprintf("%s by %s", cmdutil.UTC(p.At), p.Author),
+		"reason", p.Reason,
+		"digest", p.Digest.String(),
+	)
+	// Hide changes that are only rounding differences.
+	changes := slices.DeleteFunc(slices.Clone(p.Changes), func(s api.ShareChange) bool { return math.Abs(s.To-s.From) < minShareChange })
+	if len(changes) > 0 {
+		fmt.Fprintln(w)
+		writeShares(w, changes)
+	}
+	if p.State == api.ProposalWaiting {
+		fmt.Fprintf(w, "\nLook at it:    hone round preview %s %d\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Campaign, p.Round, p.Digest.String()[7:19])
+	}
+}
+
+// proposalState describes a proposal's status, with the ruling's author and reason.
+func proposalState(p *api.Proposal) string {
+	r := p.Ruling
+	if r == nil {
+		return "waiting for approval"
+	}
+	out := p.State + " at " + cmdutil.UTC(r.At)
+	if r.Author != "" {
+		out += " by " + r.Author
+	}
+	if r.Reason != "" {
+		out += ": " + r.Reason
+	}
+	return out
+}
+
+func writeShares(w io.Writer, changes []api.ShareChange) {
+	rows := make([][]string, len(changes))
+	quotas := false
+	for i, s := range changes {
+		rows[i] = []string{s.Name, humanize.Percent(s.From), humanize.Percent(s.To), percentagePoints(s.To - s.From), cmdutil.Digits(s.Quota)}
+		quotas = quotas || s.Quota > 0
+	}
+	header := []string{"SLICE", "FROM", "TO", "CHANGE", "SAMPLES"}
+	if !quotas {
+		header = header[:4]
+		for i := range rows {
+			rows[i] = rows[i][:4]
+		}
+	}
+	cmdutil.WriteTable(w, header, rows)
+}
+
+// minShareChange is the smallest difference between two shares that is shown.
+const minShareChange = 5e-5
+
+// percentagePoints is a difference of two shares in percentage points.
+func percentagePoints(x float64) string {
+	if math.Abs(x) < minShareChange {
+		return ""
+	}
+	return strconv.FormatFloat(100*x, 'f', 2, 64)
+}

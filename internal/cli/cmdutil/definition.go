@@ -1,0 +1,116 @@
+package cmdutil
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+)
+
+// Spaces and policies share their put, show and list commands. The parameter what is "space" or "policy".
+
+// PutCommand returns a put command that reads a document and passes it to put.
+func PutCommand(what, more string, flags []cli.Flag, put func(c *cli.Context, text []byte) error) *cli.Command {
+	return &cli.Command{
+		Name:      "put",
+		Usage:     "create or update a " + what + " from a YAML or JSON file",
+		ArgsUsage: "FILE|-",
+		Description: fmt.Sprintf("A changed document becomes the next version; submitting the same content again has no effect.\nValidation errors include the line and column.%[2]s\n\n"+
+			"Example:\n   hone %[1]s put %[1]s.yaml", what, more),
+		Flags: flags,
+		Action: func(c *cli.Context) error {
+			args, err := Arguments(c, "FILE")
+			if err != nil {
+				return err
+			}
+			text, err := ReadDocument(c, args[0])
+			if err != nil {
+				return err
+			}
+			return put(c, text)
+		},
+	}
+}
+
+// PutDocument uploads a document with put and prints the resulting version. what names the kind of document.
+func PutDocument(c *cli.Context, what string, text []byte, put func(context.Context, []byte) (api.Put, error)) error {
+	made, err := put(c.Context, text)
+	if err != nil {
+		return err
+	}
+	return Show(c, made, func(w io.Writer) { WritePut(w, what, &made) })
+}
+
+// WritePut prints the version that an upload created or found unchanged.
+func WritePut(w io.Writer, what string, made *api.Put) {
+	change := "created"
+	if !made.Created {
+		change = "unchanged"
+	}
+	fmt.Fprintf(w, "%s %s@%d %s\n", what, made.Name, made.Version, change)
+}
+
+// ShowCommand returns `hone show`.
+func ShowCommand(what string) *cli.Command {
+	return &cli.Command{
+		Name:        "show",
+		Usage:       "print a " + what + "'s original document",
+		ArgsUsage:   "NAME[@VERSION]",
+		Description: fmt.Sprintf("VERSION defaults to the latest.\n\nExample:\n   hone %[1]s show shapes > %[1]s.yaml", what),
+		Action: func(c *cli.Context) error {
+			args, err := Arguments(c, "NAME")
+			if err != nil {
+				return err
+			}
+			name, version, err := ParseVersioned(args[0])
+			if err != nil {
+				return err
+			}
+			get := NewClient(c).ShowSpace
+			if what == "policy" {
+				get = NewClient(c).ShowPolicy
+			}
+			d, err := get(c.Context, name, version)
+			if err != nil {
+				return err
+			}
+			return Show(c, d, func(w io.Writer) {
+				fmt.Fprintln(w, strings.TrimSuffix(d.Document, "\n"))
+			})
+		},
+	}
+}
+
+// ListCommand returns `hone list`.
+func ListCommand(what string) *cli.Command {
+	plural := map[string]string{"space": "spaces", "policy": "policies"}[what]
+	return &cli.Command{
+		Name:        "list",
+		Usage:       "list the " + plural,
+		Description: fmt.Sprintf("Example:\n   hone %s list", what),
+		Action: func(c *cli.Context) error {
+			if _, err := Arguments(c); err != nil {
+				return err
+			}
+			get := NewClient(c).ListSpaces
+			if what == "policy" {
+				get = NewClient(c).ListPolicies
+			}
+			list, err := get(c.Context)
+			if err != nil {
+				return err
+			}
+			return Show(c, OrEmpty(list), func(w io.Writer) {
+				rows := make([][]string, len(list))
+				for i, d := range list {
+					rows[i] = []string{d.Name, Digits(d.Version), d.Owner}
+				}
+				WriteTable(w, []string{"NAME", "VERSION", "OWNER"}, rows)
+			})
+		},
+	}
+}

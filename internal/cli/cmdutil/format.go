@@ -1,0 +1,84 @@
+package cmdutil
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"strings"
+	"time"
+
+	"hone/internal/humanize"
+)
+
+// OrEmpty makes a nil slice encode as [] in JSON.
+func OrEmpty[T any](list []T) []T {
+	if list == nil {
+		return []T{}
+	}
+	return list
+}
+
+// lineWidth is the column at which prose is wrapped.
+const lineWidth = 100
+
+// Paragraph prints indented, word-wrapped text.
+func Paragraph(w io.Writer, indent, text string) {
+	line := indent
+	for word := range strings.FieldsSeq(humanize.Printable(text)) {
+		if len(line) > len(indent) && len(line)+1+len(word) > lineWidth {
+			fmt.Fprintln(w, line)
+			line = indent
+		}
+		if len(line) > len(indent) {
+			line += " "
+		}
+		line += word
+	}
+	if len(line) > len(indent) {
+		fmt.Fprintln(w, line)
+	}
+}
+
+// Share formats a fraction as a percentage, or returns "" if x is nil.
+func Share(x *float64) string {
+	if x == nil {
+		return ""
+	}
+	return humanize.Percent(*x)
+}
+
+// Whole rounds x to an integer and formats it with thousands separators.
+func Whole(x float64) string { return humanize.Thousands(int64(math.Round(x))) }
+
+// Seconds formats a duration given in seconds.
+func Seconds(x float64) string {
+	d := time.Duration(x * float64(time.Second))
+	switch {
+	case d > time.Minute:
+		return d.Round(time.Second).String()
+	case d > time.Second:
+		return d.Round(100 * time.Millisecond).String()
+	}
+	return d.Round(time.Millisecond).String()
+}
+
+// Interval formats a rate and its interval as percentages.
+func Interval(expected, lower, upper float64) string {
+	return fmt.Sprintf("%s (%s to %s)", humanize.Percent(expected), humanize.Percent(lower), humanize.Percent(upper))
+}
+
+// Points formats a difference of two shares in percentage points.
+func Points(x float64) string {
+	if math.Abs(x) < .0005 {
+		return "0.0 points"
+	}
+	return fmt.Sprintf("%+.1f points", 100*x)
+}
+
+// Difference formats a difference of two shares, or returns "" if it rounds to zero.
+func Difference(x float64) string {
+	if text := fmt.Sprintf("%+.1f points", 100*x); text != "+0.0 points" && text != "-0.0 points" {
+		return text
+	}
+	return ""
+}

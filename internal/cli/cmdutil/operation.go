@@ -1,0 +1,61 @@
+package cmdutil
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/humanize"
+)
+
+// OperationProgress shows the progress of a long-running operation on the server.
+type OperationProgress struct {
+	c    *cli.Context
+	bar  *ProgressBar
+	last api.Operation
+	told time.Time
+}
+
+// OperationClient returns a retrying client that shows the progress of its operations. The caller must close the
+// progress display.
+func OperationClient(c *cli.Context) (*api.Client, *OperationProgress) {
+	client, o := RetryingClient(c), &OperationProgress{c: c, told: time.Now()}
+	client.Working = o.at
+	return client, o
+}
+
+func (o *OperationProgress) at(now api.Operation) {
+	if o.last.ID != "" && !now.Began.Equal(o.last.Began) {
+		o.Stop()
+		fmt.Fprintln(o.c.App.ErrWriter, "The server restarted or the leader changed: the operation starts again, and nothing is lost.")
+	}
+	o.last = now
+	switch {
+	case now.Of > 0:
+		if o.bar == nil {
+			o.bar = NewProgressBar(o.c.App.ErrWriter, "samples done", now.Of)
+		}
+		o.bar.Set(now.Done)
+	case now.Done > 0 && time.Since(o.told) >= PlainEvery:
+		o.told = time.Now()
+		fmt.Fprintf(o.c.App.ErrWriter, "%s objects scanned\n", humanize.Thousands(now.Done))
+	}
+}
+
+// Stop removes the current progress bar.
+func (o *OperationProgress) Stop() {
+	if o.bar != nil {
+		o.bar.Close()
+		o.bar = nil
+	}
+}
+
+// Close stops the display. After an interrupt, it tells the user that the operation continues on the server.
+func (o *OperationProgress) Close() {
+	o.Stop()
+	if o.c.Context.Err() != nil {
+		fmt.Fprintln(o.c.App.ErrWriter, "Interrupted. The operation continues on the server: hone operation list shows its progress, and the same command reattaches to it.")
+	}
+}

@@ -1,0 +1,133 @@
+package cmdutil
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
+	"github.com/urfave/cli/v2"
+
+	"hone/internal/humanize"
+)
+
+// Values of --output.
+const (
+	OutputTable = "table"
+	OutputJSON  = "json"
+	OutputYAML  = "yaml"
+)
+
+// OutputFlag returns the flag --output.
+func OutputFlag() cli.Flag {
+	return &cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "the output `FORMAT`: table, json or yaml", Value: OutputTable}
+}
+
+// Show prints value as JSON or YAML if --output requests that, and calls plain otherwise.
+func Show(c *cli.Context, value any, plain func(w io.Writer)) error {
+	switch c.String("output") {
+	case OutputJSON:
+		return writeJSON(c.App.Writer, value)
+	case OutputYAML:
+		return humanize.WriteYAML(c.App.Writer, value)
+	}
+	plain(c.App.Writer)
+	return nil
+}
+
+// writeJSON writes value on one line, so that the last line of output is always a complete result.
+func writeJSON(w io.Writer, value any) error {
+	encoder := json.NewEncoder(w)
+	encoder.SetEscapeHTML(false)
+	return encoder.Encode(value)
+}
+
+// WriteTable prints a table without borders, which suits both readers and tools such as cut and awk. Numeric columns are
+// right-aligned.
+func WriteTable(w io.Writer, header []string, rows [][]string) {
+	t := table.NewWriter()
+	style := table.StyleDefault
+	style.Options = table.OptionsNoBordersAndSeparators
+	style.Format = table.FormatOptions{}
+	style.Box.PaddingLeft, style.Box.PaddingRight = "", "  "
+	t.SetStyle(style)
+	t.SuppressTrailingSpaces()
+	var columns []table.ColumnConfig
+	for i := range header {
+		if numeric(rows, i) {
+			columns = append(columns, table.ColumnConfig{Number: i + 1, Align: text.AlignRight, AlignHeader: text.AlignRight})
+		}
+	}
+	t.SetColumnConfigs(columns)
+	t.AppendHeader(cells(header))
+	for _, r := range rows {
+		t.AppendRow(cells(r))
+	}
+	fmt.Fprintln(w, t.Render())
+}
+
+func cells(row []string) table.Row {
+	out := make(table.Row, len(row))
+	for i, s := range row {
+		// Escape line breaks and control sequences, so that a cell cannot forge output.
+		out[i] = humanize.Printable(s)
+	}
+	return out
+}
+
+func numeric(rows [][]string, column int) bool {
+	some := false
+	for _, r := range rows {
+		if r[column] == "" || r[column] == "NULL" {
+			continue
+		}
+		if _, err := strconv.ParseFloat(strings.TrimSuffix(r[column], "%"), 64); err != nil {
+			return false
+		}
+		some = true
+	}
+	return some
+}
+
+// WriteFields prints name-value pairs, one per line, and skips empty values.
+func WriteFields(w io.Writer, pairs ...string) {
+	width := 0
+	for i := 0; i < len(pairs); i += 2 {
+		if pairs[i+1] != "" {
+			width = max(width, len(pairs[i]))
+		}
+	}
+	for i := 0; i < len(pairs); i += 2 {
+		if pairs[i+1] != "" {
+			fmt.Fprintf(w, "%-*s  %s\n", width, pairs[i], humanize.Printable(pairs[i+1]))
+		}
+	}
+}
+
+// UTC formats a server timestamp to the second. It uses UTC, marked by Z, like the dates in documents and in all
+// server messages.
+func UTC(at string) string {
+	t, err := time.Parse(time.RFC3339Nano, at)
+	if err != nil {
+		return at
+	}
+	return t.UTC().Format("2006-01-02 15:04:05Z")
+}
+
+// ClockLayout is the layout for a time of day in UTC.
+const ClockLayout = "15:04:05Z"
+
+// Counted formats a number with a noun whose plural ends in s.
+func Counted[T int | int64 | uint64](n T, one string) string {
+	if n != 1 {
+		one += "s"
+	}
+	return Digits(n) + " " + one
+}
+
+// Digits formats n in decimal, without separators.
+func Digits[T int | int64 | uint64](n T) string { return fmt.Sprint(n) }

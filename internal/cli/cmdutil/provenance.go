@@ -1,0 +1,104 @@
+package cmdutil
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// ShownCampaign is what hone campaign show prints.
+type ShownCampaign struct {
+	api.Campaign
+	// Generators counts its committed samples by the generator's version.
+	Generators []api.MadeCount `json:"generator_versions,omitempty"`
+}
+
+// ShownDataset is what hone dataset show prints.
+type ShownDataset struct {
+	api.Dataset
+	Made []api.MadeCount `json:"made,omitempty"`
+}
+
+// GeneratorsOf counts a campaign's samples by the generator's version. It returns nothing if
+// queries fail: the campaign is shown all the same.
+func GeneratorsOf(c *cli.Context, campaign *api.Campaign) (counts []api.MadeCount) {
+	if campaign.Round == 0 {
+		return nil
+	}
+	space, _, _ := strings.Cut(campaign.Space, "@")
+	schema, err := api.Schema(c.Context, NewClient(c).SQL, space, campaign.Sequence)
+	if err != nil {
+		return nil
+	}
+	table, _ := NewClient(c).SQL(c.Context, fmt.Sprintf("SELECT generator, count(*) AS n FROM %s.samples WHERE campaign = %s GROUP BY ALL ORDER BY n DESC, generator",
+		api.SQLName(schema), api.SQLText(campaign.Name)), campaign.Sequence)
+	for _, row := range table.Rows {
+		n, _ := strconv.ParseInt(fmt.Sprint(row[1]), 10, 64)
+		counts = append(counts, api.MadeCount{MadeBy: api.MadeBy{Generator: fmt.Sprint(row[0])}, Samples: n})
+	}
+	return counts
+}
+
+// ProvenanceOf fetches a version's provenance. An older server lacks the endpoint, which is not an error.
+func ProvenanceOf(c *cli.Context, d *api.Dataset, shared bool) (api.Provenance, error) {
+	p, err := NewClient(c).Provenance(c.Context, d.Name, d.Version, shared)
+	if errors.Is(err, loop.ErrNotFound) {
+		return p, nil
+	}
+	return p, err
+}
+
+// CountedBy lists the values of one aspect of how samples were made, with their counts if there are several.
+func CountedBy(made []api.MadeCount, aspect func(api.MadeBy) string) string {
+	var values []string
+	counts := make(map[string]int64)
+	for _, m := range made {
+		value := aspect(m.MadeBy)
+		if counts[value] += m.Samples; !slices.Contains(values, value) {
+			values = append(values, value)
+		}
+	}
+	for i, value := range values {
+		if len(values) > 1 {
+			values[i] = fmt.Sprintf("%s (%s)", cmp.Or(value, "none"), Counted(counts[value], "sample"))
+		}
+	}
+	return strings.Join(values, "; ")
+}
+
+// WarnOfVersions warns if several versions of one generator made the samples.
+func WarnOfVersions(w io.Writer, made []api.MadeCount) {
+	first := make(map[string]string)
+	for _, m := range made {
+		name, version, known := strings.Cut(m.Generator, "@")
+		if other, seen := first[name]; seen && known && other != version {
+			Paragraph(w, "", fmt.Sprintf("Warning: several versions of generator %s made these samples: %s. In a campaign, generator: %[1]s@VERSION pins one.",
+				name, CountedBy(made, func(by api.MadeBy) string { return by.Generator })))
+			return
+		} else if known {
+			first[name] = version
+		}
+	}
+}
+
+// WarnOfShared warns of samples that are in training and in evaluation.
+func WarnOfShared(w io.Writer, d *api.Dataset, shared []api.Source) {
+	other := "training"
+	if d.Split == loop.Train.String() {
+		other = "evaluation"
+	}
+	for _, s := range shared {
+		fmt.Fprintf(w, "Warning: %s of its %s samples have the same content as %s samples of %s; a model that is trained on one and evaluated on the other will look too good.\n",
+			humanize.Thousands(s.Samples), humanize.Thousands(d.Samples), other, humanize.Printable(s.Dataset))
+	}
+}

@@ -1,0 +1,129 @@
+package datacmd
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+// DatasetCommand returns `hone dataset`.
+func DatasetCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "dataset",
+		Usage: "list, export and publish datasets (immutable, named sets of samples)",
+		Subcommands: []*cli.Command{
+			{
+				Name:        "list",
+				Usage:       "list datasets with their latest version, or all versions of one dataset",
+				ArgsUsage:   "[NAME]",
+				Description: "Example:\n   hone dataset list",
+				Action: func(c *cli.Context) error {
+					list := cmdutil.NewClient(c).Datasets
+					if c.NArg() > 0 {
+						args, err := cmdutil.Arguments(c, "NAME")
+						if err != nil {
+							return err
+						}
+						versions, err := cmdutil.NewClient(c).DatasetVersions(c.Context, args[0])
+						if err != nil {
+							return err
+						}
+						return cmdutil.Show(c, cmdutil.OrEmpty(versions), func(w io.Writer) { writeDatasets(w, versions) })
+					}
+					datasets, err := list(c.Context)
+					if err != nil {
+						return err
+					}
+					return cmdutil.Show(c, cmdutil.OrEmpty(datasets), func(w io.Writer) { writeDatasets(w, datasets) })
+				},
+			},
+			{
+				Name:      "show",
+				Usage:     "show a version of a dataset",
+				ArgsUsage: "NAME[@VERSION]",
+				Description: "VERSION defaults to the latest.\n\n" +
+					"Example:\n   hone dataset show loop@12",
+				Action: func(c *cli.Context) error {
+					d, err := namedDataset(c)
+					if err != nil {
+						return err
+					}
+					p, err := cmdutil.ProvenanceOf(c, &d, false)
+					if err != nil {
+						fmt.Fprintf(c.App.ErrWriter, "The provenance of its samples is currently unavailable: %v\n", err)
+					}
+					return cmdutil.Show(c, cmdutil.ShownDataset{d, p.Made}, func(w io.Writer) {
+						cmdutil.WriteFields(w,
+							"dataset", d.Name,
+							"version", cmdutil.Digits(d.Version),
+							"samples", cmdutil.Digits(d.Samples),
+							"split", d.Split,
+							"campaign", d.Campaign,
+							"made of", sourcesOf(&d),
+							"generator", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Generator }),
+							"settings", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Settings }),
+							"gates", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Gates }),
+							"owner", d.Owner,
+							"reason", d.Reason,
+							"imported", d.Origin,
+							"manifest", d.Manifest.String(),
+							"sequence", cmdutil.Digits(d.Sequence),
+							"advisory", d.Advisory,
+						)
+						cmdutil.WarnOfVersions(w, p.Made)
+					})
+				},
+			},
+			verifyCommand(),
+			exportCommand(),
+			publishCommand(),
+			datasetDiffCommand(),
+			datasetImpactCommand(),
+			retireDatasetCommand(),
+		},
+	}
+}
+
+// namedDataset fetches the dataset version that the single argument names.
+func namedDataset(c *cli.Context) (api.Dataset, error) {
+	args, err := cmdutil.Arguments(c, "NAME[@VERSION]")
+	if err != nil {
+		return api.Dataset{}, err
+	}
+	name, version, err := cmdutil.ParseVersioned(args[0])
+	if err != nil {
+		return api.Dataset{}, err
+	}
+	return cmdutil.NewClient(c).Dataset(c.Context, name, version)
+}
+
+func writeDatasets(w io.Writer, list []api.Dataset) {
+	rows := make([][]string, len(list))
+	for i, d := range list {
+		rows[i] = []string{d.Name, cmdutil.Digits(d.Version), cmdutil.Digits(d.Samples), d.Split, d.Campaign, d.Manifest.String()}
+	}
+	cmdutil.WriteTable(w, []string{"NAME", "VERSION", "SAMPLES", "SPLIT", "CAMPAIGN", "MANIFEST"}, rows)
+}
+
+// sourcesIn returns the sources of a mixed version, or nil for other versions.
+func sourcesIn(d *api.Dataset) []api.Source {
+	if d.Mixture == nil {
+		return nil
+	}
+	return d.Mixture.Sources
+}
+
+// sourcesOf formats the sources of a mixed version.
+func sourcesOf(d *api.Dataset) string {
+	var all []string
+	for _, source := range sourcesIn(d) {
+		all = append(all, fmt.Sprintf("%s samples of %s", humanize.Thousands(source.Samples), source.Dataset))
+	}
+	return strings.Join(all, ", ")
+}

@@ -1,0 +1,42 @@
+package datacmd
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+func retireDatasetCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "retire",
+		Usage:     "deprecate a dataset version",
+		ArgsUsage: "NAME@VERSION",
+		Flags:     cmdutil.AuditFlags(),
+		Description: "The data stays available, but readers such as hone.dataset in Python get a warning.\n\n" +
+			"Example:\n   hone dataset retire loop@3 --reason \"half of the labels are mirrored\"",
+		Action: func(c *cli.Context) error {
+			args, err := cmdutil.Arguments(c, "NAME@VERSION")
+			if err != nil {
+				return err
+			}
+			name, version, err := cmdutil.ParseVersioned(args[0])
+			if err != nil {
+				return err
+			}
+			if version == 0 {
+				return cmdutil.UsageError("which version of %s? write %s@1, or another", name, name)
+			}
+			d, err := cmdutil.NewClient(c).RetireDataset(c.Context, name, version, cmdutil.AuditInfo(c))
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, d, func(w io.Writer) {
+				fmt.Fprintf(w, "dataset %s@%d: %s\n", d.Name, d.Version, humanize.Printable(d.Advisory))
+			})
+		},
+	}
+}

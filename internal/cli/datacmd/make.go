@@ -1,0 +1,276 @@
+package datacmd
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/campaigncmd"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/request"
+	"hone/internal/cli/tableinput"
+	"hone/internal/export"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// MakeResult is the output of `make --output json`.
+type MakeResult struct {
+	Campaign  string            `json:"campaign"`
+	State     string            `json:"state"`
+	Dataset   string            `json:"dataset"`
+	Requested uint64            `json:"requested"`
+	Committed uint64            `json:"committed"`
+	Rejected  uint64            `json:"rejected"`
+	Abandoned uint64            `json:"abandoned"`
+	Reasons   []string          `json:"reasons,omitempty"`
+	Estimate  *request.Estimate `json:"estimate,omitempty"`
+	Seconds   float64           `json:"elapsed_seconds"`
+	Dir       string            `json:"to,omitempty"`
+	Shards    int               `json:"shards,omitempty"`
+	Bytes     int64             `json:"bytes,omitempty"`
+}
+
+// MakeCommand returns `hone make`.
+func MakeCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "make",
+		Usage: "generate a fixed batch of samples, without a feedback loop",
+		Description: `Runs a campaign of one round, with the same gates, accounting and durability as any other campaign.
+It does not affect other campaigns' mixtures. Factors that --where leaves open are drawn from the
+target distribution.
+
+--scenarios takes a list (YAML, JSON or NDJSON) or a table of partial scenarios. Each entry has a
+level per factor and a count (default 1). Empty rows are ignored. Supported table formats:
+` + tableinput.Formats + `.
+
+A sample's importance weight is its probability under the target divided by its probability under
+the whole request. The weights therefore average to the requested share of the target.
+
+The campaign's name is derived from the request, so repeating the command resumes the same campaign
+and its export. To generate another batch, pass a different --seed or --name.
+
+Examples:
+   hone make --space shapes --where 'light=low & background=metal' -n 5000 --generator shapes --to ./metal
+   hone make --space shapes --scenarios wanted.csv --generator shapes --gates blank,format --to ./wanted --format parquet`,
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "space", Usage: "the space's `NAME`; its latest version is used"},
+			&cli.StringFlag{Name: "where", Usage: "draw from this `SLICE`, such as 'light=low & glove=yes', with any number of conditions (default: the whole space)"},
+			&cli.Int64Flag{Name: "samples", Aliases: []string{"n"}, Usage: "generate `N` samples", DefaultText: "the counts in --scenarios"},
+			&cli.StringFlag{Name: "scenarios", Usage: "generate the scenarios listed in `FILE`, or - for stdin"},
+			&cli.StringFlag{Name: "generator", Usage: "the generator's `NAME`"},
+			&cli.StringSliceFlag{Name: "set", Usage: "a setting of the generator as `NAME=VALUE`, such as fidelity=final; repeatable"},
+			&cli.StringFlag{Name: "gates", Usage: "the `GATES` that every sample must pass, comma-separated"},
+			&cli.StringFlag{Name: "quota-by", Usage: "stratify by `FACTOR`, so that the count for each level is exact"},
+			&cli.Uint64Flag{Name: "seed", Usage: "use `N` as the random seed", DefaultText: "derived from the name"},
+			&cli.StringFlag{Name: "name", Usage: "`NAME` of the campaign and its dataset", DefaultText: "derived from the request"},
+			&cli.IntFlag{Name: "unit-size", Usage: "generate `N` samples per unit of work", DefaultText: "50"},
+			&cli.Float64Flag{Name: "price-per-hour", Usage: "the price `X` of one slot per hour, for the cost estimate", DefaultText: "unknown"},
+			&cli.StringFlag{Name: "priority", Usage: "the scheduling priority: `low`, normal or high", DefaultText: "normal"},
+			&cli.StringFlag{Name: "deadline", Usage: "`WHEN` the campaign must finish: " + campaigncmd.WhenUsage},
+			campaigncmd.ForceFlag(),
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "skip the confirmation prompt, which is shown only on a terminal"},
+		}, append(exportFlags(), tableinput.ReadingFlags()...)...),
+		Action: func(c *cli.Context) error {
+			if _, err := cmdutil.Arguments(c); err != nil {
+				return err
+			}
+			if err := cmdutil.RequireFlags(c, "space", "generator"); err != nil {
+				return err
+			}
+			var options export.Options
+			if c.IsSet("to") {
+				var err error
+				if options, err = readExportOptions(c); err != nil {
+					return err
+				}
+			}
+			r, err := makeRequest(c)
+			if err != nil {
+				return err
+			}
+			m := &makeRun{client: cmdutil.NewClient(c), request: r, stderr: c.App.ErrWriter, began: time.Now()}
+			if start, err := m.prepare(c); err != nil || !start {
+				return err
+			}
+			m.client = cmdutil.RetryingClient(c)
+			return m.run(c, options)
+		},
+	}
+}
+
+// makeRun is one run of `hone make`.
+type makeRun struct {
+	client  *api.Client
+	request *request.Request
+	stderr  io.Writer
+	began   time.Time
+	out     MakeResult
+}
+
+func (m *makeRun) say(format string, args ...any) { fmt.Fprintf(m.stderr, format+"\n", args...) }
+
+// prepare prints the request and its estimate, and asks for confirmation. An existing campaign resumes without a
+// prompt.
+func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
+	name, wanted := m.request.Campaign.Name, m.request.Campaign.Samples
+	there, err := m.client.Campaign(c.Context, name)
+	switch {
+	case err == nil && !m.request.Is(there.Document):
+		return false, loop.Conflict("--name", "there is another campaign %q; choose another name", name)
+	case err != nil && !errors.Is(err, loop.ErrNotFound):
+		return false, err
+	}
+	again := err == nil
+	if again && there.State == api.CampaignClosed {
+		return false, closed(&there)
+	}
+	m.say("%s.", m.request.Describe())
+	if again {
+		m.say("Campaign %s was started before, with %s samples committed: it goes on.", name, humanize.Thousands(there.Committed))
+		if err := m.updateExisting(c, &there); err != nil {
+			return false, err
+		}
+		wanted -= min(wanted, there.Committed)
+	}
+	if wanted == 0 {
+		return true, nil
+	}
+	e, err := request.Measure(c.Context, m.client, m.request.Space.Name, m.request.Campaign.Generator, m.request.Campaign.Settings, wanted, c.Float64("price-per-hour"))
+	if err != nil {
+		return false, err
+	}
+	m.out.Estimate = &e
+	m.say("%s\n%s", e.Time(m.request.Campaign.Generator), e.Cost(c.Float64("price-per-hour")))
+	if again || c.Bool("yes") || !cmdutil.IsTerminal(m.stderr) || !terminalInput(c.App.Reader) {
+		return true, nil
+	}
+	return Confirmed(c.App.Reader, m.stderr)
+}
+
+// updateExisting applies the requested priority and deadline to an existing campaign.
+func (m *makeRun) updateExisting(c *cli.Context, there *api.Campaign) error {
+	same := string(m.request.Document) == there.Document
+	m.request.Document = []byte(there.Document)
+	if same || there.Ended() {
+		return nil
+	}
+	if priority := c.String("priority"); priority != "" && priority != there.Priority {
+		if _, err := m.client.PrioritiseCampaign(c.Context, there.Name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)}); err != nil {
+			return err
+		}
+	}
+	if when := c.String("deadline"); when != "" {
+		_, err := campaigncmd.SetDeadline(c.Context, m.client, there.Name, when, c.Bool("force"), cmdutil.AuditInfo(c))
+		return err
+	}
+	return nil
+}
+
+func terminalInput(r io.Reader) bool {
+	file, ok := r.(*os.File)
+	return ok && cmdutil.IsTerminal(file)
+}
+
+// Confirmed prompts the user and treats anything but yes as no.
+func Confirmed(in io.Reader, out io.Writer) (bool, error) {
+	fmt.Fprint(out, "Make them? [y/N] ")
+	line, err := bufio.NewReader(in).ReadString('\n')
+	if err != nil && !errors.Is(err, io.EOF) {
+		return false, err
+	}
+	switch strings.ToLower(strings.TrimSpace(line)) {
+	case "y", "yes":
+		return true, nil
+	}
+	fmt.Fprintln(out, "Nothing was started.")
+	return false, nil
+}
+
+func (m *makeRun) run(c *cli.Context, options export.Options) error {
+	create := m.client.CreateCampaign
+	if c.Bool("force") {
+		create = m.client.ForceCampaign
+	}
+	if _, err := create(c.Context, m.request.Document); err != nil {
+		return err
+	}
+	if created, err := m.client.Campaign(c.Context, m.request.Campaign.Name); err == nil {
+		fmt.Fprint(m.stderr, campaigncmd.Endangered(&created))
+	}
+	if err := m.follow(c.Context); err != nil {
+		return err
+	}
+	d, err := m.client.Dataset(c.Context, m.request.Campaign.Name, 1)
+	if err != nil {
+		return err
+	}
+	m.out.Dataset = fmt.Sprintf("%s@%d", d.Name, d.Version)
+	if options.Dir != "" {
+		e, err := exportDataset(c.Context, m.client, d, options, m.stderr)
+		if err != nil {
+			return err
+		}
+		m.out.Dir, m.out.Shards, m.out.Bytes = e.Dir, len(e.Shards), e.Bytes
+	}
+	m.out.Seconds = time.Since(m.began).Round(100 * time.Millisecond).Seconds()
+	if err := cmdutil.Show(c, &m.out, func(w io.Writer) { writeMade(w, &m.out) }); err != nil {
+		return err
+	}
+	if m.out.Committed < m.out.Requested {
+		return fmt.Errorf("%s of %s samples were made; %s were abandoned: %s", humanize.Thousands(m.out.Committed), humanize.Thousands(m.out.Requested),
+			humanize.Thousands(m.out.Abandoned), strings.Join(m.out.Reasons, "; "))
+	}
+	return nil
+}
+
+// follow shows the campaign's progress until its dataset is published.
+func (m *makeRun) follow(ctx context.Context) error {
+	name := m.request.Campaign.Name
+	bar := cmdutil.NewProgressBar(m.stderr, "samples made", int64(m.request.Campaign.Samples))
+	defer bar.Close()
+	f := request.Follower{Server: m.client, At: bar.Set, Note: func(text string) { bar.Note("%s", text) },
+		Worker: fmt.Sprintf("%s --server %s", campaigncmd.WorkerOf(m.request.Campaign.Generator), m.client.Servers)}
+	c, err := f.Follow(ctx, name)
+	switch {
+	case ctx.Err() != nil:
+		bar.Note("Interrupted; campaign %s keeps running. Repeat the command to follow it again, or stop it with hone campaign pause %s.", name, name)
+		return ctx.Err()
+	case err != nil:
+		return err
+	case c.State == api.CampaignClosed:
+		return closed(&c)
+	case request.Halted(&c):
+		return loop.Conflict("", "%s was paused: %s\n%s\nThe same command then follows it again.", c.Name, c.Steered.Reason, campaigncmd.HaltRemedy(c.Name))
+	}
+	m.out.Campaign, m.out.State = c.Name, c.State
+	m.out.Requested, m.out.Committed, m.out.Rejected, m.out.Abandoned, m.out.Reasons = c.Requested, c.Committed, c.Rejected, c.Abandoned, c.Reasons
+	return nil
+}
+
+// closed returns the error for a campaign that was closed before it finished.
+func closed(c *api.Campaign) error {
+	why := ""
+	if c.Steered != nil && c.Steered.Reason != "" {
+		why = fmt.Sprintf(" (%s)", c.Steered.Reason)
+	}
+	return loop.Conflict("", "campaign %s was closed%s, with %s samples made: make the others under another --name", c.Name, why, humanize.Thousands(c.Committed))
+}
+
+func writeMade(w io.Writer, m *MakeResult) {
+	shards, size := "", ""
+	if m.Dir != "" {
+		shards, size = humanize.Thousands(uint64(m.Shards)), humanize.Size(m.Bytes)
+	}
+	cmdutil.WriteFields(w, "campaign", m.Campaign, "state", m.State, "dataset", m.Dataset, "samples", humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
+		"rejected", humanize.Thousands(m.Rejected), "abandoned", humanize.Thousands(m.Abandoned), "reasons", strings.Join(m.Reasons, "; "),
+		"directory", m.Dir, "shards", shards, "size", size)
+}

@@ -1,0 +1,148 @@
+package datacmd
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/request"
+	"hone/internal/cli/tableinput"
+	"hone/internal/tablefile"
+	"hone/loop"
+	"hone/spec"
+)
+
+// makeRequest builds the campaign request from the flags.
+func makeRequest(c *cli.Context) (*request.Request, error) {
+	space, err := cmdutil.ShownSpace(c, cmdutil.NewClient(c), c.String("space"), 0)
+	if err != nil {
+		return nil, err
+	}
+	samples, err := wantedSamples(c, space)
+	if err != nil {
+		return nil, err
+	}
+	o := request.Options{Name: c.String("name"), Generator: c.String("generator"), Gates: cmdutil.SplitNames(c.String("gates")), QuotaBy: c.String("quota-by"), UnitSize: c.Int("unit-size"),
+		Priority: c.String("priority"), Deadline: c.String("deadline")}
+	for _, set := range c.StringSlice("set") {
+		name, value, found := strings.Cut(set, "=")
+		if !found {
+			return nil, cmdutil.UsageError("--set %s has no value; write %s=VALUE", set, set)
+		}
+		if o.Settings == nil {
+			o.Settings = make(loop.Settings)
+		}
+		o.Settings[name] = value
+	}
+	if c.IsSet("seed") {
+		o.Seed = new(c.Uint64("seed"))
+	}
+	return request.New(space, samples, o)
+}
+
+// wantedSamples returns the samples requested by --where and -n, or by --scenarios.
+func wantedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error) {
+	if path := c.String("scenarios"); path != "" {
+		if c.IsSet("where") || c.IsSet("samples") {
+			return nil, cmdutil.UsageError("--scenarios says which and how many; leave out --where and --samples")
+		}
+		return readScenarios(c, path, space)
+	}
+	if n := c.Int64("samples"); n < 1 || uint64(n) >= loop.MaxQuota {
+		return nil, cmdutil.UsageError("%s needs -n, a number of samples from 1, or --scenarios (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+	}
+	r := loop.Request{Count: uint64(c.Int64("samples"))}
+	if typed := c.String("where"); strings.TrimSpace(typed) != "" {
+		names, err := spec.ParsePredicates(typed)
+		if err != nil {
+			return nil, err
+		}
+		if r.Slice, err = spec.PredicatesOf(space, "--where", names); err != nil {
+			return nil, err
+		}
+	}
+	return []loop.Request{r}, nil
+}
+
+// readScenarios reads --scenarios, which is a document or a table with one row per scenario.
+func readScenarios(c *cli.Context, path string, space *loop.Space) ([]loop.Request, error) {
+	start, err := startOf(c, path)
+	if err != nil {
+		return nil, err
+	}
+	if !request.IsList(path, start) {
+		return scenarioTable(c, path, space)
+	}
+	text, err := cmdutil.ReadDocument(c, path)
+	if err != nil {
+		return nil, err
+	}
+	samples, err := spec.ParseScenarios(text, space)
+	if err != nil {
+		return nil, cmdutil.InFile(path, err)
+	}
+	return samples, nil
+}
+
+// startOf returns the first bytes of a file or of standard input without consuming them.
+func startOf(c *cli.Context, path string) ([]byte, error) {
+	const size = 4 << 10
+	if path == "-" {
+		buffered := bufio.NewReaderSize(c.App.Reader, size)
+		c.App.Reader = buffered
+		start, _ := buffered.Peek(size) // short at EOF; a later read reports any real error
+		return start, nil
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	start, _ := bufio.NewReaderSize(f, size).Peek(size)
+	return start, nil
+}
+
+// scenarioTable reads a table of partial scenarios.
+func scenarioTable(c *cli.Context, path string, space *loop.Space) (samples []loop.Request, err error) {
+	dir, err := os.MkdirTemp("", "hone-make-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	r, done := tableinput.Reading(c)
+	defer done()
+	r.Name = "stdin"
+	f, err := tableinput.OpenRows(c.Context, path, c.App.Reader, dir, space, r)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	members, err := tablefile.ScenarioMembers(f, space)
+	if err != nil {
+		tableinput.PrintMemberNotes(c.App.ErrWriter, f, nil) // the notes may show that the wrong sheet was read
+		return nil, err
+	}
+	tableinput.PrintMemberNotes(c.App.ErrWriter, f, members)
+	rows := filepath.Join(dir, "rows.ndjson")
+	if _, err := f.Write(c.Context, rows, members); err != nil {
+		return nil, err
+	}
+	table := request.ScenarioTable{Name: f.Name, Columns: map[string]string{}, Place: f.Place}
+	for _, m := range members {
+		table.Columns[m.Name] = m.Column
+	}
+	if table.Rows, err = os.ReadFile(rows); err != nil {
+		return nil, err
+	}
+	samples, note, err := table.Scenarios(space)
+	if note != "" {
+		fmt.Fprintln(c.App.ErrWriter, note)
+	}
+	return samples, err
+}

@@ -1,0 +1,75 @@
+package datacmd
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/outcomes"
+	"hone/internal/cli/tableinput"
+	"hone/loop"
+)
+
+// ObserveCommand returns `hone observe`.
+func ObserveCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "observe",
+		Usage: "post observations of deployment, for drift detection",
+		Subcommands: []*cli.Command{{
+			Name:      "push",
+			Usage:     "post observations from a table",
+			ArgsUsage: "FILE|-",
+			Flags: slices.Concat([]cli.Flag{
+				&cli.StringFlag{Name: "space", Usage: "the `SPACE` whose factors the rows name"},
+				&cli.StringFlag{Name: "source", Usage: "the `NAME` of the source, such as a camera", DefaultText: "deployment"},
+				&cli.StringFlag{Name: "from", Usage: "the start of the observation window: a `DAY`, or a time with its zone", DefaultText: "same as --until"},
+				&cli.StringFlag{Name: "until", Usage: "the end of the observation window; a `DAY` is inclusive", DefaultText: "now"},
+				&cli.Float64Flag{Name: "weight", Usage: "count each row as `N` observations: 10 if one frame in ten was kept", DefaultText: "1"},
+				&cli.StringFlag{Name: "key", Usage: "the Idempotency-`KEY`; a file pushed twice under one key counts once", DefaultText: "the window, or else the file's content"},
+			}, tableinput.ColumnFlags(loop.ObservationColumns), []cli.Flag{
+				&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated; '*' skips all unrecognized columns"},
+				&cli.StringFlag{Name: "format", Usage: "the `FORMAT` of standard input, if it cannot be detected: " + strings.Join(tableinput.RowFormats, ", ")},
+			}, tableinput.ReadingFlags()),
+			Description: "FILE is " + tableinput.Formats + ".\n\n" +
+				"It has one column per known factor, and one row per observation or per combination with its count.\n" +
+				"Alternatively it has the columns factor, level and count. An empty value means unknown. A value that\n" +
+				"matches no level is kept, and hone space drift lists it. The post is atomic. Each source may report\n" +
+				"a time window only once.\n\n" +
+				"Example:\n   hone observe push week-50.csv --space shapes --source line-2 --from 2026-12-07 --until 2026-12-13\n" +
+				"   hone observe push frames.parquet --space shapes --group clip --ignore '*'",
+			Action: pushObservations,
+		}},
+	}
+}
+
+func pushObservations(c *cli.Context) error {
+	args, err := cmdutil.Arguments(c, "FILE")
+	if err != nil {
+		return err
+	}
+	if err := cmdutil.RequireFlags(c, "space"); err != nil {
+		return err
+	}
+	if format := c.String("format"); format != "" && !slices.Contains(tableinput.RowFormats, format) {
+		return cmdutil.UsageError("--format is %s, not %q", strings.Join(tableinput.RowFormats, ", "), format)
+	}
+	client := cmdutil.NewClient(c)
+	client.Patience = time.Minute // keep retrying rather than fail the post
+	o := api.ObservationsOptions{Space: c.String("space"), Source: c.String("source"), From: c.String("from"), Until: c.String("until"),
+		Weight: c.Float64("weight"), Key: c.String("key")}
+	space, err := cmdutil.ShownSpace(c, client, o.Space, 0)
+	if err != nil {
+		return err
+	}
+	posted, err := tableinput.Push(c, space, args[0], loop.ObservationParts, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
+		return posts.PostObservations(c.Context, client, o, progress)
+	})
+	if err != nil {
+		return err
+	}
+	return showPosted(c, posted)
+}

@@ -1,0 +1,80 @@
+package datacmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/outcomes"
+	"hone/internal/cli/tableinput"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+func pushOutcomes(c *cli.Context) error {
+	args, err := cmdutil.Arguments(c, "FILE")
+	if err != nil {
+		return err
+	}
+	if err := cmdutil.RequireFlags(c, "space", "model"); err != nil {
+		return err
+	}
+	line, version, err := cmdutil.ParseModelVersion(c.String("model"))
+	if err != nil {
+		return err
+	}
+	if format := c.String("format"); format != "" && !slices.Contains(tableinput.RowFormats, format) {
+		return cmdutil.UsageError("--format is %s, not %q", strings.Join(tableinput.RowFormats, ", "), format)
+	}
+	for _, flag := range []string{"task", "eval-set", "observed-by", "correct", "loss", "unseen"} {
+		if c.IsSet("score") && c.IsSet(flag) {
+			return cmdutil.UsageError("--%s applies to outcomes, and --score posts sample scores: push each by itself", flag)
+		}
+	}
+	client := cmdutil.NewClient(c)
+	client.Patience = time.Minute // keep retrying rather than fail the post
+	o := api.OutcomesOptions{Space: c.String("space"), Model: c.String("model"), Task: c.String("task"), EvalSet: c.String("eval-set"),
+		Run: c.String("run"), Key: c.String("key"), ObservedBy: c.String("observed-by"), ContentType: api.NDJSON}
+	space, err := cmdutil.ShownSpace(c, client, o.Space, 0)
+	if err != nil {
+		return err
+	}
+	if on := c.StringSlice("trained-on"); len(on) > 0 { // before the upload, so that a wrong name fails fast
+		if _, err := client.NoteTraining(c.Context, line, version, on...); err != nil {
+			return err
+		}
+	}
+	kind := loop.OutcomeParts
+	if c.String("score") != "" {
+		kind = loop.ScoreParts
+	}
+	posted, err := tableinput.Push(c, space, args[0], kind, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
+		if kind == loop.ScoreParts {
+			return posts.PostScores(c.Context, client, o, progress)
+		}
+		return posts.Post(c.Context, client, o, progress)
+	})
+	if err != nil {
+		return err
+	}
+	return showPosted(c, posted)
+}
+
+func showPosted(c *cli.Context, posted api.Posted) error {
+	for line := range strings.Lines(posted.Warning) {
+		fmt.Fprintln(c.App.ErrWriter, "Warning: "+humanize.Printable(strings.TrimSpace(line)))
+	}
+	return cmdutil.Show(c, posted, func(w io.Writer) {
+		if posted.DuplicateOf != 0 {
+			fmt.Fprintf(w, "duplicate: these rows count since sequence %d\n", posted.DuplicateOf)
+			return
+		}
+		fmt.Fprintf(w, "%s accepted at sequence %d\n", cmdutil.Counted(posted.Accepted, "row"), posted.Sequence)
+	})
+}

@@ -1,0 +1,88 @@
+package datacmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+func showOutcomes(c *cli.Context) error {
+	args, err := cmdutil.Arguments(c, "LINE@VERSION")
+	if err != nil {
+		return err
+	}
+	line, version, err := cmdutil.ParseModelVersion(args[0])
+	if err != nil {
+		return err
+	}
+	if err := cmdutil.RequireFlags(c, "space"); err != nil {
+		return err
+	}
+	summary, err := cmdutil.NewClient(c).OutcomeSummary(c.Context, line, version, c.String("space"), c.String("task"), c.String("eval-set"))
+	if err != nil {
+		return err
+	}
+	return cmdutil.Show(c, summary, func(w io.Writer) { writeOutcomes(w, &summary) })
+}
+
+func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
+	fmt.Fprintf(w, "%s: %s outcomes, %s failed (%s)", s.Model, humanize.Thousands(s.Rows), humanize.Thousands(s.Failures), cmdutil.Share(s.Rate))
+	if s.URIs > 0 {
+		fmt.Fprintf(w, "; %s with a uri", humanize.Thousands(s.URIs))
+	}
+	if s.Partial != "" {
+		fmt.Fprintf(w, "\nIt was judged on a part of its evaluation set: %s", humanize.Printable(s.Partial))
+	}
+	fmt.Fprint(w, "\n\n")
+	var rows [][]string
+	if len(s.Sets) > 1 {
+		for _, s := range s.Sets {
+			rows = append(rows, []string{cmp.Or(s.EvalSet, "(none)"), s.Task, humanize.Thousands(s.Rows), cmdutil.Share(s.Rate)})
+		}
+		cmdutil.WriteTable(w, []string{"evaluation set", "task", "rows", "fails"}, rows)
+		fmt.Fprintln(w, "\nThe figures below cover all of them; select one with --eval-set and --task.")
+		fmt.Fprintln(w)
+		rows = nil
+	}
+	for _, f := range s.Factors {
+		rows = append(rows, []string{f.Factor, shareOf(f.Known, s.Rows), shareOf(f.Absent, s.Rows), shareOf(f.Unknown, s.Rows),
+			cmdutil.Share(f.KnownRate), cmdutil.Share(f.UnknownRate)})
+	}
+	cmdutil.WriteTable(w, []string{"factor", "known", "absent", "unknown", "fails where known", "fails where unknown"}, rows)
+	for _, f := range s.Factors {
+		beyond := func(side string, n int64, rate *float64) {
+			if n > 0 {
+				fmt.Fprintf(w, "%s is %s edge in %s, of which %s fail. They count as unknown until the edges are widened.\n", f.Factor, side, cmdutil.Counted(n, "row"), cmdutil.Share(rate))
+			}
+		}
+		beyond("below its first", f.Below, f.BelowRate)
+		beyond("above its last", f.Above, f.AboveRate)
+	}
+	rows = nil
+	for _, m := range s.Metrics {
+		mean := ""
+		if m.Mean != nil {
+			mean = strings.TrimSpace(fmt.Sprintf("%.4g %s", *m.Mean, m.Unit))
+		}
+		rows = append(rows, []string{m.Metric, shareOf(m.Measured, s.Rows), mean, shareOf(m.Failures, m.Measured)})
+	}
+	if len(rows) > 0 {
+		fmt.Fprintln(w)
+		cmdutil.WriteTable(w, []string{"metric", "measured", "mean", "fails"}, rows)
+	}
+}
+
+// shareOf formats n/all as a percentage, or returns "" if all is 0.
+func shareOf(n, all int64) string {
+	if all == 0 {
+		return ""
+	}
+	return humanize.Percent(float64(n) / float64(all))
+}

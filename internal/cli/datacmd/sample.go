@@ -1,0 +1,140 @@
+package datacmd
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// SampleCommand returns `hone sample`.
+func SampleCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "sample",
+		Usage: "trace a sample's lineage, or withdraw samples",
+		Subcommands: []*cli.Command{
+			{
+				Name:      "why",
+				Usage:     "show why a sample was generated and which models were trained on it",
+				ArgsUsage: "DIGEST",
+				Description: "DIGEST is the sample's digest in a dataset manifest, or hone.Sample.digest in Python.\n\n" +
+					"Example:\n   hone sample why sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08",
+				Action: func(c *cli.Context) error {
+					args, err := cmdutil.Arguments(c, "DIGEST")
+					if err != nil {
+						return err
+					}
+					digest, err := loop.ParseDigest(args[0])
+					if err != nil {
+						return cmdutil.UsageError("%v", err)
+					}
+					w, err := cmdutil.NewClient(c).Why(c.Context, digest)
+					if err != nil {
+						return err
+					}
+					return cmdutil.Show(c, w, func(to io.Writer) { writeWhy(to, &w) })
+				},
+			},
+			{
+				Name:      "withdraw",
+				Usage:     "withdraw bad samples",
+				ArgsUsage: "DIGEST...",
+				Flags: append(cmdutil.AuditFlags(),
+					&cli.StringSliceFlag{Name: "only", Usage: "among samples with identical content, withdraw only the sample or campaign with this `NAME`, as hone sample why prints it; repeatable"}),
+				Description: "A digest selects every sample with that content. Their campaign generates replacements, except for\n" +
+					"imported samples. Published versions keep their data and get an advisory. The replacements are\n" +
+					"published in NAME.revised and in later rounds.\n\n" +
+					"Example:\n   hone sample withdraw sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08 --reason \"the label is mirrored\"",
+				Action: func(c *cli.Context) error {
+					if c.NArg() == 0 {
+						return cmdutil.UsageError("which samples? name their digests")
+					}
+					w := api.Withdraw{Steer: cmdutil.AuditInfo(c), Only: c.StringSlice("only")}
+					for _, text := range c.Args().Slice() {
+						digest, err := loop.ParseDigest(text)
+						if err != nil {
+							return cmdutil.UsageError("%v", err)
+						}
+						w.Digests = append(w.Digests, digest)
+					}
+					out, err := cmdutil.NewClient(c).Withdraw(c.Context, w)
+					if err != nil {
+						return err
+					}
+					return cmdutil.Show(c, out, func(to io.Writer) {
+						switch out.Samples {
+						case 0:
+							fmt.Fprintln(to, "Nothing changed: all were withdrawn before")
+						case 1:
+							fmt.Fprintln(to, "One sample is withdrawn")
+						default:
+							fmt.Fprintf(to, "%d samples are withdrawn\n", out.Samples)
+						}
+						if out.Samples > len(w.Digests) {
+							cmdutil.Paragraph(to, "", "Several samples had the same bytes (--only selects among them): "+strings.Join(out.Names, ", "))
+						}
+						if len(out.Versions) > 0 {
+							fmt.Fprintf(to, "Published versions that contain one and now have an advisory: %s\n", strings.Join(out.Versions, ", "))
+						}
+					})
+				},
+			},
+		},
+	}
+}
+
+func writeWhy(w io.Writer, x *api.Why) {
+	const shown = 5
+	if len(x.Made) > 1 {
+		fmt.Fprintf(w, "%d samples have these bytes", len(x.Made))
+		if len(x.Made) > shown {
+			fmt.Fprintf(w, "; these are the first %d, and --output json lists all", shown)
+		}
+		fmt.Fprint(w, ".\n\n")
+	}
+	for i := range x.Made[:min(len(x.Made), shown)] {
+		m := &x.Made[i]
+		if i > 0 {
+			fmt.Fprintln(w)
+		}
+		cmdutil.WriteFields(w,
+			"sample", m.Sample,
+			"shows", m.Shows,
+			"asked for by", m.AskedFor,
+			"because", m.Sentence,
+			"evidence", outcomesOf(m),
+			"tilted by", strings.Join(m.TiltedBy, ", "),
+			"policy", m.Policy,
+			"generator", strings.TrimSuffix(m.Generator+"@"+m.GeneratorVersion, "@"),
+			"settings", m.Settings,
+			"gates", m.Gates,
+			"withdrawn", m.Withdrawn,
+			"datasets", strings.Join(m.Datasets, ", "),
+			"trained on by", strings.Join(m.Models, ", "),
+			"perhaps by", strings.Join(m.NamedAfter, ", "),
+		)
+		if m.Slice != "" && m.Rows > 0 {
+			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n", m.Campaign, m.Round, humanize.Printable(m.Slice))
+		}
+	}
+	scores := make([]string, len(x.Scores))
+	for i, s := range x.Scores {
+		scores[i] = fmt.Sprintf("%.4g by %s", s.Score, s.Model)
+	}
+	if len(scores) > 0 {
+		cmdutil.Paragraph(w, "", "Scores: "+strings.Join(scores, ", "))
+	}
+}
+
+func outcomesOf(m *api.Made) string {
+	if m.Rows == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s outcomes of %s", humanize.Thousands(m.Rows), strings.Join(m.LearnedFrom, ", "))
+}

@@ -1,0 +1,82 @@
+package fleetcmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/loop"
+	"hone/spec"
+)
+
+func fleetRentCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "rent",
+		Usage:     "recommend the number of machines for each on-demand pool (autoscaling)",
+		ArgsUsage: "FILE|-",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "within", Usage: "the `TIME` allowed for campaigns that have no deadline", Value: "1h"},
+			&cli.BoolFlag{Name: "url", Usage: "print the URL that returns the same result, for use by an autoscaler"},
+		},
+		Description: `Recommends the fewest and cheapest machines that meet all deadlines, and only while there is enough
+work to justify them. FILE lists the pools and their maximum sizes; on-demand pools have "rented:
+true". Start their workers with --pool. Poll every minute and scale to the result.
+
+Example:
+   hone fleet rent fleet.yaml --within 2h
+   hone fleet rent fleet.yaml --output json`,
+		Action: func(c *cli.Context) error {
+			args, err := cmdutil.Arguments(c, "FILE")
+			if err != nil {
+				return err
+			}
+			within, err := loop.ParseDeadline(c.String("within"))
+			if err != nil || within.Within == 0 {
+				return cmdutil.UsageError("--within %q is not a duration: for example 1h, 30m or 2d", c.String("within"))
+			}
+			patience := time.Duration(within.Within) * time.Microsecond
+			text, err := cmdutil.ReadDocument(c, args[0])
+			if err != nil {
+				return err
+			}
+			pools, err := spec.ParsePools(text)
+			if err != nil {
+				return cmdutil.InFile(args[0], err)
+			}
+			pools = slices.DeleteFunc(pools, func(p spec.FleetPool) bool { return !p.Rented })
+			if len(pools) == 0 {
+				return fmt.Errorf("%s: no pool is rented: add \"rented: true\" to the on-demand pools", args[0])
+			}
+			can := make([]api.Rentable, len(pools))
+			for i := range pools {
+				p := &pools[i]
+				can[i] = api.Rentable{Name: p.Name, Type: p.Type, Count: p.Count, Price: p.Price, Preemptions: p.Preemptions}
+			}
+			if c.Bool("url") {
+				_, err := fmt.Fprintln(c.App.Writer, api.MachinesURL(c.String("server"), can, patience))
+				return err
+			}
+			m, err := cmdutil.NewClient(c).Machines(c.Context, can, patience)
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, m, func(w io.Writer) { writeMachines(w, can, &m) })
+		},
+	}
+}
+
+func writeMachines(w io.Writer, pools []api.Rentable, m *api.Machines) {
+	var rows [][]string
+	for i := range pools {
+		p := &pools[i]
+		rows = append(rows, []string{p.Name, p.Type, strconv.FormatFloat(p.Price, 'f', -1, 64), cmdutil.Digits(m.There[p.Name]), cmdutil.Digits(m.Wanted[p.Name]), "of " + cmdutil.Digits(p.Count)})
+	}
+	cmdutil.WriteTable(w, []string{"POOL", "TYPE", "PRICE", "THERE", "WANTED", ""}, rows)
+	fmt.Fprintf(w, "\nThe wanted machines cost %.2f an hour.\n", m.Cost)
+}

@@ -1,0 +1,111 @@
+package fleetcmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/campaigncmd"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+// StatusCommand returns `hone status`.
+func StatusCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "status",
+		Usage:       "show the status of the server, its campaigns and its workers",
+		Description: "Example:\n   hone status --server http://127.0.0.1:7070",
+		Action: func(c *cli.Context) error {
+			if _, err := cmdutil.Arguments(c); err != nil {
+				return err
+			}
+			s, err := cmdutil.NewClient(c).Status(c.Context)
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, s, func(w io.Writer) { writeStatus(w, &s) })
+		},
+	}
+}
+
+func writeStatus(w io.Writer, s *api.Status) {
+	cmdutil.WriteFields(w,
+		"node", s.Node+" ("+s.Role+")",
+		"leader", s.Leader,
+		"version", s.Version,
+		"up", (time.Duration(s.UptimeSeconds) * time.Second).String(),
+		"sequence", fmt.Sprintf("%d, seen by queries up to %d", s.Sequence, s.ViewSequence),
+	)
+	if len(s.Campaigns) > 0 {
+		fmt.Fprintln(w)
+		campaigncmd.WriteCampaigns(w, s.Campaigns)
+		for _, c := range s.Campaigns {
+			if c.Partial != "" {
+				fmt.Fprintf(w, "%s learns from a part: %s\n", c.Name, humanize.Printable(c.Partial))
+			}
+		}
+	}
+	fmt.Fprintln(w)
+	if len(s.Workers) == 0 {
+		fmt.Fprintln(w, "no worker is connected")
+		return
+	}
+	writeWorkers(w, s.Workers)
+}
+
+func writeWorkers(w io.Writer, workers []api.Worker) {
+	heads := []string{"WORKER", "TYPE", "BUSY", "GENERATORS", "COMMITTED", "REJECTED", "PER SECOND"}
+	loads := slices.ContainsFunc(workers, func(w api.Worker) bool { return w.Loading > 0 })
+	if loads {
+		heads = append(heads, "LOADING")
+	}
+	pools := slices.ContainsFunc(workers, func(w api.Worker) bool { return w.Pool != nil })
+	if pools {
+		heads = append(heads, "POOL")
+	}
+	rows := make([][]string, len(workers))
+	for i, k := range workers {
+		rate := ""
+		if k.Rate > 0 {
+			rate = strconv.FormatFloat(k.Rate, 'f', 1, 64)
+		}
+		rows[i] = []string{k.Name, k.Type, fmt.Sprintf("%d of %d", k.Busy, k.Slots), strings.Join(k.Generators, " "),
+			cmdutil.Digits(k.Committed), cmdutil.Digits(k.Rejected), rate}
+		if loads {
+			rows[i] = append(rows[i], cmdutil.Seconds(k.Loading))
+		}
+		if pools {
+			rows[i] = append(rows[i], poolName(k.Pool))
+		}
+	}
+	cmdutil.WriteTable(w, heads, rows)
+	writeWorkerStatuses(w, workers)
+}
+
+// writeWorkerStatuses lists the workers that do not get their full share of work, with the reason.
+func writeWorkerStatuses(w io.Writer, workers []api.Worker) {
+	for _, k := range workers {
+		if k.Standing != "" {
+			fmt.Fprintf(w, "\nWorker %s is %s%s: %s.\n", humanize.Printable(k.Name), k.Standing, statusPeriod(&k), humanize.Printable(cmp.Or(k.Why, "no reason given")))
+		}
+	}
+}
+
+// statusPeriod formats the start of a worker's status and, if known, its end.
+func statusPeriod(k *api.Worker) string {
+	switch {
+	case k.Since == "":
+		return ""
+	case k.Until == "":
+		return " since " + cmdutil.UTC(k.Since)
+	}
+	return " since " + cmdutil.UTC(k.Since) + ", probation starts at " + cmdutil.UTC(k.Until)
+}

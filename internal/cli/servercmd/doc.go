@@ -1,0 +1,3 @@
+// Package servercmd implements the commands that run and administer servers: `hone serve`, `cluster`, `lake` and
+// `operation`.
+package servercmd

@@ -1,0 +1,69 @@
+package servercmd
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+)
+
+// LakeCommand returns `hone lake`.
+func LakeCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "lake",
+		Usage: "manage the object store",
+		Subcommands: []*cli.Command{{
+			Name:  "collect",
+			Usage: "garbage-collect unreferenced objects",
+			Flags: []cli.Flag{&cli.BoolFlag{Name: "dry-run", Usage: "delete nothing; report what would be deleted if no writes were in progress"}},
+			Description: `Revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
+they are garbage-collected. It is safe to run this at any time, even while workers deliver: writes
+in progress are retried. Published versions keep all their data, including samples that were
+withdrawn later. Older cluster snapshots may need deleted objects, so take a new snapshot
+afterwards.
+
+Examples:
+   hone lake collect --dry-run
+   hone lake collect`,
+			Action: func(c *cli.Context) error {
+				if _, err := cmdutil.Arguments(c); err != nil {
+					return err
+				}
+				client, working := cmdutil.OperationClient(c)
+				defer working.Close()
+				out, err := client.CollectLake(c.Context, api.Collect{DryRun: c.Bool("dry-run")})
+				if err != nil {
+					return err
+				}
+				return cmdutil.Show(c, out, func(w io.Writer) { writeCollected(w, &out) })
+			},
+		}},
+	}
+}
+
+func writeCollected(w io.Writer, out *api.Collected) {
+	verb := "DELETED"
+	if out.DryRun {
+		verb = "GARBAGE"
+	}
+	rows := make([][]string, len(out.Kinds))
+	for i, k := range out.Kinds {
+		rows[i] = []string{k.Kind, cmdutil.Digits(k.Objects), cmdutil.Digits(k.Bytes), cmdutil.Digits(k.Kept), cmdutil.Digits(k.KeptBytes)}
+	}
+	cmdutil.WriteTable(w, []string{"KIND", verb, "BYTES", "KEPT", "BYTES KEPT"}, rows)
+	if s := out.Staged; s.Units+s.Kept > 0 {
+		fmt.Fprintf(w, "staged: %s units that are settled (%s), %s that are open (kept)\n", cmdutil.Digits(s.Units), strings.ToLower(verb), cmdutil.Digits(s.Kept))
+	}
+	if out.Versioned {
+		fmt.Fprintln(w, "the bucket is versioned: what is deleted takes room until a lifecycle rule ends it (docs/operations.md has one)")
+	}
+	if out.DryRun {
+		fmt.Fprintf(w, "nothing was deleted; as of sequence %d, lake epoch %d\n", out.Sequence, out.Epoch)
+		return
+	}
+	fmt.Fprintf(w, "as of sequence %d; lake epoch %d is open\n", out.Sequence, out.Epoch)
+}

@@ -1,0 +1,59 @@
+package servercmd
+
+import (
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+// OperationCommand returns `hone operation`.
+func OperationCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "operation",
+		Usage: "list long-running operations",
+		Subcommands: []*cli.Command{{
+			Name:  "list",
+			Usage: "list running and recently finished publish, import and garbage collection operations",
+			Description: `Operations continue on the server if the command is interrupted or loses its connection. Run the
+same command again to reattach.
+
+Example:
+   hone operation list`,
+			Action: func(c *cli.Context) error {
+				if _, err := cmdutil.Arguments(c); err != nil {
+					return err
+				}
+				operations, err := cmdutil.NewClient(c).Operations(c.Context)
+				if err != nil {
+					return err
+				}
+				return cmdutil.Show(c, cmdutil.OrEmpty(operations), func(w io.Writer) { writeOperations(w, operations, time.Now()) })
+			},
+		}},
+	}
+}
+
+func writeOperations(w io.Writer, operations []api.Operation, now time.Time) {
+	rows := make([][]string, len(operations))
+	for i := range operations {
+		o := &operations[i]
+		end, done := now, humanize.Thousands(o.Done)
+		if o.Ended != nil {
+			end = *o.Ended
+		}
+		if o.Of > 0 {
+			done += " of " + humanize.Thousands(o.Of)
+		}
+		problem := ""
+		if o.Problem != nil {
+			problem = o.Problem.Detail
+		}
+		rows[i] = []string{o.Kind, o.Dataset, o.State, done, end.Sub(o.Began).Round(time.Second).String(), humanize.Printable(problem)}
+	}
+	cmdutil.WriteTable(w, []string{"OPERATION", "DATASET", "STATE", "DONE", "TOOK", "PROBLEM"}, rows)
+}

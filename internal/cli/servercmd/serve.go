@@ -1,0 +1,129 @@
+package servercmd
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/coordinator/replica"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/worker"
+	"hone/internal/lake"
+	"hone/internal/server"
+	"hone/loop"
+	"hone/program"
+)
+
+// ServeCommand returns `hone serve`.
+func ServeCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "serve",
+		Usage: "run a server: coordinator, object store, gates, SQL and HTTP API",
+		Description: `The server is one process with one data directory; workers and training jobs connect over HTTP. It
+recovers from a crash at any point. --gate-cmd runs your own program as a gate, which campaigns
+select by name. The program speaks JSON lines; see docs/generators.md.
+
+For high availability, run three servers that share a lake; the cluster tolerates the loss of one.
+Start the first with --node, the others with --node and --join, and all with the same --gate-cmd.
+Each uses two ports: the --listen port and the next one. On separate hosts they need --listen
+0.0.0.0:7070 --insecure-listen, and --advertise HOST if other nodes cannot reach them by their
+hostname.
+
+There is no authentication, but the server checks the Host and Origin headers. It accepts the names
+that it listens on, any IP address and --host NAME, and rejects cross-origin requests.
+
+The lake is a directory that all nodes can access, or an S3-compatible bucket. Configure S3 as for
+the AWS tools: AWS_ENDPOINT_URL (not needed for AWS itself), AWS_REGION, and either
+AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or the machine's role. The credentials
+must allow listing, reading, writing and deleting objects.
+
+Examples:
+   hone serve --data ./hone-data
+   hone serve --node n1 --data ./n1 --lake ./lake
+   hone serve --node n2 --data ./n2 --lake ./lake --listen 127.0.0.1:7080 --join 127.0.0.1:7070
+   AWS_ENDPOINT_URL=http://minio:9000 hone serve --lake s3://bucket/prefix
+   hone serve --gate-cmd sharp="python3 gate.py"`,
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "data", Value: "./hone-data", Usage: "store all data in `DIR`"},
+			&cli.StringFlag{Name: "lake", Usage: "store samples and rows in `DIR` or s3://BUCKET/PREFIX, shared by all nodes of a cluster", DefaultText: "lake in --data"},
+			&cli.Int64Flag{Name: "lake-copies", Value: lake.DefaultCopyLimit >> 30, Usage: "cache up to `GIB` of the bucket's objects in --data"},
+			&cli.Float64Flag{Name: "memory", Usage: "use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)", DefaultText: "the machine's memory or cgroup limit, up to 4"},
+			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:7070", Usage: "serve HTTP on `HOST:PORT`", EnvVars: []string{"HONE_LISTEN"}},
+			&cli.StringFlag{Name: "flight", Usage: "also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", DefaultText: "disabled"},
+			&cli.BoolFlag{Name: "insecure-listen", Usage: "allow --listen and --flight on non-loopback addresses, although there is no authentication"},
+			&cli.StringSliceFlag{Name: "host", Usage: "also accept requests for the host `NAME`, as used by a proxy or a forwarded port; repeatable"},
+			&cli.StringSliceFlag{Name: "gate-cmd", Usage: "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"},
+			&cli.IntFlag{Name: "gate-slots", Value: 1, Usage: "run up to `N` processes of each gate program, regardless of the CPU count; campaigns share them by priority"},
+			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a gate program to check one sample, such as 90s"},
+			worker.StartTimeoutFlag(),
+			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
+		}, peerFlags()...),
+		Action: func(c *cli.Context) error {
+			if c.NArg() > 0 {
+				return cmdutil.UsageError("serve takes no arguments, got %q", c.Args().First())
+			}
+			if c.Duration("start-timeout") <= 0 || c.Duration("gate-timeout") <= 0 || c.Int("gate-slots") < 1 {
+				return cmdutil.UsageError("--gate-slots, --start-timeout and --gate-timeout must be more than 0")
+			}
+			peers, err := peersOf(c)
+			if err != nil {
+				return err
+			}
+			if len(peers.Join) > 0 && c.String("lake") == "" {
+				return cmdutil.UsageError("--join needs --lake: the nodes of a cluster share one, by the same directory or bucket on all of them")
+			}
+			if c.Int64("lake-copies") < 1 {
+				return cmdutil.UsageError("--lake-copies must be at least 1")
+			}
+			memory := int64(c.Float64("memory") * (1 << 30))
+			if c.IsSet("memory") && memory < server.MinMemory {
+				return cmdutil.UsageError("--memory must be at least 1 GiB, not %v", c.Float64("memory"))
+			}
+			return server.Run(c.Context, server.Options{
+				Dir: c.String("data"), Lake: c.String("lake"), LakeCopies: c.Int64("lake-copies") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
+				Logger: worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
+					Processes: c.Int("gate-slots"), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
+				},
+				Ready: func(url string) {
+					fmt.Fprintf(c.App.ErrWriter, "hone serves %s, data in %s\n", url, c.String("data"))
+				},
+			})
+		},
+	}
+}
+
+func peerFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "node", Value: "n1", Usage: "the node's `NAME` in its cluster; must not change across restarts"},
+		&cli.StringSliceFlag{Name: "join", Usage: "join the cluster of the node at `HOST:PORT` (its HTTP address), repeatable"},
+		&cli.StringFlag{Name: "peer-listen", Usage: "listen for other nodes on `HOST:PORT`", DefaultText: "with --node or --join: the port after --listen's"},
+		&cli.StringFlag{Name: "advertise", Usage: "the `HOST` that clients and nodes use to reach this node", DefaultText: "the host of --listen"},
+		&cli.StringFlag{Name: "peer-ca", Usage: "accept nodes with a certificate signed by the CA in this PEM `FILE`; reloaded when it changes"},
+		&cli.StringFlag{Name: "peer-cert", Usage: "present the certificate in this PEM `FILE` to other nodes"},
+		&cli.StringFlag{Name: "peer-key", Usage: "the private key of --peer-cert, as a PEM `FILE`"},
+		&cli.DurationFlag{Name: "dead-after", Value: 24 * time.Hour, Usage: "remove a node that has been unreachable for `TIME`, provided three remain; 0 disables this"},
+	}
+}
+
+// peersOf reads the flags.
+func peersOf(c *cli.Context) (server.PeerOptions, error) {
+	o := server.PeerOptions{Node: c.String("node"), Join: c.StringSlice("join"), Listen: c.String("peer-listen"),
+		Advertise: c.String("advertise"), DeadAfter: c.Duration("dead-after")}
+	o.Clustered = c.IsSet("node") || len(o.Join) > 0 || o.Listen != ""
+	if !loop.ValidName(o.Node) {
+		return o, cmdutil.UsageError("--node: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'", o.Node)
+	}
+	if o.DeadAfter < 0 {
+		return o, cmdutil.UsageError("--dead-after must be 0 or more, not %v", o.DeadAfter)
+	}
+	authority, certificate, key := c.String("peer-ca"), c.String("peer-cert"), c.String("peer-key")
+	if authority != "" || certificate != "" || key != "" {
+		if authority == "" || certificate == "" || key == "" {
+			return o, cmdutil.UsageError("--peer-ca, --peer-cert and --peer-key go together: nodes authenticate each other with certificates from one CA")
+		}
+		o.Clustered = true
+		o.Certificates = &replica.Certificates{Authority: authority, Certificate: certificate, Key: key}
+	}
+	return o, nil
+}

@@ -1,0 +1,167 @@
+package spacecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/examples/shapes"
+	"hone/gate"
+	"hone/internal/cli/cmdutil"
+	"hone/loop"
+	"hone/program"
+)
+
+// GateCommand returns `hone gate`.
+func GateCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "gate",
+		Usage:       "list and test gates (quality checks on samples)",
+		Subcommands: []*cli.Command{gateListCommand(), gateCheckCommand()},
+	}
+}
+
+func gateListCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "list",
+		Usage: "list the server's gates and the files that each requires in a sample",
+		Description: "A campaign selects gates by name in its gates key. A campaign is rejected if its generator declares\n" +
+			"that its samples lack a file that one of its gates requires.\n\n" +
+			"Example:\n   hone gate list",
+		Action: func(c *cli.Context) error {
+			if _, err := cmdutil.Arguments(c); err != nil {
+				return err
+			}
+			gates, err := cmdutil.NewClient(c).Gates(c.Context)
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, cmdutil.OrEmpty(gates), func(w io.Writer) { writeGates(w, gates) })
+		},
+	}
+}
+
+func writeGates(w io.Writer, gates []api.Gate) {
+	rows := make([][]string, len(gates))
+	for i, g := range gates {
+		rows[i] = []string{g.Name, strings.Join(g.Members, ", ")}
+	}
+	cmdutil.WriteTable(w, []string{"GATE", "NEEDS"}, rows)
+}
+
+func gateCheckCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "check",
+		Usage:     "test a gate program, or show what a built-in gate requires",
+		ArgsUsage: "CMD ...",
+		Description: `Runs the program on a few samples and reports whether it follows the protocol (see
+docs/generators.md; hone schema gate prints the message schema). The samples are images from the
+built-in generator, or come from --generator-cmd. Exits with 1 if a check fails.
+
+With --builtin, shows which files a built-in gate requires, and fails if the gate rejects every
+sample. format requires image.png and label.json (any JSON that your training code reads); blank
+requires image.png.
+
+Flags after CMD are parsed by hone, unless CMD is a single quoted argument or follows --.
+
+Examples:
+   hone gate check "python3 gate.py"
+   hone gate check --space space.yaml --generator-cmd "python3 generator.py" "python3 gate.py"
+   hone gate check --builtin format --space space.yaml --generator-cmd "python3 generator.py"`,
+		Flags: append(checkFlags(),
+			&cli.StringFlag{Name: "builtin", Usage: "check the built-in gate `NAME`: " + strings.Join(builtInGates(), " or ")},
+			&cli.StringFlag{Name: "generator-cmd", Usage: "use samples from the generator `\"CMD ...\"`"}),
+		Action: func(c *cli.Context) error {
+			space, o, err := checkOptions(c, !c.IsSet("generator-cmd"))
+			if err != nil {
+				return err
+			}
+			defer os.RemoveAll(o.Dir)
+			if !c.IsSet("builtin") {
+				if o.Command, err = commandLine(c); err != nil {
+					return err
+				}
+			} else if c.NArg() > 0 {
+				return cmdutil.UsageError("--builtin takes no CMD, got %q", c.Args().First())
+			}
+			samples, err := testSamples(c, o, space)
+			if err != nil {
+				return err
+			}
+			var findings []program.Finding
+			if c.IsSet("builtin") {
+				findings, err = checkBuiltInGate(c.Context, c.String("builtin"), samples)
+			} else {
+				findings, err = program.CheckGate(c.Context, o, samples)
+			}
+			if err != nil {
+				return err
+			}
+			return showFindings(c, findings)
+		},
+	}
+}
+
+func builtInGates() (names []string) {
+	for _, g := range gate.BuiltIn() {
+		names = append(names, g.Name())
+	}
+	return names
+}
+
+// checkBuiltInGate reports the files that a built-in gate requires and its verdicts on the samples.
+func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSample) ([]program.Finding, error) {
+	for _, g := range gate.BuiltIn() {
+		if g.Name() != name {
+			continue
+		}
+		needs := strings.Join(g.(interface{ Members() []string }).Members(), ", ")
+		accepted, problem, began := 0, "", time.Now()
+		for _, s := range samples {
+			ok, reason, _, err := g.Judge(ctx, &gate.Sample{Space: s.Space, Name: loop.Name{Index: s.Index}, Scenario: s.Scenario, Members: s.Members})
+			switch {
+			case err != nil:
+				return nil, err
+			case ok:
+				accepted++
+			case problem == "":
+				problem = reason
+			}
+		}
+		f := program.Finding{Check: "accepts what is good", OK: accepted > 0, Expected: "that some samples pass", Got: fmt.Sprintf("%d of %d samples accepted", accepted, len(samples))}
+		if !f.OK {
+			f.Got += "; the first for: " + problem
+			f.Remedy = fmt.Sprintf("have the generator make %s for every sample, or leave %s out of the campaign's gates", needs, name)
+		}
+		rate := float64(len(samples)) / time.Since(began).Seconds()
+		return []program.Finding{{Check: "demands", OK: true, Expected: "for information", Got: needs + " in every sample"}, f,
+			{Check: "speed", OK: true, Expected: "for information", Got: fmt.Sprintf("%.0f samples/s", rate)}}, nil
+	}
+	return nil, cmdutil.UsageError("there is no built-in gate %q; there are %s", name, strings.Join(builtInGates(), " and "))
+}
+
+// testSamples generates samples for checking a gate.
+func testSamples(c *cli.Context, o program.Options, space *loop.Space) (samples []program.TestSample, err error) {
+	var maker program.Maker = builtIn{shapes.Generator{}}
+	if c.IsSet("generator-cmd") {
+		o.Command = c.String("generator-cmd")
+		g, err := program.OpenGenerator(c.Context, o)
+		if err != nil {
+			return nil, err
+		}
+		defer func() { err = errors.Join(err, g.Close()) }()
+		maker = g
+	}
+	samples, err = program.Specimens(c.Context, maker, space)
+	if err != nil && c.IsSet("space") && !c.IsSet("generator-cmd") {
+		err = fmt.Errorf("%w; --generator-cmd CMD names one that makes samples of this space", err)
+	}
+	return samples, err
+}

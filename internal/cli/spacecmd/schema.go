@@ -1,0 +1,53 @@
+package spacecmd
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/internal/cli/cmdutil"
+	"hone/program"
+	"hone/spec"
+)
+
+// Schemas are the JSON Schemas of the documents and protocols, by name.
+var Schemas = map[string]func() []byte{
+	"space":     spec.SpaceSchema,
+	"policy":    spec.PolicySchema,
+	"campaign":  spec.CampaignSchema,
+	"fleet":     spec.FleetSchema,
+	"generator": program.GeneratorSchema,
+	"gate":      program.GateSchema,
+}
+
+// SchemaCommand returns `hone schema`.
+func SchemaCommand() *cli.Command {
+	known := slices.Sorted(maps.Keys(Schemas))
+	return &cli.Command{
+		Name:      "schema",
+		Usage:     "print the JSON Schema of a document or protocol: " + strings.Join(known, ", "),
+		ArgsUsage: "NAME",
+		Description: `Editors use the schema for completion and validation. Save it next to the document
+and reference it in the document's first line:
+
+   hone schema space > space.schema.json
+   # yaml-language-server: $schema=space.schema.json
+
+Example:
+   hone schema campaign > campaign.schema.json`,
+		Action: func(c *cli.Context) error {
+			args, err := cmdutil.Arguments(c, "NAME")
+			if err != nil {
+				return err
+			}
+			schema, ok := Schemas[args[0]]
+			if !ok {
+				return cmdutil.UsageError("there is no schema %q; there are %s", args[0], strings.Join(known, ", "))
+			}
+			_, err = c.App.Writer.Write(schema())
+			return err
+		},
+	}
+}

@@ -1,0 +1,31 @@
+package spacecmd
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"hone/internal/cli/campaigncmd"
+	"hone/internal/cli/cmdutil"
+)
+
+// SpaceCommand returns `hone space`.
+func SpaceCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "space",
+		Usage: "manage spaces (factors, constraints and the target distribution)",
+		Subcommands: []*cli.Command{
+			spaceInitCommand(),
+			cmdutil.PutCommand("space", "", nil, putSpace),
+			cmdutil.ShowCommand("space"),
+			cmdutil.ListCommand("space"),
+			spaceCheckCommand(),
+			spacePreviewCommand(),
+			spaceDiffCommand(),
+			spaceDriftCommand(),
+			campaigncmd.SpaceRetargetCommand(),
+		},
+	}
+}
+
+func putSpace(c *cli.Context, text []byte) error {
+	return cmdutil.PutDocument(c, "space", text, cmdutil.NewClient(c).PutSpace)
+}

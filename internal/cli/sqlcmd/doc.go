@@ -1,0 +1,2 @@
+// Package sqlcmd implements `hone sql`: single queries, streamed results and the interactive shell.
+package sqlcmd

@@ -1,0 +1,160 @@
+package sqlcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"hone/api"
+	"hone/spec"
+)
+
+// sqlShell is an interactive SQL shell (REPL).
+type sqlShell struct {
+	// line prompts for a line. It returns [io.EOF] at the end of input, and errDropped after Ctrl-C.
+	line func(prompt string) (string, error)
+	// ask runs a query on the server. The user can cancel it.
+	ask func(query string) (api.Table, error)
+	out io.Writer
+}
+
+// errDropped means that the user discarded the current input.
+var errDropped = errors.New("dropped")
+
+const (
+	sqlPrompt = "hone> "
+	sqlMore   = "   -> "
+	sqlHelp   = `Type a query, over several lines if you like, and a semicolon at its end.
+\d        all tables, and what they hold
+\d TABLE  its columns
+\q        leave, as Ctrl-D does
+Tab completes names, the arrows bring back what was typed. Ctrl-C drops a query, also one that runs.
+`
+)
+
+// TablesQuery lists the tables and views, by the names that queries use.
+const TablesQuery = `SELECT CASE WHEN schema = 'main' THEN name ELSE schema || '.' || name END AS "table", rtrim(split_part(comment, '. ', 1), '.') AS comment FROM (
+	SELECT schema_name AS schema, table_name AS name, comment FROM duckdb_tables() UNION ALL
+	SELECT schema_name, view_name, comment FROM duckdb_views() WHERE NOT internal)
+	WHERE NOT starts_with(name, '_') ORDER BY schema <> 'main', schema, name`
+
+// ColumnsQuery returns a query for the columns of a table, named as in TablesQuery.
+func ColumnsQuery(table string) string {
+	schema, name, found := strings.Cut(table, ".")
+	if !found {
+		schema, name = "main", table
+	}
+	return fmt.Sprintf(`SELECT column_name AS "column", data_type AS type, comment FROM duckdb_columns()
+		WHERE lower(schema_name) = lower(%s) AND lower(table_name) = lower(%s) AND NOT starts_with(column_name, '_') ORDER BY column_index`, api.SQLText(unquoted(schema)), api.SQLText(unquoted(name)))
+}
+
+func unquoted(name string) string { return strings.ReplaceAll(strings.Trim(name, `"`), `""`, `"`) }
+
+// run reads and executes input until it ends. Query errors are printed and do not stop the shell.
+func (s *sqlShell) run() error {
+	fmt.Fprintln(s.out, `Ask in SQL, with a semicolon at the end. \d lists the tables, \h helps, \q leaves.`)
+	typed := ""
+	for {
+		prompt := sqlPrompt
+		if typed != "" {
+			prompt = sqlMore
+		}
+		line, err := s.line(prompt)
+		switch {
+		case errors.Is(err, errDropped):
+			typed = ""
+			continue
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		}
+		said := strings.TrimSuffix(strings.TrimSpace(line), ";")
+		if said == `\q` || typed == "" && (said == "exit" || said == "quit") { // \q also works in the middle of an unterminated query
+			return nil
+		}
+		if typed == "" && said == "help" {
+			said = `\h`
+		}
+		if command, ok := strings.CutPrefix(said, `\`); ok && typed == "" {
+			s.command(command)
+			continue
+		}
+		typed = strings.TrimLeft(typed+"\n"+line, "\n \t")
+		if query, ended := strings.CutSuffix(strings.TrimRight(typed, " \t\n"), ";"); ended {
+			typed = ""
+			s.answer(query)
+		}
+	}
+}
+
+// command executes a backslash command.
+func (s *sqlShell) command(text string) {
+	name, rest, _ := strings.Cut(strings.TrimSpace(text), " ")
+	rest = strings.TrimSpace(rest)
+	switch {
+	case name == "d" && rest == "":
+		s.answer(TablesQuery)
+	case name == "d":
+		s.columns(rest)
+	default:
+		fmt.Fprint(s.out, sqlHelp)
+	}
+}
+
+// columns lists a table's columns. The space may be omitted if only one space has a table of that name.
+func (s *sqlShell) columns(table string) {
+	t, err := s.ask(ColumnsQuery(table))
+	if err != nil || len(t.Rows) > 0 {
+		s.print(t, err)
+		return
+	}
+	all, err := s.ask(TablesQuery)
+	if err != nil {
+		s.print(all, err)
+		return
+	}
+	var names, ofSpaces []string
+	for _, row := range all.Rows {
+		name := fmt.Sprint(row[0])
+		if _, of, _ := strings.Cut(name, "."); strings.EqualFold(of, table) {
+			ofSpaces = append(ofSpaces, name)
+		}
+		names = append(names, name)
+	}
+	switch len(ofSpaces) {
+	case 0:
+		fmt.Fprintf(s.out, "there is no table %q; %s\n", table, cmp.Or(spec.Suggest(table, names), `\d lists them`))
+	case 1:
+		fmt.Fprintf(s.out, "%s:\n", ofSpaces[0])
+		s.answer(ColumnsQuery(ofSpaces[0]))
+	default:
+		fmt.Fprintf(s.out, "each space has a table %q: %s\n", table, strings.Join(ofSpaces, ", "))
+	}
+}
+
+// answer runs a query and prints its result.
+func (s *sqlShell) answer(query string) {
+	if strings.TrimSpace(query) != "" {
+		s.print(s.ask(query))
+	}
+}
+
+func (s *sqlShell) print(t api.Table, err error) {
+	switch {
+	case errors.Is(err, context.Canceled):
+		fmt.Fprintln(s.out, "dropped")
+	case err != nil:
+		fmt.Fprintln(s.out, err)
+	case len(t.Rows) == 0:
+		fmt.Fprintln(s.out, "no rows")
+	default:
+		writeAnswer(s.out, &t)
+		if t.Truncated {
+			fmt.Fprintf(s.out, "and more than these %d rows: aggregate, or get all by hone sql --output csv\n", len(t.Rows))
+		}
+	}
+}

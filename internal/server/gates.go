@@ -1,0 +1,57 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"hone/gate"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/worker"
+	"hone/loop"
+	"hone/program"
+)
+
+// gateProgram adapts a gate program to [gate.Gate].
+type gateProgram struct{ *program.Gate }
+
+func (g gateProgram) Judge(ctx context.Context, s *gate.Sample) (bool, string, []loop.Score, error) {
+	return g.Gate.Judge(ctx, program.TestSample{Space: s.Space, Index: s.Name.Index, Scenario: s.Scenario, Members: s.Members})
+}
+
+// openGates starts the --gate-cmd programs and returns them with the built-in gates, and a function that stops
+// them.
+func openGates(ctx context.Context, values []string, o program.Options) (gates []gate.Gate, stop func() error, err error) {
+	var opened []*program.Gate
+	stop = func() (err error) {
+		for _, g := range opened {
+			err = errors.Join(err, g.Close())
+		}
+		return err
+	}
+	gates = gate.BuiltIn()
+	taken := map[string]bool{}
+	for _, g := range gates {
+		// A program may override the labels gate, because users had programs of that name before it was built in.
+		// The last gate of a name wins.
+		taken[g.Name()] = g.Name() != gate.Labels{}.Name()
+	}
+	for _, value := range values {
+		named, err := worker.ProgramOptions("gate-cmd", value)
+		if err == nil && taken[named.Name] {
+			err = cmdutil.UsageError("--gate-cmd: there is a gate %q already; give this one another name", named.Name)
+		}
+		if err != nil {
+			return nil, nil, errors.Join(err, stop())
+		}
+		taken[named.Name] = true
+		o.Name, o.Command = named.Name, named.Command
+		g, err := program.OpenGate(ctx, o)
+		if err != nil {
+			return nil, nil, errors.Join(err, stop())
+		}
+		opened, gates = append(opened, g), append(gates, gateProgram{g})
+		o.Logger.Info("gate", slog.String("name", g.Name()), slog.String("version", g.Version()))
+	}
+	return gates, stop, nil
+}

@@ -1,0 +1,322 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"hone/analytics"
+	"hone/coordinator"
+	"hone/coordinator/control"
+	"hone/coordinator/replica"
+	"hone/gate"
+	"hone/gpuworker"
+	"hone/ingest"
+	"hone/internal/buildinfo"
+	"hone/internal/filelock"
+	"hone/internal/flight"
+	"hone/internal/lake"
+	"hone/loop"
+	"hone/program"
+)
+
+// Options configure a server process.
+type Options struct {
+	// Dir is the data directory. One process at a time may use it.
+	Dir string
+	// Lake is the directory or bucket of the shared object store. It defaults to a subdirectory of dir.
+	Lake string
+	// LakeCopies is the size limit, in bytes, of the cache of bucket objects in dir.
+	LakeCopies int64
+
+	Peers  PeerOptions
+	Listen string
+	// Flight is the Arrow Flight SQL address; "" disables it.
+	Flight string
+	// InsecureListen allows non-loopback addresses, although there is no authentication yet.
+	InsecureListen bool
+	// Hosts are additional host names that clients may use.
+	Hosts  []string
+	Logger *slog.Logger
+	// Memory is the memory budget in bytes; 0 means the machine's limit.
+	Memory int64
+	// Gates are the gate programs, each as NAME="CMD ...". programs configures how they run.
+	Gates    []string
+	Programs program.Options
+	// Ready is called with the server's URL once it can serve requests.
+	Ready func(url string)
+}
+
+// Run runs a coordinator with its lake, view and HTTP server until ctx ends or one of them fails. Components
+// stop before their dependencies: HTTP and ingest, then the workers' socket, so that their work in progress can
+// still be committed; then the coordinator; and last the view, which the coordinator reads.
+func Run(ctx context.Context, o Options) (err error) {
+	listener, err := listenAt(ctx, "--listen", o.Listen, o.InsecureListen)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+	var flightListener net.Listener
+	if o.Flight != "" {
+		if flightListener, err = listenAt(ctx, "--flight", o.Flight, o.InsecureListen); err != nil {
+			return err
+		}
+		defer flightListener.Close()
+	}
+	hostCheck, err := o.hostCheck(listener.Addr())
+	if err != nil {
+		return err
+	}
+	begin := serveStarting(listener, 10*time.Second)
+	defer begin()
+	unlock, err := LockDir(o.Dir)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if err := keepPrivate(o.Dir); err != nil {
+		o.Logger.Warn("other users of this machine may be able to read the data directory", "data", o.Dir, "error", err)
+	}
+	o.Programs.Dir, o.Programs.Logger = filepath.Join(o.Dir, "programs"), o.Logger
+	allGates, stopGates, err := openGates(ctx, o.Gates, o.Programs)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stopGates()) }()
+	peers, err := o.Peers.open(ctx, listener.Addr(), o.InsecureListen)
+	if err != nil {
+		return err
+	}
+	if peers != nil {
+		defer peers.Listener.Close()
+	}
+	cluster, err := o.Peers.clusterToJoin(ctx, o.Dir)
+	if err != nil {
+		return err
+	}
+	// The founding node has created the lake by now, even if it was only just started.
+	if len(o.Peers.Join) > 0 {
+		if err := RequireLake(o.Lake); err != nil {
+			return err
+		}
+	}
+	store, err := OpenLake(o.Lake, o.Dir, o.LakeCopies)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+	url := "http://" + o.Peers.advertised(listener.Addr())
+	node, err := replica.New(replica.Options{
+		Dir: RaftDir(o.Dir), Name: o.Peers.Node, Cluster: cluster, Join: urls(o.Peers.Join), Peers: peers,
+		URL: url, Build: buildinfo.Version(), DeadAfter: o.Peers.DeadAfter, Logger: o.Logger,
+	})
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if errors.Is(err, loop.ErrConflict) && node.Unborn() {
+			// Remove Raft data created by a start with a missing flag; it would make the corrected command fail
+			// too.
+			err = errors.Join(err, os.RemoveAll(RaftDir(o.Dir)))
+		}
+	}()
+	owns := store.Confirm
+	if node.Founds() {
+		owns = store.Claim
+	}
+	if err := owns(ctx, node.Cluster()); err != nil {
+		return err
+	}
+	memory := budgetOf(o.Memory)
+	memory.heap()
+	workers := new(workerSource)
+	viewing := analytics.Options{Dir: filepath.Join(o.Dir, "analytics"), Cluster: node.Cluster(), Catalogue: node, Parts: store, Machines: workers, Records: workers, Logger: o.Logger}
+	memory.view(&viewing)
+	view, err := analytics.New(viewing)
+	if err != nil {
+		return err
+	}
+	current := currentView{view, node, store}
+	stage := GateStage{gate.New(gate.Options{Lake: store, Gates: allGates})}
+	coord := coordinator.New(coordinator.Options{
+		Node: node, Gates: stage, Parts: store, Staging: store, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Logger: o.Logger, Build: buildinfo.Version(),
+	})
+	workers.Coordinator = coord
+	hub := gpuworker.NewHub(gpuworker.HubOptions{Cluster: node.Cluster(), Dispatcher: coord, Receiver: coord, Small: smallBundle, Logger: o.Logger})
+	taking := ingest.Options{Spaces: coord, Samples: current, Parts: outcomeParts{store, coord}, Log: coord, Logger: o.Logger}
+	memory.posts(&taking)
+	intake := ingest.New(taking)
+
+	mux := http.NewServeMux()
+	routes := control.NewAPIWithin(mux, buildinfo.Version(), memory.bodies())
+	control.Register(routes, control.Options{
+		Coordinator: coord, Gates: stage, Staging: store, Objects: store, Samples: current, Queries: queries{view},
+		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(),
+	})
+	intake.Register(routes)
+	RegisterWorkers(mux, routes, hub)
+
+	begin()
+	return runInOrder(ctx,
+		func(ctx context.Context) error {
+			<-ctx.Done()
+			transferLeadership(node)
+			return nil
+		},
+		func(ctx context.Context) error {
+			return RunHTTP(ctx, listener, control.Drain(hostCheck.Guard(control.Front(coord, mux))), func() {
+				noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(leaderless(node)) })
+				defer noLeader.Stop()
+				select {
+				case <-coord.Ready():
+					o.Ready(url)
+				case <-ctx.Done():
+				}
+			})
+		},
+		func(ctx context.Context) error {
+			if flightListener == nil {
+				<-ctx.Done()
+				return ctx.Err()
+			}
+			return flight.Serve(ctx, flightListener, flight.Options{Queries: flightQueries{view, coord}, Catalog: analytics.Catalog, Version: buildinfo.Version(), Logger: o.Logger})
+		},
+		func(ctx context.Context) error { return store.Keep(ctx, node.Cluster()) },
+		func(ctx context.Context) error { return describeLake(ctx, coord, store, o.Logger) },
+		coordinator.PaceGarbage,
+		intake.Run,
+		hub.Run,
+		coord.Run,
+		view.Run,
+	)
+}
+
+// leaderless explains why a node knows of no leader.
+func leaderless(node *replica.Node) string {
+	if node.Self().Role == "starting" {
+		return "the node is still reading its log, or waiting for the cluster to admit it"
+	}
+	text := "no leader yet: a quorum (more than half of the nodes) must be running and connected"
+	if cluster, err := node.Members(); err == nil && len(cluster.Members) > 0 {
+		var names []string
+		for _, m := range cluster.Members {
+			names = append(names, m.Name)
+		}
+		text += " (" + strings.Join(names, ", ") + ")"
+	}
+	return text + "; if this node may have been removed, restart it with --join to find out"
+}
+
+// transferLeadership hands leadership to another node before shutdown, so that the cluster need not wait for an
+// election timeout. If the transfer fails or is slow, the other nodes hold a normal election.
+func transferLeadership(node *replica.Node) {
+	if !node.Leading() {
+		return
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = node.Transfer("") // fails if there is no other node
+	}()
+	select {
+	case <-done:
+	case <-time.After(transferTimeout):
+	}
+}
+
+const transferTimeout = 2 * time.Second
+
+// RequireLake checks that the directory of a cluster's lake exists, so that a mistyped path does not create a new,
+// empty lake.
+func RequireLake(at string) error {
+	if at == "" || strings.HasPrefix(at, "s3://") {
+		return nil
+	}
+	if _, err := os.Stat(at); errors.Is(err, fs.ErrNotExist) {
+		return loop.NotFound("--lake", "%s does not exist: pass the lake that the cluster uses", at)
+	}
+	return nil
+}
+
+// OpenLake opens the lake given by --lake for the node whose data is in dir.
+func OpenLake(at, dir string, copyLimit int64) (*lake.Lake, error) {
+	if strings.HasPrefix(at, "s3://") {
+		// The cache has its own directory, never that of an earlier local lake, because anything in it may be
+		// evicted.
+		return lake.Open(lake.Options{Dir: filepath.Join(dir, "lake-copies"), Bucket: at, CopyLimit: copyLimit})
+	}
+	return lake.Open(lake.Options{Dir: cmp.Or(at, filepath.Join(dir, "lake"))})
+}
+
+// smallBundle is the size limit for a bundle that is sent inline with its delivery, which is faster than syncing a
+// file.
+const smallBundle = 64 << 10
+
+// runInOrder runs all parts until ctx ends or one returns. It then stops them in the given order, waiting for
+// each.
+func runInOrder(ctx context.Context, parts ...func(context.Context) error) error {
+	first := make(chan struct{}, len(parts))
+	type running struct {
+		stop context.CancelFunc
+		done chan error
+	}
+	started := make([]running, len(parts))
+	// Start dependencies first.
+	for i := len(parts) - 1; i >= 0; i-- {
+		own, stop := context.WithCancel(context.WithoutCancel(ctx))
+		started[i] = running{stop, make(chan error, 1)}
+		go func() {
+			started[i].done <- parts[i](own)
+			first <- struct{}{}
+		}()
+	}
+	select {
+	case <-ctx.Done():
+	case <-first:
+	}
+	var err error
+	for _, p := range started {
+		p.stop()
+		if e := <-p.done; !errors.Is(e, context.Canceled) {
+			err = errors.Join(err, e)
+		}
+	}
+	return err
+}
+
+// LockDir creates the directory and takes an exclusive lock on it.
+func LockDir(dir string) (unlock func(), err error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, fmt.Errorf("open %s: %w", dir, err)
+	}
+	file, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644)
+	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", dir, err)
+	}
+	if err := filelock.TryLock(file); err != nil {
+		file.Close()
+		if !errors.Is(err, filelock.ErrLocked) {
+			return nil, &loop.Error{Field: "data", Problem: fmt.Sprintf("%s cannot be locked: %v", dir, err), Remedy: "choose a --data on a disk of this machine"}
+		}
+		return nil, loop.Conflict("data", "%s is in use by another process: stop that one, or choose another --data", dir)
+	}
+	return func() { file.Close() }, nil
+}
+
+// keepPrivate removes group and other permissions from an existing directory.
+func keepPrivate(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil || info.Mode().Perm()&0o077 == 0 {
+		return err
+	}
+	return os.Chmod(dir, info.Mode()&^0o077)
+}
