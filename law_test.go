@@ -61,7 +61,8 @@ var law = map[string]struct {
 	"coordinator/control":             {hone: []string{"loop", "loop/statistics", "spec", "api", "internal/humanize", "internal/fault", "coordinator", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, modules: []string{"*"}},
 	"coordinator/coordinatortest":     {hone: []string{"loop", "api", "coordinator", "coordinator/control", "coordinator/state", "coordinator/schedule", "coordinator/replica"}},
 
-	"gpuworker": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/filelock"}, modules: []string{"*"}},
+	"gpuworker":     {hone: []string{"loop", "spec", "api", "internal/fault", "internal/filelock", "internal/wire"}, modules: []string{"*"}},
+	"internal/wire": {hone: []string{"loop"}, modules: []string{"github.com/apache/arrow-go/v18", "github.com/fxamacker/cbor/v2"}},
 
 	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation"}, modules: []string{"*"}},
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/wire"
 	"hone/loop"
 )
 
@@ -134,7 +135,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	o.Type = cmp.Or(o.Type, "cpu")
 	o.UnitTimeout = cmp.Or(o.UnitTimeout, 10*time.Minute)
 	o.Grace = cmp.Or(o.Grace, 10*time.Second)
-	o.MaxHeld = cmp.Or(o.MaxHeld, min(64+4*o.Slots, maxHolds/2))
+	o.MaxHeld = cmp.Or(o.MaxHeld, min(64+4*o.Slots, wire.MaxHolds/2))
 	o.MinBackoff = cmp.Or(o.MinBackoff, 100*time.Millisecond)
 	o.MaxBackoff = cmp.Or(o.MaxBackoff, 10*time.Second)
 	o.CardsEvery = cmp.Or(o.CardsEvery, 10*time.Second)
@@ -148,8 +149,8 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		return nil, err
 	case o.Dir == "":
 		return nil, &loop.Error{Field: "dir", Problem: "a worker needs a directory of its own"}
-	case o.MaxHeld < 1 || o.MaxHeld > maxHolds/2:
-		return nil, &loop.Error{Field: "max_held", Problem: fmt.Sprintf("%d units; 1 to %d are allowed", o.MaxHeld, maxHolds/2)}
+	case o.MaxHeld < 1 || o.MaxHeld > wire.MaxHolds/2:
+		return nil, &loop.Error{Field: "max_held", Problem: fmt.Sprintf("%d units; 1 to %d are allowed", o.MaxHeld, wire.MaxHolds/2)}
 	case o.MinBackoff < 0 || o.MaxBackoff < o.MinBackoff || o.UnitTimeout < 0 || o.Grace < 0 || o.Silence < 0:
 		return nil, &loop.Error{Field: "backoff", Problem: "a duration is negative, or the maximum backoff is less than the minimum"}
 	}
@@ -184,30 +185,30 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		a.cooldowns[g.Describe().Name] = &cooldown{pause: backoff{min: o.MinBackoff, max: o.MaxBackoff}}
 	}
 	// Fail early on a hello that the hub would reject.
-	if _, err := a.hello(strings.Repeat("0", 16)).worker(); err != nil {
+	if _, err := a.hello(strings.Repeat("0", 16)).Parse(); err != nil {
 		return nil, err
 	}
 	return a, nil
 }
 
 // hello builds the agent's hello frame. The caller holds the lock, or has exclusive access to the agent.
-func (a *Agent) hello(instance string) *hello {
-	h := &hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, Tilts: true}
+func (a *Agent) hello(instance string) *wire.Hello {
+	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, Tilts: true}
 	if a.o.Pool != (loop.Pool{}) {
-		of := pool(a.o.Pool)
+		of := wire.Pool(a.o.Pool)
 		h.Pool = &of
 	}
 	for _, g := range a.o.Generators {
 		d := g.Describe()
-		wire := wireGenerator(d)
+		sent := wire.GeneratorOf(d)
 		if declares, ok := g.(interface{ Need() loop.Need }); ok {
 			need := declares.Need()
-			wire.Batch, wire.Memory = need.Batch, need.Memory
+			sent.Batch, sent.Memory = need.Batch, need.Memory
 		}
 		if declares, ok := g.(interface{ Settings() loop.Choices }); ok {
-			wire.Settings = declares.Settings()
+			sent.Settings = declares.Settings()
 		}
-		h.Generators = append(h.Generators, wire)
+		h.Generators = append(h.Generators, sent)
 		if declares, ok := g.(interface{ Outputs() []string }); ok && len(declares.Outputs()) > 0 {
 			if h.Outputs == nil {
 				h.Outputs = make(map[string][]string)
@@ -221,7 +222,7 @@ func (a *Agent) hello(instance string) *hello {
 	for u := range a.busy {
 		h.Holds = append(h.Holds, u.ID())
 	}
-	h.Holds = h.Holds[:min(len(h.Holds), maxHolds)]
+	h.Holds = h.Holds[:min(len(h.Holds), wire.MaxHolds)]
 	for _, p := range a.paces {
 		if a.generators[p.Generator] != nil {
 			h.Paces = append(h.Paces, p)
@@ -297,14 +298,14 @@ func (a *Agent) changed() {
 func (a *Agent) ask() { a.askBy((*socket).post) }
 
 // askBy is like ask, but queues the frame with say.
-func (a *Agent) askBy(say func(*socket, frame)) {
+func (a *Agent) askBy(say func(*socket, wire.Frame)) {
 	l := a.link
 	if l == nil || !l.welcome || a.draining {
 		return
 	}
 	if n := a.room() - l.credit; n > 0 {
 		l.credit += n
-		say(l.socket, frame{Credit: &credit{n}})
+		say(l.socket, wire.Frame{Credit: &wire.Credit{Free: n}})
 	}
 }
 
@@ -317,7 +318,7 @@ func (a *Agent) giveBack(u loop.Unit, problem error) {
 	delete(a.busy, u)
 	delete(a.held, u)
 	if a.link != nil {
-		a.link.socket.post(frame{Failed: &answer{Unit: u.ID(), Problem: cmp.Or(clip(problem.Error()), "it does not say why")}})
+		a.link.socket.post(wire.Frame{Failed: &wire.Answer{Unit: u.ID(), Problem: cmp.Or(wire.Clip(problem.Error()), "it does not say why")}})
 	}
 	a.changed()
 	a.ask()

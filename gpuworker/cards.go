@@ -1,6 +1,10 @@
 package gpuworker
 
-import "time"
+import (
+	"time"
+
+	"hone/internal/wire"
+)
 
 // watchCards periodically reads GPU telemetry and sends it to the leader.
 func (a *Agent) watchCards() {
@@ -26,6 +30,6 @@ func (a *Agent) watchCards() {
 // the agent's lock.
 func (l *link) tellCards() {
 	if l.welcome && l.cards && len(l.agent.cards) > 0 {
-		l.socket.post(frame{Cards: l.agent.cards})
+		l.socket.post(wire.Frame{Cards: l.agent.cards})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	faults "hone/internal/fault"
+	"hone/internal/wire"
 	"hone/loop"
 )
 
@@ -29,7 +30,7 @@ type reply struct {
 	link     *link
 	kind     kind
 	problem  string
-	standing *standing
+	standing *wire.Standing
 }
 
 // held is a finished unit in the spool directory that awaits its verdict.
@@ -50,13 +51,13 @@ func (a *Agent) deliver(h *held) {
 	u := h.delivery.Unit
 	log := a.o.Logger.With("unit", u.ID())
 	pause := backoff{min: a.o.MinBackoff, max: a.o.MaxBackoff}
-	rows, err := encodeRows(h.delivery.Samples)
+	rows, err := wire.EncodeRows(h.delivery.Samples)
 	if err != nil {
 		a.forget(h)
 		a.giveBack(u, err)
 		return
 	}
-	finished := made{Unit: u.ID(), Millis: h.delivery.Millis, Loading: h.delivery.Loading, Errors: sampleErrors(h.delivery.Samples)}
+	finished := wire.Made{Unit: u.ID(), Millis: h.delivery.Millis, Loading: h.delivery.Loading, Errors: wire.SampleErrors(h.delivery.Samples)}
 	var at *link // the connection over which the bundle was staged
 	for {
 		l := a.await()
@@ -96,7 +97,7 @@ func (a *Agent) deliver(h *held) {
 			continue
 		}
 		at = l
-		if l.socket.send(a.life, frame{Delivery: &delivery{Worker: a.o.Name, Generator: wireGenerator(h.delivery.Generator), Rows: rows, Made: []made{finished}}}) != nil {
+		if l.socket.send(a.life, wire.Frame{Delivery: &wire.Delivery{Worker: a.o.Name, Generator: wire.GeneratorOf(h.delivery.Generator), Rows: rows, Made: []wire.Made{finished}}}) != nil {
 			continue
 		}
 		r, ok := a.reply(l, h)

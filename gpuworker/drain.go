@@ -3,6 +3,7 @@ package gpuworker
 import (
 	"time"
 
+	"hone/internal/wire"
 	"hone/loop"
 )
 
@@ -45,7 +46,7 @@ func (a *Agent) drain() {
 	a.mu.Lock()
 	a.draining = true
 	if a.link != nil {
-		a.link.socket.post(frame{Drain: new(struct{})})
+		a.link.socket.post(wire.Frame{Drain: new(struct{})})
 	}
 	for waits := true; waits; {
 		select {
@@ -92,7 +93,7 @@ func (a *Agent) leave(u loop.Unit) {
 	begun := a.busy[u] != nil && a.busy[u].phase == making
 	delete(a.busy, u)
 	if a.link != nil {
-		a.link.socket.post(frame{Failed: &answer{Unit: u.ID(), Begun: begun}})
+		a.link.socket.post(wire.Frame{Failed: &wire.Answer{Unit: u.ID(), Begun: begun}})
 	}
 	a.changed()
 }

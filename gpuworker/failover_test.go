@@ -17,6 +17,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/internal/wire"
 	"hone/loop"
 )
 
@@ -485,7 +486,7 @@ func TestStagedGoesWithOthers(t *testing.T) {
 		r := &raw{t, conn}
 		r.say(helloOf("w"))
 		r.want("a welcome", welcome)
-		staged := func(f frame) bool { return f.Staged != nil }
+		staged := func(f wire.Frame) bool { return f.Staged != nil }
 
 		began := time.Now()
 		r.say(delivered("w", u[0]))
@@ -494,9 +495,9 @@ func TestStagedGoesWithOthers(t *testing.T) {
 			t.Errorf("alone: after %v", took)
 		}
 		began = time.Now()
-		r.say(delivered("w", u[1]), frame{Credit: &credit{Free: 1}})
+		r.say(delivered("w", u[1]), wire.Frame{Credit: &wire.Credit{Free: 1}})
 		r.want("staged", staged)
-		r.want("a lease", func(f frame) bool { return f.Lease != nil })
+		r.want("a lease", func(f wire.Frame) bool { return f.Lease != nil })
 		if took := time.Since(began); took != 0 {
 			t.Errorf("before a lease: after %v", took)
 		}

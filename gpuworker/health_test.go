@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/internal/wire"
 	"hone/loop"
 )
 
@@ -125,21 +126,24 @@ func TestFailedSampleBeforeAnOldHub(t *testing.T) {
 
 func TestErrorsOfADeliveryAreChecked(t *testing.T) {
 	u := loop.Unit{Campaign: "c", Round: 1, First: 10, Count: 2}
-	rows := must(encodeRows([]loop.Staged{{Index: 10}, {Index: 11, Length: 1024}}))
+	rows, err := wire.EncodeRows([]loop.Staged{{Index: 10}, {Index: 11, Length: 1024}})
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
-		errs []sampleError
+		errs []wire.SampleError
 		ok   bool
 	}{
-		{[]sampleError{{10, "why"}}, true},
+		{[]wire.SampleError{{Index: 10, Error: "why"}}, true},
 		{nil, false},
-		{[]sampleError{{10, ""}}, false},
-		{[]sampleError{{10, strings.Repeat("x", loop.MaxSampleError+1)}}, false},
-		{[]sampleError{{10, "why"}, {11, "it has bytes"}}, false},
-		{[]sampleError{{10, "why"}, {9, "before the unit"}}, false},
-		{[]sampleError{{10, "why"}, {12, "after the unit"}}, false},
+		{[]wire.SampleError{{Index: 10, Error: ""}}, false},
+		{[]wire.SampleError{{Index: 10, Error: strings.Repeat("x", loop.MaxSampleError+1)}}, false},
+		{[]wire.SampleError{{Index: 10, Error: "why"}, {Index: 11, Error: "it has bytes"}}, false},
+		{[]wire.SampleError{{Index: 10, Error: "why"}, {Index: 9, Error: "before the unit"}}, false},
+		{[]wire.SampleError{{Index: 10, Error: "why"}, {Index: 12, Error: "after the unit"}}, false},
 	} {
-		wire := delivery{Worker: "w", Generator: generator{Name: "g", Version: "1"}, Rows: rows, Made: []made{{Unit: u.ID(), Errors: c.errs}}}
-		if _, err := wire.loop(); (err == nil) != c.ok {
+		sent := wire.Delivery{Worker: "w", Generator: wire.Generator{Name: "g", Version: "1"}, Rows: rows, Made: []wire.Made{{Unit: u.ID(), Errors: c.errs}}}
+		if _, err := sent.Parse(); (err == nil) != c.ok {
 			t.Errorf("%v: %v", c.errs, err)
 		}
 	}

@@ -11,7 +11,13 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"hone/internal/wire"
 )
+
+// Subprotocol is the websocket subprotocol of both ends. A peer that does not offer it is rejected during the
+// handshake.
+const Subprotocol = "hone.v1"
 
 // HubOptions configure a hub. Dispatcher and Receiver are required.
 type HubOptions struct {
@@ -72,7 +78,7 @@ func NewHub(o HubOptions) *Hub {
 	}
 	o.MaxWorkers = cmp.Or(o.MaxWorkers, 20_000)
 	o.Grace = cmp.Or(o.Grace, 10*time.Second)
-	o.Small = min(o.Small, maxSmall)
+	o.Small = min(o.Small, wire.MaxSmall)
 	return &Hub{
 		o:             o,
 		open:          make(map[*session]bool),
@@ -118,7 +124,7 @@ func (h *Hub) Run(ctx context.Context) error {
 		if s.term != nil {
 			joined = append(joined, s.id)
 		}
-		s.socket.post(frame{Bye: new(struct{})})
+		s.socket.post(wire.Frame{Bye: new(struct{})})
 	}
 	h.mu.Unlock()
 	for _, id := range joined {
@@ -184,7 +190,7 @@ func (h *Hub) until(s *session, term context.Context) {
 		delete(h.terms, term)
 		for s := range h.open {
 			if s.term == term {
-				s.socket.post(frame{Error: faultOf(err, false)})
+				s.socket.post(wire.Frame{Error: wire.FaultOf(err, false)})
 				s.socket.end(err)
 			}
 		}

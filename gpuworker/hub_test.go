@@ -11,6 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/internal/wire"
 	"hone/loop"
 )
 
@@ -39,26 +40,26 @@ func (r *raw) bytes(b []byte) {
 	}
 }
 
-func (r *raw) say(frames ...frame) {
+func (r *raw) say(frames ...wire.Frame) {
 	r.t.Helper()
 	for _, f := range frames {
-		r.bytes(encode(f))
+		r.bytes(wire.Encode(f))
 	}
 }
 
-func (r *raw) hear() (frame, error) {
+func (r *raw) hear() (wire.Frame, error) {
 	if err := r.conn.SetReadDeadline(time.Now().Add(5 * time.Minute)); err != nil {
-		return frame{}, err
+		return wire.Frame{}, err
 	}
 	_, b, err := r.conn.ReadMessage()
 	if err != nil {
-		return frame{}, err
+		return wire.Frame{}, err
 	}
-	return decode(b)
+	return wire.Decode(b)
 }
 
 // want reads until a frame is of the wanted kind.
-func (r *raw) want(what string, is func(frame) bool) frame {
+func (r *raw) want(what string, is func(wire.Frame) bool) wire.Frame {
 	r.t.Helper()
 	for {
 		f, err := r.hear()
@@ -74,7 +75,7 @@ func (r *raw) want(what string, is func(frame) bool) frame {
 // wantRefusal reads up to the error frame, which says what, and the end.
 func (r *raw) wantRefusal(what string, final bool) {
 	r.t.Helper()
-	f := r.want("a refusal", func(f frame) bool { return f.Error != nil })
+	f := r.want("a refusal", func(f wire.Frame) bool { return f.Error != nil })
 	if !strings.Contains(f.Error.Error(), what) || f.Error.Final != final {
 		r.t.Errorf("refused with %q (final %v), want %q (final %v)", f.Error, f.Error.Final, what, final)
 	}
@@ -83,32 +84,32 @@ func (r *raw) wantRefusal(what string, final bool) {
 	}
 }
 
-func helloOf(name string, holds ...loop.Unit) frame {
-	h := &hello{Name: name, Instance: "instance-of-worker-" + name, Slots: 2, Generators: []generator{{Name: "echo", Version: "1", Batch: 32, Memory: 9000}},
+func helloOf(name string, holds ...loop.Unit) wire.Frame {
+	h := &wire.Hello{Name: name, Instance: "instance-of-worker-" + name, Slots: 2, Generators: []wire.Generator{{Name: "echo", Version: "1", Batch: 32, Memory: 9000}},
 		Paces: loop.Paces{{Generator: "echo", Settings: loop.Settings{"fidelity": "draft"}, Samples: 50, Millis: 1200, Loading: 9000}}}
 	for _, u := range holds {
 		h.Holds = append(h.Holds, u.ID())
 	}
-	return frame{Hello: h}
+	return wire.Frame{Hello: h}
 }
 
-func welcome(f frame) bool { return f.Welcome != nil }
+func welcome(f wire.Frame) bool { return f.Welcome != nil }
 
 // delivered is a delivery of units with rows that are in order.
-func delivered(worker string, units ...loop.Unit) frame {
-	d := &delivery{Worker: worker, Generator: generator{Name: "echo", Version: "1"}}
+func delivered(worker string, units ...loop.Unit) wire.Frame {
+	d := &wire.Delivery{Worker: worker, Generator: wire.Generator{Name: "echo", Version: "1"}}
 	var rows []loop.Staged
 	for _, u := range units {
-		d.Made = append(d.Made, made{Unit: u.ID(), Millis: 7})
+		d.Made = append(d.Made, wire.Made{Unit: u.ID(), Millis: 7})
 		for i := range u.Count {
 			rows = append(rows, loop.Staged{Index: u.First + uint64(i), Offset: int64(i) * 1024, Length: 1024})
 		}
 	}
 	var err error
-	if d.Rows, err = encodeRows(rows); err != nil {
+	if d.Rows, err = wire.EncodeRows(rows); err != nil {
 		panic(err)
 	}
-	return frame{Delivery: d}
+	return wire.Frame{Delivery: d}
 }
 
 // Whatever a worker does wrong is told it, ends its connection, and harms no
@@ -125,9 +126,9 @@ func TestBadWorkersAreToldAndCutOff(t *testing.T) {
 		"nothing":         {func(r *raw) { r.bytes(nil) }, "not a frame", true},
 		"another version": {func(r *raw) { r.bytes([]byte{0xa2, 0, 1, 2, 0xa0}) }, "this end speaks version 2", true},
 		"another's unit":  {func(r *raw) { r.bytes([]byte{0xa2, 0, 1, 3, 0x61, 'x'}) }, "this end speaks version 2", true},
-		"two kinds":       {func(r *raw) { r.say(frame{Drain: new(struct{}), Credit: &credit{1}}) }, "2 known kinds", true},
-		"no hello":        {func(r *raw) { r.say(frame{Credit: &credit{1}}) }, "the first frame is not a hello", true},
-		"oversized hello": {func(r *raw) { r.bytes(make([]byte, maxHello+1)) }, "a frame of more than 1048576 bytes", true},
+		"two kinds":       {func(r *raw) { r.say(wire.Frame{Drain: new(struct{}), Credit: &wire.Credit{Free: 1}}) }, "2 known kinds", true},
+		"no hello":        {func(r *raw) { r.say(wire.Frame{Credit: &wire.Credit{Free: 1}}) }, "the first frame is not a hello", true},
+		"oversized hello": {func(r *raw) { r.bytes(make([]byte, wire.MaxHello+1)) }, "a frame of more than 1048576 bytes", true},
 		"bad name":        {func(r *raw) { r.say(helloOf("../etc")) }, "is not a worker's name", true},
 		"bad hold":        {func(r *raw) { r.say(helloOf("bad", loop.Unit{Campaign: "c"})) }, "is not a unit", true},
 		"too many slots":  {func(r *raw) { f := helloOf("bad"); f.Hello.Slots = 10000; r.say(f) }, "10000 slots; 1 to 1024 are allowed", true},
@@ -141,13 +142,13 @@ func TestBadWorkersAreToldAndCutOff(t *testing.T) {
 			f.Delivery.Made[0].Bundle = make([]byte, 1)
 			r.say(helloOf("bad"), f)
 		}, "at most 0 come in a delivery", false},
-		"a hub's frame":      {func(r *raw) { r.say(helloOf("bad"), frame{Lease: &leases{}}) }, "a frame that a worker does not send", false},
+		"a hub's frame":      {func(r *raw) { r.say(helloOf("bad"), wire.Frame{Lease: &wire.Leases{}}) }, "a frame that a worker does not send", false},
 		"garbage later":      {func(r *raw) { r.say(helloOf("bad")); r.bytes([]byte{0xff}) }, "not a frame", false},
-		"oversized frame":    {func(r *raw) { r.say(helloOf("bad")); r.bytes(make([]byte, maxFrame+1)) }, "a frame of more than 8388608 bytes", false},
-		"endless credit":     {func(r *raw) { r.say(helloOf("bad"), frame{Credit: &credit{1 << 40}}) }, "at most 20 together", false},
-		"negative credit":    {func(r *raw) { r.say(helloOf("bad"), frame{Credit: &credit{-1}}) }, "1 or more", false},
+		"oversized frame":    {func(r *raw) { r.say(helloOf("bad")); r.bytes(make([]byte, wire.MaxFrame+1)) }, "a frame of more than 8388608 bytes", false},
+		"endless credit":     {func(r *raw) { r.say(helloOf("bad"), wire.Frame{Credit: &wire.Credit{Free: 1 << 40}}) }, "at most 20 together", false},
+		"negative credit":    {func(r *raw) { r.say(helloOf("bad"), wire.Frame{Credit: &wire.Credit{Free: -1}}) }, "1 or more", false},
 		"another's area":     {func(r *raw) { r.say(helloOf("bad"), delivered("good", other)) }, `a delivery of "good" from "bad"`, false},
-		"another's lease":    {func(r *raw) { r.say(helloOf("bad"), frame{Failed: &answer{Unit: other.ID()}}) }, "is not with this worker", false},
+		"another's lease":    {func(r *raw) { r.say(helloOf("bad"), wire.Frame{Failed: &wire.Answer{Unit: other.ID()}}) }, "is not with this worker", false},
 		"nothing made":       {func(r *raw) { f := delivered("bad", other); f.Delivery.Made = nil; r.say(helloOf("bad"), f) }, "0 units of 0 samples", false},
 		"too much at a time": {func(r *raw) { r.say(helloOf("bad"), delivered("bad", units(171, 3)...)) }, "171 units of 513 samples", false},
 		"a unit that is none": {func(r *raw) {
@@ -214,13 +215,13 @@ func TestDeliveryWithoutALease(t *testing.T) {
 	r := dial(t, s)
 	r.say(helloOf("w"), delivered("w", u))
 	r.want("a welcome", welcome)
-	r.want("staged", func(f frame) bool { return f.Staged != nil && f.Staged[0].Unit == u.ID() })
-	f := r.want("committed", func(f frame) bool { return f.Committed != nil })
-	if *f.Committed[0].Standing != (standing{Fresh: 1, Rejected: 1}) {
+	r.want("staged", func(f wire.Frame) bool { return f.Staged != nil && f.Staged[0].Unit == u.ID() })
+	f := r.want("committed", func(f wire.Frame) bool { return f.Committed != nil })
+	if *f.Committed[0].Standing != (wire.Standing{Fresh: 1, Rejected: 1}) {
 		t.Errorf("standing %+v", f.Committed[0].Standing)
 	}
 	r.say(delivered("w", u)) // and again
-	f = r.want("committed", func(f frame) bool { return f.Committed != nil })
+	f = r.want("committed", func(f wire.Frame) bool { return f.Committed != nil })
 	if f.Committed[0].Standing.Duplicate != 1 {
 		t.Errorf("standing %+v", f.Committed[0].Standing)
 	}
@@ -239,14 +240,14 @@ func TestDeliveryOfSeveral(t *testing.T) {
 	s := serve(t, d, "127.0.0.1:0", nil)
 	r := dial(t, s)
 	r.say(helloOf("w"), delivered("w", u...))
-	if f := r.want("staged", func(f frame) bool { return f.Staged != nil }); len(f.Staged) != 4 {
+	if f := r.want("staged", func(f wire.Frame) bool { return f.Staged != nil }); len(f.Staged) != 4 {
 		t.Errorf("staged: %+v", f.Staged)
 	}
-	for i, of := range []func(frame) []answer{
-		func(f frame) []answer { return f.Committed }, func(f frame) []answer { return f.Again },
-		func(f frame) []answer { return f.Refused }, func(f frame) []answer { return f.Later },
+	for i, of := range []func(wire.Frame) []wire.Answer{
+		func(f wire.Frame) []wire.Answer { return f.Committed }, func(f wire.Frame) []wire.Answer { return f.Again },
+		func(f wire.Frame) []wire.Answer { return f.Refused }, func(f wire.Frame) []wire.Answer { return f.Later },
 	} {
-		if a := of(r.want("an answer", func(f frame) bool { return of(f) != nil })); len(a) != 1 || a[0].Unit != u[i].ID() {
+		if a := of(r.want("an answer", func(f wire.Frame) bool { return of(f) != nil })); len(a) != 1 || a[0].Unit != u[i].ID() {
 			t.Errorf("answer %d: %+v", i, a)
 		}
 	}
@@ -267,11 +268,11 @@ func TestDeliveriesWithoutAVerdict(t *testing.T) {
 		r.say(delivered("w", one))
 	}
 	for staged := 0; staged < len(u); {
-		staged += len(r.want("staged", func(f frame) bool { return f.Staged != nil }).Staged)
+		staged += len(r.want("staged", func(f wire.Frame) bool { return f.Staged != nil }).Staged)
 	}
 	close(judged)
 	for committed := 0; committed < len(u); {
-		committed += len(r.want("committed", func(f frame) bool { return f.Committed != nil }).Committed)
+		committed += len(r.want("committed", func(f wire.Frame) bool { return f.Committed != nil }).Committed)
 	}
 }
 
@@ -283,10 +284,10 @@ func TestOneWorkerOfAName(t *testing.T) {
 	d := newDesk(held)
 	s := serve(t, d, "127.0.0.1:0", nil)
 	old := dial(t, s)
-	old.say(helloOf("w"), frame{Credit: &credit{Free: 1}})
-	old.want("a lease", func(f frame) bool { return f.Lease != nil })
+	old.say(helloOf("w"), wire.Frame{Credit: &wire.Credit{Free: 1}})
+	old.want("a lease", func(f wire.Frame) bool { return f.Lease != nil })
 	other := dial(t, s)
-	other.say(helloOf("x"), frame{Credit: &credit{Free: 1}})
+	other.say(helloOf("x"), wire.Frame{Credit: &wire.Credit{Free: 1}})
 	other.want("a welcome", welcome)
 	d.wait(t, "the other one to wait", func() bool { return d.sessions["2"] != nil && d.sessions["2"].free == 1 })
 
@@ -317,8 +318,8 @@ func TestComesBackInVain(t *testing.T) {
 	d := newDesk(units(1, 3)...)
 	s := serve(t, d, "127.0.0.1:0", nil)
 	old := dial(t, s)
-	old.say(helloOf("w"), frame{Credit: &credit{Free: 1}})
-	old.want("a lease", func(f frame) bool { return f.Lease != nil })
+	old.say(helloOf("w"), wire.Frame{Credit: &wire.Credit{Free: 1}})
+	old.want("a lease", func(f wire.Frame) bool { return f.Lease != nil })
 	d.mu.Lock()
 	d.join = func(loop.Worker) error { return loop.ErrUnavailable }
 	d.mu.Unlock()
@@ -342,7 +343,7 @@ func TestSlowReader(t *testing.T) {
 	d.definition.Space.Description = strings.Repeat("x", 64<<20)
 	s := serve(t, d, "127.0.0.1:0", func(o *HubOptions) { o.WriteWithin = time.Second })
 	r := dial(t, s)
-	r.say(helloOf("slow"), frame{Credit: &credit{1}})
+	r.say(helloOf("slow"), wire.Frame{Credit: &wire.Credit{Free: 1}})
 	d.wait(t, "the end of the slow one", func() bool { return len(d.left) == 1 })
 	if len(d.pending) != 4 {
 		t.Errorf("%d units are open, want all 4", len(d.pending))
@@ -386,17 +387,17 @@ func TestDrainFrame(t *testing.T) {
 	d := newDesk()
 	s := serve(t, d, "127.0.0.1:0", nil)
 	r := dial(t, s)
-	r.say(helloOf("w"), frame{Credit: &credit{5}}, frame{Drain: new(struct{})})
+	r.say(helloOf("w"), wire.Frame{Credit: &wire.Credit{Free: 5}}, wire.Frame{Drain: new(struct{})})
 	r.want("a welcome", welcome)
 	// The answer to a delivery comes after the drain has been read.
 	r.say(delivered("w", units(1, 1)[0]))
-	r.want("an answer", func(f frame) bool { return f.Again != nil })
+	r.want("an answer", func(f wire.Frame) bool { return f.Again != nil })
 	d.mu.Lock()
 	d.pending = units(3, 1)
 	d.changed()
 	d.mu.Unlock()
 	r.say(delivered("w", units(9, 1)[8]))
-	r.want("an answer", func(f frame) bool {
+	r.want("an answer", func(f wire.Frame) bool {
 		if f.Lease != nil {
 			t.Errorf("leased %v", f.Lease)
 		}
@@ -417,18 +418,18 @@ func TestStoppingHubFinishesVerdicts(t *testing.T) {
 	}
 	s := serve(t, d, "127.0.0.1:0", func(o *HubOptions) { o.Grace = time.Minute })
 	r := dial(t, s)
-	r.say(helloOf("w"), frame{Credit: &credit{2}}, delivered("w", u[0]))
+	r.say(helloOf("w"), wire.Frame{Credit: &wire.Credit{Free: 2}}, delivered("w", u[0]))
 	<-began
 	stopped := make(chan struct{})
 	go func() { s.stop(); close(stopped) }()
-	r.want("bye", func(f frame) bool { return f.Bye != nil })
+	r.want("bye", func(f wire.Frame) bool { return f.Bye != nil })
 	r.say(delivered("w", u[1]))
-	f := r.want("later", func(f frame) bool { return f.Later != nil })
+	f := r.want("later", func(f wire.Frame) bool { return f.Later != nil })
 	if f.Later[0].Unit != u[1].ID() {
 		t.Errorf("later for %v", f.Later[0].Unit)
 	}
 	close(finish)
-	r.want("committed", func(f frame) bool { return f.Committed != nil })
+	r.want("committed", func(f wire.Frame) bool { return f.Committed != nil })
 	<-stopped
 	if !errors.Is(d.left[0], ErrStopping) {
 		t.Errorf("left for %v", d.left[0])
@@ -440,7 +441,7 @@ func TestNextFails(t *testing.T) {
 	d := newDesk(loop.Unit{Campaign: "c", Round: 2, Count: 1}) // a round that has no definition
 	s := serve(t, d, "127.0.0.1:0", nil)
 	r := dial(t, s)
-	r.say(helloOf("w"), frame{Credit: &credit{1}})
+	r.say(helloOf("w"), wire.Frame{Credit: &wire.Credit{Free: 1}})
 	r.wantRefusal(`campaign "c" has no round 2`, false)
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/internal/wire"
 	"hone/loop"
 )
 
@@ -135,8 +136,8 @@ func idle(n int, address string) error {
 				return
 			}
 			response.Body.Close()
-			for _, f := range []frame{helloOf(fmt.Sprintf("w%d", i)), {Credit: &credit{3}}} {
-				if err := conn.WriteMessage(websocket.BinaryMessage, encode(f)); err != nil {
+			for _, f := range []wire.Frame{helloOf(fmt.Sprintf("w%d", i)), {Credit: &wire.Credit{Free: 3}}} {
+				if err := conn.WriteMessage(websocket.BinaryMessage, wire.Encode(f)); err != nil {
 					errs <- err
 					return
 				}

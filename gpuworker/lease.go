@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"hone/internal/wire"
 	"hone/loop"
 )
 
@@ -21,10 +22,10 @@ func (s *session) lease(leased []loop.Lease) {
 	s.mu.Unlock()
 	s.feeding.Lock()
 	defer s.feeding.Unlock()
-	batch := make([]lease, 0, len(leased))
+	batch := make([]wire.Lease, 0, len(leased))
 	flush := func() {
 		if len(batch) > 0 {
-			s.socket.post(frame{Lease: &leases{batch}})
+			s.socket.post(wire.Frame{Lease: &wire.Leases{Leases: batch}})
 			batch = batch[:0]
 		}
 	}
@@ -35,7 +36,7 @@ func (s *session) lease(leased []loop.Lease) {
 			flush()
 			definition, err := s.hub.define(key)
 			if err != nil {
-				s.socket.post(frame{Error: faultOf(err, false)})
+				s.socket.post(wire.Frame{Error: wire.FaultOf(err, false)})
 				s.socket.end(fmt.Errorf("lease: %w", err))
 				return
 			}
@@ -44,7 +45,7 @@ func (s *session) lease(leased []loop.Lease) {
 			}
 			s.told.put(key, struct{}{})
 		}
-		batch = append(batch, lease{l.Unit.ID(), l.Generator})
+		batch = append(batch, wire.Lease{Unit: l.Unit.ID(), Generator: l.Generator})
 	}
 	flush()
 }
@@ -70,10 +71,10 @@ func (h *Hub) define(key roundKey) ([][]byte, error) {
 		return nil, fmt.Errorf("definition of %s round %d: %w", key.campaign, key.round, err)
 	}
 	for last := false; !last; {
-		piece := b[:min(len(b), maxChunk)]
+		piece := b[:min(len(b), wire.MaxChunk)]
 		b = b[len(piece):]
 		last = len(b) == 0
-		defined = append(defined, encode(frame{Definition: &definition{Campaign: key.campaign, Round: key.round, JSON: piece, Last: last}}))
+		defined = append(defined, wire.Encode(wire.Frame{Definition: &wire.Definition{Campaign: key.campaign, Round: key.round, JSON: piece, Last: last}}))
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"hone/internal/wire"
 	"hone/loop"
 )
 
@@ -78,7 +79,7 @@ func (a *Agent) stayConnected() {
 	for {
 		began := time.Now()
 		err := a.connect()
-		if f, ok := errors.AsType[*fault](err); ok && f.Final {
+		if f, ok := errors.AsType[*wire.Fault](err); ok && f.Final {
 			a.fail(fmt.Errorf("%s refuses this worker: %w", a.client.Servers,
 				&loop.Error{Field: f.Field, Problem: f.Problem, Remedy: f.Remedy}))
 			return
@@ -118,7 +119,7 @@ func (a *Agent) connect() error {
 	// From here on, units are returned over this link: each is listed in its hello or leased over it.
 	a.mu.Lock()
 	a.link = l
-	l.socket.post(frame{Hello: a.hello(a.spool.instance)})
+	l.socket.post(wire.Frame{Hello: a.hello(a.spool.instance)})
 	a.mu.Unlock()
 
 	err = l.listen()
@@ -128,7 +129,7 @@ func (a *Agent) connect() error {
 	a.changed()
 	a.mu.Unlock()
 	a.client.Servers.Failed(l.server)
-	if _, ok := errors.AsType[*fault](err); ok {
+	if _, ok := errors.AsType[*wire.Fault](err); ok {
 		return err
 	}
 	return context.Cause(l.socket.ctx)
@@ -136,7 +137,7 @@ func (a *Agent) connect() error {
 
 func (l *link) listen() error {
 	for {
-		f, err := l.socket.read(maxFrame)
+		f, err := l.socket.read(wire.MaxFrame)
 		if err != nil {
 			return err
 		}
@@ -170,7 +171,7 @@ func (l *link) listen() error {
 	}
 }
 
-func (l *link) welcomed(g *greeting) {
+func (l *link) welcomed(g *wire.Greeting) {
 	a := l.agent
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -178,13 +179,13 @@ func (l *link) welcomed(g *greeting) {
 	l.tellCards()
 	a.o.Logger.Info("connected", "server", l.server, "holds", len(a.held)+len(a.busy))
 	if a.draining {
-		l.socket.post(frame{Drain: new(struct{})})
+		l.socket.post(wire.Frame{Drain: new(struct{})})
 	}
 	a.changed()
 	a.ask()
 }
 
-func (l *link) define(d *definition) error {
+func (l *link) define(d *wire.Definition) error {
 	key := roundKey{d.Campaign, d.Round}
 	if len(l.parts) > 0 && key != l.of {
 		return &loop.Error{Field: "definition", Problem: "pieces of two definitions are mixed"}
@@ -203,24 +204,24 @@ func (l *link) define(d *definition) error {
 	l.parts = nil
 	if e.definition.Campaign != key.campaign || e.definition.Round.Number != key.round {
 		return &loop.Error{Field: "definition", Problem: fmt.Sprintf("round %d of %q came as round %d of %q",
-			e.definition.Round.Number, clip(e.definition.Campaign), key.round, clip(key.campaign))}
+			e.definition.Round.Number, wire.Clip(e.definition.Campaign), key.round, wire.Clip(key.campaign))}
 	}
 	l.known.put(key, e)
 	return nil
 }
 
 // leased handles incoming leases.
-func (l *link) leased(leases []lease) error {
+func (l *link) leased(leases []wire.Lease) error {
 	a := l.agent
-	for _, wire := range leases {
-		u, err := loop.ParseUnit(wire.Unit)
+	for _, sent := range leases {
+		u, err := loop.ParseUnit(sent.Unit)
 		if err != nil {
 			return fmt.Errorf("lease: %w", err)
 		}
 		t := task{unit: u, link: l, cluster: l.cluster}
 		var problem error
-		if t.generator = a.generators[wire.Generator]; t.generator == nil {
-			problem = fmt.Errorf("this worker has no generator %q", clip(wire.Generator))
+		if t.generator = a.generators[sent.Generator]; t.generator == nil {
+			problem = fmt.Errorf("this worker has no generator %q", wire.Clip(sent.Generator))
 		} else if t.expander, _ = l.known.get(roundKey{u.Campaign, u.Round}); t.expander == nil {
 			problem = errors.New("the round has not been defined")
 		}
@@ -277,9 +278,9 @@ func (a *Agent) accept(t task) error {
 }
 
 // answer routes responses to the goroutines that deliver their units.
-func (l *link) answer(answers []answer, k kind) error {
-	for _, wire := range answers {
-		u, err := loop.ParseUnit(wire.Unit)
+func (l *link) answer(answers []wire.Answer, k kind) error {
+	for _, sent := range answers {
+		u, err := loop.ParseUnit(sent.Unit)
 		if err != nil {
 			return err
 		}
@@ -290,7 +291,7 @@ func (l *link) answer(answers []answer, k kind) error {
 			continue // answered before, on a connection that was lost
 		}
 		select {
-		case h.answers <- reply{link: l, kind: k, problem: wire.Problem, standing: wire.Standing}:
+		case h.answers <- reply{link: l, kind: k, problem: sent.Problem, standing: sent.Standing}:
 		default:
 			return &loop.Error{Field: "unit", Problem: fmt.Sprintf("more answers about %s than it was delivered for", u.ID())}
 		}

@@ -8,12 +8,13 @@ import (
 	"slices"
 	"sync"
 
+	"hone/internal/wire"
 	"hone/loop"
 )
 
 // maxJudging limits how many of a worker's units are being judged. Beyond it the hub applies backpressure by
 // responding "later".
-const maxJudging = 2 * maxSlots
+const maxJudging = 2 * wire.MaxSlots
 
 // session is one worker's connection as the hub sees it.
 type session struct {
@@ -44,14 +45,14 @@ type session struct {
 // open admits or rejects the worker, and returns. One goroutine then reads from an admitted connection.
 func (s *session) open() {
 	if !s.hub.enter(s) {
-		s.socket.post(frame{Error: &fault{Problem: "no room for a worker now"}})
+		s.socket.post(wire.Frame{Error: &wire.Fault{Problem: "no room for a worker now"}})
 		s.socket.end(ErrStopping)
 		return
 	}
 	if err := s.greet(); err != nil {
 		final := isRefusal(err)
 		s.log().Warn("refused a worker", "error", err)
-		s.socket.post(frame{Error: faultOf(err, final)})
+		s.socket.post(wire.Frame{Error: wire.FaultOf(err, final)})
 		s.socket.end(err)
 		s.close()
 		return
@@ -62,13 +63,13 @@ func (s *session) open() {
 
 // log returns a logger for the connection. It is built on demand, because most connections rarely log.
 func (s *session) log() *slog.Logger {
-	return s.hub.o.Logger.With("remote", s.remote, "worker", clip(s.worker.Name))
+	return s.hub.o.Logger.With("remote", s.remote, "worker", wire.Clip(s.worker.Name))
 }
 
 // leave closes the connection with a cause, and tells the dispatcher.
 func (s *session) leave(err error) {
 	if isRefusal(err) {
-		s.socket.post(frame{Error: faultOf(err, false)})
+		s.socket.post(wire.Frame{Error: wire.FaultOf(err, false)})
 	}
 	s.socket.end(err)
 	cause := context.Cause(s.socket.ctx) // the first reason, if there were two
@@ -96,14 +97,14 @@ func isRefusal(err error) bool {
 
 // greet reads the hello and has the dispatcher admit the worker.
 func (s *session) greet() error {
-	f, err := s.socket.read(maxHello)
+	f, err := s.socket.read(wire.MaxHello)
 	if err != nil {
 		return err
 	}
 	if f.Hello == nil {
 		return &loop.Error{Problem: "the first frame is not a hello"}
 	}
-	if s.worker, err = f.Hello.worker(); err != nil {
+	if s.worker, err = f.Hello.Parse(); err != nil {
 		return err
 	}
 	s.instance = f.Hello.Instance
@@ -123,7 +124,7 @@ func (s *session) greet() error {
 	}
 	s.hub.until(s, term)
 	_, listens := s.hub.o.Dispatcher.(CardWatcher)
-	s.socket.post(frame{Welcome: &greeting{Small: s.hub.o.Small, Cluster: s.hub.o.Cluster, Cards: listens, Errors: true}})
+	s.socket.post(wire.Frame{Welcome: &wire.Greeting{Small: s.hub.o.Small, Cluster: s.hub.o.Cluster, Cards: listens, Errors: true}})
 	return nil
 }
 
@@ -154,7 +155,7 @@ func (s *session) isIdle() bool {
 
 // next handles the next frame, and writes any immediate responses from this goroutine.
 func (s *session) next() error {
-	f, err := s.socket.read(maxFrame)
+	f, err := s.socket.read(wire.MaxFrame)
 	if err != nil {
 		return err
 	}
@@ -165,7 +166,7 @@ func (s *session) next() error {
 	return err
 }
 
-func (s *session) handle(f *frame) error {
+func (s *session) handle(f *wire.Frame) error {
 	switch {
 	case f.Credit != nil:
 		return s.credit(f.Credit.Free)
@@ -182,12 +183,12 @@ func (s *session) handle(f *frame) error {
 }
 
 func (s *session) cards(cards []loop.Card) error {
-	if len(cards) > maxCards {
-		return &loop.Error{Field: "cards", Problem: fmt.Sprintf("%d cards; at most %d are allowed", len(cards), maxCards)}
+	if len(cards) > wire.MaxCards {
+		return &loop.Error{Field: "cards", Problem: fmt.Sprintf("%d cards; at most %d are allowed", len(cards), wire.MaxCards)}
 	}
 	for i := range cards {
 		for _, text := range []*string{&cards[i].ID, &cards[i].Name, &cards[i].Slowed, &cards[i].Fault} {
-			*text = clip(*text)
+			*text = wire.Clip(*text)
 		}
 	}
 	if watcher, ok := s.hub.o.Dispatcher.(CardWatcher); ok {
@@ -222,21 +223,21 @@ func (s *session) ask(n int) error {
 
 // deliver submits a delivery for asynchronous judging. Its units need not be leased to this worker: Apply
 // judges by name (I5).
-func (s *session) deliver(wire *delivery) error {
-	if wire.Worker != s.worker.Name {
-		return &loop.Error{Field: "delivery.worker", Problem: fmt.Sprintf("a delivery of %q from %q", clip(wire.Worker), s.worker.Name),
+func (s *session) deliver(sent *wire.Delivery) error {
+	if sent.Worker != s.worker.Name {
+		return &loop.Error{Field: "delivery.worker", Problem: fmt.Sprintf("a delivery of %q from %q", wire.Clip(sent.Worker), s.worker.Name),
 			Remedy: "a worker delivers what lies in its own staging area"}
 	}
 	bytes := 0
-	for i := range wire.Made {
-		n := len(wire.Made[i].Bundle)
+	for i := range sent.Made {
+		n := len(sent.Made[i].Bundle)
 		if most := s.hub.o.Small; n > most {
 			return &loop.Error{Field: "delivery.bundle", Problem: fmt.Sprintf("%d bytes; at most %d come in a delivery", n, most),
 				Remedy: "stage larger bundles"}
 		}
 		bytes += n
 	}
-	deliveries, err := wire.loop()
+	deliveries, err := sent.Parse()
 	if err != nil {
 		return err
 	}
@@ -256,11 +257,11 @@ func (s *session) deliver(wire *delivery) error {
 			s.judging -= len(deliveries)
 			s.mu.Unlock()
 		}
-		later := make([]answer, len(deliveries))
+		later := make([]wire.Answer, len(deliveries))
 		for i := range later {
-			later[i] = answer{Unit: wire.Made[i].Unit, Problem: "not now"}
+			later[i] = wire.Answer{Unit: sent.Made[i].Unit, Problem: "not now"}
 		}
-		s.socket.post(frame{Later: later})
+		s.socket.post(wire.Frame{Later: later})
 		return nil
 	}
 	s.hub.o.Receiver.Deliver(s.id, deliveries, func() { s.staged(deliveries) }, func(answers []loop.Answer) {
@@ -276,27 +277,27 @@ func (s *session) deliver(wire *delivery) error {
 // staged sends the first response to deliveries (C9). It is not urgent: a bundle staged over HTTP was durable
 // when that request returned, and an inline bundle is small.
 func (s *session) staged(deliveries []loop.Delivery) {
-	all := make([]answer, len(deliveries))
+	all := make([]wire.Answer, len(deliveries))
 	for i := range deliveries {
 		all[i].Unit = deliveries[i].Unit.ID()
 	}
-	s.socket.postLazily(frame{Staged: all})
+	s.socket.postLazily(wire.Frame{Staged: all})
 }
 
 // judged sends the final response to deliveries (C9).
 func (s *session) judged(deliveries []loop.Delivery, answers []loop.Answer) {
-	var committed, again, refused, later []answer
+	var committed, again, refused, later []wire.Answer
 	for i, said := range answers {
 		u, st := deliveries[i].Unit, said.Standing
-		a := answer{Unit: u.ID()}
+		a := wire.Answer{Unit: u.ID()}
 		if said.Err != nil {
-			a.Problem = clip(said.Err.Error())
+			a.Problem = wire.Clip(said.Err.Error())
 		}
 		switch {
 		case said.Err == nil && st.Again:
 			again = append(again, a)
 		case said.Err == nil:
-			a.Standing = &standing{st.Fresh, st.Duplicate, st.Stale, st.Closed, st.Rejected}
+			a.Standing = &wire.Standing{Fresh: st.Fresh, Duplicate: st.Duplicate, Stale: st.Stale, Closed: st.Closed, Rejected: st.Rejected}
 			committed = append(committed, a)
 		case isRefusal(said.Err):
 			refused = append(refused, a)
@@ -310,7 +311,7 @@ func (s *session) judged(deliveries []loop.Delivery, answers []loop.Answer) {
 		s.answered(u)
 		s.mu.Unlock()
 	}
-	for _, f := range [...]frame{{Committed: committed}, {Again: again}, {Refused: refused}, {Later: later}} {
+	for _, f := range [...]wire.Frame{{Committed: committed}, {Again: again}, {Refused: refused}, {Later: later}} {
 		if len(f.Committed)+len(f.Again)+len(f.Refused)+len(f.Later) > 0 {
 			s.socket.post(f)
 		}
@@ -339,7 +340,7 @@ func (s *session) answered(u loop.Unit) bool {
 }
 
 // failed handles a returned unit. A worker may return only its own units.
-func (s *session) failed(a *answer) error {
+func (s *session) failed(a *wire.Answer) error {
 	u, err := loop.ParseUnit(a.Unit)
 	if err != nil {
 		return err
@@ -350,7 +351,7 @@ func (s *session) failed(a *answer) error {
 	if !mine {
 		return &loop.Error{Field: "failed.unit", Problem: fmt.Sprintf("unit %s is not with this worker", u.ID())}
 	}
-	problem := clip(a.Problem)
+	problem := wire.Clip(a.Problem)
 	if problem != "" {
 		s.log().Warn("a worker failed a unit", "unit", u.ID(), "problem", problem)
 	}

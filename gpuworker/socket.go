@@ -11,6 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/internal/wire"
 	"hone/loop"
 )
 
@@ -73,7 +74,7 @@ func newSocket(conn *websocket.Conn, p timing, do func(func())) *socket {
 	}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	s.alive()
-	conn.SetReadLimit(2 * maxFrame) // read enforces a lower limit, with a clear error
+	conn.SetReadLimit(2 * wire.MaxFrame) // read enforces a lower limit, with a clear error
 	conn.SetPongHandler(func(string) error { return s.alive() })
 	conn.SetPingHandler(func(text string) error {
 		s.mu.Lock()
@@ -283,14 +284,14 @@ func (s *socket) closeGracefully() {
 		return
 	}
 	if raw.SetReadDeadline(deadline) == nil {
-		_, _ = io.CopyN(io.Discard, raw, 8*maxFrame)
+		_, _ = io.CopyN(io.Discard, raw, 8*wire.MaxFrame)
 	}
 }
 
 // send queues a frame; it waits while the queue is full, until ctx or the
 // socket ends.
-func (s *socket) send(ctx context.Context, f frame) error {
-	b := encode(f)
+func (s *socket) send(ctx context.Context, f wire.Frame) error {
+	b := wire.Encode(f)
 	for {
 		if s.ctx.Err() != nil {
 			return context.Cause(s.ctx)
@@ -308,9 +309,9 @@ func (s *socket) send(ctx context.Context, f frame) error {
 }
 
 // post queues a frame without blocking. A peer whose queue is full is disconnected.
-func (s *socket) post(f frame) {
+func (s *socket) post(f wire.Frame) {
 	if s.ctx.Err() == nil {
-		s.postEncoded(encode(f))
+		s.postEncoded(wire.Encode(f))
 	}
 }
 
@@ -321,8 +322,8 @@ func (s *socket) postEncoded(b []byte) {
 }
 
 // postLazily queues a frame that is sent with the next urgent frame, heartbeat or ping.
-func (s *socket) postLazily(f frame) {
-	if s.ctx.Err() == nil && !s.offer(encode(f), false) {
+func (s *socket) postLazily(f wire.Frame) {
+	if s.ctx.Err() == nil && !s.offer(wire.Encode(f), false) {
 		s.end(errSlow)
 	}
 }
@@ -344,13 +345,13 @@ func (s *socket) await() error {
 }
 
 // read reads the next frame of at most limit bytes. Only one goroutine reads.
-func (s *socket) read(limit int64) (frame, error) {
+func (s *socket) read(limit int64) (wire.Frame, error) {
 	kind, r, err := s.conn.NextReader()
 	if err != nil {
-		return frame{}, s.ended(err)
+		return wire.Frame{}, s.ended(err)
 	}
 	if kind != websocket.BinaryMessage {
-		return frame{}, &loop.Error{Problem: "a text frame", Remedy: "frames are binary"}
+		return wire.Frame{}, &loop.Error{Problem: "a text frame", Remedy: "frames are binary"}
 	}
 	b := readBuffers.Get().(*bytes.Buffer)
 	defer func() {
@@ -360,15 +361,15 @@ func (s *socket) read(limit int64) (frame, error) {
 		}
 	}()
 	if _, err := b.ReadFrom(io.LimitReader(r, limit+1)); err != nil {
-		return frame{}, s.ended(err)
+		return wire.Frame{}, s.ended(err)
 	}
 	if int64(b.Len()) > limit {
-		return frame{}, &loop.Error{Problem: fmt.Sprintf("a frame of more than %d bytes", limit)}
+		return wire.Frame{}, &loop.Error{Problem: fmt.Sprintf("a frame of more than %d bytes", limit)}
 	}
 	if err := s.alive(); err != nil {
-		return frame{}, s.ended(err)
+		return wire.Frame{}, s.ended(err)
 	}
-	return decode(b.Bytes())
+	return wire.Decode(b.Bytes())
 }
 
 // readBuffers pools the buffers that frames are read into; decoding copies what it keeps.

@@ -18,11 +18,12 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/internal/wire"
 	"hone/loop"
 )
 
-// wire is a connection of somebody who writes bytes, not frames.
-type wire struct {
+// byteConn is a client connection that writes raw bytes instead of frames.
+type byteConn struct {
 	net.Conn
 	in *bufio.Reader
 }
@@ -30,8 +31,8 @@ type wire struct {
 const handshake = "GET /v1/workers HTTP/1.1\r\nHost: hub\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n" +
 	"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: " + Subprotocol + "\r\n\r\n"
 
-func shake(conn net.Conn) (*wire, error) {
-	w := &wire{conn, bufio.NewReader(conn)}
+func shake(conn net.Conn) (*byteConn, error) {
+	w := &byteConn{conn, bufio.NewReader(conn)}
 	if err := conn.SetDeadline(time.Now().Add(5 * time.Minute)); err != nil {
 		return nil, err
 	}
@@ -87,13 +88,13 @@ func (p piece) bytes() []byte {
 	return b
 }
 
-func binaryOf(f frame) []byte {
-	return piece{opcode: websocket.BinaryMessage, payload: encode(f)}.bytes()
+func binaryOf(f wire.Frame) []byte {
+	return piece{opcode: websocket.BinaryMessage, payload: wire.Encode(f)}.bytes()
 }
 
 // pieces splits a frame into messages' fragments of so many bytes.
-func pieces(f frame, size int) (out []byte) {
-	b := encode(f)
+func pieces(f wire.Frame, size int) (out []byte) {
+	b := wire.Encode(f)
 	opcode := byte(websocket.BinaryMessage)
 	for len(b) > size {
 		out = append(out, piece{more: true, opcode: opcode, payload: b[:size]}.bytes()...)
@@ -108,14 +109,14 @@ func TestBadBytes(t *testing.T) {
 	ping := func(n int) []byte { return piece{opcode: websocket.PingMessage, payload: make([]byte, n)}.bytes() }
 	closing := func(b ...byte) []byte { return piece{opcode: websocket.CloseMessage, payload: b}.bytes() }
 	for name, b := range map[string][]byte{
-		"unmasked":                  piece{bare: true, opcode: websocket.BinaryMessage, payload: encode(frame{Credit: &credit{1}})}.bytes(),
+		"unmasked":                  piece{bare: true, opcode: websocket.BinaryMessage, payload: wire.Encode(wire.Frame{Credit: &wire.Credit{Free: 1}})}.bytes(),
 		"reserved bits":             piece{reserved: 4, opcode: websocket.BinaryMessage, payload: []byte("x")}.bytes(),
 		"unknown opcode":            piece{opcode: 3, payload: []byte("x")}.bytes(),
 		"unknown control":           piece{opcode: 11}.bytes(),
 		"fragmented ping":           piece{more: true, opcode: websocket.PingMessage}.bytes(),
 		"oversized ping":            ping(126),
 		"continues nothing":         piece{opcode: 0, payload: []byte("x")}.bytes(),
-		"begins within a message":   append(pieces(frame{Credit: &credit{1}}, 2)[:8], binaryOf(frame{Credit: &credit{1}})...),
+		"begins within a message":   append(pieces(wire.Frame{Credit: &wire.Credit{Free: 1}}, 2)[:8], binaryOf(wire.Frame{Credit: &wire.Credit{Free: 1}})...),
 		"negative length":           piece{opcode: websocket.BinaryMessage, length: 1 << 63}.bytes(),
 		"claims 2^40 bytes":         piece{opcode: websocket.BinaryMessage, length: 1 << 40}.bytes(),
 		"fragments that add up":     bytes.Repeat(piece{more: true, opcode: 0, payload: make([]byte, 1<<20)}.bytes(), 17),
@@ -124,13 +125,13 @@ func TestBadBytes(t *testing.T) {
 		"close with no text":        closing(3, 232, 0xff),
 		"text":                      piece{opcode: websocket.TextMessage, payload: []byte("{}")}.bytes(),
 		"no CBOR":                   piece{opcode: websocket.BinaryMessage, payload: []byte{0xff}}.bytes(),
-		"a lease from a worker":     binaryOf(frame{Lease: &leases{[]lease{{units(1, 2)[0].ID(), "echo"}}}}),
-		"committed from a worker":   binaryOf(frame{Committed: []answer{{Unit: units(1, 2)[0].ID()}}}),
-		"staged from a worker":      binaryOf(frame{Staged: []answer{{Unit: units(1, 2)[0].ID()}}}),
-		"fails another's lease":     binaryOf(frame{Failed: &answer{Unit: units(60, 2)[50].ID()}}),
+		"a lease from a worker":     binaryOf(wire.Frame{Lease: &wire.Leases{Leases: []wire.Lease{{Unit: units(1, 2)[0].ID(), Generator: "echo"}}}}),
+		"committed from a worker":   binaryOf(wire.Frame{Committed: []wire.Answer{{Unit: units(1, 2)[0].ID()}}}),
+		"staged from a worker":      binaryOf(wire.Frame{Staged: []wire.Answer{{Unit: units(1, 2)[0].ID()}}}),
+		"fails another's lease":     binaryOf(wire.Frame{Failed: &wire.Answer{Unit: units(60, 2)[50].ID()}}),
 		"another's staging area":    binaryOf(delivered("good", units(60, 2)[50])),
-		"hangs up within a frame":   binaryOf(frame{Credit: &credit{1}})[:4],
-		"hangs up within a message": pieces(frame{Credit: &credit{1}}, 2)[:8],
+		"hangs up within a frame":   binaryOf(wire.Frame{Credit: &wire.Credit{Free: 1}})[:4],
+		"hangs up within a message": pieces(wire.Frame{Credit: &wire.Credit{Free: 1}}, 2)[:8],
 		"HTTP again":                []byte(handshake),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -195,7 +196,7 @@ func TestFragments(t *testing.T) {
 	b := pieces(helloOf("w"), 1)
 	b = append(b, bytes.Repeat(ping, 10_000)...)
 	b = append(b, bytes.Repeat(piece{opcode: websocket.PongMessage, payload: []byte("?")}.bytes(), 10_000)...)
-	for fragment := range slices.Chunk(pieces(frame{Credit: &credit{1}}, 1), 2+4+1) {
+	for fragment := range slices.Chunk(pieces(wire.Frame{Credit: &wire.Credit{Free: 1}}, 1), 2+4+1) {
 		b = append(append(b, fragment...), ping...)
 	}
 	go func() { _, _ = conn.Write(b) }()
@@ -220,7 +221,7 @@ func TestFragments(t *testing.T) {
 		case websocket.PongMessage:
 			pongs++
 		case websocket.BinaryMessage:
-			f, err := decode(message[skip:])
+			f, err := wire.Decode(message[skip:])
 			if err != nil || f.Error != nil {
 				t.Fatalf("%+v, %v", f.Error, err)
 			}
@@ -241,7 +242,7 @@ func TestHalfAFrame(t *testing.T) {
 	if _, err = shake(conn); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := conn.Write(append(binaryOf(helloOf("w")), binaryOf(frame{Credit: &credit{1}})[:5]...)); err != nil {
+	if _, err := conn.Write(append(binaryOf(helloOf("w")), binaryOf(wire.Frame{Credit: &wire.Credit{Free: 1}})[:5]...)); err != nil {
 		t.Fatal(err)
 	}
 	d.wait(t, "its end", func() bool { return len(d.left) == 1 })
@@ -250,9 +251,9 @@ func TestHalfAFrame(t *testing.T) {
 // Every frame that is cut off anywhere is refused, and none of it is believed.
 func TestTruncatedFrames(t *testing.T) {
 	for _, f := range everyFrame() {
-		whole := encode(f)
+		whole := wire.Encode(f)
 		for n := range whole {
-			_, err := decode(whole[:n])
+			_, err := wire.Decode(whole[:n])
 			if _, ok := errors.AsType[*loop.Error](err); !ok {
 				t.Fatalf("%d of %d bytes of %+v: %v", n, len(whole), f, err)
 			}
@@ -261,7 +262,7 @@ func TestTruncatedFrames(t *testing.T) {
 }
 
 // script is a hub that says what it likes.
-func script(t *testing.T, play func(say func(...frame), hear func() frame)) (url string) {
+func script(t *testing.T, play func(say func(...wire.Frame), hear func() wire.Frame)) (url string) {
 	var once sync.Once
 	upgrader := websocket.Upgrader{Subprotocols: []string{Subprotocol}}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -281,19 +282,19 @@ func script(t *testing.T, play func(say func(...frame), hear func() frame)) (url
 		again := true
 		once.Do(func() {
 			again = false
-			play(func(frames ...frame) {
+			play(func(frames ...wire.Frame) {
 				for _, f := range frames {
-					if err := conn.WriteMessage(websocket.BinaryMessage, encode(f)); err != nil {
+					if err := conn.WriteMessage(websocket.BinaryMessage, wire.Encode(f)); err != nil {
 						t.Error(err)
 					}
 				}
-			}, func() frame {
+			}, func() wire.Frame {
 				_, b, err := conn.ReadMessage()
 				if err != nil {
 					t.Error(err)
-					return frame{}
+					return wire.Frame{}
 				}
-				f, err := decode(b)
+				f, err := wire.Decode(b)
 				if err != nil {
 					t.Error(err)
 				}
@@ -318,15 +319,15 @@ func script(t *testing.T, play func(say func(...frame), hear func() frame)) (url
 // unit once, delivers it once, and goes on.
 func TestReplayedAnswers(t *testing.T) {
 	u := units(3, 2)
-	of := func(i int) []answer { return []answer{{Unit: u[i].ID()}} }
-	all := func(i int) []frame {
-		return []frame{{Staged: of(i)}, {Committed: of(i)}, {Again: of(i)}, {Refused: of(i)}, {Later: of(i)}}
+	of := func(i int) []wire.Answer { return []wire.Answer{{Unit: u[i].ID()}} }
+	all := func(i int) []wire.Frame {
+		return []wire.Frame{{Staged: of(i)}, {Committed: of(i)}, {Again: of(i)}, {Refused: of(i)}, {Later: of(i)}}
 	}
 	done := make(chan struct{})
 	made := make(chan loop.Unit, 99)
-	url := script(t, func(say func(...frame), hear func() frame) {
+	url := script(t, func(say func(...wire.Frame), hear func() wire.Frame) {
 		defer close(done)
-		await := func(what string, is func(frame) bool) (f frame) {
+		await := func(what string, is func(wire.Frame) bool) (f wire.Frame) {
 			for range 99 {
 				if f = hear(); is(f) {
 					return f
@@ -336,26 +337,28 @@ func TestReplayedAnswers(t *testing.T) {
 			return f
 		}
 		delivery := func(i int) {
-			await("a delivery", func(f frame) bool { return f.Delivery != nil && f.Delivery.Made[0].Unit == u[i].ID() })
+			await("a delivery", func(f wire.Frame) bool { return f.Delivery != nil && f.Delivery.Made[0].Unit == u[i].ID() })
 		}
-		await("a hello", func(f frame) bool { return f.Hello != nil })
+		await("a hello", func(f wire.Frame) bool { return f.Hello != nil })
 		say(all(0)...) // before it is even welcome
-		say(frame{Welcome: new(greeting)}, frame{Welcome: new(greeting)})
+		say(wire.Frame{Welcome: new(wire.Greeting)}, wire.Frame{Welcome: new(wire.Greeting)})
 		say(all(2)...)
 		definition := definitionFrame(t)
-		lease := func(i int) frame { return frame{Lease: &leases{[]lease{{u[i].ID(), "echo"}}}} }
+		lease := func(i int) wire.Frame {
+			return wire.Frame{Lease: &wire.Leases{Leases: []wire.Lease{{Unit: u[i].ID(), Generator: "echo"}}}}
+		}
 		say(definition, lease(0), lease(0), definition)
 		delivery(0)
 		// A new leader may lease what it learns only then to be committed.
-		say(frame{Staged: of(0)}, lease(0), frame{Staged: of(0)}, frame{Committed: of(0)}, frame{Committed: of(0)})
+		say(wire.Frame{Staged: of(0)}, lease(0), wire.Frame{Staged: of(0)}, wire.Frame{Committed: of(0)}, wire.Frame{Committed: of(0)})
 		say(all(0)...)
 		say(lease(1))
 		delivery(1)
-		say(frame{Committed: of(1)})
+		say(wire.Frame{Committed: of(1)})
 		say(all(1)...)
 		say(lease(2)) // of which was said, before it was leased, that it is committed
 		delivery(2)
-		say(frame{Committed: of(2)})
+		say(wire.Frame{Committed: of(2)})
 	})
 	w := work(t, url, func(o *AgentOptions) {
 		o.Generators = []Generator{echo{before: func(_ context.Context, w Work, _ func(uint64, []loop.Member) error) error {
@@ -372,14 +375,14 @@ func TestReplayedAnswers(t *testing.T) {
 	}
 }
 
-func definitionFrame(t *testing.T) frame {
+func definitionFrame(t *testing.T) wire.Frame {
 	t.Helper()
 	d := newDesk().definition
 	b, err := json.Marshal(d)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return frame{Definition: &definition{Campaign: d.Campaign, Round: d.Round.Number, JSON: b, Last: true}}
+	return wire.Frame{Definition: &wire.Definition{Campaign: d.Campaign, Round: d.Round.Number, JSON: b, Last: true}}
 }
 
 // C10, I5: a unit that another worker has leased is judged by its name, from
@@ -404,35 +407,35 @@ func TestAnothersUnit(t *testing.T) {
 	}
 	s := serve(t, d, "127.0.0.1:0", nil)
 	owner := dial(t, s)
-	owner.say(helloOf("owner"), frame{Credit: &credit{2}})
+	owner.say(helloOf("owner"), wire.Frame{Credit: &wire.Credit{Free: 2}})
 	for leased := 0; leased < 2; {
-		leased += len(owner.want("a lease", func(f frame) bool { return f.Lease != nil }).Lease.Leases)
+		leased += len(owner.want("a lease", func(f wire.Frame) bool { return f.Lease != nil }).Lease.Leases)
 	}
 	thief := dial(t, s)
 	thief.say(helloOf("thief"), delivered("thief", u[0]))
-	if f := thief.want("committed", func(f frame) bool { return f.Committed != nil }); f.Committed[0].Standing.Fresh != 2 {
+	if f := thief.want("committed", func(f wire.Frame) bool { return f.Committed != nil }); f.Committed[0].Standing.Fresh != 2 {
 		t.Errorf("%+v", f.Committed[0].Standing)
 	}
-	thief.say(frame{Failed: &answer{Unit: u[0].ID()}})
+	thief.say(wire.Frame{Failed: &wire.Answer{Unit: u[0].ID()}})
 	thief.wantRefusal("is not with this worker", false)
 	owner.say(delivered("owner", u[0]), delivered("owner", u[1]))
-	stood := map[string]standing{} // they are judged side by side
+	stood := map[string]wire.Standing{} // they are judged side by side
 	for range 2 {
-		f := owner.want("committed", func(f frame) bool { return f.Committed != nil })
+		f := owner.want("committed", func(f wire.Frame) bool { return f.Committed != nil })
 		stood[f.Committed[0].Unit] = *f.Committed[0].Standing
 	}
-	if stood[u[0].ID()] != (standing{Duplicate: 2}) || stood[u[1].ID()] != (standing{Fresh: 2}) {
+	if stood[u[0].ID()] != (wire.Standing{Duplicate: 2}) || stood[u[1].ID()] != (wire.Standing{Fresh: 2}) {
 		t.Errorf("they stood %+v", stood)
 	}
 	// What has had its answer is nobody's to give back any more.
-	owner.say(frame{Failed: &answer{Unit: u[1].ID()}})
+	owner.say(wire.Frame{Failed: &wire.Answer{Unit: u[1].ID()}})
 	owner.wantRefusal("is not with this worker", false)
 }
 
 // No bytes whatever take the hub down, or anything with them but their own
 // connection.
 func FuzzWire(f *testing.F) {
-	f.Add(binaryOf(frame{Credit: &credit{1}}))
+	f.Add(binaryOf(wire.Frame{Credit: &wire.Credit{Free: 1}}))
 	for _, one := range everyFrame() {
 		f.Add(append(binaryOf(helloOf("bad")), binaryOf(one)...))
 		f.Add(append(pieces(helloOf("bad"), 7), pieces(one, 5)...))
@@ -454,7 +457,7 @@ func FuzzWire(f *testing.F) {
 		wg.Wait()
 	})
 	awaitRunning(hub)
-	open := func() (*wire, error) {
+	open := func() (*byteConn, error) {
 		here, there := net.Pipe()
 		calls <- there
 		return shake(here)

@@ -1,4 +1,4 @@
-package gpuworker
+package wire
 
 import "encoding/binary"
 

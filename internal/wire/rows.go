@@ -1,4 +1,4 @@
-package gpuworker
+package wire
 
 import (
 	"bytes"
@@ -26,7 +26,7 @@ const (
 	maxRowMemory = 1 << 20
 )
 
-func encodeRows(samples []loop.Staged) ([]byte, error) {
+func EncodeRows(samples []loop.Staged) ([]byte, error) {
 	b := array.NewRecordBuilder(memory.DefaultAllocator, rowSchema)
 	defer b.Release()
 	for _, s := range samples {
@@ -48,7 +48,7 @@ func encodeRows(samples []loop.Staged) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// decodeRows reads exactly count rows. A stream with the layout of encodeRows is read at fixed offsets, which
+// decodeRows reads exactly count rows. A stream with the layout of EncodeRows is read at fixed offsets, which
 // is ten times as fast.
 func decodeRows(b []byte, count int) ([]loop.Staged, error) {
 	if l := layoutOf(count); l != nil {

@@ -1,4 +1,4 @@
-package gpuworker
+package wire
 
 import (
 	"bytes"
@@ -21,7 +21,7 @@ func TestLayout(t *testing.T) {
 				samples[i].Digest[k] = byte(random.Uint32())
 			}
 		}
-		stream, err := encodeRows(samples)
+		stream, err := EncodeRows(samples)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,7 +56,7 @@ func TestLayout(t *testing.T) {
 }
 
 func BenchmarkDecodeRows(b *testing.B) {
-	stream, err := encodeRows(rowsOf(50))
+	stream, err := EncodeRows(rowsOf(50))
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package gpuworker
+package wire
 
 import (
 	"bytes"
@@ -8,7 +8,7 @@ import (
 	"hone/loop"
 )
 
-// layout holds the column offsets in a stream from encodeRows. All such streams with the same number of rows
+// layout holds the column offsets in a stream from EncodeRows. All such streams with the same number of rows
 // have the same layout.
 type layout struct {
 	stream []byte
@@ -42,7 +42,7 @@ func findLayout(count int) *layout {
 	for i := range samples {
 		samples[i] = row
 	}
-	stream, err := encodeRows(samples)
+	stream, err := EncodeRows(samples)
 	if err != nil {
 		return nil
 	}

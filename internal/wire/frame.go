@@ -1,0 +1,281 @@
+package wire
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"hone/loop"
+)
+
+// Version is the frame format version. A peer with another version gets an error and is disconnected. In
+// version 1 a delivery held a single unit.
+const Version = 2
+
+// Limits on input. The frame size is enforced while reading, not afterwards.
+const (
+	MaxFrame   = 8 << 20
+	MaxHello   = 1 << 20   // before a worker is admitted
+	MaxChunk   = 256 << 10 // of a definition: a slow link has ten seconds to send it
+	MaxSmall   = 1 << 20   // of an inline bundle
+	MaxHolds   = 4096
+	MaxSlots   = 1024
+	maxText    = 4 << 10 // of a problem
+	maxLeases  = 4096    // in one frame
+	maxKinds   = 256     // generators of a worker
+	maxVersion = 128     // bytes of a generator's version
+	MaxCards   = 256     // of a worker
+)
+
+// Frame is one binary message. Units are identified by ID, as their staging areas are. Exactly one field
+// besides Version is set, and its key is the frame type. Keys are never reused.
+type Frame struct {
+	Version int `cbor:"0,keyasint"`
+
+	// From the worker:
+	Hello    *Hello    `cbor:"1,keyasint,omitempty"`
+	Credit   *Credit   `cbor:"3,keyasint,omitempty"`
+	Delivery *Delivery `cbor:"6,keyasint,omitempty"`
+	Failed   *Answer   `cbor:"12,keyasint,omitempty"`
+	Drain    *struct{} `cbor:"13,keyasint,omitempty"`
+	// Cards is GPU telemetry, sent only if the hub's greeting asks for it.
+	Cards []loop.Card `cbor:"16,keyasint,omitempty"`
+
+	// From the hub:
+	Welcome    *Greeting   `cbor:"2,keyasint,omitempty"`
+	Definition *Definition `cbor:"4,keyasint,omitempty"`
+	Lease      *Leases     `cbor:"5,keyasint,omitempty"`
+	Staged     []Answer    `cbor:"7,keyasint,omitempty"`
+	Committed  []Answer    `cbor:"8,keyasint,omitempty"`
+	Again      []Answer    `cbor:"9,keyasint,omitempty"`
+	Refused    []Answer    `cbor:"10,keyasint,omitempty"`
+	Later      []Answer    `cbor:"11,keyasint,omitempty"`
+	Bye        *struct{}   `cbor:"14,keyasint,omitempty"`
+	// Error is the last frame before the hub closes.
+	Error *Fault `cbor:"15,keyasint,omitempty"`
+}
+
+// Hello is the first frame of a connection.
+type Hello struct {
+	Name string `cbor:"1,keyasint"`
+	// Instance is a secret stored in the worker's directory. It distinguishes a reconnecting worker from another
+	// one with the same name.
+	Instance   string      `cbor:"2,keyasint"`
+	Slots      int         `cbor:"3,keyasint"`
+	Type       string      `cbor:"4,keyasint,omitempty"`
+	Generators []Generator `cbor:"5,keyasint"`
+	Holds      []string    `cbor:"6,keyasint,omitempty"`
+	// Outputs are the members that every sample of a generator has, by its name.
+	Outputs map[string][]string `cbor:"7,keyasint,omitempty"`
+	// Process changes each time the worker starts.
+	Process string `cbor:"8,keyasint,omitempty"`
+	Pool    *Pool  `cbor:"9,keyasint,omitempty"`
+	// Memory is the memory of the worker's largest GPU, in MiB.
+	Memory int64 `cbor:"10,keyasint,omitempty"`
+	// Paces is the worker's past throughput.
+	Paces loop.Paces `cbor:"11,keyasint,omitempty"`
+	// Tilts says that the worker draws tilted rounds. Older builds would ignore the tilt.
+	Tilts bool `cbor:"12,keyasint,omitempty"`
+}
+
+// Pool is a worker's [loop.Pool].
+type Pool struct {
+	Name        string  `cbor:"1,keyasint"`
+	Price       float64 `cbor:"2,keyasint,omitempty"`
+	Preemptions float64 `cbor:"3,keyasint,omitempty"`
+}
+
+// Generator identifies a generator.
+type Generator struct {
+	Name          string `cbor:"1,keyasint"`
+	Version       string `cbor:"2,keyasint"`
+	Deterministic bool   `cbor:"3,keyasint,omitempty"`
+	// Batch and Memory are its loop.Need; only a hello has them.
+	Batch  int   `cbor:"4,keyasint,omitempty"`
+	Memory int64 `cbor:"5,keyasint,omitempty"`
+	// Settings are its loop.Choices; likewise.
+	Settings loop.Choices `cbor:"6,keyasint,omitempty"`
+}
+
+// Greeting tells the worker that it has been admitted.
+type Greeting struct {
+	// Small is the maximum size in bytes of a bundle that is sent inline instead of staged; 0 means that every
+	// bundle is staged.
+	Small int `cbor:"1,keyasint,omitempty"`
+	// Cluster is the ID of the cluster that leases the units.
+	Cluster string `cbor:"2,keyasint,omitempty"`
+	// Cards asks the worker to send GPU telemetry.
+	Cards bool `cbor:"3,keyasint,omitempty"`
+	// Errors: a delivery may have samples that failed. An older hub would close the connection.
+	Errors bool `cbor:"4,keyasint,omitempty"`
+}
+
+// Credit says that the worker can accept this many more units.
+type Credit struct {
+	Free int `cbor:"1,keyasint"`
+}
+
+// Definition is a chunk of a round's definition, in the JSON of package loop: the types define that encoding,
+// and it is canonical for the round. The chunks of a definition are consecutive, and Last marks the final one.
+type Definition struct {
+	Campaign string `cbor:"1,keyasint"`
+	Round    int    `cbor:"2,keyasint"`
+	JSON     []byte `cbor:"3,keyasint"`
+	Last     bool   `cbor:"4,keyasint,omitempty"`
+}
+
+// Leases assigns units to the worker.
+type Leases struct {
+	Leases []Lease `cbor:"1,keyasint"`
+}
+
+// Lease names a unit and the generator that must make it.
+type Lease struct {
+	Unit      string `cbor:"1,keyasint"`
+	Generator string `cbor:"2,keyasint"`
+}
+
+// Delivery carries one or more finished units of one generator, with at most loop.MaxUnit samples in total.
+// Rows is an Arrow IPC stream with a row per sample.
+type Delivery struct {
+	Worker    string    `cbor:"1,keyasint"`
+	Generator Generator `cbor:"3,keyasint"`
+	Rows      []byte    `cbor:"5,keyasint"`
+	Made      []Made    `cbor:"7,keyasint"`
+}
+
+// Made is one unit of a delivery. Bundle is empty if the bundle was staged.
+type Made struct {
+	Unit   string `cbor:"1,keyasint"`
+	Millis int64  `cbor:"2,keyasint"`
+	Bundle []byte `cbor:"3,keyasint,omitempty"`
+	// Loading is the load time charged to the unit, in addition to Millis.
+	Loading int64 `cbor:"4,keyasint,omitempty"`
+	// Errors lists the failed samples, whose rows have no bytes.
+	Errors []SampleError `cbor:"5,keyasint,omitempty"`
+}
+
+// SampleError is the reason why a sample failed.
+type SampleError struct {
+	Index uint64 `cbor:"1,keyasint"`
+	Error string `cbor:"2,keyasint"`
+}
+
+// SampleErrors lists the errors of the failed samples.
+func SampleErrors(samples []loop.Staged) (errs []SampleError) {
+	for i := range samples {
+		if s := &samples[i]; s.Error != "" {
+			errs = append(errs, SampleError{s.Index, s.Error})
+		}
+	}
+	return errs
+}
+
+// Answer is a response, or a failure report, for one unit.
+type Answer struct {
+	Unit     string    `cbor:"1,keyasint"`
+	Problem  string    `cbor:"2,keyasint,omitempty"`
+	Standing *Standing `cbor:"3,keyasint,omitempty"`
+	// Begun reports that a unit returned without a problem had been started.
+	Begun bool `cbor:"4,keyasint,omitempty"`
+}
+
+// Standing counts a committed unit's samples by status.
+type Standing struct {
+	Fresh     int `cbor:"1,keyasint,omitempty"`
+	Duplicate int `cbor:"2,keyasint,omitempty"`
+	Stale     int `cbor:"3,keyasint,omitempty"`
+	Closed    int `cbor:"4,keyasint,omitempty"`
+	Rejected  int `cbor:"5,keyasint,omitempty"`
+}
+
+// Fault is the reason why the hub closes a connection.
+type Fault struct {
+	// Final means that the same hello would be rejected again.
+	Final   bool   `cbor:"1,keyasint,omitempty"`
+	Field   string `cbor:"2,keyasint,omitempty"`
+	Problem string `cbor:"3,keyasint"`
+	Remedy  string `cbor:"4,keyasint,omitempty"`
+}
+
+func (f *Fault) Error() string {
+	return (&loop.Error{Field: f.Field, Problem: f.Problem, Remedy: f.Remedy}).Error()
+}
+
+// FaultOf converts an error for the peer: either a validation error that the peer must fix, or a local failure.
+func FaultOf(err error, final bool) *Fault {
+	f := &Fault{Final: final, Problem: Clip(err.Error())}
+	if refusal, ok := errors.AsType[*loop.Error](err); ok {
+		f.Field, f.Problem, f.Remedy = Clip(refusal.Field), Clip(refusal.Problem), Clip(refusal.Remedy)
+	}
+	return f
+}
+
+// Clip truncates a string to the length that a frame allows.
+func Clip(s string) string {
+	if len(s) > maxText {
+		s = s[:maxText]
+		for s != "" && s[len(s)-1] >= 0x80 { // do not split a character: CBOR text must be valid UTF-8
+			s = s[:len(s)-1]
+		}
+	}
+	return s
+}
+
+var (
+	encoding = must(cbor.EncOptions{}.EncMode())
+	decoding = must(cbor.DecOptions{
+		DupMapKey:        cbor.DupMapKeyEnforcedAPF,
+		IndefLength:      cbor.IndefLengthForbidden,
+		TagsMd:           cbor.TagsForbidden,
+		MaxNestedLevels:  8,
+		MaxArrayElements: maxLeases,
+		MaxMapPairs:      64,
+	}.DecMode())
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// Encode returns the bytes of a frame, with the current version.
+func Encode(f Frame) []byte {
+	f.Version = Version
+	// Nothing in a frame can fail to encode.
+	return must(encoding.Marshal(f))
+}
+
+// Decode parses one frame, and rejects it unless it has this version and exactly one type. It does not validate
+// the contents.
+func Decode(b []byte) (Frame, error) {
+	var f Frame
+	if err := decoding.Unmarshal(b, &f); err != nil { // perhaps a frame of another version
+		var other struct {
+			Version int `cbor:"0,keyasint"`
+		}
+		if decoding.Unmarshal(b, &other) != nil || other.Version == 0 || other.Version == Version {
+			return Frame{}, &loop.Error{Problem: fmt.Sprintf("not a frame: %v", err)}
+		}
+		f.Version = other.Version
+	}
+	if f.Version != Version {
+		return Frame{}, &loop.Error{Field: "version", Problem: fmt.Sprintf("frame of version %d", f.Version),
+			Remedy: fmt.Sprintf("this end speaks version %d: use equal builds", Version)}
+	}
+	kinds := 0
+	for _, set := range []bool{f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
+		f.Welcome != nil, f.Definition != nil, f.Lease != nil, f.Staged != nil, f.Committed != nil,
+		f.Cards != nil, f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Error != nil} {
+		if set {
+			kinds++
+		}
+	}
+	if kinds != 1 {
+		return Frame{}, &loop.Error{Problem: fmt.Sprintf("a frame of %d known kinds; it has exactly one", kinds)}
+	}
+	return f, nil
+}

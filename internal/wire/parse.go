@@ -1,0 +1,164 @@
+package wire
+
+import (
+	"fmt"
+
+	"hone/loop"
+)
+
+// GeneratorOf converts a generator for a frame.
+func GeneratorOf(g loop.Generator) Generator {
+	return Generator{Name: g.Name, Version: g.Version, Deterministic: g.Deterministic}
+}
+
+// Parse validates a generator and converts it.
+func (g Generator) Parse() (loop.Generator, error) {
+	out := loop.Generator{Name: g.Name, Version: g.Version, Deterministic: g.Deterministic}
+	return out, checkGenerator(out)
+}
+
+func checkGenerator(g loop.Generator) error {
+	if !loop.ValidName(g.Name) {
+		return &loop.Error{Field: "generator.name", Problem: fmt.Sprintf("%q is not a name", Clip(g.Name))}
+	}
+	if g.Version == "" || len(g.Version) > maxVersion {
+		return &loop.Error{Field: "generator.version", Problem: fmt.Sprintf("a version of %d bytes", len(g.Version)),
+			Remedy: fmt.Sprintf("1 to %d bytes", maxVersion)}
+	}
+	return nil
+}
+
+// Parse validates a hello and converts it.
+func (h *Hello) Parse() (loop.Worker, error) {
+	w := loop.Worker{Name: h.Name, Process: h.Process, Slots: h.Slots, Type: h.Type, Memory: max(0, h.Memory), Tilts: h.Tilts}
+	switch {
+	case !loop.ValidName(h.Name):
+		return w, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a worker's name", Clip(h.Name)),
+			Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
+	case len(h.Instance) < 16 || len(h.Instance) > 128:
+		return w, &loop.Error{Field: "instance", Problem: fmt.Sprintf("%d bytes; 16 to 128 are allowed", len(h.Instance))}
+	case len(h.Process) > 128:
+		return w, &loop.Error{Field: "process", Problem: fmt.Sprintf("%d bytes; at most 128 are allowed", len(h.Process))}
+	case h.Slots < 1 || h.Slots > MaxSlots:
+		return w, &loop.Error{Field: "slots", Problem: fmt.Sprintf("%d slots; 1 to %d are allowed", h.Slots, MaxSlots)}
+	case len(h.Type) > 64:
+		return w, &loop.Error{Field: "type", Problem: fmt.Sprintf("%d bytes; at most 64 are allowed", len(h.Type))}
+	case len(h.Generators) < 1 || len(h.Generators) > maxKinds:
+		return w, &loop.Error{Field: "generators", Problem: fmt.Sprintf("%d generators; 1 to %d are allowed", len(h.Generators), maxKinds)}
+	case len(h.Paces) > loop.MaxPaces:
+		return w, &loop.Error{Field: "paces", Problem: fmt.Sprintf("%d of them; at most %d are allowed", len(h.Paces), loop.MaxPaces)}
+	case len(h.Holds) > MaxHolds:
+		return w, &loop.Error{Field: "holds", Problem: fmt.Sprintf("%d units; at most %d are allowed", len(h.Holds), MaxHolds)}
+	}
+	if h.Pool != nil {
+		w.Pool = loop.Pool(*h.Pool)
+		if err := w.Pool.Validate(); err != nil {
+			return w, err
+		}
+	}
+	seen := make(map[string]bool)
+	for _, sent := range h.Generators {
+		g, err := sent.Parse()
+		if err != nil {
+			return w, err
+		}
+		if seen[g.Name] {
+			return w, &loop.Error{Field: "generators", Problem: fmt.Sprintf("generator %q is there twice", g.Name)}
+		}
+		seen[g.Name] = true
+		w.Generators = append(w.Generators, g)
+		if need := (loop.Need{Batch: sent.Batch, Memory: sent.Memory}); need != (loop.Need{}) {
+			if err := need.Validate(); err != nil {
+				return w, fmt.Errorf("generator %s: %w", g.Name, err)
+			}
+			if w.Needs == nil {
+				w.Needs = make(map[string]loop.Need)
+			}
+			w.Needs[g.Name] = need
+		}
+		if len(sent.Settings) > 0 {
+			if err := sent.Settings.Validate(); err != nil {
+				return w, fmt.Errorf("generator %s: %w", g.Name, err)
+			}
+			if w.Settings == nil {
+				w.Settings = make(map[string]loop.Choices)
+			}
+			w.Settings[g.Name] = sent.Settings
+		}
+		if outputs := h.Outputs[g.Name]; len(outputs) > 0 {
+			if len(outputs) > loop.MaxMembers {
+				return w, &loop.Error{Field: "outputs", Problem: fmt.Sprintf("%d of generator %s; at most %d are allowed", len(outputs), g.Name, loop.MaxMembers)}
+			}
+			for _, name := range outputs {
+				if _, err := loop.SampleDigest([]loop.Member{{Ext: Clip(name)}}); err != nil {
+					return w, err
+				}
+			}
+			if w.Outputs == nil {
+				w.Outputs = make(map[string][]string)
+			}
+			w.Outputs[g.Name] = outputs
+		}
+	}
+	w.Paces = h.Paces
+	for i := range w.Paces {
+		if err := w.Paces[i].Validate(); err != nil {
+			return w, err
+		}
+	}
+	for _, sent := range h.Holds {
+		u, err := loop.ParseUnit(sent)
+		if err != nil {
+			return w, err
+		}
+		w.Holds = append(w.Holds, u)
+	}
+	return w, nil
+}
+
+// Parse validates a delivery and converts it.
+func (d *Delivery) Parse() ([]loop.Delivery, error) {
+	g, err := d.Generator.Parse()
+	if err != nil {
+		return nil, err
+	}
+	out, count := make([]loop.Delivery, len(d.Made)), 0
+	for i := range d.Made {
+		m := &d.Made[i]
+		u, err := loop.ParseUnit(m.Unit)
+		if err != nil {
+			return nil, err
+		}
+		if m.Millis < 0 || m.Loading < 0 {
+			return nil, &loop.Error{Field: "millis", Problem: fmt.Sprintf("%d is not a time", min(m.Millis, m.Loading))}
+		}
+		out[i] = loop.Delivery{Worker: d.Worker, Unit: u, Generator: g, Millis: m.Millis, Loading: m.Loading}
+		if len(m.Bundle) > 0 {
+			out[i].Bytes = m.Bundle
+		}
+		count += u.Count
+	}
+	if len(out) == 0 || count > loop.MaxUnit {
+		return nil, &loop.Error{Field: "made", Problem: fmt.Sprintf("%d units of %d samples", len(out), count),
+			Remedy: fmt.Sprintf("at least one unit, and at most %d samples in a delivery", loop.MaxUnit)}
+	}
+	samples, err := decodeRows(d.Rows, count)
+	if err != nil {
+		return nil, err
+	}
+	for i := range out {
+		n := out[i].Unit.Count
+		out[i].Samples, samples = samples[:n:n], samples[n:]
+		for _, e := range d.Made[i].Errors {
+			at := e.Index - out[i].Unit.First
+			if at >= uint64(n) {
+				return nil, &loop.Error{Field: "errors", Problem: fmt.Sprintf("index %d is not of unit %s", e.Index, out[i].Unit.ID())}
+			}
+			out[i].Samples[at].Error = e.Error
+		}
+		if err := out[i].Validate(); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
