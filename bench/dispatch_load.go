@@ -20,7 +20,6 @@ type loadGenerator struct {
 	// one of its units is committed.
 	bytes, closed bool
 	payload       int
-	rows          rowStreams
 	workers       []*worker
 	tally         tally
 	running       sync.WaitGroup

@@ -1,15 +1,9 @@
 package main
 
 import (
-	"bytes"
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/ipc"
-
-	"hone/loop"
 )
 
 func TestQuantiles(t *testing.T) {
@@ -40,39 +34,4 @@ func TestGap(t *testing.T) {
 	if gap := a.gap(start); gap != 1900*time.Millisecond {
 		t.Errorf("a gap of %v", gap)
 	}
-}
-
-// What the thin worker sends is what an agent would send: the hub reads it.
-func TestRowStream(t *testing.T) {
-	for _, count := range []int{1, 3, 50} {
-		r, err := newRowStream(count)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var samples []loop.Staged
-		for i := range count {
-			samples = append(samples, loop.Staged{Index: uint64(7 + i), Digest: loop.Digest{byte(i), 31: 9}, Offset: int64(100 * i), Length: 100})
-		}
-		if got := readRows(t, r.of(samples)); !slices.Equal(got, samples) {
-			t.Errorf("%d rows: %v", count, got)
-		}
-	}
-}
-
-// readRows reads a stream as any reader of Arrow does.
-func readRows(t *testing.T, stream []byte) (samples []loop.Staged) {
-	t.Helper()
-	r, err := ipc.NewReader(bytes.NewReader(stream))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Release()
-	for r.Next() {
-		batch := r.RecordBatch()
-		for i := range int(batch.NumRows()) {
-			samples = append(samples, loop.Staged{Index: batch.Column(0).(*array.Uint64).Value(i), Digest: loop.Digest(batch.Column(1).(*array.FixedSizeBinary).Value(i)),
-				Offset: batch.Column(2).(*array.Int64).Value(i), Length: batch.Column(3).(*array.Int64).Value(i)})
-		}
-	}
-	return samples
 }

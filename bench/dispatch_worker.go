@@ -13,19 +13,21 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
 	"github.com/gorilla/websocket"
 
+	"hone/gpuworker"
+	"hone/internal/wire"
 	"hone/loop"
 )
 
 // worker is a simulated worker connection. In a closed loop it answers each lease with a delivery immediately.
-// Otherwise it sends the delivery with its next request, as an agent does.
+// Otherwise it sends the delivery with its next request, as an agent does. A real agent spools to disk and runs
+// generators, and with a thousand agents on one machine that work would dominate the measurement.
 type worker struct {
 	name string
 	load *loadGenerator
 	conn *websocket.Conn
-	wire *lazyConn
+	tcp  *lazyConn
 	// small is the maximum size of a bundle that is sent inline with its delivery.
 	small int
 
@@ -77,15 +79,15 @@ func (c *lazyConn) flush() error {
 
 // connect opens the WebSocket, sends Hello and waits for Welcome.
 func (w *worker) connect(ctx context.Context, server string, slots int) error {
-	dialer := websocket.Dialer{Subprotocols: []string{subprotocol}, HandshakeTimeout: startWithin, ReadBufferSize: 4 << 10, WriteBufferSize: 1 << 10,
+	dialer := websocket.Dialer{Subprotocols: []string{gpuworker.Subprotocol}, HandshakeTimeout: startWithin, ReadBufferSize: 4 << 10, WriteBufferSize: 1 << 10,
 		NetDialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, network, address)
 			if err != nil {
 				return nil, err
 			}
-			w.wire = &lazyConn{Conn: conn}
-			w.wire.idle = func() { _ = w.wire.flush() } // on error the read fails too
-			return w.wire, nil
+			w.tcp = &lazyConn{Conn: conn}
+			w.tcp.idle = func() { _ = w.tcp.flush() } // on error the read fails too
+			return w.tcp, nil
 		}}
 	conn, answer, err := dialer.DialContext(ctx, "ws"+strings.TrimPrefix(server, "http")+"/v1/workers", nil)
 	if answer != nil {
@@ -98,8 +100,8 @@ func (w *worker) connect(ctx context.Context, server string, slots int) error {
 		return fmt.Errorf("worker %s: %w", w.name, err)
 	}
 	w.conn = conn
-	hello := &wireHello{Name: w.name, Instance: strings.Repeat("0", 16) + w.name, Slots: slots, Type: "bench", Generators: []wireGenerator{{maker.Name, maker.Version}}}
-	if err := w.send(wireFrame{Hello: hello}); err != nil {
+	hello := &wire.Hello{Name: w.name, Instance: strings.Repeat("0", 16) + w.name, Slots: slots, Type: "bench", Generators: []wire.Generator{{Name: maker.Name, Version: maker.Version}}}
+	if err := w.send(wire.Frame{Hello: hello}); err != nil {
 		return err
 	}
 	f, err := w.read()
@@ -109,15 +111,15 @@ func (w *worker) connect(ctx context.Context, server string, slots int) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", w.name, err)
 	}
-	w.small, w.wire.idle = f.Welcome.Small, w.flush
+	w.small, w.tcp.idle = f.Welcome.Small, w.flush
 	return nil
 }
 
-func (w *worker) send(f wireFrame) error {
-	return w.conn.WriteMessage(websocket.BinaryMessage, encodeFrame(f))
+func (w *worker) send(f wire.Frame) error {
+	return w.conn.WriteMessage(websocket.BinaryMessage, wire.Encode(f))
 }
 
-func (w *worker) read() (f wireFrame, err error) {
+func (w *worker) read() (f wire.Frame, err error) {
 	_, r, err := w.conn.NextReader()
 	if err != nil {
 		return f, err
@@ -126,7 +128,7 @@ func (w *worker) read() (f wireFrame, err error) {
 	if err != nil {
 		return f, err
 	}
-	if err := cbor.Unmarshal(b, &f); err != nil {
+	if f, err = wire.Decode(b); err != nil {
 		return f, err
 	}
 	if f.Error != nil {
@@ -145,7 +147,7 @@ func (w *worker) ask(units int) {
 		_ = w.conn.WriteMessage(websocket.BinaryMessage, b)
 	}
 	w.made = nil
-	_ = w.wire.flush()
+	_ = w.tcp.flush()
 }
 
 // flush writes the buffered data. The reader reports connection errors.
@@ -153,7 +155,7 @@ func (w *worker) flush() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.credit()
-	_ = w.wire.flush()
+	_ = w.tcp.flush()
 }
 
 // credit sends the owed credits. The caller holds the lock.
@@ -163,7 +165,7 @@ func (w *worker) credit() {
 		for range w.owed {
 			w.asked = append(w.asked, now)
 		}
-		_ = w.send(wireFrame{Credit: &wireCredit{w.owed}})
+		_ = w.send(wire.Frame{Credit: &wire.Credit{Free: w.owed}})
 		w.owed = 0
 	}
 }
@@ -194,7 +196,7 @@ func (w *worker) work(ctx context.Context) error {
 }
 
 // leased generates and delivers the leased units.
-func (w *worker) leased(ctx context.Context, leases []wireLease) {
+func (w *worker) leased(ctx context.Context, leases []wire.Lease) {
 	now := time.Now()
 	w.mu.Lock()
 	for range leases {
@@ -230,7 +232,7 @@ func (w *worker) leased(ctx context.Context, leases []wireLease) {
 			alone := w.delivery()
 			alone.add(l.Unit, samples, nil)
 			alone.send()
-			_ = w.wire.flush()
+			_ = w.tcp.flush()
 		})
 	}
 	together.send()
@@ -239,7 +241,7 @@ func (w *worker) leased(ctx context.Context, leases []wireLease) {
 // deliveryBatch is a batch of units in one delivery.
 type deliveryBatch struct {
 	worker  *worker
-	made    []wireMade
+	made    []wire.Made
 	samples []loop.Staged
 }
 
@@ -247,7 +249,7 @@ func (w *worker) delivery() *deliveryBatch { return &deliveryBatch{worker: w} }
 
 // add adds a unit, with its bundle unless that is staged.
 func (p *deliveryBatch) add(u string, samples []loop.Staged, bundle []byte) {
-	p.made = append(p.made, wireMade{Unit: u, Millis: 1, Bundle: bundle})
+	p.made = append(p.made, wire.Made{Unit: u, Millis: 1, Bundle: bundle})
 	p.samples = append(p.samples, samples...)
 }
 
@@ -257,8 +259,13 @@ func (p *deliveryBatch) send() {
 		return
 	}
 	w := p.worker
-	b := encodeFrame(wireFrame{Delivery: &wireDelivery{Worker: w.name, Generator: wireGenerator{maker.Name, maker.Version},
-		Rows: w.load.rows.of(p.samples), Made: p.made}})
+	rows, err := wire.EncodeRows(p.samples)
+	if err != nil {
+		w.load.fail(err)
+		return
+	}
+	b := wire.Encode(wire.Frame{Delivery: &wire.Delivery{Worker: w.name, Generator: wire.Generator{Name: maker.Name, Version: maker.Version},
+		Rows: rows, Made: p.made}})
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
@@ -274,7 +281,7 @@ func (p *deliveryBatch) send() {
 }
 
 // answered counts responses and, in a closed loop, requests as many new units.
-func (w *worker) answered(answers []wireAnswer, count *uint64) {
+func (w *worker) answered(answers []wire.Answer, count *uint64) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"hone/loop"
 )
 
-// layout holds the column offsets in a stream from EncodeRows. All such streams with the same number of rows
+// layout holds the column offsets in a stream from writeRows. All such streams with the same number of rows
 // have the same layout.
 type layout struct {
 	stream []byte
@@ -42,7 +42,7 @@ func findLayout(count int) *layout {
 	for i := range samples {
 		samples[i] = row
 	}
-	stream, err := EncodeRows(samples)
+	stream, err := writeRows(samples)
 	if err != nil {
 		return nil
 	}
@@ -54,6 +54,19 @@ func findLayout(count int) *layout {
 	}
 	l.end = l.length + 8*count
 	return l
+}
+
+// write returns the same bytes as writeRows for l.count samples, by overwriting the columns of the cached stream.
+func (l *layout) write(samples []loop.Staged) []byte {
+	b := bytes.Clone(l.stream)
+	for i := range samples {
+		s := &samples[i]
+		binary.LittleEndian.PutUint64(b[l.index+8*i:], s.Index)
+		copy(b[l.digest+len(s.Digest)*i:], s.Digest[:])
+		binary.LittleEndian.PutUint64(b[l.offset+8*i:], uint64(s.Offset))
+		binary.LittleEndian.PutUint64(b[l.length+8*i:], uint64(s.Length))
+	}
+	return b
 }
 
 // read decodes a stream; ok is false if the stream has another layout. The bytes between columns are padding.

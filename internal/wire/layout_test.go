@@ -55,6 +55,26 @@ func TestLayout(t *testing.T) {
 	}
 }
 
+// For every number of rows, EncodeRows returns the bytes that Arrow's writer does.
+func TestEncodeRowsEqualsArrow(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	var samples []loop.Staged
+	for n := range loop.MaxUnit + 2 {
+		want, err := writeRows(samples)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := EncodeRows(samples); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("%d rows: the bytes differ (%v)", n, err)
+		}
+		next := loop.Staged{Index: random.Uint64(), Offset: random.Int64(), Length: random.Int64()}
+		for k := range next.Digest {
+			next.Digest[k] = byte(random.Uint32())
+		}
+		samples = append(samples, next)
+	}
+}
+
 func BenchmarkDecodeRows(b *testing.B) {
 	stream, err := EncodeRows(rowsOf(50))
 	if err != nil {

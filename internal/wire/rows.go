@@ -26,7 +26,16 @@ const (
 	maxRowMemory = 1 << 20
 )
 
+// EncodeRows returns the Arrow IPC stream for [Delivery].Rows.
 func EncodeRows(samples []loop.Staged) ([]byte, error) {
+	if l := layoutOf(len(samples)); l != nil {
+		return l.write(samples), nil
+	}
+	return writeRows(samples)
+}
+
+// writeRows encodes rows with Arrow's writer.
+func writeRows(samples []loop.Staged) ([]byte, error) {
 	b := array.NewRecordBuilder(memory.DefaultAllocator, rowSchema)
 	defer b.Release()
 	for _, s := range samples {
@@ -40,10 +49,10 @@ func EncodeRows(samples []loop.Staged) ([]byte, error) {
 	var out bytes.Buffer
 	w := ipc.NewWriter(&out, ipc.WithSchema(rowSchema))
 	if err := w.Write(batch); err != nil {
-		return nil, fmt.Errorf("gpuworker: rows: %w", err)
+		return nil, fmt.Errorf("encode rows: %w", err)
 	}
 	if err := w.Close(); err != nil {
-		return nil, fmt.Errorf("gpuworker: rows: %w", err)
+		return nil, fmt.Errorf("encode rows: %w", err)
 	}
 	return out.Bytes(), nil
 }
