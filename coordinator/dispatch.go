@@ -113,6 +113,7 @@ type gateLookup struct {
 type gating struct {
 	gates   []string
 	changes int
+	setup   *loop.Gating
 }
 
 func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []string, error) {
@@ -125,8 +126,14 @@ func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []str
 	}
 	now, known := g.of[campaign]
 	if !known {
-		g.c.node.View(func(s *state.State) { now.gates, now.changes = s.Gates(campaign) })
+		g.c.node.View(func(s *state.State) {
+			now.gates, now.changes = s.Gates(campaign)
+			now.setup = s.Gating(campaign)
+		})
 		g.of[campaign] = now
+	}
+	if g.last.Gating != now.setup { // only a new definition, which no gate has seen yet
+		g.last.Gating = now.setup
 	}
 	return g.last, now.gates, nil
 }

@@ -51,6 +51,7 @@ type Sample struct {
 	Name     loop.Name
 	Scenario loop.Scenario
 	Members  []loop.Member
+	Digest   loop.Digest
 
 	// main caches the decoded image.png. It needs no lock, because a sample's gates run sequentially. Other images are
 	// not cached: a sample may have 64.

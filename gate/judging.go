@@ -121,7 +121,7 @@ func (t *judging) judge(ctx context.Context, held *resources, i int, b []byte) r
 		return result{err: err}
 	}
 	r.row.Digest, r.row.Gates = digest, t.versions
-	s := &Sample{Space: &t.definition.Space, Name: r.row.Name, Scenario: r.row.Scenario, Members: members}
+	s := &Sample{Space: &t.definition.Space, Name: r.row.Name, Scenario: r.row.Scenario, Members: members, Digest: digest}
 	if r.verdict, err = t.pass(ctx, held, s); err != nil {
 		return result{err: err}
 	}

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"runtime"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -39,6 +41,11 @@ type Options struct {
 	// what the stage holds in memory: accepted samples of up to PackBytes per
 	// campaign and domain, and one delivery. Default 128 MiB.
 	PackBytes int64
+	// References reads the datasets that gates' parameters name. Without it, gates with references fail to load.
+	References References
+	// LoadWait is how long after a gate began to load Judge still waits for it. Later, the gate's deliveries fail with
+	// loop.ErrGateLoading, so that they do not delay other campaigns. Default: no limit.
+	LoadWait time.Duration
 }
 
 // DefaultPackBytes is the default of Options.PackBytes.
@@ -59,6 +66,9 @@ type Stage struct {
 	slots       map[string]*slots // of the slotted gates
 	latencies   latencies
 	arrivals    atomic.Uint64
+	references  References
+	loads       loads
+	loadWait    time.Duration
 }
 
 // New returns a stage. It starts no goroutines.
@@ -74,6 +84,8 @@ func New(o Options) *Stage {
 	}
 	s := &Stage{lake: o.Lake, gates: map[string]Gate{}, workerSlots: make(chan struct{}, o.Workers), imageMemory: semaphore.NewWeighted(maxImageBytes), packBytes: o.PackBytes}
 	s.slots, s.latencies.of = map[string]*slots{}, map[[2]string]*latency{}
+	s.references, s.loadWait, s.loads.known = o.References, o.LoadWait, map[string]*load{}
+	s.loads.ctx, s.loads.cancel = context.WithCancel(context.Background())
 	for _, g := range o.Gates {
 		s.gates[g.Name()] = g
 		if slotted, ok := g.(Slotted); ok {
@@ -141,7 +153,7 @@ func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveri
 	for i := 0; i < len(deliveries) && ctx.Err() == nil; i++ {
 		j := &judged[i]
 		j.Delivery = deliveries[i]
-		judging, err := s.prepare(lookup, &j.Delivery)
+		judging, err := s.prepare(ctx, lookup, &j.Delivery)
 		if err != nil {
 			fail(j, err)
 			continue
@@ -178,7 +190,7 @@ func fail(j *loop.Judged, err error) {
 }
 
 // prepare checks a delivery against its round.
-func (s *Stage) prepare(lookup Lookup, d *loop.Delivery) (*judging, error) {
+func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*judging, error) {
 	if err := d.Validate(); err != nil {
 		return nil, err
 	}
@@ -189,8 +201,10 @@ func (s *Stage) prepare(lookup Lookup, d *loop.Delivery) (*judging, error) {
 	if d.Generator.Name != definition.Generator {
 		return nil, &loop.Error{Field: "generator", Problem: fmt.Sprintf("%q; the campaign is of generator %q", d.Generator.Name, definition.Generator)}
 	}
-	gates, err := s.pick(names)
-	if err != nil {
+	loaded, err := s.load(ctx, &definition.Space, names, definition.Gating, s.loadWait)
+	if errors.Is(err, loop.ErrGateLoading) {
+		return nil, err
+	} else if err != nil {
 		// This is not the worker's fault, so do not wrap the *loop.Error.
 		return nil, fmt.Errorf("the campaign's gates: %s", err.Error())
 	}
@@ -201,7 +215,7 @@ func (s *Stage) prepare(lookup Lookup, d *loop.Delivery) (*judging, error) {
 	if definition.Round.Find(d.Unit.Domain, d.Unit.Component) == nil {
 		return nil, &loop.Error{Field: "unit.component", Problem: fmt.Sprintf("round %d has no %s component %d", d.Unit.Round, d.Unit.Domain, d.Unit.Component)}
 	}
-	judging := &judging{stage: s, delivery: d, definition: definition, sampler: sampler, gates: gates, versions: versionsOf(gates),
+	judging := &judging{stage: s, delivery: d, definition: definition, sampler: sampler, gates: loaded.Gates, versions: loaded.Versions,
 		rank: rank{d.Priority, s.arrivals.Add(1)}}
 	for _, name := range names {
 		if slots := s.slots[name]; slots != nil {

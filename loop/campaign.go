@@ -33,6 +33,10 @@ type Campaign struct {
 	Evaluation EvaluationPlan `json:"evaluation,omitempty"`
 	LearnFrom  []LearnFrom    `json:"learn_from,omitempty"`
 	Gates      []string       `json:"gates,omitempty"`
+	// GateSetups holds the gates' parameters and references. FalseRejections is the share of valid samples of any
+	// stratum that the calibrated gates may reject together; 0 means DefaultFalseRejections (C30).
+	GateSetups      GateSetups `json:"gate_setups,omitempty"`
+	FalseRejections float64    `json:"false_rejections,omitempty"`
 	// UnitSize is the number of samples per unit, 1..MaxUnit.
 	UnitSize int `json:"unit_size"`
 	// MaxAttempts is the number of gate rejections after which an index is abandoned (C4).
@@ -198,7 +202,7 @@ func (c *Campaign) Validate(s *Space) error {
 			return refuse(at("gates", i), "%q is not the name of a gate", g)
 		}
 	}
-	return nil
+	return c.Gating().Validate(c.Gates)
 }
 
 func (l *LearnFrom) validate(s *Space, field string) error {

@@ -104,6 +104,8 @@ type Definition struct {
 	Settings  Settings `json:"settings,omitempty"`
 	Space     Space    `json:"space"`
 	Round     Round    `json:"round"`
+	// Gating is set only for the gates, and only if the campaign configures them. Workers never receive it.
+	Gating *Gating `json:"gating,omitempty"`
 }
 
 // Staged is one sample of a delivery, as the worker describes it.

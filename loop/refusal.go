@@ -21,6 +21,8 @@ var (
 	ErrStopped = errors.New("this node has stopped")
 	// ErrStagingGone means that the staged bytes of a delivery no longer exist (C9).
 	ErrStagingGone = errors.New("staging gone")
+	// ErrGateLoading means that a gate is still loading its references. Retry later; it is not a failure.
+	ErrGateLoading = errors.New("its references are still loading")
 	// ErrEpochClosed means that a referenced object belongs to a closed lake epoch and may be deleted at any
 	// time. Write the object again under the open epoch and propose the new copy (C18).
 	ErrEpochClosed = errors.New("lake epoch closed")

@@ -49,6 +49,14 @@ func (s *State) Gates(campaign string) (gates []string, changes int) {
 	return c.loop.Gates, c.gateChanges
 }
 
+// Gating returns the current parameters, references and budget of a campaign's gates, or nil if it has none.
+func (s *State) Gating(campaign string) *loop.Gating {
+	if c := s.campaigns[campaign]; c != nil {
+		return c.loop.Gating()
+	}
+	return nil
+}
+
 // Accepted reports whether a sample of a campaign has ever passed its gates.
 func (s *State) Accepted(campaign string) bool {
 	c := s.campaigns[campaign]

@@ -30,7 +30,9 @@ const (
 	Scoring = 5
 	// Revising adds the publishing of replacements for withdrawn samples, pinned generator versions, and numbered
 	// object classes.
-	Revising      = 5
+	Revising = 5
+	// Calibrating adds the parameters, references and false-rejection budget of gates.
+	Calibrating   = 5
 	LatestVersion = 5
 )
 
@@ -61,6 +63,8 @@ func checkVersion(what string, version byte, known int) error {
 // is active.
 func (c *Command) Needs() int {
 	switch {
+	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Gating() != nil:
+		return Calibrating
 	case c.Append != nil && c.Append.Scored, c.VoidOutcomes != nil && c.VoidOutcomes.Scores, c.OpenRound.isRevised(), c.ProposeRound != nil && c.ProposeRound.Open.isRevised():
 		return Scoring
 	case c.Revoke != nil && c.Revoke.Revise, c.Publish != nil && c.Publish.Revises != 0, c.RegisterClasses != nil, c.CreateCampaign != nil && c.CreateCampaign.Campaign.GeneratorVersion != "":

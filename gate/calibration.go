@@ -1,0 +1,262 @@
+package gate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"hone/loop"
+)
+
+// conformalRank returns the 1-based rank, among n ascending scores, of the split conformal threshold:
+// ⌈(n+1)(1-α)⌉ (Bates et al., arXiv 2104.08279). A rank above n means that there are too few scores.
+func conformalRank(n int, alpha float64) int {
+	return n + 1 - int(float64(n+1)*alpha+roundingSlack)
+}
+
+// referencesNeeded is the smallest n for which conformalRank(n, alpha) <= n.
+func referencesNeeded(alpha float64) int { return int(math.Ceil((1-roundingSlack)/alpha)) - 1 }
+
+// roundingSlack keeps a product such as 3000 × (0.001 / 3) from being rounded down to 0.
+const roundingSlack = 1e-9
+
+// stratumOf names a stratum, as in "class=7,light=low". It is empty if by is.
+func stratumOf(space *loop.Space, by []int, level func(factor int) string) string {
+	parts := make([]string, len(by))
+	for i, f := range by {
+		parts[i] = space.Factors[f].Name + "=" + level(f)
+	}
+	return strings.Join(parts, ",")
+}
+
+func (c *configured) stratum(s *Sample) string {
+	return stratumOf(s.Space, c.by, func(f int) string { return s.Space.Text(f, s.Scenario.Codes[f]) })
+}
+
+// strataScores holds ascending scores by stratum and check.
+type strataScores map[string][][]float64
+
+func (t strataScores) add(stratum string, values []float64) {
+	if t[stratum] == nil {
+		t[stratum] = make([][]float64, len(values))
+	}
+	for i, x := range values {
+		if !math.IsNaN(x) {
+			t[stratum][i] = append(t[stratum][i], x)
+		}
+	}
+}
+
+// score calls a scorer and verifies its result.
+func (c *configured) score(ctx context.Context, scorer Scorer, s *Sample) (scored Scored, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("panic: %v", p)
+		}
+	}()
+	scored, err = scorer(ctx, s)
+	if err == nil && scored.Reject == "" && (len(scored.Values) != len(c.plan.Checks) || slices.ContainsFunc(scored.Values, func(x float64) bool { return math.IsInf(x, 0) })) {
+		err = fmt.Errorf("expected %d finite scores, got %v", len(c.plan.Checks), scored.Values)
+	}
+	return scored, err
+}
+
+// scoreReference scores the calibration part of the reference. It retains only scores, and shares the stage's bound on
+// decoded images.
+func (s *Stage) scoreReference(ctx context.Context, c *configured, data *Data, scorer Scorer) (strataScores, error) {
+	var mu sync.Mutex
+	scores, seen, skipped, reason := strataScores{}, 0, 0, ""
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(cap(s.workerSlots))
+	for sample, err := range data.samples(ctx, c.plan.CalibrateOn, func(d loop.Digest) bool { return !data.forFitting(d) }) {
+		if err != nil || ctx.Err() != nil {
+			group.Go(func() error { return cmp.Or(err, ctx.Err()) })
+			break
+		}
+		seen++
+		group.Go(func() error {
+			held := &resources{stage: s}
+			defer held.release()
+			if err := held.acquire(ctx, sample); err != nil {
+				return err
+			}
+			scored, err := c.score(ctx, scorer, sample)
+			if err != nil {
+				return fmt.Errorf("score %s: %w", sample.Name.Key(), err)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if scored.Reject != "" {
+				skipped, reason = skipped+1, max(reason, scored.Reject)
+			} else {
+				scores.add(c.stratum(sample), scored.Values)
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	if seen > 0 && skipped == seen {
+		return nil, fmt.Errorf("none of the samples of %s can be scored: %s", c.setup.References[c.plan.CalibrateOn], reason)
+	}
+	for _, checks := range scores {
+		for _, values := range checks {
+			slices.Sort(values)
+		}
+	}
+	return scores, nil
+}
+
+// reviewedScores collects the scores of reviewed samples that may calibrate the gate: those that it could not judge,
+// and those that it rejected. A sample that passed a threshold is left out, because such samples are below the
+// threshold by selection, and would lower it.
+func (c *configured) reviewedScores(space *loop.Space, reviewed []loop.Reviewed) strataScores {
+	scores, name, label := strataScores{}, c.gate.Name(), c.label()
+	for _, r := range reviewed {
+		find := func(score string) float64 {
+			if i := slices.IndexFunc(r.Scores, func(s loop.Score) bool { return s.Name == name+"."+score }); i >= 0 {
+				return r.Scores[i].Value
+			}
+			return math.NaN()
+		}
+		if r.Gates != "" && !slices.Contains(strings.Split(r.Gates, ","), label) || find(ScoreReview) != 1 && r.RejectedBy != name {
+			continue
+		}
+		values := make([]float64, len(c.plan.Checks))
+		for i, check := range c.plan.Checks {
+			values[i] = find(check.Name)
+		}
+		scores.add(stratumOf(space, c.by, func(f int) string { return r.Levels[space.Factors[f].Name] }), values)
+	}
+	return scores
+}
+
+// Threshold is the threshold of one check in one stratum.
+type Threshold struct {
+	// Value is valid if Set. A score above it fails the check.
+	Value float64
+	Set   bool
+	// Explicit means that Value is a parameter or the check's default.
+	Explicit bool
+	// References counts the scores of valid samples. Calibration needs at least Needed.
+	References, Needed int
+}
+
+// Calibrated is a calibrated gate with its thresholds (C30).
+type Calibrated struct {
+	*configured
+	scorer              Scorer
+	reference, reviewed strataScores
+	// alpha is each check's share of the false-rejection budget.
+	alpha float64
+
+	thresholds sync.Map // stratum → []Threshold
+}
+
+// Name is the gate's name.
+func (c *Calibrated) Name() string { return c.gate.Name() }
+
+// Checks returns the gate's checks.
+func (c *Calibrated) Checks() []Check { return c.plan.Checks }
+
+// Private reports whether scores and thresholds must not be shown.
+func (c *Calibrated) Private() bool { return c.plan.Private }
+
+// Stratum names the stratum of a sample, as in "class=7,light=low". It is empty if the gate has one stratum.
+func (c *Calibrated) Stratum(s *Sample) string { return c.stratum(s) }
+
+// Thresholds returns a stratum's thresholds, in the order of the checks. The slice must not be modified.
+func (c *Calibrated) Thresholds(stratum string) []Threshold {
+	if known, ok := c.thresholds.Load(stratum); ok {
+		return known.([]Threshold)
+	}
+	all := make([]Threshold, len(c.plan.Checks))
+	for i, check := range c.plan.Checks {
+		if x, ok := c.explicit[check.Name]; ok {
+			all[i] = Threshold{Value: x, Set: true, Explicit: true}
+			continue
+		}
+		var scores []float64
+		if of := c.reference[stratum]; of != nil {
+			scores = of[i]
+		}
+		if of := c.reviewed[stratum]; of != nil {
+			scores = slices.Concat(scores, of[i])
+			slices.Sort(scores)
+		}
+		alpha := c.alpha
+		if check.Flag != "" {
+			alpha = FlagRate
+		}
+		t := Threshold{References: len(scores), Needed: referencesNeeded(alpha)}
+		if rank := conformalRank(len(scores), alpha); rank <= len(scores) {
+			if t.Value, t.Set = scores[rank-1], true; check.Floor != nil {
+				t.Value = max(t.Value, *check.Floor)
+			}
+		}
+		all[i] = t
+	}
+	if c.reference[stratum] != nil || c.reviewed[stratum] != nil { // other strata are unbounded in number
+		c.thresholds.Store(stratum, all)
+	}
+	return all
+}
+
+// Judge rejects a sample if a score exceeds its threshold. If a check has no threshold in the sample's stratum, the
+// sample is marked for review instead.
+func (c *Calibrated) Judge(ctx context.Context, s *Sample) (ok bool, reason string, scores []loop.Score, err error) {
+	scored, err := c.score(ctx, c.scorer, s)
+	if err != nil || scored.Reject != "" {
+		return false, scored.Reject, nil, err
+	}
+	stratum := c.stratum(s)
+	var flags []string
+	if scored.Review {
+		flags = append(flags, ScoreReview)
+	}
+	for i, t := range c.Thresholds(stratum) {
+		check, x := c.plan.Checks[i], scored.Values[i]
+		if math.IsNaN(x) {
+			continue
+		}
+		scores = append(scores, loop.Score{Name: check.Name, Value: x})
+		switch {
+		case !t.Set:
+			flags = append(flags, ScoreReview)
+		case x <= t.Value:
+		case check.Flag != "":
+			flags = append(flags, check.Flag)
+		case reason == "":
+			reason = c.reason(check, t, stratum)
+		}
+	}
+	if c.plan.Private {
+		return reason == "", reason, nil, nil
+	}
+	if reason == "" {
+		slices.Sort(flags)
+		for _, flag := range slices.Compact(flags) {
+			scores = append(scores, loop.Score{Name: flag, Value: 1})
+		}
+	}
+	return reason == "", reason, scores, nil
+}
+
+// reason omits the score, which is stored beside it, so that equal rejections are counted together.
+func (c *Calibrated) reason(check Check, t Threshold, stratum string) string {
+	problem := cmp.Or(check.Problem, "check "+check.Name+" failed")
+	switch {
+	case c.plan.Private:
+		return problem
+	case t.Explicit || stratum == "":
+		return fmt.Sprintf("%s: %s is above %.4g", problem, check.Name, t.Value)
+	}
+	return fmt.Sprintf("%s: %s is above %.4g, the threshold for %s", problem, check.Name, t.Value, stratum)
+}

@@ -1,0 +1,214 @@
+package gate
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"hone/loop"
+	"hone/spec"
+)
+
+// configured is a gate with a campaign's validated parameters.
+type configured struct {
+	gate  Gate
+	setup loop.GateSetup
+	// plan is nil if the gate is not configurable.
+	plan *Plan
+	// by lists the factors of the strata, and explicit the thresholds that need no calibration, by check.
+	by       []int
+	explicit map[string]float64
+}
+
+// configure validates the setups of the named gates. Its errors are *loop.Error with a field of the campaign document.
+func (s *Stage) configure(space *loop.Space, names []string, gating *loop.Gating) ([]configured, error) {
+	gates, err := s.pick(names)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]configured, len(gates))
+	for i, g := range gates {
+		c := &all[i]
+		if c.gate = g; gating != nil {
+			c.setup = gating.Setups[names[i]]
+		}
+		if err := c.validate(space); err != nil {
+			refused := loop.Error{Problem: err.Error()}
+			if e, ok := errors.AsType[*loop.Error](err); ok {
+				refused = *e
+			}
+			if refused.Field != "" {
+				refused.Field = "." + refused.Field
+			}
+			refused.Field = fmt.Sprintf("gates[%d].%s%s", i, names[i], refused.Field)
+			return nil, &refused
+		}
+	}
+	return all, nil
+}
+
+func (c *configured) validate(space *loop.Space) error {
+	g, ok := c.gate.(Configurable)
+	if !ok {
+		if len(c.setup.Parameters) > 0 {
+			return &loop.Error{Problem: fmt.Sprintf("gate %q has no parameters", c.gate.Name()), Remedy: "write only its name"}
+		}
+		return nil
+	}
+	parameters := json.RawMessage(cmp.Or(string(c.setup.Parameters), "{}"))
+	var values map[string]any
+	if err := json.Unmarshal(parameters, &values); err != nil {
+		return &loop.Error{Problem: "the parameters are not a JSON object"}
+	}
+	if err := checkDeclared(g.Name(), g.Parameters(), values); err != nil {
+		return err
+	}
+	plan, err := g.Configure(space, parameters)
+	if err != nil {
+		return err
+	}
+	if c.plan = &plan; (plan.Load == nil) == (plan.Fit == nil) {
+		return errors.New("the gate's plan must have either Load or Fit")
+	}
+	if plan.Fit == nil {
+		return nil
+	}
+	plan.CalibrateOn = cmp.Or(plan.CalibrateOn, "reference")
+	if c.by, err = strataFactors(space, values["by"], plan.Private); err != nil {
+		return err
+	}
+	_, hasReference := values[plan.CalibrateOn]
+	return c.readThresholds(values["thresholds"], hasReference)
+}
+
+// checkDeclared compares parameter values with their declarations.
+func checkDeclared(gate string, declared []loop.GateParameter, values map[string]any) error {
+	names := make([]string, len(declared))
+	for i, p := range declared {
+		names[i] = p.Name
+	}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		i := slices.Index(names, name)
+		if i < 0 {
+			return &loop.Error{Field: name, Problem: fmt.Sprintf("gate %q has no parameter %q", gate, name),
+				Remedy: cmp.Or(spec.Suggest(name, names), "it has no parameters; write only its name")}
+		}
+		if ok, want := hasType(values[name], declared[i].Type); !ok {
+			return &loop.Error{Field: name, Problem: fmt.Sprintf("%s is not %s", jsonText(values[name]), want), Remedy: declared[i].Doc}
+		}
+	}
+	for _, p := range declared {
+		if _, given := values[p.Name]; p.Required && !given {
+			return &loop.Error{Problem: fmt.Sprintf("gate %q needs the parameter %q", gate, p.Name), Remedy: fmt.Sprintf("write {%s: {%s: ...}}", gate, p.Name)}
+		}
+	}
+	return nil
+}
+
+func hasType(value any, t loop.ParameterType) (ok bool, want string) {
+	switch t {
+	case loop.ParameterNumber:
+		_, ok = value.(float64)
+		return ok, "a number"
+	case loop.ParameterInteger:
+		x, ok := value.(float64)
+		return ok && x == math.Trunc(x), "an integer"
+	case loop.ParameterBoolean:
+		_, ok = value.(bool)
+		return ok, "true or false"
+	case loop.ParameterList:
+		_, ok = value.([]any)
+		return ok, "a list"
+	case loop.ParameterObject:
+		_, ok = value.(map[string]any)
+		return ok, "a mapping"
+	case loop.ParameterDataset:
+		text, _ := value.(string)
+		return text != "", "a dataset, NAME or NAME@VERSION"
+	default:
+		_, ok = value.(string)
+		return ok, "a string"
+	}
+}
+
+// jsonText formats a decoded JSON value for an error message.
+func jsonText(value any) string {
+	text, _ := json.Marshal(value) // it was decoded from JSON
+	return fmt.Sprintf("%.60s", text)
+}
+
+// strataFactors resolves the parameter by.
+func strataFactors(space *loop.Space, value any, private bool) (by []int, err error) {
+	list, given := value.([]any)
+	if private && len(list) > 0 {
+		return nil, &loop.Error{Field: "by", Problem: "this gate has one threshold for all samples", Remedy: "remove by"}
+	}
+	if f := ClassFactor(space); !given && !private && f >= 0 {
+		return []int{f}, nil
+	}
+	for i, item := range list {
+		name, _ := item.(string)
+		field, f := fmt.Sprintf("by[%d]", i), space.Factor(name)
+		if f < 0 {
+			known := make([]string, len(space.Factors))
+			for f := range known {
+				known[f] = space.Factors[f].Name
+			}
+			return nil, &loop.Error{Field: field, Problem: fmt.Sprintf("space %q has no factor %s", space.Name, jsonText(item)), Remedy: spec.Suggest(name, known)}
+		}
+		if slices.Contains(by, f) {
+			return nil, &loop.Error{Field: field, Problem: fmt.Sprintf("factor %q is named twice", name), Remedy: "remove one"}
+		}
+		by = append(by, f)
+	}
+	return by, nil
+}
+
+// readThresholds resolves the parameter thresholds, and the checks' defaults.
+func (c *configured) readThresholds(value any, hasReference bool) error {
+	c.explicit = map[string]float64{}
+	names := make([]string, len(c.plan.Checks))
+	for i, check := range c.plan.Checks {
+		if names[i] = check.Name; check.Default != nil && !hasReference {
+			c.explicit[check.Name] = *check.Default
+		}
+	}
+	given, _ := value.(map[string]any)
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		x, ok := given[name].(float64)
+		switch field := "thresholds." + name; {
+		case !slices.Contains(names, name):
+			return &loop.Error{Field: field, Problem: fmt.Sprintf("gate %q has no check %q", c.gate.Name(), name), Remedy: spec.Suggest(name, names)}
+		case !ok:
+			return &loop.Error{Field: field, Problem: jsonText(given[name]) + " is not a number", Remedy: "hone gate test shows the scores of a dataset"}
+		}
+		c.explicit[name] = x
+	}
+	return nil
+}
+
+// budgeted counts the checks that share the campaign's false-rejection budget.
+func (c *configured) budgeted() (n int) {
+	if c.plan == nil {
+		return 0
+	}
+	for _, check := range c.plan.Checks {
+		if _, explicit := c.explicit[check.Name]; !explicit && check.Flag == "" {
+			n++
+		}
+	}
+	return n
+}
+
+// label is the gate as lineage records it: NAME@VERSION, followed by +ID if it has parameters.
+func (c *configured) label() string {
+	label := versionsOf([]Gate{c.gate})
+	if id := c.setup.ID(); id != "" {
+		label += "+" + id
+	}
+	return label
+}

@@ -1,0 +1,157 @@
+package loop
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+)
+
+// DefaultFalseRejections is the default false-rejection budget of a campaign (C30).
+const DefaultFalseRejections = 0.001
+
+// Limits of the false-rejection budget, and of one gate's parameters in bytes.
+const (
+	minFalseRejections = 1e-6
+	maxFalseRejections = 0.5
+	MaxGateParameters  = 16 << 10
+)
+
+// GateSetup is a campaign's configuration of one gate.
+type GateSetup struct {
+	// Parameters is a JSON object in the form that [CanonicalParameters] returns.
+	Parameters json.RawMessage `json:"parameters,omitempty"`
+	// References holds the dataset version of each parameter that names a dataset, by parameter name.
+	References map[string]Reference `json:"references,omitempty"`
+}
+
+// GateSetups holds the setups of a campaign's gates by gate name. Gates without parameters have no entry.
+type GateSetups map[string]GateSetup
+
+// Reference is a pinned dataset version that a gate reads.
+type Reference struct {
+	Dataset  string `json:"dataset"`
+	Version  int    `json:"version"`
+	Manifest Digest `json:"manifest_sha256"`
+}
+
+// String returns NAME@VERSION.
+func (r Reference) String() string { return r.Dataset + "@" + strconv.Itoa(r.Version) }
+
+// ID identifies the parameters and the content of the references in eight hex digits. It is empty for an empty setup.
+// Lineage records a configured gate as NAME@VERSION+ID.
+func (s GateSetup) ID() string {
+	if len(s.Parameters) == 0 && len(s.References) == 0 {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(s.Key()))
+	return hex.EncodeToString(sum[:4])
+}
+
+// Key is equal for two setups exactly if they have the same parameters and references.
+func (s GateSetup) Key() string {
+	key := string(s.Parameters)
+	for _, name := range slices.Sorted(maps.Keys(s.References)) {
+		key += fmt.Sprintf("\n%s %s %s", name, s.References[name], s.References[name].Manifest)
+	}
+	return key
+}
+
+// Equal reports whether both configure the same gates in the same way.
+func (s GateSetups) Equal(other GateSetups) bool {
+	return maps.EqualFunc(s, other, func(a, b GateSetup) bool { return a.Key() == b.Key() })
+}
+
+// CanonicalParameters encodes parameters as compact JSON with sorted keys. It returns nil if there are none.
+func CanonicalParameters(parameters map[string]any) (json.RawMessage, error) {
+	if len(parameters) == 0 {
+		return nil, nil
+	}
+	var b bytes.Buffer
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(parameters); err != nil {
+		return nil, refuse("", "the parameters cannot be written as JSON: %v", err)
+	}
+	return bytes.TrimSpace(b.Bytes()), nil
+}
+
+// GateParameter declares one parameter of a gate.
+type GateParameter struct {
+	Name     string        `json:"name"`
+	Type     ParameterType `json:"type" enum:"number,integer,boolean,string,list,object,dataset"`
+	Required bool          `json:"required,omitempty"`
+	Doc      string        `json:"doc,omitempty"`
+}
+
+// ParameterType is the JSON type of a gate's parameter.
+type ParameterType string
+
+// The parameter types. A dataset is a string, NAME or NAME@VERSION, which the server pins to a [Reference].
+const (
+	ParameterNumber  ParameterType = "number"
+	ParameterInteger ParameterType = "integer"
+	ParameterBoolean ParameterType = "boolean"
+	ParameterString  ParameterType = "string"
+	ParameterList    ParameterType = "list"
+	ParameterObject  ParameterType = "object"
+	ParameterDataset ParameterType = "dataset"
+)
+
+// Gating is everything besides their names that determines the verdicts of a campaign's gates.
+type Gating struct {
+	Setups GateSetups `json:"setups,omitempty"`
+	// FalseRejections is the budget that the calibrated checks share; 0 means [DefaultFalseRejections].
+	FalseRejections float64 `json:"false_rejections,omitempty"`
+	// Reviewed lists samples that reviewers accepted. Their scores extend the references' scores (C30).
+	Reviewed []Reviewed `json:"reviewed,omitempty"`
+}
+
+// Reviewed is a sample that a reviewer accepted as valid.
+type Reviewed struct {
+	// Levels holds the level of each factor, as [Space.Text] names it.
+	Levels map[string]string `json:"levels,omitempty"`
+	// Scores are the stored scores, named GATE.SCORE.
+	Scores []Score `json:"scores"`
+	// Gates is [SampleRow.Gates]. Scores from another version or setup of a gate are ignored. If it is empty, the
+	// caller vouches that the scores are from the current ones.
+	Gates string `json:"gates,omitempty"`
+	// RejectedBy names the gate that rejected the sample, if any.
+	RejectedBy string `json:"rejected_by,omitempty"`
+}
+
+// Gating returns the campaign's gate setups and budget, or nil if it has neither.
+func (c *Campaign) Gating() *Gating {
+	if len(c.GateSetups) == 0 && c.FalseRejections == 0 {
+		return nil
+	}
+	return &Gating{Setups: c.GateSetups, FalseRejections: c.FalseRejections}
+}
+
+// Validate checks the budget, and that every setup belongs to one of the gates. A nil Gating is valid.
+func (g *Gating) Validate(gates []string) error {
+	if g == nil {
+		return nil
+	}
+	if a := g.FalseRejections; a != 0 && !(a >= minFalseRejections && a <= maxFalseRejections) {
+		return refuse("false_rejections", "%v is not a false-rejection budget", a).
+			remedy("a share from %g to %g, such as 0.001 for 0.1%%", minFalseRejections, maxFalseRejections)
+	}
+	for _, name := range slices.Sorted(maps.Keys(g.Setups)) {
+		i, p := slices.Index(gates, name), g.Setups[name].Parameters
+		switch {
+		case i < 0:
+			return refuse("gates", "there are parameters for gate %q, which is not in the list", name).remedy("add the gate, or remove its parameters")
+		case len(p) > MaxGateParameters:
+			return refuse(at("gates", i)+"."+name, "%d bytes of parameters; at most %d are allowed", len(p), MaxGateParameters).
+				remedy("put large data in a dataset, or in a file that the gate program reads")
+		case len(p) > 0 && (p[0] != '{' || !json.Valid(p)):
+			return refuse(at("gates", i)+"."+name, "the parameters are not a JSON object")
+		}
+	}
+	return nil
+}
