@@ -55,7 +55,7 @@ machines days="10000":
 
 # Check that client histories are linearizable across leader failovers.
 histories times="100":
-    HONE_HISTORIES={{times}} go test -timeout 0 -run TestLinearizable -v ./coordinator/control
+    HONE_HISTORIES={{times}} go test -timeout 0 -run TestLinearizable -v ./coordinator/httpapi
 
 # Check the loop's confidence intervals, tests and searches against ground truth, with enough data to detect one point of difference.
 statistics:

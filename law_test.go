@@ -58,8 +58,8 @@ var law = map[string]struct {
 	"coordinator/replica":             {hone: []string{"loop", "api", "internal/fault", "coordinator/state", "coordinator/replica/replicatest", "internal/filelock"}, modules: []string{"*"}},
 	"coordinator/replica/replicatest": {hone: []string{"loop", "api", "coordinator/state", "coordinator/replica"}, modules: []string{"github.com/hashicorp/raft"}},
 	"coordinator":                     {hone: []string{"loop", "spec", "api", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, tests: []string{"gate"}, modules: []string{"*"}},
-	"coordinator/control":             {hone: []string{"loop", "loop/statistics", "spec", "api", "internal/humanize", "internal/fault", "coordinator", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, modules: []string{"*"}},
-	"coordinator/coordinatortest":     {hone: []string{"loop", "api", "coordinator", "coordinator/control", "coordinator/state", "coordinator/schedule", "coordinator/replica"}},
+	"coordinator/httpapi":             {hone: []string{"loop", "loop/statistics", "spec", "api", "internal/humanize", "internal/fault", "coordinator", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, modules: []string{"*"}},
+	"coordinator/coordinatortest":     {hone: []string{"loop", "api", "coordinator", "coordinator/httpapi", "coordinator/state", "coordinator/schedule", "coordinator/replica"}},
 
 	"gpuworker":     {hone: []string{"loop", "spec", "api", "internal/fault", "internal/filelock", "internal/wire"}, modules: []string{"*"}},
 	"internal/wire": {hone: []string{"loop"}, modules: []string{"github.com/apache/arrow-go/v18", "github.com/fxamacker/cbor/v2"}},

@@ -18,7 +18,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/control"
+	"hone/coordinator/httpapi"
 	"hone/coordinator/replica"
 	"hone/gpuworker"
 	"hone/internal/lake"
@@ -96,12 +96,12 @@ func coreNode(c *cli.Context) error {
 		View: noView{}, Logger: o.Logger, Build: "bench"})
 	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: o.Logger})
 	mux := http.NewServeMux()
-	control.Register(control.NewAPI(mux, "bench"), control.Options{Coordinator: coord, Gates: acceptAll{}, Staging: unstaged{store},
+	httpapi.Register(httpapi.NewAPI(mux, "bench"), httpapi.Options{Coordinator: coord, Gates: acceptAll{}, Staging: unstaged{store},
 		Objects: store, Samples: noView{}, Queries: noView{}, Logger: o.Logger, Version: "bench", Started: time.Now()})
 	mux.Handle("GET /v1/workers", hub)
 
 	group, ctx := errgroup.WithContext(c.Context)
-	server := &http.Server{Handler: control.Front(coord, mux)}
+	server := &http.Server{Handler: httpapi.Front(coord, mux)}
 	group.Go(func() error { return coordinator.PaceGarbage(ctx) })
 	group.Go(func() error { return hub.Run(ctx) })
 	group.Go(func() error { return coord.Run(ctx) })

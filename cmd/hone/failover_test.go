@@ -19,7 +19,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/control"
+	"hone/coordinator/httpapi"
 	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
 	"hone/gate"
@@ -65,12 +65,12 @@ func (h *house) lead() {
 		Parts: parts{h.store}, Staging: h.store, Collection: h.store, View: blank{node}, Logger: log})
 	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: log, Grace: time.Millisecond})
 	mux := http.NewServeMux()
-	routes := control.NewAPI(mux, "test")
-	control.Register(routes, control.Options{Coordinator: coord, Gates: judges, Staging: h.store, Objects: h.store, Samples: blank{node},
+	routes := httpapi.NewAPI(mux, "test")
+	httpapi.Register(routes, httpapi.Options{Coordinator: coord, Gates: judges, Staging: h.store, Objects: h.store, Samples: blank{node},
 		Queries: blank{node}, Logger: log, Version: "test", Started: time.Now()})
 	server.RegisterWorkers(mux, routes, hub)
 	ctx, cancel := context.WithCancel(context.Background())
-	server := &http.Server{Handler: control.Front(coord, mux)}
+	server := &http.Server{Handler: httpapi.Front(coord, mux)}
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = server.Serve(newExchange(h.calls)) })
 	for _, run := range []func(context.Context) error{hub.Run, coord.Run} {

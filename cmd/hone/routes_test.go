@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/coordinator"
-	"hone/coordinator/control"
+	"hone/coordinator/httpapi"
 	"hone/ingest"
 	honecli "hone/internal/cli"
 	"hone/internal/server"
@@ -120,8 +120,8 @@ var programRoutes = []string{"POST /v1/datasets", "POST /v1/datasets/{name}/impo
 // openAPI is the document by which a server describes its routes.
 func openAPI(t *testing.T) []byte {
 	mux := http.NewServeMux()
-	routes := control.NewAPI(mux, "test")
-	control.Register(routes, control.Options{Coordinator: coordinator.New(coordinator.Options{})})
+	routes := httpapi.NewAPI(mux, "test")
+	httpapi.Register(routes, httpapi.Options{Coordinator: coordinator.New(coordinator.Options{})})
 	ingest.New(ingest.Options{}).Register(routes)
 	server.RegisterWorkers(mux, routes, http.NotFoundHandler())
 	answer := httptest.NewRecorder()

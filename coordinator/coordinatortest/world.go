@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"hone/coordinator"
-	"hone/coordinator/control"
+	"hone/coordinator/httpapi"
 	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
@@ -84,7 +84,7 @@ func (w *World) Start() {
 	o.Logger = slog.New(slog.NewTextHandler(&w.Log, nil))
 	w.Coord = coordinator.New(o)
 	w.Mux = http.NewServeMux()
-	control.Register(control.NewAPI(w.Mux, "test"), control.Options{Coordinator: w.Coord, Gates: w.Gates, Staging: w.Lake,
+	httpapi.Register(httpapi.NewAPI(w.Mux, "test"), httpapi.Options{Coordinator: w.Coord, Gates: w.Gates, Staging: w.Lake,
 		Objects: w.Lake, Samples: w.View, Queries: w.View, Logger: o.Logger, Version: "test", Started: time.Now()})
 	ctx, cancel := context.WithCancel(w.T.Context())
 	done := make(chan error, 1)

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"hone/analytics"
-	"hone/coordinator/control"
+	"hone/coordinator/httpapi"
 	"hone/ingest"
 )
 
@@ -42,8 +42,8 @@ func budgetOf(given int64) budget {
 func (b budget) posts(o *ingest.Options) { o.MaxInFlight, o.MaxMemory = b.shared/8, b.total/3 }
 
 // bodies returns the memory limits for the bodies of all other requests.
-func (b budget) bodies() control.BodyMemory {
-	return control.BodyMemory{Shared: b.shared / 8, Single: b.total / 3}
+func (b budget) bodies() httpapi.BodyMemory {
+	return httpapi.BodyMemory{Shared: b.shared / 8, Single: b.total / 3}
 }
 
 // view sets DuckDB's memory limits. They must cover the view's own instance, a copy that is catching up (half as

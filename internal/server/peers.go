@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/coordinator/control"
+	"hone/coordinator/httpapi"
 	"hone/coordinator/replica"
 	"hone/loop"
 )
@@ -77,7 +77,7 @@ func (o *PeerOptions) advertised(at net.Addr) string {
 
 // hostCheck returns the Host and Origin check. It allows the listen host, the advertised host and the names from
 // --host.
-func (o *Options) hostCheck(at net.Addr) (*control.Door, error) {
+func (o *Options) hostCheck(at net.Addr) (*httpapi.Door, error) {
 	names := slices.Clone(o.Hosts)
 	for _, address := range []string{o.Listen, o.Peers.advertised(at)} {
 		if host, _, err := net.SplitHostPort(address); err == nil && host != "" {
@@ -85,7 +85,7 @@ func (o *Options) hostCheck(at net.Addr) (*control.Door, error) {
 		}
 	}
 	tcp, ok := at.(*net.TCPAddr)
-	return control.NewDoor(ok && tcp.IP.IsLoopback(), names...)
+	return httpapi.NewDoor(ok && tcp.IP.IsLoopback(), names...)
 }
 
 // RaftDir returns the directory of a server's Raft data.

@@ -16,7 +16,7 @@ import (
 
 	"hone/analytics"
 	"hone/coordinator"
-	"hone/coordinator/control"
+	"hone/coordinator/httpapi"
 	"hone/coordinator/replica"
 	"hone/gate"
 	"hone/gpuworker"
@@ -157,8 +157,8 @@ func Run(ctx context.Context, o Options) (err error) {
 	intake := ingest.New(taking)
 
 	mux := http.NewServeMux()
-	routes := control.NewAPIWithin(mux, buildinfo.Version(), memory.bodies())
-	control.Register(routes, control.Options{
+	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies())
+	httpapi.Register(routes, httpapi.Options{
 		Coordinator: coord, Gates: stage, Staging: store, Objects: store, Samples: current, Queries: queries{view},
 		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(),
 	})
@@ -173,7 +173,7 @@ func Run(ctx context.Context, o Options) (err error) {
 			return nil
 		},
 		func(ctx context.Context) error {
-			return RunHTTP(ctx, listener, control.Drain(hostCheck.Guard(control.Front(coord, mux))), func() {
+			return RunHTTP(ctx, listener, httpapi.Drain(hostCheck.Guard(httpapi.Front(coord, mux))), func() {
 				noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(leaderless(node)) })
 				defer noLeader.Stop()
 				select {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/coordinator/control"
+	"hone/coordinator/httpapi"
 )
 
 // serveStarting responds with 503 on the listener until begin is called. Gates may take minutes to load models,
@@ -26,7 +26,7 @@ func serveStarting(listener net.Listener, hold time.Duration) (begin func()) {
 	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/healthz": // a failed liveness probe would cause a restart loop
-			_, _ = io.WriteString(w, control.Healthy)
+			_, _ = io.WriteString(w, httpapi.Healthy)
 			return
 		case r.URL.Path == "/readyz": // readiness probes retry on their own
 		case r.Method != http.MethodHead && r.Header.Get("Upgrade") == "" && r.URL.Query().Get("consistency") == "":

@@ -1,0 +1,42 @@
+// Package httpapi implements a node's HTTP API, except for the routes of packages ingest and gpuworker. The API is
+// described at /openapi.json and, as HTML, at /docs.
+//
+// # Structure
+//
+//	request ─▶ Door ─▶ Front ─▶ a route ─┬─▶ replica.Node: state reads and commands
+//	                     │               ├─▶ coordinator.Coordinator: leader-only state and actions
+//	                     ▼               └─▶ Samples, Queries, Objects: views and the lake
+//	                the leader
+//
+// Each resource has a file with its routes; [Register] lists them all. A handler parses the request, calls its
+// dependencies, and responds with types from package api. State changes are commands in the Raft log, and actions
+// that need the leader are methods of the coordinator.
+//
+// Control imports the coordinator, which knows nothing about HTTP. There is no interface between them: it would
+// have about twenty methods and one caller, and would only repeat the coordinator's method set.
+//
+// [Front] does leader routing, so that clients can contact any node: a follower redirects them to the leader. Before
+// the leader serves a read, it confirms its leadership with a quorum. Any node serves stale reads on request, and
+// labels them.
+//
+// [Door] checks the Host and origin of every request first. There is no authentication, and a browser sends a simple
+// POST for any web page without a CORS preflight (CSRF). A page whose host name resolves to 127.0.0.1 could even
+// read the responses (DNS rebinding). So Door accepts only requests whose Host is one of this server's names or an
+// IP address, and rejects cross-origin requests.
+//
+// # Limits
+//
+// One middleware (bodies.go) applies admission control to every route that takes a body. It rejects a body larger
+// than the route's MaxBodyBytes, and reserves memory ([BodyMemory]) first to read the body and then to decode it. New
+// routes get this automatically.
+//
+// # Errors
+//
+// Every error response is a problem document (RFC 9457) with the field and a remedy. A handler that fails in the
+// middle of a response aborts the connection, so that a truncated response never looks complete.
+//
+// # Rules
+//
+// C7 (probes are published under another name only on explicit request), C10 (a retry after a lost response has no
+// further effect), C19 (workers can always stage over HTTP), C24 (an operator confirms the leader's clock).
+package httpapi

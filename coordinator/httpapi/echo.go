@@ -1,0 +1,51 @@
+package httpapi
+
+import "strings"
+
+// Limits on the size of an error response. Huma reports every invalid value in a body, and echoes the whole
+// enclosing object each time.
+const (
+	maxFieldErrors = 20
+	maxEchoed      = 1 << 10
+)
+
+func clipped(text string) string {
+	if len(text) <= maxEchoed {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxEchoed], "") + "..."
+}
+
+// echoed returns a request value in the form that an error echoes: clipped if it is a long string, and nil if it is
+// a large list or object.
+func echoed(value any) any {
+	if text, ok := value.(string); ok {
+		return clipped(text)
+	}
+	if room := maxEchoed; !fits(value, &room) {
+		return nil
+	}
+	return value
+}
+
+// fits subtracts the approximate length of a JSON value from room, and returns false once room is exhausted.
+func fits(value any, room *int) bool {
+	*room -= 4
+	switch value := value.(type) {
+	case string:
+		*room -= len(value)
+	case []any:
+		for _, item := range value {
+			if !fits(item, room) {
+				return false
+			}
+		}
+	case map[string]any:
+		for key, item := range value {
+			if *room -= len(key); !fits(item, room) {
+				return false
+			}
+		}
+	}
+	return *room >= 0
+}

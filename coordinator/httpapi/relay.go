@@ -1,0 +1,107 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/state"
+)
+
+// relayedBy is the header that names the node that forwarded a request. A node that receives it and is not the
+// leader does not forward the request again.
+const relayedBy = "Hone-Relayed-By"
+
+// relay is a reverse proxy to the leader. It serves clients that cannot follow a redirect, because they reach the
+// cluster only through a proxy.
+type relay struct {
+	coordinator *coordinator.Coordinator
+	name        string
+}
+
+// relaying is the transport from a follower to the leader.
+var relaying http.RoundTripper = &http.Transport{
+	DialContext:           (&net.Dialer{Timeout: 2 * time.Second}).DialContext,
+	MaxIdleConnsPerHost:   64,
+	IdleConnTimeout:       30 * time.Second, // the leader closes idle connections after that
+	ExpectContinueTimeout: time.Second,
+	DisableCompression:    true,
+}
+
+// throughProxy reports whether a request came through a proxy. Most proxies add a header; nginx by default does
+// not, but uses HTTP/1.0.
+func throughProxy(r *http.Request) bool {
+	for _, header := range []string{"X-Forwarded-For", "Forwarded", "Via", "X-Real-Ip"} {
+		if r.Header.Get(header) != "" {
+			return true
+		}
+	}
+	return !r.ProtoAtLeast(1, 1)
+}
+
+// serve forwards a request to the leader. It cancels the request if the leader changes, because the old leader may
+// be suspended and never respond.
+func (p *relay) serve(w http.ResponseWriter, r *http.Request, leader state.Node) {
+	to, err := url.Parse(leader.URL)
+	if err != nil {
+		p.again(w, leader, err)
+		return
+	}
+	ctx, moved := context.WithCancelCause(r.Context())
+	defer moved(nil)
+	go func() {
+		for {
+			turn := p.coordinator.Moved()
+			now, elsewhere := p.coordinator.Elsewhere()
+			if _, here := p.coordinator.LeadsSince(); here || elsewhere && now.URL != leader.URL {
+				moved(errLeaderMoved)
+				return
+			}
+			select {
+			case <-turn:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	(&httputil.ReverseProxy{
+		Transport:     relaying,
+		FlushInterval: -1, // a campaign watch needs each line immediately
+		ErrorLog:      log.New(io.Discard, "", 0),
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(to)
+			r.Out.Header.Set(relayedBy, p.name)
+			// The request has passed this node's origin check. The leader's check expects other host names.
+			for name := range r.Out.Header {
+				if name == "Origin" || strings.HasPrefix(name, "Sec-Fetch-") {
+					r.Out.Header.Del(name)
+				}
+			}
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
+			if errors.Is(context.Cause(ctx), errLeaderMoved) {
+				err = errLeaderMoved
+			}
+			p.again(w, leader, err)
+		},
+	}).ServeHTTP(w, r.WithContext(ctx))
+}
+
+var errLeaderMoved = errors.New("the leader has changed")
+
+// again tells the client that the outcome of its request is unknown, and that it should retry.
+func (p *relay) again(w http.ResponseWriter, leader state.Node, err error) {
+	w.Header().Set("Retry-After", "1")
+	writeProblem(w, api.NewProblem(http.StatusServiceUnavailable,
+		fmt.Sprintf("node %s got no response from the leader, node %s (%v); retry the request", p.name, leader.Name, err)))
+}
