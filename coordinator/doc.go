@@ -2,7 +2,7 @@
 //
 // # Overview
 //
-//	control ─────┐
+//	httpapi ─────┐
 //	ingest ──────┼─▶ replica.Node ═ Raft ═▶ state on every node ─▶ Changes ─▶ views
 //	             │                            │ entries
 //	workers ─────┼─▶ Coordinator ─▶ term ─▶ leader.Leader ─▶ leases, next steps
@@ -14,7 +14,7 @@
 // evidence, and proposes commands. Each time its node becomes leader it runs one term, with a new leader.Leader that
 // is discarded when the term ends.
 //
-// It does not serve HTTP: package control handles requests and calls the coordinator for anything that needs the
+// It does not serve HTTP: package httpapi handles requests and calls the coordinator for anything that needs the
 // leader. Ingest and gpuworker use it through their own interfaces.
 //
 // # Failures

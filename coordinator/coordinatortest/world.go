@@ -194,7 +194,7 @@ factors:
 	PolicyDocument = "name: plain\nstrategy: uniform\n"
 )
 
-// Request sends a request to the control API.
+// Request sends a request to the HTTP API.
 func (w *World) Request(method, path, body string, header ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequestWithContext(w.T.Context(), method, path, strings.NewReader(body))
 	for i := 0; i+1 < len(header); i += 2 {

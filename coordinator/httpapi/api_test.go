@@ -17,6 +17,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/coordinatortest"
 	"hone/coordinator/httpapi"
+	"hone/coordinator/httpapi/route"
 	"hone/coordinator/replica"
 	"hone/loop"
 )
@@ -48,7 +49,7 @@ func TestRoutes(t *testing.T) {
 			{"POST", "/v1/spaces", "name: lab\nfactors: [", 422, `"location":"2:`},
 			{"POST", "/v1/spaces", "", 400, "body"},
 			{"POST", "/v1/spaces", strings.Replace(coordinatortest.SpaceDocument, "lab", "LAB", 1), 409, "upper and lower case"},
-			{"POST", "/v1/spaces", strings.Repeat("#", httpapi.MaxDocument+1), 413, ""},
+			{"POST", "/v1/spaces", strings.Repeat("#", route.MaxDocument+1), 413, ""},
 			{"GET", "/v1/spaces", "", 200, `{"spaces":[{"name":"lab","version":1}]}`},
 			{"GET", "/v1/spaces/lab", "", 200, `"document":"\nname: lab\n`},
 			{"GET", "/v1/spaces/lab?version=1", "", 200, `"versions":1`},
@@ -195,7 +196,7 @@ func TestContentTypes(t *testing.T) {
 		for path, want := range map[string]string{
 			"/v1/datasets/c/1/manifest":             api.NDJSON,
 			"/v1/campaigns/c/rounds/1/canonical":    "application/json",
-			"/v1/samples/" + digestOfFirst():        httpapi.TarType,
+			"/v1/samples/" + digestOfFirst():        "application/x-tar",
 			"/v1/status":                            "application/json",
 			"/v1/datasets/none":                     api.ProblemType,
 			"/v1/campaigns/c/rounds/2/canonical":    api.ProblemType,
@@ -237,7 +238,7 @@ func TestRoundWait(t *testing.T) {
 			t.Errorf("after %v: %d %s", time.Since(began), r.Code, r.Body)
 		}
 		answer, began = poll(1, "1h")
-		if r := <-answer; r.Code != 200 || time.Since(began) != httpapi.MaxWait {
+		if r := <-answer; r.Code != 200 || time.Since(began) != route.MaxWait {
 			t.Errorf("after %v: %d %s", time.Since(began), r.Code, r.Body)
 		}
 		answer, began = poll(2, "10s")

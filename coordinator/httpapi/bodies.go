@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"hone/api"
+	"hone/coordinator/httpapi/route"
 	"hone/spec"
 )
 
@@ -26,14 +27,6 @@ type BodyMemory struct {
 	// Single is the limit for one request.
 	Single int64
 }
-
-// Keys of an operation's Metadata.
-const (
-	// streamedBody marks a route that streams its body instead of buffering it.
-	streamedBody = "streamedBody"
-	// embedsYAML marks a route whose JSON body has a YAML document in a string.
-	embedsYAML = "embedsYAML"
-)
 
 // memoryTimeout is how long a request waits for memory before it fails with 503.
 const memoryTimeout = 20 * time.Second
@@ -59,10 +52,10 @@ func (b *bodies) limit(c huma.Context, next func(huma.Context)) {
 	}
 	r, w := humago.Unwrap(c)
 	if r.ContentLength > op.MaxBodyBytes {
-		writeProblem(w, tooLarge(op))
+		route.WriteProblem(w, tooLarge(op))
 		return
 	}
-	if op.Metadata[streamedBody] != nil {
+	if op.Metadata[route.StreamedBody] != nil {
 		next(c)
 		return
 	}
@@ -78,12 +71,12 @@ func (b *bodies) limit(c huma.Context, next func(huma.Context)) {
 	defer func() { free() }()
 	content, problem := readBody(c, most)
 	if problem != nil {
-		writeProblem(w, problem)
+		route.WriteProblem(w, problem)
 		return
 	}
 	need := decodingMemory(op, content)
 	if need > b.single {
-		writeProblem(w, api.NewProblem(http.StatusRequestEntityTooLarge, fmt.Sprintf(
+		route.WriteProblem(w, api.NewProblem(http.StatusRequestEntityTooLarge, fmt.Sprintf(
 			"the body may take %d MiB of the server's memory, and %d MiB are allowed; send fewer values, or start the server with more --memory", need>>20, b.single>>20)))
 		return
 	}
@@ -117,7 +110,7 @@ func tooLarge(op *huma.Operation) *api.Problem {
 
 func busy(w http.ResponseWriter) {
 	w.Header().Set("Retry-After", "1")
-	writeProblem(w, api.NewProblem(http.StatusServiceUnavailable, "the server has no memory available for this request; nothing was changed: retry it"))
+	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable, "the server has no memory available for this request; nothing was changed: retry it"))
 }
 
 // The memory, in bytes, that JSON needs while it is decoded, validated and decoded again. Each value can cause a
@@ -148,7 +141,7 @@ func decodingMemory(op *huma.Operation, content []byte) int64 {
 			need += jsonPerValue
 		}
 	}
-	if op.Metadata[embedsYAML] != nil {
+	if op.Metadata[route.EmbedsYAML] != nil {
 		need += spec.YAMLMemory(len(content))
 	}
 	return need

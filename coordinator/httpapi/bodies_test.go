@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"hone/coordinator/httpapi/route"
 )
 
 // Large bodies take turns, while they arrive and while they are handled; small ones pass them.
@@ -19,12 +21,12 @@ func TestBodiesShareMemory(t *testing.T) {
 		mux := http.NewServeMux()
 		to := NewAPIWithin(mux, "test", BodyMemory{Shared: 32 << 20, Single: 100 << 20})
 		finish := make(chan struct{})
-		huma.Register(to, operation(http.MethodPost, "/hold", "hold", "Hold a document", "Status"),
-			func(_ context.Context, in *document) (*body[int], error) {
+		huma.Register(to, route.Operation(http.MethodPost, "/hold", "hold", "Hold a document", "Status"),
+			func(_ context.Context, in *route.Document) (*route.Body[int], error) {
 				if strings.HasPrefix(string(in.RawBody), "hold") {
 					<-finish
 				}
-				return &body[int]{len(in.RawBody)}, nil
+				return &route.Body[int]{len(in.RawBody)}, nil
 			})
 		send := func(content io.Reader) int {
 			answer := httptest.NewRecorder()

@@ -8,12 +8,15 @@
 //	                     ▼               └─▶ Samples, Queries, Objects: views and the lake
 //	                the leader
 //
-// Each resource has a file with its routes; [Register] lists them all. A handler parses the request, calls its
-// dependencies, and responds with types from package api. State changes are commands in the Raft log, and actions
-// that need the leader are methods of the coordinator.
+// This package has the middleware and assembles the API. The routes are in the resource packages spaces, campaigns,
+// models, datasets and cluster, which [Register] calls. They share package route, and never import this package.
+// Package apidocs renders /docs. Tests that send requests to a whole node are here.
 //
-// Control imports the coordinator, which knows nothing about HTTP. There is no interface between them: it would
-// have about twenty methods and one caller, and would only repeat the coordinator's method set.
+// A handler parses the request, calls its dependencies, and responds with types from package api. State changes are
+// commands in the Raft log, and actions that need the leader are methods of the coordinator.
+//
+// The routes import the coordinator, which knows nothing about HTTP. There is no interface between them: it
+// would have about twenty methods and one implementation, and would only repeat the coordinator's method set.
 //
 // [Front] does leader routing, so that clients can contact any node: a follower redirects them to the leader. Before
 // the leader serves a read, it confirms its leadership with a quorum. Any node serves stale reads on request, and
@@ -37,6 +40,5 @@
 //
 // # Rules
 //
-// C7 (probes are published under another name only on explicit request), C10 (a retry after a lost response has no
-// further effect), C19 (workers can always stage over HTTP), C24 (an operator confirms the leader's clock).
+// C10 (a retry after a lost response has no further effect) applies to every route.
 package httpapi

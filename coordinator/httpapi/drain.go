@@ -4,6 +4,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"hone/coordinator/httpapi/route"
 )
 
 // maxDrained is the maximum number of unread body bytes that Drain discards.
@@ -20,7 +22,7 @@ func Drain(next http.Handler) http.Handler {
 		body := r.Body
 		r.Body = io.NopCloser(body) // the relay would close the body
 		next.ServeHTTP(w, r)
-		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(idleTimeout)) // unsupported in some tests
-		_, _ = io.CopyN(io.Discard, body, maxDrained)                                  // the proxy may have disconnected
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(route.IdleTimeout)) // unsupported in some tests
+		_, _ = io.CopyN(io.Discard, body, maxDrained)                                        // the proxy may have disconnected
 	})
 }

@@ -2,13 +2,8 @@ package httpapi
 
 import "net/http"
 
-// What the tests from outside know of the inside.
-const (
-	MaxDocument    = maxDocument
-	MaxWait        = maxWait
-	SearchPatience = leaderTimeout
-	TarType        = tarType
-)
+// SearchPatience exposes leaderTimeout to the external tests.
+const SearchPatience = leaderTimeout
 
-// RelayBy has nodes reach the one that leads by something else than the network.
+// RelayBy replaces the transport that followers use to relay requests to the leader.
 func RelayBy(by http.RoundTripper) { relaying = by }

@@ -5,11 +5,9 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-)
 
-// idleTimeout is the idle timeout while a request body is read. Without it, a client that is suspended mid-upload
-// would hold server resources indefinitely.
-const idleTimeout = time.Minute
+	"hone/coordinator/httpapi/route"
+)
 
 type request huma.Context
 
@@ -36,6 +34,6 @@ type idleTimeoutReader struct {
 
 func (t idleTimeoutReader) Read(p []byte) (int, error) {
 	// This fails only without a connection, as in tests. The deadline ends with the body.
-	_ = t.of.SetReadDeadline(time.Now().Add(idleTimeout))
+	_ = t.of.SetReadDeadline(time.Now().Add(route.IdleTimeout))
 	return t.body.Read(p)
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"hone/coordinator/httpapi/route"
 )
 
 // one is a listener to whom one connection comes.
@@ -34,11 +36,11 @@ func TestBodies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mux := http.NewServeMux()
 		to := NewAPI(mux, "test")
-		huma.Register(to, operation(http.MethodPost, "/long", "long", "Take an hour", "Status"),
-			func(ctx context.Context, in *struct{ Body struct{ Name string } }) (*body[string], error) {
+		huma.Register(to, route.Operation(http.MethodPost, "/long", "long", "Take an hour", "Status"),
+			func(ctx context.Context, in *struct{ Body struct{ Name string } }) (*route.Body[string], error) {
 				select {
 				case <-time.After(time.Hour):
-					return &body[string]{in.Body.Name}, nil
+					return &route.Body[string]{in.Body.Name}, nil
 				case <-ctx.Done():
 					return nil, ctx.Err()
 				}
@@ -55,7 +57,7 @@ func TestBodies(t *testing.T) {
 			go func() {
 				fmt.Fprintf(here, "POST /long HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n", len(strings.Join(pieces, "")))
 				for _, piece := range pieces {
-					<-time.After(idleTimeout - time.Second)
+					<-time.After(route.IdleTimeout - time.Second)
 					io.WriteString(here, piece)
 				}
 			}()
@@ -79,7 +81,7 @@ func TestBodies(t *testing.T) {
 			t.Fatal(err)
 		}
 		answer.Body.Close()
-		if took := time.Since(began); answer.StatusCode != http.StatusRequestTimeout || took != idleTimeout {
+		if took := time.Since(began); answer.StatusCode != http.StatusRequestTimeout || took != route.IdleTimeout {
 			t.Errorf("a sender who was stopped: %d after %v", answer.StatusCode, took)
 		}
 	})

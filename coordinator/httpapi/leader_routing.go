@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/httpapi/route"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/fault"
@@ -140,7 +141,7 @@ func (f *front) read(w http.ResponseWriter, r *http.Request) (answered bool) {
 
 func redirect(w http.ResponseWriter, r *http.Request, leader state.Node) {
 	w.Header().Set("Location", leader.URL+r.URL.RequestURI())
-	writeProblem(w, api.NewProblem(http.StatusTemporaryRedirect, "node "+leader.Name+" leads; ask "+leader.URL))
+	route.WriteProblem(w, api.NewProblem(http.StatusTemporaryRedirect, "node "+leader.Name+" leads; ask "+leader.URL))
 }
 
 // verifyingWriter is a ResponseWriter that verifies leadership before it sends a 4xx. A deposed leader with stale state
@@ -180,6 +181,6 @@ func (w *verifyingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter
 
 func (f *front) noLeader(w http.ResponseWriter) {
 	w.Header().Set("Retry-After", "1")
-	writeProblem(w, api.NewProblem(http.StatusServiceUnavailable,
+	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable,
 		fmt.Sprintf("node %s knows of no leader at the moment; try another node, or retry the request", f.node.Name())))
 }

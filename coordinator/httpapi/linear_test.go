@@ -128,7 +128,7 @@ var linear = porcupine.Model{
 	},
 }
 
-// open is a cluster whose nodes have coordinators and the control API, and clients
+// open is a cluster whose nodes have coordinators and the HTTP API, and clients
 // that write down what they ask and what they are reply.
 type open struct {
 	*replicatest.Cluster
@@ -366,7 +366,7 @@ func (o *open) trouble(dice *rand.Rand, end time.Time) {
 	o.Network.Heal()
 }
 
-// What clients are answered by the control API is what one node would have
+// What clients are answered by the HTTP API is what one node would have
 // answered that does one thing after another (C10, and reads that are
 // linearizable), whatever happens to the leaders.
 func TestLinearizable(t *testing.T) {

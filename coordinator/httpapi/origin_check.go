@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/coordinator/httpapi/route"
 	"hone/loop"
 )
 
@@ -41,12 +42,12 @@ func (d *Door) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !d.allowsHost(r.Host) {
 			name, _ := hostName(r.Host)
-			writeProblem(w, api.NewProblem(http.StatusForbidden, fmt.Sprintf(
+			route.WriteProblem(w, api.NewProblem(http.StatusForbidden, fmt.Sprintf(
 				"host name %.200q is not allowed (DNS rebinding protection); if it is this server's name, or reaches it through a proxy or a forwarded port, start the server with --host %.200s", name, name)))
 			return
 		}
 		if err := d.origin.Check(forOriginCheck(r)); err != nil {
-			writeProblem(w, api.NewProblem(http.StatusForbidden, "cross-origin request rejected: only this server's own pages and non-browser clients are allowed"))
+			route.WriteProblem(w, api.NewProblem(http.StatusForbidden, "cross-origin request rejected: only this server's own pages and non-browser clients are allowed"))
 			return
 		}
 		next.ServeHTTP(w, r)

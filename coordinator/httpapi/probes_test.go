@@ -13,6 +13,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/coordinatortest"
 	"hone/coordinator/httpapi"
+	"hone/coordinator/httpapi/route"
 	"hone/coordinator/replica"
 	"hone/coordinator/replica/replicatest"
 )
@@ -84,7 +85,7 @@ func (l longerLogs) Node(ctx context.Context, url string) (api.Node, error) {
 }
 
 // nothingSeen are queries of a view that has followed nothing.
-type nothingSeen struct{ httpapi.Queries }
+type nothingSeen struct{ route.Queries }
 
 func (nothingSeen) Sequence() uint64 { return 0 }
 

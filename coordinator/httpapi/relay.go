@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
 )
 
@@ -102,6 +103,6 @@ var errLeaderMoved = errors.New("the leader has changed")
 // again tells the client that the outcome of its request is unknown, and that it should retry.
 func (p *relay) again(w http.ResponseWriter, leader state.Node, err error) {
 	w.Header().Set("Retry-After", "1")
-	writeProblem(w, api.NewProblem(http.StatusServiceUnavailable,
+	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable,
 		fmt.Sprintf("node %s got no response from the leader, node %s (%v); retry the request", p.name, leader.Name, err)))
 }

@@ -11,11 +11,12 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/coordinatortest"
 	"hone/coordinator/httpapi"
+	"hone/coordinator/httpapi/route"
 )
 
 // ending is objects whose reader ends the term of leadership, and with it every read.
 type ending struct {
-	httpapi.Objects
+	route.Objects
 	end context.CancelFunc
 }
 

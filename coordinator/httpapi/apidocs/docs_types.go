@@ -1,0 +1,177 @@
+package apidocs
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+)
+
+// docsTyped is a readable description of a type. Ref names the type's entry on the page, if it has one.
+type docsTyped struct{ Words, Ref string }
+
+// typed describes a schema's type.
+func (d *docs) typed(s *huma.Schema) docsTyped {
+	switch {
+	case s.Ref != "":
+		return docsTyped{Ref: s.Ref[strings.LastIndex(s.Ref, "/")+1:]}
+	case s.Type == huma.TypeArray && s.Items != nil:
+		of := d.typed(s.Items)
+		return docsTyped{strings.TrimSpace("list of " + of.Words), of.Ref}
+	case s.Type == huma.TypeObject:
+		if of, ok := s.AdditionalProperties.(*huma.Schema); ok && len(s.Properties) == 0 {
+			t := d.typed(of)
+			return docsTyped{strings.TrimSpace("object of " + t.Words), t.Ref}
+		}
+		return docsTyped{Words: "object"}
+	case s.Format == "binary":
+		return docsTyped{Words: "bytes"}
+	case s.Format == "date-time":
+		return docsTyped{Words: "time"}
+	case s.Type == "":
+		return docsTyped{Words: "anything"}
+	}
+	return docsTyped{Words: s.Type}
+}
+
+func limits(s *huma.Schema) string {
+	var all []string
+	add := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
+	if len(s.Enum) > 0 {
+		words := make([]string, len(s.Enum))
+		for i, e := range s.Enum {
+			words[i] = fmt.Sprint(e)
+		}
+		add("%s", strings.Join(words, ", "))
+	}
+	if s.Minimum != nil {
+		add("at least %s", strconv.FormatFloat(*s.Minimum, 'f', -1, 64))
+	}
+	if s.Maximum != nil {
+		add("at most %s", strconv.FormatFloat(*s.Maximum, 'f', -1, 64))
+	}
+	if s.MinItems != nil {
+		add("at least %d", *s.MinItems)
+	}
+	if s.MaxItems != nil {
+		add("at most %d", *s.MaxItems)
+	}
+	if s.MaxLength != nil {
+		add("at most %d characters", *s.MaxLength)
+	}
+	return strings.Join(all, "; ")
+}
+
+// fields returns the fields of a type, in the order in which they are sent.
+func (d *docs) fields(s *huma.Schema, ref string) []docsField {
+	fields := make([]docsField, 0, len(s.Properties))
+	for _, name := range d.order(s, ref) {
+		p := s.Properties[name]
+		fields = append(fields, docsField{Name: name, Description: p.Description, Required: slices.Contains(s.Required, name),
+			Type: d.typed(p), Limits: limits(p)})
+	}
+	return fields
+}
+
+// order returns a schema's property names, in the field order of its Go type if it has one.
+func (d *docs) order(s *huma.Schema, ref string) []string {
+	names := slices.Sorted(maps.Keys(s.Properties))
+	if ref == "" {
+		return names
+	}
+	t := d.api.Components.Schemas.TypeFromRef(ref)
+	if t == nil || t.Kind() != reflect.Struct {
+		return names
+	}
+	place := map[string]int{}
+	for i, f := range reflect.VisibleFields(t) {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		place[cmp.Or(name, f.Name)] = i
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return place[a] - place[b] })
+	return names
+}
+
+// exampleDepth is the maximum nesting depth of an example.
+const exampleDepth = 6
+
+// example returns a value of the schema, as JSON.
+func (d *docs) example(s *huma.Schema, depth int) string {
+	ref := s.Ref
+	if ref != "" {
+		s = d.api.Components.Schemas.SchemaFromRef(ref)
+	}
+	if len(s.Examples) > 0 {
+		if text, err := json.Marshal(s.Examples[0]); err == nil {
+			return string(text)
+		}
+	}
+	switch {
+	case len(s.Enum) > 0:
+		text, _ := json.Marshal(s.Enum[0])
+		return string(text)
+	case s.Type == huma.TypeArray && depth < exampleDepth:
+		return "[" + d.example(s.Items, depth+1) + "]"
+	case s.Type == huma.TypeArray:
+		return "[]"
+	case s.Type == huma.TypeObject && depth < exampleDepth:
+		return d.objectExample(s, ref, depth)
+	case s.Type == huma.TypeObject:
+		return "{}"
+	case s.Type == huma.TypeInteger, s.Type == huma.TypeNumber:
+		return strconv.FormatFloat(max(1, deref(s.Minimum)), 'f', -1, 64)
+	case s.Type == huma.TypeBoolean:
+		return "true"
+	case s.Format == "date-time":
+		return `"2026-01-31T12:00:00Z"`
+	case s.Type == huma.TypeString:
+		return `"..."`
+	}
+	return "null"
+}
+
+func (d *docs) objectExample(s *huma.Schema, ref string, depth int) string {
+	var b strings.Builder
+	b.WriteByte('{')
+	for i, name := range d.order(s, ref) {
+		if i > 0 {
+			b.WriteByte(',')
+		}
+		fmt.Fprintf(&b, "%q:%s", name, d.example(s.Properties[name], depth+1))
+	}
+	if of, ok := s.AdditionalProperties.(*huma.Schema); ok {
+		fmt.Fprintf(&b, `"...":%s`, d.example(of, depth+1))
+	}
+	b.WriteByte('}')
+	return b.String()
+}
+
+func deref(f *float64) float64 {
+	if f == nil {
+		return 0
+	}
+	return *f
+}
+
+func indented(text string) string {
+	var b bytes.Buffer
+	if json.Indent(&b, []byte(text), "", "  ") != nil {
+		return text
+	}
+	return b.String()
+}
+
+func compact(text string) string {
+	var b bytes.Buffer
+	if json.Compact(&b, []byte(text)) != nil {
+		return text
+	}
+	return b.String()
+}

@@ -1,0 +1,267 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/httpapi/route"
+	"hone/coordinator/leader"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/spec"
+)
+
+// campaignExample is the document that the page at /docs shows.
+const campaignExample = `name: loop
+space: parts
+policy: follow
+generator: render
+seed: 7
+samples: 6000
+rounds: 4
+learn_from: [{model_line: detector}]
+`
+
+func (c *routes) campaigns(to huma.API) {
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns"), route.Handler(c, c.createCampaign))
+	route.DescribeDocumentBody(to, "/v1/campaigns", "campaign", campaignExample)
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns"), route.Handler(c, c.listCampaigns))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns"), route.Handler(c, c.showCampaign))
+	c.steer(to)
+}
+
+// createCampaign creates a campaign that uses the latest versions of its space and policy.
+func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.Put, error) {
+	command := state.CreateCampaign{Document: string(in.RawBody)}
+	var space *loop.Space
+	var arms loop.Arms
+	campaign, err := spec.ParseCampaign(in.RawBody, func(name string) (_ *loop.Space, err error) {
+		c.Node.View(func(s *state.State) {
+			v, ok := s.Space(name, 0)
+			if !ok {
+				err = route.MissingName("space", name, s.Spaces(), func(v state.SpaceVersion) string { return v.Space.Name })
+				return
+			}
+			space, command.SpaceVersion = v.Space, v.Space.Version
+		})
+		return space, err
+	})
+	if err != nil {
+		return api.Put{}, err
+	}
+	c.Node.View(func(s *state.State) {
+		if len(campaign.Make) > 0 {
+			return
+		}
+		if v, ok := s.Policy(campaign.Policy, 0); ok {
+			arms.Stable, command.PolicyVersion = v.Policy, v.Policy.Version
+			if canary, ok := s.Canary(campaign.Policy); ok && campaign.TriesCanaries() {
+				arms.Canary, arms.Share = canary.Policy, canary.Canary
+			}
+		} else {
+			err = route.MissingName("policy", campaign.Policy, s.Policies(), func(v state.PolicyVersion) string { return v.Policy.Name })
+		}
+	})
+	if err == nil {
+		err = c.Gates.CheckGates(campaign.Gates)
+	}
+	if err == nil {
+		err = c.checkEndDate(&campaign)
+	}
+	if err == nil {
+		err = c.fits(&campaign)
+	}
+	if err != nil {
+		return api.Put{}, spec.Locate(in.RawBody, err)
+	}
+	// Dry-run the first round. If it cannot be decided, the campaign would silently never start.
+	first := leader.Budget(&campaign, 1, 0)
+	first.Day = leader.Day(time.Now())
+	if _, err := arms.Decide(space, nil, nil, first, campaign.Seed); err != nil {
+		return api.Put{}, err
+	}
+	if by := campaign.Deadline.By(time.Now().UnixMicro()); by > 0 && !c.campaignExists(campaign.Name) {
+		if err := c.admit(&campaign, by, in.Force); err != nil {
+			return api.Put{}, err
+		}
+	}
+	command.Campaign = campaign
+	event, err := c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
+	if err != nil {
+		if errors.Is(err, replica.ErrStale) {
+			err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
+		}
+		return api.Put{}, err
+	}
+	created := event.(state.CampaignCreated)
+	return api.Put{Name: created.Name, Version: created.Version, Created: created.Created}, nil
+}
+
+// campaignDocument is the request to create a campaign.
+type campaignDocument struct {
+	route.Document
+	Force bool `query:"force" doc:"Create the campaign even if its deadline cannot be met"`
+}
+
+// campaignExists reports whether the campaign exists. A request to create it is then a retry, which skips the admission
+// checks.
+func (c *routes) campaignExists(name string) (there bool) {
+	c.Node.View(func(s *state.State) { _, there = s.Asked(name) })
+	return there
+}
+
+// checkEndDate rejects a campaign whose end date has passed. If the campaign exists, the request is a retry and is
+// accepted on any date.
+func (c *routes) checkEndDate(campaign *loop.Campaign) error {
+	campaignExists, now := c.campaignExists(campaign.Name), time.Now().UTC()
+	for i := range campaign.Until {
+		if u := &campaign.Until[i]; !campaignExists && u.Over(leader.Day(time.Now())) {
+			return &loop.Error{Field: fmt.Sprintf("until[%d].date", i), Problem: fmt.Sprintf("%s is in the past: the server's date is %s (UTC)", u.Date, now.Format(time.DateOnly)),
+				Remedy: "the last day on which a round is to be decided"}
+		}
+	}
+	return nil
+}
+
+// formatDeadline formats a deadline, or returns "" if there is none.
+func formatDeadline(deadline int64) string {
+	if deadline == 0 {
+		return ""
+	}
+	return route.RFC3339(deadline)
+}
+
+func (c *routes) listCampaigns(context.Context, *struct{}) (api.CampaignList, error) {
+	return api.CampaignList{Campaigns: Summaries(c.Server)}, nil
+}
+
+// Summaries returns a summary of every campaign.
+func Summaries(c *route.Server) []api.CampaignSummary {
+	out := []api.CampaignSummary{}
+	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		for _, campaign := range s.Campaigns() {
+			domain := countedDomain(campaign.Campaign)
+			priority := ""
+			if p := campaign.Campaign.Priority; p != loop.PriorityNormal {
+				priority = p.String()
+			}
+			out = append(out, api.CampaignSummary{
+				Priority: priority, Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, campaign.Campaign.Name)),
+				Halt: WhyHalted(&campaign, l.Obstacles(s, campaign.Campaign)),
+				Name: campaign.Campaign.Name, State: coordinator.StateOf(s, &campaign), Space: campaign.Campaign.Space,
+				Requested: campaign.Requested[domain], Committed: campaign.Domains[domain].Committed,
+				Round: campaign.Round, Rounds: campaign.Campaign.Rounds, Partial: judgedInPart(s, campaign.Campaign, c.Coordinator.KnownModels(campaign.Campaign.Name)),
+			})
+		}
+	})
+	return out
+}
+
+// countedDomain returns the domain that a campaign's counts refer to: training, or evaluation if it has no training
+// samples.
+func countedDomain(c *loop.Campaign) loop.Domain {
+	if c.Samples == 0 {
+		return loop.Evaluation
+	}
+	return loop.Train
+}
+
+func (c *routes) showCampaign(_ context.Context, in *route.Named) (out api.Campaign, err error) {
+	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		campaign, ok := s.Campaign(in.Name)
+		if !ok {
+			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
+			return
+		}
+		out = api.Campaign{
+			Name: in.Name, State: coordinator.StateOf(s, &campaign), Round: campaign.Round, Rounds: campaign.Campaign.Rounds, FirstSamples: campaign.Campaign.FirstSamples,
+			Space:     fmt.Sprintf("%s@%d", campaign.Campaign.Space, campaign.SpaceVersion),
+			Generator: campaign.Campaign.Generator, GeneratorVersion: campaign.Campaign.GeneratorVersion, Settings: campaign.Campaign.Settings, Gates: campaign.Campaign.Gates, Owner: campaign.Campaign.Owner, Seed: campaign.Campaign.Seed,
+			Document: campaign.Document, Sequence: s.Sequence(), Version: campaign.Version, Samples: campaign.Campaign.Samples, Money: campaign.Campaign.Money,
+			Spent: float64(campaign.Spent.Millis) / 1000, Loading: float64(campaign.Spent.Loading) / 1000,
+			Priority: campaign.Campaign.Priority.String(), Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, in.Name)),
+		}
+		if names := l.Endangers(s, &campaign); len(names) > 0 {
+			out.Completion = cmp.Or(out.Completion, new(api.Completion))
+			out.Completion.Endangers = strings.Join(names, ",")
+		}
+		if e := out.Completion; e != nil && campaign.State != state.Done && (e.Deadline == api.DeadlineAtRisk || e.Deadline == api.DeadlineMissed) {
+			e.Possible = route.ToSecond(l.Possible(s, campaign.Campaign, time.UnixMicro(campaign.Deadline)))
+		}
+		if by := campaign.Steered; by.To != "" {
+			out.Steered = &api.Steered{To: string(by.To), At: route.RFC3339(by.At), Author: by.Author, Reason: by.Reason, Halt: by.Halt}
+		}
+		for i, a := range campaign.Amendments {
+			amendment := api.Amendment{Version: 2 + i, Samples: a.Samples, Rounds: a.Rounds,
+				Money: a.Money, At: route.RFC3339(a.At), Author: a.Author, Reason: a.Reason}
+			if a.Policy != "" {
+				amendment.Policy = fmt.Sprintf("%s@%d", a.Policy, a.PolicyVersion)
+			}
+			if a.SpaceVersion > 0 {
+				amendment.Space = fmt.Sprintf("%s@%d", campaign.Campaign.Space, a.SpaceVersion)
+			}
+			if a.Priority != nil {
+				amendment.Priority = a.Priority.String()
+			}
+			if a.Deadline != nil {
+				amendment.Deadline = cmp.Or(formatDeadline(*a.Deadline), "none")
+			}
+			if a.Gated {
+				amendment.Gates = cmp.Or(strings.Join(a.Gates, ", "), "none")
+			}
+			out.Amendments = append(out.Amendments, amendment)
+		}
+		if campaign.PolicyVersion > 0 {
+			out.Policy = fmt.Sprintf("%s@%d", campaign.Campaign.Policy, campaign.PolicyVersion)
+			if arms := leader.ArmsOf(s, &campaign); arms.Canary != nil {
+				out.Canary = &api.Canary{Policy: fmt.Sprintf("%s@%d", arms.Canary.Name, arms.Canary.Version), Share: micro(arms.Share)}
+			}
+		}
+		out.Proposal = latestProposal(s, in.Name)
+		out.Partial = judgedInPart(s, campaign.Campaign, c.Coordinator.KnownModels(campaign.Campaign.Name))
+		var flight [3]uint64
+		if by := l.Obstacles(s, campaign.Campaign); by != nil {
+			flight = by.InFlight
+			models := c.Coordinator.KnownModels(in.Name)
+			out.Waiting = waiting(s, &campaign, by, &models)
+		}
+		domain := countedDomain(campaign.Campaign)
+		out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], flight[domain])
+		out.GivenUp = campaign.GivenUp[domain]
+		if domain == loop.Train && campaign.Requested[loop.Evaluation]+campaign.GivenUp[loop.Evaluation] > 0 {
+			evaluation := accounting(campaign.Requested[loop.Evaluation], campaign.Domains[loop.Evaluation], flight[loop.Evaluation])
+			evaluation.GivenUp = campaign.GivenUp[loop.Evaluation]
+			out.Evaluation = &evaluation
+		}
+		for _, a := range campaign.Abandoned {
+			by := ""
+			if a.Gate != "" {
+				by = fmt.Sprintf(" by gate %q", a.Gate)
+			}
+			out.Reasons = append(out.Reasons, fmt.Sprintf("round %d, %s component %d: %d samples abandoned%s: %s",
+				a.Round, a.Domain, a.Component, a.Indices.Count(), by, a.Reason))
+		}
+	})
+	return out, err
+}
+
+// accounting upholds I3: requested = committed + abandoned + in flight + pending. Samples of future rounds count as
+// pending.
+func accounting(requested uint64, counts state.Counts, inFlight uint64) api.Counts {
+	settled := counts.Committed + counts.Abandoned
+	inFlight = min(inFlight, requested-min(requested, settled))
+	return api.Counts{
+		Requested: requested, Committed: counts.Committed, Rejected: counts.Rejected, Replaced: counts.Replaced,
+		Abandoned: counts.Abandoned, InFlight: inFlight, Pending: requested - min(requested, settled+inFlight),
+	}
+}

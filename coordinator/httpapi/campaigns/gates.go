@@ -1,0 +1,78 @@
+package campaigns
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/httpapi/route"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+type changeGatesRequest struct {
+	Name string `path:"name" doc:"The campaign" example:"loop"`
+	Body api.ChangeGates
+}
+
+func (c *routes) gates(to huma.API) {
+	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/gates", "change-gates", "Replace a campaign's gates", "Campaigns")
+	o.Description = "The new gates apply to all uncommitted samples, including those being checked. Samples that earlier gates " +
+		"rejected keep their verdict."
+	huma.Register(to, o, route.Handler(c, c.changeGates))
+	o = route.Operation(http.MethodGet, "/v1/gates", "list-gates", "List gates and their requirements", "Campaigns")
+	o.Description = "A gate rejects every sample that lacks one of its required members. A campaign is rejected if its generator " +
+		"declares that it does not produce such a member."
+	huma.Register(to, o, route.Handler(c, c.listGates))
+}
+
+func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
+	members := c.Gates.Members()
+	out := api.GateList{Gates: make([]api.Gate, 0, len(members))}
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		out.Gates = append(out.Gates, api.Gate{Name: name, Members: members[name]})
+	}
+	return out, nil
+}
+
+func (c *routes) changeGates(ctx context.Context, in *changeGatesRequest) (api.Campaign, error) {
+	if err := c.Gates.CheckGates(in.Body.Gates); err != nil {
+		return api.Campaign{}, err
+	}
+	command := state.ChangeGates{Campaign: in.Name, Version: in.Body.Version, Gates: in.Body.Gates, Author: in.Body.Author, Reason: in.Body.Reason}
+	var asked *loop.Campaign
+	c.Node.View(func(s *state.State) { asked, _ = s.Asked(in.Name) })
+	if asked != nil { // otherwise the state machine reports the unknown campaign
+		next := *asked
+		next.Gates = in.Body.Gates
+		if err := c.Coordinator.Misfit(&next); err != nil {
+			return api.Campaign{}, err
+		}
+	}
+	var err error
+	if command.Version != 0 {
+		_, err = c.Node.Propose(ctx, state.Command{ChangeGates: &command})
+	} else {
+		_, err = c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+			next := command
+			if campaign, ok := s.Campaign(in.Name); ok {
+				next.Version = campaign.Version
+			}
+			return state.Command{ChangeGates: &next}, nil
+		})
+	}
+	return c.steered(ctx, in.Name, err)
+}
+
+// fits rejects a campaign whose generator cannot produce what it requests. If the campaign exists, the request is a
+// retry and is accepted.
+func (c *routes) fits(campaign *loop.Campaign) error {
+	if c.campaignExists(campaign.Name) {
+		return nil
+	}
+	return c.Coordinator.Misfit(campaign)
+}

@@ -1,0 +1,84 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/httpapi/route"
+	"hone/coordinator/leader"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// maxTrials is the maximum number of campaigns against which a new version is dry-run. Each dry run decides a
+// round.
+const maxTrials = 16
+
+// adoptPolicy switches a campaign to another policy, provided that the policy can decide its next round. Otherwise
+// the campaign would stall without explanation.
+func (c *routes) adoptPolicy(ctx context.Context, in *edit[api.Adopt]) (api.Campaign, error) {
+	for {
+		var command state.AdoptPolicy
+		var decide func() error
+		var err error
+		c.Node.View(func(s *state.State) { command, decide, err = adoption(s, in) })
+		if err == nil {
+			err = decide()
+		}
+		if err == nil {
+			_, err = c.Node.Propose(ctx, state.Command{AdoptPolicy: &command})
+		}
+		if !errors.Is(err, replica.ErrStale) || ctx.Err() != nil || in.Body.Expected != 0 {
+			return c.steered(ctx, in.Name, err)
+		}
+	}
+}
+
+// adoption returns the command, and a function that dry-runs the policy.
+func adoption(s *state.State, in *edit[api.Adopt]) (state.AdoptPolicy, func() error, error) {
+	campaign, ok := s.Campaign(in.Name)
+	if !ok {
+		return state.AdoptPolicy{}, nil, loop.NotFound("campaign", "there is no campaign %q", in.Name)
+	}
+	name := cmp.Or(in.Body.Policy, campaign.Campaign.Policy)
+	policy, ok := s.Policy(name, in.Body.Version)
+	if !ok {
+		return state.AdoptPolicy{}, nil, route.MissingVersion("policy", &route.NamedVersion{Name: name, Version: in.Body.Version})
+	}
+	command := state.AdoptPolicy{Campaign: in.Name, Version: cmp.Or(in.Body.Expected, campaign.Version),
+		Policy: name, PolicyVersion: policy.Policy.Version, Author: in.Body.Author, Reason: in.Body.Reason}
+	if len(campaign.Campaign.Make) > 0 {
+		return command, func() error { return nil }, nil // the state machine rejects this
+	}
+	arms := loop.Arms{Stable: policy.Policy}
+	if canary, ok := s.Canary(name); ok && canary.Policy.Version != policy.Policy.Version && campaign.Campaign.TriesCanaries() {
+		arms.Canary, arms.Share = canary.Policy, canary.Canary
+	}
+	return command, trial(s, &campaign, arms, fmt.Sprintf("follow %s@%d", name, policy.Policy.Version)), nil
+}
+
+// trial returns a function that dry-runs the campaign's next round with these policies and no evidence. An error
+// means that the campaign cannot use them.
+func trial(s *state.State, campaign *state.Campaign, arms loop.Arms, that string) func() error {
+	c := campaign.Campaign
+	space, _ := s.Space(c.Space, campaign.SpaceVersion)
+	var last *loop.Round
+	if round, ok := s.Round(c.Name, campaign.Round); ok {
+		last = &round.Decided.Round
+	}
+	next := loop.Budget{Campaign: c.Name, Number: campaign.Round + 1, Train: min(2, c.Samples), Day: leader.Day(time.Now()), Evaluation: c.Evaluation, QuotaBy: c.QuotaBy}
+	return func() error {
+		_, err := arms.Decide(space.Space, last, nil, next, c.Seed)
+		if refused, ok := errors.AsType[*loop.Error](err); ok {
+			told := *refused
+			told.Problem = fmt.Sprintf("campaign %q cannot %s: %s", c.Name, that, refused.Problem)
+			return &told
+		}
+		return err
+	}
+}

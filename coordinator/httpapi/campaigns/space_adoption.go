@@ -1,0 +1,99 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/httpapi/route"
+	"hone/coordinator/leader"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+type adoptSpaceRequest struct {
+	Name string `path:"name" doc:"The campaign" example:"loop"`
+	Body api.AdoptSpace
+}
+
+func (c *routes) spaceAdoption(to huma.API) {
+	adopt := route.Operation(http.MethodPost, "/v1/campaigns/{name}/space", "adopt-space", "Switch a campaign to another version of its space", "Campaigns")
+	adopt.Description = "Takes effect from the next round. The version may differ from the current one only in its target. Rounds " +
+		"already decided keep their version. The request is idempotent."
+	huma.Register(to, adopt, route.Handler(c, c.adoptSpace))
+}
+
+// adoptSpace switches a campaign to another version of its space, provided that its next round can be decided with
+// that version.
+func (c *routes) adoptSpace(ctx context.Context, in *adoptSpaceRequest) (api.Campaign, error) {
+	for {
+		var command state.AdoptSpace
+		var decide func() error
+		var err error
+		c.Node.View(func(s *state.State) {
+			campaign, ok := s.Campaign(in.Name)
+			if !ok {
+				err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
+				return
+			}
+			space, ok := s.Space(campaign.Campaign.Space, in.Body.Version)
+			if !ok {
+				err = route.MissingVersion("space", &route.NamedVersion{Name: campaign.Campaign.Space, Version: in.Body.Version})
+				return
+			}
+			version := space.Space.Version
+			command = state.AdoptSpace{Campaign: in.Name, Version: cmp.Or(in.Body.Expected, campaign.Version), SpaceVersion: version, Author: in.Body.Author, Reason: in.Body.Reason}
+			decide = func() error { return nil }
+			if now, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); len(campaign.Campaign.Make) == 0 && s.Adoptable(now.Space, space.Space) {
+				campaign.SpaceVersion = version
+				decide = trial(s, &campaign, leader.ArmsOf(s, &campaign), fmt.Sprintf("follow %s@%d", campaign.Campaign.Space, version))
+			}
+		})
+		if err == nil {
+			err = decide()
+		}
+		if err == nil {
+			_, err = c.Node.Propose(ctx, state.Command{AdoptSpace: &command})
+		}
+		if !errors.Is(err, replica.ErrStale) || ctx.Err() != nil || in.Body.Expected != 0 {
+			return c.steered(ctx, in.Name, err)
+		}
+	}
+}
+
+// moved returns the target shares that changed since the previous round.
+func moved(s *state.State, round *state.Round) (all []api.TargetMove) {
+	decided := round.Decided
+	last, ok := s.Round(decided.Round.Campaign, decided.Round.Number-1)
+	if !ok || last.Decided.Round.SpaceVersion == decided.Round.SpaceVersion {
+		return nil
+	}
+	before, ok1 := s.Space(decided.Space, last.Decided.Round.SpaceVersion)
+	now, ok2 := s.Space(decided.Space, decided.Round.SpaceVersion)
+	if !ok1 || !ok2 || !before.Space.SameButDependence(now.Space) {
+		return nil
+	}
+	from, err := before.Space.TargetShares()
+	if err != nil {
+		return nil
+	}
+	to, err := now.Space.TargetShares()
+	if err != nil {
+		return nil
+	}
+	for f := range to {
+		for l := range to[f] {
+			if math.Abs(to[f][l]-from[f][l]) > .005 {
+				all = append(all, api.TargetMove{Factor: now.Space.Factors[f].Name, Level: now.Space.Factors[f].Levels[l].Name, From: from[f][l], To: to[f][l]})
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,162 @@
+package campaigns
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// spending is a campaign's cost so far, in time and money.
+type spending struct {
+	campaign state.Campaign
+	rounds   []state.Round
+	// made holds generation times: those of training samples by the slice of their component, and all others under
+	// the empty slice.
+	made []loop.Made
+	now  loop.Progress
+}
+
+// spending queries the view for the campaign's generation times, if it has committed samples.
+func (c *routes) spending(ctx context.Context, name string) (*spending, error) {
+	p := &spending{}
+	q := loop.EvidenceQuery{Campaign: name, FirstRound: 1, Timed: true}
+	c.Node.View(func(s *state.State) {
+		p.campaign, _ = s.Campaign(name)
+		p.rounds, q.AtLeast = s.Rounds(name), s.Sequence()
+	})
+	if p.campaign.Total.Committed == 0 {
+		return p, nil
+	}
+	q.Space, q.SpaceVersion, q.LastRound = p.campaign.Campaign.Space, p.campaign.SpaceVersion, len(p.rounds)
+	for i := range p.rounds {
+		round := &p.rounds[i].Decided.Round
+		for j := range round.Components {
+			if k := &round.Components[j]; k.Domain == loop.Train && len(k.Slice) > 0 {
+				q.Sliced = append(q.Sliced, loop.Sliced{Round: round.Number, Domain: k.Domain, Component: k.Number, Slice: k.Slice})
+			}
+		}
+	}
+	evidence, _, err := c.Samples.Evidence(ctx, q)
+	if err != nil {
+		return nil, fmt.Errorf("cost of campaign %s: %w", name, err)
+	}
+	p.made, p.now = evidence.Made, leader.ProgressOf(&p.campaign, leader.Day(time.Now()))
+	leader.Spend(&p.now, p.campaign.Campaign, p.made, p.campaign.Spent)
+	return p, nil
+}
+
+// cost converts generator time to a cost at the campaign's price.
+func (p *spending) cost(millis float64) api.Cost { return costOf(&p.campaign.Campaign.Price, millis) }
+
+// costOf converts generator time to a cost at a price.
+func costOf(price *loop.Price, millis float64) api.Cost {
+	out := api.Cost{GPUSeconds: millis / 1000}
+	if price.Known() {
+		money := price.Of(millis)
+		out.Money, out.Currency = &money, price.Currency
+	}
+	return out
+}
+
+// ahead estimates the cost of more training samples, including their evaluation samples. It returns nil if there is
+// no data.
+func (p *spending) ahead(samples uint64) *api.Cost {
+	if p.now.Samples == 0 || !(p.now.Millis > 0) {
+		return nil
+	}
+	cost := p.cost(p.now.Millis / float64(p.now.Samples) * float64(samples))
+	return &cost
+}
+
+// buys estimates how many training samples an amount of money buys, including their evaluation samples.
+func (p *spending) buys(money float64) (uint64, error) {
+	switch {
+	case !p.campaign.Campaign.Price.Known():
+		return 0, &loop.Error{Field: "money", Problem: fmt.Sprintf("campaign %q has no price", p.campaign.Campaign.Name),
+			Remedy: "ask by samples; the next campaign may have price: {gpu_hour: 2.50}"}
+	case p.now.Samples == 0 || !(p.now.Money > 0):
+		return 0, loop.Conflict("money", "what a sample of campaign %q costs is not known before some are made", p.campaign.Campaign.Name)
+	}
+	return uint64(min(max(1, money/p.now.Money*float64(p.now.Samples)), float64(loop.MaxQuota))), nil
+}
+
+// total returns the campaign's cost so far, or nil if it has generated nothing.
+func (p *spending) total() *api.Spent {
+	if !(p.now.Millis > 0) {
+		return nil
+	}
+	asked := p.campaign.Campaign
+	out := &api.Spent{Cost: p.cost(p.now.Millis), Samples: p.now.Samples, Evaluation: p.now.Evaluation, Most: asked.Money}
+	if pays, ok := asked.Pays(&p.now); ok {
+		left := asked.Samples - min(asked.Samples, p.now.Samples)
+		out.Pays, out.Left, out.Binds = &pays, &left, "samples"
+		if pays < left || asked.ByMoney {
+			out.Binds = "money"
+		}
+	}
+	return out
+}
+
+// own returns the generation time of one slice's samples, in total and per sample.
+func (p *spending) own(slice loop.Slice) (millis, each float64) {
+	for _, m := range p.made {
+		if m.Slice.Equal(slice) {
+			millis = loop.Spent([]loop.Made{m})
+			return millis, millis / float64(max(1, m.Accepted))
+		}
+	}
+	return 0, 0
+}
+
+// flat returns the slices that more samples do not help, with their cost: those that are damped or quarantined, and
+// those that are forecast not to improve.
+func (p *spending) flat(space *loop.Space, forecasts []api.SliceForecast, sliced []loop.Slice) []api.FlatSlice {
+	var memory []loop.Remembered
+	if n := len(p.rounds); n > 0 {
+		memory = p.rounds[n-1].Decided.Round.Memory.Slices
+	}
+	out := []api.FlatSlice{}
+	add := func(slice loop.Slice, why string) {
+		f := api.FlatSlice{Name: space.Describe(slice), Slice: space.Names(slice), Why: why}
+		if slices.ContainsFunc(out, func(o api.FlatSlice) bool { return o.Name == f.Name }) {
+			return
+		}
+		for i := range p.rounds {
+			round, quota := &p.rounds[i].Decided.Round, uint64(0)
+			for j := range round.Components {
+				if k := &round.Components[j]; k.Domain == loop.Train && k.Slice.Equal(slice) {
+					quota += k.Quota
+				}
+			}
+			f.Samples, f.Latest = f.Samples+quota, quota
+			if quota > 0 && f.Since == 0 {
+				f.Since = round.Number
+			}
+			if quota > f.Most {
+				f.Most, f.MostRound = quota, round.Number
+			}
+		}
+		millis, each := p.own(slice)
+		f.Cost, f.Saved = p.cost(millis), p.cost(each*float64(f.Most-f.Latest))
+		out = append(out, f)
+	}
+	for _, r := range damped(memory) {
+		why := fmt.Sprintf("damped to %.0f%%", 100*r.Damping)
+		if r.Quarantined {
+			why = "in quarantine"
+		}
+		add(r.Slice, why)
+	}
+	for i, f := range forecasts {
+		if len(sliced[i]) > 0 && (f.Outlook == loop.NoLongerPays || f.Outlook == loop.Unlearnable) {
+			add(sliced[i], string(f.Outlook))
+		}
+	}
+	return out
+}

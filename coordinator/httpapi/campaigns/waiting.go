@@ -1,0 +1,119 @@
+package campaigns
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/httpapi/route"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// waiting describes what a campaign is waiting for, or returns "" if it is not waiting.
+func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, models *leader.Models) string {
+	name, number := campaign.Campaign.Name, campaign.Round
+	inFlight := by.InFlight != [3]uint64{}
+	switch {
+	case campaign.Steered.Halt:
+		return "a user to fix and resume it: " + campaign.Steered.Reason
+	case campaign.State == state.Paused && inFlight:
+		return "what is in flight, and then to be resumed"
+	case campaign.State == state.Paused:
+		return "a user to resume it"
+	case campaign.State == state.Closed && campaign.Total.Pending > 0:
+		return "what is in flight"
+	case campaign.State == state.Closed:
+		if round, ok := s.Round(name, number); ok && len(leader.Unpublished(s, name, &round)) > 0 {
+			return fmt.Sprintf("round %d to be published", number)
+		}
+		return ""
+	case by.Unfit != "" && campaign.Total.Pending > 0:
+		return "a worker that can make it: " + by.Unfit
+	case by.Trouble != "":
+		return "another try, since this failed: " + by.Trouble
+	case by.Spent && campaign.Total.Pending > 0:
+		return "what is in flight: its money is spent"
+	}
+	if campaign.Total.Pending == 0 {
+		if text := waitingForApproval(s, name); text != "" {
+			return text
+		}
+	}
+	round, ok := s.Round(name, number)
+	switch {
+	case !ok:
+		return "its first round"
+	case campaign.Total.Pending > 0 && by.Problem != "" && s.JudgeUnit(by.Failed).Fresh > 0:
+		return fmt.Sprintf("%s%s, since this failed: %s", api.WaitsForAnother, by.Failed.ID(), by.Problem)
+	case campaign.Total.Pending > 0 && (inFlight || by.Maker):
+		return ""
+	case campaign.Total.Pending > 0:
+		return api.WaitsForWorker + campaign.Campaign.Generator
+	case !leader.Published(s, name, &round) && !leader.Barren(s, name, &round):
+		return fmt.Sprintf("round %d to be published", number)
+	case number >= campaign.Campaign.Rounds:
+		return ""
+	}
+	if lines := leader.Unsealed(s, campaign, &round, models); len(lines) > 0 {
+		on := "trained on " + name
+		if campaign.Campaign.Samples == 0 {
+			on = "evaluated on " + loop.EvaluationSet(name)
+		}
+		return fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "), on, number) + models.Others(s, lines) + unfinished(s, lines)
+	}
+	return "the evidence of round " + strconv.Itoa(number)
+}
+
+// waitingForApproval describes the user action that a campaign's proposal is waiting for, or returns "".
+func waitingForApproval(s *state.State, name string) string {
+	p, _, ok := s.Proposed(name)
+	switch {
+	case !ok:
+		return ""
+	case p.Ruling == nil:
+		return fmt.Sprintf("approval of round %d, proposed at %s by %s", p.Number, route.RFC3339(p.At), p.Author)
+	case p.Ruling.To == state.ProposalRejected:
+		text := fmt.Sprintf("new evidence, or a request for another proposal of round %d: the last was rejected", p.Number)
+		if p.Ruling.Author != "" {
+			text += " by " + p.Ruling.Author
+		}
+		if p.Ruling.Reason != "" {
+			text += " (" + p.Ruling.Reason + ")"
+		}
+		return text
+	}
+	return ""
+}
+
+// WhyHalted explains why a campaign is stalled although no user paused it, so that lists can show this prominently.
+// by is nil on a node that is not the leader.
+func WhyHalted(campaign *state.Campaign, by *leader.Obstacles) string {
+	switch {
+	case campaign.Steered.Halt:
+		return campaign.Steered.Reason
+	case by == nil || campaign.State != state.Running || campaign.Total.Pending == 0:
+		return ""
+	case by.Unfit != "":
+		return by.Unfit
+	case by.Unjudged != "":
+		return "its gates cannot run: " + by.Unjudged
+	case !by.Maker:
+		return "no connected worker has generator " + campaign.Campaign.Generator
+	}
+	return ""
+}
+
+// unfinished describes the newest versions of these lines that are still waiting for some ranks of their job.
+func unfinished(s *state.State, lines []string) (said string) {
+	for _, name := range lines {
+		line, _ := s.ModelLine(name)
+		if n := len(line.Open); n > 0 && len(line.Open[n-1].Finished) > 0 {
+			said += fmt.Sprintf("; %s@%s waits for %s", name, line.Open[n-1].Version, coordinator.AwaitedRanks(&line.Open[n-1]))
+		}
+	}
+	return said
+}

@@ -1,0 +1,105 @@
+package cluster
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/httpapi/route"
+	"hone/coordinator/state"
+)
+
+type joinRequest struct{ Body api.Join }
+
+type memberPath struct {
+	Name string `path:"name" doc:"The node's name"`
+}
+
+type transferRequest struct {
+	From string `query:"from" doc:"The expected current leader. If another node leads, the request does nothing"`
+	Body api.Transfer
+}
+
+// removeRequest names the node to remove.
+type removeRequest struct {
+	Name     string `path:"name" doc:"The node's name"`
+	Instance string `query:"instance" doc:"The expected instance ID. If another instance now has the name, the request does nothing"`
+}
+
+// cluster adds the routes by which nodes and operators manage the cluster.
+func (c *routes) cluster(to huma.API) {
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/node", "node", "Get this node's status", "Cluster"), route.Handler(c, c.showNode))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/cluster", "cluster", "List cluster members", "Cluster"), route.Handler(c, c.showCluster))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/members", "join", "Add a node to the cluster", "Cluster"), route.Handler(c, c.join))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/members/{name}/vote", "promote", "Promote a joining node to voter", "Cluster"), route.Handler(c, c.promote))
+	huma.Register(to, route.Operation(http.MethodDelete, "/v1/cluster/members/{name}", "remove", "Remove a node permanently", "Cluster"), route.Handler(c, c.remove))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/transfer", "transfer", "Transfer leadership", "Cluster"), route.Handler(c, c.transfer))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/verify", "verify", "Compare the state digests of all nodes", "Cluster"), route.Handler(c, c.verify))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/clock", "confirm-clock", "Confirm that the leader's clock is correct", "Cluster"), route.Handler(c, c.confirmClock))
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/cluster/snapshot", "snapshot", "Download a snapshot of the state", "Cluster"),
+		"application/octet-stream", "The snapshot, followed by its SHA-256"), c.snapshot)
+}
+
+func (c *routes) showNode(context.Context, *struct{}) (api.Node, error) { return c.Node.Self(), nil }
+
+func (c *routes) showCluster(context.Context, *struct{}) (api.Cluster, error) {
+	return c.Node.Members()
+}
+
+func (c *routes) join(ctx context.Context, in *joinRequest) (api.Cluster, error) {
+	who := in.Body.Node
+	err := c.Node.Admit(ctx, in.Body.Cluster, state.Node{Name: who.Name, Instance: who.Instance, URL: who.URL,
+		Address: who.Address, Version: who.Version, Build: who.Build})
+	if err != nil {
+		return api.Cluster{}, err
+	}
+	return c.Node.Members()
+}
+
+func (c *routes) promote(ctx context.Context, in *memberPath) (api.Cluster, error) {
+	if err := c.Node.Promote(ctx, in.Name); err != nil {
+		return api.Cluster{}, err
+	}
+	return c.Node.Members()
+}
+
+func (c *routes) remove(ctx context.Context, in *removeRequest) (api.Cluster, error) {
+	if err := c.Node.Remove(ctx, in.Name, in.Instance); err != nil {
+		return api.Cluster{}, err
+	}
+	return c.Node.Members()
+}
+
+func (c *routes) transfer(_ context.Context, in *transferRequest) (api.Cluster, error) {
+	if from := in.From; from == "" || from == c.Node.Name() {
+		if err := c.Node.Transfer(in.Body.To); err != nil {
+			return api.Cluster{}, err
+		}
+	}
+	return c.Node.Members()
+}
+
+func (c *routes) verify(ctx context.Context, _ *struct{}) (api.Verification, error) {
+	return c.Node.Compare(ctx)
+}
+
+func (c *routes) confirmClock(context.Context, *struct{}) (api.Cluster, error) {
+	c.Node.ConfirmClock()
+	return c.Node.Members()
+}
+
+func (c *routes) snapshot(context.Context, *struct{}) (*huma.StreamResponse, error) {
+	frozen, err := c.Node.Snapshot()
+	if err != nil {
+		return nil, c.Problem(err)
+	}
+	return &huma.StreamResponse{Body: func(to huma.Context) {
+		to.SetHeader("Content-Type", "application/octet-stream")
+		if err := frozen.Encode(to.BodyWriter()); err != nil {
+			c.Logger.Warn("snapshot download aborted", "error", err)
+			panic(http.ErrAbortHandler) // a truncated snapshot must not look complete
+		}
+	}}, nil
+}

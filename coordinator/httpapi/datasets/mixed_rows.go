@@ -1,0 +1,75 @@
+package datasets
+
+import (
+	"context"
+	"fmt"
+	"iter"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// origins maps the rows of a mixed version to the rows of its sources.
+type origins struct {
+	sources []*expansion
+	// names has one iterator per source, which yields the selected samples' names in that source, in row order.
+	names []func() (loop.Name, bool)
+	stop  []func()
+}
+
+// origins opens the sources of a mixed version. All are described by the space of the first.
+func (c *routes) origins(ctx context.Context, d *state.DatasetVersion) (*origins, error) {
+	o := &origins{}
+	for i := range d.Sources {
+		source := &d.Sources[i].Source
+		from, err := c.DatasetVersion(source.Dataset, source.Version)
+		if err != nil {
+			return nil, err
+		}
+		x, err := c.newExpansion(ctx, &from)
+		if err != nil {
+			return nil, err
+		}
+		if i > 0 && x.space.Name != o.sources[0].space.Name {
+			return nil, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is of space %q, and %s@%d of %q", d.Sources[0].Dataset, d.Sources[0].Version, o.sources[0].space.Name, from.Name, from.Version, x.space.Name)}
+		}
+		o.sources = append(o.sources, x)
+		next, stop := iter.Pull(samplesOf(source.Selection))
+		o.names, o.stop = append(o.names, next), append(o.stop, stop)
+	}
+	return o, nil
+}
+
+func (o *origins) close() {
+	for _, stop := range o.stop {
+		stop()
+	}
+}
+
+// samplesOf yields the samples of a selection, in order.
+func samplesOf(selection []state.Selected) iter.Seq[loop.Name] {
+	return func(yield func(loop.Name) bool) {
+		for _, x := range selection {
+			for index := range x.Indices.All() {
+				if !yield(loop.Name{Round: x.Round, Domain: x.Domain, Component: x.Component, Index: index}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// of returns a row's source and the corresponding row there. It must be called for every row, in order.
+func (o *origins) of(row *api.ManifestRow) (from *expansion, own api.ManifestRow, err error) {
+	if row.Round < 1 || row.Round > len(o.sources) {
+		return nil, own, fmt.Errorf("manifest: there is no source %d", row.Round)
+	}
+	name, ok := o.names[row.Round-1]()
+	if !ok {
+		return nil, own, fmt.Errorf("manifest: source %d has fewer samples", row.Round)
+	}
+	own = *row
+	own.Round, own.Component, own.Index = name.Round, name.Component, name.Index
+	return o.sources[row.Round-1], own, nil
+}

@@ -1,0 +1,162 @@
+package datasets
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/httpapi/route"
+	"hone/coordinator/operations"
+	"hone/loop"
+)
+
+type operate struct {
+	Wait string `query:"wait" example:"30s" doc:"Wait up to this long for the operation to finish; at most 1m"`
+	Body api.Operate
+}
+
+type operationOf struct {
+	ID   string `path:"id" example:"3f0c81aa52d94be7"`
+	Wait string `query:"wait" example:"30s" doc:"Wait up to this long for the operation to finish; at most 1m"`
+}
+
+func (c *routes) operations(to huma.API) {
+	o := route.Operation(http.MethodPost, "/v1/operations", "operate", "Start a long-running publish, import or garbage collection", "Operations")
+	o.Description = "An identical request joins the running operation. Operations are atomic: if the leader fails, the operation " +
+		"has either fully happened or not at all. Repeat the request to restart it on the new leader."
+	huma.Register(to, o, route.Handler(c, c.operate))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/operations", "list-operations", "List running and recently finished operations", "Operations"), route.Handler(c, c.listOperations))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/operations/{id}", "show-operation", "Get an operation's progress", "Operations"), route.Handler(c, c.showOperation))
+}
+
+func (c *routes) operate(ctx context.Context, in *operate) (api.Operation, error) {
+	o, err := c.begin(&in.Body)
+	if err != nil {
+		return api.Operation{}, err
+	}
+	return awaited(ctx, o, in.Wait)
+}
+
+func (c *routes) showOperation(ctx context.Context, in *operationOf) (api.Operation, error) {
+	book, err := c.Coordinator.Operations()
+	if err != nil {
+		return api.Operation{}, err
+	}
+	for _, o := range book.All() {
+		if o.Now().ID == in.ID {
+			return awaited(ctx, o, in.Wait)
+		}
+	}
+	return api.Operation{}, loop.NotFound("id", "there is no operation %q: it ended long ago, or the leader has changed", in.ID)
+}
+
+func (c *routes) listOperations(context.Context, *struct{}) (out api.OperationList, err error) {
+	book, err := c.Coordinator.Operations()
+	if err != nil {
+		return out, err
+	}
+	out.Operations = []api.Operation{}
+	for _, o := range book.All() {
+		out.Operations = append(out.Operations, o.Now())
+	}
+	return out, nil
+}
+
+// awaited returns an operation's status once it has finished or the wait has expired.
+func awaited(ctx context.Context, o *operations.Operation, wait string) (api.Operation, error) {
+	patience, err := route.ParseWait(wait)
+	if err != nil {
+		return api.Operation{}, err
+	}
+	within, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	_, _ = o.Wait(within) // the status includes the result or error
+	return o.Now(), ctx.Err()
+}
+
+// runOperation runs an operation, waits for it for as long as the client does, and returns its result.
+func runOperation[T any](ctx context.Context, c *routes, what api.Operate, of func(*api.OperationResult) *T) (out T, err error) {
+	o, err := c.begin(&what)
+	if err != nil {
+		return out, err
+	}
+	result, err := o.Wait(ctx)
+	if err != nil {
+		return out, err
+	}
+	return *of(&result), nil
+}
+
+// begin starts the requested operation, or joins an identical running one.
+func (c *routes) begin(what *api.Operate) (*operations.Operation, error) {
+	book, err := c.Coordinator.Operations()
+	if err != nil {
+		return nil, err
+	}
+	as, work, err := c.work(what)
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(what)
+	if err != nil {
+		return nil, err
+	}
+	sum := sha256.Sum256(text)
+	as.ID = hex.EncodeToString(sum[:8])
+	return book.Begin(as, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
+		result, err := work(ctx, at)
+		if err != nil {
+			return api.OperationResult{}, c.Problem(err)
+		}
+		return result, nil
+	}), nil
+}
+
+// work returns the function that performs the request. It resolves a source without a version to the latest.
+func (c *routes) work(what *api.Operate) (as api.Operation, work operations.Work, err error) {
+	switch p, i, g := what.Publish, what.Import, what.Collect; {
+	case p != nil && i == nil && g == nil:
+		if len(p.Sources) > 0 {
+			if p.From != "" {
+				return as, nil, &loop.Error{Field: "from", Problem: "from and sources are mutually exclusive", Remedy: "leave one of them out"}
+			}
+			return api.Operation{Kind: "publish", Dataset: p.Name}, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
+				published, err := c.mix(ctx, p, at)
+				return api.OperationResult{Published: &published}, err
+			}, nil
+		}
+		if p.From == "" {
+			return as, nil, &loop.Error{Field: "from", Problem: "it is missing", Remedy: "say which version to take samples from"}
+		}
+		name, version, err := route.SplitVersion("from", p.From)
+		if err != nil {
+			return as, nil, err
+		}
+		from, err := c.DatasetVersion(name, version)
+		if err != nil {
+			return as, nil, err
+		}
+		p.From = fmt.Sprintf("%s@%d", from.Name, from.Version)
+		return api.Operation{Kind: "publish", Dataset: p.Name}, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
+			published, err := c.publish(ctx, p, &from, at)
+			return api.OperationResult{Published: &published}, err
+		}, nil
+	case p == nil && i != nil && g == nil:
+		return api.Operation{Kind: "import", Dataset: i.Name}, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
+			v, created, err := c.Coordinator.Import(ctx, i.Name, &i.Import, at)
+			return api.OperationResult{Imported: &api.Imported{Dataset: dataset(&v), Created: created}}, err
+		}, nil
+	case p == nil && i == nil && g != nil:
+		return api.Operation{Kind: "collect"}, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
+			collected, err := c.Coordinator.Collect(ctx, g.DryRun, at)
+			return api.OperationResult{Collected: &collected}, err
+		}, nil
+	}
+	return as, nil, &loop.Error{Problem: "exactly one operation must be requested", Remedy: "say publish, import or collect"}
+}

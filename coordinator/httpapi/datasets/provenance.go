@@ -1,0 +1,161 @@
+package datasets
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sort"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// Provenances is an optional extension of [Samples] that reports how samples were generated and where their content
+// is duplicated.
+type Provenances interface {
+	MadeRuns(ctx context.Context, s loop.Selection) ([]loop.MadeRun, error)
+	Shared(ctx context.Context, s loop.Selection, begin func(), each func(loop.SharedSample)) error
+}
+
+// holdings are a dataset version's samples from one campaign or imported dataset.
+type holdings struct {
+	// of selects a superset of their rows. selected lists those in the version, and advisory those withdrawn.
+	of                 loop.Selection
+	selected, advisory []state.Selected
+	// campaign is nil if they were imported.
+	campaign *loop.Campaign
+}
+
+func (c *routes) holdingsOf(d *state.DatasetVersion) (all []holdings) {
+	sources := d.Sources
+	if len(sources) == 0 {
+		sources = []state.Mixed{{Source: state.Source{Dataset: d.Name, Version: d.Version, Campaign: d.Campaign, Selection: d.Selection}, Advisory: d.Advisory}}
+	}
+	c.Node.View(func(s *state.State) {
+		for _, source := range sources {
+			if len(source.Selection) == 0 {
+				continue
+			}
+			first, last := source.Selection[0], source.Selection[len(source.Selection)-1]
+			p := holdings{selected: source.Selection, advisory: source.Advisory,
+				of: loop.Selection{Campaign: cmp.Or(source.Campaign, source.Dataset), Domain: first.Domain, FirstRound: first.Round, LastRound: last.Round, AtLeast: d.Sequence}}
+			if asked, ok := s.Campaign(source.Campaign); ok {
+				p.campaign, p.of.Space = asked.Campaign, asked.Campaign.Space
+			} else if from, ok := s.Dataset(source.Dataset, source.Version); ok && from.Import != nil {
+				p.of.Space = from.Import.Space
+			}
+			all = append(all, p)
+		}
+	})
+	return all
+}
+
+// provenanceIndex looks up the provenance of a campaign's samples.
+type provenanceIndex struct {
+	holdings
+	settings string
+	runs     []loop.MadeRun
+}
+
+func (c *routes) provenanceIndex(ctx context.Context, p holdings) (m *provenanceIndex, err error) {
+	m = &provenanceIndex{holdings: p, settings: p.campaign.Settings.String()}
+	if view, ok := c.Samples.(Provenances); ok {
+		m.runs, err = view.MadeRuns(ctx, p.of)
+	}
+	return m, err
+}
+
+// uniform reports whether all samples have the same provenance.
+func (m *provenanceIndex) uniform() bool { return len(m.runs) == 1 && m.runs[0].Round == 0 }
+
+// of returns a sample's provenance. For a withdrawn sample the versions are unknown: its row is gone, and another
+// attempt has its index.
+func (m *provenanceIndex) of(name loop.Name) api.MadeBy {
+	i := 0
+	if !m.uniform() {
+		i = sort.Search(len(m.runs), func(i int) bool {
+			r := &m.runs[i]
+			return cmp.Or(cmp.Compare(r.Round, name.Round), cmp.Compare(r.Component, name.Component), cmp.Compare(r.Last, name.Index)) >= 0
+		})
+	}
+	if i == len(m.runs) || contains(m.advisory, name) || !m.uniform() && (m.runs[i].Round != name.Round || m.runs[i].Component != name.Component || m.runs[i].First > name.Index) {
+		return api.MadeBy{Generator: m.campaign.Generator, Settings: m.settings}
+	}
+	return api.MadeBy{Generator: m.runs[i].Generator, Settings: m.settings, Gates: m.runs[i].Gates}
+}
+
+// count adds the samples to counts.
+func (m *provenanceIndex) count(counts map[api.MadeBy]int64) {
+	if m.uniform() && len(m.advisory) == 0 {
+		for _, x := range m.selected {
+			counts[m.of(loop.Name{})] += int64(x.Indices.Count())
+		}
+		return
+	}
+	for name := range samplesOf(m.selected) {
+		counts[m.of(name)]++
+	}
+}
+
+// madeCounts counts the generated samples of a version by provenance.
+func (c *routes) madeCounts(ctx context.Context, d *state.DatasetVersion) ([]api.MadeCount, error) {
+	counts := make(map[api.MadeBy]int64)
+	for _, p := range c.holdingsOf(d) {
+		if p.campaign == nil {
+			continue
+		}
+		m, err := c.provenanceIndex(ctx, p)
+		if err != nil {
+			return nil, err
+		}
+		m.count(counts)
+	}
+	all := []api.MadeCount{}
+	for by, n := range counts {
+		all = append(all, api.MadeCount{MadeBy: by, Samples: n})
+	}
+	slices.SortFunc(all, func(a, b api.MadeCount) int {
+		return cmp.Or(cmp.Compare(b.Samples, a.Samples), cmp.Compare(a.Generator, b.Generator), cmp.Compare(a.Settings, b.Settings), cmp.Compare(a.Gates, b.Gates))
+	})
+	return all, nil
+}
+
+type provenanceOf struct {
+	Name    string `path:"name" example:"loop"`
+	Version int    `path:"version" minimum:"1"`
+	Shared  bool   `query:"shared" doc:"Also count the samples whose content is in the other split of the space"`
+}
+
+func (c *routes) provenance(ctx context.Context, in *provenanceOf) (out api.Provenance, err error) {
+	d, err := c.DatasetVersion(in.Name, in.Version)
+	if err != nil {
+		return out, err
+	}
+	view, can := c.Samples.(Provenances)
+	if out.Made, err = c.madeCounts(ctx, &d); err != nil || !in.Shared || !can {
+		return out, err
+	}
+	shared := make(map[string]int64)
+	for _, p := range c.holdingsOf(&d) {
+		own := make(map[string]int64)
+		p.of.AtLeast = c.Node.Sequence()
+		err := view.Shared(ctx, p.of, func() { clear(own) }, func(s loop.SharedSample) {
+			name := loop.Name{Domain: p.of.Domain, Round: s.Place.Round, Component: s.Place.Component, Index: s.Place.Index}
+			if contains(p.selected, name) && (p.campaign == nil || !contains(p.advisory, name)) {
+				own[s.With]++
+			}
+		})
+		if err != nil {
+			return out, err
+		}
+		for with, n := range own {
+			shared[with] += n
+		}
+	}
+	for _, with := range slices.Sorted(maps.Keys(shared)) {
+		out.Shared = append(out.Shared, api.Source{Dataset: with, Samples: shared[with]})
+	}
+	return out, nil
+}

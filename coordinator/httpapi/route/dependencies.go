@@ -1,0 +1,54 @@
+package route
+
+import (
+	"context"
+	"io"
+	"iter"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// Gates is the registry of gates. The stage in package gate implements it.
+type Gates interface {
+	// CheckGates returns an error if a name is not a known gate.
+	CheckGates(names []string) error
+	// Members returns the known gates, each with the members that it requires in every sample.
+	Members() map[string][]string
+}
+
+// Staging stores the files that workers upload for the gates (C19). Package lake implements it.
+type Staging interface {
+	Stage(ctx context.Context, worker, unitID, name string, r io.Reader) (int64, error)
+	OpenStaged(ctx context.Context, worker, unitID, name string) (io.ReadCloser, int64, error)
+}
+
+// Objects reads the objects of the lake.
+type Objects interface {
+	OpenObject(ctx context.Context, key string) (io.ReadCloser, int64, error)
+	ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error)
+	// Addresses yields the addresses of a manifest's samples, in row order.
+	Addresses(ctx context.Context, key string) iter.Seq2[loop.Address, error]
+}
+
+// Samples looks up the generation times, addresses and scenarios of samples. The view in package analytics
+// implements it.
+type Samples interface {
+	// Evidence waits for q.AtLeast, and returns the evidence and the sequence at which it was read.
+	Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidence, uint64, error)
+	// Locate returns the addresses of committed samples. It omits unknown digests.
+	Locate(ctx context.Context, digests []loop.Digest) (map[loop.Digest]loop.Address, error)
+	// Kept returns the rows of committed samples, as of sequence atLeast or later.
+	Kept(ctx context.Context, digests []loop.Digest, atLeast uint64) ([]loop.KeptSample, error)
+	// Imported reads samples of an imported version, starting at an index, and the space that
+	// their level codes refer to.
+	Imported(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (*loop.Space, []loop.ImportedSample, error)
+}
+
+// Queries runs users' SQL. Package analytics implements it with a sandboxed instance.
+type Queries interface {
+	// Query runs SQL on data that reflects at least the given sequence.
+	Query(ctx context.Context, query string, atLeast uint64) (api.Table, error)
+	// Sequence returns the catalogue position that the view has reached.
+	Sequence() uint64
+}

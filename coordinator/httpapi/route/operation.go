@@ -1,0 +1,70 @@
+package route
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+)
+
+// Operation describes a route, with the error statuses that are common to its method and path.
+func Operation(method, path, id, summary, tag string) huma.Operation {
+	o := huma.Operation{Method: method, Path: path, OperationID: id, Summary: summary, Tags: []string{tag},
+		MaxBodyBytes: MaxDocument, Errors: []int{http.StatusUnprocessableEntity, http.StatusInternalServerError, http.StatusServiceUnavailable}}
+	if strings.Contains(path, "{") {
+		o.Errors = append(o.Errors, http.StatusNotFound)
+	}
+	if method != http.MethodGet {
+		o.Errors = append(o.Errors, http.StatusBadRequest, http.StatusNotFound, http.StatusConflict,
+			http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType)
+	}
+	return o
+}
+
+// Streams describes a route that writes its own response in a format other than JSON.
+func Streams(o huma.Operation, contentType, description string) huma.Operation {
+	o.Responses = map[string]*huma.Response{"200": {Description: description, Content: map[string]*huma.MediaType{
+		contentType: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}}}
+	return o
+}
+
+// DescribeDocumentBody describes the body of a route that takes a YAML or JSON document, which huma treats as raw
+// bytes.
+func DescribeDocumentBody(to huma.API, path, what, example string) {
+	body := to.OpenAPI().Paths[path].Post.RequestBody
+	body.Description = "A YAML or JSON document. The command \"hone schema " + what + "\" prints its JSON Schema"
+	body.Content["application/yaml"] = &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString}, Example: example}
+	body.Content["application/json"] = &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeObject, AdditionalProperties: true}}
+}
+
+// MaxDocument is the maximum size of a document, in bytes.
+const MaxDocument = 4 << 20
+
+// IdleTimeout is the idle timeout while a request body is read. Without it, a client that is suspended mid-upload
+// would hold server resources indefinitely.
+const IdleTimeout = time.Minute
+
+// Keys of an operation's Metadata.
+const (
+	// StreamedBody marks a route that streams its body instead of buffering it.
+	StreamedBody = "streamedBody"
+	// EmbedsYAML marks a route whose JSON body has a YAML document in a string.
+	EmbedsYAML = "embedsYAML"
+)
+
+// Body wraps a response body for huma.
+type Body[T any] struct{ Body T }
+
+// Handler adapts a function to a huma handler, and converts its error to a problem document. c is a [Server], or
+// a type that embeds one.
+func Handler[I, O any](c interface{ Problem(error) error }, f func(context.Context, *I) (O, error)) func(context.Context, *I) (*Body[O], error) {
+	return func(ctx context.Context, in *I) (*Body[O], error) {
+		out, err := f(ctx, in)
+		if err != nil {
+			return nil, c.Problem(err)
+		}
+		return &Body[O]{out}, nil
+	}
+}

@@ -1,0 +1,63 @@
+package route
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"hone/api"
+	"hone/loop"
+	"hone/spec"
+)
+
+// Problem converts an error to a problem document. The errors in a document are listed individually, each with its
+// line and column.
+func (c *Server) Problem(err error) error {
+	mistakes, ok := errors.AsType[spec.Errors](err)
+	if !ok {
+		p := api.ProblemFrom(err)
+		if p.Status == http.StatusInternalServerError {
+			c.Logger.Error("a request failed", "error", err)
+		}
+		return p
+	}
+	p := api.NewProblem(http.StatusUnprocessableEntity, "the document is invalid; nothing was stored")
+	for _, m := range mistakes {
+		mistake := api.MistakeFrom(m.Refusal)
+		mistake.Location = fmt.Sprintf("%d:%d", m.Line, m.Column)
+		if m.Refusal.Field != "" {
+			mistake.Location += " " + m.Refusal.Field
+		}
+		p.Errors = append(p.Errors, mistake)
+	}
+	return p
+}
+
+// WriteProblem sends a problem document from a handler that does not respond through huma.
+func WriteProblem(w http.ResponseWriter, p *api.Problem) {
+	w.Header().Set("Content-Type", api.ProblemType)
+	w.WriteHeader(p.Status)
+	_ = json.NewEncoder(w).Encode(p) // the client may have disconnected
+}
+
+// MissingVersion returns the error for a space or policy, or a version of one, that does not exist.
+func MissingVersion(what string, in *NamedVersion) error {
+	if in.Version > 0 {
+		return loop.NotFound(what, "there is no version %d of %s %q", in.Version, what, in.Name)
+	}
+	return loop.NotFound(what, "there is no %s %q", what, in.Name)
+}
+
+// MissingName returns the error for a document that refers to an unknown space or policy.
+func MissingName[T any](what, name string, known []T, nameOf func(T) string) error {
+	names := make([]string, len(known))
+	for i := range known {
+		names[i] = nameOf(known[i])
+	}
+	remedy := fmt.Sprintf("hone %s put FILE stores one", what)
+	if suggestion := spec.Suggest(name, names); suggestion != "" {
+		remedy = suggestion + "; " + remedy
+	}
+	return &loop.Error{Field: what, Problem: fmt.Sprintf("there is no %s %q", what, name), Remedy: remedy}
+}

@@ -1,0 +1,66 @@
+package route
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"hone/loop"
+)
+
+// Document is a request body in YAML or JSON.
+type Document struct {
+	RawBody []byte `contentType:"application/yaml"`
+}
+
+// Named is a request for a resource by name.
+type Named struct {
+	Name string `path:"name" doc:"The name" example:"shapes"`
+}
+
+// NamedVersion is a request for a version of a space or policy.
+type NamedVersion struct {
+	Name    string `path:"name" doc:"The name" example:"shapes"`
+	Version int    `query:"version" minimum:"0" doc:"The version. Defaults to the latest"`
+}
+
+// SplitVersion reads NAME or NAME@VERSION from a field; version 0 means the latest.
+func SplitVersion(field, s string) (name string, version int, err error) {
+	name, text, ok := strings.Cut(s, "@")
+	if ok {
+		if version, err = strconv.Atoi(text); err != nil || version < 1 {
+			return "", 0, &loop.Error{Field: field, Problem: fmt.Sprintf("%q is not NAME or NAME@VERSION", s)}
+		}
+	}
+	return name, version, nil
+}
+
+// MaxWait is the maximum duration of a long poll.
+const MaxWait = time.Minute
+
+// ParseWait parses a wait parameter and caps it at maxWait. An empty parameter means no wait.
+func ParseWait(text string) (time.Duration, error) {
+	if text == "" {
+		return 0, nil
+	}
+	wait, err := time.ParseDuration(text)
+	if err != nil || wait < 0 {
+		return 0, &loop.Error{Field: "wait", Problem: fmt.Sprintf("%q is not a duration", text), Remedy: "for example 30s"}
+	}
+	return min(wait, MaxWait), nil
+}
+
+// RFC3339 formats a state timestamp, which is in Unix microseconds.
+func RFC3339(at int64) string { return time.UnixMicro(at).UTC().Format(time.RFC3339Nano) }
+
+// ToSecond formats a time to the second, or returns "" for the zero time.
+func ToSecond(at time.Time) string {
+	if at.IsZero() {
+		return ""
+	}
+	return at.UTC().Truncate(time.Second).Format(time.RFC3339)
+}
+
+// MinEvaluated is how many evaluated samples each side of a comparison needs before a difference is shown.
+const MinEvaluated = 30

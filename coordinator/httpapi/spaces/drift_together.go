@@ -1,0 +1,120 @@
+package spaces
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+const (
+	// maxPairs is the number of level pairs that fit in a query result. Factors that come first in the space take
+	// precedence.
+	maxPairs         = 4000
+	maxNotableSlices = 100
+)
+
+// together adds the drift of factor pairs and of notable slices to out, and returns the drift of the pairs.
+func (c *routes) together(ctx context.Context, space *loop.Space, in *observedOf, schema string, atLeast uint64, out *api.Drift) ([]loop.PairDrift, error) {
+	where, err := in.condition(time.Now())
+	if err != nil {
+		return nil, err
+	}
+	// Scale the weights to at most 1, as in observed.
+	things := "WITH t AS MATERIALIZED (SELECT *, _things / max(_things / _counted) OVER () AS n FROM " + api.SQLName(schema) + "._things WHERE " + where + ")\n"
+	var pairs, each []string
+	cells := 0
+	for g := range space.Factors {
+		for f := range g {
+			one, other := &space.Factors[f], &space.Factors[g]
+			if len(one.Levels) > loop.PairedLevels || len(other.Levels) > loop.PairedLevels || cells+len(one.Levels)*len(other.Levels) > maxPairs {
+				continue
+			}
+			cells += len(one.Levels) * len(other.Levels)
+			pairs = append(pairs, fmt.Sprintf("SELECT %d, %d, %s::VARCHAR, %s::VARCHAR, sum(n) FROM t GROUP BY ALL", f, g, api.LevelColumn(one), api.LevelColumn(other)))
+		}
+	}
+	var seen []loop.PairSighting
+	if len(pairs) > 0 {
+		answer, err := c.Queries.Query(ctx, things+"SELECT * FROM (\n"+strings.Join(pairs, "\nUNION ALL ")+"\n) AS p(f, g, a, b, n) WHERE a IS NOT NULL AND b IS NOT NULL ORDER BY g, f", atLeast)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range answer.Rows {
+			var s loop.PairSighting
+			for i := range s.Factors {
+				if s.Factors[i], err = strconv.Atoi(fmt.Sprint(row[i])); err != nil {
+					return nil, err
+				}
+				s.Levels[i] = space.Factors[s.Factors[i]].Held(fmt.Sprint(row[2+i]))
+			}
+			if s.Things, err = strconv.ParseFloat(fmt.Sprint(row[4]), 64); err == nil && s.Levels[0] >= 0 && s.Levels[1] >= 0 {
+				seen = append(seen, s)
+			}
+		}
+	}
+	notableSlices := c.notableSlices(space)
+	for _, slice := range notableSlices {
+		each = append(each, CountsOf(space, slice, "n"))
+	}
+	var some []loop.SliceSighting
+	if len(each) > 0 {
+		answer, err := c.Queries.Query(ctx, things+"SELECT "+strings.Join(each, ", ")+" FROM t", atLeast)
+		if err != nil {
+			return nil, err
+		}
+		for i, slice := range notableSlices {
+			if p := PresenceOf(answer.Rows[0][PresenceColumns*i:]); p.Of > 0 {
+				some = append(some, loop.SliceSighting{Slice: slice, Seen: p})
+			}
+		}
+	}
+	byPair, err := space.DriftOfPairs(seen)
+	if err != nil {
+		return nil, err
+	}
+	bySlice, err := space.DriftOfSlices(some)
+	if err != nil {
+		return nil, err
+	}
+	out.AddTogether(space, byPair, bySlice)
+	return byPair, c.usesTogether(ctx, space, schema, atLeast, byPair, bySlice, out)
+}
+
+// notableSlices returns the notable slices: those that the space names, and those that its campaigns currently boost.
+func (c *routes) notableSlices(space *loop.Space) (all []loop.Slice) {
+	add := func(slice loop.Slice) {
+		if len(slice) > 1 && len(all) < maxNotableSlices && !slices.ContainsFunc(all, slice.Equal) { // factor drift covers single levels
+			all = append(all, slice)
+		}
+	}
+	for _, r := range space.Risks {
+		add(r.Slice)
+	}
+	for _, p := range space.Protected {
+		add(p.Slice)
+	}
+	c.Node.View(func(s *state.State) {
+		for _, campaign := range s.Campaigns() {
+			round, ok := s.Round(campaign.Campaign.Name, campaign.Round)
+			if !ok || campaign.Campaign.Space != space.Name {
+				continue
+			}
+			then, _ := s.Space(space.Name, round.Decided.Round.SpaceVersion)
+			for i := range round.Decided.Round.Components {
+				if k := &round.Decided.Round.Components[i]; k.Reason != nil && then.Space != nil {
+					if slice, ok := space.Translate(then.Space, k.Slice); ok {
+						add(slice)
+					}
+				}
+			}
+		}
+	})
+	return all
+}

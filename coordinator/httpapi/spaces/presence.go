@@ -1,0 +1,41 @@
+package spaces
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// PresenceColumns is the number of columns that [CountsOf] returns.
+const PresenceColumns = 4
+
+// CountsOf returns SQL columns that count the rows in a slice, each with weight n. [PresenceOf] parses the result.
+func CountsOf(space *loop.Space, slice loop.Slice, n string) string {
+	known, there, due := []string{"true"}, []string{"true"}, []string{"true"}
+	for _, p := range slice {
+		f := &space.Factors[p.Factor]
+		column := api.LevelColumn(f)
+		known = append(known, column+" IS NOT NULL")
+		if f.When == nil {
+			due = append(due, column+" IS NOT NULL")
+			continue
+		}
+		there = append(there, column+" <> "+api.SQLText(loop.AbsentName))
+		// If the factor's own level is unknown, it counts as present when its parent's level is known.
+		due = append(due, fmt.Sprintf("coalesce(%s <> %s, %s IS NOT NULL)", column, api.SQLText(loop.AbsentName), api.LevelColumn(&space.Factors[f.When.Factor])))
+	}
+	sum := func(where ...string) string { return "sum(" + n + ") FILTER (" + strings.Join(where, " AND ") + ")" }
+	return strings.Join([]string{sum(api.InSlice(space, slice)), sum(append(known, there...)...), sum(due...), sum(known...)}, ", ")
+}
+
+// PresenceOf parses the columns of [CountsOf].
+func PresenceOf(row []any) loop.Presence {
+	var n [PresenceColumns]float64
+	for i := range n {
+		n[i], _ = strconv.ParseFloat(fmt.Sprint(row[i]), 64) // NULL counts as 0
+	}
+	return loop.PresenceAmong(n[0], n[1], n[2]-n[1], n[3]-n[1])
+}

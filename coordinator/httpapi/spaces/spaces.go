@@ -1,0 +1,98 @@
+package spaces
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/httpapi/route"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/spec"
+)
+
+// spaceExample is the document that the page at /docs shows.
+const spaceExample = `name: parts
+factors:
+  - {name: light, kind: ordinal, levels: {low: 0.2, mid: 0.5, high: 0.3}}
+  - {name: glove, kind: categorical, levels: {worn: 0.4, bare: 0.6}}
+`
+
+// spaces adds the routes that manage spaces.
+func (c *routes) spaces(to huma.API) {
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/spaces", "put-space", "Create or update a space", "Spaces"), route.Handler(c, c.putSpace))
+	route.DescribeDocumentBody(to, "/v1/spaces", "space", spaceExample)
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/spaces", "list-spaces", "List spaces", "Spaces"), route.Handler(c, c.listSpaces))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/spaces/{name}", "show-space", "Get a space's document", "Spaces"), route.Handler(c, c.showSpace))
+	classes := route.Operation(http.MethodPost, "/v1/spaces/{name}/classes", "register-classes", "Assign numbers to object classes", "Spaces")
+	classes.Description = "Appends the classes and keypoints that are new to the space. Numbers never change, so all COCO and YOLO " +
+		"exports of a space agree. Send an empty list to read the classes."
+	huma.Register(to, classes, route.Handler(c, c.registerClasses))
+}
+
+type classesOf struct {
+	Name string `path:"name" doc:"The space" example:"shapes"`
+	Body api.Classes
+}
+
+func (c *routes) registerClasses(ctx context.Context, in *classesOf) (out api.Classes, err error) {
+	if _, _, err := c.latestSpace(in.Name, 0); err != nil {
+		return out, err
+	}
+	changed := false
+	c.Node.View(func(s *state.State) { out.Classes, changed = loop.WithClasses(s.Classes(in.Name), in.Body.Classes) })
+	if changed {
+		event, err := c.Node.Propose(ctx, state.Command{RegisterClasses: &state.RegisterClasses{Space: in.Name, Classes: in.Body.Classes}})
+		if err != nil {
+			return out, err
+		}
+		out.Classes = event.(state.ClassesRegistered).Classes
+	}
+	out.Classes = append([]loop.ObjectClass{}, out.Classes...)
+	return out, nil
+}
+
+func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, error) {
+	space, err := spec.ParseSpace(in.RawBody)
+	if err != nil {
+		return api.Put{}, err
+	}
+	event, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+		next := 1
+		if v, ok := s.Space(space.Name, 0); ok {
+			next += v.Space.Version
+		}
+		return state.Command{PutSpace: &state.PutSpace{Space: space, Document: string(in.RawBody), Next: next}}, nil
+	})
+	if err != nil {
+		return api.Put{}, err
+	}
+	put := event.(state.SpacePut)
+	return api.Put{Name: put.Name, Version: put.Version, Created: put.Created}, nil
+}
+
+func (c *routes) listSpaces(context.Context, *struct{}) (out api.SpaceList, _ error) {
+	out.Spaces = []api.Defined{}
+	c.Node.View(func(s *state.State) {
+		for _, v := range s.Spaces() {
+			out.Spaces = append(out.Spaces, api.Defined{Name: v.Space.Name, Version: v.Space.Version, Owner: v.Space.Owner})
+		}
+	})
+	return out, nil
+}
+
+func (c *routes) showSpace(_ context.Context, in *route.NamedVersion) (out api.Definition, err error) {
+	c.Node.View(func(s *state.State) {
+		v, ok := s.Space(in.Name, in.Version)
+		if !ok {
+			err = route.MissingVersion("space", in)
+			return
+		}
+		latest, _ := s.Space(in.Name, 0)
+		out = api.Definition{Name: v.Space.Name, Version: v.Space.Version, Versions: latest.Space.Version,
+			Owner: v.Space.Owner, Document: v.Document, At: route.RFC3339(v.At)}
+	})
+	return out, err
+}
