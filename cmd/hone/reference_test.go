@@ -82,6 +82,9 @@ func writeCommandReference(b *strings.Builder, heading, parent string, c *cli.Co
 	if len(c.Subcommands) == 0 {
 		fmt.Fprintf(b, "\nUsage: `%s`\n", strings.TrimSpace(path+" [flags] "+c.ArgsUsage))
 	}
+	for _, alias := range c.Aliases {
+		fmt.Fprintf(b, "\nAlias: `%s %s`\n", parent, alias)
+	}
 	writeDescription(b, c.Description)
 	writeFlagTable(b, slices.DeleteFunc(slices.Clone(c.Flags), func(f cli.Flag) bool {
 		_, global := honecli.LookupFlag(honecli.CommonFlags(), f.Names()[0])

@@ -33,7 +33,7 @@ Of 1,200 images, 50 are checked.
 The taggers ran on 1,000 of them, which is enough for the shares; with --tags they run on all.
 part gets no tags: its tagger is right on 20 of 48 checked images.
 hand has no shares: its level could be identified in only 7 checked images.
-To use this for drift detection and targets: hone observe push 'field 1.csv' --space parts --source NAME
+To use this for drift detection and targets: hone observations push 'field 1.csv' --space parts --source NAME
 `
 	if code != cmdutil.ExitOK || stdout != want {
 		t.Errorf("%d %s\n%s", code, stderr, stdout)

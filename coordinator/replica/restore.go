@@ -142,7 +142,7 @@ func checkLakeComplete(ctx context.Context, s *state.State, lake Lake) error {
 			delete(keys, object.Key)
 		}
 		for key := range keys {
-			return loop.Conflict("snapshot", "the lake no longer has %s, and %d more %s that the snapshot references: it was taken before the last hone lake collect; "+
+			return loop.Conflict("snapshot", "the lake no longer has %s, and %d more %s that the snapshot references: it was taken before the last hone lake gc; "+
 				"restore a newer one, or bring them back from a copy of the lake", key, len(keys)-1, kind)
 		}
 	}

@@ -57,7 +57,7 @@ func CommandGroups() []CommandGroup {
 		}},
 		{"Data", []*cli.Command{
 			datacmd.OutcomesCommand(),
-			datacmd.ObserveCommand(),
+			datacmd.ObservationsCommand(),
 			datacmd.ModelCommand(),
 			datacmd.DatasetCommand(),
 			datacmd.SampleCommand(),
@@ -169,7 +169,7 @@ func prepare(c *cli.Command, path string) {
 			case *cli.StringFlag:
 				f.Hidden = f.Name == "server" && slices.Contains(offlineCommands, path)
 			case *cli.BoolFlag: // --stale
-				f.Hidden = c.Name == "work" || slices.Contains(offlineCommands, path)
+				f.Hidden = path == "work" || path == "worker run" || slices.Contains(offlineCommands, path)
 			}
 			c.Flags = append(c.Flags, f)
 		}

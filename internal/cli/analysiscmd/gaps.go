@@ -19,7 +19,7 @@ func GapsCommand() *cli.Command {
 		Usage:     "show a campaign's under-represented, failing, and rare but costly scenarios",
 		ArgsUsage: "CAMPAIGN",
 		Description: "Analyzes the campaign's samples and its newest model. The deployment distribution comes from\n" +
-			"observations (hone observe push), or from the space's target if there are too few. The SQL view gaps\n" +
+			"observations (hone observations push), or from the space's target if there are too few. The SQL view gaps\n" +
 			"has the same data for every pair of levels, and hone report includes it.\n\n" +
 			"Example:\n   hone gaps loop",
 		Action: func(c *cli.Context) error {

@@ -84,7 +84,7 @@ func CampaignCommand() *cli.Command {
 			steerCommand("close", "end a campaign permanently; units in flight may still count, the rest is given up", (*api.Client).CloseCampaign),
 			extendCommand(),
 			gatesCommand(),
-			prioritiseCommand(),
+			prioritizeCommand(),
 			deadlineCommand(),
 			adoptCommand(),
 			adoptSpaceCommand(),

@@ -22,13 +22,14 @@ func ForceFlag() cli.Flag {
 	return &cli.BoolFlag{Name: "force", Usage: "accept a deadline that cannot be met"}
 }
 
-func prioritiseCommand() *cli.Command {
+func prioritizeCommand() *cli.Command {
 	return &cli.Command{
-		Name:      "prioritise",
+		Name:      "prioritize",
+		Aliases:   []string{"prioritise"},
 		Usage:     "set a campaign's scheduling priority",
 		ArgsUsage: "NAME low|normal|high",
 		Description: "Workers serve campaigns of higher priority before campaigns of lower priority.\n\n" +
-			"Example:\n   hone campaign prioritise loop high --reason \"the demo is tomorrow\"",
+			"Example:\n   hone campaign prioritize loop high --reason \"the demo is tomorrow\"",
 		Flags: cmdutil.AuditFlags(),
 		Action: func(c *cli.Context) error {
 			args, err := cmdutil.Arguments(c, "NAME", "PRIORITY")
@@ -123,7 +124,7 @@ func Endangered(c *api.Campaign) string {
 	if c.Completion == nil || c.Completion.Endangers == "" {
 		return ""
 	}
-	return fmt.Sprintf("Warning: because of %s, these campaigns may miss their deadlines: %s. Add workers, or: hone campaign prioritise %[1]s low\n",
+	return fmt.Sprintf("Warning: because of %s, these campaigns may miss their deadlines: %s. Add workers, or: hone campaign prioritize %[1]s low\n",
 		c.Name, strings.ReplaceAll(c.Completion.Endangers, ",", ", "))
 }
 

@@ -71,11 +71,11 @@ func TagCommand() *cli.Command {
 					tagger,
 					column,
 					&cli.StringFlag{Name: "tags", Usage: "write a table to `FILE` with one row per image and one column per factor; uncertain tags are empty"},
-					&cli.StringFlag{Name: "observations", Usage: "write a table for hone observe push to `FILE`"},
+					&cli.StringFlag{Name: "observations", Usage: "write a table for hone observations push to `FILE`"},
 					&cli.IntFlag{Name: "things", Usage: "the images show `N` independent things, such as the clips that they are frames of", DefaultText: "one per image"},
 				},
 				Description: "Requires at least 20 checked images. At most one in ten of the assigned tags is wrong.\n\n" +
-					"Example:\n   hone tag apply field-pictures --tags tags.csv --observations field.csv\n   hone observe push field.csv --space parts --source line-2",
+					"Example:\n   hone tag apply field-pictures --tags tags.csv --observations field.csv\n   hone observations push field.csv --space parts --source line-2",
 				Action: tagApply,
 			},
 		},
@@ -208,7 +208,7 @@ func writeApplied(w io.Writer, a *taggedImages) {
 		fmt.Fprintf(w, "Tags are in %s.\n", humanize.Printable(a.Tags))
 	}
 	if a.Observations != "" {
-		fmt.Fprintf(w, "To use this for drift detection and targets: hone observe push %s --space %s --source NAME\n", humanize.ShellWord(a.Observations), cmp.Or(a.Space, "SPACE"))
+		fmt.Fprintf(w, "To use this for drift detection and targets: hone observations push %s --space %s --source NAME\n", humanize.ShellWord(a.Observations), cmp.Or(a.Space, "SPACE"))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/worker"
 	"hone/internal/humanize"
 	"hone/loop"
 )
@@ -18,12 +19,13 @@ import (
 func WorkerCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "worker",
-		Usage: "list, hold (cordon), drain and release workers",
+		Usage: "run, list, hold (cordon), drain and release workers",
 		Description: `Hone compares the workers' rejection rates, and automatically holds (cordons) a worker whose samples
 are rejected far more often than the others'. The first hold lasts 15 minutes; the worker is then on
 probation and gets one unit at a time. hone status shows holds. Use these commands to override the
 automatic decision.`,
 		Subcommands: []*cli.Command{
+			runCommand(),
 			{
 				Name: "list", Usage: "list the connected workers and their status",
 				Description: "Example:\n   hone worker list",
@@ -145,4 +147,13 @@ func writeGPUs(w io.Writer, cards []loop.Card) {
 	}
 	fmt.Fprintln(w)
 	cmdutil.WriteTable(w, []string{"GPU", "MODEL", "BUSY", "MEMORY", "HEAT", "POWER", "ERRORS", "FAULT", "SLOWED BY"}, rows)
+}
+
+// runCommand returns `hone worker run`, which is `hone work` under its standard name.
+func runCommand() *cli.Command {
+	c := worker.Command()
+	c.Name, c.Usage = "run", "run a worker on this machine"
+	c.Description = "This is the same command as hone work; hone help work describes it in full.\n\n" +
+		"Example:\n   hone worker run --server http://127.0.0.1:7070 --name gpu-1 --slots 2"
+	return c
 }

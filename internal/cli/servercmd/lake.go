@@ -17,9 +17,10 @@ func LakeCommand() *cli.Command {
 		Name:  "lake",
 		Usage: "manage the object store",
 		Subcommands: []*cli.Command{{
-			Name:  "collect",
-			Usage: "garbage-collect unreferenced objects",
-			Flags: []cli.Flag{&cli.BoolFlag{Name: "dry-run", Usage: "delete nothing; report what would be deleted if no writes were in progress"}},
+			Name:    "gc",
+			Aliases: []string{"collect"},
+			Usage:   "garbage-collect unreferenced objects",
+			Flags:   []cli.Flag{&cli.BoolFlag{Name: "dry-run", Usage: "delete nothing; report what would be deleted if no writes were in progress"}},
 			Description: `Revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
 they are garbage-collected. It is safe to run this at any time, even while workers deliver: writes
 in progress are retried. Published versions keep all their data, including samples that were
@@ -27,8 +28,8 @@ withdrawn later. Older cluster snapshots may need deleted objects, so take a new
 afterwards.
 
 Examples:
-   hone lake collect --dry-run
-   hone lake collect`,
+   hone lake gc --dry-run
+   hone lake gc`,
 			Action: func(c *cli.Context) error {
 				if _, err := cmdutil.Arguments(c); err != nil {
 					return err

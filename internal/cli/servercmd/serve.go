@@ -47,7 +47,7 @@ Examples:
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "data", Value: "./hone-data", Usage: "store all data in `DIR`"},
 			&cli.StringFlag{Name: "lake", Usage: "store samples and rows in `DIR` or s3://BUCKET/PREFIX, shared by all nodes of a cluster", DefaultText: "lake in --data"},
-			&cli.Int64Flag{Name: "lake-copies", Value: lake.DefaultCopyLimit >> 30, Usage: "cache up to `GIB` of the bucket's objects in --data"},
+			&cli.Int64Flag{Name: "lake-cache", Aliases: []string{"lake-copies"}, Value: lake.DefaultCopyLimit >> 30, Usage: "cache up to `GIB` of the bucket's objects in --data"},
 			&cli.Float64Flag{Name: "memory", Usage: "use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)", DefaultText: "the machine's memory or cgroup limit, up to 4"},
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:7070", Usage: "serve HTTP on `HOST:PORT`", EnvVars: []string{"HONE_LISTEN"}},
 			&cli.StringFlag{Name: "flight", Usage: "also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", DefaultText: "disabled"},
@@ -73,15 +73,15 @@ Examples:
 			if len(peers.Join) > 0 && c.String("lake") == "" {
 				return cmdutil.UsageError("--join needs --lake: the nodes of a cluster share one, by the same directory or bucket on all of them")
 			}
-			if c.Int64("lake-copies") < 1 {
-				return cmdutil.UsageError("--lake-copies must be at least 1")
+			if c.Int64("lake-cache") < 1 {
+				return cmdutil.UsageError("--lake-cache must be at least 1")
 			}
 			memory := int64(c.Float64("memory") * (1 << 30))
 			if c.IsSet("memory") && memory < server.MinMemory {
 				return cmdutil.UsageError("--memory must be at least 1 GiB, not %v", c.Float64("memory"))
 			}
 			return server.Run(c.Context, server.Options{
-				Dir: c.String("data"), Lake: c.String("lake"), LakeCopies: c.Int64("lake-copies") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
+				Dir: c.String("data"), Lake: c.String("lake"), LakeCopies: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
 				Logger: worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
 					Processes: c.Int("gate-slots"), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
 				},

@@ -26,7 +26,7 @@ func spaceDriftCommand() *cli.Command {
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "since", Usage: "use only observations since `WHEN`: a date, or a duration such as 30d", DefaultText: "all"},
 			&cli.StringFlag{Name: "source", Usage: "use only observations from the source `NAME`"},
-			&cli.StringFlag{Name: "field", Usage: "compare the table `FILE` without posting it; the format is that of hone observe push"},
+			&cli.StringFlag{Name: "field", Usage: "compare the table `FILE` without posting it; the format is that of hone observations push"},
 			&cli.BoolFlag{Name: "all", Usage: "also show factors that have not drifted"},
 		}, tableinput.ColumnFlags(loop.ObservationColumns), []cli.Flag{
 			&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS` of the table, comma-separated; '*' skips all unrecognized columns"},
@@ -73,7 +73,7 @@ func showDrift(c *cli.Context) (drift api.Drift, err error) {
 		if since := c.String("since"); since != "" {
 			nothing += " since " + since
 		}
-		nothing += " (hone observe push posts what deployment shows)"
+		nothing += " (hone observations push posts what deployment shows)"
 		drift, err = cmdutil.NewClient(c).Drift(c.Context, name, api.DriftOptions{Since: c.String("since"), Source: c.String("source"), Version: version})
 	}
 	if err != nil {
@@ -109,7 +109,7 @@ func drifted(drift *api.Drift) error {
 func retargetHint(c *cli.Context, space string) string {
 	how := "hone space retarget " + space
 	if c.String("field") != "" {
-		return "hone observe push, and then " + how
+		return "hone observations push, and then " + how
 	}
 	for _, flag := range []string{"since", "source"} {
 		if chosen := c.String(flag); chosen != "" {

@@ -35,7 +35,7 @@ def apply(
     """Estimates the share of each level among the images, with a 90 % interval.
 
     ``tags`` is a table to write: the images' table with a column per factor, empty where the tagger is not confident.
-    ``observations`` is a table to write for ``hone observe push``: level counts, scaled to the effective sample size.
+    ``observations`` is a table to write for ``hone observations push``: level counts, scaled to the effective sample size.
     Frames of one clip show one thing, so ``things`` gives the number of independent things if it is smaller.
 
     At least 20 of the images must be checked, preferably 50. They count only while they are a random sample: after a
