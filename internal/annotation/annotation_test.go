@@ -84,6 +84,8 @@ func TestRead(t *testing.T) {
 		{[]string{"boxes.json", `{"part":"nut"}`}, "boxes.json: it is a JSON object"},
 		{[]string{"boxes.json", `null`}, "boxes.json: it is null"},
 		{[]string{"keypoints.json", `[{"class":"hand","points":{"tip":[9,2]}}]`}, "keypoints.json: the point tip of object 1, hand, lies beyond the picture of 4 x 3 pixels"},
+		{[]string{"boxes.json", `[{"class":"hand","box":[0,0,1,1]}]`, "keypoints.json", `[{"class":"hand","points":{"tip":[9,2]}}]`}, "keypoints.json: the point tip of object 1, hand, lies beyond the picture of 4 x 3 pixels"},
+		{[]string{"boxes.json", `[{"class":"hand","box":[2,0,4,1]}]`, "keypoints.json", `[{"class":"hand","points":{"tip":[1,2]}}]`}, "boxes.json: the box of object 1, hand, lies beyond the picture of 4 x 3 pixels"},
 		{[]string{"boxes.json", boxes, "keypoints.json", `[{"class":"nut","points":{"tip":[1,2]}}]`}, "keypoints.json: it has 1 objects, and boxes.json has 2"},
 		{[]string{"boxes.json", boxes, "mask.png", "3000 0110 0110"}, "mask.png: it has the value 3, and there are 2 objects"},
 		{[]string{"mask.png", "30 01"}, "mask.png: it has 2 x 2 pixels, and image.png 4 x 3"},

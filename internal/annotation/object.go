@@ -224,34 +224,35 @@ func readClass(name string, content []byte) (string, error) {
 	return class, nil
 }
 
-// clip clips an object to the image. It returns an error if the object extends more than one pixel beyond the image.
-func (o *Object) clip(number, width, height int) error {
-	w, h := float64(width), float64(height)
-	beyond := func(what string) error {
-		return fmt.Errorf("%s of object %d, %s, lies beyond the picture of %d x %d pixels", what, number, o.Class, width, height)
+// clipBox clips the box to an image of w by h pixels. It reports false if the box lies outside the image, or extends
+// beyond it by more than the one pixel that rounding can explain.
+func (o *Object) clipBox(w, h float64) bool {
+	b := o.Box
+	if b == (Box{}) {
+		return true
 	}
-	if b := o.Box; b != (Box{}) {
-		right, below := b.X+b.Width, b.Y+b.Height
-		if !(b.X >= -1 && b.Y >= -1 && right <= w+1 && below <= h+1) {
-			return beyond("the box")
-		}
-		o.Box.X, o.Box.Y = max(0, b.X), max(0, b.Y)
-		o.Box.Width, o.Box.Height = min(w, right)-o.Box.X, min(h, below)-o.Box.Y
-		if o.Box.Width <= 0 || o.Box.Height <= 0 {
-			return beyond("the box")
-		}
+	right, below := b.X+b.Width, b.Y+b.Height
+	if !(b.X >= -1 && b.Y >= -1 && right <= w+1 && below <= h+1) {
+		return false
 	}
+	o.Box.X, o.Box.Y = max(0, b.X), max(0, b.Y)
+	o.Box.Width, o.Box.Height = min(w, right)-o.Box.X, min(h, below)-o.Box.Y
+	return o.Box.Width > 0 && o.Box.Height > 0
+}
+
+// clipPoints is clipBox for the keypoints. If ok is false, outside names the first keypoint that is too far out.
+func (o *Object) clipPoints(w, h float64) (outside string, ok bool) {
 	for _, name := range slices.Sorted(maps.Keys(o.Points)) {
 		p := o.Points[name]
 		if p == nil {
 			continue
 		}
 		if !(p.X >= -1 && p.Y >= -1 && p.X <= w+1 && p.Y <= h+1) {
-			return beyond("the point " + name)
+			return name, false
 		}
 		p.X, p.Y = min(max(0, p.X), w), min(max(0, p.Y), h)
 	}
-	return nil
+	return "", true
 }
 
 // Seen reports whether the object's box has a positive area. A listed object may have no mask pixels and fewer than two

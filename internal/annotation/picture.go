@@ -58,12 +58,16 @@ func Read(members []loop.Member) (*Picture, error) {
 		}
 	}
 	for i := range p.Objects {
-		if err := p.Objects[i].clip(i+1, p.Width, p.Height); err != nil {
-			file := files[Boxes].Ext
-			if p.Objects[i].Points != nil && file == "" {
-				file = files[Keypoints].Ext
-			}
-			return nil, fileError(file, err.Error(), "give it in pixels, from the left upper corner")
+		const remedy = "give it in pixels, from the left upper corner"
+		o := &p.Objects[i]
+		beyond := func(file Kind, what string) error {
+			return fileError(files[file].Ext, fmt.Sprintf("%s of object %d, %s, lies beyond the picture of %d x %d pixels", what, i+1, o.Class, p.Width, p.Height), remedy)
+		}
+		if !o.clipBox(float64(p.Width), float64(p.Height)) {
+			return nil, beyond(Boxes, "the box")
+		}
+		if name, ok := o.clipPoints(float64(p.Width), float64(p.Height)); !ok {
+			return nil, beyond(Keypoints, "the point "+name)
 		}
 	}
 	if m, ok := files[Mask]; ok {
