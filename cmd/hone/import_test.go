@@ -114,7 +114,7 @@ func TestImportOfTables(t *testing.T) {
 		"t.tsv":     {"path\tlight\tdistance\n\"1.png\"\tHIGH\t2,5\n", `1.png {"distance":2.5,"light":"high"}`, ""},
 		"t.jsonl":   {`{"file":"1.png","light":null,"distance":3}` + "\n", `1.png {"distance":3}`, ""},
 		"b.parquet": {"select 'a'::blob as picture, '1' as example", "", `column "picture" holds binary data`},
-		"t.pdf":     {"%PDF", "", "it is a PDF"},
+		"t.pdf":     {"%PDF", "", "the file is a PDF"},
 		"t.csv":     {"", "", "the file is empty"},
 	} {
 		path := filepath.Join(dir, name)

@@ -219,7 +219,7 @@ func (t *LoadedTable) checkError(ctx context.Context, e *expression) error {
 	case s == integral || s == real:
 		e.text = "(" + e.text + "\n)::DOUBLE"
 	default:
-		return e.refuse(fmt.Sprintf("it gives %s; a condition such as 'correct = false', 0 or 1, or a loss is expected", strings.ToLower(e.kind)))
+		return e.refuse(fmt.Sprintf("the expression has type %s; a condition such as 'correct = false', 0 or 1, or a loss is expected", strings.ToLower(e.kind)))
 	}
 	var low, high *float64
 	if err := t.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT min(%s), max(%[1]s) FILTER (isfinite(%[1]s)) FROM evals", e.text)).Scan(&low, &high); err != nil {
@@ -227,9 +227,9 @@ func (t *LoadedTable) checkError(ctx context.Context, e *expression) error {
 	}
 	switch {
 	case low != nil && *low < 0:
-		return e.refuse(fmt.Sprintf("it gives %v; a loss is 0 or more", *low))
+		return e.refuse(fmt.Sprintf("the expression yields %v; a loss is 0 or more", *low))
 	case high != nil && *high > maxLoss:
-		return e.refuse(fmt.Sprintf("it gives %v; a loss is at most %v", *high, maxLoss))
+		return e.refuse(fmt.Sprintf("the expression yields %v; a loss is at most %v", *high, maxLoss))
 	}
 	return nil
 }

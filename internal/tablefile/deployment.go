@@ -37,7 +37,7 @@ func (t *LoadedTable) Field(ctx context.Context, path string, r Reading) (*Table
 		for i, c := range columns {
 			names[i] = c.Name
 		}
-		return nil, &loop.Error{Field: "--field", Problem: path + " has no column of " + t.Path, Remedy: "its columns are " + list(names)}
+		return nil, &loop.Error{Field: "--field", Problem: path + " has no column of " + t.Path, Remedy: "the columns of " + path + " are " + list(names)}
 	}
 	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW pooled AS SELECT * FROM evals UNION ALL BY NAME SELECT "+strings.Join(shared, ", ")+" FROM field"); err != nil {
 		return nil, plain(err)

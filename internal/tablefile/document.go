@@ -78,7 +78,7 @@ func findTable(raw json.RawMessage, file, path string) (d *document, note string
 	case len(tables) == 0:
 		return nil, "", nil
 	case path != "" && tables[0].path != "":
-		return nil, "", &loop.Error{Field: "--sheet", Problem: fmt.Sprintf("%s has no rows at %q", file, path), Remedy: "it has " + list(described)}
+		return nil, "", &loop.Error{Field: "--sheet", Problem: fmt.Sprintf("%s has no rows at %q", file, path), Remedy: "the file has " + list(described)}
 	case len(tables) > 1:
 		note = fmt.Sprintf("The rows of %s are read from %s; --sheet names another list: %s.", file, described[0], list(described[1:min(len(described), 6)]))
 	}

@@ -89,9 +89,9 @@ func (e *expression) single() error {
 	}
 	switch {
 	case strings.ContainsRune(e.text, 0):
-		return e.refuse("it is not text")
+		return e.refuse("the expression contains a NUL byte")
 	case empty:
-		return e.refuse("it is empty")
+		return e.refuse("the expression is empty")
 	case depth > 0:
 		return e.refuse("a parenthesis is not closed")
 	}

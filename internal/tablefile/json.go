@@ -26,7 +26,7 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, from io.Rea
 	for strings.IndexByte(" \t\n", start) >= 0 {
 		b, err := text.ReadByte()
 		if err != nil {
-			return &loop.Error{Field: name, Problem: "it is empty"}
+			return &loop.Error{Field: name, Problem: "the file is empty"}
 		}
 		start = b
 	}
@@ -124,10 +124,10 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, from io.
 		return &loop.Error{Field: name, Problem: "cannot be read as JSON: " + ownCopy.ReplaceAllString(plain(err).Error(), "")}
 	}
 	if structure == nil || kind == nil {
-		return &loop.Error{Field: name, Problem: "it holds no row"}
+		return &loop.Error{Field: name, Problem: "the file has no rows"}
 	}
 	if !strings.HasPrefix(*structure, "{") {
-		return &loop.Error{Field: name, Problem: "its rows are not objects, so its columns have no names", Remedy: "with pandas, write df.to_json(..., orient=\"records\", lines=True)"}
+		return &loop.Error{Field: name, Problem: "the rows are not JSON objects, so the columns have no names", Remedy: "with pandas, write df.to_json(..., orient=\"records\", lines=True)"}
 	}
 	f.tables, f.unclean = append(f.tables, part), true
 	row := ""

@@ -71,7 +71,7 @@ func (f *TableFile) decide(ctx context.Context, r Reading) error {
 	for _, c := range columns {
 		s := told[c.Name]
 		if s.kind == "ignore" {
-			f.Left = append(f.Left, LeftOut{Column: c.Name, Reason: "it is ignored, as was said"})
+			f.Left = append(f.Left, LeftOut{Column: c.Name, Reason: "it is ignored, as requested"})
 			continue
 		}
 		l := columnScan{Column: c, said: s, raw: ident(c.Name)}
@@ -111,7 +111,7 @@ func (f *TableFile) decide(ctx context.Context, r Reading) error {
 		f.Columns = append(f.Columns, c)
 	}
 	if len(f.Columns) == 0 {
-		return &loop.Error{Field: f.Name, Problem: "it has no usable column"}
+		return &loop.Error{Field: f.Name, Problem: "the table has no usable column"}
 	}
 	return f.rename(r.Rename, r.Some)
 }

@@ -49,7 +49,7 @@ func ScenarioMembers(f *TableFile, space *loop.Space) ([]Member, error) {
 				Remedy: spec.Suggest(c.Name, known) + "; --column " + humanize.ShellWord(c.Name+"=ignore") + " leaves it out"}
 		}
 		if slices.ContainsFunc(members, func(other Member) bool { return other.Name == m.Name }) {
-			return nil, &loop.Error{Field: f.Name, Problem: "two of its columns are " + m.Name, Remedy: "leave one out: --column " + humanize.ShellWord(c.Name+"=ignore")}
+			return nil, &loop.Error{Field: f.Name, Problem: "two columns map to " + m.Name, Remedy: "leave one out: --column " + humanize.ShellWord(c.Name+"=ignore")}
 		}
 		members = append(members, m)
 	}

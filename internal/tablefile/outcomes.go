@@ -153,7 +153,7 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 		case ok && m.In == "" && o.Named[m.Name] != "": // the user mapped another column to this field
 		case ok:
 			if i := slices.IndexFunc(members, func(other Member) bool { return other.Name == m.Name && other.In == m.In }); i >= 0 {
-				return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("its columns %q and %q are both %s", members[i].Column, m.Column, m.Name), Remedy: "leave one out with --ignore"}
+				return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("columns %q and %q both map to %s", members[i].Column, m.Column, m.Name), Remedy: "leave one out with --ignore"}
 			}
 			members = append(members, m)
 		case !named[c.Name] && !o.Rest:

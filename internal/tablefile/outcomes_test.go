@@ -141,7 +141,7 @@ func TestOutcomesRefuse(t *testing.T) {
 		"example,light\na,low\n":                                 {ours, "no column says whether the model was right (name one that says yes or no with --correct, or two that are compared, as --correct label=predicted; the columns are example, light)"},
 		"file,y_true,y_pred\na,1,1\n":                            {ours, "leave them out: --correct y_true=y_pred --example file)"},
 		"image_id,correct\na,1\n":                                {missing, `--example: `},
-		"example,Light,light_,correct\na,low,low,1\n":            {ours, `its columns "Light" and "light_" are both light`},
+		"example,Light,light_,correct\na,low,low,1\n":            {ours, `columns "Light" and "light_" both map to light`},
 		"example,correct,a b,c\na,1,2,3\n":                       {ours, "--ignore 'a b,c'"},
 	} {
 		f, err := fileOf(t, "a.csv", text, Reading{})

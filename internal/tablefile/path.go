@@ -24,7 +24,7 @@ func tableFiles(ctx context.Context, conn *sql.Conn, path string) ([]string, err
 	info, err := os.Stat(path)
 	switch {
 	case err == nil && info.IsDir():
-		return nil, &loop.Error{Field: path, Problem: "it is a directory", Remedy: "name a file, or a pattern in quotes such as '" + filepath.Join(path, "*.parquet") + "'"}
+		return nil, &loop.Error{Field: path, Problem: "the path is a directory, not a file", Remedy: "name a file, or a pattern in quotes such as '" + filepath.Join(path, "*.parquet") + "'"}
 	case err == nil:
 		return []string{path}, nil
 	case !strings.ContainsAny(path, "*?["):
@@ -71,8 +71,8 @@ var unsupportedFormats = []struct{ start, what, remedy string }{
 	{"<!DOCTYPE", "a web page", "save the table itself, as CSV"},
 	{"<html", "a web page", "save the table itself, as CSV"},
 	{"%PDF", "a PDF", "save the table as CSV"},
-	{"BZh", "compressed by bzip2", "unpack it first"},
-	{"\xfd7zXZ", "compressed by xz", "unpack it first"},
+	{"BZh", "a bzip2 archive", "decompress the file first"},
+	{"\xfd7zXZ", "an xz archive", "decompress the file first"},
 }
 
 // formatOf detects a file's format by its magic bytes, and falls back on its extension.
@@ -88,7 +88,7 @@ func formatOf(name string, head []byte) (string, error) {
 		return formatArrowStream, nil
 	case bytes.HasPrefix(head, []byte("PK\x03\x04")):
 		if extension == ".ods" || extension == ".zip" || extension == ".npz" {
-			return "", &loop.Error{Field: name, Problem: "it is a " + extension + " file, not a table", Remedy: "save the table as CSV UTF-8, or unpack it first"}
+			return "", &loop.Error{Field: name, Problem: "the file is a " + extension + " archive, which cannot be read as a table", Remedy: "save the table as CSV UTF-8, or unpack it first"}
 		}
 		return formatWorkbook, nil
 	case extension == ".parquet" || extension == ".pq":
@@ -98,7 +98,7 @@ func formatOf(name string, head []byte) (string, error) {
 	}
 	for _, s := range unsupportedFormats {
 		if len(text) >= len(s.start) && strings.EqualFold(string(text[:len(s.start)]), s.start) || bytes.HasPrefix(head, []byte(s.start)) {
-			return "", &loop.Error{Field: name, Problem: "it is " + s.what, Remedy: s.remedy}
+			return "", &loop.Error{Field: name, Problem: "the file is " + s.what + ", which cannot be read as a table", Remedy: s.remedy}
 		}
 	}
 	_, wide := detectUTF16(head)
@@ -110,8 +110,8 @@ func formatOf(name string, head []byte) (string, error) {
 	case wide || !bytes.ContainsAny(head, "\x00\x01\x02\x03\x04\x05\x06"):
 		return formatCSV, nil
 	}
-	return "", &loop.Error{Field: name, Problem: "its format is not recognized, and it is not text",
-		Remedy: "Parquet, CSV, NDJSON, JSON, Excel (.xlsx) or Arrow IPC"}
+	return "", &loop.Error{Field: name, Problem: "the file is neither text nor in a supported binary format",
+		Remedy: "use Parquet, CSV, NDJSON, JSON, Excel (.xlsx) or Arrow IPC"}
 }
 
 // bare returns a file name in lower case, without its compression suffix.
@@ -147,13 +147,13 @@ func unpack(path string, tell func(read int64)) (u *unpacked, err error) {
 	case bytes.HasPrefix(head, []byte{0x1f, 0x8b}):
 		z, err := gzip.NewReader(u.Reader)
 		if err != nil {
-			return nil, errors.Join(&loop.Error{Field: path, Problem: "it is compressed by gzip, and damaged: " + err.Error()}, u.file.Close())
+			return nil, errors.Join(&loop.Error{Field: path, Problem: "the gzip data is corrupt: " + err.Error()}, u.file.Close())
 		}
 		u.Reader, u.packed = z, true
 	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
 		z, err := zstd.NewReader(u.Reader, zstd.WithDecoderConcurrency(1))
 		if err != nil {
-			return nil, errors.Join(&loop.Error{Field: path, Problem: "it is compressed by Zstandard, and damaged: " + err.Error()}, u.file.Close())
+			return nil, errors.Join(&loop.Error{Field: path, Problem: "the Zstandard data is corrupt: " + err.Error()}, u.file.Close())
 		}
 		u.Reader, u.packed, u.close = z, true, z.Close
 	}

@@ -264,7 +264,7 @@ func TestErrorExpressions(t *testing.T) {
 	for text, want := range map[string]string{
 		"corect = false":            `there is no column "corect" (did you mean "correct"? The columns are image, clip`,
 		"correct; drop table evals": "several statements", "correct) from evals; --": "a closing parenthesis", "(correct": "a parenthesis is not closed",
-		"": "needs", "  -- nothing": "it is empty", "correct =": "syntax error", "'light' = 'low'": `write a column name in double quotes: "light"`, "light = low": "; a string is written 'low'", "light": "it gives varchar", "people - 3": "it gives -3", "loss * 1e101": "a loss is at most 1e+100", "sum(loss)": "nested", "max(loss)": "",
+		"": "needs", "  -- nothing": "the expression is empty", "correct =": "syntax error", "'light' = 'low'": `write a column name in double quotes: "light"`, "light = low": "; a string is written 'low'", "light": "the expression has type varchar", "people - 3": "the expression yields -3", "loss * 1e101": "a loss is at most 1e+100", "sum(loss)": "nested", "max(loss)": "",
 		"correct, loss": "", "* from evals": "", "nonsense(correct)": "nonsense",
 	} {
 		if text == "" {

@@ -92,7 +92,7 @@ func (f *TableFile) Write(ctx context.Context, to string, members []Member) (int
 		list[slices.Index(list, in)] = "json_object(" + strings.Join(members, ", ") + ") AS " + ident(in)
 	}
 	if len(list) == 0 {
-		return 0, &loop.Error{Field: f.Name, Problem: "it has no usable column"}
+		return 0, &loop.Error{Field: f.Name, Problem: "the table has no usable column"}
 	}
 	result, err := f.store.conn.ExecContext(ctx, fmt.Sprintf("COPY (SELECT %s FROM %s) TO %s (FORMAT json)", strings.Join(list, ", "), f.relation, literal(to)))
 	if err != nil {
