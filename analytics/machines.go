@@ -35,7 +35,7 @@ var (
 		{name: "held_at", kind: "TIMESTAMPTZ", comment: "When the hold began."},
 		{name: "until", kind: "TIMESTAMPTZ", comment: "When the worker is retried, or was released; NULL if it is held until a user releases it."},
 	}}
-	cardsTable = sqlTable{name: "cards", comment: "Telemetry of the workers' GPUs (hone work --gpus): one reading per GPU and minute, and one whenever a GPU is throttled or has errors. The leader keeps the latest 32,768 since its election; other servers have none.", columns: []sqlColumn{
+	gpusTable = sqlTable{name: "gpus", comment: "Telemetry of the workers' GPUs (hone work --gpus): one reading per GPU and minute, and one whenever a GPU is throttled or has errors. The leader keeps the latest 32,768 since its election; other servers have none.", columns: []sqlColumn{
 		{name: "worker", kind: "VARCHAR", comment: "The worker that has the GPU."},
 		{name: "card", kind: "VARCHAR", source: "p.id", part: "id", comment: "The GPU's UUID."},
 		{name: "model", kind: "VARCHAR", source: "p.name", part: "name", comment: "The GPU model, such as NVIDIA L4."},
@@ -50,6 +50,7 @@ var (
 		{name: "errors", kind: "BIGINT", source: "nullif(p.errors, -1)", comment: "Uncorrected memory errors since the driver was loaded."},
 		{name: "fault", kind: "VARCHAR", source: "nullif(p.fault, '')", comment: "The fault that the driver reports: the GPU is lost or needs a reset, or the last Xid error."},
 	}}
+	cardsView     = sqlTable{name: "cards", view: true, comment: "The former name of gpus.", columns: gpusTable.columns}
 	promisesTable = sqlTable{name: "promises", comment: "The deadlines and ETAs of campaigns. Only the leader knows the ETAs.", columns: []sqlColumn{
 		{name: "campaign", kind: "VARCHAR", comment: "The campaign."},
 		{name: "priority", kind: "VARCHAR", comment: "The scheduling priority: high, normal or low."},
@@ -74,7 +75,7 @@ var (
 )
 
 // machineTables lists the tables and views above, in dependency order.
-var machineTables = []*sqlTable{&holdsTable, &cardsTable, &doubtfulView, &promisesTable}
+var machineTables = []*sqlTable{&holdsTable, &gpusTable, &cardsView, &doubtfulView, &promisesTable}
 
 // live has the rows of the live tables that a query needs, as JSON by table name.
 type live map[string]json.RawMessage
@@ -100,11 +101,11 @@ func (v *View) liveFor(s *statement) (live, error) {
 		}
 		tell(&holdsTable, holds)
 	}
-	if names(&cardsTable) {
+	if names(&gpusTable, &cardsView) {
 		if v.o.Machines != nil {
 			readings = append(readings, v.o.Machines.Readings()...)
 		}
-		tell(&cardsTable, readings)
+		tell(&gpusTable, readings)
 	}
 	if names(&promisesTable) {
 		if v.o.Machines != nil {

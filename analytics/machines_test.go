@@ -70,11 +70,12 @@ func TestWorkersInSQL(t *testing.T) {
 	for query, want := range map[string][]string{
 		"SELECT worker, generator, author, reason, clean_at < held_at, until IS NULL FROM holds ORDER BY ALL": {
 			"bad|shapes|<nil>|all is blank|true|false", "good|shapes|<nil>|it is over|false|false", "good|<nil>|eve|its fan is loud|<nil>|true"},
-		"SELECT campaign, priority, deadline >= ends, earliest < latest, keeps FROM promises ORDER BY ALL":                                  {"c|high|true|true|at risk", "d|normal|<nil>|<nil>|<nil>"},
-		"SELECT card, model, busy, used, slowed, errors FROM main.cards":                                                                    {"GPU-a|NVIDIA L4|97|<nil>|heat|2"},
-		"SELECT worker, campaign, count(*), any_value(reason) FROM doubtful GROUP BY ALL":                                                   {"bad|c|2|all is blank"},
-		"SELECT s.worker, c.celsius FROM " + s.Name + ".samples s ASOF JOIN cards c ON s.worker = c.worker AND s.committed_at >= c.read_at": {"bad|91", "bad|91"},
-		"SELECT count(*) > 0 FROM duckdb_columns() WHERE table_name IN ('holds', 'cards', 'doubtful', 'promises') AND comment IS NULL":      {"false"},
+		"SELECT campaign, priority, deadline >= ends, earliest < latest, keeps FROM promises ORDER BY ALL":                                     {"c|high|true|true|at risk", "d|normal|<nil>|<nil>|<nil>"},
+		"SELECT card, model, busy, used, slowed, errors FROM main.cards":                                                                       {"GPU-a|NVIDIA L4|97|<nil>|heat|2"},
+		"SELECT card, model, busy, used, slowed, errors FROM gpus":                                                                             {"GPU-a|NVIDIA L4|97|<nil>|heat|2"},
+		"SELECT worker, campaign, count(*), any_value(reason) FROM doubtful GROUP BY ALL":                                                      {"bad|c|2|all is blank"},
+		"SELECT s.worker, c.celsius FROM " + s.Name + ".samples s ASOF JOIN cards c ON s.worker = c.worker AND s.committed_at >= c.read_at":    {"bad|91", "bad|91"},
+		"SELECT count(*) > 0 FROM duckdb_columns() WHERE table_name IN ('holds', 'gpus', 'cards', 'doubtful', 'promises') AND comment IS NULL": {"false"},
 	} {
 		if got := asked(t, v, query); !slices.Equal(got, want) {
 			t.Errorf("%s:\n%q, want\n%q", query, got, want)

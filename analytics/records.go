@@ -101,11 +101,12 @@ var recordTables = []*sqlTable{&campaignsTable, &datasetsTable, &contentsTable, 
 // liveTables lists the tables and views that are created per query instead of being stored, in dependency order.
 var liveTables = append(append([]*sqlTable{}, machineTables...), recordTables...)
 
-// liveViews defines the views that join a live table with the tables of all spaces.
+// liveViews defines the views of live tables. Most join one with the tables of all spaces.
 var liveViews = map[*sqlTable]struct {
 	of    *sqlTable
 	query func(schemas []string) string
 }{
+	&cardsView:    {&gpusTable, func([]string) string { return "FROM temp.main.gpus" }},
 	&doubtfulView: {&holdsTable, doubtful},
 	&spendingView: {&campaignsTable, spending},
 	&gatesView:    {&campaignsTable, passing},

@@ -121,7 +121,13 @@ func tablesOfPage(types map[string]string) string {
 	}
 	out.WriteString("## Workers and promises\n\n")
 	for _, t := range machineTables {
-		list(t, "")
+		switch t {
+		case &gpusTable:
+			list(t, " Its former name, `cards`, still works.")
+		case &cardsView:
+		default:
+			list(t, "")
+		}
 	}
 	return strings.TrimSpace(out.String())
 }
