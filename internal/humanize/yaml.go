@@ -11,6 +11,10 @@ import (
 
 // WriteYAML writes the JSON of value as block YAML with the keys in the same order. Numbers
 // keep their digits.
+//
+// It does not use the encoder of go-yaml (v1.19), whose output does not read back unchanged. That encoder leaves the
+// strings ".inf", "? x" and "a\tb" unquoted, loses carriage returns, prints escape characters raw to the terminal, and
+// writes 1e-9, which YAML 1.1 parsers such as PyYAML read as a string.
 func WriteYAML(w io.Writer, value any) error {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)

@@ -38,7 +38,7 @@ func TestYAMLReadsBack(t *testing.T) {
 		case 0:
 			return rapid.String().Draw(t, "text")
 		case 1:
-			return rapid.SampledFrom([]string{"yes", "~", "0x1f", "1_0", "- z", "a #b", "a: b", " x", "x ", "null", "\u0085", "\u2028", "'", `"`, "!t", "&a", "*a", "%", "@", "=", "<<", "1:30", "é"}).Draw(t, "word")
+			return rapid.SampledFrom([]string{"yes", "~", "0x1f", "1_0", "- z", "a #b", "a: b", " x", "x ", "null", "\u0085", "\u2028", "'", `"`, "!t", "&a", "*a", "%", "@", "=", "<<", "1:30", "é", ".inf", "? x", "a\tb", "a\rb"}).Draw(t, "word")
 		case 2:
 			return float64(rapid.Int32().Draw(t, "integer"))
 		case 3:
