@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -111,6 +113,28 @@ func TestDemand(t *testing.T) {
 		for _, line := range []string{`hone_samples_owed{generator="shapes"} 0`, `hone_samples_committed 50`, `hone_campaigns{state="running"} 1`, `hone_workers{standing="sound"} 1`, `hone_workers{standing="held"} 0`} {
 			if !strings.Contains(metrics, "\n"+line+"\n") {
 				t.Errorf("no %s in\n%s", line, metrics)
+			}
+		}
+	})
+}
+
+// docs/metrics.md lists every metric that a leader with a campaign exposes, with its type, and no other of Hone's.
+func TestEveryMetricIsDocumented(t *testing.T) {
+	page, err := os.ReadFile("../../docs/metrics.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.Campaign(coordinatortest.ThreeRounds)
+		scraped := w.Must("GET", "/metrics", "")
+		for _, m := range regexp.MustCompile(`(?m)^# TYPE (\w+) (\w+)$`).FindAllStringSubmatch(scraped, -1) {
+			if !strings.Contains(string(page), "| `"+m[1]+"` | "+m[2]+" |") {
+				t.Errorf("docs/metrics.md does not list the %s %s", m[2], m[1])
+			}
+		}
+		for _, name := range regexp.MustCompile(`hone_\w+`).FindAllString(string(page), -1) {
+			if !strings.Contains(scraped, "# TYPE "+name+" ") {
+				t.Errorf("the leader does not report %s", name)
 			}
 		}
 	})

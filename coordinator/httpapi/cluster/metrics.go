@@ -24,7 +24,7 @@ import (
 // workers, so sums over all nodes count nothing twice.
 func (c *routes) metrics(to huma.API) {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), gauges{c})
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collector{c})
 	page := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
 	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/metrics", "metrics", "Get Prometheus metrics", "Status"), "text/plain", "The Prometheus text format"),
 		func(context.Context, *struct{}) (*huma.StreamResponse, error) {
@@ -35,27 +35,23 @@ func (c *routes) metrics(to huma.API) {
 		})
 }
 
-// gauges is a Prometheus collector that reads all values at scrape time.
-type gauges struct{ *routes }
+// collector is a Prometheus collector that reads all values at scrape time.
+type collector struct{ *routes }
 
-// Describe sends no descriptors, because the set of metrics depends on whether the node leads.
-func (g gauges) Describe(chan<- *prometheus.Desc) {}
+// Describe implements [prometheus.Collector].
+func (g collector) Describe(to chan<- *prometheus.Desc) {
+	for _, m := range allMetrics {
+		to <- m.desc
+	}
+}
 
 // Collect implements [prometheus.Collector].
-func (g gauges) Collect(to chan<- prometheus.Metric) {
-	emit := func(kind prometheus.ValueType, name, help string, value float64, labels ...string) { // name, value, name, value
-		var names, values []string
-		for pair := range slices.Chunk(labels, 2) {
-			names, values = append(names, pair[0]), append(values, pair[1])
-		}
-		to <- prometheus.MustNewConstMetric(prometheus.NewDesc("hone_"+name, help, names, nil), kind, value, values...)
-	}
-	const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
+func (g collector) Collect(to chan<- prometheus.Metric) {
 	_, leads := g.Coordinator.LeadsSince()
-	emit(gauge, "node_info", "The node's name and version.", 1, "node", g.Node.Name(), "version", g.Version)
-	emit(gauge, "leading", "1 on the leader, and 0 on other nodes.", map[bool]float64{true: 1}[leads])
-	emit(gauge, "sequence", "The latest sequence in the node's catalogue.", float64(g.Node.Sequence()))
-	emit(gauge, "view_sequence", "The sequence up to which queries reflect all changes.", float64(g.Queries.Sequence()))
+	nodeInfoMetric.emit(to, 1, g.Node.Name(), g.Version)
+	leadingMetric.emit(to, map[bool]float64{true: 1}[leads])
+	sequenceMetric.emit(to, float64(g.Node.Sequence()))
+	viewSequenceMetric.emit(to, float64(g.Queries.Sequence()))
 	if !leads {
 		return
 	}
@@ -75,14 +71,14 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 		}
 	})
 	for _, name := range slices.Sorted(maps.Keys(states)) {
-		emit(gauge, "campaigns", "Campaigns, by state.", states[name], "state", name)
+		campaignsMetric.emit(to, states[name], name)
 	}
-	emit(gauge, "campaigns_halted", "Campaigns that are stalled although no user paused them. hone campaign show says why.", halted)
+	campaignsHaltedMetric.emit(to, halted)
 	for _, name := range slices.Sorted(maps.Keys(owed)) {
-		emit(gauge, "samples_owed", "Outstanding samples in the open rounds of running campaigns, by generator.", owed[name], "generator", name)
+		samplesOwedMetric.emit(to, owed[name], name)
 	}
-	emit(gauge, "samples_committed", "Committed samples. Decreases when samples are withdrawn.", committed)
-	emit(counter, "samples_rejected_total", "Samples rejected by gates.", rejected)
+	samplesCommittedMetric.emit(to, committed)
+	samplesRejectedMetric.emit(to, rejected)
 
 	standings := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}
 	var slots, busy float64
@@ -91,10 +87,10 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 		slots, busy = slots+float64(w.Slots), busy+float64(w.Busy)
 	}
 	for _, name := range slices.Sorted(maps.Keys(standings)) {
-		emit(gauge, "workers", "Connected workers, by health status.", standings[name], "standing", name)
+		workersMetric.emit(to, standings[name], name)
 	}
-	emit(gauge, "slots", "Units that the connected workers can run concurrently.", slots)
-	emit(gauge, "slots_busy", "Units in progress.", busy)
+	slotsMetric.emit(to, slots)
+	slotsBusyMetric.emit(to, busy)
 }
 
 // healthyLabel is the metric label of a healthy worker. The API uses an empty status instead.

@@ -1,0 +1,62 @@
+package cluster
+
+import "github.com/prometheus/client_golang/prometheus"
+
+// Hone's own metrics. docs/metrics.md is generated from them.
+var (
+	nodeInfoMetric = newMetric("hone_node_info", prometheus.GaugeValue, everyNode,
+		"Always 1. The labels are the node's name and build version.", "node", "version")
+	leadingMetric = newMetric("hone_leading", prometheus.GaugeValue, everyNode,
+		"1 if the node is the leader, otherwise 0.")
+	sequenceMetric = newMetric("hone_sequence", prometheus.GaugeValue, everyNode,
+		"Sequence number of the latest change in the node's replicated state.")
+	viewSequenceMetric = newMetric("hone_view_sequence", prometheus.GaugeValue, everyNode,
+		"Sequence number of the latest change that SQL queries on the node can see.")
+	campaignsMetric = newMetric("hone_campaigns", prometheus.GaugeValue, leaderOnly,
+		"Number of campaigns, by state: running, paused, done, done_short or closed.", "state")
+	campaignsHaltedMetric = newMetric("hone_campaigns_halted", prometheus.GaugeValue, leaderOnly,
+		"Number of campaigns that are stalled although no user paused them.")
+	samplesOwedMetric = newMetric("hone_samples_owed", prometheus.GaugeValue, leaderOnly,
+		"Backlog: number of uncommitted samples in the open rounds of running campaigns, by generator.", "generator")
+	samplesCommittedMetric = newMetric("hone_samples_committed", prometheus.GaugeValue, leaderOnly,
+		"Number of committed samples. It decreases when samples are withdrawn.")
+	samplesRejectedMetric = newMetric("hone_samples_rejected_total", prometheus.CounterValue, leaderOnly,
+		"Total number of samples that gates rejected.")
+	workersMetric = newMetric("hone_workers", prometheus.GaugeValue, leaderOnly,
+		"Number of connected workers, by health status: sound (healthy), doubted (suspect), held (cordoned), on trial (on probation) or draining.", "standing")
+	slotsMetric = newMetric("hone_slots", prometheus.GaugeValue, leaderOnly,
+		"Number of units that the connected workers can run concurrently.")
+	slotsBusyMetric = newMetric("hone_slots_busy", prometheus.GaugeValue, leaderOnly,
+		"Number of units that the connected workers are running.")
+)
+
+// reporter says which nodes report a metric.
+type reporter string
+
+const (
+	everyNode  reporter = "every node"
+	leaderOnly reporter = "the leader"
+)
+
+// metric describes a Prometheus metric. A [prometheus.Desc] has no type, and does not expose its fields.
+type metric struct {
+	name, help string
+	kind       prometheus.ValueType
+	reporter   reporter
+	labels     []string
+	desc       *prometheus.Desc
+}
+
+// allMetrics has every metric that newMetric has returned, in order.
+var allMetrics []metric
+
+func newMetric(name string, kind prometheus.ValueType, by reporter, help string, labels ...string) metric {
+	m := metric{name: name, help: help, kind: kind, reporter: by, labels: labels, desc: prometheus.NewDesc(name, help, labels, nil)}
+	allMetrics = append(allMetrics, m)
+	return m
+}
+
+// emit sends one value of the metric, with a value for each of its labels.
+func (m metric) emit(to chan<- prometheus.Metric, value float64, labels ...string) {
+	to <- prometheus.MustNewConstMetric(m.desc, m.kind, value, labels...)
+}
