@@ -114,11 +114,11 @@ class Run(Posting):
         self.rows = 0
         """How many rows were logged in total."""
         self.posted = 0
-        """How many of them the server has acknowledged."""
+        """How many rows the server has acknowledged."""
         self.scores = 0
         """How many sample scores were logged; they are no part of :attr:`rows`."""
         self.posted_scores = 0
-        """How many of them the server has acknowledged."""
+        """How many sample scores the server has acknowledged."""
         self._task, self._eval_set = task or "", eval_set or ""
         self._trained_on = None if trained_on is None else named(trained_on)
         self._size, self._queue_limit, self._block = batch, queue, block
