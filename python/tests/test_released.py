@@ -26,7 +26,7 @@ assert len(data) == run.posted > 0, (len(data), run.posted)
 def released(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The package as it was released."""
     folder = tmp_path_factory.mktemp("released")
-    with ZipFile(ROOT / "released" / "testdata" / "python.zip") as archive:
+    with ZipFile(ROOT / "internal" / "testing" / "released" / "testdata" / "python.zip") as archive:
         archive.extractall(folder)
     return folder
 
