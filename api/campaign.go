@@ -1,5 +1,7 @@
 package api
 
+import "hone/loop"
+
 // The states of a campaign.
 const (
 	CampaignRunning   = "running"
@@ -35,35 +37,39 @@ type Campaign struct {
 	Name  string `json:"name" example:"loop"`
 	State string `json:"state" enum:"running,paused,done,done_short,closed" doc:"done: every quota is committed. done_short: some samples were abandoned, see reasons. paused: no round is decided and no unit is leased until it is resumed. closed: a user ended it"`
 	Counts
-	Round            int               `json:"round" doc:"The latest round, from 1; 0 before the first is decided"`
-	Rounds           int               `json:"rounds" doc:"Total number of rounds"`
-	FirstSamples     uint64            `json:"first_samples,omitempty" doc:"Training samples in the first round, if rounds grow in size. Omitted if all rounds have the same size"`
-	Evaluation       *Counts           `json:"evaluation,omitempty" doc:"Counts of evaluation samples, if the campaign generates any"`
-	Space            string            `json:"space" doc:"The space and its version, NAME@VERSION"`
-	Policy           string            `json:"policy" doc:"The policy and its version, NAME@VERSION. Empty for a campaign that lists its samples explicitly"`
-	Canary           *Canary           `json:"canary,omitempty" doc:"The canary policy version that runs alongside the stable one"`
-	Generator        string            `json:"generator"`
-	GeneratorVersion string            `json:"generator_version,omitempty" doc:"The pinned generator version. If omitted, any version is accepted"`
-	Settings         map[string]string `json:"settings,omitempty" doc:"Generator settings. Those not listed have their defaults"`
-	Gates            []string          `json:"gates,omitempty" doc:"The gates that every sample must pass. GET /v1/gates lists their requirements"`
-	Owner            string            `json:"owner,omitempty"`
-	Seed             uint64            `json:"seed"`
-	Spent            float64           `json:"generator_seconds,omitempty" doc:"Generator time used, summed over all slots, as measured by the workers"`
-	Loading          float64           `json:"loading_seconds,omitempty" doc:"The part of generator_seconds spent loading generators"`
-	Waiting          string            `json:"waiting,omitempty" example:"a worker with generator shapes" doc:"What the campaign is waiting for, if anything"`
-	Reasons          []string          `json:"reasons,omitempty" doc:"Why samples were abandoned or the campaign stopped"`
-	Proposal         *Proposal         `json:"proposal,omitempty" doc:"The latest proposal for the next round, if rounds require approval"`
-	Steered          *Steered          `json:"steered,omitempty" doc:"The latest pause, resume or close"`
-	Samples          uint64            `json:"samples,omitempty" doc:"Total training samples requested by the campaign's latest version"`
-	Money            float64           `json:"money,omitempty" doc:"The spending limit in the campaign's latest version. Omitted if unlimited"`
-	Priority         string            `json:"priority,omitempty" enum:"low,normal,high" doc:"Scheduling priority"`
-	Deadline         string            `json:"deadline,omitempty" format:"date-time" doc:"When all samples are due. Omitted if there is no deadline"`
-	Completion       *Completion       `json:"completion,omitempty" doc:"Estimated completion time. Omitted if the campaign is not generating, or if the node is not the leader"`
-	Version          int               `json:"version,omitempty" doc:"Version of the campaign's specification, from 1. Every change increments it"`
-	Amendments       []Amendment       `json:"amendments,omitempty" doc:"Changes to the campaign, from version 2 on"`
-	Document         string            `json:"document,omitempty" doc:"The campaign's source text"`
-	Sequence         uint64            `json:"sequence,omitempty" doc:"The sequence up to which the counts are current"`
-	Partial          string            `json:"partial,omitempty" doc:"The newest model versions that the campaign learns from and that were evaluated on only part of their evaluation set"`
+	Round             int               `json:"round" doc:"The latest round, from 1; 0 before the first is decided"`
+	Rounds            int               `json:"rounds" doc:"Total number of rounds"`
+	FirstSamples      uint64            `json:"first_samples,omitempty" doc:"Training samples in the first round, if rounds grow in size. Omitted if all rounds have the same size"`
+	Evaluation        *Counts           `json:"evaluation,omitempty" doc:"Counts of evaluation samples, if the campaign generates any"`
+	Space             string            `json:"space" doc:"The space and its version, NAME@VERSION"`
+	Policy            string            `json:"policy" doc:"The policy and its version, NAME@VERSION. Empty for a campaign that lists its samples explicitly"`
+	Canary            *Canary           `json:"canary,omitempty" doc:"The canary policy version that runs alongside the stable one"`
+	Generator         string            `json:"generator"`
+	GeneratorVersion  string            `json:"generator_version,omitempty" doc:"The pinned generator version. If omitted, any version is accepted"`
+	Settings          map[string]string `json:"settings,omitempty" doc:"Generator settings. Those not listed have their defaults"`
+	Gates             []string          `json:"gates,omitempty" doc:"The gates that every sample must pass. GET /v1/gates lists their requirements"`
+	GateSetups        []GateSetup       `json:"gate_setups,omitempty" doc:"The parameters and references of the gates that have any"`
+	FalseRejections   float64           `json:"false_rejections,omitempty" doc:"The false-rejection budget of the calibrated gates. Omitted if it is the default, 0.001"`
+	GateStatus        []GateStatus      `json:"gate_status,omitempty" doc:"The state of the gates that load references or are calibrated"`
+	RetiredReferences []string          `json:"retired_references,omitempty" doc:"The gates' references that were retired after they were pinned. The gates keep using them"`
+	Owner             string            `json:"owner,omitempty"`
+	Seed              uint64            `json:"seed"`
+	Spent             float64           `json:"generator_seconds,omitempty" doc:"Generator time used, summed over all slots, as measured by the workers"`
+	Loading           float64           `json:"loading_seconds,omitempty" doc:"The part of generator_seconds spent loading generators"`
+	Waiting           string            `json:"waiting,omitempty" example:"a worker with generator shapes" doc:"What the campaign is waiting for, if anything"`
+	Reasons           []string          `json:"reasons,omitempty" doc:"Why samples were abandoned or the campaign stopped"`
+	Proposal          *Proposal         `json:"proposal,omitempty" doc:"The latest proposal for the next round, if rounds require approval"`
+	Steered           *Steered          `json:"steered,omitempty" doc:"The latest pause, resume or close"`
+	Samples           uint64            `json:"samples,omitempty" doc:"Total training samples requested by the campaign's latest version"`
+	Money             float64           `json:"money,omitempty" doc:"The spending limit in the campaign's latest version. Omitted if unlimited"`
+	Priority          string            `json:"priority,omitempty" enum:"low,normal,high" doc:"Scheduling priority"`
+	Deadline          string            `json:"deadline,omitempty" format:"date-time" doc:"When all samples are due. Omitted if there is no deadline"`
+	Completion        *Completion       `json:"completion,omitempty" doc:"Estimated completion time. Omitted if the campaign is not generating, or if the node is not the leader"`
+	Version           int               `json:"version,omitempty" doc:"Version of the campaign's specification, from 1. Every change increments it"`
+	Amendments        []Amendment       `json:"amendments,omitempty" doc:"Changes to the campaign, from version 2 on"`
+	Document          string            `json:"document,omitempty" doc:"The campaign's source text"`
+	Sequence          uint64            `json:"sequence,omitempty" doc:"The sequence up to which the counts are current"`
+	Partial           string            `json:"partial,omitempty" doc:"The newest model versions that the campaign learns from and that were evaluated on only part of their evaluation set"`
 }
 
 // Canary is a policy version that campaigns run alongside their stable version.
@@ -135,15 +141,18 @@ type Extend struct {
 
 // ChangeGates names the gates that the samples of a campaign must pass from now on.
 type ChangeGates struct {
-	Gates   []string `json:"gates" maxItems:"64" doc:"The complete list of gates, in the order in which they run. An empty list removes all gates" example:"[\"format\",\"visible\"]"`
-	Version int      `json:"version,omitempty" minimum:"0" doc:"The expected campaign version. The request is rejected if the campaign has changed since"`
+	Gates           []string                  `json:"gates" maxItems:"64" doc:"The complete list of gates, in the order in which they run. An empty list removes all gates" example:"[\"format\",\"visible\"]"`
+	Version         int                       `json:"version,omitempty" minimum:"0" doc:"The expected campaign version. The request is rejected if the campaign has changed since"`
+	Parameters      map[string]map[string]any `json:"parameters,omitempty" doc:"The complete parameters by gate name. A gate without an entry has none. Datasets named without a version are pinned to their latest"`
+	FalseRejections float64                   `json:"false_rejections,omitempty" doc:"The new false-rejection budget. Omitted: unchanged"`
 	Steer
 }
 
 // Gate is a gate that campaigns can use.
 type Gate struct {
-	Name    string   `json:"name" example:"format"`
-	Members []string `json:"members,omitempty" doc:"The files that the gate requires in every sample; it rejects samples that lack one. Omitted if the gate declares none" example:"[\"image.png\",\"label.json\"]"`
+	Name       string               `json:"name" example:"format"`
+	Members    []string             `json:"members,omitempty" doc:"The files that the gate requires in every sample; it rejects samples that lack one. Omitted if the gate declares none" example:"[\"image.png\",\"label.json\"]"`
+	Parameters []loop.GateParameter `json:"parameters,omitempty" doc:"The parameters that a campaign may set"`
 }
 
 // GateList is the response to GET /v1/gates, sorted by name.

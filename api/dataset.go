@@ -119,6 +119,7 @@ type DatasetDiff struct {
 	Versions   []ShareDiff `json:"generator_versions,omitempty" doc:"Sample shares by generator version, NAME@VERSION"`
 	Settings   []ShareDiff `json:"settings,omitempty" doc:"Sample shares by generator settings"`
 	Gates      []ShareDiff `json:"gates,omitempty" doc:"Sample shares by the gates passed, with their versions"`
+	GateSetups []GateSetup `json:"gate_setups,omitempty" doc:"The parameters and references of the gates that are listed as NAME@VERSION+ID"`
 	Shared     int64       `json:"shared,omitempty" doc:"Samples of b whose content also occurs in a"`
 	Splits     [2]string   `json:"splits,omitzero" doc:"The splits of a and b"`
 	Policies   []ShareDiff `json:"policies" doc:"Sample shares by the policy that requested them"`
@@ -201,9 +202,10 @@ type Made struct {
 	Models      []string `json:"models,omitempty" doc:"The model versions trained on one of those datasets, as reported by their training jobs"`
 	NamedAfter  []string `json:"named_after,omitempty" doc:"Model versions with no recorded training data whose name refers to one of those datasets, as detector@loop.3 does to loop@3"`
 
-	GeneratorVersion string `json:"generator_version,omitempty"`
-	Settings         string `json:"settings,omitempty" example:"fidelity=draft"`
-	Gates            string `json:"gates,omitempty" example:"format@1" doc:"The gates that it passed, with their versions"`
+	GeneratorVersion string      `json:"generator_version,omitempty"`
+	Settings         string      `json:"settings,omitempty" example:"fidelity=draft"`
+	Gates            string      `json:"gates,omitempty" example:"format@1" doc:"The gates that it passed, with their versions"`
+	GateSetups       []GateSetup `json:"gate_setups,omitempty" doc:"The parameters and references of the gates that are listed as NAME@VERSION+ID"`
 }
 
 // MaxWanted is the maximum number of samples per request.

@@ -24,8 +24,9 @@ type MadeCount struct {
 
 // Provenance is the response to GET /v1/datasets/NAME/VERSION/provenance.
 type Provenance struct {
-	Made   []MadeCount `json:"made" doc:"Generated samples by generator version, settings and gate versions, the most frequent first"`
-	Shared []Source    `json:"shared,omitempty" doc:"With shared=true: how many of its samples have the same content as one in the other split (training or evaluation), by dataset"`
+	Made       []MadeCount `json:"made" doc:"Generated samples by generator version, settings and gate versions, the most frequent first"`
+	GateSetups []GateSetup `json:"gate_setups,omitempty" doc:"The parameters and references of the gates that are listed as NAME@VERSION+ID"`
+	Shared     []Source    `json:"shared,omitempty" doc:"With shared=true: how many of its samples have the same content as one in the other split (training or evaluation), by dataset"`
 }
 
 // Provenance reports how the samples of a dataset version were generated. If shared is true it also checks for

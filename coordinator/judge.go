@@ -168,6 +168,9 @@ func (t *term) unjudged(d *delivery, err error) {
 		var standing loop.Standing
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { standing = l.Gone(s, &d.Delivery, now) })
 		d.answer(loop.Answer{Standing: standing})
+	case errors.Is(err, loop.ErrGateLoading):
+		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.GateLoading(s, &d.Delivery, err, now) })
+		t.retryLater(d, false, err)
 	case isRefused && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) && !errors.Is(err, loop.ErrUnavailable):
 		t.c.log.Warn("delivery refused", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Inconclusive(d.Unit.Campaign) })

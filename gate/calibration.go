@@ -74,7 +74,7 @@ func (s *Stage) scoreReference(ctx context.Context, c *configured, data *Data, s
 	scores, seen, skipped, reason := strataScores{}, 0, 0, ""
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(cap(s.workerSlots))
-	for sample, err := range data.samples(ctx, c.plan.CalibrateOn, func(d loop.Digest) bool { return !data.forFitting(d) }) {
+	for sample, err := range data.samples(ctx, c.plan.CalibrateOn, data.forCalibration) {
 		if err != nil || ctx.Err() != nil {
 			group.Go(func() error { return cmp.Or(err, ctx.Err()) })
 			break
@@ -154,6 +154,7 @@ type Calibrated struct {
 	*configured
 	scorer              Scorer
 	reference, reviewed strataScores
+	gating              *loop.Gating
 	// alpha is each check's share of the false-rejection budget.
 	alpha float64
 

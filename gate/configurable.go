@@ -147,6 +147,15 @@ func (d *Data) forFitting(digest loop.Digest) bool {
 	return float64(binary.BigEndian.Uint32(digest[:]))/(1<<32) < d.plan.FitShare
 }
 
+// maxCalibration bounds the expected number of reference samples that are scored, and so the memory for their scores.
+const maxCalibration = 1_000_000
+
+// forCalibration selects the samples that Fit does not read. It thins a larger reference by other bits of the digest.
+func (d *Data) forCalibration(digest loop.Digest) bool {
+	rest := float64(d.Setup.References[d.plan.CalibrateOn].Samples) * (1 - d.plan.FitShare)
+	return !d.forFitting(digest) && float64(binary.BigEndian.Uint32(digest[4:]))/(1<<32)*rest < maxCalibration
+}
+
 func (d *Data) samples(ctx context.Context, parameter string, keep func(loop.Digest) bool) iter.Seq2[*Sample, error] {
 	r, ok := d.Setup.References[parameter]
 	if ok && d.references != nil {

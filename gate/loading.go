@@ -1,12 +1,12 @@
 package gate
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hone/loop"
@@ -33,6 +33,9 @@ type load struct {
 	reference strataScores
 	err       error
 	ended     time.Time
+
+	// last is the latest calibration. A batch of deliveries shares one Gating, and so one calibration.
+	last atomic.Pointer[Calibrated]
 }
 
 const (
@@ -52,13 +55,16 @@ func (l *load) finished() bool {
 	}
 }
 
-// start returns the load of a configured gate, and starts it if necessary.
-func (s *Stage) start(space *loop.Space, c *configured) *load {
+// find returns the load of a configured gate. If there is none, it starts one if start is set, and otherwise returns
+// nil.
+func (s *Stage) find(space *loop.Space, c *configured, start bool) *load {
 	key := fmt.Sprintf("%s\n%s@%d\n%s", c.label(), space.Name, space.Version, c.setup.Key())
 	s.loads.mu.Lock()
 	defer s.loads.mu.Unlock()
 	now := time.Now()
-	if l := s.loads.known[key]; l != nil && !(l.finished() && l.err != nil && now.Sub(l.ended) > loadRetry) {
+	if l := s.loads.known[key]; !start {
+		return l
+	} else if l != nil && !(l.finished() && l.err != nil && now.Sub(l.ended) > loadRetry) {
 		l.used = now
 		return l
 	}
@@ -115,57 +121,68 @@ func (s *Stage) load(ctx context.Context, space *loop.Space, names []string, gat
 	if err != nil {
 		return nil, err
 	}
-	if gating == nil {
-		gating = &loop.Gating{}
-	}
-	started, labels, budgeted := make([]*load, len(all)), make([]string, len(all)), 0
+	started, labels := make([]*load, len(all)), make([]string, len(all))
 	for i := range all {
 		if labels[i] = all[i].label(); all[i].plan != nil {
-			started[i] = s.start(space, &all[i])
+			started[i] = s.find(space, &all[i], true)
 		}
-		budgeted += all[i].budgeted()
 	}
-	alpha := cmp.Or(gating.FalseRejections, loop.DefaultFalseRejections) / float64(max(1, budgeted))
+	alpha := shareOfBudget(all, gating)
 	loaded := &Loaded{Gates: make([]Gate, len(all)), Versions: strings.Join(labels, ",")}
 	for i, l := range started {
-		c := &all[i]
-		if l == nil {
-			loaded.Gates[i] = c.gate
+		if loaded.Gates[i] = all[i].gate; l == nil {
 			continue
 		}
-		if err := l.wait(ctx, wait); err != nil {
+		if err = l.wait(ctx, wait); err == nil {
+			loaded.Gates[i], err = l.result(space, &all[i], gating, alpha)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("gate %s: %w", names[i], err)
-		}
-		if loaded.Gates[i] = l.gate; l.gate != nil {
-			continue
-		}
-		g := &Calibrated{configured: c, scorer: l.scorer, reference: l.reference, reviewed: c.reviewedScores(space, gating.Reviewed), alpha: alpha}
-		if loaded.Gates[i] = g; c.plan.Private {
-			if at := slices.IndexFunc(g.Thresholds(""), func(t Threshold) bool { return !t.Set }); at >= 0 {
-				t := g.Thresholds("")[at]
-				return nil, fmt.Errorf("gate %s: %s has %d usable samples, but calibration needs %d: use a larger dataset, raise false_rejections or set thresholds",
-					names[i], c.plan.CalibrateOn, t.References, t.Needed)
-			}
 		}
 	}
 	return loaded, nil
 }
 
-// wait returns the load's error as plain text, so that it is not mistaken for an invalid delivery.
 func (l *load) wait(ctx context.Context, wait time.Duration) error {
+	if l.finished() {
+		return nil
+	}
 	var expired <-chan time.Time
-	if !l.finished() && wait > 0 {
+	if wait > 0 {
 		expired = time.After(wait - time.Since(l.began))
 	}
 	select {
 	case <-l.done:
-		if l.err != nil {
-			return fmt.Errorf("load: %s", l.err.Error())
-		}
 		return nil
 	case <-expired:
 		return loop.ErrGateLoading
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// result returns the gate of a finished load. Its error is plain text, so that it is not mistaken for an invalid
+// delivery.
+func (l *load) result(space *loop.Space, c *configured, gating *loop.Gating, alpha float64) (Gate, error) {
+	if l.err != nil {
+		return nil, errors.New(l.err.Error())
+	}
+	if c.plan.Load != nil {
+		return l.gate, nil
+	}
+	if g := l.last.Load(); g != nil && g.gating == gating && g.alpha == alpha {
+		return g, nil
+	}
+	g := &Calibrated{configured: c, scorer: l.scorer, reference: l.reference, gating: gating, alpha: alpha}
+	if gating != nil {
+		g.reviewed = c.reviewedScores(space, gating.Reviewed)
+	}
+	for _, t := range g.Thresholds("") {
+		if c.plan.Private && !t.Set {
+			return nil, fmt.Errorf("%s has %d usable samples, but calibration needs %d: use a larger dataset, raise false_rejections or set thresholds",
+				c.plan.CalibrateOn, t.References, t.Needed)
+		}
+	}
+	l.last.Store(g)
+	return g, nil
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"hone/loop"
 	"hone/spec"
@@ -37,18 +38,20 @@ func (s *Stage) configure(space *loop.Space, names []string, gating *loop.Gating
 			c.setup = gating.Setups[names[i]]
 		}
 		if err := c.validate(space); err != nil {
-			refused := loop.Error{Problem: err.Error()}
-			if e, ok := errors.AsType[*loop.Error](err); ok {
-				refused = *e
-			}
-			if refused.Field != "" {
-				refused.Field = "." + refused.Field
-			}
-			refused.Field = fmt.Sprintf("gates[%d].%s%s", i, names[i], refused.Field)
-			return nil, &refused
+			return nil, inGate(i, names[i], err)
 		}
 	}
 	return all, nil
+}
+
+// inGate makes the field of an error relative to the campaign document.
+func inGate(i int, name string, err error) *loop.Error {
+	refused := loop.Error{Problem: err.Error()}
+	if e, ok := errors.AsType[*loop.Error](err); ok {
+		refused = *e
+	}
+	refused.Field = strings.TrimSuffix(fmt.Sprintf("gates[%d].%s.%s", i, name, refused.Field), ".")
+	return &refused
 }
 
 func (c *configured) validate(space *loop.Space) error {
@@ -68,8 +71,10 @@ func (c *configured) validate(space *loop.Space) error {
 		return err
 	}
 	plan, err := g.Configure(space, parameters)
-	if err != nil {
+	if _, refused := errors.AsType[*loop.Error](err); refused {
 		return err
+	} else if err != nil { // Configure does no I/O, so the parameters are at fault
+		return &loop.Error{Problem: err.Error()}
 	}
 	if c.plan = &plan; (plan.Load == nil) == (plan.Fit == nil) {
 		return errors.New("the gate's plan must have either Load or Fit")

@@ -37,6 +37,7 @@ type Reference struct {
 	Dataset  string `json:"dataset"`
 	Version  int    `json:"version"`
 	Manifest Digest `json:"manifest_sha256"`
+	Samples  uint64 `json:"samples,omitempty"`
 }
 
 // String returns NAME@VERSION.

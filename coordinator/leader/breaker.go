@@ -155,6 +155,19 @@ func (l *Leader) Spared(s *state.State, d *Delivery, now time.Time) (hopeless bo
 	return false, why
 }
 
+// GateLoading records that a delivery must wait for a gate to load its references. That is no failure: the worker keeps
+// the unit without a time limit, and every redelivery goes to the gates. Leasing stops until one of them is committed,
+// so that workers stay free for other campaigns.
+func (l *Leader) GateLoading(s *state.State, d *Delivery, why error, now time.Time) {
+	campaign := d.Unit.Campaign
+	l.endJudging(d)
+	l.dequeue(s, d)
+	l.failures[campaign] = failure{d.Unit, why.Error()}
+	l.breakers[campaign] = &breaker{open: now.Add(l.o.Patience.FirstPause)}
+	l.updateLeasing(s, campaign)
+	l.giveBack(s, d.Unit, d.Worker, now)
+}
+
 // Inconclusive records that a probe did not show whether the gates work, so another may be sent at once.
 func (l *Leader) Inconclusive(campaign string) {
 	if b := l.breakers[campaign]; b != nil {

@@ -140,6 +140,9 @@ type ChangeGates struct {
 	Gates   []string `cbor:"3,keyasint,omitempty"`
 	Author  string   `cbor:"4,keyasint,omitempty"`
 	Reason  string   `cbor:"5,keyasint,omitempty"`
+	// Setups replace the parameters and references of all gates. FalseRejections is 0 if the budget is unchanged.
+	Setups          loop.GateSetups `cbor:"6,keyasint,omitempty"`
+	FalseRejections float64         `cbor:"7,keyasint,omitempty"`
 }
 
 // ChangeTerms changes a campaign's priority, deadline or both. This creates a new campaign version, but rounds decided

@@ -25,7 +25,10 @@ func (s *State) changeGates(g *ChangeGates) Event {
 	if r := checkGates(g.Gates); r != nil {
 		return *r
 	}
-	if slices.Equal(g.Gates, c.loop.Gates) {
+	if err := (&loop.Gating{Setups: g.Setups, FalseRejections: g.FalseRejections}).Validate(g.Gates); err != nil {
+		return *refused(Invalid, "gates", "%v", err)
+	}
+	if slices.Equal(g.Gates, c.loop.Gates) && g.Setups.Equal(c.loop.GateSetups) && (g.FalseRejections == 0 || g.FalseRejections == c.loop.FalseRejections) {
 		return GatesChanged{Name: g.Campaign, Version: c.version(), Duplicate: true}
 	}
 	if g.Version != 0 && g.Version != c.version() {
@@ -35,7 +38,8 @@ func (s *State) changeGates(g *ChangeGates) Event {
 		return *refused(Conflict, "campaign", "campaign %q was changed %d times already", g.Campaign, MaxAmendments).remedy("create another campaign")
 	}
 	c = s.ownCampaign(g.Campaign)
-	c.amend(Amendment{Samples: c.loop.Samples, Rounds: c.loop.Rounds, At: s.last, Author: g.Author, Reason: g.Reason, Gates: g.Gates, Gated: true})
+	c.amend(Amendment{Samples: c.loop.Samples, Rounds: c.loop.Rounds, At: s.last, Author: g.Author, Reason: g.Reason, Gates: g.Gates, Gated: true,
+		Setups: g.Setups, FalseRejections: g.FalseRejections})
 	return GatesChanged{Name: g.Campaign, Version: c.version()}
 }
 
@@ -55,6 +59,21 @@ func (s *State) Gating(campaign string) *loop.Gating {
 		return c.loop.Gating()
 	}
 	return nil
+}
+
+// GateSetups returns the setups that a campaign's gates have had, from the first to the current.
+func (s *State) GateSetups(campaign string) []loop.GateSetups {
+	c := s.campaigns[campaign]
+	if c == nil {
+		return nil
+	}
+	all := []loop.GateSetups{c.first.GateSetups}
+	for i := range c.amendments {
+		if a := &c.amendments[i]; a.Gated {
+			all = append(all, a.Setups)
+		}
+	}
+	return all
 }
 
 // Accepted reports whether a sample of a campaign has ever passed its gates.

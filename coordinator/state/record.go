@@ -115,8 +115,10 @@ type amendmentRecord struct {
 	SpaceVersion  int     `cbor:"13,keyasint,omitempty"`
 	Money         float64 `cbor:"8,keyasint,omitempty"`
 	// Gates is valid if Gated is set, and may be empty.
-	Gates []string `cbor:"9,keyasint,omitempty"`
-	Gated bool     `cbor:"10,keyasint,omitempty"`
+	Gates           []string        `cbor:"9,keyasint,omitempty"`
+	Gated           bool            `cbor:"10,keyasint,omitempty"`
+	Setups          loop.GateSetups `cbor:"14,keyasint,omitempty"`
+	FalseRejections float64         `cbor:"15,keyasint,omitempty"`
 	// Priority and Deadline are set only by ChangeTerms.
 	Priority *loop.Priority `cbor:"11,keyasint,omitempty"`
 	Deadline *int64         `cbor:"12,keyasint,omitempty"`

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"hone/loop"
 )
 
@@ -217,7 +218,7 @@ func (c *campaign) amend(a Amendment) {
 		c.spaceVersion = a.SpaceVersion
 	}
 	if a.Gated {
-		next.Gates = a.Gates
+		next.Gates, next.GateSetups, next.FalseRejections = a.Gates, a.Setups, cmp.Or(a.FalseRejections, next.FalseRejections)
 		c.gateChanges++
 	}
 	if a.Priority != nil {

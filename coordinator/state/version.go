@@ -63,7 +63,7 @@ func checkVersion(what string, version byte, known int) error {
 // is active.
 func (c *Command) Needs() int {
 	switch {
-	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Gating() != nil:
+	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Gating() != nil, c.ChangeGates != nil && (len(c.ChangeGates.Setups) > 0 || c.ChangeGates.FalseRejections != 0):
 		return Calibrating
 	case c.Append != nil && c.Append.Scored, c.VoidOutcomes != nil && c.VoidOutcomes.Scores, c.OpenRound.isRevised(), c.ProposeRound != nil && c.ProposeRound.Open.isRevised():
 		return Scoring

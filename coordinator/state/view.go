@@ -71,9 +71,11 @@ type Amendment struct {
 	SpaceVersion int
 	// Money is 0 if unchanged.
 	Money float64
-	// Gates are the new gates if Gated is set.
-	Gates []string
-	Gated bool
+	// Gates and Setups are the new gates if Gated is set. FalseRejections is 0 if unchanged.
+	Gates           []string
+	Gated           bool
+	Setups          loop.GateSetups
+	FalseRejections float64
 	// Priority and Deadline are nil if unchanged. Deadline is in Unix microseconds; 0 means none.
 	Priority *loop.Priority
 	Deadline *int64

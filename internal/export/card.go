@@ -55,6 +55,12 @@ func (e *Export) writeCard(d *Description) error {
 	for _, m := range d.Lineage.Made {
 		fmt.Fprintf(&card, "| %s | %s | %s | %s |\n", humanize.Thousands(m.Samples), cell(m.Generator), cell(m.Settings), cell(m.Gates))
 	}
+	if len(d.Lineage.GateSetups) > 0 {
+		card.WriteString("\n| gate parameters and references |\n| --- |\n")
+	}
+	for _, setup := range d.Lineage.GateSetups {
+		fmt.Fprintf(&card, "| %s |\n", cell(setup.String()))
+	}
 	card.WriteString("\n`importance_weight` is how much a sample counts for deployment: use it to estimate deployment. As a weight of the training loss it undoes what the campaign boosted.\n")
 	if d.Advisory != "" {
 		fmt.Fprintf(&card, "\n%s\n", cell(d.Advisory))

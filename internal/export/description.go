@@ -37,6 +37,8 @@ type Lineage struct {
 	// Made counts the generated samples by generator version, settings and gate versions. It is empty in the lineage of
 	// a mixture's source.
 	Made []api.MadeCount `json:"made,omitempty"`
+	// GateSetups holds the parameters and references of the gates that Made lists as NAME@VERSION+ID.
+	GateSetups []api.GateSetup `json:"gate_setups,omitempty"`
 	// Origin is set only for imported samples; the other fields are then empty.
 	Origin string `json:"origin,omitempty"`
 	// Sources is set only for a mixture, in place of a campaign or an origin.

@@ -358,7 +358,7 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 	if err != nil && !errors.Is(err, loop.ErrNotFound) { // older servers lack this endpoint
 		return nil, err
 	}
-	lineage.Made = made.Made
+	lineage.Made, lineage.GateSetups = made.Made, made.GateSetups
 	samples, bytes := e.written()
 	if samples != d.Samples {
 		return nil, fmt.Errorf("the shards hold %d samples of %d", samples, d.Samples)

@@ -4,7 +4,12 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
+	"net/http"
+	"strconv"
+	"time"
 
+	"hone/api"
 	"hone/gate"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/worker"
@@ -54,4 +59,21 @@ func openGates(ctx context.Context, values []string, o program.Options) (gates [
 		o.Logger.Info("gate", slog.String("name", g.Name()), slog.String("version", g.Version()))
 	}
 	return gates, stop, nil
+}
+
+// loadWait is how long deliveries wait for a gate that has just begun to load. Small references load within it, which
+// saves their workers a redelivery.
+const loadWait = time.Second
+
+// ownReferences reads datasets through this node's own API, as a gate machine does.
+func ownReferences(listener net.Addr) gate.References {
+	address := listener.String()
+	if tcp, ok := listener.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() {
+		address = net.JoinHostPort("localhost", strconv.Itoa(tcp.Port))
+	}
+	client := api.New(address)
+	if transport, ok := client.HTTP.Transport.(*http.Transport); ok {
+		transport.Proxy = nil
+	}
+	return gate.ServerReferences{Client: client}
 }

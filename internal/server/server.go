@@ -146,7 +146,8 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	current := currentView{view, node, store}
-	stage := GateStage{gate.New(gate.Options{Lake: store, Gates: allGates})}
+	stage := GateStage{gate.New(gate.Options{Lake: store, Gates: allGates, References: ownReferences(listener.Addr()), LoadWait: loadWait})}
+	defer stage.Close()
 	coord := coordinator.New(coordinator.Options{
 		Node: node, Gates: stage, Parts: store, Staging: store, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Logger: o.Logger, Build: buildinfo.Version(),
 	})

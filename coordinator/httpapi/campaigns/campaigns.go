@@ -73,7 +73,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		}
 	})
 	if err == nil {
-		err = c.Gates.CheckGates(campaign.Gates)
+		err = c.pinGates(ctx, space, &campaign, c.firstReferences(campaign.Name))
 	}
 	if err == nil {
 		err = c.checkEndDate(&campaign)
@@ -104,6 +104,9 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		return api.Put{}, err
 	}
 	created := event.(state.CampaignCreated)
+	if gates, ok := c.Gates.(route.ConfigurableGates); ok && created.Created {
+		gates.Status(space, campaign.Gates, campaign.Gating(), true) // load references while the first units are generated
+	}
 	return api.Put{Name: created.Name, Version: created.Version, Created: created.Created}, nil
 }
 
@@ -217,7 +220,7 @@ func (c *routes) showCampaign(_ context.Context, in *route.Named) (out api.Campa
 				amendment.Deadline = cmp.Or(formatDeadline(*a.Deadline), "none")
 			}
 			if a.Gated {
-				amendment.Gates = cmp.Or(strings.Join(a.Gates, ", "), "none")
+				amendment.Gates = amendedGates(&a)
 			}
 			out.Amendments = append(out.Amendments, amendment)
 		}
@@ -252,6 +255,9 @@ func (c *routes) showCampaign(_ context.Context, in *route.Named) (out api.Campa
 				a.Round, a.Domain, a.Component, a.Indices.Count(), by, a.Reason))
 		}
 	})
+	if err == nil {
+		c.addGateStatus(&out)
+	}
 	return out, err
 }
 

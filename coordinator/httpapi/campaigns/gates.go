@@ -33,22 +33,41 @@ func (c *routes) gates(to huma.API) {
 func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
 	members := c.Gates.Members()
 	out := api.GateList{Gates: make([]api.Gate, 0, len(members))}
+	var parameters map[string][]loop.GateParameter
+	if gates, ok := c.Gates.(route.ConfigurableGates); ok {
+		parameters = gates.Parameters()
+	}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		out.Gates = append(out.Gates, api.Gate{Name: name, Members: members[name]})
+		out.Gates = append(out.Gates, api.Gate{Name: name, Members: members[name], Parameters: parameters[name]})
 	}
 	return out, nil
 }
 
 func (c *routes) changeGates(ctx context.Context, in *changeGatesRequest) (api.Campaign, error) {
-	if err := c.Gates.CheckGates(in.Body.Gates); err != nil {
-		return api.Campaign{}, err
-	}
-	command := state.ChangeGates{Campaign: in.Name, Version: in.Body.Version, Gates: in.Body.Gates, Author: in.Body.Author, Reason: in.Body.Reason}
+	command := state.ChangeGates{Campaign: in.Name, Version: in.Body.Version, Gates: in.Body.Gates, FalseRejections: in.Body.FalseRejections,
+		Author: in.Body.Author, Reason: in.Body.Reason}
 	var asked *loop.Campaign
-	c.Node.View(func(s *state.State) { asked, _ = s.Asked(in.Name) })
+	var space state.SpaceVersion
+	c.Node.View(func(s *state.State) {
+		if campaign, ok := s.Campaign(in.Name); ok {
+			asked = campaign.Campaign
+			space, _ = s.Space(asked.Space, campaign.SpaceVersion)
+		}
+	})
 	if asked != nil { // otherwise the state machine reports the unknown campaign
 		next := *asked
-		next.Gates = in.Body.Gates
+		next.Gates, next.GateSetups, next.FalseRejections = in.Body.Gates, loop.GateSetups{}, in.Body.FalseRejections
+		for name, values := range in.Body.Parameters {
+			if parameters, err := loop.CanonicalParameters(values); err != nil {
+				return api.Campaign{}, err
+			} else if parameters != nil {
+				next.GateSetups[name] = loop.GateSetup{Parameters: parameters}
+			}
+		}
+		if err := c.pinGates(ctx, space.Space, &next, nil); err != nil {
+			return api.Campaign{}, err
+		}
+		command.Setups = next.GateSetups
 		if err := c.Coordinator.Misfit(&next); err != nil {
 			return api.Campaign{}, err
 		}

@@ -35,6 +35,7 @@ func (c *routes) difference(ctx context.Context, in *differenceOf) (out api.Data
 		return out, err
 	}
 	var both [2]*tally
+	var setups []api.GateSetup
 	for i, of := range []*datasetOf{{in.Name, in.Version}, {name, version}} {
 		d, err := c.DatasetVersion(of.Name, of.Version)
 		if err != nil {
@@ -43,9 +44,12 @@ func (c *routes) difference(ctx context.Context, in *differenceOf) (out api.Data
 		if both[i], err = c.tallied(ctx, &d); err != nil {
 			return out, err
 		}
+		for _, gates := range slices.Sorted(maps.Keys(both[i].gates.of)) {
+			setups = c.addVersionSetups(setups, &d, gates)
+		}
 	}
 	a, b := both[0], both[1]
-	out = api.DatasetDiff{A: a.dataset, B: b.dataset, Samples: [2]int64{a.samples, b.samples}}
+	out = api.DatasetDiff{A: a.dataset, B: b.dataset, Samples: [2]int64{a.samples, b.samples}, GateSetups: setups}
 	out.Factors = differences(a.levels, b.levels, 0)
 	out.Slices = differences(a.slices, b.slices, minDifference)
 	out.Slices = out.Slices[:min(len(out.Slices), maxDiffSlices)]

@@ -129,7 +129,7 @@ func (c *routes) made(ctx context.Context, k *loop.KeptSample) (out api.Made, er
 		decided := round.Decided
 		out.Generator, out.Settings = campaign.Campaign.Generator, campaign.Campaign.Settings.String()
 		_, out.GeneratorVersion, _ = strings.Cut(k.Generator, "@")
-		out.Gates = k.Gates
+		out.Gates, out.GateSetups = k.Gates, addSetups(nil, s, k.Campaign, k.Gates)
 		out.Policy = fmt.Sprintf("%s@%d", decided.Policy, decided.Round.PolicyVersion)
 		out.AskedFor = fmt.Sprintf("round %d of %s", k.Name.Round, k.Campaign)
 		out.Rows = decided.Round.EvidenceRows

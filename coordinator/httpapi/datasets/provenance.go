@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sort"
+	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
@@ -122,6 +123,32 @@ func (c *routes) madeCounts(ctx context.Context, d *state.DatasetVersion) ([]api
 	return all, nil
 }
 
+// addSetups appends the setups of a campaign's gates that a lineage entry refers to by ID, unless all has them.
+func addSetups(all []api.GateSetup, s *state.State, campaign, gates string) []api.GateSetup {
+	if !strings.Contains(gates, "+") {
+		return all
+	}
+	for _, setups := range s.GateSetups(campaign) {
+		for _, setup := range api.NewGateSetups(setups) {
+			known := slices.ContainsFunc(all, func(a api.GateSetup) bool { return a.Gate == setup.Gate && a.ID == setup.ID })
+			if !known && strings.Contains(gates+",", "+"+setup.ID+",") {
+				all = append(all, setup)
+			}
+		}
+	}
+	return all
+}
+
+// addVersionSetups is like addSetups for the campaigns of a dataset version.
+func (c *routes) addVersionSetups(all []api.GateSetup, d *state.DatasetVersion, gates string) []api.GateSetup {
+	for _, p := range c.holdingsOf(d) {
+		if p.campaign != nil {
+			c.Node.View(func(s *state.State) { all = addSetups(all, s, p.campaign.Name, gates) })
+		}
+	}
+	return all
+}
+
 type provenanceOf struct {
 	Name    string `path:"name" example:"loop"`
 	Version int    `path:"version" minimum:"1"`
@@ -134,8 +161,14 @@ func (c *routes) provenance(ctx context.Context, in *provenanceOf) (out api.Prov
 		return out, err
 	}
 	view, can := c.Samples.(Provenances)
-	if out.Made, err = c.madeCounts(ctx, &d); err != nil || !in.Shared || !can {
+	if out.Made, err = c.madeCounts(ctx, &d); err != nil {
 		return out, err
+	}
+	for _, m := range out.Made {
+		out.GateSetups = c.addVersionSetups(out.GateSetups, &d, m.Gates)
+	}
+	if !in.Shared || !can {
+		return out, nil
 	}
 	shared := make(map[string]int64)
 	for _, p := range c.holdingsOf(&d) {

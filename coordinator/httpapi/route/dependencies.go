@@ -17,6 +17,17 @@ type Gates interface {
 	Members() map[string][]string
 }
 
+// ConfigurableGates is an optional extension of [Gates] for gates with parameters.
+type ConfigurableGates interface {
+	// Parameters returns the declared parameters by gate name.
+	Parameters() map[string][]loop.GateParameter
+	// Pin validates parameters, and pins the datasets that they name to the versions that resolve finds.
+	Pin(ctx context.Context, space *loop.Space, names []string, setups loop.GateSetups,
+		resolve func(dataset string, version int) (loop.Reference, error)) (loop.GateSetups, error)
+	// Status reports on loading and calibration without waiting. If start is set, gates start to load.
+	Status(space *loop.Space, names []string, gating *loop.Gating, start bool) []api.GateStatus
+}
+
 // Staging stores the files that workers upload for the gates (C19). Package lake implements it.
 type Staging interface {
 	Stage(ctx context.Context, worker, unitID, name string, r io.Reader) (int64, error)

@@ -112,10 +112,15 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		"generator", strings.TrimSuffix(c.Generator+"@"+c.GeneratorVersion, "@"),
 		"settings", loop.Settings(c.Settings).String(),
 		"gates", strings.Join(c.Gates, ", "),
-		"took", generatorTime(c),
-		"owner", c.Owner,
-		"seed", cmdutil.Digits(c.Seed),
 	}
+	lines = slices.Concat(lines, cmdutil.SetupFields(c.GateSetups), cmdutil.CalibrationFields(c.GateStatus))
+	if c.FalseRejections != 0 {
+		lines = append(lines, "false rejections", fmt.Sprint(c.FalseRejections))
+	}
+	for _, reference := range c.RetiredReferences {
+		lines = append(lines, "warning", "the gates keep using a retired reference until hone campaign gates replaces it: "+reference)
+	}
+	lines = append(lines, "took", generatorTime(c), "owner", c.Owner, "seed", cmdutil.Digits(c.Seed))
 	for i, change := range amendments(c) {
 		name := ""
 		if i == 0 {

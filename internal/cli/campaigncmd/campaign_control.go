@@ -15,6 +15,7 @@ import (
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/spec"
 )
 
 // errEndedShort reports a campaign that ended in a state other than done. It causes exit code 1.
@@ -113,10 +114,12 @@ func gatesCommand() *cli.Command {
 		Usage:     "change a campaign's gates, even while it runs",
 		ArgsUsage: "NAME",
 		Description: "The new gates apply to all samples that are not yet committed. hone gate list shows the available\n" +
-			"gates and the files that each requires.\n\n" +
+			"gates, their parameters and the files that each requires. A gate that is given by name only has no\n" +
+			"parameters afterwards. A dataset that is named without a version is pinned to its latest.\n\n" +
 			"Example:\n   hone campaign gates loop --gates format,visible --reason \"blank images were accepted\"",
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "gates", Usage: "the complete new list of `GATES`, comma-separated; '' for none"},
+			&cli.StringFlag{Name: "gates", Usage: "the complete new list of `GATES`, " + cmdutil.GatesUsage + "; '' for none"},
+			cmdutil.FalseRejectionsFlag("unchanged"),
 		}, cmdutil.AuditFlags()...),
 		Action: func(c *cli.Context) error {
 			args, err := cmdutil.Arguments(c, "NAME")
@@ -126,7 +129,15 @@ func gatesCommand() *cli.Command {
 			if !c.IsSet("gates") {
 				return cmdutil.UsageError("%s needs --gates, all gates that the campaign is to have (see %s --help)", c.Command.HelpName, c.Command.HelpName)
 			}
-			now, err := cmdutil.NewClient(c).ChangeGates(c.Context, args[0], api.ChangeGates{Gates: cmdutil.SplitNames(c.String("gates")), Steer: cmdutil.AuditInfo(c)})
+			names, setups, err := spec.ParseGates(c.String("gates"))
+			if err != nil {
+				return cmdutil.UsageError("--%v", err)
+			}
+			change := api.ChangeGates{Gates: names, Parameters: map[string]map[string]any{}, FalseRejections: c.Float64("false-rejections"), Steer: cmdutil.AuditInfo(c)}
+			for _, setup := range api.NewGateSetups(setups) {
+				change.Parameters[setup.Gate] = setup.Parameters
+			}
+			now, err := cmdutil.NewClient(c).ChangeGates(c.Context, args[0], change)
 			if err != nil {
 				return err
 			}

@@ -185,17 +185,6 @@ func AuditInfo(c *cli.Context) api.Steer {
 	return api.Steer{Author: author, Reason: c.String("reason")}
 }
 
-// SplitNames splits a comma-separated list. It never returns nil.
-func SplitNames(joined string) []string {
-	names := []string{}
-	for name := range strings.SplitSeq(joined, ",") {
-		if name = strings.TrimSpace(name); name != "" {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // RetryingClient returns a client for long-running commands, which retries for a minute so that it survives a
 // server restart.
 func RetryingClient(c *cli.Context) *api.Client {

@@ -26,7 +26,8 @@ type ShownCampaign struct {
 // ShownDataset is what hone dataset show prints.
 type ShownDataset struct {
 	api.Dataset
-	Made []api.MadeCount `json:"made,omitempty"`
+	Made       []api.MadeCount `json:"made,omitempty"`
+	GateSetups []api.GateSetup `json:"gate_setups,omitempty"`
 }
 
 // GeneratorsOf counts a campaign's samples by the generator's version. It returns nothing if

@@ -3,6 +3,7 @@ package datacmd
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -58,8 +59,8 @@ func DatasetCommand() *cli.Command {
 					if err != nil {
 						fmt.Fprintf(c.App.ErrWriter, "The provenance of its samples is currently unavailable: %v\n", err)
 					}
-					return cmdutil.Show(c, cmdutil.ShownDataset{d, p.Made}, func(w io.Writer) {
-						cmdutil.WriteFields(w,
+					return cmdutil.Show(c, cmdutil.ShownDataset{Dataset: d, Made: p.Made, GateSetups: p.GateSetups}, func(w io.Writer) {
+						cmdutil.WriteFields(w, slices.Concat([]string{
 							"dataset", d.Name,
 							"version", cmdutil.Digits(d.Version),
 							"samples", cmdutil.Digits(d.Samples),
@@ -69,13 +70,14 @@ func DatasetCommand() *cli.Command {
 							"generator", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Generator }),
 							"settings", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Settings }),
 							"gates", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Gates }),
+						}, cmdutil.SetupFields(p.GateSetups), []string{
 							"owner", d.Owner,
 							"reason", d.Reason,
 							"imported", d.Origin,
 							"manifest", d.Manifest.String(),
 							"sequence", cmdutil.Digits(d.Sequence),
 							"advisory", d.Advisory,
-						)
+						})...)
 						cmdutil.WarnOfVersions(w, p.Made)
 					})
 				},

@@ -83,6 +83,9 @@ func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
 		if len(rows) > 0 {
 			fmt.Fprintln(w)
 			cmdutil.WriteTable(w, []string{part.name, d.A, d.B, "difference"}, rows)
+			if part.name == "gates" {
+				cmdutil.WriteFields(w, cmdutil.SetupFields(d.GateSetups)...)
+			}
 		} else if same > 0 && part.name != "settings" && part.name != "gates" {
 			fmt.Fprintf(w, "\nNo %s differs in its share.\n", part.name)
 		}

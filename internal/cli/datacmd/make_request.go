@@ -28,8 +28,11 @@ func makeRequest(c *cli.Context) (*request.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := request.Options{Name: c.String("name"), Generator: c.String("generator"), Gates: cmdutil.SplitNames(c.String("gates")), QuotaBy: c.String("quota-by"), UnitSize: c.Int("unit-size"),
+	o := request.Options{Name: c.String("name"), Generator: c.String("generator"), FalseRejections: c.Float64("false-rejections"), QuotaBy: c.String("quota-by"), UnitSize: c.Int("unit-size"),
 		Priority: c.String("priority"), Deadline: c.String("deadline")}
+	if o.Gates, o.GateSetups, err = spec.ParseGates(c.String("gates")); err != nil {
+		return nil, cmdutil.UsageError("--%v", err)
+	}
 	for _, set := range c.StringSlice("set") {
 		name, value, found := strings.Cut(set, "=")
 		if !found {

@@ -3,6 +3,7 @@ package datacmd
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -103,7 +104,7 @@ func writeWhy(w io.Writer, x *api.Why) {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
-		cmdutil.WriteFields(w,
+		cmdutil.WriteFields(w, slices.Concat([]string{
 			"sample", m.Sample,
 			"shows", m.Shows,
 			"asked for by", m.AskedFor,
@@ -114,11 +115,12 @@ func writeWhy(w io.Writer, x *api.Why) {
 			"generator", strings.TrimSuffix(m.Generator+"@"+m.GeneratorVersion, "@"),
 			"settings", m.Settings,
 			"gates", m.Gates,
+		}, cmdutil.SetupFields(m.GateSetups), []string{
 			"withdrawn", m.Withdrawn,
 			"datasets", strings.Join(m.Datasets, ", "),
 			"trained on by", strings.Join(m.Models, ", "),
 			"perhaps by", strings.Join(m.NamedAfter, ", "),
-		)
+		})...)
 		if m.Slice != "" && m.Rows > 0 {
 			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n", m.Campaign, m.Round, humanize.Printable(m.Slice))
 		}

@@ -34,25 +34,29 @@ type Options struct {
 	Settings loop.Settings
 	Seed     *uint64
 	Gates    []string
-	QuotaBy  string
-	UnitSize int
+	// GateSetups holds the gates' parameters, and FalseRejections their budget.
+	GateSetups      loop.GateSetups
+	FalseRejections float64
+	QuotaBy         string
+	UnitSize        int
 	// Priority and Deadline are as in a campaign document. They do not affect the derived name.
 	Priority, Deadline string
 }
 
 // document is a campaign's document, in JSON.
 type document struct {
-	Name      string        `json:"name"`
-	Space     string        `json:"space"`
-	Generator string        `json:"generator"`
-	Settings  loop.Settings `json:"settings,omitempty"`
-	Seed      *uint64       `json:"seed,omitempty"`
-	Make      []wanted      `json:"make"`
-	Gates     []string      `json:"gates,omitempty"`
-	QuotaBy   string        `json:"quota_by,omitempty"`
-	UnitSize  int           `json:"unit_size,omitempty"`
-	Priority  string        `json:"priority,omitempty"`
-	Deadline  string        `json:"deadline,omitempty"`
+	Name            string        `json:"name"`
+	Space           string        `json:"space"`
+	Generator       string        `json:"generator"`
+	Settings        loop.Settings `json:"settings,omitempty"`
+	Seed            *uint64       `json:"seed,omitempty"`
+	Make            []wanted      `json:"make"`
+	Gates           []any         `json:"gates,omitempty"`
+	FalseRejections float64       `json:"false_rejections,omitempty"`
+	QuotaBy         string        `json:"quota_by,omitempty"`
+	UnitSize        int           `json:"unit_size,omitempty"`
+	Priority        string        `json:"priority,omitempty"`
+	Deadline        string        `json:"deadline,omitempty"`
 }
 
 type wanted struct {
@@ -63,7 +67,14 @@ type wanted struct {
 // New builds a request for the given number of samples in each slice. It returns a *loop.Error for anything that the
 // server would reject.
 func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error) {
-	d := document{Name: o.Name, Space: space.Name, Generator: o.Generator, Settings: o.Settings, Seed: o.Seed, Gates: o.Gates, QuotaBy: o.QuotaBy, UnitSize: o.UnitSize}
+	d := document{Name: o.Name, Space: space.Name, Generator: o.Generator, Settings: o.Settings, Seed: o.Seed, FalseRejections: o.FalseRejections, QuotaBy: o.QuotaBy, UnitSize: o.UnitSize}
+	for _, name := range o.Gates {
+		if setup, ok := o.GateSetups[name]; ok {
+			d.Gates = append(d.Gates, map[string]json.RawMessage{name: setup.Parameters})
+		} else {
+			d.Gates = append(d.Gates, name)
+		}
+	}
 	for _, s := range samples {
 		d.Make = append(d.Make, wanted{space.Names(s.Slice), s.Count})
 	}

@@ -31,7 +31,7 @@ func GateCommand() *cli.Command {
 func gateListCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "list",
-		Usage: "list the server's gates and the files that each requires in a sample",
+		Usage: "list the server's gates, the files that each requires in a sample, and their parameters",
 		Description: "A campaign selects gates by name in its gates key. A campaign is rejected if its generator declares\n" +
 			"that its samples lack a file that one of its gates requires.\n\n" +
 			"Example:\n   hone gate list",
@@ -51,9 +51,13 @@ func gateListCommand() *cli.Command {
 func writeGates(w io.Writer, gates []api.Gate) {
 	rows := make([][]string, len(gates))
 	for i, g := range gates {
-		rows[i] = []string{g.Name, strings.Join(g.Members, ", ")}
+		var parameters []string
+		for _, p := range g.Parameters {
+			parameters = append(parameters, p.Name)
+		}
+		rows[i] = []string{g.Name, strings.Join(g.Members, ", "), strings.Join(parameters, ", ")}
 	}
-	cmdutil.WriteTable(w, []string{"GATE", "NEEDS"}, rows)
+	cmdutil.WriteTable(w, []string{"GATE", "NEEDS", "PARAMETERS"}, rows)
 }
 
 func gateCheckCommand() *cli.Command {

@@ -1,0 +1,260 @@
+package gate
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+	"hone/spec"
+)
+
+// ServerReferences implements [References] over the HTTP API. It holds one batch of rows and one sample at a time.
+type ServerReferences struct{ Client *api.Client }
+
+// Samples streams a dataset version. Retiring the version or withdrawing samples does not change the result (I8).
+func (s ServerReferences) Samples(ctx context.Context, r loop.Reference, space *loop.Space, keep func(loop.Digest) bool) iter.Seq2[*Sample, error] {
+	return func(yield func(*Sample, error) bool) {
+		if err := s.stream(ctx, r, space, keep, yield); err != nil && !errors.Is(err, errStopped) {
+			yield(nil, fmt.Errorf("read %s: %w", r, err))
+		}
+	}
+}
+
+var errStopped = errors.New("the caller stopped iterating")
+
+func (s ServerReferences) stream(ctx context.Context, r loop.Reference, space *loop.Space, keep func(loop.Digest) bool, yield func(*Sample, error) bool) error {
+	ctx, cancel := context.WithCancel(ctx) // closes the rows' connection on an early return
+	defer cancel()
+	header, rows, err := s.Client.Rows(ctx, r.Dataset, r.Version, 0)
+	if err != nil {
+		return err
+	}
+	if header.Manifest != r.Manifest {
+		return fmt.Errorf("its manifest is %s, but %s is pinned", header.Manifest, r.Manifest)
+	}
+	decode, err := s.scenarioDecoder(ctx, &header, space)
+	if err != nil {
+		return err
+	}
+	var batch []*Sample
+	var positions []int64
+	flush := func() error {
+		digests := make([]loop.Digest, len(batch))
+		for i := range batch {
+			digests[i] = batch[i].Digest
+		}
+		i := 0
+		for fetched, err := range s.Client.DatasetRows(ctx, r.String(), positions, digests) {
+			if err != nil {
+				return err
+			}
+			sample := batch[i]
+			sample.Members, batch[i], i = fetched.Members, nil, i+1
+			if !yield(sample, nil) {
+				return errStopped
+			}
+		}
+		batch, positions = batch[:0], positions[:0]
+		return nil
+	}
+	position := int64(-1)
+	for row, err := range rows {
+		if err != nil {
+			return err
+		}
+		if position++; !keep(row.Digest) {
+			continue
+		}
+		domain, _ := loop.ParseDomain(row.Split)
+		name := loop.Name{Domain: domain, Round: row.Round, Component: row.Component, Index: row.Index, Attempt: row.Attempt}
+		batch, positions = append(batch, &Sample{Space: space, Name: name, Scenario: decode(row.Scenario), Digest: row.Digest}), append(positions, position)
+		if len(batch) == api.MaxWanted {
+			if err := flush(); err != nil {
+				return err
+			}
+		}
+	}
+	return flush()
+}
+
+// scenarioDecoder returns a function that codes the rows' scenarios in space. The rows may use an older or newer
+// version of the space, so it follows renamed factors and levels in both directions.
+func (s ServerReferences) scenarioDecoder(ctx context.Context, header *api.RowsHeader, space *loop.Space) (func(map[string]any) loop.Scenario, error) {
+	theirs := space
+	if name, version, _ := SplitDataset(header.Space); name != space.Name || version != space.Version {
+		definition, err := s.Client.ShowSpace(ctx, name, version)
+		if err != nil {
+			return nil, err
+		}
+		parsed, err := spec.ParseSpace([]byte(definition.Document))
+		if err != nil {
+			return nil, fmt.Errorf("space %s: %w", header.Space, err)
+		}
+		theirs = &parsed
+	}
+	columns, levels := make([]string, len(space.Factors)), make([]map[string]string, len(space.Factors))
+	for f, mine := range space.Factors {
+		i := theirs.Factor(mine.Name)
+		if i < 0 {
+			i = slices.IndexFunc(theirs.Factors, func(t loop.Factor) bool { return t.Name == mine.Was || t.Was == mine.Name })
+		}
+		if i < 0 {
+			continue
+		}
+		columns[f], levels[f] = theirs.Factors[i].Name, map[string]string{}
+		for _, l := range theirs.Factors[i].Levels {
+			if l.Was != "" {
+				levels[f][l.Name] = l.Was
+			}
+		}
+		for _, l := range mine.Levels {
+			if l.Was != "" {
+				levels[f][l.Was] = l.Name
+			}
+		}
+		for _, l := range mine.Levels {
+			levels[f][l.Name] = l.Name
+		}
+	}
+	return func(described map[string]any) loop.Scenario {
+		scenario := loop.Scenario{Codes: make([]loop.Code, len(columns)), Fractions: make([]uint32, len(columns))}
+		for f, column := range columns {
+			value, present := described[column]
+			if name, ok := value.(string); ok {
+				value = cmp.Or(levels[f][name], name)
+			}
+			if scenario.Codes[f], scenario.Fractions[f], _ = api.ReadLevel(&space.Factors[f], value); column != "" && !present {
+				scenario.Codes[f] = loop.Absent
+			}
+		}
+		return scenario
+	}, nil
+}
+
+// SplitDataset parses NAME or NAME@VERSION. The version is 0 if it is omitted.
+func SplitDataset(text string) (name string, version int, err error) {
+	name, number, versioned := strings.Cut(text, "@")
+	if versioned {
+		version, err = strconv.Atoi(number)
+	}
+	if err != nil || versioned && version < 1 || !loop.ValidName(name) {
+		return "", 0, &loop.Error{Problem: fmt.Sprintf("%.80q is not a dataset", text), Remedy: "write NAME or NAME@VERSION"}
+	}
+	return name, version, nil
+}
+
+// Pin validates the parameters of the named gates, and returns their setups with every dataset parameter pinned to a
+// version. resolve finds the version, or the latest for 0. Gates that the stage lacks are passed through. Errors in
+// the parameters are *loop.Error with a field of the campaign document.
+func (s *Stage) Pin(ctx context.Context, space *loop.Space, names []string, setups loop.GateSetups,
+	resolve func(dataset string, version int) (loop.Reference, error),
+) (loop.GateSetups, error) {
+	pinned := maps.Clone(setups)
+	for i, name := range names {
+		if s.gates[name] == nil {
+			continue
+		}
+		c := &configured{gate: s.gates[name], setup: loop.GateSetup{Parameters: setups[name].Parameters}}
+		err := c.validate(space)
+		if err == nil && len(c.setup.Parameters) > 0 {
+			err = s.pin(ctx, space, c, resolve)
+			pinned[name] = c.setup
+		}
+		if refused, ok := errors.AsType[*loop.Error](err); ok {
+			return nil, inGate(i, name, refused)
+		} else if err != nil {
+			return nil, fmt.Errorf("gate %s: %w", name, err)
+		}
+	}
+	return pinned, nil
+}
+
+func (s *Stage) pin(ctx context.Context, space *loop.Space, c *configured, resolve func(string, int) (loop.Reference, error)) (err error) {
+	var values map[string]any
+	if err := json.Unmarshal(c.setup.Parameters, &values); err != nil {
+		return err
+	}
+	for _, p := range c.gate.(Configurable).Parameters() {
+		text, given := values[p.Name].(string)
+		if p.Type != loop.ParameterDataset || !given {
+			continue
+		}
+		var r loop.Reference
+		name, version, err := SplitDataset(text)
+		if err == nil {
+			r, err = resolve(name, version)
+		}
+		if err == nil {
+			err = s.probe(ctx, space, c, p.Name, r)
+		}
+		if refused, ok := errors.AsType[*loop.Error](err); ok {
+			return &loop.Error{Field: p.Name, Problem: refused.Problem, Remedy: refused.Remedy}
+		} else if err != nil {
+			return err
+		}
+		if c.setup.References == nil {
+			c.setup.References = map[string]loop.Reference{}
+		}
+		values[p.Name], c.setup.References[p.Name] = r.String(), r
+	}
+	c.setup.Parameters, err = loop.CanonicalParameters(values)
+	return err
+}
+
+// probeSamples bounds the samples that probe reads.
+const probeSamples = 2000
+
+// probe reads a reference until it has seen every file that the gate needs, and a level of every factor of its strata.
+// That is usually the first sample.
+func (s *Stage) probe(ctx context.Context, space *loop.Space, c *configured, parameter string, r loop.Reference) error {
+	if s.references == nil {
+		return errors.New("this stage cannot read datasets")
+	}
+	var members, has []string
+	if needs, ok := c.gate.(interface{ Members() []string }); ok {
+		members = slices.Clone(needs.Members())
+	}
+	var factors []int
+	if c.plan.Fit != nil && parameter == c.plan.CalibrateOn {
+		factors = slices.Clone(c.by)
+	}
+	seen := 0
+	for sample, err := range s.references.Samples(ctx, r, space, func(loop.Digest) bool { return true }) {
+		if err != nil {
+			return err
+		}
+		members = slices.DeleteFunc(members, func(ext string) bool { _, ok := sample.Member(ext); return ok })
+		factors = slices.DeleteFunc(factors, func(f int) bool { return sample.Scenario.Codes[f] != loop.Unknown })
+		has = has[:0]
+		for _, m := range sample.Members {
+			has = append(has, m.Ext)
+		}
+		if seen++; len(members)+len(factors) == 0 || seen == probeSamples {
+			break
+		}
+	}
+	none := "no sample of " + r.String()
+	if seen == probeSamples {
+		none = fmt.Sprintf("none of the first %d samples of %s", seen, r)
+	}
+	switch {
+	case seen == 0:
+		return &loop.Error{Problem: r.String() + " has no samples", Remedy: "name another dataset"}
+	case len(members) > 0:
+		return &loop.Error{Problem: fmt.Sprintf("%s has %s, which the gate reads; they have %s", none, members[0], strings.Join(has, ", ")),
+			Remedy: "import the dataset again with --as MEMBER=" + members[0]}
+	case len(factors) > 0:
+		return &loop.Error{Problem: fmt.Sprintf("%s has a value for factor %q, by which the gate is calibrated", none, space.Factors[factors[0]].Name),
+			Remedy: "import the dataset with that column, or set by to other factors; by: [] gives one stratum"}
+	}
+	return nil
+}

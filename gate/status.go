@@ -1,0 +1,137 @@
+package gate
+
+import (
+	"cmp"
+	"iter"
+	"math"
+	"slices"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// Parameters returns the declared parameters of the stage's gates, by gate name.
+func (s *Stage) Parameters() map[string][]loop.GateParameter {
+	all := map[string][]loop.GateParameter{}
+	for name, g := range s.gates {
+		if g, ok := g.(Configurable); ok {
+			all[name] = g.Parameters()
+		}
+	}
+	return all
+}
+
+// Status reports, without waiting, on the named gates that are calibrated or have references. If start is set, it
+// starts to load those that are not loaded. It skips gates that the stage lacks.
+func (s *Stage) Status(space *loop.Space, names []string, gating *loop.Gating, start bool) (report []api.GateStatus) {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return s.gates[name] == nil })
+	all, err := s.configure(space, names, gating)
+	if err != nil {
+		return nil // the campaign's deliveries fail with this error, which its status shows
+	}
+	alpha := shareOfBudget(all, gating)
+	for i := range all {
+		c := &all[i]
+		if c.plan == nil || c.plan.Fit == nil && len(c.setup.References) == 0 {
+			continue
+		}
+		status := api.GateStatus{Gate: names[i], State: api.GateUnloaded}
+		if l := s.find(space, c, start); l != nil && !l.finished() {
+			status.State = api.GateLoading
+		} else if l != nil {
+			status.State = api.GateReady
+			if g, err := l.result(space, c, gating, alpha); err != nil {
+				status.State, status.Problem = api.GateFailed, err.Error()
+			} else if g, ok := g.(*Calibrated); ok {
+				g.coverage(space, &status)
+			}
+		}
+		report = append(report, status)
+	}
+	return report
+}
+
+// shareOfBudget divides the campaign's false-rejection budget equally among its calibrated checks.
+func shareOfBudget(all []configured, gating *loop.Gating) float64 {
+	checks, budget := 0, 0.0
+	for i := range all {
+		checks += all[i].budgeted()
+	}
+	if gating != nil {
+		budget = gating.FalseRejections
+	}
+	return cmp.Or(budget, loop.DefaultFalseRejections) / float64(max(1, checks))
+}
+
+// Limits of a status: the strata that it lists, and those that it examines.
+const (
+	maxUncalibrated = 20
+	maxStrata       = 100_000
+)
+
+// coverage counts the gate's strata, and lists those that lack a threshold.
+func (c *Calibrated) coverage(space *loop.Space, status *api.GateStatus) {
+	levels, total := make([][]string, len(c.by)), 1.0
+	for i, f := range c.by {
+		levels[i] = drawnLevels(&space.Factors[f])
+		total *= float64(len(levels[i]))
+	}
+	status.Strata = int64(math.Min(total, 1<<53))
+	if !c.needsReference() {
+		status.Calibrated = status.Strata
+		return
+	}
+	seen := 0
+	for combination := range product(levels) {
+		u := api.Uncalibrated{Stratum: stratumOf(space, c.by, func(f int) string { return combination[slices.Index(c.by, f)] })}
+		for i, t := range c.Thresholds(u.Stratum) {
+			if t.Set {
+				continue
+			}
+			if u.Checks = append(u.Checks, c.plan.Checks[i].Name); t.Needed-t.References > u.Needed-u.References {
+				u.References, u.Needed = t.References, t.Needed
+			}
+		}
+		if u.Checks == nil {
+			status.Calibrated++
+		} else if len(status.Uncalibrated) < maxUncalibrated {
+			status.Uncalibrated = append(status.Uncalibrated, u)
+		}
+		if seen++; seen == maxStrata {
+			return
+		}
+	}
+}
+
+// drawnLevels lists the values that a factor takes in generated samples.
+func drawnLevels(f *loop.Factor) (names []string) {
+	for l, level := range f.Levels {
+		if f.Pin != nil && *f.Pin == l || f.Pin == nil && (level.Target > 0 || f.Given != nil) {
+			names = append(names, level.Name)
+		}
+	}
+	if f.When != nil {
+		names = append(names, loop.AbsentName)
+	}
+	return names
+}
+
+// product yields every combination of one element per list. It reuses the slice.
+func product(lists [][]string) iter.Seq[[]string] {
+	return func(yield func([]string) bool) {
+		combination := make([]string, len(lists))
+		var fill func(i int) bool
+		fill = func(i int) bool {
+			if i == len(lists) {
+				return yield(combination)
+			}
+			for _, combination[i] = range lists[i] {
+				if !fill(i + 1) {
+					return false
+				}
+			}
+			return true
+		}
+		fill(0)
+	}
+}

@@ -1,0 +1,105 @@
+package spec
+
+import (
+	"errors"
+	"math"
+	"strings"
+
+	"hone/loop"
+)
+
+// ParseGates parses the value of a --gates flag: the entries of a campaign's gates key, separated by commas, as in
+// "format, {artifacts: {reference: real}}". The setups have no references yet.
+func ParseGates(list string) (names []string, setups loop.GateSetups, err error) {
+	names = []string{}
+	if list = strings.TrimSpace(list); !strings.ContainsAny(list, "[{:") {
+		for name := range strings.SplitSeq(list, ",") {
+			if name = strings.TrimSpace(name); name != "" {
+				names = append(names, name)
+			}
+		}
+		return names, nil, nil
+	}
+	if !strings.HasPrefix(list, "[") {
+		list = "[" + list + "]"
+	}
+	d, err := open([]byte("gates: " + list))
+	if err == nil {
+		root, _ := d.object(d.root, "", "gates")
+		var read []string
+		read, setups = d.readGates(root)
+		names, err = append(names, read...), d.err()
+	}
+	// The position would refer to the document built here.
+	if refused, ok := errors.AsType[*loop.Error](err); ok {
+		if refused.Field == "" {
+			refused.Field, refused.Remedy = "gates", gateForm
+		}
+		return nil, nil, refused
+	}
+	return names, setups, err
+}
+
+const gateForm = "write NAME, or {NAME: {PARAMETER: VALUE, ...}}"
+
+// readGates reads the key gates. An entry is a name, or a mapping from one name to its parameters.
+func (d *document) readGates(root object) (names []string, setups loop.GateSetups) {
+	for i, n := range root.list("gates") {
+		field, name := at("gates", i), ""
+		switch {
+		case n.kind != mapping:
+			d.readText(n, field, &name)
+		case len(n.keys) != 1:
+			d.reject(n, field, gateForm, "an entry names one gate, but this one has %d keys", len(n.keys))
+		default:
+			name, n = n.keys[0].text, n.items[0]
+			field += "." + name
+			if d.places[field] = n; n.kind != mapping && n.kind != null {
+				d.reject(n, field, gateForm, "a mapping of parameters is expected, not %s", describe(n))
+				break
+			}
+			values, _ := d.readValue(n, field).(map[string]any)
+			parameters, err := loop.CanonicalParameters(values)
+			if err != nil {
+				d.reject(n, field, "", "%v", err)
+			} else if parameters != nil {
+				if setups == nil {
+					setups = loop.GateSetups{}
+				}
+				setups[name] = loop.GateSetup{Parameters: parameters}
+			}
+		}
+		names = append(names, name)
+	}
+	return names, setups
+}
+
+// readValue converts a node to the types of encoding/json.
+func (d *document) readValue(n *node, field string) any {
+	switch n.kind {
+	case boolean:
+		return strings.EqualFold(n.text, "true")
+	case number:
+		var x float64
+		if d.readNumber(n, field, &x) && math.Abs(x) >= 1<<53 && !strings.ContainsAny(n.text, ".eE") {
+			d.reject(n, field, "put it in quotes", "%s would be rounded", n.text)
+		}
+		return x
+	case text:
+		return n.text
+	case sequence:
+		items := make([]any, len(n.items))
+		for i, item := range n.items {
+			items[i] = d.readValue(item, at(field, i))
+		}
+		return items
+	case mapping:
+		values := make(map[string]any, len(n.keys))
+		for i, key := range n.keys {
+			values[key.text] = d.readValue(n.items[i], field+"."+key.text)
+		}
+		return values
+	default:
+		return nil
+	}
+}
