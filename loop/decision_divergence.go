@@ -105,10 +105,9 @@ const acceptanceTolerance = 1e-9
 
 // draw samples points from each part. The caller must still divide their masses by the combined density.
 func (k *mixtureDivergence) draw(drawn []componentDraw, plain int) error {
-	sampler := &Sampler{space: k.decision.space}
 	for i := range drawn {
 		for x := range uint32(trustPoints) {
-			scenario, err := sampler.draw(&drawn[i], x)
+			scenario, err := drawScenario(k.decision.space, &drawn[i], x)
 			if err != nil {
 				return err
 			}
@@ -251,7 +250,7 @@ func (s *Sampler) Effective() (float64, error) {
 	target.sticky = nil
 	total := 0.0
 	for x := range uint32(effectivePoints) {
-		scenario, err := s.draw(&target, x)
+		scenario, err := drawScenario(s.space, &target, x)
 		if err != nil {
 			return 0, err
 		}

@@ -37,7 +37,7 @@ func TestBoostedChildDoesNotConvictItsParent(t *testing.T) {
 	e.Sort()
 	plain.Sort()
 	rate := func(e *Evidence, slice Slice) (float64, float64) {
-		t := countSlices(s, DefaultPolicy().Search, e.lines(.5, 3), nil)
+		t := countSlices(s, policySearch(), e.lines(.5, 3), nil)
 		for _, table := range t.count(len(slice)) {
 			for i := range table.keys {
 				if c := t.cell(table, i); t.slice(&c).Equal(slice) {
@@ -58,7 +58,7 @@ func TestBoostedChildDoesNotConvictItsParent(t *testing.T) {
 	if weighted, n := rate(e, child); math.Abs(weighted-.5) > .03 || n < 4000 {
 		t.Errorf("the child fails %v in %v rows", weighted, n)
 	}
-	if all, _ := countSlices(s, DefaultPolicy().Search, e.lines(.5, 3), nil).rate(); math.Abs(all-.06125) > .01 {
+	if all, _ := countSlices(s, policySearch(), e.lines(.5, 3), nil).rate(); math.Abs(all-.06125) > .01 {
 		t.Errorf("all fails %v, in deployment .06125", all)
 	}
 }

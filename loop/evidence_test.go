@@ -154,14 +154,15 @@ func FuzzDecodeEvidence(f *testing.F) {
 	s := shapes()
 	e := sized(f, s, 40, .3, nil)
 	good := e.Encode()
+	magic := string(good[:bytes.IndexByte(good, '\n')+1])
 	f.Add([]byte{})
-	f.Add([]byte(evidenceMagic))
+	f.Add([]byte(magic))
 	f.Add(good)
 	f.Add(good[:len(good)-1])
 	f.Add(append(slices.Clone(good), 0))
-	f.Add(append([]byte(evidenceMagic), 0x81, 0x00, 0x00))                         // a varint longer than need be
-	f.Add(append([]byte(evidenceMagic), 0x09, 0xff, 0xff, 0xff, 0xff, 0x07))       // 2^31 lines of nothing
-	f.Add(append([]byte(evidenceMagic), 0x00, 0xff, 0xff, 0xff, 0xff, 0x07, 0, 0)) // likewise, without factors
+	f.Add(append([]byte(magic), 0x81, 0x00, 0x00))                         // a varint longer than need be
+	f.Add(append([]byte(magic), 0x09, 0xff, 0xff, 0xff, 0xff, 0x07))       // 2^31 lines of nothing
+	f.Add(append([]byte(magic), 0x00, 0xff, 0xff, 0xff, 0xff, 0x07, 0, 0)) // likewise, without factors
 	f.Add((&Evidence{}).Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		e, err := DecodeEvidence(b)

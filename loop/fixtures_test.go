@@ -6,13 +6,47 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"pgregory.net/rapid"
 )
 
-// sized is evidence of so many rows of the newest version, drawn from the base,
-// in which named slices fail otherwise than the rest.
+// evidenceLine is a line of test evidence. Package evidence uses this package in its own tests, so this
+// package cannot import its Line.
+type evidenceLine struct {
+	Codes          []Code
+	Age            uint8
+	Source         Source
+	Real           bool
+	Rows, Failures int64
+}
+
+// evidenceOf returns the canonical evidence of the lines.
+func evidenceOf(lines []evidenceLine) *Evidence {
+	e := &Evidence{}
+	for _, l := range lines {
+		origin := Synthetic
+		if l.Real {
+			origin = Real
+		}
+		e.Append(Line{Codes: l.Codes, Age: l.Age, Source: l.Source, Origin: origin, Rows: l.Rows, Failures: l.Failures})
+	}
+	e.Sort()
+	return e
+}
+
+func drawEvidence(t *rapid.T, s *Space, maxLines int) *Evidence {
+	return evidenceOf(drawLines(t, s, maxLines))
+}
+
 func sized(t testing.TB, s *Space, rows int, rate float64, worse map[string]float64) *Evidence {
 	t.Helper()
-	e := &Evidence{}
+	return evidenceOf(plantedLines(t, s, rows, rate, worse))
+}
+
+// plantedLines returns the given number of rows of the newest version, drawn from the base. They fail at
+// the given rate, except in the slices that worse names, such as "light=low blur=soft".
+func plantedLines(t testing.TB, s *Space, rows int, rate float64, worse map[string]float64) (lines []evidenceLine) {
+	t.Helper()
 	base := s.baseMarginals(.2)
 	r := &Round{Number: 1, Seed: 99, Base: base, Target: s.targetMarginals(),
 		Components: []Component{{Share: whole, Over: OverBase}}}
@@ -37,14 +71,13 @@ func sized(t testing.TB, s *Space, rows int, rate float64, worse map[string]floa
 				p = r
 			}
 		}
-		l := Line{Codes: x.Codes, Source: SourceTarget, Origin: Synthetic, Rows: 1}
+		l := evidenceLine{Codes: x.Codes, Source: SourceTarget, Rows: 1}
 		if float64(mix(i)>>11)/(1<<53) < p {
 			l.Failures = 1
 		}
-		e.Append(l)
+		lines = append(lines, l)
 	}
-	e.Sort()
-	return e
+	return lines
 }
 
 func policy() *Policy {

@@ -10,7 +10,7 @@ import (
 )
 
 func replayedRound() Round {
-	return Round{Campaign: "c", Number: 2, Strategy: StrategyHone, Notes: []string{"one", "two"}, Components: []Component{
+	return Round{Campaign: "c", Number: 2, Strategy: "hone", Notes: []string{"one", "two"}, Components: []Component{
 		{Domain: Train, Over: OverBase, Share: whole / 2, Quota: 50},
 		{Domain: Train, Number: 1, Over: OverBase, Slice: Slice{{Factor: 0, Level: 1}}, Share: whole / 4, Quota: 25, Reason: &Reason{Sentence: strings.Repeat("ä", 100)}},
 		{Domain: Train, Number: 2, Over: OverBase, Slice: Slice{{Factor: 1, Level: 0}}, Share: whole / 4, Quota: 25},

@@ -36,7 +36,7 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 		quota := p.component.Quota
 		if quota <= few {
 			for index := range quota {
-				drawn, err := s.draw(p, uint32(index))
+				drawn, err := drawScenario(s.space, p, uint32(index))
 				if err != nil {
 					return nil, err
 				}

@@ -191,46 +191,46 @@ func (s *Sampler) Scenario(domain Domain, component int, index uint64) (Scenario
 	if index >= MaxQuota {
 		return Scenario{}, refuse("index", "%d is beyond any quota", index)
 	}
-	return s.draw(p, uint32(index))
+	return drawScenario(s.space, p, uint32(index))
 }
 
-// draw samples each factor from its own low-discrepancy sequence, and redraws until the constraints are
+// drawScenario samples each factor from its own low-discrepancy sequence, and redraws until the constraints are
 // satisfied (rejection sampling).
-func (s *Sampler) draw(p *componentDraw, index uint32) (Scenario, error) {
+func drawScenario(s *Space, p *componentDraw, index uint32) (Scenario, error) {
 	if len(p.rows) > 0 {
-		return s.draw(p.row(index), index)
+		return drawScenario(s, p.row(index), index)
 	}
 	if p.strata != nil {
 		level, fraction := p.choice.at(p.point(p.by, index, 0))
 		stratum := p.strata[level]
 		stratum.sticky = p.sticky
-		out, err := s.draw(&stratum, index)
+		out, err := drawScenario(s, &stratum, index)
 		if err == nil {
 			out.Fractions[p.by] = fraction
 		}
 		return out, err
 	}
-	out := Scenario{Codes: make([]Code, len(s.space.Factors)), Fractions: make([]uint32, len(s.space.Factors))}
+	out := Scenario{Codes: make([]Code, len(s.Factors)), Fractions: make([]uint32, len(s.Factors))}
 	for try := range uint64(maxDraws) {
 		class := 0
-		if len(s.space.Classes) > 0 {
-			class, _ = p.marginals[s.space.hidden()].at(p.point(s.space.hidden(), index, try))
+		if len(s.Classes) > 0 {
+			class, _ = p.marginals[s.hidden()].at(p.point(s.hidden(), index, try))
 		}
-		for f := range s.space.Factors {
+		for f := range s.Factors {
 			out.Codes[f], out.Fractions[f] = Absent, 0
-			if when := s.space.Factors[f].When; when != nil {
+			if when := s.Factors[f].When; when != nil {
 				if parent := out.Codes[when.Factor]; !parent.IsLevel() || !when.Contains(int(parent)) {
 					continue
 				}
 			}
-			level, fraction := s.space.row(p.marginals, f, out.Codes, class).at(p.point(f, index, try))
+			level, fraction := s.row(p.marginals, f, out.Codes, class).at(p.point(f, index, try))
 			out.Codes[f], out.Fractions[f] = Code(level), fraction
 		}
-		if s.space.feasible(out.Codes) {
+		if s.feasible(out.Codes) {
 			return out, nil
 		}
 	}
-	return Scenario{}, refuse("component", "no feasible scenario among %d draws of %s", maxDraws, s.space.Describe(p.fixed))
+	return Scenario{}, refuse("component", "no feasible scenario among %d draws of %s", maxDraws, s.Describe(p.fixed))
 }
 
 // row returns the Cover sub-component for an index. Training samples cycle through the sub-components,

@@ -549,7 +549,7 @@ func TestCoverEqualsItsTwin(t *testing.T) {
 		} else {
 			s, rows = drawOutcomes(t)
 		}
-		settings := DefaultPolicy().Search
+		settings := policySearch()
 		settings.Order = rapid.IntRange(1, 4).Draw(t, "order")
 		settings.MinimumSupport = rapid.SampledFrom([]float64{1, 4, 12}).Draw(t, "support")
 		settings.MinimumZ = rapid.SampledFrom([]float64{0, 1, 2.5}).Draw(t, "z")

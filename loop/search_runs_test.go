@@ -112,7 +112,7 @@ func TestRunsCoverEqualsItsTwin(t *testing.T) {
 				}
 			}
 		}
-		settings := DefaultPolicy().Search
+		settings := policySearch()
 		settings.Order = rapid.IntRange(1, 2).Draw(t, "order")
 		settings.Runs = rapid.IntRange(2, 5).Draw(t, "runs")
 		settings.MinimumSupport = rapid.SampledFrom([]float64{1, 4, 12}).Draw(t, "support")
@@ -147,7 +147,7 @@ func ordered(seed uint64, rows int, bad Slice, inside, outside float64) *Rows {
 // The twin finds the runs that are planted, too.
 func TestPlantedRunsCoverEqualsItsTwin(t *testing.T) {
 	t.Parallel()
-	settings := DefaultPolicy().Search
+	settings := policySearch()
 	settings.Order, settings.Runs, settings.Slices = 2, 4, 3
 	for _, bad := range []Slice{{{Factor: 2, Level: 4, Run: 2}}, {{Factor: 0, Level: 1}, {Factor: 2, Level: 3, Run: 3}}} {
 		r := ordered(3, budget(400, 1000), bad, .7, .05)
@@ -304,7 +304,7 @@ func TestTriplesGrow(t *testing.T) {
 // A slice that was boosted keeps its name while its run fits nearly as well as
 // another that overlaps it; where it does not, the other is a slice of its own.
 func TestRunsKeepTheirNames(t *testing.T) {
-	search := DefaultPolicy().Search
+	search := policySearch()
 	search.Runs = 4
 	bad := Slice{{Factor: 0, Level: 5, Run: 2}}
 	r := ordered(4, 3000, bad, .18, .08)

@@ -9,22 +9,21 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawEvidence makes random canonical evidence over a space: any codes, unknown
+// drawLines makes random lines of evidence over a space: any codes, unknown
 // and absent ones among them, several versions, with some slice that fails more.
-func drawEvidence(t *rapid.T, s *Space, maxLines int) *Evidence {
-	e := &Evidence{}
+func drawLines(t *rapid.T, s *Space, maxLines int) (lines []evidenceLine) {
 	bad := drawSlice(t, s, 3)
 	rate := rapid.SampledFrom([]float64{0, .02, .1, .5, 1}).Draw(t, "rate")
 	worse := rapid.SampledFrom([]float64{0, .3, .9, 1}).Draw(t, "worse")
 	seed := rapid.Uint64().Draw(t, "evidence")
 	draw := func(n uint64) uint64 { seed = mix(seed); return seed % n }
 	for range rapid.SampledFrom([]int{maxLines, maxLines / 2, 30, 1, 0}).Draw(t, "lines") {
-		l := Line{Age: uint8(draw(4)), Source: SourceTarget, Origin: Synthetic, Rows: 1 + int64(draw(6))}
+		l := evidenceLine{Age: uint8(draw(4)), Source: SourceTarget, Rows: 1 + int64(draw(6))}
 		if draw(2) == 0 {
 			l.Source = SourceMixture
 		}
 		if draw(8) == 0 {
-			l.Origin = Real
+			l.Real = true
 		}
 		for f := range s.Factors {
 			code := Code(draw(uint64(len(s.Factors[f].Levels))))
@@ -51,10 +50,9 @@ func drawEvidence(t *rapid.T, s *Space, maxLines int) *Evidence {
 				l.Failures++
 			}
 		}
-		e.Append(l)
+		lines = append(lines, l)
 	}
-	e.Sort()
-	return e
+	return lines
 }
 
 // Planted conjunctions of two and three predicates are found, by the search and
@@ -66,12 +64,12 @@ func TestCoverOfPlantedSlices(t *testing.T) {
 		"background=stripes light=day blur=motion": 1})
 	// At half the rows failing, small cells can never be significant (Tarone).
 	even := sized(t, s, budget(1000, 4000), .5, map[string]float64{"background=metal light=low": 1, "occlusion=strong rotation=r225": 1})
-	small := DefaultPolicy().Search
+	small := policySearch()
 	small.MinimumSupport, small.Slices = 1, 4
 	if got := compareCovers(t, s, small, even.outcomes(.5, 3)); len(got) == 0 {
 		t.Error("nothing found where half of the rows fail")
 	}
-	got := compareCovers(t, s, DefaultPolicy().Search, e.outcomes(.5, 3))
+	got := compareCovers(t, s, policySearch(), e.outcomes(.5, 3))
 	for _, planted := range []Slice{s.slice(t, "background", "metal", "light", "low"), s.slice(t, "occlusion", "strong", "rotation", "r225"),
 		s.slice(t, "background", "stripes", "light", "day", "blur", "motion")} {
 		if !slices.ContainsFunc(got, func(c cell) bool { return c.slice.Equal(planted) }) {
@@ -85,7 +83,7 @@ func TestCoverOfPlantedSlices(t *testing.T) {
 func TestTiesGoToTheFirstSlice(t *testing.T) {
 	s := oneFactor(9)
 	e := uniformEvidence(9, 100, func(l int) int64 { return []int64{1, 1, 60, 1, 1, 60, 1, 1, 1}[l] })
-	found := searched(s, DefaultPolicy().Search, e.outcomes(.5, 3))
+	found := searched(s, policySearch(), e.outcomes(.5, 3))
 	if len(found) != 2 || !found[0].slice.Equal(Slice{{Factor: 0, Level: 2}}) || !found[1].slice.Equal(Slice{{Factor: 0, Level: 5}}) {
 		t.Errorf("found %+v", found)
 	}

@@ -9,7 +9,7 @@ import (
 // the vectors pin the sampler alone.
 func vectorRound(s *Space, floor float64, components ...Component) *Round {
 	r := &Round{Campaign: "vectors", Number: 3, Seed: 0x5eed, SpaceVersion: s.Version, PolicyVersion: 1,
-		Strategy: StrategyHone, Base: s.baseMarginals(floor), Target: s.targetMarginals(), Components: components}
+		Strategy: "hone", Base: s.baseMarginals(floor), Target: s.targetMarginals(), Components: components}
 	number := map[Domain]int{}
 	for i := range r.Components {
 		c := &r.Components[i]

@@ -231,7 +231,9 @@ func checkSpace(t rapid.TB, s *Space) {
 		}
 		return
 	}
-	r, err := Decide(s, policy(), nil, nil, Budget{Campaign: "fuzz", Number: 1, Train: 100, Evaluation: EvaluationPlan{Target: 5}}, 1)
+	p := DefaultPolicy()
+	p.Name = "default"
+	r, err := Decide(s, &p, nil, nil, Budget{Campaign: "fuzz", Number: 1, Train: 100, Evaluation: EvaluationPlan{Target: 5}}, 1)
 	if err != nil {
 		var refused *Error
 		if !errors.As(err, &refused) || refused.Field != "floor" && refused.Field != "constraints" {
