@@ -38,8 +38,15 @@ var law = map[string]struct {
 	"internal/fault":           {hone: []string{"internal/fault/faulttest"}},
 	"internal/fault/faulttest": {hone: []string{"internal/fault"}},
 
-	"loop":            {hone: []string{"loop/statistics"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
-	"loop/statistics": {modules: []string{"gonum.org/v1/gonum/"}, pure: true},
+	"loop":                   {hone: []string{"loop/decide", "loop/evidence", "loop/space", "loop/sample", "loop/statistics", "loop/internal/invalid", "loop/internal/display"}, tests: []string{"loop/internal/looptest"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
+	"loop/decide":            {hone: []string{"loop/evidence", "loop/space", "loop/sample", "loop/statistics", "loop/internal/invalid", "loop/internal/display"}, tests: []string{"loop/internal/looptest"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
+	"loop/evidence":          {hone: []string{"loop/space", "loop/sample", "loop/statistics", "loop/internal/invalid", "loop/internal/display"}, tests: []string{"loop/internal/looptest"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
+	"loop/space":             {hone: []string{"loop/sample", "loop/statistics", "loop/internal/invalid", "loop/internal/display"}, tests: []string{"loop/internal/looptest", "loop/decide"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
+	"loop/sample":            {hone: []string{"loop/internal/invalid"}, tests: []string{"loop/internal/looptest", "loop/space"}, pure: true},
+	"loop/internal/invalid":  {pure: true},
+	"loop/internal/display":  {pure: true},
+	"loop/internal/looptest": {hone: []string{"loop/space", "loop/sample"}, modules: []string{"pgregory.net/rapid"}},
+	"loop/statistics":        {modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 
 	"internal/humanize": {modules: []string{"github.com/goccy/go-yaml"}}, // its test reads what it writes
 

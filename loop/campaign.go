@@ -4,6 +4,9 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/space"
 )
 
 // Campaign is a user's request for samples: the space, policy and generator, the outcomes to learn from, the
@@ -110,45 +113,45 @@ const (
 func (c *Campaign) Validate(s *Space) error {
 	switch {
 	case !ValidName(c.Name):
-		return refuse("name", "%q is not a name", c.Name).remedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+		return invalid.Errorf("name", "%q is not a name", c.Name).WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
 	case c.Evaluation.Samples() > 0 && !ValidName(EvaluationSet(c.Name)):
-		return refuse("name", "%q is too long for the name of its evaluation set, %s", c.Name, EvaluationSet(c.Name)).
-			remedy("at most %d letters", 63-len(evaluationSuffix))
+		return invalid.Errorf("name", "%q is too long for the name of its evaluation set, %s", c.Name, EvaluationSet(c.Name)).
+			WithRemedy("at most %d letters", 63-len(evaluationSuffix))
 	case c.Space != s.Name:
-		return refuse("space", "the campaign is of space %q, not %q", c.Space, s.Name)
+		return invalid.Errorf("space", "the campaign is of space %q, not %q", c.Space, s.Name)
 	case len(c.Make) == 0 && !ValidName(c.Policy):
-		return refuse("policy", "%q is not a name", c.Policy)
+		return invalid.Errorf("policy", "%q is not a name", c.Policy)
 	case !ValidName(c.Generator):
-		return refuse("generator", "%q is not a name", c.Generator)
+		return invalid.Errorf("generator", "%q is not a name", c.Generator)
 	case len(c.GeneratorVersion) > 128 || strings.ContainsFunc(c.GeneratorVersion, unicode.IsControl):
-		return refuse("generator", "%.40q is not a version", c.GeneratorVersion).remedy("write NAME@VERSION as hone worker list shows it")
+		return invalid.Errorf("generator", "%.40q is not a version", c.GeneratorVersion).WithRemedy("write NAME@VERSION as hone worker list shows it")
 	case c.Rounds < 1 || c.Rounds > MaxRounds:
-		return refuse("rounds", "%d rounds; 1 to %d are allowed", c.Rounds, MaxRounds)
+		return invalid.Errorf("rounds", "%d rounds; 1 to %d are allowed", c.Rounds, MaxRounds)
 	case c.Samples >= MaxQuota:
-		return refuse("samples", "%d samples; at most %d are allowed", c.Samples, MaxQuota-1)
+		return invalid.Errorf("samples", "%d samples; at most %d are allowed", c.Samples, MaxQuota-1)
 	case c.Samples > 0 && c.Samples < uint64(c.Rounds):
-		return refuse("samples", "%d samples cannot be spread over %d rounds", c.Samples, c.Rounds).remedy("ask for fewer rounds")
+		return invalid.Errorf("samples", "%d samples cannot be spread over %d rounds", c.Samples, c.Rounds).WithRemedy("ask for fewer rounds")
 	case c.FirstSamples > 0 && c.Rounds == 1:
-		return refuse("first_samples", "there is one round, which makes all samples").remedy("ask for more rounds, or leave it out")
+		return invalid.Errorf("first_samples", "there is one round, which makes all samples").WithRemedy("ask for more rounds, or leave it out")
 	case c.FirstSamples > c.Samples/uint64(c.Rounds):
-		return refuse("first_samples", "%d samples are more than the %d of even rounds, but rounds grow", c.FirstSamples, c.Samples/uint64(c.Rounds)).
-			remedy("at most %d", c.Samples/uint64(c.Rounds))
+		return invalid.Errorf("first_samples", "%d samples are more than the %d of even rounds, but rounds grow", c.FirstSamples, c.Samples/uint64(c.Rounds)).
+			WithRemedy("at most %d", c.Samples/uint64(c.Rounds))
 	case c.UnitSize < 1 || c.UnitSize > MaxUnit:
-		return refuse("unit_size", "%d samples per unit; 1 to %d are allowed", c.UnitSize, MaxUnit)
+		return invalid.Errorf("unit_size", "%d samples per unit; 1 to %d are allowed", c.UnitSize, MaxUnit)
 	case c.MaxAttempts < 1 || c.MaxAttempts > 100:
-		return refuse("max_attempts", "%d attempts; 1 to 100 are allowed", c.MaxAttempts)
+		return invalid.Errorf("max_attempts", "%d attempts; 1 to 100 are allowed", c.MaxAttempts)
 	case c.Advance != AdvanceSealed:
-		return refuse("advance", "%q is not an advance mode", c.Advance).remedy("sealed")
+		return invalid.Errorf("advance", "%q is not an advance mode", c.Advance).WithRemedy("sealed")
 	case c.Decide != DecideAuto && c.Decide != DecidePropose:
-		return refuse("decide", "%q is not a decision mode", c.Decide).remedy("auto or propose")
+		return invalid.Errorf("decide", "%q is not a decision mode", c.Decide).WithRemedy("auto or propose")
 	case c.Canaries != "" && c.Canaries != CanariesNone:
-		return refuse("canaries", "%q is not a valid canary mode", c.Canaries).remedy("try or none")
+		return invalid.Errorf("canaries", "%q is not a valid canary mode", c.Canaries).WithRemedy("try or none")
 	}
 	if err := c.Settings.validate(); err != nil {
 		return err
 	}
 	if c.QuotaBy != "" {
-		if err := s.validateQuotaBy(c.QuotaBy); err != nil {
+		if err := space.ValidateQuotaBy(s, c.QuotaBy); err != nil {
 			return err
 		}
 	}
@@ -167,39 +170,39 @@ func (c *Campaign) Validate(s *Space) error {
 	if err := c.validateUntil(s); err != nil {
 		return err
 	}
-	if err := c.Evaluation.validate(s); err != nil {
+	if err := space.ValidateEvaluationPlan(&c.Evaluation, s); err != nil {
 		return err
 	}
 	if c.Samples+c.Evaluation.Samples() == 0 {
-		return refuse("samples", "the campaign asks for nothing").remedy("set samples, or evaluation counts")
+		return invalid.Errorf("samples", "the campaign asks for nothing").WithRemedy("set samples, or evaluation counts")
 	}
 	if c.Evaluation.Mixture > 0 && c.Samples == 0 {
-		return refuse("evaluation.mixture", "there is no mixture to draw from: the campaign asks for no training samples").
-			remedy("set evaluation.target instead")
+		return invalid.Errorf("evaluation.mixture", "there is no mixture to draw from: the campaign asks for no training samples").
+			WithRemedy("set evaluation.target instead")
 	}
 	if c.Rounds > 1 && len(c.LearnFrom) == 0 {
-		return refuse("learn_from", "%d rounds, but no model line to learn from", c.Rounds).
-			remedy("name the model line whose sealed versions advance the campaign, or ask for one round")
+		return invalid.Errorf("learn_from", "%d rounds, but no model line to learn from", c.Rounds).
+			WithRemedy("name the model line whose sealed versions advance the campaign, or ask for one round")
 	}
 	if c.Evaluation.Probe > 0 && len(c.LearnFrom) == 0 {
-		return refuse("evaluation.probe", "probes need evidence, but the campaign has no learn_from").remedy("set evaluation.target instead")
+		return invalid.Errorf("evaluation.probe", "probes need evidence, but the campaign has no learn_from").WithRemedy("set evaluation.target instead")
 	}
 	if len(c.LearnFrom) > MaxLearned {
-		return refuse("learn_from", "%d entries; at most %d are allowed", len(c.LearnFrom), MaxLearned)
+		return invalid.Errorf("learn_from", "%d entries; at most %d are allowed", len(c.LearnFrom), MaxLearned)
 	}
 	for i := range c.LearnFrom {
-		if err := c.LearnFrom[i].validate(s, at("learn_from", i)); err != nil {
+		if err := c.LearnFrom[i].validate(s, invalid.Index("learn_from", i)); err != nil {
 			return err
 		}
 		for j := range i {
 			if a, b := &c.LearnFrom[j], &c.LearnFrom[i]; a.ModelLine == b.ModelLine && a.EvalSet == b.EvalSet && a.Task == b.Task && a.Metric == b.Metric {
-				return refuse(at("learn_from", i), "duplicate of entry %d", j).remedy("keep one entry, with the sum of their importances")
+				return invalid.Errorf(invalid.Index("learn_from", i), "duplicate of entry %d", j).WithRemedy("keep one entry, with the sum of their importances")
 			}
 		}
 	}
 	for i, g := range c.Gates {
 		if !ValidName(g) {
-			return refuse(at("gates", i), "%q is not the name of a gate", g)
+			return invalid.Errorf(invalid.Index("gates", i), "%q is not the name of a gate", g)
 		}
 	}
 	return c.Gating().Validate(c.Gates)
@@ -208,19 +211,19 @@ func (c *Campaign) Validate(s *Space) error {
 func (l *LearnFrom) validate(s *Space, field string) error {
 	switch {
 	case !ValidName(l.ModelLine):
-		return refuse(field+".model_line", "%q is not a name", l.ModelLine)
+		return invalid.Errorf(field+".model_line", "%q is not a name", l.ModelLine)
 	case l.Task != "" && len(s.Tasks) > 0 && s.Task(l.Task) == nil:
-		return refuse(field+".task", "space %q has no task %q", s.Name, l.Task).
-			remedy("the task of outcomes that can be posted: %s", s.taskNames())
-	case l.Metric != "" && l.Metric != MetricLoss && s.metric(l.Task, l.Metric) == nil:
+		return invalid.Errorf(field+".task", "space %q has no task %q", s.Name, l.Task).
+			WithRemedy("the task of outcomes that can be posted: %s", space.TaskNames(s))
+	case l.Metric != "" && l.Metric != MetricLoss && space.FindMetric(s, l.Task, l.Metric) == nil:
 		of := "space " + strconv.Quote(s.Name)
 		if l.Task != "" {
 			of = "task " + strconv.Quote(l.Task)
 		}
-		return refuse(field+".metric", "%s has no metric %q", of, l.Metric).
-			remedy("one of %s; omit it to use the correct column", strings.Join(append(s.metricNames(l.Task), MetricLoss), ", "))
+		return invalid.Errorf(field+".metric", "%s has no metric %q", of, l.Metric).
+			WithRemedy("one of %s; omit it to use the correct column", strings.Join(append(space.MetricNames(s, l.Task), MetricLoss), ", "))
 	case !(l.Importance >= 0 && l.Importance <= maxImportance):
-		return refuse(field+".importance", "%v is not an importance", l.Importance).remedy("above 0, at most %g", maxImportance)
+		return invalid.Errorf(field+".importance", "%v is not an importance", l.Importance).WithRemedy("above 0, at most %g", maxImportance)
 	}
 	return nil
 }
@@ -231,15 +234,15 @@ func (c *Campaign) validateMake(s *Space) error {
 	case len(c.Make) == 0:
 		return nil
 	case c.Policy != "":
-		return refuse("policy", "a campaign with a make list cannot have a policy").remedy("remove policy, or make")
+		return invalid.Errorf("policy", "a campaign with a make list cannot have a policy").WithRemedy("remove policy, or make")
 	case c.Rounds != 1:
-		return refuse("rounds", "%d rounds, but a campaign with a make list has exactly one", c.Rounds).remedy("remove rounds, or make")
+		return invalid.Errorf("rounds", "%d rounds, but a campaign with a make list has exactly one", c.Rounds).WithRemedy("remove rounds, or make")
 	case len(c.LearnFrom) > 0:
-		return refuse("learn_from", "a campaign with a make list cannot learn from outcomes").remedy("remove learn_from, or make")
+		return invalid.Errorf("learn_from", "a campaign with a make list cannot learn from outcomes").WithRemedy("remove learn_from, or make")
 	case Requested(c.Make) != c.Samples:
-		return refuse("samples", "%d, but the requests sum to %d", c.Samples, Requested(c.Make)).remedy("leave samples out")
+		return invalid.Errorf("samples", "%d, but the requests sum to %d", c.Samples, Requested(c.Make)).WithRemedy("leave samples out")
 	}
-	return s.validateRequests(c.Make)
+	return space.ValidateRequests(s, c.Make)
 }
 
 // evaluationSuffix marks the name of a campaign's evaluation set.

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"hone/loop/internal/invalid"
 )
 
 // Priority orders campaigns for scheduling: higher priorities are served first, and campaigns of equal
@@ -38,7 +40,7 @@ func ParsePriority(name string) (Priority, error) {
 			return PriorityLow + Priority(i), nil
 		}
 	}
-	return 0, refuse("priority", "%q is not a priority", name).remedy("%s", strings.Join(Priorities, ", "))
+	return 0, invalid.Errorf("priority", "%q is not a priority", name).WithRemedy("%s", strings.Join(Priorities, ", "))
 }
 
 // Deadline is the time by which a campaign should finish. It is soft: a late campaign keeps running. At most
@@ -75,7 +77,7 @@ func ParseDeadline(text string) (Deadline, error) {
 			continue
 		}
 		if at.Unix() <= 0 {
-			return Deadline{}, refuse("deadline", "%s is long past", text)
+			return Deadline{}, invalid.Errorf("deadline", "%s is long past", text)
 		}
 		return Deadline{At: at.UnixMicro()}, nil
 	}
@@ -85,17 +87,17 @@ func ParseDeadline(text string) (Deadline, error) {
 			if layout == time.DateOnly {
 				problem = "%q says neither the hour nor its time zone"
 			}
-			return Deadline{}, refuse("deadline", problem, text).remedy("%sZ is in UTC, %s+01:00 an hour ahead of it", at.Format("2006-01-02T15:04"), at.Format("2006-01-02T15:04"))
+			return Deadline{}, invalid.Errorf("deadline", problem, text).WithRemedy("%sZ is in UTC, %s+01:00 an hour ahead of it", at.Format("2006-01-02T15:04"), at.Format("2006-01-02T15:04"))
 		}
 	}
 	within, err := ParseSpan(text)
 	switch {
 	case err != nil:
-		return Deadline{}, refuse("deadline", "%q is neither a timestamp nor a duration", text).remedy("for example 2027-01-31T18:00Z, or 2h, 1h30m, 3d")
+		return Deadline{}, invalid.Errorf("deadline", "%q is neither a timestamp nor a duration", text).WithRemedy("for example 2027-01-31T18:00Z, or 2h, 1h30m, 3d")
 	case within < time.Second:
-		return Deadline{}, refuse("deadline", "%q leaves no time", text).remedy("a second or more, for example 2h")
+		return Deadline{}, invalid.Errorf("deadline", "%q leaves no time", text).WithRemedy("a second or more, for example 2h")
 	case within > MaxWithin:
-		return Deadline{}, refuse("deadline", "%q is more than ten years", text)
+		return Deadline{}, invalid.Errorf("deadline", "%q is more than ten years", text)
 	}
 	return Deadline{Within: within.Microseconds()}, nil
 }
@@ -125,9 +127,9 @@ func ParseSpan(text string) (time.Duration, error) {
 func (c *Campaign) validateScheduling() error {
 	switch d := c.Deadline; {
 	case !c.Priority.Valid():
-		return refuse("priority", "%d is not a priority", c.Priority).remedy("%s", strings.Join(Priorities, ", "))
+		return invalid.Errorf("priority", "%d is not a priority", c.Priority).WithRemedy("%s", strings.Join(Priorities, ", "))
 	case d.At < 0 || d.Within < 0 || d.At > 0 && d.Within > 0 || d.Within > MaxWithin.Microseconds():
-		return refuse("deadline", "%+v is not a deadline", d).remedy("a moment, or a time of up to ten years")
+		return invalid.Errorf("deadline", "%+v is not a deadline", d).WithRemedy("a moment, or a time of up to ten years")
 	}
 	return nil
 }

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+
+	"hone/loop/internal/invalid"
 )
 
 // DefaultFalseRejections is the default false-rejection budget of a campaign (C30).
@@ -76,7 +78,7 @@ func CanonicalParameters(parameters map[string]any) (json.RawMessage, error) {
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(parameters); err != nil {
-		return nil, refuse("", "the parameters cannot be written as JSON: %v", err)
+		return nil, invalid.Errorf("", "the parameters cannot be written as JSON: %v", err)
 	}
 	return bytes.TrimSpace(b.Bytes()), nil
 }
@@ -139,19 +141,19 @@ func (g *Gating) Validate(gates []string) error {
 		return nil
 	}
 	if a := g.FalseRejections; a != 0 && !(a >= minFalseRejections && a <= maxFalseRejections) {
-		return refuse("false_rejections", "%v is not a false-rejection budget", a).
-			remedy("a share from %g to %g, such as 0.001 for 0.1%%", minFalseRejections, maxFalseRejections)
+		return invalid.Errorf("false_rejections", "%v is not a false-rejection budget", a).
+			WithRemedy("a share from %g to %g, such as 0.001 for 0.1%%", minFalseRejections, maxFalseRejections)
 	}
 	for _, name := range slices.Sorted(maps.Keys(g.Setups)) {
 		i, p := slices.Index(gates, name), g.Setups[name].Parameters
 		switch {
 		case i < 0:
-			return refuse("gates", "there are parameters for gate %q, which is not in the list", name).remedy("add the gate, or remove its parameters")
+			return invalid.Errorf("gates", "there are parameters for gate %q, which is not in the list", name).WithRemedy("add the gate, or remove its parameters")
 		case len(p) > MaxGateParameters:
-			return refuse(at("gates", i)+"."+name, "%d bytes of parameters; at most %d are allowed", len(p), MaxGateParameters).
-				remedy("put large data in a dataset, or in a file that the gate program reads")
+			return invalid.Errorf(invalid.Index("gates", i)+"."+name, "%d bytes of parameters; at most %d are allowed", len(p), MaxGateParameters).
+				WithRemedy("put large data in a dataset, or in a file that the gate program reads")
 		case len(p) > 0 && (p[0] != '{' || !json.Valid(p)):
-			return refuse(at("gates", i)+"."+name, "the parameters are not a JSON object")
+			return invalid.Errorf(invalid.Index("gates", i)+"."+name, "the parameters are not a JSON object")
 		}
 	}
 	return nil

@@ -1,10 +1,12 @@
 package loop
 
 import (
-	"hone/loop/statistics"
 	"math"
 	"regexp"
 	"strconv"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/statistics"
 )
 
 // Price is the user-supplied cost of generation. Hours of generator time are counted per slot, so if several
@@ -28,9 +30,9 @@ var currency = regexp.MustCompile(`^[A-Za-z$€£¥]{1,8}$`)
 func (p *Price) validate() error {
 	switch {
 	case !(p.GPUHour >= 0 && p.GPUHour <= maxPrice):
-		return refuse("price.gpu_hour", "%v is not a price", p.GPUHour).remedy("above 0, at most %g", maxPrice)
+		return invalid.Errorf("price.gpu_hour", "%v is not a price", p.GPUHour).WithRemedy("above 0, at most %g", maxPrice)
 	case p.Currency != "" && !currency.MatchString(p.Currency):
-		return refuse("price.currency", "%q is not a currency", p.Currency).remedy("up to 8 letters, for example EUR")
+		return invalid.Errorf("price.currency", "%q is not a currency", p.Currency).WithRemedy("up to 8 letters, for example EUR")
 	}
 	return nil
 }
@@ -57,23 +59,6 @@ func (p *Price) Amount(money float64) string {
 	return text
 }
 
-// Spent estimates the total generator time in milliseconds. Only accepted samples are timed; each rejected
-// attempt is assumed to take as long as an accepted one.
-func Spent(made []Made) float64 {
-	millis, accepted, unmeasured, total := 0.0, 0.0, 0.0, 0.0
-	for i := range made {
-		m := &made[i]
-		millis += float64(m.Millis)
-		accepted += float64(m.Accepted)
-		if m.Accepted == 0 {
-			unmeasured += float64(m.Rejected)
-			continue
-		}
-		total += m.millis() * float64(m.Accepted+m.Rejected)
-	}
-	return total + statistics.Ratio(millis, accepted)*unmeasured
-}
-
 // Spend sets Millis and Money from the campaign's generation statistics.
 func (p *Progress) Spend(c *Campaign, made []Made) {
 	p.Millis = Spent(made)
@@ -88,18 +73,18 @@ const PilotSamples = 1000
 func (c *Campaign) validateMoney() error {
 	switch {
 	case !(c.Money >= 0 && c.Money <= MaxMoney):
-		return refuse("money", "%v is not an amount", c.Money).remedy("above 0, at most %g", MaxMoney)
+		return invalid.Errorf("money", "%v is not an amount", c.Money).WithRemedy("above 0, at most %g", MaxMoney)
 	case c.Money == 0 && c.ByMoney:
-		return refuse("samples", "neither samples nor money bound the campaign").remedy("set samples, money, or both")
+		return invalid.Errorf("samples", "neither samples nor money bound the campaign").WithRemedy("set samples, money, or both")
 	case c.Money == 0:
 		return nil
 	case !c.Price.Known():
-		return refuse("money", "a limit of %v is set, but the campaign has no price", c.Money).remedy("set price, for example {gpu_hour: 2.50, currency: EUR}")
+		return invalid.Errorf("money", "a limit of %v is set, but the campaign has no price", c.Money).WithRemedy("set price, for example {gpu_hour: 2.50, currency: EUR}")
 	case c.Samples == 0:
-		return refuse("money", "money limits training samples, but the campaign requests none").remedy("leave it out")
+		return invalid.Errorf("money", "money limits training samples, but the campaign requests none").WithRemedy("leave it out")
 	case c.Rounds == 1:
-		return refuse("money", "money cannot limit a single round: the cost of a sample is known only after the first round").
-			remedy("ask for several rounds, or leave money out")
+		return invalid.Errorf("money", "money cannot limit a single round: the cost of a sample is known only after the first round").
+			WithRemedy("ask for several rounds, or leave money out")
 	}
 	return nil
 }

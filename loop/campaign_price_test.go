@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"hone/loop/internal/looptest"
 )
 
 func TestAmount(t *testing.T) {
@@ -42,7 +44,7 @@ func TestSpent(t *testing.T) {
 }
 
 func TestMoneyRefusals(t *testing.T) {
-	s := shapes()
+	s := looptest.Shapes()
 	ok := Campaign{Name: "c", Space: s.Name, Policy: "p", Generator: "g", Samples: 100, Rounds: 4, UnitSize: 1, MaxAttempts: 1,
 		Advance: AdvanceSealed, Decide: DecideAuto, LearnFrom: []LearnFrom{{ModelLine: "m"}}, Price: Price{GPUHour: 2.5, Currency: "EUR"}, Money: 9}
 	if err := ok.Validate(s); err != nil {

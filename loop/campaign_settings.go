@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"hone/loop/internal/invalid"
 )
 
 // Settings are a campaign's generator parameters, such as fidelity: draft. Values are opaque strings that
@@ -36,7 +38,7 @@ func (s Settings) String() string {
 
 func (s Settings) validate() error {
 	if len(s) > maxSettings {
-		return refuse("settings", "%d settings; at most %d are allowed", len(s), maxSettings)
+		return invalid.Errorf("settings", "%d settings; at most %d are allowed", len(s), maxSettings)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		if err := checkSetting("settings."+name, name, s[name]); err != nil {
@@ -49,9 +51,9 @@ func (s Settings) validate() error {
 func checkSetting(field, name, value string) error {
 	switch {
 	case !ValidName(name):
-		return refuse(field, "%q is not a name", name).remedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+		return invalid.Errorf(field, "%q is not a name", name).WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
 	case len(value) > maxSetting || !utf8.ValidString(value):
-		return refuse(field, "a value of %d bytes", len(value)).remedy("text of at most %d bytes", maxSetting)
+		return invalid.Errorf(field, "a value of %d bytes", len(value)).WithRemedy("text of at most %d bytes", maxSetting)
 	}
 	return nil
 }
@@ -59,11 +61,11 @@ func checkSetting(field, name, value string) error {
 // Validate checks the names and sizes of the declared settings.
 func (c Choices) Validate() error {
 	if len(c) > maxSettings {
-		return refuse("settings", "%d settings; at most %d are allowed", len(c), maxSettings)
+		return invalid.Errorf("settings", "%d settings; at most %d are allowed", len(c), maxSettings)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c)) {
 		if len(c[name]) > maxChoices {
-			return refuse("settings."+name, "%d values to choose from; at most %d are allowed", len(c[name]), maxChoices)
+			return invalid.Errorf("settings."+name, "%d values to choose from; at most %d are allowed", len(c[name]), maxChoices)
 		}
 		for _, value := range append([]string{""}, c[name]...) {
 			if err := checkSetting("settings."+name, name, value); err != nil {
@@ -93,11 +95,11 @@ func (c Choices) Allow(generator string, s Settings) *Error {
 		values, ok := c[name]
 		switch field := "settings." + name; {
 		case !ok && len(c) == 0:
-			return refuse(field, "generator %q has no settings", generator).remedy("remove it, or have the generator declare it")
+			return invalid.Errorf(field, "generator %q has no settings", generator).WithRemedy("remove it, or have the generator declare it")
 		case !ok:
-			return refuse(field, "generator %q has no such setting", generator).remedy("it has %s", strings.Join(slices.Sorted(maps.Keys(c)), ", "))
+			return invalid.Errorf(field, "generator %q has no such setting", generator).WithRemedy("it has %s", strings.Join(slices.Sorted(maps.Keys(c)), ", "))
 		case len(values) > 0 && !slices.Contains(values, s[name]):
-			return refuse(field, "generator %q does not know the value %q", generator, s[name]).remedy("%s", oneOf(values))
+			return invalid.Errorf(field, "generator %q does not know the value %q", generator, s[name]).WithRemedy("%s", oneOf(values))
 		}
 	}
 	return nil

@@ -5,18 +5,20 @@ import (
 	"math"
 	"slices"
 	"testing"
+
+	"hone/loop/internal/looptest"
 )
 
 func goodCampaign() *Campaign {
 	return &Campaign{Name: "c", Space: "shapes", Policy: "p", Generator: "g", Samples: 18_000, Rounds: 12,
-		Evaluation: EvaluationPlan{Target: 1500, Mixture: 1500, Pinned: []Pinned{{Slice{{Factor: 1, Level: 4}, {Factor: 3, Level: 0}}, 100}}},
+		Evaluation: EvaluationPlan{Target: 1500, Mixture: 1500, Pinned: []Pinned{{Slice: Slice{{Factor: 1, Level: 4}, {Factor: 3, Level: 0}}, Count: 100}}},
 		LearnFrom:  []LearnFrom{{ModelLine: "m"}}, Gates: []string{"format", "blank"},
 		UnitSize: DefaultUnitSize, MaxAttempts: DefaultMaxAttempts, Advance: AdvanceSealed, Decide: DecideAuto, QuotaBy: "shape"}
 }
 
 // Every refusal of a campaign names the field that the user wrote.
 func TestCampaignRefusals(t *testing.T) {
-	s := shapes()
+	s := looptest.Shapes()
 	if err := goodCampaign().Validate(s); err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +75,7 @@ func TestCampaignRefusals(t *testing.T) {
 		}
 	}
 	exam := &Campaign{Name: "exam", Space: "shapes", Policy: "p", Generator: "g", Rounds: 1, UnitSize: 1, MaxAttempts: 1,
-		Advance: AdvanceSealed, Decide: DecideAuto, Evaluation: EvaluationPlan{Pinned: []Pinned{{Slice{{Factor: 1, Level: 4}, {Factor: 3, Level: 0}}, 400}}}}
+		Advance: AdvanceSealed, Decide: DecideAuto, Evaluation: EvaluationPlan{Pinned: []Pinned{{Slice: Slice{{Factor: 1, Level: 4}, {Factor: 3, Level: 0}}, Count: 400}}}}
 	if err := exam.Validate(s); err != nil {
 		t.Errorf("a campaign of evaluation alone: %v", err)
 	}

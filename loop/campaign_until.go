@@ -2,9 +2,13 @@ package loop
 
 import (
 	"fmt"
-	"hone/loop/statistics"
 	"math"
 	"slices"
+
+	"hone/loop/internal/display"
+	"hone/loop/internal/invalid"
+	"hone/loop/space"
+	"hone/loop/statistics"
 )
 
 // Until is an early stopping condition of a campaign. Exactly one of its fields is set.
@@ -62,7 +66,7 @@ func (u *Until) validate(field string, s *Space) error {
 		}
 	}
 	if set != 1 {
-		return refuse(field, "a condition must have exactly one key, got %d", set).remedy("failure, gain, plateau, spend or date; list several conditions to stop at the first that holds")
+		return invalid.Errorf(field, "a condition must have exactly one key, got %d", set).WithRemedy("failure, gain, plateau, spend or date; list several conditions to stop at the first that holds")
 	}
 	switch {
 	case u.Failure != nil:
@@ -73,10 +77,10 @@ func (u *Until) validate(field string, s *Space) error {
 			}
 		}
 		if !(f.AtMost > 0 && f.AtMost < 1) {
-			return refuse(field+".failure.at_most", "%v is not a failure rate", f.AtMost).remedy("above 0, below 1")
+			return invalid.Errorf(field+".failure.at_most", "%v is not a failure rate", f.AtMost).WithRemedy("above 0, below 1")
 		}
 		if !(f.Confidence >= .5 && f.Confidence < 1) {
-			return refuse(field+".failure.confidence", "%v is not a confidence", f.Confidence).remedy("0.5 to below 1")
+			return invalid.Errorf(field+".failure.confidence", "%v is not a confidence", f.Confidence).WithRemedy("0.5 to below 1")
 		}
 	case u.Gain != nil:
 		g := u.Gain
@@ -87,25 +91,25 @@ func (u *Until) validate(field string, s *Space) error {
 			}
 		}
 		if set != 1 || !(g.GPUHours >= 0 && g.GPUHours <= 1e9) || !(g.Money >= 0 && g.Money <= MaxMoney) {
-			return refuse(field+".gain", "invalid investment: samples %d, gpu_hours %v, money %v", g.Samples, g.GPUHours, g.Money).
-				remedy("set one of samples, gpu_hours and money, above 0")
+			return invalid.Errorf(field+".gain", "invalid investment: samples %d, gpu_hours %v, money %v", g.Samples, g.GPUHours, g.Money).
+				WithRemedy("set one of samples, gpu_hours and money, above 0")
 		}
 		if !(g.Below > 0 && g.Below < 1) {
-			return refuse(field+".gain.below", "%v is not a valid decrease in the failure rate", g.Below).remedy("above 0, below 1: 0.001 is a tenth of a point")
+			return invalid.Errorf(field+".gain.below", "%v is not a valid decrease in the failure rate", g.Below).WithRemedy("above 0, below 1: 0.001 is a tenth of a point")
 		}
 	case u.Plateau != nil:
 		if n := u.Plateau.Versions; n < 1 || n > maxPlateau {
-			return refuse(field+".plateau.versions", "%d versions", n).remedy("1 to %d", maxPlateau)
+			return invalid.Errorf(field+".plateau.versions", "%d versions", n).WithRemedy("1 to %d", maxPlateau)
 		}
 	case u.Spend != nil:
 		h, m := u.Spend.GPUHours, u.Spend.Money
 		if (h > 0) == (m > 0) || !(h >= 0 && h <= 1e9) || !(m >= 0 && m <= MaxMoney) {
-			return refuse(field+".spend", "invalid limit: gpu_hours %v, money %v", h, m).
-				remedy("set one of gpu_hours, at most 1e9, and money, at most %g", MaxMoney)
+			return invalid.Errorf(field+".spend", "invalid limit: gpu_hours %v, money %v", h, m).
+				WithRemedy("set one of gpu_hours, at most 1e9, and money, at most %g", MaxMoney)
 		}
 	default:
-		if _, ok := dayOf(u.Date); !ok {
-			return refuse(field+".date", "%q is not a day", u.Date).remedy("YYYY-MM-DD, for example 2027-01-31")
+		if _, ok := space.ParseDay(u.Date); !ok {
+			return invalid.Errorf(field+".date", "%q is not a day", u.Date).WithRemedy("YYYY-MM-DD, for example 2027-01-31")
 		}
 	}
 	return nil
@@ -125,7 +129,7 @@ func (u *Until) money() float64 {
 // Over reports whether the condition's date has passed on a day counted since 1970 UTC. It is false if the
 // condition has no date or the day is unknown (0).
 func (u *Until) Over(day int) bool {
-	last, ok := dayOf(u.Date)
+	last, ok := space.ParseDay(u.Date)
 	return ok && day > last
 }
 
@@ -209,7 +213,7 @@ func (f *UntilFailure) reached(i int, s *Space, now *Progress) string {
 		return ""
 	}
 	return fmt.Sprintf("%s fails %s, at most %s with %s confidence (asked: %s)", s.Describe(f.Slice),
-		percent(rate), percent(most), percent(f.Confidence), percent(f.AtMost))
+		display.Percent(rate), display.Percent(most), display.Percent(f.Confidence), display.Percent(f.AtMost))
 }
 
 func (g *UntilGain) reached(price *Price, now *Progress) string {
@@ -242,7 +246,7 @@ func (g *UntilGain) reached(price *Price, now *Progress) string {
 		}
 		most = max(most, forecast.Gain.Expected)
 	}
-	return fmt.Sprintf("%s are expected to lower the failure rate by %s, less than %s", what, percent(most), percent(g.Below))
+	return fmt.Sprintf("%s are expected to lower the failure rate by %s, less than %s", what, display.Percent(most), display.Percent(g.Below))
 }
 
 func (p *UntilPlateau) reached(now *Progress) string {
@@ -283,20 +287,20 @@ func deviation(a, b Proportion) float64 {
 // validateUntil checks the conditions that end the campaign.
 func (c *Campaign) validateUntil(s *Space) error {
 	if len(c.Until) > MaxUntil {
-		return refuse("until", "%d conditions; at most %d are allowed", len(c.Until), MaxUntil)
+		return invalid.Errorf("until", "%d conditions; at most %d are allowed", len(c.Until), MaxUntil)
 	}
 	if len(c.Until) > 0 && len(c.Make) > 0 {
-		return refuse("until", "a campaign with a make list has one round and cannot stop early").remedy("leave until out")
+		return invalid.Errorf("until", "a campaign with a make list has one round and cannot stop early").WithRemedy("leave until out")
 	}
 	if len(c.Until) > 0 && len(c.LearnFrom) == 0 {
-		return refuse("until", "stopping conditions need a model line, but the campaign learns from none").remedy("name one under learn_from")
+		return invalid.Errorf("until", "stopping conditions need a model line, but the campaign learns from none").WithRemedy("name one under learn_from")
 	}
 	for i := range c.Until {
-		if err := c.Until[i].validate(at("until", i), s); err != nil {
+		if err := c.Until[i].validate(invalid.Index("until", i), s); err != nil {
 			return err
 		}
 		if m := c.Until[i].money(); m > 0 && !c.Price.Known() {
-			return refuse(at("until", i), "the condition has a money amount of %v, but the campaign has no price", m).remedy("set price, for example {gpu_hour: 2.50, currency: EUR}")
+			return invalid.Errorf(invalid.Index("until", i), "the condition has a money amount of %v, but the campaign has no price", m).WithRemedy("set price, for example {gpu_hour: 2.50, currency: EUR}")
 		}
 	}
 	return nil

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"hone/loop/internal/looptest"
 )
 
 func TestUntilRefusals(t *testing.T) {
-	s := shapes()
+	s := looptest.Shapes()
 	for field, u := range map[string]Until{
 		"until[0]":                    {},
 		"until[0] ":                   {Date: "2027-01-31", Plateau: &UntilPlateau{Versions: 1}},
@@ -39,22 +41,22 @@ func TestUntilRefusals(t *testing.T) {
 }
 
 func TestUntilReached(t *testing.T) {
-	s := shapes()
+	s := looptest.Shapes()
 	line := func(n float64, rates ...float64) ProgressLine {
 		l := ProgressLine{Name: "m"}
 		for i, r := range rates {
-			l.Versions = append(l.Versions, VersionProgress{Proportion{r, n}, uint64(1500 * (i + 1))})
+			l.Versions = append(l.Versions, VersionProgress{Proportion{Rate: r, Effective: n}, uint64(1500 * (i + 1))})
 		}
 		return l
 	}
 	slices := func(rate, n float64) ProgressLine {
 		l := line(2000, .2)
-		l.Slices = map[int]Proportion{0: {rate, n}}
+		l.Slices = map[int]Proportion{0: {Rate: rate, Effective: n}}
 		return l
 	}
 	gap := line(2000, .3, 0, .2, .201, .15)
 	gap.Versions[1].Proportion = Proportion{} // had no outcome
-	low := s.slice(t, "light", "low")
+	low := looptest.Slice(t, s, "light", "low")
 	failure := Until{Failure: &UntilFailure{Slice: low, AtMost: .05, Confidence: .95}}
 	gain := Until{Gain: &UntilGain{Samples: 1000, Below: .005}}
 	plateau := Until{Plateau: &UntilPlateau{Versions: 2}}

@@ -1,5 +1,7 @@
 package loop
 
+import "hone/loop/internal/invalid"
+
 // Generator identifies a program that makes samples.
 type Generator struct {
 	Name    string `json:"name"`
@@ -54,10 +56,10 @@ type Need struct {
 // Validate refuses what no program can need.
 func (n Need) Validate() error {
 	if n.Batch < 0 || n.Batch > maxBatch {
-		return refuse("batch", "%d samples at once", n.Batch).remedy("1 to %d, or leave it out", maxBatch)
+		return invalid.Errorf("batch", "%d samples at once", n.Batch).WithRemedy("1 to %d, or leave it out", maxBatch)
 	}
 	if n.Memory < 0 || n.Memory > maxNeededMemory {
-		return refuse("memory", "%d MiB", n.Memory).remedy("1 to %d MiB, or leave it out", maxNeededMemory)
+		return invalid.Errorf("memory", "%d MiB", n.Memory).WithRemedy("1 to %d MiB, or leave it out", maxNeededMemory)
 	}
 	return nil
 }
@@ -156,21 +158,21 @@ func (d *Delivery) Validate() error {
 		return err
 	}
 	if len(d.Samples) != d.Unit.Count {
-		return refuse("samples", "%d rows for a unit of %d samples", len(d.Samples), d.Unit.Count).
-			remedy("every sample of a unit has a row, also one that failed")
+		return invalid.Errorf("samples", "%d rows for a unit of %d samples", len(d.Samples), d.Unit.Count).
+			WithRemedy("every sample of a unit has a row, also one that failed")
 	}
 	end := int64(0)
 	for i, s := range d.Samples {
 		if want := d.Unit.First + uint64(i); s.Index != want {
-			return refuse(at("samples", i)+".index", "%d; the unit's next index is %d", s.Index, want)
+			return invalid.Errorf(invalid.Index("samples", i)+".index", "%d; the unit's next index is %d", s.Index, want)
 		}
 		if s.Error != "" && (s.Length != 0 || len(s.Error) > MaxSampleError) {
-			return refuse(at("samples", i)+".error", "an error of %d bytes for a sample of %d bytes", len(s.Error), s.Length).
-				remedy("a sample that failed has no bytes, and an error of at most %d", MaxSampleError)
+			return invalid.Errorf(invalid.Index("samples", i)+".error", "an error of %d bytes for a sample of %d bytes", len(s.Error), s.Length).
+				WithRemedy("a sample that failed has no bytes, and an error of at most %d", MaxSampleError)
 		}
 		if s.Offset < end || s.Length <= 0 && s.Error == "" || s.Length > MaxSampleBytes {
-			return refuse(at("samples", i), "bytes %d+%d are out of order or out of bounds", s.Offset, s.Length).
-				remedy("samples lie one after another and have 1 to %d bytes", MaxSampleBytes)
+			return invalid.Errorf(invalid.Index("samples", i), "bytes %d+%d are out of order or out of bounds", s.Offset, s.Length).
+				WithRemedy("samples lie one after another and have 1 to %d bytes", MaxSampleBytes)
 		}
 		end = s.Offset + s.Length
 	}

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"hone/loop/internal/invalid"
 )
 
 // Pace is how fast a worker has made samples of late by a generator, with the same settings of it. A
@@ -30,10 +32,10 @@ const (
 // Validate refuses what nobody can have seen.
 func (p *Pace) Validate() error {
 	if !ValidName(p.Generator) {
-		return refuse("generator", "%q is not a name", p.Generator)
+		return invalid.Errorf("generator", "%q is not a name", p.Generator)
 	}
 	if p.Samples < 1 || p.Samples > maxPaceSamples || p.Millis < 1 || p.Millis > maxPaceMillis || p.Loading < 0 || p.Loading > maxPaceMillis {
-		return refuse("pace", "%d samples in %d ms, and %d ms of loading", p.Samples, p.Millis, p.Loading)
+		return invalid.Errorf("pace", "%d samples in %d ms, and %d ms of loading", p.Samples, p.Millis, p.Loading)
 	}
 	return p.Settings.validate()
 }

@@ -1,5 +1,7 @@
 package loop
 
+import "hone/loop/internal/invalid"
+
 // Pool are machines that cost the same and are taken away equally often, such as the spot
 // machines of one kind.
 type Pool struct {
@@ -20,11 +22,11 @@ func (p *Pool) Validate() error {
 	case *p == Pool{}:
 		return nil
 	case !ValidName(p.Name):
-		return refuse("pool", "%q is not a name", p.Name).remedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
+		return invalid.Errorf("pool", "%q is not a name", p.Name).WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
 	case !(p.Price >= 0 && p.Price <= maxPrice):
-		return refuse("price", "%v is not what an hour costs", p.Price).remedy("0 to %g", maxPrice)
+		return invalid.Errorf("price", "%v is not what an hour costs", p.Price).WithRemedy("0 to %g", maxPrice)
 	case !(p.Preemptions >= 0 && p.Preemptions <= maxPreemptions):
-		return refuse("preemptions", "a machine is not taken away %v times an hour", p.Preemptions).remedy("0 to %d, for example 0.05 for once in twenty hours", maxPreemptions)
+		return invalid.Errorf("preemptions", "a machine is not taken away %v times an hour", p.Preemptions).WithRemedy("0 to %d, for example 0.05 for once in twenty hours", maxPreemptions)
 	}
 	return nil
 }

@@ -7,8 +7,8 @@ import (
 
 func TestPoolRefuses(t *testing.T) {
 	for _, c := range []struct {
-		pool  Pool
-		field string // refused, or nothing
+		PoolStrata Pool
+		field      string // refused, or nothing
 	}{
 		{Pool{}, ""},
 		{Pool{Name: "own"}, ""},
@@ -22,11 +22,11 @@ func TestPoolRefuses(t *testing.T) {
 		{Pool{Name: "spot", Preemptions: 61}, "preemptions"},
 	} {
 		field := ""
-		if refused, ok := c.pool.Validate().(*Error); ok {
+		if refused, ok := c.PoolStrata.Validate().(*Error); ok {
 			field = refused.Field
 		}
 		if field != c.field {
-			t.Errorf("%+v: refuses %q, want %q", c.pool, field, c.field)
+			t.Errorf("%+v: refuses %q, want %q", c.PoolStrata, field, c.field)
 		}
 	}
 }

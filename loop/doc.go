@@ -17,51 +17,47 @@
 // Outcomes decide which slices are boosted and which real failures are replayed. Sample
 // scores decide the [Tilt] of the base.
 //
-// [Rows] holds outcomes outside any campaign, such as a user's own table. [Rows.Survey]
+// [Rows] holds outcomes outside any campaign, such as a user's own table. Its method Survey
 // runs slice discovery on them, with the same statistical tests as Decide.
 //
 // An objective is one entry of a campaign's learn_from list: a model line's performance
 // on a task, by a metric ([LearnFrom], [Learned]).
 //
-// # Layers
+// # Subpackages
 //
-// The first word of a file's name is its layer. A layer may use only the layers listed
-// before it, so the package can be read in this order, and changing a layer cannot affect
-// earlier ones. rooms_test.go parses this list and enforces it.
+// The algorithms are in four subpackages. Each imports only those listed before it:
 //
-//   - refusal: sentinel errors and validation errors
-//   - wording: formatting of numbers and lists for messages
-//   - sample: sample names, seeds, digests and tar encoding
-//   - scenario: encoded factor values
-//   - outcome: evaluation results, observations and scores, and their columns
-//   - space: factors, the target distribution and constraints
-//   - rate: failure rates and confidence intervals
-//   - evidence: aggregated outcomes and sample scores, the input of a decision
-//   - round: a decided mixture, its budget and overrides, and sampling from it
-//   - search: the search for slices that fail more often than the rest
-//   - survey: slice discovery on a standalone table
-//   - drift: detection of drift from the target, and updates of the target
-//   - decision, policy, strategy: computing the next round from evidence
+//   - [hone/loop/sample]: sample names, seeds, digests and tar encoding
+//   - [hone/loop/space]: factors, the target distribution and its drift; rounds, and sampling from them
+//   - [hone/loop/evidence]: aggregated outcomes, failure rates and slice discovery
+//   - [hone/loop/decide]: policies, strategies, the next round, and what-if analysis
+//
+// Programs import only this package. The files alias_*.go give it the subpackages' public names: an alias for
+// each type, a constant for each constant and a wrapper for each function. The other exported names of the
+// subpackages serve the packages above them, and have no compatibility guarantee.
+//
+// A released type can move to another package if an alias stays here. An alias has all exported methods and
+// fields of its type, so the subpackages export their helpers as functions, not as methods of such types.
+//
+// # Files
+//
+// This package itself defines the data that the coordinator, the workers and the lake exchange:
+//
+//   - campaign: round sizes, gates, stopping conditions, deadlines and spending limits
 //   - forecast: extrapolation of a slice's learning curve
-//   - campaign: round sizes, stopping conditions, deadlines and spending limits
-//   - gap: underrepresented slices, failing slices and the cost of their failures
-//   - simulation: what-if analysis of a policy's mixture and failure rate
+//   - outcome: evaluation results, observations and scores, and their columns
 //   - catalogue: the change log of the lake's parts, and their row types
 //   - delivery: reports from workers and gates about generated samples
 //   - machine: worker holds and GPU readings
 //   - record: campaigns, datasets, models and policies as rows for SQL
 //   - promise: campaign deadlines and ETAs
-//
-// The layers share one package because its types are released API. API compatibility
-// checkers treat a type that moves to another package as a new type, even behind an alias,
-// and report every function that mentions it as changed. Code that mentions no released
-// type has its own package: package statistics has the mathematics of rates.
+//   - errors: sentinel errors and validation errors
 //
 // # Purity
 //
-// The package is pure: no clock, no global randomness, no I/O, no goroutines, no
-// logging. It validates and decides, but parses no documents (package spec reads
-// YAML and JSON). It returns plain values, and equal arguments give byte-identical
+// The package and its subpackages are pure: no clock, no global randomness, no I/O, no goroutines, no
+// logging. They validate and decide, but parse no documents (package spec reads
+// YAML and JSON). They return plain values, and equal arguments give byte-identical
 // results: sums run in a fixed order, ties are broken by (order, factor, level), and
 // no result depends on map iteration order.
 //
@@ -72,8 +68,6 @@
 //
 // # Rules guarded here
 //
-// I4 (byte-identical rounds, integer-only scenarios and seeds; golden vectors
-// in testdata), I9 (shares finite, positive, summing to one, above the floor,
-// within the trust region; a protected slice keeps its share, a pinned slice its
-// pin and a pinned factor its level), C5 (seeds), C6 (exact quotas by factor), C7 (domains).
+// The subpackages guard I4 (byte-identical rounds), I9 (bounds of shares), C5 (seeds), C6 (exact quotas by
+// factor) and C7 (domains).
 package loop

@@ -3,6 +3,8 @@ package loop
 import (
 	"fmt"
 	"math"
+
+	"hone/loop/internal/display"
 )
 
 // CurvePoint is one point of a learning curve: a model version's results on a slice after Samples training
@@ -119,8 +121,8 @@ func (f *Forecast) Sentence(name string) string {
 			name, curveVersions, curveRows)
 	}
 	sentence := fmt.Sprintf("%s fails %s of the time now (90%% interval %s to %s). If it goes on so, %d more samples of it make that %s, and %d would make it %s (%s to %s).",
-		name, percent(f.Now.Expected), percent(f.Now.Lower), percent(f.Now.Upper), f.More, percent(f.Then.Expected),
-		BestSamples, percent(f.Best.Expected), percent(f.Best.Lower), percent(f.Best.Upper))
+		name, display.Percent(f.Now.Expected), display.Percent(f.Now.Lower), display.Percent(f.Now.Upper), f.More, display.Percent(f.Then.Expected),
+		BestSamples, display.Percent(f.Best.Expected), display.Percent(f.Best.Lower), display.Percent(f.Best.Upper))
 	switch f.Outlook {
 	case Pays:
 		sentence += " More of it pays."

@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+
+	"hone/loop/internal/looptest"
 )
 
 // law is a true curve, for simulations.
@@ -32,7 +34,7 @@ func (l lawCurve) observe(random *rand.Rand, versions int, step uint64, rows int
 func TestForecastIsCalibrated(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
-	curves := budget(100, 200)
+	curves := looptest.Effort(100, 200)
 	var gain, rate, width int
 	for range curves {
 		l := lawCurve{c: .4 * random.Float64() * random.Float64(), b: .1 + .9*random.Float64()}
@@ -80,7 +82,7 @@ func TestForecastOutlook(t *testing.T) {
 	} {
 		random := rand.New(rand.NewPCG(3, 4))
 		other := map[Outlook]int{}
-		tries := budget(20, 50)
+		tries := looptest.Effort(20, 50)
 		for range tries {
 			f := Extrapolate(c.law.observe(random, 10, 200, c.rows), 100)
 			if f.Outlook != c.want {

@@ -2,27 +2,8 @@ package loop
 
 import (
 	"math"
-)
 
-// Origin tells whether an evaluated example is real or synthetic.
-type Origin string
-
-// The origins.
-const (
-	Real      Origin = "real"
-	Synthetic Origin = "synthetic"
-)
-
-// Source is the distribution that an evaluation set was drawn from.
-type Source string
-
-// The evaluation sources. Probe sets are drawn from slices suspected of failing, to confirm the suspicion.
-// Pinned sets are drawn from a user-specified slice; they are reported but do not affect decisions.
-const (
-	SourceTarget  Source = "target"
-	SourceMixture Source = "mixture"
-	SourceProbe   Source = "probe"
-	SourcePinned  Source = "pinned"
+	"hone/loop/space"
 )
 
 // Outcome is a model's result on one example.
@@ -63,9 +44,6 @@ type Outcome struct {
 	// Observed is set if the row is an observation instead of an outcome.
 	Observed *Observation
 }
-
-// MicroUnits is the number of integer units in a loss of 1.
-const MicroUnits = 1_000_000
 
 // MaxLoss bounds a posted loss, so that 10^9 of them sum without overflow.
 const MaxLoss = 1e3
@@ -212,21 +190,9 @@ var OutcomeColumns = []OutcomeColumn{
 		Doc: "When the server took the row."},
 }
 
-// reserved holds the built-in column names that factors may not use. Never add a name: existing spaces may
-// already use it. A new column yields its name to such a space instead (see [OutcomeColumn.Yields]).
-var reserved = map[string]bool{
-	"digest": true, "campaign": true, "round": true, "component": true, "domain": true, "index": true,
-	"attempt": true, "seed": true, "importance_weight": true, "split": true, "worker": true,
-	"generator": true, "committed_at": true, "example": true, "group": true, "sample": true,
-	"model_line": true, "model_version": true, "task": true, "metric": true, "eval_set": true,
-	"origin": true, "run": true, "correct": true, "loss": true, "source": true, "sequence": true,
-	"pack": true, "offset": true, "length": true, "posted_at": true, "uri": true, "millis": true, "scores": true,
-	"gate": true, "reason": true, "judged_at": true,
-}
-
 // Yields reports whether a space may use the column's name for a factor, metric or derived label. In such a
 // space, rows cannot set the column, and tables expose it under another name.
-func (c *OutcomeColumn) Yields() bool { return !reserved[c.Name] }
+func (c *OutcomeColumn) Yields() bool { return !space.ReservedColumns[c.Name] }
 
 // PartName returns the column's name in parts, which cannot collide with any name in a space.
 func (c *OutcomeColumn) PartName() string {

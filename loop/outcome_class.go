@@ -1,6 +1,10 @@
 package loop
 
-import "slices"
+import (
+	"slices"
+
+	"hone/loop/internal/invalid"
+)
 
 // ObjectClass is a class of objects in images, as COCO and YOLO number them.
 type ObjectClass struct {
@@ -26,11 +30,11 @@ func (c *ObjectClass) Validate() error {
 	}
 	switch {
 	case long(c.Name) || slices.ContainsFunc(c.Keypoints, long):
-		return refuse("classes", "class %.40q or one of its keypoints has no name of 1 to 1024 bytes", c.Name)
+		return invalid.Errorf("classes", "class %.40q or one of its keypoints has no name of 1 to 1024 bytes", c.Name)
 	case len(c.Keypoints) > MaxKeypoints || len(c.Skeleton)+len(c.Mirror) > 8*MaxKeypoints:
-		return refuse("classes", "class %q has more than %d keypoints, or too many pairs of them", c.Name, MaxKeypoints)
+		return invalid.Errorf("classes", "class %q has more than %d keypoints, or too many pairs of them", c.Name, MaxKeypoints)
 	case slices.ContainsFunc(c.Skeleton, unknown) || slices.ContainsFunc(c.Mirror, unknown):
-		return refuse("classes", "class %q pairs a keypoint that it does not have", c.Name)
+		return invalid.Errorf("classes", "class %q pairs a keypoint that it does not have", c.Name)
 	}
 	return nil
 }

@@ -1,0 +1,99 @@
+package decide
+
+import (
+	"math"
+
+	"hone/loop/evidence"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// mixturePart is a component of a training mixture before quotas are assigned: a slice with its share or, if
+// the slice is empty, the base or the curriculum over it.
+type mixturePart struct {
+	over   space.Over
+	cell   evidence.Cell
+	share  float64
+	reason *space.Reason
+	// undampedValue is the slice's value before damping.
+	undampedValue float64
+	// objective is the learning objective that produced reason, or nil.
+	objective *learningObjective
+	// rows is set only for a coverage part, which makes one sample of each slice, and for a replay part,
+	// whose samples cycle through the slices.
+	rows   []space.Slice
+	replay bool
+}
+
+// smoothing is the number of pseudo-rows at the overall rate that are added to a slice's failure rate.
+const smoothing = 8
+
+// value computes a slice's acquisition value: v = risk · π(s)^(1-b) · max(0, rate - goal) · damping / cost.
+// If the error falls as n^-a, the marginal gain of a sample is proportional to a·excess/n, so shares
+// proportional to v equalise that gain across slices.
+func (d *decision) value(c evidence.Cell, l *learningObjective) (mixturePart, error) {
+	prevalence, err := d.feasibility.Mass(d.round.Target, c.Slice)
+	if err != nil {
+		return mixturePart{}, err
+	}
+	drawable, err := d.base.Drawable(d.feasibility, c.Slice)
+	if err != nil {
+		return mixturePart{}, err
+	}
+	reason := &space.Reason{
+		Support: c.N, Rate: (c.K + smoothing*l.overall) / (c.N + smoothing),
+		Z: c.Z, P: c.P, Q: c.Q, Prevalence: prevalence, Risk: d.risk(c.Slice), Damping: 1, Cost: d.cost(c.Slice),
+	}
+	now := l.count(c.Slice, nil)
+	quarantined := false
+	if m := findRemembered(&d.round.Memory, c.Slice); m != nil {
+		d.revive(m, &c, l)
+		reason.Damping, quarantined = m.Damping, m.Quarantined
+		reason.Since, reason.Progress = m.Round, statistics.Ratio(m.AnchorFailures, m.AnchorRows)-now.rate()
+	}
+	reason.Lift = reason.Rate / l.overall
+	if l.goal > 0 {
+		reason.Lift = reason.Rate / l.goal
+	}
+	fillReason(reason, &now, l)
+	b := mixturePart{cell: c, reason: reason, objective: l}
+	// A slice is not boosted if it never occurs in deployment, cannot be drawn, or is banned.
+	if prevalence > 0 && drawable && !banned(d.protected.bans, c.Slice) {
+		b.undampedValue = reason.Risk * math.Pow(prevalence, 1-d.policy.Shares.Prevalence) * max(0, reason.Rate-l.goal) / reason.Cost
+	}
+	if !quarantined {
+		reason.Value = b.undampedValue * reason.Damping
+	}
+	return b, nil
+}
+
+// fillReason records the newest model version's results on a slice.
+func fillReason(r *space.Reason, c *sliceEvidence, l *learningObjective) {
+	r.Rows, r.Groups, r.Failures = c.rows, c.groups, c.failures
+	r.Effective, r.Measured = c.effective, c.rate()
+	r.Lower, r.Upper = statistics.AlwaysValid(c.failed, c.effective)
+	if l.learned.Graded() {
+		r.Graded = &space.Grade{Unit: l.learned.Unit, Best: l.learned.Best, Cap: l.learned.Cap}
+	}
+	if l.learned.Unit != "" && c.rows > 0 {
+		r.Loss = &space.Loss{Metric: l.learned.Metric, Unit: l.learned.Unit, Slice: c.loss, Deployment: l.loss}
+	}
+}
+
+// count fills reason with the newest version's results on a slice, under the first learning objective.
+func (d *decision) count(reason *space.Reason, slice space.Slice) {
+	l := d.objectives()[0]
+	c := l.count(slice, nil)
+	fillReason(reason, &c, l)
+}
+
+// risk returns the greatest risk weight among the slices that contain slice, or 1 if there is none.
+func (d *decision) risk(slice space.Slice) float64 {
+	weight, named := 1.0, false
+	for _, r := range d.space.Risks {
+		if slice.Within(r.Slice) && (!named || r.Weight > weight) {
+			weight, named = r.Weight, true
+		}
+	}
+	return weight
+}

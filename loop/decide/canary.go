@@ -1,0 +1,159 @@
+package decide
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"hone/loop/evidence"
+	"hone/loop/internal/display"
+	"hone/loop/internal/invalid"
+	"hone/loop/sample"
+	"hone/loop/space"
+)
+
+// Arms holds the policies that a campaign follows: a stable policy and, during a trial, a canary. A round
+// with both draws its samples from two mixtures. Each mixture is decided by its own policy from the same
+// evidence, and meets that policy's guarantees within its arm.
+//
+// One model is trained on the samples of both arms, so its progress cannot be attributed to either. Only the
+// samples, and the model's failure rates on them, can be compared (see Contrast).
+type Arms struct {
+	Stable *Policy
+	// Canary is nil if there is none.
+	Canary *Policy
+	// Share is the canary's fraction, in micro-units, of each round's training samples and of the samples
+	// that evaluate the mixture.
+	Share uint32
+}
+
+// Bounds on a canary's share, in micro-units. A smaller share would be uninformative, and a larger one would
+// make the canary the campaign's main policy.
+const (
+	LeastCanary = evidence.MicroUnits / 1000
+	MostCanary  = evidence.MicroUnits / 2
+)
+
+// ValidateCanary returns an error if share is outside [LeastCanary, MostCanary].
+func ValidateCanary(share uint32) error {
+	if share < LeastCanary || share > MostCanary {
+		return invalid.Errorf("canary", "%s is not the share of a canary", display.Percent(float64(share)/evidence.MicroUnits)).
+			WithRemedy("%s to %s", display.Percent(float64(LeastCanary)/evidence.MicroUnits), display.Percent(float64(MostCanary)/evidence.MicroUnits))
+	}
+	return nil
+}
+
+// Decide is like the package-level Decide, for a campaign that may have a canary. Each arm steps from its own
+// previous mixture and keeps its own memory; a new canary starts from the stable arm's mixture. The stable
+// arm chooses the probes, and both arms use their results. A round with fewer than two training samples has
+// no canary.
+func (a Arms) Decide(s *space.Space, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64) (space.Round, error) {
+	return a.DecideEncoded(nil, s, previous, e, sample.Digest{}, b, seed)
+}
+
+// DecideBy is like Decide, with an executor that may parallelise the search. The executor does not affect the round.
+func (a Arms) DecideBy(each evidence.Executor, s *space.Space, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64) (space.Round, error) {
+	return a.DecideEncoded(each, s, previous, e, sample.Digest{}, b, seed)
+}
+
+// DecideEncoded is like DecideBy, for a caller that has already encoded the evidence. digest is the SHA-256
+// of that encoding; passing it avoids encoding the evidence again.
+func (a Arms) DecideEncoded(each evidence.Executor, s *space.Space, previous *space.Round, e *evidence.Evidence, digest sample.Digest, b space.Budget, seed uint64) (space.Round, error) {
+	if a.Canary == nil || b.Train < 2 || len(b.Make) > 0 {
+		return decideSingleArm(each, s, a.Stable, previous, e, digest, b, seed)
+	}
+	if err := ValidateCanary(a.Share); err != nil {
+		return space.Round{}, err
+	}
+	stable, canary := b, b
+	canary.Train, canary.Evaluation = canaryPart(b.Train, a.Share), space.EvaluationPlan{}
+	stable.Train -= canary.Train
+	d, err := decideTraining(each, s, a.Stable, previous.Arm(false), a.Stable.evidenceFor(e), stable, seed)
+	if err != nil {
+		return space.Round{}, err
+	}
+	d.round.Evidence = roundDigest(e, digest)
+	begun := previous != nil && previous.Canary != nil && previous.Canary.PolicyVersion == a.Canary.Version
+	tried, err := decideTraining(each, s, a.Canary, previous.Arm(begun), a.Canary.evidenceFor(e), canary, seed)
+	if err != nil {
+		if refused, ok := errors.AsType[*invalid.Error](err); ok {
+			told := *refused
+			told.Problem = "the canary: " + refused.Problem
+			return space.Round{}, &told
+		}
+		return space.Round{}, err
+	}
+	if err := joinArms(d.round, tried.round, a.Share); err != nil {
+		return space.Round{}, err
+	}
+	if d.budget = b; b.Revision >= space.MainEffects {
+		d.explainJoined()
+	}
+	return d.complete()
+}
+
+// explainJoined rewrites the reasons after two arms are joined, because they state shares of the round.
+func (d *decision) explainJoined() {
+	for i := range d.round.Components {
+		switch c := &d.round.Components[i]; {
+		case c.Reason == nil:
+		case c.Replay:
+			c.Reason.Sentence = strings.Replace(c.Reason.Sentence, " of the round ", " of its arm ", 1)
+		case len(c.Slice) > 0:
+			c.Reason.Sentence = explain(d.space, c)
+			if c.Reason.Pin != nil || c.Reason.Protected > 0 {
+				c.Reason.Sentence += " Pins and protected shares apply within each arm."
+			}
+		}
+	}
+}
+
+// evidenceFor returns the evidence as this policy would have queried it: without generation times, unless the
+// policy uses them.
+func (p *Policy) evidenceFor(e *evidence.Evidence) *evidence.Evidence {
+	timed := func(m evidence.Made) bool { return m.Millis != 0 }
+	if e == nil || p.Value.Cost && p.Value.Time || !slices.ContainsFunc(e.Made, timed) {
+		return e
+	}
+	own := *e
+	own.Made = slices.Clone(e.Made)
+	for i := range own.Made {
+		own.Made[i].Millis = 0
+	}
+	return &own
+}
+
+// canaryPart returns the canary's number of n samples: its share rounded down, but at least 1 if n >= 2.
+func canaryPart(n uint64, share uint32) uint64 {
+	if n < 2 {
+		return 0
+	}
+	return max(1, n*uint64(share)/evidence.MicroUnits)
+}
+
+// joinArms appends the training components of the canary's round to r, and rescales each arm's shares to sum to
+// its fraction of all samples.
+func joinArms(r *space.Round, canary *space.Round, share uint32) error {
+	tried, all := canary.Quota(sample.Train), canary.Quota(sample.Train)+r.Quota(sample.Train)
+	part := tried * space.Whole / all // tried is at most half of all, so below 2^31
+	for _, arm := range []struct {
+		components []space.Component
+		share      uint64
+	}{{r.Components, space.Whole - part}, {canary.Components, part}} {
+		if uint64(len(arm.components)) > arm.share {
+			return invalid.Errorf("canary", "%d components are too many for a share of %d/2^32", len(arm.components), arm.share).
+				WithRemedy("a greater share, or a quota_by of fewer levels")
+		}
+		space.Apportion(arm.components, arm.share)
+	}
+	for _, c := range canary.Components {
+		c.Number, c.Canary = len(r.Components), true
+		r.Components = append(r.Components, c)
+	}
+	r.Canary = &space.CanaryArm{PolicyVersion: canary.PolicyVersion, Strategy: canary.Strategy, Share: share,
+		Curriculum: canary.Curriculum, Tilt: canary.Tilt, Step: canary.Step, KL: canary.KL, Memory: canary.Memory, Notes: canary.Notes}
+	if !slices.EqualFunc(r.Base, canary.Base, slices.Equal[space.Marginal]) {
+		r.Canary.Base = canary.Base
+	}
+	return nil
+}

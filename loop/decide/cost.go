@@ -1,0 +1,68 @@
+package decide
+
+import (
+	"math"
+
+	"hone/loop/evidence"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// A slice's cost is shrunk towards the base's by costSamples pseudo-samples, and clamped between
+// 1/maxRelativeCost and maxRelativeCost.
+const (
+	costSamples     = 50
+	maxRelativeCost = 10
+)
+
+// cost returns the cost of an accepted sample of a slice, relative to one of the base. It is 1 if the cost is
+// unknown or the policy ignores costs.
+func (d *decision) cost(slice space.Slice) float64 {
+	if !d.policy.Value.Cost {
+		return 1
+	}
+	var base, own *evidence.Made
+	for i := range d.evidence.Made {
+		switch m := &d.evidence.Made[i]; {
+		case len(m.Slice) == 0:
+			base = m
+		case m.Slice.Equal(slice):
+			own = m
+		}
+	}
+	if base == nil || own == nil {
+		return 1
+	}
+	relative := math.Log(meanAttempts(own) / meanAttempts(base))
+	if own.Accepted > 0 && base.Accepted > 0 && own.Millis > 0 && base.Millis > 0 {
+		relative += math.Log(MeanMillis(own) / MeanMillis(base))
+	}
+	n := float64(own.Accepted + own.Rejected)
+	return min(maxRelativeCost, max(1./maxRelativeCost, math.Exp(relative*n/(n+costSamples))))
+}
+
+// meanAttempts returns the mean number of attempts per accepted sample. Add-one smoothing keeps it finite if no
+// sample was accepted.
+func meanAttempts(m *evidence.Made) float64 {
+	return float64(m.Accepted+m.Rejected+1) / float64(m.Accepted+1)
+}
+
+// MeanMillis returns the mean generator time per accepted sample.
+func MeanMillis(m *evidence.Made) float64 { return float64(m.Millis) / float64(m.Accepted) }
+
+// Spent estimates the total generator time in milliseconds. Only accepted samples are timed; each rejected
+// attempt is assumed to take as long as an accepted one.
+func Spent(made []evidence.Made) float64 {
+	millis, accepted, unmeasured, total := 0.0, 0.0, 0.0, 0.0
+	for i := range made {
+		m := &made[i]
+		millis += float64(m.Millis)
+		accepted += float64(m.Accepted)
+		if m.Accepted == 0 {
+			unmeasured += float64(m.Rejected)
+			continue
+		}
+		total += MeanMillis(m) * float64(m.Accepted+m.Rejected)
+	}
+	return total + statistics.Ratio(millis, accepted)*unmeasured
+}

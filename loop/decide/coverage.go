@@ -1,0 +1,170 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/sample"
+	"hone/loop/space"
+)
+
+// Coverage configures combinatorial (t-wise) coverage: every combination of levels of any Order factors gets
+// Samples training samples, as far as the constraints allow and as fast as Share permits. It provides a
+// guarantee and exposes broken constraints and renderers. It does not make a model more accurate.
+type Coverage struct {
+	// Order is the number of factors per combination, 1 to 3; 0 disables coverage.
+	Order int `json:"order"`
+	// Samples is the number of samples needed to cover a combination.
+	Samples int `json:"samples"`
+	// Share is the maximum fraction of a round's training samples spent on uncovered combinations.
+	Share float64 `json:"share"`
+	// Factors lists the factors to combine; empty means all.
+	Factors []string `json:"factors,omitempty"`
+}
+
+// maxCoverRows limits the rows of a round's coverage, because every sample's density is a sum over them.
+// maxCoverSamples limits how many of the previous round's samples are redrawn to count what they cover.
+const (
+	maxCoverRows    = 2048
+	maxCoverSamples = 1 << 20
+)
+
+func (c *Coverage) validate() error {
+	switch {
+	case c.Order == 0 && c.Samples == 0 && c.Share == 0 && c.Factors == nil:
+		return nil // a policy written before coverage existed
+	case c.Order < 0 || c.Order > maxCoverageOrder:
+		return invalid.Errorf("coverage.order", "%d factors", c.Order).WithRemedy("1 to %d; 0 for no coverage", maxCoverageOrder)
+	case c.Samples < 1 || c.Samples > maxCoverCount:
+		return invalid.Errorf("coverage.samples", "%d samples", c.Samples).WithRemedy("1 to %d", maxCoverCount)
+	case !(c.Share > 0 && c.Share <= .5):
+		return invalid.Errorf("coverage.share", "%v is out of bounds", c.Share).WithRemedy("above 0, at most 0.5")
+	}
+	for i, name := range c.Factors {
+		if slices.Contains(c.Factors[:i], name) {
+			return invalid.Errorf(invalid.Index("coverage.factors", i), "%q stands there twice", name)
+		}
+	}
+	return nil
+}
+
+// cover adds a coverage part to a mixture: samples for the level combinations that do not have enough yet.
+//
+// Its share comes out of what pins and protected slices leave. All parts except the pins shrink
+// proportionally, and protected slices are then topped up. The trust region does not apply, because coverage
+// is a guarantee, not an estimate of where the model fails.
+func (d *decision) cover(mixture []mixturePart) ([]mixturePart, error) {
+	settings := &d.policy.Coverage
+	d.round.Memory.Covered = nil
+	if settings.Order == 0 {
+		return mixture, nil
+	}
+	pinned, lacking := d.protected.claimed()
+	limit := min(maxCoverRows, int(settings.Share*max(0, 1-pinned-lacking)*float64(d.budget.Train)))
+	c, err := newCombinationCounts(d.space, settings.Order, settings.Factors)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.recall(d.previous, d.space); err != nil {
+		return nil, err
+	}
+	d.round.Memory.Covered = c.covered() // even if the round is too small for a coverage part
+	if n := c.ban(d.protected.bans, settings.Samples); n > 0 {
+		d.note("%d combinations of %d levels lie inside what is banned: they are not completed.", n, settings.Order)
+	}
+	lacked := c.lacking(settings.Samples)
+	rows, err := c.rows(d.feasibility, d.round.Base, settings.Samples, limit, d.space.Factor(d.budget.QuotaBy))
+	if err != nil || len(rows) == 0 {
+		return mixture, err
+	}
+	still := c.lacking(settings.Samples)
+	share := float64(len(rows)) / float64(d.budget.Train)
+	part := mixturePart{over: space.OverBase, rows: rows, share: share, reason: &space.Reason{P: 1, Q: 1, Risk: 1, Damping: 1}}
+	part.reason.Sentence = fmt.Sprintf("%d samples complete combinations of %d levels: %d of %d had fewer than %d samples, and at most %d will have.",
+		len(rows), settings.Order, lacked, len(c.count), settings.Samples, still)
+	out := d.protected.join(d, slices.Clone(mixture))
+	for i := range out {
+		if i == 0 || !d.protected.fixed(&out[i]) {
+			out[i].share *= 1 - share/(1-pinned)
+		}
+	}
+	out = append(out, part)
+	for i, share := range d.protected.raise(out, shares(out)) {
+		out[i].share = share
+	}
+	return slices.DeleteFunc(out, func(b mixturePart) bool { return b.share == 0 }), nil
+}
+
+// recall loads the counts stored in the previous round, and adds that round's own training samples.
+func (c *combinationCounts) recall(previous *space.Round, s *space.Space) error {
+	if previous == nil || previous.SpaceVersion != s.Version {
+		return nil
+	}
+	if was := previous.Memory.Covered; was != nil && was.Order == c.order && slices.Equal(was.Factors, c.factors) && len(was.Counts) == (len(c.count)+1)/2 {
+		for i := range c.count {
+			if c.count[i] = was.Counts[i/2] >> 4; i%2 == 1 {
+				c.count[i] = was.Counts[i/2] & 15
+			}
+			if c.count[i] == uncoverable { // the base may have changed since
+				c.count[i] = 0
+			}
+		}
+	}
+	sampler, err := space.NewSampler(s, previous)
+	if err != nil {
+		return err
+	}
+	left := uint64(maxCoverSamples)
+	// Count the coverage samples first, because a large round is only partly counted.
+	parts := slices.Clone(previous.Components)
+	slices.SortStableFunc(parts, func(a, b space.Component) int { return min(1, len(b.Cover)) - min(1, len(a.Cover)) })
+	for i := range parts {
+		k := &parts[i]
+		if k.Domain != sample.Train {
+			continue
+		}
+		for index := range min(k.Quota, left) {
+			x, err := sampler.Scenario(sample.Train, k.Number, index)
+			if err != nil {
+				return err
+			}
+			c.add(x.Codes)
+		}
+		left -= min(k.Quota, left)
+	}
+	return nil
+}
+
+// covered packs the counts for the round's memory, four bits each.
+func (c *combinationCounts) covered() *space.Covered {
+	out := &space.Covered{Order: c.order, Factors: slices.Clone(c.factors), Counts: make([]byte, (len(c.count)+1)/2)}
+	for i, n := range c.count {
+		if i%2 == 0 {
+			n <<= 4
+		}
+		out.Counts[i/2] |= n
+	}
+	return out
+}
+
+// coverBy splits a coverage component by the levels of a factor, which each of its rows must fix.
+func coverBy(c *space.Component, factor, levels int) []space.Component {
+	var out []space.Component
+	left, rows := c.Share, uint64(len(c.Cover))
+	for l := range levels {
+		part := *c
+		part.Cover = slices.DeleteFunc(slices.Clone(c.Cover), func(row space.Slice) bool { return row.Level(factor) != l })
+		if part.Quota = uint64(len(part.Cover)); part.Quota == 0 {
+			continue
+		}
+		part.By = &space.Predicate{Factor: factor, Level: l}
+		part.Share = left / rows * part.Quota // the last part gets the remainder
+		if rows -= part.Quota; rows == 0 {
+			part.Share = left
+		}
+		left -= part.Share
+		out = append(out, part)
+	}
+	return out
+}

@@ -1,0 +1,311 @@
+package decide
+
+import (
+	"slices"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/space"
+)
+
+// Limits on the number of combinations whose coverage is tracked, and on the factors per combination.
+const (
+	maxCells         = 1 << 17
+	maxCoverageOrder = 3
+)
+
+// combinationCounts counts the samples of every combination of levels of order factors. Counts saturate at
+// maxCoverCount, since further samples make no difference.
+type combinationCounts struct {
+	space *space.Space
+	order int
+	// factors lists the factors to combine, in ascending order.
+	factors []int
+	// sets lists the combinations of factors in order, and first holds the index of each one's first cell.
+	sets  []space.Slice
+	first []int
+	count []uint8
+	// bans lists the slices in which no row may lie.
+	bans []space.Slice
+}
+
+// Special values of a cell's count. A cell that can never be drawn is treated as covered.
+const (
+	maxCoverCount = 14
+	uncoverable   = 15
+)
+
+// newCombinationCounts returns counts that are all 0. Pinned and single-level factors are omitted, because
+// covering the other factors covers them too.
+func newCombinationCounts(s *space.Space, order int, names []string) (*combinationCounts, error) {
+	c := &combinationCounts{space: s, order: order}
+	for _, name := range names {
+		f := s.Factor(name)
+		if f < 0 {
+			return nil, invalid.Errorf("coverage.factors", "space %q has no factor %q", s.Name, name)
+		}
+		c.factors = append(c.factors, f)
+	}
+	slices.Sort(c.factors)
+	c.factors = slices.Compact(c.factors)
+	if len(names) == 0 {
+		for f := range s.Factors {
+			c.factors = append(c.factors, f)
+		}
+	}
+	c.factors = slices.DeleteFunc(c.factors, func(f int) bool { return s.Factors[f].Pin != nil || len(s.Factors[f].Levels) == 1 })
+	cells := 0
+	set := make(space.Slice, 0, order)
+	var walk func(from int) bool
+	walk = func(from int) bool {
+		if len(set) == order {
+			c.sets, c.first = append(c.sets, slices.Clone(set)), append(c.first, cells)
+			size := 1
+			for _, p := range set {
+				size *= len(s.Factors[p.Factor].Levels) // at most MaxLevels³
+			}
+			cells += size
+			return cells <= maxCells
+		}
+		for i := from; i < len(c.factors); i++ {
+			set = append(set, space.Predicate{Factor: c.factors[i]})
+			if !walk(i + 1) {
+				return false
+			}
+			set = set[:len(set)-1]
+		}
+		return true
+	}
+	if !walk(0) {
+		return nil, invalid.Errorf("coverage.order", "the factors have more than %d combinations of %d levels", maxCells, order).
+			WithRemedy("a lower order, or fewer factors under coverage.factors")
+	}
+	c.count = make([]uint8, cells)
+	return c, nil
+}
+
+// cell returns the index of the combination that codes have on a set of factors, or -1 if one of the factors
+// has no level.
+func (c *combinationCounts) cell(set int, codes []space.Code) int {
+	at := 0
+	for _, p := range c.sets[set] {
+		code := codes[p.Factor]
+		if !code.IsLevel() {
+			return -1
+		}
+		at = at*len(c.space.Factors[p.Factor].Levels) + int(code)
+	}
+	return c.first[set] + at
+}
+
+// slice returns the combination of levels that a cell counts.
+func (c *combinationCounts) slice(set, cell int) space.Slice {
+	slice, at := slices.Clone(c.sets[set]), cell-c.first[set]
+	for i := len(slice) - 1; i >= 0; i-- {
+		levels := len(c.space.Factors[slice[i].Factor].Levels)
+		slice[i].Level = at % levels
+		at /= levels
+	}
+	return slice
+}
+
+// add counts a sample; some of its codes may be unknown.
+func (c *combinationCounts) add(codes []space.Code) {
+	for set := range c.sets {
+		if at := c.cell(set, codes); at >= 0 && c.count[at] < maxCoverCount {
+			c.count[at]++
+		}
+	}
+}
+
+// rows builds a covering array: at most limit slices that cover the combinations with fewer than least
+// samples. One sample is made of each slice.
+//
+// Rows are built greedily, as in PICT (Czerwonka 2006). A row starts from the first combination with the
+// largest deficit. For each further factor it adds the level that covers the most other deficits. Factors
+// that would cover nothing more stay free and are drawn from the base.
+//
+// Each row is counted as a sample. Combinations that the constraints or the base exclude are detected along
+// the way and not tried again. Unless by is -1, every row fixes a level of factor by.
+func (c *combinationCounts) rows(x *space.Feasibility, base []space.Marginal, least, limit, by int) ([]space.Slice, error) {
+	w := coveringRow{combinationCounts: c, x: x, base: base, least: uint8(least), by: by, codes: make([]space.Code, len(c.space.Factors)), constrained: x.ConstrainedFactors()}
+	var rows []space.Slice
+	for depth := range w.least {
+		for set := range c.sets {
+			for cell := c.first[set]; cell < c.end(set) && len(rows) < limit; cell++ {
+				if c.count[cell] != depth {
+					continue
+				}
+				row, err := w.row(c.slice(set, cell))
+				if err != nil {
+					return nil, err
+				}
+				if row == nil {
+					c.count[cell] = uncoverable
+					continue
+				}
+				c.add(w.codes)
+				rows = append(rows, row)
+			}
+		}
+	}
+	return rows, nil
+}
+
+// ban excludes from coverage all combinations inside the banned slices. It returns how many of them had fewer
+// than least samples.
+func (c *combinationCounts) ban(bans []space.Slice, least int) (n int) {
+	if c.bans = bans; len(bans) == 0 {
+		return 0
+	}
+	for set := range c.sets {
+		for cell := c.first[set]; cell < c.end(set); cell++ {
+			if !banned(bans, c.slice(set, cell)) {
+				continue
+			}
+			if c.count[cell] < uint8(least) {
+				n++
+			}
+			c.count[cell] = uncoverable
+		}
+	}
+	return n
+}
+
+// end is the position after the last cell of a set.
+func (c *combinationCounts) end(set int) int {
+	if set+1 < len(c.first) {
+		return c.first[set+1]
+	}
+	return len(c.count)
+}
+
+// lacking returns the number of coverable combinations with fewer than least samples.
+func (c *combinationCounts) lacking(least int) (n int) {
+	for _, count := range c.count {
+		if count < uint8(least) {
+			n++
+		}
+	}
+	return n
+}
+
+// coveringRow builds the rows of a covering array, one at a time.
+type coveringRow struct {
+	*combinationCounts
+	x     *space.Feasibility
+	base  []space.Marginal
+	least uint8
+	by    int
+	// codes are those of the current row, Unknown for factors that are free.
+	codes []space.Code
+	// constrained marks the factors that occur in a constraint, a condition or a conditional distribution.
+	constrained []bool
+}
+
+// row extends a combination to a row. It returns nil if the combination cannot be drawn, either at all or
+// with any level of factor by.
+func (w *coveringRow) row(cell space.Slice) (space.Slice, error) {
+	row := cell
+	for f := range w.codes {
+		w.codes[f] = space.Unknown
+	}
+	if ok, err := w.x.Drawable(w.base, row); err != nil || !ok {
+		return nil, err
+	}
+	for _, p := range row {
+		w.codes[p.Factor] = space.Code(p.Level)
+	}
+	for _, f := range w.factors {
+		if w.codes[f] != space.Unknown {
+			continue
+		}
+		var err error
+		if row, err = w.addBestLevel(row, f, w.gains(f)); err != nil {
+			return nil, err
+		}
+	}
+	if w.by >= 0 && w.codes[w.by] == space.Unknown {
+		// No level of this factor adds coverage, so take the most probable feasible one.
+		if row, err := w.addBestLevel(row, w.by, w.masses(w.by)); err != nil || w.codes[w.by] != space.Unknown {
+			return row, err
+		}
+		return nil, nil
+	}
+	return row, nil
+}
+
+// addBestLevel adds to a row the level of factor f with the largest positive gain that can be drawn together
+// with the row's other levels. If there is none, it returns the row unchanged.
+func (w *coveringRow) addBestLevel(row space.Slice, f int, gains []uint64) (space.Slice, error) {
+	for {
+		best := 0
+		for l := range gains {
+			if gains[l] > gains[best] {
+				best = l
+			}
+		}
+		if gains[best] == 0 {
+			return row, nil
+		}
+		wider := row.With(space.Predicate{Factor: f, Level: best})
+		ok := !banned(w.bans, wider)
+		if ok && w.constrained[f] {
+			var err error
+			if ok, err = w.x.Drawable(w.base, wider); err != nil {
+				return nil, err
+			}
+		}
+		if ok {
+			w.codes[f] = space.Code(best)
+			return wider, nil
+		}
+		gains[best] = 0
+	}
+}
+
+// masses returns the mass of each of a factor's levels in the base.
+func (w *coveringRow) masses(factor int) []uint64 {
+	masses := make([]uint64, len(w.space.Factors[factor].Levels))
+	for l := range masses {
+		for r := 0; r < len(w.base[factor]); r += len(masses) {
+			masses[l] += space.LevelMass(w.base[factor][r:r+len(masses)], l)
+		}
+	}
+	return masses
+}
+
+// gains returns, for each level of a factor, the total deficit of the combinations that the row would cover with it.
+func (w *coveringRow) gains(factor int) []uint64 {
+	gains := w.masses(factor)
+	for l, mass := range gains {
+		gains[l] = 0
+		if mass == 0 { // the base never draws it
+			gains[l] = neverDrawn
+		}
+	}
+	for set, factors := range w.sets {
+		if factors.Level(factor) < 0 {
+			continue
+		}
+		for l := range gains {
+			w.codes[factor] = space.Code(l)
+			at := w.cell(set, w.codes)
+			if at < 0 {
+				break // another factor of the set is free
+			}
+			if w.count[at] < w.least && gains[l] < neverDrawn {
+				gains[l] += uint64(w.least - w.count[at])
+			}
+		}
+	}
+	w.codes[factor] = space.Unknown
+	for l := range gains {
+		if gains[l] == neverDrawn {
+			gains[l] = 0
+		}
+	}
+	return gains
+}
+
+// neverDrawn marks a level that has no mass in the base.
+const neverDrawn = 1 << 60

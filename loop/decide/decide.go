@@ -1,0 +1,179 @@
+package decide
+
+import (
+	"fmt"
+
+	"hone/loop/evidence"
+	"hone/loop/internal/invalid"
+	"hone/loop/sample"
+	"hone/loop/space"
+)
+
+// Decide computes the next round from evidence; it is the acquisition step of the active-learning loop. It is
+// a pure function: equal arguments give equal canonical bytes (I4), and all state from earlier rounds is in
+// previous.Memory. previous is nil for the first round, e is nil if there is no evidence yet, and p is nil if
+// the budget lists the samples to make. Invalid arguments yield an *Error.
+//
+// No slice is boosted until the newest model version has Policy.MinimumRows rows of evidence (cold start).
+// The base follows the policy's floor, the space's target and the sample scores immediately; the trust region
+// only limits how fast component shares follow the outcomes.
+//
+// After a round with a canary, Decide continues from the stable arm. Use Arms.Decide for a round with a canary.
+func Decide(s *space.Space, p *Policy, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64) (space.Round, error) {
+	return decideSingleArm(nil, s, p, previous, e, sample.Digest{}, b, seed)
+}
+
+// decideSingleArm decides a round without a canary. digest is the evidence's digest, or zero if not yet computed.
+func decideSingleArm(each evidence.Executor, s *space.Space, p *Policy, previous *space.Round, e *evidence.Evidence, digest sample.Digest, b space.Budget, seed uint64) (space.Round, error) {
+	if len(b.Make) > 0 {
+		return decideMake(s, b, seed)
+	}
+	d, err := decideTraining(each, s, p, previous.Arm(false), e, b, seed)
+	if err != nil {
+		return space.Round{}, err
+	}
+	d.round.Evidence = roundDigest(e, digest)
+	return d.complete()
+}
+
+// roundDigest returns the digest that a round records for its evidence. known is that digest if the caller
+// already has it, or zero.
+func roundDigest(e *evidence.Evidence, known sample.Digest) sample.Digest {
+	if e == nil || e.Empty() {
+		return sample.Digest{}
+	}
+	if known == (sample.Digest{}) {
+		return e.Digest()
+	}
+	return known
+}
+
+// decideTraining decides a round's training components. The caller adds the evaluation components with complete.
+func decideTraining(each evidence.Executor, s *space.Space, p *Policy, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64) (*decision, error) {
+	s, p = space.SpelledAs(s, b.Revision), p.Amended(b)
+	if err := p.Validate(); err != nil {
+		return nil, err
+	}
+	if e == nil {
+		e = &evidence.Evidence{}
+	}
+	if err := e.Validate(s); err != nil {
+		return nil, err
+	}
+	if err := space.ValidateBudget(&b, s); err != nil {
+		return nil, err
+	}
+	r := space.Round{
+		Campaign: b.Campaign, Number: b.Number, Seed: seed,
+		SpaceVersion: s.Version, PolicyVersion: p.Version, Strategy: p.Strategy,
+		EvidenceRows: e.TotalRows(),
+		Base:         space.BaseMarginals(s, strategies[p.Strategy].floor(p)), Target: space.TargetMarginals(s),
+		Step: 1,
+	}
+	if previous != nil {
+		r.Memory = cloneMemory(&previous.Memory)
+		forgetSlices(&r.Memory, s)
+	}
+	d := &decision{each: each, space: s, policy: p, previous: previous, evidence: evidence.Reachable(e, s), budget: b, round: &r,
+		feasibility: space.NewFeasibility(s)}
+	return d, d.train()
+}
+
+// decideMake decides a round that makes exactly the samples listed in its budget.
+func decideMake(s *space.Space, b space.Budget, seed uint64) (space.Round, error) {
+	s = space.SpelledAs(s, b.Revision)
+	if b.Amended() {
+		return space.Round{}, invalid.Errorf("pins", "the campaign lists what to make, and is held to its list alone")
+	}
+	if err := space.ValidateBudget(&b, s); err != nil {
+		return space.Round{}, err
+	}
+	target := space.TargetMarginals(s)
+	r := space.Round{Campaign: b.Campaign, Number: b.Number, Seed: seed, SpaceVersion: s.Version, Strategy: StrategyMake,
+		Base: target, Target: target, Step: 1}
+	d := decision{space: s, budget: b, round: &r, feasibility: space.NewFeasibility(s)}
+	if err := d.make(); err != nil {
+		return space.Round{}, err
+	}
+	return r, nil
+}
+
+// decision holds the state of one call of Decide.
+type decision struct {
+	each     evidence.Executor
+	space    *space.Space
+	policy   *Policy
+	previous *space.Round
+	evidence *evidence.Evidence
+	budget   space.Budget
+	round    *space.Round
+
+	feasibility *space.Feasibility
+	// base is the round's base with its tilt, if it has one.
+	base *space.Distribution
+	// protected holds the user's constraints on every mixture: protected slices, pins and bans.
+	protected protection
+	// cachedObjectives caches the result of the objectives method.
+	cachedObjectives []*learningObjective
+}
+
+// train decides the training components.
+func (d *decision) train() error {
+	accepted, err := d.feasibility.Acceptance(d.round.Base)
+	if err != nil {
+		return err
+	}
+	if accepted < space.MinAcceptance && d.budget.Train > 0 {
+		return invalid.Errorf("floor", "the constraints leave %.2g of the base; at least %g is needed", accepted, space.MinAcceptance).
+			WithRemedy("a lower floor, so that the base leans less towards what is forbidden; strategy uniform leans all the way")
+	}
+	if d.base, err = d.feasibility.Distribution(d.round.Base, nil); err != nil {
+		return err
+	}
+	if d.protected, err = d.protection(); err != nil {
+		return err
+	}
+	var want wanted
+	if d.budget.Train > 0 {
+		if want, err = strategies[d.policy.Strategy].want(d); err != nil {
+			return err
+		}
+	}
+	mixture, err := d.step(want)
+	if err != nil {
+		return err
+	}
+	if mixture, err = d.cover(mixture); err != nil {
+		return err
+	}
+	if mixture, err = d.replayFailures(mixture); err != nil {
+		return err
+	}
+	d.round.Notes = append(d.round.Notes, d.protected.note(mixture, shares(mixture))...)
+	d.write(mixture)
+	if err := d.split(); err != nil {
+		return err
+	}
+	d.finishMemory()
+	return nil
+}
+
+// complete adds the evaluation components, and checks that every component can be drawn.
+func (d *decision) complete() (space.Round, error) {
+	d.evaluation()
+	sampler, err := space.NewSampler(d.space, d.round) // rejects components that cannot be drawn
+	if err != nil {
+		return space.Round{}, err
+	}
+	if d.budget.Train > 0 {
+		if d.round.Effective, err = sampler.Effective(); err != nil {
+			return space.Round{}, err
+		}
+	}
+	return *d.round, nil
+}
+
+// note adds a sentence to the round's notes.
+func (d *decision) note(format string, args ...any) {
+	d.round.Notes = append(d.round.Notes, fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,9 @@
+package decide
+
+import (
+	"testing"
+
+	"hone/loop/internal/looptest"
+)
+
+func TestMain(m *testing.M) { looptest.Main(m) }

@@ -1,0 +1,154 @@
+package decide
+
+import (
+	"slices"
+
+	"hone/loop/evidence"
+	"hone/loop/internal/display"
+	"hone/loop/internal/invalid"
+	"hone/loop/space"
+)
+
+// pinnedSlice is a pin with its slice in the space.
+type pinnedSlice struct {
+	*space.Override
+	slice space.Slice
+	// prevalence is the slice's mass in deployment.
+	prevalence float64
+}
+
+// overrides resolves the policy's pins and bans against the space, and adds notes for expired ones.
+func (d *decision) overrides() (pins []pinnedSlice, bans []space.Slice, err error) {
+	for i := range d.policy.Pins {
+		pin, field := &d.policy.Pins[i], invalid.Index("pins", i)
+		slice, err := pin.Resolve(d.space, field)
+		if err != nil {
+			return nil, nil, err
+		}
+		if pin.Expired(d.budget.Day) {
+			d.note("The pin of %s is over, and holds no more.", pin.Describe())
+			continue
+		}
+		if fixed := space.ContradictedPin(d.space, slice); fixed != nil {
+			return nil, nil, invalid.Errorf(field+".slice", "%s is never made: the space pins %s", d.space.Describe(slice), d.space.Describe(space.Slice{*fixed})).
+				WithRemedy("remove one of the two")
+		}
+		drawable, err := d.feasibility.Drawable(d.round.Base, slice)
+		if err != nil {
+			return nil, nil, err
+		}
+		if !drawable {
+			return nil, nil, invalid.Errorf(field+".slice", "%s hardly occurs in the base, or the constraints all but forbid it", d.space.Describe(slice)).
+				WithRemedy("pin what can be made; with a floor above 0 the base has every level")
+		}
+		prevalence, err := d.feasibility.Mass(d.round.Target, slice)
+		if err != nil {
+			return nil, nil, err
+		}
+		pins = append(pins, pinnedSlice{pin, slice, prevalence})
+	}
+	for i := range d.policy.Bans {
+		ban := &d.policy.Bans[i]
+		slice, err := ban.Resolve(d.space, invalid.Index("bans", i))
+		if err != nil {
+			return nil, nil, err
+		}
+		if ban.Expired(d.budget.Day) {
+			d.note("The ban of %s is over, and holds no more.", ban.Describe())
+			continue
+		}
+		bans = append(bans, slice)
+		d.note("%s is banned%s: neither it nor anything inside it is boosted or probed.", d.space.Describe(slice), space.Attribution(ban))
+	}
+	return pins, bans, d.checkOverrides(pins, bans)
+}
+
+// checkOverrides rejects pins and bans that contradict each other or the space's protected slices.
+func (d *decision) checkOverrides(pins []pinnedSlice, bans []space.Slice) error {
+	total, lacking := 0.0, 0.0
+	for i, pin := range pins {
+		total += pin.Share
+		// validateOverrides compared names, which do not show whether one run of levels
+		// lies inside another.
+		switch same := func(other pinnedSlice) bool { return other.slice.Equal(pin.slice) }; {
+		case slices.ContainsFunc(pins[:i], same):
+			return invalid.Errorf("pins", "%s is pinned twice", d.space.Describe(pin.slice)).WithRemedy("keep one of the two")
+		case banned(bans, pin.slice):
+			return invalid.Errorf("pins", "%s is pinned, and lies inside what is banned", d.space.Describe(pin.slice)).WithRemedy("remove one of the two")
+		}
+	}
+	for i, p := range d.space.Protected {
+		if banned(bans, p.Slice) {
+			return invalid.Errorf("bans", "%s is banned, but the space protects it", d.space.Describe(p.Slice)).
+				WithRemedy("remove the ban, or protected[%d] from the space", i)
+		}
+		inside, own := 0.0, false
+		for _, pin := range pins {
+			if c := (evidence.Cell{Slice: pin.slice}); c.Within(p.Slice) {
+				inside += pin.Share
+				own = own || pin.slice.Equal(p.Slice)
+			}
+		}
+		if own && inside < p.Share-1e-9 {
+			return invalid.Errorf("pins", "%s is pinned at %s, but the space protects %s of it", d.space.Describe(p.Slice), display.Percent(inside), display.Percent(p.Share)).
+				WithRemedy("pin at least as much as is protected")
+		}
+		lacking += max(0, p.Share-inside)
+	}
+	if lacking > 0 && total+lacking > space.MaxProtectedShare+1e-9 {
+		return invalid.Errorf("pins", "the pins and the slices that the space protects claim %.4g of the mixture; at most %g is allowed", total+lacking, space.MaxProtectedShare).
+			WithRemedy("pin or protect less, so that something is left to follow the evidence")
+	}
+	return nil
+}
+
+// banned reports whether a slice is banned, or lies inside a banned one.
+func banned(bans []space.Slice, slice space.Slice) bool {
+	inside := evidence.Cell{Slice: slice}
+	return slices.ContainsFunc(bans, inside.Within)
+}
+
+// applyOverrides gives pinned slices exactly their share, and banned slices none. The share for pins comes
+// from the base down to its minimum, then from all other parts proportionally; share freed by bans goes to
+// the base. A mixture that already complies is unchanged, as is any convex combination of two that comply.
+func (g *protection) applyOverrides(parts []mixturePart, shares []float64) []float64 {
+	if len(g.pins) == 0 && len(g.bans) == 0 {
+		return shares
+	}
+	held := slices.Clone(shares)
+	lack, others := 0.0, 0.0
+	for i := 1; i < len(parts); i++ {
+		switch pin := g.pin(parts[i].cell.Slice); {
+		case pin != nil:
+			lack += pin.Share - held[i]
+			held[i] = pin.Share
+		case banned(g.bans, parts[i].cell.Slice):
+			lack -= held[i]
+			held[i] = 0
+		default:
+			others += held[i]
+		}
+	}
+	fromBase := min(lack, max(0, held[0]-g.minBase))
+	held[0] -= fromBase
+	if lack -= fromBase; lack <= 0 {
+		return held
+	}
+	kept := max(0, 1-lack/others)
+	for i := 1; i < len(parts); i++ {
+		if g.pin(parts[i].cell.Slice) == nil {
+			held[i] *= kept
+		}
+	}
+	return held
+}
+
+// pin returns the pin of exactly this slice, or nil.
+func (g *protection) pin(slice space.Slice) *pinnedSlice {
+	for i := range g.pins {
+		if g.pins[i].slice.Equal(slice) {
+			return &g.pins[i]
+		}
+	}
+	return nil
+}

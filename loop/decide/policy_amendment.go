@@ -1,0 +1,32 @@
+package decide
+
+import (
+	"maps"
+	"slices"
+
+	"hone/loop/space"
+)
+
+// Amended returns the policy with the budget's single-round pins and bans applied. Each replaces the policy's
+// override of the same slice, and any ban or pin that contradicts it. They come first in the lists, so that
+// the indices in errors match the budget's.
+func (p *Policy) Amended(b space.Budget) *Policy {
+	if p == nil || !b.Amended() {
+		return p
+	}
+	amended := *p
+	amended.Pins, amended.Bans = slices.Clone(b.Pins), slices.Clone(b.Bans)
+	for _, pin := range p.Pins {
+		named := slices.ContainsFunc(b.Pins, func(o space.Override) bool { return maps.Equal(o.Slice, pin.Slice) })
+		if !named && !slices.ContainsFunc(b.Bans, func(o space.Override) bool { return space.OverrideWithin(&pin, &o) }) {
+			amended.Pins = append(amended.Pins, pin)
+		}
+	}
+	for _, ban := range p.Bans {
+		named := slices.ContainsFunc(b.Bans, func(o space.Override) bool { return maps.Equal(o.Slice, ban.Slice) })
+		if !named && !slices.ContainsFunc(b.Pins, func(o space.Override) bool { return space.OverrideWithin(&o, &ban) }) {
+			amended.Bans = append(amended.Bans, ban)
+		}
+	}
+	return &amended
+}

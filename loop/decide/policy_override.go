@@ -1,0 +1,63 @@
+package decide
+
+import (
+	"maps"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/space"
+)
+
+// validateOverrides rejects contradictory pins and bans, even expired ones: a policy's validity must not
+// depend on the date.
+func (p *Policy) validateOverrides() error {
+	for i := range p.Bans {
+		field := invalid.Index("bans", i)
+		if i == space.MaxOverrides {
+			return invalid.Errorf(field, "more than %d bans", space.MaxOverrides)
+		}
+		ban := &p.Bans[i]
+		if err := space.ValidateOverride(ban, field); err != nil {
+			return err
+		}
+		if ban.Share != 0 {
+			return invalid.Errorf(field+".share", "a ban has no share").WithRemedy("remove it, or list the slice under pins")
+		}
+		for j := range p.Bans[:i] {
+			if maps.Equal(ban.Slice, p.Bans[j].Slice) {
+				return invalid.Errorf(field+".slice", "the slice is already banned by bans[%d]", j).WithRemedy("keep one of the two")
+			}
+		}
+	}
+	total := p.Shares.Base
+	for i := range p.Pins {
+		field := invalid.Index("pins", i)
+		if i == space.MaxOverrides {
+			return invalid.Errorf(field, "more than %d pins", space.MaxOverrides)
+		}
+		pin := &p.Pins[i]
+		if err := space.ValidateOverride(pin, field); err != nil {
+			return err
+		}
+		if !(pin.Share >= space.MinShare && pin.Share < 1) {
+			return invalid.Errorf(field+".share", "%v is not the share of a slice", pin.Share).WithRemedy("at least %g, less than 1", space.MinShare)
+		}
+		if total += pin.Share; total > 1+1e-9 {
+			return invalid.Errorf(field+".share", "with shares.base %v the pins claim %.4g of the mixture", p.Shares.Base, total).
+				WithRemedy("pin less, or lower shares.base")
+		}
+		for j := range p.Pins[:i] {
+			if maps.Equal(pin.Slice, p.Pins[j].Slice) {
+				return invalid.Errorf(field+".slice", "the slice is already pinned by pins[%d]", j).WithRemedy("keep one of the two")
+			}
+		}
+		for j := range p.Bans {
+			if space.OverrideWithin(pin, &p.Bans[j]) {
+				return invalid.Errorf(field+".slice", "it lies inside what bans[%d] bans", j).WithRemedy("remove one of the two")
+			}
+		}
+	}
+	return nil
+}
+
+// explainHeld reports whether the component is protected or pinned, and so must not be dropped for being small.
+func explainHeld(r *space.Reason) bool { return r != nil && (r.Protected > 0 || r.Pin != nil) }

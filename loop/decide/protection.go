@@ -1,0 +1,238 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"hone/loop/evidence"
+	"hone/loop/internal/display"
+	"hone/loop/internal/invalid"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// protection enforces the user's constraints on training mixtures: the space's protected slices, and the
+// policy's pins and bans. The zero value enforces nothing.
+type protection struct {
+	space  *space.Space
+	slices []space.Protected
+	pins   []pinnedSlice
+	bans   []space.Slice
+	// minBase is the share below which pins draw on boosts instead of the base.
+	minBase float64
+	// base and target are the mass of each protected slice in the base and in
+	// deployment.
+	base, target []float64
+	// order lists the slices from the narrowest to the widest, so that a slice comes
+	// after all slices inside it.
+	order []int
+}
+
+// protection builds this round's constraints. It also fits the tilt, which must obey the bans and which
+// determines the mass of each protected slice in the base.
+func (d *decision) protection() (protection, error) {
+	g := protection{space: d.space, slices: d.space.Protected, minBase: d.policy.Shares.Base}
+	var err error
+	if g.pins, g.bans, err = d.overrides(); err != nil {
+		return protection{}, err
+	}
+	if d.budget.Train == 0 {
+		return protection{}, nil
+	}
+	var needed []space.Slice
+	for _, p := range g.pins {
+		needed = append(needed, p.slice)
+	}
+	for _, p := range g.slices {
+		needed = append(needed, p.Slice)
+	}
+	if err := d.tilt(g.bans, needed); err != nil {
+		return protection{}, err
+	}
+	for i, p := range g.slices {
+		// Validate has checked the slice against the target, but its mass in the base may be lower.
+		drawable, err := d.base.Drawable(d.feasibility, p.Slice)
+		if err != nil {
+			return protection{}, err
+		}
+		if !drawable {
+			return protection{}, invalid.Errorf("floor", "the constraints all but forbid %s, which is protected, in the base", d.space.Describe(p.Slice)).
+				WithRemedy("a lower floor, so that the base leans less towards what is forbidden; strategy uniform leans all the way")
+		}
+		mass, err := d.base.Mass(d.feasibility, p.Slice)
+		if err != nil {
+			return protection{}, err
+		}
+		prevalence, err := d.feasibility.Mass(d.round.Target, p.Slice)
+		if err != nil {
+			return protection{}, err
+		}
+		g.base, g.target = append(g.base, mass), append(g.target, prevalence)
+		g.order = append(g.order, i)
+	}
+	slices.SortStableFunc(g.order, func(a, b int) int { return space.CompareNarrowFirst(g.slices[a].Slice, g.slices[b].Slice) })
+	return g, nil
+}
+
+// join adds a zero-share part for each protected or pinned slice that has none, and records the protection or
+// pin in each one's reason.
+func (g *protection) join(d *decision, parts []mixturePart) []mixturePart {
+	for i, p := range g.slices {
+		var reason *space.Reason
+		parts, reason = d.joinOne(parts, p.Slice, g.target[i])
+		reason.Protected = p.Share
+	}
+	for _, p := range g.pins {
+		var reason *space.Reason
+		parts, reason = d.joinOne(parts, p.slice, p.prevalence)
+		reason.Pin = p.Override
+	}
+	return parts
+}
+
+// joinOne returns the reason of a slice's part, adding the part if it is missing.
+func (d *decision) joinOne(parts []mixturePart, slice space.Slice, prevalence float64) ([]mixturePart, *space.Reason) {
+	if at := findPart(parts, slice); at >= 0 {
+		return parts, parts[at].reason
+	}
+	// The slice was not tested, so P and Q are 1.
+	reason := &space.Reason{P: 1, Q: 1, Prevalence: prevalence, Risk: d.risk(slice), Damping: 1, Asked: true}
+	d.count(reason, slice)
+	reason.Support, reason.Rate = float64(reason.Rows), statistics.Ratio(reason.Failures, reason.Rows)
+	if d.round.FailureRate > 0 {
+		reason.Lift = reason.Rate / d.round.FailureRate
+	}
+	return append(parts, mixturePart{over: space.OverBase, cell: evidence.Cell{Slice: slice}, reason: reason}), reason
+}
+
+// findPart returns the index of a slice's part, or -1.
+func findPart(parts []mixturePart, slice space.Slice) int {
+	return slices.IndexFunc(parts, func(b mixturePart) bool { return b.cell.Slice.Equal(slice) })
+}
+
+// shareOf returns a lower bound on a mixture's share of protected slice i: the slice's mass in the base, plus
+// every part that lies inside the slice.
+func (g *protection) shareOf(i int, parts []mixturePart, shares []float64) float64 {
+	total := shares[0] * g.base[i]
+	for j := 1; j < len(parts); j++ {
+		if parts[j].cell.Within(g.slices[i].Slice) {
+			total += shares[j]
+		}
+	}
+	return total
+}
+
+// met reports whether a mixture has enough of every protected slice.
+func (g *protection) met(parts []mixturePart, shares []float64) bool {
+	for i, p := range g.slices {
+		if g.shareOf(i, parts, shares) < p.Share {
+			return false
+		}
+	}
+	return true
+}
+
+// raise applies pins and bans, then tops up protected slices to their minimum shares. All parts except pins
+// and coverage shrink proportionally to make room, so a policy's shares are fractions of the remainder.
+//
+// The mixtures that satisfy these constraints form a convex set, so a step between two of them stays feasible.
+func (g *protection) raise(parts []mixturePart, shares []float64) []float64 {
+	shares = g.applyOverrides(parts, shares)
+	if g.met(parts, shares) {
+		return shares
+	}
+	pinned, _ := g.claimed()
+	free := 1 - pinned // the total share that can shrink
+	for i := range parts {
+		if len(parts[i].rows) > 0 {
+			free -= shares[i]
+		}
+	}
+	had, fixed := make([]float64, len(g.slices)), make([]float64, len(g.slices))
+	most := 0.0
+	for i, p := range g.slices {
+		fixed[i] = g.pinnedIn(p.Slice)
+		had[i] = g.shareOf(i, parts, shares) - fixed[i]
+		if p.Share > fixed[i] {
+			most += max(p.Share-fixed[i], space.MinShare)
+		}
+	}
+	// lacks returns the total share that protected slices need in their own components if the other parts
+	// give up taken.
+	own := make([]float64, len(g.slices))
+	lacks := func(taken float64) float64 {
+		sum := 0.0
+		for at, i := range g.order {
+			lack := g.slices[i].Share - fixed[i] - (1-taken/free)*had[i]
+			for _, j := range g.order[:at] {
+				if inside := (&evidence.Cell{Slice: g.slices[j].Slice}); inside.Within(g.slices[i].Slice) {
+					lack -= own[j]
+				}
+			}
+			if own[i] = 0; lack > 0 && g.pin(g.slices[i].Slice) == nil {
+				own[i] = max(lack, space.MinShare)
+			}
+			sum += own[i]
+		}
+		return sum
+	}
+	// The need never exceeds the sum of the protected shares. Bisection ends on the side where enough is taken.
+	low, high := 0.0, most
+	for range 60 {
+		if middle := (low + high) / 2; lacks(middle) <= middle {
+			high = middle
+		} else {
+			low = middle
+		}
+	}
+	taken := lacks(high)
+	raised := make([]float64, len(shares))
+	for i := range shares {
+		if raised[i] = shares[i]; i == 0 || !g.fixed(&parts[i]) {
+			raised[i] *= 1 - taken/free
+		}
+	}
+	for i, p := range g.slices {
+		raised[findPart(parts, p.Slice)] += own[i]
+	}
+	return raised
+}
+
+// claimed returns the total share of the pins, and the most that protected slices may need in addition.
+func (g *protection) claimed() (pinned, lacking float64) {
+	for _, p := range g.pins {
+		pinned += p.Share
+	}
+	for _, p := range g.slices {
+		lacking += max(0, p.Share-g.pinnedIn(p.Slice))
+	}
+	return pinned, lacking
+}
+
+// pinnedIn is the share of the pins that lie inside a slice.
+func (g *protection) pinnedIn(slice space.Slice) (total float64) {
+	for _, pin := range g.pins {
+		if inside := (&evidence.Cell{Slice: pin.slice}); inside.Within(slice) {
+			total += pin.Share
+		}
+	}
+	return total
+}
+
+// fixed reports whether a part keeps its share regardless of the rest of the mixture, as pinned slices and
+// coverage parts do.
+func (g *protection) fixed(part *mixturePart) bool {
+	return len(part.rows) > 0 || g.pin(part.cell.Slice) != nil
+}
+
+// note returns a note for each protected slice that needs no component of its own.
+func (g *protection) note(parts []mixturePart, shares []float64) []string {
+	var notes []string
+	for i, p := range g.slices {
+		if findPart(parts, p.Slice) < 0 {
+			notes = append(notes, fmt.Sprintf("%s is protected, and has %s of the mixture without a component of its own; at least %s is asked for.",
+				g.space.Describe(p.Slice), display.Percent(g.shareOf(i, parts, shares)), display.Percent(p.Share)))
+		}
+	}
+	return notes
+}

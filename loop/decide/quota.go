@@ -1,0 +1,217 @@
+package decide
+
+import (
+	"cmp"
+	"slices"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/sample"
+	"hone/loop/space"
+)
+
+// write turns a mixture into training components, with shares in 1/2^32 and quotas that
+// sum to the budget exactly.
+func (d *decision) write(mixture []mixturePart) {
+	if d.budget.Train == 0 {
+		return
+	}
+	weights := make([]float64, len(mixture))
+	for i, b := range mixture {
+		weights[i] = b.share
+	}
+	shares := space.Quantise(weights)
+	for i, b := range mixture {
+		d.round.Components = append(d.round.Components, space.Component{
+			Domain: sample.Train, Number: i, Over: b.over, Slice: b.cell.Slice, Cover: b.rows, Replay: b.replay, Share: space.LevelMass(shares, i), Reason: b.reason,
+		})
+	}
+	d.allocateTraining(d.round.Components)
+	for i := range mixture {
+		c := &d.round.Components[i]
+		if len(c.Slice) == 0 {
+			continue
+		}
+		d.remember(&mixture[i], c.Quota)
+		if c.Reason != nil {
+			c.Reason.Sentence = explain(d.space, c)
+		}
+	}
+}
+
+// allocateTraining distributes the training budget. The coverage component, which comes last, gets one sample
+// per row; the other components share the rest.
+func (d *decision) allocateTraining(components []space.Component) {
+	last := len(components) - 1
+	rows := uint64(len(components[last].Cover))
+	if components[last].Replay {
+		rows = 0
+	}
+	if rows > 0 {
+		components[last].Quota = rows
+		components = components[:last]
+	}
+	d.allocate(components, d.budget.Train-rows)
+}
+
+// allocate distributes n samples over components in proportion to their shares, by the largest remainder
+// method. Ties go to earlier components.
+func (d *decision) allocate(components []space.Component, n uint64) {
+	total := uint64(0)
+	for i := range components {
+		total += components[i].Share
+	}
+	type remainder struct {
+		Index int
+		rest  uint64
+	}
+	rest := make([]remainder, len(components))
+	left := n
+	for i := range components {
+		product := components[i].Share * n // no overflow: both are below 2^32, or exactly that once
+		if components[i].Share == space.Whole {
+			components[i].Quota, rest[i] = n, remainder{i, 0}
+		} else {
+			components[i].Quota, rest[i] = product/total, remainder{i, product % total}
+		}
+		left -= components[i].Quota
+	}
+	slices.SortStableFunc(rest, func(a, b remainder) int { return cmp.Compare(b.rest, a.rest) })
+	for i := range left {
+		components[rest[i].Index].Quota++
+	}
+}
+
+// split divides every training component by the levels of QuotaBy, so that the counts of
+// each level are exact too (C6).
+func (d *decision) split() error {
+	if d.budget.QuotaBy == "" {
+		return nil
+	}
+	factor := d.space.Factor(d.budget.QuotaBy)
+	var out []space.Component
+	for _, c := range d.round.Components {
+		if len(c.Cover) > 0 {
+			parts := coverBy(&c, factor, len(d.space.Factors[factor].Levels))
+			if c.Replay {
+				d.allocate(parts, c.Quota)
+			}
+			out = append(out, parts...)
+			continue
+		}
+		if l := c.Slice.Level(factor); l >= 0 {
+			c.By = &space.Predicate{Factor: factor, Level: l}
+			out = append(out, c)
+			continue
+		}
+		weights, err := d.levelMasses(&c, factor)
+		if err != nil {
+			return err
+		}
+		shares := space.Quantise(weights)
+		parts := make([]space.Component, 0, len(weights))
+		for l := range weights {
+			if space.LevelMass(shares, l) == 0 {
+				continue
+			}
+			part := c
+			part.By = &space.Predicate{Factor: factor, Level: l}
+			part.Share = space.LevelMass(shares, l)
+			parts = append(parts, part)
+		}
+		d.allocate(parts, c.Quota)
+		space.Apportion(parts, c.Share)
+		out = append(out, parts...)
+	}
+	for i := range out {
+		out[i].Number = i
+	}
+	d.round.Components = out
+	return nil
+}
+
+// levelMasses returns weights proportional to the shares of the quota_by factor's levels in a component.
+func (d *decision) levelMasses(c *space.Component, factor int) ([]float64, error) {
+	weights := make([]float64, len(d.space.Factors[factor].Levels))
+	if d.round.TiltOf(c) != nil {
+		strata, err := d.base.Within(d.feasibility, c.Slice)
+		for i := range strata {
+			weights[strata[i].Stratum] = strata[i].Mass
+		}
+		return weights, err
+	}
+	marginals := d.round.Base
+	if c.Over == space.OverCurriculum {
+		marginals = d.round.Curriculum
+	}
+	over, _ := space.ConditionOn(d.space, marginals, c.Slice)
+	for l := range weights {
+		inside, mass := space.ConditionOn(d.space, over, space.Slice{{Factor: factor, Level: l}})
+		if inside == nil {
+			continue
+		}
+		accepted, err := d.feasibility.Acceptance(inside)
+		if err != nil {
+			return nil, err
+		}
+		if accepted >= space.MinAcceptance {
+			weights[l] = mass * accepted
+			continue
+		}
+		// The constraints reject almost all draws at this level. A boost or the curriculum can drop it, but
+		// the base must cover the target's support, and a request must deliver what was asked for.
+		if accepted > 0 && (len(c.Slice) == 0 && c.Over != space.OverCurriculum || len(d.budget.Make) > 0) {
+			return nil, invalid.Errorf("quota_by", "the constraints leave %.2g of %s; at least %g is needed for a quota of its own",
+				accepted, d.space.Describe(c.Slice.With(space.Predicate{Factor: factor, Level: l})), space.MinAcceptance).
+				WithRemedy("split by another factor, or forbid the level altogether")
+		}
+	}
+	return weights, nil
+}
+
+// evaluation appends the evaluation components: samples of the target, then a component
+// for each training component so that together they evaluate the mixture, then probes
+// and pinned sets.
+func (d *decision) evaluation() {
+	plan := d.budget.Evaluation
+	training := len(d.round.Components)
+	add := func(c space.Component) {
+		c.Domain = sample.Evaluation
+		c.Number = len(d.round.Components) - training
+		d.round.Components = append(d.round.Components, c)
+	}
+	// Without a suspected slice, the probes' samples are drawn from the target.
+	target, probed := plan.Target, d.round.Memory.Probed
+	if len(probed) == 0 {
+		target += plan.Probe
+	}
+	if target > 0 {
+		add(space.Component{Over: space.OverTarget, Share: space.Whole, Quota: target, Source: space.SourceTarget})
+	}
+	if plan.Mixture > 0 && training > 0 {
+		parts := slices.Clone(d.round.Components[:training])
+		stable, canary := parts, uint64(0)
+		if k := d.round.Canary; k != nil {
+			at := slices.IndexFunc(parts, func(c space.Component) bool { return c.Canary })
+			canary = canaryPart(plan.Mixture, k.Share)
+			d.allocate(parts[at:], canary)
+			stable = parts[:at]
+		}
+		d.allocate(stable, plan.Mixture-canary)
+		for _, c := range parts {
+			if c.Quota > 0 {
+				c.Reason, c.Source = nil, space.SourceMixture
+				add(c)
+			}
+		}
+	}
+	for i, p := range probed {
+		quota := plan.Probe / uint64(len(probed))
+		if uint64(i) < plan.Probe%uint64(len(probed)) {
+			quota++
+		}
+		add(space.Component{Over: space.OverTarget, Slice: p.Slice, Share: space.Whole, Quota: quota, Source: space.SourceProbe})
+	}
+	for _, p := range plan.Pinned {
+		add(space.Component{Over: space.OverTarget, Slice: p.Slice, Share: space.Whole, Quota: p.Count, Source: space.SourcePinned})
+	}
+}

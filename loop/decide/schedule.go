@@ -1,0 +1,121 @@
+package decide
+
+import (
+	"math"
+
+	"hone/loop/evidence"
+	"hone/loop/internal/display"
+	"hone/loop/space"
+)
+
+// competenceStart is the initial competence of a competence-based curriculum (c0 in Platanios et al. 2019).
+const competenceStart = .01
+
+// scheduleFraction returns the fraction of the wanted shares that the curriculum schedule allows in this round.
+func (d *decision) scheduleFraction() float64 {
+	settings := &d.policy.Curriculum
+	if settings.Rounds == 0 {
+		return 1
+	}
+	t := min(1, float64(d.budget.Number-1)/float64(settings.Rounds))
+	switch settings.Schedule {
+	case ScheduleLinear:
+		return t
+	case ScheduleCompetence:
+		return math.Sqrt(t*(1-competenceStart*competenceStart) + competenceStart*competenceStart)
+	default:
+		return 1
+	}
+}
+
+// scheduled scales boosts by scheduleFraction, and adds the policy's curriculum over the rest of the mixture.
+func (d *decision) scheduled(objectives []*learningObjective, boosts []mixturePart) wanted {
+	settings, part := &d.policy.Curriculum, d.scheduleFraction()
+	want := wanted{}
+	rest := 1.0
+	for _, b := range boosts {
+		b.share *= part
+		if b.share >= d.policy.Shares.Smallest {
+			want.boosts = append(want.boosts, b)
+			rest -= b.share
+		}
+	}
+	if part < 1 {
+		d.note("The schedule %q has come to %s of what the evidence asks for.", settings.Schedule, display.Percent(part))
+	}
+	if want.curriculum = settings.Share * part * rest; want.curriculum == 0 {
+		return want
+	}
+	want.tilt = neutralTilt(d.space)
+	importance := 0.0
+	for _, l := range objectives {
+		importance += l.learned.Importance
+	}
+	for f := range want.tilt {
+		for l := range want.tilt[f] {
+			want.tilt[f][l] = 0
+		}
+	}
+	for _, l := range objectives {
+		for f, levels := range l.tilt(d.space, settings.Schedule == ScheduleProgress) {
+			for level, times := range levels {
+				want.tilt[f][level] += times * l.learned.Importance / importance
+			}
+		}
+	}
+	return want
+}
+
+// tilt returns a multiplier on the base for each level of each factor. It is proportional to the level's
+// failure rate or, if progress is set, to the absolute change in that rate since the previous version
+// (learning progress). Multipliers are clamped between minLevelTilt and maxLevelTilt, and rates are smoothed
+// with levelSmoothing pseudo-rows at the mean rate.
+func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
+	e := l.evidence
+	newest, before, compared := make([]float64, len(l.discount)), make([]float64, len(l.discount)), false
+	for i := range e.Len() {
+		switch e.Age[i] {
+		case 0:
+			newest[l.strata[i]] = 1
+		case 1:
+			before[l.strata[i]], compared = 1, true
+		}
+	}
+	tilt := neutralTilt(s)
+	if progress && !compared {
+		return tilt // no previous version to compare with
+	}
+	for f := range tilt {
+		levels := len(tilt[f])
+		sums := make([]evidence.Stratum, levels*len(l.discount))
+		for i, code := range e.Codes[f] {
+			if code.IsLevel() {
+				weight, fails, squares := evidence.LineSums(e, i)
+				sums[int(code)*len(l.discount)+int(l.strata[i])].Add(weight, fails, squares)
+			}
+		}
+		shrunk := func(level int, discount []float64, mean float64) float64 {
+			n, k := evidence.PoolStrata(sums[level*len(l.discount):(level+1)*len(l.discount)], discount)
+			return (k + levelSmoothing*mean) / (n + levelSmoothing)
+		}
+		value, mean := make([]float64, levels), l.overall
+		for level := range value {
+			value[level] = shrunk(level, l.discount, l.overall)
+			if progress {
+				value[level] = math.Abs(shrunk(level, newest, l.overall) - shrunk(level, before, l.overall))
+			}
+		}
+		if progress {
+			mean = 0
+			for level := range value {
+				mean += value[level] / float64(levels)
+			}
+		}
+		for level := range value {
+			if mean > 0 {
+				tilt[f][level] = min(max(minLevelTilt, value[level]/mean), maxLevelTilt)
+			}
+		}
+	}
+	return tilt
+}

@@ -1,0 +1,150 @@
+package decide
+
+import (
+	"slices"
+
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// rankedScores are the scores of all model versions, ranked within each version and
+// stratum.
+type rankedScores struct {
+	// by is the stratifying factor, or -1.
+	by    int
+	codes [][]space.Code
+	ranks []float64
+	// ends holds the end index of each block. A block is the rows of one version and stratum.
+	ends []int
+	// informative marks the strata that have a block. Strata whose scores are all equal have none.
+	informative []bool
+}
+
+func rankScores(s *space.Space, all []evidence.SampleScores, by int) *rankedScores {
+	r := &rankedScores{by: by, codes: make([][]space.Code, len(s.Factors)), informative: make([]bool, 1)}
+	if by >= 0 {
+		r.informative = make([]bool, space.NumLevels(s, by))
+	}
+	for i := range all {
+		scores, blocks := &all[i], make([][]int, len(r.informative))
+		for row := range scores.Values {
+			if by < 0 {
+				blocks[0] = append(blocks[0], row)
+			} else if code := scores.Codes[by][row]; code.IsLevel() {
+				blocks[code] = append(blocks[code], row)
+			}
+		}
+		for stratum, rows := range blocks {
+			ranks := evidence.Gather(scores.Values, rows)
+			if !statistics.Ranks(ranks) {
+				continue
+			}
+			r.ranks, r.informative[stratum] = append(r.ranks, ranks...), true
+			r.ends = append(r.ends, len(r.ranks))
+			for f := range r.codes {
+				r.codes[f] = append(r.codes[f], evidence.Gather(scores.Codes[f], rows)...)
+			}
+		}
+	}
+	return r
+}
+
+// term returns the categorical predictor for factor f, crossed with factor within unless that is -1. It uses
+// every stride-th row.
+func (r *rankedScores) term(s *space.Space, f, within, stride int) statistics.Term {
+	t := statistics.Term{Cell: make([]int32, 0, len(r.ranks)/stride+1), Cells: space.NumLevels(s, f)}
+	if within >= 0 {
+		t.Cells *= space.NumLevels(s, within)
+	}
+	for row := 0; row < len(r.ranks); row += stride {
+		cell := int32(r.codes[f][row])
+		switch {
+		case !r.codes[f][row].IsLevel() || within >= 0 && !r.codes[within][row].IsLevel():
+			cell = -1
+		case within >= 0:
+			cell += int32(r.codes[within][row]) * int32(space.NumLevels(s, f))
+		}
+		t.Cell = append(t.Cell, cell)
+	}
+	return t
+}
+
+// shuffles is the number of permutations in the test: pure noise passes in 1 round out of 100.
+const shuffles = 99
+
+// significant runs the permutation test. It reports whether the terms predict the ranks better than they
+// predict every shuffle. Ranks are shuffled within their blocks.
+func (r *rankedScores) significant(terms []statistics.Term, seed uint64) bool {
+	predictive := func(ranks []float64) (total float64) {
+		for i := range terms {
+			total += terms[i].Predictive(ranks)
+		}
+		return total
+	}
+	observed, shuffled := predictive(r.ranks), slices.Clone(r.ranks)
+	for range shuffles {
+		start := 0
+		for _, end := range r.ends {
+			for i := start + 1; i < end; i++ {
+				seed++
+				j := start + int(sample.Mix64(seed)%uint64(i-start+1))
+				shuffled[i], shuffled[j] = shuffled[j], shuffled[i]
+			}
+			start = end
+		}
+		if predictive(shuffled) >= observed {
+			return false
+		}
+	}
+	return true
+}
+
+// stratifier chooses the stratifying factor of a campaign without quota_by; -1 if there
+// is none. It is the factor that has no effect of its own but changes the effects of the
+// others most clearly, as the class does when scores were ranked within classes. r must
+// have a single stratum.
+func (r *rankedScores) stratifier(s *space.Space, tiltable []int) int {
+	const (
+		mostWork   = 20_000_000 // rows times pairs of factors
+		ownEffect  = .01        // variance of the ranks, above which a factor is tilted itself
+		leastScore = 4          // standard errors
+	)
+	stride := 1 + len(r.ranks)*len(tiltable)*len(tiltable)/mostWork
+	var ranks []float64
+	for row := 0; row < len(r.ranks); row += stride {
+		ranks = append(ranks, r.ranks[row])
+	}
+	// residuals are the ranks without each factor's own effect.
+	residuals, candidate := make([][]float64, len(s.Factors)), make([]bool, len(s.Factors))
+	for _, f := range tiltable {
+		t := r.term(s, f, -1, stride)
+		between, _, _ := t.Variances(ranks)
+		candidate[f] = between < ownEffect && space.ValidateQuotaBy(s, s.Factors[f].Name) == nil
+		means := t.Means(ranks)
+		residuals[f] = slices.Clone(ranks)
+		for i, cell := range t.Cell {
+			if cell >= 0 {
+				residuals[f][i] -= means[cell]
+			}
+		}
+	}
+	best, most := -1, 0.0
+	for _, by := range tiltable {
+		total := 0.0
+		for _, f := range tiltable {
+			if !candidate[by] || f == by || space.NumLevels(s, f)*space.NumLevels(s, by) > space.MaxTables {
+				continue
+			}
+			t := r.term(s, f, by, stride)
+			if between, standardError, _ := t.Variances(residuals[f]); between > leastScore*standardError {
+				total += between
+			}
+		}
+		if total > most {
+			best, most = by, total
+		}
+	}
+	return best
+}

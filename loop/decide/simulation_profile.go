@@ -1,0 +1,285 @@
+package decide
+
+import (
+	"math"
+	"slices"
+
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// Profile describes the training samples of a round.
+type Profile struct {
+	Samples uint64
+	// Seconds is the generator time for the samples, extrapolated from past samples; 0 if unknown.
+	Seconds float64
+	// Base is the share of the components that fix no slice.
+	Base float64
+	// Slices are those for which one of the compared mixtures has a component.
+	Slices []ProfileSlice
+	// Levels counts samples by factor and level. Spent breaks down Seconds the same way, and is all 0 if unknown.
+	Levels, Spent [][]float64
+	// Effective is the effective sample size for deployment under the importance weights.
+	Effective float64
+}
+
+// ProfileSlice describes a round's samples of one slice.
+type ProfileSlice struct {
+	Slice space.Slice
+	Share float64
+	// Quota is the number of samples in the slice's own components, and Seconds their generator time, 0 if
+	// unknown. Samples also includes the slice's samples from other components.
+	Quota   uint64
+	Seconds float64
+	Samples float64
+}
+
+// profiler draws the samples of a space's rounds.
+type profiler struct {
+	space *space.Space
+	x     *space.Feasibility
+	// draws limits the scenarios drawn per round. A larger round is subsampled.
+	draws uint64
+	// pairs[f][g] is the index of the first level pair of factors f and g. It is nil if there are too many
+	// pairs to count.
+	pairs [][]int
+	cells int
+}
+
+const (
+	maxProfileDraws = 1 << 15
+	// maxProfilePairs limits the distinct level pairs that are counted, maxPairDraws the pairs visited per
+	// round, and maxPairChecks the pairs checked against the constraints.
+	maxProfilePairs = 1 << 22
+	maxPairDraws    = 1 << 24
+	maxPairChecks   = 1 << 14
+)
+
+func newProfiler(s *space.Space) *profiler {
+	n := len(s.Factors)
+	p := &profiler{space: s, x: space.NewFeasibility(s), draws: uint64(min(maxProfileDraws, max(1024, maxPairDraws/(n*n))))}
+	p.pairs = make([][]int, n)
+	for f := range n {
+		p.pairs[f] = make([]int, n)
+		for g := range f {
+			p.pairs[f][g] = p.cells
+			if p.cells += len(s.Factors[f].Levels) * len(s.Factors[g].Levels); p.cells > maxProfilePairs {
+				p.pairs, p.cells = nil, 0
+				return p
+			}
+		}
+	}
+	return p
+}
+
+// drawnSample is a scenario drawn from one part of a round. The field of is the number of samples that it represents.
+type drawnSample struct {
+	codes []space.Code
+	of    float64
+	part  int
+}
+
+// draw draws a round's training samples or, if there are many, a weighted subsample.
+func (p *profiler) draw(sampler *space.Sampler) ([]drawnSample, error) {
+	total := space.RoundOf(sampler).Quota(sample.Train)
+	var out []drawnSample
+	for _, i := range space.TrainingIndices(sampler) {
+		c := space.ComponentSamplers(sampler)[i].Component
+		n := c.Quota
+		if total > p.draws {
+			n = min(n, max(64, uint64(float64(p.draws)*float64(c.Quota)/float64(total))))
+		}
+		for index := range n {
+			x, err := sampler.Scenario(sample.Train, c.Number, index)
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, drawnSample{x.Codes, float64(c.Quota) / float64(n), i})
+		}
+	}
+	return out, nil
+}
+
+// profile describes a round from drawn samples. named are the slices to report.
+func (p *profiler) profile(sampler *space.Sampler, samples []drawnSample, named []space.Slice, made []evidence.Made) Profile {
+	out := Profile{Samples: space.RoundOf(sampler).Quota(sample.Train), Levels: make([][]float64, len(p.space.Factors)), Spent: make([][]float64, len(p.space.Factors))}
+	for _, slice := range named {
+		out.Slices = append(out.Slices, ProfileSlice{Slice: slice})
+	}
+	for f := range out.Levels {
+		out.Levels[f] = make([]float64, len(p.space.Factors[f].Levels))
+		out.Spent[f] = make([]float64, len(p.space.Factors[f].Levels))
+	}
+	price, priced := sampleTimes(made)
+	seconds := make([]float64, len(space.ComponentSamplers(sampler))) // seconds of one sample, by part
+	for _, i := range space.TrainingIndices(sampler) {
+		c := space.ComponentSamplers(sampler)[i].Component
+		if priced {
+			seconds[i] = price(c.Slice) / 1000
+			out.Seconds += float64(c.Quota) * seconds[i]
+		}
+		if len(c.Slice) == 0 {
+			out.Base += float64(c.Share) / space.Whole
+			continue
+		}
+		at := slices.IndexFunc(named, c.Slice.Equal)
+		out.Slices[at].Share += float64(c.Share) / space.Whole
+		out.Slices[at].Quota += c.Quota
+		out.Slices[at].Seconds += float64(c.Quota) * seconds[i]
+	}
+	weights, squares := 0.0, 0.0
+	for _, d := range samples {
+		w := space.TargetSampler(sampler).Density(d.codes).Div(space.MixtureDensity(sampler, d.codes))
+		weights += d.of * w
+		squares += d.of * w * w
+		for f, code := range d.codes {
+			if code.IsLevel() {
+				out.Levels[f][code] += d.of
+				out.Spent[f][code] += d.of * seconds[d.part]
+			}
+		}
+		for i := range out.Slices {
+			if out.Slices[i].Slice.Matches(d.codes) {
+				out.Slices[i].Samples += d.of
+			}
+		}
+	}
+	out.Effective = statistics.Ratio(weights*weights, squares)
+	return out
+}
+
+// sampleTimes returns a function that gives a component's mean time per accepted sample in milliseconds,
+// including attempts that gates rejected. The function uses past samples of the same slice if there are any,
+// otherwise those of the base, otherwise all.
+func sampleTimes(made []evidence.Made) (price func(space.Slice) float64, known bool) {
+	total, accepted, base := Spent(made), 0.0, 0.0
+	each := func(i int) float64 { return statistics.Ratio(Spent(made[i:i+1]), float64(made[i].Accepted)) }
+	for i := range made {
+		accepted += float64(made[i].Accepted)
+		if len(made[i].Slice) == 0 {
+			base = each(i)
+		}
+	}
+	if base == 0 {
+		base = statistics.Ratio(total, accepted)
+	}
+	return func(slice space.Slice) float64 {
+		for i := range made {
+			if made[i].Accepted > 0 && made[i].Slice.Equal(slice) {
+				return each(i)
+			}
+		}
+		return base
+	}, total > 0
+}
+
+// relativeEntropy estimates KL(one || other) in nats from samples drawn from one. Samples outside the support
+// of other would make it infinite, so their fraction is returned separately as beyond.
+func relativeEntropy(samples []drawnSample, one, other *space.Sampler) (kl, beyond float64) {
+	n := 0.0
+	for _, d := range samples {
+		p, q := space.MixtureDensity(one, d.codes), space.MixtureDensity(other, d.codes)
+		if n += d.of; q.Scaled == 0 {
+			beyond += d.of
+			continue
+		}
+		kl += d.of * math.Log(max(math.SmallestNonzeroFloat64, p.Div(q)))
+	}
+	return max(0, statistics.Ratio(kl, n)), statistics.Ratio(beyond, n)
+}
+
+// componentSlices lists the slices for which any of the samplers has a training component.
+func componentSlices(samplers ...*space.Sampler) []space.Slice {
+	var out []space.Slice
+	for _, s := range samplers {
+		for _, i := range space.TrainingIndices(s) {
+			if slice := space.ComponentSamplers(s)[i].Component.Slice; len(slice) > 0 && !slices.ContainsFunc(out, slice.Equal) {
+				out = append(out, slice)
+			}
+		}
+	}
+	return out
+}
+
+// Pairs counts pairs of levels of two factors.
+type Pairs struct {
+	// Possible pairs are those that the space's constraints and pins allow. Covered ones
+	// have at least 5 samples, and Never ones have none.
+	Possible, Covered, Never int
+}
+
+// minPairSamples is the number of samples that cover a pair: enough for a reviewer to notice a problem with it.
+const minPairSamples = 5
+
+// count adds samples to the counts of their pairs.
+func (p *profiler) count(samples []drawnSample, pairs []float64) {
+	if p.pairs == nil {
+		return
+	}
+	for _, d := range samples {
+		for f, one := range d.codes {
+			if !one.IsLevel() {
+				continue
+			}
+			for g, other := range d.codes[:f] {
+				if other.IsLevel() {
+					pairs[p.pairs[f][g]+int(one)*len(p.space.Factors[g].Levels)+int(other)] += d.of
+				}
+			}
+		}
+	}
+}
+
+// possible marks the pairs that can occur: those that were seen, and those with positive mass under the
+// constraints when all levels are equally likely.
+func (p *profiler) possible(seen ...[]float64) ([]bool, error) {
+	possible := make([]bool, p.cells)
+	uniform, checks := space.BaseMarginals(p.space, 1), 0
+	occurs := func(slice space.Slice) (bool, error) {
+		together := space.ValidatePredicates(p.space, "", slice) == nil
+		if checks++; !together || checks > maxPairChecks {
+			return together, nil
+		}
+		mass, err := p.x.Mass(uniform, slice)
+		return mass > 0, err
+	}
+	for f := range p.pairs {
+		for g := range f {
+			for one := range p.space.Factors[f].Levels {
+				for other := range p.space.Factors[g].Levels {
+					at := p.pairs[f][g] + one*len(p.space.Factors[g].Levels) + other
+					for _, pairs := range seen {
+						possible[at] = possible[at] || pairs[at] > 0
+					}
+					if possible[at] {
+						continue
+					}
+					var err error
+					if possible[at], err = occurs(space.Slice{{Factor: g, Level: other}, {Factor: f, Level: one}}); err != nil {
+						return nil, err
+					}
+				}
+			}
+		}
+	}
+	return possible, nil
+}
+
+func countPairs(possible []bool, pairs []float64) Pairs {
+	var out Pairs
+	for at, can := range possible {
+		if !can {
+			continue
+		}
+		out.Possible++
+		switch {
+		case pairs[at] >= minPairSamples:
+			out.Covered++
+		case pairs[at] == 0:
+			out.Never++
+		}
+	}
+	return out
+}

@@ -1,0 +1,318 @@
+package decide
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"hone/loop/evidence"
+	"hone/loop/internal/display"
+	"hone/loop/internal/invalid"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// Yield is the estimated failure rate of a mixture's samples.
+type Yield struct {
+	// Rate has a 95 % confidence interval.
+	Rate evidence.Interval
+	// Effective is the effective sample size, (Σw)²/Σw² with w = q/p. Largest is the largest fraction of Σw
+	// held by a single row or group.
+	Effective float64
+	Largest   float64
+	// Optimism is the bias correction subtracted from Rate, because the rows that evaluate the mixture also
+	// chose its slices.
+	Optimism float64
+	Slices   []SliceYield
+
+	space *space.Space
+	pool  *yieldPool
+	// sum is Rate before that correction.
+	sum float64
+	// fail and pass hold, per line, the influence of a failed and of a passed row on Rate; group holds the
+	// influence of each group.
+	fail, pass, group []float64
+}
+
+// SliceYield is the yield of one part of a mixture: the components of a slice, or the
+// part that completes a coverage.
+type SliceYield struct {
+	Slice space.Slice
+	Over  space.Over
+	Cover bool
+	// Replay marks the part that replays failures on real examples.
+	Replay bool
+	Share  float64
+	// Rate is nil if the slice has fewer than 30 effective rows. It is not corrected for optimism.
+	Rate      *evidence.Interval
+	Effective float64
+
+	// rate is the estimate even when Rate is nil, and variance is its variance.
+	rate     evidence.Interval
+	variance float64
+}
+
+// Yield estimates the failure rate of a training mixture's samples for the objective Learned[from]. If the
+// mixture was decided from the same rows, without holds the mixtures decided with each fold held out. Yield
+// returns an *Error if the rows are insufficient for a reliable interval.
+//
+// Each slice of the mixture has its own self-normalised estimate, Σwe/Σw with w = q_k/p, and the total is
+// their sum weighted by share. This stratification removes the noise in how much weight falls into each
+// slice. The variance is a jackknife estimate over rows and groups, and combine computes the interval.
+func (o *OffPolicy) Yield(from int, mixture *space.Sampler, without ...*space.Sampler) (*Yield, error) {
+	p := &o.pools[from]
+	y := p.estimate(slices.Repeat([]*space.Sampler{mixture}, o.Folds))
+	y.space = space.Of(mixture)
+	if err := y.checkEvidence(); err != nil {
+		return nil, err
+	}
+	if o.Folds > 1 && len(without) == o.Folds {
+		y.correct(without)
+	}
+	y.Rate = y.combine(&Yield{}, y.sum-y.Optimism)
+	// The true rate of the unobserved share could be anywhere from 0 to 1.
+	seen := y.seen()
+	y.Rate.Lower, y.Rate.Expected = max(0, y.Rate.Lower), min(1, max(0, y.Rate.Expected)/seen)
+	y.Rate.Upper = min(1, y.Rate.Upper+1-seen)
+	return y, nil
+}
+
+// estimate returns the mean yield of several mixtures, each evaluated on its own fold. Folds whose mixture is
+// nil are skipped.
+func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
+	y := &Yield{pool: p}
+	parts := yieldParts(mixtures, p.groups)
+	all := yieldPart{share: 1, groups: make([]float64, p.groups)}
+	heaviest := 0.0
+	for i := range p.lines {
+		l, w := &p.lines[i], 0.0
+		if mixtures[l.fold] == nil {
+			continue
+		}
+		for s := range parts {
+			k := &parts[s]
+			part := k.weigh(l)
+			k.add(l, part)
+			w += k.share * part
+		}
+		all.add(l, w)
+		if l.group < 0 {
+			heaviest = max(heaviest, w)
+		}
+	}
+	for s := range parts {
+		parts[s].close()
+	}
+	all.close()
+	for _, w := range all.groups {
+		heaviest = max(heaviest, w)
+	}
+	y.Effective, y.Largest = all.effective(), statistics.Ratio(heaviest, all.weight)
+	y.influences(parts)
+	for i := range parts {
+		k := &parts[i]
+		out := SliceYield{Slice: k.slice, Over: k.over, Cover: k.cover, Replay: k.replay, Share: k.share, Effective: k.effective(), variance: k.variance}
+		if k.weight > 0 {
+			out.rate = evidence.IntervalFromVariance(k.rate(), k.variance, out.Effective)
+			y.sum += k.share * k.rate()
+		}
+		if out.Effective >= minEffectiveSliceRows {
+			own := out.rate
+			out.Rate = &own
+		}
+		y.Slices = append(y.Slices, out)
+	}
+	return y
+}
+
+// correct estimates the optimism from choosing slices and evaluating them on the same rows. For the mixtures
+// decided with a fold held out, it is their yield on the rows that chose them minus their yield on the
+// held-out fold (the cross-validation estimate of optimism: Efron 1983). It is 0 if the choice does not
+// depend on individual rows.
+func (y *Yield) correct(without []*space.Sampler) {
+	fresh := y.pool.estimate(without)
+	y.Optimism -= fresh.sum
+	y.addInfluences(fresh, 1)
+	each := 1 / float64(len(without))
+	for f, mixture := range without {
+		others := slices.Repeat([]*space.Sampler{mixture}, len(without))
+		others[f] = nil
+		chosen := y.pool.estimate(others)
+		y.Optimism += each * chosen.sum
+		y.addInfluences(chosen, -each)
+	}
+}
+
+// addInfluences adds the influences of another yield, multiplied by so.
+func (y *Yield) addInfluences(other *Yield, so float64) {
+	for i := range y.fail {
+		y.fail[i] += so * other.fail[i]
+		y.pass[i] += so * other.pass[i]
+	}
+	for g := range y.group {
+		y.group[g] += so * other.group[g]
+	}
+}
+
+// seen returns the share of the mixture for which there are any rows.
+func (y *Yield) seen() float64 {
+	seen := 0.0
+	for i := range y.Slices {
+		if y.Slices[i].Effective > 0 {
+			seen += y.Slices[i].Share
+		}
+	}
+	return min(1, seen)
+}
+
+const (
+	// minEffectiveRows is the minimum effective sample size of an estimate, in groups if rows have groups.
+	// minEffectiveSliceRows is the same for a slice's own rate.
+	minEffectiveRows      = 100
+	minEffectiveSliceRows = 30
+	// maxWeightShare limits the fraction of the total weight held by a single row or group. maxUnseenShare
+	// limits the share of a mixture for which there are no rows.
+	maxWeightShare = .05
+	maxUnseenShare = .05
+)
+
+// checkEvidence returns an error if the estimate rests on too little evidence.
+func (y *Yield) checkEvidence() error {
+	const field = "evidence"
+	rows := y.pool.rows
+	more := fmt.Sprintf("evaluate the newest model on more samples of the target and of the mixture: at least %d with a known level for every factor", minEffectiveRows)
+	if rows.Used < minEffectiveRows {
+		return invalid.Errorf(field, "only %d of %d rows of the newest model can be used", rows.Used, rows.Total()).WithRemedy("%s", more)
+	}
+	worst := &y.Slices[0]
+	for i := range y.Slices {
+		if y.Slices[i].Effective < worst.Effective {
+			worst = &y.Slices[i]
+		}
+	}
+	which := "the mixture"
+	if len(worst.Slice) > 0 {
+		which = y.space.Describe(worst.Slice)
+	}
+	switch unseen := 1 - y.seen(); {
+	case unseen > maxUnseenShare:
+		return invalid.Errorf(field, "no rows cover %s of the mixture, for example %s", display.Percent(unseen), which).WithRemedy("%s", more)
+	case y.Effective < minEffectiveRows:
+		return invalid.Errorf(field, "the effective sample size is %.0f of %d rows; at least %d is needed", y.Effective, rows.Used, minEffectiveRows).
+			WithRemedy("evaluate the newest model on more samples, especially of %s", which)
+	case y.Largest > maxWeightShare:
+		return invalid.Errorf(field, "one row or group has %s of all the weight, more than %s", display.Percent(y.Largest), display.Percent(maxWeightShare)).
+			WithRemedy("evaluate the newest model on more samples, especially of %s", which)
+	}
+	return nil
+}
+
+// influences computes the influence of every row and group on the rates.
+func (y *Yield) influences(parts []yieldPart) {
+	lines := y.pool.lines
+	y.fail, y.pass, y.group = make([]float64, len(lines)), make([]float64, len(lines)), make([]float64, y.pool.groups)
+	for i := range lines {
+		l := &lines[i]
+		for s := range parts {
+			k := &parts[s]
+			if k.parts[l.fold] == nil {
+				continue
+			}
+			w := k.weigh(l)
+			if w == 0 {
+				continue
+			}
+			fail, pass := k.influence(l, w, 1-k.rate()), k.influence(l, w, -k.rate())
+			if l.group >= 0 {
+				k.groupInfluence[l.group] += l.k*fail + (l.n-l.k)*pass
+				continue
+			}
+			k.variance += l.k*fail*fail + (l.n-l.k)*pass*pass
+			y.fail[i] += k.share * fail
+			y.pass[i] += k.share * pass
+		}
+	}
+	for s := range parts {
+		for g, pull := range parts[s].groupInfluence {
+			parts[s].variance += pull * pull
+			y.group[g] += parts[s].share * pull
+		}
+	}
+}
+
+// Above returns y's rate minus other's, with a 95 % confidence interval. Both must be estimated from the same
+// rows. Their errors are then correlated, so the interval is narrower than the two separate intervals
+// suggest.
+func (y *Yield) Above(other *Yield) evidence.Interval {
+	return y.combine(other, y.Rate.Expected-other.Rate.Expected)
+}
+
+// combine returns the interval of a weighted sum Σ a_k r_k of slice rates, or of the difference of two such
+// sums, from the intervals of the r_k. Each limit's distance from the estimate is the root sum of squares of
+// the slices' distances (method of variance estimates recovery, MOVER: Zou and Donner 2008). This preserves
+// their asymmetry, which matters when a slice with few rows always or never fails. The covariance of the
+// rates is added, as is half of the optimism, which is itself only an estimate.
+func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
+	down, up, apart := 0.0, 0.0, 0.0
+	add := func(k *SliceYield, share float64) {
+		below, above := share*(k.rate.Expected-k.rate.Lower), share*(k.rate.Upper-k.rate.Expected)
+		if share < 0 {
+			below, above = above, below
+		}
+		down += below * below
+		up += above * above
+		apart += share * share * k.variance
+	}
+	for i := range y.Slices {
+		k := &y.Slices[i]
+		share := k.Share
+		if same := other.slice(k); same != nil {
+			share -= same.Share
+		}
+		add(k, share)
+	}
+	for i := range other.Slices {
+		if k := &other.Slices[i]; y.slice(k) == nil {
+			add(k, -k.Share)
+		}
+	}
+	z, taken := statistics.StudentQuantile(math.Inf(1)), (y.Optimism-other.Optimism)/2
+	together := z * z * (y.variance(other) + taken*taken - apart)
+	return evidence.Interval{
+		Lower:    max(-1, expected-math.Sqrt(max(0, down+together))),
+		Expected: expected,
+		Upper:    min(1, expected+math.Sqrt(max(0, up+together))),
+	}
+}
+
+// slice returns the part of y that corresponds to k, or nil.
+func (y *Yield) slice(k *SliceYield) *SliceYield {
+	i := slices.IndexFunc(y.Slices, func(s SliceYield) bool {
+		return s.Over == k.Over && s.Cover == k.Cover && s.Replay == k.Replay && s.Slice.Equal(k.Slice)
+	})
+	if i < 0 {
+		return nil
+	}
+	return &y.Slices[i]
+}
+
+// variance returns the variance of y's rate minus other's, from the same rows. other may be an empty Yield.
+func (y *Yield) variance(other *Yield) float64 {
+	sum := 0.0
+	less := func(of []float64, i int) float64 {
+		if of == nil {
+			return 0
+		}
+		return of[i]
+	}
+	for i := range y.fail {
+		l := &y.pool.lines[i]
+		fail, pass := y.fail[i]-less(other.fail, i), y.pass[i]-less(other.pass, i)
+		sum += l.k*fail*fail + (l.n-l.k)*pass*pass
+	}
+	for i := range y.group {
+		g := y.group[i] - less(other.group, i)
+		sum += g * g
+	}
+	return sum
+}

@@ -1,0 +1,101 @@
+package decide
+
+import (
+	"slices"
+
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// yieldPart is one slice of a mixture, recombined if quota_by split it.
+type yieldPart struct {
+	slice space.Slice
+	over  space.Over
+	// cover marks the coverage part, and replay the part that replays failures.
+	cover, replay bool
+	share         float64
+	parts         [][]*space.ComponentSampler // by fold
+
+	weight, failed, squares float64   // Σw, Σw of failures, Σw² over rows and groups
+	groups                  []float64 // Σw by group
+	// variance is the variance of the rate, and groupInfluence each group's influence on the rate.
+	variance       float64
+	groupInfluence []float64
+}
+
+// yieldParts lists the slices of the mixtures of all folds; a mixture may be nil. Shares are averaged over
+// the folds. groups is the number of row groups.
+func yieldParts(mixtures []*space.Sampler, groups int) []yieldPart {
+	var out []yieldPart
+	n := 0.0
+	for _, s := range mixtures {
+		if s != nil {
+			n++
+		}
+	}
+	for fold, s := range mixtures {
+		if s == nil {
+			continue
+		}
+		for _, i := range space.TrainingIndices(s) {
+			p := &space.ComponentSamplers(s)[i]
+			c := p.Component
+			cover := len(c.Cover) > 0 && !c.Replay
+			at := slices.IndexFunc(out, func(k yieldPart) bool {
+				return k.over == c.Over && k.cover == cover && k.replay == c.Replay && k.slice.Equal(c.Slice)
+			})
+			if at < 0 {
+				at = len(out)
+				out = append(out, yieldPart{slice: c.Slice, over: c.Over, cover: cover, replay: c.Replay, parts: make([][]*space.ComponentSampler, len(mixtures)),
+					groups: make([]float64, groups), groupInfluence: make([]float64, groups)})
+			}
+			out[at].share += float64(c.Share) / space.Whole / n
+			out[at].parts[fold] = append(out[at].parts[fold], p)
+		}
+	}
+	return out
+}
+
+// weigh is the weight q_k/p of a row of the line. It is 0 if the mixture of its fold
+// lacks the slice.
+func (k *yieldPart) weigh(l *yieldLine) float64 {
+	q, share := space.Density{}, 0.0
+	for _, p := range k.parts[l.fold] {
+		share += float64(p.Component.Share) / space.Whole
+		q = q.Add(p.Density(l.codes).Scale(float64(p.Component.Share) / space.Whole))
+	}
+	q.Scaled = statistics.Ratio(q.Scaled, share)
+	return q.Div(l.density)
+}
+
+func (k *yieldPart) rate() float64 { return statistics.Ratio(k.failed, k.weight) }
+
+func (k *yieldPart) effective() float64 { return statistics.Ratio(k.weight*k.weight, k.squares) }
+
+// add counts a line with a weight.
+func (k *yieldPart) add(l *yieldLine, w float64) {
+	k.weight += l.n * w
+	k.failed += l.k * w
+	if l.group < 0 {
+		k.squares += l.n * w * w
+	} else {
+		k.groups[l.group] += l.n * w
+	}
+}
+
+// influence returns the jackknife estimate of how much a row with weight w and residual e changes the rate,
+// using the weight that remains without the row or its group.
+func (k *yieldPart) influence(l *yieldLine, w, e float64) float64 {
+	without := w
+	if l.group >= 0 {
+		without = k.groups[l.group]
+	}
+	return statistics.Ratio(w*e, max(k.weight-without, k.weight/2))
+}
+
+// close adds the squared weights of the groups.
+func (k *yieldPart) close() {
+	for _, w := range k.groups {
+		k.squares += w * w
+	}
+}

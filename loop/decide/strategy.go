@@ -1,0 +1,57 @@
+package decide
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// A strategy computes the desired mixture from evidence. Each strategy has its own file and an entry in
+// strategies. Decide handles everything else: protected slices, pins and bans, the trust region, quotas and
+// explanations.
+type strategy interface {
+	// floor returns how far the base is blended from the target towards uniform, from 0 to 1.
+	floor(p *Policy) float64
+	// want returns the mixture that the round's training samples should be drawn from. It must be
+	// deterministic, and keep any state in d.round.Memory.
+	want(d *decision) (wanted, error)
+}
+
+// wanted is the mixture that a strategy asks for. The base gets the share left by the curriculum and the
+// boosts, and at least Policy.Shares.Base.
+type wanted struct {
+	// curriculum is the share of a component over the tilted base. tilt multiplies the
+	// mass of each level, by factor and level; nil means 1.
+	curriculum float64
+	tilt       [][]float64
+	boosts     []mixturePart
+}
+
+// The strategies. Uniform, target and stratified ignore evidence. Failure, doremi and odm use the failure
+// rates of levels, learnability uses those of pairs of levels, and hone searches for slices.
+const (
+	StrategyUniform      = "uniform"
+	StrategyTarget       = "target"
+	StrategyStratified   = "stratified"
+	StrategyFailure      = "failure"
+	StrategyLearnability = "learnability"
+	StrategyDoReMi       = "doremi"
+	StrategyODM          = "odm"
+	StrategyHone         = "hone"
+)
+
+var strategies = map[string]strategy{
+	StrategyUniform:      uniformStrategy{},
+	StrategyTarget:       targetStrategy{},
+	StrategyStratified:   stratifiedStrategy{},
+	StrategyFailure:      failureStrategy{},
+	StrategyLearnability: learnabilityStrategy{},
+	StrategyDoReMi:       doremiStrategy{},
+	StrategyODM:          odmStrategy{},
+	StrategyHone:         honeStrategy{},
+}
+
+// Strategies returns the valid strategy names, sorted.
+func Strategies() []string { return slices.Sorted(maps.Keys(strategies)) }
+
+func strategyNames() string { return strings.Join(Strategies(), ", ") }

@@ -1,0 +1,143 @@
+package decide
+
+import (
+	"math"
+
+	"hone/loop/evidence"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// deploymentEvidence is evidence reweighted to the deployment distribution, for strategies that work on
+// levels or pairs of levels. A line's weight is memory^age times its rows times their importance weight.
+// Probes have weight 0, because they are drawn from suspected slices only.
+type deploymentEvidence struct {
+	evidence *evidence.Evidence
+	// weight is that of each line.
+	weight []float64
+	// importance is the weight of a single row of each line.
+	importance []float64
+	rate       float64
+}
+
+// weightedRate accumulates a weighted failure rate: the total weight, the weight of failures, and the sum of
+// squared row weights.
+type weightedRate struct{ weight, failures, squares float64 }
+
+func (s *weightedRate) add(d *deploymentEvidence, line int) {
+	w := d.weight[line]
+	s.weight += w
+	s.failures += float64(w * statistics.Ratio(d.evidence.Failures[line], d.evidence.Rows[line]))
+	s.squares += float64(w * d.importance[line])
+}
+
+// rows returns Kish's effective sample size.
+func (s *weightedRate) rows() float64 {
+	if s.squares == 0 {
+		return 0
+	}
+	return float64(s.weight*s.weight) / s.squares
+}
+
+// shrunk returns the failure rate after adding the given number of pseudo-rows at the prior rate.
+func (s *weightedRate) shrunk(prior, rows float64) float64 {
+	if s.weight == 0 {
+		return prior
+	}
+	n := s.rows()
+	return (n*s.failures/s.weight + rows*prior) / (n + rows)
+}
+
+// deployed reweights the evidence to the deployment distribution. It returns nil if the newest model version
+// has fewer rows than the policy's minimum, and adds a note unless it has none.
+func (d *decision) deployed() *deploymentEvidence {
+	e := d.evidence
+	out := &deploymentEvidence{evidence: e, weight: make([]float64, e.Len()), importance: make([]float64, e.Len())}
+	var all weightedRate
+	newest, raw, failed := int64(0), 0.0, 0.0
+	for i := range out.weight {
+		if e.Age[i] == 0 {
+			newest += e.Rows[i]
+		}
+		if int(e.Age[i]) >= d.policy.Window {
+			continue
+		}
+		w := math.Pow(d.policy.Memory, float64(e.Age[i]))
+		raw += float64(w * float64(e.Rows[i]))
+		failed += float64(w * float64(e.Failures[i]))
+		if e.Source[i] == space.SourceProbe {
+			continue
+		}
+		out.importance[i] = float64(w * float64(e.Weight[i]) / evidence.MicroUnits)
+		out.weight[i] = out.importance[i] * float64(e.Rows[i])
+		all.add(out, i)
+	}
+	if raw > 0 {
+		d.round.FailureRate = failed / raw
+	}
+	if all.weight > 0 {
+		out.rate = all.failures / all.weight
+	}
+	switch {
+	case newest == 0:
+		return nil
+	case newest < int64(d.policy.MinimumRows):
+		d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: the round moves towards the base.", newest, d.policy.MinimumRows)
+		return nil
+	}
+	return out
+}
+
+// levels sums the evidence of every level, by factor.
+func (d *deploymentEvidence) levels(s *space.Space) [][]weightedRate {
+	out := make([][]weightedRate, len(s.Factors))
+	for f := range out {
+		out[f] = make([]weightedRate, len(s.Factors[f].Levels))
+		for i, code := range d.evidence.Codes[f] {
+			if code.IsLevel() && d.weight[i] > 0 {
+				out[f][code].add(d, i)
+			}
+		}
+	}
+	return out
+}
+
+// neutralTilt is a tilt of 1 for every level of every factor.
+func neutralTilt(s *space.Space) [][]float64 {
+	tilt := make([][]float64, len(s.Factors))
+	for f := range tilt {
+		tilt[f] = space.Ones(len(s.Factors[f].Levels))
+	}
+	return tilt
+}
+
+// scores returns the scores that the strategy stored in the previous round, for slices that the space still
+// has. It returns nil if a different strategy decided that round.
+func (d *decision) scores() []space.Scored {
+	if d.previous == nil || d.previous.Strategy != d.policy.Strategy {
+		return nil
+	}
+	var out []space.Scored
+	for _, s := range d.previous.Memory.Scores {
+		if space.ValidatePredicates(d.space, "", s.Slice) == nil {
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// mostTilted names the level that a tilt raises most.
+func (d *decision) mostTilted(tilt [][]float64) string {
+	best, times := space.Slice(nil), 1.0
+	for f := range tilt {
+		for l, t := range tilt[f] {
+			if t > times && space.LevelMass(space.MarginalRow(d.round.Base[f], 0, len(tilt[f])), l) > 0 {
+				best, times = space.Slice{{Factor: f, Level: l}}, t
+			}
+		}
+	}
+	if best == nil {
+		return "no level is raised"
+	}
+	return d.space.Describe(best) + " is raised most"
+}

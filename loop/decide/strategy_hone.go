@@ -1,0 +1,234 @@
+package decide
+
+import (
+	"slices"
+
+	"hone/loop/evidence"
+	"hone/loop/internal/display"
+	"hone/loop/space"
+)
+
+// honeStrategy boosts the slices that fail more than the rest, in proportion to their value. It is also the
+// only strategy for which Decide tilts the base and replays failures.
+type honeStrategy struct{}
+
+func (honeStrategy) floor(p *Policy) float64 { return p.Floor }
+
+func (honeStrategy) want(d *decision) (wanted, error) {
+	objectives := d.objectives()
+	searched := d.searchable(objectives)
+	if len(searched) == 0 {
+		return wanted{}, nil
+	}
+	for _, k := range d.evidence.Known(d.space) {
+		if k.Differs {
+			d.note("%s", k.Sentence)
+		}
+	}
+	d.checkProgress(searched)
+	boosts, err := d.boosts(searched)
+	if err != nil {
+		return wanted{}, err
+	}
+	return d.scheduled(searched, boosts), nil
+}
+
+// searchable lists the objectives that have the policy's minimum number of rows. It also sets the round's
+// failure rate, averaged over all objectives.
+func (d *decision) searchable(objectives []*learningObjective) []*learningObjective {
+	var out []*learningObjective
+	total := 0.0
+	for _, l := range objectives {
+		if l.evidence.Len() > 0 {
+			total += l.learned.Importance
+			d.round.FailureRate += l.learned.Importance * l.overall
+		}
+		if l.newest >= int64(d.policy.MinimumRows) {
+			out = append(out, l)
+			continue
+		}
+		if l.newest > 0 && len(objectives) == 1 && d.round.Tilt != nil {
+			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: no slices were searched. The tilt has no such minimum.",
+				l.newest, d.policy.MinimumRows)
+		} else if l.newest > 0 && len(objectives) == 1 {
+			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: nothing was searched, and the round moves towards the base.",
+				l.newest, d.policy.MinimumRows)
+		} else if len(objectives) > 1 {
+			d.note("Of %s the newest model has %d rows of evidence, fewer than the policy's minimum of %d: it was not searched.",
+				l.name(), l.newest, d.policy.MinimumRows)
+		}
+	}
+	if total > 0 {
+		d.round.FailureRate /= total
+	}
+	if len(out) > 1 {
+		d.note("%s", describeObjectives(out))
+	}
+	return out
+}
+
+// boosts finds the failing slices and gives each its share of the mixture.
+func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error) {
+	goal, importance := 0.0, 0.0
+	for _, l := range objectives {
+		goal += l.learned.Importance * l.goal
+		importance += l.learned.Importance
+	}
+	goal /= importance
+	boosts, err := d.merged(objectives, importance)
+	if err != nil {
+		return nil, err
+	}
+	total := 0.0
+	for _, b := range boosts {
+		total += b.reason.Value
+	}
+	// All slices together get min(boosted, Σv/(Σv + goal)), so a small excess of failures takes little from the base.
+	share := func(value, total float64) float64 {
+		boosted := d.policy.Shares.Boosted
+		if d.policy.Shares.Prevalence < 1 {
+			boosted = min(boosted, total/(total+goal))
+		}
+		return boosted * value / total
+	}
+	kept := boosts[:0]
+	for _, b := range boosts {
+		b.share = share(b.reason.Value, total)
+		if most := d.policy.Shares.Cap * b.reason.Damping; b.share > most {
+			b.share, b.reason.Capped = most, true
+		}
+		if b.share >= d.policy.Shares.Smallest {
+			kept = append(kept, b)
+		} else {
+			d.note("%s fails more than the rest, but is worth %s of the mixture only: the policy drops what is below %s.",
+				d.space.Describe(b.cell.Slice), display.Percent(b.share), display.Percent(d.policy.Shares.Smallest))
+		}
+	}
+	trickles, err := d.trickles(objectives, func(worth float64) float64 { return share(worth, total+worth) })
+	kept = append(kept, trickles...)
+	all := 0.0
+	for _, b := range kept {
+		all += b.share
+	}
+	for i := range kept {
+		kept[i].share *= min(1, d.policy.Shares.Boosted/max(all, space.MinShare))
+	}
+	return kept, err
+}
+
+// merged searches each objective separately and merges equal slices. A slice's value is the mean of its
+// values, weighted by the objectives' importance, and its reason comes from the objective that contributes
+// most. Slices with zero value are omitted.
+func (d *decision) merged(objectives []*learningObjective, importance float64) ([]mixturePart, error) {
+	var boosts []mixturePart
+	var most []float64 // per boost, the largest contribution of a single objective
+	var suspected []suspect
+	for _, l := range objectives {
+		t := evidence.CountSlices(d.space, d.policy.Search, evidence.NewWeightedLines(l.evidence, d.policy.Memory, d.policy.Window), d.each)
+		if t.Settings.Order < d.policy.Search.Order {
+			d.note("Slices of up to %d predicates were searched for, not the policy's %d: there are too many factors and rows for more.",
+				t.Settings.Order, d.policy.Search.Order)
+		}
+		found := d.failing(t)
+		for _, c := range d.confirmed(l) {
+			if !slices.ContainsFunc(found, func(f evidence.Cell) bool { return c.Within(f.Slice) }) {
+				found = append(found, c)
+				t.Remove(c.Slice)
+			}
+		}
+		suspected = append(suspected, suspects(t, l, found)...)
+		found, err := d.twinTest(l, found)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range found {
+			b, err := d.value(c, l)
+			if err != nil {
+				return nil, err
+			}
+			if b.reason.Value == 0 {
+				d.noteUnboosted(&b, l)
+				continue
+			}
+			part := b.reason.Value * l.learned.Importance / importance
+			b.reason.Value = part
+			if len(objectives) > 1 {
+				b.reason.LearnedFrom = []string{l.name()}
+			}
+			at := findPart(boosts, c.Slice)
+			if at < 0 {
+				boosts, most = append(boosts, b), append(most, part)
+				continue
+			}
+			had := boosts[at].reason
+			value, from := had.Value+part, append(slices.Clone(had.LearnedFrom), l.name())
+			if part > most[at] {
+				boosts[at], most[at] = b, part
+			}
+			boosts[at].reason.Value, boosts[at].reason.LearnedFrom = value, from
+		}
+	}
+	return boosts, d.probe(suspected)
+}
+
+// failing finds the failing slices outside of quarantined ones.
+func (d *decision) failing(t *evidence.SliceCounts) []evidence.Cell {
+	for _, m := range d.round.Memory.Slices {
+		if m.Quarantined {
+			t.Remove(m.Slice, d.improvingInside(m.Slice)...)
+		} else {
+			t.Remembered = append(t.Remembered, m.Slice)
+		}
+	}
+	t.Widens = d.budget.Revision >= space.MainEffects
+	found := t.Cover(nil, nil)
+	for i := range found { // convert to effective counts, which allow for groups
+		c := &found[i]
+		c.N, c.K = c.Effective, c.K*c.Effective/c.N
+	}
+	return found
+}
+
+// noteUnboosted adds a note that explains why a failing slice is not boosted.
+func (d *decision) noteUnboosted(b *mixturePart, l *learningObjective) {
+	slice := d.space.Describe(b.cell.Slice)
+	switch r := b.reason; {
+	case r.Prevalence == 0:
+		d.note("%s %s, but deployment never shows it: it is not boosted.", slice, l.fails(r.Measured))
+	case banned(d.protected.bans, b.cell.Slice): // the ban has a note of its own
+	case b.undampedValue == 0 && r.Rate > l.goal:
+		d.note("%s %s, but the constraints or the base all but forbid to draw it: it is not boosted.", slice, l.fails(r.Measured))
+	case b.undampedValue == 0:
+		d.note("%s fails more than what is left of the evidence, but no more than deployment as a whole: it is not boosted.", slice)
+	}
+}
+
+// trickles allots a few exploration samples to each slice in a temporary quarantine, so that evidence of
+// whether it has become learnable is available when the quarantine ends.
+func (d *decision) trickles(objectives []*learningObjective, share func(worth float64) float64) ([]mixturePart, error) {
+	var out []mixturePart
+	for i := range d.round.Memory.Slices {
+		m := &d.round.Memory.Slices[i]
+		if !m.Quarantined || m.Until == 0 {
+			continue
+		}
+		l := objectiveOf(m, objectives)
+		if l == nil {
+			continue
+		}
+		now := l.count(m.Slice, nil)
+		c := evidence.Cell{Slice: m.Slice, N: now.n, K: now.k, P: 1, Q: 1}
+		b, err := d.value(c, l)
+		if err != nil {
+			return nil, err
+		}
+		b.reason.Until = m.Until
+		if b.undampedValue > 0 {
+			b.share = d.policy.Damping.Trickle * min(d.policy.Shares.Cap, share(b.undampedValue))
+		}
+		if b.share >= d.policy.Shares.Smallest {
+			out = append(out, b)
+		}
+	}
+	return out, nil
+}

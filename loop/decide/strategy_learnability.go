@@ -1,0 +1,208 @@
+package decide
+
+import (
+	"cmp"
+	"slices"
+
+	"hone/loop/evidence"
+	"hone/loop/space"
+)
+
+// learnabilityStrategy replays the pairs of levels that a model gets right about half of the time. A pair's
+// score is p·(1-p), as in sampling for learnability (Tzannetos et al. 2023; Rutherford et al. 2024).
+// Prioritised level replay turns scores into shares (Jiang et al. 2021): P = (1-ρ)·P_score + ρ·P_stale, where
+// P_score ∝ 1/rank, and P_stale grows with the rounds since a pair was last drawn.
+//
+// Replay gets the policy's boosted share, and the base gets the rest. The strategy's weakness is that a pair
+// that always fails scores 0, however much its samples would help.
+type learnabilityStrategy struct{}
+
+const (
+	// maxReplayedPairs limits the pairs that a round replays. Each gets its own component.
+	maxReplayedPairs = 64
+	// staleness is ρ.
+	staleness = .1
+	// maxRememberedPairs limits the pairs whose last draw is remembered.
+	maxRememberedPairs = 4 * maxReplayedPairs
+	// pairSupport is the number of pseudo-rows at the deployment rate that are added to a pair's failure rate.
+	pairSupport = 8
+)
+
+func (learnabilityStrategy) floor(p *Policy) float64 { return p.Floor }
+
+// pair is a slice of two predicates that can be replayed.
+type pair struct {
+	slice space.Slice
+	seen  weightedRate
+	rate  float64
+	score float64
+	last  int // the round in which it was last drawn; 0 for never
+	share float64
+}
+
+func (learnabilityStrategy) want(d *decision) (wanted, error) {
+	scores := d.scores()
+	d.round.Memory.Scores = scores
+	e := d.deployed()
+	if e == nil {
+		return wanted{}, nil
+	}
+	pairs := e.pairs(d.space, d.policy.Search.MinimumSupport)
+	for i := range pairs {
+		p := &pairs[i]
+		p.rate = p.seen.shrunk(e.rate, pairSupport)
+		p.score = p.rate * (1 - p.rate)
+	}
+	slices.SortStableFunc(pairs, func(a, b pair) int { return cmp.Compare(b.score, a.score) })
+	pairs = slices.DeleteFunc(pairs, func(p pair) bool { return p.score <= 0 })
+	if len(pairs) == 0 {
+		return wanted{}, nil
+	}
+	stale := 0.0
+	for i := range pairs {
+		at, known := slices.BinarySearchFunc(scores, pairs[i].slice, func(s space.Scored, slice space.Slice) int { return space.CompareSlices(s.Slice, slice) })
+		if known {
+			pairs[i].last = scores[at].Round
+			stale += float64(d.budget.Number - pairs[i].last)
+		}
+	}
+	for i := range pairs {
+		p := &pairs[i]
+		p.share = (1 - staleness) / float64(i+1)
+		if p.last > 0 && stale > 0 {
+			p.share += staleness * harmonic(len(pairs)) * float64(d.budget.Number-p.last) / stale
+		}
+	}
+	slices.SortStableFunc(pairs, func(a, b pair) int { return cmp.Compare(b.share, a.share) })
+	boosts, err := d.replayPairs(pairs, e.rate)
+	if err != nil {
+		return wanted{}, err
+	}
+	d.rememberDrawn(boosts)
+	return wanted{boosts: boosts}, nil
+}
+
+// harmonic is the sum of 1/rank over n ranks.
+func harmonic(n int) float64 {
+	sum := 0.0
+	for i := range n {
+		sum += 1 / float64(i+1)
+	}
+	return sum
+}
+
+// replayPairs builds mixture parts for the first pairs that can be drawn.
+func (d *decision) replayPairs(pairs []pair, rate float64) ([]mixturePart, error) {
+	var boosts []mixturePart
+	total := 0.0
+	for i := range pairs {
+		if len(boosts) == maxReplayedPairs {
+			break
+		}
+		p := &pairs[i]
+		prevalence, err := d.feasibility.Mass(d.round.Target, p.slice)
+		if err != nil {
+			return nil, err
+		}
+		drawable, err := d.feasibility.Drawable(d.round.Base, p.slice)
+		if err != nil {
+			return nil, err
+		}
+		if prevalence <= 0 || !drawable || banned(d.protected.bans, p.slice) {
+			continue
+		}
+		reason := &space.Reason{Support: p.seen.rows(), Rate: p.rate, Lift: 1, P: 1, Q: 1, Prevalence: prevalence, Risk: 1, Damping: 1, Value: p.score}
+		if rate > 0 {
+			reason.Lift = p.rate / rate
+		}
+		d.count(reason, p.slice)
+		boosts = append(boosts, mixturePart{cell: evidence.Cell{Slice: p.slice}, share: p.share, reason: reason})
+		total += p.share
+	}
+	kept := boosts[:0]
+	for _, b := range boosts {
+		b.share = min(d.policy.Shares.Cap, d.policy.Shares.Boosted*b.share/total)
+		if b.share >= d.policy.Shares.Smallest {
+			kept = append(kept, b)
+		}
+	}
+	if len(kept) > 0 {
+		d.note("%d pairs of levels are replayed that the model gets right about as often as not, the one of the highest score most: %s.", len(kept), d.space.Describe(kept[0].cell.Slice))
+	}
+	return kept, nil
+}
+
+// rememberDrawn records the pairs drawn in this round. If the memory is full, it evicts the least recently drawn.
+func (d *decision) rememberDrawn(boosts []mixturePart) {
+	scores := d.round.Memory.Scores
+	for _, b := range boosts {
+		at, known := slices.BinarySearchFunc(scores, b.cell.Slice, func(s space.Scored, slice space.Slice) int { return space.CompareSlices(s.Slice, slice) })
+		if !known {
+			scores = slices.Insert(scores, at, space.Scored{Slice: b.cell.Slice})
+		}
+		scores[at].Value, scores[at].Round = b.reason.Value, d.budget.Number
+	}
+	if len(scores) > maxRememberedPairs {
+		newest := slices.Clone(scores)
+		slices.SortStableFunc(newest, func(a, b space.Scored) int { return cmp.Compare(b.Round, a.Round) })
+		scores = newest[:maxRememberedPairs]
+		slices.SortFunc(scores, func(a, b space.Scored) int { return space.CompareSlices(a.Slice, b.Slice) })
+	}
+	d.round.Memory.Scores = scores
+}
+
+// densePairs is the maximum number of level pairs counted in a dense table. Larger tables are counted by
+// sorting the lines.
+const densePairs = 1 << 18
+
+// pairs lists every pair of levels with the minimum support, in slice order.
+func (d *deploymentEvidence) pairs(s *space.Space, support float64) []pair {
+	var out []pair
+	for f := range s.Factors {
+		for g := f + 1; g < len(s.Factors); g++ {
+			columns := len(s.Factors[g].Levels)
+			d.count(d.evidence.Codes[f], d.evidence.Codes[g], len(s.Factors[f].Levels), columns, func(at int, seen weightedRate) {
+				if seen.rows() >= support {
+					out = append(out, pair{slice: space.Slice{{Factor: f, Level: at / columns}, {Factor: g, Level: at % columns}}, seen: seen})
+				}
+			})
+		}
+	}
+	return out
+}
+
+// count calls emit for every pair of two columns' levels that occurs, with its position
+// in a table of all pairs.
+func (d *deploymentEvidence) count(first, second []space.Code, rows, columns int, emit func(at int, s weightedRate)) {
+	place := func(line int) int { return int(first[line])*columns + int(second[line]) }
+	counts := func(line int) bool { return first[line].IsLevel() && second[line].IsLevel() && d.weight[line] > 0 }
+	if rows*columns <= densePairs {
+		table := make([]weightedRate, rows*columns)
+		for i := range first {
+			if counts(i) {
+				table[place(i)].add(d, i)
+			}
+		}
+		for at := range table {
+			if table[at].weight > 0 {
+				emit(at, table[at])
+			}
+		}
+		return
+	}
+	var lines []int
+	for i := range first {
+		if counts(i) {
+			lines = append(lines, i)
+		}
+	}
+	slices.SortStableFunc(lines, func(a, b int) int { return cmp.Compare(place(a), place(b)) })
+	var sum weightedRate
+	for i, line := range lines {
+		sum.add(d, line)
+		if i+1 == len(lines) || place(lines[i+1]) != place(line) {
+			emit(place(line), sum)
+			sum = weightedRate{}
+		}
+	}
+}

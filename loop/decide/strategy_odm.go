@@ -1,0 +1,95 @@
+package decide
+
+import (
+	"math"
+
+	"hone/loop/space"
+)
+
+// odmStrategy runs a multi-armed bandit for each factor, with the levels as arms. It uses EXP3 with
+// π(l) = (1-Kε)·exp(ε'·R(l))/Σ + ε, where ε = min(1/K, √(ln K/(K·t))), ε' is the previous turn's ε, and the
+// reward is R(l) ← ξ·R(l) + (1-ξ)·p(l)/π(l) (Albalak et al. 2023, "Efficient Online Data Mixing", arXiv
+// 2312.02406). Here p(l) is the level's failure rate on the newest evidence, and ξ the policy's memory. A
+// turn is a batch of 256 training samples; rewards arrive once per round. The published schedule samples a
+// factor with K levels uniformly for the first K·ln K turns.
+type odmStrategy struct{}
+
+const odmBatch = 256
+
+func (odmStrategy) floor(p *Policy) float64 { return p.Floor }
+
+func (odmStrategy) want(d *decision) (wanted, error) {
+	rewards := make([][]float64, len(d.space.Factors))
+	for f := range rewards {
+		rewards[f] = make([]float64, len(d.space.Factors[f].Levels))
+	}
+	turns := 0.0
+	for _, s := range d.scores() {
+		switch len(s.Slice) {
+		case 0: // the entry for the empty slice stores the turn count
+			turns = s.Value
+		case 1:
+			rewards[s.Slice[0].Factor][s.Slice[0].Level] = s.Value
+		}
+	}
+	// The rewards were earned under these probabilities, before this round's turns.
+	was := odmArms(rewards, turns)
+	if e := d.deployed(); e != nil {
+		for f, levels := range e.levels(d.space) {
+			for l := range levels {
+				rate := levels[l].shrunk(e.rate, levelSmoothing)
+				rewards[f][l] = d.policy.Memory*rewards[f][l] + (1-d.policy.Memory)*rate/was[f][l]
+			}
+		}
+	}
+	turns += float64(d.budget.Train) / odmBatch
+	d.round.Memory.Scores = append(d.round.Memory.Scores, space.Scored{Value: turns, Round: d.budget.Number})
+	moved := false
+	for f := range rewards {
+		for l, reward := range rewards[f] {
+			if reward > 0 {
+				moved = true
+				d.round.Memory.Scores = append(d.round.Memory.Scores, space.Scored{Slice: space.Slice{{Factor: f, Level: l}}, Value: reward, Round: d.budget.Number})
+			}
+		}
+	}
+	if !moved {
+		return wanted{}, nil
+	}
+	tilt, base := odmArms(rewards, turns), d.space.Shares(d.round.Base)
+	for f := range tilt {
+		for l := range tilt[f] {
+			if share := base[f][l]; share > 0 {
+				tilt[f][l] /= share
+			}
+		}
+	}
+	d.note("Levels are drawn as a bandit plays them that is paid for failures: %s.", d.mostTilted(tilt))
+	return wanted{curriculum: 1, tilt: tilt}, nil
+}
+
+// odmArms returns the probability of every level after a number of turns.
+func odmArms(rewards [][]float64, turns float64) [][]float64 {
+	arms := make([][]float64, len(rewards))
+	for f := range rewards {
+		k := float64(len(rewards[f]))
+		explore := func(turn float64) float64 {
+			return min(1/k, math.Sqrt(math.Log(k)/(k*max(1, turn))))
+		}
+		now, before := explore(turns), explore(turns-1)
+		most := 0.0
+		for _, r := range rewards[f] {
+			most = max(most, r)
+		}
+		arms[f] = make([]float64, len(rewards[f]))
+		total := 0.0
+		for l, r := range rewards[f] {
+			arms[f][l] = math.Exp(before * (r - most))
+			total += arms[f][l]
+		}
+		for l := range arms[f] {
+			arms[f][l] = (1-k*now)*arms[f][l]/total + now
+		}
+	}
+	return arms
+}

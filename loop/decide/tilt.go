@@ -1,0 +1,290 @@
+package decide
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"hone/loop/evidence"
+	"hone/loop/internal/display"
+	"hone/loop/sample"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+const (
+	// tiltStrength is the standard deviation of the log odds over the scenarios of the
+	// base.
+	tiltStrength = 2.5
+	// fullEffect is the standard deviation of the fitted ranks at which a tilt reaches full strength. Weaker
+	// effects, which become significant when there are many scores, tilt less.
+	fullEffect = .3
+	// maxLogOdds keeps a rare level with extreme scores from dominating the base. Factors whose log odds all
+	// stay below minLogOdds are not tilted.
+	maxLogOdds = 4
+	minLogOdds = .05
+)
+
+// tilt fits the round's tilt to the sample scores in the evidence, or notes why there is
+// none. needed are the slices that must stay drawable.
+func (d *decision) tilt(bans, needed []space.Slice) error {
+	if len(d.evidence.Scores) == 0 {
+		return nil
+	}
+	if d.policy.Strategy != StrategyHone {
+		d.note("Nothing is tilted: strategy %s ignores sample scores; strategy %s uses them.", d.policy.Strategy, StrategyHone)
+		return nil
+	}
+	d.noteScores()
+	if d.harmful() {
+		return nil
+	}
+	t := d.fitTilt(bans)
+	if t == nil {
+		return nil
+	}
+	base, err := d.feasibility.Distribution(d.round.Base, t)
+	if err != nil {
+		return err
+	}
+	for stratum, share := range base.Shares {
+		if share > 0 {
+			needed = append(needed, space.Slice{{Factor: base.By, Level: stratum}})
+		}
+	}
+	for _, slice := range append(needed, nil) {
+		drawable, err := base.Drawable(d.feasibility, slice)
+		if err != nil {
+			return err
+		}
+		if !drawable {
+			d.note("Nothing is tilted: the scores favour levels that the constraints all but forbid in %s.", d.space.Describe(slice))
+			return nil
+		}
+	}
+	d.round.Tilt, d.base, d.round.Memory.Tilted = t, base, true
+	return nil
+}
+
+// noteScores adds notes about stale, missing and ignored scores.
+func (d *decision) noteScores() {
+	for i := range d.evidence.Scores {
+		s := &d.evidence.Scores[i]
+		if s.Age > 0 {
+			d.note("The newest model version posted no sample scores: those of %s are used.", s.Model)
+		}
+		if s.Unscored > 0 {
+			d.note("%s scored %d samples, but not %d of the campaign's training samples. The tilt assumes that the scored samples are representative.",
+				s.Model, s.Scored, s.Unscored)
+		}
+		if s.Withdrawn > 0 {
+			d.note("%d scores of %s are ignored: their samples were withdrawn.", s.Withdrawn, s.Model)
+		}
+	}
+}
+
+// harmful reports whether the model has become significantly worse on real examples
+// since rounds were tilted. The permutation test cannot tell useful scores from harmful
+// ones, such as scores with the wrong sign; only real outcomes can.
+func (d *decision) harmful() bool {
+	const errors = 2
+	verified := false
+	for _, l := range d.objectives() {
+		e := l.evidence
+		version := func(age int) sliceEvidence {
+			return l.count(nil, func(i int) bool { return e.Origin[i] == evidence.Real && int(e.Age[i]) == age })
+		}
+		now := version(0)
+		verified = verified || now.n > 0
+		for age := 1; age < d.policy.Window && now.n > 0 && d.round.Memory.Tilted; age++ {
+			then := version(age)
+			if then.n == 0 {
+				continue
+			}
+			was, is := then.k/then.n, now.k/now.n
+			rows := then.n / math.Pow(d.policy.Memory, float64(age)) // without the discount
+			if is-was > errors*math.Sqrt(was*(1-was)/rows+is*(1-is)/now.n) {
+				d.note("Nothing is tilted: on real examples an earlier model %s, and the newest, trained on tilted rounds, %s. "+
+					"The scores may be harmful: check that higher means more useful (hone.check_scores).", l.failed(was), l.fails(is))
+				return true
+			}
+			if age == 1 && is >= was && d.previous.Tilt != nil {
+				d.note("The last tilted round did not help on real examples: the model %s before it, and %s now. "+
+					"Check that higher scores mean more useful (hone.check_scores).", l.failed(was), l.fails(is))
+			}
+		}
+	}
+	if !verified {
+		d.note("No outcomes on real examples verify that the scores help, and scores with the wrong sign would harm the model: " +
+			"post such outcomes, or test the scores with hone.check_scores.")
+	}
+	return false
+}
+
+// fitTilt regresses the ranks of the scores on the levels of each factor, overall and
+// within strata. It is nil if they predict nothing.
+func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
+	s := d.space
+	var tiltable []int
+	for f := range s.Factors {
+		if s.Factors[f].Pin == nil && space.NumLevels(s, f) > 1 {
+			tiltable = append(tiltable, f)
+		}
+	}
+	r := rankScores(s, d.evidence.Scores, s.Factor(d.budget.QuotaBy))
+	if r.by < 0 {
+		if by := r.stratifier(s, tiltable); by >= 0 {
+			r = rankScores(s, d.evidence.Scores, by)
+		}
+	}
+	tiltable = slices.DeleteFunc(tiltable, func(f int) bool { return f == r.by })
+	switch {
+	case len(r.ranks) == 0 && r.by >= 0:
+		d.note("Nothing is tilted: within each level of %s, all sample scores are equal.", s.Factors[r.by].Name)
+		return nil
+	case len(r.ranks) == 0:
+		d.note("Nothing is tilted: all sample scores are equal.")
+		return nil
+	case d.policy.Floor == 1:
+		d.note("Nothing is tilted: the policy's floor is 1, which holds every level at its uniform share.")
+		return nil
+	}
+	terms, interactions := d.terms(r, tiltable)
+	if !r.significant(terms, sample.HashInts("hone/shuffles/1", d.round.Seed, uint64(d.budget.Number))) {
+		d.note("Nothing is tilted: the factors predict the %d sample scores no better than they predict shuffled scores (permutation test, %d shuffles).",
+			len(r.ranks), shuffles)
+		return nil
+	}
+	effects, explained := statistics.Effects(terms, r.ranks)
+	t := &space.Tilt{Floor: d.policy.Floor, Scores: len(r.ranks), Explained: rounded(explained)}
+	if r.by >= 0 {
+		t.By = &r.by
+	}
+	for i := range d.evidence.Scores {
+		t.Models = append(t.Models, d.evidence.Scores[i].Model)
+	}
+	// Odds holds the fitted ranks until exponentiate converts them.
+	for i, f := range tiltable {
+		factor := space.TiltedFactor{Factor: f, Odds: [][]float64{effects[i]}}
+		if at := interactions[i]; at >= 0 && slices.Max(effects[at]) > 0 {
+			factor.Odds = slices.Collect(slices.Chunk(effects[at], space.NumLevels(s, f)))
+			for _, row := range factor.Odds {
+				for l := range row {
+					row[l] += effects[i][l]
+				}
+			}
+		}
+		for _, mean := range terms[i].Means(r.ranks) {
+			factor.Ranks = append(factor.Ranks, rounded(statistics.Percentile(mean)))
+		}
+		t.Factors = append(t.Factors, factor)
+	}
+	if d.exponentiate(t, bans); len(t.Factors) == 0 {
+		d.note("Nothing is tilted: the effects of the factors on the sample scores are negligible.")
+		return nil
+	}
+	d.noteStrata(r)
+	return t
+}
+
+// terms lists the main effect of each factor, then its interaction with the strata. interactions holds the
+// index of each interaction term, or -1 if it is omitted. That happens when the limit on tables is reached,
+// and for a sticky factor without quota_by, because samples that share its value may lie in different strata.
+func (d *decision) terms(r *rankedScores, factors []int) (terms []statistics.Term, interactions []int) {
+	for _, f := range factors {
+		terms = append(terms, r.term(d.space, f, -1, 1))
+	}
+	room := space.MaxTables
+	for _, f := range factors {
+		cells := space.NumLevels(d.space, f) * len(r.informative)
+		if r.by < 0 || cells > room || space.Stickiness(d.space, f) > 1 && d.budget.QuotaBy == "" {
+			interactions = append(interactions, -1)
+			continue
+		}
+		room, interactions = room-cells, append(interactions, len(terms))
+		terms = append(terms, r.term(d.space, f, r.by, 1))
+	}
+	return terms, interactions
+}
+
+// exponentiate converts fitted ranks to odds, and drops factors with a negligible effect.
+func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
+	shares, variance := d.space.Shares(d.round.Base), 0.0
+	for _, f := range t.Factors {
+		for _, row := range f.Odds {
+			mean := dot(shares[f.Factor], row)
+			for l := range row {
+				row[l] -= mean
+				variance += shares[f.Factor][l] * row[l] * row[l] / float64(len(f.Odds))
+			}
+		}
+	}
+	scale := tiltStrength / max(fullEffect, math.Sqrt(variance))
+	target := d.space.Shares(d.round.Target)
+	t.Factors = slices.DeleteFunc(t.Factors, func(f space.TiltedFactor) bool {
+		moves := false
+		for stratum, row := range f.Odds {
+			for l := range row {
+				row[l] = math.Exp(max(-maxLogOdds, min(maxLogOdds, scale*row[l])))
+			}
+			capBannedOdds(row, target[f.Factor], func(l int) bool {
+				return slices.ContainsFunc(bans, func(ban space.Slice) bool {
+					level := ban.Of(f.Factor)
+					elsewhere := len(f.Odds) > 1 && ban.Of(*t.By) != nil && !ban.Of(*t.By).Holds(space.Code(stratum))
+					return level != nil && level.Holds(space.Code(l)) && !elsewhere
+				})
+			})
+			for l := range row {
+				row[l] = rounded(row[l])
+			}
+			moves = moves || math.Log(slices.Max(row)/slices.Min(row)) > 2*minLogOdds
+		}
+		return !moves
+	})
+}
+
+// capBannedOdds lowers the odds of the levels named in a ban, so that the tilt does not raise their shares.
+func capBannedOdds(odds, shares []float64, named func(level int) bool) {
+	var held []int
+	sum, mass := 0.0, 0.0
+	for l := range odds {
+		if named(l) {
+			held = append(held, l)
+		} else {
+			sum, mass = sum+shares[l]*odds[l], mass+shares[l]
+		}
+	}
+	// A level keeps its share if its odds are the mean odds. Levels below that mean lower
+	// it, so they are added to it in ascending order.
+	slices.SortStableFunc(held, func(a, b int) int { return cmp.Compare(odds[a], odds[b]) })
+	for _, l := range held {
+		if mass > 0 {
+			odds[l] = min(odds[l], sum/mass)
+		}
+		sum, mass = sum+shares[l]*odds[l], mass+shares[l]
+	}
+}
+
+// noteStrata adds a note that lists the strata without informative scores.
+func (d *decision) noteStrata(r *rankedScores) {
+	var silent []string
+	for stratum, informative := range r.informative {
+		if !informative {
+			silent = append(silent, d.space.Factors[r.by].Levels[stratum].Name)
+		}
+	}
+	if len(silent) > 0 {
+		d.note("For %s=%s the scores are missing or all equal, as for a class without real examples: these levels get the tilt that the others have in common.",
+			d.space.Factors[r.by].Name, display.List(len(silent), func(i int) string { return silent[i] }))
+	}
+}
+
+func dot(a, b []float64) (sum float64) {
+	for i := range a {
+		sum += a[i] * b[i]
+	}
+	return sum
+}
+
+// rounded keeps four decimals, so that a stored round stays small and readable.
+func rounded(x float64) float64 { return math.Round(x*1e4) / 1e4 }

@@ -1,0 +1,245 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
+)
+
+// mixture holds the shares of a list of parts, the base first, and the marginals of the curriculum part, if any.
+type mixture struct {
+	shares     []float64
+	curriculum []space.Marginal
+}
+
+// step moves from the previous mixture towards the wanted one as far as the trust region
+// allows: new = (1-λ)·previous + λ·wanted, with the greatest λ for which KL(new ||
+// previous) stays within it. The first part of the result is the base.
+func (d *decision) step(want wanted) ([]mixturePart, error) {
+	parts, curriculum, err := d.wanted(want)
+	if err != nil {
+		return nil, err
+	}
+	protected := &d.protected
+	parts = protected.join(d, parts)
+	to, from := mixture{shares(parts), curriculum}, mixture{shares: []float64{0}}
+	if d.previous != nil && d.previous.Quota(sample.Train) > 0 && len(d.previous.Base) == space.NumNodes(d.space) {
+		if parts, from, to, err = d.union(parts, curriculum); err != nil {
+			return nil, err
+		}
+	}
+	to.shares = protected.raise(parts, to.shares)
+	if len(parts) > 1 && from.shares[0] > 0 {
+		// New pins, bans and protections take effect immediately, as changes to the base do.
+		from.shares = protected.raise(parts, from.shares)
+		if to, err = d.approach(parts, from, to, protected); err != nil {
+			return nil, err
+		}
+	}
+	to.shares = protected.raise(parts, dropTinyShares(to.shares))
+	kept := parts[:0:0]
+	for i := range parts {
+		if parts[i].share = to.shares[i]; parts[i].share > 0 {
+			kept = append(kept, parts[i])
+			if parts[i].over == space.OverCurriculum {
+				d.round.Curriculum = to.curriculum
+			}
+		}
+	}
+	return kept, nil
+}
+
+// wanted lists the parts of a wanted mixture with their shares, and the marginals of its
+// curriculum.
+func (d *decision) wanted(want wanted) (parts []mixturePart, curriculum []space.Marginal, err error) {
+	total := 0.0
+	for _, b := range want.boosts {
+		total += b.share
+	}
+	// A policy's shares sum to at most 1, so boosts fit up to rounding error. The curriculum gets what the
+	// base and the boosts leave.
+	room := 1 - d.policy.Shares.Base
+	share := min(want.curriculum, room-total)
+	if share >= d.policy.Shares.Smallest {
+		curriculum = space.ApplyTilt(d.space, d.round.Base, want.tilt)
+		accepted, err := d.feasibility.Acceptance(curriculum)
+		if err != nil {
+			return nil, nil, err
+		}
+		if accepted < space.MinAcceptance {
+			d.round.Notes = append(d.round.Notes, fmt.Sprintf("The constraints leave %.2g of the curriculum, too little to draw from: its share stays with the base.", accepted))
+			curriculum = nil
+		}
+	}
+	parts = []mixturePart{{over: space.OverBase, share: 1}}
+	if curriculum != nil {
+		parts = append(parts, mixturePart{over: space.OverCurriculum, share: share})
+	}
+	for _, b := range want.boosts {
+		b.over = space.OverBase
+		parts = append(parts, b)
+	}
+	for _, b := range parts[1:] {
+		parts[0].share -= b.share
+	}
+	parts[0].share = max(parts[0].share, d.policy.Shares.Base)
+	return parts, curriculum, nil
+}
+
+// dropTinyShares moves shares below space.MinShare to the base.
+func dropTinyShares(shares []float64) []float64 {
+	for i := 1; i < len(shares); i++ {
+		if shares[i] < space.MinShare {
+			shares[0] += shares[i]
+			shares[i] = 0
+		}
+	}
+	return shares
+}
+
+// shares returns the share of each part.
+func shares(parts []mixturePart) []float64 {
+	shares := make([]float64, len(parts))
+	for i := range parts {
+		shares[i] = parts[i].share
+	}
+	return shares
+}
+
+// approach moves from one mixture towards another as far as the trust region allows.
+//
+// Shares blend linearly, so the divergence is convex in λ and at most λ·KL(to || from). That bound would
+// allow λ = limit/KL; bisection finds a λ several times larger. Blending a curriculum's marginals is not
+// linear, but bisection only returns a λ that it verified to be within the region.
+func (d *decision) approach(parts []mixturePart, from, to mixture, protected *protection) (mixture, error) {
+	kl, err := d.compare(parts, from, to)
+	if err != nil {
+		return mixture{}, err
+	}
+	limit := d.policy.Shares.TrustRegion
+	blend := func(lambda float64) mixture {
+		m := mixture{shares: make([]float64, len(parts)), curriculum: to.curriculum}
+		for i := range m.shares {
+			was, is := (1-lambda)*from.shares[i], lambda*to.shares[i]
+			m.shares[i] = was + is
+			if parts[i].over == space.OverCurriculum && was > 0 {
+				m.curriculum = space.Interpolate(d.space, from.curriculum, to.curriculum, is/(was+is))
+			}
+		}
+		return m
+	}
+	lambda := 1.0
+	furthest, err := kl.of(to)
+	if err != nil {
+		return mixture{}, err
+	}
+	if furthest > limit {
+		low, high := 0.0, 1.0
+		for range 40 {
+			middle := (low + high) / 2
+			reached, err := kl.of(blend(middle))
+			if err != nil {
+				return mixture{}, err
+			}
+			if reached <= limit {
+				low = middle
+			} else {
+				high = middle
+			}
+		}
+		lambda = low
+	}
+	out := blend(lambda)
+	reached, err := kl.of(out)
+	if err != nil {
+		return mixture{}, err
+	}
+	// Parts that became too small go back to the base, unless that makes the step too
+	// large or takes samples from a protected slice.
+	dropped := mixture{slices.Clone(out.shares), out.curriculum}
+	for i := 1; i < len(parts); i++ {
+		if dropped.shares[i] < d.policy.Shares.Smallest && (to.shares[i] == 0 || !explainHeld(parts[i].reason)) {
+			dropped.shares[0] += dropped.shares[i]
+			dropped.shares[i] = 0
+		}
+	}
+	without, err := kl.of(dropped)
+	if err != nil {
+		return mixture{}, err
+	}
+	if (lambda == 1 || without <= limit) && protected.met(parts, dropped.shares) {
+		out, reached = dropped, without
+	}
+	d.round.Step, d.round.KL = lambda, reached
+	return out, nil
+}
+
+// union merges the parts of the previous and the wanted mixture, and returns their shares in each. Parts that
+// quota_by split are recombined. Parts of the previous mixture that the space no longer has, or can no longer
+// draw, are omitted.
+func (d *decision) union(wanted []mixturePart, curriculum []space.Marginal) (parts []mixturePart, from, to mixture, err error) {
+	parts = slices.Clone(wanted)
+	to = mixture{shares(parts), curriculum}
+	from = mixture{shares: make([]float64, len(parts))}
+	for i := range d.previous.Components {
+		c := &d.previous.Components[i]
+		if c.Domain == sample.Train && c.Replay { // its share was taken from the base
+			from.shares[0] += float64(c.Share) / space.Whole
+		}
+		if c.Domain != sample.Train || len(c.Cover) > 0 {
+			continue
+		}
+		at := slices.IndexFunc(parts, func(b mixturePart) bool { return b.over == c.Over && b.cell.Slice.Equal(c.Slice) })
+		if c.Over == space.OverCurriculum && from.curriculum == nil {
+			before := space.ApplyTilt(d.space, d.round.Base, space.RecoverTilt(d.space, d.previous.Base, d.previous.Curriculum))
+			accepted, err := d.feasibility.Acceptance(before)
+			if err != nil {
+				return nil, mixture{}, mixture{}, err
+			}
+			if accepted < space.MinAcceptance {
+				continue
+			}
+			if from.curriculum = before; to.curriculum == nil {
+				to.curriculum = before
+			}
+		}
+		if at < 0 {
+			part := mixturePart{over: c.Over, cell: evidence.Cell{Slice: c.Slice}}
+			if c.Over == space.OverBase {
+				if c.Reason == nil || d.space.ValidateSlice("", c.Slice) != nil {
+					continue
+				}
+				drawable, err := d.base.Drawable(d.feasibility, c.Slice)
+				if err != nil {
+					return nil, mixture{}, mixture{}, err
+				}
+				if !drawable {
+					continue
+				}
+				// A slice that is no longer boosted keeps its evidence until its share reaches zero, but
+				// loses its value.
+				reason := *c.Reason
+				reason.Value, reason.Protected, reason.Pin = 0, 0, nil
+				part.reason = &reason
+			}
+			at = len(parts)
+			parts = append(parts, part)
+			from.shares, to.shares = append(from.shares, 0), append(to.shares, 0)
+		}
+		from.shares[at] += float64(c.Share) / space.Whole
+	}
+	total := 0.0
+	for _, share := range from.shares {
+		total += share
+	}
+	if total == 0 {
+		return parts, from, to, nil
+	}
+	for i := range from.shares {
+		from.shares[i] /= total
+	}
+	return parts, from, to, nil
+}

@@ -1,0 +1,239 @@
+package evidence
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/sample"
+	"hone/loop/space"
+)
+
+const evidenceMagic = "hone/evidence/2\n"
+
+var (
+	evidenceSources    = []space.Source{space.SourceTarget, space.SourceMixture, space.SourceProbe}
+	evidenceOrigins    = []Origin{Real, Synthetic}
+	evidenceDirections = []space.Direction{"", space.Higher, space.Lower}
+)
+
+// Encode serialises the evidence: a magic line, Learned, Made, the numbers of factors and lines, each column
+// in turn, then any scores. Entries are varints, zig-zag encoded if they may be negative. Call Sort first:
+// only the encoding of sorted evidence is canonical.
+func (e *Evidence) Encode() []byte {
+	b := []byte(evidenceMagic)
+	b = binary.AppendUvarint(b, uint64(len(e.Learned)))
+	for i := range e.Learned {
+		l := &e.Learned[i]
+		for _, text := range []string{l.ModelLine, l.EvalSet, l.Task, l.Metric, l.Unit} {
+			b = binary.AppendUvarint(b, uint64(len(text)))
+			b = append(b, text...)
+		}
+		b = append(b, byte(slices.Index(evidenceDirections, l.Better)))
+		b = binary.BigEndian.AppendUint64(b, math.Float64bits(l.Best))
+		b = binary.BigEndian.AppendUint64(b, math.Float64bits(l.Cap))
+		b = binary.BigEndian.AppendUint64(b, math.Float64bits(l.Importance))
+	}
+	b = binary.AppendUvarint(b, uint64(len(e.Made)))
+	for i := range e.Made {
+		m := &e.Made[i]
+		b = binary.AppendUvarint(b, uint64(len(m.Slice)))
+		for _, p := range m.Slice {
+			// Run is encoded in the high part of the level. Releases that predate runs then reject the object
+			// as corrupt instead of misreading it.
+			b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(p.Factor)), uint64(p.Level)+uint64(p.Run)*(space.MaxLevels+1))
+		}
+		for _, n := range []int64{m.Accepted, m.Rejected, m.Abandoned, m.Millis} {
+			b = binary.AppendUvarint(b, uint64(n))
+		}
+	}
+	b = binary.AppendUvarint(b, uint64(len(e.Codes)))
+	b = binary.AppendUvarint(b, uint64(e.Len()))
+	graded := byte(0)
+	if e.Graded() {
+		graded = 1
+	}
+	b = append(b, graded)
+	b = slices.Grow(b, e.Len()*(len(e.Codes)+16)) // most entries take a byte, and a weight three
+	for _, column := range e.Codes {
+		for _, code := range column {
+			// Absent and Unknown, the greatest codes, become the shortest varints.
+			b = appendSmall(b, uint64(code+2))
+		}
+	}
+	for i := range e.Len() {
+		b = append(b, e.From[i], e.Age[i], byte(slices.Index(evidenceSources, e.Source[i])), byte(slices.Index(evidenceOrigins, e.Origin[i])))
+	}
+	for _, g := range e.Group {
+		b = appendSmall(b, uint64(g))
+	}
+	columns := [][]int64{e.Weight, e.Rows, e.Failures}
+	if e.Graded() {
+		columns = append(columns, e.Severity, e.Squares)
+	}
+	for _, column := range columns {
+		for _, v := range column {
+			b = appendSmall(b, uint64(v))
+		}
+	}
+	for _, v := range e.Loss {
+		b = appendSmall(b, uint64(v)<<1^uint64(v>>63)) // as binary.AppendVarint
+	}
+	return e.appendScores(b)
+}
+
+// appendSmall is binary.AppendUvarint with a fast path for one-byte values, of which there may be 300
+// million.
+func appendSmall(b []byte, v uint64) []byte {
+	if v < 0x80 {
+		return append(b, byte(v))
+	}
+	return binary.AppendUvarint(b, v)
+}
+
+// Digest is the SHA-256 of the encoding.
+func (e *Evidence) Digest() sample.Digest { return sha256.Sum256(e.Encode()) }
+
+// DecodeEvidence is the inverse of Encode and accepts only its output. The caller must still Validate the
+// evidence against a space.
+func DecodeEvidence(b []byte) (Evidence, error) {
+	if len(b) < len(evidenceMagic) || string(b[:len(evidenceMagic)]) != evidenceMagic {
+		return Evidence{}, invalid.Errorf("evidence", "this is not an evidence object")
+	}
+	d := evidenceDecoder{rest: b[len(evidenceMagic):]}
+	var e Evidence
+	d.learned(&e)
+	d.made(&e)
+	d.lines(&e)
+	d.scores(&e)
+	if d.bad || len(d.rest) > 0 {
+		return Evidence{}, invalid.Errorf("evidence", "the evidence object is cut short or damaged")
+	}
+	return e, nil
+}
+
+// evidenceDecoder decodes with a sticky error: after the first failure, every read returns zero.
+type evidenceDecoder struct {
+	rest []byte
+	bad  bool
+}
+
+// count reads a number of items, at most limit, whose minimum size is least bytes. It fails if too few bytes
+// remain, so that a corrupt count cannot cause a large allocation.
+func (d *evidenceDecoder) count(limit, least uint64) uint64 {
+	n := d.uvarint(limit)
+	if d.bad || uint64(len(d.rest)) < n*least {
+		d.bad = true
+		return 0
+	}
+	return n
+}
+
+func (d *evidenceDecoder) learned(e *Evidence) {
+	for range d.count(MaxLearned, 30) {
+		var l space.Learned
+		for _, text := range []*string{&l.ModelLine, &l.EvalSet, &l.Task, &l.Metric, &l.Unit} {
+			n := d.count(math.MaxInt32, 1)
+			*text = string(d.rest[:n])
+			d.rest = d.rest[n:]
+		}
+		l.Better = evidenceDirections[d.byte(byte(len(evidenceDirections)-1))]
+		l.Best, l.Cap, l.Importance = d.float(), d.float(), d.float()
+		e.Learned = append(e.Learned, l)
+	}
+}
+
+func (d *evidenceDecoder) made(e *Evidence) {
+	for range d.count(maxMade, 5) {
+		var m Made
+		for range d.count(space.MaxFactors, 2) {
+			factor, level := int(d.uvarint(space.MaxFactors)), int(d.uvarint((space.MaxLevels+1)*(space.MaxLevels+1)-1))
+			m.Slice = append(m.Slice, space.Predicate{Factor: factor, Level: level % (space.MaxLevels + 1), Run: level / (space.MaxLevels + 1)})
+		}
+		for _, n := range []*int64{&m.Accepted, &m.Rejected, &m.Abandoned, &m.Millis} {
+			*n = int64(d.uvarint(MaxTotalRows))
+		}
+		e.Made = append(e.Made, m)
+	}
+}
+
+func (d *evidenceDecoder) lines(e *Evidence) {
+	factors := d.uvarint(space.MaxFactors)
+	lines := d.count(math.MaxInt32, factors+9)
+	graded := d.byte(1) == 1
+	if d.bad {
+		return
+	}
+	e.Codes = make([][]space.Code, factors)
+	for f := range e.Codes {
+		e.Codes[f] = make([]space.Code, lines)
+		for i := range e.Codes[f] {
+			e.Codes[f][i] = space.Code(d.uvarint(space.MaxLevels+2)) - 2
+		}
+	}
+	for range lines {
+		e.From = append(e.From, d.byte(math.MaxUint8))
+		e.Age = append(e.Age, d.byte(math.MaxUint8))
+		e.Source = append(e.Source, evidenceSources[d.byte(byte(len(evidenceSources)-1))])
+		e.Origin = append(e.Origin, evidenceOrigins[d.byte(byte(len(evidenceOrigins)-1))])
+	}
+	for range lines {
+		e.Group = append(e.Group, uint32(d.uvarint(math.MaxUint32)))
+	}
+	columns := []*[]int64{&e.Weight, &e.Rows, &e.Failures}
+	if graded {
+		columns = append(columns, &e.Severity, &e.Squares)
+	}
+	for _, column := range columns {
+		*column = make([]int64, lines)
+		for i := range *column {
+			(*column)[i] = int64(d.uvarint(MaxLineWeight + MaxTotalRows*MicroUnits))
+		}
+	}
+	e.Loss = make([]int64, lines)
+	for i := range e.Loss {
+		e.Loss[i] = d.varint()
+	}
+}
+
+func (d *evidenceDecoder) uvarint(limit uint64) uint64 {
+	v, n := binary.Uvarint(d.rest)
+	if d.bad || n <= 0 || v > limit || n > 1 && d.rest[n-1] == 0 {
+		d.bad = true
+		return 0
+	}
+	d.rest = d.rest[n:]
+	return v
+}
+
+func (d *evidenceDecoder) varint() int64 {
+	v, n := binary.Varint(d.rest)
+	if d.bad || n <= 0 || n > 1 && d.rest[n-1] == 0 {
+		d.bad = true
+		return 0
+	}
+	d.rest = d.rest[n:]
+	return v
+}
+
+func (d *evidenceDecoder) byte(limit byte) byte {
+	if d.bad || len(d.rest) == 0 || d.rest[0] > limit {
+		d.bad = true
+		return 0
+	}
+	v := d.rest[0]
+	d.rest = d.rest[1:]
+	return v
+}
+
+func (d *evidenceDecoder) float() float64 {
+	if d.bad || len(d.rest) < 8 {
+		d.bad = true
+		return 0
+	}
+	v := math.Float64frombits(binary.BigEndian.Uint64(d.rest))
+	d.rest = d.rest[8:]
+	return v
+}

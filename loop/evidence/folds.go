@@ -1,0 +1,85 @@
+package evidence
+
+import "hone/loop/sample"
+
+// MaxFolds is the number of cross-validation folds. If the newest model has more than maxFoldedRows rows, a
+// single fold is used, because the choice of slices then barely depends on individual rows.
+const (
+	MaxFolds      = 5
+	maxFoldedRows = 20_000
+)
+
+// NumFolds returns the number of cross-fitting folds of the evidence.
+func NumFolds(e *Evidence) int {
+	rows := int64(0)
+	for i := range e.Len() {
+		if e.Age[i] == 0 {
+			rows += e.Rows[i]
+		}
+	}
+	if rows > maxFoldedRows {
+		return 1
+	}
+	return MaxFolds
+}
+
+// foldPart is the portion of a line that falls into one fold.
+type foldPart struct{ Rows, Failures int64 }
+
+// SplitFolds assigns the rows of line i to folds. A group stays in one fold.
+func SplitFolds(e *Evidence, i, folds int) []foldPart {
+	out := make([]foldPart, folds)
+	if folds == 1 {
+		out[0] = foldPart{e.Rows[i], e.Failures[i]}
+		return out
+	}
+	if g := e.Group[i]; g != 0 {
+		out[sample.Mix64(sample.Mix64(uint64(g)))%uint64(folds)] = foldPart{e.Rows[i], e.Failures[i]}
+		return out
+	}
+	for row := range e.Rows[i] {
+		fold := &out[sample.Mix64(sample.Mix64(uint64(i))^uint64(row))%uint64(folds)]
+		if fold.Rows++; row < e.Failures[i] {
+			fold.Failures++
+		}
+	}
+	return out
+}
+
+// Views returns the full evidence followed by one view per fold, which omits the newest model's rows in that
+// fold. Rows of earlier models are kept, because they were evaluated on other samples. With a single fold,
+// only the full evidence is returned.
+func (e *Evidence) Views() []*Evidence {
+	views := []*Evidence{e}
+	if n := NumFolds(e); n > 1 {
+		for fold := range n {
+			views = append(views, e.without(fold))
+		}
+	}
+	return views
+}
+
+func (e *Evidence) without(fold int) *Evidence {
+	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores}
+	if e.Graded() {
+		out.Severity, out.Squares = []int64{}, []int64{}
+	}
+	n := NumFolds(e)
+	for i := range e.Len() {
+		l := LineAt(e, i)
+		if l.Age == 0 && n > 1 {
+			lost := SplitFolds(e, i, n)[fold]
+			if l.Rows == lost.Rows {
+				continue
+			}
+			// A line's loss and severity sums are divided evenly among its rows.
+			left := l.Rows - lost.Rows
+			l.Loss, l.Severity, l.Squares = portion(l.Loss, left, l.Rows), portion(l.Severity, left, l.Rows), portion(l.Squares, left, l.Rows)
+			l.Rows, l.Failures = left, l.Failures-lost.Failures
+		}
+		out.Append(l)
+	}
+	return out
+}
+
+func portion(of, part, all int64) int64 { return int64(float64(of) / float64(all) * float64(part)) }

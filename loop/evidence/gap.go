@@ -1,0 +1,128 @@
+package evidence
+
+import (
+	"cmp"
+	"slices"
+
+	"hone/loop/space"
+)
+
+// Cost is the risk-weighted cost of failures in a slice.
+type Cost struct {
+	Slice space.Slice
+	// Deployment is the slice's share of deployment, Rate is the model's failure rate on it, and Risk is the
+	// mean risk weight of its failures.
+	Deployment, Rate, Risk float64
+	// PerThousand is the risk-weighted number of failures in the slice per 1,000 items in deployment.
+	PerThousand float64
+}
+
+// rare is the largest share of deployment at which a slice counts as rare.
+const rare = .1
+
+// Costs returns the cost of failures for one objective, in each of the given slices and overall. deployment
+// holds the slices' shares of deployment.
+func (e *Evidence) Costs(s *space.Space, from uint8, some []space.Slice, deployment []float64) (each []Cost, all Cost) {
+	cost := func(slice space.Slice, share float64) Cost {
+		failures, risks := 0.0, 0.0
+		for i := range e.Len() {
+			if e.From[i] != from || e.Age[i] > 0 || e.Source[i] == space.SourceProbe || !MatchesLine(e, slice, i) {
+				continue
+			}
+			_, fails, _ := LineSums(e, i)
+			failures += fails
+			risks += fails * riskOf(s, func(p space.Predicate) bool { return p.Holds(e.Codes[p.Factor][i]) })
+		}
+		c := Cost{Slice: slice, Deployment: share, Rate: e.InDeployment(slice, from, 0).Rate, Risk: 1}
+		if failures > 0 {
+			c.Risk = risks / failures
+		}
+		c.PerThousand = 1000 * c.Deployment * c.Rate * c.Risk
+		return c
+	}
+	for i, slice := range some {
+		each = append(each, cost(slice, deployment[i]))
+	}
+	return each, cost(nil, 1)
+}
+
+// Costly returns the rare slices that cost more than 1.5 times their proportional share of the overall cost,
+// costliest first.
+func Costly(each []Cost, all *Cost) []Cost {
+	out := slices.DeleteFunc(slices.Clone(each), func(c Cost) bool {
+		return c.Deployment > rare || c.PerThousand <= 1.5*c.Deployment*all.PerThousand
+	})
+	slices.SortStableFunc(out, func(a, b Cost) int { return cmp.Compare(b.PerThousand, a.PerThousand) })
+	return out
+}
+
+// riskOf returns the largest weight among the risks whose predicates all hold, or 1 if there is none.
+func riskOf(s *space.Space, holds func(space.Predicate) bool) float64 {
+	weight, named := 1.0, false
+	for _, r := range s.Risks {
+		if (!named || r.Weight > weight) && !slices.ContainsFunc(r.Slice, func(p space.Predicate) bool { return !holds(p) }) {
+			weight, named = r.Weight, true
+		}
+	}
+	return weight
+}
+
+// gapRows is the approximate maximum number of rows that Breaking searches.
+const gapRows = 200_000
+
+// Breaking runs slice discovery (Rows.Survey) on the newest model version's outcomes for one objective, to
+// find the slices that fail more than the rest. Large evidence is subsampled. Probes are excluded, because
+// they were drawn where failures are suspected.
+func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
+	total := int64(0)
+	var lines []int
+	for i := range e.Len() {
+		if e.From[i] == from && e.Age[i] == 0 && e.Source[i] != space.SourceProbe {
+			lines, total = append(lines, i), total+e.Rows[i]
+		}
+	}
+	every := uint32(total/gapRows + 1)
+	rows := Rows{Space: s, Codes: make([][]space.Code, len(e.Codes))}
+	groups := make(map[uint32]uint32)
+	group := func(of uint32) uint32 {
+		n, ok := groups[of]
+		if !ok || of == 0 {
+			n = uint32(len(groups))
+			if of == 0 {
+				of = 1<<31 + n // an ungrouped row is its own group
+			}
+			groups[of] = n
+		}
+		return n
+	}
+	single, grouped := uint32(0), false
+	for _, i := range lines {
+		if e.Group[i] != 0 && e.Group[i]%every != 0 {
+			continue // subsample whole groups, to preserve their correlation
+		}
+		failures := e.Failures[i]
+		for range e.Rows[i] {
+			if single++; e.Group[i] == 0 && single%every != 0 {
+				failures--
+				continue
+			}
+			failed := 0.0
+			switch {
+			case e.Graded():
+				failed = float64(e.Severity[i]) / MicroUnits / float64(e.Rows[i])
+			case failures > 0:
+				failed = 1
+			}
+			failures--
+			rows.Error, rows.Group = append(rows.Error, failed), append(rows.Group, group(e.Group[i]))
+			grouped = grouped || e.Group[i] != 0
+			for f := range rows.Codes {
+				rows.Codes[f] = append(rows.Codes[f], e.Codes[f][i])
+			}
+		}
+	}
+	if !grouped {
+		rows.Group = nil
+	}
+	return rows.Survey(DefaultSearch())
+}

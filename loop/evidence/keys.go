@@ -1,0 +1,216 @@
+package evidence
+
+import (
+	"cmp"
+	"math/bits"
+	"slices"
+
+	"hone/loop/space"
+)
+
+// evidenceKeys holds the sort keys of evidence lines: the columns that Evidence.compare uses, bit-packed into
+// as few words as possible in an order-preserving way.
+type evidenceKeys struct {
+	words [][]uint64
+	// fields locates each column: from, age, source, origin, weight and group, then the factors' codes.
+	fields []keyField
+	free   int // the unused bits of the last word
+	// sources and origins are sorted dictionaries of the values that occur. levels[f] is factor f's number of
+	// levels; the next two numbers encode Absent and Unknown.
+	sources []space.Source
+	origins []Origin
+	levels  []uint64
+}
+
+// keyField locates a column's bits in the keys.
+type keyField struct {
+	word, shift int
+	mask        uint64
+}
+
+// keyColumns is the number of fields that precede the factors' fields.
+const keyColumns = 6
+
+func (e *Evidence) keys() evidenceKeys {
+	k := evidenceKeys{words: [][]uint64{make([]uint64, e.Len())}, free: 64,
+		sources: distinct(e.Source), origins: distinct(e.Origin), levels: make([]uint64, len(e.Codes))}
+	pack(&k, e.From, func(from uint8) uint64 { return uint64(from) })
+	pack(&k, e.Age, func(age uint8) uint64 { return uint64(age) })
+	pack(&k, e.Source, numbered(k.sources))
+	pack(&k, e.Origin, numbered(k.origins))
+	pack(&k, e.Weight, func(weight int64) uint64 { return uint64(weight) })
+	pack(&k, e.Group, func(group uint32) uint64 { return uint64(group) })
+	for f, codes := range e.Codes {
+		k.levels[f] = k.packCodes(codes)
+	}
+	return k
+}
+
+// numbered returns a function that maps a value to its index in values, which should be short.
+func numbered[T comparable](values []T) func(T) uint64 {
+	last := 0
+	return func(v T) uint64 {
+		if v != values[last] {
+			last = slices.Index(values, v)
+		}
+		return uint64(last)
+	}
+}
+
+// packCodes appends a factor's codes to the keys and returns how many numbers encode levels. It specialises
+// pack to avoid a function call per value, because most key fields are codes.
+func (k *evidenceKeys) packCodes(codes []space.Code) (levels uint64) {
+	greatest, special := space.Code(0), space.Code(0)
+	for _, code := range codes {
+		if code < space.Absent {
+			greatest = max(greatest, code)
+		} else {
+			special = max(special, code)
+		}
+	}
+	levels = uint64(greatest) + 1
+	most := levels - 1
+	if special != 0 {
+		most = levels + uint64(special-space.Absent)
+	}
+	word, shift := k.field(most, len(codes))
+	for i, code := range codes {
+		v := uint64(code)
+		if code >= space.Absent {
+			v = levels + uint64(code-space.Absent)
+		}
+		word[i] |= v << shift
+	}
+	return levels
+}
+
+// pack appends a column to the keys, using as many bits as its largest number needs. number must preserve the
+// order of the values.
+func pack[T any](k *evidenceKeys, column []T, number func(T) uint64) {
+	greatest := uint64(0)
+	for _, v := range column {
+		greatest = max(greatest, number(v))
+	}
+	word, shift := k.field(greatest, len(column))
+	if greatest == 0 {
+		return
+	}
+	for i, v := range column {
+		word[i] |= number(v) << shift
+	}
+}
+
+// field allocates bits in the keys for a column of numbers up to greatest.
+func (k *evidenceKeys) field(greatest uint64, lines int) (word []uint64, shift int) {
+	n := bits.Len64(greatest)
+	if n > k.free {
+		k.words, k.free = append(k.words, make([]uint64, lines)), 64
+	}
+	k.free -= n
+	k.fields = append(k.fields, keyField{word: len(k.words) - 1, shift: k.free, mask: 1<<n - 1})
+	return k.words[len(k.words)-1], k.free
+}
+
+// unpack decodes the keys of the given lines into e's columns.
+func (k *evidenceKeys) unpack(e *Evidence, lines []keyedLine, each Executor) {
+	n := len(lines)
+	e.From, e.Age, e.Source, e.Origin = columnOf(e.From, n), columnOf(e.Age, n), columnOf(e.Source, n), columnOf(e.Origin, n)
+	e.Weight, e.Group = columnOf(e.Weight, n), columnOf(e.Group, n)
+	for f := range e.Codes {
+		e.Codes[f] = columnOf(e.Codes[f], n)
+	}
+	inParts(n, each, func(from, to int) {
+		var keys [1 << 11]uint64 // one key word per line, for a block that fits the L1 cache
+		for ; from < to; from += len(keys) {
+			part := lines[from:min(to, from+len(keys))]
+			for word := range k.words {
+				k.word(keys[:len(part)], word, part)
+				k.unpackWord(e, word, keys[:len(part)], from)
+			}
+		}
+	})
+}
+
+// columnOf returns a column with the given number of lines, reusing column's storage if it is large enough.
+func columnOf[T any](column []T, lines int) []T {
+	if cap(column) >= lines {
+		return column[:lines]
+	}
+	return make([]T, lines)
+}
+
+// word copies one word of each line's key into to.
+func (k *evidenceKeys) word(to []uint64, word int, lines []keyedLine) {
+	switch word {
+	case 0:
+		for i := range to {
+			to[i] = lines[i].first
+		}
+	case 1:
+		for i := range to {
+			to[i] = lines[i].second
+		}
+	default:
+		for i := range to {
+			to[i] = k.words[word][lines[i].line]
+		}
+	}
+}
+
+// unpackWord decodes the columns packed in one key word, starting at line from.
+func (k *evidenceKeys) unpackWord(e *Evidence, word int, keys []uint64, from int) {
+	for i, f := range k.fields {
+		if f.word != word {
+			continue
+		}
+		switch i {
+		case 0:
+			unpack(e.From[from:], keys, f, func(v uint64) uint8 { return uint8(v) })
+		case 1:
+			unpack(e.Age[from:], keys, f, func(v uint64) uint8 { return uint8(v) })
+		case 2:
+			unpack(e.Source[from:], keys, f, func(v uint64) space.Source { return k.sources[v] })
+		case 3:
+			unpack(e.Origin[from:], keys, f, func(v uint64) Origin { return k.origins[v] })
+		case 4:
+			unpack(e.Weight[from:], keys, f, func(v uint64) int64 { return int64(v) })
+		case 5:
+			unpack(e.Group[from:], keys, f, func(v uint64) uint32 { return uint32(v) })
+		default:
+			factor := i - keyColumns
+			unpackCodes(e.Codes[factor][from:], keys, f, k.levels[factor])
+		}
+	}
+}
+
+// unpack writes the numbers of a field into a column.
+func unpack[T any](column []T, keys []uint64, f keyField, value func(uint64) T) {
+	for i, key := range keys {
+		column[i] = value(key >> f.shift & f.mask)
+	}
+}
+
+// unpackCodes specialises unpack for codes, which make up most of the keys.
+func unpackCodes(column []space.Code, keys []uint64, f keyField, levels uint64) {
+	column = column[:len(keys)]
+	for i, key := range keys {
+		v := key >> (f.shift & 63) & f.mask
+		if v >= levels {
+			v += uint64(space.Absent) - levels
+		}
+		column[i] = space.Code(v)
+	}
+}
+
+// distinct lists the distinct values of a column, in order. There should be few.
+func distinct[T cmp.Ordered](column []T) (values []T) {
+	for i, v := range column {
+		if i > 0 && v == column[i-1] {
+			continue
+		}
+		if at, found := slices.BinarySearch(values, v); !found {
+			values = slices.Insert(values, at, v)
+		}
+	}
+	return values
+}

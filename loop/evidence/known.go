@@ -1,0 +1,196 @@
+package evidence
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"hone/loop/internal/display"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// Known is a missing-data diagnostic for one factor: the number of the newest model version's rows that have
+// a value for the factor, and whether the other rows fail at a different rate. Slices on the factor contain
+// only known rows, so if the rates differ, those slices do not represent deployment.
+type Known struct {
+	From   uint8
+	Factor int
+	// Rows counts all rows. Known counts the rows whose value is known, including rows where the factor is
+	// known to be absent.
+	Rows, Known int64
+	// Rate is the failure rate, or the mean severity, of the known rows, and Unknown
+	// that of the others. Both use importance weights, and are 0 without rows.
+	Rate, Unknown float64
+	// P is the two-sided p-value of the difference. It is 1 if there are too few known or unknown rows to
+	// test.
+	P float64
+	// Differs reports that P is below 1 % after Bonferroni correction. Sentence then explains the difference
+	// to the user.
+	Differs  bool
+	Sentence string
+}
+
+// minCompared is the minimum number of independent units on each side of a comparison. knownSignificance is
+// the family-wise significance level.
+const (
+	minCompared       = 20
+	knownSignificance = .01
+)
+
+// Known compares known with unknown rows for every objective and factor, in that order. It takes
+// O(rows·factors) time.
+//
+// It uses a z-test on the difference of two proportions or means. The variance is cluster-robust (Liang and
+// Zeger 1986): it sums over independent rows and over groups, so a clip for which a factor was not measured
+// counts once.
+func (e *Evidence) Known(s *space.Space) []Known {
+	var all []Known
+	compared := 0
+	for from := range max(1, len(e.Learned)) {
+		lines := e.newest(uint8(from))
+		if len(lines) == 0 {
+			continue
+		}
+		var complete *Known // shared result for all factors whose value is always known
+		for f := range s.Factors {
+			k := Known{From: uint8(from), Factor: f, P: 1}
+			always := !slices.Contains(e.Codes[f], space.Unknown)
+			if always && complete != nil {
+				k = *complete
+				k.Factor = f
+			} else if e.compareKnown(lines, &k) {
+				compared++
+			}
+			if always {
+				complete = &k
+			}
+			all = append(all, k)
+		}
+	}
+	for i := range all {
+		k := &all[i]
+		if k.Differs = k.P*float64(max(1, compared)) < knownSignificance; k.Differs {
+			k.Sentence = e.knownSentence(s, k)
+		}
+	}
+	return all
+}
+
+// newest lists the lines of the newest version that has any, ordered by group.
+func (e *Evidence) newest(from uint8) []int {
+	age := math.MaxInt
+	for i := range e.Len() {
+		if e.From[i] == from {
+			age = min(age, int(e.Age[i]))
+		}
+	}
+	var lines []int
+	for i := range e.Len() {
+		if e.From[i] == from && int(e.Age[i]) == age {
+			lines = append(lines, i)
+		}
+	}
+	slices.SortStableFunc(lines, func(a, b int) int { return cmp.Compare(e.Group[a], e.Group[b]) })
+	return lines
+}
+
+// knownPart accumulates either the known or the unknown rows. units counts independent units: ungrouped rows
+// and groups.
+type knownPart struct {
+	rows, units   int64
+	weight, fails float64
+}
+
+// compareKnown fills in everything except Differs and Sentence. It returns false if
+// there was too little to compare.
+func (e *Evidence) compareKnown(lines []int, k *Known) bool {
+	var parts [2]knownPart
+	last := [2]uint32{}
+	side := func(i int) int {
+		if e.Codes[k.Factor][i] == space.Unknown {
+			return 0
+		}
+		return 1
+	}
+	for _, i := range lines {
+		p, w := &parts[side(i)], float64(e.Weight[i])/MicroUnits
+		p.rows += e.Rows[i]
+		p.weight += w * float64(e.Rows[i])
+		p.fails += w * SeveritySum(e, i)
+		switch group := e.Group[i]; {
+		case group == 0:
+			p.units += e.Rows[i]
+		case group != last[side(i)]:
+			last[side(i)] = group
+			p.units++
+		}
+	}
+	unknown, known := &parts[0], &parts[1]
+	k.Rows, k.Known = unknown.rows+known.rows, known.rows
+	if known.weight > 0 {
+		k.Rate = known.fails / known.weight
+	}
+	if unknown.weight > 0 {
+		k.Unknown = unknown.fails / unknown.weight
+	}
+	if known.units < minCompared || unknown.units < minCompared {
+		return false
+	}
+	rate := (unknown.fails + known.fails) / (unknown.weight + known.weight)
+	variance, sum := 0.0, 0.0
+	for n, i := range lines {
+		per := float64(e.Weight[i]) / MicroUnits / known.weight
+		if side(i) == 0 {
+			per = -float64(e.Weight[i]) / MicroUnits / unknown.weight
+		}
+		rows := float64(e.Rows[i])
+		if e.Group[i] == 0 {
+			variance += per * per * max(0, e.squared(i)-2*rate*SeveritySum(e, i)+rows*rate*rate)
+			continue
+		}
+		if sum += per * (SeveritySum(e, i) - rows*rate); n == len(lines)-1 || e.Group[lines[n+1]] != e.Group[i] {
+			variance += sum * sum
+			sum = 0
+		}
+	}
+	if variance > 0 {
+		k.P = math.Erfc(math.Abs(k.Rate-k.Unknown) / math.Sqrt(2*variance))
+	}
+	return true
+}
+
+// SeveritySum returns the sum of a line's severities.
+func SeveritySum(e *Evidence, line int) float64 {
+	if e.Graded() {
+		return float64(e.Severity[line]) / MicroUnits
+	}
+	return float64(e.Failures[line])
+}
+
+// squared returns the sum of the squares of a line's severities.
+func (e *Evidence) squared(line int) float64 {
+	if e.Graded() {
+		return float64(e.Squares[line]) / MicroUnits
+	}
+	return float64(e.Failures[line])
+}
+
+// knownSentence explains that slices on the factor omit rows with a different failure rate.
+func (e *Evidence) knownSentence(s *space.Space, k *Known) string {
+	name := s.Factors[k.Factor].Name
+	where, rate, unknown := "", display.Percent(k.Rate)+" fail", display.Percent(k.Unknown)+" fail"
+	if len(e.Learned) > 0 {
+		l := &e.Learned[k.From]
+		if len(e.Learned) > 1 {
+			where = " of " + l.Describe()
+		}
+		if l.Graded() {
+			rate, unknown = "it is "+l.Measure(k.Rate)+" on average", l.Measure(k.Unknown)
+			where = " of " + l.Describe()
+		}
+	}
+	return fmt.Sprintf("%s is known of %s of the rows%s. Of these %s, of the others %s: what slices with %s say does not hold for all.",
+		name, display.Percent(statistics.Ratio(k.Known, k.Rows)), where, rate, unknown, name)
+}

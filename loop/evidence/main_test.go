@@ -1,0 +1,9 @@
+package evidence
+
+import (
+	"testing"
+
+	"hone/loop/internal/looptest"
+)
+
+func TestMain(m *testing.M) { looptest.Main(m) }

@@ -1,0 +1,134 @@
+package evidence
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// Grouped holds the sufficient statistics for a failure rate and its confidence interval over clustered rows.
+// Each group contributes its n rows and k failures.
+type Grouped struct {
+	Groups     float64
+	N, K       float64 // Σn, Σk
+	NN, NK, KK float64 // Σn², Σnk, Σk²
+}
+
+// Rate returns the failure rate with a 95 % confidence interval. Groups are independent but rows within a
+// group are not, so the interval uses the effective sample size implied by the between-group variance. With
+// no rows the interval is [0, 1].
+func (g Grouped) Rate() Interval {
+	if g.N <= 0 {
+		return Interval{Lower: 0, Expected: 0, Upper: 1}
+	}
+	p := g.K / g.N
+	// This equals the jackknife variance of Σk/Σn, up to terms of order 1/groups².
+	variance := max(0, g.KK-2*p*g.NK+p*p*g.NN) / (g.N * g.N)
+	if g.Groups > 1 {
+		variance *= g.Groups / (g.Groups - 1)
+	}
+	return IntervalFromVariance(p, variance, min(g.N, g.N*g.N/max(1, g.NN)))
+}
+
+// PairedDifference returns the mean difference between two models on the same rows, with a 95 % confidence
+// interval. Here K sums the per-row differences (-1, 0 or 1). The variance is the between-group variance with
+// half a discordant pair added on each side, so that it is not 0 when the models always agree (Agresti and
+// Min 2005).
+func (g Grouped) PairedDifference() Interval {
+	mean := g.K / g.N
+	squares := max(0, g.KK-2*mean*g.NK+mean*mean*g.NN) * g.Groups / (g.Groups - 1)
+	half := 1.959963984540054 * math.Sqrt(squares+g.NN/g.N) / g.N
+	return Interval{Lower: max(-1, mean-half), Expected: mean, Upper: min(1, mean+half)}
+}
+
+// Above returns the confidence interval of i minus other, two rates from independent samples (Newcombe 1998).
+func (i Interval) Above(other Interval) Interval {
+	d := i.Expected - other.Expected
+	return Interval{
+		Lower:    max(-1, d-math.Hypot(i.Expected-i.Lower, other.Upper-other.Expected)),
+		Expected: d,
+		Upper:    min(1, d+math.Hypot(i.Upper-i.Expected, other.Expected-other.Lower)),
+	}
+}
+
+// Contrast returns the difference k/n - otherK/otherN with a 95 % confidence interval. It combines two Wilson
+// score intervals (Newcombe 1998, method 10), which is valid for small samples and for proportions near 0 or
+// 1. If either sample is empty, the interval is [-1, 1].
+func Contrast(k, n, otherK, otherN float64) Interval {
+	if n <= 0 || otherN <= 0 {
+		return Interval{Expected: 0, Lower: -1, Upper: 1}
+	}
+	p, q := k/n, otherK/otherN
+	l, u := statistics.Wilson(k, n)
+	otherL, otherU := statistics.Wilson(otherK, otherN)
+	return Interval{Expected: p - q,
+		Lower: max(-1, p-q-math.Hypot(p-l, otherU-q)), Upper: min(1, p-q+math.Hypot(u-p, q-otherL))}
+}
+
+// IntervalFromVariance returns the 95 % confidence interval of a rate with known variance.
+func IntervalFromVariance(rate, variance, effective float64) Interval {
+	lower, upper := statistics.OfVariance(rate, variance, effective)
+	return Interval{Lower: lower, Expected: rate, Upper: upper}
+}
+
+// Interval is a point estimate with lower and upper bounds. Functions that return an Interval document its
+// confidence level.
+type Interval struct {
+	Lower    float64 `json:"lower"`
+	Expected float64 `json:"expected"`
+	Upper    float64 `json:"upper"`
+}
+
+// Proportion is a failure rate with its effective sample size.
+type Proportion struct {
+	Rate, Effective float64
+}
+
+// InDeployment estimates a model version's failure rate on a slice in deployment. from selects the objective
+// and age the version; the empty slice matches all rows. Rows of a group count as one row, which is
+// conservative. Probes are excluded, because they were drawn where failures are suspected.
+func (e *Evidence) InDeployment(slice space.Slice, from, age uint8) Proportion {
+	type name struct {
+		source space.Source
+		origin Origin
+	}
+	type cluster struct {
+		name
+		group uint32
+	}
+	strata, sizes := make(map[name]*Stratum), make(map[cluster]float64)
+	for i := range e.Len() {
+		if e.From[i] != from || e.Age[i] != age || e.Source[i] == space.SourceProbe || !MatchesLine(e, slice, i) {
+			continue
+		}
+		is := name{e.Source[i], e.Origin[i]}
+		if strata[is] == nil {
+			strata[is] = new(Stratum)
+		}
+		weight, fails, squares := LineSums(e, i)
+		if e.Group[i] != 0 {
+			// This adds (m+w)² - m², where m is the group's weight so far. Lines are in canonical order and
+			// the map is never iterated, so the sum is deterministic.
+			c := cluster{is, e.Group[i]}
+			squares = weight * (2*sizes[c] + weight)
+			sizes[c] += weight
+		}
+		strata[is].Add(weight, fails, squares)
+	}
+	var n, k float64
+	for _, is := range slices.SortedFunc(maps.Keys(strata), func(a, b name) int {
+		return cmp.Or(cmp.Compare(a.source, b.source), cmp.Compare(a.origin, b.origin))
+	}) { // sorted, so that the sum is bit-identical on every run
+		rows, fails := strata[is].worth(1)
+		n += rows
+		k += fails
+	}
+	if n == 0 {
+		return Proportion{}
+	}
+	return Proportion{Rate: min(k, n) / n, Effective: n}
+}

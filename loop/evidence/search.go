@@ -1,0 +1,307 @@
+package evidence
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// Cell holds the counts of one slice and the result of testing it against the failure rate of the remaining rows.
+type Cell struct {
+	Slice space.Slice
+	// rows is the raw row count. N is the effective sample size under importance weights, and K the failures
+	// among those N. skew is the discounted row count divided by N; it is 1 if all weights are equal.
+	rows, N, K, skew float64
+	// Effective is the effective sample size after also allowing for groups. design is the design effect: the
+	// variance of K relative to that of N independent failures, estimated over all groups before the cell is
+	// tested. effect is the design effect as re-estimated by the test.
+	Effective, design, effect float64
+	// groupSize is the number of the cell's rows in a row's group, itself included, averaged over rows.
+	groupSize float64
+	Z         float64
+	// P is the one-sided p-value. Q is the q-value: the smallest false discovery rate at which the cell is
+	// significant (Benjamini-Hochberg).
+	P, Q float64
+	// table and place locate the cell's counts. For a slice with runs of levels, runs and place do.
+	table *cellTable
+	runs  *runTable
+	place int
+
+	// expected and variance are the posterior mean and variance of the slice's failure rate under prior. They
+	// are set only on cells that Cover returns.
+	expected, variance float64
+	prior              *statistics.Prior
+}
+
+// Excess returns the number of failures above the number expected at the given rate.
+func (c *Cell) Excess(rate float64) float64 { return c.K - c.N*rate }
+
+// Cover finds failing slices by greedy sequential covering. It picks the significant cell with the highest
+// z-score, narrows it while a significant narrower cell holds most of its excess failures, removes its rows,
+// and repeats.
+//
+// It never tests a slice against wider or narrower ones. That would cost more in statistical power than
+// redundant findings cost in samples, and removing rows eliminates the redundancy anyway.
+//
+// If shrinks is set, cover ranks cells after empirical Bayes shrinkage of their rates. That favours wider
+// slices, which replicate on new rows, as surveys require. Decisions use the raw z-score, because it finds
+// small slices that fail badly, and samples of those help a model most.
+//
+// If first is not nil, cover calls it once with the overall failure rate and the number of testable cells of
+// each order.
+func (t *SliceCounts) Cover(fit DescentRule, first func(rate float64, tested []int)) (found []Cell) {
+	var prior *statistics.Prior
+	for len(found) < t.Settings.Slices {
+		rate, _ := t.Rate()
+		if rate <= 0 || rate >= 1 {
+			break
+		}
+		significant, tested := t.Significant(rate, len(found))
+		if first != nil {
+			first(rate, tested)
+			first = nil
+		}
+		if len(significant) == 0 {
+			break
+		}
+		if t.shrinks {
+			prior = t.fitPrior(rate, len(found), prior)
+		}
+		best := t.best(significant, prior)
+		if t.Widens && t.grouped {
+			best = widen(best, significant, rate, t.Settings.Descent)
+		}
+		best = t.growRuns(descend(preferSingleLevels(best, significant), significant, rate, t.Settings.Descent, fit), rate)
+		if prior != nil {
+			best = t.deepen(best, significant, rate, fit)
+		}
+		best = t.preferRemembered(best, t.Remembered, rate)
+		if prior != nil {
+			best.prior = prior
+			best.expected, best.variance = prior.Expect(best.K/best.effect, best.N/best.effect)
+		}
+		found = append(found, best)
+		t.Remove(best.Slice)
+	}
+	return found
+}
+
+// widen is the inverse of descend. Among the significant cells that drop predicates of c, it returns the one
+// with the greatest excess, provided that c holds less than the given fraction of that excess.
+//
+// Grouped rows need this step. A predicate on a factor that varies within groups, such as the model that
+// answered a question, keeps one row per group. That cell has no design effect, so it may score above the
+// main effect, which would then be reported once for each model.
+func widen(c Cell, significant []Cell, rate, part float64) Cell {
+	widest := c
+	for i := range significant {
+		parent := &significant[i]
+		if len(parent.Slice) < len(c.Slice) && c.Within(parent.Slice) && keepsRuns(c.Slice, parent.Slice) &&
+			c.Excess(rate) < part*parent.Excess(rate) && parent.Excess(rate) > widest.Excess(rate) {
+			widest = *parent
+		}
+	}
+	return widest
+}
+
+// keepsRuns reports whether a wider slice only drops predicates, and extends none.
+func keepsRuns(s space.Slice, wider space.Slice) bool {
+	return !slices.ContainsFunc(wider, func(p space.Predicate) bool { return !slices.Contains(s, p) })
+}
+
+// A DescentRule reports whether a narrower cell may replace a wider one.
+type DescentRule func(parent, child *Cell, rate float64) bool
+
+// descend repeatedly moves from a cell to the significant narrower cell with the greatest excess, as long as
+// that cell keeps the given fraction of the excess. Ties go to the first cell; cells without runs come first.
+func descend(c Cell, significant []Cell, rate, part float64, fit DescentRule) Cell {
+	for {
+		least := part * c.Excess(rate)
+		next := -1
+		for i := range significant {
+			child := &significant[i]
+			if len(child.Slice) <= len(c.Slice) || !child.Within(c.Slice) || !narrows(child.Slice, c.Slice) ||
+				child.Excess(rate) < least || fit != nil && !fit(&c, child, rate) {
+				continue
+			}
+			if next < 0 || child.Excess(rate) > significant[next].Excess(rate) {
+				next = i
+			}
+		}
+		if next < 0 {
+			return c
+		}
+		c = significant[next]
+	}
+}
+
+// Within reports whether the cell's slice equals the given slice or lies inside it.
+func (c *Cell) Within(slice space.Slice) bool { return c.Slice.Within(slice) }
+
+// Significant returns the cells that pass the test, and the number tested of each order. It applies the
+// Benjamini-Hochberg procedure across all orders, restricted to cells with enough rows to reach significance
+// (Tarone 1990). Cells must also reach the minimum support and z-score. Slices with runs come last.
+//
+// The slices already found count as discoveries, because the false discovery rate applies to the whole list
+// of findings, which grows as the search continues. Ignoring them would lose power.
+func (t *SliceCounts) Significant(rate float64, already int) (out []Cell, tested []int) {
+	var hits []promisingCell
+	var withRuns []Cell
+	tests, runTests := 0, 0
+	least := make([]float64, t.Settings.Order)
+	for order := range least {
+		found, able, rows := t.testable(order+1, rate)
+		runs, ableRuns := t.testableRuns(order+1, rate)
+		hits, withRuns, tested = append(hits, found...), append(withRuns, runs...), append(tested, able+ableRuns)
+		tests, runTests, least[order] = tests+able, runTests+ableRuns, rows
+	}
+	var candidates []Cell
+	for _, h := range t.promising(hits, tests, already+len(withRuns)) {
+		c := t.cell(h.table, h.cell)
+		t.test(&c, rate)
+		if c.Z >= t.Settings.MinimumZ && c.N/c.design >= least[h.table.order-1] {
+			candidates = append(candidates, c)
+		}
+	}
+	if runTests == 0 {
+		candidates = benjaminiHochberg(candidates, tests, already)
+	} else {
+		candidates = weightedBenjaminiHochberg(candidates, withRuns, tests, runTests, already)
+	}
+	for _, c := range candidates {
+		if c.Q <= t.Settings.FalseDiscovery {
+			c.Slice = t.Slice(&c)
+			out = append(out, c)
+		}
+	}
+	return out, tested
+}
+
+// promisingCell is a cell that may reach the minimum z-score. z approximates its z-score, and is infinite
+// where the z-score does not bound the binomial tail.
+type promisingCell struct {
+	table *cellTable
+	cell  int
+	z     float64
+}
+
+// promising drops cells that cannot affect the set of significant cells, so that few need an exact p-value.
+//
+// Among T tests, a cell with p-value p is significant only if p <= FDR·(r+a)/T, where r cells have a p-value
+// of at most p and a slices were already found. Cells with larger p-values play no part. A binomial tail is
+// never below the normal tail at the same z-score, so r is at most the number of cells that reach the z-score
+// of p.
+func (t *SliceCounts) promising(hits []promisingCell, tests, already int) []promisingCell {
+	for t.unweighted() && !t.graded {
+		// The factor 2 is a generous margin for rounding error.
+		p := 2 * t.Settings.FalseDiscovery * float64(len(hits)+already) / float64(max(tests, 1))
+		if p >= .5 {
+			break
+		}
+		z, n := statistics.NormalQuantile(p), len(hits)
+		if hits = slices.DeleteFunc(hits, func(h promisingCell) bool { return h.z < z }); len(hits) == n {
+			break
+		}
+	}
+	return hits
+}
+
+// testable returns the promising cells of an order and the number of cells with enough rows to reach
+// significance. least is the number of rows required.
+func (t *SliceCounts) testable(order int, rate float64) (hits []promisingCell, tests int, least float64) {
+	hits, counts := t.scan(order, rate)
+	// The p-value of n rows is at least rate^n. If even that misses the strictest threshold, the cell is
+	// neither tested nor counted as a test.
+	least = math.Log(t.Settings.FalseDiscovery/float64(max(total(counts), 1))) / math.Log(rate)
+	if least > t.Settings.MinimumSupport/t.dispersion {
+		tables := t.count(order)
+		t.each.run(len(tables), func(i int) { counts[i] = t.countLarge(tables[i], least) })
+	}
+	return hits, total(counts), least
+}
+
+func total(counts []int) (n int) {
+	for _, count := range counts {
+		n += count
+	}
+	return n
+}
+
+// TestCells tests the cells of an order. It returns those that reach the minimum z-score, and the number that
+// have the minimum support.
+func (t *SliceCounts) TestCells(order int, rate float64) (found []Cell, supported int) {
+	hits, counts := t.scan(order, rate)
+	for _, h := range hits {
+		c := t.cell(h.table, h.cell)
+		if t.test(&c, rate); c.Z >= t.Settings.MinimumZ {
+			found = append(found, c)
+		}
+	}
+	return found, total(counts)
+}
+
+// scan returns the promising cells of an order and, per table, the number of cells with the minimum support.
+func (t *SliceCounts) scan(order int, rate float64) (hits []promisingCell, supported []int) {
+	tables := t.count(order)
+	found, supported := make([][]promisingCell, len(tables)), make([]int, len(tables))
+	look := func(i int) { found[i], supported[i] = t.hits(tables[i], rate) }
+	if t.unweighted() {
+		s := t.newScoreFilter(rate)
+		look = func(i int) { found[i], supported[i] = s.hits(tables[i]) }
+	}
+	t.each.run(len(tables), look)
+	return slices.Concat(found...), supported
+}
+
+func (t *SliceCounts) hits(table *cellTable, rate float64) (hits []promisingCell, supported int) {
+	for i := range table.keys {
+		if c := t.cell(table, i); c.Effective >= t.Settings.MinimumSupport {
+			supported++
+			if t.score(&c, rate); c.Z >= t.Settings.MinimumZ {
+				hits = append(hits, promisingCell{table, i, c.Z})
+			}
+		}
+	}
+	return hits, supported
+}
+
+// countLarge counts the cells of a table that have the minimum support and an effective size of least or more.
+func (t *SliceCounts) countLarge(table *cellTable, least float64) (n int) {
+	if t.unweighted() {
+		for i := range table.keys {
+			if rows := float64(table.sums[table.place(i)] >> rowShift); rows >= t.Settings.MinimumSupport && rows/t.dispersion >= least {
+				n++
+			}
+		}
+		return n
+	}
+	for i := range table.keys {
+		if c := t.cell(table, i); c.Effective >= t.Settings.MinimumSupport && c.N/c.design >= least {
+			n++
+		}
+	}
+	return n
+}
+
+// benjaminiHochberg sets the candidates' q-values, given the total number of tests and the number of slices
+// already found.
+//
+// Tests that produced no candidate are left out of the ranking, which is conservative: it can only make
+// q-values larger.
+func benjaminiHochberg(candidates []Cell, tests, already int) []Cell {
+	order := make([]int, len(candidates))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(candidates[a].P, candidates[b].P) })
+	q := 1.0
+	for rank := len(order); rank >= 1; rank-- {
+		c := &candidates[order[rank-1]]
+		q = min(q, c.P*float64(tests)/float64(rank+already))
+		c.Q = q
+	}
+	return candidates
+}

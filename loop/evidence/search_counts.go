@@ -1,0 +1,321 @@
+package evidence
+
+import (
+	"math"
+
+	"gonum.org/v1/gonum/mathext"
+
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// SliceCounts counts the rows and failures of many slices at once. Rows may have importance weights, belong
+// to groups, and fall into strata, which are estimated separately and then added up.
+//
+// A cell holds the counts of one slice. Within a cell, a stratum of rows with weights w and errors e has the
+// sums W = Σw, K = Σwe and S = Σw². Its failure rate is K/W and its effective sample size d·W²/S (Kish 1965),
+// where d is the stratum's discount factor. If the intraclass correlation of errors is ρ, and a row's group
+// has m rows in the cell, the effective size is divided by the design effect 1+(m-1)ρ.
+//
+// Each sum is kept in an integer accumulator, called a lane. The sums therefore do not depend on row order,
+// and rows can be added and removed exactly.
+type SliceCounts struct {
+	Settings Search
+	space    *space.Space
+	each     Executor
+	strata   []stratumLanes
+	// lanes is the number of sums per cell.
+	lanes int
+	// graded is set if errors may lie between 0 and 1, and grouped if rows belong to groups.
+	graded, grouped bool
+	// unit is the amount that an error of 1 adds to a packed lane.
+	unit float64
+	// batches holds the counted lines: the initial batch, and one for each call of add.
+	batches []*lineBatch
+	// linesByGroup lists the lines sorted by group, if they have groups. groupTerms is at most one batch,
+	// from which cubes compute group sizes: see makeGroupTerms. mixed is set if some group contains several
+	// scenarios.
+	linesByGroup []uint32
+	groupTerms   []*lineBatch
+	mixed        bool
+	// sparse is set if most lines are a single row without an error. corrections holds copies of the other
+	// lines, with their difference from such a row.
+	sparse      bool
+	corrections []*lineBatch
+	// total holds the sum of each lane over the remaining rows, and spread the sum of squared errors per stratum.
+	total, spread []uint64
+	// levels lists, per factor, the levels frequent enough to be counted. unknown is set for a factor if some
+	// line has no level of it.
+	levels  [][]int
+	unknown []bool
+	// hasOther is set for a factor if some line has none of its frequent levels.
+	hasOther []bool
+	// tables holds the counted tables by order: one-factor tables first, then two-factor tables, and so on.
+	tables [][]*cellTable
+	root   *cellTable
+	// runs counts slices with runs of levels; it is built on first use. Remembered lists the slices that
+	// damping tracks, which the search prefers to nearly identical ones.
+	runs       *runCounts
+	Remembered []space.Slice
+	// shrinks makes the search rank slices by their posterior (shrunk) rate.
+	shrinks bool
+	// Widens makes a search of grouped rows prefer a wider slice: see widen.
+	Widens bool
+	// removed lists the removed lines, and restorable is set if they will be restored. cachedLines holds the
+	// lines of the slices that the previous search removed, because the next search usually finds the same
+	// slices; nextCachedLines collects them during the current search.
+	removed                      []removedLines
+	restorable                   bool
+	cachedLines, nextCachedLines []*sliceLines
+
+	// The rate method computes these over the remaining rows: their number, the variance of an error relative
+	// to the Bernoulli variance at the same rate, and the variance between and within groups.
+	rows, dispersion float64
+	clusters         groupVariance
+}
+
+// stratumLanes describes which lanes of a cell hold a stratum. If all its rows have the same weight, one
+// packed lane suffices, with the row count in the upper bits and the errors in the lower bits.
+type stratumLanes struct {
+	lane     int
+	packed   bool
+	discount float64
+	// unit and unit2 are the fixed-point scales of weights and squared weights.
+	unit, unit2 float64
+}
+
+// The lanes of a stratum whose rows differ in weight.
+const (
+	laneRows = iota
+	laneWeight
+	laneErrors
+	laneSquare
+	laneCount
+)
+
+// rowShift is the bit of a packed lane at which rows begin; errors lie below it.
+const rowShift = 40
+
+// The capacity of a packed lane in rows, and the fixed-point scale of a loss in it.
+const (
+	maxSurveyRows = 1<<(64-rowShift) - 1
+	lossUnits     = 1 << (rowShift - 24)
+	// minSliceGroups is the minimum number of groups in a slice. With fewer, one bad group looks like a bad slice.
+	minSliceGroups = 5
+	// A narrower slice with at least redundantShare of a wider slice's rows is redundant: its extra predicate
+	// adds no information.
+	redundantShare = .95
+)
+
+// CountSlices prepares the lines for counting; tables are counted lazily. It lowers the order in the settings
+// if searching that order would take too long.
+func CountSlices(space *space.Space, settings Search, l *WeightedLines, each Executor) *SliceCounts {
+	t := &SliceCounts{Settings: settings, space: space, each: each, dispersion: 1, unit: 1,
+		graded: l.squares != nil, grouped: l.group != nil}
+	if t.graded {
+		t.unit = lossUnits
+	}
+	discounts := l.discount
+	if discounts == nil {
+		discounts = []float64{1}
+	}
+	type extent struct{ rows, weight, square, one float64 }
+	extents := make([]extent, len(discounts))
+	for s, d := range discounts {
+		t.strata = append(t.strata, stratumLanes{discount: d, packed: true})
+		extents[s].one = math.NaN()
+	}
+	for i := range l.errors {
+		if rows, w := l.line(i); rows > 0 {
+			s := l.of(i)
+			e := &extents[s]
+			if math.IsNaN(e.one) {
+				e.one = w
+			}
+			t.strata[s].packed = t.strata[s].packed && w == e.one
+			e.rows, e.weight, e.square = e.rows+rows, e.weight+rows*w, e.square+rows*w*w
+		}
+	}
+	for s := range t.strata {
+		layer := &t.strata[s]
+		layer.packed = layer.packed && extents[s].rows <= maxSurveyRows
+		layer.lane, layer.unit, layer.unit2 = t.lanes, unitOf(extents[s].weight), unitOf(extents[s].square)
+		if t.lanes++; !layer.packed {
+			t.lanes += laneCount - 1
+		}
+	}
+	t.total, t.spread = make([]uint64, t.lanes), make([]uint64, len(t.strata))
+	t.batches = []*lineBatch{t.batch(l)}
+	t.sum(t.batches[0])
+	if t.grouped {
+		t.linesByGroup = t.batches[0].byGroup()
+	}
+	for t.Settings.Order > 1 && !t.searchable(t.Settings.Order) {
+		t.Settings.Order--
+	}
+	return t
+}
+
+// unitOf returns the largest power-of-two scale at which sum stays below 2^62.
+func unitOf(sum float64) float64 {
+	_, exponent := math.Frexp(sum)
+	return math.Ldexp(1, min(62-exponent, 1000))
+}
+
+// sum adds a batch to the totals.
+func (t *SliceCounts) sum(p *lineBatch) {
+	for _, r := range p.runs {
+		for lane, values := range t.lanesOf(p, r.stratum) {
+			for _, v := range values[r.from:r.to] {
+				t.total[t.strata[r.stratum].lane+lane] += v
+			}
+		}
+		if t.graded {
+			for _, v := range p.spread[r.from:r.to] {
+				t.spread[r.stratum] += v
+			}
+		}
+	}
+}
+
+// read decodes a stratum's row count and weighted sums from the lanes of a cell, or from the totals.
+func (t *SliceCounts) read(lanes []uint64, s int) (rows float64, sums Stratum) {
+	layer := &t.strata[s]
+	v := lanes[layer.lane]
+	if layer.packed {
+		n := float64(v >> rowShift)
+		return n, Stratum{n, float64(v&(1<<rowShift-1)) / t.unit, n}
+	}
+	return float64(v), Stratum{float64(lanes[layer.lane+laneWeight]) / layer.unit,
+		float64(lanes[layer.lane+laneErrors]) / layer.unit, float64(lanes[layer.lane+laneSquare]) / layer.unit2}
+}
+
+// Rate returns the failure rate and the effective sample size of the remaining rows. It also updates the
+// variance estimates, which tests use until the next call.
+func (t *SliceCounts) Rate() (rate, worth float64) {
+	errors, squares := 0.0, 0.0
+	// scale converts a weight of 1 to effective rows, per stratum.
+	scale := make([]float64, len(t.strata))
+	t.rows = 0
+	for s := range t.strata {
+		rows, sums := t.read(t.total, s)
+		if rows == 0 {
+			continue
+		}
+		n, k := sums.worth(t.strata[s].discount)
+		t.rows, worth, errors = t.rows+rows, worth+n, errors+k
+		scale[s] = n / sums.Weight
+		squares += scale[s] * float64(t.spread[s]) / t.strata[s].unitOfErrors(t, 1)
+	}
+	if worth == 0 {
+		return 0, 0
+	}
+	rate = errors / worth
+	if rate <= 0 || rate >= 1 {
+		return rate, worth
+	}
+	if t.graded {
+		t.dispersion = max(0, squares/worth-rate*rate) / (rate * (1 - rate))
+	}
+	if t.grouped {
+		t.clusters = t.cluster(rate, scale)
+	}
+	return rate, worth
+}
+
+// cell returns the i-th cell of a table, with its slice unset.
+func (t *SliceCounts) cell(table *cellTable, i int) Cell {
+	mates := 1.0
+	if t.grouped {
+		mates = float64(table.groupSize[i])
+	}
+	at := table.place(i) * t.lanes
+	c := t.cellFromSums(table.sums[at:at+t.lanes], mates)
+	c.table, c.place = table, i
+	return c
+}
+
+// cellFromSums builds a cell from its lanes and its mean group size, mates.
+func (t *SliceCounts) cellFromSums(lanes []uint64, mates float64) Cell {
+	c := Cell{groupSize: mates, P: 1}
+	even := 0.0
+	for s := range t.strata {
+		if rows, sums := t.read(lanes, s); rows > 0 {
+			n, k := sums.worth(t.strata[s].discount)
+			c.rows, c.N, c.K = c.rows+rows, c.N+n, c.K+k
+			even += t.strata[s].discount * rows
+		}
+	}
+	if c.N == 0 {
+		return c
+	}
+	c.K, c.skew = min(c.K, c.N), even/c.N
+	correlation := 0.0
+	if t.grouped {
+		correlation = t.clusters.correlation(0, 0)
+	}
+	design := DesignEffect(c.groupSize, correlation)
+	c.Effective, c.design = c.N/design, design*t.dispersion
+	c.effect = c.design
+	return c
+}
+
+// Slice returns the slice that a cell counts.
+func (t *SliceCounts) Slice(c *Cell) space.Slice {
+	if c.runs != nil {
+		return c.runs.slice(c.place)
+	}
+	slice := make(space.Slice, c.table.order)
+	for at, place := c.table, c.place; at != t.root; at = at.prefix {
+		width := uint32(len(t.levels[at.factor]) + 1)
+		key := at.keys[place]
+		slice[at.order-1] = space.Predicate{Factor: at.factor, Level: t.levels[at.factor][key%width-1]}
+		place = int(key/width) - 1
+	}
+	return slice
+}
+
+// test sets a cell's z-score and, if that reaches the minimum, its p-value: the probability of at least this
+// many failures by chance, given the cell's effective sample size.
+func (t *SliceCounts) test(c *Cell, rate float64) {
+	if !t.score(c, rate) || !(c.Z >= t.Settings.MinimumZ) {
+		return
+	}
+	if c.P = t.tail(c, rate); t.grouped {
+		// The variance was estimated from a limited number of groups, so Student's t
+		// replaces the normal distribution.
+		c.P = statistics.StudentTail(statistics.NormalQuantile(c.P), t.clusters.groups-2)
+	}
+}
+
+// score sets a cell's z-score. It returns false if there are too few groups to estimate their variance.
+func (t *SliceCounts) score(c *Cell, rate float64) bool {
+	if t.grouped && !t.adjustEffect(c, rate) {
+		return false
+	}
+	c.Z = c.Excess(rate) / math.Sqrt(c.N*c.effect*rate*(1-rate))
+	return true
+}
+
+// tail returns the probability that a sum of errors is at least as large as the cell's.
+//
+// For unweighted binary failures this is exactly the binomial tail. Losses and groups make the sum more
+// skewed, because a few of them may be very bad. For those, tail takes the larger of the binomial tail and
+// the tail of a beta distribution with the same mean and variance, which is twice as skewed. For weighted
+// failures it interpolates between the two: the more the weights differ, the more skewed the sum.
+func (t *SliceCounts) tail(c *Cell, rate float64) float64 {
+	worth := c.N / c.effect
+	p := statistics.BinomialTail(c.K/c.effect, worth, rate)
+	skewed := min(1, c.skew-1)
+	if t.graded || t.grouped {
+		skewed = 1
+	}
+	if skewed <= 1e-9 {
+		return p
+	}
+	if worth <= 1 {
+		return 1
+	}
+	beta := max(p, mathext.RegIncBeta((1-rate)*(worth-1), rate*(worth-1), max(0, 1-c.K/c.N)))
+	return p * math.Pow(beta/max(p, 1e-300), skewed)
+}

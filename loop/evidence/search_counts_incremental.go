@@ -1,0 +1,133 @@
+package evidence
+
+import (
+	"slices"
+
+	"hone/loop/statistics"
+)
+
+// add counts more lines into the existing tables, exactly. It returns false if the lines have weights, groups
+// or graded errors, or if they change the set of cells; the caller must then recount all lines.
+func (t *SliceCounts) add(l *WeightedLines) bool {
+	if !t.extendable() || l.rows != nil || l.group != nil || l.squares != nil ||
+		len(t.tables) < t.Settings.Order || t.rowsLeft()+float64(len(l.errors)) > maxSurveyRows {
+		return false
+	}
+	p := t.batch(l)
+	factors := 0
+	p.places = make([][]uint16, len(t.levels))
+	for f, levels := range t.levels {
+		place := make([]uint16, len(t.space.Factors[f].Levels))
+		for at, level := range levels {
+			place[level] = uint16(at + 1)
+		}
+		p.places[f] = make([]uint16, p.len())
+		for i, code := range l.codes[f] {
+			if int(code) >= len(place) || t.space.Factors[f].Pin != nil {
+				t.unknown[f], t.hasOther[f] = true, true
+				continue
+			}
+			if p.places[f][i] = place[code]; place[code] == 0 {
+				return false // this level may now be frequent enough to be counted
+			}
+		}
+		if len(levels) > 0 {
+			factors++
+		}
+	}
+	for order, tables := range t.tables[:t.Settings.Order] {
+		if float64(len(tables)) != statistics.Choose(factors, order+1) {
+			return false
+		}
+	}
+	wantExistingTables([]*cellTable{t.root})
+	for _, tables := range t.tables[:t.Settings.Order-1] {
+		wantExistingTables(tables)
+	}
+	if !t.eachWantedTable(p, func(o *cellTable, ranks []uint32) bool { return t.extend(o, p, ranks) }) {
+		return false
+	}
+	for _, m := range t.cachedLines {
+		if m.near != nil {
+			m.near.joined = nil // hasOther may have changed, which increases a factor's extent
+		}
+	}
+	t.batches = append(t.batches, p)
+	t.sum(p)
+	t.runs.extend(p)
+	return true
+}
+
+// extendable reports whether lines can be added to the tables incrementally.
+func (t *SliceCounts) extendable() bool {
+	return t.lanes == 1 && !t.grouped && !t.graded && t.batches[0].lines.rows == nil
+}
+
+// prefixesPerTask is the number of prefix tables that one executor task handles with a shared rank buffer.
+const prefixesPerTask = 8
+
+// wantExistingTables marks the existing child tables of each prefix as wanted.
+func wantExistingTables(prefixes []*cellTable) {
+	for _, p := range prefixes {
+		p.wanted = make([]bool, len(p.next))
+		for f, next := range p.next {
+			p.wanted[f] = next != nil
+		}
+	}
+}
+
+// eachWantedTable calls f with every counted table that is marked as wanted, and with the ranks of the
+// batch's lines in that table's prefix. It proceeds order by order, and stops when f returns false.
+func (t *SliceCounts) eachWantedTable(p *lineBatch, f func(o *cellTable, ranks []uint32) bool) bool {
+	prefixes := []*cellTable{t.root}
+	for _, tables := range t.tables {
+		ok := make([]bool, (len(prefixes)+prefixesPerTask-1)/prefixesPerTask)
+		t.each.run(len(ok), func(i int) {
+			var ranks []uint32
+			ok[i] = true
+			for _, prefix := range prefixes[i*prefixesPerTask : min(len(prefixes), (i+1)*prefixesPerTask)] {
+				if !slices.Contains(prefix.wanted, true) {
+					continue
+				}
+				if ranks == nil {
+					ranks = make([]uint32, p.len())
+				}
+				t.ranks(ranks, prefix, p, 0)
+				for factor, o := range prefix.next {
+					ok[i] = ok[i] && (!prefix.wanted[factor] || f(o, ranks))
+				}
+			}
+		})
+		if slices.Contains(ok, false) {
+			return false
+		}
+		prefixes = tables
+	}
+	return true
+}
+
+// extend adds a batch to a table. It returns false if a line falls into a cell that the table lacks, or makes
+// a cell redundant with a wider one.
+func (t *SliceCounts) extend(o *cellTable, p *lineBatch, ranks []uint32) bool {
+	if o.dropped {
+		return false // a dropped cell may no longer be redundant
+	}
+	width, places, values := uint32(t.width(o.factor)), p.places[o.factor], p.lanes[0]
+	for i, rank := range ranks {
+		at := rank*width + uint32(places[i])
+		if !o.direct {
+			if rank == 0 || places[i] == 0 {
+				continue
+			}
+			cell := o.rank(at)
+			if cell == 0 {
+				return false
+			}
+			at = cell - 1
+		}
+		if o.sums[at] += values[i]; o.sums[at]>>rowShift >= uint64(o.limit[at]) {
+			return false
+		}
+	}
+	return true
+}

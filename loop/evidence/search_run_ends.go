@@ -1,0 +1,196 @@
+package evidence
+
+import (
+	"cmp"
+	"slices"
+
+	"hone/loop/space"
+)
+
+// weightedBenjaminiHochberg sets the q-values of slices with and without runs, giving each family its own
+// share of the false discovery rate. It scales p-values as if each family made up that share of all tests.
+func weightedBenjaminiHochberg(levels, withRuns []Cell, tests, runTests, already int) []Cell {
+	all := slices.Concat(levels, withRuns)
+	p := make([]float64, len(all))
+	for i := range all {
+		p[i] = all[i].P
+		if i < len(levels) {
+			all[i].P *= float64(tests) / (1 - runFDRShare) / float64(tests+runTests)
+		} else {
+			all[i].P *= float64(runTests) / runFDRShare / float64(tests+runTests)
+		}
+	}
+	all = benjaminiHochberg(all, tests+runTests, already)
+	for i := range all {
+		all[i].P = p[i]
+	}
+	return all
+}
+
+// narrows reports whether s, which lies inside t, adds no run of its own. A run that spans most levels holds
+// most of the failures of any slice, and so is uninformative.
+func narrows(s space.Slice, t space.Slice) bool {
+	return !slices.ContainsFunc(s, func(p space.Predicate) bool { return p.Run > 0 && !slices.Contains(t, p) })
+}
+
+// growRuns extends the runs of a slice one level at a time, at either end. A level is added if its rows fail
+// significantly more (5 %, Bonferroni-corrected for the run ends examined) and it raises the slice's z-score.
+// Slices that were counted with runs are returned unchanged.
+func (t *SliceCounts) growRuns(c Cell, rate float64) Cell {
+	if t.Settings.Runs < 2 || c.runs != nil || t.runs.has(c.Slice) {
+		return c
+	}
+	var looked int
+	for _, p := range c.Slice {
+		if space.AllowsRuns(&t.space.Factors[p.Factor]) {
+			looked += 2
+		}
+	}
+	for grown := true; grown; {
+		grown = false
+		for _, p := range c.Slice {
+			f := &t.space.Factors[p.Factor]
+			if !space.AllowsRuns(f) {
+				continue
+			}
+			for _, next := range []int{p.Level - 1, p.Last() + 1} {
+				p = *c.Slice.Of(p.Factor)
+				if next < 0 || next >= len(f.Levels) || p.Run+2 > min(t.Settings.Runs, len(f.Levels)-1) {
+					continue
+				}
+				beside := t.CountSlice(c.Slice.With(space.Predicate{Factor: p.Factor, Level: next}))
+				if beside.N == 0 {
+					continue
+				}
+				if t.test(&beside, rate); beside.P > .05/float64(looked) {
+					continue
+				}
+				wider := t.CountSlice(c.Slice.With(space.Predicate{Factor: p.Factor, Level: min(p.Level, next), Run: p.Run + 1}))
+				if t.test(&wider, rate); wider.Z > c.Z {
+					wider.Q = c.Q
+					c, grown = wider, true
+				}
+			}
+		}
+	}
+	return c
+}
+
+// deepen is the counterpart of descend for slices that were counted with single levels only. The best
+// narrower slice may then need a run that has not been grown yet, and none of whose levels holds enough of
+// the excess alone.
+func (t *SliceCounts) deepen(c Cell, significant []Cell, rate float64, fit DescentRule) Cell {
+	for t.Settings.Runs > 1 {
+		next := -1
+		for i := range significant {
+			child := &significant[i]
+			if len(child.Slice) > len(c.Slice) && child.Within(c.Slice) && narrows(child.Slice, c.Slice) && !t.runs.has(child.Slice) &&
+				(next < 0 || child.Z > significant[next].Z) {
+				next = i
+			}
+		}
+		if next < 0 {
+			break
+		}
+		grown := t.growRuns(significant[next], rate)
+		if len(grown.Slice) <= len(c.Slice) || grown.Excess(rate) < t.Settings.Descent*c.Excess(rate) || fit != nil && !fit(&c, &grown, rate) {
+			break
+		}
+		c = grown
+	}
+	return c
+}
+
+// closeTo reports whether the cell's z-score is within sampling error of best, the best cell on the same
+// factors. The ends of a run are uncertain: squared z-scores are twice the log-likelihood ratios, and they
+// may differ by less than the 95 % quantile of χ² with two degrees of freedom.
+func (c *Cell) closeTo(best *Cell) bool { return c.Z > 0 && best.Z*best.Z-c.Z*c.Z < 5.99 }
+
+// preferSingleLevels returns the best significant cell without runs that lies inside best and is close to it,
+// because a run may include further levels by chance. If there is none, it returns best.
+func preferSingleLevels(best Cell, significant []Cell) Cell {
+	if best.runs == nil {
+		return best
+	}
+	out := best
+	for i := range significant {
+		c := &significant[i]
+		if c.runs == nil && len(c.Slice) == len(best.Slice) && c.Within(best.Slice) && c.closeTo(&best) && (out.runs != nil || c.Z > out.Z) {
+			out = *c
+		}
+	}
+	return out
+}
+
+// preferRemembered replaces a slice with a nearly identical remembered slice: one that shares at least half
+// of the level combinations and has a close z-score. Otherwise noise would move the ends of a run from round
+// to round, and damping would lose track of the slice each time.
+func (t *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate float64) Cell {
+	best := c
+	if t.Settings.Runs < 2 || slices.ContainsFunc(remembered, c.Slice.Equal) {
+		return c
+	}
+	for _, slice := range remembered {
+		if sharedLevels(c.Slice, slice) < .5 {
+			continue
+		}
+		known := t.CountSlice(slice)
+		if known.N == 0 {
+			continue
+		}
+		if t.test(&known, rate); known.closeTo(&c) && (known.Z > best.Z || best.Slice.Equal(c.Slice)) {
+			known.Q = c.Q
+			best = known
+		}
+	}
+	return best
+}
+
+// sharedLevels returns the Jaccard index of the two slices' sets of level combinations.
+func sharedLevels(s space.Slice, t space.Slice) float64 {
+	if !space.Overlaps(s, t) {
+		return 0
+	}
+	one, other, both := 1.0, 1.0, 1.0
+	for _, p := range s {
+		q := t.Of(p.Factor)
+		one, other = one*float64(p.Run+1), other*float64(q.Run+1)
+		both *= float64(min(p.Last(), q.Last()) - max(p.Level, q.Level) + 1)
+	}
+	return both / (one + other - both)
+}
+
+// has reports whether slices on the same factors as slice are counted with runs.
+func (x *runCounts) has(slice space.Slice) bool {
+	return x != nil && slices.ContainsFunc(x.tables, func(o *runTable) bool {
+		return len(o.factors) == len(slice) && !slices.ContainsFunc(slice, func(p space.Predicate) bool { return !slices.Contains(o.factors, p.Factor) })
+	})
+}
+
+// CountSlice builds the cell of a slice by scanning all remaining lines.
+func (t *SliceCounts) CountSlice(slice space.Slice) Cell {
+	lanes, mates, rows := make([]uint64, t.lanes), groupSpread{}, uint64(0)
+	for _, p := range t.batches {
+		lines := p.inside(slice, t.each)
+		if t.grouped {
+			slices.SortStableFunc(lines, func(a, b uint32) int { return cmp.Compare(p.group[a], p.group[b]) })
+		}
+		for _, i := range lines {
+			s := p.lines.of(p.at(int(i)))
+			for lane, values := range t.lanesOf(p, s) {
+				lanes[t.strata[s].lane+lane] += values[i]
+			}
+			rows += t.rowsOf(p, int(i))
+			if t.grouped {
+				t.addGroupRows(&mates, p, int(i))
+			}
+		}
+	}
+	m := 1.0
+	if t.grouped && rows > 0 {
+		m = mates.squares / float64(rows)
+	}
+	c := t.cellFromSums(lanes, m)
+	c.Slice = slice
+	return c
+}

@@ -1,0 +1,66 @@
+package evidence
+
+import "math"
+
+// scoreFilter is the fast path for finding promising cells among unweighted rows. It costs little more than
+// one comparison per cell.
+type scoreFilter struct {
+	t       *SliceCounts
+	rate    float64
+	support uint64
+	// variance is that of a row's error. A cell is promising if z²·variance reaches threshold.
+	variance, threshold float64
+	// minErrors is a lookup table by row count: the minimum errors of a promising cell, or one or two fewer.
+	// It rejects most of the many small cells at once.
+	minErrors []uint64
+}
+
+// filterTableRows is the length of scoreFilter.minErrors.
+const filterTableRows = 1 << 12
+
+// newScoreFilter returns a filter for the given failure rate.
+func (t *SliceCounts) newScoreFilter(rate float64) *scoreFilter {
+	s := &scoreFilter{t: t, rate: rate, support: uint64(math.Ceil(max(1, t.Settings.MinimumSupport))), variance: t.dispersion * rate * (1 - rate), minErrors: make([]uint64, filterTableRows)}
+	// The z-score is excess/√(n·variance), up to rounding error.
+	s.threshold = t.Settings.MinimumZ * t.Settings.MinimumZ * s.variance * (1 - 1e-9)
+	for rows := range s.minErrors {
+		n := float64(rows)
+		s.minErrors[rows] = uint64(max(0, (n*rate+math.Sqrt(s.threshold*n))*t.unit-1))
+	}
+	return s
+}
+
+// unweighted reports whether all rows are independent and have the same weight.
+func (t *SliceCounts) unweighted() bool {
+	return t.lanes == 1 && t.strata[0].packed && t.strata[0].discount == 1 && !t.grouped
+}
+
+// hits returns the promising cells of a table and the number of cells with the minimum support.
+func (s *scoreFilter) hits(table *cellTable) (hits []promisingCell, supported int) {
+	sums, fewest, support, direct := table.sums, s.minErrors, s.support, table.direct
+	for i, key := range table.keys {
+		at := i
+		if direct {
+			at = int(key)
+		}
+		rows, errors := sums[at]>>rowShift, sums[at]&(1<<rowShift-1)
+		if rows < support {
+			continue
+		}
+		supported++
+		if rows < uint64(len(fewest)) && errors < fewest[rows] {
+			continue
+		}
+		n := float64(rows)
+		if excess := float64(errors)/s.t.unit - n*s.rate; excess >= 0 && excess*excess >= s.threshold*n {
+			z := excess / math.Sqrt(n*s.variance)
+			// The normal tail bounds the binomial tail only for rates up to 1/4, or for at most n·(1-rate)
+			// failures (Slud 1977).
+			if s.rate > .25 && float64(errors) > n*(1-s.rate) {
+				z = math.Inf(1)
+			}
+			hits = append(hits, promisingCell{table, i, z})
+		}
+	}
+	return hits, supported
+}

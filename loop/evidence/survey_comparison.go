@@ -1,0 +1,106 @@
+package evidence
+
+import (
+	"slices"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// Paired summarises the errors of a model and a baseline on the same rows.
+type Paired struct {
+	Rows int
+	// Error and Baseline are the failure rates or mean losses of the two.
+	Error, Baseline float64
+	// Worse and Better count the rows in which the model's error is above and below the baseline's.
+	Worse, Better int
+}
+
+// Regression is a slice in which a model is worse than its baseline.
+type Regression struct {
+	Slice space.Slice
+	Paired
+	// Effective is the slice's effective sample size.
+	Effective float64
+	// Q is the smallest false discovery rate at which the slice is found.
+	Q float64
+}
+
+// Comparison reports where a model is worse than a baseline on the same examples.
+type Comparison struct {
+	Paired
+	// P is the two-sided p-value of the sign test over all rows, or all groups if rows have them.
+	P           float64
+	Regressions []Regression
+	// Survey is the underlying search. Its errors are 1 where the model is worse, 0 where it is better and
+	// 0.5 for ties.
+	Survey Survey
+}
+
+// Compare finds the slices in which the rows' errors are above those of a baseline, which has
+// an error for each row.
+//
+// A survey of the sign of the paired difference proposes slices. It assumes one variance for all
+// rows, but both models flip more often on hard examples; and it compares with the other rows, in
+// which the model may have improved. So a slice is reported only if the exact sign test (McNemar's
+// test, for failures) of its own rows passes the same Benjamini-Hochberg threshold.
+func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
+	if len(baseline) != len(r.Error) {
+		return Comparison{}, invalid.Errorf("baseline", "%d errors for %d rows", len(baseline), len(r.Error))
+	}
+	signs := *r
+	signs.Error, signs.bounded = make([]float64, len(r.Error)), true
+	net := make([]float64, len(r.Error)) // by group
+	for i, e := range r.Error {
+		if signs.Error[i] = .5; e > baseline[i] {
+			signs.Error[i] = 1
+		} else if e < baseline[i] {
+			signs.Error[i] = 0
+		}
+	}
+	survey, err := signs.Survey(search)
+	if err != nil {
+		return Comparison{}, err
+	}
+	for i, sign := range signs.Error {
+		if r.Group != nil {
+			i = int(r.Group[i])
+		}
+		net[i] += sign - .5
+	}
+	up, down := 0.0, 0.0
+	for _, n := range net {
+		if n > 0 {
+			up++
+		} else if n < 0 {
+			down++
+		}
+	}
+	c := Comparison{Paired: r.paired(baseline, nil), Survey: survey, P: min(1, 2*statistics.BinomialTail(max(up, down), up+down, .5))}
+	for _, f := range slices.Concat(survey.Findings, survey.Uncertain) {
+		p, worth := r.paired(baseline, f.Slice), f.Effective/float64(f.Rows)
+		q := statistics.BinomialTail(worth*float64(p.Worse), worth*float64(p.Worse+p.Better), .5) * float64(total(survey.Tested)) / float64(len(c.Regressions)+1)
+		if p.Worse > p.Better && q <= search.FalseDiscovery {
+			c.Regressions = append(c.Regressions, Regression{Slice: f.Slice, Paired: p, Effective: f.Effective, Q: max(q, f.Q)})
+		}
+	}
+	return c, nil
+}
+
+func (r *Rows) paired(baseline []float64, slice space.Slice) (p Paired) {
+	for i, e := range r.Error {
+		if !within(r.Codes, slice, i) {
+			continue
+		}
+		p.Rows++
+		p.Error, p.Baseline = p.Error+e, p.Baseline+baseline[i]
+		if e > baseline[i] {
+			p.Worse++
+		} else if e < baseline[i] {
+			p.Better++
+		}
+	}
+	p.Error, p.Baseline = statistics.Ratio(p.Error, float64(p.Rows)), statistics.Ratio(p.Baseline, float64(p.Rows))
+	return p
+}

@@ -1,0 +1,143 @@
+package evidence
+
+import (
+	"math"
+	"slices"
+
+	"hone/loop/internal/invalid"
+)
+
+// CountedRows holds rows together with their slice counts, so that rows can be added incrementally and
+// surveyed again quickly.
+type CountedRows struct {
+	search  Search
+	rows    *Rows
+	more    []*Rows // rows added to the counts but not yet merged into rows
+	counter *SliceCounts
+	survey  Survey // the fields that are known before the search
+	total   float64
+}
+
+// Count counts the slices of the rows for surveys with the given settings. It retains the rows, which the
+// caller must not modify afterwards.
+func (r *Rows) Count(search Search) (*CountedRows, error) {
+	if err := search.Validate(); err != nil {
+		return nil, err
+	}
+	own := *r
+	own.Codes, own.Error, own.Group = slices.Clone(r.Codes), slices.Clip(r.Error), slices.Clip(r.Group)
+	for f := range own.Codes {
+		own.Codes[f] = slices.Clip(own.Codes[f])
+	}
+	c := &CountedRows{search: search, rows: &own}
+	if err := c.check(r); err != nil {
+		return nil, err
+	}
+	if len(r.Error) > 0 {
+		c.counter = own.counted(&c.survey, search)
+	}
+	return c, nil
+}
+
+// Add counts more rows of the same space. It is fast if errors are binary, rows have no groups, and no rare
+// level becomes frequent. Otherwise it recounts all rows.
+func (c *CountedRows) Add(more *Rows) error {
+	if len(more.Codes) != len(c.rows.Codes) || (more.Group == nil) != (c.rows.Group == nil) && c.survey.Rows > 0 {
+		return invalid.Errorf("rows", "%d factors; added rows must have %d like the earlier rows, and groups only if those have groups", len(more.Codes), len(c.rows.Codes))
+	}
+	loss := c.survey.Loss
+	if err := c.check(more); err != nil {
+		return err
+	}
+	c.more = append(c.more, more)
+	if c.counter == nil || loss || c.survey.Loss || !c.counter.add(&WeightedLines{codes: more.Codes, errors: more.Error, group: more.Group}) {
+		c.join()
+		c.counter = c.rows.counted(&c.survey, c.search)
+	}
+	return nil
+}
+
+// join merges the added rows into c.rows.
+func (c *CountedRows) join() {
+	r := c.rows
+	for _, more := range c.more {
+		r.Error, r.Group = append(r.Error, more.Error...), append(r.Group, more.Group...)
+		for f := range r.Codes {
+			r.Codes[f] = append(r.Codes[f], more.Codes[f]...)
+		}
+	}
+	c.more = nil
+}
+
+// check validates new rows and updates the survey's totals.
+func (c *CountedRows) check(r *Rows) error {
+	rows := c.survey.Rows + len(r.Error)
+	if rows > maxSurveyRows {
+		return invalid.Errorf("rows", "%d rows; at most %d are searched", rows, maxSurveyRows).WithRemedy("take a sample of them")
+	}
+	total, loss, highest := c.total, c.survey.Loss, c.survey.highest
+	for _, e := range r.Error {
+		if !(e >= 0) || math.IsInf(e, 0) {
+			return invalid.Errorf("error", "%v is not a valid error value", e).WithRemedy("0 or 1, or a finite loss of 0 or more")
+		}
+		total += e
+		loss = loss || e != 0 && e != 1
+	}
+	for i, group := range r.Group {
+		if int(group) >= rows {
+			return invalid.Errorf(invalid.Index("group", i), "number %d of %d rows", group, rows).WithRemedy("number the groups from 0")
+		}
+		highest = max(highest, group)
+	}
+	c.total = total
+	c.survey.Rows, c.survey.Loss, c.survey.highest, c.survey.Order = rows, loss, highest, c.search.Order
+	if rows > 0 {
+		c.survey.Rate = total / float64(rows)
+	}
+	return nil
+}
+
+// Survey surveys all rows so far.
+func (c *CountedRows) Survey() Survey {
+	if c.counter != nil {
+		c.counter.restorable = true
+	}
+	return c.find()
+}
+
+// find surveys all rows. It may be called again only if the counts are restorable.
+func (c *CountedRows) find() Survey {
+	s, t := c.survey, c.counter
+	if s.Rows == 0 {
+		return s
+	}
+	if s.Order = t.Settings.Order; t.grouped {
+		group := t.batches[0].group
+		for i, line := range t.linesByGroup {
+			if i == 0 || group[line] != group[t.linesByGroup[i-1]] {
+				s.Groups++
+			}
+		}
+	}
+	find := findingBuilder{CountedRows: c, survey: &s}
+	cells := t.Cover(restFailsLess, func(rate float64, tested []int) {
+		find.rate, s.Tested = rate, tested
+		t.fillDetectable(&s, rate)
+	})
+	t.Rate() // updates the correlation for the remaining rows
+	s.Correlation = t.clusters.correlation(0, 0)
+	if t.restorable {
+		t.restore()
+	}
+	for i := range cells {
+		f := find.finding(&cells[i])
+		switch {
+		case f.Lift <= 1:
+		case f.Again < minReplication:
+			s.Uncertain = append(s.Uncertain, f)
+		default:
+			s.Findings = append(s.Findings, f)
+		}
+	}
+	return s
+}

@@ -1,0 +1,305 @@
+package evidence
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"gonum.org/v1/gonum/mathext"
+
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// Dependence is an edge of the tree that Tree fits: a factor's distribution conditional on its parent.
+type Dependence struct {
+	// On is the index of the parent factor.
+	On int
+	// Rows holds the shares of this factor's levels for each level of On, in whole millionths that sum to
+	// one. It is nil for a level at which this factor is absent.
+	Rows [][]float64
+	// Information is the bias-corrected mutual information of the two factors, in nats. Counted is the number
+	// of rows in which both are known.
+	Information float64
+	Counted     int
+}
+
+const (
+	// dependenceAlpha is the family-wise error rate: the probability that Tree finds any dependence when all
+	// factors are independent.
+	dependenceAlpha = .01
+	// minInformation is the minimum mutual information of a dependence, in nats, because with many rows even
+	// a negligible dependence is significant. It corresponds to a Cramér's V of .06 for two binary factors.
+	minInformation = .002
+	// maxTable limits the size of a conditional table. A larger one could neither be read by a user nor
+	// estimated from the rows.
+	maxTable = 4096
+)
+
+// Tree fits a Chow-Liu tree to the rows: the maximum-likelihood model in which each factor depends on at most
+// one other (Chow and Liu 1968). A parent must be present wherever its child is.
+//
+// Two factors count as dependent only if they pass a likelihood ratio test (G-test), with Bonferroni's
+// correction for all pairs and Williams's for small counts. The rows of a group count as one row. A row in
+// which either factor is unknown is ignored for that pair.
+//
+// Tree returns each factor's dependence, nil if it has none, and a topological order of the factors. draft is
+// the result of Draft on the same rows.
+func (r *Rows) Tree(draft *Draft) (tree []*Dependence, order []int) {
+	factors := len(r.Codes)
+	tree = make([]*Dependence, factors)
+	var edges []factorEdge
+	stride := max(1, int(float64(len(r.Error))*statistics.Choose(factors, 2)/maxDraftWork))
+	weights := r.groupWeights()
+	for a := range factors {
+		for b := a + 1; b < factors; b++ {
+			if len(r.Space.Factors[a].Levels)*len(r.Space.Factors[b].Levels) > maxTable {
+				continue
+			}
+			if t := r.edge(a, b, stride, weights); t.p*statistics.Choose(factors, 2) <= dependenceAlpha && t.information >= minInformation {
+				edges = append(edges, t)
+			}
+		}
+	}
+	slices.SortStableFunc(edges, func(a, b factorEdge) int { return -cmp.Compare(a.information, b.information) })
+	chosen := r.spanningForest(edges, draft.When)
+	order = draft.arrange(chosen)
+	for f, t := range chosen {
+		if t != nil {
+			tree[f] = r.dependence(f, t, draft.When[f])
+		}
+	}
+	return tree, order
+}
+
+// factorEdge is a candidate edge of the tree: the measured dependence between two factors.
+type factorEdge struct {
+	a, b int
+	// information is the bias-corrected mutual information in nats, and p the p-value of the independence test.
+	information, p float64
+	counted        int
+}
+
+// other returns the end of the edge that is not f.
+func (t *factorEdge) other(f int) int { return t.a + t.b - f }
+
+// groupWeights returns a row weight for each group, such that its rows sum to one, or nil if there are no groups.
+func (r *Rows) groupWeights() []float64 {
+	if r.Group == nil {
+		return nil
+	}
+	var weights []float64
+	for _, g := range r.Group {
+		for int(g) >= len(weights) {
+			weights = append(weights, 0)
+		}
+		weights[g]++
+	}
+	for g := range weights {
+		weights[g] = 1 / weights[g]
+	}
+	return weights
+}
+
+// edge measures the dependence between two factors on every stride-th row.
+func (r *Rows) edge(a, b, stride int, weights []float64) factorEdge {
+	t := factorEdge{a: a, b: b, p: 1}
+	height, width := len(r.Space.Factors[a].Levels), len(r.Space.Factors[b].Levels)
+	counts, down, across, n := make([]float64, height*width), make([]float64, height), make([]float64, width), 0.0
+	for i := 0; i < len(r.Codes[a]); i += stride {
+		x, y := r.Codes[a][i], r.Codes[b][i]
+		if !x.IsLevel() || !y.IsLevel() {
+			continue
+		}
+		w := 1.0
+		if weights != nil {
+			w = weights[r.Group[i]]
+		}
+		t.counted++
+		counts[int(x)*width+int(y)] += w
+		down[x] += w
+		across[y] += w
+		n += w
+	}
+	likelihood := 0.0
+	for x := range height {
+		for y := range width {
+			if c := counts[x*width+y]; c > 0 {
+				likelihood += c * math.Log(c*n/(down[x]*across[y]))
+			}
+		}
+	}
+	rows, inverseRows := levelsOf(down, n)
+	columns, inverseColumns := levelsOf(across, n)
+	freedom := (rows - 1) * (columns - 1)
+	if freedom <= 0 || n < 2 {
+		return t
+	}
+	// Williams's correction (1976) keeps the test valid for small counts.
+	correction := 1 + (inverseRows-1)*(inverseColumns-1)/(6*n*freedom)
+	t.information = max(0, likelihood-freedom/2) / n
+	t.p = mathext.GammaIncRegComp(freedom/2, max(0, likelihood)/correction)
+	return t
+}
+
+// levelsOf returns the number of levels that occur, and the sum of n/count over them.
+func levelsOf(counts []float64, n float64) (levels, inverse float64) {
+	for _, c := range counts {
+		if c > 0 {
+			levels++
+			inverse += n / c
+		}
+	}
+	return levels, inverse
+}
+
+// spanningForest chooses each factor's parent edge. Unconditional factors get a maximum spanning forest, with
+// each tree rooted at its first factor. A conditional factor gets its strongest edge to a factor that is
+// present wherever it is. Edges that would exceed a space's limit on tables are dropped, the weakest first.
+func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*factorEdge {
+	room := space.MaxTables
+	take := func(t *factorEdge) bool {
+		size := len(r.Space.Factors[t.a].Levels) * len(r.Space.Factors[t.b].Levels)
+		if size > room {
+			return false
+		}
+		room -= size
+		return true
+	}
+	chosen, forest := make([]*factorEdge, len(when)), make([][]*factorEdge, len(when))
+	root := make([]int, len(when))
+	for f := range root {
+		root[f] = f
+	}
+	find := func(f int) int {
+		for root[f] != f {
+			f = root[f]
+		}
+		return f
+	}
+	for i := range edges {
+		t := &edges[i]
+		switch {
+		case when[t.a] == nil && when[t.b] == nil:
+			if a, b := find(t.a), find(t.b); a != b && take(t) {
+				root[max(a, b)] = min(a, b)
+				forest[t.a], forest[t.b] = append(forest[t.a], t), append(forest[t.b], t)
+			}
+		case when[t.a] == nil:
+			if chosen[t.b] == nil && take(t) {
+				chosen[t.b] = t
+			}
+		case when[t.b] == nil:
+			if chosen[t.a] == nil && take(t) {
+				chosen[t.a] = t
+			}
+		default: // of two factors with the same condition, the later depends on the earlier
+			if chosen[t.b] == nil && implies(when[t.b], when[t.a]) && take(t) {
+				chosen[t.b] = t
+			}
+		}
+	}
+	var descend func(f int)
+	descend = func(f int) {
+		for _, t := range forest[f] {
+			if child := t.other(f); chosen[f] != t {
+				chosen[child] = t
+				descend(child)
+			}
+		}
+	}
+	for f := range when {
+		if when[f] == nil && find(f) == f {
+			descend(f)
+		}
+	}
+	return chosen
+}
+
+// implies reports whether a holds only where b does.
+func implies(a, b *space.LevelSet) bool {
+	if a.Factor != b.Factor {
+		return false
+	}
+	for _, l := range a.Levels {
+		if !b.Contains(l) {
+			return false
+		}
+	}
+	return true
+}
+
+// arrange keeps the factors in their order, except that each comes after the one it
+// depends on.
+func (d *Draft) arrange(chosen []*factorEdge) []int {
+	order, placed := make([]int, 0, len(chosen)), make([]bool, len(chosen))
+	for len(order) < len(chosen) {
+		for f := range chosen {
+			if placed[f] || chosen[f] != nil && !placed[chosen[f].other(f)] || d.When[f] != nil && !placed[d.When[f].Factor] {
+				continue
+			}
+			placed[f] = true
+			order = append(order, f)
+			break
+		}
+	}
+	return order
+}
+
+// dependence estimates the conditional distribution of factor f given its parent. Parent levels with few rows
+// are shrunk towards the marginal distribution.
+func (r *Rows) dependence(f int, t *factorEdge, when *space.LevelSet) *Dependence {
+	on := t.other(f)
+	d := &Dependence{On: on, Information: t.information, Counted: t.counted}
+	width := len(r.Space.Factors[f].Levels)
+	counts, totals, all := make([][]float64, len(r.Space.Factors[on].Levels)), make([]float64, len(r.Space.Factors[on].Levels)), make([]float64, width)
+	for l := range counts {
+		counts[l] = make([]float64, width)
+	}
+	for i, x := range r.Codes[on] {
+		if y := r.Codes[f][i]; x.IsLevel() && y.IsLevel() {
+			counts[x][y]++
+			totals[x]++
+			all[y]++
+		}
+	}
+	n := 0.0
+	for _, c := range all {
+		n += c
+	}
+	for l := range all {
+		all[l] /= n
+	}
+	prior := priorStrength(counts, totals, all)
+	for l := range counts {
+		if when != nil && when.Factor == on && !when.Contains(l) {
+			d.Rows = append(d.Rows, nil)
+			continue
+		}
+		for y := range counts[l] {
+			counts[l][y] += prior * all[y]
+		}
+		d.Rows = append(d.Rows, millionths(counts[l]))
+	}
+	return d
+}
+
+// priorStrength chooses the shrinkage strength: the number of pseudo-rows from the marginal distribution to
+// add at each parent level. It maximises the leave-one-out likelihood.
+func priorStrength(counts [][]float64, totals, all []float64) float64 {
+	best, most := 1.0, math.Inf(-1)
+	for prior := 1.0; prior <= 1<<16; prior *= 2 {
+		likelihood := 0.0
+		for l := range counts {
+			for y, c := range counts[l] {
+				if c > 0 {
+					likelihood += c * math.Log((c-1+prior*all[y])/(totals[l]-1+prior))
+				}
+			}
+		}
+		if likelihood > most {
+			best, most = prior, likelihood
+		}
+	}
+	return best
+}

@@ -1,0 +1,86 @@
+package evidence
+
+import (
+	"math"
+
+	"hone/loop/statistics"
+)
+
+// power is the statistical power at which a survey calls a slice detectable.
+const power = .8
+
+// fillDetectable runs a power analysis. For two lifts, it finds the smallest slice with that lift that
+// reaches the significance threshold of a single finding.
+func (t *SliceCounts) fillDetectable(s *Survey, rate float64) {
+	effect, threshold := t.typicalEffect(), t.Settings.FalseDiscovery/float64(max(1, total(s.Tested)))
+	// With twice the rows, a slice of half the share has the same row count, but there are twice as many
+	// slices to test.
+	now, then := 0.0, 0.0
+	for _, lift := range []float64{4, 2, 1.5, 1.2, 1.1} {
+		if lift*rate > .95 || len(s.Detectable) == 2 {
+			continue
+		}
+		n := minDetectableRows(rate, lift, threshold, effect)
+		now, then = n, minDetectableRows(rate, lift, threshold/2, effect)
+		s.Detectable = append(s.Detectable, Detectable{Lift: lift, Rows: int(math.Ceil(n)), Share: n / float64(s.Rows)})
+	}
+	if now > 0 {
+		s.More = int(math.Ceil(float64(s.Rows) * (2*then/now - 1)))
+	}
+}
+
+// typicalEffect is the mean design effect of slices of one predicate, weighted by their
+// rows.
+func (t *SliceCounts) typicalEffect() float64 {
+	sum, rows := 0.0, 0.0
+	for _, table := range t.count(1) {
+		for i := range table.keys {
+			if c := t.cell(table, i); c.Effective >= t.Settings.MinimumSupport {
+				sum += c.N * c.design
+				rows += c.N
+			}
+		}
+	}
+	if rows == 0 {
+		return t.dispersion
+	}
+	return sum / rows
+}
+
+// minDetectableRows returns the fewest rows with which a slice that fails at lift·rate reaches the threshold
+// with the required power. Both tails fall as rows are added, so bisection finds it.
+func minDetectableRows(rate, lift, threshold, effect float64) float64 {
+	shows := func(n float64) bool {
+		n /= effect
+		// high converges to the critical value: the fewest failures that are significant.
+		low, high := n*rate, n
+		if statistics.BinomialTail(high, n, rate) > threshold {
+			return false
+		}
+		for range 50 {
+			middle := (low + high) / 2
+			if statistics.BinomialTail(middle, n, rate) > threshold {
+				low = middle
+			} else {
+				high = middle
+			}
+		}
+		return statistics.BinomialTail(high, n, lift*rate) >= power
+	}
+	low, high := 0.0, 1.0
+	for !shows(high) {
+		if high > 1e12 {
+			return high
+		}
+		low, high = high, high*2
+	}
+	for range 50 {
+		middle := (low + high) / 2
+		if shows(middle) {
+			high = middle
+		} else {
+			low = middle
+		}
+	}
+	return high
+}

@@ -1,0 +1,370 @@
+package evidence
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"hone/loop/internal/display"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// leakThreshold is the fraction of the error variance above which explaining it counts as target leakage:
+// a real condition is not expected to predict failures that well.
+const leakThreshold = .9
+
+// Unfit returns the factors that a search should exclude, by index, each with the reason. A factor is unfit
+// if it leaks the outcome, either alone, like a score, or jointly, like a prediction together with its label.
+// It is also unfit if it duplicates another factor or a column that the errors were computed from.
+func (r *Rows) Unfit() map[int]string {
+	unfit, _ := r.Screen()
+	return unfit
+}
+
+// Leak is a set of factors that explains nearly all of the errors. Either it is the cause
+// of the failures, such as a broken camera, or it is derived from the outcome (target
+// leakage), such as a score. The rows cannot tell which, so a report must show it.
+type Leak struct {
+	Factors []int
+	// Explained is the share of the variance of the errors that the factors explain.
+	Explained float64
+}
+
+// Screen returns the result of [Rows.Unfit] and the leaks that make factors unfit. A prediction paired with
+// its label is unfit but not listed as a leak, because it cannot be a cause.
+func (r *Rows) Screen() (unfit map[int]string, leaks []Leak) {
+	unfit = make(map[int]string)
+	for f := range r.Codes {
+		if part := r.explained(f); part > leakThreshold {
+			leaks = append(leaks, Leak{[]int{f}, part})
+			unfit[f] = fmt.Sprintf("it alone explains %.0f%% of the error, as an outcome does and a condition does not", 100*part)
+		}
+	}
+	for f := range r.Codes {
+		for t := 0; r.Told != nil && t < len(r.Told.Codes) && unfit[f] == ""; t++ {
+			if r.duplicates(f, r.Told, t) {
+				unfit[f] = fmt.Sprintf("it says the same as %s, of which the error is made", r.Told.Space.Factors[t].Name)
+			}
+		}
+		for g := range f {
+			if unfit[f] == "" && unfit[g] == "" && r.duplicates(f, r, g) {
+				unfit[f] = fmt.Sprintf("it says the same as %s", r.Space.Factors[g].Name)
+			}
+		}
+	}
+	return unfit, append(leaks, r.jointLeaks(unfit)...)
+}
+
+// Without returns a copy of the rows without the given factors.
+func (r *Rows) Without(factors map[int]string) *Rows {
+	space := *r.Space
+	space.Factors = nil
+	kept := &Rows{Space: &space, Error: r.Error, Group: r.Group}
+	for f := range r.Codes {
+		if _, gone := factors[f]; !gone {
+			space.Factors = append(space.Factors, r.Space.Factors[f])
+			kept.Codes = append(kept.Codes, r.Codes[f])
+		}
+	}
+	return kept
+}
+
+// Where returns a copy of the rows for which keep is set. Groups are renumbered.
+func (r *Rows) Where(keep []bool) *Rows {
+	some := &Rows{Space: r.Space, Each: r.Each, Error: kept(r.Error, keep), Group: kept(r.Group, keep), Codes: make([][]space.Code, len(r.Codes))}
+	for f, codes := range r.Codes {
+		some.Codes[f] = kept(codes, keep)
+	}
+	numbers := make(map[uint32]uint32)
+	for i, group := range some.Group {
+		if _, ok := numbers[group]; !ok {
+			numbers[group] = uint32(len(numbers))
+		}
+		some.Group[i] = numbers[group]
+	}
+	return some
+}
+
+func kept[T any](values []T, keep []bool) (some []T) {
+	for i, v := range values {
+		if keep[i] {
+			some = append(some, v)
+		}
+	}
+	return some
+}
+
+// explained returns the adjusted R² of the errors on a factor's levels.
+func (r *Rows) explained(factor int) float64 {
+	levels := len(r.Space.Factors[factor].Levels)
+	n, sum := make([]float64, levels), make([]float64, levels)
+	rows, total, squares := 0.0, 0.0, 0.0
+	for i, code := range r.Codes[factor] {
+		if code.IsLevel() {
+			e := r.Error[i]
+			n[code]++
+			sum[code] += e
+			rows++
+			total += e
+			squares += e * e
+		}
+	}
+	variance := squares - total*total/max(rows, 1)
+	if variance <= 1e-12*squares || rows <= float64(levels) {
+		return 0
+	}
+	between := -total * total / rows
+	seen := 0.0
+	for l := range n {
+		if n[l] > 0 {
+			between += sum[l] * sum[l] / n[l]
+			seen++
+		}
+	}
+	return 1 - (1-between/variance)*(rows-1)/(rows-seen)
+}
+
+// duplicates reports whether factor a and column b of the same rows determine each other. Levels must match
+// one to one, except for one row or 1 % of the rows that have either level. Rows with neither level are
+// ignored, so that rare levels that never co-occur are not mistaken for duplicates.
+func (r *Rows) duplicates(a int, of *Rows, b int) bool {
+	levels := len(r.Space.Factors[a].Levels)
+	if levels != len(of.Space.Factors[b].Levels) || levels > 1000 {
+		return false
+	}
+	table, down, across := make([]int, levels*levels), make([]int, levels), make([]int, levels)
+	rows := 0
+	for i, code := range r.Codes[a] {
+		other := of.Codes[b][i]
+		if code.IsLevel() != other.IsLevel() {
+			return false
+		}
+		if code.IsLevel() {
+			table[int(code)*levels+int(other)]++
+			down[code]++
+			across[other]++
+			rows++
+		}
+	}
+	met := make([]bool, levels)
+	for l := range levels {
+		if down[l] == 0 {
+			continue
+		}
+		row := table[l*levels : (l+1)*levels]
+		m := slices.Index(row, slices.Max(row))
+		either := down[l] + across[m] - row[m]
+		if met[m] || row[m] == 0 || either-row[m] > max(1, either/100) {
+			return false
+		}
+		met[m] = true
+	}
+	return rows > 0
+}
+
+const (
+	// minLeakFailures is the minimum number of failing rows needed to test sets of factors for leakage.
+	minLeakFailures = 10
+	// screenRows is the approximate size of the subsample, of failing and other rows, on which each factor
+	// set is screened first. maxScreenWork bounds the total cost of screening.
+	screenRows    = 2000
+	maxScreenWork = 2e8
+)
+
+// jointLeaks finds pairs and triples of factors that leak the outcome only together, and adds them to unfit.
+func (r *Rows) jointLeaks(unfit map[int]string) (leaks []Leak) {
+	some, all := r.screeningRows()
+	if some == nil {
+		return nil
+	}
+	told := func(set ...int) bool {
+		return !slices.ContainsFunc(set, func(f int) bool { return unfit[f] != "" }) &&
+			r.explainedJointly(some, set) > leakThreshold && r.explainedJointly(all, set) > leakThreshold
+	}
+	factors := len(r.Codes)
+	for f := range factors {
+		for g := f + 1; g < factors && statistics.Choose(factors, 2)*screenRows <= maxScreenWork; g++ {
+			if told(f, g) {
+				leaks = append(leaks, r.markLeak(all, []int{f, g}, unfit)...)
+			}
+		}
+	}
+	for f := range factors {
+		for g := f + 1; g < factors && statistics.Choose(factors, 3)*screenRows <= maxScreenWork; g++ {
+			for h := g + 1; h < factors; h++ {
+				// If two of the three predict failures, that pair was already reported or is a failing slice.
+				if told(f, g, h) && r.explainedJointly(all, []int{f, g}) <= leakThreshold && r.explainedJointly(all, []int{f, h}) <= leakThreshold && r.explainedJointly(all, []int{g, h}) <= leakThreshold {
+					leaks = append(leaks, r.markLeak(all, []int{f, g, h}, unfit)...)
+				}
+			}
+		}
+	}
+	return leaks
+}
+
+// screeningRows returns a subsample for screening, half of it failing rows if there are enough, and the full
+// list of rows. Both have at most one row per group, because a group's rows may fail together for other
+// reasons. It returns nil if too few rows fail or too few pass.
+func (r *Rows) screeningRows() (some, all []int) {
+	seen := make(map[uint32]bool)
+	var failing, others []int
+	mean := 0.0
+	for _, e := range r.Error {
+		mean += e / float64(len(r.Error))
+	}
+	for i, e := range r.Error {
+		if r.Group != nil {
+			if seen[r.Group[i]] {
+				continue
+			}
+			seen[r.Group[i]] = true
+		}
+		all = append(all, i)
+		if e > mean {
+			failing = append(failing, i)
+		} else {
+			others = append(others, i)
+		}
+	}
+	if len(failing) < minLeakFailures || len(others) < minLeakFailures {
+		return nil, nil
+	}
+	for _, rows := range [][]int{failing, others} {
+		step := 1 + 2*len(rows)/screenRows
+		for i := 0; i < len(rows); i += step {
+			some = append(some, rows[i])
+		}
+	}
+	return some, all
+}
+
+// combination sums the errors of rows that have the same levels of some factors.
+type combination struct{ n, sum, squares float64 }
+
+// sumByCombination sums errors by combination of levels, over the rows in which all factors in set are known.
+// It returns nil if there are too many combinations to be informative.
+func (r *Rows) sumByCombination(rows, set []int) []combination {
+	cells := 1
+	for _, f := range set {
+		if cells *= len(r.Space.Factors[f].Levels); cells > 1<<16 {
+			return nil
+		}
+	}
+	out := make([]combination, cells)
+next:
+	for _, i := range rows {
+		at := 0
+		for _, f := range set {
+			code := r.Codes[f][i]
+			if !code.IsLevel() {
+				continue next
+			}
+			at = at*len(r.Space.Factors[f].Levels) + int(code)
+		}
+		c, e := &out[at], r.Error[i]
+		c.n, c.sum, c.squares = c.n+1, c.sum+e, c.squares+e*e
+	}
+	return out
+}
+
+// explainedJointly returns the leave-one-out R² of the errors on the level combinations of a factor set.
+func (r *Rows) explainedJointly(rows, set []int) float64 {
+	var all combination
+	cells := r.sumByCombination(rows, set)
+	for _, c := range cells {
+		all.n, all.sum, all.squares = all.n+c.n, all.sum+c.sum, all.squares+c.squares
+	}
+	mean := all.sum / max(1, all.n)
+	variance := all.squares - all.sum*mean
+	if variance <= 1e-12*all.squares {
+		return 0
+	}
+	rest := 0.0
+	for _, c := range cells {
+		if c.n == 1 {
+			rest += (c.sum - mean) * (c.sum - mean)
+		} else if c.n > 1 {
+			rest += c.n * max(0, c.n*c.squares-c.sum*c.sum) / (c.n - 1) / (c.n - 1)
+		}
+	}
+	return 1 - rest/variance
+}
+
+// markLeak takes a set of factors that predicts failures, and marks those to exclude as unfit.
+//
+// A single slice that always fails also predicts failures, and finding it is the purpose of the search. So
+// the set counts as leakage only if it fails in several combinations that share no level, or if it is a
+// prediction and its label: two factors with the same level names, whose rows fail where the two differ. The
+// label is kept, and so is any factor without a level that always fails.
+func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
+	cells := r.sumByCombination(rows, set)
+	factors := make([]*space.Factor, len(set))
+	for i, f := range set {
+		factors[i] = &r.Space.Factors[f]
+	}
+	mean, n := 0.0, 0.0
+	for _, c := range cells {
+		mean, n = mean+c.sum, n+c.n
+	}
+	mean /= n
+	var common []int // per factor, the level that all failing combinations share, or -1
+	label, right := len(set) == 2, 0
+	sums := make([][]combination, len(set))
+	for i := range set {
+		sums[i] = make([]combination, len(factors[i].Levels))
+	}
+	for at, c := range cells {
+		if c.n == 0 {
+			continue
+		}
+		levels := make([]int, len(set))
+		for i, rest := len(set)-1, at; i >= 0; i-- {
+			levels[i], rest = rest%len(factors[i].Levels), rest/len(factors[i].Levels)
+			sum := &sums[i][levels[i]]
+			sum.n, sum.sum = sum.n+c.n, sum.sum+c.sum
+		}
+		fails := c.sum/c.n > mean
+		label = label && fails == (factors[0].Levels[levels[0]].Name != factors[1].Levels[levels[1]].Name)
+		if !fails {
+			right++
+			continue
+		}
+		if common == nil {
+			common = levels
+		}
+		for i := range levels {
+			if levels[i] != common[i] {
+				common[i] = -1
+			}
+		}
+	}
+	label = label && right > 1 // excludes two flags that are both unset on every passing row
+	if !label && slices.ContainsFunc(common, func(l int) bool { return l >= 0 }) {
+		return nil
+	}
+	// Exclude the prediction and keep the label. If no factor is named like a prediction, exclude the last one.
+	goes := len(set) - 1
+	for i, f := range factors {
+		if strings.Contains(strings.ToLower(f.Name), "pred") {
+			goes = i
+		}
+	}
+	for i, f := range set {
+		always := slices.ContainsFunc(sums[i], func(l combination) bool { return l.n > 1 && l.sum/l.n > leakThreshold })
+		if i != goes && (label || !always) {
+			continue
+		}
+		var others []string
+		for j := range set {
+			if j != i {
+				others = append(others, factors[j].Name)
+			}
+		}
+		unfit[f] = fmt.Sprintf("with %s it explains %.0f%% of the error, as an outcome does and a condition does not", display.Join(others), 100*r.explainedJointly(rows, set))
+	}
+	if label {
+		return nil
+	}
+	return []Leak{{set, r.explainedJointly(rows, set)}}
+}

@@ -1,0 +1,111 @@
+package looptest
+
+import (
+	"math"
+	"slices"
+
+	"hone/loop/space"
+)
+
+// InSlice says whether codes lie in a slice, level by level.
+func InSlice(slice space.Slice, codes []space.Code) bool {
+	for _, p := range slice {
+		some := false
+		for l := p.Level; l <= p.Level+p.Run; l++ {
+			some = some || codes[p.Factor] == space.Code(l)
+		}
+		if !some {
+			return false
+		}
+	}
+	return true
+}
+
+// Weighted is a scenario's codes and its probability before the constraints.
+type Weighted struct {
+	Codes []space.Code
+	P     float64
+}
+
+// Enumerate lists every scenario of a space, feasible or not, with its probability under
+// a tree of marginals. It is the slow twin of acceptances, masses and densities.
+func Enumerate(s *space.Space, marginals []space.Marginal) []Weighted {
+	if len(s.Classes) == 0 {
+		return enumerateClass(s, marginals, 0)
+	}
+	var all []Weighted
+	known := map[string]int{}
+	for k := range s.Classes {
+		for _, x := range enumerateClass(s, marginals, k) {
+			x.P *= space.LevelShare(marginals[len(s.Factors)], k)
+			if i, ok := known[Key(x.Codes)]; ok {
+				all[i].P += x.P
+				continue
+			}
+			known[Key(x.Codes)] = len(all)
+			all = append(all, x)
+		}
+	}
+	return all
+}
+
+func enumerateClass(s *space.Space, marginals []space.Marginal, class int) []Weighted {
+	all := []Weighted{{P: 1}}
+	for f := range s.Factors {
+		levels := len(s.Factors[f].Levels)
+		var next []Weighted
+		for _, x := range all {
+			if when := s.Factors[f].When; when != nil && !slices.Contains(when.Levels, int(x.Codes[when.Factor])) {
+				next = append(next, Weighted{append(slices.Clone(x.Codes), space.Absent), x.P})
+				continue
+			}
+			row := marginals[f]
+			if len(row) > levels {
+				g, at := s.Factors[f].Given, class
+				if g.Factor != space.Hidden {
+					at = int(x.Codes[g.Factor])
+				}
+				row = row[g.Of[at]*levels:][:levels]
+			}
+			for l := range levels {
+				next = append(next, Weighted{append(slices.Clone(x.Codes), space.Code(l)), x.P * space.LevelShare(row, l)})
+			}
+		}
+		all = next
+	}
+	return all
+}
+
+// Allowed is feasible in the words of Constraint: wherever all of When hold, all
+// of Then must hold; an empty Then forbids.
+func Allowed(s *space.Space, codes []space.Code) bool {
+	holds := func(sets []space.LevelSet) bool {
+		for _, set := range sets {
+			if !slices.Contains(set.Levels, int(codes[set.Factor])) {
+				return false
+			}
+		}
+		return true
+	}
+	for _, c := range s.Constraints {
+		if holds(c.When) && (len(c.Then) == 0 || !holds(c.Then)) {
+			return false
+		}
+	}
+	return true
+}
+
+// Key returns a map key for the codes of a scenario.
+func Key(codes []space.Code) string {
+	b := make([]rune, len(codes))
+	for i, c := range codes {
+		b[i] = rune(c)
+		if c == space.Absent {
+			b[i] = '-'
+		}
+	}
+	return string(b)
+}
+
+// Near reports whether two numbers are equal up to rounding errors.
+func Near(a, b float64) bool { return math.Abs(a-b) <= 1e-9*max(1, math.Abs(a), math.Abs(b)) }

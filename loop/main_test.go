@@ -1,0 +1,9 @@
+package loop
+
+import (
+	"testing"
+
+	"hone/loop/internal/looptest"
+)
+
+func TestMain(m *testing.M) { looptest.Main(m) }

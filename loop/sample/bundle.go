@@ -1,0 +1,280 @@
+package sample
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	"hone/loop/internal/invalid"
+)
+
+// A staged or packed sample is a sequence of USTAR entries: one per member, named KEY.EXT, sorted by EXT,
+// with canonical headers. Each sample has exactly one encoding, so bundles and packs of equal samples are
+// byte-identical. Any tar reader can unpack them.
+
+// Member is one file of a sample, as named by the generator.
+type Member struct {
+	// Ext is the rest of the file's name after the key, e.g. "image.png": words of
+	// lower-case letters, digits, '_' and '-', joined by single dots, at most MaxExt
+	// bytes.
+	Ext   string
+	Bytes []byte
+}
+
+// Limits of a sample.
+const (
+	MaxMembers = 64
+	MaxExt     = 32
+	// maxKey leaves room for a dot and the longest extension in the 100 bytes of a USTAR
+	// name.
+	maxKey = 64
+)
+
+const tarBlock = 512
+
+// AppendSample appends the sample's tar entries to dst and returns the extended slice and the sample's
+// digest. The order of members does not matter. If ReadSample would reject the sample, AppendSample returns
+// an error and dst unchanged.
+func AppendSample(dst []byte, key string, members []Member) ([]byte, Digest, error) {
+	if !validKey(key) {
+		return dst, Digest{}, invalid.Errorf("key", "%q is not a sample's key", key).
+			WithRemedy("1 to %d letters, digits, '_' or '-'", maxKey)
+	}
+	sorted, err := sortMembers(members)
+	if err != nil {
+		return dst, Digest{}, err
+	}
+	size := 0
+	for _, m := range sorted {
+		size += tarBlock + padded(len(m.Bytes))
+	}
+	if size > MaxSampleBytes {
+		return dst, Digest{}, invalid.Errorf("members", "the sample has %d bytes; at most %d are allowed", size, MaxSampleBytes)
+	}
+	dst = slices.Grow(dst, size)
+	for _, m := range sorted {
+		dst = appendHeader(dst, key+"."+m.Ext, len(m.Bytes))
+		dst = append(dst, m.Bytes...)
+		dst = append(dst, zeroBlock[:padded(len(m.Bytes))-len(m.Bytes)]...)
+	}
+	return dst, digestSorted(sorted), nil
+}
+
+// AppendEnd appends the two zero blocks that end a tar.
+func AppendEnd(dst []byte) []byte {
+	return append(append(dst, zeroBlock[:]...), zeroBlock[:]...)
+}
+
+// SampleDigest returns the digest of a sample's content: SHA-256 over the tag hone/sample/1 and, for each
+// member by ascending extension, the lengths (8 bytes, big-endian) and bytes of its extension and content. It
+// does not depend on the key or on the order of members. It validates the members as AppendSample does.
+func SampleDigest(members []Member) (Digest, error) {
+	sorted, err := sortMembers(members)
+	if err != nil {
+		return Digest{}, err
+	}
+	return digestSorted(sorted), nil
+}
+
+// ReadSample parses the entries of exactly one sample and computes its digest. It accepts only the output of
+// AppendSample: no link, directory or extended header, no path in a name, no second key, no byte before,
+// between or after the entries, no end-of-archive blocks. Input longer than limit is rejected unread. The
+// members alias b and are sorted by extension.
+func ReadSample(b []byte, limit int) (key string, members []Member, digest Digest, err error) {
+	fail := func(err *invalid.Error) (string, []Member, Digest, error) { return "", nil, Digest{}, err }
+	if len(b) == 0 {
+		return fail(invalid.Errorf("sample", "no bytes"))
+	}
+	if len(b) > min(limit, MaxSampleBytes) {
+		return fail(invalid.Errorf("sample", "%d bytes; at most %d are allowed", len(b), min(limit, MaxSampleBytes)))
+	}
+	for offset := 0; offset < len(b); {
+		if len(members) == MaxMembers {
+			return fail(invalid.Errorf("sample", "more than %d members", MaxMembers))
+		}
+		name, size, err := readHeader(b, offset)
+		if err != nil {
+			return fail(err)
+		}
+		k, ext, _ := strings.Cut(name, ".")
+		if !validKey(k) || !validExt(ext) {
+			return fail(invalid.Errorf("sample", "%q is not KEY.EXT", name).
+				WithRemedy("a key, a dot, and an extension of lower-case words"))
+		}
+		if len(members) == 0 {
+			key = k
+		} else if k != key {
+			return fail(invalid.Errorf("sample", "members of two samples: %q and %q", key, k))
+		} else if last := members[len(members)-1].Ext; ext <= last {
+			return fail(invalid.Errorf("sample", "member %q stands behind %q", ext, last).WithRemedy("members ascend by extension, each once"))
+		}
+		offset += tarBlock
+		if padded(size) > len(b)-offset {
+			return fail(invalid.Errorf("sample", "member %q is cut off: it has %d bytes, %d are left", ext, size, len(b)-offset))
+		}
+		content, padding := b[offset:offset+size:offset+size], b[offset+size:offset+padded(size)]
+		if !isZero(padding) {
+			return fail(invalid.Errorf("sample", "member %q is not padded with zeros", ext))
+		}
+		members = append(members, Member{Ext: ext, Bytes: content})
+		offset += padded(size)
+	}
+	return key, members, digestSorted(members), nil
+}
+
+// readHeader parses the name and size in the header block at offset, then requires the block to equal the one
+// that appendHeader writes for them. Other tar fields are inspected only to improve error messages.
+func readHeader(b []byte, offset int) (name string, size int, refusal *invalid.Error) {
+	if len(b)-offset < tarBlock {
+		return "", 0, invalid.Errorf("sample", "%d bytes are left, less than a header", len(b)-offset)
+	}
+	block := b[offset : offset+tarBlock]
+	if isZero(block) {
+		return "", 0, invalid.Errorf("sample", "a block of zeros where a member should be").
+			WithRemedy("a sample's bytes end with its last member")
+	}
+	raw := block[:100]
+	if end := strings.IndexByte(string(raw), 0); end >= 0 {
+		raw = raw[:end]
+	}
+	name = string(raw)
+	switch kind := block[156]; kind {
+	case '0':
+	case '1', '2':
+		return "", 0, invalid.Errorf("sample", "%q is a link", name).WithRemedy("only plain files are allowed")
+	case '5':
+		return "", 0, invalid.Errorf("sample", "%q is a directory", name).WithRemedy("only plain files are allowed")
+	default:
+		return "", 0, invalid.Errorf("sample", "%q has type %q", name, string(kind)).WithRemedy("only plain USTAR files are allowed")
+	}
+	for _, c := range block[124:135] {
+		if c < '0' || c > '7' {
+			return "", 0, invalid.Errorf("sample", "the size of %q is not eleven octal digits", name)
+		}
+		size = size<<3 | int(c-'0')
+		if size > MaxSampleBytes {
+			return "", 0, invalid.Errorf("sample", "%q has more than %d bytes", name, MaxSampleBytes)
+		}
+	}
+	if name == "" || string(appendHeader(nil, name, size)) != string(block) {
+		return "", 0, invalid.Errorf("sample", "the header of %q is not canonical", name).
+			WithRemedy("USTAR, mode 0644, owner 0, group 0, time 0, no names")
+	}
+	return name, size, nil
+}
+
+// appendHeader appends a USTAR header block. It avoids archive/tar because packs are content-addressed, so
+// their keys depend on every header byte.
+func appendHeader(dst []byte, name string, size int) []byte {
+	var h [tarBlock]byte
+	copy(h[0:100], name)
+	copy(h[100:], "0000644\x00")
+	copy(h[108:], "0000000\x00")
+	copy(h[116:], "0000000\x00")
+	octal(h[124:135], size)
+	copy(h[136:], "00000000000\x00")
+	copy(h[148:], "        ") // the checksum field is summed as spaces
+	h[156] = '0'
+	copy(h[257:], "ustar\x0000")
+	copy(h[329:], "0000000\x00")
+	copy(h[337:], "0000000\x00")
+	sum := 0
+	for _, c := range h {
+		sum += int(c)
+	}
+	octal(h[148:154], sum)
+	h[154] = 0
+	return append(dst, h[:]...)
+}
+
+func octal(field []byte, n int) {
+	for i := len(field) - 1; i >= 0; i-- {
+		field[i] = '0' + byte(n&7)
+		n >>= 3
+	}
+}
+
+func sortMembers(members []Member) ([]Member, error) {
+	if len(members) == 0 || len(members) > MaxMembers {
+		return nil, invalid.Errorf("members", "%d members; 1 to %d are allowed", len(members), MaxMembers)
+	}
+	sorted := slices.Clone(members)
+	slices.SortFunc(sorted, func(a, b Member) int { return strings.Compare(a.Ext, b.Ext) })
+	for i, m := range sorted {
+		if !validExt(m.Ext) {
+			return nil, invalid.Errorf("members", "%q is not an extension", m.Ext).
+				WithRemedy("lower-case letters, digits, '_' and '-', words joined by dots, at most %d bytes", MaxExt)
+		}
+		if i > 0 && m.Ext == sorted[i-1].Ext {
+			return nil, invalid.Errorf("members", "two members are called %q", m.Ext)
+		}
+		if len(m.Bytes) > MaxSampleBytes {
+			return nil, invalid.Errorf("members", "member %q has %d bytes; at most %d are allowed", m.Ext, len(m.Bytes), MaxSampleBytes)
+		}
+	}
+	return sorted, nil
+}
+
+func digestSorted(members []Member) Digest {
+	h := sha256.New()
+	h.Write([]byte("hone/sample/1"))
+	var n [8]byte
+	for _, m := range members {
+		binary.BigEndian.PutUint64(n[:], uint64(len(m.Ext)))
+		h.Write(n[:])
+		h.Write([]byte(m.Ext))
+		binary.BigEndian.PutUint64(n[:], uint64(len(m.Bytes)))
+		h.Write(n[:])
+		h.Write(m.Bytes)
+	}
+	return Digest(h.Sum(nil))
+}
+
+// validKey reports whether key is a valid sample key. Dots are forbidden because WebDataset splits a name at
+// the first dot.
+func validKey(key string) bool {
+	if key == "" || len(key) > maxKey {
+		return false
+	}
+	for _, c := range []byte(key) {
+		if !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_' || c == '-') {
+			return false
+		}
+	}
+	return true
+}
+
+func validExt(ext string) bool {
+	if ext == "" || len(ext) > MaxExt {
+		return false
+	}
+	for word := range strings.SplitSeq(ext, ".") {
+		if word == "" {
+			return false
+		}
+		for _, c := range []byte(word) {
+			if !(c >= 'a' && c <= 'z' || c >= '0' && c <= '9' || c == '_' || c == '-') {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+var zeroBlock [tarBlock]byte
+
+func isZero(b []byte) bool {
+	for _, c := range b {
+		if c != 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// padded is n rounded up to whole tar blocks.
+func padded(n int) int { return (n + tarBlock - 1) &^ (tarBlock - 1) }
+
+// MaxSampleBytes limits the total size of a sample's members.
+const MaxSampleBytes = 64 << 20

@@ -1,0 +1,341 @@
+package space
+
+import "hone/loop/internal/invalid"
+
+// maxAcceptanceWork limits the exact computation of an acceptance rate, in constraint evaluations (about one
+// second). Constraints that exceed it couple too many factors.
+const maxAcceptanceWork = 1 << 24
+
+// MinAcceptance is the minimum acceptance rate of a component under rejection sampling.
+const MinAcceptance = 1e-3
+
+// Feasibility computes how much probability mass satisfies a space's constraints. It depends only on the
+// space, is immutable, and is safe for concurrent use.
+type Feasibility struct {
+	space  *Space
+	groups []constraintGroup
+	mixed  *classDependence
+}
+
+// NewFeasibility prepares the constraints of a space for computing masses and acceptance rates.
+func NewFeasibility(s *Space) *Feasibility {
+	return &Feasibility{space: s, groups: s.constraintGroups(), mixed: s.classDependence()}
+}
+
+// Acceptance returns the exact probability that a draw from a tree of marginals satisfies the constraints.
+// Constraints that share no factor are independent, so the result is a product over constraint groups. Within
+// a group it sums over level combinations, merging levels that no constraint distinguishes. It returns an
+// *Error if the work exceeds maxAcceptanceWork.
+//
+// If factors depend on the hidden class, groups are independent only within each class,
+// and the acceptance is the sum over classes of such products.
+func (x *Feasibility) Acceptance(marginals []Marginal) (float64, error) {
+	work := 0
+	return x.accept(marginals, &work)
+}
+
+// accept is like acceptance, but adds the number of constraint evaluations to *work.
+func (x *Feasibility) accept(marginals []Marginal, work *int) (float64, error) {
+	product := 1.0
+	var varying []*acceptanceSum
+	for i := range x.groups {
+		a := newAcceptanceSum(x.space, &x.groups[i], marginals, work)
+		if a.varies() {
+			varying = append(varying, a)
+			continue
+		}
+		p := a.sum(0)
+		if *work > maxAcceptanceWork {
+			return 0, a.refuse()
+		}
+		product *= p
+	}
+	if len(varying) == 0 {
+		return product, nil
+	}
+	total := 0.0
+	for k := range x.space.Classes {
+		p := LevelShare(marginals[x.space.hidden()], k)
+		for _, a := range varying {
+			if p == 0 {
+				break
+			}
+			p *= a.in(k)
+			if *work > maxAcceptanceWork {
+				return 0, a.refuse()
+			}
+		}
+		total += float64(p) // not fused, so that importance weights are the same on any machine
+	}
+	return product * total, nil
+}
+
+// Mass is the probability of a slice under the marginals, with constraints.
+func (x *Feasibility) Mass(marginals []Marginal, slice Slice) (float64, error) {
+	all, err := x.Acceptance(marginals)
+	if err != nil || all == 0 {
+		return 0, err
+	}
+	inside, mass := ConditionOn(x.space, marginals, slice)
+	if inside == nil {
+		return 0, nil
+	}
+	accepted, err := x.Acceptance(inside)
+	if err != nil {
+		return 0, err
+	}
+	return mass * accepted / all, nil
+}
+
+// Drawable reports whether a component restricted to the slice can be drawn by rejection sampling: the slice
+// must have positive mass (even if it underflows a float64) and an acceptance rate of at least MinAcceptance.
+func (x *Feasibility) Drawable(marginals []Marginal, slice Slice) (bool, error) {
+	inside, _ := ConditionOn(x.space, marginals, slice)
+	if inside == nil {
+		return false, nil
+	}
+	accepted, err := x.Acceptance(inside)
+	return accepted >= MinAcceptance, err
+}
+
+// minSliceMass is the minimum mass of a user-requested slice. Below it, importance weights are meaningless.
+const minSliceMass = 1e-100
+
+// inTarget returns an error if the slice cannot be drawn from the target. otherwise is the remedy to suggest
+// if the slice has too little target mass.
+func (x *Feasibility) inTarget(target []Marginal, field string, slice Slice, otherwise string) error {
+	if pin := ContradictedPin(x.space, slice); pin != nil {
+		return invalid.Errorf(field, "%s is never made: the space pins %s", x.space.Describe(slice), x.space.Describe(Slice{*pin})).
+			WithRemedy("remove the pin, or the slice")
+	}
+	drawable, err := x.Drawable(target, slice)
+	if _, mass := ConditionOn(x.space, target, slice); err == nil && (!drawable || mass < minSliceMass) {
+		err = invalid.Errorf(field, "%s hardly occurs in the target distribution, or the constraints all but forbid it", x.space.Describe(slice)).
+			WithRemedy("%s", otherwise)
+	}
+	return err
+}
+
+// acceptanceSum sums over all combinations of levels of one group's factors.
+type acceptanceSum struct {
+	space *Space
+	group *constraintGroup
+	// masses[i][r][c] is the mass that row r of the group's i-th factor puts on equivalence class c of its
+	// levels (see constraintGroup.class).
+	masses [][][]float64
+	codes  []Code
+	// known[i] memoizes sums over the factors from i on, keyed by all the state that they depend on. A sum is
+	// bit-identical whichever combination computes it first.
+	known []map[string]float64
+	work  *int
+	// class is the current hidden class. variants caches the sum for each of the group's variants, -1 if it
+	// has not been computed.
+	class    int
+	variants []float64
+}
+
+func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *int) *acceptanceSum {
+	a := &acceptanceSum{space: s, group: g, codes: make([]Code, len(s.Factors)), work: work,
+		masses: make([][][]float64, len(g.factors)), known: make([]map[string]float64, len(g.factors)+1)}
+	for i := range a.codes {
+		a.codes[i] = Unknown
+	}
+	for i, f := range g.factors {
+		levels := NumLevels(s, f)
+		a.masses[i] = make([][]float64, len(marginals[f])/levels)
+		for r := range a.masses[i] {
+			row, sums := MarginalRow(marginals[f], r, levels), make([]uint64, len(g.reps[i]))
+			for l, c := range g.class[i] {
+				sums[c] += LevelMass(row, l)
+			}
+			a.masses[i][r] = make([]float64, len(sums))
+			for c, sum := range sums {
+				a.masses[i][r][c] = float64(sum) / Whole
+			}
+		}
+		a.known[i] = make(map[string]float64)
+	}
+	return a
+}
+
+func (a *acceptanceSum) refuse() error {
+	return invalid.Errorf("constraints", "the constraints entangle %d factors too tightly to compute how many scenarios they leave", len(a.group.factors)).
+		WithRemedy("use fewer or simpler constraints")
+}
+
+// varies reports whether the group depends on the hidden class.
+func (a *acceptanceSum) varies() bool {
+	for i, f := range a.group.factors {
+		if given := a.space.Factors[f].Given; given != nil && given.Factor == Hidden && len(a.masses[i]) > 1 {
+			return true
+		}
+	}
+	return false
+}
+
+// in returns the group's acceptance rate given a hidden class.
+func (a *acceptanceSum) in(class int) float64 {
+	if a.variants == nil {
+		a.variants = make([]float64, len(a.group.sample))
+		for v := range a.variants {
+			a.variants[v] = -1
+		}
+	}
+	v := a.group.variant[class]
+	if a.variants[v] < 0 {
+		a.class = a.group.sample[v]
+		for _, known := range a.known {
+			clear(known)
+		}
+		a.variants[v] = a.sum(0)
+	}
+	return a.variants[v]
+}
+
+// sum returns the probability that the factors from depth on complete a.codes to a feasible scenario.
+func (a *acceptanceSum) sum(depth int) float64 {
+	if *a.work += 1 + len(a.group.live[depth]); *a.work > maxAcceptanceWork {
+		return 0
+	}
+	state, judged := a.judge(depth)
+	switch judged {
+	case satisfied:
+		return 1
+	case violated:
+		return 0
+	case open:
+	}
+	if p, ok := a.known[depth][string(state)]; ok {
+		return p
+	}
+	total := 0.0
+	if masses := a.row(depth); masses == nil {
+		total = a.next(depth, Absent)
+	} else {
+		for c, rep := range a.group.reps[depth] {
+			if masses[c] > 0 {
+				// Not fused, so that importance weights are the same on any machine.
+				total += float64(masses[c] * a.next(depth, Code(rep)))
+			}
+		}
+	}
+	a.known[depth][string(state)] = total
+	return total
+}
+
+// row returns the masses of the factor at depth given the codes so far, or nil if the factor is absent.
+func (a *acceptanceSum) row(depth int) []float64 {
+	f, rows := a.group.factors[depth], a.masses[depth]
+	if when := a.space.Factors[f].When; when != nil && (a.codes[when.Factor] == Absent || !when.Contains(int(a.codes[when.Factor]))) {
+		return nil
+	}
+	if len(rows) == 1 {
+		return rows[0]
+	}
+	given := a.space.Factors[f].Given
+	if given.Factor == Hidden {
+		return rows[given.Of[a.class]]
+	}
+	return rows[given.Of[a.codes[given.Factor]]]
+}
+
+// next assigns code to the factor at depth and returns the sum over the remaining factors.
+func (a *acceptanceSum) next(depth int, code Code) float64 {
+	f := a.group.factors[depth]
+	a.codes[f] = code
+	defer func() { a.codes[f] = Unknown }()
+	for _, c := range a.group.ends[depth] {
+		if a.space.Constraints[c].judge(a.codes) == violated {
+			return 0
+		}
+	}
+	return a.sum(depth + 1)
+}
+
+// judge evaluates the constraints that involve a factor at or after depth. state is the memoization key: it
+// encodes everything about the earlier factors that affects the remaining ones.
+func (a *acceptanceSum) judge(depth int) (state []byte, all constraintState) {
+	all = satisfied
+	state = make([]byte, 0, 64)
+	for _, i := range a.group.live[depth] {
+		c := &a.space.Constraints[i]
+		judged := c.judge(a.codes)
+		switch judged {
+		case violated:
+			return nil, violated
+		case open:
+			// The constraint is undecided. The key needs to record only whether Then is already violated.
+			all = open
+			if c.then(a.codes) == violated {
+				judged = violated
+			}
+		case satisfied:
+		}
+		state = append(state, byte(judged))
+	}
+	for _, f := range a.group.parents[depth] {
+		state = append(state, byte(a.codes[f]), byte(a.codes[f]>>8))
+	}
+	return state, all
+}
+
+// validateFeasible rejects a space whose constraints allow no scenario, or almost none of the target's mass.
+// If pins are the cause, the error names them.
+func (s *Space) validateFeasible() error {
+	err := s.checkAcceptance()
+	pins := PinnedLevels(s)
+	if err == nil || len(pins) == 0 || s.unpinned().checkAcceptance() != nil {
+		return err
+	}
+	return invalid.Errorf(invalid.Index("factors", pins[0].Factor)+".pin", "with %s pinned, the constraints leave next to nothing", s.Describe(pins)).
+		WithRemedy("pin another level, or change the constraints")
+}
+
+// checkAcceptance is validateFeasible without the diagnosis of pins.
+func (s *Space) checkAcceptance() error {
+	x := NewFeasibility(s)
+	everywhere, err := x.Acceptance(BaseMarginals(s, 1))
+	if err != nil {
+		return err
+	}
+	if everywhere == 0 {
+		return invalid.Errorf("constraints", "the constraints contradict each other: no scenario is feasible").
+			WithRemedy("remove or relax one of the conflicting constraints")
+	}
+	target, err := x.Acceptance(TargetMarginals(s))
+	if err != nil {
+		return err
+	}
+	if target < MinAcceptance {
+		return invalid.Errorf("constraints", "the constraints leave %.2g of the target distribution; at least %g is needed", target, MinAcceptance).
+			WithRemedy("give forbidden levels a smaller target share")
+	}
+	return nil
+}
+
+// Mass is the probability of a slice in deployment, with constraints.
+func (s *Space) Mass(slice Slice) (float64, error) {
+	return NewFeasibility(s).Mass(TargetMarginals(s), slice)
+}
+
+// ConstrainedFactors marks the factors that occur in a constraint, a condition or a conditional distribution.
+func (x *Feasibility) ConstrainedFactors() []bool {
+	tangled := make([]bool, len(x.space.Factors))
+	for i := range x.space.Constraints {
+		for _, set := range x.space.Constraints[i].sets() {
+			tangled[set.Factor] = true
+		}
+	}
+	for f := range x.space.Factors {
+		if when := x.space.Factors[f].When; when != nil {
+			tangled[f], tangled[when.Factor] = true, true
+		}
+		if given := x.space.Factors[f].Given; given != nil {
+			tangled[f] = true
+			if given.Factor != Hidden {
+				tangled[given.Factor] = true
+			}
+		}
+	}
+	return tangled
+}

@@ -1,0 +1,78 @@
+package space
+
+// Census holds summary statistics of a space, computed without sampling.
+type Census struct {
+	// Scenarios is the number of level combinations, ignoring constraints.
+	Scenarios float64
+	// Target and Uniform are the shares of draws that satisfy the constraints: draws
+	// from the target distribution, and from one in which all levels of a factor are
+	// equally likely.
+	Target, Uniform float64
+	// Levels has the share of each factor's levels among all scenarios of deployment,
+	// constraints included. If a factor may be absent, its levels sum to less than 1.
+	Levels [][]float64
+	// Idle lists the indices of constraints that no scenario of the target violates.
+	Idle []int
+}
+
+// Census summarises a valid space. It returns an *Error if the constraints couple too many factors for the
+// shares to be computed.
+func (s *Space) Census() (Census, error) {
+	x, target := NewFeasibility(s), TargetMarginals(s)
+	c := Census{Scenarios: s.Size(), Levels: make([][]float64, len(s.Factors))}
+	var err error
+	if c.Target, err = x.Acceptance(target); err != nil {
+		return Census{}, err
+	}
+	if c.Uniform, err = x.Acceptance(BaseMarginals(s, 1)); err != nil {
+		return Census{}, err
+	}
+	constrained := make([]bool, NumNodes(s))
+	for i := range x.groups {
+		for _, f := range x.groups[i].factors {
+			constrained[f] = true
+		}
+		if x.groups[i].variant != nil {
+			constrained[s.hidden()] = true
+		}
+	}
+	shares := s.Shares(target)
+	for f := range s.Factors {
+		// Constraints that involve neither a factor nor its ancestors do not change its shares.
+		if s.unconstrained(f, constrained) {
+			c.Levels[f] = shares[f]
+			continue
+		}
+		c.Levels[f] = make([]float64, len(s.Factors[f].Levels))
+		for l := range c.Levels[f] {
+			slice := Slice{{Factor: f, Level: l}}
+			if c.Levels[f][l], err = x.Mass(target, slice); err != nil {
+				return Census{}, err
+			}
+		}
+	}
+	for i := range s.Constraints {
+		without := *s
+		without.Constraints = s.Constraints[i : i+1]
+		alone, err := NewFeasibility(&without).Acceptance(target)
+		if err != nil {
+			return Census{}, err
+		}
+		if alone == 1 {
+			c.Idle = append(c.Idle, i)
+		}
+	}
+	return c, nil
+}
+
+// unconstrained reports whether a node is always present and no constraint involves it or its ancestors.
+func (s *Space) unconstrained(node int, constrained []bool) bool {
+	if constrained[node] {
+		return false
+	}
+	if node == s.hidden() {
+		return true
+	}
+	given := s.given(node)
+	return s.Factors[node].When == nil && (given < 0 || s.unconstrained(given, constrained))
+}

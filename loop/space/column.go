@@ -1,0 +1,94 @@
+package space
+
+import (
+	"regexp"
+	"strings"
+
+	"hone/loop/internal/invalid"
+)
+
+// Column is one factor as a column of a table.
+type Column struct {
+	Name   string
+	Factor int
+	// Kind is Categorical, Ordinal or Numeric. A numeric column holds concrete values,
+	// the others text.
+	Kind Kind
+	// Levels are the values that the column may take, in order.
+	Levels []string
+}
+
+// Columns returns one column per factor, in factor order. It defines the names of factor columns in parts,
+// tables and posted files.
+func (s *Space) Columns() []Column {
+	columns := make([]Column, len(s.Factors))
+	for i, f := range s.Factors {
+		names := make([]string, len(f.Levels))
+		for l, level := range f.Levels {
+			names[l] = level.Name
+		}
+		columns[i] = Column{Name: f.Name, Factor: i, Kind: f.Kind, Levels: names}
+	}
+	return columns
+}
+
+// levelSuffix is appended to a numeric factor's name to name its level column. The plain name is the value
+// column.
+const levelSuffix = "__level"
+
+var columnPattern = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_]{0,62}$`)
+
+// columnNames maps each lower-cased column name seen so far to the field that declares it. Factors, derived
+// labels and metrics share this namespace.
+type columnNames map[string]string
+
+// add registers a name, or returns an error if it is not a valid column name or is already taken.
+func (c columnNames) add(field, what, name string) error {
+	// SQL column names are case-insensitive.
+	lower := strings.ToLower(name)
+	switch {
+	case !columnPattern.MatchString(name):
+		return invalid.Errorf(field+".name", "%q cannot be the name of a %s", name, what).
+			WithRemedy("a letter, then up to 62 letters, digits or '_': it becomes a column")
+	case strings.HasSuffix(lower, levelSuffix):
+		return invalid.Errorf(field+".name", "%q ends in __level, which is reserved for the level columns of numeric factors", name).WithRemedy("choose another name")
+	case ReservedColumns[lower]:
+		return invalid.Errorf(field+".name", "%q is the name of a column that every table has", name).WithRemedy("choose another name")
+	case c[lower] != "":
+		return invalid.Errorf(field+".name", "%q is already the name of %s", name, c[lower]).WithRemedy("upper and lower case are not told apart")
+	}
+	c[lower] = field
+	return nil
+}
+
+// HasColumn reports whether the space has a factor, derived label or metric of that name.
+func (s *Space) HasColumn(name string) bool {
+	for i := range s.Factors {
+		if strings.EqualFold(s.Factors[i].Name, name) {
+			return true
+		}
+	}
+	for i := range s.Derived {
+		if strings.EqualFold(s.Derived[i].Name, name) {
+			return true
+		}
+	}
+	for _, m := range s.Metrics() {
+		if strings.EqualFold(m.Name, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// ReservedColumns holds the built-in column names that factors may not use. Never add a name: existing spaces may
+// already use it. A new column yields its name to such a space instead (see [OutcomeColumn.Yields]).
+var ReservedColumns = map[string]bool{
+	"digest": true, "campaign": true, "round": true, "component": true, "domain": true, "index": true,
+	"attempt": true, "seed": true, "importance_weight": true, "split": true, "worker": true,
+	"generator": true, "committed_at": true, "example": true, "group": true, "sample": true,
+	"model_line": true, "model_version": true, "task": true, "metric": true, "eval_set": true,
+	"origin": true, "run": true, "correct": true, "loss": true, "source": true, "sequence": true,
+	"pack": true, "offset": true, "length": true, "posted_at": true, "uri": true, "millis": true, "scores": true,
+	"gate": true, "reason": true, "judged_at": true,
+}

@@ -1,0 +1,277 @@
+package space
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+
+	"hone/loop/statistics"
+)
+
+// Sighting counts the observations of one factor value in deployment.
+type Sighting struct {
+	Factor int
+	// Value is a level name, a number inside a bin, or a value for which the space has no level.
+	Value string
+	// Things is the number of independent units observed. A group is one unit in total, and no unit counts
+	// more than once, so Things may be fractional.
+	Things float64
+}
+
+// Drift compares the observed deployment distribution with the target.
+type Drift struct {
+	// Factors is in the space's order. Factors without observations are omitted.
+	Factors []FactorDrift
+}
+
+// FactorDrift is the comparison of one factor, among the scenarios in which it is present.
+type FactorDrift struct {
+	Factor int
+	Things float64
+	// Evidence is an anytime-valid measure against the target: if the target is correct, the probability that
+	// any factor's Evidence ever reaches x is at most 1/x. It may be infinite.
+	Evidence float64
+	// Effect is the population stability index.
+	Effect float64
+	// Drifted reports that the drift is both statistically significant and large enough to matter.
+	Drifted bool
+	// OnlyNew reports that the drift is due only to new values: the relative shares of the existing levels
+	// match the target, so updating the target would change nothing.
+	OnlyNew bool
+	Levels  []LevelDrift
+	// New lists the values for which the space has no level, most frequent first. Numbers outside all bins
+	// are pooled, as in "below 0" and "above 30".
+	New []NewValue
+}
+
+// LevelDrift compares one level's target and observed share, among the values that have a level. Next is the
+// share that an updated target would give it.
+type LevelDrift struct{ Target, Observed, Next float64 }
+
+// NewValue is a value that the space has no level for.
+type NewValue struct {
+	Value  string
+	Things float64
+}
+
+const (
+	// driftRisk is the false alarm probability, over all factors and all repeated tests together.
+	driftRisk = 0.05
+	// factorPart is the fraction of driftRisk spent on single factors; the rest goes to pairs and slices.
+	factorPart = 0.8
+	// driftHorizon is the sample size within which a shift of five percentage points should be detected.
+	driftHorizon = 2000
+	// ratioPart is the weight of the likelihood ratio test in the evidence.
+	ratioPart = 0.2
+	// minDriftEffect is the smallest population stability index that is reported. It corresponds to a shift of
+	// two percentage points in a level with a 20 % share.
+	minDriftEffect = 0.002
+	// driftConcentration is the concentration of the Dirichlet prior around the target. A share of one half then
+	// varies by about seven percentage points, the size of an early drift.
+	driftConcentration = 200
+	// jointPart is the weight of the test over all levels jointly; the rest tests one level at a time.
+	// unexpectedPart is the weight of the test for values that the target does not expect.
+	jointPart, unexpectedPart = 0.1, 0.1
+	// unexpectedShare is the share of unexpected values that is tolerated as noise.
+	unexpectedShare = 0.01
+	// targetPseudoCount is the weight of the old target, in pseudo-observations, when the target is updated.
+	targetPseudoCount = 10
+)
+
+// TargetShares returns the shares of each factor's levels in deployment. It is like Census.Levels but ignores
+// pins, which restrict generation and do not describe deployment.
+func (s *Space) TargetShares() ([][]float64, error) {
+	census, err := s.unpinned().Census()
+	return census.Levels, err
+}
+
+// Drift tests observations against the target of a valid space. It returns an *Error if the constraints
+// couple too many factors for the shares to be computed.
+//
+// Two tests share the false alarm probability. The first is a mixture likelihood ratio of Dirichlet
+// alternatives centred on the target against the target itself. It is a test martingale, so it stays valid
+// under continuous monitoring and optional stopping (Ville 1939; Lindon and Malek, "Anytime-valid inference
+// for multinomial count data", 2022). It detects large drifts early and small ones late. The second bounds
+// how far any level ever deviates from its share (see [statistics.Stray]), and detects a shift of five
+// percentage points sooner.
+//
+// A group counts as one unit, split by the shares of its rows. By the AM-GM inequality, this gives a smaller
+// ratio than the martingale over groups, and it also reduces the deviations. Both tests therefore allow
+// arbitrary dependence within a group.
+func (s *Space) Drift(seen []Sighting) (Drift, error) {
+	if len(seen) == 0 {
+		return Drift{}, nil
+	}
+	target, err := s.TargetShares()
+	if err != nil {
+		return Drift{}, err
+	}
+	totalAlpha := 0.0
+	for f := range target {
+		present := 0.0
+		for _, share := range target[f] {
+			present += share
+		}
+		for l := range target[f] {
+			target[f][l] = statistics.Ratio(target[f][l], present)
+			if l > 0 || len(target[f]) != 2 { // a binary factor's levels deviate together, so count one
+				totalAlpha += levelAlpha(target[f][l])
+			}
+		}
+	}
+	var out Drift
+	for f := range s.Factors {
+		d, ratio, strays := s.driftOf(f, target[f], seen)
+		if d.Things == 0 {
+			continue
+		}
+		d.Evidence = max(ratioPart*ratio/float64(len(s.Factors)), (1-ratioPart)/max(2*totalAlpha*strays, math.SmallestNonzeroFloat64))
+		d.Drifted = d.Evidence >= 1/(factorPart*driftRisk) && d.Effect >= minDriftEffect
+		if d.Drifted && len(d.New) > 0 {
+			levels, ratio, _ := s.driftOf(f, target[f], slices.DeleteFunc(slices.Clone(seen), func(v Sighting) bool { return v.Factor != f || s.Factors[f].Held(v.Value) < 0 }))
+			d.OnlyNew = levels.Effect < minDriftEffect || max(ratioPart*ratio/float64(len(s.Factors)), (1-ratioPart)/max(2*totalAlpha*strays, math.SmallestNonzeroFloat64)) < 1/(factorPart*driftRisk)
+		}
+		out.Factors = append(out.Factors, d)
+	}
+	return out, nil
+}
+
+// levelAlpha returns the part of the false alarm probability that a level with this share needs to detect a shift
+// of five percentage points within driftHorizon units with 90 % power. Shares near one half need the most. Every
+// level gets a minimum, so that larger shifts can be detected earlier.
+func levelAlpha(share float64) float64 {
+	const shift, nineOfTen, least = .05, 1.2816, 1e-4
+	signal := shift * math.Sqrt(driftHorizon/max(share*(1-share), 1e-9))
+	return max(least, math.Erfc((signal-nineOfTen)/math.Sqrt2)/2)
+}
+
+// driftOf compares factor f with its target. ratio is the mixture likelihood ratio, and strays is the result
+// of deviationP.
+func (s *Space) driftOf(f int, target []float64, seen []Sighting) (d FactorDrift, ratio, strays float64) {
+	factor := &s.Factors[f]
+	d = FactorDrift{Factor: f, Levels: make([]LevelDrift, len(factor.Levels))}
+	for l := range d.Levels {
+		d.Levels[l].Target = target[l]
+	}
+	things := make([]float64, len(factor.Levels))
+	unexpected := 0.0
+	for _, v := range seen {
+		if v.Factor != f || !(v.Things > 0) || v.Value == AbsentName {
+			continue
+		}
+		d.Things += v.Things
+		if l := factor.Held(v.Value); l >= 0 {
+			things[l] += v.Things
+		} else {
+			d.addNew(factor, v)
+			unexpected += v.Things
+		}
+	}
+	slices.SortStableFunc(d.New, func(a, b NewValue) int { return cmp.Compare(b.Things, a.Things) })
+	if d.Things == 0 {
+		return d, 1, 1
+	}
+	known, expected := d.Things-unexpected, 0.0
+	var shares, counts []float64 // of the levels with a positive target share
+	for l := range d.Levels {
+		level := &d.Levels[l]
+		if known > 0 {
+			level.Observed = things[l] / known
+		}
+		level.Next = (things[l] + targetPseudoCount*level.Target) / (known + targetPseudoCount)
+		if level.Target > 0 {
+			shares, counts = append(shares, level.Target), append(counts, things[l])
+			expected += things[l]
+		} else {
+			unexpected += things[l]
+		}
+	}
+	d.Effect = stabilityIndex(things, target, known)
+	if unlisted := (d.Things - known) / d.Things; unlisted > unexpectedShare {
+		d.Effect += (unlisted - unexpectedShare) * math.Log(unlisted/unexpectedShare)
+	}
+	ratio = (1-unexpectedPart)*dirichletRatio(counts, shares, expected) + unexpectedPart*unexpectedRatio(unexpected, d.Things)
+	return d, ratio, deviationP(counts, shares, expected)
+}
+
+// addNew counts a value that the factor has no level for.
+func (d *FactorDrift) addNew(factor *Factor, v Sighting) {
+	if x, err := strconv.ParseFloat(v.Value, 64); err == nil && factor.Beyond(x) != "" {
+		v.Value = factor.Beyond(x)
+		if i := slices.IndexFunc(d.New, func(n NewValue) bool { return n.Value == v.Value }); i >= 0 {
+			d.New[i].Things += v.Things
+			return
+		}
+	}
+	d.New = append(d.New, NewValue{v.Value, v.Things})
+}
+
+// stabilityIndex returns the population stability index of the counts in things against shares. One
+// pseudo-observation distributed as shares keeps the index finite for empty levels.
+func stabilityIndex(things, shares []float64, n float64) (index float64) {
+	least := unexpectedShare / float64(len(shares))
+	for l, share := range shares {
+		if observed := (things[l] + share) / (n + 1); observed > 0 {
+			index += (observed - share) * math.Log(observed/max(share, least))
+		}
+	}
+	return index
+}
+
+// deviationP returns the minimum over levels of the probability of so large a deviation from the level's share,
+// divided by levelAlpha(share).
+func deviationP(things, shares []float64, n float64) float64 {
+	least := math.Inf(1)
+	for l, p := range shares {
+		least = min(least, min(statistics.Stray(things[l], n, p, driftHorizon), statistics.Stray(n-things[l], n, 1-p, driftHorizon))/levelAlpha(p))
+	}
+	return least
+}
+
+// dirichletRatio returns the mixture likelihood ratio against the hypothesis that the counts in things follow
+// shares, which must sum to 1.
+func dirichletRatio(things, shares []float64, n float64) float64 {
+	if len(shares) < 2 {
+		return 1
+	}
+	joint := logGamma(driftConcentration) - logGamma(driftConcentration+n)
+	each := 0.0
+	for l, p := range shares {
+		x := things[l]
+		joint += logGamma(driftConcentration*p+x) - logGamma(driftConcentration*p) - x*math.Log(p)
+		ratio := statistics.LogBeta(driftConcentration*p+x, driftConcentration*(1-p)+n-x) - statistics.LogBeta(driftConcentration*p, driftConcentration*(1-p)) - x*math.Log(p) - (n-x)*math.Log1p(-p)
+		each += math.Exp(ratio) / float64(len(shares))
+	}
+	return jointPart*math.Exp(joint) + (1-jointPart)*each
+}
+
+// unexpectedRatio returns the mixture likelihood ratio for the hypothesis that the rate of unexpected values
+// (unexpected of n) exceeds unexpectedShare.
+func unexpectedRatio(unexpected, n float64) float64 {
+	shares := [...]float64{2 * unexpectedShare, 4 * unexpectedShare, 10 * unexpectedShare, 30 * unexpectedShare, 90 * unexpectedShare}
+	sum := 0.0
+	for _, p := range shares {
+		sum += math.Exp(unexpected*math.Log(p/unexpectedShare) + (n-unexpected)*math.Log((1-p)/(1-unexpectedShare)))
+	}
+	return sum / float64(len(shares))
+}
+
+func logGamma(x float64) float64 {
+	y, _ := math.Lgamma(x)
+	return y
+}
+
+// Held returns the index of the level that matches an observed value by name, former name or bin, or -1.
+func (f *Factor) Held(value string) int {
+	l := f.Level(value)
+	if l < 0 && value != "" {
+		l = slices.IndexFunc(f.Levels, func(level Level) bool { return level.Was == value })
+	}
+	if x, err := strconv.ParseFloat(value, 64); l < 0 && err == nil {
+		if code, ok := f.Code(x); ok {
+			l = int(code)
+		}
+	}
+	return l
+}

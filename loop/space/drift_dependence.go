@@ -1,0 +1,118 @@
+package space
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// RetargetPairs is like Retarget, but also updates the dependence between factors. In each drifted pair,
+// strongest dependence first, the later factor gets shares conditional on the earlier one (Given). A factor
+// can have only one such parent; left lists the drifted pairs that were not applied. It returns an *Error if
+// there is no drift that a target can express.
+func (s *Space) RetargetPairs(d *Drift, pairs []PairDrift) (next *Space, left []PairDrift, err error) {
+	pairs = slices.DeleteFunc(slices.Clone(pairs), func(p PairDrift) bool { return !p.Drifted })
+	slices.SortStableFunc(pairs, func(a, b PairDrift) int { return cmp.Compare(b.information(), a.information()) })
+	fitted, drift := *s, Drift{Factors: slices.Clone(d.Factors)}
+	var children []int
+	for _, pair := range pairs {
+		parent, child := pair.Factors[0], pair.Factors[1]
+		if now := s.given(child); slices.Contains(children, child) || now >= 0 && now != parent {
+			left = append(left, pair)
+			continue
+		}
+		tried, err := fitted.withDependence(&pair)
+		if err != nil {
+			return nil, nil, err
+		}
+		if tried.Validate() != nil { // the child is sticky, or present where its parent is not
+			left = append(left, pair)
+			continue
+		}
+		fitted, children = *tried, append(children, child)
+		// Refit both factors to their observed shares, because constraints may distort the new rows.
+		for i := range drift.Factors {
+			f := &drift.Factors[i]
+			f.Drifted = f.Drifted || f.Factor == parent || f.Factor == child
+		}
+	}
+	if next, err = fitted.Retarget(&drift); err != nil {
+		return nil, left, err
+	}
+	for _, child := range children {
+		next.Factors[child].Given.merge()
+	}
+	return next, left, nil
+}
+
+// information returns the KL divergence, in nats, of the observed joint distribution from the distribution
+// that the two factors' marginals explain.
+func (p *PairDrift) information() (nats float64) {
+	for _, c := range p.Cells {
+		if c.Observed > 0 && c.Explained > 0 {
+			nats += c.Observed * math.Log(c.Observed/c.Explained)
+		}
+	}
+	return nats
+}
+
+// withDependence returns a copy of the space in which the pair's second factor has its observed shares
+// conditional on the first, shrunk towards its overall shares. Combinations that the constraints forbid get
+// no share.
+func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
+	parent, child := pair.Factors[0], pair.Factors[1]
+	next := *s
+	next.Factors = slices.Clone(s.Factors)
+	f := &next.Factors[child]
+	f.Levels, f.Given = slices.Clone(f.Levels), &Given{Factor: parent}
+	overall := make([]float64, len(f.Levels))
+	for _, c := range pair.Cells {
+		overall[c.Levels[1]] += (c.Observed*pair.Things + c.Target*targetPseudoCount) / (pair.Things + targetPseudoCount)
+	}
+	rows := make([][]float64, NumLevels(s, parent))
+	for l := range rows {
+		rows[l] = make([]float64, len(f.Levels))
+	}
+	free := s.unpinned()
+	x, uniform := NewFeasibility(free), BaseMarginals(free, 1)
+	for _, c := range pair.Cells {
+		possible, err := x.Mass(uniform, Slice{{Factor: parent, Level: c.Levels[0]}, {Factor: child, Level: c.Levels[1]}})
+		if err != nil {
+			return nil, err
+		}
+		if possible > 0 {
+			rows[c.Levels[0]][c.Levels[1]] = c.Observed*pair.Things + overall[c.Levels[1]]*targetPseudoCount
+		}
+	}
+	for l, row := range rows {
+		if f.When != nil && f.When.Factor == parent && !f.When.Contains(l) {
+			f.Given.Of = append(f.Given.Of, None)
+			continue
+		}
+		if slices.Max(row) == 0 { // the constraints forbid the parent's level
+			row = slices.Clone(overall)
+		}
+		f.Given.Of, f.Given.Rows = append(f.Given.Of, len(f.Given.Rows)), append(f.Given.Rows, row)
+	}
+	f.scaleShares(Ones(len(f.Levels)))
+	for l := range f.Levels {
+		f.Levels[l].Target = 0
+	}
+	return &next, nil
+}
+
+// SameButDependence is like SameButTarget, but also ignores which factors are conditional on another factor
+// (Given).
+func (s *Space) SameButDependence(other *Space) bool {
+	independent := func(s *Space) *Space {
+		b := *s
+		b.Factors = slices.Clone(s.Factors)
+		for f := range b.Factors {
+			if g := b.Factors[f].Given; g != nil && g.Factor != Hidden {
+				b.Factors[f].Given = nil
+			}
+		}
+		return &b
+	}
+	return independent(s).SameButTarget(independent(other))
+}

@@ -1,0 +1,224 @@
+package space
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"hone/loop/statistics"
+)
+
+// Presence is a slice's frequency: Count items in the slice, out of Of items for which all of the slice's
+// factors are known.
+type Presence struct{ Count, Of float64 }
+
+// PresenceAmong computes the Presence of a slice on conditional factors. Of the items that have the factors,
+// told have recorded levels and untold do not; absent items lack the factors. Absence is always known, so
+// absent is scaled by the recorded fraction. Otherwise a slice would seem rarer the more values are missing.
+func PresenceAmong(count, told, untold, absent float64) Presence {
+	if untold > 0 {
+		absent *= told / (told + untold)
+	}
+	return Presence{count, told + absent}
+}
+
+// Share returns Count/Of, or 0 if Of is 0.
+func (p Presence) Share() float64 { return statistics.Ratio(p.Count, p.Of) }
+
+// PairSighting counts the joint observations of two factors' levels in deployment, in the same units as
+// Sighting.
+type PairSighting struct {
+	Factors, Levels [2]int
+	Things          float64
+}
+
+// PairDrift compares the dependence between two factors with the target, regardless of their marginal shares.
+type PairDrift struct {
+	Factors  [2]int
+	Things   float64
+	Evidence float64 // as in FactorDrift, corrected over all pairs
+	Drifted  bool
+	// Cells lists the pairs of levels by descending difference between Observed and Explained.
+	Cells []PairCell
+}
+
+// PairCell is a pair of levels. Explained is the share that it would have with the target's dependence
+// between the two factors and their observed marginal shares.
+type PairCell struct {
+	Levels                      [2]int
+	Target, Observed, Explained float64
+}
+
+// SliceSighting is a slice's observed frequency in deployment.
+type SliceSighting struct {
+	Slice Slice
+	Seen  Presence
+}
+
+// SliceDrift compares a slice's observed share with its target share.
+type SliceDrift struct {
+	Slice            Slice
+	Target, Observed float64
+	Things           float64
+	Evidence         float64 // as in FactorDrift, corrected over all slices
+	Drifted          bool
+}
+
+// PairedLevels is the maximum number of levels of a factor that is tested in pairs.
+const PairedLevels = 50
+
+const (
+	// pairPart and slicePart are the parts of driftRisk for pairs of factors and for slices.
+	pairPart, slicePart = 0.1, 0.1
+	// fitIterations is the number of iterations of proportional fitting to a table's margins.
+	fitIterations = 20
+	// pairWork limits the constraint evaluations for all pairs together (about one second). Pairs beyond the
+	// limit are skipped.
+	pairWork = 1 << 24
+)
+
+// DriftOfPairs tests the dependence within each pair of factors against the target. It detects a shift that
+// leaves both marginals unchanged, and ignores a shift that the marginals explain. It treats the pair as one
+// factor whose levels are the cells, and takes the smaller of two likelihood ratios: against the target
+// itself, which guarantees the false alarm rate, and against the target fitted to the observed marginals
+// (Deming and Stephan 1940).
+func (s *Space) DriftOfPairs(seen []PairSighting) ([]PairDrift, error) {
+	free := s.unpinned()
+	x, target := NewFeasibility(free), TargetMarginals(free)
+	tables := make(map[[2]int][]float64)
+	var pairs [][2]int
+	for _, p := range seen {
+		if tables[p.Factors] == nil {
+			pairs = append(pairs, p.Factors)
+			tables[p.Factors] = make([]float64, len(s.Factors[p.Factors[0]].Levels)*len(s.Factors[p.Factors[1]].Levels))
+		}
+		tables[p.Factors][p.Levels[0]*len(s.Factors[p.Factors[1]].Levels)+p.Levels[1]] += p.Things
+	}
+	all := float64(len(s.Factors)*(len(s.Factors)-1)) / 2
+	each, left := 0, pairWork
+	if _, err := x.accept(target, &each); err != nil {
+		return nil, err
+	}
+	var out []PairDrift
+	for _, pair := range pairs {
+		if left -= 2 * each * len(tables[pair]); left < 0 {
+			break
+		}
+		table := pairTable{things: tables[pair], width: len(s.Factors[pair[1]].Levels)}
+		table.shares = make([]float64, len(table.things))
+		sum := 0.0
+		for at := range table.shares {
+			share, err := x.Mass(target, Slice{{Factor: pair[0], Level: at / table.width}, {Factor: pair[1], Level: at % table.width}})
+			if err != nil {
+				return nil, err
+			}
+			table.shares[at] = share
+			sum += share
+		}
+		for at := range table.shares {
+			table.shares[at] = statistics.Ratio(table.shares[at], sum)
+		}
+		d := table.drift()
+		d.Factors = pair
+		d.Evidence /= all
+		d.Drifted = d.Drifted && d.Evidence >= 1/(pairPart*driftRisk)
+		out = append(out, d)
+	}
+	slices.SortStableFunc(out, func(a, b PairDrift) int { return cmp.Compare(b.Evidence, a.Evidence) })
+	return out, nil
+}
+
+// pairTable is the contingency table of two factors, in row-major order.
+type pairTable struct {
+	things, shares []float64
+	width          int
+}
+
+func (t *pairTable) drift() (d PairDrift) {
+	for _, n := range t.things {
+		d.Things += n
+	}
+	if d.Things == 0 {
+		return d
+	}
+	explained := t.fitted(d.Things)
+	d.Evidence = min(t.against(t.shares, d.Things), t.against(explained, d.Things))
+	d.Drifted = stabilityIndex(t.things, explained, d.Things) >= minDriftEffect
+	for at, share := range t.shares {
+		d.Cells = append(d.Cells, PairCell{[2]int{at / t.width, at % t.width}, share, t.things[at] / d.Things, explained[at]})
+	}
+	slices.SortStableFunc(d.Cells, func(a, b PairCell) int {
+		return cmp.Compare(math.Abs(b.Observed-b.Explained), math.Abs(a.Observed-a.Explained))
+	})
+	return d
+}
+
+// against returns the likelihood ratio against the hypothesis that the counts follow shares, some of which
+// may be 0.
+func (t *pairTable) against(shares []float64, n float64) float64 {
+	var some, counts []float64
+	unexpected := 0.0
+	for at, share := range shares {
+		if share > 0 {
+			some, counts = append(some, share), append(counts, t.things[at])
+		} else {
+			unexpected += t.things[at]
+		}
+	}
+	return (1-unexpectedPart)*dirichletRatio(counts, some, n-unexpected) + unexpectedPart*unexpectedRatio(unexpected, n)
+}
+
+// fitted returns the target shares adjusted to the observed row and column sums by iterative proportional
+// fitting. One pseudo-observation distributed as the target keeps the sums positive.
+func (t *pairTable) fitted(n float64) []float64 {
+	out := slices.Clone(t.shares)
+	height := len(out) / t.width
+	for range fitIterations {
+		for _, lines := range []struct{ count, next, step int }{{height, t.width, 1}, {t.width, 1, t.width}} {
+			for line := range lines.count {
+				want, have := 0.0, 0.0
+				for i := range len(out) / lines.count {
+					at := line*lines.next + i*lines.step
+					want += (t.things[at] + t.shares[at]) / (n + 1)
+					have += out[at]
+				}
+				for i := range len(out) / lines.count {
+					out[line*lines.next+i*lines.step] *= statistics.Ratio(want, have)
+				}
+			}
+		}
+	}
+	sum := 0.0
+	for _, share := range out {
+		sum += share
+	}
+	for at := range out {
+		out[at] /= sum
+	}
+	return out
+}
+
+// DriftOfSlices tests the observed shares of slices against the target. The slices must be chosen
+// independently of the observations.
+func (s *Space) DriftOfSlices(seen []SliceSighting) ([]SliceDrift, error) {
+	free := s.unpinned()
+	var out []SliceDrift
+	for _, of := range seen {
+		share, err := free.Mass(of.Slice)
+		if err != nil {
+			return nil, err
+		}
+		d := SliceDrift{Slice: of.Slice, Target: share, Observed: of.Seen.Share(), Things: of.Seen.Of}
+		things, shares := []float64{of.Seen.Count, of.Seen.Of - of.Seen.Count}, []float64{share, 1 - share}
+		if share > 0 && share < 1 {
+			strays := min(statistics.Stray(things[0], d.Things, share, driftHorizon), statistics.Stray(things[1], d.Things, 1-share, driftHorizon))
+			d.Evidence = max(ratioPart*dirichletRatio(things, shares, d.Things), (1-ratioPart)/max(2*strays, math.SmallestNonzeroFloat64))
+		} else {
+			d.Evidence = unexpectedRatio(things[0], d.Things)
+		}
+		d.Evidence /= float64(len(seen))
+		d.Drifted = d.Evidence >= 1/(slicePart*driftRisk) && stabilityIndex(things, shares, d.Things) >= minDriftEffect
+		out = append(out, d)
+	}
+	return out, nil
+}

@@ -1,0 +1,212 @@
+package space
+
+import (
+	"math"
+	"reflect"
+	"slices"
+
+	"hone/loop/internal/display"
+	"hone/loop/internal/invalid"
+)
+
+// Retarget returns a copy of the space whose target has the observed shares for the drifted factors and is
+// otherwise unchanged. If a factor's shares depend on another factor, each of its rows is rescaled, which
+// preserves the odds ratios between the two. If they depend on the hidden class, the class shares change too.
+// Retarget returns an *Error if nothing has drifted.
+func (s *Space) Retarget(d *Drift) (*Space, error) {
+	d = &Drift{Factors: slices.Clone(d.Factors)}
+	var lacking []string
+	for i := range d.Factors {
+		if f := &d.Factors[i]; f.OnlyNew {
+			f.Drifted, lacking = false, append(lacking, s.Factors[f.Factor].Name)
+		}
+	}
+	next := *s
+	next.Factors, next.Classes = append([]Factor(nil), s.Factors...), append([]float64(nil), s.Classes...)
+	var moved []*FactorDrift
+	given := false
+	moves := make([]bool, s.hidden()+1)
+	for i := range d.Factors {
+		if f := &d.Factors[i]; f.Drifted && s.given(f.Factor) == s.hidden() {
+			moves[s.hidden()] = true
+		}
+	}
+	for i := range d.Factors {
+		f := &d.Factors[i]
+		factor := &next.Factors[f.Factor]
+		switch g := factor.Given; {
+		case g != nil && (f.Drifted || moves[s.given(f.Factor)]): // a moved parent would shift it away from the observed shares
+			own := Given{Factor: g.Factor, Of: append([]int(nil), g.Of...)}
+			own.Rows = make([][]float64, len(g.Rows))
+			for r := range own.Rows {
+				own.Rows[r] = append([]float64(nil), g.Rows[r]...)
+			}
+			factor.Given, given = &own, true
+			moved, moves[f.Factor] = append(moved, f), true
+		case f.Drifted:
+			factor.Levels = append([]Level(nil), factor.Levels...)
+			for l := range factor.Levels {
+				factor.Levels[l].Target = f.Levels[l].Next
+			}
+			moved, moves[f.Factor] = append(moved, f), true
+		}
+	}
+	if len(moved) == 0 && len(lacking) > 0 {
+		return nil, invalid.Errorf("target", "no share has drifted, but deployment shows values of %s that the space lacks", display.Join(lacking)).
+			WithRemedy("add levels for them, or widen the edges, and put the space; hone space drift %s lists them", s.Name)
+	}
+	if len(moved) == 0 {
+		return nil, invalid.Errorf("target", "nothing has drifted: the target of %s stays as it is", s.Name).WithRemedy("hone space drift %s shows what was observed", s.Name)
+	}
+	// Constraints remove mass, and parents have shares of their own. Iterative proportional fitting (Deming
+	// and Stephan 1940) adjusts the factors in turn until their marginals match the observed shares.
+	const rounds = 20
+	for range rounds {
+		if len(s.Constraints) == 0 && !given {
+			break
+		}
+		shares, err := next.TargetShares()
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range moved {
+			present, by := 0.0, make([]float64, len(f.Levels))
+			for _, share := range shares[f.Factor] {
+				present += share
+			}
+			for l, share := range shares[f.Factor] {
+				if by[l] = 1; share > 0 {
+					by[l] = f.Levels[l].Next / (share / present)
+				}
+			}
+			next.scaleTarget(f.Factor, by)
+		}
+	}
+	for _, f := range moved {
+		factor := &next.Factors[f.Factor]
+		if factor.eachRow(roundShares); s.given(f.Factor) == s.hidden() {
+			factor.Given.merge()
+		}
+	}
+	if moves[s.hidden()] {
+		roundShares(next.Classes)
+	}
+	return &next, next.Validate()
+}
+
+// scaleTarget multiplies the shares of factor f's levels by the entries of by. If the factor depends on the
+// hidden class, the class shares are reweighted accordingly.
+func (s *Space) scaleTarget(f int, by []float64) {
+	if g := s.Factors[f].Given; g != nil && g.Factor == Hidden {
+		sum := 0.0
+		for k, row := range g.Of {
+			if row >= 0 {
+				likelier := 0.0
+				for l, share := range g.Rows[row] {
+					likelier += share * by[l]
+				}
+				s.Classes[k] *= likelier
+			}
+			sum += s.Classes[k]
+		}
+		for k := range s.Classes {
+			s.Classes[k] /= sum
+		}
+	}
+	s.Factors[f].scaleShares(by)
+}
+
+// merge deduplicates the rows, ordering them by first use.
+func (g *Given) merge() {
+	rows := g.Rows
+	g.Rows = nil
+	for i, r := range g.Of {
+		if r < 0 {
+			continue
+		}
+		at := slices.IndexFunc(g.Rows, func(row []float64) bool { return slices.Equal(row, rows[r]) })
+		if at < 0 {
+			at = len(g.Rows)
+			g.Rows = append(g.Rows, rows[r])
+		}
+		g.Of[i] = at
+	}
+}
+
+// scaleShares multiplies each level's share in every row, and renormalizes the rows.
+func (f *Factor) scaleShares(by []float64) {
+	f.eachRow(func(row []float64) {
+		sum := 0.0
+		for l := range row {
+			row[l] *= by[l]
+			sum += row[l]
+		}
+		for l := range row {
+			row[l] /= sum
+		}
+	})
+}
+
+// eachRow calls change on the factor's target shares, or on each row of its Given, to modify them in place.
+func (f *Factor) eachRow(change func(row []float64)) {
+	if f.Given != nil {
+		for _, row := range f.Given.Rows {
+			change(row)
+		}
+		return
+	}
+	row := make([]float64, len(f.Levels))
+	for l := range row {
+		row[l] = f.Levels[l].Target
+	}
+	change(row)
+	for l := range row {
+		f.Levels[l].Target = row[l]
+	}
+}
+
+// roundShares rounds shares to four decimals for readability, keeping their sum at 1. Lists of more than 100
+// shares get six decimals.
+func roundShares(shares []float64) {
+	digits, most := 1e4, 0
+	if len(shares) > 100 {
+		digits = 1e6
+	}
+	left := digits
+	for l, share := range shares {
+		whole := math.Round(share * digits)
+		if share > 0 {
+			whole = max(whole, 1)
+		}
+		shares[l], left = whole/digits, left-whole
+		if shares[l] > shares[most] {
+			most = l
+		}
+	}
+	shares[most] = math.Round(shares[most]*digits+left) / digits
+}
+
+// SameButTarget reports whether two versions of a space differ at most in their target shares and metadata.
+// If so, a scenario has the same codes in both.
+func (s *Space) SameButTarget(other *Space) bool {
+	bare := func(s *Space) Space {
+		b := *s
+		b.Version, b.Owner, b.Description, b.Approve = 0, "", "", ""
+		b.Factors, b.Classes = append([]Factor(nil), s.Factors...), make([]float64, len(s.Classes))
+		for f := range b.Factors {
+			b.Factors[f].Levels = append([]Level(nil), b.Factors[f].Levels...)
+			for l := range b.Factors[f].Levels {
+				b.Factors[f].Levels[l].Target = 0
+			}
+			if g := b.Factors[f].Given; g != nil {
+				own := Given{Factor: g.Factor, Of: append([]int(nil), g.Of...)}
+				for l := range own.Of {
+					own.Of[l] = min(own.Of[l], 0) // keep only whether there is a row
+				}
+				b.Factors[f].Given = &own
+			}
+		}
+		return b
+	}
+	return reflect.DeepEqual(bare(s), bare(other))
+}

@@ -1,0 +1,23 @@
+package space
+
+// The tests of this package are external because package looptest, which has their fixtures, imports it. This file
+// gives them the unexported names that they check.
+
+const (
+	MaxDensityRatio = maxDensityRatio
+	MaxDifference   = maxDifference
+	MixedBatchSize  = mixedBatchSize
+	Violated        = violated
+)
+
+var (
+	GivenOf          = (*Space).given
+	HiddenNode       = (*Space).hidden
+	JudgeConstraint  = (*Constraint).judge
+	RestrictMarginal = Marginal.restrict
+	ValidMarginal    = Marginal.valid
+)
+
+func ClassShares(p *ComponentSampler) []float64 { return p.classes }
+
+func Steady(b StickyBlock) bool { return b.steady }

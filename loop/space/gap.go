@@ -1,0 +1,136 @@
+package space
+
+import (
+	"cmp"
+	"slices"
+
+	"hone/loop/statistics"
+)
+
+// Represented compares a slice's frequency in deployment observations, training samples and evaluated
+// examples.
+type Represented struct {
+	Slice                     Slice
+	Observed, Made, Evaluated Presence
+	// Deployment is the slice's estimated share of deployment: the observed share, shrunk towards the target.
+	Deployment float64
+}
+
+const (
+	// gapDraws is the number of target scenarios drawn to estimate the shares of levels and pairs.
+	gapDraws = 20_000
+	// minDeployedShare is the share of deployment below which a slice is never reported as underrepresented.
+	minDeployedShare = .005
+	// minPresentFraction is the fraction of its deployment share below which a slice is underrepresented.
+	minPresentFraction = .5
+	// gapSignificance is the significance level. It is small because thousands of slices are tested.
+	gapSignificance = 1e-5
+)
+
+// Underrepresented lists the levels, and pairs of levels of two factors, whose share of the training samples
+// or evaluated examples is less than half their share of deployment. Levels come before pairs, each by
+// descending shortfall. A pair is omitted if one of its levels is listed.
+//
+// unboosted is the fraction of training samples not spent on failing slices; boosting deliberately reduces
+// the share of everything else. Only the factors and pairs that occur in counts are examined, and their
+// missing counts are taken as 0.
+func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Represented, error) {
+	type pair [2]int // factors; the second is -1 for a level alone
+	of := func(slice Slice) pair {
+		if len(slice) == 1 {
+			return pair{slice[0].Factor, -1}
+		}
+		return pair{slice[0].Factor, slice[1].Factor}
+	}
+	totals := make(map[pair]*Represented)
+	var pairs []pair
+	known := make(map[pair]map[[2]Code]Represented)
+	key := func(slice Slice) (k [2]Code) {
+		for i, p := range slice {
+			k[i] = Code(p.Level)
+		}
+		return k
+	}
+	for _, c := range counts {
+		at := of(c.Slice)
+		if ContradictedPin(s, c.Slice) != nil || s.Factors[at[0]].Pin != nil || at[1] >= 0 && s.Factors[at[1]].Pin != nil {
+			continue // a pinned factor is held constant on purpose
+		}
+		if totals[at] == nil {
+			pairs, totals[at], known[at] = append(pairs, at), new(Represented), make(map[[2]Code]Represented)
+		}
+		known[at][key(c.Slice)] = c
+		t := totals[at]
+		t.Observed.Of, t.Made.Of, t.Evaluated.Of = max(t.Observed.Of, c.Observed.Of), max(t.Made.Of, c.Made.Of), max(t.Evaluated.Of, c.Evaluated.Of)
+	}
+	drawn, err := s.unpinned().Draw(nil, gapDraws, 1)
+	if err != nil {
+		return nil, err
+	}
+	var missed []Represented
+	for _, at := range pairs {
+		target := make(map[[2]Code]float64)
+		for i := range drawn {
+			codes := [2]Code{drawn[i].Codes[at[0]]}
+			if at[1] >= 0 {
+				codes[1] = drawn[i].Codes[at[1]]
+			}
+			if codes[0].IsLevel() && codes[1].IsLevel() {
+				target[codes] += 1. / gapDraws
+			}
+		}
+		for codes := range known[at] {
+			target[codes] += 0
+		}
+		for codes, share := range target {
+			r, ok := known[at][codes]
+			if !ok {
+				r.Slice = Slice{{Factor: at[0], Level: int(codes[0])}}
+				if at[1] >= 0 {
+					r.Slice = append(r.Slice, Predicate{Factor: at[1], Level: int(codes[1])})
+				}
+			}
+			r.Observed.Of, r.Made.Of, r.Evaluated.Of = totals[at].Observed.Of, totals[at].Made.Of, totals[at].Evaluated.Of
+			r.Deployment = r.Deployed(share)
+			least := r.Deployment
+			if r.Observed.Of > 0 {
+				least, _ = statistics.Wilson(r.Observed.Count+targetPseudoCount*share, r.Observed.Of+targetPseudoCount)
+			}
+			if least >= minDeployedShare && (r.Made.misses(least*unboosted) || r.Evaluated.misses(least)) {
+				missed = append(missed, r)
+			}
+		}
+	}
+	lacks := func(r *Represented) float64 {
+		lack := 0.0
+		if r.Made.Of > 0 {
+			lack = r.Deployment*unboosted - r.Made.Share()
+		}
+		if r.Evaluated.Of > 0 {
+			lack = max(lack, r.Deployment-r.Evaluated.Share())
+		}
+		return lack
+	}
+	slices.SortFunc(missed, func(a, b Represented) int {
+		return cmp.Or(len(a.Slice)-len(b.Slice), cmp.Compare(lacks(&b), lacks(&a)), CompareSlices(a.Slice, b.Slice))
+	})
+	var out []Represented
+	for i := range missed {
+		r := &missed[i]
+		if !slices.ContainsFunc(out, func(o Represented) bool { return r.Slice.Within(o.Slice) || o.Slice.Within(r.Slice) }) {
+			out = append(out, *r)
+		}
+	}
+	return out, nil
+}
+
+// Deployed estimates the slice's share of deployment from its observations, with its target share as the
+// prior.
+func (r *Represented) Deployed(target float64) float64 {
+	return (r.Observed.Count + targetPseudoCount*target) / (r.Observed.Of + targetPseudoCount)
+}
+
+// misses reports whether p is below minPresentFraction·share and significantly below share.
+func (p Presence) misses(share float64) bool {
+	return p.Of > 0 && p.Share() < minPresentFraction*share && 1-statistics.BinomialTail(p.Count+1, p.Of, share) < gapSignificance
+}

@@ -1,0 +1,227 @@
+package space
+
+import (
+	"math"
+
+	"hone/loop/internal/display"
+	"hone/loop/internal/invalid"
+)
+
+// These limits bound the size of a round's probability tables and the cost of computing with them.
+const (
+	MaxClasses = 10_000
+	MaxTables  = 1 << 17 // shares in the rows of all factors together
+)
+
+// Given is a conditional probability table: it makes a factor's shares depend on the level of an earlier
+// factor or on the space's hidden class. The target and every base are thus trees of p(child | parent).
+type Given struct {
+	// Factor is the index of the parent factor, or Hidden.
+	Factor int `json:"factor"`
+	// Rows are distributions over this factor's levels; each sums to 1.
+	Rows [][]float64 `json:"rows"`
+	// Of maps each level of the parent factor, or each class, to an index into Rows. An entry is None where
+	// this factor is absent.
+	Of []int `json:"of"`
+}
+
+const (
+	// Hidden denotes the space's hidden class in place of a factor index.
+	Hidden = -1
+	// None replaces a row index where the factor is absent.
+	None = -1
+)
+
+// hidden is the position of the hidden class among the marginals: after all factors.
+func (s *Space) hidden() int { return len(s.Factors) }
+
+// NumNodes returns the number of marginals in a distribution over the space. A node is a factor or, if the space
+// has classes, the hidden class.
+func NumNodes(s *Space) int {
+	if len(s.Classes) > 0 {
+		return len(s.Factors) + 1
+	}
+	return len(s.Factors)
+}
+
+// NumLevels is the number of levels of a factor, or of classes.
+func NumLevels(s *Space, node int) int {
+	if node == s.hidden() {
+		return len(s.Classes)
+	}
+	return len(s.Factors[node].Levels)
+}
+
+// given is the node that a factor's shares depend on, or -1.
+func (s *Space) given(f int) int {
+	switch g := s.Factors[f].Given; {
+	case g == nil:
+		return -1
+	case g.Factor == Hidden:
+		return s.hidden()
+	default:
+		return g.Factor
+	}
+}
+
+// parents returns the factors that determine factor f's presence or distribution.
+func (s *Space) parents(f int) []int {
+	var parents []int
+	if when := s.Factors[f].When; when != nil {
+		parents = append(parents, when.Factor)
+	}
+	if g := s.Factors[f].Given; g != nil && g.Factor != Hidden && (len(parents) == 0 || parents[0] != g.Factor) {
+		parents = append(parents, g.Factor)
+	}
+	return parents
+}
+
+// validateClasses checks the hidden classes.
+func (s *Space) validateClasses() error {
+	if len(s.Classes) == 0 {
+		return nil
+	}
+	if len(s.Classes) > MaxClasses {
+		return invalid.Errorf("classes", "%d classes; at most %d are allowed", len(s.Classes), MaxClasses)
+	}
+	if err := validateShares("classes", "the classes", s.Classes); err != nil {
+		return err
+	}
+	for f := range s.Factors {
+		if g := s.Factors[f].Given; g != nil && g.Factor == Hidden {
+			return nil
+		}
+	}
+	return invalid.Errorf("classes", "no factor depends on the class").WithRemedy("say what differs between the classes, or leave them out")
+}
+
+// validateShares checks that shares form a probability distribution.
+func validateShares(field, of string, shares []float64) error {
+	sum := 0.0
+	for i, share := range shares {
+		if !(share >= 0) || math.IsInf(share, 0) {
+			return invalid.Errorf(invalid.Index(field, i), "%v is not a share", share).WithRemedy("a finite number >= 0")
+		}
+		sum += share
+	}
+	if math.Abs(sum-1) > 1e-6 {
+		return invalid.Errorf(field, "the shares of %s sum to %v", of, sum).WithRemedy("they must sum to 1")
+	}
+	return nil
+}
+
+// validateGiven checks the Given of factor i. Earlier factors must already be validated.
+func (s *Space) validateGiven(i int, field string) error {
+	f := &s.Factors[i]
+	g := f.Given
+	if g == nil {
+		return nil
+	}
+	field += ".given"
+	decides := "the class"
+	switch {
+	case g.Factor == Hidden && len(s.Classes) == 0:
+		return invalid.Errorf(field, "factor %q depends on the class, but the space has no classes", f.Name)
+	case g.Factor != Hidden && (g.Factor < 0 || g.Factor >= i):
+		return invalid.Errorf(field, "factor %q depends on a factor that is not declared before it", f.Name).WithRemedy("move the other factor up")
+	case g.Factor != Hidden:
+		decides = "factor " + display.Quote(s.Factors[g.Factor].Name)
+		if !PresentWith(s, g.Factor, f) {
+			return invalid.Errorf(field, "factor %q may be absent where factor %q is present", s.Factors[g.Factor].Name, f.Name).
+				WithRemedy("give factor %q the same condition, or let it depend on a factor that is always present", f.Name)
+		}
+	}
+	if len(g.Of) != NumLevels(s, s.given(i)) {
+		return invalid.Errorf(field, "%d rows are assigned, but %s has %d levels", len(g.Of), decides, NumLevels(s, s.given(i)))
+	}
+	size := 0
+	for _, other := range s.Factors[:i+1] {
+		if other.Given != nil {
+			size += len(other.Given.Rows) * len(other.Levels)
+		}
+	}
+	if size > MaxTables {
+		return invalid.Errorf(field, "the rows of this factor and those before it have %d shares; at most %d are allowed", size, MaxTables).
+			WithRemedy("fewer levels or classes, or factors that do not depend on others")
+	}
+	for r, row := range g.Rows {
+		here := invalid.Index(field+".rows", r)
+		if len(row) != len(f.Levels) {
+			return invalid.Errorf(here, "%d shares for the %d levels of factor %q", len(row), len(f.Levels), f.Name)
+		}
+		if err := validateShares(here, "factor "+display.Quote(f.Name), row); err != nil {
+			return err
+		}
+	}
+	for l, r := range g.Of {
+		absent := f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l)
+		if r < None || r >= len(g.Rows) || r == None && !absent {
+			return invalid.Errorf(invalid.Index(field+".of", l), "factor %q has no row for level %d of %s", f.Name, l, decides)
+		}
+	}
+	for _, level := range f.Levels {
+		if level.Target != 0 {
+			return invalid.Errorf(field, "level %q of factor %q has a target share of its own", level.Name, f.Name).
+				WithRemedy("give shares either per level or under given, not both")
+		}
+	}
+	return s.validateSticky(i, field)
+}
+
+// PresentWith reports whether factor g is present wherever f is, judging by their
+// conditions.
+func PresentWith(s *Space, g int, f *Factor) bool {
+	need := s.Factors[g].When
+	if need == nil {
+		return true
+	}
+	for when := f.When; when != nil; when = s.Factors[when.Factor].When {
+		if when.Factor == g {
+			return true
+		}
+		if when.Factor != need.Factor {
+			continue
+		}
+		for _, l := range when.Levels {
+			if !need.Contains(l) {
+				return false
+			}
+		}
+		return true
+	}
+	return false
+}
+
+// validateSticky rejects a sticky factor whose parent may change within a block of samples that share the
+// factor's value.
+func (s *Space) validateSticky(i int, field string) error {
+	f := &s.Factors[i]
+	if f.Sticky <= 1 || f.Pin != nil {
+		return nil
+	}
+	g := s.given(i)
+	if g != s.hidden() && s.Factors[g].Pin != nil || Stickiness(s, g)%f.Sticky == 0 {
+		return nil
+	}
+	if g == s.hidden() {
+		return invalid.Errorf(field, "sticky factors that depend on the class have incompatible block sizes %d and %d", f.Sticky, Stickiness(s, g)).
+			WithRemedy("the largest sticky value must be a multiple of all the others")
+	}
+	return invalid.Errorf(field, "factor %q is sticky over %d samples, but depends on factor %q, which is not", f.Name, f.Sticky, s.Factors[g].Name).
+		WithRemedy("make %q sticky as well, by %d or a multiple", s.Factors[g].Name, f.Sticky)
+}
+
+// Stickiness returns the number of consecutive samples that share a node's value. The hidden class is as sticky as
+// the stickiest factor that depends on it.
+func Stickiness(s *Space, node int) int {
+	if node < s.hidden() {
+		return max(1, s.Factors[node].Sticky)
+	}
+	most := 1
+	for f := range s.Factors {
+		if s.given(f) == node && s.Factors[f].Pin == nil {
+			most = max(most, s.Factors[f].Sticky)
+		}
+	}
+	return most
+}

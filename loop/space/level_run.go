@@ -1,0 +1,166 @@
+package space
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/loop/internal/display"
+	"hone/loop/internal/invalid"
+)
+
+// runMark separates the first and last level of a run, an inclusive range of adjacent levels.
+const runMark = ".."
+
+// Spell formats a predicate's levels: the name of a single level, "first..last" for a run of levels, or the
+// interval "[low,high)" for a run of numeric bins.
+func (f *Factor) Spell(p Predicate) string {
+	first, last := &f.Levels[p.Level], &f.Levels[p.Last()]
+	switch {
+	case p.Run == 0:
+		return first.Name
+	case f.Kind == Numeric:
+		low, _ := first.edges()
+		_, high := last.edges()
+		if f.dottedEdges {
+			return low + runMark + high
+		}
+		return "[" + low + "," + high + ")"
+	}
+	return first.Name + runMark + last.Name
+}
+
+// edges formats a bin's edges, keeping the spelling in its name if the name is "[low,high)".
+func (l *Level) edges() (low, high string) {
+	bin, isBin := strings.CutPrefix(l.Name, "[")
+	low, high, both := strings.Cut(strings.TrimSuffix(bin, ")"), ",")
+	if is := func(text string, edge float64) bool {
+		v, err := strconv.ParseFloat(text, 64)
+		return err == nil && v == edge
+	}; isBin && both && is(low, l.Low) && is(high, l.High) {
+		return low, high
+	}
+	return strconv.FormatFloat(l.Low, 'g', -1, 64), strconv.FormatFloat(l.High, 'g', -1, 64)
+}
+
+// Predicate parses the output of Spell. A run of numeric bins may also be written "first..last" with bin
+// names or, as in earlier releases, with edges. On failure it returns an *Error for field.
+func (s *Space) Predicate(field string, factor int, text string) (Predicate, error) {
+	f := &s.Factors[factor]
+	p := Predicate{Factor: factor, Level: f.Level(text)}
+	if p.Level >= 0 {
+		return p, nil
+	}
+	unknown := func(name string) error {
+		return invalid.Errorf(field, "factor %q has no level %q", f.Name, name).WithRemedy("its levels are %s", display.List(len(f.Levels), func(i int) string { return f.Levels[i].Name }))
+	}
+	if inner, ok := strings.CutPrefix(text, "["); ok && f.Kind == Numeric && strings.HasSuffix(text, ")") && strings.Count(text, ",") == 1 {
+		first, last, _ := strings.Cut(strings.TrimSuffix(inner, ")"), ",")
+		low, high := f.edge(strings.TrimSpace(first), lowEdge), f.edge(strings.TrimSpace(last), highEdge)
+		if low < 0 || high < low {
+			return p, unknown(text)
+		}
+		return Predicate{Factor: factor, Level: low, Run: high - low}, nil
+	}
+	missing := text
+	for at := range text {
+		if !strings.HasPrefix(text[at:], runMark) {
+			continue
+		}
+		// Level names may contain runMark, so try each occurrence as the separator.
+		first, last := strings.TrimSpace(text[:at]), strings.TrimSpace(text[at+len(runMark):])
+		low, high := f.end(first, lowEdge), f.end(last, highEdge)
+		switch {
+		case low >= 0 && high >= 0 && f.Kind == Categorical:
+			return p, invalid.Errorf(field, "the levels of factor %q have no order, so that none lie between %q and %q", f.Name, first, last).
+				WithRemedy("name one level; or make the factor ordinal, if its levels are in order")
+		case low > high && high >= 0:
+			return p, invalid.Errorf(field, "%q is not below %q in factor %q", first, last, f.Name).WithRemedy("write the lower end first")
+		case low >= 0 && high >= 0:
+			return Predicate{Factor: factor, Level: low, Run: high - low}, nil
+		case missing == text && low >= 0:
+			missing = last
+		case missing == text && high >= 0:
+			missing = first
+		}
+	}
+	return p, unknown(missing)
+}
+
+// end resolves one end of a run, given as a level name or a bin edge, to a level index, or -1.
+func (f *Factor) end(text string, edge func(*Level) float64) int {
+	if l := f.Level(text); l >= 0 || f.Kind != Numeric {
+		return l
+	}
+	return f.edge(text, edge)
+}
+
+func lowEdge(l *Level) float64  { return l.Low }
+func highEdge(l *Level) float64 { return l.High }
+
+// edge returns the index of the bin whose edge equals the number in text, or -1.
+func (f *Factor) edge(text string, edge func(*Level) float64) int {
+	v, err := strconv.ParseFloat(text, 64)
+	if err != nil {
+		return -1
+	}
+	for l := range f.Levels {
+		if edge(&f.Levels[l]) == v {
+			return l
+		}
+	}
+	return -1
+}
+
+// AllowsRuns reports whether the factor's levels are ordered and numerous enough for a run of more than one
+// level but fewer than all.
+func AllowsRuns(f *Factor) bool { return f.Kind != Categorical && len(f.Levels) > 2 }
+
+// validateRun checks that the predicate is a valid run of the factor. Its first level must already be
+// validated.
+func (f *Factor) validateRun(field string, p Predicate) error {
+	switch {
+	case p.Run < 0 || p.Run >= len(f.Levels)-p.Level:
+		return invalid.Errorf(field, "factor %q has no %d levels from level %d on", f.Name, p.Run+1, p.Level)
+	case f.Kind == Categorical:
+		return invalid.Errorf(field, "the levels of factor %q have no order, and so no runs", f.Name).
+			WithRemedy("name one level; or make the factor ordinal, if its levels are in order")
+	case p.Run == len(f.Levels)-1:
+		return invalid.Errorf(field, "%s is every level of factor %q", f.Spell(p), f.Name).WithRemedy("leave the factor out")
+	}
+	// A level may have the same name as a run of others.
+	alone := Space{Factors: []Factor{*f}}
+	if q, err := alone.Predicate(field, 0, f.Spell(p)); err != nil || q.Level != p.Level || q.Run != p.Run {
+		return invalid.Errorf(field, "%q is not the only run of factor %q that reads so", f.Spell(p), f.Name).
+			WithRemedy("give its levels names without %q", runMark)
+	}
+	return nil
+}
+
+// meets reports whether the set contains any of the predicate's levels.
+func (s *LevelSet) meets(p Predicate) bool {
+	for l := p.Level; l <= p.Last(); l++ {
+		if s.Contains(l) {
+			return true
+		}
+	}
+	return false
+}
+
+// set returns the predicate's levels as a LevelSet.
+func (p Predicate) set() *LevelSet {
+	set := &LevelSet{Factor: p.Factor}
+	for l := p.Level; l <= p.Last(); l++ {
+		set.Levels = append(set.Levels, l)
+	}
+	return set
+}
+
+// Overlaps reports whether two slices of the same factors may have a scenario in common,
+// judging by their levels.
+func Overlaps(s Slice, t Slice) bool {
+	return len(s) == len(t) && !slices.ContainsFunc(s, func(p Predicate) bool {
+		q := t.Of(p.Factor)
+		return q == nil || p.Level > q.Last() || q.Level > p.Last()
+	})
+}

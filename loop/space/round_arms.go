@@ -1,0 +1,115 @@
+package space
+
+import (
+	"math"
+
+	"hone/loop/sample"
+)
+
+// CanaryArm holds the canary's part of a round, other than its components.
+type CanaryArm struct {
+	PolicyVersion int    `json:"policy_version"`
+	Strategy      string `json:"strategy"`
+	// Share is the requested share, in micro-units. The components' shares are rounded to whole samples.
+	Share uint32 `json:"share"`
+	// Base and Curriculum are the marginals of the canary's components. Base is nil if it equals the round's.
+	Base       []Marginal `json:"base,omitempty"`
+	Curriculum []Marginal `json:"curriculum,omitempty"`
+	// Tilt, Step, KL, Memory and Notes mean the same as in a round.
+	Tilt   *Tilt    `json:"tilt,omitempty"`
+	Step   float64  `json:"step"`
+	KL     float64  `json:"kl"`
+	Memory Memory   `json:"memory"`
+	Notes  []string `json:"notes,omitempty"`
+}
+
+// marginals returns every tree of marginals that the round's components may be drawn over.
+func (r *Round) marginals() [][]Marginal {
+	all := [][]Marginal{r.Base, r.Target}
+	optional := [][]Marginal{r.Curriculum}
+	if r.Canary != nil {
+		optional = append(optional, r.Canary.Base, r.Canary.Curriculum)
+	}
+	for _, marginals := range optional {
+		if marginals != nil {
+			all = append(all, marginals)
+		}
+	}
+	return all
+}
+
+// over returns the marginals that a component is drawn over, or nil if the round lacks them.
+func (r *Round) over(c *Component) []Marginal {
+	switch {
+	case c.Over == OverTarget:
+		return r.Target
+	case c.Over == OverCurriculum && c.Canary:
+		return r.Canary.Curriculum
+	case c.Over == OverCurriculum:
+		return r.Curriculum
+	case c.Canary && r.Canary.Base != nil:
+		return r.Canary.Base
+	}
+	return r.Base
+}
+
+// TiltOf returns the tilt that a component is drawn with, or nil. A coverage component is never tilted,
+// because it must cover combinations regardless of their scores.
+func (r *Round) TiltOf(c *Component) *Tilt {
+	switch {
+	case c.Over != OverBase || len(c.Cover) > 0 && !c.Replay:
+		return nil
+	case c.Canary && r.Canary != nil:
+		return r.Canary.Tilt
+	}
+	return r.Tilt
+}
+
+// Apportion rescales the components' shares proportionally so that they sum exactly to share. Every component
+// keeps a share of at least 1.
+func Apportion(components []Component, share uint64) {
+	total := uint64(0)
+	for i := range components {
+		total += components[i].Share
+	}
+	given, upTo := uint64(0), 0.0
+	for i := range components {
+		upTo += float64(components[i].Share) / float64(total)
+		next := uint64(math.Round(float64(share) * upTo))
+		next = max(next, given+1)
+		next = min(next, share-uint64(len(components)-1-i))
+		components[i].Share = next - given
+		given = next
+	}
+}
+
+// Arm extracts one arm as a standalone round: its training components, which keep their names and scenarios,
+// and the evaluation components of its mixture. The result is the previous round for that arm's next
+// decision. If r is nil or has no canary, Arm returns r.
+func (r *Round) Arm(canary bool) *Round {
+	if r == nil || r.Canary == nil {
+		return r
+	}
+	arm := *r
+	arm.Canary, arm.Components, arm.Effective = nil, nil, 0
+	if k := r.Canary; canary {
+		arm.PolicyVersion, arm.Strategy, arm.Curriculum = k.PolicyVersion, k.Strategy, k.Curriculum
+		arm.Tilt, arm.Step, arm.KL, arm.Memory, arm.Notes = k.Tilt, k.Step, k.KL, k.Memory, k.Notes
+		arm.Memory.Probed = r.Memory.Probed // both arms learn from the same probes
+		if k.Base != nil {
+			arm.Base = k.Base
+		}
+	}
+	training := 0
+	for _, c := range r.Components {
+		if c.Canary != canary {
+			continue
+		}
+		c.Canary = false
+		if arm.Components = append(arm.Components, c); c.Domain == sample.Train {
+			training++
+		}
+	}
+	Apportion(arm.Components[:training], Whole)
+	return &arm
+}

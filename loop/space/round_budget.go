@@ -1,0 +1,200 @@
+package space
+
+import (
+	"slices"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/sample"
+)
+
+// Budget specifies the samples that one round may generate.
+type Budget struct {
+	Campaign string `json:"campaign"`
+	// Number of the round, from 1.
+	Number int `json:"number"`
+	// Train is the number of training samples.
+	Train      uint64         `json:"train"`
+	Evaluation EvaluationPlan `json:"evaluation"`
+	// Day is the date of the decision, in days since 1970 UTC, which determines whether a policy's pins and
+	// bans have expired. 0 means that the date is unknown; nothing expires then.
+	Day int `json:"day,omitempty"`
+	// QuotaBy is the factor by whose levels training components are split.
+	QuotaBy string `json:"quota_by,omitempty"`
+	// Make lists the training samples explicitly. Such a round needs no policy or evidence, and ignores
+	// Train.
+	Make []Request `json:"make,omitempty"`
+	// Pins and Bans are manual overrides for this round only. They take precedence over the policy's.
+	Pins []Override `json:"pins,omitempty"`
+	Bans []Override `json:"bans,omitempty"`
+	// Revision selects the decision procedure, so that a stored round replays as it was
+	// decided. New rounds should use LatestRevision.
+	Revision int `json:"revision,omitempty"`
+}
+
+// The revisions of the decision procedure after 0.
+const (
+	// RealExamples adds the twin test and the replay of failures on real examples.
+	RealExamples = 1
+	// MainEffects does not split a main effect of grouped rows by a factor that varies within
+	// groups. Its sentences write a run of numeric bins as an interval, and state shares of the
+	// whole round also with a canary.
+	MainEffects    = 2
+	LatestRevision = MainEffects
+)
+
+// EvaluationPlan gives the number of evaluation samples per round for each source.
+type EvaluationPlan struct {
+	Target  uint64 `json:"target,omitempty"`
+	Mixture uint64 `json:"mixture,omitempty"`
+	// Probe is the number of samples drawn from slices suspected of failing, to confirm the suspicion. If no
+	// slice is suspected they are drawn from the target, so that the plan's total is always exact.
+	Probe  uint64   `json:"probe,omitempty"`
+	Pinned []Pinned `json:"pinned,omitempty"`
+}
+
+// Samples is how many samples the plan asks for in each round.
+func (e *EvaluationPlan) Samples() uint64 {
+	n := e.Target + e.Mixture + e.Probe
+	for _, p := range e.Pinned {
+		n += p.Count
+	}
+	return n
+}
+
+// ValidateEvaluationPlan rejects counts that exceed a component's maximum quota, and pinned slices that cannot be drawn
+// from the target.
+func ValidateEvaluationPlan(e *EvaluationPlan, s *Space) error {
+	for _, c := range []struct {
+		field string
+		count uint64
+	}{{"evaluation.target", e.Target}, {"evaluation.mixture", e.Mixture}, {"evaluation.probe", e.Probe}} {
+		if c.count >= sample.MaxQuota {
+			return invalid.Errorf(c.field, "%d samples; at most %d are allowed", c.count, sample.MaxQuota-1)
+		}
+	}
+	// If no slice is suspected, the target component also takes the probe samples.
+	if e.Target+e.Probe >= sample.MaxQuota {
+		return invalid.Errorf("evaluation.probe", "%d samples in addition to %d of the target; at most %d are allowed together", e.Probe, e.Target, sample.MaxQuota-1)
+	}
+	if len(e.Pinned) == 0 {
+		return nil
+	}
+	x, target := NewFeasibility(s), TargetMarginals(s)
+	for i, p := range e.Pinned {
+		field := invalid.Index("evaluation.pinned", i)
+		if err := s.ValidateSlice(field+".slice", p.Slice); err != nil {
+			return err
+		}
+		if p.Count == 0 || p.Count >= sample.MaxQuota {
+			return invalid.Errorf(field+".count", "%d samples of %s; 1 to %d are allowed", p.Count, s.Describe(p.Slice), sample.MaxQuota-1)
+		}
+		if err := x.inTarget(target, field+".slice", p.Slice, "pin a slice whose levels have a target share"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Pinned asks for Count evaluation samples of a slice, distributed as in deployment.
+type Pinned struct {
+	Slice Slice  `json:"slice"`
+	Count uint64 `json:"count"`
+}
+
+// Request asks for Count samples of a slice, in a campaign with an explicit scenario list. The slice may fix
+// any number of factors, or none; the others are drawn from the target.
+type Request struct {
+	Slice Slice  `json:"slice,omitempty"`
+	Count uint64 `json:"count"`
+}
+
+// MaxRequests bounds the requests of a campaign, and its components after quota_by has
+// split them.
+const MaxRequests = 10_000
+
+// Requested returns the total count of the requests, capped at MaxQuota.
+func Requested(requests []Request) (n uint64) {
+	for _, r := range requests {
+		if n += r.Count; n >= sample.MaxQuota || r.Count >= sample.MaxQuota {
+			return sample.MaxQuota
+		}
+	}
+	return n
+}
+
+// ValidateQuotaBy rejects a factor by which quotas cannot be split.
+func ValidateQuotaBy(s *Space, name string) error {
+	f := s.Factor(name)
+	switch {
+	case f < 0:
+		return invalid.Errorf("quota_by", "space %q has no factor %q", s.Name, name)
+	case s.Factors[f].When != nil:
+		return invalid.Errorf("quota_by", "factor %q is conditional, so it has no level in some samples", name).
+			WithRemedy("split by a factor that is always present")
+	case len(s.Factors[f].Levels) > MaxQuotaLevels:
+		return invalid.Errorf("quota_by", "factor %q has %d levels; at most %d can be counted exactly", name, len(s.Factors[f].Levels), MaxQuotaLevels)
+	}
+	return nil
+}
+
+// ValidateRequests rejects requests that no component can satisfy.
+func ValidateRequests(s *Space, requests []Request) error {
+	if len(requests) > MaxRequests {
+		return invalid.Errorf("make", "%d requests; at most %d are allowed", len(requests), MaxRequests).
+			WithRemedy("merge requests for the same scenario, or split them across campaigns")
+	}
+	x, target := NewFeasibility(s), TargetMarginals(s)
+	for i, r := range requests {
+		field := invalid.Index("make", i)
+		if r.Count == 0 || r.Count >= sample.MaxQuota {
+			return invalid.Errorf(field+".count", "%d samples of %s; 1 to %d are allowed", r.Count, s.Describe(r.Slice), sample.MaxQuota-1)
+		}
+		if err := ValidatePredicates(s, field+".where", r.Slice); err != nil {
+			return err
+		}
+		if err := x.inTarget(target, field+".where", r.Slice, "ask for levels that have a target share"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ValidateBudget rejects a budget that no round can satisfy. Campaign.Validate makes the same checks earlier, with
+// the field names of the user's document.
+func ValidateBudget(b *Budget, s *Space) error {
+	if b.Number < 1 {
+		return invalid.Errorf("budget.number", "rounds count from 1, got %d", b.Number)
+	}
+	if b.Train >= sample.MaxQuota {
+		return invalid.Errorf("budget.train", "%d samples; at most %d are allowed", b.Train, sample.MaxQuota-1)
+	}
+	if b.QuotaBy != "" {
+		if err := ValidateQuotaBy(s, b.QuotaBy); err != nil {
+			return err
+		}
+	}
+	if err := ValidateRequests(s, b.Make); err != nil {
+		return err
+	}
+	return ValidateEvaluationPlan(&b.Evaluation, s)
+}
+
+// MaxQuotaLevels limits the levels of the quota_by factor, because every component is split once per level.
+const MaxQuotaLevels = 1_000
+
+// SpelledAs returns the space with slices formatted as in the given revision of the decision procedure. Early
+// revisions wrote "10..30" for [10,30), and their stored sentences must replay identically.
+func SpelledAs(s *Space, revision int) *Space {
+	if revision >= MainEffects {
+		return s
+	}
+	old := *s
+	old.Factors = slices.Clone(s.Factors)
+	for i := range old.Factors {
+		old.Factors[i].dottedEdges = true
+	}
+	return &old
+}
+
+// Amended reports whether the budget has single-round pins or bans.
+func (b *Budget) Amended() bool { return len(b.Pins)+len(b.Bans) > 0 }

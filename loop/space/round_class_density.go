@@ -1,0 +1,155 @@
+package space
+
+// columns returns the share of each scenario's code in every row of every class-dependent factor. The rows of
+// the j-th such factor begin at row first[j], and each row has one entry per scenario.
+func (p *ComponentSampler) columns(scenarios [][]Code) (shares []float64, first []int) {
+	rows := 0
+	first = make([]int, len(p.mixed.factors))
+	for j, f := range p.mixed.factors {
+		first[j] = rows
+		rows += len(p.space.Factors[f].Given.Rows)
+	}
+	shares = make([]float64, 0, rows*len(scenarios))
+	for _, f := range p.mixed.factors {
+		levels := NumLevels(p.space, f)
+		for r := range p.space.Factors[f].Given.Rows {
+			row := MarginalRow(p.marginals[f], r, levels)
+			for _, codes := range scenarios {
+				share := 1.
+				if codes[f].IsLevel() {
+					share = LevelShare(row, int(codes[f]))
+				}
+				shares = append(shares, share)
+			}
+		}
+	}
+	return shares, first
+}
+
+// mixedDensity marginalises over the hidden class: it sums p(class)·p(codes | class) for the class-dependent
+// factors. Neighbouring classes share a prefix of rows, whose product is computed once. If that product is 0,
+// as in most cells of a joint table, all classes with the prefix are skipped.
+func (p *ComponentSampler) mixedDensity(codes []Code) Density {
+	x, width := p.mixed, len(p.mixed.factors)
+	shares, first := p.columns([][]Code{codes})
+	product := make([]Density, width+1) // product[j] is that of the first j columns
+	product[0].Scaled = 1
+	total, known := Density{}, 0
+	for i := 0; i < len(p.classes); {
+		if known = min(known, x.same[i]); p.classes[i] == 0 {
+			i++
+			continue
+		}
+		rows := x.rows[i*width : (i+1)*width]
+		for ; known < width && product[known].Scaled > 0; known++ {
+			product[known+1] = product[known].Scale(shares[first[known]+int(rows[known])])
+		}
+		if product[known].Scaled == 0 {
+			i = int(x.beyond[i*width+known-1])
+			continue
+		}
+		total = total.Add(product[width].Scale(p.classes[i]))
+		i++
+	}
+	return total
+}
+
+const (
+	// mixedBatchSize is the batch size of mixedDensities, chosen so that its working set fits the L1 cache.
+	mixedBatchSize = 64
+	// maxUnscaledFactors is the largest number of shares, each at least 2^-32, that may be multiplied as plain float64
+	// values without risk of underflow.
+	maxUnscaledFactors = 24
+)
+
+// mixedDensities is the batch form of mixedDensity. Its results are bit-identical, and it is much faster
+// because it looks up each class's rows once per batch.
+func (p *ComponentSampler) mixedDensities(scenarios [][]Code) []Density {
+	x, width, out := p.mixed, len(p.mixed.factors), make([]Density, 0, len(scenarios))
+	if width > maxUnscaledFactors {
+		for _, codes := range scenarios {
+			out = append(out, p.mixedDensity(codes))
+		}
+		return out
+	}
+	products, total := make([]float64, (width+1)*mixedBatchSize), make([]float64, mixedBatchSize)
+	for len(scenarios) > 0 {
+		n := min(mixedBatchSize, len(scenarios))
+		shares, first := p.columns(scenarios[:n])
+		column := func(j, row int) []float64 { return shares[(first[j]+row)*n:][:n] }
+		product := func(j int) []float64 { return products[j*n:][:n] } // product[j] is that of the first j columns
+		for at := range n {
+			products[at], total[at] = 1, 0
+		}
+		known := 0
+		for i, share := range p.classes {
+			if known = min(known, x.same[i]); share == 0 {
+				continue
+			}
+			rows := x.rows[i*width : (i+1)*width]
+			for ; known < width-1; known++ {
+				multiply(product(known+1), product(known), column(known, int(rows[known])))
+			}
+			accumulate(total[:n], share, product(known), column(known, int(rows[known])))
+		}
+		for _, of := range total[:n] {
+			out = append(out, Density{Scaled: of})
+		}
+		scenarios = scenarios[n:]
+	}
+	return out
+}
+
+func multiply(products, a, b []float64) {
+	a, b = a[:len(products)], b[:len(products)]
+	for i := range products {
+		products[i] = a[i] * b[i]
+	}
+}
+
+// accumulate adds share·a·b to totals element-wise, without fused multiply-add.
+func accumulate(totals []float64, share float64, a, b []float64) {
+	a, b = a[:len(totals)], b[:len(totals)]
+	for i := range totals {
+		totals[i] += float64(share * float64(a[i]*b[i]))
+	}
+}
+
+// Densities is the batch form of density.
+func (p *ComponentSampler) Densities(scenarios [][]Code) []Density {
+	out := make([]Density, len(scenarios))
+	if p.classes == nil || len(p.rows) > 0 {
+		for i, codes := range scenarios {
+			out[i] = p.Density(codes)
+		}
+		return out
+	}
+	// Scenarios with the same codes in the factors that depend on the class need only
+	// one computation.
+	var alike [][]Code
+	which, known := make([]int, len(scenarios)), make(map[string]int)
+	var key []byte
+	for i, codes := range scenarios {
+		if out[i] = p.apart(codes); out[i].Scaled == 0 {
+			continue
+		}
+		key = key[:0]
+		for _, f := range p.mixed.factors {
+			key = append(key, byte(codes[f]), byte(codes[f]>>8))
+		}
+		at, ok := known[string(key)]
+		if !ok {
+			at = len(alike)
+			known[string(key)] = at
+			alike = append(alike, codes)
+		}
+		which[i] = at
+	}
+	mixed := p.mixedDensities(alike)
+	for i := range out {
+		if out[i].Scaled > 0 {
+			out[i] = out[i].Mul(mixed[which[i]])
+		}
+	}
+	return out
+}

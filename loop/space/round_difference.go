@@ -1,0 +1,211 @@
+package space
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"hone/loop/sample"
+)
+
+// Difference is one field in which the canonical encodings of two rounds differ.
+type Difference struct {
+	// Field is the path of the field, for example components[3].share.
+	Field string `json:"field"`
+	// Was and Is are the two values as JSON; a missing value is empty.
+	Was string `json:"was,omitempty"`
+	Is  string `json:"is,omitempty"`
+}
+
+// maxDifference is the length in bytes at which Was and Is are truncated.
+const maxDifference = 120
+
+// Differences returns the first limit fields, in path order, in which the canonical encodings of r and other
+// differ. It is empty if and only if the encodings are equal.
+func (r *Round) Differences(other *Round, limit int) []Difference {
+	w := jsonDifferences{limit: limit}
+	w.walk("", tree(r.Canonical()), tree(other.Canonical()))
+	return w.found
+}
+
+// tree decodes canonical JSON into generic values, preserving the text of numbers.
+func tree(canonical []byte) (value any) {
+	d := json.NewDecoder(bytes.NewReader(canonical))
+	d.UseNumber()
+	if err := d.Decode(&value); err != nil {
+		panic("loop: canonical bytes that cannot be read: " + err.Error())
+	}
+	return value
+}
+
+type jsonDifferences struct {
+	limit int
+	found []Difference
+}
+
+// walk compares two JSON values recursively; nil denotes a missing value.
+func (w *jsonDifferences) walk(field string, was, is any) {
+	if len(w.found) >= w.limit {
+		return
+	}
+	switch was := was.(type) {
+	case map[string]any:
+		if is, ok := is.(map[string]any); ok {
+			names := maps.Clone(was)
+			maps.Copy(names, is)
+			for _, name := range slices.Sorted(maps.Keys(names)) {
+				inner := name
+				if field != "" {
+					inner = field + "." + name
+				}
+				w.walk(inner, was[name], is[name])
+			}
+			return
+		}
+	case []any:
+		if is, ok := is.([]any); ok {
+			for i := range max(len(was), len(is)) {
+				var a, b any
+				if i < len(was) {
+					a = was[i]
+				}
+				if i < len(is) {
+					b = is[i]
+				}
+				w.walk(field+"["+strconv.Itoa(i)+"]", a, b)
+			}
+			return
+		}
+	}
+	if a, b := leaf(was), leaf(is); a != b {
+		w.found = append(w.found, Difference{Field: field, Was: cut(a), Is: cut(b)})
+	}
+}
+
+// leaf encodes a value as JSON, or returns "" for a missing value.
+func leaf(value any) string {
+	if value == nil {
+		return ""
+	}
+	b, err := json.Marshal(value) // map keys are sorted
+	if err != nil {
+		panic("loop: a value that was read cannot be written: " + err.Error())
+	}
+	return string(b)
+}
+
+func cut(text string) string {
+	if len(text) <= maxDifference {
+		return text
+	}
+	end := maxDifference
+	for end > 0 && text[end]&0xc0 == 0x80 { // do not split a UTF-8 sequence
+		end--
+	}
+	return text[:end] + "…"
+}
+
+// ShareDistance is the greatest difference between the shares of a training component in
+// two rounds, as a fraction. A component that a round lacks has the share 0 there.
+func (r *Round) ShareDistance(other *Round) float64 {
+	largest := 0.0
+	for _, pair := range [...][2]*Round{{r, other}, {other, r}} {
+		for i := range pair[0].Components {
+			c := &pair[0].Components[i]
+			if c.Domain != sample.Train {
+				continue
+			}
+			there := uint64(0)
+			for j := range pair[1].Components {
+				if k := &pair[1].Components[j]; k.Domain == sample.Train && k.Canary == c.Canary && k.Over == c.Over && len(k.Cover) == len(c.Cover) && k.Slice.Equal(c.Slice) && k.Fixed().Equal(c.Fixed()) {
+					there = k.Share
+				}
+			}
+			largest = max(largest, math.Abs(float64(c.Share)-float64(there))/Whole)
+		}
+	}
+	return largest
+}
+
+// ShareChange is the change in the share of one part of the training mixture between two rounds. Components
+// split by quota_by count as one part.
+type ShareChange struct {
+	// Over, Slice and Replay name the part.
+	Over   Over  `json:"over"`
+	Slice  Slice `json:"slice,omitempty"`
+	Replay bool  `json:"replay,omitempty"`
+	// From and To are in units of 2^-32; 0 if the round lacks the part.
+	From uint64 `json:"from"`
+	To   uint64 `json:"to"`
+}
+
+// Of reports whether a component belongs to the part.
+func (s *ShareChange) Of(c *Component) bool {
+	return s.Over == c.Over && s.Replay == c.Replay && s.Slice.Equal(c.Slice)
+}
+
+// Shift lists the changes in the training mixture from r to the round to: first the parts of to, in order,
+// then the parts that only r has. Unchanged parts are included.
+func (r *Round) Shift(to *Round) []ShareChange {
+	var shift []ShareChange
+	find := func(c *Component) *ShareChange {
+		at := slices.IndexFunc(shift, func(s ShareChange) bool { return s.Of(c) })
+		if at < 0 {
+			at = len(shift)
+			shift = append(shift, ShareChange{Over: c.Over, Slice: c.Slice, Replay: c.Replay})
+		}
+		return &shift[at]
+	}
+	for i := range to.Components {
+		if c := &to.Components[i]; c.Domain == sample.Train {
+			find(c).To += c.Share
+		}
+	}
+	for i := range r.Components {
+		if c := &r.Components[i]; c.Domain == sample.Train {
+			find(c).From += c.Share
+		}
+	}
+	return shift
+}
+
+// Levels estimates the share of each factor's levels among the round's training samples. It draws about most
+// samples, from each component in proportion to its quota. It returns nil for a round without training
+// samples.
+func (r *Round) Levels(s *Space, most uint64) ([][]float64, error) {
+	total := r.Quota(sample.Train)
+	if total == 0 {
+		return nil, nil
+	}
+	sampler, err := NewSampler(s, r)
+	if err != nil {
+		return nil, err
+	}
+	levels := make([][]float64, len(s.Factors))
+	for f := range levels {
+		levels[f] = make([]float64, len(s.Factors[f].Levels))
+	}
+	for i := range r.Components {
+		c := &r.Components[i]
+		if c.Domain != sample.Train || c.Quota == 0 {
+			continue
+		}
+		n := min(c.Quota, c.Quota*most/total+1)
+		each := float64(c.Quota) / float64(total) / float64(n)
+		for index := range n {
+			scenario, err := sampler.Scenario(sample.Train, c.Number, index)
+			if err != nil {
+				return nil, err
+			}
+			for f, code := range scenario.Codes {
+				if int(code) < len(levels[f]) { // neither absent nor unknown
+					levels[f][code] += each
+				}
+			}
+		}
+	}
+	return levels, nil
+}

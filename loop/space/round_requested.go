@@ -1,0 +1,72 @@
+package space
+
+// Requested returns the expected number of the round's training samples in each slice, taking constraints
+// into account. It returns an *Error if the constraints couple too many factors to compute that.
+func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
+	// Small components are drawn and counted, which is exact, and faster when a round has thousands of them.
+	const few = 64
+	x, counts, work := NewFeasibility(s.space), make([]float64, len(slices)), 0
+	var count func(p *ComponentSampler, quota float64) error
+	count = func(p *ComponentSampler, quota float64) error {
+		if p.strata != nil {
+			for level := range p.strata {
+				if share := LevelShare(p.choice, level); share > 0 {
+					if err := count(&p.strata[level], quota*share); err != nil {
+						return err
+					}
+				}
+			}
+			return nil
+		}
+		for i, slice := range slices {
+			inside, mass := ConditionOn(s.space, p.marginals, slice)
+			if inside == nil {
+				continue
+			}
+			accepted, err := x.accept(inside, &work)
+			if err != nil {
+				return err
+			}
+			counts[i] += quota * mass * accepted / p.Acceptance
+		}
+		return nil
+	}
+	for _, at := range s.train {
+		p := &s.parts[at]
+		quota := p.Component.Quota
+		if quota <= few {
+			for index := range quota {
+				drawn, err := DrawScenario(s.space, p, uint32(index))
+				if err != nil {
+					return nil, err
+				}
+				for i, slice := range slices {
+					if slice.Matches(drawn.Codes) {
+						counts[i]++
+					}
+				}
+			}
+			continue
+		}
+		rows := p.rows
+		if len(rows) == 0 {
+			rows = s.parts[at : at+1]
+		}
+		for i := range rows {
+			if err := count(&rows[i], float64(quota)/float64(len(rows))); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return counts, nil
+}
+
+// EachLevel returns one single-predicate slice for each level of each factor, in the space's order.
+func (s *Space) EachLevel() (all []Slice) {
+	for f := range s.Factors {
+		for l := range s.Factors[f].Levels {
+			all = append(all, Slice{{Factor: f, Level: l}})
+		}
+	}
+	return all
+}

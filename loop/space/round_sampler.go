@@ -1,0 +1,381 @@
+package space
+
+import (
+	"math"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/sample"
+)
+
+// maxDraws limits rejection sampling for one scenario. With an acceptance rate of at least MinAcceptance, the
+// probability that all draws are rejected is at most e^-65.
+const maxDraws = 1 << 16
+
+// Sampler expands a round's sample indices into scenarios and computes the exact density of its mixture. It
+// is immutable and safe for concurrent use.
+type Sampler struct {
+	space *Space
+	round *Round
+	parts []ComponentSampler
+	// places maps a domain and component number to an index into parts.
+	places map[componentName]int
+	// train lists the indices of the training components in parts.
+	train  []int
+	target ComponentSampler
+}
+
+type componentName struct {
+	domain sample.Domain
+	number int
+}
+
+// ComponentSampler is a component prepared for sampling.
+type ComponentSampler struct {
+	space     *Space
+	Component *Component
+	marginals []Marginal
+	Fixed     Slice
+	// classes are the shares of the hidden classes, in the order of mixed; nil if
+	// nothing depends on the class.
+	mixed   *classDependence
+	classes []float64
+	// keys holds the scrambling key of each factor's sequence and of the class's. redraw is the key for draws
+	// that replace rejected ones.
+	keys   []uint64
+	redraw uint64
+	// Sticky describes how samples share each factor's value. It is nil if no factor is sticky.
+	Sticky []StickyBlock
+	// Acceptance is the fraction of draws that satisfy the constraints.
+	Acceptance float64
+	// rows holds one sub-component per slice of Component.Cover. If it is set, the other sampling fields are
+	// unused.
+	rows []ComponentSampler
+	// strata holds a tilted component's sub-components, one per level of the factor by, and choice holds
+	// their shares. A stratum with no share is the zero value.
+	strata []ComponentSampler
+	by     int
+	choice Marginal
+}
+
+// NewSampler prepares the round's components. It returns an *Error if the round does not match the space, or
+// if the constraints reject almost all draws of a component.
+func NewSampler(s *Space, r *Round) (*Sampler, error) {
+	for _, marginals := range r.marginals() {
+		if err := s.checkMarginals(marginals); err != nil {
+			return nil, err
+		}
+	}
+	x := NewFeasibility(s)
+	sampler := &Sampler{space: s, round: r, parts: make([]ComponentSampler, len(r.Components)), places: make(map[componentName]int, len(r.Components))}
+	tilted := make(map[*Tilt]*Distribution)
+	for i := range r.Components {
+		c := &r.Components[i]
+		t := r.TiltOf(c)
+		if t != nil && tilted[t] == nil {
+			var err error
+			if tilted[t], err = x.Distribution(r.over(c), t); err != nil {
+				return nil, err
+			}
+		}
+		p, err := NewComponentSampler(x, r, c, tilted[t])
+		if err != nil {
+			return nil, err
+		}
+		sampler.parts[i] = p
+		if _, twice := sampler.places[componentName{c.Domain, c.Number}]; twice {
+			return nil, invalid.Errorf("round", "two %s components have the number %d", c.Domain, c.Number)
+		}
+		sampler.places[componentName{c.Domain, c.Number}] = i
+		if c.Domain == sample.Train {
+			sampler.train = append(sampler.train, i)
+		}
+	}
+	target, err := NewComponentSampler(x, r, &Component{Domain: sample.Evaluation, Over: OverTarget}, nil)
+	if err != nil {
+		return nil, err
+	}
+	sampler.target = target
+	return sampler, nil
+}
+
+// NewComponentSampler prepares a component for sampling. tilted is the component's tilted distribution, or nil if it has
+// no tilt.
+func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distribution) (ComponentSampler, error) {
+	if len(c.Cover) > 0 {
+		p := ComponentSampler{space: x.space, Component: c, rows: make([]ComponentSampler, len(c.Cover))}
+		for i, slice := range c.Cover {
+			row := *c
+			row.Slice, row.Cover = slice, nil
+			var err error
+			if p.rows[i], err = NewComponentSampler(x, r, &row, tilted); err != nil {
+				return ComponentSampler{}, err
+			}
+		}
+		return p, nil
+	}
+	if c.Canary && r.Canary == nil {
+		return ComponentSampler{}, invalid.Errorf("round", "a component is of a canary, which the round has not")
+	}
+	s, over := x.space, r.over(c)
+	if over == nil {
+		return ComponentSampler{}, invalid.Errorf("round", "a component is over the %s, which the round has not", c.Over)
+	}
+	if tilted != nil && tilted.By < 0 {
+		over = tilted.trees[0]
+	}
+	fixed := c.Fixed()
+	for _, p := range fixed {
+		if p.Factor < 0 || p.Factor >= len(s.Factors) || p.Level < 0 || p.Run < 0 || p.Run >= len(s.Factors[p.Factor].Levels)-p.Level {
+			return ComponentSampler{}, invalid.Errorf("round", "a component fixes levels %d to %d of factor %d, which the space does not have", p.Level, p.Last(), p.Factor)
+		}
+	}
+	marginals, _ := ConditionOn(s, over, fixed)
+	if marginals == nil {
+		return ComponentSampler{}, invalid.Errorf("round", "component %s has no mass", s.Describe(fixed))
+	}
+	acceptance, err := x.Acceptance(marginals)
+	if err != nil {
+		return ComponentSampler{}, err
+	}
+	stratified := tilted != nil && tilted.By >= 0
+	if acceptance < MinAcceptance && !stratified {
+		return ComponentSampler{}, invalid.Errorf("round", "the constraints leave %.2g of component %s", acceptance, s.Describe(fixed)).
+			WithRemedy("at least %g is needed", MinAcceptance)
+	}
+	base := sample.HashInts("hone/sequence/1", r.Seed, uint64(c.Domain), uint64(r.Number), uint64(c.Number))
+	p := ComponentSampler{space: s, Component: c, marginals: marginals, Fixed: fixed, Acceptance: acceptance, redraw: sample.Mix64(base)}
+	p.mixed, p.classes = x.mixed, x.mixed.shares(s, marginals)
+	p.keys = make([]uint64, NumNodes(s))
+	for f := range p.keys {
+		p.keys[f] = sample.Mix64(base + uint64(f) + 1)
+	}
+	p.Sticky = x.sticky()
+	if stratified {
+		err = p.stratify(x, tilted)
+	}
+	return p, err
+}
+
+// stratify divides a component into the strata of its tilt. Its own marginals stay
+// untilted: they have the same support.
+func (p *ComponentSampler) stratify(x *Feasibility, tilted *Distribution) error {
+	parts, err := tilted.Within(x, p.Fixed)
+	if err != nil {
+		return err
+	}
+	if len(parts) == 0 {
+		return invalid.Errorf("round", "the constraints leave next to nothing of component %s under the tilt", p.space.Describe(p.Fixed))
+	}
+	stratum := func(part *stratumSlice) ComponentSampler {
+		own := *p
+		own.marginals, own.Fixed, own.Acceptance = part.marginals, part.slice, part.acceptance
+		own.classes = x.mixed.shares(p.space, part.marginals)
+		return own
+	}
+	if p.Fixed.Level(tilted.By) >= 0 {
+		*p = stratum(&parts[0])
+		return nil
+	}
+	strata, weights := make([]ComponentSampler, len(tilted.trees)), make([]float64, len(tilted.trees))
+	for i := range parts {
+		strata[parts[i].Stratum], weights[parts[i].Stratum] = stratum(&parts[i]), parts[i].Mass
+	}
+	p.strata, p.by, p.choice, p.classes = strata, tilted.By, Quantise(weights), nil
+	return nil
+}
+
+// Scenario returns the scenario at an index of a component. The result is the same on every machine and for
+// every attempt. Each factor's levels are balanced over any range of indices, except for their dependence on
+// other factors; a sticky factor is balanced over the blocks that share its value. Any index below MaxQuota
+// is valid. Scenario returns an *Error if the round has no such component.
+func (s *Sampler) Scenario(domain sample.Domain, component int, index uint64) (Scenario, error) {
+	p := s.part(domain, component)
+	if p == nil {
+		return Scenario{}, invalid.Errorf("component", "round %d has no %s component %d", s.round.Number, domain, component)
+	}
+	if index >= sample.MaxQuota {
+		return Scenario{}, invalid.Errorf("index", "%d is beyond any quota", index)
+	}
+	return DrawScenario(s.space, p, uint32(index))
+}
+
+// DrawScenario samples each factor from its own low-discrepancy sequence, and redraws until the constraints are
+// satisfied (rejection sampling).
+func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error) {
+	if len(p.rows) > 0 {
+		return DrawScenario(s, p.row(index), index)
+	}
+	if p.strata != nil {
+		level, fraction := InverseCDF(p.choice, p.point(p.by, index, 0))
+		stratum := p.strata[level]
+		stratum.Sticky = p.Sticky
+		out, err := DrawScenario(s, &stratum, index)
+		if err == nil {
+			out.Fractions[p.by] = fraction
+		}
+		return out, err
+	}
+	out := Scenario{Codes: make([]Code, len(s.Factors)), Fractions: make([]uint32, len(s.Factors))}
+	for try := range uint64(maxDraws) {
+		class := 0
+		if len(s.Classes) > 0 {
+			class, _ = InverseCDF(p.marginals[s.hidden()], p.point(s.hidden(), index, try))
+		}
+		for f := range s.Factors {
+			out.Codes[f], out.Fractions[f] = Absent, 0
+			if when := s.Factors[f].When; when != nil {
+				if parent := out.Codes[when.Factor]; !parent.IsLevel() || !when.Contains(int(parent)) {
+					continue
+				}
+			}
+			level, fraction := InverseCDF(s.row(p.marginals, f, out.Codes, class), p.point(f, index, try))
+			out.Codes[f], out.Fractions[f] = Code(level), fraction
+		}
+		if Feasible(s, out.Codes) {
+			return out, nil
+		}
+	}
+	return Scenario{}, invalid.Errorf("component", "no feasible scenario among %d draws of %s", maxDraws, s.Describe(p.Fixed))
+}
+
+// row returns the Cover sub-component for an index. Training samples cycle through the sub-components,
+// because they must complete the coverage. Evaluation samples pick one at random.
+func (p *ComponentSampler) row(index uint32) *ComponentSampler {
+	n := uint64(len(p.rows))
+	if p.Component.Domain == sample.Train {
+		return &p.rows[uint64(index)%n]
+	}
+	return &p.rows[uint64(point(sample.Mix64(p.rows[0].redraw+1), index))*n>>32]
+}
+
+// point returns the uniform variate for a node on the given try at an index.
+func (p *ComponentSampler) point(node int, index uint32, try uint64) uint32 {
+	if p.Sticky != nil {
+		index, try = p.Sticky[node].of(index, try)
+	}
+	if try == 0 {
+		return point(p.keys[node], index)
+	}
+	return uint32(sample.Mix64(sample.Mix64(p.redraw^uint64(index)<<16^try)^p.keys[node]) >> 32)
+}
+
+// Accepted returns the exact fraction of a component's draws that satisfy the constraints. It is 0 for a
+// component with Cover, where each slice has its own acceptance rate.
+func (s *Sampler) Accepted(domain sample.Domain, component int) float64 {
+	if p := s.part(domain, component); p != nil {
+		return p.Acceptance
+	}
+	return 0
+}
+
+func (s *Sampler) part(domain sample.Domain, component int) *ComponentSampler {
+	if i, ok := s.places[componentName{domain, component}]; ok {
+		return &s.parts[i]
+	}
+	return nil
+}
+
+// Density is the exact probability of a complete, feasible scenario in the component.
+func (p *ComponentSampler) Density(codes []Code) Density {
+	if len(p.rows) > 0 {
+		sum := Density{}
+		for i := range p.rows {
+			sum = sum.Add(p.rows[i].Density(codes))
+		}
+		sum.Scaled /= float64(len(p.rows))
+		return sum
+	}
+	if p.strata != nil {
+		level := int(codes[p.by])
+		if level >= len(p.strata) || LevelMass(p.choice, level) == 0 {
+			return Density{}
+		}
+		return p.strata[level].Density(codes).Scale(LevelShare(p.choice, level))
+	}
+	d := p.apart(codes)
+	if p.classes != nil && d.Scaled > 0 {
+		d = d.Mul(p.mixedDensity(codes))
+	}
+	return d
+}
+
+// apart is the density without the factors that depend on the hidden class.
+func (p *ComponentSampler) apart(codes []Code) Density {
+	if !p.Fixed.Matches(codes) {
+		return Density{}
+	}
+	d := Density{Scaled: 1 / p.Acceptance}
+	for f, code := range codes {
+		if !code.IsLevel() || p.classes != nil && p.mixed.in[f] {
+			continue
+		}
+		row := p.space.row(p.marginals, f, codes, 0)
+		if row == nil {
+			return Density{}
+		}
+		d = d.Scale(LevelShare(row, int(code)))
+	}
+	return d
+}
+
+// Target is the exact probability π(x) of a complete, feasible scenario in deployment.
+// It is 0 if that is too small for a float64.
+func (s *Sampler) Target(codes []Code) float64 { return s.target.Density(codes).Float64() }
+
+// Density is the exact probability q(x) of a complete, feasible scenario in the training mixture. It is 0 if
+// that is too small for a float64.
+func (s *Sampler) Density(codes []Code) float64 { return MixtureDensity(s, codes).Float64() }
+
+// MixtureDensity returns the probability of a complete, feasible scenario in the round's training mixture.
+func MixtureDensity(s *Sampler, codes []Code) Density {
+	q := Density{}
+	for _, i := range s.train {
+		q = q.Add(s.parts[i].Density(codes).Scale(float64(s.parts[i].Component.Share) / Whole))
+	}
+	return q
+}
+
+// Weight returns the importance weight w = π(x)/q(x) of a sample of a component. It is positive and finite
+// even if π and q underflow a float64, and 0 if the scenario is impossible under either.
+//
+// q is the distribution that the sample's set was drawn from: the training mixture for training samples and
+// evaluation sets of source mixture, the target for source target (so w = 1), and the slice itself for a
+// probe or a pinned set.
+func (s *Sampler) Weight(domain sample.Domain, component int, codes []Code) float64 {
+	p := s.part(domain, component)
+	if p == nil {
+		return 0
+	}
+	var q Density
+	switch {
+	case p.Component.Source == SourceTarget:
+		return 1
+	case p.Component.Source == SourcePinned || p.Component.Source == SourceProbe || domain == sample.Probe:
+		q = p.Density(codes)
+	default:
+		q = MixtureDensity(s, codes)
+	}
+	pi := s.target.Density(codes)
+	if pi.Scaled == 0 || q.Scaled == 0 {
+		return 0
+	}
+	return max(math.SmallestNonzeroFloat64, pi.Div(q))
+}
+
+// Draw deterministically draws n scenarios from the target distribution conditioned on a slice, which may be
+// empty.
+func (s *Space) Draw(slice Slice, n int, seed uint64) ([]Scenario, error) {
+	r := Round{Campaign: s.Name, Number: 1, Seed: seed, Base: TargetMarginals(s), Target: TargetMarginals(s),
+		Components: []Component{{Domain: sample.Evaluation, Over: OverTarget, Slice: slice, Share: Whole, Quota: uint64(n), Source: SourcePinned}}}
+	sampler, err := NewSampler(s, &r)
+	if err != nil {
+		return nil, err
+	}
+	scenarios := make([]Scenario, n)
+	for i := range scenarios {
+		if scenarios[i], err = sampler.Scenario(sample.Evaluation, 0, uint64(i)); err != nil {
+			return nil, err
+		}
+	}
+	return scenarios, nil
+}

@@ -1,0 +1,85 @@
+package space
+
+import (
+	"math/bits"
+
+	"hone/loop/sample"
+)
+
+// A factor's values over the indices of a component follow a shuffled and scrambled van der Corput sequence,
+// a low-discrepancy sequence. In any block of 2^j consecutive indices that starts at a multiple of 2^j, the
+// top j bits of the points are all distinct. Every prefix is therefore balanced in every factor, up to O(log
+// n). Each factor has its own shuffle, which makes the factors independent. Both steps use Owen's nested
+// uniform scrambling (Owen 1995). Each tree node's random bit comes from a hash of (key, node), so any point
+// can be computed directly, with integer arithmetic only.
+
+// point is the index-th point of the sequence of key, in [0, 2^32).
+func point(key uint64, index uint32) uint32 {
+	shuffled := scramble(key, index)
+	return scramble(sample.Mix64(key), bits.Reverse32(shuffled))
+}
+
+// scramble permutes the 32-bit integers so that, for every j, numbers that share their top j bits still do.
+// Whether a bit is flipped depends on the bits above it, which select a node in a binary tree. One hash
+// serves six tree levels, because a subtree of that depth has 63 nodes and each takes one bit.
+func scramble(key uint64, x uint32) uint32 {
+	flips := uint64(0)
+	for top := 0; top < 32; top += 6 {
+		// The node that the top bits lead to, numbered as in a heap.
+		coins := sample.Mix64(key ^ (1<<top | uint64(x)>>(32-top)))
+		// n>>6 to n>>1 are the nodes on the path through its subtree, also in heap numbering. The last
+		// subtree has only two levels, so four bits are unused.
+		n := 1<<6 | x<<top>>26
+		flips = flips<<6 | coins>>(n>>6&63)&1<<5 | coins>>(n>>5&63)&1<<4 | coins>>(n>>4&63)&1<<3 |
+			coins>>(n>>3&63)&1<<2 | coins>>(n>>2&63)&1<<1 | coins>>(n>>1&63)&1
+	}
+	return x ^ uint32(flips>>4)
+}
+
+// StickyBlock describes how consecutive samples of a component share a sticky factor's value.
+type StickyBlock struct {
+	// every is the block size. The indices of each block, counted from 0, share the value.
+	every uint32
+	// steady is set if no constraint involves the factor, so that a redraw keeps its value.
+	steady bool
+}
+
+// sticky returns the StickyBlock of every factor and of the class, or nil if no factor is sticky.
+func (x *Feasibility) sticky() []StickyBlock {
+	var sticky []StickyBlock
+	for node := range NumNodes(x.space) {
+		every := Stickiness(x.space, node)
+		if every <= 1 {
+			continue
+		}
+		if sticky == nil {
+			sticky = make([]StickyBlock, NumNodes(x.space))
+			for i := range sticky {
+				sticky[i].every = 1
+			}
+		}
+		sticky[node] = StickyBlock{every: uint32(every), steady: true}
+	}
+	if sticky == nil {
+		return nil
+	}
+	for i := range x.groups {
+		for _, f := range x.groups[i].factors {
+			sticky[f].steady = false
+		}
+		if x.groups[i].variant != nil {
+			sticky[x.space.hidden()].steady = false
+		}
+	}
+	return sticky
+}
+
+// of maps a sample's index and try to those whose random point it uses. On each try, all samples of a block
+// use the same point, so each sample's marginal density is exactly the same as without stickiness. A block
+// has a single value, unless constraints on this factor reject the draws of some of its samples.
+func (s StickyBlock) of(index uint32, try uint64) (uint32, uint64) {
+	if s.steady {
+		try = 0
+	}
+	return index / s.every, try
+}

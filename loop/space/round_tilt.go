@@ -1,0 +1,259 @@
+package space
+
+import (
+	"math"
+	"slices"
+
+	"hone/loop/internal/invalid"
+)
+
+// Tilt reweights the base of a round towards levels whose training samples scored high.
+// Every component over the base is drawn from the tilted base. Within a stratum, a level
+// has the share
+//
+//	Floor/levels + (1-Floor) · target·odds / Σ target·odds
+//
+// so the policy's floor holds for any scores. Strata keep their shares from the untilted base.
+type Tilt struct {
+	// By is the factor whose levels are the strata, typically the class; nil if there is
+	// a single stratum.
+	By *int `json:"by,omitempty"`
+	// Floor is copied from the policy.
+	Floor float64 `json:"floor"`
+	// Factors are the tilted factors, ascending.
+	Factors []TiltedFactor `json:"factors"`
+	// Models are the model versions, LINE@VERSION, whose scores were used.
+	Models []string `json:"models"`
+	// Scores is the number of scores that the tilt was fitted to. Explained is the fraction of the variance
+	// of their ranks that the fitted effects explain.
+	Scores    int     `json:"scores"`
+	Explained float64 `json:"explained"`
+}
+
+// TiltedFactor is the tilt of one factor.
+type TiltedFactor struct {
+	Factor int `json:"factor"`
+	// Odds multiply the target share of each level. There is a row for each stratum, or
+	// one row for all of them.
+	Odds [][]float64 `json:"odds"`
+	// Ranks holds, for each level, the mean within-stratum percentile (0 to 1) of its samples' scores, or 0.5
+	// if it has none. Ranks are only for explanation and do not affect sampling.
+	Ranks []float64 `json:"ranks"`
+}
+
+// maxOdds bounds the odds of a level in both directions.
+const maxOdds = 1e4
+
+// odds returns the odds for a stratum.
+func (f *TiltedFactor) odds(stratum int) []float64 { return f.Odds[min(stratum, len(f.Odds)-1)] }
+
+// strata is the number of strata in a space.
+func (t *Tilt) strata(s *Space) int {
+	if t.By == nil {
+		return 1
+	}
+	return len(s.Factors[*t.By].Levels)
+}
+
+// validate checks that the tilt matches the space.
+func (t *Tilt) validate(s *Space) error {
+	known := func(f int) bool { return f >= 0 && f < len(s.Factors) }
+	if !(t.Floor >= 0 && t.Floor <= 1) || t.By != nil && (!known(*t.By) || s.Factors[*t.By].When != nil) {
+		return invalid.Errorf("round", "the tilt has an invalid floor or stratifying factor")
+	}
+	for _, f := range t.Factors {
+		valid := known(f.Factor) && (len(f.Odds) == 1 || len(f.Odds) == t.strata(s))
+		for _, row := range f.Odds {
+			valid = valid && len(row) == len(s.Factors[f.Factor].Levels) &&
+				!slices.ContainsFunc(row, func(odds float64) bool { return !(odds > 0 && odds <= maxOdds) })
+		}
+		if !valid {
+			return invalid.Errorf("round", "the tilt of factor %d does not fit the space", f.Factor)
+		}
+	}
+	return nil
+}
+
+// apply tilts the base for one stratum. It avoids fused multiply-add, so the result is the same on every
+// architecture (I4).
+func (t *Tilt) apply(s *Space, base []Marginal, stratum int) []Marginal {
+	out := slices.Clone(base)
+	for i := range t.Factors {
+		f, odds := t.Factors[i].Factor, t.Factors[i].odds(stratum)
+		least := t.Floor / float64(len(odds))
+		out[f] = base[f].each(len(odds), func(_ int, row Marginal) Marginal {
+			weights, free, total := make([]float64, len(odds)), 0.0, 0.0
+			for l := range weights {
+				above := max(0, LevelShare(row, l)-least)
+				weights[l] = float64(above * odds[l])
+				free, total = free+above, total+weights[l]
+			}
+			if total == 0 {
+				return row
+			}
+			for l := range weights {
+				weights[l] = min(least, LevelShare(row, l)) + float64(weights[l]*(free/total))
+			}
+			return Quantise(weights)
+		})
+	}
+	return out
+}
+
+// Distribution is the distribution that a component is drawn over: one tree of marginals, or one tree per
+// level of a stratifying factor.
+type Distribution struct {
+	// By is the stratifying factor, or -1.
+	By int
+	// trees holds each stratum's marginals, and Shares each stratum's probability under the constraints.
+	trees  [][]Marginal
+	Shares []float64
+}
+
+// Distribution applies a tilt, which may be nil, to marginals.
+func (x *Feasibility) Distribution(marginals []Marginal, t *Tilt) (*Distribution, error) {
+	if t == nil {
+		return &Distribution{By: -1, trees: [][]Marginal{marginals}}, nil
+	}
+	if err := t.validate(x.space); err != nil {
+		return nil, err
+	}
+	if t.By == nil {
+		return &Distribution{By: -1, trees: [][]Marginal{t.apply(x.space, marginals, 0)}}, nil
+	}
+	d := &Distribution{By: *t.By}
+	for stratum := range t.strata(x.space) {
+		share, err := x.Mass(marginals, Slice{{Factor: d.By, Level: stratum}})
+		if err != nil {
+			return nil, err
+		}
+		d.trees, d.Shares = append(d.trees, t.apply(x.space, marginals, stratum)), append(d.Shares, share)
+	}
+	return d, nil
+}
+
+// stratumSlice is the part of a slice that lies in one stratum.
+type stratumSlice struct {
+	Stratum int
+	slice   Slice
+	// marginals are conditioned on the slice. acceptance is the fraction of their draws that satisfy the
+	// constraints, and mass is the probability of the slice in the distribution.
+	marginals        []Marginal
+	acceptance, Mass float64
+}
+
+// Within splits a slice by stratum. Strata in which the slice cannot be drawn are left
+// out.
+func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, error) {
+	var out []stratumSlice
+	own := slice.Of(d.By)
+	for stratum, tree := range d.trees {
+		part, whole, share := stratumSlice{Stratum: stratum, slice: slice}, Slice(nil), 1.0
+		if d.By >= 0 {
+			if share = d.Shares[stratum]; share == 0 || own != nil && !own.Holds(Code(stratum)) {
+				continue
+			}
+			whole = Slice{{Factor: d.By, Level: stratum}}
+			part.slice = slice.With(whole[0])
+		}
+		var err error
+		if part.marginals, part.Mass = ConditionOn(x.space, tree, part.slice); part.marginals == nil {
+			continue
+		}
+		if part.acceptance, err = x.Acceptance(part.marginals); err != nil {
+			return nil, err
+		}
+		if part.acceptance < MinAcceptance {
+			continue
+		}
+		all, mass := ConditionOn(x.space, tree, whole)
+		accepted, err := x.Acceptance(all)
+		if err != nil {
+			return nil, err
+		}
+		part.Mass = max(math.SmallestNonzeroFloat64, share*part.Mass*part.acceptance/(mass*accepted))
+		out = append(out, part)
+	}
+	return out, nil
+}
+
+// Mass is the probability of a slice, with constraints.
+func (d *Distribution) Mass(x *Feasibility, slice Slice) (total float64, err error) {
+	if d.By < 0 {
+		return x.Mass(d.trees[0], slice)
+	}
+	parts, err := d.Within(x, slice)
+	for i := range parts {
+		total += parts[i].Mass
+	}
+	return total, err
+}
+
+// Drawable reports whether a component that fixes the slice can be drawn.
+func (d *Distribution) Drawable(x *Feasibility, slice Slice) (bool, error) {
+	if d.By < 0 {
+		return x.Drawable(d.trees[0], slice)
+	}
+	parts, err := d.Within(x, slice)
+	return len(parts) > 0, err
+}
+
+// Tilted reports whether either arm of the round has a tilt. Workers from releases that predate tilts would
+// draw different scenarios and must not be given such a round.
+func (r *Round) Tilted() bool { return r.Tilt != nil || r.Canary != nil && r.Canary.Tilt != nil }
+
+// Revised reports whether the round uses a feature added after the original decision procedure: a tilt, a
+// replay or a twin test.
+func (r *Round) Revised() bool {
+	remembers := func(m *Memory) bool {
+		return m.Tilted || slices.ContainsFunc(m.Probed, func(p Probed) bool { return p.Twin })
+	}
+	return r.Tilted() || len(r.Twins) > 0 || remembers(&r.Memory) || r.Canary != nil && remembers(&r.Canary.Memory) ||
+		slices.ContainsFunc(r.Components, func(c Component) bool { return c.Replay })
+}
+
+// TiltedLevel is a tilt's effect on the share of one level in the base.
+type TiltedLevel struct {
+	Factor, Level int
+	// Stratum is a level of Tilt.By, or -1 for the whole base.
+	Stratum int
+	// From and To are the shares without and with the tilt, before constraints.
+	From, To float64
+}
+
+// Levels lists the share of each level of the tilted factors: first in the whole base,
+// then in each stratum for the factors whose odds differ between strata. It is nil if the
+// tilt or the base does not fit the space.
+func (t *Tilt) Levels(s *Space, base []Marginal) []TiltedLevel {
+	if s.checkMarginals(base) != nil {
+		return nil
+	}
+	d, err := NewFeasibility(s).Distribution(base, t)
+	if err != nil {
+		return nil
+	}
+	var overall, stratified []TiltedLevel
+	for _, f := range t.Factors {
+		sums := make([]TiltedLevel, len(s.Factors[f.Factor].Levels))
+		for stratum, tree := range d.trees {
+			share, slice := 1.0, Slice(nil)
+			if d.By >= 0 {
+				share, slice = d.Shares[stratum], Slice{{Factor: d.By, Level: stratum}}
+			}
+			before, _ := ConditionOn(s, base, slice)
+			after, _ := ConditionOn(s, tree, slice)
+			if before == nil || after == nil {
+				continue
+			}
+			from, to := NodeShares(s, before, f.Factor), NodeShares(s, after, f.Factor)
+			for l := range sums {
+				sums[l] = TiltedLevel{f.Factor, l, -1, sums[l].From + share*from[l], sums[l].To + share*to[l]}
+				if len(f.Odds) > 1 {
+					stratified = append(stratified, TiltedLevel{f.Factor, l, stratum, from[l], to[l]})
+				}
+			}
+		}
+		overall = append(overall, sums...)
+	}
+	return append(overall, stratified...)
+}

@@ -1,0 +1,194 @@
+package space
+
+import "slices"
+
+// Limits of a space. They bound the memory and CPU cost of a decision for any input document.
+const (
+	MaxFactors     = 256
+	MaxLevels      = 10_000
+	MaxConstraints = 1_000
+	MaxSets        = 64 // of a constraint, both sides together
+	MaxRisks       = 1_000
+	MaxProtected   = 64
+	MaxDerived     = 64
+	MaxRules       = 1_000 // of a derived label
+	MaxTasks       = 32
+	MaxMetrics     = 64 // of all tasks together
+	MaxSticky      = 1 << 16
+)
+
+// Kind is the type of a factor's values.
+type Kind string
+
+// The kinds of factor. Ordinal levels have an order. Numeric levels are bins with edges;
+// a concrete value is drawn inside the bin and kept.
+const (
+	Categorical Kind = "categorical"
+	Ordinal     Kind = "ordinal"
+	Numeric     Kind = "numeric"
+)
+
+// Space is a versioned description of the factors that vary between scenarios. Factors are referenced by
+// index, and each factor comes after the factors that it depends on.
+type Space struct {
+	Name        string   `json:"name"`
+	Version     int      `json:"version"`
+	Owner       string   `json:"owner,omitempty"`
+	Description string   `json:"description,omitempty"`
+	Factors     []Factor `json:"factors"`
+	// Classes makes the target a latent class mixture: it holds the shares of the hidden classes, which sum
+	// to 1. Factors that depend on the class are conditionally independent given the class. Scenarios do not
+	// record their class.
+	Classes     []float64    `json:"classes,omitempty"`
+	Constraints []Constraint `json:"constraints,omitempty"`
+	Risks       []Risk       `json:"risks,omitempty"`
+	Protected   []Protected  `json:"protected,omitempty"`
+	Derived     []Derived    `json:"derived,omitempty"`
+	Tasks       []Task       `json:"tasks,omitempty"`
+	// Approve is ApproveRequired if each target estimated from observations needs manual approval, and empty
+	// otherwise.
+	Approve string `json:"approve,omitempty"`
+}
+
+// ApproveRequired is the value of Space.Approve that requires manual approval of new targets.
+const ApproveRequired = "required"
+
+// Factor is one dimension of a space.
+type Factor struct {
+	Name   string  `json:"name"`
+	Kind   Kind    `json:"kind"`
+	Levels []Level `json:"levels"`
+	// When makes the factor conditional: it is present only where When holds, and absent
+	// elsewhere. Absent is not the same as unknown. Nil means always present.
+	When *LevelSet `json:"when,omitempty"`
+	// Given makes the shares of the levels conditional on another factor or on the hidden class. It is nil if
+	// they are unconditional.
+	Given *Given `json:"given,omitempty"`
+	// Scale determines how a numeric value is drawn inside its bin, and whether the range wraps around. Empty
+	// means Linear.
+	Scale Scale `json:"scale,omitempty"`
+	// Pin is the index of the level at which the factor is fixed in all generated samples. The other levels
+	// remain defined, because outcomes may refer to them.
+	Pin *int `json:"pin,omitempty"`
+	// Sticky is the number of consecutive samples of a component that share one value, for a factor that is
+	// expensive to change. 0 and 1 disable sharing.
+	Sticky int `json:"sticky,omitempty"`
+	// Was is the factor's name in earlier versions, so that their outcomes still count for it. It is empty if
+	// the factor was not renamed.
+	Was string `json:"was,omitempty"`
+
+	// dottedEdges selects the earlier spelling of runs of bins: see Space.SpelledAs.
+	dottedEdges bool
+}
+
+// Level is one value or bin of a factor.
+type Level struct {
+	Name string `json:"name"`
+	// Target is the level's share in deployment among the scenarios in which the factor
+	// is present. The levels of a factor sum to 1. It is 0 if the factor's Given has the
+	// shares.
+	Target float64 `json:"target"`
+	// Low and High are the edges of a numeric bin: Low <= value < High. Both are 0 for
+	// other kinds.
+	Low  float64 `json:"low,omitempty"`
+	High float64 `json:"high,omitempty"`
+	// Was is the level's name in earlier versions, or empty if it was not renamed.
+	Was string `json:"was,omitempty"`
+}
+
+// LevelSet is the condition that a factor takes one of the listed levels. It is false where the factor is
+// absent.
+type LevelSet struct {
+	Factor int   `json:"factor"`
+	Levels []int `json:"levels"` // ascending, distinct
+}
+
+// Constraint is an implication: wherever all of When hold, all of Then must hold. An empty Then forbids When;
+// an empty When requires Then everywhere.
+type Constraint struct {
+	When []LevelSet `json:"when,omitempty"`
+	Then []LevelSet `json:"then,omitempty"`
+}
+
+// Risk weights failures inside a slice Weight times as heavily as other failures.
+type Risk struct {
+	Slice  Slice   `json:"slice"`
+	Weight float64 `json:"weight"`
+	Reason string  `json:"reason,omitempty"`
+}
+
+// Factor returns the position of the named factor, or -1.
+func (s *Space) Factor(name string) int {
+	for i := range s.Factors {
+		if s.Factors[i].Name == name {
+			return i
+		}
+	}
+	return -1
+}
+
+// Level returns the position of the named level, or -1.
+func (f *Factor) Level(name string) int {
+	for i := range f.Levels {
+		if f.Levels[i].Name == name {
+			return i
+		}
+	}
+	return -1
+}
+
+// Contains reports whether the set has a level.
+func (s *LevelSet) Contains(level int) bool {
+	if len(s.Levels) > 8 { // a set may have thousands of levels
+		_, ok := slices.BinarySearch(s.Levels, level)
+		return ok
+	}
+	for _, l := range s.Levels {
+		if l == level {
+			return true
+		}
+	}
+	return false
+}
+
+// Size returns the number of level combinations, ignoring constraints. An absent factor counts once, and a
+// pinned factor has one level. The result is a float64 because sizes like 1e26 are common.
+func (s *Space) Size() float64 {
+	// Work bottom-up, from the last factor to the first. below[f][l] is the number of combinations of the
+	// factors that are present only when factor f is at level l.
+	below := make([][]float64, len(s.Factors))
+	for f := range s.Factors {
+		below[f] = make([]float64, len(s.Factors[f].Levels))
+		for l := range below[f] {
+			below[f][l] = 1
+		}
+	}
+	size := 1.0
+	for f := len(s.Factors) - 1; f >= 0; f-- {
+		total := 0.0
+		for l, n := range below[f] {
+			if pin := s.Factors[f].Pin; pin == nil || *pin == l {
+				total += n
+			}
+		}
+		when := s.Factors[f].When
+		if when == nil {
+			size *= total
+			continue
+		}
+		for _, l := range when.Levels {
+			below[when.Factor][l] *= total
+		}
+	}
+	return size
+}
+
+// Protected guarantees a slice at least Share of the training mixture, regardless of the evidence (up to
+// rounding to 2^-32). Samples of the slice from the base and other components count towards Share; the slice
+// gets its own component only for the shortfall. A campaign with an explicit scenario list ignores
+// protection.
+type Protected struct {
+	Slice  Slice   `json:"slice"`
+	Share  float64 `json:"share"`
+	Reason string  `json:"reason,omitempty"`
+}

@@ -1,0 +1,149 @@
+package space
+
+import (
+	"math"
+	"strings"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/sample"
+)
+
+// Task is a job that a model performs in a space, with the metrics that score it.
+type Task struct {
+	Name        string   `json:"name"`
+	Description string   `json:"description,omitempty"`
+	Metrics     []Metric `json:"metrics"`
+}
+
+// Metric is one measure of a task. Its name becomes an outcome column, so it is unique across the tasks of a
+// space.
+type Metric struct {
+	Name string `json:"name"`
+	// Unit is the unit of measurement, e.g. "mm", or empty for a dimensionless number.
+	Unit   string    `json:"unit,omitempty"`
+	Better Direction `json:"better"`
+	// Fail is the failure threshold: an outcome fails below it if higher is better, and above it if lower is
+	// better. If Fail is nil, the metric is only reported.
+	Fail *float64 `json:"fail,omitempty"`
+}
+
+// Direction tells whether higher or lower values of a metric are better.
+type Direction string
+
+// The directions.
+const (
+	Higher Direction = "higher"
+	Lower  Direction = "lower"
+)
+
+// Fails reports whether a value is a failure. NaN, which marks a metric that was not posted, never fails.
+func (m *Metric) Fails(value float64) bool {
+	switch {
+	case m.Fail == nil:
+		return false
+	case m.Better == Lower:
+		return value > *m.Fail
+	default:
+		return value < *m.Fail
+	}
+}
+
+// Task returns the named task, or nil.
+func (s *Space) Task(name string) *Task {
+	for i := range s.Tasks {
+		if s.Tasks[i].Name == name {
+			return &s.Tasks[i]
+		}
+	}
+	return nil
+}
+
+// TaskNames lists the space's tasks, for an error message.
+func TaskNames(s *Space) string {
+	names := make([]string, len(s.Tasks))
+	for i := range s.Tasks {
+		names[i] = s.Tasks[i].Name
+	}
+	return strings.Join(names, ", ")
+}
+
+// FindMetric finds a metric of the named task, or of any task if none is named.
+func FindMetric(s *Space, task, name string) *Metric {
+	for i := range s.Tasks {
+		if task != "" && s.Tasks[i].Name != task {
+			continue
+		}
+		for j := range s.Tasks[i].Metrics {
+			if m := &s.Tasks[i].Metrics[j]; m.Name == name {
+				return m
+			}
+		}
+	}
+	return nil
+}
+
+// MetricNames lists the metrics of the named task, or of all tasks if none is named.
+func MetricNames(s *Space, task string) (names []string) {
+	for i := range s.Tasks {
+		for j := range s.Tasks[i].Metrics {
+			if task == "" || s.Tasks[i].Name == task {
+				names = append(names, s.Tasks[i].Metrics[j].Name)
+			}
+		}
+	}
+	return names
+}
+
+// Metrics lists the metrics of all tasks. Every table of outcomes has a column for each,
+// in this order.
+func (s *Space) Metrics() []Metric {
+	var metrics []Metric
+	for i := range s.Tasks {
+		metrics = append(metrics, s.Tasks[i].Metrics...)
+	}
+	return metrics
+}
+
+// maxUnit is the maximum length in bytes of a unit of measurement, such as "mm", "px" or "1/s".
+const maxUnit = 32
+
+// validateTasks checks the tasks and their metrics, whose names are columns of
+// the outcomes.
+func (s *Space) validateTasks(columns columnNames) error {
+	tasks := make(map[string]bool, len(s.Tasks))
+	metrics := 0
+	for i := range s.Tasks {
+		task, field := &s.Tasks[i], invalid.Index("tasks", i)
+		switch {
+		case !sample.ValidName(task.Name):
+			return invalid.Errorf(field+".name", "%q is not a name", task.Name).WithRemedy(sample.NameRemedy)
+		case tasks[task.Name]:
+			return invalid.Errorf(field+".name", "there are two tasks %q", task.Name).WithRemedy("merge them into one task")
+		}
+		tasks[task.Name] = true
+		if metrics += len(task.Metrics); metrics > MaxMetrics {
+			return invalid.Errorf(field+".metrics", "more than %d metrics in all tasks together", MaxMetrics)
+		}
+		for j := range task.Metrics {
+			if err := task.Metrics[j].validate(invalid.Index(field+".metrics", j), columns); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (m *Metric) validate(field string, columns columnNames) error {
+	if err := columns.add(field, "metric", m.Name); err != nil {
+		return err
+	}
+	switch {
+	case len(m.Unit) > maxUnit || !line(m.Unit):
+		return invalid.Errorf(field+".unit", "%q is not a unit", m.Unit).WithRemedy("at most %d bytes, such as mm; leave it out for a pure number", maxUnit)
+	case m.Better != Higher && m.Better != Lower:
+		return invalid.Errorf(field+".better", "%q is not a direction", m.Better).WithRemedy("higher, as for IoU, or lower, as for an error in mm")
+	case m.Fail != nil && (math.IsNaN(*m.Fail) || math.IsInf(*m.Fail, 0)):
+		return invalid.Errorf(field+".fail", "%v is not a threshold", *m.Fail).WithRemedy("a finite number, or leave it out: the metric then only reports")
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+package space
+
+// ApplyTilt multiplies the mass of each level by its tilt, in every row, and renormalizes. A factor's tilt has
+// one multiplier per level, or one per level and row. Pinned factors, factors without a tilt, and rows whose
+// tilted mass would be zero are unchanged.
+func ApplyTilt(s *Space, marginals []Marginal, tilt [][]float64) []Marginal {
+	out := append([]Marginal(nil), marginals...)
+	for f := range s.Factors {
+		levels := NumLevels(s, f)
+		if f >= len(tilt) || len(tilt[f]) != levels && len(tilt[f]) != len(out[f]) || s.Factors[f].Pin != nil {
+			continue
+		}
+		out[f] = out[f].each(levels, func(r int, row Marginal) Marginal {
+			times := tilt[f]
+			if len(times) > levels {
+				times = times[r*levels:]
+			}
+			weights, total := make([]float64, levels), 0.0
+			for l := range weights {
+				weights[l] = float64(LevelShare(row, l) * times[l]) // unfused
+				total += weights[l]
+			}
+			if total > 0 && total <= maxTilt {
+				return Quantise(weights)
+			}
+			return row
+		})
+	}
+	return out
+}
+
+// maxTilt bounds the sum of a tilted row, so that infinity never gets into a marginal.
+const maxTilt = 1e100
+
+// RecoverTilt recovers the multipliers that turn base into tilted. They are 1 for levels with no mass in base, and
+// nil for a factor whose levels or rows differ between the two.
+func RecoverTilt(s *Space, base, tilted []Marginal) [][]float64 {
+	out := make([][]float64, len(s.Factors))
+	for f := range out {
+		levels := NumLevels(s, f)
+		if f >= len(base) || f >= len(tilted) || len(tilted[f]) != len(base[f]) || len(base[f])%levels != 0 {
+			continue
+		}
+		for r := range len(base[f]) / levels {
+			from, to := MarginalRow(base[f], r, levels), MarginalRow(tilted[f], r, levels)
+			for l := range levels {
+				times := 1.0
+				if mass := LevelMass(from, l); mass > 0 {
+					times = float64(LevelMass(to, l)) / float64(mass)
+				}
+				out[f] = append(out[f], times)
+			}
+		}
+	}
+	return out
+}
+
+// Interpolate interpolates linearly between two trees of marginals. part ranges from 0 (from) to 1 (to).
+func Interpolate(s *Space, from, to []Marginal, part float64) []Marginal {
+	if part <= 0 {
+		return from
+	}
+	if part >= 1 {
+		return to
+	}
+	out := make([]Marginal, len(to))
+	for node := range to {
+		out[node] = to[node].each(NumLevels(s, node), func(r int, row Marginal) Marginal {
+			was, weights := MarginalRow(from[node], r, len(row)), make([]float64, len(row))
+			for l := range weights {
+				weights[l] = float64((1-part)*LevelShare(was, l)) + float64(part*LevelShare(row, l))
+			}
+			return Quantise(weights)
+		})
+	}
+	return out
+}

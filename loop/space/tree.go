@@ -1,0 +1,304 @@
+package space
+
+import "hone/loop/internal/invalid"
+
+// A distribution over a space's scenarios, before constraints, is a tree of marginals: p(level | parent's
+// level) for each factor, and p(class).
+
+// MarginalRow returns row r of a marginal with the given number of levels.
+func MarginalRow(m Marginal, r, levels int) Marginal {
+	if len(m) == levels {
+		return m
+	}
+	return m[r*levels : (r+1)*levels]
+}
+
+// each returns a marginal in which every row is replaced by the result of other.
+func (m Marginal) each(levels int, other func(r int, row Marginal) Marginal) Marginal {
+	out := make(Marginal, 0, len(m))
+	for r := range len(m) / levels {
+		out = append(out, other(r, MarginalRow(m, r, levels))...)
+	}
+	return out
+}
+
+// row returns factor f's distribution given the codes of earlier factors and the hidden class, or nil if the
+// factor cannot be present there.
+func (s *Space) row(marginals []Marginal, f int, codes []Code, class int) Marginal {
+	levels := len(s.Factors[f].Levels)
+	if len(marginals[f]) == levels {
+		return marginals[f]
+	}
+	g := s.Factors[f].Given
+	if g.Factor != Hidden {
+		if class = int(codes[g.Factor]); class >= len(g.Of) {
+			return nil
+		}
+	}
+	if g.Of[class] == None {
+		return nil
+	}
+	return MarginalRow(marginals[f], g.Of[class], levels)
+}
+
+// checkMarginals checks that the marginals form a valid tree over the space.
+func (s *Space) checkMarginals(marginals []Marginal) error {
+	if len(marginals) != NumNodes(s) {
+		return invalid.Errorf("round", "%d marginals for a space of %d factors", len(marginals), len(s.Factors))
+	}
+	for f, m := range marginals {
+		levels := NumLevels(s, f)
+		valid := len(m) == levels
+		if f < s.hidden() && s.Factors[f].Given != nil {
+			valid = valid || len(m) == levels*len(s.Factors[f].Given.Rows)
+		}
+		for r := 0; valid && r < len(m); r += levels {
+			valid = m[r : r+levels].valid()
+		}
+		if !valid && f == s.hidden() {
+			return invalid.Errorf("round", "the marginal of the classes is not one of so many")
+		}
+		if !valid {
+			return invalid.Errorf("round", "the marginals of factor %q are not those of its levels", s.Factors[f].Name)
+		}
+	}
+	return nil
+}
+
+// TargetMarginals returns the marginals of the space's target distribution.
+func TargetMarginals(s *Space) []Marginal { return BaseMarginals(s, 0) }
+
+// BaseMarginals mixes the target with the uniform distribution, in every row and for the classes:
+// (1-floor)·target + floor/L. A pinned factor has all its mass on one level, regardless of target and floor.
+func BaseMarginals(s *Space, floor float64) []Marginal {
+	marginals := make([]Marginal, NumNodes(s))
+	for f := range s.Factors {
+		factor := &s.Factors[f]
+		switch {
+		case factor.Pin != nil:
+			marginals[f] = fixed(len(factor.Levels), *factor.Pin)
+		case factor.Given == nil:
+			marginals[f] = mixUniform(len(factor.Levels), floor, func(l int) float64 { return factor.Levels[l].Target })
+		case floor == 1:
+			marginals[f] = mixUniform(len(factor.Levels), floor, func(int) float64 { return 0 })
+		default:
+			marginals[f] = make(Marginal, 0, len(factor.Given.Rows)*len(factor.Levels))
+			for _, row := range factor.Given.Rows {
+				marginals[f] = append(marginals[f], mixUniform(len(row), floor, func(l int) float64 { return row[l] })...)
+			}
+		}
+	}
+	if len(s.Classes) > 0 {
+		marginals[s.hidden()] = mixUniform(len(s.Classes), floor, func(k int) float64 { return s.Classes[k] })
+	}
+	return marginals
+}
+
+// mixUniform mixes shares with the uniform distribution, which gets weight floor, and quantises the result.
+func mixUniform(levels int, floor float64, share func(l int) float64) Marginal {
+	weights := make([]float64, levels)
+	for l := range weights {
+		// The conversion prevents a fused multiply-add, which only some machines have, so a base-only round
+		// is identical on all machines.
+		weights[l] = float64((1-floor)*share(l)) + floor/float64(levels)
+	}
+	return Quantise(weights)
+}
+
+// ConditionOn returns a copy of the marginals conditioned on a slice. Ancestors of the slice's factors are
+// restricted to levels at which the slice can occur, and are updated by Bayes' rule. mass is the probability
+// of the slice before constraints. out is nil if the slice has no mass.
+func ConditionOn(s *Space, marginals []Marginal, slice Slice) (out []Marginal, mass float64) {
+	c := conditioning{space: s, out: append([]Marginal(nil), marginals...), mass: 1,
+		needed: make([]bool, NumNodes(s)), likely: make([][]float64, NumNodes(s))}
+	for i := len(slice) - 1; i >= 0; i-- {
+		if !c.fix(slice[i]) {
+			return nil, 0
+		}
+	}
+	if !c.propagate() {
+		return nil, 0
+	}
+	return c.out, c.mass
+}
+
+// conditioning is the state of one call of condition. It performs the upward pass of belief propagation: each
+// factor sends a likelihood to its parents.
+//
+// A factor may have two parents: one determines its presence, the other its distribution. Each receives a
+// separate likelihood, which is valid because a factor is present wherever its children are. The result is
+// therefore exact and is a tree of the same form.
+type conditioning struct {
+	space *Space
+	out   []Marginal
+	mass  float64
+	// needed[f] reports whether factor f must be present.
+	needed []bool
+	// likely[node][l] is the likelihood of the conditions given level l of the node. likely[node] is nil if
+	// the likelihood is constant.
+	likely [][]float64
+}
+
+// fix conditions on a predicate. It returns false if the predicate has no mass.
+func (c *conditioning) fix(p Predicate) bool {
+	levels := NumLevels(c.space, p.Factor)
+	c.needed[p.Factor] = true
+	if m := c.out[p.Factor]; len(m) > levels {
+		c.only(p.Factor, func(l int) bool { return p.Holds(Code(l)) })
+		return true
+	}
+	if p.Run > 0 {
+		return c.restrict(p.Factor, p.set())
+	}
+	c.mass *= LevelShare(c.out[p.Factor], p.Level)
+	if LevelMass(c.out[p.Factor], p.Level) == 0 {
+		return false
+	}
+	c.out[p.Factor] = fixed(levels, p.Level)
+	return true
+}
+
+// propagate passes likelihoods from the last node to the first. Factors are in topological order, so one pass
+// suffices. It returns false if the conditions have no mass.
+func (c *conditioning) propagate() bool {
+	s := c.space
+	for f := s.hidden() - 1; f >= 0; f-- {
+		if !c.needed[f] {
+			continue
+		}
+		if c.likely[f] != nil && !c.absorb(f) {
+			return false
+		}
+		when := s.Factors[f].When
+		if when == nil {
+			continue
+		}
+		parent := when.Factor
+		c.needed[parent] = true
+		if len(c.out[parent]) > len(s.Factors[parent].Levels) {
+			c.only(parent, when.Contains)
+			continue
+		}
+		if !c.restrict(parent, when) {
+			return false
+		}
+	}
+	return len(s.Classes) == 0 || c.likely[s.hidden()] == nil || c.absorb(s.hidden())
+}
+
+// restrict excludes all levels outside a set, for a node with a single row.
+func (c *conditioning) restrict(node int, set *LevelSet) bool {
+	total := uint64(0)
+	for _, l := range set.Levels {
+		total += LevelMass(c.out[node], l)
+	}
+	c.mass *= float64(total) / Whole
+	c.out[node] = c.out[node].restrict(set)
+	return c.out[node] != nil
+}
+
+// only excludes all levels of a node for which some returns false.
+func (c *conditioning) only(node int, some func(l int) bool) {
+	if c.likely[node] == nil {
+		c.likely[node] = Ones(NumLevels(c.space, node))
+	}
+	for l := range c.likely[node] {
+		if !some(l) {
+			c.likely[node][l] = 0
+		}
+	}
+}
+
+// absorb multiplies a node's rows by the likelihood of its levels and renormalizes them. If the node has
+// several rows, their normalising constants become a likelihood on its parent.
+func (c *conditioning) absorb(node int) bool {
+	s, levels, likely := c.space, NumLevels(c.space, node), c.likely[node]
+	rows := len(c.out[node]) / levels
+	possible := make([]float64, rows) // the probability of the conditions, by row
+	weighed := make(Marginal, 0, len(c.out[node]))
+	weights := make([]float64, levels)
+	for r := range rows {
+		row := MarginalRow(c.out[node], r, levels)
+		for l := range weights {
+			weights[l] = float64(LevelShare(row, l) * likely[l]) // not fused, as above
+			possible[r] += weights[l]
+		}
+		if possible[r] == 0 { // the conditions exclude this row
+			weighed = append(weighed, row...)
+			continue
+		}
+		weighed = append(weighed, Quantise(weights)...)
+	}
+	c.out[node] = weighed
+	if rows == 1 {
+		c.mass *= possible[0]
+		return possible[0] > 0
+	}
+	parent := s.given(node)
+	if parent < s.hidden() {
+		c.needed[parent] = true
+	}
+	if c.likely[parent] == nil {
+		c.likely[parent] = Ones(NumLevels(s, parent))
+	}
+	for l, r := range s.Factors[node].Given.Of {
+		if r == None {
+			c.likely[parent][l] = 0
+		} else {
+			c.likely[parent][l] *= possible[r]
+		}
+	}
+	return true
+}
+
+// Ones is a list of n ones.
+func Ones(n int) []float64 {
+	all := make([]float64, n)
+	for i := range all {
+		all[i] = 1
+	}
+	return all
+}
+
+// Shares returns each factor's marginal level shares among the scenarios in which it is present, before
+// constraints. It returns nil if marginals is not a valid tree over the space.
+func (s *Space) Shares(marginals []Marginal) [][]float64 {
+	if s.checkMarginals(marginals) != nil {
+		return nil
+	}
+	shares := make([][]float64, NumNodes(s))
+	for f := range shares {
+		shares[f] = NodeShares(s, marginals, f)
+	}
+	return shares[:len(s.Factors)]
+}
+
+// NodeShares returns the marginal level shares of one node.
+func NodeShares(s *Space, marginals []Marginal, node int) []float64 {
+	levels := NumLevels(s, node)
+	shares := make([]float64, levels)
+	if len(marginals[node]) == levels {
+		for l := range shares {
+			shares[l] = LevelShare(marginals[node], l)
+		}
+		return shares
+	}
+	// Condition on this factor being present, which may change its parent's shares.
+	c := conditioning{space: s, out: append([]Marginal(nil), marginals...), mass: 1,
+		needed: make([]bool, NumNodes(s)), likely: make([][]float64, NumNodes(s))}
+	c.needed[node] = true
+	if !c.propagate() {
+		return shares
+	}
+	for l, p := range NodeShares(s, c.out, s.given(node)) {
+		r := s.Factors[node].Given.Of[l]
+		if p == 0 || r == None {
+			continue
+		}
+		row := MarginalRow(c.out[node], r, levels)
+		for l := range shares {
+			shares[l] += float64(p * LevelShare(row, l))
+		}
+	}
+	return shares
+}

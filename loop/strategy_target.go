@@ -1,8 +1,0 @@
-package loop
-
-// targetStrategy ignores evidence and samples from the deployment distribution: the base is the space's target.
-type targetStrategy struct{}
-
-func (targetStrategy) floor(*Policy) float64 { return 0 }
-
-func (targetStrategy) want(*decision) (wanted, error) { return wanted{}, nil }
