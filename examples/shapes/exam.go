@@ -21,9 +21,6 @@ func (e *Exam) Add(component int, picture *Picture, class int) {
 	e.components = append(e.components, component)
 }
 
-// Len returns the number of images.
-func (e *Exam) Len() int { return len(e.pictures) }
-
 // Take evaluates a learner on every image, in insertion order, and returns the results and the score.
 func (e *Exam) Take(l *Learner) ([]Judgement, Score) {
 	judgements := l.Evaluate(e.pictures, e.classes)
