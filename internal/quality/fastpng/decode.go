@@ -1,0 +1,154 @@
+package fastpng
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/adler32"
+	"hash/crc32"
+	"image"
+	"image/png"
+	"io"
+	"slices"
+	"sync"
+
+	"github.com/klauspost/compress/flate"
+)
+
+// Decode returns the image that image/png would return.
+func (f *File) Decode() (image.Image, error) {
+	if decoded := f.decodeCommon(); decoded != nil {
+		return decoded, nil
+	}
+	decoded, err := png.Decode(bytes.NewReader(f.content))
+	if err != nil {
+		return nil, invalid(err)
+	}
+	return decoded, nil
+}
+
+// decoder holds the buffers that are reused between images.
+type decoder struct {
+	stream   []byte // the concatenated IDAT chunks
+	source   bytes.Reader
+	inflater io.ReadCloser
+}
+
+var decoders = sync.Pool{New: func() any {
+	d := new(decoder)
+	d.inflater = flate.NewReader(&d.source)
+	return d
+}}
+
+// maxPooled is the size of the largest buffer that is kept for reuse.
+const maxPooled = 16 << 20
+
+// decodeCommon returns nil for a file that is unusual or invalid in any way, so that image/png decides on it.
+func (f *File) decodeCommon() image.Image {
+	if f.interlaced || f.transparent || f.depth < 8 || f.colour == greyAlpha || f.colour == indexed {
+		return nil
+	}
+	d := decoders.Get().(*decoder)
+	defer func() {
+		if cap(d.stream) <= maxPooled {
+			decoders.Put(d)
+		}
+	}()
+	if !d.open(f) {
+		return nil
+	}
+	decoded, pix, stride := f.allocate()
+	size, pixel := int(f.rowBytes()), channels[f.colour]*f.depth/8
+	row, above := make([]byte, 1+size), make([]byte, 1+size)
+	checksum := adler32.New()
+	for out := range slices.Chunk(pix, stride) {
+		if _, err := io.ReadFull(d.inflater, row); err != nil {
+			return nil
+		}
+		_, _ = checksum.Write(row) // a hash never fails
+		if !unfilter(row[0], row[1:], above[1:], pixel) {
+			return nil
+		}
+		switch {
+		case f.colour != rgb:
+			copy(out, row[1:])
+		case f.depth == 8:
+			addAlpha8(out, row[1:])
+		default:
+			addAlpha16(out, row[1:])
+		}
+		row, above = above, row
+	}
+	if n, err := d.inflater.Read(row[:1]); n != 0 || err != io.EOF { //nolint:errorlint // Read returns io.EOF itself
+		return nil
+	}
+	if d.source.Len() != 4 || binary.BigEndian.Uint32(d.stream[len(d.stream)-4:]) != checksum.Sum32() {
+		return nil
+	}
+	return decoded
+}
+
+// open verifies the chunks and the zlib header, and points the inflater at the image data.
+func (d *decoder) open(f *File) bool {
+	d.stream = slices.Grow(d.stream[:0], f.compressed)
+	number, lastData := 0, 0
+	for c := range f.chunks() {
+		if crc32.ChecksumIEEE(c[4:len(c)-4]) != binary.BigEndian.Uint32(c[len(c)-4:]) || c.is("IHDR") != (number == 0) {
+			return false
+		}
+		switch {
+		case c.is("IDAT") && (lastData == 0 || lastData == number-1):
+			d.stream, lastData = append(d.stream, c.data()...), number
+		case c.is("IDAT"), c.is("PLTE"), c.is("IEND") && len(c.data()) > 0:
+			return false
+		}
+		number++
+	}
+	// The header declares DEFLATE with a window of at most 32 KiB, and no preset dictionary (RFC 1950).
+	s := d.stream
+	if len(s) < 6 || s[0]&0x8f != 8 || s[1]&0x20 != 0 || binary.BigEndian.Uint16(s)%31 != 0 {
+		return false
+	}
+	d.source.Reset(s[2:])
+	return d.inflater.(flate.Resetter).Reset(&d.source, nil) == nil
+}
+
+// allocate returns an image of the type that image/png uses for the file, with its pixels and its stride.
+func (f *File) allocate() (image.Image, []byte, int) {
+	bounds := image.Rect(0, 0, f.Width, f.Height)
+	switch [2]int{f.colour, f.depth} {
+	case [2]int{grey, 8}:
+		m := image.NewGray(bounds)
+		return m, m.Pix, m.Stride
+	case [2]int{grey, 16}:
+		m := image.NewGray16(bounds)
+		return m, m.Pix, m.Stride
+	case [2]int{rgb, 8}:
+		m := image.NewRGBA(bounds)
+		return m, m.Pix, m.Stride
+	case [2]int{rgb, 16}:
+		m := image.NewRGBA64(bounds)
+		return m, m.Pix, m.Stride
+	case [2]int{rgba, 8}:
+		m := image.NewNRGBA(bounds)
+		return m, m.Pix, m.Stride
+	}
+	m := image.NewNRGBA64(bounds)
+	return m, m.Pix, m.Stride
+}
+
+// addAlpha8 copies 8-bit RGB pixels to opaque RGBA pixels.
+func addAlpha8(out, row []byte) {
+	for ; len(row) >= 4 && len(out) >= 4; row, out = row[3:], out[4:] {
+		binary.LittleEndian.PutUint32(out, binary.LittleEndian.Uint32(row)|0xff<<24)
+	}
+	out[0], out[1], out[2], out[3] = row[0], row[1], row[2], 0xff
+}
+
+// addAlpha16 copies 16-bit RGB pixels to opaque RGBA pixels.
+func addAlpha16(out, row []byte) {
+	for ; len(row) >= 8 && len(out) >= 8; row, out = row[6:], out[8:] {
+		binary.LittleEndian.PutUint64(out, binary.LittleEndian.Uint64(row)|0xffff<<48)
+	}
+	copy(out, row)
+	out[6], out[7] = 0xff, 0xff
+}

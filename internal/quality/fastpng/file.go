@@ -1,0 +1,125 @@
+package fastpng
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"image/png"
+	"iter"
+	"strings"
+)
+
+const (
+	signature = "\x89PNG\r\n\x1a\n"
+	// chunkOverhead is the size of a chunk's length, type and checksum.
+	chunkOverhead = 12
+	// maxRatio is the highest compression ratio of DEFLATE: 258 bytes in two bits.
+	maxRatio = 1032
+)
+
+// The colour types of PNG.
+const (
+	grey      = 0
+	rgb       = 2
+	indexed   = 3
+	greyAlpha = 4
+	rgba      = 6
+)
+
+var channels = [...]int{grey: 1, rgb: 3, indexed: 1, greyAlpha: 2, rgba: 4}
+
+// File is a PNG file whose chunks are complete.
+type File struct {
+	// Width and Height are in pixels.
+	Width, Height int
+
+	content       []byte
+	depth, colour int
+	interlaced    bool
+	// transparent is true if the file has a tRNS chunk.
+	transparent bool
+	// compressed is the total length of the IDAT chunks.
+	compressed int
+}
+
+// HasSignature reports whether content starts as a PNG file does.
+func HasSignature(content []byte) bool { return bytes.HasPrefix(content, []byte(signature)) }
+
+// Parse checks the header and the lengths of the chunks. The File refers to content.
+func Parse(content []byte, maxPixels int64) (*File, error) {
+	config, err := png.DecodeConfig(bytes.NewReader(content))
+	if err != nil {
+		return nil, invalid(err)
+	}
+	if int64(config.Width)*int64(config.Height) > maxPixels {
+		return nil, fmt.Errorf("has %d x %d pixels; at most %d in all are allowed", config.Width, config.Height, maxPixels)
+	}
+	f := &File{Width: config.Width, Height: config.Height, content: content}
+	ended := false
+	for c := range f.chunks() {
+		switch data := c.data(); {
+		case c.is("IHDR") && f.depth == 0: // DecodeConfig has validated it
+			f.depth, f.colour, f.interlaced = int(data[8]), int(data[9]), data[12] != 0
+		case c.is("tRNS"):
+			f.transparent = true
+		case c.is("IDAT"):
+			f.compressed += len(data)
+		case c.is("IEND"):
+			ended = true
+		}
+	}
+	switch {
+	case !ended:
+		return nil, fmt.Errorf("is truncated: it ends after %d bytes, without an IEND chunk", len(content))
+	case int64(f.compressed)*maxRatio < f.rowBytes()*int64(f.Height):
+		return nil, fmt.Errorf("has too little image data: %d bytes cannot hold %d x %d pixels", f.compressed, f.Width, f.Height)
+	}
+	return f, nil
+}
+
+// rowBytes returns the size of a decompressed row, without its filter byte.
+func (f *File) rowBytes() int64 {
+	return (int64(f.Width)*int64(channels[f.colour]*f.depth) + 7) / 8
+}
+
+// Memory returns an upper bound of the bytes that Decode uses at once.
+func (f *File) Memory() int64 {
+	pixel := int64(max(1, f.depth/8))
+	if f.colour != indexed && (f.colour != grey || f.transparent) {
+		pixel *= 4
+	}
+	pixels, rows := pixel*int64(f.Width)*int64(f.Height), 2*(f.rowBytes()+8)
+	if f.interlaced { // image/png decodes each pass into an image and rows of its own
+		pixels, rows = 2*pixels, 4*rows
+	}
+	const decompressor = 256 << 10
+	return pixels + rows + int64(f.compressed) + decompressor
+}
+
+// chunk is a whole chunk, with its length, type and checksum.
+type chunk []byte
+
+func (c chunk) is(kind string) bool { return string(c[4:8]) == kind }
+func (c chunk) data() []byte        { return c[8 : len(c)-4] }
+
+// chunks yields the chunks up to IEND, or up to the first incomplete one.
+func (f *File) chunks() iter.Seq[chunk] {
+	return func(yield func(chunk) bool) {
+		for rest := f.content[len(signature):]; len(rest) >= chunkOverhead; {
+			size := chunkOverhead + int64(binary.BigEndian.Uint32(rest))
+			if size > int64(len(rest)) {
+				return
+			}
+			if c := chunk(rest[:size]); !yield(c) || c.is("IEND") {
+				return
+			}
+			rest = rest[size:]
+		}
+	}
+}
+
+// invalid rewords an error of image/png.
+func invalid(err error) error {
+	return errors.New("is not a PNG: " + strings.TrimPrefix(strings.TrimPrefix(err.Error(), "png: "), "invalid format: "))
+}

@@ -1,0 +1,51 @@
+package fastpng
+
+// unfilter reverses a row's filter in place. above is the unfiltered previous row, and pixel the number of bytes per
+// pixel. It returns false for an unknown filter.
+func unfilter(filter byte, row, above []byte, pixel int) bool {
+	above = above[:len(row)]
+	// Slices of equal length, so that the loops need no bounds checks.
+	rest := row[pixel:]
+	left, up, corner := row[:len(rest)], above[pixel:][:len(rest)], above[:len(rest)]
+	switch filter {
+	case 0: // none
+	case 1: // sub
+		for i := range rest {
+			rest[i] += left[i]
+		}
+	case 2: // up
+		for i := range row {
+			row[i] += above[i]
+		}
+	case 3: // average
+		for i := range pixel {
+			row[i] += above[i] / 2
+		}
+		for i := range rest {
+			rest[i] += byte((uint(left[i]) + uint(up[i])) / 2)
+		}
+	case 4: // Paeth
+		for i := range pixel {
+			row[i] += above[i]
+		}
+		for i := range rest {
+			rest[i] += byte(paeth(int(left[i]), int(up[i]), int(corner[i])))
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+// paeth returns the neighbour that is nearest to left + up - corner. This form compiles to conditional moves; branches
+// would be mispredicted on photographs.
+func paeth(left, up, corner int) int {
+	low, high, threshold := min(left, up), max(left, up), 3*corner-left-up
+	if high <= threshold {
+		corner = low
+	}
+	if threshold <= low {
+		corner = high
+	}
+	return corner
+}
