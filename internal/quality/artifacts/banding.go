@@ -1,0 +1,53 @@
+package artifacts
+
+// Banding returns the share of unused levels between the 5th and the 95th percentile of a colour channel: 0.94 for an
+// image of 16 levels. Of three channels the lowest share counts. A channel that spans fewer than 8 levels is left out.
+func (p *Picture) Banding() float64 {
+	score, scored := 1.0, false
+	for _, counts := range p.counts {
+		step := p.step
+		if len(counts) == 1<<8 {
+			step = 1
+		}
+		if share, ok := unusedLevels(counts, step); ok {
+			score, scored = min(score, share), true
+		}
+	}
+	if !scored {
+		return 0
+	}
+	return score
+}
+
+// unusedLevels scores one histogram, in which a level has step entries.
+func unusedLevels(counts []uint32, step float64) (share float64, ok bool) {
+	const minLevels, pixelsPerLevel = 8, 2
+	total := 0
+	for _, n := range counts {
+		total += int(n)
+	}
+	low, high, below := 0, 0, 0
+	for v, n := range counts {
+		if below <= total/20 {
+			low = v
+		}
+		if below < total-total/20 {
+			high = v
+		}
+		below += int(n)
+	}
+	// A tiny image has too few pixels to use every level, so its levels are merged.
+	step = max(step, float64(high-low)*pixelsPerLevel/float64(max(1, total)))
+	levelOf := func(v int) int { return int(float64(v-low)/step + 0.5) }
+	levels := levelOf(high) + 1
+	if levels < minLevels {
+		return 0, false
+	}
+	used, last := 0, -1
+	for v := low; v <= high; v++ {
+		if counts[v] > 0 && levelOf(v) != last {
+			used, last = used+1, levelOf(v)
+		}
+	}
+	return 1 - float64(used)/float64(levels), true
+}

@@ -1,0 +1,131 @@
+package artifacts
+
+import "math"
+
+// radius is the largest distance, in frequency bins, of the neighbours that a peak is compared with.
+const radius = 6
+
+// Checkerboard returns the height of the highest peak at the Nyquist frequency, which transposed convolutions cause: the
+// luma's Hann-windowed power at (½, ½), (½, 0) or (0, ½) cycles per pixel, over the mean power within 6 bins. White
+// noise scores about 2, and more than 30 in fewer than one of 10,000 images of 32 x 32 pixels or more.
+func (p *Picture) Checkerboard() float64 {
+	// With even sizes, the Nyquist frequency is a bin.
+	width, height := p.width&^1, p.height&^1
+	if width < 8 || height < 8 {
+		return 0
+	}
+	spectra := p.spectra(width, height)
+	// The power of rounding to whole levels, so that a noise-free image does not divide by 0. The mean square of a Hann
+	// window is 3/8.
+	rounding := p.step * p.step / 12 * float64(width*height) * 9 / 64
+	// In a small image the neighbours must stay clear of the low frequencies, which hold most of the power.
+	reachX, reachY := min(radius, width/4), min(radius, height/4)
+	score := 0.0
+	for _, nyquist := range [][2]int{{1, 1}, {1, 0}, {0, 1}} {
+		spectrum := &spectra[nyquist[0]][nyquist[1]]
+		var around, axis mean
+		for kx := -reachX; kx <= reachX; kx++ {
+			for ky := -reachY; ky <= reachY; ky++ {
+				if max(kx, -kx, ky, -ky) < 2 { // the window spreads a peak over these bins
+					continue
+				}
+				around.add(spectrum.power(kx, ky))
+				// A horizontal or vertical edge puts its power on a whole axis of the spectrum, and is no peak.
+				if nyquist[1] == 0 && ky == 0 || nyquist[0] == 0 && kx == 0 {
+					axis.add(spectrum.power(kx, ky))
+				}
+			}
+		}
+		score = max(score, spectrum.power(0, 0)/max(around.value(), axis.value(), rounding))
+	}
+	return score
+}
+
+type mean struct{ sum, count float64 }
+
+func (m *mean) add(v float64)  { m.sum, m.count = m.sum+v, m.count+1 }
+func (m *mean) value() float64 { return m.sum / max(1, m.count) }
+
+// spectrum holds the bins around one frequency, for horizontal offsets of 0 to radius and vertical offsets of -radius
+// to radius. The others follow by symmetry, because the luma is real.
+type spectrum [radius + 1][2*radius + 1]complex128
+
+func (s *spectrum) power(kx, ky int) float64 {
+	if kx < 0 {
+		kx, ky = -kx, -ky
+	}
+	c := s[kx][radius+ky]
+	return real(c)*real(c) + imag(c)*imag(c)
+}
+
+// basis holds the cosines and sines of the bins 0 to radius at one position, times the window.
+type basis struct{ cos, sin [radius + 1]float64 }
+
+func basisAt(position, size int) (b basis) {
+	sin, cos := math.Sincos(2 * math.Pi * float64(position) / float64(size))
+	z := complex((1-cos)/2, 0)
+	for k := range b.cos {
+		b.cos[k], b.sin[k] = real(z), imag(z)
+		z *= complex(cos, sin)
+	}
+	return b
+}
+
+// spectra returns the windowed Fourier transform around (x/2, y/2) cycles per pixel, indexed by x and y. It computes
+// only those bins. Shifting by half a cycle negates every other pixel, so the transforms of the even and the odd pixels
+// give both frequencies.
+func (p *Picture) spectra(width, height int) (spectra [2][2]spectrum) {
+	// The basis of a very wide image is made in pieces, to bound its memory.
+	const piece = 2048
+	var phases [2][2]spectrum // by the parity of x and y
+	bases := make([]basis, min(piece, width/2+1))
+	for from := 1; from <= width/2; from += len(bases) { // the window is 0 at position 0
+		bases = bases[:min(len(bases), width/2+1-from)]
+		for i := range bases {
+			if bases[i] = basisAt(from+i, width); from+i == width/2 {
+				for k := range bases[i].cos {
+					bases[i].cos[k] /= 2 // the middle pixel is its own mirror image
+				}
+			}
+		}
+		for y := 1; y < height; y++ {
+			vertical := basisAt(y, height)
+			for first := range 2 {
+				phase := &phases[(from+first)%2][y%2]
+				for kx, c := range transformRow(p.luma[y*p.width:][:width], bases, from, first) {
+					for ky := range vertical.cos {
+						phase[kx][radius+ky] += c * complex(vertical.cos[ky], -vertical.sin[ky])
+						if ky > 0 {
+							phase[kx][radius-ky] += c * complex(vertical.cos[ky], vertical.sin[ky])
+						}
+					}
+				}
+			}
+		}
+	}
+	for kx := range radius + 1 {
+		for ky := range 2*radius + 1 {
+			a, b, c, d := phases[0][0][kx][ky], phases[1][0][kx][ky], phases[0][1][kx][ky], phases[1][1][kx][ky]
+			spectra[1][0][kx][ky], spectra[0][1][kx][ky], spectra[1][1][kx][ky] = a-b+c-d, a+b-c-d, a-b-c+d
+		}
+	}
+	return spectra
+}
+
+// transformRow transforms every other pixel of row, from position from+first, together with its mirror image: the
+// window and the cosines are symmetric, and the sines antisymmetric. bases starts at position from. The loop is
+// unrolled to keep the sums in registers.
+func transformRow(row []uint16, bases []basis, from, first int) [radius + 1]complex128 {
+	var c0, c1, c2, c3, c4, c5, c6, s1, s2, s3, s4, s5, s6 float64
+	for i := first; i < len(bases); i += 2 {
+		b, sum := &bases[i], float64(int(row[from+i])+int(row[len(row)-from-i]))
+		c0, c1, c2, c3 = c0+sum*b.cos[0], c1+sum*b.cos[1], c2+sum*b.cos[2], c3+sum*b.cos[3]
+		c4, c5, c6 = c4+sum*b.cos[4], c5+sum*b.cos[5], c6+sum*b.cos[6]
+	}
+	for i := first; i < len(bases); i += 2 {
+		b, difference := &bases[i], float64(int(row[len(row)-from-i])-int(row[from+i]))
+		s1, s2, s3 = s1+difference*b.sin[1], s2+difference*b.sin[2], s3+difference*b.sin[3]
+		s4, s5, s6 = s4+difference*b.sin[4], s5+difference*b.sin[5], s6+difference*b.sin[6]
+	}
+	return [...]complex128{complex(c0, 0), complex(c1, s1), complex(c2, s2), complex(c3, s3), complex(c4, s4), complex(c5, s5), complex(c6, s6)}
+}

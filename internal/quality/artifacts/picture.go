@@ -1,0 +1,210 @@
+package artifacts
+
+import (
+	"encoding/binary"
+	"image"
+	"image/color"
+	"math/bits"
+)
+
+// Picture holds what the scores need of an image.
+type Picture struct {
+	width, height int
+	// luma has 16 bits per pixel, in row-major order.
+	luma []uint16
+	// hidden marks the wholly transparent pixels. It is nil if there are none.
+	hidden []bool
+	// counts has a histogram of the visible pixels for each colour channel, with 256 or 65,536 entries.
+	counts [][]uint32
+	// level is the size of a level in units of luma. It does not depend on the pixels, so that noise is comparable
+	// between a dark image and a bright one.
+	level float64
+	// step is the size of a level in the data that the image holds, which is inferred if its bits are not given.
+	step float64
+}
+
+// New reads an image. significant is the number of low bits that a 16-bit image uses, such as 12 for values up to
+// 4,095; 0 means that it is not known. It is ignored for other images.
+func New(img image.Image, significant int) *Picture {
+	b := img.Bounds()
+	p := &Picture{width: b.Dx(), height: b.Dy(), luma: make([]uint16, b.Dx()*b.Dy()), level: 257, step: 257}
+	channels, values := 3, 1<<8
+	switch img.(type) {
+	case *image.Gray:
+		channels = 1
+	case *image.Gray16:
+		channels, values = 1, 1<<16
+	case *image.RGBA64, *image.NRGBA64:
+		values = 1 << 16
+	}
+	for range channels {
+		p.counts = append(p.counts, make([]uint32, values))
+	}
+	p.read(img)
+	switch {
+	case values == 1<<8:
+	case significant > 0:
+		p.level = float64(int(1)<<significant-1) / 255
+		p.step = p.level
+	default:
+		p.step = inferStep(p.counts)
+	}
+	return p
+}
+
+func (p *Picture) read(img image.Image) {
+	b := img.Bounds()
+	var palette [256]color.NRGBA
+	if img, ok := img.(*image.Paletted); ok {
+		for i, c := range img.Palette[:min(len(img.Palette), len(palette))] {
+			palette[i] = color.NRGBAModel.Convert(c).(color.NRGBA)
+		}
+	}
+	var converted []byte
+	for y := b.Min.Y; y < b.Max.Y; y++ {
+		at := (y - b.Min.Y) * p.width
+		luma := p.luma[at:][:p.width]
+		switch img := img.(type) {
+		case *image.Gray:
+			counts := (*[1 << 8]uint32)(p.counts[0])
+			for x, v := range img.Pix[img.PixOffset(b.Min.X, y):][:p.width] {
+				luma[x] = 257 * uint16(v)
+				counts[v]++
+			}
+		case *image.Gray16:
+			counts, row := (*[1 << 16]uint32)(p.counts[0]), img.Pix[img.PixOffset(b.Min.X, y):]
+			for x := range luma {
+				luma[x] = binary.BigEndian.Uint16(row[2*x:])
+				counts[luma[x]]++
+			}
+		case *image.RGBA:
+			p.read8(at, img.Pix[img.PixOffset(b.Min.X, y):], true)
+		case *image.NRGBA:
+			p.read8(at, img.Pix[img.PixOffset(b.Min.X, y):], false)
+		case *image.RGBA64:
+			p.read16(at, img.Pix[img.PixOffset(b.Min.X, y):], true)
+		case *image.NRGBA64:
+			p.read16(at, img.Pix[img.PixOffset(b.Min.X, y):], false)
+		case *image.Paletted:
+			converted = converted[:0]
+			for _, index := range img.Pix[img.PixOffset(b.Min.X, y):][:p.width] {
+				c := palette[index]
+				converted = append(converted, c.R, c.G, c.B, c.A)
+			}
+			p.read8(at, converted, false)
+		default:
+			converted = converted[:0]
+			for x := b.Min.X; x < b.Max.X; x++ {
+				c := color.NRGBAModel.Convert(img.At(x, y)).(color.NRGBA)
+				converted = append(converted, c.R, c.G, c.B, c.A)
+			}
+			p.read8(at, converted, false)
+		}
+	}
+}
+
+// The weights of ITU-R BT.601, which sum to 65,536.
+const redWeight, greenWeight, blueWeight = 19595, 38470, 7471
+
+// read8 reads a row of 8-bit RGBA pixels, whose first has the index at.
+func (p *Picture) read8(at int, row []byte, premultiplied bool) {
+	luma := p.luma[at:][:p.width]
+	reds, greens, blues := (*[1 << 8]uint32)(p.counts[0]), (*[1 << 8]uint32)(p.counts[1]), (*[1 << 8]uint32)(p.counts[2])
+	for x := range luma {
+		c := (*[4]byte)(row[4*x:])
+		red, green, blue, alpha := c[0], c[1], c[2], c[3]
+		v := 257 * (redWeight*uint32(red) + greenWeight*uint32(green) + blueWeight*uint32(blue)) >> 16
+		if alpha == 0 {
+			p.hide(at + x)
+			continue
+		}
+		if alpha != 0xff && !premultiplied {
+			v = v * uint32(alpha) / 0xff
+		}
+		luma[x] = uint16(v)
+		reds[red]++
+		greens[green]++
+		blues[blue]++
+	}
+}
+
+// read16 is read8 for 16 bits.
+func (p *Picture) read16(at int, row []byte, premultiplied bool) {
+	luma := p.luma[at:][:p.width]
+	for x := range luma {
+		c := binary.BigEndian.Uint64(row[8*x:])
+		red, green, blue, alpha := uint16(c>>48), uint16(c>>32), uint16(c>>16), uint16(c)
+		v := (redWeight*uint32(red) + greenWeight*uint32(green) + blueWeight*uint32(blue)) >> 16
+		if alpha == 0 {
+			p.hide(at + x)
+			continue
+		}
+		if !premultiplied {
+			v = v * uint32(alpha) / 0xffff
+		}
+		luma[x] = uint16(v)
+		p.counts[0][red]++
+		p.counts[1][green]++
+		p.counts[2][blue]++
+	}
+}
+
+func (p *Picture) hide(index int) {
+	if p.hidden == nil {
+		p.hidden = make([]bool, len(p.luma))
+	}
+	p.hidden[index] = true
+}
+
+// inferStep returns the size of a level in 16-bit data of unknown origin. Data of 8 to 14 bits is stored in the low
+// bits, shifted to the high bits, or scaled to the whole range. A level is 1/255 of the smallest range that holds the
+// values, and at least the spacing of a grid on which they all lie: otherwise the gaps in a dark 8-bit image that was
+// converted to 16 bits would count as banding.
+func inferStep(counts [][]uint32) float64 {
+	var used []int
+	highest, union := 0, 0
+	for _, channel := range counts {
+		for v, n := range channel {
+			if n > 0 {
+				used, highest, union = append(used, v), max(highest, v), union|v
+			}
+		}
+	}
+	step := float64(int(1)<<max(8, bits.Len(uint(highest)))-1) / 255
+	step = max(step, float64(int(1)<<min(8, bits.TrailingZeros(uint(union)))))
+	for depth := 8; depth <= 14; depth++ {
+		if white := 1<<depth - 1; scaledFrom(used, white) {
+			return max(step, 0xffff/float64(white))
+		}
+	}
+	return step
+}
+
+// scaledFrom reports whether all values result from scaling integers up to white to 16 bits, with any rounding.
+func scaledFrom(values []int, white int) bool {
+	for _, v := range values {
+		if rest := v * white % 0xffff; min(rest, 0xffff-rest) >= white {
+			return false
+		}
+	}
+	return true
+}
+
+// laplacian writes the first len(out) values of row y of L, the luma filtered by [1 -2 1] along both axes. L has two
+// rows and two columns fewer than the image. It is 0 wherever the luma is linear along one axis.
+func (p *Picture) laplacian(out []int32, y int) {
+	above, row, below := p.luma[y*p.width:], p.luma[(y+1)*p.width:], p.luma[(y+2)*p.width:]
+	left := int32(above[0]) - 2*int32(row[0]) + int32(below[0])
+	middle := int32(above[1]) - 2*int32(row[1]) + int32(below[1])
+	above, row, below = above[2:][:len(out)], row[2:][:len(out)], below[2:][:len(out)]
+	for x := range out {
+		right := int32(above[x]) - 2*int32(row[x]) + int32(below[x])
+		out[x] = left - 2*middle + right
+		left, middle = middle, right
+	}
+}
+
+func abs(v int32) int32 {
+	sign := v >> 31
+	return (v ^ sign) - sign
+}
