@@ -18,6 +18,6 @@
 //
 // # Failures
 //
-// [Check] validates one file, [Read] a whole sample. An invalid file causes a *loop.Error that names the file, the
-// object and the expected format.
+// [Check] validates one file, and [Validator.Check] a whole sample, optionally with the [Geometry] of its objects. An
+// invalid file causes a *loop.Error that names the file, the object and the expected format.
 package annotation

@@ -2,6 +2,8 @@ package annotation
 
 import (
 	"bytes"
+	"encoding/binary"
+	"fmt"
 	"image"
 	"image/color"
 	"slices"
@@ -63,8 +65,28 @@ func Check(name string, content []byte) error {
 }
 
 func checkImage(name string, content []byte) error {
-	_, err := sizeOf(name, content)
-	return err
+	if _, err := sizeOf(name, content); err != nil {
+		return err
+	}
+	if truncated(content) {
+		return fileError(name, fmt.Sprintf("it is truncated after %d bytes", len(content)), "write the whole file")
+	}
+	return nil
+}
+
+// truncated reports whether a JPEG file lacks its end marker, or a WebP file is shorter than its header says.
+func truncated(file []byte) bool {
+	switch {
+	case bytes.HasPrefix(file, []byte("\xff\xd8")):
+		at := 2 // skip the segments before the first scan, since they may hold a thumbnail
+		for at+4 <= len(file) && file[at] == 0xff && file[at+1] != 0xda && file[at+1] != 0xff {
+			at += 2 + int(binary.BigEndian.Uint16(file[at+2:]))
+		}
+		return at > len(file) || !bytes.Contains(file[at:], []byte("\xff\xd9"))
+	case bytes.HasPrefix(file, []byte("RIFF")) && len(file) >= 8:
+		return int64(binary.LittleEndian.Uint32(file[4:])) > int64(len(file)-8)
+	}
+	return false
 }
 
 func sizeOf(name string, content []byte) (image.Config, error) {
@@ -73,7 +95,7 @@ func sizeOf(name string, content []byte) (image.Config, error) {
 		return config, fileError(name, "it is no picture that can be read: "+err.Error(), "write a whole PNG, JPEG, WebP, TIFF or GIF")
 	}
 	if int64(config.Width)*int64(config.Height) > loop.MaxPixels {
-		return config, fileError(name, "it is too large a picture", "")
+		return config, fileError(name, fmt.Sprintf("it has %d x %d pixels; at most %d in all are allowed", config.Width, config.Height, loop.MaxPixels), "")
 	}
 	return config, nil
 }

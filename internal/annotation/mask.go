@@ -1,0 +1,136 @@
+package annotation
+
+import (
+	"bytes"
+	"fmt"
+	"image"
+	"slices"
+
+	"hone/internal/quality/fastpng"
+	"hone/loop"
+)
+
+// mask is a decoded mask file of the image's size. Value N belongs to the N-th object.
+type mask struct {
+	name  string
+	plane image.Image
+	// step is the factor by which the decoder scales grey values of 1, 2 and 4 bits.
+	step int
+	// listed is true if another file lists the objects.
+	listed bool
+}
+
+// decodeImage decodes a file whose size has been checked. Its error starts with the file's name.
+func decodeImage(m loop.Member) (decoded image.Image, err error) {
+	if !fastpng.HasSignature(m.Bytes) {
+		if decoded, _, err = image.Decode(bytes.NewReader(m.Bytes)); err != nil {
+			return nil, fmt.Errorf("%s cannot be decoded: %w", m.Ext, err)
+		}
+		return decoded, nil
+	}
+	file, err := fastpng.Parse(m.Bytes, loop.MaxPixels)
+	if err == nil {
+		decoded, err = file.Decode()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s %w", m.Ext, err)
+	}
+	return decoded, nil
+}
+
+func (p *Picture) openMask(m loop.Member, decode func(loop.Member) (image.Image, error)) (*mask, error) {
+	if err := checkSingleChannel(m.Ext, m.Bytes); err != nil {
+		return nil, err
+	}
+	plane, err := decode(m)
+	if err != nil {
+		return nil, undecodable(m.Ext, err)
+	}
+	if size := plane.Bounds().Size(); size != image.Pt(p.Width, p.Height) {
+		return nil, fileError(m.Ext, fmt.Sprintf("it has %d x %d pixels, and %s %d x %d", size.X, size.Y, p.Name, p.Width, p.Height), "make both equally large")
+	}
+	k := &mask{name: m.Ext, plane: plane, step: 1, listed: slices.Contains(p.Declares, Boxes) || slices.Contains(p.Declares, Keypoints)}
+	const depthAt = 24
+	if _, grey := plane.(*image.Gray); grey && fastpng.HasSignature(m.Bytes) && m.Bytes[depthAt] < 8 {
+		k.step = 255 / (1<<m.Bytes[depthAt] - 1)
+	}
+	return k, nil
+}
+
+func (k *mask) at(x, y int) int {
+	switch plane := k.plane.(type) {
+	case *image.Paletted:
+		return int(plane.Pix[y*plane.Stride+x])
+	case *image.Gray16:
+		return int(plane.Pix[y*plane.Stride+2*x])<<8 | int(plane.Pix[y*plane.Stride+2*x+1])
+	case *image.Gray:
+		v := int(plane.Pix[y*plane.Stride+x])
+		if k.step > 1 {
+			v /= k.step
+		}
+		return v
+	}
+	origin := k.plane.Bounds().Min
+	r, _, _, _ := k.plane.At(origin.X+x, origin.Y+y).RGBA()
+	return int(r >> 8)
+}
+
+func (k *mask) unlisted(value, objects int) error {
+	return fileError(k.name, fmt.Sprintf("it has the value %d, and there are %d objects", value, objects), "0 is the background, and N the N-th object")
+}
+
+// extents returns the bounding rectangle of each listed object's pixels. Unlike runs, extents need no memory per pixel.
+func (k *mask) extents(objects int) ([]image.Rectangle, error) {
+	extents, size := make([]image.Rectangle, objects), k.plane.Bounds().Size()
+	for y := range size.Y {
+		for x := range size.X {
+			switch value := k.at(x, y); {
+			case value == 0:
+			case value > objects:
+				return nil, k.unlisted(value, objects)
+			case extents[value-1].Max.Y == 0:
+				extents[value-1] = image.Rect(x, y, x+1, y+1)
+			default:
+				r := &extents[value-1]
+				r.Min.X, r.Max.X, r.Max.Y = min(r.Min.X, x), max(r.Max.X, x+1), y+1
+			}
+		}
+	}
+	return extents, nil
+}
+
+// addMask assigns the mask's pixels to the objects. If no file lists objects, each distinct value becomes an object of
+// the image's class.
+func (p *Picture) addMask(k *mask) error {
+	class := p.Class
+	if class == "" {
+		class = "object"
+	}
+	for i := range p.Width * p.Height {
+		value := k.at(i/p.Height, i%p.Height)
+		if value == 0 {
+			continue
+		}
+		if value > len(p.Objects) && k.listed {
+			return k.unlisted(value, len(p.Objects))
+		}
+		for value > len(p.Objects) {
+			p.Objects = append(p.Objects, Object{Class: class})
+		}
+		o := &p.Objects[value-1]
+		if last := len(o.Runs) - 1; last >= 0 && o.Runs[last].From+o.Runs[last].Length == i {
+			o.Runs[last].Length++
+		} else {
+			o.Runs = append(o.Runs, Run{From: i, Length: 1})
+		}
+	}
+	if !k.listed { // drop the placeholders for values that no pixel has
+		p.Objects = slices.DeleteFunc(p.Objects, func(o Object) bool { return o.Runs == nil })
+	}
+	for i := range p.Objects {
+		if p.Objects[i].Runs == nil {
+			p.Objects[i].Runs = []Run{}
+		}
+	}
+	return nil
+}
