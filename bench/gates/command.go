@@ -21,7 +21,9 @@ type part struct {
 }
 
 // parts are run in this order.
-var parts = []part{}
+var parts = []part{
+	{name: "decode", run: decode},
+}
 
 // options are shared by all parts.
 type options struct {

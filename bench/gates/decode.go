@@ -1,0 +1,96 @@
+package gates
+
+import (
+	"bytes"
+	"context"
+	_ "embed" // decode.py
+	"fmt"
+	"image/png"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"syscall"
+	"time"
+
+	"hone/gate"
+	"hone/loop"
+)
+
+//go:embed decode.py
+var decodeScript string
+
+// decode compares the CPU time of the gates format and blank with the time that Pillow takes to decode the same file.
+// Hone and Pillow take turns, and the medians are reported.
+func decode(ctx context.Context, o *options) ([]Measure, error) {
+	const turns, times = 7, 50
+	if err := o.python(ctx, decodeScript, nil, "write", o.dir); err != nil {
+		return nil, err
+	}
+	var measures []Measure
+	for _, name := range []string{"rgb", "rgba", "grey16"} {
+		file := filepath.Join(o.dir, name+".png")
+		content, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		var pillow, gates, standard []float64
+		for range turns {
+			var seconds [1]float64
+			if err := o.python(ctx, decodeScript, &seconds, "measure", strconv.Itoa(times), file); err != nil {
+				return nil, err
+			}
+			judged, err := millisPerCall(times, func() error { return formatAndBlank(ctx, content) })
+			if err != nil {
+				return nil, err
+			}
+			decoded, err := millisPerCall(times/5, func() error { _, err := png.Decode(bytes.NewReader(content)); return err })
+			if err != nil {
+				return nil, err
+			}
+			pillow, gates, standard = append(pillow, 1000*seconds[0]), append(gates, judged), append(standard, decoded)
+		}
+		for _, readings := range [][]float64{pillow, gates, standard} {
+			slices.Sort(readings)
+		}
+		measures = append(measures,
+			Measure{Name: "decode/" + name + "/format+blank", Value: gates[turns/2], Unit: "ms of CPU", Baseline: &pillow[turns/2],
+				Note: fmt.Sprintf("a file of %d KB; the baseline is Pillow", len(content)/1000)},
+			Measure{Name: "decode/" + name + "/image-png", Value: standard[turns/2], Unit: "ms of CPU", Baseline: &pillow[turns/2]})
+	}
+	return measures, nil
+}
+
+func formatAndBlank(ctx context.Context, content []byte) error {
+	s := &gate.Sample{Members: []loop.Member{{Ext: "image.png", Bytes: content}, {Ext: "label.json", Bytes: []byte(`{"class":1}`)}}}
+	for _, g := range []gate.Gate{gate.Format{}, gate.Blank{}} {
+		ok, reason, _, err := g.Judge(ctx, s)
+		if err != nil {
+			return err
+		}
+		if !ok {
+			return fmt.Errorf("gate %s rejected the image: %s", g.Name(), reason)
+		}
+	}
+	return nil
+}
+
+// millisPerCall returns the mean CPU time of a call, including the kernel's and the garbage collector's.
+func millisPerCall(times int, call func() error) (float64, error) {
+	runtime.GC()
+	var before, after syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &before); err != nil {
+		return 0, err
+	}
+	for range times {
+		if err := call(); err != nil {
+			return 0, err
+		}
+	}
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &after); err != nil {
+		return 0, err
+	}
+	used := after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano()
+	return float64(used) / float64(time.Millisecond) / float64(times), nil
+}
