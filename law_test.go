@@ -80,9 +80,13 @@ var law = map[string]struct {
 	"gpuworker":     {hone: []string{"loop", "spec", "api", "internal/fault", "internal/filelock", "internal/wire"}, modules: []string{"*"}},
 	"internal/wire": {hone: []string{"loop"}, modules: []string{"github.com/apache/arrow-go/v18", "github.com/fxamacker/cbor/v2"}},
 
-	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation"}, modules: []string{"*"}},
+	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation", "internal/quality/artifacts", "internal/quality/fastpng"}, modules: []string{"*"}},
 
-	"internal/annotation": {hone: []string{"loop"}, modules: []string{"golang.org/x/image/"}},
+	"internal/annotation": {hone: []string{"loop", "internal/quality/fastpng"}, modules: []string{"golang.org/x/image/"}},
+
+	"internal/quality/fastpng": {modules: []string{"github.com/klauspost/compress/"}, pure: true},
+
+	"internal/quality/artifacts": {pure: true},
 
 	"program": {hone: []string{"loop", "internal/annotation", "internal/filelock"}, modules: []string{"*"}},
 

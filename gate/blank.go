@@ -2,8 +2,11 @@ package gate
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"image"
+	"image/color"
+	"slices"
 
 	"hone/loop"
 )
@@ -46,42 +49,86 @@ func (Blank) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, er
 // rangeOf returns the largest 16-bit range of any channel. Colours are alpha-premultiplied, so invisible pixels do not
 // count.
 func rangeOf(img image.Image) uint32 {
-	switch img := img.(type) {
-	case *image.Gray: // fast paths for common formats: no interface call per pixel
-		return rangeOfBytes(img.Pix, img.Stride, img.Rect, 1)
-	case *image.RGBA:
-		return rangeOfBytes(img.Pix, img.Stride, img.Rect, 4)
-	}
-	low, high := [4]uint32{0xffff, 0xffff, 0xffff, 0xffff}, [4]uint32{}
+	e := extremes{low: [4]uint32{0xffff, 0xffff, 0xffff, 0xffff}}
 	b := img.Bounds()
-	for y := b.Min.Y; y < b.Max.Y; y++ {
-		for x := b.Min.X; x < b.Max.X; x++ {
-			red, green, blue, alpha := img.At(x, y).RGBA()
-			for c, v := range [4]uint32{red, green, blue, alpha} {
-				low[c], high[c] = min(low[c], v), max(high[c], v)
+	for y := b.Min.Y; y < b.Max.Y && e.widest() < 0xffff; y++ {
+		switch img := img.(type) { // the common formats need no interface call per pixel
+		case *image.Gray:
+			row := img.Pix[img.PixOffset(b.Min.X, y):][:b.Dx()]
+			e.add(0, 257*uint32(slices.Min(row)), 257*uint32(slices.Max(row)))
+		case *image.Gray16:
+			e.addGray16(img.Pix[img.PixOffset(b.Min.X, y):][:2*b.Dx()])
+		case *image.RGBA:
+			e.addRGBA(img.Pix[img.PixOffset(b.Min.X, y):][:4*b.Dx()])
+		case *image.NRGBA:
+			e.addNRGBA(img.Pix[img.PixOffset(b.Min.X, y):][:4*b.Dx()])
+		case image.RGBA64Image: // unlike At, RGBA64At does not allocate
+			for x := b.Min.X; x < b.Max.X; x++ {
+				e.addPixel(img.RGBA64At(x, y).RGBA())
+			}
+		default:
+			for x := b.Min.X; x < b.Max.X; x++ {
+				e.addPixel(img.At(x, y).RGBA())
 			}
 		}
 	}
-	return widest(low, high)
+	return e.widest()
 }
 
-// rangeOfBytes is rangeOf for raw pixels with the given number of 8-bit channels.
-func rangeOfBytes(pix []byte, stride int, rect image.Rectangle, channels int) uint32 {
-	low, high := [4]uint32{0xff, 0xff, 0xff, 0xff}, [4]uint32{}
-	for y := range rect.Dy() {
-		for x, v := range pix[y*stride : y*stride+rect.Dx()*channels] {
-			c := x % channels
-			low[c], high[c] = min(low[c], uint32(v)), max(high[c], uint32(v))
-		}
+// extremes holds the lowest and the highest 16-bit value of each channel.
+type extremes struct{ low, high [4]uint32 }
+
+func (e *extremes) add(channel int, low, high uint32) {
+	e.low[channel], e.high[channel] = min(e.low[channel], low), max(e.high[channel], high)
+}
+
+func (e *extremes) addPixel(red, green, blue, alpha uint32) {
+	e.add(0, red, red)
+	e.add(1, green, green)
+	e.add(2, blue, blue)
+	e.add(3, alpha, alpha)
+}
+
+func (e *extremes) addGray16(row []byte) {
+	low, high := uint32(0xffff), uint32(0)
+	for ; len(row) >= 2; row = row[2:] {
+		v := uint32(binary.BigEndian.Uint16(row))
+		low, high = min(low, v), max(high, v)
 	}
-	return 257 * widest(low, high)
+	e.add(0, low, high)
 }
 
-func widest(low, high [4]uint32) uint32 {
+func (e *extremes) addRGBA(row []byte) {
+	for channel := range 4 {
+		low, high := byteRange(row[channel:])
+		e.add(channel, 257*low, 257*high)
+	}
+}
+
+func (e *extremes) addNRGBA(row []byte) {
+	if alpha, _ := byteRange(row[3:]); alpha == 0xff {
+		e.addRGBA(row)
+		return
+	}
+	for ; len(row) >= 4; row = row[4:] {
+		e.addPixel(color.NRGBA{R: row[0], G: row[1], B: row[2], A: row[3]}.RGBA())
+	}
+}
+
+// byteRange returns the extremes of every fourth byte.
+func byteRange(row []byte) (low, high uint32) {
+	low = 0xff
+	for i := 0; i < len(row); i += 4 {
+		low, high = min(low, uint32(row[i])), max(high, uint32(row[i]))
+	}
+	return low, high
+}
+
+func (e *extremes) widest() uint32 {
 	span := uint32(0)
-	for c := range low {
-		if high[c] > low[c] {
-			span = max(span, high[c]-low[c])
+	for c := range e.low {
+		if e.high[c] > e.low[c] {
+			span = max(span, e.high[c]-e.low[c])
 		}
 	}
 	return span

@@ -1,11 +1,7 @@
 package gate
 
 import (
-	"bytes"
 	"context"
-	"fmt"
-	"image"
-	"image/png"
 	"strings"
 
 	"hone/loop"
@@ -22,7 +18,7 @@ type Gate interface {
 	Judge(ctx context.Context, s *Sample) (ok bool, reason string, scores []loop.Score, err error)
 }
 
-// builtInVersion is the version of the built-in gates. Raise it when one of them would give
+// builtInVersion is the version of the gates format and blank. Raise it when one of them would give
 // another verdict on the same sample.
 const builtInVersion = "1"
 
@@ -32,7 +28,7 @@ func versionsOf(gates []Gate) string {
 	names := make([]string, len(gates))
 	for i, g := range gates {
 		switch names[i] = g.Name(); g := g.(type) {
-		case Format, Blank, Labels:
+		case Format, Blank:
 			names[i] += "@" + builtInVersion
 		case interface{ Version() string }:
 			names[i] += "@" + g.Version()
@@ -42,7 +38,7 @@ func versionsOf(gates []Gate) string {
 }
 
 // BuiltIn returns the gates that every stage has.
-func BuiltIn() []Gate { return []Gate{Format{}, Blank{}, Labels{}} }
+func BuiltIn() []Gate { return []Gate{Format{}, Blank{}, Labels{}, Artifacts{}} }
 
 // Sample is one sample as gates see it. Its bytes have been hashed and its scenario derived from its name. Members are
 // sorted by extension.
@@ -53,14 +49,9 @@ type Sample struct {
 	Members  []loop.Member
 	Digest   loop.Digest
 
-	// main caches the decoded image.png. It needs no lock, because a sample's gates run sequentially. Other images are
-	// not cached: a sample may have 64.
-	main *decodedImage
-}
-
-type decodedImage struct {
-	image image.Image
-	err   error
+	// decoded caches image.png and mask.png, which several gates read. It needs no lock, because a sample's gates run
+	// sequentially. Other images are not cached: a sample may have 64.
+	decoded map[string]decodedImage
 }
 
 // Member returns the bytes of the member with that extension.
@@ -71,63 +62,4 @@ func (s *Sample) Member(ext string) ([]byte, bool) {
 		}
 	}
 	return nil, false
-}
-
-// Picture decodes a PNG member. The error is worded as a rejection reason: the member is missing, is not a PNG, or has
-// more than loop.MaxPixels.
-func (s *Sample) Picture(ext string) (image.Image, error) {
-	if ext != imageMember {
-		return s.decode(ext)
-	}
-	if s.main == nil {
-		s.main = new(decodedImage)
-		s.main.image, s.main.err = s.decode(ext)
-	}
-	return s.main.image, s.main.err
-}
-
-// decodedBytes is the maximum size of a decoded pixel: four 16-bit channels.
-const decodedBytes = 8
-
-// weight returns the peak memory of the sample's decoded images while it is judged: image.png plus one other.
-func (s *Sample) weight() int64 {
-	var main, other int64
-	for _, m := range s.Members {
-		config, err := png.DecodeConfig(bytes.NewReader(m.Bytes))
-		if err != nil {
-			continue // not an image, or never decoded
-		}
-		size := decodedBytes * min(int64(config.Width)*int64(config.Height), loop.MaxPixels)
-		if m.Ext == imageMember {
-			main = size
-		} else {
-			other = max(other, size)
-		}
-	}
-	return main + other
-}
-
-func (s *Sample) decode(ext string) (image.Image, error) {
-	b, ok := s.Member(ext)
-	if !ok {
-		return nil, fmt.Errorf("there is no %s", ext)
-	}
-	// Check the header first, to bound the memory for decoding.
-	config, err := png.DecodeConfig(bytes.NewReader(b))
-	if err != nil {
-		return nil, fmt.Errorf("%s is not a PNG: %s", ext, phrase(err))
-	}
-	if pixels := int64(config.Width) * int64(config.Height); pixels > loop.MaxPixels {
-		return nil, fmt.Errorf("%s has %d x %d pixels; at most %d in all are allowed", ext, config.Width, config.Height, loop.MaxPixels)
-	}
-	decoded, err := png.Decode(bytes.NewReader(b))
-	if err != nil {
-		return nil, fmt.Errorf("%s is not a PNG: %s", ext, phrase(err))
-	}
-	return decoded, nil
-}
-
-// phrase strips the package prefix from a decoder's error.
-func phrase(err error) string {
-	return strings.TrimPrefix(strings.TrimPrefix(err.Error(), "png: "), "invalid format: ")
 }

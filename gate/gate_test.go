@@ -98,7 +98,7 @@ func TestFormat(t *testing.T) {
 		"no label":       {[]loop.Member{{Ext: "image.png", Bytes: good}}, "there is no label.json"},
 		"empty picture":  {[]loop.Member{{Ext: "image.png"}, label}, "image.png is not a PNG"},
 		"text":           {[]loop.Member{{Ext: "image.png", Bytes: []byte("GIF89a")}, label}, "image.png is not a PNG"},
-		"cut off":        {[]loop.Member{{Ext: "image.png", Bytes: good[:len(good)-20]}, label}, "image.png is not a PNG"},
+		"cut off":        {[]loop.Member{{Ext: "image.png", Bytes: good[:len(good)-20]}, label}, "image.png is truncated"},
 		"flipped byte":   {[]loop.Member{{Ext: "image.png", Bytes: flip(good, len(good)/2)}, label}, "image.png is not a PNG"},
 		"bomb":           {[]loop.Member{{Ext: "image.png", Bytes: bomb(t, 65535, 65535)}, label}, "65535 x 65535"},
 		"thin bomb":      {[]loop.Member{{Ext: "image.png", Bytes: bomb(t, 1<<31-1, 1)}, label}, "at most"},
@@ -202,24 +202,23 @@ func TestBlankPassesSaturatedPictures(t *testing.T) {
 	}
 }
 
-// Both fast paths agree with the plain one.
+// The fast paths agree with the plain one.
 func TestRangeOfTwin(t *testing.T) {
 	type plain struct{ image.Image } // hides the type, and so the fast path
 	rng := rand.New(rand.NewPCG(3, 4))
 	for range 300 {
 		rect := image.Rect(0, 0, 1+rng.IntN(9), 1+rng.IntN(9))
-		g, c := image.NewGray(rect), image.NewRGBA(rect)
-		for i := range g.Pix {
-			g.Pix[i] = uint8(100 + rng.IntN(1+rng.IntN(6)))
-		}
-		for i := range c.Pix {
-			c.Pix[i] = uint8(100 + rng.IntN(1+rng.IntN(6)))
-		}
-		if got, want := rangeOf(g), rangeOf(plain{g}); got != want {
-			t.Fatalf("grey: %d, want %d", got, want)
-		}
-		if got, want := rangeOf(c), rangeOf(plain{c}); got != want {
-			t.Fatalf("colour: %d, want %d", got, want)
+		g, g16, c, n, n64 := image.NewGray(rect), image.NewGray16(rect), image.NewRGBA(rect), image.NewNRGBA(rect), image.NewNRGBA64(rect)
+		base := []int{0, 100, 250, 255}[rng.IntN(4)]
+		for img, pix := range map[image.Image][]byte{g: g.Pix, g16: g16.Pix, c: c.Pix, n: n.Pix, n64: n64.Pix} {
+			for i := range pix {
+				if pix[i] = uint8(base + rng.IntN(1+rng.IntN(6))); i%4 == 3 && base == 250 && rng.IntN(9) > 0 {
+					pix[i] = 0xff
+				}
+			}
+			if got, want := rangeOf(img), rangeOf(plain{img}); got != want {
+				t.Fatalf("%T: %d, want %d", img, got, want)
+			}
 		}
 	}
 }
@@ -235,7 +234,7 @@ func FuzzGates(f *testing.F) {
 			picture = picture[:min(24, len(picture))] // keep the fuzzer's own memory small
 		}
 		s := &Sample{Members: []loop.Member{{Ext: "image.png", Bytes: picture}, {Ext: "label.json", Bytes: label}}}
-		for _, g := range BuiltIn() {
+		for _, g := range imageGates(t) {
 			ok, reason, _, err := g.Judge(context.Background(), s)
 			if err != nil || ok != (reason == "") {
 				t.Fatalf("%s: %v, %q, %v", g.Name(), ok, reason, err)

@@ -207,6 +207,8 @@ type resources struct {
 	stage   *Stage
 	hasSlot bool
 	memory  int64
+	// parked is its share of the stage's parkedMemory.
+	parked int64
 }
 
 func (l *resources) acquire(ctx context.Context, s *Sample) error {
@@ -225,6 +227,7 @@ func (l *resources) acquire(ctx context.Context, s *Sample) error {
 	err := l.stage.imageMemory.Acquire(ctx, weight)
 	if err == nil {
 		l.memory = weight
+		l.unpark()
 	}
 	return err
 }
@@ -237,13 +240,13 @@ func (l *resources) release() {
 		<-l.stage.workerSlots
 	}
 	l.hasSlot, l.memory = false, 0
+	l.unpark()
 }
 
 // call acquires capacity and runs a gate. A sample releases its resources while it waits for a slotted gate.
 func (t *judging) call(ctx context.Context, held *resources, g Gate, s *Sample) (ok bool, reason string, scores []loop.Score, err error) {
 	if slots := t.stage.slots[g.Name()]; slots != nil {
-		held.release()
-		s.main = nil
+		held.park(s, t.decodesAfter(g))
 		if err := slots.acquire(ctx, t.rank); err != nil {
 			return false, "", nil, err
 		}

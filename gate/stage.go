@@ -57,18 +57,19 @@ const maxImageBytes = 1 << 30
 
 // Stage judges deliveries. It is safe for concurrent use.
 type Stage struct {
-	lake        Lake
-	gates       map[string]Gate
-	workerSlots chan struct{}
-	imageMemory *semaphore.Weighted // bytes of decoded images
-	packBytes   int64
-	samplers    samplers
-	slots       map[string]*slots // of the slotted gates
-	latencies   latencies
-	arrivals    atomic.Uint64
-	references  References
-	loads       loads
-	loadWait    time.Duration
+	lake         Lake
+	gates        map[string]Gate
+	workerSlots  chan struct{}
+	imageMemory  *semaphore.Weighted // bytes of decoded images
+	parkedMemory *semaphore.Weighted // the same, of samples that wait for a slotted gate
+	packBytes    int64
+	samplers     samplers
+	slots        map[string]*slots // of the slotted gates
+	latencies    latencies
+	arrivals     atomic.Uint64
+	references   References
+	loads        loads
+	loadWait     time.Duration
 }
 
 // New returns a stage. It starts no goroutines.
@@ -83,6 +84,7 @@ func New(o Options) *Stage {
 		o.PackBytes = DefaultPackBytes
 	}
 	s := &Stage{lake: o.Lake, gates: map[string]Gate{}, workerSlots: make(chan struct{}, o.Workers), imageMemory: semaphore.NewWeighted(maxImageBytes), packBytes: o.PackBytes}
+	s.parkedMemory = semaphore.NewWeighted(maxParkedBytes)
 	s.slots, s.latencies.of = map[string]*slots{}, map[[2]string]*latency{}
 	s.references, s.loadWait, s.loads.known = o.References, o.LoadWait, map[string]*load{}
 	s.loads.ctx, s.loads.cancel = context.WithCancel(context.Background())

@@ -590,14 +590,14 @@ func TestLargePictures(t *testing.T) {
 		s, d := newShelf(), world(t)
 		gate := waiting{entered: make(chan bool, 10), proceed: make(chan bool)}
 		st := New(Options{Lake: s, Workers: 16, Gates: []Gate{gate}})
-		huge := bomb(t, 4096, 8192)
+		huge := hollow(t, 4096, 8192)
 		delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 10), func(index uint64) []loop.Member {
 			return []loop.Member{{Ext: "image.png", Bytes: huge}, {Ext: "label.json", Bytes: fmt.Appendf(nil, "%d", index)}}
 		})
 		judged := make(chan []loop.Judged, 1)
 		go func() { judged <- judgeAll(t, st, lookupOf(d, "waiting"), delivery) }()
 		synctest.Wait()
-		if n := len(gate.entered); n != maxImageBytes/(4096*8192*decodedBytes) {
+		if n := len(gate.entered); n != maxImageBytes/(4096*8192*(1+derivedBytes)) {
 			t.Errorf("%d samples are judged at a time", n)
 		}
 		close(gate.proceed)

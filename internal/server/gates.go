@@ -37,9 +37,9 @@ func openGates(ctx context.Context, values []string, o program.Options) (gates [
 	gates = gate.BuiltIn()
 	taken := map[string]bool{}
 	for _, g := range gates {
-		// A program may override the labels gate, because users had programs of that name before it was built in.
+		// A program may override the later gates, because users had programs of those names before they were built in.
 		// The last gate of a name wins.
-		taken[g.Name()] = g.Name() != gate.Labels{}.Name()
+		taken[g.Name()] = g.Name() == gate.Format{}.Name() || g.Name() == gate.Blank{}.Name()
 	}
 	for _, value := range values {
 		named, err := worker.ProgramOptions("gate-cmd", value)

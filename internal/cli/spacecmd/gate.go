@@ -126,7 +126,19 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 		if g.Name() != name {
 			continue
 		}
-		needs := strings.Join(g.(interface{ Members() []string }).Members(), ", ")
+		needs := "no particular file"
+		if g, ok := g.(interface{ Members() []string }); ok {
+			needs = strings.Join(g.Members(), ", ")
+		}
+		if len(samples) > 0 { // apply the default parameters
+			stage := gate.New(gate.Options{Gates: []gate.Gate{g}})
+			loaded, err := stage.Load(ctx, samples[0].Space, []string{name}, nil)
+			stage.Close()
+			if err != nil {
+				return nil, err
+			}
+			g = loaded.Gates[0]
+		}
 		accepted, problem, began := 0, "", time.Now()
 		for _, s := range samples {
 			ok, reason, _, err := g.Judge(ctx, &gate.Sample{Space: s.Space, Name: loop.Name{Index: s.Index}, Scenario: s.Scenario, Members: s.Members})

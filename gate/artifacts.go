@@ -1,0 +1,109 @@
+package gate
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"hone/internal/quality/artifacts"
+	"hone/loop"
+	"hone/spec"
+)
+
+// Artifacts is the calibrated gate "artifacts": it rejects an image.png that has more noise, a stronger checkerboard
+// pattern or more banding than the valid images of its stratum, and optionally one with repeated patches.
+type Artifacts struct{ Unconfigured }
+
+// artifactCheck is a check and the function that scores it.
+type artifactCheck struct {
+	Check
+	score func(*artifacts.Picture) float64
+	// optIn is true if the check runs only when the parameter checks names it.
+	optIn bool
+}
+
+// artifactChecks lists the checks. Below its floor a score does not indicate the fault, however uniform the references
+// are. No check has a default threshold: valid renderings have flat colours, dithering and tiled textures.
+var artifactChecks = []artifactCheck{
+	// Noise has no floor: valid 16-bit images may have a small fraction of a level.
+	{Check: Check{Name: "noise", Problem: "the image is noisy"}, score: (*artifacts.Picture).Noise},
+	{Check: Check{Name: "checkerboard", Problem: "the image has a checkerboard pattern", Floor: new(8.0)}, score: (*artifacts.Picture).Checkerboard},
+	{Check: Check{Name: "banding", Problem: "the image has banding", Floor: new(0.75)}, score: (*artifacts.Picture).Banding},
+	{Check: Check{Name: "repeats", Problem: "the image has a repeated patch", Floor: new(12.0)}, score: (*artifacts.Picture).Repeats, optIn: true},
+}
+
+// Name is "artifacts".
+func (Artifacts) Name() string { return "artifacts" }
+
+// Version is raised when the gate would give other scores to the same sample.
+func (Artifacts) Version() string { return "1" }
+
+// Members returns the files that the gate requires.
+func (Artifacts) Members() []string { return []string{imageMember} }
+
+// Parameters declares reference, checks and bits, and those of every calibrated gate.
+func (Artifacts) Parameters() []loop.GateParameter {
+	return append([]loop.GateParameter{
+		{Name: "reference", Type: loop.ParameterDataset, Doc: "A dataset of valid images, whose scores set the thresholds"},
+		{Name: "checks", Type: loop.ParameterList, Doc: "Any of noise, checkerboard, banding and repeats. Default: all but repeats"},
+		{Name: "bits", Type: loop.ParameterInteger, Doc: "The low bits that 16-bit images use, such as 12 for values up to 4095. Default: 16"},
+	}, CalibrationParameters()...)
+}
+
+// Configure validates the parameters.
+func (Artifacts) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, error) {
+	var given struct {
+		Checks []any    `json:"checks"`
+		Bits   *float64 `json:"bits"`
+	}
+	if err := json.Unmarshal(parameters, &given); err != nil {
+		return Plan{}, err
+	}
+	bits := 0
+	if given.Bits != nil {
+		if *given.Bits < 8 || *given.Bits > 16 {
+			return Plan{}, &loop.Error{Field: "bits", Problem: fmt.Sprintf("%g is not between 8 and 16", *given.Bits), Remedy: "write 12 for 16-bit images with values up to 4095"}
+		}
+		bits = int(*given.Bits)
+	}
+	checks, err := chosenArtifactChecks(given.Checks)
+	if err != nil {
+		return Plan{}, err
+	}
+	score := func(_ context.Context, s *Sample) (Scored, error) {
+		decoded, err := s.Picture(imageMember)
+		if err != nil {
+			return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
+		}
+		picture, values := artifacts.New(decoded, bits), make([]float64, len(checks))
+		for i, check := range checks {
+			values[i] = check.score(picture)
+		}
+		return Scored{Values: values}, nil
+	}
+	plan := Plan{Fit: func(context.Context, *Data) (Scorer, error) { return score, nil }}
+	for _, check := range checks {
+		plan.Checks = append(plan.Checks, check.Check)
+	}
+	return plan, nil
+}
+
+// chosenArtifactChecks resolves the parameter checks, which is nil if it is not given.
+func chosenArtifactChecks(given []any) (checks []artifactCheck, err error) {
+	var names []string
+	for _, check := range artifactChecks {
+		if names = append(names, check.Name); slices.Contains(given, any(check.Name)) || given == nil && !check.optIn {
+			checks = append(checks, check)
+		}
+	}
+	for i, item := range given {
+		if name, _ := item.(string); !slices.Contains(names, name) {
+			return nil, &loop.Error{Field: fmt.Sprintf("checks[%d]", i), Problem: "there is no check " + jsonText(item), Remedy: spec.Suggest(name, names)}
+		}
+	}
+	if len(checks) == 0 {
+		return nil, &loop.Error{Field: "checks", Problem: "the list is empty", Remedy: "name a check, or remove the parameter"}
+	}
+	return checks, nil
+}

@@ -1,0 +1,105 @@
+package gate
+
+import (
+	"fmt"
+	"image"
+	"slices"
+
+	"hone/internal/quality/fastpng"
+	"hone/loop"
+)
+
+const maskMember = "mask.png"
+
+type decodedImage struct {
+	image image.Image
+	err   error
+}
+
+// cached reports whether a member's decoded image is kept for the following gates.
+func cached(ext string) bool { return ext == imageMember || ext == maskMember }
+
+// Picture decodes a PNG member. The error is worded as a rejection reason: the member is missing, is not a PNG, is
+// truncated, or has more than loop.MaxPixels.
+func (s *Sample) Picture(ext string) (image.Image, error) {
+	d, ok := s.decoded[ext]
+	if ok {
+		return d.image, d.err
+	}
+	if d.image, d.err = s.decode(ext); cached(ext) {
+		if s.decoded == nil {
+			s.decoded = map[string]decodedImage{}
+		}
+		s.decoded[ext] = d
+	}
+	return d.image, d.err
+}
+
+func (s *Sample) decode(ext string) (image.Image, error) {
+	b, ok := s.Member(ext)
+	if !ok {
+		return nil, fmt.Errorf("there is no %s", ext)
+	}
+	file, err := fastpng.Parse(b, loop.MaxPixels)
+	if err != nil {
+		return nil, fmt.Errorf("%s %w", ext, err)
+	}
+	decoded, err := file.Decode()
+	if err != nil {
+		return nil, fmt.Errorf("%s %w", ext, err)
+	}
+	return decoded, nil
+}
+
+// derivedBytes is the memory per pixel of image.png that is reserved for the planes that gates derive from it.
+const derivedBytes = 4
+
+// weight returns the peak memory of the sample's decoded images while it is judged: the cached ones plus one other.
+func (s *Sample) weight() int64 {
+	var kept, other int64
+	for _, m := range s.Members {
+		if !fastpng.HasSignature(m.Bytes) {
+			continue
+		}
+		file, err := fastpng.Parse(m.Bytes, loop.MaxPixels)
+		switch {
+		case err != nil: // never decoded
+		case m.Ext == imageMember:
+			kept += file.Memory() + derivedBytes*int64(file.Width)*int64(file.Height)
+		case cached(m.Ext):
+			kept += file.Memory()
+		default:
+			other = max(other, file.Memory())
+		}
+	}
+	return kept + other
+}
+
+// maxParkedBytes bounds the decoded images that samples keep while they wait for a slotted gate. It is separate from
+// maxImageBytes, so that a slow gate program never blocks the gates of other campaigns.
+const maxParkedBytes = 256 << 20
+
+// park releases a sample's resources before it waits for a slotted gate. If keep is true and there is room, the sample
+// keeps its decoded images; otherwise a later gate decodes them again.
+func (l *resources) park(s *Sample, keep bool) {
+	size := l.memory + l.parked
+	l.release()
+	if keep && len(s.decoded) > 0 && l.stage.parkedMemory.TryAcquire(size) {
+		l.parked = size
+	} else {
+		s.decoded = nil
+	}
+}
+
+func (l *resources) unpark() {
+	if l.parked > 0 {
+		l.stage.parkedMemory.Release(l.parked)
+		l.parked = 0
+	}
+}
+
+// decodesAfter reports whether a gate that runs in this process follows g.
+func (t *judging) decodesAfter(g Gate) bool {
+	at := slices.IndexFunc(t.gates, func(other Gate) bool { return other.Name() == g.Name() })
+	return slices.ContainsFunc(t.gates[at+1:], func(later Gate) bool { return t.stage.slots[later.Name()] == nil })
+}
