@@ -23,7 +23,11 @@ func CheckGate(ctx context.Context, o Options, samples []TestSample) ([]Finding,
 	g.watched = true
 	x.idleViolation, x.prints = g.pool.idleViolation, g.pool.prints
 	x.passed(checkDescribes, "a description with a version", fmt.Sprintf("version %s, scores %v", g.Version(), g.pool.described.Scores))
-	if x.judges(g, o, samples) {
+	if i := slices.IndexFunc(g.Parameters(), func(p loop.GateParameter) bool { return p.Required }); i >= 0 {
+		x.add(Finding{Check: "judges samples", OK: true, Warning: true, Expected: "a gate that runs without parameters",
+			Got: "not tried: it requires the parameter " + g.Parameters()[i].Name, Remedy: "hone gate test runs it with parameters"})
+		x.ends(g.pool)
+	} else if x.judges(g, o, samples) {
 		x.ends(g.pool)
 	}
 	return x.findings, errors.Join(ctx.Err(), g.Close())

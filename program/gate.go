@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,9 +17,13 @@ import (
 // Gate is a program that judges samples.
 type Gate struct {
 	pool *pool
-	next atomic.Int64
+	next *atomic.Int64
 	// watched makes the gate verify that the program did not modify a sample's files.
 	watched bool
+	// setup and warmUp are set by With. references maps datasets to their *referenceDir.
+	setup      *gateSetup
+	warmUp     string
+	references *sync.Map
 }
 
 // gateFailureGrace is how long a gate process that keeps answering "failed" is kept. A service that it depends
@@ -44,7 +49,7 @@ func OpenGate(ctx context.Context, o Options) (*Gate, error) {
 		return nil, fmt.Errorf("gate %s: %w", o.Name, err)
 	}
 	p.failureGrace = gateFailureGrace
-	return &Gate{pool: p}, nil
+	return &Gate{pool: p, setup: new(gateSetup), next: new(atomic.Int64), references: new(sync.Map)}, nil
 }
 
 // Close stops all processes and waits until they are gone.
@@ -64,7 +69,7 @@ func (g *Gate) Slots() int { return g.pool.o.Processes }
 // which the caller knows. Judge may be called concurrently.
 func (g *Gate) Judge(ctx context.Context, s TestSample) (accepted bool, reason string, scores []loop.Score, err error) {
 	asked := make(map[string]string)
-	err = g.pool.use(ctx, request{samples: 1,
+	err = g.pool.use(ctx, request{samples: 1, warmUp: g.warmUp,
 		encode: func(dir string) ([]byte, error) { return g.encode(dir, &s, asked) },
 		receive: func(ctx context.Context, process *process, dir string) error {
 			accepted, reason, scores, err = g.receive(ctx, process, dir, &s, asked)
@@ -92,7 +97,7 @@ func (g *Gate) encode(dir string, s *TestSample, files map[string]string) ([]byt
 		}
 		files[m.Ext] = file
 	}
-	return line(judge{Type: "judge", ID: strconv.FormatInt(g.next.Add(1), 10), Dir: dir,
+	return line(judge{Type: "judge", ID: strconv.FormatInt(g.next.Add(1), 10), Dir: dir, gateSetup: *g.setup,
 		Samples: []specimen{{Index: s.Index, conditions: c, Files: files}}})
 }
 

@@ -50,9 +50,10 @@ type (
 	}
 
 	judge struct {
-		Type    string     `json:"type"`
-		ID      string     `json:"id"`
-		Dir     string     `json:"dir"`
+		Type string `json:"type"`
+		ID   string `json:"id"`
+		Dir  string `json:"dir"`
+		gateSetup
 		Samples []specimen `json:"samples"`
 	}
 
@@ -74,15 +75,16 @@ type (
 // Messages that programs send. Pointers distinguish an omitted field from a zero value.
 type (
 	description struct {
-		Type          string       `json:"type"`
-		Protocol      int          `json:"protocol"`
-		Version       string       `json:"version"`
-		Outputs       []string     `json:"outputs"`       // a generator's
-		Deterministic bool         `json:"deterministic"` // a generator's
-		Batch         int          `json:"batch"`         // a generator's
-		Memory        int64        `json:"memory"`        // a generator's
-		Settings      loop.Choices `json:"settings"`      // a generator's
-		Scores        []string     `json:"scores"`        // a gate's
+		Type          string               `json:"type"`
+		Protocol      int                  `json:"protocol"`
+		Version       string               `json:"version"`
+		Outputs       []string             `json:"outputs"`       // a generator's
+		Deterministic bool                 `json:"deterministic"` // a generator's
+		Batch         int                  `json:"batch"`         // a generator's
+		Memory        int64                `json:"memory"`        // a generator's
+		Settings      loop.Choices         `json:"settings"`      // a generator's
+		Scores        []string             `json:"scores"`        // a gate's
+		Parameters    []loop.GateParameter `json:"parameters"`    // a gate's
 	}
 
 	sample struct {
@@ -130,6 +132,10 @@ func conditionsOf(s *loop.Space, scenario loop.Scenario) (conditions, error) {
 	for f := range s.Factors {
 		code, name := scenario.Codes[f], s.Factors[f].Name
 		if code == loop.Absent {
+			continue
+		}
+		if code == loop.Unknown { // only in imported samples
+			c.Scenario[name] = nil
 			continue
 		}
 		if int(code) >= len(s.Factors[f].Levels) {
@@ -240,6 +246,9 @@ func (d *description) check() error {
 		return refuse(fmt.Sprintf("at most %d outputs", loop.MaxMembers), strconv.Itoa(len(d.Outputs)), "")
 	case len(d.Scores) > maxScores:
 		return refuse(fmt.Sprintf("at most %d scores", maxScores), strconv.Itoa(len(d.Scores)), "")
+	}
+	if err := checkParameters(d.Parameters); err != nil {
+		return err
 	}
 	if err := d.need().Validate(); err != nil {
 		return refuse("a batch and memory that can be", err.Error(), "")

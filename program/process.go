@@ -41,6 +41,8 @@ type process struct {
 	loaded time.Duration
 	// busy is true while a request is in progress. Only the goroutine that holds the process uses it.
 	busy bool
+	// warm lists the warmUp keys of the requests that it has had.
+	warm []string
 	// failed counts consecutive "failed" responses, and fails is the time of the first.
 	failed int
 	fails  time.Time

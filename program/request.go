@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -19,6 +20,9 @@ type request struct {
 	taken func()
 	// alone disables pipelining: the process gets no other request meanwhile.
 	alone bool
+	// warmUp, if set, identifies data that a process loads for its first such request, which may therefore take
+	// StartTimeout longer.
+	warmUp string
 }
 
 // turn is a request's position in the pipeline of a process. Responses arrive in request order.
@@ -101,8 +105,12 @@ func (p *pool) run(ctx context.Context, e *request) (again bool, err error) {
 		return true, nil
 	}
 	process.tried, process.busy = true, true
-	timed, done := context.WithTimeoutCause(ctx, p.o.UnitTimeout, &ProtocolViolation{Rule: RuleTime,
-		Expected: fmt.Sprintf("the unit within %v", p.o.UnitTimeout), Got: "no end of it",
+	timeout := p.o.UnitTimeout
+	if e.warmUp != "" && !slices.Contains(process.warm, e.warmUp) {
+		timeout, process.warm = timeout+p.o.StartTimeout, append(process.warm, e.warmUp)
+	}
+	timed, done := context.WithTimeoutCause(ctx, timeout, &ProtocolViolation{Rule: RuleTime,
+		Expected: fmt.Sprintf("the unit within %v", timeout), Got: "no end of it",
 		Remedy: "ask for smaller units, or allow more by --unit-timeout"})
 	err = e.receive(timed, process, dir)
 	done()

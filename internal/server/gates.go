@@ -2,7 +2,9 @@ package server
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"iter"
 	"log/slog"
 	"net"
 	"net/http"
@@ -22,6 +24,36 @@ type gateProgram struct{ *program.Gate }
 
 func (g gateProgram) Judge(ctx context.Context, s *gate.Sample) (bool, string, []loop.Score, error) {
 	return g.Gate.Judge(ctx, program.TestSample{Space: s.Space, Index: s.Name.Index, Scenario: s.Scenario, Members: s.Members})
+}
+
+// configurableProgram is a gate program that declares parameters.
+type configurableProgram struct{ gateProgram }
+
+// Configure accepts all values: the stage has compared them with the program's declarations.
+func (g configurableProgram) Configure(*loop.Space, json.RawMessage) (gate.Plan, error) {
+	return gate.Plan{Load: func(ctx context.Context, data *gate.Data) (gate.Gate, error) {
+		with, err := g.With(data.Space, data.Setup, func(parameter string) iter.Seq2[program.TestSample, error] {
+			return func(yield func(program.TestSample, error) bool) {
+				for s, err := range data.Samples(ctx, parameter) {
+					if err != nil {
+						yield(program.TestSample{}, err)
+						return
+					}
+					if !yield(program.TestSample{Space: s.Space, Scenario: s.Scenario, Members: s.Members}, nil) {
+						return
+					}
+				}
+			}
+		})
+		return gateProgram{with}, err
+	}}, nil
+}
+
+func adapt(g *program.Gate) gate.Gate {
+	if len(g.Parameters()) > 0 {
+		return configurableProgram{gateProgram{g}}
+	}
+	return gateProgram{g}
 }
 
 // openGates starts the --gate-cmd programs and returns them with the built-in gates, and a function that stops
@@ -55,7 +87,7 @@ func openGates(ctx context.Context, values []string, o program.Options) (gates [
 		if err != nil {
 			return nil, nil, errors.Join(err, stop())
 		}
-		opened, gates = append(opened, g), append(gates, gateProgram{g})
+		opened, gates = append(opened, g), append(gates, adapt(g))
 		o.Logger.Info("gate", slog.String("name", g.Name()), slog.String("version", g.Version()))
 	}
 	return gates, stop, nil

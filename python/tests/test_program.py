@@ -377,6 +377,42 @@ def test_gate(start: Start, tmp_path: Path, returns: str, verdict: dict[str, Any
     assert (status, rest) == (0, b"")
 
 
+NEAR = """
+@hone.gate(version="1", scores=["known"], parameters={"least": 2, "scale": 1.0, "reference": hone.Reference})
+def near(candidate):
+    known = [(r.scenario["light"], r.members["a.txt"]) for r in candidate.parameters["reference"]]
+    count = known.count((candidate.scenario["light"], candidate.members["a.txt"]))
+    least, scale = candidate.parameters["least"], candidate.parameters["scale"]
+    return hone.Verdict(count >= least, "rare", {"known": count * scale})
+hone.serve(near)
+"""
+
+
+def test_a_gate_gets_parameters_defaults_and_references(start: Start, tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("x")
+    samples = [{"index": 0, "scenario": {"light": light}, "files": {"a.txt": "a"}} for light in ("low", None)]
+    (tmp_path / "samples.ndjson").write_text("".join(json.dumps(s) + "\n" for s in samples))
+    program = start(NEAR)
+    program.ask(DESCRIBE)
+    assert program.answer()["parameters"] == [
+        {"name": "least", "type": "integer", "required": False},
+        {"name": "scale", "type": "number", "required": False},
+        {"name": "reference", "type": "dataset", "required": True},
+    ]
+    references = {"reference": {"dataset": "real@1", "dir": str(tmp_path)}}
+    for given, accepted in (({"least": 1}, True), ({}, False)):
+        judge = {"type": "judge", "id": "1", "dir": str(tmp_path), "samples": samples[:1], "references": references}
+        program.ask({**judge, "parameters": {"reference": "real@1", **given}})
+        verdict = program.answer()
+        assert (verdict["accepted"], verdict["scores"]) == (accepted, {"known": 1})
+        assert program.answer()["type"] == "done"
+
+
+def test_a_parameter_needs_a_default_or_a_type() -> None:
+    with pytest.raises(ValueError, match=r"parameters\['least'\] is None: give a default"):
+        hone.gate(version="1", parameters={"least": None})
+
+
 def test_decorated_functions_stay_functions() -> None:
     @hone.generator(version="1", outputs=["a"])
     def make(draft: hone.Draft) -> dict[str, bytes]:

@@ -35,7 +35,7 @@ from .dataset import Dataset, Sample, dataset
 from .errors import HoneError, Mistake, Unavailable
 from .findings import Finding, Findings, slices
 from .manifest import Row
-from .program import Candidate, Draft, Gate, Generator, Verdict, gate, generator, serve
+from .program import Candidate, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
 from .rows import Outcome
 from .run import Run
 from .scores import ScoreCheck, check_scores, usefulness
@@ -54,6 +54,7 @@ __all__ = [
     "HoneError",
     "Mistake",
     "Outcome",
+    "Reference",
     "Round",
     "Row",
     "Run",

@@ -10,7 +10,7 @@ import random
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from threading import Lock
 from typing import IO, Any, cast
@@ -25,7 +25,7 @@ from .questions import Questions
 from .returns import checked, each
 from .units import Units
 
-__all__ = ["Candidate", "Draft", "Gate", "Generator", "Verdict", "gate", "generator", "serve"]
+__all__ = ["Candidate", "Draft", "Gate", "Generator", "Reference", "Verdict", "gate", "generator", "serve"]
 
 PROTOCOL = 1
 Say = Callable[[dict[str, Any]], None]
@@ -81,6 +81,26 @@ class Candidate:
     """The space's derived labels."""
     members: Mapping[str, bytes] = field(default_factory=dict)
     """The sample's files by name; each is read on access."""
+    parameters: Mapping[str, Any] = field(default_factory=dict)
+    """The gate's ``parameters``: the campaign's values, and defaults for the rest."""
+
+
+@dataclass(frozen=True)
+class Reference:
+    """A dataset version that a gate's parameter names. Iterate over it to read its samples from a local copy.
+
+    It is hashable, so a function under ``functools.cache`` loads each reference once per process.
+    """
+
+    dataset: str
+    """``NAME@VERSION``"""
+    directory: Path
+    """The local copy. Do not modify it."""
+
+    def __iter__(self) -> Iterator[Candidate]:
+        with open(self.directory / "samples.ndjson", "rb") as lines:
+            for line in lines:
+                yield _candidate(_read(line), self.directory, {})
 
 
 @dataclass(frozen=True)
@@ -207,7 +227,15 @@ class Gate(_Program):
     asked = "judge"
     """The message type of its work requests."""
 
+    def __init__(
+        self, fn: Callable[[Any], Any], description: dict[str, Any], defaults: Mapping[str, Any] | None = None
+    ) -> None:
+        super().__init__(fn, description)
+        self._defaults = dict(defaults or {})
+
     def __call__(self, candidate: Candidate) -> bool | str | Verdict:
+        if self._defaults:
+            candidate = replace(candidate, parameters={**self._defaults, **candidate.parameters})
         verdict: bool | str | Verdict = self._fn(candidate)
         return verdict
 
@@ -225,14 +253,11 @@ class Gate(_Program):
                 say(explained(error))
 
     def _judge(self, unit: dict[str, Any], say: Say) -> None:
+        parameters = dict(unit.get("parameters") or {})
+        for name, reference in (unit.get("references") or {}).items():
+            parameters[name] = Reference(reference["dataset"], Path(reference["dir"]))
         for asked in unit["samples"]:
-            candidate = Candidate(
-                index=asked["index"],
-                scenario=Known(asked.get("scenario") or {}),
-                levels=asked.get("levels") or {},
-                labels=asked.get("labels") or {},
-                members=_Files(Path(unit["dir"]), asked.get("files") or {}),
-            )
+            candidate = _candidate(asked, Path(unit["dir"]), parameters)
             with blaming(f"sample {candidate.index}", self._fn):
                 verdict = self._verdict(self(candidate))
             answer = {"type": "verdict", "index": candidate.index, "accepted": verdict.accepted}
@@ -348,7 +373,9 @@ def generator(
     return lambda fn: Generator(fn, description, batch, memory, settings)
 
 
-def gate(*, version: str, scores: Sequence[str] = ()) -> Callable[[Callable[[Candidate], bool | str | Verdict]], Gate]:
+def gate(
+    *, version: str, scores: Sequence[str] = (), parameters: Mapping[str, Any] | None = None
+) -> Callable[[Callable[[Candidate], bool | str | Verdict]], Gate]:
     """Turns a function of one :class:`Candidate` into a gate, to be run by :func:`serve`.
 
     The function returns True to accept the sample; False or a human-readable reason to reject it; or a :class:`Verdict`
@@ -361,10 +388,54 @@ def gate(*, version: str, scores: Sequence[str] = ()) -> Callable[[Callable[[Can
     ...     return hone.Verdict(size > 0, "the image is empty", {"bytes": size})
     >>> not_empty(hone.Candidate(index=0, members={"image.png": b""})).accepted
     False
+
+    ``parameters`` declares what a campaign may set, as in ``gates: [{not_small: {least: 64}}]``. Each maps to its
+    default, or to a type if the campaign must set it: ``float``, ``int``, ``bool``, ``str``, ``list``, ``dict``, or
+    :class:`Reference` for a dataset.
+
+    >>> @hone.gate(version="1", parameters={"least": 16, "member": str})
+    ... def not_small(candidate):
+    ...     return len(candidate.members[candidate.parameters["member"]]) >= candidate.parameters["least"]
+    >>> not_small(hone.Candidate(index=0, members={"a.txt": b"short"}, parameters={"member": "a.txt"}))
+    False
     """
     _check_version(version)
-    description = {"version": version, "scores": list(scores)}
-    return lambda fn: Gate(fn, description)
+    description: dict[str, Any] = {"version": version, "scores": list(scores)}
+    if parameters:
+        description["parameters"] = [_declared(name, value) for name, value in parameters.items()]
+    defaults = {name: value for name, value in (parameters or {}).items() if not isinstance(value, type)}
+    return lambda fn: Gate(fn, description, defaults)
+
+
+_PARAMETER_TYPES: dict[type, str] = {
+    float: "number",
+    int: "integer",
+    bool: "boolean",
+    str: "string",
+    list: "list",
+    dict: "object",
+    Reference: "dataset",
+}
+
+
+def _declared(name: str, value: object) -> dict[str, Any]:
+    """The declaration of a parameter, given its default or its type."""
+    of = value if isinstance(value, type) else type(value)
+    if of not in _PARAMETER_TYPES:
+        types = ", ".join(t.__name__ for t in _PARAMETER_TYPES)
+        raise ValueError(f"parameters[{name!r}] is {value!r}: give a default, or one of the types {types}")
+    return {"name": name, "type": _PARAMETER_TYPES[of], "required": isinstance(value, type)}
+
+
+def _candidate(asked: dict[str, Any], directory: Path, parameters: Mapping[str, Any]) -> Candidate:
+    return Candidate(
+        index=asked["index"],
+        scenario=Known(asked.get("scenario") or {}),
+        levels=asked.get("levels") or {},
+        labels=asked.get("labels") or {},
+        members=_Files(directory, asked.get("files") or {}),
+        parameters=parameters,
+    )
 
 
 def serve(program: Generator | Gate) -> None:

@@ -1,0 +1,145 @@
+package program
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+
+	"hone/loop"
+)
+
+// maxParameters bounds the parameters that a gate declares.
+const maxParameters = 64
+
+// ReferenceIndex is the file in a reference's directory that lists its samples, one per line.
+const ReferenceIndex = "samples.ndjson"
+
+// gateSetup is what a campaign adds to every "judge" message.
+type gateSetup struct {
+	Parameters json.RawMessage      `json:"parameters,omitempty"`
+	References map[string]reference `json:"references,omitempty"`
+}
+
+// reference is a dataset version in a local directory.
+type reference struct {
+	Dataset  string `json:"dataset"`
+	Manifest string `json:"manifest_sha256"`
+	Dir      string `json:"dir"`
+}
+
+// Parameters returns the parameters that the program declares.
+func (g *Gate) Parameters() []loop.GateParameter { return g.pool.described.Parameters }
+
+// With returns a gate that shares g's processes, and sends a campaign's parameters with every sample; samples of
+// different setups must therefore not share a message. It first writes each reference to a directory, which lasts
+// until g is closed. samples streams the dataset of a parameter, with scenarios in space.
+func (g *Gate) With(space *loop.Space, setup loop.GateSetup, samples func(parameter string) iter.Seq2[TestSample, error]) (*Gate, error) {
+	with := &Gate{pool: g.pool, watched: g.watched, next: g.next, references: g.references,
+		setup: &gateSetup{Parameters: setup.Parameters, References: map[string]reference{}}}
+	for _, parameter := range sortedKeys(setup.References) {
+		r := setup.References[parameter]
+		entry, _ := g.references.LoadOrStore(fmt.Sprint(r, r.Manifest, space.Name, space.Version), new(referenceDir))
+		dir, err := entry.(*referenceDir).get(g.pool.scratch, samples(parameter))
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", parameter, err)
+		}
+		with.setup.References[parameter] = reference{Dataset: r.String(), Manifest: r.Manifest.String(), Dir: dir}
+		with.warmUp = setup.Key()
+	}
+	return with, nil
+}
+
+// referenceDir is a directory that is written once, however many setups name its dataset.
+type referenceDir struct {
+	mu   sync.Mutex
+	path string
+}
+
+func (r *referenceDir) get(scratch *scratch, samples iter.Seq2[TestSample, error]) (string, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.path != "" {
+		return r.path, nil
+	}
+	dir, err := scratch.unit()
+	if err != nil {
+		return "", err
+	}
+	if err := writeReference(dir, samples); err != nil {
+		return "", errors.Join(err, removeAll(dir))
+	}
+	r.path = dir
+	return dir, nil
+}
+
+// writeReference writes the samples' files, a thousand samples per subdirectory, and their index.
+func writeReference(dir string, samples iter.Seq2[TestSample, error]) (err error) {
+	file, err := os.Create(filepath.Join(dir, ReferenceIndex))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	index, row := bufio.NewWriter(file), uint64(0)
+	for s, err := range samples {
+		if err != nil {
+			return err
+		}
+		c, err := conditionsOf(s.Space, s.Scenario)
+		if err != nil {
+			return err
+		}
+		folder, files := strconv.FormatUint(row/1000, 10), map[string]string{}
+		if row%1000 == 0 {
+			if err := os.Mkdir(filepath.Join(dir, folder), 0o750); err != nil {
+				return err
+			}
+		}
+		for _, m := range s.Members {
+			if err := checkMember(m.Ext); err != nil {
+				return err
+			}
+			files[m.Ext] = fmt.Sprintf("%s/%d.%s", folder, row, m.Ext)
+			if err := os.WriteFile(filepath.Join(dir, files[m.Ext]), m.Bytes, 0o440); err != nil {
+				return err
+			}
+		}
+		text, err := line(specimen{Index: row, conditions: c, Files: files})
+		if err != nil {
+			return err
+		}
+		if _, err := index.Write(text); err != nil {
+			return err
+		}
+		row++
+	}
+	return index.Flush()
+}
+
+var parameterTypes = []loop.ParameterType{loop.ParameterNumber, loop.ParameterInteger, loop.ParameterBoolean, loop.ParameterString,
+	loop.ParameterList, loop.ParameterObject, loop.ParameterDataset}
+
+// checkParameters validates the parameters of a description.
+func checkParameters(declared []loop.GateParameter) error {
+	refuse := func(expected, got string) error {
+		return &ProtocolViolation{Rule: RuleDescription, Expected: expected, Got: got, Remedy: `write "parameters":[{"name":"least","type":"number"}]`}
+	}
+	if len(declared) > maxParameters {
+		return refuse(fmt.Sprintf("at most %d parameters", maxParameters), strconv.Itoa(len(declared)))
+	}
+	for i, p := range declared {
+		if !loop.ValidName(p.Name) || slices.ContainsFunc(declared[:i], func(q loop.GateParameter) bool { return q.Name == p.Name }) {
+			return refuse("distinct names in parameters", quoted(p.Name))
+		}
+		if !slices.Contains(parameterTypes, p.Type) {
+			return refuse(fmt.Sprintf("one of the types %v for parameter %s", parameterTypes, p.Name), quoted(string(p.Type)))
+		}
+	}
+	return nil
+}
