@@ -22,6 +22,7 @@ import (
 // GateStage adapts the gate stage to the coordinator.
 type GateStage struct{ *gate.Stage }
 
+// Judge runs the gates on the deliveries.
 func (g GateStage) Judge(ctx context.Context, lookup func(string, int) (*loop.Definition, []string, error), epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
 	return g.Stage.Judge(ctx, lookup, epoch, deliveries)
 }

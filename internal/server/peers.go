@@ -21,10 +21,10 @@ import (
 
 // PeerOptions configure a server as a node of a cluster.
 type PeerOptions struct {
-	// Node is the node's name. join lists the addresses of nodes to request admission from.
+	// Node is the node's name. Join lists the addresses of nodes to request admission from.
 	Node string
 	Join []string
-	// Clustered allows other nodes to join. listen is the address for peer traffic; it defaults to the HTTP port
+	// Clustered allows other nodes to join. Listen is the address for peer traffic; it defaults to the HTTP port
 	// plus one.
 	Clustered bool
 	Listen    string

@@ -33,9 +33,9 @@ import (
 type Options struct {
 	// Dir is the data directory. One process at a time may use it.
 	Dir string
-	// Lake is the directory or bucket of the shared object store. It defaults to a subdirectory of dir.
+	// Lake is the directory or bucket of the shared object store. It defaults to a subdirectory of Dir.
 	Lake string
-	// LakeCopies is the size limit, in bytes, of the cache of bucket objects in dir.
+	// LakeCopies is the size limit, in bytes, of the cache of bucket objects in Dir.
 	LakeCopies int64
 
 	Peers  PeerOptions
@@ -49,7 +49,7 @@ type Options struct {
 	Logger *slog.Logger
 	// Memory is the memory budget in bytes; 0 means the machine's limit.
 	Memory int64
-	// Gates are the gate programs, each as NAME="CMD ...". programs configures how they run.
+	// Gates are the gate programs, each as NAME="CMD ...". Programs configures how they run.
 	Gates    []string
 	Programs program.Options
 	// Ready is called with the server's URL once it can serve requests.

@@ -13,7 +13,7 @@ import (
 	"hone/internal/humanize"
 )
 
-// SpaceRetargetCommand returns `hone retarget`.
+// SpaceRetargetCommand returns `hone space retarget`.
 func SpaceRetargetCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "retarget",

@@ -219,7 +219,7 @@ func RejectNamePrefix(what, command string) error {
 	return nil
 }
 
-// SplitList splits a comma-separated list.
+// SplitList splits a comma-separated list. Unlike SplitNames, it returns nil for an empty list.
 func SplitList(names string) []string {
 	var out []string
 	for name := range strings.SplitSeq(names, ",") {

@@ -54,7 +54,7 @@ func WritePut(w io.Writer, what string, made *api.Put) {
 	fmt.Fprintf(w, "%s %s@%d %s\n", what, made.Name, made.Version, change)
 }
 
-// ShowCommand returns `hone show`.
+// ShowCommand returns the show subcommand for what, which is "space" or "policy".
 func ShowCommand(what string) *cli.Command {
 	return &cli.Command{
 		Name:        "show",
@@ -85,7 +85,7 @@ func ShowCommand(what string) *cli.Command {
 	}
 }
 
-// ListCommand returns `hone list`.
+// ListCommand returns the list subcommand for what, which is "space" or "policy".
 func ListCommand(what string) *cli.Command {
 	plural := map[string]string{"space": "spaces", "policy": "policies"}[what]
 	return &cli.Command{

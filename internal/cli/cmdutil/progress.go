@@ -79,19 +79,19 @@ func (m *ProgressBar) Close() {
 	m.bars, m.bar, m.out = nil, nil, m.file
 }
 
-// lazyProgressBar creates its bar on the first update, so that a task that finishes at once shows none.
-type lazyProgressBar struct {
+// LazyProgressBar creates its bar on the first update, so that a task that finishes at once shows none.
+type LazyProgressBar struct {
 	begin func() *ProgressBar
 	begun *ProgressBar
 }
 
 // NewLazyProgressBar returns a bar that appears on its first update.
-func NewLazyProgressBar(stderr io.Writer, what string, total int64) *lazyProgressBar {
-	return &lazyProgressBar{begin: func() *ProgressBar { return NewProgressBar(stderr, what, total) }}
+func NewLazyProgressBar(stderr io.Writer, what string, total int64) *LazyProgressBar {
+	return &LazyProgressBar{begin: func() *ProgressBar { return NewProgressBar(stderr, what, total) }}
 }
 
 // Set sets the progress to n, and creates the bar if necessary.
-func (l *lazyProgressBar) Set(n int64) {
+func (l *LazyProgressBar) Set(n int64) {
 	if l.begun == nil {
 		l.begun = l.begin()
 	}
@@ -99,7 +99,7 @@ func (l *lazyProgressBar) Set(n int64) {
 }
 
 // Close stops the bar, if there is one.
-func (l *lazyProgressBar) Close() {
+func (l *LazyProgressBar) Close() {
 	if l.begun != nil {
 		l.begun.Close()
 	}

@@ -23,7 +23,7 @@ import (
 	"hone/loop"
 )
 
-// TagCommand returns `hone tagger`.
+// TagCommand returns `hone tag`.
 func TagCommand() *cli.Command {
 	tagger := &cli.StringFlag{Name: "tagger", Usage: "the `DIR` that stores the trained taggers and your answers", Value: "tagger"}
 	column := &cli.StringFlag{Name: "column", Usage: "the `COLUMN` with the image paths, if the input is a table", DefaultText: "path, file, file_name or image"}

@@ -22,16 +22,17 @@ type sliceDiff struct {
 	By []string `json:"by"`
 }
 
-// trackedSlices collects the slices that a space names or campaigns boost.
-type trackedSlices struct {
-	a, b  *loop.Space
+// TrackedSlices collects the slices that a space names or campaigns boost.
+type TrackedSlices struct {
+	a, b *loop.Space
+	// Found are the tracked slices.
 	Found []loop.Slice
 	by    [][]string
 }
 
 // NewTrackedSlices returns a set that starts with the risk and protected slices of a.
-func NewTrackedSlices(a, b *loop.Space) *trackedSlices {
-	t := &trackedSlices{a: a, b: b}
+func NewTrackedSlices(a, b *loop.Space) *TrackedSlices {
+	t := &TrackedSlices{a: a, b: b}
 	for _, r := range a.Risks {
 		t.add(r.Slice, "a risk")
 	}
@@ -41,7 +42,7 @@ func NewTrackedSlices(a, b *loop.Space) *trackedSlices {
 	return t
 }
 
-func (t *trackedSlices) add(slice loop.Slice, by string) {
+func (t *TrackedSlices) add(slice loop.Slice, by string) {
 	i := slices.IndexFunc(t.Found, slice.Equal)
 	if i < 0 {
 		i = len(t.Found)
@@ -53,7 +54,7 @@ func (t *trackedSlices) add(slice loop.Slice, by string) {
 }
 
 // Boosted adds the slices boosted by campaigns whose space satisfies of, and returns those campaigns' names.
-func (t *trackedSlices) Boosted(c *cli.Context, of func(space string) bool) (names []string, err error) {
+func (t *TrackedSlices) Boosted(c *cli.Context, of func(space string) bool) (names []string, err error) {
 	names = []string{}
 	campaigns, err := cmdutil.NewClient(c).Campaigns(c.Context)
 	if err != nil {
@@ -81,7 +82,7 @@ func (t *trackedSlices) Boosted(c *cli.Context, of func(space string) bool) (nam
 }
 
 // round adds the slices that a campaign's round boosts.
-func (t *trackedSlices) round(campaign string, decided *api.Decision) {
+func (t *TrackedSlices) round(campaign string, decided *api.Decision) {
 	if decided == nil {
 		return
 	}
@@ -96,7 +97,7 @@ func (t *trackedSlices) round(campaign string, decided *api.Decision) {
 }
 
 // Slices returns the slices whose target share differs in B, or that B lacks.
-func (t *trackedSlices) Slices() ([]sliceDiff, error) {
+func (t *TrackedSlices) Slices() ([]sliceDiff, error) {
 	out := []sliceDiff{}
 	for i, slice := range t.Found {
 		d := sliceDiff{Name: t.a.Describe(slice), By: t.by[i]}
