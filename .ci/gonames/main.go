@@ -12,6 +12,7 @@ import (
 	"go/format"
 	"go/importer"
 	"go/token"
+	"go/types"
 	"io"
 	"os"
 	"os/exec"
@@ -41,12 +42,18 @@ func write(dir string) error {
 	load := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
 		return os.Open(exports[path])
 	})
+	var packages []*types.Package
 	for _, name := range promised {
 		pkg, err := load.Import("hone/" + name)
 		if err != nil {
 			return err
 		}
-		source := newUses(pkg).source()
+		packages = append(packages, pkg)
+	}
+	facades := facadesOf(packages)
+	for _, pkg := range packages {
+		name := pkg.Name()
+		source := newUses(pkg, facades).source()
 		text, err := format.Source(source)
 		if err != nil {
 			return fmt.Errorf("%s: %w\n%s", name, err, source)
@@ -56,6 +63,28 @@ func write(dir string) error {
 		}
 	}
 	return nil
+}
+
+// facadesOf maps the path of each subpackage to the promised package that has aliases of its types.
+// The program names such types by their aliases, as users' programs do, so that the types can move again.
+func facadesOf(packages []*types.Package) map[string]*types.Package {
+	facades := map[string]*types.Package{}
+	for _, pkg := range packages {
+		for _, name := range pkg.Scope().Names() {
+			alias, ok := pkg.Scope().Lookup(name).(*types.TypeName)
+			if !ok || !alias.IsAlias() || !alias.Exported() {
+				continue
+			}
+			named, ok := types.Unalias(alias.Type()).(*types.Named)
+			if !ok {
+				continue
+			}
+			if from := named.Obj().Pkg(); from != nil && strings.HasPrefix(from.Path(), pkg.Path()+"/") {
+				facades[from.Path()] = pkg
+			}
+		}
+	}
+	return facades
 }
 
 // exportData builds the packages and returns the path of the compiler's export data for each dependency.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"go/constant"
 	"go/types"
@@ -14,13 +15,14 @@ import (
 // uses generates the program for one package.
 type uses struct {
 	pkg     *types.Package
-	imports map[string]string // import paths by local name
+	facades map[string]*types.Package // see facadesOf
+	imports map[string]string         // import paths by local name
 	body    bytes.Buffer
 	kinds   int
 }
 
-func newUses(pkg *types.Package) *uses {
-	return &uses{pkg: pkg, imports: map[string]string{pkg.Name(): pkg.Path()}}
+func newUses(pkg *types.Package, facades map[string]*types.Package) *uses {
+	return &uses{pkg: pkg, facades: facades, imports: map[string]string{pkg.Name(): pkg.Path()}}
 }
 
 func (u *uses) source() []byte {
@@ -78,6 +80,7 @@ func (u *uses) text(t types.Type) string {
 		return unnameable
 	}
 	text := types.TypeString(t, func(p *types.Package) string {
+		p = cmp.Or(u.facades[p.Path()], p)
 		name := p.Name()
 		for u.imports[name] != "" && u.imports[name] != p.Path() {
 			name += "_"
