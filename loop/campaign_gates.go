@@ -116,7 +116,7 @@ type Gating struct {
 
 // Reviewed is a sample that a reviewer accepted as valid.
 type Reviewed struct {
-	// Levels holds the level of each factor, as [Space.Text] names it.
+	// Levels holds the level of each factor, as Space.Text names it.
 	Levels map[string]string `json:"levels,omitempty"`
 	// Scores are the stored scores, named GATE.SCORE.
 	Scores []Score `json:"scores"`

@@ -82,7 +82,7 @@ func (s *Space) HasColumn(name string) bool {
 }
 
 // ReservedColumns holds the built-in column names that factors may not use. Never add a name: existing spaces may
-// already use it. A new column yields its name to such a space instead (see [OutcomeColumn.Yields]).
+// already use it. A new column yields its name to such a space instead (see loop.OutcomeColumn.Yields).
 var ReservedColumns = map[string]bool{
 	"digest": true, "campaign": true, "round": true, "component": true, "domain": true, "index": true,
 	"attempt": true, "seed": true, "importance_weight": true, "split": true, "worker": true,

@@ -98,8 +98,8 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 	return sampler, nil
 }
 
-// NewComponentSampler prepares a component for sampling. tilted is the component's tilted distribution, or nil if it has
-// no tilt.
+// NewComponentSampler prepares a component for sampling. tilted is the component's tilted distribution, or nil if
+// it has no tilt.
 func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distribution) (ComponentSampler, error) {
 	if len(c.Cover) > 0 {
 		p := ComponentSampler{space: x.space, Component: c, rows: make([]ComponentSampler, len(c.Cover))}

@@ -77,7 +77,7 @@ type Factor struct {
 	// the factor was not renamed.
 	Was string `json:"was,omitempty"`
 
-	// dottedEdges selects the earlier spelling of runs of bins: see Space.SpelledAs.
+	// dottedEdges selects the earlier spelling of runs of bins: see SpelledAs.
 	dottedEdges bool
 }
 
