@@ -67,17 +67,8 @@ func (t *term) collect(ctx context.Context, dryRun bool, at operations.At) (out 
 			last = out.Epoch
 		}
 	}
-	for _, d := range staged {
-		if _, standing := t.unitStatus(d.Unit); standing.Fresh > 0 { // a unit of an unknown round is never accepted
-			out.Staged.Kept++
-			continue
-		}
-		if !dryRun {
-			if err := t.c.o.Staging.Sweep(ctx, d.Worker, d.Unit.ID()); err != nil {
-				return out, fmt.Errorf("collect: %w", err)
-			}
-		}
-		out.Staged.Units++
+	if out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, dryRun); err != nil {
+		return out, fmt.Errorf("collect: %w", err)
 	}
 	left, err := t.sweepAbandonedImports(ctx, dryRun)
 	if err != nil {
@@ -115,29 +106,6 @@ func (t *term) collect(ctx context.Context, dryRun bool, at operations.At) (out 
 		out.Kinds = append(out.Kinds, of)
 	}
 	return out, nil
-}
-
-// everStaged lists the staged units of all workers, except those of imports, which belong to no round. A caller that
-// sweeps based on state must list before it proposes a command. Once that command is applied, the state includes every
-// listed attempt, even if another node has become leader (C9).
-func (t *term) everStaged(ctx context.Context) (staged []loop.Delivery, err error) {
-	workers, err := t.c.o.Collection.StagingWorkers(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, worker := range workers {
-		if worker == api.ImportWorker {
-			continue
-		}
-		units, err := t.c.o.Staging.StagedUnits(ctx, worker)
-		if err != nil {
-			return nil, err
-		}
-		for _, u := range units {
-			staged = append(staged, loop.Delivery{Worker: worker, Unit: u})
-		}
-	}
-	return staged, nil
 }
 
 // importTimeout is how long an import may stage nothing before it counts as abandoned. Staged data is normally swept

@@ -134,10 +134,7 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 		}
 		l.Halted(s, committed.Halted)
 	})
-	for i, d := range batch {
-		t.sweep(ctx, d)
-		d.answer(loop.Answer{Standing: committed.Deliveries[i]})
-	}
+	t.acknowledge(ctx, batch, committed.Deliveries)
 }
 
 // inner returns the leader.Delivery of each delivery.
@@ -147,38 +144,6 @@ func inner(batch []*delivery) []*leader.Delivery {
 		out[i] = &d.Delivery
 	}
 	return out
-}
-
-// sweep removes a unit's staging area after its last verdict (C9).
-func (t *term) sweep(ctx context.Context, d *delivery) {
-	if d.Bytes == nil { // inline bytes were never staged
-		t.sweepUnit(ctx, d.Worker, d.Unit)
-	}
-}
-
-func (t *term) sweepUnit(ctx context.Context, worker string, u loop.Unit) {
-	if err := t.c.o.Staging.Sweep(ctx, worker, u.ID()); err != nil && ctx.Err() == nil {
-		t.c.log.Warn("cannot sweep staging", "worker", worker, "unit", u.ID(), "error", err)
-	}
-}
-
-// sweepLeft removes the staged data of settled units that the worker does not announce. The worker has had its final
-// response for them, but a sweep is not durable, so a power loss may have restored the data.
-func (t *term) sweepLeft(ctx context.Context, w *loop.Worker) {
-	staged, err := t.c.o.Staging.StagedUnits(ctx, w.Name)
-	if err != nil {
-		t.c.log.Warn("cannot list staged units", "worker", w.Name, "error", err)
-		return
-	}
-	t.c.node.View(func(s *state.State) {
-		staged = slices.DeleteFunc(staged, func(u loop.Unit) bool {
-			_, known := s.Round(u.Campaign, u.Round)
-			return !known || slices.Contains(w.Holds, u) || s.JudgeUnit(u).Fresh > 0
-		})
-	})
-	for _, u := range staged {
-		t.sweepUnit(ctx, w.Name, u)
-	}
 }
 
 // regated reports whether the campaign's gates have changed since the delivery was judged.

@@ -67,6 +67,8 @@ type Options struct {
 	Gates   Gates
 	Parts   PartWriter
 	Staging Staging
+	// Uploads may be nil: then workers upload only through the leader.
+	Uploads Uploads
 	// Collection is used for garbage collection, and Merger for compaction. Without a Merger, parts are not compacted.
 	Collection Collection
 	Merger     Merger

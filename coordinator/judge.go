@@ -165,6 +165,10 @@ func (t *term) unjudged(d *delivery, err error) {
 	refused, isRefused := errors.AsType[*loop.Error](err)
 	switch {
 	case errors.Is(err, loop.ErrStagingGone):
+		if d.Direct {
+			t.c.log.Warn("cannot read a direct upload; the worker will send it through the leader", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
+			t.sweep(t.ctx, d) // a damaged copy must not hide the next one
+		}
 		var standing loop.Standing
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { standing = l.Gone(s, &d.Delivery, now) })
 		d.answer(loop.Answer{Standing: standing})

@@ -78,6 +78,9 @@ func (t *term) run() error {
 	group.Go(func() error { return t.report(ctx) })
 	group.Go(func() error { return t.hold(ctx) })
 	group.Go(func() error { return t.plan(ctx) })
+	if t.c.o.Uploads != nil && t.c.o.Collection != nil {
+		group.Go(func() error { return t.sweepPeriodically(ctx) })
+	}
 	if t.c.o.Merger != nil {
 		group.Go(func() error { return t.compact(ctx) })
 	}

@@ -52,8 +52,8 @@ func (t *judging) run(ctx context.Context) ([]result, error) {
 	}
 	defer in.Close()
 	if last := d.Samples[len(d.Samples)-1]; last.Offset+last.Length > size {
-		return nil, &loop.Error{Field: fmt.Sprintf("samples[%d]", len(d.Samples)-1),
-			Problem: fmt.Sprintf("bytes %d+%d of a bundle of %d", last.Offset, last.Length, size), Remedy: "stage the whole bundle before it is delivered"}
+		return nil, t.unreadable(&loop.Error{Field: fmt.Sprintf("samples[%d]", len(d.Samples)-1),
+			Problem: fmt.Sprintf("bytes %d+%d of a bundle of %d", last.Offset, last.Length, size), Remedy: "stage the whole bundle before it is delivered"})
 	}
 
 	ctx, cancel := context.WithCancel(ctx)
@@ -71,7 +71,7 @@ func (t *judging) run(ctx context.Context) ([]result, error) {
 		b, err := readStaged(in, at, staged)
 		if err != nil {
 			<-t.stage.workerSlots
-			results[i].err = err
+			results[i].err = t.unreadable(err)
 			cancel()
 			continue
 		}
@@ -104,7 +104,16 @@ func (t *judging) bundle(ctx context.Context) (io.ReadCloser, int64, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, 0, fmt.Errorf("%w: %w", loop.ErrStagingGone, err)
 	}
-	return in, size, err
+	return in, size, t.unreadable(err)
+}
+
+// unreadable classifies a failure to read or verify the bundle. No server has seen the bytes of a direct upload, so
+// the store or the network may be at fault: the bytes count as lost, and the worker sends them through the leader (C9).
+func (t *judging) unreadable(err error) error {
+	if err == nil || !t.delivery.Direct {
+		return err
+	}
+	return fmt.Errorf("%w: %s", loop.ErrStagingGone, err.Error())
 }
 
 func (t *judging) judge(ctx context.Context, held *resources, i int, b []byte) result {
@@ -118,7 +127,7 @@ func (t *judging) judge(ctx context.Context, held *resources, i int, b []byte) r
 	}
 	members, digest, err := t.read(i, b)
 	if err != nil {
-		return result{err: err}
+		return result{err: t.unreadable(err)}
 	}
 	r.row.Digest, r.row.Gates = digest, t.versions
 	s := &Sample{Space: &t.definition.Space, Name: r.row.Name, Scenario: r.row.Scenario, Members: members, Digest: digest}

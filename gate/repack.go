@@ -47,7 +47,7 @@ func (t *judging) reread(ctx context.Context, verdicts []loop.Verdict) (accepted
 			_, _, err = t.read(i, b)
 		}
 		if err != nil {
-			return nil, err
+			return nil, t.unreadable(err)
 		}
 		accepted, at = append(accepted, b), staged.Offset+staged.Length
 	}

@@ -41,9 +41,11 @@ type AgentOptions struct {
 	// It is created if missing, and belongs to one agent at a time.
 	Dir        string
 	Generators []Generator
-	// Stage uploads a unit's bundle. Default: PUT to the leader's
-	// /v1/staging/WORKER/UNIT/samples.tar.
+	// Stage uploads a unit's bundle. Default: directly into the lake if that is possible, and otherwise with a PUT to
+	// the leader's /v1/staging/WORKER/UNIT/samples.tar.
 	Stage Stage
+	// Lake is where this machine mounts the cluster's lake, if that is a directory. Default: the leader's path.
+	Lake string
 	// Transport connects to servers; the websocket also uses its Proxy, DialContext and TLSClientConfig. Default:
 	// a copy of http.DefaultTransport.
 	Transport *http.Transport
@@ -90,6 +92,9 @@ type Agent struct {
 	tasks   chan task
 	// uploads is a semaphore that limits concurrent bundle uploads.
 	uploads chan struct{}
+	// customStage reports that the options have a Stage, which then receives every bundle.
+	customStage bool
+	breaker     uploadBreaker
 	// wg tracks all goroutines that Run starts.
 	wg sync.WaitGroup
 	// stop is done when the agent is asked to stop, life when Run abandons its remaining work. fail cancels life
@@ -162,20 +167,22 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	}
 	client := api.New("")
 	client.Servers, client.Token, client.HTTP, client.Patience = servers, o.Token, &http.Client{Transport: o.Transport}, 0
-	if o.Stage == nil {
+	customStage := o.Stage != nil
+	if !customStage {
 		o.Stage = stageOverHTTP(client, o.Name)
 	}
 	a := &Agent{
-		o:          o,
-		client:     client,
-		generators: make(map[string]Generator),
-		process:    rand.Text(),
-		tasks:      make(chan task, 2*o.Slots+64),
-		uploads:    make(chan struct{}, maxUploads),
-		busy:       make(map[loop.Unit]*job),
-		held:       make(map[loop.Unit]*held),
-		cooldowns:  make(map[string]*cooldown),
-		news:       make(chan struct{}),
+		o:           o,
+		client:      client,
+		customStage: customStage,
+		generators:  make(map[string]Generator),
+		process:     rand.Text(),
+		tasks:       make(chan task, 2*o.Slots+64),
+		uploads:     make(chan struct{}, maxUploads),
+		busy:        make(map[loop.Unit]*job),
+		held:        make(map[loop.Unit]*held),
+		cooldowns:   make(map[string]*cooldown),
+		news:        make(chan struct{}),
 	}
 	for _, g := range o.Generators {
 		if name := g.Describe().Name; a.generators[name] != nil {

@@ -43,10 +43,14 @@ type held struct {
 	queued bool
 	// next is a new lease of the same unit, kept in case this delivery is lost. The agent's lock guards it.
 	next *task
+	// uploaded is when the direct upload of the bundle began; zero if it is staged otherwise. lost reports that the
+	// gates did not find the staged bundle, which from then on goes through the leader.
+	uploaded time.Time
+	lost     bool
 }
 
 // deliver stages and delivers a unit, retrying across connections until it has a final response (C9). A bundle
-// staged over an earlier connection is staged again, because the server may have lost it.
+// staged through an earlier leader is staged again, because that leader may have kept it on its own disk.
 func (a *Agent) deliver(h *held) {
 	u := h.delivery.Unit
 	log := a.o.Logger.With("unit", u.ID())
@@ -75,9 +79,11 @@ func (a *Agent) deliver(h *held) {
 			a.giveBack(u, fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)", first.Index, first.Error))
 			return
 		}
-		fresh := l != at
+		fresh := l != at && (h.uploaded.IsZero() || !l.direct)
 		if fresh {
+			h.uploaded = time.Time{}
 			finished.Bundle, err = a.upload(l, h)
+			finished.Direct = !h.uploaded.IsZero()
 		}
 		if err != nil {
 			switch {
@@ -108,11 +114,17 @@ func (a *Agent) deliver(h *held) {
 		case committed:
 			log.Debug("committed", "standing", r.standing)
 			faults.Record("verdict", 0, []byte(u.ID()))
+			if r.standing != nil && r.standing.Fresh > 0 {
+				a.breaker.reset(h.uploaded)
+			}
 			a.settle(h, false)
 			return
 		case again:
-			if !fresh {
-				at = nil // the staged bytes have been lost; stage them again
+			if finished.Direct {
+				a.directFailed(h.uploaded, errors.New("the gates could not read an uploaded bundle; the server's log has the cause"))
+			}
+			if !fresh || finished.Direct {
+				at, h.uploaded, h.lost = nil, time.Time{}, true // stage the bytes again
 				continue
 			}
 			log.Info("the server lost the staged bytes; dropping the unit")
@@ -205,6 +217,9 @@ func (a *Agent) upload(l *link, h *held) (bundle []byte, err error) {
 		defer func() { <-a.uploads }()
 	case <-ctx.Done():
 		return nil, fmt.Errorf("stage: %w", ctx.Err())
+	}
+	if a.tryDirect(ctx, l, h, f) {
+		return nil, nil
 	}
 	if err := a.o.Stage(ctx, h.delivery.Unit, f, h.size); err != nil {
 		return nil, fmt.Errorf("stage: %w", err)

@@ -23,6 +23,10 @@
 //	refused     the delivery is invalid; likewise
 //	later       the outcome is unknown (C10); the worker stages and delivers it again
 //
+// If the welcome offers direct uploads, the worker requests a target for each staged bundle: a presigned URL, or a
+// file in a shared directory. On any failure, including "again" for such a bundle, it stages the bundle through the
+// leader instead, and a circuit breaker suspends direct uploads with exponential backoff.
+//
 // A sample that cannot be made ([Work.Fail]) is delivered as a row with the error and no bytes. A unit is
 // reported failed if it cannot be made, if it has such a row and the hub is too old to accept it, or if it has
 // only such rows and its generator seems broken. Frames are binary: CBOR maps with integer keys and a version.
@@ -66,7 +70,7 @@
 // # Invariants and rules guarded here
 //
 // C5 (seeds), C9 (two responses; spooled until the last one), C10 (unknown is never
-// failure), C16 (a worker names only its own staging area), C19 (staging over
-// HTTP; a directory of the worker's own), I1 (what is committed was staged
+// failure), C16 (a worker names only its own staging area), C19 (staging directly
+// or over HTTP; a directory of the worker's own), I1 (what is committed was staged
 // before), I5 (a delivery is passed on whatever was leased).
 package gpuworker

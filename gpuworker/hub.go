@@ -26,6 +26,8 @@ type HubOptions struct {
 	Cluster    string
 	Dispatcher Dispatcher
 	Receiver   Receiver
+	// Uploads, if set, lets workers upload bundles directly into the lake.
+	Uploads Uploads
 	// Logger defaults to one that discards.
 	Logger *slog.Logger
 	// Small is the maximum size in bytes of a bundle that workers send inline in the delivery. This avoids

@@ -32,6 +32,10 @@ type link struct {
 	cards bool
 	// errors reports that the hub accepts deliveries with failed samples.
 	errors bool
+	// direct reports that bundles may be uploaded directly into the lake. targets holds, by unit ID, the channel of
+	// each upload that waits for its target.
+	direct  bool
+	targets sync.Map
 
 	known recent[*expander]
 	parts []byte   // chunks of the definition being received
@@ -158,6 +162,8 @@ func (l *link) listen() error {
 			err = l.answer(f.Refused, refused)
 		case f.Later != nil:
 			err = l.answer(f.Later, later)
+		case f.Target != nil:
+			l.target(f.Target)
 		case f.Bye != nil:
 			l.agent.o.Logger.Info("the server is stopping")
 		case f.Error != nil:
@@ -176,6 +182,7 @@ func (l *link) welcomed(g *wire.Greeting) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	l.welcome, l.small, l.cluster, l.cards, l.errors = true, g.Small, g.Cluster, g.Cards, g.Errors
+	l.direct = g.Direct && !a.customStage
 	l.tellCards()
 	a.o.Logger.Info("connected", "server", l.server, "holds", len(a.held)+len(a.busy))
 	if a.draining {

@@ -37,6 +37,8 @@ type session struct {
 	mu      sync.Mutex
 	free    int // unused credits
 	judging int
+	// authorising counts the unanswered requests for upload targets.
+	authorising int
 	// mine counts each unit's unanswered leases on this connection, including its announcement in the hello; nil
 	// if there are none.
 	mine map[loop.Unit]int
@@ -124,7 +126,7 @@ func (s *session) greet() error {
 	}
 	s.hub.until(s, term)
 	_, listens := s.hub.o.Dispatcher.(CardWatcher)
-	s.socket.post(wire.Frame{Welcome: &wire.Greeting{Small: s.hub.o.Small, Cluster: s.hub.o.Cluster, Cards: listens, Errors: true}})
+	s.socket.post(wire.Frame{Welcome: &wire.Greeting{Small: s.hub.o.Small, Cluster: s.hub.o.Cluster, Cards: listens, Errors: true, Direct: s.hub.o.Uploads != nil}})
 	return nil
 }
 
@@ -172,6 +174,8 @@ func (s *session) handle(f *wire.Frame) error {
 		return s.credit(f.Credit.Free)
 	case f.Delivery != nil:
 		return s.deliver(f.Delivery)
+	case f.Upload != nil:
+		return s.upload(f.Upload)
 	case f.Failed != nil:
 		return s.failed(f.Failed)
 	case f.Cards != nil:

@@ -146,7 +146,23 @@ type Delivery struct {
 	Bytes []byte `json:"-"`
 	// Priority is that of its campaign, by which samples get the slots of a gate. The coordinator sets it.
 	Priority int `json:"-"`
+	// Direct says that the worker uploaded the bundle into the lake itself, so any machine with the lake can read it.
+	// Otherwise, if the lake is a bucket, a staged bundle is on the leader's disk (C19).
+	Direct bool `json:"direct,omitempty"`
 }
+
+// UploadTarget is where a worker may upload one bundle without passing the leader (C19). It has either a URL, or a
+// directory and a draft.
+type UploadTarget struct {
+	// URL is a presigned URL for a PUT of exactly the requested size.
+	URL string
+	// Dir is the lake's directory on the leader. Draft is the name of an empty file in the unit's staging area, which
+	// the worker fills and renames to Bundle.
+	Dir, Draft string
+}
+
+// UploadDraftPrefix begins the name of every UploadTarget.Draft.
+const UploadDraftPrefix = ".upload-"
 
 // Bundle is the name of the staged tar within a unit's staging area.
 const Bundle = "samples.tar"

@@ -27,10 +27,18 @@
 // areas and an LRU cache of objects, so that readers always read local files. Objects are immutable, so the cache is
 // never stale. A cached file is verified against its key when it is downloaded, and once after every restart.
 //
-// Staging stays in the leader's local directory. A worker keeps a unit's bytes until it has received the verdict, and
-// stages them again with the next leader (C9). Staging in the bucket would transfer the bytes three times, only to save
-// the worker one upload after a failover. If the worker is lost as well, its unit is leased again with the same seeds.
-// When a failover interrupts an import, the client stages the files that the new leader lacks.
+// # Staging
+//
+// Workers upload bundles directly, so that the bytes reach the gate machines without passing the leader. For a bucket,
+// [Lake.UploadTarget] presigns a PUT of one key and size. For a directory, it creates an empty file with a random name,
+// which a worker that shares the directory fills and renames. Files that workers or importers send through the leader
+// go to [Lake.Stage], and stay in the leader's local directory even if the objects are in a bucket.
+//
+// Staged bytes are neither trusted nor assumed to last. A presigned URL can overwrite its object until it expires, so
+// the gates hash what they read and pack those bytes; an upload is never copied to a final key. A worker keeps a unit
+// until it has received the verdict, and stages it again if the bytes are lost (C9). If the worker is lost as well, the
+// unit is leased again with the same seeds. When a failover interrupts an import, the client stages the files that the
+// new leader lacks.
 //
 // # Failures
 //

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"hone/api"
 	"hone/loop"
 )
 
@@ -108,13 +109,18 @@ func (l *Lake) nameStaged(parent, unit, draft, path string) error {
 
 const stageTries = 4
 
-// OpenStaged opens a staged file for reading and returns its size, or fs.ErrNotExist.
-func (l *Lake) OpenStaged(_ context.Context, worker, unitID, name string) (io.ReadCloser, int64, error) {
+// OpenStaged opens a staged file for reading and returns its size, or fs.ErrNotExist. A bundle that is not in the
+// local directory is read from the bucket, where its worker may have uploaded it.
+func (l *Lake) OpenStaged(ctx context.Context, worker, unitID, name string) (io.ReadCloser, int64, error) {
 	_, _, path, err := stagedPath(worker, unitID, name)
 	if err != nil {
 		return nil, 0, err
 	}
+	var f io.ReadCloser
 	f, size, err := l.regular(path)
+	if b, ok := l.store.(*bucket); ok && errors.Is(err, fs.ErrNotExist) && name == loop.Bundle && worker != api.ImportWorker {
+		f, size, err = b.openUploaded(ctx, path)
+	}
 	if err != nil {
 		return nil, 0, fmt.Errorf("lake: open staged %s: %w", path, err)
 	}

@@ -37,6 +37,8 @@ type Options struct {
 	Lake string
 	// LakeCopies is the size limit, in bytes, of the cache of bucket objects in Dir.
 	LakeCopies int64
+	// NoDirectUploads makes workers upload through the leader, even if they could reach the lake.
+	NoDirectUploads bool
 
 	Peers  PeerOptions
 	Listen string
@@ -149,10 +151,14 @@ func Run(ctx context.Context, o Options) (err error) {
 	stage := GateStage{gate.New(gate.Options{Lake: store, Gates: allGates, References: ownReferences(listener.Addr()), LoadWait: loadWait})}
 	defer stage.Close()
 	coord := coordinator.New(coordinator.Options{
-		Node: node, Gates: stage, Parts: store, Staging: store, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Logger: o.Logger, Build: buildinfo.Version(),
+		Node: node, Gates: stage, Parts: store, Staging: store, Uploads: store, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Logger: o.Logger, Build: buildinfo.Version(),
 	})
 	workers.Coordinator = coord
-	hub := gpuworker.NewHub(gpuworker.HubOptions{Cluster: node.Cluster(), Dispatcher: coord, Receiver: coord, Small: smallBundle, Logger: o.Logger})
+	var uploads gpuworker.Uploads
+	if !o.NoDirectUploads {
+		uploads = coord
+	}
+	hub := gpuworker.NewHub(gpuworker.HubOptions{Uploads: uploads, Cluster: node.Cluster(), Dispatcher: coord, Receiver: coord, Small: smallBundle, Logger: o.Logger})
 	taking := ingest.Options{Spaces: coord, Samples: current, Parts: outcomeParts{store, coord}, Log: coord, Logger: o.Logger}
 	memory.posts(&taking)
 	intake := ingest.New(taking)

@@ -41,6 +41,8 @@ type Frame struct {
 	Drain    *struct{} `cbor:"13,keyasint,omitempty"`
 	// Cards is GPU telemetry, sent only if the hub's greeting asks for it.
 	Cards []loop.Card `cbor:"16,keyasint,omitempty"`
+	// Upload is sent only if the hub's greeting offers direct uploads.
+	Upload *Upload `cbor:"17,keyasint,omitempty"`
 
 	// From the hub:
 	Welcome    *Greeting   `cbor:"2,keyasint,omitempty"`
@@ -52,6 +54,7 @@ type Frame struct {
 	Refused    []Answer    `cbor:"10,keyasint,omitempty"`
 	Later      []Answer    `cbor:"11,keyasint,omitempty"`
 	Bye        *struct{}   `cbor:"14,keyasint,omitempty"`
+	Target     *Target     `cbor:"18,keyasint,omitempty"`
 	// Error is the last frame before the hub closes.
 	Error *Fault `cbor:"15,keyasint,omitempty"`
 }
@@ -109,6 +112,23 @@ type Greeting struct {
 	Cards bool `cbor:"3,keyasint,omitempty"`
 	// Errors: a delivery may have samples that failed. An older hub would close the connection.
 	Errors bool `cbor:"4,keyasint,omitempty"`
+	// Direct offers uploads directly into the lake. An older hub would close the connection on an Upload frame.
+	Direct bool `cbor:"5,keyasint,omitempty"`
+}
+
+// Upload requests a Target for a bundle of Size bytes. Without a size, it is the heartbeat of an upload in progress.
+type Upload struct {
+	Unit string `cbor:"1,keyasint"`
+	Size int64  `cbor:"2,keyasint,omitempty"`
+}
+
+// Target is the response to an Upload: a [loop.UploadTarget], or the reason why there is none.
+type Target struct {
+	Unit    string `cbor:"1,keyasint"`
+	URL     string `cbor:"2,keyasint,omitempty"`
+	Dir     string `cbor:"3,keyasint,omitempty"`
+	Draft   string `cbor:"4,keyasint,omitempty"`
+	Problem string `cbor:"5,keyasint,omitempty"`
 }
 
 // Credit says that the worker can accept this many more units.
@@ -154,6 +174,8 @@ type Made struct {
 	Loading int64 `cbor:"4,keyasint,omitempty"`
 	// Errors lists the failed samples, whose rows have no bytes.
 	Errors []SampleError `cbor:"5,keyasint,omitempty"`
+	// Direct says that the bundle was uploaded to a Target.
+	Direct bool `cbor:"6,keyasint,omitempty"`
 }
 
 // SampleError is the reason why a sample failed.
@@ -269,7 +291,8 @@ func Decode(b []byte) (Frame, error) {
 	kinds := 0
 	for _, set := range []bool{f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
 		f.Welcome != nil, f.Definition != nil, f.Lease != nil, f.Staged != nil, f.Committed != nil,
-		f.Cards != nil, f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Error != nil} {
+		f.Cards != nil, f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Error != nil,
+		f.Upload != nil, f.Target != nil} {
 		if set {
 			kinds++
 		}

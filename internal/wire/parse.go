@@ -135,6 +135,8 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 		out[i] = loop.Delivery{Worker: d.Worker, Unit: u, Generator: g, Millis: m.Millis, Loading: m.Loading}
 		if len(m.Bundle) > 0 {
 			out[i].Bytes = m.Bundle
+		} else {
+			out[i].Direct = m.Direct
 		}
 		count += u.Count
 	}

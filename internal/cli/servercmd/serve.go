@@ -48,6 +48,7 @@ Examples:
 			&cli.StringFlag{Name: "data", Value: "./hone-data", Usage: "store all data in `DIR`"},
 			&cli.StringFlag{Name: "lake", Usage: "store samples and rows in `DIR` or s3://BUCKET/PREFIX, shared by all nodes of a cluster", DefaultText: "lake in --data"},
 			&cli.Int64Flag{Name: "lake-cache", Aliases: []string{"lake-copies"}, Value: lake.DefaultCopyLimit >> 30, Usage: "cache up to `GIB` of the bucket's objects in --data"},
+			&cli.BoolFlag{Name: "no-direct-uploads", Usage: "make workers upload through the leader, even if they can reach the lake"},
 			&cli.Float64Flag{Name: "memory", Usage: "use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)", DefaultText: "the machine's memory or cgroup limit, up to 4"},
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:7070", Usage: "serve HTTP on `HOST:PORT`", EnvVars: []string{"HONE_LISTEN"}},
 			&cli.StringFlag{Name: "flight", Usage: "also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", DefaultText: "disabled"},
@@ -81,7 +82,7 @@ Examples:
 				return cmdutil.UsageError("--memory must be at least 1 GiB, not %v", c.Float64("memory"))
 			}
 			return server.Run(c.Context, server.Options{
-				Dir: c.String("data"), Lake: c.String("lake"), LakeCopies: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
+				Dir: c.String("data"), Lake: c.String("lake"), NoDirectUploads: c.Bool("no-direct-uploads"), LakeCopies: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
 				Logger: worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
 					Processes: c.Int("gate-slots"), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
 				},

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -49,6 +50,7 @@ Examples:
 			&cli.IntFlag{Name: "slots", Value: 1, Usage: "make `N` units at a time"},
 			&cli.StringFlag{Name: "type", Value: "cpu", Usage: "the hardware's `TYPE`; rates are learned per type"},
 			&cli.StringFlag{Name: "data", Usage: "spool uncommitted units in `DIR`", DefaultText: "./hone-worker-NAME"},
+			&cli.StringFlag{Name: "lake", Usage: "upload directly to the cluster's lake directory, mounted here at `DIR`", DefaultText: "the leader's path, if it is the same lake"},
 			&cli.StringSliceFlag{Name: "generator-cmd", Usage: "run a program as a generator: `NAME=\"CMD ...\"`, repeatable"},
 			StartTimeoutFlag(),
 			&cli.DurationFlag{Name: "unit-timeout", Value: 10 * time.Minute, Usage: "how long a unit may take to make, in `TIME` as in 90s"},
@@ -61,6 +63,9 @@ Examples:
 			}
 			if c.Duration("start-timeout") <= 0 || c.Duration("unit-timeout") <= 0 || c.Duration("grace") <= 0 {
 				return misuse("--start-timeout, --unit-timeout and --grace must be more than 0s")
+			}
+			if strings.HasPrefix(c.String("lake"), "s3://") {
+				return misuse("--lake is only for a directory: for a bucket, the leader sends presigned URLs, so omit it")
 			}
 			dir := c.String("data")
 			if dir == "" {
@@ -107,7 +112,7 @@ Examples:
 				return err
 			}
 			o := gpuworker.AgentOptions{
-				Server: c.String("server"), Token: os.Getenv("HONE_TOKEN"), Name: c.String("name"), Type: on.kind, Memory: on.largest(), Pool: pool, Slots: on.slots, Dir: dir, Logger: log,
+				Server: c.String("server"), Token: os.Getenv("HONE_TOKEN"), Name: c.String("name"), Type: on.kind, Memory: on.largest(), Pool: pool, Slots: on.slots, Dir: dir, Lake: c.String("lake"), Logger: log,
 				Generators: append(generators, shapes.Generator{}), UnitTimeout: c.Duration("unit-timeout"), Cards: on.read(), Grace: c.Duration("grace") - c.Duration("grace")/10, // the rest is for the programs
 			}
 			if len(generators) > 0 {

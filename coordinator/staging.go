@@ -1,0 +1,193 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// Uploads is the lake's interface for bundles that workers upload directly (C19). Package lake implements it.
+type Uploads interface {
+	// UploadTarget authorises the upload of one bundle.
+	UploadTarget(ctx context.Context, worker, unitID string, size int64) (loop.UploadTarget, error)
+	// Uploaded lists, by worker, the uploads that [Staging] does not list: those in a bucket.
+	Uploaded(ctx context.Context) (map[string][]loop.Unit, error)
+	// SweepUploaded removes such an upload. Removing a missing one succeeds.
+	SweepUploaded(ctx context.Context, worker, unitID string) error
+}
+
+// UploadTarget authorises a worker to upload a unit's bundle directly into the lake.
+func (c *Coordinator) UploadTarget(ctx context.Context, worker string, u loop.Unit, size int64) (loop.UploadTarget, error) {
+	if c.o.Uploads == nil {
+		return loop.UploadTarget{}, errors.New("the lake accepts no direct uploads")
+	}
+	known := false
+	c.node.View(func(s *state.State) { _, known = s.Round(u.Campaign, u.Round) })
+	if !known || worker == api.ImportWorker {
+		return loop.UploadTarget{}, &loop.Error{Field: "unit", Problem: fmt.Sprintf("%s is not a unit of this cluster", u.ID())}
+	}
+	c.Brings(worker)
+	return c.o.Uploads.UploadTarget(ctx, worker, u.ID(), size)
+}
+
+// stagedUnit is a unit's staging area or, if uploaded is set, its bundle in a bucket.
+type stagedUnit struct {
+	worker   string
+	unit     loop.Unit
+	uploaded bool
+}
+
+// remove deletes staged bytes.
+func (t *term) remove(ctx context.Context, s stagedUnit) error {
+	if s.uploaded {
+		return t.c.o.Uploads.SweepUploaded(ctx, s.worker, s.unit.ID())
+	}
+	return t.c.o.Staging.Sweep(ctx, s.worker, s.unit.ID())
+}
+
+// sweepUnit is remove for callers that leave a failure to the periodic sweep.
+func (t *term) sweepUnit(ctx context.Context, s stagedUnit) {
+	if err := t.remove(ctx, s); err != nil && ctx.Err() == nil {
+		t.c.log.Warn("cannot sweep staging", "worker", s.worker, "unit", s.unit.ID(), "error", err)
+	}
+}
+
+// sweep removes a unit's staged bytes after its last verdict (C9).
+func (t *term) sweep(ctx context.Context, d *delivery) {
+	if d.Bytes != nil { // inline bytes were never staged
+		return
+	}
+	t.sweepUnit(ctx, stagedUnit{worker: d.Worker, unit: d.Unit})
+	if d.Direct && t.c.o.Uploads != nil {
+		t.sweepUnit(ctx, stagedUnit{worker: d.Worker, unit: d.Unit, uploaded: true})
+	}
+}
+
+// maxSweeps is how many direct uploads of a batch are deleted concurrently, to hide the latency of a bucket.
+const maxSweeps = 16
+
+// acknowledge sweeps committed deliveries, and responds to their workers.
+func (t *term) acknowledge(ctx context.Context, batch []*delivery, standings []loop.Standing) {
+	var group errgroup.Group
+	group.SetLimit(maxSweeps)
+	for i, d := range batch {
+		finish := func() error {
+			t.sweep(ctx, d)
+			d.answer(loop.Answer{Standing: standings[i]})
+			return nil
+		}
+		if d.Direct {
+			group.Go(finish)
+		} else {
+			_ = finish() // never fails
+		}
+	}
+	_ = group.Wait() // never fails
+}
+
+// sweepLeft removes the staged data of settled units that the worker does not announce. The worker has had its final
+// response for them, but a sweep is not durable, so a power loss may have restored the data. The bucket is left to the
+// periodic sweep, because a reconnecting fleet must not wait for a request per worker (C2).
+func (t *term) sweepLeft(ctx context.Context, w *loop.Worker) {
+	staged, err := t.c.o.Staging.StagedUnits(ctx, w.Name)
+	if err != nil {
+		t.c.log.Warn("cannot list staged units", "worker", w.Name, "error", err)
+		return
+	}
+	t.c.node.View(func(s *state.State) {
+		staged = slices.DeleteFunc(staged, func(u loop.Unit) bool {
+			_, known := s.Round(u.Campaign, u.Round)
+			return !known || slices.Contains(w.Holds, u) || s.JudgeUnit(u).Fresh > 0
+		})
+	})
+	for _, u := range staged {
+		t.sweepUnit(ctx, stagedUnit{worker: w.Name, unit: u})
+	}
+}
+
+// The first sweep of a term follows soon after its start, so that frequent failovers cannot postpone it for ever.
+const (
+	firstSweep    = time.Minute
+	sweepInterval = 10 * time.Minute
+)
+
+// sweepPeriodically removes staged bytes for which no delivery will come: those of dead workers, those that a previous
+// leader committed but did not sweep, and uploads that arrived after their sweep.
+func (t *term) sweepPeriodically(ctx context.Context) error {
+	timer := time.NewTimer(firstSweep)
+	defer timer.Stop()
+	for {
+		select {
+		case <-timer.C:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		staged, err := t.everStaged(ctx)
+		if err == nil && len(staged) > 0 {
+			if err = t.c.node.Barrier(); err == nil {
+				_, _, err = t.sweepSettled(ctx, staged, false)
+			}
+		}
+		if err != nil && ctx.Err() == nil {
+			t.c.log.Warn("cannot sweep staging", "error", err)
+		}
+		timer.Reset(sweepInterval)
+	}
+}
+
+// everStaged lists the staged units of all workers, except those of imports, which belong to no round. A caller that
+// sweeps based on state must list before it commits a log entry. Once that entry is applied, the state includes every
+// listed attempt, even if another node has become leader (C9).
+func (t *term) everStaged(ctx context.Context) (staged []stagedUnit, err error) {
+	workers, err := t.c.o.Collection.StagingWorkers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, worker := range workers {
+		if worker == api.ImportWorker {
+			continue
+		}
+		units, err := t.c.o.Staging.StagedUnits(ctx, worker)
+		if err != nil {
+			return nil, err
+		}
+		for _, u := range units {
+			staged = append(staged, stagedUnit{worker: worker, unit: u})
+		}
+	}
+	if t.c.o.Uploads == nil {
+		return staged, nil
+	}
+	uploaded, err := t.c.o.Uploads.Uploaded(ctx)
+	for worker, units := range uploaded {
+		for _, u := range units {
+			staged = append(staged, stagedUnit{worker: worker, unit: u, uploaded: true})
+		}
+	}
+	return staged, err
+}
+
+// sweepSettled removes those of the staged units that have no open index, and counts both kinds.
+func (t *term) sweepSettled(ctx context.Context, staged []stagedUnit, dryRun bool) (swept, kept int64, err error) {
+	for _, s := range staged {
+		if _, standing := t.unitStatus(s.unit); standing.Fresh > 0 { // a unit of an unknown round is never accepted
+			kept++
+			continue
+		}
+		if !dryRun {
+			if err := t.remove(ctx, s); err != nil {
+				return swept, kept, err
+			}
+		}
+		swept++
+	}
+	return swept, kept, nil
+}

@@ -1,0 +1,240 @@
+package gpuworker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hone/internal/wire"
+	"hone/loop"
+)
+
+const (
+	// uploadHeartbeat is how often a worker tells the leader that a direct upload makes progress, and uploadStall how
+	// long an upload may make none.
+	uploadHeartbeat = 10 * time.Second
+	uploadStall     = 3 * uploadHeartbeat
+	// firstRetry and longestRetry bound the exponential backoff of direct uploads after a failure.
+	firstRetry, longestRetry = time.Minute, time.Hour
+)
+
+// errNotShared means that the lake is a directory which this machine does not see. This is normal.
+var errNotShared = errors.New("the lake's directory is not mounted here; pass --lake if it has another path on this machine")
+
+// uploadBreaker is the circuit breaker of direct uploads. After a failure, bundles go through the leader, except for
+// one probe per backoff period. Only a verdict closes the breaker: a store may accept uploads and lose them.
+type uploadBreaker struct {
+	mu     sync.Mutex
+	pause  time.Duration // 0 while closed
+	failed time.Time     // the last failure that counted
+	probe  time.Time     // when the next probe may start
+}
+
+// allows reports whether an upload that begins now may be direct.
+func (b *uploadBreaker) allows(now time.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.pause > 0 && now.Before(b.probe) {
+		return false
+	}
+	b.probe = now.Add(b.pause)
+	return true
+}
+
+// trip records that an upload has failed, and returns the backoff. It returns 0 for an upload that began before the
+// last failure, so that concurrent failures count once.
+func (b *uploadBreaker) trip(began, now time.Time) time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !began.After(b.failed) {
+		return 0
+	}
+	b.pause = min(max(2*b.pause, firstRetry), longestRetry)
+	b.failed, b.probe = now, now.Add(b.pause)
+	return b.pause
+}
+
+// reset records that the gates have read an upload.
+func (b *uploadBreaker) reset(began time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if began.After(b.failed) {
+		b.pause = 0
+	}
+}
+
+// tryDirect uploads a bundle into the lake, if the hub offers that and it has not failed lately. If it reports false,
+// the caller stages through the leader (C19).
+func (a *Agent) tryDirect(ctx context.Context, l *link, h *held, bundle io.ReaderAt) bool {
+	began := time.Now()
+	if !l.direct || h.lost || !a.breaker.allows(began) {
+		return false
+	}
+	if err := a.uploadDirectly(ctx, l, h, bundle); err != nil {
+		if ctx.Err() == nil {
+			a.directFailed(began, err)
+		}
+		return false
+	}
+	h.uploaded = began
+	return true
+}
+
+func (a *Agent) directFailed(began time.Time, err error) {
+	level := slog.LevelWarn
+	if errors.Is(err, errNotShared) && a.o.Lake == "" {
+		level = slog.LevelInfo
+	}
+	if pause := a.breaker.trip(began, time.Now()); pause > 0 {
+		a.o.Logger.Log(a.life, level, "cannot upload to the lake directly; uploading through the leader", "retry_in", pause, "error", err)
+	}
+}
+
+// uploadDirectly requests a target and transfers the bundle. The transfer has its own goroutine, because a write to an
+// unreachable network file system cannot be cancelled.
+func (a *Agent) uploadDirectly(ctx context.Context, l *link, h *held, bundle io.ReaderAt) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	unit := h.delivery.Unit
+	targets := l.expectTarget(unit)
+	defer l.targets.Delete(unit.ID())
+	l.socket.post(wire.Frame{Upload: &wire.Upload{Unit: unit.ID(), Size: h.size}})
+
+	body := &progressReader{ctx: ctx, in: io.NewSectionReader(bundle, 0, h.size)}
+	done := make(chan error, 1)
+	ticker := time.NewTicker(uploadHeartbeat)
+	defer ticker.Stop()
+	var stalled time.Duration
+	for {
+		select {
+		case target := <-targets:
+			targets = nil
+			go func() { done <- a.transfer(ctx, target, unit, body, h.size) }()
+		case err := <-done:
+			return err
+		case <-ticker.C:
+			if body.advanced.Swap(false) {
+				stalled = 0
+			} else if stalled += uploadHeartbeat; stalled >= uploadStall {
+				return fmt.Errorf("no progress for %s", stalled)
+			}
+			l.socket.post(wire.Frame{Upload: &wire.Upload{Unit: unit.ID()}})
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// expectTarget returns the channel that receives the hub's response to an upload request.
+func (l *link) expectTarget(u loop.Unit) chan *wire.Target {
+	targets := make(chan *wire.Target, 1)
+	l.targets.Store(u.ID(), targets)
+	return targets
+}
+
+// target passes a response to the upload that waits for it, if any.
+func (l *link) target(t *wire.Target) {
+	if waiting, ok := l.targets.LoadAndDelete(t.Unit); ok {
+		waiting.(chan *wire.Target) <- t
+	}
+}
+
+func (a *Agent) transfer(ctx context.Context, t *wire.Target, u loop.Unit, body io.Reader, size int64) error {
+	switch {
+	case t.URL != "":
+		return a.put(ctx, t.URL, body, size)
+	case t.Draft != "" && a.o.Lake != "":
+		return fillDraft(a.o.Lake, a.o.Name, u, t.Draft, body)
+	case t.Draft != "":
+		return fillDraft(t.Dir, a.o.Name, u, t.Draft, body)
+	}
+	return fmt.Errorf("the leader issued no upload target: %s", t.Problem)
+}
+
+// errorCode finds the code in an S3 error document, whose other fields may repeat the signature.
+var errorCode = regexp.MustCompile(`<Code>(\w{1,64})</Code>`)
+
+// put uploads to a presigned URL. It sends no token and follows no redirect, and its errors omit the URL's query, which
+// is a credential.
+func (a *Agent) put(ctx context.Context, presigned string, body io.Reader, size int64) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPut, presigned, body)
+	if invalid, ok := errors.AsType[*url.Error](err); ok {
+		return fmt.Errorf("the upload URL: %w", invalid.Err)
+	} else if err != nil {
+		return err
+	}
+	request.ContentLength = size
+	response, err := a.o.Transport.RoundTrip(request)
+	if err != nil {
+		return fmt.Errorf("PUT to %s: %w", request.URL.Host, err)
+	}
+	defer response.Body.Close()
+	document, _ := io.ReadAll(io.LimitReader(response.Body, 4<<10)) // only for the message
+	if response.StatusCode/100 == 2 {
+		return nil
+	}
+	if code := errorCode.FindSubmatch(document); code != nil {
+		return fmt.Errorf("PUT to %s: %s: %s", request.URL.Host, response.Status, code[1])
+	}
+	return fmt.Errorf("PUT to %s: %s", request.URL.Host, response.Status)
+}
+
+// fillDraft writes a bundle into the empty file that the leader has just created in the worker's staging area, and
+// renames it. The file's name is random, so finding it proves that dir is the cluster's lake, and not another lake or a
+// copy at the same path. The worker creates nothing, so a write after a sweep leaves nothing behind.
+func fillDraft(dir, worker string, u loop.Unit, draft string, body io.Reader) (err error) {
+	if !strings.HasPrefix(draft, loop.UploadDraftPrefix) || path.Base(draft) != draft {
+		return fmt.Errorf("%q is not the name of a draft", wire.Clip(draft))
+	}
+	area := path.Join("staging", worker, u.ID())
+	draft = path.Join(area, draft)
+	root, err := os.OpenRoot(dir)
+	var f *os.File
+	if err == nil {
+		defer root.Close()
+		f, err = root.OpenFile(draft, os.O_WRONLY, 0)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s: %w", dir, errNotShared)
+	} else if err != nil {
+		return fmt.Errorf("%s: %w", dir, err)
+	}
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() != 0 {
+		return errors.Join(fmt.Errorf("%s in %s is not an empty file", draft, dir), err, f.Close())
+	}
+	_, err = io.CopyBuffer(struct{ io.Writer }{f}, body, make([]byte, 256<<10))
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = root.Rename(draft, path.Join(area, loop.Bundle))
+	}
+	if err != nil {
+		_ = root.Remove(draft) // frees space if the disk is full; otherwise the leader sweeps it
+	}
+	return err
+}
+
+// progressReader records that bytes were read, and fails once its context is done.
+type progressReader struct {
+	ctx      context.Context
+	in       io.Reader
+	advanced atomic.Bool
+}
+
+func (r *progressReader) Read(p []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
+	r.advanced.Store(true)
+	return r.in.Read(p)
+}

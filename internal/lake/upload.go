@@ -1,0 +1,154 @@
+package lake
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"hone/loop"
+)
+
+// presignedFor is the validity of a presigned URL. S3 checks it when a request begins, so it does not limit the
+// duration of an upload. Temporary credentials are refreshed this long before they expire, so they outlast the URL.
+const presignedFor = 5 * time.Minute
+
+// UploadTarget authorises a worker to upload a unit's bundle of the given size directly into the lake (C19). For a
+// bucket it sends no request to the store.
+func (l *Lake) UploadTarget(ctx context.Context, worker, unitID string, size int64) (target loop.UploadTarget, err error) {
+	parent, unit, path, err := stagedPath(worker, unitID, loop.Bundle)
+	if err != nil {
+		return target, err
+	}
+	if size < 1 || size > l.limit {
+		return target, &loop.Error{Field: "size", Problem: fmt.Sprintf("%d bytes; 1 to %d are allowed", size, l.limit), Remedy: "make smaller units"}
+	}
+	if b, ok := l.store.(*bucket); ok {
+		target.URL, err = b.presign(ctx, path, size)
+	} else {
+		target.Dir, target.Draft = l.dir, loop.UploadDraftPrefix+rand.Text()
+		err = l.createDraft(parent, unit, target.Draft)
+	}
+	if err != nil {
+		return loop.UploadTarget{}, fmt.Errorf("lake: authorise the upload of %s: %w", path, err)
+	}
+	return target, nil
+}
+
+// createDraft creates the empty file that a worker fills. The server owns the file and its directory, so it can always
+// read and sweep them. Nothing is synced: a bundle that a power loss damages is staged again (C9).
+func (l *Lake) createDraft(parent, unit, name string) error {
+	if err := l.dirs.ensure(parent); err != nil {
+		return err
+	}
+	if err := ignoring(l.disk.mkdir(unit), fs.ErrExist); err != nil {
+		return err
+	}
+	f, err := l.disk.create(unit + "/" + name)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
+
+// presign returns a URL for one PUT. The signature covers the key and the Content-Length header.
+func (b *bucket) presign(ctx context.Context, key string, size int64) (string, error) {
+	u, err := b.client.PresignHeader(ctx, http.MethodPut, b.name, b.prefix+key, presignedFor, nil,
+		http.Header{"Content-Length": {strconv.FormatInt(size, 10)}})
+	if err != nil {
+		return "", b.mapError(err)
+	}
+	return u.String(), nil
+}
+
+// Uploaded lists, by worker, the units whose bundles are staged in the bucket. It is empty for a lake in a directory,
+// where direct uploads are ordinary staged files.
+func (l *Lake) Uploaded(ctx context.Context) (map[string][]loop.Unit, error) {
+	b, ok := l.store.(*bucket)
+	if !ok {
+		return nil, nil
+	}
+	units := make(map[string][]loop.Unit)
+	prefix := b.prefix + "staging/"
+	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
+		if o.Err != nil {
+			return nil, fmt.Errorf("lake: list the bucket's staging area: %w", b.mapError(o.Err))
+		}
+		// Skip foreign objects.
+		if parts := strings.Split(strings.TrimPrefix(o.Key, prefix), "/"); len(parts) == 3 && loop.ValidName(parts[0]) && parts[2] == loop.Bundle {
+			if u, err := loop.ParseUnit(parts[1]); err == nil {
+				units[parts[0]] = append(units[parts[0]], u)
+			}
+		}
+	}
+	return units, ctx.Err()
+}
+
+// SweepUploaded removes a unit's bundle from the bucket, if there is one. It is separate from Sweep because it costs a
+// request, and in a versioned bucket a delete marker, even if nothing was uploaded.
+func (l *Lake) SweepUploaded(ctx context.Context, worker, unitID string) error {
+	_, _, path, err := stagedPath(worker, unitID, loop.Bundle)
+	if err != nil {
+		return err
+	}
+	if b, ok := l.store.(*bucket); ok {
+		if err := b.remove(ctx, path); err != nil {
+			return fmt.Errorf("lake: sweep %s: %w", path, err)
+		}
+	}
+	return nil
+}
+
+// openUploaded streams a bundle from the bucket. It bypasses the cache, because a bundle is mutable and is read once.
+func (b *bucket) openUploaded(ctx context.Context, key string) (io.ReadCloser, int64, error) {
+	body, info, _, err := (&minio.Core{Client: b.client}).GetObject(ctx, b.name, b.prefix+key, minio.GetObjectOptions{})
+	if err != nil {
+		return nil, 0, b.mapError(err)
+	}
+	return &download{bucket: b, ctx: ctx, key: key, body: body, size: info.Size}, info.Size, nil
+}
+
+// download reads an object, and resumes with a range request if the connection breaks, as it may while the reader waits
+// for busy gates. The object may have been replaced in between, which the reader detects by the samples' digests.
+type download struct {
+	bucket       *bucket
+	ctx          context.Context
+	key          string
+	body         io.ReadCloser
+	offset, size int64
+	failures     int // since the last byte
+}
+
+func (d *download) Read(p []byte) (int, error) {
+	for {
+		n, err := d.body.Read(p)
+		if d.offset += int64(n); n > 0 {
+			d.failures = 0
+			return n, nil
+		}
+		if err == nil || errors.Is(err, io.EOF) && d.offset >= d.size {
+			return 0, err
+		}
+		if d.failures++; d.failures >= fetchAttempts || d.ctx.Err() != nil {
+			return 0, d.bucket.mapError(err)
+		}
+		rest := minio.GetObjectOptions{}
+		rest.Set("Range", fmt.Sprintf("bytes=%d-", d.offset))
+		body, err := d.bucket.open(d.ctx, d.key, rest)
+		if err != nil {
+			return 0, err
+		}
+		_ = d.body.Close() // it has failed already
+		d.body = body
+	}
+}
+
+func (d *download) Close() error { return d.body.Close() }
