@@ -1,0 +1,280 @@
+package fingerprint
+
+import (
+	"encoding/binary"
+	"fmt"
+	"image"
+	"io"
+	"math"
+	"slices"
+)
+
+const (
+	// grid is the number of cells per side to which a larger image is averaged.
+	grid = 64
+	// frequencies is the number of frequencies per axis, and lowFrequencies the number in the hash's first word.
+	frequencies    = 16
+	lowFrequencies = 8
+	// MinSide is the least width and height of an image with a hash. A smaller image has too few frequencies.
+	MinSide = 24
+
+	// level is one 8-bit level, in 16-bit values.
+	level = 257
+	// basisOne is 1 in the fixed-point cosine basis, and fraction the number of fractional bits of a coefficient.
+	basisOne = 1 << 12
+	fraction = 8
+)
+
+// The quality floor. A bit whose coefficient is within weak of the median is decided by rounding or symmetry, not by
+// content. With more than maxWeak such bits, as in a flat, dark, smooth or symmetric image, different images would
+// have similar hashes.
+const (
+	weak    = level << fraction / 128
+	maxWeak = 96
+)
+
+// Spectrum holds the 2-D DCT-II of an image's luma at the frequencies 1 to 16 of each axis, as in Meta's PDQ. It is
+// linear in the pixels.
+type Spectrum struct {
+	// Coefficients begin with the 8 x 8 lowest frequencies. Each is the mean of luma times its basis function, in 1/256
+	// of a 16-bit value.
+	Coefficients [HashBits]int32
+	// Mean holds the mean red, green and blue as 16-bit values.
+	Mean [3]int32
+	// Deep is set for 16-bit images. They often use only 12 bits, so their quality floor is 16 times lower.
+	Deep bool
+}
+
+// SpectrumOf transforms an image. ok is false if a side is shorter than MinSide.
+func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
+	size := img.Bounds().Size()
+	if min(size.X, size.Y) < MinSide {
+		return s, false
+	}
+	switch img.(type) {
+	case *image.Gray16, *image.RGBA64, *image.NRGBA64:
+		s.Deep = true
+	}
+	xs, ys := axisOf(size.X), axisOf(size.Y)
+	pixels := int64(size.X) * int64(size.Y)
+	var cells [grid][grid]int64
+	var total [3]int64
+	row := make([][3]uint32, size.X)
+	for j := range ys.cells {
+		for y := ys.edges[j]; y < ys.edges[j+1]; y++ {
+			readRow(img, img.Bounds().Min.Y+y, row)
+			for i := range xs.cells {
+				var r, g, b int64
+				for _, p := range row[xs.edges[i]:xs.edges[i+1]] {
+					r, g, b = r+int64(p[0]), g+int64(p[1]), b+int64(p[2])
+				}
+				total[0], total[1], total[2] = total[0]+r, total[1]+g, total[2]+b
+				cells[j][i] += luma(r, g, b)
+			}
+		}
+	}
+	for c := range total {
+		s.Mean[c] = int32(total[c] / pixels)
+	}
+	// Subtract the mean, which would otherwise leak into the coefficients through rounding and unequal cells.
+	mean := luma(total[0], total[1], total[2]) / pixels
+	var partial [frequencies][grid]int64
+	for j := range ys.cells {
+		for i := range xs.cells {
+			cells[j][i] = (cells[j][i]/int64(xs.width(i)*ys.width(j)) - mean) / lumaScale
+		}
+		for u := range frequencies {
+			partial[u][j] = dot(&cells[j], &xs.basis[u])
+		}
+	}
+	divisor := int64(xs.cells*ys.cells) * basisOne * basisOne >> fraction
+	low, high := 0, lowFrequencies*lowFrequencies
+	for v := range frequencies {
+		for u := range frequencies {
+			next := &high
+			if u < lowFrequencies && v < lowFrequencies {
+				next = &low
+			}
+			s.Coefficients[*next] = int32(dot(&partial[u], &ys.basis[v]) / divisor)
+			*next++
+		}
+	}
+	return s, true
+}
+
+// luma returns lumaScale times the luma of ITU-R BT.601.
+func luma(r, g, b int64) int64 { return 299*r + 587*g + 114*b }
+
+const lumaScale = 1000
+
+func dot(a, b *[grid]int64) (sum int64) {
+	for i := range a {
+		sum += a[i] * b[i]
+	}
+	return sum
+}
+
+// axis divides the pixels of one side into cells. Cells may differ in width by a pixel, so the basis is evaluated at
+// their true centres and weighted by their widths.
+type axis struct {
+	cells int
+	edges [grid + 1]int
+	basis [frequencies][grid]int64
+}
+
+func (a *axis) width(cell int) int { return a.edges[cell+1] - a.edges[cell] }
+
+func axisOf(pixels int) (a axis) {
+	a.cells = min(pixels, grid)
+	for i := range a.cells {
+		a.edges[i+1] = (i + 1) * pixels / a.cells
+		for k := range frequencies {
+			phase := (k + 1) * (a.edges[i] + a.edges[i+1]) * len(cosines) / (4 * pixels)
+			a.basis[k][i] = int64(cosines[phase%len(cosines)]) * int64(a.width(i)*a.cells) / int64(pixels)
+		}
+	}
+	return a
+}
+
+// cosines is one period of the cosine, in fixed point.
+var cosines = func() (table [1 << 14]int16) {
+	for i := range table {
+		table[i] = int16(math.Round(basisOne * math.Cos(2*math.Pi*float64(i)/float64(len(table)))))
+	}
+	return table
+}()
+
+// readRow reads a row as 16-bit red, green and blue, premultiplied by alpha.
+func readRow(img image.Image, y int, row [][3]uint32) {
+	left := img.Bounds().Min.X
+	switch img := img.(type) {
+	case *image.Gray:
+		for x, p := range img.Pix[img.PixOffset(left, y):][:len(row)] {
+			row[x] = [3]uint32{level * uint32(p), level * uint32(p), level * uint32(p)}
+		}
+	case *image.RGBA:
+		pix := img.Pix[img.PixOffset(left, y):]
+		for x := range row {
+			p := pix[4*x : 4*x+3]
+			row[x] = [3]uint32{level * uint32(p[0]), level * uint32(p[1]), level * uint32(p[2])}
+		}
+	case image.RGBA64Image: // does not allocate
+		for x := range row {
+			p := img.RGBA64At(left+x, y)
+			row[x] = [3]uint32{uint32(p.R), uint32(p.G), uint32(p.B)}
+		}
+	default:
+		for x := range row {
+			row[x][0], row[x][1], row[x][2], _ = img.At(left+x, y).RGBA()
+		}
+	}
+}
+
+// Hash compares each coefficient with a median. The 64 lowest frequencies have their own median, as in pHash, and form
+// the first word. ok is false if the image is below the quality floor.
+func (s *Spectrum) Hash() (h Hash, t Tone, ok bool) {
+	floor, weaks := int32(weak), 0
+	if s.Deep {
+		floor /= 16
+	}
+	scratch := s.Coefficients
+	medians := [2]int32{median(scratch[:64]), median(scratch[64:])}
+	var sum int64
+	for i, c := range s.Coefficients {
+		above := c - medians[min(i/64, 1)]
+		if above > 0 {
+			h[i/64] |= 1 << (i % 64)
+		}
+		if max(above, -above) < floor {
+			weaks++
+		}
+		if i < 64 {
+			sum += int64(max(c, -c))
+		}
+	}
+	for c, mean := range s.Mean {
+		t[c] = uint8((mean + level/2) / level)
+	}
+	t[3] = eighthOctaves(sum)
+	return h, t, weaks <= maxWeak
+}
+
+// eighthOctaves approximates 8 log2(x/8) piecewise linearly.
+func eighthOctaves(x int64) uint8 {
+	steps := int64(0)
+	for ; x >= 16; x >>= 1 {
+		steps += 8
+	}
+	return uint8(min(steps+max(x-8, 0), math.MaxUint8))
+}
+
+// median returns the lower median of an even number of values, which it reorders (quickselect).
+func median(values []int32) int32 {
+	k := len(values)/2 - 1
+	for len(values) > 8 {
+		pivot, below := values[k], 0
+		for i, v := range values {
+			values[i], values[below] = values[below], v
+			below += int(uint64(int64(v)-int64(pivot)) >> 63) // 1 if v < pivot, without a branch
+		}
+		switch {
+		case below == 0: // no progress
+			slices.Sort(values)
+			return values[k]
+		case k < below:
+			values = values[:below]
+		default:
+			values, k = values[below:], k-below
+		}
+	}
+	slices.Sort(values)
+	return values[k]
+}
+
+// WritePixels writes an image's size and pixels to a digest, so that files that differ only in compression or metadata
+// have the same digest.
+func WritePixels(digest io.Writer, img image.Image) error {
+	r := img.Bounds()
+	var pix []byte
+	var format string
+	switch img := img.(type) {
+	case *image.Gray:
+		format, pix = "gray", whole(img.Pix, r, 1)
+	case *image.Gray16:
+		format, pix = "gray16", whole(img.Pix, r, 2)
+	case *image.RGBA:
+		format, pix = "rgba", whole(img.Pix, r, 4)
+	case *image.NRGBA:
+		format, pix = "nrgba", whole(img.Pix, r, 4)
+	}
+	if _, err := fmt.Fprintf(digest, "%s %d %d\n", format, r.Dx(), r.Dy()); err != nil {
+		return err
+	}
+	if pix != nil {
+		_, err := digest.Write(pix)
+		return err
+	}
+	at := func(x, y int) (r, g, b, a uint32) { return img.At(x, y).RGBA() }
+	if fast, ok := img.(image.RGBA64Image); ok {
+		at = func(x, y int) (r, g, b, a uint32) { return fast.RGBA64At(x, y).RGBA() }
+	}
+	for y := r.Min.Y; y < r.Max.Y; y++ {
+		pix = pix[:0]
+		for x := r.Min.X; x < r.Max.X; x++ {
+			red, green, blue, alpha := at(x, y)
+			pix = binary.BigEndian.AppendUint64(pix, uint64(red)<<48|uint64(green)<<32|uint64(blue)<<16|uint64(alpha))
+		}
+		if _, err := digest.Write(pix); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// whole returns pix if it holds only the pixels of r, and otherwise nil.
+func whole(pix []byte, r image.Rectangle, bytesPerPixel int) []byte {
+	if len(pix) != r.Dx()*r.Dy()*bytesPerPixel {
+		return nil
+	}
+	return pix
+}

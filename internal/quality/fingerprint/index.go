@@ -1,0 +1,215 @@
+package fingerprint
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+)
+
+// Index is a set of fingerprints, each with an ID that the caller chooses. The zero value is empty. It is not safe for
+// concurrent use.
+//
+// Digests are in a hash table. Hashes are in three binary tries, one per block: a trie branches on the bits of its
+// block first, and then on the other bits. Real hashes cluster, so that a table of blocks alone would have buckets of
+// any size; a trie keeps dividing them. A node is a leaf if and only if at most leafSize hashes have its prefix, so the
+// shape does not depend on the order of insertion.
+type Index struct {
+	entries chunks[entry]
+	// digests is an open-addressing table of entry numbers. Entries are numbered from 1.
+	digests []uint32
+
+	roots  [blocks]link
+	nodes  chunks[[2]link]
+	leaves chunks[leaf]
+	// queue is Search's buffer.
+	queue []branch
+}
+
+type entry struct {
+	hash   Hash
+	id     uint64
+	digest Digest
+	tone   Tone
+}
+
+// link refers to a node if it is positive, and to a leaf if it is negative. 0 is an empty subtree.
+type link int32
+
+// leaf holds entry numbers, followed by zeros. It fills one cache line.
+type leaf [leafSize]uint32
+
+const leafSize = 16
+
+// MaxSteps bounds the nodes and entries that one search visits.
+const MaxSteps = 2048
+
+// Len returns the number of fingerprints.
+func (x *Index) Len() int { return int(x.entries.count) }
+
+// Add adds a fingerprint, unless the index has its digest.
+func (x *Index) Add(f *Fingerprint, id uint64) {
+	if 4*(x.Len()+1) > 3*len(x.digests) {
+		x.digests = make([]uint32, max(16, 2*len(x.digests)))
+		for n := range x.entries.count {
+			*x.slot(&x.entries.at(n + 1).digest) = n + 1
+		}
+	}
+	slot := x.slot(&f.Digest)
+	if *slot != 0 {
+		return
+	}
+	*slot = x.entries.add(entry{hash: f.Hash, id: id, digest: f.Digest, tone: f.Tone})
+	if f.Near {
+		for trie := range blocks {
+			x.insert(&x.roots[trie], trie, 0, *slot)
+		}
+	}
+}
+
+// slot returns the slot that has a digest's entry, or else the free slot for it.
+func (x *Index) slot(d *Digest) *uint32 {
+	for i := mix(binary.BigEndian.Uint64(d[:]) ^ binary.BigEndian.Uint64(d[4:])<<1); ; i++ {
+		if slot := &x.digests[i&uint64(len(x.digests)-1)]; *slot == 0 || x.entries.at(*slot).digest == *d {
+			return slot
+		}
+	}
+}
+
+// insert adds entry n to the subtree at a depth.
+func (x *Index) insert(at *link, trie, depth int, n uint32) {
+	e := x.entries.at(n)
+	for ; *at > 0; depth++ {
+		at = &x.nodes.at(uint32(*at))[e.bit(trie, depth)]
+	}
+	if *at == 0 {
+		*at = -link(x.leaves.add(leaf{}))
+	}
+	l := x.leaves.at(uint32(-*at))
+	for i := range l {
+		if l[i] == 0 {
+			l[i] = n
+			return
+		}
+	}
+	// Split the full leaf. It becomes the child on the side of its first entry.
+	full := *l
+	*l = leaf{}
+	var children [2]link
+	children[x.entries.at(full[0]).bit(trie, depth)] = *at
+	*at = link(x.nodes.add(children))
+	for _, m := range full {
+		x.insert(at, trie, depth, m)
+	}
+	x.insert(at, trie, depth, n)
+}
+
+// bit returns the bit on which a trie branches at a depth. The tries take the bits in different orders, so that one
+// differing bit does not mislead all three. The digest follows the hash, to separate equal hashes.
+func (e *entry) bit(trie, depth int) uint64 {
+	switch {
+	case depth < 64:
+		return e.hash[0] >> ((blockStart[trie] + depth) % 64) & 1
+	case depth < HashBits:
+		return e.hash[1+(depth/64+trie)%3] >> (depth % 64) & 1
+	}
+	return uint64(e.digest[(depth-HashBits)/8]) >> (depth % 8) & 1
+}
+
+// Match is the result of a search.
+type Match struct {
+	// Found reports whether a fingerprint matches, and ID is that fingerprint's.
+	Found bool
+	ID    uint64
+	// Exact is set if the digests are equal. Otherwise Distance is the Hamming distance.
+	Exact    bool
+	Distance int
+	// Truncated is set if the search ended after MaxSteps without a match, and so may have missed one.
+	Truncated bool
+}
+
+// branch is a subtree that remains to be searched. Its prefix differs from the query in the given number of bits.
+type branch struct {
+	at               link
+	trie             uint8
+	depth, differing uint16
+}
+
+// Search returns a fingerprint that f matches (see [Fingerprint.Matches]), preferring an exact copy. It visits
+// subtrees in the order of how many bits of their prefix differ, so a truncated search has tried the likeliest ones.
+func (x *Index) Search(f *Fingerprint) Match {
+	if x.Len() == 0 {
+		return Match{}
+	}
+	if n := *x.slot(&f.Digest); n != 0 {
+		return Match{Found: true, ID: x.entries.at(n).id, Exact: true}
+	}
+	if !f.Near {
+		return Match{}
+	}
+	query := entry{hash: f.Hash, digest: f.Digest}
+	x.queue = x.queue[:0]
+	for trie, root := range x.roots {
+		x.queue = append(x.queue, branch{at: root, trie: uint8(trie)})
+	}
+	for next, steps := 0, 0; next < len(x.queue); next++ {
+		if steps >= MaxSteps {
+			return Match{Truncated: true}
+		}
+		b := x.queue[next]
+		trie, block := int(b.trie), uint16(blockStart[b.trie+1]-blockStart[b.trie])
+		for ; b.at > 0; b.depth, steps = b.depth+1, steps+1 {
+			children, bit := x.nodes.at(uint32(b.at)), query.bit(trie, int(b.depth))
+			other := branch{at: children[1-bit], trie: b.trie, depth: b.depth + 1, differing: b.differing + 1}
+			if other.at != 0 && (b.depth >= block || b.differing == 0) && (b.depth >= HashBits || b.differing < uint16(f.Distance)) {
+				x.queue = append(x.queue, other)
+			}
+			b.at = children[bit]
+		}
+		if b.at == 0 {
+			continue
+		}
+		best, compared := x.nearest(f, x.leaves.at(uint32(-b.at)))
+		if best != nil {
+			return Match{Found: true, ID: best.id, Distance: f.Hash.Distance(&best.hash)}
+		}
+		steps += compared
+	}
+	return Match{}
+}
+
+// nearest returns the entry of a leaf that matches f best, or nil, and the number of entries. Ties go to the lower
+// digest, because the order within a leaf is that of insertion.
+func (x *Index) nearest(f *Fingerprint, l *leaf) (best *entry, compared int) {
+	for _, n := range l {
+		if n == 0 {
+			break
+		}
+		compared++
+		e := x.entries.at(n)
+		if f.Hash.Distance(&e.hash) > int(f.Distance) || !f.near(&e.hash, e.tone) {
+			continue
+		}
+		if best == nil || cmp.Or(f.Hash.Distance(&e.hash)-f.Hash.Distance(&best.hash), bytes.Compare(e.digest[:], best.digest[:])) < 0 {
+			best = e
+		}
+	}
+	return best, compared
+}
+
+// chunks is an append-only list, numbered from 1. Growing it neither copies nor moves its elements.
+type chunks[T any] struct {
+	all   []*[chunkSize]T
+	count uint32
+}
+
+const chunkSize = 1 << 10
+
+func (c *chunks[T]) at(n uint32) *T { return &c.all[n/chunkSize][n%chunkSize] }
+
+func (c *chunks[T]) add(v T) uint32 {
+	if c.count++; int(c.count/chunkSize) == len(c.all) {
+		c.all = append(c.all, new([chunkSize]T))
+	}
+	*c.at(c.count) = v
+	return c.count
+}
