@@ -59,12 +59,12 @@ var law = map[string]struct {
 	"coordinator/schedule/simplex":    {modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 	"coordinator/fleet":               {hone: []string{"loop", "spec", "coordinator/schedule", "coordinator/health"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 	"coordinator/health":              {hone: []string{"loop", "loop/statistics"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
-	"coordinator/leader":              {hone: []string{"loop", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/health", "coordinator/fleet"}, pure: true}, // its test plays fleets
-	"internal/testing/simulation":     {hone: []string{"loop", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/health"}, pure: true},
+	"coordinator/leader":              {hone: []string{"loop", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/health", "coordinator/fleet", "internal/quality/fingerprint"}, pure: true}, // its test plays fleets
+	"internal/testing/simulation":     {hone: []string{"loop", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/health", "internal/quality/fingerprint"}, pure: true},
 	"coordinator/operations":          {hone: []string{"api"}},
 	"coordinator/replica":             {hone: []string{"loop", "api", "internal/fault", "coordinator/state", "coordinator/replica/replicatest", "internal/filelock"}, modules: []string{"*"}},
 	"coordinator/replica/replicatest": {hone: []string{"loop", "api", "coordinator/state", "coordinator/replica"}, modules: []string{"github.com/hashicorp/raft"}},
-	"coordinator":                     {hone: []string{"loop", "spec", "api", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, tests: []string{"gate"}, modules: []string{"*"}},
+	"coordinator":                     {hone: []string{"loop", "spec", "api", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, tests: []string{"gate", "internal/quality/fingerprint"}, modules: []string{"*"}},
 	"coordinator/coordinatortest":     {hone: []string{"loop", "api", "coordinator", "coordinator/httpapi", "coordinator/state", "coordinator/schedule", "coordinator/replica"}},
 
 	"coordinator/httpapi":                 {hone: []string{"api", "coordinator", "coordinator/coordinatortest", "coordinator/httpapi/apidocs", "coordinator/httpapi/campaigns", "coordinator/httpapi/cluster", "coordinator/httpapi/datasets", "coordinator/httpapi/models", "coordinator/httpapi/route", "coordinator/httpapi/spaces", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/schedule", "coordinator/state", "internal/fault", "loop", "spec"}, modules: []string{"*"}},
@@ -80,9 +80,11 @@ var law = map[string]struct {
 	"gpuworker":     {hone: []string{"loop", "spec", "api", "internal/fault", "internal/filelock", "internal/wire"}, modules: []string{"*"}},
 	"internal/wire": {hone: []string{"loop"}, modules: []string{"github.com/apache/arrow-go/v18", "github.com/fxamacker/cbor/v2"}},
 
-	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation", "internal/quality/artifacts", "internal/quality/fastpng"}, modules: []string{"*"}},
+	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation", "internal/quality/artifacts", "internal/quality/fastpng", "internal/quality/fingerprint"}, modules: []string{"*"}},
 
 	"internal/annotation": {hone: []string{"loop", "internal/quality/fastpng"}, modules: []string{"golang.org/x/image/"}},
+
+	"internal/quality/fingerprint": {pure: true},
 
 	"internal/quality/fastpng": {modules: []string{"github.com/klauspost/compress/"}, pure: true},
 

@@ -109,6 +109,7 @@ var (
 		{name: "gates", kind: "VARCHAR", part: "_gates", source: "p._gates", optional: true, yields: true,
 			comment: "The gates that it passed, as NAME@VERSION joined by commas; NULL without gates, and for samples of releases that did not store them."},
 		{name: "_content", kind: "VARCHAR", optional: true, comment: "Internal: the digest of an imported sample's input, without its labels."},
+		{name: "_fingerprint", kind: "BLOB", optional: true, comment: "Internal: what the gate duplicates compares; NULL without that gate."},
 		digestPrefix("digest"),
 	}}
 	verdictsTable = sqlTable{name: string(loop.VerdictParts), comment: "Gate rejections: one row per rejected attempt. The index was retried with a new seed.", columns: []sqlColumn{

@@ -196,9 +196,7 @@ func (v *View) Kept(ctx context.Context, digests []loop.Digest, atLeast uint64) 
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		kept = nil
 		for _, l := range sorted(spaces) {
-			rows, err := conn.QueryContext(ctx, `SELECT digest, campaign, split, round, component, "index", attempt, _reference, _row, origin IS NOT NULL,
-				coalesce(generator, ''), coalesce(`+ident(l.named("gates"))+`, '')
-				FROM `+l.table("samples")+` WHERE _digest IN (`+digestPrefixes(digests)+`) AND digest IN (SELECT unnest(?::VARCHAR[])) ORDER BY _sequence, _row`, texts(digests))
+			rows, err := conn.QueryContext(ctx, keptColumns(l)+` WHERE _digest IN (`+digestPrefixes(digests)+`) AND digest IN (SELECT unnest(?::VARCHAR[])) ORDER BY _sequence, _row`, texts(digests))
 			if err != nil {
 				return err
 			}
@@ -223,12 +221,18 @@ func digestPrefixes(digests []loop.Digest) string {
 	return strings.Join(all, ", ")
 }
 
+// keptColumns returns the SELECT and FROM clauses whose rows scanKept reads.
+func keptColumns(l *layout) string {
+	return `SELECT digest, campaign, split, round, component, "index", attempt, _reference, _row, origin IS NOT NULL,
+		coalesce(generator, ''), coalesce(` + ident(l.named("gates")) + `, ''), coalesce(worker, ''), coalesce(millis, 0) FROM ` + l.table("samples")
+}
+
 func scanKept(rows *sql.Rows, kept []loop.KeptSample) ([]loop.KeptSample, error) {
 	defer rows.Close()
 	for rows.Next() {
 		var k loop.KeptSample
 		var digest, split string
-		err := rows.Scan(&digest, &k.Campaign, &split, &k.Name.Round, &k.Name.Component, &k.Name.Index, &k.Name.Attempt, &k.Reference, &k.Row, &k.Imported, &k.Generator, &k.Gates)
+		err := rows.Scan(&digest, &k.Campaign, &split, &k.Name.Round, &k.Name.Component, &k.Name.Index, &k.Name.Attempt, &k.Reference, &k.Row, &k.Imported, &k.Generator, &k.Gates, &k.Worker, &k.Millis)
 		if err != nil {
 			return nil, err
 		}

@@ -161,7 +161,7 @@ func (acceptAll) Import(context.Context, uint64, loop.Delivery) (loop.Judged, er
 }
 
 // noView is a stub view: a single-round campaign never queries it.
-type noView struct{}
+type noView struct{ coordinator.View }
 
 var errNoView = fmt.Errorf("this node has no view: %w", errors.ErrUnsupported)
 

@@ -67,6 +67,8 @@ type conductor struct {
 	next *leader.Conductor
 	// news is signalled when the campaign or a model has changed.
 	news chan struct{}
+	// duplicates holds the index of the campaign's fingerprints for this term.
+	duplicates leader.Deduplicator
 }
 
 // retryAfter is the initial backoff after a failed step; it doubles up to maxRetryAfter.
@@ -129,6 +131,8 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 	switch step.Action {
 	case leader.Weigh:
 		return step.Action, c.weigh(ctx, step.Weighing)
+	case leader.Deduplicate:
+		return step.Action, c.deduplicate(ctx, step.Pass)
 	case leader.Publish:
 		return step.Action, c.t.publish(ctx, &step.Campaign, step.Domain, step.Revises)
 	case leader.Open:
@@ -148,6 +152,9 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 		}
 		c.t.c.log.Info("campaign ended", "campaign", c.name, "why", cmp.Or(step.GiveUp.Reason, "closed"), "given_up", event.(state.GivenUp).Indices)
 	default: // there is nothing to do
+		if now := step.Campaign.State; now == state.Done || now == state.DoneShort || now == state.Closed {
+			c.duplicates = leader.Deduplicator{} // release the index
+		}
 	}
 	return step.Action, nil
 }

@@ -50,6 +50,10 @@ type View interface {
 	Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidence, uint64, error)
 	// Committed yields samples in the order of (round, component, index).
 	Committed(ctx context.Context, s loop.Selection) iter.Seq2[loop.CommittedSample, error]
+	// Fingerprints yields the fingerprints of committed samples, in the order that the query defines.
+	Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error]
+	// Named finds the rows of a campaign's committed samples.
+	Named(ctx context.Context, space, campaign string, names []loop.Name, atLeast uint64) (map[loop.Name]loop.KeptSample, error)
 }
 
 // Outcomes queries the outcomes posted for a model version. Both methods wait until the view has reached atLeast.

@@ -53,5 +53,5 @@
 // I1 (C17: objects before references), I2 and I5 (Apply is the only judge, C10), I3 (in flight and pending from the
 // schedule), I7 and I8 (publish, C26), C2 (blocks of reserved indices), C8 (advance sealed, decide auto and propose),
 // C9 (staged, then committed; again), C14 (meters, a hard stop), C15, C18 (put again; garbage collection), C21
-// (compaction).
+// (compaction), C28 (duplicates are rejected before publishing).
 package coordinator

@@ -38,7 +38,7 @@ func versionsOf(gates []Gate) string {
 }
 
 // BuiltIn returns the gates that every stage has.
-func BuiltIn() []Gate { return []Gate{Format{}, Blank{}, Labels{}, Artifacts{}} }
+func BuiltIn() []Gate { return []Gate{Format{}, Blank{}, Labels{}, Artifacts{}, Duplicates{}} }
 
 // Sample is one sample as gates see it. Its bytes have been hashed and its scenario derived from its name. Members are
 // sorted by extension.
@@ -52,6 +52,8 @@ type Sample struct {
 	// decoded caches image.png and mask.png, which several gates read. It needs no lock, because a sample's gates run
 	// sequentially. Other images are not cached: a sample may have 64.
 	decoded map[string]decodedImage
+	// fingerprint is set by the gate duplicates, and stored in the sample's row.
+	fingerprint []byte
 }
 
 // Member returns the bytes of the member with that extension.

@@ -134,7 +134,7 @@ func (t *judging) judge(ctx context.Context, held *resources, i int, b []byte) r
 	if r.verdict, err = t.pass(ctx, held, s); err != nil {
 		return result{err: err}
 	}
-	r.row.Scores = r.verdict.Scores
+	r.row.Scores, r.row.Fingerprint = r.verdict.Scores, s.fingerprint
 	if r.verdict.Accepted {
 		r.bytes = b
 	}

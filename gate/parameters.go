@@ -155,9 +155,14 @@ func strataFactors(space *loop.Space, value any, private bool) (by []int, err er
 	if f := ClassFactor(space); !given && !private && f >= 0 {
 		return []int{f}, nil
 	}
+	return namedFactors(space, "by", list)
+}
+
+// namedFactors resolves a parameter that lists factors.
+func namedFactors(space *loop.Space, parameter string, list []any) (by []int, err error) {
 	for i, item := range list {
 		name, _ := item.(string)
-		field, f := fmt.Sprintf("by[%d]", i), space.Factor(name)
+		field, f := fmt.Sprintf("%s[%d]", parameter, i), space.Factor(name)
 		if f < 0 {
 			known := make([]string, len(space.Factors))
 			for f := range known {

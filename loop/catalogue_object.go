@@ -33,6 +33,8 @@ type SampleRow struct {
 	Gates  string
 	Millis float64
 	Scores []Score
+	// Fingerprint is what the gate [DuplicatesGate] computed; nil without that gate.
+	Fingerprint []byte
 	// Content is [ContentDigest] of an imported sample; zero for others.
 	Content Digest
 	// Example and Origin are set only for an imported sample: its name in the import, and whether it is real.
@@ -77,6 +79,24 @@ type Selection struct {
 	AtLeast uint64
 }
 
+// DuplicatesGate names the built-in gate that fingerprints samples, and rejects duplicates before publishing (C28).
+const DuplicatesGate = "duplicates"
+
+// FingerprintQuery asks a view for a campaign's samples that have a fingerprint, and were committed at a sequence in
+// (After, Through]. They are ordered by round, split (evaluation first), attempt, component and index (C28).
+type FingerprintQuery struct {
+	Space, Campaign string
+	After, Through  uint64
+	// AtLeast is the sequence that the view must have reached.
+	AtLeast uint64
+}
+
+// Fingerprinted is a committed sample and its [SampleRow.Fingerprint].
+type Fingerprinted struct {
+	Name        Name
+	Fingerprint []byte
+}
+
 // ImportedSample is one sample of an imported dataset version.
 type ImportedSample struct {
 	Index    uint64
@@ -112,6 +132,7 @@ type KeptSample struct {
 	Row       uint32
 	// Imported marks an imported sample. Campaign is then the name of the dataset.
 	Imported bool
-	// Generator and Gates are as in [SampleRow].
-	Generator, Gates string
+	// Generator, Gates, Worker and Millis are as in [SampleRow].
+	Generator, Gates, Worker string
+	Millis                   float64
 }

@@ -26,28 +26,40 @@ type SharedSample struct {
 // another dataset. The input is the member image.*, else the largest non-label member, else a .txt member.
 // The digest is zero if the sample has no such member.
 func ContentDigest(members []Member) Digest {
-	rank := func(m *Member) int {
-		words := strings.Split(m.Ext, ".")
-		switch last := words[len(words)-1]; {
-		case slices.Contains([]string{"json", "xml", "yaml", "yml", "cls"}, last),
-			slices.ContainsFunc([]string{"label", "mask", "seg", "depth", "class", "annotation"}, func(label string) bool { return strings.HasPrefix(m.Ext, label) }):
-			return 0
-		case last == "txt":
-			return 1
-		case words[0] == "image":
-			return 3
-		}
-		return 2
-	}
-	var best *Member
-	for i := range members {
-		m := &members[i]
-		if r := rank(m); r > 0 && len(m.Bytes) > 0 && (best == nil || r > rank(best) || r == rank(best) && len(m.Bytes) > len(best.Bytes)) {
-			best = m
-		}
-	}
-	if best == nil {
+	inputs := InputMembers(members)
+	if inputs == nil {
 		return Digest{}
 	}
+	best := slices.MaxFunc(inputs, func(a, b Member) int { return len(a.Bytes) - len(b.Bytes) })
 	return sha256.Sum256(best.Bytes)
+}
+
+// InputMembers returns the members that are a model's input: those named image.*, else all but labels and .txt files,
+// else the .txt files. It returns nil if there are none.
+func InputMembers(members []Member) (inputs []Member) {
+	best := 1
+	for _, m := range members {
+		switch rank := inputRank(m); {
+		case rank > best:
+			inputs, best = []Member{m}, rank
+		case rank == best:
+			inputs = append(inputs, m)
+		}
+	}
+	return inputs
+}
+
+// inputRank is higher for a member that is more likely the model's input, and 0 for a label or an empty member.
+func inputRank(m Member) int {
+	words := strings.Split(m.Ext, ".")
+	switch last := words[len(words)-1]; {
+	case len(m.Bytes) == 0, slices.Contains([]string{"json", "xml", "yaml", "yml", "cls"}, last),
+		slices.ContainsFunc([]string{"label", "mask", "seg", "depth", "class", "annotation"}, func(label string) bool { return strings.HasPrefix(m.Ext, label) }):
+		return 0
+	case last == "txt":
+		return 1
+	case words[0] == "image":
+		return 3
+	}
+	return 2
 }

@@ -62,12 +62,12 @@ func (h *house) lead() {
 	}
 	judges := server.GateStage{gate.New(gate.Options{Lake: h.store})}
 	coord := coordinator.New(coordinator.Options{Node: node, Gates: judges, Schedule: schedule.Options{Unhurried: true},
-		Parts: parts{h.store}, Staging: h.store, Collection: h.store, View: blank{node}, Logger: log})
+		Parts: parts{h.store}, Staging: h.store, Collection: h.store, View: blank{node: node}, Logger: log})
 	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: log, Grace: time.Millisecond})
 	mux := http.NewServeMux()
 	routes := httpapi.NewAPI(mux, "test")
-	httpapi.Register(routes, httpapi.Options{Coordinator: coord, Gates: judges, Staging: h.store, Objects: h.store, Samples: blank{node},
-		Queries: blank{node}, Logger: log, Version: "test", Started: time.Now()})
+	httpapi.Register(routes, httpapi.Options{Coordinator: coord, Gates: judges, Staging: h.store, Objects: h.store, Samples: blank{node: node},
+		Queries: blank{node: node}, Logger: log, Version: "test", Started: time.Now()})
 	server.RegisterWorkers(mux, routes, hub)
 	ctx, cancel := context.WithCancel(context.Background())
 	server := &http.Server{Handler: httpapi.Front(coord, mux)}
@@ -189,7 +189,10 @@ func (parts) WriteSamples(_ context.Context, epoch uint64, _ *loop.Space, rows [
 }
 
 // blank is a view of nothing.
-type blank struct{ node *replica.Node }
+type blank struct {
+	coordinator.View // the other methods are not called
+	node             *replica.Node
+}
 
 func (b blank) Evidence(context.Context, loop.EvidenceQuery) (loop.Evidence, uint64, error) {
 	return loop.Evidence{}, b.node.Sequence(), nil

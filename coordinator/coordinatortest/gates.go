@@ -17,6 +17,8 @@ type Gates struct {
 	mu sync.Mutex
 	// Reject returns the gate that rejects a sample, and the reason.
 	Reject func(d *loop.Delivery, n loop.Name) (gate, reason string)
+	// Fingerprint returns the fingerprint of an accepted sample.
+	Fingerprint func(campaign string, n loop.Name) []byte
 	// Refuse injects an error for one delivery, and Broken for the whole stage.
 	Refuse func(d *loop.Delivery) error
 	Broken func() error
@@ -92,6 +94,9 @@ func (g *Gates) judge(lookup func(string, int) (*loop.Definition, []string, erro
 		content := sampleBytes(d.Unit.Campaign, n)
 		j.Samples = append(j.Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: n, Weight: 1, Worker: d.Worker,
 			Digest: SampleDigest(d.Unit.Campaign, n), Address: loop.Address{Offset: int64(len(pack)), Length: int64(len(content))}})
+		if g.Fingerprint != nil {
+			j.Samples[len(j.Samples)-1].Fingerprint = g.Fingerprint(d.Unit.Campaign, n)
+		}
 		pack = append(pack, content...)
 	}
 	if len(j.Samples) > 0 {

@@ -26,7 +26,9 @@ type Lake struct {
 	Mu       sync.Mutex
 	Bytes    map[string][]byte
 	Samples  map[string][]loop.SampleRow
-	verdicts map[string][]loop.VerdictRow
+	Verdicts map[string][]loop.VerdictRow
+	// added has, for each row of a merged part of samples, the sequence that first added it.
+	added map[string][]uint64
 	// Addressed holds the contents of address objects.
 	Addressed map[string][]loop.Address
 	staged    map[string][]byte
@@ -46,7 +48,8 @@ type Lake struct {
 // NewLake returns an empty lake.
 func NewLake() *Lake {
 	return &Lake{Bytes: map[string][]byte{}, Samples: map[string][]loop.SampleRow{},
-		verdicts: map[string][]loop.VerdictRow{}, Addressed: map[string][]loop.Address{}, staged: map[string][]byte{}, stagedAt: map[string]time.Time{}}
+		added:    map[string][]uint64{},
+		Verdicts: map[string][]loop.VerdictRow{}, Addressed: map[string][]loop.Address{}, staged: map[string][]byte{}, stagedAt: map[string]time.Time{}}
 }
 
 // Put stores content under a key derived from its digest.
@@ -91,7 +94,7 @@ func (l *Lake) WriteVerdicts(_ context.Context, epoch uint64, space *loop.Space,
 	o, err := l.Put("parts", epoch, int64(len(rows)), content)
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
-	l.verdicts[o.Key] = rows
+	l.Verdicts[o.Key] = rows
 	return o, err
 }
 
@@ -303,6 +306,7 @@ func (l *Lake) Merge(_ context.Context, epoch uint64, parts []loop.Added) (loop.
 	}
 	kind, name := parts[0].Part.Kind, ""
 	var samples []loop.SampleRow
+	var added []uint64
 	var verdicts []loop.VerdictRow
 	for _, p := range parts {
 		name += fmt.Sprintln(p)
@@ -316,10 +320,10 @@ func (l *Lake) Merge(_ context.Context, epoch uint64, parts []loop.Added) (loop.
 		}
 		for i, row := range l.Samples[p.Part.Object.Key] {
 			if !slices.Contains(p.Part.Void, uint32(i)) {
-				samples = append(samples, row)
+				samples, added = append(samples, row), append(added, l.firstAdded(p.Part.Object.Key, i, p.Reference))
 			}
 		}
-		for i, row := range l.verdicts[p.Part.Object.Key] {
+		for i, row := range l.Verdicts[p.Part.Object.Key] {
 			if !slices.Contains(p.Part.Void, uint32(i)) {
 				verdicts = append(verdicts, row)
 			}
@@ -333,11 +337,19 @@ func (l *Lake) Merge(_ context.Context, epoch uint64, parts []loop.Added) (loop.
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
 	if kind == loop.SampleParts {
-		l.Samples[o.Key] = samples
+		l.Samples[o.Key], l.added[o.Key] = samples, added
 	} else {
-		l.verdicts[o.Key] = verdicts
+		l.Verdicts[o.Key] = verdicts
 	}
 	return o, len(parts), err
+}
+
+// firstAdded returns the sequence that first added a row of the part that the change reference added. Mu must be held.
+func (l *Lake) firstAdded(key string, row int, reference uint64) uint64 {
+	if added := l.added[key]; added != nil {
+		return added[row]
+	}
+	return reference
 }
 
 // PartOf returns the part that a change adds or substitutes for others.

@@ -26,6 +26,9 @@ type View struct {
 	EvidenceOf func(loop.EvidenceQuery) (loop.Evidence, error)
 	// Hide omits a sample, to simulate a faulty view.
 	Hide func(loop.SampleRow) bool
+	// Scanned lists the calls of Fingerprints, and BeforeScan may delay or fail them.
+	Scanned    []loop.FingerprintQuery
+	BeforeScan func(context.Context, loop.FingerprintQuery) error
 	// Tables maps substrings of queries to their results.
 	Tables map[string]api.Table
 }
@@ -158,20 +161,79 @@ func (v *View) Kept(ctx context.Context, digests []loop.Digest, atLeast uint64) 
 	if err := v.await(ctx, atLeast); err != nil {
 		return nil, err
 	}
+	v.eachRow(func(r *loop.SampleRow, reference uint64, row uint32, _ uint64) {
+		if slices.Contains(digests, r.Digest) {
+			kept = append(kept, loop.KeptSample{Digest: r.Digest, Campaign: r.Campaign, Name: r.Name, Reference: reference, Row: row, Imported: r.Example != ""})
+		}
+	})
+	return kept, nil
+}
+
+// eachRow visits the committed samples, with their positions and the sequences that first added them.
+func (v *View) eachRow(visit func(r *loop.SampleRow, reference uint64, row uint32, added uint64)) {
 	counted := map[string]bool{}
 	for _, row := range v.Rows() {
 		counted[row.Campaign+row.Name.Key()] = true
 	}
-	for _, c := range v.Changes() {
+	changes := v.Changes()
+	v.Lake.Mu.Lock()
+	defer v.Lake.Mu.Unlock()
+	for _, c := range changes {
 		if part := PartOf(&c); part != nil && part.Kind == loop.SampleParts {
 			for i, r := range v.Lake.Samples[part.Object.Key] {
-				if slices.Contains(digests, r.Digest) && counted[r.Campaign+r.Name.Key()] {
-					kept = append(kept, loop.KeptSample{Digest: r.Digest, Campaign: r.Campaign, Name: r.Name, Reference: c.Sequence, Row: uint32(i), Imported: r.Example != ""})
+				if counted[r.Campaign+r.Name.Key()] && !slices.Contains(part.Void, uint32(i)) {
+					visit(&r, c.Sequence, uint32(i), v.Lake.firstAdded(part.Object.Key, i, c.Sequence))
 				}
 			}
 		}
 	}
-	return kept, nil
+}
+
+// Named finds the rows of a campaign's committed samples.
+func (v *View) Named(ctx context.Context, _, campaign string, names []loop.Name, atLeast uint64) (map[loop.Name]loop.KeptSample, error) {
+	if err := v.await(ctx, atLeast); err != nil {
+		return nil, err
+	}
+	rows := map[loop.Name]loop.KeptSample{}
+	v.eachRow(func(r *loop.SampleRow, reference uint64, row uint32, _ uint64) {
+		if r.Campaign == campaign && slices.Contains(names, r.Name) {
+			rows[r.Name] = loop.KeptSample{Digest: r.Digest, Campaign: campaign, Name: r.Name, Reference: reference, Row: row, Worker: r.Worker}
+		}
+	})
+	return rows, nil
+}
+
+// Fingerprints yields the fingerprints of a query in its order.
+func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error] {
+	return func(yield func(loop.Fingerprinted, error) bool) {
+		v.mu.Lock()
+		v.Scanned = append(v.Scanned, q)
+		hook := v.BeforeScan
+		v.mu.Unlock()
+		err := v.await(ctx, q.AtLeast)
+		if err == nil && hook != nil {
+			err = hook(ctx, q)
+		}
+		if err != nil {
+			yield(loop.Fingerprinted{}, err)
+			return
+		}
+		var all []loop.Fingerprinted
+		v.eachRow(func(r *loop.SampleRow, _ uint64, _ uint32, added uint64) {
+			if r.Campaign == q.Campaign && r.Fingerprint != nil && q.After < added && added <= q.Through {
+				all = append(all, loop.Fingerprinted{Name: r.Name, Fingerprint: r.Fingerprint})
+			}
+		})
+		slices.SortFunc(all, func(x, y loop.Fingerprinted) int {
+			a, b := x.Name, y.Name
+			return cmp.Or(a.Round-b.Round, int(b.Domain)-int(a.Domain), a.Attempt-b.Attempt, a.Component-b.Component, cmp.Compare(a.Index, b.Index))
+		})
+		for _, sample := range all {
+			if !yield(sample, nil) {
+				return
+			}
+		}
+	}
 }
 
 // Imported reads the samples of an imported version.

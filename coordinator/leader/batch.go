@@ -2,6 +2,7 @@ package leader
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"hone/coordinator/state"
@@ -30,6 +31,7 @@ func BatchOf(deliveries []*Delivery) (b Batch) {
 				delivered.Rejected = append(delivered.Rejected, state.Rejected{Offset: uint16(i), Gate: v.Gate, Reason: v.Reason})
 			}
 		}
+		delivered.Fingerprinted = slices.ContainsFunc(d.Judged.Samples, func(r loop.SampleRow) bool { return len(r.Fingerprint) > 0 })
 		b.Samples = append(b.Samples, d.Judged.Samples...)
 		b.Verdicts = append(b.Verdicts, d.Judged.Rejected...)
 		b.Commit.Deliveries = append(b.Commit.Deliveries, delivered)

@@ -45,6 +45,8 @@ const (
 	Propose
 	// GiveUp: propose Step.GiveUp, which ends the campaign.
 	GiveUp
+	// Deduplicate: perform Step.Pass with the campaign's [Deduplicator] (C28).
+	Deduplicate
 )
 
 // Step is a campaign's next action, with the state from which it was derived.
@@ -59,6 +61,7 @@ type Step struct {
 	GiveUp   *state.GiveUp
 	Weighing *Weighing
 	Proposal Proposal
+	Pass     *Pass
 }
 
 // Proposal holds the metadata of a proposed round.
@@ -82,7 +85,8 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 		c.ending = time.Time{}
 	}
 	round, _ := s.Round(c.name, c.round)
-	if !exists || c.round > 0 && !round.Terminal && steered.To != state.Closed && !spent {
+	unchecked := s.Deduplication(c.name)
+	if !exists || c.round > 0 && !round.Terminal && steered.To != state.Closed && !spent && unchecked.Partial == 0 {
 		return Step{}
 	}
 	campaign, _ := s.Campaign(c.name)
@@ -91,6 +95,9 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 		step.Round = &round
 	}
 	switch {
+	case unchecked.Partial != 0, unchecked.Due() && round.Terminal && campaign.Total.Pending == 0:
+		step.Action, step.Pass = Deduplicate, passOf(s, &campaign)
+		return step
 	case campaign.State == state.Closed && campaign.Total.Pending > 0:
 		return c.giveUp(s, &step, &state.GiveUp{Campaign: c.name}, now)
 	case campaign.State == state.Running && spent && campaign.Total.Pending > 0:

@@ -12,7 +12,7 @@
 //	Staged … Committed ─▶ the result of a delivery: settled, rejected by gates, requeued, refused as a whole
 //	Fail, Unknown ───▶ failures: poison samples, faulty workers, unavailable gates
 //	Report ──────────▶ meters: generator time used, and each campaign's remaining budget
-//	Conduct, Next ───▶ a campaign's next step: open, propose, publish, check stopping conditions, give up, wait
+//	Conduct, Next ───▶ a campaign's next step: open, propose, deduplicate, publish, check stopping conditions, give up, wait
 //
 // After each call the caller performs the actions in [Leader.Wants], and it calls [Leader.Tick] at the time given by
 // [Leader.Due]. Functions that take a state but no leader ([Published], [Unsealed], [EvidenceQuery]) depend only on
@@ -32,5 +32,6 @@
 //
 // C2 (reservations, and which workers may already hold reserved indices), C3 and C15 (the inputs of a round), C4 (a
 // sample that cannot be generated is abandoned after a limited number of attempts), C8 (when a round is decided, and
-// who opens it), C9 (again), C14 (meters, budget), I3 (in flight and waiting).
+// who opens it), C9 (again), C14 (meters, budget), C28 (the pass that finds duplicates), I3 (in flight and
+// waiting).
 package leader

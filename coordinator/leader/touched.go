@@ -68,6 +68,8 @@ func (t *Touched) command(c *state.Command, event state.Event) {
 		for i := range e.Reopened {
 			t.campaign(e.Reopened[i].Campaign, true)
 		}
+	case state.Deduplicated:
+		t.campaign(c.Deduplicate.Campaign, len(c.Deduplicate.Samples) > 0)
 	case state.ModelSealed:
 		t.All = true
 	case state.PolicyPut:

@@ -137,6 +137,9 @@ func (n *Node) Epoch() (epoch uint64) {
 
 func weigh(c *state.Command) int {
 	w := 1
+	if c.Deduplicate != nil {
+		w += len(c.Deduplicate.Samples)
+	}
 	if c.Import != nil {
 		w += len(c.Import.Packs)
 	}

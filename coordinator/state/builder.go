@@ -142,6 +142,9 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 			return refusal
 		}
 	}
+	if r.Deduplication != nil {
+		b.campaign.deduplication = *r.Deduplication
+	}
 	if r.Trial != nil {
 		b.campaign.streak = restoreStreak(r.Trial)
 	}

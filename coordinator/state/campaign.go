@@ -23,6 +23,7 @@ type campaign struct {
 	document      string
 	at            int64
 	lastRevoke    uint64
+	deduplication Deduplication
 	rounds        []*round
 	// proposals holds every proposal made; only the last can be pending.
 	proposals []Proposal

@@ -38,6 +38,7 @@ type Command struct {
 	RetireDataset     *RetireDataset     `cbor:"33,keyasint,omitempty"`
 	NoteTraining      *NoteTraining      `cbor:"34,keyasint,omitempty"`
 	RegisterClasses   *RegisterClasses   `cbor:"35,keyasint,omitempty"`
+	Deduplicate       *Deduplicate       `cbor:"40,keyasint,omitempty"`
 }
 
 // PutSpace stores the next version of a space. If the content equals the latest version's, ignoring version number and
@@ -305,6 +306,8 @@ type Delivered struct {
 	// Doubted marks a suspect worker, whose rejection rate is far above the other workers'. Its rejected samples do not
 	// use up an attempt (C4).
 	Doubted bool `cbor:"8,keyasint,omitempty"`
+	// Fingerprinted is set if the accepted samples have fingerprints, and so must be checked for duplicates (C28).
+	Fingerprinted bool `cbor:"12,keyasint,omitempty"`
 }
 
 // Rejected is one sample that a gate rejected, with the reason.

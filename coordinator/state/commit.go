@@ -22,6 +22,11 @@ func (s *State) commit(c *Commit) Event {
 	event := Committed{Deliveries: judged, Halted: s.halts(c)}
 	if samples.fresh {
 		event.Samples = s.add(loop.Change{Part: newPart(loop.SampleParts, space, *c.Samples, samples.void)})
+		for i := range c.Deliveries {
+			if d := &c.Deliveries[i]; d.Fingerprinted && judged[i].Fresh > judged[i].Rejected {
+				s.ownCampaign(d.Unit.Campaign).deduplication.Committed = event.Samples
+			}
+		}
 	}
 	if verdicts.fresh {
 		event.Verdicts = s.add(loop.Change{Part: newPart(loop.VerdictParts, space, *c.Verdicts, verdicts.void)})

@@ -174,11 +174,24 @@ func (k *component) commit(index uint64) {
 
 // reject moves a rejected fresh sample to its next attempt, or abandons it after the last one (C4).
 func (k *component) reject(index uint64, attempt, maxAttempts int, gate, reason string) {
-	k.rejected++
-	if attempt+1 < maxAttempts+k.spared.of(index) {
-		k.setAttempt(index, attempt, attempt+1)
+	if attempt+1 >= maxAttempts+k.spared.of(index) {
+		k.rejectLast(index, attempt, gate, reason)
 		return
 	}
+	k.rejected++
+	k.setAttempt(index, attempt, attempt+1)
+}
+
+// spare moves a rejected fresh sample to its next attempt, and sets how many of its attempts do not count (C4).
+func (k *component) spare(index uint64, attempt, spared int) {
+	k.rejected++
+	k.setAttempt(index, attempt, attempt+1)
+	k.spared.move(k.generation, index, k.spared.of(index), spared)
+}
+
+// rejectLast abandons a rejected fresh sample.
+func (k *component) rejectLast(index uint64, attempt int, gate, reason string) {
+	k.rejected++
 	k.setAttempt(index, attempt, 0)
 	invariant(k.open.remove(index) && k.abandoned.add(index), "index %d is abandoned but was not open", index)
 	k.abandonedFor(gate, reason).add(index)
@@ -204,8 +217,13 @@ func (k *component) abandonedFor(gate, reason string) *set {
 
 // reopen revokes a committed sample and opens its next attempt (C13).
 func (k *component) reopen(index uint64, attempt int) {
-	invariant(k.committed.remove(index) && k.open.add(index), "index %d is revoked but was not committed", index)
+	k.uncommit(index)
 	k.setAttempt(index, attempt, attempt+1)
+}
+
+// uncommit opens a committed index again, at the same attempt.
+func (k *component) uncommit(index uint64) {
+	invariant(k.committed.remove(index) && k.open.add(index), "index %d is revoked but was not committed", index)
 }
 
 // abandonOpen abandons all open indices with one reason.

@@ -63,14 +63,11 @@ func byGate(name string) string {
 func (s *State) reject(k *component, d *Delivered, r *Rejected) {
 	c, name := s.campaigns[d.Unit.Campaign], d.Unit.Name(int(r.Offset)) // owned, because k is
 	if (c.steered.Halt || d.Doubted) && name.Attempt < loop.MaxAttempt {
-		k.rejected++
-		k.setAttempt(name.Index, name.Attempt, name.Attempt+1)
-		spared := k.spared.of(name.Index)
-		free := spared + 1
+		free := k.spared.of(name.Index) + 1
 		if c.steered.Halt {
 			free = name.Attempt + 1 // refund all earlier attempts too
 		}
-		k.spared.move(k.generation, name.Index, spared, free)
+		k.spare(name.Index, name.Attempt, free)
 		return
 	}
 	if s.version >= Halting {
@@ -111,10 +108,15 @@ func (s *State) halts(commit *Commit) (halted []Halted) {
 			}
 		}
 		c.streak = rejectionStreak{}
-		c.steered = Steered{To: Paused, At: s.last, Author: Hone, Reason: why, Answers: c.steered.Answers + 1, Halt: true}
+		s.halt(c, why)
 		halted = append(halted, Halted{name, why})
 	}
 	return halted
+}
+
+// halt pauses a campaign because of its gates' rejections; c must be owned.
+func (s *State) halt(c *campaign, why string) {
+	c.steered = Steered{To: Paused, At: s.last, Author: Hone, Reason: why, Answers: c.steered.Answers + 1, Halt: true}
 }
 
 // accepted reports whether a sample of the campaign has ever passed its gates.

@@ -26,6 +26,8 @@ type machine struct {
 	campaigns    []loop.Campaign
 	// strict: most samples are sent back.
 	strict bool
+	// fingerprints: accepted samples must be checked for duplicates.
+	fingerprints bool
 	// names are the samples of each part ever proposed, by key and row: what the
 	// lake would hold.
 	names map[string]map[uint32]twinName
@@ -188,7 +190,7 @@ func (m *machine) deliver(t *rapid.T) {
 	var accepted, rejected uint32
 	names := map[uint32]twinName{}
 	for range rapid.IntRange(1, 2).Draw(t, "deliveries") {
-		d := Delivered{Worker: "w", Unit: m.unit(t), FirstRow: accepted, FirstVerdict: rejected}
+		d := Delivered{Worker: "w", Unit: m.unit(t), FirstRow: accepted, FirstVerdict: rejected, Fingerprinted: m.fingerprints}
 		now, _ := m.state.Campaign(d.Unit.Campaign)
 		d.Gates, d.Doubted = now.Gatings, rapid.IntRange(0, 4).Draw(t, "doubted") == 0
 		for offset := range d.Unit.Count {
@@ -659,6 +661,9 @@ func (m *machine) checkCampaign(t *rapid.T, c loop.Campaign) {
 		if round, _ := m.state.Round(c.Name, n+1); round.Terminal != terminal {
 			t.Fatalf("%s round %d: terminal %v", c.Name, n+1, round.Terminal)
 		}
+	}
+	if got := m.state.Deduplication(c.Name); got != w.deduplication {
+		t.Fatalf("%s has %+v, the twin %+v (C28)", c.Name, got, w.deduplication)
 	}
 	want := w.state()
 	switch q := view.Domains[loop.Train].Quota; {

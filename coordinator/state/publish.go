@@ -127,6 +127,9 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	case c.Sequence < revoked && !fault.Planted("publish revoked samples"):
 		return refused(Stale, "sequence", "%d is older than the campaign's last revoke, %d", c.Sequence, revoked)
 	}
+	if r := s.checkDeduplicated(c); r != nil {
+		return r
+	}
 	if r := s.admit("manifest", &c.Manifest); r != nil {
 		return r
 	}

@@ -62,10 +62,11 @@ type campaignRecord struct {
 	LastRevoke    uint64         `cbor:"6,keyasint"`
 	// Campaign is the definition as created. The following fields are omitted for a campaign that was never steered or
 	// extended, which matches snapshots that predate them.
-	Steered    *steeredRecord    `cbor:"7,keyasint,omitempty"`
-	Amendments []amendmentRecord `cbor:"8,keyasint,omitempty"`
-	Spent      *spentRecord      `cbor:"9,keyasint,omitempty"`
-	Trial      *streakRecord     `cbor:"10,keyasint,omitempty"`
+	Steered       *steeredRecord    `cbor:"7,keyasint,omitempty"`
+	Amendments    []amendmentRecord `cbor:"8,keyasint,omitempty"`
+	Spent         *spentRecord      `cbor:"9,keyasint,omitempty"`
+	Trial         *streakRecord     `cbor:"10,keyasint,omitempty"`
+	Deduplication *Deduplication    `cbor:"14,keyasint,omitempty"`
 }
 
 // streakRecord is the stored form of a rejectionStreak.

@@ -178,6 +178,9 @@ func (e *emitter) campaign(c *campaign) {
 		r.Amendments = append(r.Amendments, amendmentRecord(a))
 	}
 	r.Spent, r.Trial = c.meters.record(), c.streak.record()
+	if c.deduplication != (Deduplication{}) {
+		r.Deduplication = &c.deduplication
+	}
 	e.put(&record{Campaign: r})
 	for _, r := range c.rounds {
 		e.put(&record{Round: &roundRecord{r.decided}})

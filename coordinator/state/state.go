@@ -110,6 +110,8 @@ func (s *State) apply(c *Command) Event {
 		return s.publish(c.Publish)
 	case c.Revoke != nil:
 		return s.revoke(c.Revoke)
+	case c.Deduplicate != nil:
+		return s.deduplicate(c.Deduplicate)
 	case c.SteerCampaign != nil:
 		return s.steer(c.SteerCampaign)
 	case c.ExtendCampaign != nil:

@@ -102,7 +102,8 @@ func (c *campaign) state() CampaignState {
 		return Closed
 	}
 	// Check all rounds, not only the last: a revoke may have reopened an index of an earlier round (C8, C13).
-	terminal, abandoned := len(c.rounds) == c.loop.Rounds, false
+	// The check for duplicates may reopen some, too (C28).
+	terminal, abandoned := len(c.rounds) == c.loop.Rounds && !c.deduplication.Due(), false
 	for _, r := range c.rounds {
 		for _, k := range r.components {
 			terminal = terminal && k.terminal()

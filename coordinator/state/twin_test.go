@@ -46,6 +46,7 @@ type twinCampaign struct {
 	money               float64
 	opened              []*twinRound
 	lastRevoke          uint64
+	deduplication       Deduplication
 	steered             CampaignState
 	by                  string
 	// halted: by its gates; tried counts what they sent back while nothing had passed.
@@ -180,6 +181,8 @@ func (w *twin) apply(c Command) (event Event, refused bool) {
 			}
 		}
 		return w.commit(c.Commit), false
+	case c.Deduplicate != nil:
+		return w.deduplicate(c.Deduplicate)
 	case c.ChangeGates != nil:
 		return w.changeGates(c.ChangeGates)
 	case c.Append != nil:
@@ -353,6 +356,9 @@ func (w *twin) commit(c *Commit) Event {
 			countStanding(&judged, j)
 			if j == JudgedFresh {
 				w.find(d.Unit.Campaign, name.Round, name.Domain, name.Component).sample(name.Index).committed = true
+				if d.Fingerprinted {
+					w.campaigns[d.Unit.Campaign].deduplication.Committed = w.sequence + 1
+				}
 			}
 			samples.names[row] = twinName{d.Unit.Campaign, name}
 			samples.void[row] = j != JudgedFresh
@@ -501,7 +507,7 @@ func (w *twin) publish(c *Publish) (Event, bool) {
 		return Published{Name: c.Name, Version: c.Version, Samples: uint64(len(v.samples)), Duplicate: true}, v.manifest != c.Manifest.Digest
 	}
 	campaign := w.campaigns[c.Campaign]
-	if c.ExpectedLatest != len(versions) || c.Sequence < campaign.lastRevoke {
+	if c.ExpectedLatest != len(versions) || c.Sequence < campaign.lastRevoke || campaign.deduplication.Committed != campaign.deduplication.Checked {
 		return nil, true
 	}
 	v := twinVersion{c.Manifest.Digest, map[twinName]bool{}, map[twinName]bool{}}
@@ -593,6 +599,9 @@ func (c *twinCampaign) state() CampaignState {
 				}
 			}
 		}
+	}
+	if c.deduplication.Committed != c.deduplication.Checked {
+		pending++
 	}
 	switch {
 	case c.steered == Closed:

@@ -28,6 +28,8 @@ const (
 	Mixing = 4
 	// Scoring adds sample scores, tilts, and later revisions of the decision procedure.
 	Scoring = 5
+	// Deduplicating adds the fingerprints of samples, and the rejection of duplicates.
+	Deduplicating = 5
 	// Revising adds the publishing of replacements for withdrawn samples, pinned generator versions, and numbered
 	// object classes.
 	Revising = 5
@@ -67,6 +69,8 @@ func (c *Command) Needs() int {
 		return Calibrating
 	case c.Append != nil && c.Append.Scored, c.VoidOutcomes != nil && c.VoidOutcomes.Scores, c.OpenRound.isRevised(), c.ProposeRound != nil && c.ProposeRound.Open.isRevised():
 		return Scoring
+	case c.Deduplicate != nil, c.Commit != nil && slices.ContainsFunc(c.Commit.Deliveries, func(d Delivered) bool { return d.Fingerprinted }):
+		return Deduplicating
 	case c.Revoke != nil && c.Revoke.Revise, c.Publish != nil && c.Publish.Revises != 0, c.RegisterClasses != nil, c.CreateCampaign != nil && c.CreateCampaign.Campaign.GeneratorVersion != "":
 		return Revising
 	case c.VoidOutcomes != nil, c.FinishRank != nil, c.SealModel != nil && len(c.SealModel.Partial) > 0:

@@ -140,6 +140,14 @@ func (c *columns) uint64(n uint64)  { c.take().(*array.Uint64Builder).Append(n) 
 func (c *columns) double(x float64) { c.take().(*array.Float64Builder).Append(x) }
 func (c *columns) bool(b bool)      { c.take().(*array.BooleanBuilder).Append(b) }
 
+func (c *columns) bytesOrNull(b []byte) {
+	if len(b) == 0 {
+		c.null()
+		return
+	}
+	c.take().(*array.BinaryBuilder).Append(b)
+}
+
 func (c *columns) null() {
 	if w := c.dicts[c.next]; w != nil {
 		w.null()

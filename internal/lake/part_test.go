@@ -416,3 +416,38 @@ func TestVerdictsWithoutTimes(t *testing.T) {
 		t.Errorf("%+v (%v)", got, err)
 	}
 }
+
+// Fingerprints survive a round trip and a merge with a part that has none.
+func TestFingerprintColumn(t *testing.T) {
+	l, ctx, space := openLake(t), context.Background(), glove(t)
+	rows := []loop.SampleRow{sampleRow(0), sampleRow(1), sampleRow(2)}
+	rows[1].Fingerprint = []byte{1, 0, 0xff}
+	var parts []loop.Added
+	for _, some := range [][]loop.SampleRow{rows[:1], rows[1:]} {
+		o, err := l.WriteSamples(ctx, 1, space, some)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := l.ReadSamples(ctx, o.Key, space); err != nil || !reflect.DeepEqual(got, some) {
+			t.Errorf("%+v, %v; want %+v", got, err, some)
+		}
+		parts = append(parts, loop.Added{Part: loop.Part{Object: o}})
+	}
+	merged, _, err := l.Merge(ctx, 1, parts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	reader, err := l.openPart(ctx, merged.Key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.ParquetReader().Close()
+	table, err := reader.ReadTable(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer table.Release()
+	if got := table.Column(table.Schema().FieldIndices(fingerprintColumn)[0]).Data().Chunk(0).String(); got != `[(null) "\x01\x00\xff" (null)]` {
+		t.Errorf("the merged column is %s", got)
+	}
+}

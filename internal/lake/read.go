@@ -23,8 +23,8 @@ import (
 // numeric factors are reconstructed to yield the stored values; the other fractions carry no information and are 0.
 func (l *Lake) ReadSamples(ctx context.Context, key string, space *loop.Space) ([]loop.SampleRow, error) {
 	var kinds [][]field
-	for _, kind := range [][2]bool{{false, false}, {false, true}, {true, true}, {true, false}} {
-		fields, err := sampleFields(space, kind[0], kind[1])
+	for _, kind := range [][3]bool{{false, false}, {false, true}, {false, true, true}, {true, true}, {true, false}} {
+		fields, err := sampleFields(space, kind[0], kind[1], kind[2])
 		if err != nil {
 			return nil, fmt.Errorf("lake: read samples: %w", err)
 		}
@@ -44,6 +44,9 @@ func (l *Lake) ReadSamples(ctx context.Context, key string, space *loop.Space) (
 			r.Gates = v.textOrEmpty()
 		} else if has(contentColumn) {
 			r.Content, _ = loop.ParseDigest(v.textOrEmpty()) // zero for NULL
+		}
+		if has(fingerprintColumn) {
+			r.Fingerprint = append(r.Fingerprint, v.take().(*array.Binary).Value(v.row)...) // nil for NULL
 		}
 		r.Scenario = v.scenario(space, levels)
 		rows = append(rows, r)

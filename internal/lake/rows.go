@@ -16,11 +16,11 @@ import (
 // This file defines the columns of each kind of part. A void refers to a row by its zero-based position in the part
 // (C11), which is not stored as a column.
 
-const gatesColumn, contentColumn = "_gates", "_content"
+const gatesColumn, contentColumn, fingerprintColumn = "_gates", "_content", "_fingerprint"
 
 // sampleFields returns the columns of generated or imported samples. An extended part has one more column: the gates of
-// generated samples, or the content digest of imported ones.
-func sampleFields(space *loop.Space, imported, extended bool) ([]field, error) {
+// generated samples, or the content digest of imported ones. A fingerprinted part has their fingerprints.
+func sampleFields(space *loop.Space, imported, extended, fingerprinted bool) ([]field, error) {
 	fields := []field{
 		digest("digest"), text("campaign"), int32s("round"), int32s("component"), text("domain"), int64s("index"), int32s("attempt"),
 		{name: "seed", kind: arrow.PrimitiveTypes.Uint64}, doubles("importance_weight"),
@@ -34,6 +34,9 @@ func sampleFields(space *loop.Space, imported, extended bool) ([]field, error) {
 		fields = append(fields, orNull(digest(contentColumn)))
 	} else if extended {
 		fields = append(fields, orNull(text(gatesColumn)))
+	}
+	if fingerprinted {
+		fields = append(fields, field{name: fingerprintColumn, kind: arrow.BinaryTypes.Binary, nullable: true, noStats: true})
 	}
 	return withFactors(fields, space)
 }
@@ -108,12 +111,14 @@ func (c *columns) posted(list []loop.OutcomeColumn, p *loop.Post, o *loop.Outcom
 
 // WriteSamples stores a part of committed samples, in the order given. Columns: digest (text), campaign, round,
 // component, domain, index, attempt, seed (unsigned), importance_weight, worker, generator, millis, pack, offset,
-// length, scores (a JSON object, or null), example and origin for imported samples, _gates or _content if any row has
-// them, then the factors. Either all samples of a part are imported or none is.
+// length, scores (a JSON object, or null), example and origin for imported samples, _gates or _content and _fingerprint
+// if any row has them, then the factors. Either all samples of a part are imported or none is.
 func (l *Lake) WriteSamples(ctx context.Context, epoch uint64, space *loop.Space, rows []loop.SampleRow) (loop.Object, error) {
 	imported := len(rows) > 0 && rows[0].Example != ""
 	extended := slices.ContainsFunc(rows, func(r loop.SampleRow) bool { return r.Gates != "" || !r.Content.IsZero() })
-	fields, err := sampleFields(space, imported, extended)
+	fingerprinted := slices.ContainsFunc(rows, func(r loop.SampleRow) bool { return len(r.Fingerprint) > 0 })
+	extended = extended || fingerprinted
+	fields, err := sampleFields(space, imported, extended, fingerprinted)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write samples: %w", err)
 	}
@@ -156,6 +161,9 @@ func (l *Lake) WriteSamples(ctx context.Context, epoch uint64, space *loop.Space
 			c.text(r.Gates)
 		case extended:
 			c.null()
+		}
+		if fingerprinted {
+			c.bytesOrNull(r.Fingerprint)
 		}
 		return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) {
 			if f < len(r.Values) {

@@ -53,6 +53,8 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 		return ""
 	case campaign.Total.Pending > 0:
 		return api.WaitsForWorker + campaign.Campaign.Generator
+	case s.Deduplication(name).Due():
+		return "the check for duplicates"
 	case !leader.Published(s, name, &round) && !leader.Barren(s, name, &round):
 		return fmt.Sprintf("round %d to be published", number)
 	case number >= campaign.Campaign.Rounds:

@@ -25,6 +25,11 @@ func (l *ledger) entered(e *state.Entry, events []state.Event) {
 		violation("C24: state's time is %d; it was %d, and the entry's time is %d", s.Time(), l.time, e.At)
 	}
 	l.time = s.Time()
+	for i := range events {
+		if event, ok := events[i].(state.Deduplicated); ok {
+			l.deduplicating(e.Commands[i].Deduplicate, event)
+		}
+	}
 	l.view.follow(l.w, s, everything) // the reference state's catalogue has no gaps
 	for i := range events {
 		l.answered(&e.Commands[i], events[i], events[i+1:])
@@ -144,6 +149,7 @@ func (l *ledger) version(c *state.Publish, event state.Published, then []state.E
 		}
 	}
 	rows := l.w.lake.objects[v.Manifest.Key].rows
+	l.distinct(c, rows)
 	for _, r := range rows {
 		l.refer(r.pack)
 		if there, ok := l.view.samples[anyAttempt(r.sample)]; (!ok || there.row.sample != r.sample) && !since[r.sample] {
@@ -280,7 +286,8 @@ func (l *ledger) givenUp(s *state.State, at schedule.Place, count uint64) {
 			case s.Judge(last.campaign, last.name) != state.JudgedClosed:
 				violation("C4: %s is abandoned, and is judged otherwise", last)
 			case a.Gate == "" && (campaign.State == state.Closed || l.ended[at.Campaign]):
-			case accepts(last.campaign, last.name) && !l.blank[last] && !l.w.kills(last.campaign, last.name), last.name.Attempt+1 < campaign.Campaign.MaxAttempts:
+			case a.Gate == loop.DuplicatesGate && campaign.State == state.Closed && l.duplicates[last]:
+			case accepts(last.campaign, last.name) && !l.blank[last] && !l.duplicates[last] && !l.w.kills(last.campaign, last.name), last.name.Attempt+1 < campaign.Campaign.MaxAttempts:
 				violation("C4: %s is abandoned at attempt %d, but the gates had not rejected it %d times", last, last.name.Attempt, campaign.Campaign.MaxAttempts)
 			}
 		}

@@ -18,6 +18,7 @@ type conductor struct {
 	next *leader.Conductor
 	// busy is set while a step is running or scheduled; news is set if the campaign has changed since.
 	busy, news bool
+	duplicates leader.Deduplicator
 }
 
 func (t *term) conduct(name string) {
@@ -75,6 +76,8 @@ func (c *conductor) advance() {
 		t.after(window/2, "looks at a campaign that ends", c.advance)
 	case leader.Weigh:
 		t.after(t.w.between(0, linger), "reads what was made", func() { c.weigh(step.Weighing) })
+	case leader.Deduplicate:
+		c.deduplicate(step.Pass)
 	case leader.Publish:
 		c.publish(&step.Campaign, step.Domain)
 	case leader.Open, leader.Propose:

@@ -119,7 +119,8 @@ func (t *term) verdicts(d *delivery, blank bool) {
 			t.w.ledger.blank[sample{d.Unit.Campaign, name}] = true
 		} else if accepts(d.Unit.Campaign, name) {
 			d.Judged.Verdicts = append(d.Judged.Verdicts, loop.Verdict{Index: name.Index, Accepted: true})
-			d.Judged.Samples = append(d.Judged.Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: name, Worker: d.Worker})
+			d.Judged.Samples = append(d.Judged.Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: name, Worker: d.Worker,
+				Fingerprint: t.w.fingerprintOf(d.Unit.Campaign, name)})
 			continue
 		}
 		d.Judged.Verdicts = append(d.Judged.Verdicts, loop.Verdict{Index: name.Index, Gate: "format", Reason: "blank"})
@@ -208,11 +209,11 @@ func (t *term) fail(session string, u loop.Unit, problem string) {
 func rowsOf(samples []loop.SampleRow, verdicts []loop.VerdictRow) (c content) {
 	for i := range samples {
 		r := &samples[i]
-		c.rows = append(c.rows, row{sample{r.Campaign, r.Name}, r.Worker, r.Address.Key})
+		c.rows = append(c.rows, row{sample{r.Campaign, r.Name}, r.Worker, r.Address.Key, string(r.Fingerprint)})
 	}
 	for i := range verdicts {
 		r := &verdicts[i]
-		c.rows = append(c.rows, row{sample{r.Campaign, r.Name}, r.Worker, ""})
+		c.rows = append(c.rows, row{sample{r.Campaign, r.Name}, r.Worker, "", ""})
 	}
 	return c
 }

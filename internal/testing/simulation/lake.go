@@ -29,9 +29,10 @@ type content struct {
 
 // row is one sample in a part or manifest.
 type row struct {
-	sample sample
-	worker string
-	pack   string
+	sample      sample
+	worker      string
+	pack        string
+	fingerprint string
 }
 
 // staging is a unit's staging area.
@@ -52,7 +53,7 @@ func (c *content) digest() loop.Digest {
 	b.WriteString(c.text)
 	for i := range c.rows {
 		r := &c.rows[i]
-		fmt.Fprintf(&b, "%s %+v %s %s\n", r.sample.campaign, r.sample.name, r.worker, r.pack)
+		fmt.Fprintf(&b, "%s %+v %s %s%x\n", r.sample.campaign, r.sample.name, r.worker, r.pack, r.fingerprint)
 	}
 	for _, p := range c.posts {
 		b.WriteString(p)

@@ -16,6 +16,9 @@ type ledger struct {
 	acks []ack
 	// unwanted are the samples that a client asked to revoke, and revoked those that were revoked.
 	unwanted, revoked map[sample]bool
+	// duplicates are the samples that a pass rejected, and committedAt the change that first added each sample.
+	duplicates  map[sample]bool
+	committedAt map[sample]uint64
 	// asks are the posts that were sent, by ID, and counted those whose rows count.
 	asks, counted map[string]*post
 	acked         map[string]bool
@@ -61,6 +64,7 @@ func newLedger(w *world) *ledger {
 		reserved: make(map[schedule.Place]uint64), quotas: make(map[schedule.Place]uint64), abandoned: make(map[schedule.Place]uint64),
 		attempts: make(map[sample]int), rounds: make(map[string]int), evidence: make(map[string]uint64), published: make(map[string]loop.Digest), referenced: make(map[string]bool),
 		meters: make(map[string]uint64), spent: make(map[string]uint64), ended: make(map[string]bool), hopeless: make(map[loop.Unit]bool), blank: make(map[sample]bool), cut: make(map[string]bool)}
+	l.duplicates, l.committedAt = make(map[sample]bool), make(map[sample]uint64)
 	l.view = newView()
 	l.view.changed = l.row
 	l.inForce = state.FirstVersion
@@ -80,6 +84,7 @@ func (l *ledger) row(x seen, by int) {
 		return
 	}
 	l.committed++
+	l.committedAt[s] = x.reference
 	if !l.w.lake.has(x.row.pack) {
 		violation("C18: %s counts, and its pack %s is not in the lake", s, x.row.pack)
 	}

@@ -134,4 +134,5 @@ var comesAbout = []string{
 	"a proposal is approved", "a proposal is rejected", "an epoch is closed", "a version is raised", "a post is a duplicate", "a key is used for another body", "parts are compacted",
 	"a worker returns an unstarted unit", "staging a unit fails", "more is reserved", "a campaign is cut to its budget", "a sample that crashes the generator is rejected", "a delivery skips the failing gates",
 	"a campaign pauses because its gates fail", "a faulty worker is held",
+	"a duplicate is rejected", "duplicates halt a campaign", "an index of fingerprints is rebuilt", "a partly recorded pass is continued",
 }

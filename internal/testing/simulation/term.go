@@ -181,7 +181,12 @@ func (t *term) arm() {
 func (t *term) watch(e *state.Entry, events []state.Event) {
 	var touched leader.Touched
 	touched.Note(e, events)
-	for _, event := range events {
+	for i, event := range events {
+		if _, ok := event.(state.Deduplicated); ok {
+			for _, x := range e.Commands[i].Deduplicate.Samples {
+				t.model.opened(x.Campaign, x.Name)
+			}
+		}
 		if revoked, ok := event.(state.Revoked); ok {
 			for _, x := range revoked.Reopened {
 				t.model.opened(x.Campaign, x.Name)

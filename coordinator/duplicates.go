@@ -1,0 +1,125 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"hone/coordinator/leader"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/internal/fault"
+	"hone/loop"
+)
+
+// deduplicate performs one pass over a campaign's unchecked samples, and records its result (C28). It runs in the
+// campaign's own goroutine and holds no lock, so it does not delay other campaigns.
+func (c *conductor) deduplicate(ctx context.Context, pass *leader.Pass) error {
+	began, d := time.Now(), &c.duplicates
+	rebuild := d.Begin(pass)
+	if rebuild {
+		if err := c.eachFingerprint(ctx, pass.Kept, d.Keep); err != nil {
+			return err
+		}
+	}
+	if err := c.eachFingerprint(ctx, pass.Unchecked, d.Check); err != nil {
+		return err
+	}
+	for more := true; more; {
+		fault.Point("duplicates-found")
+		command, duplicates := d.Next(maxPartRows)
+		event, err := c.rejectDuplicates(ctx, pass.Unchecked.Space, &command, duplicates)
+		if err != nil {
+			return fmt.Errorf("reject the duplicates of %s: %w", c.name, err)
+		}
+		if d.Recorded(&command, event); event.Halted {
+			c.t.c.log.Warn("campaign paused: most of its samples are duplicates", "campaign", c.name, "why", command.Halt,
+				"remedy", "fix the generator or change the gates, then run hone campaign resume "+c.name)
+		}
+		more = command.More
+	}
+	stats := d.Stats()
+	c.t.c.log.Info("checked for duplicates", "campaign", c.name, "samples", stats.Checked, "duplicates", stats.Duplicates,
+		"truncated_searches", stats.Truncated, "index_rebuilt", rebuild, "took", time.Since(began).Round(time.Millisecond))
+	return nil
+}
+
+func (c *conductor) eachFingerprint(ctx context.Context, q loop.FingerprintQuery, do func(loop.Fingerprinted) error) error {
+	for sample, err := range c.t.c.o.View.Fingerprints(ctx, q) {
+		if err == nil {
+			err = errors.Join(ctx.Err(), do(sample))
+		}
+		if err != nil {
+			return fmt.Errorf("check %s for duplicates: %w", c.name, err)
+		}
+	}
+	return nil
+}
+
+// rejectDuplicates completes a command with the duplicates' rows and verdicts, and proposes it. A compaction moves
+// rows and makes the command stale; they are then looked up again, without repeating the pass.
+func (c *conductor) rejectDuplicates(ctx context.Context, space string, command *state.Deduplicate, duplicates []leader.Duplicate) (state.Deduplicated, error) {
+	node := c.t.c.node
+	for {
+		sequence := node.Sequence()
+		event, err := node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
+			sent := *command
+			err := c.locate(ctx, epoch, space, &sent, duplicates)
+			command.Samples = sent.Samples
+			return state.Command{Deduplicate: &sent}, err
+		})
+		if err == nil {
+			return event.(state.Deduplicated), nil
+		}
+		var now state.Campaign
+		node.View(func(s *state.State) { now, _ = s.Campaign(c.name) })
+		if !errors.Is(err, replica.ErrStale) || len(duplicates) == 0 || now.LastRevoke != command.LastRevoke || node.Sequence() == sequence {
+			return state.Deduplicated{}, err
+		}
+	}
+}
+
+// locate sets the command's rows, and writes its verdicts.
+func (c *conductor) locate(ctx context.Context, epoch uint64, space string, command *state.Deduplicate, duplicates []leader.Duplicate) error {
+	if len(duplicates) == 0 {
+		return nil
+	}
+	names := make([]loop.Name, len(duplicates))
+	for i := range duplicates {
+		names[i] = duplicates[i].Name
+	}
+	rows, err := c.t.c.o.View.Named(ctx, space, c.name, names, c.t.c.node.Sequence())
+	if err != nil {
+		return err
+	}
+	var definition loop.Definition
+	var sampler *loop.Sampler
+	command.Samples = make([]state.RevokedSample, len(names))
+	verdicts := make([]loop.VerdictRow, len(names))
+	for i, name := range names {
+		row, ok := rows[name]
+		if !ok {
+			return fmt.Errorf("sample %s is no longer committed", name.Key())
+		}
+		if i == 0 || name.Round != names[i-1].Round {
+			if definition, err = c.t.c.definition(c.name, name.Round); err != nil {
+				return err
+			}
+			if sampler, err = loop.NewSampler(&definition.Space, &definition.Round); err != nil {
+				return err
+			}
+		}
+		scenario, err := sampler.Scenario(name.Domain, name.Component, name.Index)
+		if err != nil {
+			return err
+		}
+		command.Samples[i] = state.RevokedSample{Campaign: c.name, Name: name, Reference: row.Reference, Row: row.Row}
+		verdicts[i] = loop.VerdictRow{Campaign: c.name, Name: name, Worker: row.Worker, Generator: row.Generator, Millis: row.Millis,
+			Gate: loop.DuplicatesGate, Reason: duplicates[i].Reason(), Scenario: scenario,
+			Scores: []loop.Score{{Name: loop.DuplicatesGate + ".distance", Value: float64(duplicates[i].Distance)}}}
+	}
+	part, err := c.t.c.o.Parts.WriteVerdicts(ctx, epoch, &definition.Space, verdicts)
+	command.Verdicts = &part
+	return err
+}

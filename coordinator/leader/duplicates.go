@@ -1,0 +1,198 @@
+package leader
+
+import (
+	"fmt"
+
+	"hone/coordinator/state"
+	"hone/internal/quality/fingerprint"
+	"hone/loop"
+)
+
+// Pass describes one pass over a campaign's unchecked samples (C28).
+type Pass struct {
+	// Kept selects the samples that earlier passes kept, and Unchecked those that this pass checks.
+	Kept, Unchecked loop.FingerprintQuery
+
+	lastRevoke uint64
+	// committed counts the committed samples of each split of each round.
+	committed map[split]uint64
+}
+
+type split struct {
+	round  int
+	domain loop.Domain
+}
+
+// passOf returns a campaign's next pass: the one that a previous leader recorded in part, or else a new one.
+func passOf(s *state.State, campaign *state.Campaign) *Pass {
+	name := campaign.Campaign.Name
+	now := s.Deduplication(name)
+	p := &Pass{lastRevoke: campaign.LastRevoke, committed: map[split]uint64{}}
+	p.Kept = loop.FingerprintQuery{Space: campaign.Campaign.Space, Campaign: name, Through: now.Checked, AtLeast: s.Sequence()}
+	p.Unchecked = p.Kept
+	if p.Unchecked.After, p.Unchecked.Through = now.Checked, now.Committed; now.Partial != 0 {
+		p.Unchecked.Through = now.Partial
+	}
+	for _, round := range s.Rounds(name) {
+		for _, k := range round.Components {
+			p.committed[split{round.Decided.Round.Number, k.Domain}] += k.Committed
+		}
+	}
+	return p
+}
+
+// Deduplicator performs the passes of one campaign, and keeps the index of its kept samples between them. It does not
+// use the Leader, so it needs no lock. The zero value is ready. A pass is:
+//
+//	Begin; Keep for each sample of Pass.Kept, if Begin asks for them; Check for each sample of Pass.Unchecked, in the
+//	order of loop.FingerprintQuery; then Next and Recorded, until the command has no More.
+//
+// A pass may be abandoned at any point. The next one then rebuilds the index.
+type Deduplicator struct {
+	index fingerprint.Index
+	// An ID in the index is a sample's index, combined with the position in groups of the rest of its name.
+	groups    []loop.Name
+	positions map[loop.Name]uint64
+	// If complete is set, the index holds exactly the samples that were kept as of checked and lastRevoke.
+	complete            bool
+	checked, lastRevoke uint64
+
+	pass  *Pass
+	stats PassStats
+	// found lists the duplicates that are not yet recorded, and bySplit counts all of the pass.
+	found   []match
+	bySplit map[split]uint64
+}
+
+// PassStats counts the samples of a pass. Truncated counts the searches that reached their step limit.
+type PassStats struct{ Checked, Duplicates, Truncated int }
+
+// match is the compact form of a Duplicate: a collapsed generator may produce millions.
+type match struct {
+	sample, kept uint64
+	distance     uint8
+	exact        bool
+}
+
+// Duplicate is a sample that matches a kept one.
+type Duplicate struct {
+	Name, Kept loop.Name
+	Exact      bool
+	// Distance is the number of bits in which the hashes differ.
+	Distance int
+}
+
+// Reason is the text of the duplicate's verdict.
+func (d *Duplicate) Reason() string {
+	if d.Exact {
+		return "an exact copy of " + d.Kept.Key()
+	}
+	return fmt.Sprintf("a near duplicate of %s: %d of %d bits differ", d.Kept.Key(), d.Distance, fingerprint.HashBits)
+}
+
+// Begin starts a pass. It reports whether the index must be rebuilt from Pass.Kept: in a new term, or after a user has
+// withdrawn samples.
+func (d *Deduplicator) Begin(p *Pass) (rebuild bool) {
+	if !d.complete || d.checked != p.Kept.Through || d.lastRevoke != p.lastRevoke {
+		*d = Deduplicator{positions: map[loop.Name]uint64{}, lastRevoke: p.lastRevoke}
+		rebuild = p.Kept.Through > 0
+	}
+	d.complete, d.pass, d.stats, d.found, d.bySplit = false, p, PassStats{}, nil, map[split]uint64{}
+	return rebuild
+}
+
+// Keep adds a sample that an earlier pass kept.
+func (d *Deduplicator) Keep(sample loop.Fingerprinted) error {
+	f, err := fingerprint.Decode(sample.Fingerprint)
+	if err != nil {
+		return fmt.Errorf("sample %s: %w", sample.Name.Key(), err)
+	}
+	d.index.Add(&f, d.id(sample.Name))
+	return nil
+}
+
+// Check keeps a sample, unless it matches one that is already kept.
+func (d *Deduplicator) Check(sample loop.Fingerprinted) error {
+	f, err := fingerprint.Decode(sample.Fingerprint)
+	if err != nil {
+		return fmt.Errorf("sample %s: %w", sample.Name.Key(), err)
+	}
+	d.stats.Checked++
+	m := d.index.Search(&f)
+	if m.Truncated {
+		d.stats.Truncated++
+	}
+	if !m.Found {
+		d.index.Add(&f, d.id(sample.Name))
+		return nil
+	}
+	if m.ID == d.id(sample.Name) {
+		return fmt.Errorf("the view lists sample %s twice", sample.Name.Key())
+	}
+	d.stats.Duplicates++
+	d.found = append(d.found, match{sample: d.id(sample.Name), kept: m.ID, distance: uint8(m.Distance), exact: m.Exact})
+	d.bySplit[split{sample.Name.Round, sample.Name.Domain}]++
+	return nil
+}
+
+// Stats returns the counts of the current pass.
+func (d *Deduplicator) Stats() PassStats { return d.stats }
+
+// Next returns the next command, and up to limit duplicates. The caller adds their rows and verdicts to the command.
+func (d *Deduplicator) Next(limit int) (state.Deduplicate, []Duplicate) {
+	q := &d.pass.Unchecked
+	command := state.Deduplicate{Campaign: q.Campaign, After: q.After, Through: q.Through, LastRevoke: d.lastRevoke, More: len(d.found) > limit}
+	if len(d.found) == d.stats.Duplicates { // the first command
+		command.Halt = d.collapse()
+	}
+	duplicates := make([]Duplicate, min(limit, len(d.found)))
+	for i := range duplicates {
+		duplicates[i] = d.duplicate(d.found[i])
+	}
+	return command, duplicates
+}
+
+// Recorded notes that a command from Next was applied.
+func (d *Deduplicator) Recorded(command *state.Deduplicate, event state.Deduplicated) {
+	d.found, d.lastRevoke = d.found[len(command.Samples):], event.LastRevoke
+	if !command.More {
+		d.complete, d.checked, d.found = true, command.Through, nil
+	}
+}
+
+// collapse returns the reason to pause the campaign, or "". It is paused if several samples, and more than half, of
+// one split of a round are duplicates: most replacements would be duplicates, too.
+func (d *Deduplicator) collapse() string {
+	for _, m := range d.found {
+		name := d.name(m.sample)
+		in := split{name.Round, name.Domain}
+		if n := d.bySplit[in]; n > 1 && 2*n > d.pass.committed[in] {
+			example := d.duplicate(m)
+			return fmt.Sprintf("gate %s rejected %d of the %d %s samples of round %d (%s is %s): make the generator use each sample's seed; "+
+				"if the samples are meant to be alike, set the gate's parameters members, within or near",
+				loop.DuplicatesGate, n, d.pass.committed[in], in.domain, in.round, name.Key(), example.Reason())
+		}
+	}
+	return ""
+}
+
+func (d *Deduplicator) duplicate(m match) Duplicate {
+	return Duplicate{Name: d.name(m.sample), Kept: d.name(m.kept), Exact: m.exact, Distance: int(m.distance)}
+}
+
+func (d *Deduplicator) id(name loop.Name) uint64 {
+	group := name
+	group.Index = 0
+	position, known := d.positions[group]
+	if !known {
+		position = uint64(len(d.groups))
+		d.groups, d.positions[group] = append(d.groups, group), position
+	}
+	return position*loop.MaxQuota + name.Index
+}
+
+func (d *Deduplicator) name(id uint64) loop.Name {
+	name := d.groups[id/loop.MaxQuota]
+	name.Index = id % loop.MaxQuota
+	return name
+}

@@ -1,0 +1,141 @@
+package state
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"hone/loop"
+)
+
+// Deduplicate records the result of a pass over a campaign's unchecked samples (C28): it rejects the duplicates, and
+// marks the others as checked. A long result is split over several commands. Repeating a command is stale. Result:
+// Deduplicated.
+type Deduplicate struct {
+	Campaign string `cbor:"1,keyasint"`
+	// The pass covers the samples committed at sequences in (After, Through].
+	After   uint64 `cbor:"2,keyasint"`
+	Through uint64 `cbor:"3,keyasint"`
+	// LastRevoke is the campaign's, as the proposer saw it. A revoke since may have removed a kept sample.
+	LastRevoke uint64 `cbor:"4,keyasint"`
+	// Samples are the duplicates. Verdicts has one row for each, and is nil if there are none.
+	Samples  []RevokedSample `cbor:"5,keyasint,omitempty"`
+	Verdicts *loop.Object    `cbor:"6,keyasint,omitempty"`
+	// More is set if the pass has further duplicates.
+	More bool `cbor:"7,keyasint,omitempty"`
+	// Halt, if set, is the reason to pause the campaign. Its duplicates then cost no attempt (C4).
+	Halt string `cbor:"8,keyasint,omitempty"`
+}
+
+// Deduplicated is the result of Deduplicate.
+type Deduplicated struct {
+	// LastRevoke is the campaign's, after the command.
+	LastRevoke uint64
+	// Halted is set if the command paused the campaign.
+	Halted bool
+}
+
+func (Deduplicated) event() {}
+
+// Deduplication says which of a campaign's samples have been checked for duplicates. All values are sequences.
+type Deduplication struct {
+	// Committed is the last commit of a sample with a fingerprint. Samples committed up to Checked have passed.
+	Committed uint64 `cbor:"1,keyasint"`
+	Checked   uint64 `cbor:"2,keyasint"`
+	// Partial is the end of a pass whose result is only partly recorded, or 0. A new leader finishes that pass first,
+	// so that a failover does not change the result.
+	Partial uint64 `cbor:"3,keyasint,omitempty"`
+}
+
+// Due reports whether some committed samples are unchecked.
+func (d Deduplication) Due() bool { return d.Committed > d.Checked }
+
+// Deduplication returns a campaign's progress in checking for duplicates.
+func (s *State) Deduplication(campaign string) Deduplication {
+	if c := s.campaigns[campaign]; c != nil {
+		return c.deduplication
+	}
+	return Deduplication{}
+}
+
+// duplicateReason is recorded for abandoned indices. It names no sample, so that they are counted together; their
+// verdicts do.
+const duplicateReason = "a duplicate of another sample"
+
+func (s *State) deduplicate(d *Deduplicate) Event {
+	rows, r := s.checkDeduplicate(d)
+	if r != nil {
+		return *r
+	}
+	c := s.ownCampaign(d.Campaign)
+	var event Deduplicated
+	if d.Halt != "" && c.steered.To != Closed && !c.steered.Halt {
+		s.halt(c, d.Halt)
+		event.Halted = true
+	}
+	for _, x := range d.Samples {
+		k, name := s.ownComponent(d.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component), x.Name
+		k.uncommit(name.Index)
+		switch {
+		case c.steered.To == Closed: // nothing is generated again (C13)
+			k.rejectLast(name.Index, name.Attempt, loop.DuplicatesGate, duplicateReason)
+		case c.steered.Halt:
+			k.spare(name.Index, name.Attempt, name.Attempt+1)
+		default:
+			k.reject(name.Index, name.Attempt, c.loop.MaxAttempts, loop.DuplicatesGate, duplicateReason)
+		}
+	}
+	for _, reference := range slices.Sorted(maps.Keys(rows)) {
+		c.lastRevoke = s.add(loop.Change{Void: &loop.Void{Reference: reference, Rows: slices.Sorted(maps.Keys(rows[reference]))}})
+	}
+	if d.Verdicts != nil {
+		s.add(loop.Change{Part: newPart(loop.VerdictParts, c.loop.Space, *d.Verdicts, nil)})
+	}
+	if d.More {
+		c.deduplication.Partial = d.Through
+	} else {
+		c.deduplication.Checked, c.deduplication.Partial = d.Through, 0
+	}
+	event.LastRevoke = c.lastRevoke
+	return event
+}
+
+// checkDeduplicate returns the duplicates' rows by reference.
+func (s *State) checkDeduplicate(d *Deduplicate) (map[uint64]map[uint32]bool, *Refused) {
+	c := s.campaigns[d.Campaign]
+	if c == nil {
+		return nil, refused(NotFound, "campaign", "there is no campaign %q", d.Campaign)
+	}
+	switch now := c.deduplication; {
+	case d.After != now.Checked || now.Partial != 0 && d.Through != now.Partial:
+		return nil, refused(Stale, "after", "another pass has been recorded since")
+	case d.LastRevoke != c.lastRevoke:
+		return nil, refused(Stale, "last_revoke", "samples of campaign %q have been revoked since", d.Campaign)
+	case d.Through <= d.After || d.Through > now.Committed:
+		return nil, refused(Invalid, "through", "%d is outside the unchecked sequences, %d to %d", d.Through, now.Checked+1, now.Committed)
+	}
+	if r := checkAuthorAndReason("", d.Halt); r != nil {
+		return nil, r
+	}
+	if i := slices.IndexFunc(d.Samples, func(x RevokedSample) bool { return x.Campaign != d.Campaign }); i >= 0 {
+		return nil, refused(Invalid, "samples["+strconv.Itoa(i)+"]", "it is of another campaign")
+	}
+	taken, rows, r := s.checkRevoke(&Revoke{Samples: d.Samples})
+	if r != nil {
+		return nil, r
+	}
+	if len(taken) != len(d.Samples) {
+		return nil, refused(Stale, "samples", "a sample is not committed, or is listed twice")
+	}
+	return rows, s.checkPart("verdicts", d.Verdicts, []run{{0, uint32(len(d.Samples))}})
+}
+
+// checkDeduplicated rejects a version of a campaign's own datasets while the campaign has unchecked samples (C28). A
+// subset or mixture selects only from published versions.
+func (s *State) checkDeduplicated(p *Publish) *Refused {
+	own := p.Name == p.Campaign || p.Name == loop.EvaluationSet(p.Campaign) || p.Revises != 0
+	if own && s.Deduplication(p.Campaign).Due() {
+		return refused(Stale, "selection", "campaign %q has samples that are not yet checked for duplicates", p.Campaign)
+	}
+	return nil
+}

@@ -1,0 +1,242 @@
+package gate
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"image"
+	_ "image/jpeg" // decoders for the images that are compared
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	_ "golang.org/x/image/webp"
+
+	"hone/internal/quality/fingerprint"
+	"hone/loop"
+)
+
+// Duplicates is the gate "duplicates". It only fingerprints each sample: the leader compares the fingerprints, and
+// rejects duplicates, before it publishes a round (C28).
+type Duplicates struct{ Unconfigured }
+
+// The parameter distance, in bits of 256. bench/GATES.md has the false rejections of the default.
+const (
+	defaultDistance = 20
+	maxDistance     = 80
+)
+
+// Name is "duplicates".
+func (Duplicates) Name() string { return loop.DuplicatesGate }
+
+// Version changes when the same sample would get another fingerprint.
+func (Duplicates) Version() string { return "1" }
+
+// Parameters declares near, distance, members and within.
+func (Duplicates) Parameters() []loop.GateParameter {
+	return []loop.GateParameter{
+		{Name: "near", Type: loop.ParameterBoolean, Doc: "Whether near duplicates are rejected, besides exact copies. Default: true"},
+		{Name: "distance", Type: loop.ParameterInteger, Doc: fmt.Sprintf("The largest number of bits, of 256, in which near duplicates differ: 0 to %d. Default: %d", maxDistance, defaultDistance)},
+		{Name: "members", Type: loop.ParameterList, Doc: "The files to compare, such as [image.png, question.txt]. Default: the model's input, without labels"},
+		{Name: "within", Type: loop.ParameterList, Doc: "The factors in whose levels near duplicates must agree. Default: none, or all if the space has a sticky factor"},
+	}
+}
+
+// Configure validates the parameters.
+func (Duplicates) Configure(space *loop.Space, parameters json.RawMessage) (Plan, error) {
+	p := struct {
+		Near     bool
+		Distance *float64
+		Members  []any
+		Within   []any
+	}{Near: true}
+	if err := json.Unmarshal(parameters, &p); err != nil {
+		return Plan{}, err
+	}
+	g := &fingerprinter{near: p.Near, distance: defaultDistance}
+	switch {
+	case !p.Near && (p.Distance != nil || p.Within != nil):
+		return Plan{}, &loop.Error{Field: "near", Problem: "distance and within apply only to near duplicates", Remedy: "remove them, or set near: true"}
+	case p.Distance != nil && (*p.Distance < 0 || *p.Distance > maxDistance):
+		return Plan{}, &loop.Error{Field: "distance", Problem: fmt.Sprintf("%v is not between 0 and %d", *p.Distance, maxDistance), Remedy: "unrelated samples differ in about 128 bits"}
+	case p.Members != nil && len(p.Members) == 0:
+		return Plan{}, &loop.Error{Field: "members", Problem: "the list is empty", Remedy: "name a file, such as image.png, or remove members"}
+	case p.Distance != nil:
+		g.distance = uint8(*p.Distance)
+	}
+	for i, item := range p.Members {
+		ext, _ := item.(string)
+		if ext == "" || strings.ContainsAny(ext, "/, ") || slices.Contains(g.members, ext) {
+			return Plan{}, &loop.Error{Field: fmt.Sprintf("members[%d]", i), Problem: jsonText(item) + " is not the name of a sample's file, or is named twice", Remedy: "name a file, such as image.png"}
+		}
+		g.members = append(g.members, ext)
+	}
+	slices.Sort(g.members)
+	var err error
+	if g.within, err = namedFactors(space, "within", p.Within); err != nil {
+		return Plan{}, err
+	}
+	slices.Sort(g.within)
+	// Consecutive samples share a sticky factor, such as a scene, and are meant to look alike.
+	if p.Within == nil && slices.ContainsFunc(space.Factors, func(f loop.Factor) bool { return f.Sticky > 1 }) {
+		for f := range space.Factors {
+			g.within = append(g.within, f)
+		}
+	}
+	return Plan{Load: func(context.Context, *Data) (Gate, error) { return g, nil }}, nil
+}
+
+// fingerprinter is [Duplicates] with its parameters.
+type fingerprinter struct {
+	near     bool
+	distance uint8
+	// members is nil for the default, and within lists factors.
+	members []string
+	within  []int
+}
+
+func (*fingerprinter) Name() string { return loop.DuplicatesGate }
+
+// Judge sets the sample's fingerprint. It rejects only a sample whose files are missing or cannot be decoded. The score
+// "hashed" is 1 if near duplicates of the sample can be found, and 0 if only exact copies can.
+func (g *fingerprinter) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, error) {
+	f, err := g.fingerprint(s)
+	if err != nil {
+		return false, err.Error(), nil, nil //nolint:nilerr // a broken file is a verdict, not a failure of the gate
+	}
+	s.fingerprint = f.Encode()
+	hashed := loop.Score{Name: "hashed"}
+	if f.Near {
+		hashed.Value = 1
+	}
+	return true, "", []loop.Score{hashed}, nil
+}
+
+// Fingerprint returns what the gate [Duplicates] computed for the sample, or nil.
+func (s *Sample) Fingerprint() []byte { return s.fingerprint }
+
+// fingerprint digests all compared members. It hashes one image or, without an image, the texts; near duplicates must
+// agree exactly in the other members.
+func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err error) {
+	members, err := g.compared(s)
+	if err != nil {
+		return f, err
+	}
+	main := slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == imageMember })
+	if main < 0 {
+		main = slices.IndexFunc(members, isImage)
+	}
+	var all, group []byte
+	var texts []string
+	for i, m := range members {
+		digest := sha256.New()
+		if !isImage(m) {
+			digest.Write(m.Bytes)
+		} else if img, err := decodeImage(s, m); err != nil {
+			return f, err
+		} else if err := fingerprint.WritePixels(digest, img); err != nil {
+			return f, err
+		} else if i == main && g.near {
+			if spectrum, ok := fingerprint.SpectrumOf(img); ok {
+				f.Hash, f.Tone, f.Near = spectrum.Hash()
+			}
+		}
+		all = digest.Sum(all)
+		if main < 0 && g.isText(m) {
+			texts = append(texts, textOf(m))
+		} else if i != main {
+			group = digest.Sum(group)
+		}
+	}
+	if len(texts) > 0 && g.near {
+		f.Hash, f.Near = fingerprint.HashText(strings.Join(texts, " "))
+	}
+	sum := sha256.Sum256(all)
+	for _, factor := range g.within {
+		group = binary.BigEndian.AppendUint32(group, uint32(s.Scenario.Codes[factor]))
+	}
+	f.Digest, f.Hash, f.Distance = fingerprint.Digest(sum[:]), f.Hash.Within(group), g.distance
+	return f, nil
+}
+
+// compared returns the members that are compared: those named, else the model's input, else all.
+func (g *fingerprinter) compared(s *Sample) ([]loop.Member, error) {
+	var members []loop.Member
+	for _, ext := range g.members {
+		b, ok := s.Member(ext)
+		if !ok {
+			return nil, fmt.Errorf("there is no %s", ext)
+		}
+		members = append(members, loop.Member{Ext: ext, Bytes: b})
+	}
+	if members == nil {
+		members = loop.InputMembers(s.Members)
+	}
+	if members == nil {
+		members = s.Members
+	}
+	return members, nil
+}
+
+// suffix returns the last part of a member's name, such as ".png".
+func suffix(m loop.Member) string { return path.Ext("." + m.Ext) }
+
+func isImage(m loop.Member) bool {
+	return slices.Contains([]string{".png", ".jpg", ".jpeg", ".webp"}, suffix(m))
+}
+
+// isText reports whether a member is hashed as text. Records that differ in one field are distinct, so by default only
+// prose is: other UTF-8 files must be named in members.
+func (g *fingerprinter) isText(m loop.Member) bool {
+	return (g.members != nil || suffix(m) == ".txt" || suffix(m) == ".md") && utf8.Valid(m.Bytes) && bytes.IndexByte(m.Bytes, 0) < 0
+}
+
+// textOf returns a member's text. Of JSON it returns only the values, because all samples have the same keys.
+func textOf(m loop.Member) string {
+	var document any
+	if suffix(m) != ".json" || json.Unmarshal(m.Bytes, &document) != nil {
+		return string(m.Bytes)
+	}
+	var text strings.Builder
+	var walk func(any)
+	walk = func(value any) {
+		switch value := value.(type) {
+		case map[string]any:
+			for _, key := range slices.Sorted(maps.Keys(value)) {
+				walk(value[key])
+			}
+		case []any:
+			for _, item := range value {
+				walk(item)
+			}
+		default:
+			fmt.Fprintln(&text, value)
+		}
+	}
+	walk(document)
+	return text.String()
+}
+
+// decodeImage is [Sample.Picture] for JPEG and WebP, too.
+func decodeImage(s *Sample, m loop.Member) (image.Image, error) {
+	if suffix(m) == ".png" {
+		return s.Picture(m.Ext)
+	}
+	config, _, err := image.DecodeConfig(bytes.NewReader(m.Bytes))
+	if err == nil && int64(config.Width)*int64(config.Height) > loop.MaxPixels {
+		return nil, fmt.Errorf("%s has %d x %d pixels; at most %d in all are allowed", m.Ext, config.Width, config.Height, loop.MaxPixels)
+	}
+	var img image.Image
+	if err == nil {
+		img, _, err = image.Decode(bytes.NewReader(m.Bytes))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s cannot be decoded: %w", m.Ext, err)
+	}
+	return img, nil
+}

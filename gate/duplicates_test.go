@@ -1,0 +1,236 @@
+package gate
+
+import (
+	"bytes"
+	"encoding/json"
+	"image"
+	"image/color"
+	"image/jpeg"
+	"image/png"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"hone/internal/quality/fingerprint"
+	"hone/loop"
+)
+
+// landscape draws overlapping discs. tone maps their brightness, 0 to 1, to that of the image.
+func landscape(size int, seed uint64, tone func(float64) float64) *image.Gray16 {
+	random, img := rand.New(rand.NewPCG(seed, 0)), image.NewGray16(image.Rect(0, 0, size, size))
+	var discs [40][4]float64
+	for i := range discs {
+		discs[i] = [4]float64{random.Float64(), random.Float64(), .05 + random.Float64()/5, random.Float64()}
+	}
+	for i := range size * size {
+		x, y, v := (float64(i%size)+.5)/float64(size), (float64(i/size)+.5)/float64(size), .5
+		for _, d := range discs {
+			v += (d[3] - v) * min(1, max(0, 40*(d[2]-math.Hypot(x-d[0], y-d[1]))))
+		}
+		img.SetGray16(i%size, i/size, color.Gray16{uint16(0xffff * min(1, max(0, tone(v))))})
+	}
+	return img
+}
+
+func loadFingerprinter(t *testing.T, space *loop.Space, parameters string) (Gate, error) {
+	gating := &loop.Gating{Setups: map[string]loop.GateSetup{"duplicates": {Parameters: json.RawMessage(parameters)}}}
+	loaded, err := New(Options{}).Load(t.Context(), space, []string{"duplicates"}, gating)
+	if err != nil {
+		return nil, err
+	}
+	return loaded.Gates[0], nil
+}
+
+// relation returns "exact", "near" or "distinct".
+func relation(t *testing.T, space *loop.Space, parameters string, a, b *Sample) string {
+	t.Helper()
+	g, err := loadFingerprinter(t, space, parameters)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var prints [2]fingerprint.Fingerprint
+	for i, s := range []*Sample{a, b} {
+		if ok, reason, _ := judge(t, g, s); !ok {
+			t.Fatal(reason)
+		}
+		if prints[i], err = fingerprint.Decode(s.Fingerprint()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	switch {
+	case prints[0].Digest == prints[1].Digest:
+		return "exact"
+	case prints[1].Matches(&prints[0]):
+		return "near"
+	}
+	return "distinct"
+}
+
+// withFiles returns a sample with the given names and contents.
+func withFiles(pairs ...string) *Sample {
+	s := &Sample{}
+	for pair := range slices.Chunk(pairs, 2) {
+		s.Members = append(s.Members, loop.Member{Ext: pair[0], Bytes: []byte(pair[1])})
+	}
+	return s
+}
+
+func TestDuplicateImages(t *testing.T) {
+	same := func(v float64) float64 { return v }
+	random := rand.New(rand.NewPCG(1, 1))
+	noisy := func(v float64) float64 { return v + random.NormFloat64()*4/255 }
+	twelveBit := func(tone func(float64) float64) func(float64) float64 {
+		return func(v float64) float64 { return tone(v) / 16 }
+	}
+	scene := func(size int, seed uint64, tone func(float64) float64) string {
+		return string(encode(t, landscape(size, seed, tone)))
+	}
+	drawn := func(value func(x, y float64) float64) string {
+		img := image.NewGray(image.Rect(0, 0, 96, 96))
+		for i := range img.Pix {
+			img.Pix[i] = uint8(value(float64(i%96)-47.5, float64(i/96)-47.5))
+		}
+		return string(encode(t, img))
+	}
+	disc := func(radius float64) string {
+		return drawn(func(x, y float64) float64 { return 200 * min(1, max(0, radius-math.Hypot(x, y))) })
+	}
+	// vignette is a dark frame with a faint spot.
+	vignette := func(at float64) string {
+		return drawn(func(x, y float64) float64 { return 6 - math.Hypot(x-9, y-5)/20 + min(1, max(0, 3-math.Hypot(x-at, y))) })
+	}
+	var stored, lossy bytes.Buffer
+	if err := (&png.Encoder{CompressionLevel: png.NoCompression}).Encode(&stored, landscape(96, 1, same)); err != nil {
+		t.Fatal(err)
+	}
+	if err := jpeg.Encode(&lossy, landscape(96, 1, same), &jpeg.Options{Quality: 50}); err != nil {
+		t.Fatal(err)
+	}
+	original, copied := scene(96, 1, same), scene(96, 1, noisy)
+	only := func(file string) *Sample { return withFiles("image.png", file) }
+	for _, c := range []struct {
+		name, parameters string
+		a, b             *Sample
+		want             string
+	}{
+		{"other labels", "{}", withFiles("image.png", original, "label.json", "1"), withFiles("image.png", original, "label.json", "2"), "exact"},
+		{"other compression", "{}", only(original), only(stored.String()), "exact"},
+		{"noise", "{}", only(original), only(copied), "near"},
+		{"JPEG", "{}", only(original), withFiles("image.jpg", lossy.String()), "near"},
+		{"another size", "{}", only(original), only(scene(150, 1, same)), "near"},
+		{"12 bits of 16", "{}", only(scene(96, 1, twelveBit(same))), only(scene(96, 1, twelveBit(noisy))), "near"},
+		{"another scene", "{}", only(original), only(scene(96, 2, same)), "distinct"},
+		{"by night", "{}", only(original), only(scene(96, 1, func(v float64) float64 { return v / 2 })), "distinct"},
+		{"in fog", "{}", only(original), only(scene(96, 1, func(v float64) float64 { return .25 + v/2 })), "distinct"},
+		{"flat", "{}", only(drawn(func(_, _ float64) float64 { return 9 })), only(drawn(func(_, _ float64) float64 { return 10 })), "distinct"},
+		{"dark", "{}", only(vignette(-20)), only(vignette(20)), "distinct"},
+		{"symmetric", "{}", only(disc(30)), only(disc(30.5)), "distinct"},
+		{"tiny", "{}", only(scene(16, 1, same)), only(scene(16, 1, noisy)), "distinct"},
+		{"tiny and equal", "{}", only(scene(16, 1, same)), only(scene(16, 1, same)), "exact"},
+		{"exact only", `{"near":false}`, only(original), only(copied), "distinct"},
+		{"a smaller distance", `{"distance":0}`, only(original), only(copied), "distinct"},
+		{"the same question", `{"members":["image.png","q.txt"]}`, withFiles("image.png", original, "q.txt", "Who?"), withFiles("image.png", copied, "q.txt", "Who?"), "near"},
+		{"another question", `{"members":["image.png","q.txt"]}`, withFiles("image.png", original, "q.txt", "Who?"), withFiles("image.png", original, "q.txt", "How?"), "distinct"},
+	} {
+		if got := relation(t, &loop.Space{}, c.parameters, c.a, c.b); got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+
+	// Samples that share a sticky scene are meant to look alike, unless their whole scenario is the same.
+	at := func(file string, codes ...loop.Code) *Sample {
+		s := only(file)
+		s.Scenario.Codes = codes
+		return s
+	}
+	for _, c := range []struct {
+		sticky     int
+		parameters string
+		b          *Sample
+		want       string
+	}{
+		{0, "{}", at(copied, 0, 1), "near"},
+		{0, `{"within":["pose"]}`, at(copied, 0, 1), "distinct"},
+		{0, `{"within":["pose"]}`, at(copied, 1, 0), "near"},
+		{50, "{}", at(copied, 0, 1), "distinct"},
+		{50, "{}", at(copied, 0, 0), "near"},
+		{50, "{}", at(original, 0, 1), "exact"},
+		{50, `{"within":[]}`, at(copied, 0, 1), "near"},
+	} {
+		space := &loop.Space{Factors: []loop.Factor{{Name: "scene", Sticky: c.sticky}, {Name: "pose"}}}
+		if got := relation(t, space, c.parameters, at(original, 0, 0), c.b); got != c.want {
+			t.Errorf("sticky %d, %s, scenario %v: %s, want %s", c.sticky, c.parameters, c.b.Scenario.Codes, got, c.want)
+		}
+	}
+}
+
+func TestDuplicateTexts(t *testing.T) {
+	const text = "I ordered a new card two weeks ago, and it has still not arrived. Could you please tell me where it is now, and how long I must wait?"
+	edited := strings.Replace(text, "arrived", "arived", 1)
+	chat := func(content string) string {
+		return `{"conversation_messages_of_the_customer_with_the_bank":[{"text_of_the_message":"` + content + `"}]}`
+	}
+	for _, c := range []struct{ name, parameters, ext, a, b, want string }{
+		{"equal", "{}", "text.txt", text, text, "exact"},
+		{"case and punctuation", `{"distance":0}`, "text.txt", text, strings.ToUpper(strings.ReplaceAll(text, ",", " -")), "near"},
+		{"a typo", "{}", "text.txt", text, edited, "near"},
+		{"the same topic", "{}", "text.txt", text, "Two weeks ago I ordered a card. Where is it? It has not arrived.", "distinct"},
+		{"short", "{}", "text.txt", "Yes, please.", "Yes, please!", "distinct"},
+		{"records", "{}", "record.json", chat(text), chat(edited), "distinct"},
+		{"equal records", "{}", "record.json", chat(text), chat(text), "exact"},
+		{"JSON that is named", `{"members":["chat.json"]}`, "chat.json", chat(text), chat(edited), "near"},
+		{"JSON with the same keys", `{"members":["chat.json"],"distance":40}`, "chat.json", chat("Hi"), chat("No"), "distinct"},
+		{"binary", "{}", "audio.wav", "\x00" + text, "\x00" + edited, "distinct"},
+	} {
+		if got := relation(t, &loop.Space{}, c.parameters, withFiles(c.ext, c.a), withFiles(c.ext, c.b)); got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestDuplicatesBadInput(t *testing.T) {
+	space := &world(t).Space
+	for parameters, want := range map[string]string{
+		`{"distance":81}`:             "distance: 81 is not between 0 and 80",
+		`{"distance":-1}`:             "distance: -1 is not between 0 and 80",
+		`{"near":false,"distance":3}`: "near: distance and within apply only to near duplicates",
+		`{"members":[]}`:              "members: the list is empty",
+		`{"members":[3]}`:             "members[0]: 3 is not the name",
+		`{"within":["lihgt"]}`:        `within[0]: space "s" has no factor "lihgt"`,
+	} {
+		if _, err := loadFingerprinter(t, space, parameters); err == nil || !strings.Contains(err.Error(), "gates[0].duplicates."+want) {
+			t.Errorf("%s: %v; want %s", parameters, err, want)
+		}
+	}
+	for _, c := range []struct {
+		parameters string
+		sample     *Sample
+		want       string
+	}{
+		{`{"members":["text.txt"]}`, withFiles("image.png", ""), "there is no text.txt"},
+		{"{}", withFiles("image.png", "text"), "image.png is not a PNG"},
+		{"{}", withFiles("image.jpg", "\xff\xd8\xff"), "image.jpg cannot be decoded"},
+		{"{}", withFiles("image.jpg", string(bomb(t, 30_000, 30_000))), "30000 x 30000 pixels"},
+	} {
+		g, err := loadFingerprinter(t, space, c.parameters)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if ok, reason, _ := judge(t, g, c.sample); ok || !strings.Contains(reason, c.want) {
+			t.Errorf("accepted %v, %q; want %q", ok, reason, c.want)
+		}
+	}
+}
+
+func TestRowsHaveFingerprints(t *testing.T) {
+	shelf := newShelf()
+	delivery := deliver(t, shelf, unitOf(loop.Train, 0, 0, 2), members(t))
+	for gate, want := range map[string]bool{"duplicates": true, "blank": false} {
+		rows := judgeAll(t, New(Options{Lake: shelf}), lookupOf(world(t), gate), delivery)[0].Samples
+		if len(rows) != 2 || (rows[1].Fingerprint != nil) != want {
+			t.Errorf("gate %s: %+v", gate, rows)
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package simulation
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/internal/quality/fingerprint"
+	"hone/loop"
+)
+
+// fingerprintOf returns the fingerprint of a sample, or nil. A third of the campaigns have fingerprints. Their first
+// attempts have few distinct contents, and in a third of those campaigns very few.
+func (w *world) fingerprintOf(campaign string, n loop.Name) []byte {
+	seed := w.ledger.campaign(campaign).Seed
+	if seed%3 != 0 || w.truth.Version() < state.Deduplicating {
+		return nil
+	}
+	content := loop.SampleSeed(97, n)
+	if n.Attempt < 2 && seed%9 == 0 {
+		content %= 3
+	} else if n.Attempt < 2 {
+		content %= 50
+	}
+	var f fingerprint.Fingerprint
+	binary.BigEndian.PutUint64(f.Digest[:], content)
+	return f.Encode()
+}
+
+// fingerprints returns the rows of a view that a query selects, in its order.
+func (w *world) fingerprints(v *view, q loop.FingerprintQuery) []seen {
+	all := slices.DeleteFunc(v.sorted(func(x *sample) bool { return x.campaign == q.Campaign }), func(x seen) bool {
+		at := w.ledger.committedAt[x.row.sample]
+		return x.row.fingerprint == "" || at <= q.After || at > q.Through
+	})
+	slices.SortStableFunc(all, func(x, y seen) int {
+		a, b := x.row.sample.name, y.row.sample.name
+		return cmp.Or(a.Round-b.Round, int(b.Domain)-int(a.Domain), a.Attempt-b.Attempt)
+	})
+	return all
+}
+
+// deduplicate performs a pass (C28).
+func (c *conductor) deduplicate(pass *leader.Pass) {
+	t := c.t
+	t.after(t.w.between(0, linger), "reads fingerprints", func() {
+		if t.n.view.sequence < pass.Unchecked.AtLeast || !t.n.view.whole() {
+			c.done(false, errBehind)
+			return
+		}
+		each := func(q loop.FingerprintQuery, do func(loop.Fingerprinted) error) {
+			for _, x := range t.w.fingerprints(t.n.view, q) {
+				if err := do(loop.Fingerprinted{Name: x.row.sample.name, Fingerprint: []byte(x.row.fingerprint)}); err != nil {
+					violation("C28: %v", err)
+				}
+			}
+		}
+		if c.duplicates.Begin(pass) {
+			t.w.meet("an index of fingerprints is rebuilt", true)
+			each(pass.Kept, c.duplicates.Keep)
+		}
+		t.w.meet("a partly recorded pass is continued", t.n.state.Deduplication(c.name).Partial != 0)
+		each(pass.Unchecked, c.duplicates.Check)
+		c.rejectDuplicates()
+	})
+}
+
+// rejectDuplicates proposes the pass's remaining commands, with few duplicates each, so that faults fall between them.
+func (c *conductor) rejectDuplicates() {
+	t := c.t
+	command, duplicates := c.duplicates.Next(2)
+	verdicts := content{text: fmt.Sprint("duplicates ", duplicates)}
+	for _, d := range duplicates {
+		x, ok := t.n.view.samples[anyAttempt(sample{c.name, d.Name})]
+		if !ok || x.row.sample.name != d.Name {
+			c.done(false, fmt.Errorf("%s is no longer committed", d.Name.Key()))
+			return
+		}
+		command.Samples = append(command.Samples, state.RevokedSample{Campaign: c.name, Name: d.Name, Reference: x.reference, Row: x.at})
+		verdicts.rows = append(verdicts.rows, row{sample: x.row.sample})
+	}
+	propose := func() {
+		t.n.propose(state.Command{Deduplicate: &command}, func(event state.Event, err error) {
+			if applied, ok := event.(state.Deduplicated); ok && err == nil && t.n.term == t {
+				if c.duplicates.Recorded(&command, applied); command.More {
+					t.after(t.w.between(0, linger), "rejects more duplicates", c.rejectDuplicates)
+					return
+				}
+			}
+			c.proposed(event, err)
+		})
+	}
+	if len(duplicates) == 0 {
+		propose()
+		return
+	}
+	t.put("parts", verdicts, int64(len(duplicates)), func(o loop.Object, err error) {
+		if err != nil {
+			c.done(false, err)
+			return
+		}
+		command.Verdicts = &o
+		propose()
+	})
+}
+
+// deduplicating checks a command that is about to show in the ledger's view: each sample that it rejects follows an
+// equal one in the fixed order, and was never published.
+func (l *ledger) deduplicating(c *state.Deduplicate, event state.Deduplicated) {
+	l.w.meet("a duplicate is rejected", len(c.Samples) > 0)
+	l.w.meet("duplicates halt a campaign", event.Halted)
+	ordered := slices.Concat(l.w.fingerprints(l.view, loop.FingerprintQuery{Campaign: c.Campaign, Through: c.After}),
+		l.w.fingerprints(l.view, loop.FingerprintQuery{Campaign: c.Campaign, After: c.After, Through: c.Through}))
+	for _, x := range c.Samples {
+		s := sample{x.Campaign, x.Name}
+		at := slices.IndexFunc(ordered, func(y seen) bool { return y.row.sample == s })
+		if at < 0 || l.committedAt[s] <= c.After || !slices.ContainsFunc(ordered[:at], func(y seen) bool { return y.row.fingerprint == ordered[at].row.fingerprint }) {
+			violation("C28: %s is rejected, but is not an unchecked duplicate of a kept sample", s)
+		}
+		l.unwanted[s], l.duplicates[s] = true, true
+	}
+}
+
+// distinct checks that no row of a new version equals another sample of the campaign that was committed by then.
+func (l *ledger) distinct(c *state.Publish, rows []row) {
+	for _, x := range l.w.fingerprints(l.view, loop.FingerprintQuery{Campaign: c.Campaign, Through: c.Sequence}) {
+		for _, r := range rows {
+			if r.sample != x.row.sample && r.fingerprint == x.row.fingerprint && !l.revoked[r.sample] {
+				violation("C28: %s@%d is published with %s, which equals %s", c.Name, c.Version, r.sample, x.row.sample)
+			}
+		}
+	}
+}
