@@ -23,6 +23,7 @@ type part struct {
 // parts are run in this order.
 var parts = []part{
 	{name: "decode", run: decode},
+	duplicatesPart,
 }
 
 // options are shared by all parts.

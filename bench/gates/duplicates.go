@@ -1,0 +1,248 @@
+package gates
+
+import (
+	"context"
+	_ "embed" // duplicates.py
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/gate"
+	"hone/internal/quality/fingerprint"
+	"hone/loop"
+)
+
+//go:embed duplicates.py
+var duplicatesScript string
+
+var duplicatesPart = part{name: "duplicates", run: runDuplicates, flags: []cli.Flag{
+	&cli.StringFlag{Name: "mnist-images", Usage: "duplicates: MNIST's `FILE` train-images-idx3-ubyte.gz, with its labels beside it"},
+	&cli.StringFlag{Name: "fashion-images", Usage: "duplicates: the same `FILE` of Fashion-MNIST"},
+	&cli.StringFlag{Name: "banking77", Usage: "duplicates: banking77's `FILE` train.csv"},
+	&cli.IntFlag{Name: "fingerprints", Usage: "duplicates: the `NUMBER` of fingerprints in the large index; 0 skips it", Value: 10_000_000},
+}}
+
+// runDuplicates measures recall beside other tools, false rejections at the size of a campaign, and a large index. Sets
+// whose files are not given are skipped.
+func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
+	g, err := loadDuplicates(ctx)
+	if err != nil {
+		return nil, err
+	}
+	args := []string{o.dir, fmt.Sprint(o.seed)}
+	if file := o.flags.String("fashion-images"); file != "" {
+		args = append(args, file)
+	}
+	// baselines holds distances by set, method and group.
+	var baselines map[string]map[string]map[string][]int
+	if err := o.python(ctx, duplicatesScript, &baselines, args...); err != nil {
+		return nil, err
+	}
+	var measures []Measure
+	for _, set := range slices.Sorted(maps.Keys(baselines)) {
+		groups, err := g.folder(ctx, filepath.Join(o.dir, set))
+		if err != nil {
+			return measures, err
+		}
+		measures = append(measures, duplicateRecall(set, groups, baselines[set])...)
+		if set == "photos" {
+			measures = append(measures, falseDuplicates(set, slices.Concat(groups["kept"], groups["valid"]))...)
+		}
+	}
+	sets, err := realSets(o)
+	if err != nil {
+		return measures, err
+	}
+	for _, set := range sets {
+		all, err := g.all(ctx, set.count, set.member)
+		if err != nil {
+			return measures, err
+		}
+		measures = append(measures, falseDuplicates(set.name, all)...)
+		if set.texts != nil {
+			groups, err := g.editedTexts(ctx, set.texts, rand.New(rand.NewPCG(o.seed, 0)))
+			if err != nil {
+				return measures, err
+			}
+			measures = append(measures, duplicateRecall(set.name, groups, nil)...)
+		}
+	}
+	large, err := largeIndex(ctx, o, sets)
+	return append(measures, large...), err
+}
+
+// fingerprinting is the gate with its default parameters.
+type fingerprinting struct{ gate.Gate }
+
+func loadDuplicates(ctx context.Context) (fingerprinting, error) {
+	plan, err := gate.Duplicates{}.Configure(&loop.Space{}, json.RawMessage("{}"))
+	if err != nil {
+		return fingerprinting{}, err
+	}
+	g, err := plan.Load(ctx, nil)
+	return fingerprinting{g}, err
+}
+
+// all returns the fingerprints of n samples of one member each.
+func (g fingerprinting) all(ctx context.Context, n int, member func(i int) (loop.Member, error)) ([]fingerprint.Fingerprint, error) {
+	all := make([]fingerprint.Fingerprint, n)
+	for i := range all {
+		m, err := member(i)
+		if err != nil {
+			return nil, err
+		}
+		s := &gate.Sample{Members: []loop.Member{m}}
+		if ok, reason, _, err := g.Judge(ctx, s); !ok {
+			return nil, fmt.Errorf("sample %d is rejected: %s %v", i, reason, err) //nolint:errorlint // err may be nil
+		}
+		if all[i], err = fingerprint.Decode(s.Fingerprint()); err != nil {
+			return nil, err
+		}
+	}
+	return all, ctx.Err()
+}
+
+// folder returns the fingerprints of the files GROUP-N.png by group.
+func (g fingerprinting) folder(ctx context.Context, dir string) (map[string][]fingerprint.Fingerprint, error) {
+	files, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	all, err := g.all(ctx, len(files), func(i int) (loop.Member, error) {
+		b, err := os.ReadFile(filepath.Join(dir, files[i].Name()))
+		return loop.Member{Ext: "image.png", Bytes: b}, err
+	})
+	groups := map[string][]fingerprint.Fingerprint{}
+	for i := range all {
+		group, _, _ := strings.Cut(files[i].Name(), "-")
+		groups[group] = append(groups[group], all[i])
+	}
+	return groups, err
+}
+
+// editedTexts splits texts into the groups kept and valid, and adds a group of edited copies per fault.
+func (g fingerprinting) editedTexts(ctx context.Context, texts []string, random *rand.Rand) (map[string][]fingerprint.Fingerprint, error) {
+	texts = slices.Clone(texts)
+	random.Shuffle(len(texts), func(i, j int) { texts[i], texts[j] = texts[j], texts[i] })
+	kept := texts[:len(texts)*7/9]
+	groups := map[string][]string{"kept": kept, "valid": texts[len(kept):]}
+	for _, text := range kept[:min(len(kept), 1000)] {
+		letters, words := []rune(text), strings.Fields(text)
+		letters[random.IntN(len(letters))] = 'x'
+		drop := random.IntN(len(words))
+		for fault, edited := range map[string]string{
+			"recased": strings.ToUpper(strings.TrimRight(text, ".?")), "typo": string(letters), "word-added": text + " Thanks",
+			"word-dropped": strings.Join(slices.Delete(words, drop, drop+1), " "),
+		} {
+			groups[fault] = append(groups[fault], edited)
+		}
+	}
+	out := map[string][]fingerprint.Fingerprint{}
+	for name, group := range groups {
+		var err error
+		if out[name], err = g.all(ctx, len(group), textMembers(group)); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// duplicateRecall reports, for each method, the share of each group that it rejects as a duplicate of a kept sample.
+// Each method gets the largest distance at which it rejects at most 1 % of the valid group, or else its smallest.
+func duplicateRecall(set string, groups map[string][]fingerprint.Fingerprint, baselines map[string]map[string][]int) (measures []Measure) {
+	const widest = 80 // the largest value of the parameter distance
+	var index fingerprint.Index
+	for i := range groups["kept"] {
+		index.Add(&groups["kept"][i], uint64(i))
+	}
+	hone, byDefault := map[string][]int{}, 0
+	for name, group := range groups {
+		for i := 0; name != "kept" && i < len(group); i++ {
+			f, nearest := group[i], widest+1
+			if f.Near {
+				byDefault = int(f.Distance)
+			}
+			for found := true; found && nearest > 0; {
+				f.Distance = uint8(nearest - 1)
+				m := index.Search(&f)
+				if found = m.Found; found {
+					nearest = m.Distance
+				}
+			}
+			hone[name] = append(hone[name], nearest)
+		}
+	}
+	report := func(method string, distances map[string][]int, threshold int) {
+		for _, group := range slices.Sorted(maps.Keys(distances)) {
+			measures = append(measures, Measure{Name: fmt.Sprintf("duplicates/rejected/%s/%s/%s", set, method, group), Value: percentWithin(distances[group], threshold), Unit: "%",
+				Note: fmt.Sprintf("%d samples against %d, at distance %d", len(distances[group]), len(groups["kept"]), threshold)})
+		}
+	}
+	calibrated := func(method string, distances map[string][]int, most int) {
+		threshold := 0
+		for threshold < most && percentWithin(distances["valid"], threshold+1) <= 1 {
+			threshold++
+		}
+		report(method, distances, threshold)
+	}
+	report("hone-default", hone, byDefault)
+	calibrated("hone", hone, widest)
+	for _, method := range slices.Sorted(maps.Keys(baselines)) {
+		calibrated(method, baselines[method], fingerprint.HashBits)
+	}
+	return measures
+}
+
+func percentWithin(distances []int, threshold int) float64 {
+	n := 0
+	for _, d := range distances {
+		if d <= threshold {
+			n++
+		}
+	}
+	return 100 * float64(n) / float64(len(distances))
+}
+
+// falseDuplicates runs a pass over a set without planted copies, at the default distance and at others. Every near
+// duplicate counts as a false rejection, although real sets have some true ones.
+func falseDuplicates(set string, all []fingerprint.Fingerprint) (measures []Measure) {
+	percent := func(name string, n int) {
+		measures = append(measures, Measure{Name: fmt.Sprintf("duplicates/pass/%s/%s", set, name), Value: 100 * float64(n) / float64(len(all)), Unit: "%",
+			Note: fmt.Sprintf("%d of %d", n, len(all))})
+	}
+	for _, distance := range []uint8{0, 10, 30, 40} { // 0 stands for the default
+		var index fingerprint.Index
+		near, exact, unhashed := 0, 0, 0
+		for _, f := range all {
+			if distance > 0 {
+				f.Distance = distance
+			}
+			if !f.Near {
+				unhashed++
+			}
+			switch m := index.Search(&f); {
+			case m.Exact:
+				exact++
+			case m.Found:
+				near++
+			default:
+				index.Add(&f, 0)
+			}
+		}
+		if distance > 0 {
+			percent(fmt.Sprint("near-at-", distance), near)
+			continue
+		}
+		percent("unhashed", unhashed)
+		percent("exact", exact)
+		percent("near", near)
+	}
+	return measures
+}

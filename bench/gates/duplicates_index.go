@@ -1,0 +1,172 @@
+package gates
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"image"
+	"image/png"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"syscall"
+
+	"hone/internal/quality/fingerprint"
+)
+
+// blender makes any number of clustered fingerprints from real images. Each is that of a weighted mean of three images
+// of one class (mixup). The DCT is linear, so it blends their spectra. Blends are more alike than the images.
+type blender struct {
+	seed uint64
+	// sets holds spectra by set and class.
+	sets [][][]fingerprint.Spectrum
+	// noise holds the spectra of Gaussian noise.
+	noise []fingerprint.Spectrum
+}
+
+func newBlender(o *options, sets []realSet) (*blender, error) {
+	photos, err := filepath.Glob(filepath.Join(o.dir, "photos", "kept-*.png"))
+	if err != nil {
+		return nil, err
+	}
+	crops := realSet{classes: make([]byte, len(photos))}
+	for _, file := range photos {
+		b, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		img, err := png.Decode(bytes.NewReader(b))
+		if err != nil {
+			return nil, err
+		}
+		crops.images = append(crops.images, img)
+	}
+	b := &blender{seed: o.seed}
+	for _, set := range append([]realSet{crops}, sets...) {
+		var classes [][]fingerprint.Spectrum
+		position := map[byte]int{}
+		for i, img := range set.images {
+			if _, known := position[set.classes[i]]; !known {
+				position[set.classes[i]], classes = len(classes), append(classes, nil)
+			}
+			spectrum, _ := fingerprint.SpectrumOf(img)
+			classes[position[set.classes[i]]] = append(classes[position[set.classes[i]]], spectrum)
+		}
+		if classes != nil {
+			b.sets = append(b.sets, classes)
+		}
+	}
+	random := rand.New(rand.NewPCG(o.seed, 0))
+	for range 1000 {
+		img := image.NewGray(image.Rect(0, 0, 28, 28))
+		for i := range img.Pix {
+			img.Pix[i] = uint8(128.5 + 4*random.NormFloat64())
+		}
+		spectrum, _ := fingerprint.SpectrumOf(img)
+		b.noise = append(b.noise, spectrum)
+	}
+	return b, nil
+}
+
+// blend returns fingerprint n or, if noisy, that of a copy with noise of 4 levels.
+func (b *blender) blend(n int, noisy bool) fingerprint.Fingerprint {
+	random := rand.New(rand.NewPCG(b.seed, uint64(n)))
+	set := b.sets[n%len(b.sets)]
+	class := set[random.IntN(len(set))]
+	var sum fingerprint.Spectrum
+	x, y, z := &class[random.IntN(len(class))], &class[random.IntN(len(class))], &class[random.IntN(len(class))]
+	u, v := 16+random.Int32N(32), 16+random.Int32N(32) // weights, in 128ths
+	w := 128 - u - v
+	for i := range sum.Coefficients {
+		sum.Coefficients[i] = (u*x.Coefficients[i] + v*y.Coefficients[i] + w*z.Coefficients[i]) >> 7
+	}
+	for i := range sum.Mean {
+		sum.Mean[i] = (u*x.Mean[i] + v*y.Mean[i] + w*z.Mean[i]) >> 7
+	}
+	f := fingerprint.Fingerprint{Distance: 20}
+	binary.BigEndian.PutUint64(f.Digest[:], uint64(n))
+	if noisy {
+		f.Digest[len(f.Digest)-1] = 1
+		for i, c := range b.noise[random.IntN(len(b.noise))].Coefficients {
+			sum.Coefficients[i] += c
+		}
+	}
+	f.Hash, f.Tone, f.Near = sum.Hash()
+	return f
+}
+
+// largeIndex fills an index with blends, and measures it at a hundredth, a tenth and all of its size.
+func largeIndex(ctx context.Context, o *options, sets []realSet) (measures []Measure, err error) {
+	const batch, queries = 10_000, 20_000
+	size := o.flags.Int("fingerprints")
+	if size <= 0 {
+		return nil, nil
+	}
+	b, err := newBlender(o, sets)
+	if err != nil {
+		return nil, err
+	}
+	var index fingerprint.Index
+	before, adding := liveHeap(), 0.0
+	made := make([]fingerprint.Fingerprint, 0, max(batch, queries))
+	for _, n := range []int{max(1, size/100), max(1, size/10), size} {
+		for index.Len() < n {
+			if err := ctx.Err(); err != nil {
+				return measures, err
+			}
+			for made = made[:0]; len(made) < min(batch, n-index.Len()); {
+				made = append(made, b.blend(index.Len()+len(made), false))
+			}
+			began := processSeconds()
+			for i := range made {
+				index.Add(&made[i], 0)
+			}
+			adding += processSeconds() - began
+		}
+		add := func(name string, value float64, unit string) {
+			measures = append(measures, Measure{Name: fmt.Sprintf("duplicates/index/%d/%s", n, name), Value: value, Unit: unit})
+		}
+		add("memory", (liveHeap()-before)/(1<<20), "MiB")
+		add("build", adding, "CPU s")
+		for made = made[:0]; len(made) < queries; {
+			made = append(made, b.blend(size+len(made), false))
+		}
+		began, truncated := processSeconds(), 0
+		for i := range made {
+			if index.Search(&made[i]).Truncated {
+				truncated++
+			}
+		}
+		add("search", 1e6*(processSeconds()-began)/queries, "CPU µs")
+		add("truncated", 100*float64(truncated)/queries, "%")
+		// Brute force would find every copy that matches its original.
+		matching, found := 0, 0
+		for i := range queries {
+			original, noisy := b.blend(i*n/queries, false), b.blend(i*n/queries, true)
+			if noisy.Matches(&original) {
+				if matching++; index.Search(&noisy).Found {
+					found++
+				}
+			}
+		}
+		add("found", 100*float64(found)/float64(matching), "% of brute force")
+	}
+	runtime.KeepAlive(sets) // they are part of before
+	return measures, nil
+}
+
+func liveHeap() float64 {
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return float64(m.HeapAlloc)
+}
+
+// processSeconds returns the CPU time of this process, which other load on the machine affects little.
+func processSeconds() float64 {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // cannot fail with these arguments
+	return float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e9
+}
