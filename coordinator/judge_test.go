@@ -272,6 +272,40 @@ func TestGateThatCannotTell(t *testing.T) {
 	})
 }
 
+// While a gate loads, its campaign is leased no more units, and none is regenerated however long that takes. The first
+// redelivery afterwards is judged.
+func TestGateThatLoads(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.Campaign("name: c\nseed: 7\nsamples: 2000\nlearn_from: [{model_line: net}]\n")
+		w.Gates.Set(func(g *coordinatortest.Gates) { g.Refuse = func(*loop.Delivery) error { return loop.ErrGateLoading } })
+		s := w.Join("ann")
+		held := w.Next(s, 10)
+		for _, u := range held {
+			if _, err := w.Deliver(s, "ann", u); !errors.Is(err, loop.ErrUnavailable) {
+				t.Fatal(err)
+			}
+		}
+		for range 50 { // longer than Patience.Keep
+			w.Pass(20 * time.Second)
+			if _, err := w.Redeliver(s, "ann", held[0]); !errors.Is(err, loop.ErrUnavailable) {
+				t.Fatal(err)
+			}
+			if leased := w.Next(s, 1); len(leased) > 0 {
+				t.Fatalf("%v was leased", leased)
+			}
+		}
+		w.Gates.Set(func(g *coordinatortest.Gates) { g.Refuse = nil })
+		for _, u := range held {
+			if standing, err := w.Redeliver(s, "ann", u); err != nil || standing.Fresh != u.Count {
+				t.Fatalf("%+v, %v", standing, err)
+			}
+		}
+		if len(w.Next(s, 1)) == 0 {
+			t.Error("leasing did not resume")
+		}
+	})
+}
+
 // A unit that is never judged does not stay with its worker for ever: another may bring
 // what can be. And who closes the campaign does not wait for it.
 func TestUnitThatIsNeverJudged(t *testing.T) {

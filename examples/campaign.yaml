@@ -69,6 +69,10 @@ learn_from:
 # a label.json, blank a picture of more than one colour; `hone gate list` has all.
 # Where the first 64 samples are all sent back the campaign pauses and says why.
 gates: [format, blank]
+# A gate may have parameters, such as a dataset of valid samples that calibrates its thresholds. The
+# calibrated gates together reject at most the share false_rejections of the valid samples in any stratum.
+# gates: [format, {artifacts: {reference: real-train, by: [light]}}]
+# false_rejections: 0.001
 max_attempts: 3         # rejections after which a sample is abandoned, and said so
 
 # How many samples a worker makes in one go, 1 to 512.

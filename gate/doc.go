@@ -9,7 +9,13 @@
 // and more than once. A [Slotted] gate has its own concurrency, shared by priority. [Stage.Repack] rewrites packs
 // without running the gates. Imported samples are hashed and packed in the same way, but not judged.
 //
+// A [Configurable] gate has parameters. [Stage.Pin] validates them and pins the datasets that they name. The stage
+// loads each setup once, in the background, from [References], and caches it; [Stage.Close] stops that. A calibrated
+// gate only scores, and [Calibrated] turns its scores into verdicts (C30).
+//
 // # Failures
+//
+// loop.ErrGateLoading means that a delivery must wait for a gate's references. A failed load is retried.
 //
 // Each delivery has its own error, in loop.Judged.Err. loop.ErrStagingGone means that its bytes are missing (C9). A
 // *loop.Error means that the worker's claims are false, and none of its samples reaches a pack. Any other error is a

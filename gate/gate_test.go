@@ -246,7 +246,7 @@ func FuzzGates(f *testing.F) {
 // Whoever writes a campaign finds each gate that there is, and what it wants, in the schema
 // that editors show and on the page about gates.
 func TestBuiltInGatesAreExplained(t *testing.T) {
-	for page, form := range map[string]string{"../spec/schemas/campaign.json": "%s (", "../docs/generators.md": "| `%s` |"} {
+	for page, form := range map[string]string{"../spec/schemas/campaign.json": "%s (", "../docs/gates.md": "| `%s` |"} {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

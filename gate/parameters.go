@@ -103,7 +103,11 @@ func checkDeclared(gate string, declared []loop.GateParameter, values map[string
 				Remedy: cmp.Or(spec.Suggest(name, names), "it has no parameters; write only its name")}
 		}
 		if ok, want := hasType(values[name], declared[i].Type); !ok {
-			return &loop.Error{Field: name, Problem: fmt.Sprintf("%s is not %s", jsonText(values[name]), want), Remedy: declared[i].Doc}
+			refused := &loop.Error{Field: name, Problem: fmt.Sprintf("%s is not %s", jsonText(values[name]), want)}
+			if _, isText := values[name].(string); isText && declared[i].Type == loop.ParameterList {
+				refused.Remedy = "write [" + jsonText(values[name]) + "]"
+			}
+			return refused
 		}
 	}
 	for _, p := range declared {

@@ -250,7 +250,7 @@ func (s *Stage) probe(ctx context.Context, space *loop.Space, c *configured, par
 	case seen == 0:
 		return &loop.Error{Problem: r.String() + " has no samples", Remedy: "name another dataset"}
 	case len(members) > 0:
-		return &loop.Error{Problem: fmt.Sprintf("%s has %s, which the gate reads; they have %s", none, members[0], strings.Join(has, ", ")),
+		return &loop.Error{Problem: fmt.Sprintf("%s has %s, which the gate reads; the last has %s", none, members[0], strings.Join(has, ", ")),
 			Remedy: "import the dataset again with --as MEMBER=" + members[0]}
 	case len(factors) > 0:
 		return &loop.Error{Problem: fmt.Sprintf("%s has a value for factor %q, by which the gate is calibrated", none, space.Factors[factors[0]].Name),

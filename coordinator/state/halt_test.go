@@ -159,6 +159,35 @@ func TestChangeGates(t *testing.T) {
 	refusedAs(t, s, NotFound, Command{ChangeGates: &ChangeGates{Campaign: "nobody"}})
 }
 
+// I7: a change of parameters, references or budget is a change of gates.
+func TestChangeGateParameters(t *testing.T) {
+	s := onTrial(t, 8, 3)
+	answer[VersionRaised](t, s, Command{RaiseVersion: &RaiseVersion{To: Calibrating}})
+	change := func(version int, budget float64) Command {
+		setup := loop.GateSetup{Parameters: []byte(`{"least":2}`), References: map[string]loop.Reference{"reference": {Dataset: "real", Version: version, Manifest: loop.Digest{7}}}}
+		return Command{ChangeGates: &ChangeGates{Campaign: "c", Gates: []string{"sharp"}, Setups: loop.GateSetups{"sharp": setup}, FalseRejections: budget}}
+	}
+	for i, c := range []struct {
+		command   Command
+		duplicate bool
+	}{{change(1, 0), false}, {change(1, 0), true}, {change(1, 0.01), false}, {change(1, 0), true}, {change(2, 0), false}} {
+		if e := answer[GatesChanged](t, s, c.command); e.Duplicate != c.duplicate {
+			t.Errorf("change %d: %+v", i, e)
+		}
+	}
+	for _, s := range []*State{s, restored(t, s)} {
+		gating, history := s.Gating("c"), s.GateSetups("c")
+		if _, changes := s.Gates("c"); changes != 3 || gating.FalseRejections != 0.01 || !gating.Setups.Equal(change(2, 0).ChangeGates.Setups) ||
+			len(history) != 4 || !history[1].Equal(change(1, 0).ChangeGates.Setups) {
+			t.Errorf("%d changes, to %+v, through %+v", changes, gating, history)
+		}
+	}
+	refusedAs(t, s, Invalid, change(1, 2))
+	orphan := change(1, 0)
+	orphan.ChangeGates.Gates = []string{"blank"}
+	refusedAs(t, s, Invalid, orphan)
+}
+
 // What is sent back of a worker whose samples mostly are costs them no attempt (C4): the next
 // worker has as many as ever.
 func TestDoubtedWorkersCostNoAttempt(t *testing.T) {

@@ -56,9 +56,9 @@ func adapt(g *program.Gate) gate.Gate {
 	return gateProgram{g}
 }
 
-// openGates starts the --gate-cmd programs and returns them with the built-in gates, and a function that stops
+// OpenGates starts the --gate-cmd programs and returns them with the built-in gates, and a function that stops
 // them.
-func openGates(ctx context.Context, values []string, o program.Options) (gates []gate.Gate, stop func() error, err error) {
+func OpenGates(ctx context.Context, values []string, o program.Options) (gates []gate.Gate, stop func() error, err error) {
 	var opened []*program.Gate
 	stop = func() (err error) {
 		for _, g := range opened {

@@ -89,7 +89,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		o.Logger.Warn("other users of this machine may be able to read the data directory", "data", o.Dir, "error", err)
 	}
 	o.Programs.Dir, o.Programs.Logger = filepath.Join(o.Dir, "programs"), o.Logger
-	allGates, stopGates, err := openGates(ctx, o.Gates, o.Programs)
+	allGates, stopGates, err := OpenGates(ctx, o.Gates, o.Programs)
 	if err != nil {
 		return err
 	}

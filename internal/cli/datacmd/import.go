@@ -90,7 +90,7 @@ Examples:
 				as[name] = to
 			}
 			source, err := importing.Open(c.Context, args[0], i.Space, importing.Options{Root: c.String("root"), Path: c.String("path"), ID: c.String("id"),
-				Ignore: tableinput.Ignored(c), Members: memberWords(c), As: as, Read: exampleTable(c, i.Space)})
+				Ignore: tableinput.Ignored(c), Members: memberWords(c), As: as, Read: ExampleTable(c, i.Space)})
 			if misfit, ok := errors.AsType[*importing.Misfit](err); ok {
 				return cmdutil.UsageError("%v", misfit)
 			}
@@ -154,8 +154,8 @@ func runImport(c *cli.Context, i *importing.Import, source *importing.Source, wo
 	return out, err
 }
 
-// exampleTable reads a table of labelled examples, or standard input for "-".
-func exampleTable(c *cli.Context, space *loop.Space) func(ctx context.Context, name, dir string) (*importing.ExampleTable, error) {
+// ExampleTable reads a table of labelled examples, or standard input for "-".
+func ExampleTable(c *cli.Context, space *loop.Space) func(ctx context.Context, name, dir string) (*importing.ExampleTable, error) {
 	return func(ctx context.Context, name, dir string) (_ *importing.ExampleTable, err error) {
 		r, done := tableinput.Reading(c)
 		defer done()

@@ -24,7 +24,7 @@ func GateCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "gate",
 		Usage:       "list and test gates (quality checks on samples)",
-		Subcommands: []*cli.Command{gateListCommand(), gateCheckCommand()},
+		Subcommands: []*cli.Command{gateListCommand(), gateTestCommand(), gateCheckCommand()},
 	}
 }
 
@@ -63,24 +63,20 @@ func writeGates(w io.Writer, gates []api.Gate) {
 func gateCheckCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "check",
-		Usage:     "test a gate program, or show what a built-in gate requires",
+		Usage:     "check that a gate program follows the protocol",
 		ArgsUsage: "CMD ...",
 		Description: `Runs the program on a few samples and reports whether it follows the protocol (see
 docs/generators.md; hone schema gate prints the message schema). The samples are images from the
-built-in generator, or come from --generator-cmd. Exits with 1 if a check fails.
-
-With --builtin, shows which files a built-in gate requires, and fails if the gate rejects every
-sample. format requires image.png and label.json (any JSON that your training code reads); blank
-requires image.png.
+built-in generator, or come from --generator-cmd. Exits with 1 if a check fails. hone gate test
+shows what a gate does to your samples.
 
 Flags after CMD are parsed by hone, unless CMD is a single quoted argument or follows --.
 
 Examples:
    hone gate check "python3 gate.py"
-   hone gate check --space space.yaml --generator-cmd "python3 generator.py" "python3 gate.py"
-   hone gate check --builtin format --space space.yaml --generator-cmd "python3 generator.py"`,
+   hone gate check --space space.yaml --generator-cmd "python3 generator.py" "python3 gate.py"`,
 		Flags: append(checkFlags(),
-			&cli.StringFlag{Name: "builtin", Usage: "check the built-in gate `NAME`: " + strings.Join(builtInGates(), " or ")},
+			&cli.StringFlag{Name: "builtin", Hidden: true, Usage: "check the built-in gate `NAME`"},
 			&cli.StringFlag{Name: "generator-cmd", Usage: "use samples from the generator `\"CMD ...\"`"}),
 		Action: func(c *cli.Context) error {
 			space, o, err := checkOptions(c, !c.IsSet("generator-cmd"))
@@ -94,6 +90,8 @@ Examples:
 				}
 			} else if c.NArg() > 0 {
 				return cmdutil.UsageError("--builtin takes no CMD, got %q", c.Args().First())
+			} else {
+				fmt.Fprintln(c.App.ErrWriter, "--builtin is deprecated: use hone gate test --gates NAME --generator-cmd CMD")
 			}
 			samples, err := testSamples(c, o, space)
 			if err != nil {
@@ -113,11 +111,12 @@ Examples:
 	}
 }
 
-func builtInGates() (names []string) {
+func builtInGates() string {
+	var names []string
 	for _, g := range gate.BuiltIn() {
 		names = append(names, g.Name())
 	}
-	return names
+	return strings.Join(names, ", ")
 }
 
 // checkBuiltInGate reports the files that a built-in gate requires and its verdicts on the samples.
@@ -160,7 +159,7 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 		return []program.Finding{{Check: "demands", OK: true, Expected: "for information", Got: needs + " in every sample"}, f,
 			{Check: "speed", OK: true, Expected: "for information", Got: fmt.Sprintf("%.0f samples/s", rate)}}, nil
 	}
-	return nil, cmdutil.UsageError("there is no built-in gate %q; there are %s", name, strings.Join(builtInGates(), " and "))
+	return nil, cmdutil.UsageError("there is no built-in gate %q; there are %s", name, builtInGates())
 }
 
 // testSamples generates samples for checking a gate.

@@ -1,0 +1,11 @@
+// Package gatetrial runs gates on existing samples, for `hone gate test`.
+//
+// # What it owns
+//
+// [Run] judges every sample with every gate, also after a rejection, and keeps only verdicts and scores. A [Report]
+// summarises them by gate, score and stratum, and evaluates other thresholds without judging again.
+//
+// # Failures
+//
+// A gate that cannot judge a sample ends the trial with its error. A [Rule] that names no score is a *loop.Error.
+package gatetrial

@@ -1,0 +1,121 @@
+package gatetrial
+
+import (
+	"context"
+	"encoding/csv"
+	"fmt"
+	"io"
+	"iter"
+	"maps"
+	"slices"
+	"strconv"
+
+	"golang.org/x/sync/errgroup"
+
+	"hone/gate"
+	"hone/loop"
+)
+
+// Example is a sample with the name by which the user can find it.
+type Example struct {
+	Name string
+	*gate.Sample
+}
+
+// Trial holds every gate's verdict on every sample.
+type Trial struct {
+	gates   []gate.Gate
+	samples []*judged
+}
+
+// judged has one verdict per gate.
+type judged struct {
+	name     string
+	verdicts []verdict
+}
+
+type verdict struct {
+	accepted        bool
+	reason, stratum string
+	scores          []loop.Score
+}
+
+func (v *verdict) score(name string) (float64, bool) {
+	if i := slices.IndexFunc(v.scores, func(s loop.Score) bool { return s.Name == name }); i >= 0 {
+		return v.scores[i].Value, true
+	}
+	return 0, false
+}
+
+// Run judges the examples, up to parallel at a time. progress is called with the number of examples started.
+func Run(ctx context.Context, gates []gate.Gate, examples iter.Seq2[Example, error], parallel int, progress func(int64)) (*Trial, error) {
+	t := &Trial{gates: gates}
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(parallel)
+	for example, err := range examples {
+		if err == nil {
+			err = ctx.Err()
+		}
+		if err != nil {
+			group.Go(func() error { return err })
+			break
+		}
+		j := &judged{name: example.Name, verdicts: make([]verdict, len(gates))}
+		t.samples = append(t.samples, j)
+		progress(int64(len(t.samples)))
+		group.Go(func() (err error) {
+			for i, g := range gates {
+				v := &j.verdicts[i]
+				if v.accepted, v.reason, v.scores, err = g.Judge(ctx, example.Sample); err != nil {
+					return fmt.Errorf("gate %s on %s: %w", g.Name(), example.Name, err)
+				}
+				if g, ok := g.(*gate.Calibrated); ok {
+					v.stratum = g.Stratum(example.Sample)
+				}
+			}
+			return nil
+		})
+	}
+	return t, group.Wait()
+}
+
+// scoreNames returns the sorted names of the scores that the i-th gate gave.
+func (t *Trial) scoreNames(i int) []string {
+	names := map[string]bool{}
+	for _, s := range t.samples {
+		for _, score := range s.verdicts[i].scores {
+			names[score.Name] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+// WriteCSV writes one row per sample, with each gate's reason for rejecting it, and its scores.
+func (t *Trial) WriteCSV(w io.Writer) error {
+	out, header, names := csv.NewWriter(w), []string{"sample"}, make([][]string, len(t.gates))
+	for i, g := range t.gates {
+		header, names[i] = append(header, g.Name()+":rejected"), t.scoreNames(i)
+		for _, name := range names[i] {
+			header = append(header, g.Name()+"."+name)
+		}
+	}
+	_ = out.Write(header) // Error reports a failure
+	for _, s := range t.samples {
+		row := []string{s.name}
+		for i, v := range s.verdicts {
+			if row = append(row, ""); !v.accepted {
+				row[len(row)-1] = v.reason
+			}
+			for _, name := range names[i] {
+				text := ""
+				if x, ok := v.score(name); ok {
+					text = strconv.FormatFloat(x, 'g', -1, 64)
+				}
+				row = append(row, text)
+			}
+		}
+		_ = out.Write(row)
+	}
+	out.Flush()
+	return out.Error()
+}

@@ -1,0 +1,55 @@
+package importing
+
+import (
+	"fmt"
+	"iter"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// Example is an example as an import would store it.
+type Example struct {
+	Name     string
+	Scenario loop.Scenario
+	Members  []loop.Member
+}
+
+// Count returns the number of examples, without reading their members.
+func (s *Source) Count() (n int64, err error) {
+	for _, err := range s.examples() {
+		if err != nil {
+			return 0, err
+		}
+		n++
+	}
+	return n, nil
+}
+
+// Examples reads the examples whose name keep accepts, without uploading them. It ends at the first error.
+func (s *Source) Examples(space *loop.Space, keep func(name string) bool) iter.Seq2[Example, error] {
+	return func(yield func(Example, error) bool) {
+		i := &Import{Space: space, factors: make([]Factor, len(space.Factors))}
+		for x, err := range s.examples() {
+			if err != nil {
+				yield(Example{}, err)
+				return
+			}
+			if !keep(x.id) {
+				continue
+			}
+			scenario, refusals := api.ReadScenario(space, i.scenario(x, false))
+			members, err := s.members(x)
+			if err == nil && len(refusals) > 0 {
+				err = refusals[0]
+			}
+			if err != nil {
+				yield(Example{}, fmt.Errorf("%s: %w", x.where, err))
+				return
+			}
+			if !yield(Example{Name: x.id, Scenario: scenario, Members: members}, nil) {
+				return
+			}
+		}
+	}
+}
