@@ -256,6 +256,9 @@ func (l *resources) release() {
 func (t *judging) call(ctx context.Context, held *resources, g Gate, s *Sample) (ok bool, reason string, scores []loop.Score, err error) {
 	if slots := t.stage.slots[g.Name()]; slots != nil {
 		held.park(s, t.decodesAfter(g))
+		if batched, ok := g.(Batched); ok && slots.batch > 1 {
+			return t.callBatched(ctx, slots, batched, s)
+		}
 		if err := slots.acquire(ctx, t.rank); err != nil {
 			return false, "", nil, err
 		}

@@ -6,13 +6,15 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"hone/loop"
 )
 
 // Slotted is a gate that runs outside this process, such as a program. Its calls occupy its own
 // slots and none of the stage's workers, so a slow one delays only the campaigns that name it.
 type Slotted interface {
 	Gate
-	// Slots is how many samples it judges at a time.
+	// Slots is how many calls may run at a time.
 	Slots() int
 }
 
@@ -25,26 +27,35 @@ type rank struct {
 
 // slots is a semaphore that serves waiters by rank.
 type slots struct {
-	size int
+	// batch is the number of samples that may share a slot.
+	size, batch int
 
 	mu      sync.Mutex
 	used    int
 	waiting []*waiter // sorted, next waiter first
+	// judging counts the samples in running batches. suspect holds the samples on which the gate has failed.
+	judging int
+	suspect map[loop.Digest]bool
 }
 
 type waiter struct {
 	rank
 	ready chan struct{}
+	// batchable is nil unless the gate is [Batched].
+	*batchable
 }
 
-func (s *slots) acquire(ctx context.Context, r rank) error {
+func (s *slots) acquire(ctx context.Context, r rank) error { return s.wait(ctx, &waiter{rank: r}) }
+
+// wait returns nil once the waiter has a slot, or has been taken into a batch that has ended.
+func (s *slots) wait(ctx context.Context, w *waiter) error {
 	s.mu.Lock()
 	if s.used < s.size {
 		s.used++
 		s.mu.Unlock()
 		return nil
 	}
-	w := &waiter{r, make(chan struct{})}
+	w.ready = make(chan struct{})
 	at, _ := slices.BinarySearchFunc(s.waiting, w, func(a, b *waiter) int {
 		return cmp.Or(b.priority-a.priority, cmp.Compare(a.arrival, b.arrival), -1)
 	})
@@ -60,7 +71,11 @@ func (s *slots) acquire(ctx context.Context, r rank) error {
 		s.waiting = slices.Delete(s.waiting, at, at+1)
 	}
 	s.mu.Unlock()
-	if at < 0 { // the slot was granted concurrently
+	switch {
+	case at >= 0:
+	case w.batchable != nil && w.taken:
+		<-w.ready // the gate is still reading the sample
+	default: // the slot was granted concurrently
 		s.release()
 	}
 	return ctx.Err()
@@ -104,11 +119,11 @@ func (l *latencies) observe(gate, generator string, slots int, took time.Duratio
 	m.mean += (float64(took) - m.mean) / float64(min(n, 128+4*slots))
 }
 
-// Slots returns the slot count of each [Slotted] gate, by name.
+// Slots returns how many samples each [Slotted] gate judges at a time, by name: its slots times its batch size.
 func (s *Stage) Slots() map[string]int {
 	all := make(map[string]int, len(s.slots))
 	for name, slots := range s.slots {
-		all[name] = slots.size
+		all[name] = slots.size * slots.batch
 	}
 	return all
 }
@@ -124,7 +139,7 @@ func (s *Stage) Interval(gate, generator string) time.Duration {
 	return 0
 }
 
-// width is how many samples a gate judges at a time.
+// width is how many calls of a gate run at a time.
 func (s *Stage) width(gate string) int {
 	if slots := s.slots[gate]; slots != nil {
 		return slots.size

@@ -91,7 +91,7 @@ func New(o Options) *Stage {
 	for _, g := range o.Gates {
 		s.gates[g.Name()] = g
 		if slotted, ok := g.(Slotted); ok {
-			s.slots[g.Name()] = &slots{size: max(1, slotted.Slots())}
+			s.slots[g.Name()] = &slots{size: max(1, slotted.Slots()), batch: batchOf(g)}
 		}
 	}
 	return s
@@ -221,7 +221,7 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 		rank: rank{d.Priority, s.arrivals.Add(1)}}
 	for _, name := range names {
 		if slots := s.slots[name]; slots != nil {
-			judging.slots += slots.size
+			judging.slots += slots.size * slots.batch
 		}
 	}
 	return judging, nil

@@ -58,6 +58,21 @@ func (x *checker) judge(g *Gate, samples []TestSample) (map[uint64]judged, bool)
 	return out, true
 }
 
+// judgeBatches runs a gate on the samples in batches of its declared size.
+func (x *checker) judgeBatches(g *Gate, samples []TestSample) (map[uint64]judged, bool) {
+	out := map[uint64]judged{}
+	for batch := range slices.Chunk(samples, g.Batch()) {
+		verdicts, err := g.JudgeBatch(x.ctx, batch)
+		if x.fails(err) {
+			return nil, false
+		}
+		for _, v := range verdicts {
+			out[v.Index] = judged{v.Accepted, v.Reason, fmt.Sprint(v.Scores)}
+		}
+	}
+	return out, true
+}
+
 // judges runs the checks of a gate, and reports whether it judged all samples.
 func (x *checker) judges(g *Gate, o Options, samples []TestSample) bool {
 	if len(samples) > 0 {
@@ -82,6 +97,9 @@ func (x *checker) judges(g *Gate, o Options, samples []TestSample) bool {
 		} else {
 			ok = false
 		}
+	}
+	if ok && g.Batch() > 1 {
+		others["in a batch"], ok = x.judgeBatches(g, samples)
 	}
 	x.rules(slices.Concat(protocolRules, []Rule{RuleOutputs, RuleFiles}), 3*len(samples))
 	if !ok {

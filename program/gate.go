@@ -61,50 +61,88 @@ func (g *Gate) Name() string { return g.pool.o.Name }
 // Version returns the version from the program's description.
 func (g *Gate) Version() string { return g.pool.described.Version }
 
-// Slots returns the maximum number of processes, and thus of samples judged concurrently.
+// Slots returns the maximum number of processes, and thus of concurrent calls.
 func (g *Gate) Slots() int { return g.pool.o.Processes }
+
+// Batch returns the maximum number of samples in one message: what the program declares, or else 1.
+func (g *Gate) Batch() int { return min(max(1, g.pool.described.Batch), loop.MaxUnit) }
 
 // Judge has a process judge one sample. The reason is valid UTF-8; scores are finite and sorted by name. An
 // error means that there is no verdict; it is a *ProtocolViolation if the program is at fault, and omits the gate's name,
 // which the caller knows. Judge may be called concurrently.
 func (g *Gate) Judge(ctx context.Context, s TestSample) (accepted bool, reason string, scores []loop.Score, err error) {
-	asked := make(map[string]string)
-	err = g.pool.use(ctx, request{samples: 1, warmUp: g.warmUp,
-		encode: func(dir string) ([]byte, error) { return g.encode(dir, &s, asked) },
-		receive: func(ctx context.Context, process *process, dir string) error {
-			accepted, reason, scores, err = g.receive(ctx, process, dir, &s, asked)
-			return err
-		}})
+	verdicts, err := g.JudgeBatch(ctx, []TestSample{s})
 	if err != nil {
 		return false, "", nil, err
 	}
-	return accepted, reason, scores, nil
+	return verdicts[0].Accepted, verdicts[0].Reason, verdicts[0].Scores, nil
 }
 
-// encode writes a sample's files, records their names in files, and returns the "judge" message.
-func (g *Gate) encode(dir string, s *TestSample, files map[string]string) ([]byte, error) {
-	c, err := conditionsOf(s.Space, s.Scenario)
+// JudgeBatch is like Judge for up to [Gate.Batch] samples with distinct indices, which it sends in one message. The
+// verdicts are in the samples' order. After an error there are none: a program that breaks the protocol may have
+// confused the samples.
+func (g *Gate) JudgeBatch(ctx context.Context, samples []TestSample) (verdicts []loop.Verdict, err error) {
+	positions := make(map[uint64]int, len(samples))
+	for i := range samples {
+		positions[samples[i].Index] = i
+	}
+	if len(samples) == 0 || len(samples) > g.Batch() || len(positions) < len(samples) {
+		return nil, fmt.Errorf("a batch of %d samples with %d indices; the gate takes 1 to %d distinct ones", len(samples), len(positions), g.Batch())
+	}
+	err = g.pool.use(ctx, request{samples: len(samples), warmUp: g.warmUp,
+		encode: func(dir string) ([]byte, error) { return g.encode(dir, samples) },
+		receive: func(ctx context.Context, process *process, dir string) (err error) {
+			verdicts, err = receiveVerdicts(ctx, process, positions)
+			for i := 0; err == nil && g.watched && i < len(samples); i++ {
+				err = unchanged(dir, &samples[i])
+			}
+			return err
+		}})
 	if err != nil {
+		if len(samples) > 1 && ctx.Err() == nil {
+			g.pool.o.Logger.Warn("a gate failed on a batch", "gate", g.Name(), "samples", len(samples), "error", err)
+		}
 		return nil, err
 	}
-	for _, m := range s.Members {
-		if err := checkMember(m.Ext); err != nil {
-			return nil, err
-		}
-		file := strconv.FormatUint(s.Index, 10) + "." + m.Ext
-		if err := os.WriteFile(filepath.Join(dir, file), m.Bytes, 0o640); err != nil {
-			return nil, fmt.Errorf("write a sample's file: %w", err)
-		}
-		files[m.Ext] = file
-	}
-	return line(judge{Type: "judge", ID: strconv.FormatInt(g.next.Add(1), 10), Dir: dir, gateSetup: *g.setup,
-		Samples: []specimen{{Index: s.Index, conditions: c, Files: files}}})
+	return verdicts, nil
 }
 
-// receive reads a process's verdict on a sample.
-func (g *Gate) receive(ctx context.Context, process *process, dir string, s *TestSample, files map[string]string) (accepted bool, reason string, scores []loop.Score, err error) {
-	fail := func(err error) (bool, string, []loop.Score, error) { return false, "", nil, err }
-	open := map[uint64]bool{s.Index: true}
+// fileOf names the file of a sample's member in a request's directory.
+func fileOf(s *TestSample, m loop.Member) string {
+	return strconv.FormatUint(s.Index, 10) + "." + m.Ext
+}
+
+// encode writes the samples' files and returns the "judge" message.
+func (g *Gate) encode(dir string, samples []TestSample) ([]byte, error) {
+	message := judge{Type: "judge", ID: strconv.FormatInt(g.next.Add(1), 10), Dir: dir, gateSetup: *g.setup}
+	for i := range samples {
+		s := &samples[i]
+		c, err := conditionsOf(s.Space, s.Scenario)
+		if err != nil {
+			return nil, err
+		}
+		files := make(map[string]string, len(s.Members))
+		for _, m := range s.Members {
+			if err := checkMember(m.Ext); err != nil {
+				return nil, err
+			}
+			files[m.Ext] = fileOf(s, m)
+			if err := os.WriteFile(filepath.Join(dir, files[m.Ext]), m.Bytes, 0o640); err != nil {
+				return nil, fmt.Errorf("write a sample's file: %w", err)
+			}
+		}
+		message.Samples = append(message.Samples, specimen{Index: s.Index, conditions: c, Files: files})
+	}
+	return line(message)
+}
+
+// receiveVerdicts reads a process's verdicts, which may come in any order. positions maps indices to their places in
+// the result.
+func receiveVerdicts(ctx context.Context, process *process, positions map[uint64]int) ([]loop.Verdict, error) {
+	verdicts, open := make([]loop.Verdict, len(positions)), make(map[uint64]bool, len(positions))
+	for index := range positions {
+		open[index] = true
+	}
 	for {
 		var (
 			judged verdict
@@ -114,35 +152,29 @@ func (g *Gate) receive(ctx context.Context, process *process, dir string, s *Tes
 		kind, err := process.next(ctx, map[string]any{"verdict": &judged, "done": &end, "failed": &gave})
 		switch {
 		case err != nil:
-			return fail(err)
+			return nil, err
 		case kind == "failed":
-			return fail(gaveUp(gave))
+			return nil, gaveUp(gave)
 		case kind == "done":
-			if err := complete(end, 1, open); err != nil {
-				return fail(err)
-			}
-			if g.watched {
-				if err := unchanged(dir, files, s.Members); err != nil {
-					return fail(err)
-				}
-			}
-			return accepted, reason, scores, nil
+			return verdicts, complete(end, len(verdicts), open)
 		}
-		if err := expect(judged.Index, 1, open); err != nil {
-			return fail(err)
+		if err := expect(judged.Index, len(verdicts), open); err != nil {
+			return nil, err
 		}
-		if accepted, reason, scores, err = judged.answer(); err != nil {
-			return fail(err)
+		v := &verdicts[positions[*judged.Index]]
+		v.Index = *judged.Index
+		if v.Accepted, v.Reason, v.Scores, err = judged.answer(); err != nil {
+			return nil, err
 		}
 	}
 }
 
 // unchanged returns a violation if the program modified a sample's files.
-func unchanged(dir string, files map[string]string, members []loop.Member) error {
-	for _, m := range members {
-		b, err := os.ReadFile(filepath.Join(dir, files[m.Ext]))
+func unchanged(dir string, s *TestSample) error {
+	for _, m := range s.Members {
+		b, err := os.ReadFile(filepath.Join(dir, fileOf(s, m)))
 		if err != nil || !bytes.Equal(b, m.Bytes) {
-			return &ProtocolViolation{Rule: RuleFiles, Expected: "the sample's files as they were", Got: "another " + files[m.Ext],
+			return &ProtocolViolation{Rule: RuleFiles, Expected: "the sample's files as they were", Got: "another " + fileOf(s, m),
 				Remedy: "write elsewhere, for example beside them in dir"}
 		}
 	}

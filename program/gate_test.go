@@ -2,6 +2,7 @@ package program
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -148,4 +149,60 @@ func TestGateThatNeverCanTell(t *testing.T) {
 		t.Error(err)
 	}
 	p.gone(t)
+}
+
+func batchOf(texts ...string) (batch []TestSample) {
+	for i, text := range texts {
+		batch = append(batch, specimenOf(text))
+		batch[i].Index = uint64(10 * i)
+	}
+	return batch
+}
+
+// The program answers a batch in reverse order.
+func TestGateJudgesBatches(t *testing.T) {
+	p := newProgram(t, "right")
+	g, err := OpenGate(t.Context(), p.options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := g.JudgeBatch(t.Context(), batchOf("blank", "ok", "good"))
+	if err != nil || g.Batch() != 32 || len(got) != 3 || got[0].Accepted || !got[1].Accepted || got[1].Index != 10 || got[1].Scores[0].Value != 2 || got[2].Scores[0].Value != 4 {
+		t.Errorf("%+v, %v", got, err)
+	}
+	for _, invalid := range [][]TestSample{nil, batchOf(make([]string, 33)...), {specimenOf("a"), specimenOf("b")}} {
+		if _, err := g.JudgeBatch(t.Context(), invalid); err == nil {
+			t.Errorf("an invalid batch of %d samples was judged", len(invalid))
+		}
+	}
+	if err := g.Close(); err != nil {
+		t.Error(err)
+	}
+	p.gone(t)
+}
+
+// A batch has all of its verdicts or none, and its samples can then be judged alone.
+func TestGateThatFailsInABatch(t *testing.T) {
+	for _, mode := range []string{"no verdict", "the verdict of another", "two verdicts", "dies"} {
+		p := newProgram(t, mode)
+		g, err := OpenGate(t.Context(), p.options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := g.JudgeBatch(t.Context(), batchOf("a", "b")); got != nil || breachOf(t, err) == nil {
+			t.Errorf("%s: %+v, %v", mode, got, err)
+		}
+		judgesRight(t, g)
+		if err := g.Close(); err != nil {
+			t.Error(err)
+		}
+		p.gone(t)
+	}
+}
+
+func TestCheckFindsVerdictsThatDependOnTheBatch(t *testing.T) {
+	findings, err := CheckGate(t.Context(), newProgram(t, "depends on the batch").always().options, batchOf("a", "b"))
+	if err != nil || !slices.ContainsFunc(findings, func(f Finding) bool { return !f.OK && strings.Contains(f.Got, "in a batch") }) {
+		t.Errorf("%+v, %v", findings, err)
+	}
 }

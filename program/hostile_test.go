@@ -12,6 +12,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -335,6 +336,10 @@ func judgeAs(mode string, q *question, say func(string, ...any)) {
 	s := q.Samples[0]
 	switch mode {
 	case "no verdict":
+	case "depends on the batch":
+		for _, s := range q.Samples {
+			say(`{"type":"verdict","index":%d,"accepted":%t,"reason":"crowded"}`, s.Index, len(q.Samples) == 1)
+		}
 	case "no reason":
 		say(`{"type":"verdict","index":%d,"accepted":false}`, s.Index)
 	case "neither":
@@ -357,17 +362,19 @@ func judgeAs(mode string, q *question, say func(string, ...any)) {
 		fmt.Fprintln(os.Stderr, "CUDA out of memory")
 		os.Exit(3)
 	default:
-		b, err := os.ReadFile(filepath.Join(q.Dir, s.Files["a.txt"]))
-		if err != nil {
-			panic(err)
-		}
-		if bytes.Contains(b, []byte("blank")) {
-			say(`{"type":"verdict","index":%d,"accepted":false,"reason":"blank – all of it","scores":{"size":%d}}`, s.Index, len(b))
-		} else {
-			say(`{"type":"verdict","index":%d,"accepted":true,"scores":{"z":0.5,"size":%d}}`, s.Index, len(b))
+		for _, s := range slices.Backward(q.Samples) {
+			b, err := os.ReadFile(filepath.Join(q.Dir, s.Files["a.txt"]))
+			if err != nil {
+				panic(err)
+			}
+			if bytes.Contains(b, []byte("blank")) {
+				say(`{"type":"verdict","index":%d,"accepted":false,"reason":"blank – all of it","scores":{"size":%d}}`, s.Index, len(b))
+			} else {
+				say(`{"type":"verdict","index":%d,"accepted":true,"scores":{"z":0.5,"size":%d}}`, s.Index, len(b))
+			}
 		}
 	}
-	say(`{"type":"done","samples":1}`)
+	say(`{"type":"done","samples":%d}`, len(q.Samples))
 }
 
 // program is a test's program: this binary, and what becomes of it.

@@ -80,11 +80,11 @@ type (
 		Version       string               `json:"version"`
 		Outputs       []string             `json:"outputs"`       // a generator's
 		Deterministic bool                 `json:"deterministic"` // a generator's
-		Batch         int                  `json:"batch"`         // a generator's
-		Memory        int64                `json:"memory"`        // a generator's
-		Settings      loop.Choices         `json:"settings"`      // a generator's
-		Scores        []string             `json:"scores"`        // a gate's
-		Parameters    []loop.GateParameter `json:"parameters"`    // a gate's
+		Batch         int                  `json:"batch"`
+		Memory        int64                `json:"memory"`     // a generator's
+		Settings      loop.Choices         `json:"settings"`   // a generator's
+		Scores        []string             `json:"scores"`     // a gate's
+		Parameters    []loop.GateParameter `json:"parameters"` // a gate's
 	}
 
 	sample struct {

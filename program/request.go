@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// request is one task for a process, making a unit or judging a sample, with the handler of its responses.
+// request is one task for a process, making a unit or judging samples, with the handler of its responses.
 type request struct {
 	// encode writes the input files into the request's directory and returns the message to send.
 	encode func(dir string) (payload []byte, err error)

@@ -23,7 +23,21 @@ import (
 type gateProgram struct{ *program.Gate }
 
 func (g gateProgram) Judge(ctx context.Context, s *gate.Sample) (bool, string, []loop.Score, error) {
-	return g.Gate.Judge(ctx, program.TestSample{Space: s.Space, Index: s.Name.Index, Scenario: s.Scenario, Members: s.Members})
+	return g.Gate.Judge(ctx, testSample(s))
+}
+
+func (g gateProgram) JudgeBatch(ctx context.Context, samples []*gate.Sample) ([]loop.Verdict, error) {
+	batch := make([]program.TestSample, len(samples))
+	for i, s := range samples {
+		batch[i] = testSample(s)
+	}
+	return g.Gate.JudgeBatch(ctx, batch)
+}
+
+var _ gate.Batched = gateProgram{}
+
+func testSample(s *gate.Sample) program.TestSample {
+	return program.TestSample{Space: s.Space, Index: s.Name.Index, Scenario: s.Scenario, Members: s.Members}
 }
 
 // configurableProgram is a gate program that declares parameters.

@@ -408,6 +408,43 @@ def test_a_gate_gets_parameters_defaults_and_references(start: Start, tmp_path: 
         assert program.answer()["type"] == "done"
 
 
+BATCHED = """
+@hone.gate(version="1", parameters={"returns": "[c.index % 2 == 0 or 'odd' for c in candidates]"}, batch=8)
+def batched(candidates):
+    return eval(candidates[0].parameters["returns"])
+hone.serve(batched)
+"""
+
+
+@pytest.mark.parametrize(
+    ("returns", "error"),
+    [
+        (None, None),
+        ("(hone.Verdict(c.index != 5, 'odd' * (c.index == 5)) for c in candidates)", None),
+        ("[True]", "1 answers for 3 candidates"),
+        ("True", "return a list with an answer for each"),
+        ("'bad'", "return a list with an answer for each"),
+        ("{4: True, 5: True, 6: True}", "return a list with an answer for each"),
+        ("1 / 0", "a batch of 3 samples"),
+    ],
+)
+def test_a_gate_gets_batches(
+    start: Start, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, returns: str | None, error: str | None
+) -> None:
+    monkeypatch.setenv("HONE_SLOT", "0")
+    program = start(BATCHED)
+    program.ask(DESCRIBE)
+    assert program.answer()["batch"] == 8
+    judge = {"type": "judge", "id": "1", "dir": str(tmp_path), "samples": [{"index": i} for i in (4, 5, 6)]}
+    program.ask({**judge, "parameters": {"returns": returns} if returns else {}})
+    if error:
+        assert error in program.answer()["error"]
+        program.ask(judge)
+    answers = [program.answer() for _ in range(4)]
+    assert [(a["index"], a.get("reason")) for a in answers[:3]] == [(4, None), (5, "odd"), (6, None)]
+    assert answers[3] == {"type": "done", "samples": 3}
+
+
 def test_a_parameter_needs_a_default_or_a_type() -> None:
     with pytest.raises(ValueError, match=r"parameters\['least'\] is None: give a default"):
         hone.gate(version="1", parameters={"least": None})

@@ -8,7 +8,7 @@ import math
 import os
 import random
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -228,16 +228,26 @@ class Gate(_Program):
     """The message type of its work requests."""
 
     def __init__(
-        self, fn: Callable[[Any], Any], description: dict[str, Any], defaults: Mapping[str, Any] | None = None
+        self,
+        fn: Callable[[Any], Any],
+        description: dict[str, Any],
+        defaults: Mapping[str, Any] | None = None,
+        batch: int = 0,
     ) -> None:
         super().__init__(fn, description)
-        self._defaults = dict(defaults or {})
+        self._defaults, self._batch = dict(defaults or {}), batch
 
-    def __call__(self, candidate: Candidate) -> bool | str | Verdict:
-        if self._defaults:
-            candidate = replace(candidate, parameters={**self._defaults, **candidate.parameters})
-        verdict: bool | str | Verdict = self._fn(candidate)
-        return verdict
+    def _described(self) -> dict[str, Any]:
+        return {**self.description, "batch": self._batch} if self._batch and _eager() else self.description
+
+    def __call__(self, candidate: Any) -> Any:
+        return self._fn([self._complete(one) for one in candidate] if self._batch else self._complete(candidate))
+
+    def _complete(self, candidate: Candidate) -> Candidate:
+        """The candidate with the defaults of the parameters that it lacks."""
+        if not self._defaults:
+            return candidate
+        return replace(candidate, parameters={**self._defaults, **candidate.parameters})
 
     def _handle_requests(self, questions: Questions, say: Say) -> None:
         while (line := questions.line()) is not None:
@@ -256,10 +266,11 @@ class Gate(_Program):
         parameters = dict(unit.get("parameters") or {})
         for name, reference in (unit.get("references") or {}).items():
             parameters[name] = Reference(reference["dataset"], Path(reference["dir"]))
-        for asked in unit["samples"]:
-            candidate = _candidate(asked, Path(unit["dir"]), parameters)
+        candidates = [_candidate(asked, Path(unit["dir"]), parameters) for asked in unit["samples"]]
+        answers = self._answers(candidates) if self._batch else None
+        for position, candidate in enumerate(candidates):
             with blaming(f"sample {candidate.index}", self._fn):
-                verdict = self._verdict(self(candidate))
+                verdict = self._verdict(self(candidate) if answers is None else answers[position])
             answer = {"type": "verdict", "index": candidate.index, "accepted": verdict.accepted}
             if verdict.reason:
                 answer["reason"] = verdict.reason
@@ -267,6 +278,18 @@ class Gate(_Program):
                 answer["scores"] = verdict.scores
             say(answer)
         say({"type": "done", "samples": len(unit["samples"])})
+
+    def _answers(self, candidates: list[Candidate]) -> list[Any]:
+        """Calls the function on a batch, and returns its answer for each candidate."""
+        what = f"a batch of {len(candidates)} samples" if len(candidates) > 1 else f"sample {candidates[0].index}"
+        with blaming(what, self._fn):
+            returned = self(candidates)
+            if isinstance(returned, (str, bytes, Mapping, Set)) or not isinstance(returned, Iterable):
+                raise TypeError(f"the gate returned {kind(returned)}; return a list with an answer for each candidate")
+            answers = list(returned)
+            if len(answers) != len(candidates):
+                raise ValueError(f"{len(answers)} answers for {len(candidates)} candidates; return one for each")
+        return answers
 
     def _verdict(self, answer: object) -> Verdict:
         answer = single(answer)
@@ -374,8 +397,8 @@ def generator(
 
 
 def gate(
-    *, version: str, scores: Sequence[str] = (), parameters: Mapping[str, Any] | None = None
-) -> Callable[[Callable[[Candidate], bool | str | Verdict]], Gate]:
+    *, version: str, scores: Sequence[str] = (), parameters: Mapping[str, Any] | None = None, batch: int = 0
+) -> Callable[[Callable[[Any], Any]], Gate]:
     """Turns a function of one :class:`Candidate` into a gate, to be run by :func:`serve`.
 
     The function returns True to accept the sample; False or a human-readable reason to reject it; or a :class:`Verdict`
@@ -398,13 +421,24 @@ def gate(
     ...     return len(candidate.members[candidate.parameters["member"]]) >= candidate.parameters["least"]
     >>> not_small(hone.Candidate(index=0, members={"a.txt": b"short"}, parameters={"member": "a.txt"}))
     False
+
+    With ``batch``, the function gets a list of up to that many candidates, and returns one answer for each, in order.
+    An answer must not depend on the other candidates. If the function raises, Hone retries each candidate alone.
+
+    >>> @hone.gate(version="1", batch=32)
+    ... def all_labelled(candidates):
+    ...     return ["label.json" in candidate.members or "no label" for candidate in candidates]
+    >>> all_labelled([hone.Candidate(index=0, members={"label.json": b"1"}), hone.Candidate(index=1)])
+    [True, 'no label']
     """
+    if not isinstance(batch, int) or batch < 0:
+        raise ValueError(f"batch={batch!r}: it is how many candidates the function takes at once, as in batch=32")
     _check_version(version)
     description: dict[str, Any] = {"version": version, "scores": list(scores)}
     if parameters:
         description["parameters"] = [_declared(name, value) for name, value in parameters.items()]
     defaults = {name: value for name, value in (parameters or {}).items() if not isinstance(value, type)}
-    return lambda fn: Gate(fn, description, defaults)
+    return lambda fn: Gate(fn, description, defaults, batch)
 
 
 _PARAMETER_TYPES: dict[type, str] = {
