@@ -57,6 +57,7 @@ type Campaign struct {
 	Spent             float64           `json:"generator_seconds,omitempty" doc:"Generator time used, summed over all slots, as measured by the workers"`
 	Loading           float64           `json:"loading_seconds,omitempty" doc:"The part of generator_seconds spent loading generators"`
 	Waiting           string            `json:"waiting,omitempty" example:"a worker with generator shapes" doc:"What the campaign is waiting for, if anything"`
+	Staging           *Staging          `json:"staging,omitempty" doc:"Use of staging space. Omitted if the campaign uses none, or if the node is not the leader"`
 	Reasons           []string          `json:"reasons,omitempty" doc:"Why samples were abandoned or the campaign stopped"`
 	Proposal          *Proposal         `json:"proposal,omitempty" doc:"The latest proposal for the next round, if rounds require approval"`
 	Steered           *Steered          `json:"steered,omitempty" doc:"The latest pause, resume or close"`
@@ -70,6 +71,13 @@ type Campaign struct {
 	Document          string            `json:"document,omitempty" doc:"The campaign's source text"`
 	Sequence          uint64            `json:"sequence,omitempty" doc:"The sequence up to which the counts are current"`
 	Partial           string            `json:"partial,omitempty" doc:"The newest model versions that the campaign learns from and that were evaluated on only part of their evaluation set"`
+}
+
+// Staging is a campaign's use of staging space. No unit is leased while Staged and Leased together reach Limit.
+type Staging struct {
+	Staged int64 `json:"staged_bytes" doc:"Size of the delivered samples that await a verdict"`
+	Leased int64 `json:"leased_bytes" doc:"Expected size of the leased samples, from the mean of recent ones"`
+	Limit  int64 `json:"limit_bytes" doc:"The server's --staging-limit"`
 }
 
 // Canary is a policy version that campaigns run alongside their stable version.

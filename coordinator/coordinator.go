@@ -89,6 +89,8 @@ type Options struct {
 	// ReconnectWindow is how long a new leader waits for the previous leader's workers to announce their units before
 	// it leases open indices that they may hold (C2). Default 2 s.
 	ReconnectWindow time.Duration
+	// StagingLimit bounds the bytes of a campaign's staged and leased samples. Default: leader.DefaultStagingLimit.
+	StagingLimit int64
 	// MergeParts is how many small parts of a kind and space are merged into one.
 	// Default 16.
 	MergeParts int

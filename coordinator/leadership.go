@@ -40,6 +40,14 @@ func (l *Leadership) Obstacles(s *state.State, campaign *loop.Campaign) *leader.
 	return &o
 }
 
+// Delivered returns the bytes that workers have delivered in this term; zero on a follower.
+func (l *Leadership) Delivered() leader.Delivered {
+	if l == nil {
+		return leader.Delivered{}
+	}
+	return l.l.Delivered()
+}
+
 // Completion returns a campaign's ETA, or whether a finished campaign met its deadline. The ETA is the zero value on a
 // follower and while it is unknown.
 func (l *Leadership) Completion(s *state.State, campaign string) leader.Completion {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/coordinatortest"
 	"hone/loop"
@@ -102,5 +104,85 @@ func TestUploadsAreSweptC9(t *testing.T) {
 		if w.Lake.IsStaged("ann", units[1]) {
 			t.Error("the dead worker's staging area is still there")
 		}
+	})
+}
+
+// Leasing stops when a campaign's staged and leased samples reach the limit, and resumes as soon as space is free.
+func TestStagingLimitC19(t *testing.T) {
+	const unit = 10 << 10 // ten samples of coordinatortest.Made
+	inWorld(t, coordinator.Options{StagingLimit: 3 * unit}, func(t *testing.T, w *world) {
+		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
+		w.Must("POST", "/v1/policies", coordinatortest.PolicyDocument)
+		w.Must("POST", "/v1/campaigns", document("c", 1000, 10, ""))
+		w.Settle()
+		ann := w.Join("ann")
+		w.Accepted(ann, "ann", w.Next(ann, 1)[0]) // shows the size of a sample
+		leaseAll := func() (units []loop.Unit) {
+			for next := w.Next(ann, 1); len(next) > 0 && len(units) < 10; next = w.Next(ann, 1) {
+				units = append(units, next...)
+			}
+			return units
+		}
+		units := leaseAll()
+		c := w.Show("c")
+		if len(units) != 3 || c.Staging == nil || *c.Staging != (api.Staging{Leased: 3 * unit, Limit: 3 * unit}) || !strings.Contains(c.Waiting, "--staging-limit") {
+			t.Fatalf("%d units are leased; %+v; waits for %q", len(units), c.Staging, c.Waiting)
+		}
+
+		judge := make(chan struct{})
+		w.Gates.Set(func(g *coordinatortest.Gates) { g.Refuse = func(*loop.Delivery) error { <-judge; return nil } })
+		d := coordinatortest.Made("ann", units[0])
+		d.Direct = true
+		w.Stage("ann", units[0])
+		w.Coord.Deliver(ann, []loop.Delivery{d}, func() {}, func([]loop.Answer) {})
+		if more, c := leaseAll(), w.Show("c"); len(more) > 0 || c.Staging.Staged != unit || c.Staging.Leased != 2*unit {
+			t.Errorf("while a unit is judged, %d more are leased; %+v", len(more), c.Staging)
+		}
+		metrics := w.Must("GET", "/metrics", "")
+		for _, line := range []string{`hone_staged_bytes{campaign="c"} 10240`, "hone_campaigns_staging_full 1",
+			`hone_delivered_bytes_total{route="direct"} 10240`, `hone_delivered_bytes_total{route="leader"} 10240`} {
+			if !strings.Contains(string(metrics), line) {
+				t.Errorf("the metrics lack %s", line)
+			}
+		}
+		close(judge)
+		w.Pass(time.Second)
+		if more := leaseAll(); len(more) != 1 {
+			t.Errorf("after one commit, %d units are leased", len(more))
+		}
+
+		// A pause and the limit do not end each other.
+		w.Must("POST", "/v1/campaigns/c/pause", "{}")
+		w.Accepted(ann, "ann", units[1])
+		if more := leaseAll(); len(more) > 0 {
+			t.Errorf("%d units of a paused campaign are leased", len(more))
+		}
+		w.Must("POST", "/v1/campaigns/c/resume", "{}")
+		if more := leaseAll(); len(more) != 1 {
+			t.Errorf("after the pause, %d units are leased", len(more))
+		}
+
+		w.Must("POST", "/v1/campaigns", document("other", 20, 10, ""))
+		w.Settle()
+		if more := leaseAll(); len(more) == 0 || more[0].Campaign != "other" {
+			t.Errorf("beside a full campaign, %v are leased", more)
+		}
+
+		w.Coord.Leave(ann, errors.New("killed"))
+		w.Pass(time.Minute)
+		w.Work(w.Join("bob"), "bob")
+		w.Ends("c", "done", api.Counts{Requested: 1000, Committed: 1000})
+		if c := w.Show("c"); c.Staging != nil {
+			t.Errorf("at the end: %+v", c.Staging)
+		}
+	})
+}
+
+// A limit below the size of one unit slows a campaign down, but does not stop it.
+func TestStagingLimitBelowOneUnit(t *testing.T) {
+	inWorld(t, coordinator.Options{StagingLimit: 1}, func(t *testing.T, w *world) {
+		w.Campaign(coordinatortest.OneRound)
+		w.Work(w.Join("ann"), "ann")
+		w.Ends("c", "done", api.Counts{Requested: 100, Committed: 100})
 	})
 }

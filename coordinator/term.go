@@ -59,7 +59,7 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 		inbox: newInbox(), lanes: lanes, judged: make(chan []*delivery),
 		reserveNeeded: make(chan struct{}, 1), armed: make(chan struct{}, 1), offered: make(chan struct{}, 1), holds: make(chan struct{}, 1),
 		plans: make(chan *schedule.Problem, 1), operations: operations.New(ctx),
-		leader: leader.New(leader.Options{Schedule: c.o.Schedule, ReconnectWindow: c.o.ReconnectWindow,
+		leader: leader.New(leader.Options{Schedule: c.o.Schedule, ReconnectWindow: c.o.ReconnectWindow, StagingLimit: c.o.StagingLimit,
 			Run: rand.Text()[:13], Members: members, Gates: load}),
 		senders: make(map[string]func([]loop.Lease)),
 	}

@@ -35,7 +35,9 @@ func (l *Leader) Staged(s *state.State, d *Delivery, now time.Time) {
 	l.schedule.Staged(d.Unit, d.Worker, d.Millis, now)
 	if known := l.campaignInfos[d.Unit.Campaign]; known != nil {
 		known.failing, known.unitTime, d.queued = nil, time.Duration(min(d.Millis, maxCharge))*time.Millisecond, true
+		l.countStaged(known, d)
 		l.enqueued(s, known, d.Unit.Count)
+		l.limitStaging(d.Unit.Campaign)
 	}
 }
 
@@ -43,6 +45,7 @@ func (l *Leader) Staged(s *state.State, d *Delivery, now time.Time) {
 func (l *Leader) dequeue(s *state.State, d *Delivery) {
 	if d.queued {
 		d.queued = false
+		l.campaignInfos[d.Unit.Campaign].staging.bytes -= d.size()
 		l.enqueued(s, l.campaignInfos[d.Unit.Campaign], -d.Unit.Count)
 	}
 }

@@ -23,6 +23,8 @@ type Options struct {
 	Members map[string][]string
 	// Gates describes the gates' throughput.
 	Gates GateLoad
+	// StagingLimit bounds the bytes of a campaign's staged and leased samples. Default: DefaultStagingLimit.
+	StagingLimit int64
 	// Health tunes the detection of faulty workers.
 	Health health.Options
 	// Patience tunes the circuit breaker and the pausing of failing campaigns.
@@ -55,6 +57,10 @@ type Leader struct {
 	window time.Time
 	// wanting are the generators of workers that got fewer leases than they requested since the last reservation.
 	wanting map[string]bool
+
+	// stagingFull holds the campaigns that have reached the staging limit.
+	stagingFull map[string]bool
+	delivered   Delivered
 
 	meters   meters
 	breakers map[string]*breaker // by campaign
@@ -92,12 +98,13 @@ type failure struct {
 // New returns an empty Leader for a new term; Begin loads the state into it.
 func New(o Options) *Leader {
 	o.ReconnectWindow = cmp.Or(o.ReconnectWindow, 2*time.Second)
+	o.StagingLimit = cmp.Or(o.StagingLimit, DefaultStagingLimit)
 	o.Patience = o.Patience.OrDefault()
 	return &Leader{
 		o: o, schedule: schedule.New(o.Schedule),
 		sessions: make(map[string]*session), workers: make(map[string]*session), absent: make(map[string]time.Time),
 		campaignInfos: make(map[string]*campaignInfo), places: make(map[schedule.Place]*place), wanting: make(map[string]bool),
-		meters: newMeters(), breakers: make(map[string]*breaker), failures: make(map[string]failure), troubles: make(map[string]string),
+		stagingFull: make(map[string]bool), meters: newMeters(), breakers: make(map[string]*breaker), failures: make(map[string]failure), troubles: make(map[string]string),
 		outputs: make(map[string]map[string]int), unfits: make(map[string]string), machines: health.New(o.Health),
 	}
 }
@@ -125,6 +132,9 @@ type Note struct {
 
 // Wants returns and clears the pending actions. The caller calls it after each other method, or after a series.
 func (l *Leader) Wants() Wants {
+	for campaign := range l.stagingFull { // any event that ends a lease may have freed space
+		l.limitStaging(campaign)
+	}
 	w := l.wants
 	l.wants = Wants{}
 	return w

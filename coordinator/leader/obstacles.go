@@ -19,6 +19,8 @@ type Obstacles struct {
 	Unfit, Unjudged string
 	// Trouble says why its last step failed, and is empty once one has succeeded.
 	Trouble string
+	// Staging is its use of staging space.
+	Staging Staging
 	// Spent: its budget is exhausted.
 	Spent bool
 	// Failed is its last failed unit, and Problem the cause.
@@ -34,6 +36,7 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	f := l.failures[name]
 	o := Obstacles{InFlight: l.InFlight(s, name), Unfit: l.unfits[name], Trouble: l.troubles[name], Spent: l.meters.spent[name],
 		Failed: f.unit, Problem: f.problem, Maker: l.has(campaign.Generator)}
+	o.Staging = l.Staging(name)
 	if l.breakerOpen(name) {
 		o.Unjudged = f.problem
 	}

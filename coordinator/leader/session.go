@@ -159,6 +159,7 @@ func (l *Leader) serve(to *session, now time.Time) []loop.Lease {
 		if next := schedule.PlaceOf(lease.Unit); next != at {
 			at = next
 			low = low || l.extends(at) > 0
+			l.limitStaging(at.Campaign)
 		}
 	}
 	l.wants.Reserve = l.wants.Reserve || low

@@ -26,6 +26,7 @@ type campaignInfo struct {
 	queued          int
 	slow, throttled bool
 	unitTime        time.Duration
+	staging         staging
 	// failing is nil unless its last unit failed.
 	failing *failing
 	// sticky are the sticky factors of the space of round stickyRound.

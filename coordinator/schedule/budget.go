@@ -82,10 +82,10 @@ func (s *Schedule) checkBudget(campaign string, p *timeBudget) {
 	}
 }
 
-// Rests reports whether leasing is suspended for a campaign, because it is held or its budget is exhausted.
+// Rests reports whether leasing is suspended for a campaign, because it is held or throttled, or its budget is exhausted.
 func (s *Schedule) Rests(campaign string) bool {
 	p := s.timeBudgets[campaign]
-	return s.held[campaign] || p != nil && p.empty
+	return s.held[campaign] != 0 || p != nil && p.empty
 }
 
 // suspended is Rests for a claim.

@@ -110,7 +110,7 @@ func (s *fairShare) pass(d time.Duration, slots int) {
 func (s *Schedule) claim(campaign string) *claim {
 	c := s.claims[campaign]
 	if c == nil {
-		c = &claim{campaign: campaign, since: s.fairShare.given, finish: s.fairShare.given, at: -1, held: s.held[campaign], timeBudget: s.timeBudgets[campaign]}
+		c = &claim{campaign: campaign, since: s.fairShare.given, finish: s.fairShare.given, at: -1, held: s.held[campaign] != 0, timeBudget: s.timeBudgets[campaign]}
 		s.claims[campaign] = c
 	}
 	return c

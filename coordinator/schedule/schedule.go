@@ -84,7 +84,7 @@ type Schedule struct {
 	targets     map[string][]*assignment          // with planned slots, by type, sorted by generator
 	drained     drained
 	planning    planning
-	held        map[string]bool        // campaigns for which leasing is suspended
+	held        map[string]holds       // campaigns for which leasing is suspended
 	timeBudgets map[string]*timeBudget // of campaigns with leases or a bounded budget
 	workers     map[string]*worker
 	joined      []*worker // the same workers, in a deterministic order
@@ -124,7 +124,7 @@ func New(o Options) *Schedule {
 		generators:  make(map[string]*generator),
 		backlogs:    make(map[string]*backlog),
 		assignments: make(map[string]map[string]*assignment),
-		held:        make(map[string]bool),
+		held:        make(map[string]holds),
 		timeBudgets: make(map[string]*timeBudget),
 		workers:     make(map[string]*worker),
 		staged:      make(map[loop.Unit]*lease),
@@ -211,26 +211,40 @@ func (s *Schedule) InFlight(p Place) (inFlight, pending uint64) {
 	return inFlight, pending
 }
 
+// holds is a set of independent reasons to suspend leasing for a campaign.
+type holds uint8
+
+const (
+	byHold holds = 1 << iota
+	byThrottle
+)
+
 // Hold suspends leasing for a campaign until Release. Current leases continue, and requeued units wait.
-func (s *Schedule) Hold(campaign string) {
-	if !s.held[campaign] {
-		s.held[campaign] = true
-		if c := s.claims[campaign]; c != nil {
-			c.held = true
-		}
-		s.placeAll(campaign)
+func (s *Schedule) Hold(campaign string) { s.setHolds(campaign, s.held[campaign]|byHold) }
+
+// Release ends a Hold.
+func (s *Schedule) Release(campaign string) { s.setHolds(campaign, s.held[campaign]&^byHold) }
+
+// Throttle starts or ends a suspension like that of Hold, but independent of it.
+func (s *Schedule) Throttle(campaign string, on bool) {
+	if on {
+		s.setHolds(campaign, s.held[campaign]|byThrottle)
+	} else {
+		s.setHolds(campaign, s.held[campaign]&^byThrottle)
 	}
 }
 
-// Release ends a Hold.
-func (s *Schedule) Release(campaign string) {
-	if s.held[campaign] {
-		delete(s.held, campaign)
-		if c := s.claims[campaign]; c != nil {
-			c.held = false
-		}
-		s.placeAll(campaign)
+func (s *Schedule) setHolds(campaign string, to holds) {
+	if s.held[campaign] == to {
+		return
 	}
+	if s.held[campaign] = to; to == 0 {
+		delete(s.held, campaign)
+	}
+	if c := s.claims[campaign]; c != nil {
+		c.held = to != 0
+	}
+	s.placeAll(campaign)
 }
 
 // placeAll repositions every queue of a campaign. Map order does not matter: the best queue depends only on the

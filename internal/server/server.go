@@ -39,6 +39,8 @@ type Options struct {
 	LakeCopies int64
 	// NoDirectUploads makes workers upload through the leader, even if they could reach the lake.
 	NoDirectUploads bool
+	// StagingLimit bounds the bytes of a campaign's staged and leased samples; 0 selects the default.
+	StagingLimit int64
 
 	Peers  PeerOptions
 	Listen string
@@ -151,7 +153,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	stage := GateStage{gate.New(gate.Options{Lake: store, Gates: allGates, References: ownReferences(listener.Addr()), LoadWait: loadWait})}
 	defer stage.Close()
 	coord := coordinator.New(coordinator.Options{
-		Node: node, Gates: stage, Parts: store, Staging: store, Uploads: store, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Logger: o.Logger, Build: buildinfo.Version(),
+		Node: node, Gates: stage, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Logger: o.Logger, Build: buildinfo.Version(),
 	})
 	workers.Coordinator = coord
 	var uploads gpuworker.Uploads

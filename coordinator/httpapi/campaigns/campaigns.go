@@ -235,6 +235,9 @@ func (c *routes) showCampaign(_ context.Context, in *route.Named) (out api.Campa
 		var flight [3]uint64
 		if by := l.Obstacles(s, campaign.Campaign); by != nil {
 			flight = by.InFlight
+			if staging := api.Staging(by.Staging); staging.Staged+staging.Leased > 0 {
+				out.Staging = &staging
+			}
 			models := c.Coordinator.KnownModels(in.Name)
 			out.Waiting = waiting(s, &campaign, by, &models)
 		}

@@ -10,6 +10,7 @@ import (
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -49,6 +50,8 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 		return "its first round"
 	case campaign.Total.Pending > 0 && by.Problem != "" && s.JudgeUnit(by.Failed).Fresh > 0:
 		return fmt.Sprintf("%s%s, since this failed: %s", api.WaitsForAnother, by.Failed.ID(), by.Problem)
+	case by.Staging.Full() && campaign.Total.Pending > by.InFlight[0]+by.InFlight[1]+by.InFlight[2]:
+		return "staging space: its samples in flight fill the server's --staging-limit of " + humanize.Size(by.Staging.Limit)
 	case campaign.Total.Pending > 0 && (inFlight || by.Maker):
 		return ""
 	case campaign.Total.Pending > 0:

@@ -37,6 +37,8 @@ func idleReasons(s *state.State, l *coordinator.Leadership) (all []idleReason) {
 			r.why = "waits for its next round"
 		case inFlight >= c.Total.Pending:
 			r.why = "has leased all its remaining samples"
+		case by.Staging.Full():
+			r.why = "has reached the server's --staging-limit"
 		}
 		all = append(all, r)
 	}

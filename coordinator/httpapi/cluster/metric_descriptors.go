@@ -22,6 +22,12 @@ var (
 		"Number of committed samples. It decreases when samples are withdrawn.")
 	samplesRejectedMetric = newMetric("hone_samples_rejected_total", prometheus.CounterValue, leaderOnly,
 		"Total number of samples that gates rejected.")
+	stagedBytesMetric = newMetric("hone_staged_bytes", prometheus.GaugeValue, leaderOnly,
+		"Size of the delivered samples that await a verdict, for each campaign that uses staging space.", "campaign")
+	stagingFullMetric = newMetric("hone_campaigns_staging_full", prometheus.GaugeValue, leaderOnly,
+		"Number of campaigns that lease no units because they have reached --staging-limit.")
+	deliveredBytesMetric = newMetric("hone_delivered_bytes_total", prometheus.CounterValue, leaderOnly,
+		"Total size of the samples delivered to this leader, by upload route: direct (into the lake) or leader.", "route")
 	workersMetric = newMetric("hone_workers", prometheus.GaugeValue, leaderOnly,
 		"Number of connected workers, by health status: sound (healthy), doubted (suspect), held (cordoned), on trial (on probation) or draining.", "standing")
 	slotsMetric = newMetric("hone_slots", prometheus.GaugeValue, leaderOnly,

@@ -17,6 +17,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/httpapi/campaigns"
 	"hone/coordinator/httpapi/route"
+	"hone/coordinator/leader"
 	"hone/coordinator/state"
 )
 
@@ -57,16 +58,25 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 	}
 
 	states, owed := map[string]float64{api.CampaignRunning: 0, api.CampaignPaused: 0}, map[string]float64{}
-	var committed, rejected, halted float64
+	var committed, rejected, halted, full float64
+	var delivered leader.Delivered
+	staged := map[string]float64{}
 	g.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		delivered = l.Delivered()
 		for _, campaign := range s.Campaigns() {
 			states[coordinator.StateOf(s, &campaign)]++
 			committed, rejected = committed+float64(campaign.Total.Committed), rejected+float64(campaign.Total.Rejected)
 			if campaign.State == state.Running {
 				owed[campaign.Campaign.Generator] += float64(campaign.Total.Pending)
 			}
-			if campaigns.WhyHalted(&campaign, l.Obstacles(s, campaign.Campaign)) != "" {
+			by := l.Obstacles(s, campaign.Campaign)
+			if campaigns.WhyHalted(&campaign, by) != "" {
 				halted++
+			}
+			if by != nil && by.Staging.Staged+by.Staging.Leased > 0 {
+				if staged[campaign.Campaign.Name] = float64(by.Staging.Staged); by.Staging.Full() {
+					full++
+				}
 			}
 		}
 	})
@@ -79,6 +89,12 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 	}
 	samplesCommittedMetric.emit(to, committed)
 	samplesRejectedMetric.emit(to, rejected)
+	for _, name := range slices.Sorted(maps.Keys(staged)) {
+		stagedBytesMetric.emit(to, staged[name], name)
+	}
+	stagingFullMetric.emit(to, full)
+	deliveredBytesMetric.emit(to, float64(delivered.Direct), "direct")
+	deliveredBytesMetric.emit(to, float64(delivered.ThroughLeader), "leader")
 
 	standings := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}
 	var slots, busy float64

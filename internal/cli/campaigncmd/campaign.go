@@ -93,12 +93,20 @@ func CampaignCommand() *cli.Command {
 	}
 }
 
+func stagingOf(s *api.Staging) string {
+	if s == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s staged, about %s leased; the limit is %s", humanize.Size(s.Staged), humanize.Size(s.Leased), humanize.Size(s.Limit))
+}
+
 func writeCampaign(w io.Writer, c *api.Campaign) {
 	lines := []string{
 		"campaign", c.Name,
 		"state", stateSince(c),
 		"why", steeredWhy(c),
 		"waiting for", c.Waiting,
+		"staging", stagingOf(c.Staging),
 		"learns from a part", c.Partial,
 		"proposed", proposed(c.Proposal),
 		"round", fmt.Sprintf("%d of %d", c.Round, c.Rounds) + growing(c),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/worker"
@@ -49,6 +50,7 @@ Examples:
 			&cli.StringFlag{Name: "lake", Usage: "store samples and rows in `DIR` or s3://BUCKET/PREFIX, shared by all nodes of a cluster", DefaultText: "lake in --data"},
 			&cli.Int64Flag{Name: "lake-cache", Aliases: []string{"lake-copies"}, Value: lake.DefaultCopyLimit >> 30, Usage: "cache up to `GIB` of the bucket's objects in --data"},
 			&cli.BoolFlag{Name: "no-direct-uploads", Usage: "make workers upload through the leader, even if they can reach the lake"},
+			&cli.Float64Flag{Name: "staging-limit", Value: leader.DefaultStagingLimit >> 30, Usage: "lease no units of a campaign while its staged and leased samples have `GIB` (backpressure)"},
 			&cli.Float64Flag{Name: "memory", Usage: "use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)", DefaultText: "the machine's memory or cgroup limit, up to 4"},
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:7070", Usage: "serve HTTP on `HOST:PORT`", EnvVars: []string{"HONE_LISTEN"}},
 			&cli.StringFlag{Name: "flight", Usage: "also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", DefaultText: "disabled"},
@@ -56,7 +58,7 @@ Examples:
 			&cli.StringSliceFlag{Name: "host", Usage: "also accept requests for the host `NAME`, as used by a proxy or a forwarded port; repeatable"},
 			&cli.StringSliceFlag{Name: "gate-cmd", Usage: "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"},
 			&cli.IntFlag{Name: "gate-slots", Value: 1, Usage: "run up to `N` processes of each gate program, regardless of the CPU count; campaigns share them by priority"},
-			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a gate program to check one sample, such as 90s"},
+			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a gate program to check one sample or batch, such as 90s"},
 			worker.StartTimeoutFlag(),
 			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
 		}, peerFlags()...),
@@ -77,12 +79,16 @@ Examples:
 			if c.Int64("lake-cache") < 1 {
 				return cmdutil.UsageError("--lake-cache must be at least 1")
 			}
+			staging := c.Float64("staging-limit")
+			if !(staging >= 0.001 && staging <= 1<<30) {
+				return cmdutil.UsageError("--staging-limit is in GiB, from 0.001 to %d", 1<<30)
+			}
 			memory := int64(c.Float64("memory") * (1 << 30))
 			if c.IsSet("memory") && memory < server.MinMemory {
 				return cmdutil.UsageError("--memory must be at least 1 GiB, not %v", c.Float64("memory"))
 			}
 			return server.Run(c.Context, server.Options{
-				Dir: c.String("data"), Lake: c.String("lake"), NoDirectUploads: c.Bool("no-direct-uploads"), LakeCopies: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
+				Dir: c.String("data"), Lake: c.String("lake"), StagingLimit: int64(staging * (1 << 30)), NoDirectUploads: c.Bool("no-direct-uploads"), LakeCopies: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
 				Logger: worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
 					Processes: c.Int("gate-slots"), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
 				},

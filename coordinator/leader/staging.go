@@ -1,0 +1,76 @@
+package leader
+
+// DefaultStagingLimit is the default of Options.StagingLimit.
+const DefaultStagingLimit = 32 << 30
+
+// sizeWindow is the number of recent samples over which a campaign's sample size is averaged.
+const sizeWindow = 1024
+
+// staging accounts for the bytes that a campaign has in staging areas.
+type staging struct {
+	// bytes is the size of its deliveries in the gate queue.
+	bytes int64
+	// mean is the moving average of its sample size, over seen samples.
+	mean float64
+	seen int
+}
+
+// Staging describes a campaign's use of staging space, in bytes.
+type Staging struct {
+	// Staged is the size of the deliveries that await a verdict, and Leased the expected size of the leased samples.
+	Staged, Leased int64
+	// Limit bounds their sum.
+	Limit int64
+}
+
+// Full reports whether the campaign is under backpressure.
+func (s Staging) Full() bool { return s.Limit > 0 && s.Staged+s.Leased >= s.Limit }
+
+// Delivered counts the bytes that workers have delivered in this term, by their route.
+type Delivered struct{ Direct, ThroughLeader uint64 }
+
+// Delivered returns the term's totals.
+func (l *Leader) Delivered() Delivered { return l.delivered }
+
+func (d *Delivery) size() (bytes int64) {
+	for i := range d.Samples {
+		bytes += d.Samples[i].Length
+	}
+	return bytes
+}
+
+// countStaged records that a delivery has entered its campaign's gate queue.
+func (l *Leader) countStaged(known *campaignInfo, d *Delivery) {
+	size, n, s := d.size(), d.Unit.Count, &known.staging
+	s.bytes += size
+	s.seen = min(s.seen+n, sizeWindow)
+	s.mean += (float64(size) - float64(n)*s.mean) / float64(s.seen)
+	if d.Direct {
+		l.delivered.Direct += uint64(size)
+	} else {
+		l.delivered.ThroughLeader += uint64(size)
+	}
+}
+
+// Staging returns a campaign's use of staging space. Leased samples count, since nothing can stop their upload.
+func (l *Leader) Staging(campaign string) Staging {
+	out := Staging{Limit: l.o.StagingLimit}
+	if known := l.campaignInfos[campaign]; known != nil {
+		leased := max(0, int64(l.schedule.Flying(campaign))-int64(known.queued))
+		out.Staged, out.Leased = known.staging.bytes, int64(float64(leased)*known.staging.mean)
+	}
+	return out
+}
+
+// limitStaging applies backpressure: it suspends leasing for a campaign while its staging space is full. A campaign
+// with nothing in flight is never full, so even a unit that exceeds the limit is leased.
+func (l *Leader) limitStaging(campaign string) {
+	switch full := l.Staging(campaign).Full(); {
+	case full && !l.stagingFull[campaign]:
+		l.stagingFull[campaign] = true
+		l.schedule.Throttle(campaign, true)
+	case !full && l.stagingFull[campaign]:
+		delete(l.stagingFull, campaign)
+		l.wakeIfResumed(campaign, func() { l.schedule.Throttle(campaign, false) })
+	}
+}
