@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,9 @@ type load struct {
 	done  chan struct{}
 	began time.Time
 	used  time.Time // guarded by loads.mu
+	// earlier is the error of the attempt that this one repeats. It stays in force until this one succeeds, so that
+	// retries do not reset the campaign's circuit breaker.
+	earlier error
 
 	gate      Gate
 	scorer    Scorer
@@ -68,12 +72,15 @@ func (s *Stage) find(space *loop.Space, c *configured, start bool) *load {
 		l.used = now
 		return l
 	}
+	l := &load{done: make(chan struct{}), began: now, used: now}
+	if failed := s.loads.known[key]; failed != nil {
+		l.earlier = errors.New(failed.err.Error())
+	}
 	for key, l := range s.loads.known {
 		if l.finished() && now.Sub(l.used) > loadIdle {
 			delete(s.loads.known, key)
 		}
 	}
-	l := &load{done: make(chan struct{}), began: now, used: now}
 	s.loads.known[key] = l
 	s.loads.active.Go(func() {
 		defer close(l.done)
@@ -155,7 +162,7 @@ func (l *load) wait(ctx context.Context, wait time.Duration) error {
 	case <-l.done:
 		return nil
 	case <-expired:
-		return loop.ErrGateLoading
+		return cmp.Or(l.earlier, loop.ErrGateLoading)
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -70,7 +70,11 @@ func TestLoadingDelaysNoOtherCampaign(t *testing.T) {
 		}
 
 		<-time.After(loadRetry + time.Second)
-		go func() { references.release <- nil }()
+		if err := judge("meter").Err; !strings.Contains(fmt.Sprint(err), "the lake is down") || status().State != api.GateFailed {
+			t.Errorf("during the retry: %v, %+v", err, status())
+		}
+		references.release <- nil
+		synctest.Wait()
 		for range 2 { // a second load would find no release
 			if j := judge("meter"); j.Err != nil || j.Samples[0].Gates != "meter@1+"+definition.Gating.Setups["meter"].ID() {
 				t.Fatalf("after the retry: %+v", j)

@@ -37,7 +37,9 @@ func (s *Stage) Status(space *loop.Space, names []string, gating *loop.Gating, s
 		}
 		status := api.GateStatus{Gate: names[i], State: api.GateUnloaded}
 		if l := s.find(space, c, start); l != nil && !l.finished() {
-			status.State = api.GateLoading
+			if status.State = api.GateLoading; l.earlier != nil {
+				status.State, status.Problem = api.GateFailed, l.earlier.Error()
+			}
 		} else if l != nil {
 			status.State = api.GateReady
 			if g, err := l.result(space, c, gating, alpha); err != nil {
