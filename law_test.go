@@ -136,7 +136,7 @@ var law = map[string]struct {
 	"internal/cli/request":          {hone: []string{"loop", "spec", "api", "internal/humanize"}},
 	"internal/cli/importing":        {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/cli/importing/folder", "internal/annotation"}},
 	"internal/cli/importing/folder": {hone: []string{"loop", "internal/annotation"}, modules: []string{"github.com/goccy/go-yaml", "golang.org/x/text/"}},
-	"internal/cli/gatetrial":        {hone: []string{"loop", "spec", "gate", "internal/humanize", "internal/cli/cmdutil"}, modules: []string{"golang.org/x/sync/"}},
+	"internal/cli/gatetrial":        {hone: []string{"loop", "spec", "gate", "internal/humanize", "internal/cli/cmdutil", "internal/quality/fingerprint"}, modules: []string{"golang.org/x/sync/"}},
 	"internal/cli/findings":         {hone: []string{"loop", "internal/humanize"}},
 
 	"internal/testing/released": {hone: []string{"loop", "spec", "api", "gpuworker", "gate", "program"}},

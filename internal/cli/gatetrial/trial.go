@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/gate"
+	"hone/internal/quality/fingerprint"
 	"hone/loop"
 )
 
@@ -30,8 +31,9 @@ type Trial struct {
 
 // judged has one verdict per gate.
 type judged struct {
-	name     string
-	verdicts []verdict
+	name        string
+	verdicts    []verdict
+	fingerprint []byte
 }
 
 type verdict struct {
@@ -73,10 +75,39 @@ func Run(ctx context.Context, gates []gate.Gate, examples iter.Seq2[Example, err
 					v.stratum = g.Stratum(example.Sample)
 				}
 			}
+			j.fingerprint = example.Fingerprint()
 			return nil
 		})
 	}
-	return t, group.Wait()
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return t, t.rejectDuplicates()
+}
+
+// rejectDuplicates does for the gate duplicates what the leader does before it publishes a round (C28).
+func (t *Trial) rejectDuplicates() error {
+	i := slices.IndexFunc(t.gates, func(g gate.Gate) bool { return g.Name() == loop.DuplicatesGate })
+	var index fingerprint.Index
+	for n, s := range t.samples {
+		if i < 0 || s.fingerprint == nil {
+			continue
+		}
+		f, err := fingerprint.Decode(s.fingerprint)
+		if err != nil {
+			return err
+		}
+		switch m, v := index.Search(&f), &s.verdicts[i]; {
+		case !m.Found:
+			index.Add(&f, uint64(n))
+		case m.Exact:
+			v.accepted, v.reason = false, "an exact duplicate of "+t.samples[m.ID].name
+		default:
+			v.accepted, v.reason = false, "a near duplicate of "+t.samples[m.ID].name
+			v.scores = append(v.scores, loop.Score{Name: "distance", Value: float64(m.Distance)})
+		}
+	}
+	return nil
 }
 
 // scoreNames returns the sorted names of the scores that the i-th gate gave.

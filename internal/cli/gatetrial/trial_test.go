@@ -88,6 +88,26 @@ func TestReport(t *testing.T) {
 	}
 }
 
+func TestDuplicates(t *testing.T) {
+	stage, space := gate.New(gate.Options{}), &loop.Space{}
+	defer stage.Close()
+	loaded, err := stage.Load(t.Context(), space, []string{"duplicates"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	trial, err := Run(t.Context(), loaded.Gates, func(yield func(Example, error) bool) {
+		for i, text := range []string{"my card has not arrived", "how do I close my account", "my card has not arrived"} {
+			yield(Example{fmt.Sprint("s", i), &gate.Sample{Space: space, Members: []loop.Member{{Ext: "txt", Bytes: []byte(text)}}}}, nil)
+		}
+	}, 4, func(int64) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := fmt.Sprint(trial.gateReport(0).Reasons); got != "[{an exact duplicate of s0 1 s2}]" {
+		t.Error(got)
+	}
+}
+
 func TestGateFailureEndsTheTrial(t *testing.T) {
 	if _, err := try(t, 10_000); fmt.Sprint(err) != "gate large on s100: out of range" {
 		t.Error(err)
