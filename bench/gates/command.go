@@ -23,6 +23,7 @@ type part struct {
 // parts are run in this order.
 var parts = []part{
 	{name: "decode", run: decode},
+	{name: "recall", run: artifactRecall},
 	duplicatesPart,
 }
 

@@ -21,11 +21,17 @@ import (
 //go:embed decode.py
 var decodeScript string
 
-// decode compares the CPU time of the gates format and blank with the time that Pillow takes to decode the same file.
+// decode compares the CPU time of the built-in gates with the time that Pillow takes to decode the same file.
 // Hone and Pillow take turns, and the medians are reported.
 func decode(ctx context.Context, o *options) ([]Measure, error) {
-	const turns, times = 7, 50
+	const turns, times = 5, 30
 	if err := o.python(ctx, decodeScript, nil, "write", o.dir); err != nil {
+		return nil, err
+	}
+	stage := gate.New(gate.Options{Gates: gate.BuiltIn()})
+	defer stage.Close()
+	all, err := stage.Load(ctx, &loop.Space{}, []string{"format", "blank", "labels", "artifacts"}, nil)
+	if err != nil {
 		return nil, err
 	}
 	var measures []Measure
@@ -35,36 +41,43 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 		if err != nil {
 			return nil, err
 		}
-		var pillow, gates, standard []float64
+		calls := []struct {
+			name     string
+			call     func() error
+			readings []float64
+		}{
+			{name: "format+blank", call: func() error { return passGates(ctx, all.Gates[:2], content) }},
+			{name: "format+blank+labels+artifacts", call: func() error { return passGates(ctx, all.Gates, content) }},
+			{name: "image-png", call: func() error { _, err := png.Decode(bytes.NewReader(content)); return err }},
+		}
+		var pillow []float64
 		for range turns {
 			var seconds [1]float64
 			if err := o.python(ctx, decodeScript, &seconds, "measure", strconv.Itoa(times), file); err != nil {
 				return nil, err
 			}
-			judged, err := millisPerCall(times, func() error { return formatAndBlank(ctx, content) })
-			if err != nil {
-				return nil, err
+			pillow = append(pillow, 1000*seconds[0])
+			for i := range calls {
+				millis, err := millisPerCall(times, calls[i].call)
+				if err != nil {
+					return nil, err
+				}
+				calls[i].readings = append(calls[i].readings, millis)
 			}
-			decoded, err := millisPerCall(times/5, func() error { _, err := png.Decode(bytes.NewReader(content)); return err })
-			if err != nil {
-				return nil, err
-			}
-			pillow, gates, standard = append(pillow, 1000*seconds[0]), append(gates, judged), append(standard, decoded)
 		}
-		for _, readings := range [][]float64{pillow, gates, standard} {
-			slices.Sort(readings)
+		slices.Sort(pillow)
+		for _, c := range calls {
+			slices.Sort(c.readings)
+			measures = append(measures, Measure{Name: "decode/" + name + "/" + c.name, Value: c.readings[turns/2], Unit: "ms of CPU",
+				Baseline: &pillow[turns/2], Note: fmt.Sprintf("a file of %d KB; the baseline is Pillow", len(content)/1000)})
 		}
-		measures = append(measures,
-			Measure{Name: "decode/" + name + "/format+blank", Value: gates[turns/2], Unit: "ms of CPU", Baseline: &pillow[turns/2],
-				Note: fmt.Sprintf("a file of %d KB; the baseline is Pillow", len(content)/1000)},
-			Measure{Name: "decode/" + name + "/image-png", Value: standard[turns/2], Unit: "ms of CPU", Baseline: &pillow[turns/2]})
 	}
 	return measures, nil
 }
 
-func formatAndBlank(ctx context.Context, content []byte) error {
+func passGates(ctx context.Context, gates []gate.Gate, content []byte) error {
 	s := &gate.Sample{Members: []loop.Member{{Ext: "image.png", Bytes: content}, {Ext: "label.json", Bytes: []byte(`{"class":1}`)}}}
-	for _, g := range []gate.Gate{gate.Format{}, gate.Blank{}} {
+	for _, g := range gates {
 		ok, reason, _, err := g.Judge(ctx, s)
 		if err != nil {
 			return err

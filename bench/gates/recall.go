@@ -1,0 +1,193 @@
+package gates
+
+import (
+	"context"
+	_ "embed" // recall.py
+	"encoding/json"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"strconv"
+
+	"hone/gate"
+	"hone/loop"
+)
+
+//go:embed recall.py
+var recallScript string
+
+// recallBudget is the false-rejection rate that Hone and cleanvision are calibrated for.
+const recallBudget = 0.01
+
+// The number of crops per class: references and valid ones in each slice, and those with each fault. Four checks that
+// share the budget need 399 references.
+const referenceCrops, validCrops, faultyCrops = 400, 200, 40
+
+// plainSlice is the slice of unaltered crops.
+const plainSlice = "plain"
+
+// crop is an image that recall.py wrote.
+type crop struct {
+	File, Class, Slice string
+	// Fault is empty for a valid image.
+	Fault     string
+	Reference bool
+	// Scores are cleanvision's, and Flagged is its verdict with default thresholds.
+	Scores  []float64
+	Flagged bool
+
+	sample *gate.Sample
+}
+
+// detector reports whether it rejects a crop.
+type detector func(*crop) (bool, error)
+
+// artifactRecall measures how many planted faults the gate artifacts rejects, and how many valid images of hard slices.
+func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
+	var crops []*crop
+	if err := o.python(ctx, recallScript, &crops, o.dir, strconv.FormatUint(o.seed, 10),
+		strconv.Itoa(referenceCrops), strconv.Itoa(validCrops), strconv.Itoa(faultyCrops)); err != nil {
+		return nil, err
+	}
+	space, err := readCrops(crops)
+	if err != nil {
+		return nil, err
+	}
+	references := gate.MemoryReferences{}
+	var groups [][2]string // of slice and fault
+	tests := map[[2]string][]*crop{}
+	for _, c := range crops {
+		switch group := [2]string{c.Slice, c.Fault}; {
+		case !c.Reference:
+			if tests[group] = append(tests[group], c); len(tests[group]) == 1 {
+				groups = append(groups, group)
+			}
+		case c.Slice == plainSlice:
+			references["plain"] = append(references["plain"], c.sample)
+			fallthrough
+		default:
+			references["all"] = append(references["all"], c.sample)
+		}
+	}
+	stage := gate.New(gate.Options{Gates: gate.BuiltIn(), References: references})
+	defer stage.Close()
+	var pooled, byClass, bySlice detector
+	for d, setup := range map[*detector][2]string{&pooled: {"plain", `[]`}, &byClass: {"plain", `["class"]`}, &bySlice: {"all", `["class","slice"]`}} {
+		if *d, err = calibratedArtifacts(ctx, stage, space, setup[0], setup[1]); err != nil {
+			return nil, err
+		}
+	}
+	peers := calibratedCleanvision(crops)
+	peerDefaults := func(c *crop) (bool, error) { return c.Flagged, nil }
+
+	var measures []Measure
+	for _, group := range groups {
+		type row struct {
+			name      string
+			detectors []detector // the one that rejects most is reported
+		}
+		prefix, rows := "recall/"+group[0]+"/"+group[1], []row{{"by-slice", []detector{bySlice}}}
+		switch slice, fault := group[0], group[1]; {
+		case fault == "":
+			prefix = "false-rejections/" + slice
+			rows = []row{{"by-class", []detector{byClass}}, rows[0], {"cleanvision-defaults", []detector{peerDefaults}}}
+		case slice == plainSlice:
+			rows = []row{{"by-class", []detector{byClass}}, {"one-threshold", []detector{pooled}}, {"cleanvision-best", peers}}
+		}
+		for _, r := range rows {
+			m, err := mostRejected(prefix+"/"+r.name, tests[group], r.detectors)
+			if err != nil {
+				return nil, err
+			}
+			measures = append(measures, m)
+		}
+	}
+	return measures, nil
+}
+
+// readCrops gives each crop its sample, in a space with the factors class and slice.
+func readCrops(crops []*crop) (*loop.Space, error) {
+	space := &loop.Space{Name: "crops", Version: 1, Factors: []loop.Factor{{Name: "class", Kind: loop.Categorical}, {Name: "slice", Kind: loop.Categorical}}}
+	for _, c := range crops {
+		content, err := os.ReadFile(c.File)
+		if err != nil {
+			return nil, err
+		}
+		c.sample = &gate.Sample{Space: space, Scenario: loop.Scenario{Fractions: make([]uint32, 2)}, Members: []loop.Member{{Ext: "image.png", Bytes: content}}}
+		for i, name := range []string{c.Class, c.Slice} {
+			f := &space.Factors[i]
+			level := slices.IndexFunc(f.Levels, func(l loop.Level) bool { return l.Name == name })
+			if level < 0 {
+				level, f.Levels = len(f.Levels), append(f.Levels, loop.Level{Name: name})
+			}
+			c.sample.Scenario.Codes = append(c.sample.Scenario.Codes, loop.Code(level))
+		}
+	}
+	return space, nil
+}
+
+// calibratedArtifacts loads the gate artifacts with all its checks. by is a JSON list of factors.
+func calibratedArtifacts(ctx context.Context, stage *gate.Stage, space *loop.Space, reference, by string) (detector, error) {
+	setup := loop.GateSetup{
+		Parameters: json.RawMessage(fmt.Sprintf(`{"by":%s,"checks":["noise","checkerboard","banding","repeats"],"reference":%q}`, by, reference)),
+		References: map[string]loop.Reference{"reference": {Dataset: reference, Version: 1}},
+	}
+	loaded, err := stage.Load(ctx, space, []string{"artifacts"}, &loop.Gating{Setups: loop.GateSetups{"artifacts": setup}, FalseRejections: recallBudget})
+	if err != nil {
+		return nil, err
+	}
+	return func(c *crop) (bool, error) {
+		s := *c.sample // the copy holds the decoded image
+		ok, _, scores, err := loaded.Gates[0].Judge(ctx, &s)
+		if slices.ContainsFunc(scores, func(s loop.Score) bool { return s.Name == gate.ScoreReview }) {
+			return false, fmt.Errorf("class %s has too few references in slice %s", c.Class, c.Slice)
+		}
+		return !ok, err
+	}, nil
+}
+
+// calibratedCleanvision returns a detector for each of cleanvision's scores in each direction. Each has the whole
+// budget, and split conformal thresholds per class from the plain references.
+func calibratedCleanvision(crops []*crop) (detectors []detector) {
+	for score := range crops[0].Scores {
+		for _, sign := range []float64{1, -1} {
+			byClass := map[string][]float64{}
+			for _, c := range crops {
+				if c.Reference && c.Slice == plainSlice {
+					byClass[c.Class] = append(byClass[c.Class], sign*c.Scores[score])
+				}
+			}
+			for _, scores := range byClass {
+				slices.Sort(scores)
+			}
+			detectors = append(detectors, func(c *crop) (bool, error) {
+				scores := byClass[c.Class]
+				return sign*c.Scores[score] > scores[int(math.Ceil(float64(len(scores)+1)*(1-recallBudget)))-1], nil
+			})
+		}
+	}
+	return detectors
+}
+
+// mostRejected returns the highest percentage of the crops that one detector rejects, with its Wilson interval.
+func mostRejected(name string, crops []*crop, detectors []detector) (Measure, error) {
+	most := 0
+	for _, rejects := range detectors {
+		count := 0
+		for _, c := range crops {
+			rejected, err := rejects(c)
+			if err != nil {
+				return Measure{}, err
+			}
+			if rejected {
+				count++
+			}
+		}
+		most = max(most, count)
+	}
+	const z = 1.96
+	k, n := float64(most), float64(len(crops))
+	centre, half := (k+z*z/2)/(n+z*z), z*math.Sqrt(k*(n-k)/n+z*z/4)/(n+z*z)
+	return Measure{Name: name, Value: 100 * k / n, Unit: "%", Lower: new(100 * max(0, centre-half)), Upper: new(100 * min(1, centre+half))}, nil
+}
