@@ -180,7 +180,7 @@ func TestEverySizeHasFiniteScores(t *testing.T) {
 	}
 }
 
-func TestRepeatsInAnImageWithMoreWindowsThanTheTableHolds(t *testing.T) {
+func TestRepeatsInAnImageWithMoreThanMaxWindows(t *testing.T) {
 	grey, clean := encodings()[0], newScene(6, 1200, 1000, 3)
 	if valid, faulty := New(grey.image(clean), 0).Repeats(), New(grey.image(copied(clean, 24)), 0).Repeats(); valid > 12 || faulty < 100 {
 		t.Errorf("repeats %v without and %v with a copy", valid, faulty)

@@ -13,7 +13,7 @@ const (
 	// maxWindows bounds the memory: a larger image uses a subset of its windows, chosen by their keys, so that a patch
 	// and its copy use the same ones.
 	maxWindows = 1 << 20
-	// positionBits is the number of low bits of a table entry that hold the window's position. The key is above them.
+	// positionBits is the number of low bits of an entry that hold a window's position. Its key is above them.
 	positionBits = 64 - window*window
 )
 
@@ -21,35 +21,22 @@ const (
 // of 16 x 16 pixels. A window's key is the pattern of signs of L. Windows in which half of L is within 1.5 levels of 0
 // are skipped, so that flat areas do not match. Tiled textures and instanced objects score high, too.
 func (p *Picture) Repeats() float64 {
-	width, height := p.width-2, p.height-2
-	if width < window || height < window || len(p.luma) >= 1<<positionBits {
+	width := p.width - 2
+	if width < window || p.height-2 < window || len(p.luma) >= 1<<positionBits {
 		return 0
 	}
-	windows := (width - window + 1) * (height - window + 1)
-	sparsity := uint64(1)<<bits.Len(uint((windows-1)/maxWindows)) - 1
-	first := newKeyTable(min(windows, maxWindows))
-	weak := int32(1.5 * p.step)
-	// For each column, the signs and the strong values of the last rows of a window that ends there.
-	row, signs, strong := make([]int32, width), make([]uint64, width), make([]uint64, width)
+	entries := withoutUniqueKeys(p.windows())
+	slices.Sort(entries)
+	// Each window votes for its offset from the first window with its key.
 	var offsets []int32
-	for y := range height {
-		p.laplacian(row, y)
-		var rowSigns, rowStrong uint64
-		for x, v := range row {
-			const rowMask, keyMask = 1<<window - 1, 1<<(window*window) - 1
-			rowSigns = (rowSigns<<1 | uint64(uint32(-v)>>31)) & rowMask
-			rowStrong = (rowStrong<<1 | uint64(uint32(weak-abs(v))>>31)) & rowMask
-			signs[x], strong[x] = (signs[x]<<window|rowSigns)&keyMask, (strong[x]<<window|rowStrong)&keyMask
-			if x < window-1 || y < window-1 || bits.OnesCount64(strong[x]) <= window*window/2 || hash(signs[x])>>24&sparsity != 0 {
-				continue
-			}
-			earlier, found := first.lookupOrAdd(signs[x], y*width+x)
-			if !found || len(offsets) == 2*maxWindows {
-				continue
-			}
-			if dx, dy := x-earlier%width, y-earlier/width; max(dx, -dx, dy) >= minDistance {
-				offsets = append(offsets, int32(dy*2*width+dx))
-			}
+	first := 0
+	for i, entry := range entries {
+		if entry>>positionBits != entries[first]>>positionBits {
+			first = i
+		}
+		from, to := int(entries[first]%(1<<positionBits)), int(entry%(1<<positionBits))
+		if dx, dy := to%width-from%width, to/width-from/width; max(dx, -dx, dy) >= minDistance {
+			offsets = append(offsets, int32(dy*2*width+dx))
 		}
 	}
 	slices.Sort(offsets)
@@ -63,33 +50,50 @@ func (p *Picture) Repeats() float64 {
 	return float64(most)
 }
 
+// windows returns an entry for each window that is not skipped.
+func (p *Picture) windows() []uint64 {
+	width, height := p.width-2, p.height-2
+	count := (width - window + 1) * (height - window + 1)
+	sparsity := uint64(1)<<bits.Len(uint((count-1)/maxWindows)) - 1
+	entries := make([]uint64, 0, min(count, maxWindows))
+	weak := int32(1.5 * p.step)
+	// For each column, the signs and the strong values of the window that ends there.
+	row, signs, strong := make([]int32, width), make([]uint64, width), make([]uint64, width)
+	for y := range height {
+		p.laplacian(row, y)
+		var rowSigns, rowStrong uint64
+		for x, v := range row {
+			const rowMask, keyMask = 1<<window - 1, 1<<(window*window) - 1
+			rowSigns = (rowSigns<<1 | uint64(uint32(-v)>>31)) & rowMask
+			rowStrong = (rowStrong<<1 | uint64(uint32(weak-abs(v))>>31)) & rowMask
+			signs[x], strong[x] = (signs[x]<<window|rowSigns)&keyMask, (strong[x]<<window|rowStrong)&keyMask
+			if x >= window-1 && y >= window-1 && hash(signs[x])>>24&sparsity == 0 && bits.OnesCount64(strong[x]) > window*window/2 && len(entries) < cap(entries) {
+				entries = append(entries, signs[x]<<positionBits|uint64(y*width+x))
+			}
+		}
+	}
+	return entries
+}
+
 // hash is Fibonacci hashing: the high bits are the best.
 func hash(key uint64) uint64 { return key * 0x9e3779b97f4a7c15 }
 
-// keyTable maps a key to the first position that had it, by open addressing. No window is at position 0, so 0 marks an
-// empty entry.
-type keyTable struct {
-	entries []uint64
-	shift   int
-	// free is the number of keys that may still be added.
-	free int
-}
-
-func newKeyTable(keys int) *keyTable {
-	size := bits.Len(uint(keys + keys/2))
-	return &keyTable{entries: make([]uint64, 1<<size), shift: 64 - size, free: 3 << size / 4}
-}
-
-func (t *keyTable) lookupOrAdd(key uint64, position int) (first int, found bool) {
-	for i := int(hash(key) >> t.shift); ; i = (i + 1) & (len(t.entries) - 1) {
-		switch entry := t.entries[i]; {
-		case entry == 0:
-			if t.free > 0 {
-				t.entries[i], t.free = key<<positionBits|uint64(position), t.free-1
-			}
-			return 0, false
-		case entry>>positionBits == key:
-			return int(entry & (1<<positionBits - 1)), true
-		}
+// withoutUniqueKeys removes most of the entries whose key no other entry has, in place. Its two bit sets fit in the
+// processor's cache, which a hash table of all keys does not.
+func withoutUniqueKeys(entries []uint64) []uint64 {
+	size := bits.Len(uint(len(entries))/8 + 1)
+	words := make([]struct{ once, twice uint64 }, 1<<size)
+	locate := func(entry uint64) (word, bit uint64) {
+		h := hash(entry>>positionBits) >> (64 - 6 - size)
+		return h / 64, 1 << (h % 64)
 	}
+	for _, entry := range entries {
+		word, bit := locate(entry)
+		words[word].twice |= words[word].once & bit
+		words[word].once |= bit
+	}
+	return slices.DeleteFunc(entries, func(entry uint64) bool {
+		word, bit := locate(entry)
+		return words[word].twice&bit == 0
+	})
 }
