@@ -44,7 +44,7 @@ func TestLabelGeometry(t *testing.T) {
 		"an unlabelled keypoint":              {boxes: []string{modal, front}, point: "null"},
 		"a keypoint of visibility 0":          {boxes: []string{modal, front}, point: "[0,0,0]"},
 		"a keypoint on the outline":           {boxes: []string{modal, front}, point: "[30,50]"},
-		"an occluded keypoint, modal box":     {boxes: []string{modal, front}, point: "[45,20,1]", rejects: "amodal", reason: "keypoint tip is 15.0 pixels outside its box"},
+		"an occluded keypoint, modal box":     {boxes: []string{modal, front}, point: "[45,20,1]"},
 		"an occluded keypoint, amodal box":    {boxes: []string{amodal, front}, point: "[45,20,1]", rejects: "modal exact", reason: "beyond its mask"},
 		"a hidden keypoint marked as visible": {point: "[45,20]", rejects: "modal amodal exact", reason: "keypoints.json: object 1, part: the visible keypoint tip is more than"},
 		"a keypoint near its mask":            {point: "[33,20]", rejects: "exact", reason: "more than 2 pixels from its mask"},

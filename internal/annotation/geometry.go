@@ -11,7 +11,9 @@ import (
 //
 //   - The object's mask pixels and visible keypoints lie in its box.
 //   - Each visible keypoint lies on one of the object's mask pixels.
-//   - A modal box is the bounding box of the mask pixels. An amodal box contains the occluded keypoints, too.
+//   - A modal box is the bounding box of the mask pixels.
+//
+// Occluded keypoints may lie anywhere: in COCO they can be outside their boxes.
 type Geometry struct {
 	// Amodal means that boxes include the occluded parts of their objects, which have no mask pixels.
 	Amodal bool
@@ -53,10 +55,10 @@ func (g *Geometry) check(p *Picture, files map[Kind]loop.Member, k *mask, extent
 		for _, name := range o.Order {
 			const remedy = "mark a hidden keypoint as occluded: [x, y, 1]"
 			switch point := o.Points[name]; {
-			case point == nil || point.Occluded && !g.Amodal:
+			case point == nil || point.Occluded:
 			case boxed && o.Box.overhang(Box{X: point.X, Y: point.Y}) > allowed:
 				return disagree(Keypoints, remedy, "keypoint %s is %.1f pixels outside its box", name, o.Box.overhang(Box{X: point.X, Y: point.Y}))
-			case k == nil || point.Occluded || boxed && !masked && min(o.Box.Width, o.Box.Height) <= MinTolerance:
+			case k == nil || boxed && !masked && min(o.Box.Width, o.Box.Height) <= MinTolerance:
 			case !k.near(i+1, image.Pt(int(point.X), int(point.Y)), int(allowed), extents[i]):
 				return disagree(Keypoints, remedy, "the visible keypoint %s is more than %d pixels from its mask", name, int(allowed))
 			}
