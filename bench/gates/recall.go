@@ -10,12 +10,18 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/urfave/cli/v2"
+
 	"hone/gate"
 	"hone/loop"
 )
 
 //go:embed recall.py
 var recallScript string
+
+var recallPart = part{name: "recall", run: artifactRecall, flags: []cli.Flag{
+	&cli.StringSliceFlag{Name: "photograph", Usage: "an 8-bit image `FILE` that the part recall crops, repeatable (default: ten of scikit-image)"},
+}}
 
 // recallBudget is the false-rejection rate that Hone and cleanvision are calibrated for.
 const recallBudget = 0.01
@@ -46,8 +52,8 @@ type detector func(*crop) (bool, error)
 // artifactRecall measures how many planted faults the gate artifacts rejects, and how many valid images of hard slices.
 func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 	var crops []*crop
-	if err := o.python(ctx, recallScript, &crops, o.dir, strconv.FormatUint(o.seed, 10),
-		strconv.Itoa(referenceCrops), strconv.Itoa(validCrops), strconv.Itoa(faultyCrops)); err != nil {
+	args := []string{o.dir, strconv.FormatUint(o.seed, 10), strconv.Itoa(referenceCrops), strconv.Itoa(validCrops), strconv.Itoa(faultyCrops)}
+	if err := o.python(ctx, recallScript, &crops, append(args, o.flags.StringSlice("photograph")...)...); err != nil {
 		return nil, err
 	}
 	space, err := readCrops(crops)

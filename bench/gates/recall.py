@@ -1,6 +1,7 @@
 """Writes valid and faulty crops of photographs, scores them with cleanvision, and prints their descriptions as JSON.
 
-Usage: recall.py FOLDER SEED REFERENCES VALID FAULTY, the counts being per class and slice, or per class and fault.
+Usage: recall.py FOLDER SEED REFERENCES VALID FAULTY [PHOTOGRAPH...]
+The counts are per class and slice, or per class and fault. Each photograph is a class; the default is scikit-image's.
 """
 
 import contextlib
@@ -91,11 +92,14 @@ def groups(references: int, valid: int, faulty: int) -> Iterator[tuple[str, str,
 
 
 def main() -> None:
-    folder, (seed, *counts) = Path(sys.argv[1]), map(int, sys.argv[2:])
+    folder, (seed, *counts) = Path(sys.argv[1]), map(int, sys.argv[2:6])
     rng = np.random.default_rng(seed)
     crops: list[dict[str, Any]] = []
-    for name in PHOTOGRAPHS:
-        photograph = np.atleast_3d(getattr(skimage.data, name)()).astype("float64")
+    given = {file: np.asarray(Image.open(file).convert("RGB")) for file in sys.argv[6:]}
+    for name, pixels in (given or {name: getattr(skimage.data, name)() for name in PHOTOGRAPHS}).items():
+        photograph = np.atleast_3d(pixels).astype("float64")
+        if min(photograph.shape[:2]) < SIDE + 2 * MARGIN:
+            sys.exit(f"{name} is too small: a photograph needs {SIDE + 2 * MARGIN} pixels on each side")
         for condition, fault, reference, count in groups(*counts):
             for _ in range(count):
                 file = str(folder / f"{len(crops)}.png")
