@@ -23,8 +23,8 @@ type part struct {
 // parts are run in this order.
 var parts = []part{
 	{name: "decode", run: decode},
-	duplicatesPart,
 	recallPart,
+	duplicatesPart,
 }
 
 // options are shared by all parts.

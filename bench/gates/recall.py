@@ -24,7 +24,18 @@ Change = Callable[[Pixels, np.random.Generator], Pixels]
 SIDE = 64
 # A crop is cut with a margin, so that it can be rotated.
 MARGIN = 16
-PHOTOGRAPHS = ["astronaut", "brick", "camera", "chelsea", "coffee", "coins", "grass", "immunohistochemistry", "moon", "rocket"]
+PHOTOGRAPHS = [
+    "astronaut",
+    "brick",
+    "camera",
+    "chelsea",
+    "coffee",
+    "coins",
+    "grass",
+    "immunohistochemistry",
+    "moon",
+    "rocket",
+]
 SCORES = ["blurry", "dark", "light", "low_information"]
 
 
@@ -76,7 +87,8 @@ FAULTS: dict[str, Change] = {
 def crop(photograph: Pixels, condition: str, fault: str, rng: np.random.Generator) -> Image.Image:
     whole = SIDE + 2 * MARGIN
     y, x = (rng.integers(0, size - whole + 1) for size in photograph.shape[:2])
-    image = SLICES[condition](photograph[y : y + whole, x : x + whole], rng)[MARGIN:-MARGIN, MARGIN:-MARGIN].clip(0, 255)
+    image = SLICES[condition](photograph[y : y + whole, x : x + whole], rng)
+    image = image[MARGIN:-MARGIN, MARGIN:-MARGIN].clip(0, 255)
     if fault:
         image = FAULTS[fault](image, rng)
     return Image.fromarray(image.round().clip(0, 255).astype("uint8").squeeze())
