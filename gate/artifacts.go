@@ -26,11 +26,12 @@ type artifactCheck struct {
 // artifactChecks lists the checks. Below its floor a score does not indicate the fault, however uniform the references
 // are. No check has a default threshold: valid renderings have flat colours, dithering and tiled textures.
 var artifactChecks = []artifactCheck{
-	// Noise has no floor: valid 16-bit images may have a small fraction of a level.
-	{Check: Check{Name: "noise", Problem: "the image is noisy"}, score: (*artifacts.Picture).Noise},
 	{Check: Check{Name: "checkerboard", Problem: "the image has a checkerboard pattern", Floor: new(8.0)}, score: (*artifacts.Picture).Checkerboard},
 	{Check: Check{Name: "banding", Problem: "the image has banding", Floor: new(0.75)}, score: (*artifacts.Picture).Banding},
 	{Check: Check{Name: "repeats", Problem: "the image has a repeated patch", Floor: new(12.0)}, score: (*artifacts.Picture).Repeats, optIn: true},
+	// Noise is last, because the first check that fails gives the reason, and a checkerboard raises this score, too. It
+	// has no floor: valid 16-bit images may have a small fraction of a level.
+	{Check: Check{Name: "noise", Problem: "the image is noisy"}, score: (*artifacts.Picture).Noise},
 }
 
 // Name is "artifacts".

@@ -63,7 +63,7 @@ func TestArtifactsRejectsEachFaultAndAcceptsANoisySlice(t *testing.T) {
 	at := func(img *image.Gray, x, y int) int { return int(img.GrayAt(x, y).Y) }
 	for check, fault := range map[string]func(img *image.Gray, x, y int) int{
 		"noise":        func(img *image.Gray, x, y int) int { return at(img, x, y) + rng.IntN(17) - 8 },
-		"checkerboard": func(img *image.Gray, x, y int) int { return at(img, x, y) + 2*(x%2) },
+		"checkerboard": func(img *image.Gray, x, y int) int { return at(img, x, y) + 4*((x+y)%2) },
 		"banding":      func(img *image.Gray, x, y int) int { return (60 + 2*x) / 16 * 16 },
 		"repeats": func(img *image.Gray, x, y int) int {
 			if x >= 24 && y >= 24 {
@@ -94,7 +94,7 @@ func TestBareArtifactsScoresForReviewWithoutRepeats(t *testing.T) {
 		for _, score := range scores {
 			names = append(names, score.Name)
 		}
-		if !ok || !slices.Equal(names, []string{"noise", "checkerboard", "banding", ScoreReview}) || math.Abs(scores[0].Value/noise-0.85) > 0.15 {
+		if !ok || !slices.Equal(names, []string{"checkerboard", "banding", "noise", ScoreReview}) || math.Abs(scores[2].Value/noise-0.85) > 0.15 {
 			t.Errorf("%q: accepted %v with %v", parameters, ok, scores)
 		}
 	}

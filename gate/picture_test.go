@@ -25,7 +25,7 @@ func hollow(t testing.TB, width, height uint32) []byte {
 // imageGates returns the built-in gates that read image.png and need no parameters, ready to judge.
 func imageGates(t *testing.T) []Gate {
 	var gates []Gate
-	for _, name := range []string{"format", "blank", "labels", "artifacts"} {
+	for _, name := range []string{"format", "blank", "labels", "artifacts", "duplicates"} {
 		g, err := loadBuiltIn(t, &world(t).Space, name, "")
 		if err != nil {
 			t.Fatal(err)

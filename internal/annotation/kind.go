@@ -69,7 +69,7 @@ func checkImage(name string, content []byte) error {
 		return err
 	}
 	if truncated(content) {
-		return fileError(name, fmt.Sprintf("it is truncated after %d bytes", len(content)), "write the whole file")
+		return fileError(name, "it is truncated", "write the whole file")
 	}
 	return nil
 }

@@ -71,9 +71,9 @@ func Parse(content []byte, maxPixels int64) (*File, error) {
 	}
 	switch {
 	case !ended:
-		return nil, fmt.Errorf("is truncated: it ends after %d bytes, without an IEND chunk", len(content))
+		return nil, errors.New("is truncated: the IEND chunk is missing")
 	case int64(f.compressed)*maxRatio < f.rowBytes()*int64(f.Height):
-		return nil, fmt.Errorf("has too little image data: %d bytes cannot hold %d x %d pixels", f.compressed, f.Width, f.Height)
+		return nil, fmt.Errorf("has too little image data for %d x %d pixels", f.Width, f.Height)
 	}
 	return f, nil
 }
