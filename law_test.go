@@ -77,8 +77,9 @@ var law = map[string]struct {
 	"coordinator/httpapi/datasets":        {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/operations", "coordinator/replica", "coordinator/state", "loop", "loop/statistics", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/cluster":         {hone: []string{"api", "coordinator", "coordinator/httpapi/campaigns", "coordinator/httpapi/route", "coordinator/leader", "coordinator/schedule", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2", "github.com/prometheus/"}},
 
-	"gpuworker":     {hone: []string{"loop", "spec", "api", "internal/fault", "internal/filelock", "internal/wire"}, modules: []string{"*"}},
-	"internal/wire": {hone: []string{"loop"}, modules: []string{"github.com/apache/arrow-go/v18", "github.com/fxamacker/cbor/v2"}},
+	"gpuworker":             {hone: []string{"loop", "spec", "api", "internal/fault", "internal/filelock", "internal/wire", "internal/leadersocket"}, modules: []string{"*"}},
+	"internal/leadersocket": {hone: []string{"loop", "api"}, modules: []string{"github.com/gorilla/websocket"}},
+	"internal/wire":         {hone: []string{"loop"}, modules: []string{"github.com/apache/arrow-go/v18", "github.com/fxamacker/cbor/v2"}},
 
 	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation", "internal/quality/artifacts", "internal/quality/fastpng", "internal/quality/fingerprint"}, modules: []string{"*"}},
 

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"sync"
 	"time"
 
+	"hone/internal/leadersocket"
 	"hone/internal/wire"
 	"hone/loop"
 )
@@ -91,7 +93,7 @@ func (a *Agent) stayConnected() {
 		if a.life.Err() != nil {
 			return
 		}
-		if time.Since(began) > maxReconnect || errors.Is(err, errMoved) {
+		if time.Since(began) > maxReconnect || errors.Is(err, leadersocket.ErrMoved) {
 			pause.reset() // the connection was healthy, or the new leader is known
 			warned = time.Time{}
 		}
@@ -108,17 +110,19 @@ func (a *Agent) stayConnected() {
 
 // connect runs one connection until it closes, and returns the cause.
 func (a *Agent) connect() error {
-	o, err := a.dial()
+	dialer := leadersocket.Dialer{Client: a.client, Transport: a.o.Transport, Path: "/v1/workers", Subprotocol: Subprotocol, Silence: a.o.Silence,
+		Wrap: func(conn net.Conn) net.Conn { return &stream{Conn: conn} }}
+	o, err := dialer.Dial(a.life)
 	if err != nil {
 		return fmt.Errorf("connect: %w", err)
 	}
-	defer o.close()
-	l := &link{agent: a, server: o.server, socket: newSocket(o.conn, timingOf(0, a.o.PingEvery, a.o.PongWithin, a.o.WriteWithin), func(write func()) { go write() })}
-	l.socket.heard = o.vigil.Heard
+	defer o.Release()
+	l := &link{agent: a, server: o.Server, socket: newSocket(o.Conn, timingOf(0, a.o.PingEvery, a.o.PongWithin, a.o.WriteWithin), func(write func()) { go write() })}
+	l.socket.heard = o.Watch.Heard
 	// A server that ignores the close handshake must not prolong shutdown beyond Grace.
-	defer context.AfterFunc(a.overdue, func() { _ = o.conn.Close() })()
+	defer context.AfterFunc(a.overdue, func() { _ = o.Conn.Close() })()
 	defer func() { <-l.socket.closed }()
-	defer context.AfterFunc(o.over, func() { l.socket.end(context.Cause(o.over)) })()
+	defer context.AfterFunc(o.Over, func() { l.socket.end(context.Cause(o.Over)) })()
 
 	// From here on, units are returned over this link: each is listed in its hello or leased over it.
 	a.mu.Lock()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/internal/leadersocket"
 	"hone/internal/wire"
 	"hone/loop"
 )
@@ -255,7 +256,7 @@ func (s *socket) put(b []byte) error {
 // closeGracefully writes the queued frames, if the peer still reads, and then discards input until the peer
 // closes too.
 func (s *socket) closeGracefully() {
-	if cause := context.Cause(s.ctx); errors.Is(cause, errSlow) || errors.Is(cause, errMoved) {
+	if cause := context.Cause(s.ctx); errors.Is(cause, errSlow) || errors.Is(cause, leadersocket.ErrMoved) {
 		return // the peer is not reading
 	}
 	s.pace.writeWithin = min(s.pace.writeWithin, linger)

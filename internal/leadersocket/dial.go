@@ -1,4 +1,4 @@
-package gpuworker
+package leadersocket
 
 import (
 	"context"
@@ -16,7 +16,6 @@ import (
 )
 
 const (
-	socketPath = "/v1/workers"
 	// maxHops limits consecutive redirects.
 	maxHops = 5
 	// handshakeTimeout bounds how long a server may take to open a socket.
@@ -26,43 +25,59 @@ const (
 // errNotLeading wraps the response of a follower: it is reachable, and will soon know the leader.
 var errNotLeading = errors.New("it does not lead")
 
-// errMoved ends the wait for a silent server after the leadership has moved.
-var errMoved = errors.New("the server is silent, and another one leads")
+// ErrMoved ends the wait for a silent server after the leadership has moved.
+var ErrMoved = errors.New("the server is silent, and another one leads")
 
-// opened is an established websocket. Its leader watchdog, vigil, keeps running, and over is done when another
-// node leads.
-type opened struct {
-	conn   *websocket.Conn
-	server string
-	vigil  *api.LeaderWatch
-	over   context.Context
-	end    context.CancelCauseFunc
+// Dialer opens websockets to the leader of a cluster.
+type Dialer struct {
+	// Client has the servers and the credentials.
+	Client *api.Client
+	// Transport provides the proxy, the dial function and the TLS configuration.
+	Transport *http.Transport
+	// Path and Subprotocol identify the socket.
+	Path, Subprotocol string
+	// Silence is how long the leader may be silent before the other nodes are asked who leads.
+	Silence time.Duration
+	// Wrap, if set, wraps the network connection.
+	Wrap func(net.Conn) net.Conn
 }
 
-func (o *opened) close() {
-	o.vigil.End()
+// Socket is an established websocket.
+type Socket struct {
+	Conn   *websocket.Conn
+	Server string
+	// Watch must be told of all activity from the server.
+	Watch *api.LeaderWatch
+	// Over is done when another node leads, or the context of Dial ends.
+	Over context.Context
+	end  context.CancelCauseFunc
+}
+
+// Release stops watching the leader. The caller closes Conn.
+func (o *Socket) Release() {
+	o.Watch.End()
 	o.end(nil)
 }
 
-// dial opens a websocket to the leader. It tries the servers in order and skips unreachable ones. If a follower
-// cannot name the leader, dial gives up and the next attempt tries the next server after a backoff: thousands
+// Dial opens a websocket to the leader. It tries the servers in order and skips unreachable ones. If a follower
+// cannot name the leader, Dial gives up and the next attempt tries the next server after a backoff: thousands
 // of workers polling every node at once would keep the nodes from electing a leader.
-func (a *Agent) dial() (o *opened, err error) {
+func (d *Dialer) Dial(ctx context.Context) (o *Socket, err error) {
 	asked := make(map[string]bool)
-	for _, server := range a.client.Servers.Turn() {
+	for _, server := range d.Client.Servers.Turn() {
 		for hops := 0; server != "" && !asked[server]; hops++ {
 			asked[server] = true
-			o, next, trouble := a.dialOne(server)
+			o, next, trouble := d.dialOne(ctx, server)
 			if trouble == nil {
-				a.client.Servers.Answered(server)
+				d.Client.Servers.Answered(server)
 				return o, nil
 			}
-			a.client.Servers.Failed(server)
+			d.Client.Servers.Failed(server)
 			trouble = fmt.Errorf("%s: %w", server, trouble)
 			if err != nil {
 				trouble = fmt.Errorf("%w; %w", err, trouble)
 			}
-			if err = trouble; next == "" && errors.Is(err, errNotLeading) || hops == maxHops || a.life.Err() != nil {
+			if err = trouble; next == "" && errors.Is(err, errNotLeading) || hops == maxHops || ctx.Err() != nil {
 				return nil, err
 			}
 			server = next
@@ -72,22 +87,22 @@ func (a *Agent) dial() (o *opened, err error) {
 }
 
 // dialOne opens a websocket to one server, or returns the server that it redirects to.
-func (a *Agent) dialOne(server string) (_ *opened, next string, err error) {
-	o := &opened{server: server}
-	o.over, o.end = context.WithCancelCause(a.life)
+func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next string, err error) {
+	o := &Socket{Server: server}
+	o.Over, o.end = context.WithCancelCause(ctx)
 	var leader string
-	o.vigil = a.client.Vigil(server, a.o.Silence, func(other string) {
-		a.client.Servers.Failed(server)
-		a.client.Servers.Answered(other) // as reported by the other nodes
+	o.Watch = d.Client.Vigil(server, d.Silence, func(other string) {
+		d.Client.Servers.Failed(server)
+		d.Client.Servers.Answered(other) // as reported by the other nodes
 		leader = other
-		o.end(errMoved)
+		o.end(ErrMoved)
 	})
 	defer func() {
 		if err != nil {
-			o.close()
+			o.Release()
 		}
 	}()
-	t := a.o.Transport
+	t := d.Transport
 	connect := t.DialContext
 	if connect == nil {
 		connect = new(net.Dialer).DialContext
@@ -107,38 +122,40 @@ func (a *Agent) dialOne(server string) (_ *opened, next string, err error) {
 		NetDialContext: func(dialing context.Context, network, address string) (net.Conn, error) {
 			conn, err := connect(dialing, network, address)
 			if err == nil {
-				hangUp = context.AfterFunc(o.over, func() { _ = conn.Close() })
-				conn = &stream{Conn: conn}
+				hangUp = context.AfterFunc(o.Over, func() { _ = conn.Close() })
+				if d.Wrap != nil {
+					conn = d.Wrap(conn)
+				}
 			}
 			return conn, err
 		},
 		TLSClientConfig:  secured,
 		HandshakeTimeout: handshakeTimeout,
-		Subprotocols:     []string{Subprotocol},
+		Subprotocols:     []string{d.Subprotocol},
 		ReadBufferSize:   4 << 10,
 		WriteBufferSize:  4 << 10,
 	}
 	header := http.Header{}
-	if credentials := a.client.Credentials(server); credentials != "" {
+	if credentials := d.Client.Credentials(server); credentials != "" {
 		header.Set("Authorization", credentials)
 	}
 	var answer *http.Response
-	o.conn, answer, err = dialer.DialContext(o.over, "ws"+strings.TrimPrefix(server, "http")+socketPath, header)
+	o.Conn, answer, err = dialer.DialContext(o.Over, "ws"+strings.TrimPrefix(server, "http")+d.Path, header)
 	if answer != nil {
 		defer answer.Body.Close()
 	}
 	switch {
 	case err == nil && hangUp():
-		o.vigil.Heard()
+		o.Watch.Heard()
 		return o, "", nil
-	case errors.Is(context.Cause(o.over), errMoved):
-		return nil, leader, fmt.Errorf("%w: %s", errMoved, leader)
+	case errors.Is(context.Cause(o.Over), ErrMoved):
+		return nil, leader, fmt.Errorf("%w: %s", ErrMoved, leader)
 	case err == nil:
-		return nil, "", context.Cause(o.over)
+		return nil, "", context.Cause(o.Over)
 	case answer == nil:
 		return nil, "", err
 	}
-	if next, problem := api.Redirected(answer, server, socketPath); next != "" || problem != nil {
+	if next, problem := api.Redirected(answer, server, d.Path); next != "" || problem != nil {
 		if problem == nil {
 			problem = fmt.Errorf("it names %s as the leader", next)
 		}
