@@ -169,7 +169,7 @@ func (l *layout) yield(n names) {
 	l.fixed = map[string]string{}
 	for _, kind := range kinds {
 		for _, c := range partTables[kind].columns {
-			if c.yields {
+			if _, named := l.fixed[c.name]; c.yields && !named { // several tables may have the column
 				l.fixed[c.name] = n.take(c.name, itself)
 			}
 		}

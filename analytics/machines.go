@@ -28,7 +28,8 @@ type Machines interface {
 var (
 	holdsTable = sqlTable{name: "holds", comment: "Past and current holds (cordons) of workers: the latest 4,096 automatic holds, and the latest manual decisions. A held worker gets no work.", columns: []sqlColumn{
 		{name: "worker", kind: "VARCHAR", comment: "The worker. It need not be connected."},
-		{name: "generator", kind: "VARCHAR", source: "nullif(p.generator, '')", comment: "The generator that the hold applies to; NULL for a manual hold, which applies to all."},
+		{name: "generator", kind: "VARCHAR", source: "nullif(p.generator, '')", comment: "The generator that the hold applies to; NULL for a manual hold, which applies to all, and for a gate machine."},
+		{name: "gate", kind: "VARCHAR", source: "nullif(p.gate, '')", comment: "The gate that gave a wrong verdict, if the worker is a gate machine; otherwise NULL."},
 		{name: "author", kind: "VARCHAR", source: "nullif(p.author, '')", comment: "The author of a manual hold, if given."},
 		{name: "reason", kind: "VARCHAR", comment: "The reason for the hold."},
 		{name: "clean_at", kind: "TIMESTAMPTZ", comment: "When the worker was last known to be healthy: its later samples may be bad. NULL for a manual hold."},

@@ -108,6 +108,7 @@ var (
 		{name: "origin", kind: "VARCHAR", optional: true, comment: "Whether an imported sample is real or synthetic; NULL for a generated one."},
 		{name: "gates", kind: "VARCHAR", part: "_gates", source: "p._gates", optional: true, yields: true,
 			comment: "The gates that it passed, as NAME@VERSION joined by commas; NULL without gates, and for samples of releases that did not store them."},
+		judgeColumn,
 		{name: "_content", kind: "VARCHAR", optional: true, comment: "Internal: the digest of an imported sample's input, without its labels."},
 		{name: "_fingerprint", kind: "BLOB", optional: true, comment: "Internal: what the gate duplicates compares; NULL without that gate."},
 		digestPrefix("digest"),
@@ -120,9 +121,13 @@ var (
 		{name: "reason", kind: "VARCHAR", comment: "The reason that the gate gave."},
 		{name: "millis", kind: "DOUBLE", optional: true, comment: "Generation time, in milliseconds; NULL if unknown."},
 		scoresColumn,
+		judgeColumn,
 		{name: "judged_at", kind: "TIMESTAMPTZ", source: changeTime, comment: "When the rejection was recorded."},
 	}}
 )
+
+var judgeColumn = sqlColumn{name: "judge", kind: "VARCHAR", part: "_judge", source: "p._judge", optional: true, yields: true,
+	comment: "The gate machine that judged it; NULL if the server did."}
 
 // partTables are the tables that the rows of parts go into, by the kind of part.
 var partTables = map[loop.PartKind]*sqlTable{loop.OutcomeParts: &outcomesTable, loop.SampleParts: &samplesTable, loop.VerdictParts: &verdictsTable,

@@ -35,6 +35,8 @@ type SampleRow struct {
 	Scores []Score
 	// Fingerprint is what the gate [DuplicatesGate] computed; nil without that gate.
 	Fingerprint []byte
+	// Judge is the gate machine that judged the sample; empty for the server.
+	Judge string
 	// Content is [ContentDigest] of an imported sample; zero for others.
 	Content Digest
 	// Example and Origin are set only for an imported sample: its name in the import, and whether it is real.
@@ -55,6 +57,8 @@ type VerdictRow struct {
 	Reason    string
 	Scenario  Scenario
 	Scores    []Score
+	// Judge is as in [SampleRow].
+	Judge string
 	// Millis is the attempt's generation time in milliseconds, or 0 if unknown.
 	Millis float64
 }

@@ -8,6 +8,8 @@ type Hold struct {
 	Worker string `json:"worker"`
 	// Generator is empty for a manual hold.
 	Generator string `json:"generator"`
+	// Gate is set instead of Generator if Worker is a gate machine that was held for a wrong verdict of this gate.
+	Gate string `json:"gate"`
 	// Author is the user who placed the hold, if given. Reason explains the hold.
 	Author string `json:"author"`
 	Reason string `json:"reason"`

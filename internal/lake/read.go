@@ -48,7 +48,7 @@ func (l *Lake) ReadSamples(ctx context.Context, key string, space *loop.Space) (
 		if has(fingerprintColumn) {
 			r.Fingerprint = append(r.Fingerprint, v.take().(*array.Binary).Value(v.row)...) // nil for NULL
 		}
-		r.Scenario = v.scenario(space, levels)
+		r.Scenario, r.Judge = v.scenario(space, levels), v.judge()
 		rows = append(rows, r)
 	})
 	if err != nil {
@@ -72,10 +72,10 @@ func (l *Lake) ReadVerdicts(ctx context.Context, key string, space *loop.Space) 
 	err = l.readPart(ctx, key, [][]field{timed, before}, func(v *values) {
 		r := loop.VerdictRow{Campaign: v.text(), Name: v.name(), Worker: v.text(), Generator: v.text(),
 			Gate: v.text(), Reason: v.text(), Scores: v.scores()}
-		if v.batch.NumCols() == int64(len(timed)) {
+		if v.next < int(v.batch.NumCols()) && v.batch.ColumnName(v.next) == "millis" {
 			r.Millis = v.doubleOrZero()
 		}
-		r.Scenario = v.scenario(space, levels)
+		r.Scenario, r.Judge = v.scenario(space, levels), v.judge()
 		rows = append(rows, r)
 	})
 	if err != nil {
@@ -157,7 +157,7 @@ func (l *Lake) readPart(ctx context.Context, key string, kinds [][]field, row fu
 
 // sameColumns rejects a part of another kind or of another version of a space.
 func sameColumns(schema *arrow.Schema, fields []field) error {
-	if schema.NumFields() != len(fields) {
+	if n := schema.NumFields(); n != len(fields) && (n != len(fields)+1 || schema.Field(n-1).Name != judgeColumn) {
 		return &loop.Error{Field: "part", Problem: fmt.Sprintf("%d columns, not %d", schema.NumFields(), len(fields)), Remedy: "name the space that the part was written for"}
 	}
 	for i, f := range fields {
@@ -175,6 +175,14 @@ type values struct {
 	row   int
 	next  int
 	err   error
+}
+
+// judge reads the last column, if the part has judges.
+func (v *values) judge() string {
+	if v.next == int(v.batch.NumCols()) {
+		return ""
+	}
+	return v.textOrEmpty()
 }
 
 func (v *values) take() arrow.Array {

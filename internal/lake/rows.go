@@ -122,7 +122,7 @@ func (l *Lake) WriteSamples(ctx context.Context, epoch uint64, space *loop.Space
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write samples: %w", err)
 	}
-	object, err := l.writePart(ctx, epoch, fields, len(rows), func(i int, c *columns) error {
+	object, err := l.writeJudged(ctx, epoch, fields, len(rows), func(i int) string { return rows[i].Judge }, func(i int, c *columns) error {
 		r := &rows[i]
 		if err := checkName(r.Name); err != nil {
 			return err
@@ -178,6 +178,31 @@ func (l *Lake) WriteSamples(ctx context.Context, epoch uint64, space *loop.Space
 	return object, nil
 }
 
+// judgeColumn names the gate machine of each sample or verdict. It is the last column, and only in parts that need it.
+const judgeColumn = "_judge"
+
+// writeJudged is writePart for rows that may have a judge.
+func (l *Lake) writeJudged(ctx context.Context, epoch uint64, fields []field, rows int, judge func(int) string, row func(int, *columns) error) (loop.Object, error) {
+	pooled := false
+	for i := range rows {
+		pooled = pooled || judge(i) != ""
+	}
+	if !pooled {
+		return l.writePart(ctx, epoch, fields, rows, row)
+	}
+	return l.writePart(ctx, epoch, append(fields, orNull(text(judgeColumn))), rows, func(i int, c *columns) error {
+		if err := row(i, c); err != nil {
+			return err
+		}
+		if name := judge(i); name != "" {
+			c.text(name)
+		} else {
+			c.null()
+		}
+		return nil
+	})
+}
+
 // WriteVerdicts stores a part of attempts that a gate rejected, in the order given. Columns: campaign, round,
 // component, domain, index, attempt, worker, generator, gate, reason, scores, millis (null if unknown), then the
 // factors.
@@ -186,7 +211,7 @@ func (l *Lake) WriteVerdicts(ctx context.Context, epoch uint64, space *loop.Spac
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write verdicts: %w", err)
 	}
-	object, err := l.writePart(ctx, epoch, fields, len(rows), func(i int, c *columns) error {
+	object, err := l.writeJudged(ctx, epoch, fields, len(rows), func(i int) string { return rows[i].Judge }, func(i int, c *columns) error {
 		r := &rows[i]
 		if err := checkName(r.Name); err != nil {
 			return err

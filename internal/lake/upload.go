@@ -140,15 +140,31 @@ func (d *download) Read(p []byte) (int, error) {
 		if d.failures++; d.failures >= fetchAttempts || d.ctx.Err() != nil {
 			return 0, d.bucket.mapError(err)
 		}
-		rest := minio.GetObjectOptions{}
-		rest.Set("Range", fmt.Sprintf("bytes=%d-", d.offset))
-		body, err := d.bucket.open(d.ctx, d.key, rest)
-		if err != nil {
+		if err := d.reopen(d.offset); err != nil {
 			return 0, err
 		}
-		_ = d.body.Close() // it has failed already
-		d.body = body
 	}
+}
+
+// Seek moves to an offset from the start with a range request, so that a second opinion on one sample does not download
+// the whole bundle.
+func (d *download) Seek(offset int64, whence int) (int64, error) {
+	if whence != io.SeekStart || offset < 0 || offset >= d.size {
+		return d.offset, fmt.Errorf("seek %s: offset %d from %d is not a position within its %d bytes", d.key, offset, whence, d.size)
+	}
+	return offset, d.reopen(offset)
+}
+
+func (d *download) reopen(offset int64) error {
+	rest := minio.GetObjectOptions{}
+	rest.Set("Range", fmt.Sprintf("bytes=%d-", offset))
+	body, err := d.bucket.open(d.ctx, d.key, rest)
+	if err != nil {
+		return err
+	}
+	_ = d.body.Close() // the rest of it is not needed
+	d.body, d.offset = body, offset
+	return nil
 }
 
 func (d *download) Close() error { return d.body.Close() }

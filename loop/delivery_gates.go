@@ -1,0 +1,33 @@
+package loop
+
+import (
+	"errors"
+	"time"
+)
+
+// ErrRerouted means that the gate machines that a delivery was routed to have left. It is nobody's fault, and the
+// delivery is queued again (C29).
+var ErrRerouted = errors.New("no gate machine can judge the delivery any more")
+
+// GateCapacity says where samples with a list of gates are judged, and how fast. The zero value means that the server
+// judges them.
+type GateCapacity struct {
+	// Machines counts the gate machines that have all the gates, and Slots is their total number of slots.
+	Machines, Slots int
+	// Team is equal for lists of gates that compete for the same machines.
+	Team string
+	// Interval is the inverse of the machines' total throughput; 0 if it is not known.
+	Interval time.Duration
+	// Missing explains why neither the server nor a gate machine can judge the samples. It is empty if one can.
+	Missing string
+}
+
+// Pooled reports whether the samples are judged by gate machines, or wait for one.
+func (c GateCapacity) Pooled() bool { return c.Machines > 0 || c.Missing != "" }
+
+// GateQueue is the number of a campaign's samples that wait for its gates or are being judged.
+type GateQueue struct {
+	Gates     []string
+	Generator string
+	Samples   int
+}
