@@ -7,7 +7,8 @@
 // name, runs the campaign's gates, and writes the accepted samples into packs. Indices and attempts are Apply's
 // concern (C10). The stage is stateless apart from a sampler cache and the gates' latencies, so it may run on any node
 // and more than once. A [Slotted] gate has its own concurrency, shared by priority. [Stage.Repack] rewrites packs
-// without running the gates. Imported samples are hashed and packed in the same way, but not judged.
+// without running the gates. For gate machines (C29), [Stage.Recheck] gives a second opinion on single samples, and
+// [Stage.Verify] checks another stage's result. Imported samples are hashed and packed in the same way, but not judged.
 //
 // A [Configurable] gate has parameters. [Stage.Pin] validates them and pins the datasets that they name. The stage
 // loads each setup once, in the background, from [References], and caches it; [Stage.Close] stops that. A calibrated

@@ -1,0 +1,57 @@
+package gate
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"hone/loop"
+)
+
+// Declaration is what a server must know about a gate that runs on another machine.
+type Declaration struct {
+	// Version is empty for a gate that declares none.
+	Version    string
+	Members    []string
+	Parameters []loop.GateParameter
+}
+
+// Declarations describes the stage's gates, by name.
+func (s *Stage) Declarations() map[string]Declaration {
+	all, members, parameters := make(map[string]Declaration, len(s.gates)), s.Members(), s.Parameters()
+	for name, g := range s.gates {
+		_, version, _ := strings.Cut(versionsOf([]Gate{g}), "@")
+		all[name] = Declaration{Version: version, Members: members[name], Parameters: parameters[name]}
+	}
+	return all
+}
+
+// Including returns a stage that has the gates of s, and also the declared gates that s lacks. It validates and pins
+// campaigns' parameters, but must not judge. The caller closes it.
+func (s *Stage) Including(declared map[string]Declaration) *Stage {
+	gates := slices.Collect(maps.Values(s.gates))
+	for name, d := range declared {
+		if s.gates[name] == nil {
+			gates = append(gates, remote{name: name, declared: d})
+		}
+	}
+	return New(Options{Gates: gates, References: s.references})
+}
+
+// remote stands for a gate of another machine.
+type remote struct {
+	Unconfigured
+	name     string
+	declared Declaration
+}
+
+func (g remote) Name() string                     { return g.name }
+func (g remote) Members() []string                { return g.declared.Members }
+func (g remote) Parameters() []loop.GateParameter { return g.declared.Parameters }
+
+func (g remote) Configure(*loop.Space, json.RawMessage) (Plan, error) {
+	return Plan{Load: func(context.Context, *Data) (Gate, error) { return nil, errors.New("it runs on gate machines") }}, nil
+}

@@ -1,0 +1,165 @@
+package gate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"hone/loop"
+)
+
+// Excerpt selects samples of a delivery by their offsets in its unit, in ascending order.
+type Excerpt struct {
+	Delivery loop.Delivery
+	Offsets  []int
+}
+
+// Recheck judges selected samples for a second opinion (C29), and returns their verdicts in order. It writes no packs.
+func (s *Stage) Recheck(ctx context.Context, lookup Lookup, excerpts []Excerpt) ([]loop.Verdict, error) {
+	var samples []*judging
+	for i := range excerpts {
+		singles, err := s.excerpt(ctx, &excerpts[i])
+		if err != nil {
+			return nil, fmt.Errorf("gate: recheck %s: %w", excerpts[i].Delivery.Unit.ID(), err)
+		}
+		for j := range singles {
+			judging, err := s.prepare(ctx, lookup, &singles[j])
+			if err != nil {
+				return nil, fmt.Errorf("gate: recheck %s: %w", singles[j].Unit.ID(), err)
+			}
+			samples = append(samples, judging)
+		}
+	}
+	verdicts := make([]loop.Verdict, len(samples))
+	group, ctx := errgroup.WithContext(ctx)
+	for i, judging := range samples {
+		group.Go(func() error {
+			results, err := judging.run(ctx)
+			if err != nil {
+				return fmt.Errorf("gate: recheck %s: %w", judging.delivery.Unit.ID(), err)
+			}
+			verdicts[i] = results[0].verdict
+			return nil
+		})
+	}
+	return verdicts, group.Wait()
+}
+
+// seekAbove is the distance in bytes above which seeking, which may cost a request, is cheaper than reading.
+const seekAbove = 256 << 10
+
+// excerpt reads the selected samples, and returns each as a delivery of its own with inline bytes.
+func (s *Stage) excerpt(ctx context.Context, e *Excerpt) ([]loop.Delivery, error) {
+	if err := e.Delivery.Validate(); err != nil {
+		return nil, err
+	}
+	in, _, err := (&judging{stage: s, delivery: &e.Delivery}).bundle(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	singles, at := make([]loop.Delivery, len(e.Offsets)), int64(0)
+	for i, offset := range e.Offsets {
+		if offset < 0 || offset >= len(e.Delivery.Samples) || i > 0 && offset <= e.Offsets[i-1] {
+			return nil, fmt.Errorf("offset %d is out of order or beyond the unit", offset)
+		}
+		staged := e.Delivery.Samples[offset]
+		if seeker, ok := in.(io.Seeker); ok && staged.Length > 0 && staged.Offset-at > seekAbove {
+			if at, err = seeker.Seek(staged.Offset, io.SeekStart); err != nil {
+				return nil, err
+			}
+		}
+		single := e.Delivery
+		if single.Bytes, err = readStaged(in, at, staged); err != nil {
+			return nil, err
+		}
+		at, staged.Offset = staged.Offset+staged.Length, 0
+		single.Unit.First, single.Unit.Count, single.Samples = staged.Index, 1, []loop.Staged{staged}
+		singles[i] = single
+	}
+	return singles, nil
+}
+
+// Verify checks a result that another process's stage reported for j.Delivery: it must have a verdict and a row for
+// exactly the delivered samples, with the digests, seeds and scenarios that this stage would derive, and addresses
+// within its packs. Verify reads no bytes and runs no gate. With a nil definition it skips what depends on the round.
+func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judged) error {
+	d := &j.Delivery
+	if len(j.Verdicts) != len(d.Samples) || len(j.Samples)+len(j.Rejected) != len(d.Samples) {
+		return fmt.Errorf("%d verdicts and %d rows for the %d samples of %s", len(j.Verdicts), len(j.Samples)+len(j.Rejected), len(d.Samples), d.Unit.ID())
+	}
+	t := &judging{stage: s, delivery: d, definition: definition}
+	if definition != nil {
+		var err error
+		if t.sampler, err = s.samplers.get(definition); err != nil {
+			return err
+		}
+	}
+	accepted, rejected := j.Samples, j.Rejected
+	for i, v := range j.Verdicts {
+		name, staged := d.Unit.Name(i), d.Samples[i]
+		var err error
+		switch {
+		case v.Index != name.Index:
+			err = fmt.Errorf("the verdict is for index %d", v.Index)
+		case v.Accepted && (len(accepted) == 0 || staged.Error != ""), !v.Accepted && len(rejected) == 0:
+			err = errors.New("the verdict contradicts the rows or the delivery")
+		case v.Accepted:
+			if err = t.verifyRow(i, &accepted[0]); err == nil {
+				err = verifyAddress(&accepted[0], staged, j.Packs)
+			}
+			accepted = accepted[1:]
+		case len(v.Reason) > maxReason || rejected[0].Gate != v.Gate || definition != nil && staged.Error == "" && !slices.Contains(gates, v.Gate):
+			err = fmt.Errorf("it was rejected by %q, which is not a gate of the campaign, or with an invalid reason", v.Gate)
+		default:
+			r := &rejected[0]
+			err = t.verifyIdentity(i, &loop.SampleRow{Campaign: r.Campaign, Name: r.Name, Worker: r.Worker, Scenario: r.Scenario}, false)
+			rejected = rejected[1:]
+		}
+		if err != nil {
+			return fmt.Errorf("sample %s: %w", name.Key(), err)
+		}
+	}
+	return nil
+}
+
+func (t *judging) verifyRow(i int, row *loop.SampleRow) error {
+	if want := t.delivery.Samples[i].Digest; row.Digest != want {
+		return fmt.Errorf("its row has digest %s, not %s", row.Digest, want)
+	}
+	return t.verifyIdentity(i, row, true)
+}
+
+// verifyIdentity compares the fields of a row that follow from the sample's name. Only accepted rows have a seed and a
+// weight.
+func (t *judging) verifyIdentity(i int, row *loop.SampleRow, accepted bool) error {
+	d := t.delivery
+	if row.Campaign != d.Unit.Campaign || row.Name != d.Unit.Name(i) || row.Worker != d.Worker {
+		return fmt.Errorf("its row is that of %s/%s from %s", row.Campaign, row.Name.Key(), row.Worker)
+	}
+	if t.definition == nil {
+		return nil
+	}
+	want, err := t.expand(i, nil)
+	if err != nil {
+		return err
+	}
+	// Weights are floating point, and may differ in the last bits between architectures.
+	if ratio := row.Weight / want.row.Weight; !slices.Equal(row.Scenario.Codes, want.row.Scenario.Codes) || !slices.Equal(row.Scenario.Fractions, want.row.Scenario.Fractions) ||
+		accepted && (row.Seed != want.row.Seed || !(ratio > 1-1e-9 && ratio < 1+1e-9)) {
+		return errors.New("its row has another scenario, seed or weight than its name implies")
+	}
+	return nil
+}
+
+func verifyAddress(row *loop.SampleRow, staged loop.Staged, packs []loop.Object) error {
+	a := row.Address
+	if a.Length != staged.Length || a.Offset < 0 || !slices.ContainsFunc(packs, func(p loop.Object) bool { return p.Key == a.Key && a.Offset <= p.Bytes-a.Length }) {
+		return fmt.Errorf("its address %s %d+%d is not within the packs, or has the wrong length", a.Key, a.Offset, a.Length)
+	}
+	return nil
+}
