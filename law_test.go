@@ -60,7 +60,7 @@ var law = map[string]struct {
 	"coordinator/fleet":               {hone: []string{"loop", "spec", "coordinator/schedule", "coordinator/health"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 	"coordinator/health":              {hone: []string{"loop", "loop/statistics"}, modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 	"coordinator/leader":              {hone: []string{"loop", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/health", "coordinator/fleet", "internal/quality/fingerprint"}, pure: true}, // its test plays fleets
-	"internal/testing/simulation":     {hone: []string{"loop", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/health", "internal/quality/fingerprint"}, pure: true},
+	"internal/testing/simulation":     {hone: []string{"loop", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/health", "internal/quality/fingerprint", "internal/gatepool/audit"}, pure: true},
 	"coordinator/operations":          {hone: []string{"api"}},
 	"coordinator/replica":             {hone: []string{"loop", "api", "internal/fault", "coordinator/state", "coordinator/replica/replicatest", "internal/filelock"}, modules: []string{"*"}},
 	"coordinator/replica/replicatest": {hone: []string{"loop", "api", "coordinator/state", "coordinator/replica"}, modules: []string{"github.com/hashicorp/raft"}},
@@ -77,9 +77,11 @@ var law = map[string]struct {
 	"coordinator/httpapi/datasets":        {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/operations", "coordinator/replica", "coordinator/state", "loop", "loop/statistics", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/cluster":         {hone: []string{"api", "coordinator", "coordinator/httpapi/campaigns", "coordinator/httpapi/route", "coordinator/leader", "coordinator/schedule", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2", "github.com/prometheus/"}},
 
-	"gpuworker":             {hone: []string{"loop", "spec", "api", "internal/fault", "internal/filelock", "internal/wire", "internal/leadersocket"}, modules: []string{"*"}},
-	"internal/leadersocket": {hone: []string{"loop", "api"}, modules: []string{"github.com/gorilla/websocket"}},
-	"internal/wire":         {hone: []string{"loop"}, modules: []string{"github.com/apache/arrow-go/v18", "github.com/fxamacker/cbor/v2"}},
+	"gpuworker":               {hone: []string{"loop", "spec", "api", "internal/fault", "internal/filelock", "internal/wire", "internal/leadersocket"}, modules: []string{"*"}},
+	"internal/gatepool":       {hone: []string{"loop", "api", "gate", "internal/fault", "internal/lake", "internal/leadersocket", "internal/gatepool/audit"}, modules: []string{"*"}},
+	"internal/gatepool/audit": {hone: []string{"loop", "internal/fault"}, pure: true},
+	"internal/leadersocket":   {hone: []string{"loop", "api"}, modules: []string{"github.com/gorilla/websocket"}},
+	"internal/wire":           {hone: []string{"loop"}, modules: []string{"github.com/apache/arrow-go/v18", "github.com/fxamacker/cbor/v2"}},
 
 	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation", "internal/quality/artifacts", "internal/quality/fastpng", "internal/quality/fingerprint"}, modules: []string{"*"}},
 

@@ -122,7 +122,7 @@ func (c *Client) SetDeadline(ctx context.Context, name string, to SetDeadline) (
 
 // Gates lists the gates that campaigns can use.
 func (c *Client) Gates(ctx context.Context) ([]Gate, error) {
-	list, err := get[GateList](ctx, c, "/v1/gates", nil)
+	list, err := c.GateList(ctx)
 	return list.Gates, err
 }
 

@@ -161,11 +161,17 @@ type Gate struct {
 	Name       string               `json:"name" example:"format"`
 	Members    []string             `json:"members,omitempty" doc:"The files that the gate requires in every sample; it rejects samples that lack one. Omitted if the gate declares none" example:"[\"image.png\",\"label.json\"]"`
 	Parameters []loop.GateParameter `json:"parameters,omitempty" doc:"The parameters that a campaign may set"`
+
+	Server   bool `json:"server" doc:"Whether the server itself has the gate"`
+	Machines int  `json:"machines" doc:"The active gate machines that have it"`
+	Slots    int  `json:"slots" doc:"Their slots"`
+	Wanted   int  `json:"wanted_slots" doc:"The slots that the campaigns with this gate want"`
 }
 
 // GateList is the response to GET /v1/gates, sorted by name.
 type GateList struct {
-	Gates []Gate `json:"gates"`
+	Gates []Gate   `json:"gates"`
+	Pool  GatePool `json:"pool" doc:"The gate machines"`
 }
 
 // CampaignSummary is an entry in a list of campaigns.

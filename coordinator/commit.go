@@ -127,6 +127,9 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 	}
 	fault.Point("commit-answered")
 	committed := event.(state.Committed)
+	if slices.ContainsFunc(batch, t.judgeHeld) { // the hold entered the log first
+		poke(t.misjudged)
+	}
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 		l.Accounted(s, readings)
 		for i, d := range batch {
@@ -162,13 +165,13 @@ type Repacker interface {
 }
 
 // packed returns the deliveries of a batch that can be committed under the epoch. Those with packs of an earlier epoch
-// are repacked with their verdicts, and get a response here if that fails. Those whose campaign's gates have changed
-// go back into the gate queue.
+// are repacked with their verdicts, and get a response here if that fails. Those whose campaign's gates have changed,
+// or whose gate machine has been held, go back into the gate queue.
 func (t *term) packed(ctx context.Context, epoch uint64, batch []*delivery) ([]*delivery, error) {
 	var packed, stale, regated []*delivery
 	for _, d := range batch {
 		switch {
-		case t.regated(d):
+		case t.regated(d), t.judgeHeld(d):
 			regated = append(regated, d)
 		case d.Epoch != epoch && len(d.Judged.Packs) > 0:
 			stale = append(stale, d)

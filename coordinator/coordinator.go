@@ -77,6 +77,8 @@ type Options struct {
 	Collection Collection
 	Merger     Merger
 	View       View
+	// GateRows is required if Gates is [PooledGates].
+	GateRows GateRows
 	// Outcomes may be nil: then rows count as they were posted.
 	Outcomes Outcomes
 	// Judges may be nil: then a campaign is judged by all versions of its model lines.

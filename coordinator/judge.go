@@ -164,6 +164,9 @@ func (t *term) pass(ctx context.Context, epoch uint64, batch []*delivery) (judge
 func (t *term) unjudged(d *delivery, err error) {
 	refused, isRefused := errors.AsType[*loop.Error](err)
 	switch {
+	case errors.Is(err, loop.ErrRerouted):
+		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Inconclusive(d.Unit.Campaign) })
+		t.route([]*delivery{d})
 	case errors.Is(err, loop.ErrStagingGone):
 		if d.Direct {
 			t.c.log.Warn("cannot read a direct upload; the worker will send it through the leader", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)

@@ -21,21 +21,29 @@ type SlottedGates interface {
 	Interval(gate, generator string) time.Duration
 }
 
-// lanes queue the deliveries of campaigns with slotted gates, apart from all others: one lane for
+// lanes queue the deliveries of campaigns with slotted gates or with gate machines, apart from all others: one lane for
 // each set of such gates. So a slow gate delays only the campaigns that name it.
 type lanes struct {
 	gates SlottedGates
 	slots map[string]int
-	// wake is signalled when a delivery has arrived or a batch has ended.
-	wake chan struct{}
+	pool  PooledGates
+	// wake is signalled when a delivery has arrived or a batch has ended, and changed when the pool has changed.
+	wake, changed chan struct{}
 
 	mu sync.Mutex
-	of map[string]*lane
+	of map[laneKey]*lane
+}
+
+type laneKey struct {
+	gates  string
+	pooled bool
 }
 
 type lane struct {
 	gates []string
-	slots int // of all its gates
+	// pooled means that gate machines judge its batches. Otherwise slots is that of all its gates on the server.
+	pooled bool
+	slots  int
 	// waiting are deliveries by campaign, the oldest first.
 	waiting map[string][]*delivery
 	// running are the batches that are being judged, and next is when a small one may start.
@@ -52,25 +60,38 @@ type laneBatch struct {
 // batchTime is how long the gates should take for a batch, which is committed as a whole.
 const batchTime = time.Second
 
+// rerouteEvery is how often deliveries that wait for a gate machine are routed again, since a user may have changed
+// their campaign.
+const rerouteEvery = time.Second
+
 func newLanes(gates Gates) *lanes {
-	l := &lanes{wake: make(chan struct{}, 1), of: make(map[string]*lane)}
+	l := &lanes{wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), of: make(map[laneKey]*lane)}
 	if slotted, ok := gates.(SlottedGates); ok {
 		l.gates, l.slots = slotted, slotted.Slots()
 	}
+	l.pool, _ = gates.(PooledGates)
 	return l
 }
 
-// route puts deliveries into their lanes, and those without a slotted gate into the inbox.
-func (t *term) route(deliveries []*delivery) {
-	if len(t.lanes.slots) == 0 {
-		t.inbox.put(deliveries)
-		return
+func (l *lanes) capacity(gates []string, generator string) loop.GateCapacity {
+	if l.pool == nil {
+		return loop.GateCapacity{}
 	}
+	return l.pool.Capacity(gates, generator)
+}
+
+// route puts deliveries into their lanes, and the others into the inbox.
+func (t *term) route(deliveries []*delivery) {
 	var plain []*delivery
+	var gates []string
+	campaign, pooled := "", false
 	for _, d := range deliveries {
-		var gates []string
-		t.c.node.View(func(s *state.State) { gates, _ = s.Gates(d.Unit.Campaign) })
-		if !t.lanes.put(d, gates) {
+		if d.Unit.Campaign != campaign {
+			campaign = d.Unit.Campaign
+			t.c.node.View(func(s *state.State) { gates, _ = s.Gates(campaign) })
+			pooled = t.lanes.capacity(gates, d.Generator.Name).Pooled()
+		}
+		if !t.lanes.put(d, gates, pooled) {
 			plain = append(plain, d)
 		}
 	}
@@ -79,18 +100,20 @@ func (t *term) route(deliveries []*delivery) {
 	}
 }
 
-// put queues a delivery, unless none of its gates is slotted.
-func (l *lanes) put(d *delivery, gates []string) bool {
-	gates = slices.DeleteFunc(slices.Sorted(slices.Values(gates)), func(name string) bool { return l.slots[name] == 0 })
-	if len(gates) == 0 {
-		return false
+// put queues a delivery, unless the server judges it and none of its gates is slotted.
+func (l *lanes) put(d *delivery, gates []string, pooled bool) bool {
+	if !pooled {
+		if !slices.ContainsFunc(gates, func(name string) bool { return l.slots[name] > 0 }) {
+			return false
+		}
+		gates = slices.DeleteFunc(slices.Sorted(slices.Values(gates)), func(name string) bool { return l.slots[name] == 0 })
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	key := strings.Join(gates, ",")
+	key := laneKey{strings.Join(gates, ","), pooled}
 	to := l.of[key]
 	if to == nil {
-		to = &lane{gates: gates, waiting: make(map[string][]*delivery)}
+		to = &lane{gates: gates, pooled: pooled, waiting: make(map[string][]*delivery)}
 		for _, name := range gates {
 			to.slots += l.slots[name]
 		}
@@ -101,16 +124,36 @@ func (l *lanes) put(d *delivery, gates []string) bool {
 	return true
 }
 
+// takeAll removes the waiting deliveries of all lanes.
+func (l *lanes) takeAll() (all []*delivery) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, lane := range l.of {
+		for _, waiting := range lane.waiting {
+			all = append(all, waiting...)
+		}
+		clear(lane.waiting)
+	}
+	return all
+}
+
 // judgeLanes starts the batches of all lanes.
 func (t *term) judgeLanes(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	var spaced <-chan time.Time
+	var spaced, stranded <-chan time.Time
 	for {
 		select {
 		case <-t.lanes.wake:
 		case <-spaced:
 			spaced = nil
+		case <-t.lanes.changed:
+			members := t.c.o.Gates.Members()
+			t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.GatesChanged(s, members) })
+			t.reroute()
+		case <-stranded:
+			stranded = nil
+			t.reroute()
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -118,9 +161,11 @@ func (t *term) judgeLanes(ctx context.Context) error {
 		all := slices.Collect(maps.Values(t.lanes.of))
 		t.lanes.mu.Unlock()
 		for _, lane := range all {
-			batch, early := t.nextBatch(lane)
-			if early && spaced == nil {
+			batch, why := t.nextBatch(lane)
+			if why == tooSmall && spaced == nil {
 				spaced = time.After(t.c.o.Linger)
+			} else if why == noMachine && stranded == nil {
+				stranded = time.After(rerouteEvery)
 			}
 			if batch == nil {
 				continue
@@ -137,15 +182,23 @@ func (t *term) judgeLanes(ctx context.Context) error {
 	}
 }
 
+// delay is why a lane with waiting deliveries starts no batch, if the end of another batch does not resolve it.
+type delay int
+
+const (
+	noDelay   delay = iota
+	tooSmall        // a small batch waits for more deliveries
+	noMachine       // the lane has no gate machine
+)
+
 // nextBatch dequeues deliveries of a lane's first campaign if the lane has capacity. A campaign with a higher priority
-// than all running batches is always admitted, and the stage gives it the next free slots. early means that a small
-// batch is waiting for more deliveries.
-func (t *term) nextBatch(lane *lane) (batch *laneBatch, early bool) {
+// than all running batches is always admitted, and the stage gives it the next free slots.
+func (t *term) nextBatch(lane *lane) (batch *laneBatch, why delay) {
 	t.lanes.mu.Lock()
 	campaigns := slices.Collect(maps.Keys(lane.waiting))
 	t.lanes.mu.Unlock()
 	if len(campaigns) == 0 {
-		return nil, false
+		return nil, noDelay
 	}
 	batch = new(laneBatch)
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
@@ -156,6 +209,11 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, early bool) {
 
 	t.lanes.mu.Lock()
 	defer t.lanes.mu.Unlock()
+	waiting := lane.waiting[campaigns[0]]
+	c := t.lanes.capacityOf(lane, waiting[0].Generator.Name)
+	if c.Machines == 0 {
+		return nil, noMachine
+	}
 	batches, samples := 0, 0
 	for _, b := range lane.running {
 		if b.priority >= batch.priority {
@@ -163,17 +221,16 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, early bool) {
 		}
 	}
 	// A batch ends with its slowest sample, and the others must keep all slots busy meanwhile.
-	if batches >= 2 && samples >= 4*lane.slots {
-		return nil, false
+	if batches >= 2*c.Machines && samples >= 4*c.Slots {
+		return nil, noDelay
 	}
-	waiting := lane.waiting[campaigns[0]]
-	size, n := t.lanes.batchSize(lane, waiting[0].Generator.Name), 0
-	for ; n < len(waiting) && batch.samples < size; n++ {
+	size, n := batchSize(c), 0
+	for ; n < len(waiting) && batch.samples < size && batch.samples+waiting[n].Unit.Count <= loop.MaxUnit; n++ {
 		batch.samples += waiting[n].Unit.Count
 	}
 	now := time.Now()
-	if batch.samples < size && len(campaigns) == 1 && now.Before(lane.next) {
-		return nil, true
+	if n == len(waiting) && batch.samples < size && len(campaigns) == 1 && now.Before(lane.next) {
+		return nil, tooSmall
 	}
 	batch.deliveries = slices.Clone(waiting[:n])
 	for _, d := range batch.deliveries {
@@ -182,20 +239,28 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, early bool) {
 	if lane.waiting[campaigns[0]] = waiting[n:]; n == len(waiting) {
 		delete(lane.waiting, campaigns[0])
 	}
-	lane.running, lane.next = append(lane.running, batch), now.Add(spacing*t.c.o.Linger)
-	return batch, false
+	lane.running, lane.next = append(lane.running, batch), now.Add(spacing*t.c.o.Linger/time.Duration(c.Machines))
+	return batch, noDelay
 }
 
-// batchSize is how many samples the slowest gate of a lane judges in batchTime, and at least one
-// for each slot.
-func (l *lanes) batchSize(lane *lane, generator string) int {
-	size := lane.slots
-	var slowest time.Duration
+// capacityOf returns the capacity of a lane's gate machines, or that of the server as one machine with the interval
+// of its slowest gate.
+func (l *lanes) capacityOf(lane *lane, generator string) loop.GateCapacity {
+	if lane.pooled {
+		return l.pool.Capacity(lane.gates, generator)
+	}
+	c := loop.GateCapacity{Machines: 1, Slots: lane.slots}
 	for _, gate := range lane.gates {
-		slowest = max(slowest, l.gates.Interval(gate, generator))
+		c.Interval = max(c.Interval, l.gates.Interval(gate, generator))
 	}
-	if slowest > 0 {
-		size = max(size, int(batchTime/slowest))
+	return c
+}
+
+// batchSize is how many samples an average machine judges in batchTime, and at least one for each of its slots.
+func batchSize(c loop.GateCapacity) int {
+	size := c.Slots
+	if c.Interval > 0 {
+		size = max(size, int(batchTime/c.Interval))
 	}
-	return min(size, loop.MaxUnit)
+	return min(size/c.Machines, loop.MaxUnit)
 }

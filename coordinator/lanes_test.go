@@ -64,7 +64,11 @@ func (s *realStage) PutPack(_ context.Context, epoch uint64, samples int64, writ
 // up to 68 units that are not committed, as real ones do.
 func withGate(t *testing.T, g *slowGate, workers int, each time.Duration, test func(w *world)) {
 	stage := new(realStage)
-	inWorld(t, coordinator.Options{Gates: stageOf(stage, g)}, func(t *testing.T, w *world) {
+	withStage(t, coordinator.Options{Gates: stageOf(stage, g)}, stage, workers, each, test)
+}
+
+func withStage(t *testing.T, o coordinator.Options, stage *realStage, workers int, each time.Duration, test func(w *world)) {
+	inWorld(t, o, func(t *testing.T, w *world) {
 		stage.Lake = w.Lake
 		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
 		w.Must("POST", "/v1/policies", coordinatortest.PolicyDocument)

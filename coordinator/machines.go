@@ -15,7 +15,11 @@ func (c *Coordinator) Holds() (holds []loop.Hold) {
 	c.node.View(func(s *state.State) {
 		for _, h := range s.Holds() {
 			clean, until := time.UnixMicro(h.Since).UTC(), time.UnixMicro(h.Until).UTC()
-			holds = append(holds, loop.Hold{Worker: h.Worker, Generator: h.Generator, Reason: h.Reason, Clean: &clean, At: time.UnixMicro(h.At).UTC(), Until: &until})
+			hold := loop.Hold{Worker: h.Worker, Generator: h.Generator, Gate: h.Gate, Reason: h.Reason, Clean: &clean, At: time.UnixMicro(h.At).UTC()}
+			if h.Until != state.Indefinitely {
+				hold.Until = &until
+			}
+			holds = append(holds, hold)
 		}
 		for _, w := range s.SteeredWorkers() {
 			if w.To != state.WorkerFree {

@@ -31,6 +31,9 @@ type term struct {
 	reserveNeeded, offered, armed chan struct{}
 	// holds is signalled when changes to worker holds must be replicated.
 	holds chan struct{}
+	// misjudged is signalled when samples that a held gate machine passed may have to be withdrawn, and
+	// withdrawing is a semaphore that allows one withdrawal at a time.
+	misjudged, withdrawing chan struct{}
 	// plans holds the newest unsolved planning problem.
 	plans chan *schedule.Problem
 	// operations are the term's long-running operations.
@@ -54,11 +57,15 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 	if lanes.gates != nil {
 		load = leader.GateLoad{Slots: lanes.slots, Interval: lanes.gates.Interval}
 	}
+	if lanes.pool != nil {
+		load.Capacity = lanes.pool.Capacity
+	}
 	return &term{
 		c: c, ctx: ctx,
 		inbox: newInbox(), lanes: lanes, judged: make(chan []*delivery),
 		reserveNeeded: make(chan struct{}, 1), armed: make(chan struct{}, 1), offered: make(chan struct{}, 1), holds: make(chan struct{}, 1),
 		plans: make(chan *schedule.Problem, 1), operations: operations.New(ctx),
+		misjudged: make(chan struct{}, 1), withdrawing: make(chan struct{}, 1),
 		leader: leader.New(leader.Options{Schedule: c.o.Schedule, ReconnectWindow: c.o.ReconnectWindow, StagingLimit: c.o.StagingLimit,
 			Run: rand.Text()[:13], Members: members, Gates: load}),
 		senders: make(map[string]func([]loop.Lease)),
@@ -80,6 +87,9 @@ func (t *term) run() error {
 	group.Go(func() error { return t.plan(ctx) })
 	if t.c.o.Uploads != nil && t.c.o.Collection != nil {
 		group.Go(func() error { return t.sweepPeriodically(ctx) })
+	}
+	if t.lanes.pool != nil {
+		group.Go(func() error { return t.withdrawMisjudged(ctx) })
 	}
 	if t.c.o.Merger != nil {
 		group.Go(func() error { return t.compact(ctx) })

@@ -126,6 +126,7 @@ func openAPI(t *testing.T) []byte {
 	httpapi.Register(routes, httpapi.Options{Coordinator: coordinator.New(coordinator.Options{})})
 	ingest.New(ingest.Options{}).Register(routes)
 	server.RegisterWorkers(mux, routes, http.NotFoundHandler())
+	server.RegisterGateMachines(mux, routes, http.NotFoundHandler())
 	answer := httptest.NewRecorder()
 	mux.ServeHTTP(answer, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/openapi.json", nil))
 	return answer.Body.Bytes()

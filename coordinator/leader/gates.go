@@ -16,32 +16,55 @@ type GateLoad struct {
 	Slots map[string]int
 	// Interval is the inverse of a gate's throughput for a generator's samples; 0 if it is not known.
 	Interval func(gate, generator string) time.Duration
+	// Capacity, if set, describes the gate machines, which take precedence over the server's gates. After it has
+	// changed, the caller calls [Leader.GatesChanged].
+	Capacity func(gates []string, generator string) loop.GateCapacity
 }
 
-// intervals returns the seconds per sample of each gate with its own slots, and under "" the sum for the others.
-func (g *GateLoad) intervals(gates []string, generator string) map[string]float64 {
-	if g.Interval == nil || len(gates) == 0 {
-		return nil
-	}
-	of := make(map[string]float64, len(gates))
-	for _, gate := range gates {
-		if interval := g.Interval(gate, generator).Seconds(); interval > 0 && g.Slots[gate] > 0 {
-			of[gate] = interval
-		} else if interval > 0 {
-			of[""] += interval
+// gateTeam is a set of slots that a campaign's samples must pass.
+type gateTeam struct {
+	// name is empty for the server's gates that share its CPUs, and then slots is 0.
+	name  string
+	slots int
+	// interval is in seconds per sample.
+	interval float64
+}
+
+// teams returns the teams of known throughput that judge a campaign's samples: the gate machines, or else each of the
+// server's gates with its own slots, and the others together.
+func (g *GateLoad) teams(gates []string, generator string) (teams []gateTeam) {
+	if g.Capacity != nil {
+		if c := g.Capacity(gates, generator); c.Interval > 0 {
+			return []gateTeam{{"machines like " + c.Team, c.Slots, c.Interval.Seconds()}}
+		} else if c.Pooled() {
+			return nil
 		}
 	}
-	return of
+	if g.Interval == nil {
+		return nil
+	}
+	shared := 0.0
+	for _, gate := range gates {
+		if interval := g.Interval(gate, generator).Seconds(); interval > 0 && g.Slots[gate] > 0 {
+			teams = append(teams, gateTeam{gate, g.Slots[gate], interval})
+		} else {
+			shared += interval
+		}
+	}
+	if shared > 0 {
+		teams = append(teams, gateTeam{interval: shared})
+	}
+	return teams
 }
 
 // gateDemands derives a campaign's demands on its gates from its demand on workers. The slots of each gate form a
 // separate team, and every uncommitted sample has yet to pass them.
 func (l *Leader) gateDemands(workers *demand, c *loop.Campaign, gates []string, samples uint64) (all []demand) {
-	for gate, interval := range l.o.Gates.intervals(gates, c.Generator) {
-		d := *workers
-		d.team, d.gate, d.share, d.fresh, d.planned = "gate "+gate, true, 1, 0, -1
+	for _, team := range l.o.Gates.teams(gates, c.Generator) {
+		d, interval := *workers, team.interval
+		d.team, d.gate, d.share, d.fresh, d.planned = "gate "+team.name, true, 1, 0, -1
 		// A batch is committed as a whole, so on average half of one is judged already.
-		d.unit = interval * float64(min(samples, uint64(max(c.UnitSize, l.o.Gates.Slots[gate]))))
+		d.unit = interval * float64(min(samples, uint64(max(c.UnitSize, team.slots))))
 		d.takes = min(interval*float64(samples)-d.unit/2, longest)
 		if known := l.campaignInfos[c.Name]; known == nil || known.queued == 0 {
 			d.loads += workers.unit // the gate waits for the first unit
@@ -90,15 +113,15 @@ func (l *Leader) enqueued(s *state.State, known *campaignInfo, samples int) {
 // throttle applies backpressure: it suspends leasing for a campaign while its gate queue is long.
 func (l *Leader) throttle(s *state.State, known *campaignInfo) {
 	campaign := known.campaign.Name
-	if len(l.o.Gates.Slots) == 0 || known.queued == 0 && !known.slow {
+	if len(l.o.Gates.Slots) == 0 && l.o.Gates.Capacity == nil || known.queued == 0 && !known.slow {
 		return
 	}
 	gates, _ := s.Gates(campaign)
-	slow, full := false, false
-	for gate, interval := range l.o.Gates.intervals(gates, known.campaign.Generator) {
-		if gate != "" && float64(known.queued)*interval > (maxGateQueue+2*known.unitTime).Seconds() {
+	slow, full := known.queued > 0 && l.missingGate(s, campaign) != "", false
+	for _, team := range l.o.Gates.teams(gates, known.campaign.Generator) {
+		if team.slots > 0 && float64(known.queued)*team.interval > (maxGateQueue+2*known.unitTime).Seconds() {
 			// Several batches are judged at once. The next must already be queued, or another campaign takes the slot.
-			slow, full = true, full || known.queued > 5*l.o.Gates.Slots[gate]+4*known.campaign.UnitSize
+			slow, full = true, full || known.queued > 5*team.slots+4*known.campaign.UnitSize
 		}
 	}
 	if slow != known.slow || full != known.throttled {

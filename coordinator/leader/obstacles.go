@@ -17,6 +17,8 @@ type Obstacles struct {
 	// Unfit says why no worker can serve it, and Unjudged why its circuit breaker is open. Each is empty if it does
 	// not apply.
 	Unfit, Unjudged string
+	// Ungated says which gate neither the server nor a gate machine has.
+	Ungated string
 	// Trouble says why its last step failed, and is empty once one has succeeded.
 	Trouble string
 	// Staging is its use of staging space.
@@ -35,7 +37,7 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	name := campaign.Name
 	f := l.failures[name]
 	o := Obstacles{InFlight: l.InFlight(s, name), Unfit: l.unfits[name], Trouble: l.troubles[name], Spent: l.meters.spent[name],
-		Failed: f.unit, Problem: f.problem, Maker: l.has(campaign.Generator)}
+		Failed: f.unit, Problem: f.problem, Maker: l.has(campaign.Generator), Ungated: l.missingGate(s, name)}
 	o.Staging = l.Staging(name)
 	if l.breakerOpen(name) {
 		o.Unjudged = f.problem

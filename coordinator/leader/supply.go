@@ -172,12 +172,13 @@ func (l *Leader) scanPlace(s *state.State, at schedule.Place, campaign *loop.Cam
 }
 
 // updateLeasing suspends or resumes leasing for a campaign, and updates its budget. Leasing is suspended if the
-// campaign is paused or closed, its breaker is open, it is under backpressure, or its generator cannot serve it.
+// campaign is paused or closed, its breaker is open, it is under backpressure, nobody has its gates, or its generator
+// cannot serve it.
 func (l *Leader) updateLeasing(s *state.State, name string) {
 	if fault.Planted("lease of a paused campaign") {
 		return
 	}
-	if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || l.breakerOpen(name) || l.throttled(name) || l.unfit(s, name) != nil {
+	if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || l.breakerOpen(name) || l.throttled(name) || l.missingGate(s, name) != "" || l.unfit(s, name) != nil {
 		l.schedule.Hold(name)
 	} else {
 		l.wakeIfResumed(name, func() { l.schedule.Release(name) })

@@ -39,7 +39,7 @@ func (d *Delivery) rejectAll(why string) {
 		}
 		v.Accepted, v.Reason = false, why
 		row := &accepted[0]
-		judged.Rejected = append(judged.Rejected, loop.VerdictRow{Campaign: row.Campaign, Name: row.Name, Worker: row.Worker, Generator: row.Generator, Reason: why, Scenario: row.Scenario, Scores: row.Scores, Millis: row.Millis})
+		judged.Rejected = append(judged.Rejected, loop.VerdictRow{Campaign: row.Campaign, Name: row.Name, Worker: row.Worker, Generator: row.Generator, Reason: why, Scenario: row.Scenario, Scores: row.Scores, Millis: row.Millis, Judge: row.Judge})
 		accepted = accepted[1:]
 	}
 	judged.Verdicts, judged.Samples, judged.Packs = verdicts, nil, nil
@@ -163,7 +163,7 @@ func (l *Leader) changed(changes []health.Change) {
 // restoreHolds restores the worker holds of the previous leader.
 func (l *Leader) restoreHolds(s *state.State, now time.Time) {
 	for _, h := range s.Holds() {
-		if until := time.UnixMicro(h.Until); until.After(now) {
+		if until := time.UnixMicro(h.Until); until.After(now) && h.Gate == "" {
 			l.machines.Recall(health.Hold{Worker: h.Worker, Generator: h.Generator, Why: h.Reason, Clean: time.UnixMicro(h.Since), At: time.UnixMicro(h.At), Until: until})
 		}
 	}
@@ -188,7 +188,7 @@ func (l *Leader) Holds(s *state.State, now time.Time) (out []*state.HoldWorker) 
 		}
 	}
 	for _, k := range known {
-		if k.Until > now.UnixMicro() && !slices.ContainsFunc(held, func(h health.Hold) bool { return h.Worker == k.Worker && h.Generator == k.Generator }) {
+		if k.Gate == "" && k.Until > now.UnixMicro() && !slices.ContainsFunc(held, func(h health.Hold) bool { return h.Worker == k.Worker && h.Generator == k.Generator }) {
 			out = append(out, &state.HoldWorker{Worker: k.Worker, Generator: k.Generator})
 		}
 	}

@@ -183,6 +183,8 @@ type HoldWorker struct {
 	Since  int64  `cbor:"3,keyasint"`
 	Until  int64  `cbor:"4,keyasint,omitempty"`
 	Reason string `cbor:"5,keyasint,omitempty"`
+	// Gate is set instead of Generator to hold a gate machine for a wrong verdict of that gate (C29).
+	Gate string `cbor:"6,keyasint,omitempty"`
 }
 
 // GiveUp abandons the open indices of a closed campaign; the leader proposes it once no worker is generating them. With

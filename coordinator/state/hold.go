@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"hone/loop"
@@ -20,28 +21,40 @@ type Hold struct {
 	// Until is when the worker is tried again, or was released.
 	Until  int64  `cbor:"5,keyasint"`
 	Reason string `cbor:"6,keyasint,omitempty"`
+	// Gate is set instead of Generator if the worker is a gate machine, which then gets no batches at all (C29).
+	Gate string `cbor:"7,keyasint,omitempty"`
 }
+
+// Indefinitely is the Until of a hold that only a user ends.
+const Indefinitely = math.MaxInt64
 
 // maxHolds is the number of most recent holds that are kept.
 const maxHolds = 1 << 12
 
 // holdWorker records a hold by the leader, or cancels a mistaken one.
 func (s *State) holdWorker(c *HoldWorker) Event {
-	if !loop.ValidName(c.Worker) || !loop.ValidName(c.Generator) {
+	if !loop.ValidName(c.Worker) || !loop.ValidName(c.Generator+c.Gate) || c.Generator != "" && c.Gate != "" {
 		return *refused(Invalid, "worker", "%q with generator %q is no worker that can be held", c.Worker, c.Generator)
 	}
 	if r := checkAuthorAndReason("", c.Reason); r != nil {
 		return *r
 	}
-	lasts := func(h Hold) bool { return h.Worker == c.Worker && h.Generator == c.Generator && h.Until > s.last }
+	lasts := func(h Hold) bool {
+		return h.Worker == c.Worker && h.Generator == c.Generator && h.Gate == c.Gate && h.Until > s.last
+	}
 	if held := slices.ContainsFunc(s.holds, lasts); held != (c.Until == 0) {
 		return WorkerHeldBack{Name: c.Worker, Duplicate: true}
 	}
-	holds := slices.Clone(s.holds[max(0, len(s.holds)+1-maxHolds):]) // a snapshot may share the slice
+	holds := slices.Clone(s.holds) // a snapshot may share the slice
+	if len(holds) >= maxHolds {
+		// Drop the oldest, but do not release a gate machine by doing so.
+		oldest := max(0, slices.IndexFunc(holds, func(h Hold) bool { return h.Gate == "" || h.Until <= s.last }))
+		holds = slices.Delete(holds, oldest, oldest+1)
+	}
 	if c.Until == 0 {
 		s.holds = slices.DeleteFunc(holds, lasts)
 	} else {
-		s.holds = append(holds, Hold{Worker: c.Worker, Generator: c.Generator, Since: min(c.Since, s.last), At: s.last, Until: c.Until, Reason: c.Reason})
+		s.holds = append(holds, Hold{Worker: c.Worker, Generator: c.Generator, Gate: c.Gate, Since: min(c.Since, s.last), At: s.last, Until: c.Until, Reason: c.Reason})
 	}
 	return WorkerHeldBack{Name: c.Worker}
 }
@@ -58,6 +71,16 @@ func (s *State) release(worker string) {
 
 // Holds returns the most recent automatic holds, oldest first.
 func (s *State) Holds() []Hold { return slices.Clone(s.holds) }
+
+// GateHold returns the hold of a gate machine, if it is held.
+func (s *State) GateHold(machine string) (Hold, bool) {
+	for i := range s.holds {
+		if h := &s.holds[i]; h.Gate != "" && h.Worker == machine && h.Until > s.last {
+			return *h, true
+		}
+	}
+	return Hold{}, false
+}
 
 func (b *builder) addHold(h *Hold) error {
 	if len(b.s.holds) >= maxHolds || len(b.s.holds) > 0 && cmp.Less(h.At, b.s.holds[len(b.s.holds)-1].At) {

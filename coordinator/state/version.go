@@ -34,7 +34,9 @@ const (
 	// object classes.
 	Revising = 5
 	// Calibrating adds the parameters, references and false-rejection budget of gates.
-	Calibrating   = 5
+	Calibrating = 5
+	// GatePool adds gate machines: their holds, and their names in rows.
+	GatePool      = 5
 	LatestVersion = 5
 )
 
@@ -73,6 +75,8 @@ func (c *Command) Needs() int {
 		return Deduplicating
 	case c.Revoke != nil && c.Revoke.Revise, c.Publish != nil && c.Publish.Revises != 0, c.RegisterClasses != nil, c.CreateCampaign != nil && c.CreateCampaign.Campaign.GeneratorVersion != "":
 		return Revising
+	case c.HoldWorker != nil && c.HoldWorker.Gate != "":
+		return GatePool
 	case c.VoidOutcomes != nil, c.FinishRank != nil, c.SealModel != nil && len(c.SealModel.Partial) > 0:
 		return RepeatedOutcomes
 	case c.Append != nil && c.Append.Observed, c.AdoptSpace != nil, c.PutSpace != nil && (c.PutSpace.Author != "" || c.PutSpace.Reason != "" || c.PutSpace.Space.Approve != "" || renames(&c.PutSpace.Space)):

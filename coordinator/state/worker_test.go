@@ -3,10 +3,34 @@ package state
 import (
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
 )
+
+// C29: a gate machine's hold survives a snapshot and any number of other holds, and only a user ends it.
+func TestHoldGateMachine(t *testing.T) {
+	s := populated(t)
+	hold := Command{HoldWorker: &HoldWorker{Worker: "cpu-1", Gate: "sharp", Since: 1, Until: Indefinitely, Reason: "it passes everything"}}
+	answer[WorkerHeldBack](t, s, hold)
+	if again := answer[WorkerHeldBack](t, s, hold); !again.Duplicate {
+		t.Errorf("%+v", again)
+	}
+	refusedAs(t, s, Invalid, Command{HoldWorker: &HoldWorker{Worker: "cpu-1", Gate: "sharp", Generator: "g", Until: Indefinitely}})
+	s.holds = append(s.holds, slices.Repeat([]Hold{{Worker: "gpu-1", Generator: "g", At: s.Time(), Until: 1}}, maxHolds-len(s.holds))...)
+	answer[WorkerHeldBack](t, s, Command{HoldWorker: &HoldWorker{Worker: "gpu-2", Generator: "g", Until: Indefinitely}})
+	if h, held := restored(t, s).GateHold("cpu-1"); !held || h.Gate != "sharp" || len(s.holds) != maxHolds {
+		t.Errorf("%+v among %d holds", h, len(s.holds))
+	}
+	if _, held := s.GateHold("gpu-2"); held {
+		t.Error("a worker's hold counts as a gate machine's")
+	}
+	answer[WorkerSteered](t, s, Command{SteerWorker: &SteerWorker{Worker: "cpu-1", To: WorkerFree}})
+	if _, held := s.GateHold("cpu-1"); held {
+		t.Error("a released machine is held")
+	}
+}
 
 // worker proposes what people decide about workers.
 func (m *machine) worker(t *rapid.T) {

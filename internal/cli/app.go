@@ -45,7 +45,7 @@ func CommandGroups() []CommandGroup {
 			spacecmd.SpaceCommand(),
 			campaigncmd.PolicyCommand(),
 			spacecmd.GeneratorCommand(),
-			spacecmd.GateCommand(),
+			spacecmd.GateCommand(servercmd.GateWorkCommand()),
 			spacecmd.SchemaCommand(),
 		}},
 		{"Run", []*cli.Command{
@@ -169,7 +169,7 @@ func prepare(c *cli.Command, path string) {
 			case *cli.StringFlag:
 				f.Hidden = f.Name == "server" && slices.Contains(offlineCommands, path)
 			case *cli.BoolFlag: // --stale
-				f.Hidden = path == "work" || path == "worker run" || slices.Contains(offlineCommands, path)
+				f.Hidden = path == "work" || path == "gate work" || path == "worker run" || slices.Contains(offlineCommands, path)
 			}
 			c.Flags = append(c.Flags, f)
 		}

@@ -164,7 +164,7 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 	problem := api.ReadProblem(answer)
 	err = fmt.Errorf("%s: %w", answer.Status, problem)
 	if answer.StatusCode == http.StatusUpgradeRequired {
-		err = errors.New("a proxy blocks the worker's websocket: configure it to forward the Upgrade and Connection headers (docs/behind-a-proxy.md)")
+		err = errors.New("a proxy blocks the websocket: configure it to forward the Upgrade and Connection headers (docs/behind-a-proxy.md)")
 	}
 	if errors.Is(problem, loop.ErrUnavailable) {
 		err = fmt.Errorf("%w: %w", errNotLeading, err)

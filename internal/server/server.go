@@ -24,6 +24,7 @@ import (
 	"hone/internal/buildinfo"
 	"hone/internal/filelock"
 	"hone/internal/flight"
+	"hone/internal/gatepool"
 	"hone/internal/lake"
 	"hone/loop"
 	"hone/program"
@@ -150,10 +151,11 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	current := currentView{view, node, store}
-	stage := GateStage{gate.New(gate.Options{Lake: store, Gates: allGates, References: ownReferences(listener.Addr()), LoadWait: loadWait})}
+	stage := gate.New(gate.Options{Lake: store, Gates: allGates, References: ownReferences(listener.Addr()), LoadWait: loadWait})
 	defer stage.Close()
+	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Cluster: node.Cluster(), Logger: o.Logger})
 	coord := coordinator.New(coordinator.Options{
-		Node: node, Gates: stage, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Logger: o.Logger, Build: buildinfo.Version(),
+		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Logger: o.Logger, Build: buildinfo.Version(),
 	})
 	workers.Coordinator = coord
 	var uploads gpuworker.Uploads
@@ -168,11 +170,12 @@ func Run(ctx context.Context, o Options) (err error) {
 	mux := http.NewServeMux()
 	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies())
 	httpapi.Register(routes, httpapi.Options{
-		Coordinator: coord, Gates: stage, Staging: store, Objects: store, Samples: current, Queries: queries{view},
+		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{view},
 		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(),
 	})
 	intake.Register(routes)
 	RegisterWorkers(mux, routes, hub)
+	RegisterGateMachines(mux, routes, pool)
 
 	begin()
 	return runInOrder(ctx,

@@ -9,6 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/internal/gatepool"
 )
 
 // workersPath is the path of the workers' WebSocket.
@@ -16,13 +17,25 @@ const workersPath = "/v1/workers"
 
 // RegisterWorkers adds the workers' WebSocket and documents it in OpenAPI. Its protocol is internal.
 func RegisterWorkers(mux *http.ServeMux, to huma.API, hub http.Handler) {
+	registerSocket(mux, to, hub, huma.Operation{Path: workersPath, OperationID: "work", Summary: "Connect as a worker",
+		Description: "A WebSocket over which \"hone work\" receives units and delivers them. Its frames are not part of this API and change between versions: " +
+			"to connect your own generator, implement the generator protocol instead."}, "workers connect by WebSocket: hone work --server URL")
+}
+
+// RegisterGateMachines is like [RegisterWorkers], for gate machines.
+func RegisterGateMachines(mux *http.ServeMux, to huma.API, pool http.Handler) {
+	registerSocket(mux, to, pool, huma.Operation{Path: gatepool.Path, OperationID: "gate-work", Summary: "Connect as a gate machine",
+		Description: "A WebSocket over which \"hone gate work\" receives batches and returns verdicts. Its frames are not part of this API and change between versions: " +
+			"to connect your own gate, implement the gate protocol instead."}, "gate machines connect by WebSocket: hone gate work --server URL")
+}
+
+// registerSocket adds a WebSocket route. hint is the response to a plain request.
+func registerSocket(mux *http.ServeMux, to huma.API, hub http.Handler, o huma.Operation, hint string) {
 	schemas := to.OpenAPI().Components.Schemas
 	problem := map[string]*huma.MediaType{api.ProblemType: {Schema: schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")}}
 	text := map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: huma.TypeString}}}
 	to.OpenAPI().AddOperation(&huma.Operation{
-		Method: http.MethodGet, Path: workersPath, OperationID: "work", Summary: "Connect as a worker", Tags: []string{"Workers"},
-		Description: "A WebSocket over which \"hone work\" receives units and delivers them. Its frames are not part of this API and change between versions: " +
-			"to connect your own generator, implement the generator protocol instead.",
+		Method: http.MethodGet, Path: o.Path, OperationID: o.OperationID, Summary: o.Summary, Description: o.Description, Tags: []string{"Workers"},
 		Responses: map[string]*huma.Response{
 			"101": {Description: "The socket is open"},
 			"426": {Description: "The request is not a WebSocket upgrade", Content: problem},
@@ -30,7 +43,7 @@ func RegisterWorkers(mux *http.ServeMux, to huma.API, hub http.Handler) {
 			"503": {Description: "The server cannot accept a worker now", Content: text},
 		},
 	})
-	mux.HandleFunc("GET "+workersPath, func(w http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("GET "+o.Path, func(w http.ResponseWriter, r *http.Request) {
 		if strings.EqualFold(r.Header.Get("Upgrade"), "websocket") {
 			hub.ServeHTTP(w, r)
 			return
@@ -38,6 +51,6 @@ func RegisterWorkers(mux *http.ServeMux, to huma.API, hub http.Handler) {
 		w.Header().Set("Upgrade", "websocket")
 		w.Header().Set("Content-Type", api.ProblemType)
 		w.WriteHeader(http.StatusUpgradeRequired)
-		_ = json.NewEncoder(w).Encode(api.NewProblem(http.StatusUpgradeRequired, "workers connect by WebSocket: hone work --server URL"))
+		_ = json.NewEncoder(w).Encode(api.NewProblem(http.StatusUpgradeRequired, hint))
 	})
 }

@@ -24,15 +24,18 @@ func (c *routes) gates(to huma.API) {
 	o.Description = "The new gates apply to all uncommitted samples, including those being checked. Samples that earlier gates " +
 		"rejected keep their verdict."
 	huma.Register(to, o, route.Handler(c, c.changeGates))
-	o = route.Operation(http.MethodGet, "/v1/gates", "list-gates", "List gates and their requirements", "Campaigns")
+	o = route.Operation(http.MethodGet, "/v1/gates", "list-gates", "List gates, their requirements and the gate machines", "Campaigns")
 	o.Description = "A gate rejects every sample that lacks one of its required members. A campaign is rejected if its generator " +
-		"declares that it does not produce such a member."
+		"declares that it does not produce such a member. An autoscaler of gate machines polls pool.wanted_slots."
 	huma.Register(to, o, route.Handler(c, c.listGates))
 }
 
 func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
+	if pool, ok := c.Gates.(route.GatePool); ok {
+		return pool.Describe(c.Coordinator.GateQueues()), nil
+	}
 	members := c.Gates.Members()
-	out := api.GateList{Gates: make([]api.Gate, 0, len(members))}
+	out := api.GateList{Gates: make([]api.Gate, 0, len(members)), Pool: api.GatePool{Machines: []api.GateMachine{}}}
 	var parameters map[string][]loop.GateParameter
 	if gates, ok := c.Gates.(route.ConfigurableGates); ok {
 		parameters = gates.Parameters()

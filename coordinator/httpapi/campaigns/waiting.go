@@ -32,6 +32,8 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 			return fmt.Sprintf("round %d to be published", number)
 		}
 		return ""
+	case by.Ungated != "" && campaign.Total.Pending > 0:
+		return "a gate machine: " + by.Ungated
 	case by.Unfit != "" && campaign.Total.Pending > 0:
 		return "a worker that can make it: " + by.Unfit
 	case by.Trouble != "":
@@ -102,6 +104,8 @@ func WhyHalted(campaign *state.Campaign, by *leader.Obstacles) string {
 		return campaign.Steered.Reason
 	case by == nil || campaign.State != state.Running || campaign.Total.Pending == 0:
 		return ""
+	case by.Ungated != "":
+		return by.Ungated
 	case by.Unfit != "":
 		return by.Unfit
 	case by.Unjudged != "":

@@ -27,6 +27,8 @@ func idleReasons(s *state.State, l *coordinator.Leadership) (all []idleReason) {
 		switch inFlight := by.InFlight[0] + by.InFlight[1] + by.InFlight[2]; {
 		case now == api.CampaignPaused:
 			r.why = "is paused"
+		case by.Ungated != "":
+			r.why = "is stalled: " + by.Ungated
 		case by.Unfit != "":
 			r.why = "is stalled: " + by.Unfit
 		case by.Unjudged != "":

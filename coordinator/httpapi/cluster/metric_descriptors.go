@@ -34,6 +34,20 @@ var (
 		"Number of units that the connected workers can run concurrently.")
 	slotsBusyMetric = newMetric("hone_slots_busy", prometheus.GaugeValue, leaderOnly,
 		"Number of units that the connected workers are running.")
+	gateMachinesMetric = newMetric("hone_gate_machines", prometheus.GaugeValue, leaderOnly,
+		"Number of connected gate machines, by status: sound (healthy), failing, held or draining.", "standing")
+	gateSlotsMetric = newMetric("hone_gate_slots", prometheus.GaugeValue, leaderOnly,
+		"Number of samples that the active gate machines can judge concurrently.")
+	gateSlotsBusyMetric = newMetric("hone_gate_slots_busy", prometheus.GaugeValue, leaderOnly,
+		"Number of samples that the active gate machines are judging.")
+	gateSlotsWantedMetric = newMetric("hone_gate_slots_wanted", prometheus.GaugeValue, leaderOnly,
+		"Number of gate machine slots that would keep up with the workers and drain the queues.")
+	gateQueueMetric = newMetric("hone_gate_queue_samples", prometheus.GaugeValue, leaderOnly,
+		"Number of samples that wait for gates or are being judged.")
+	gateChecksMetric = newMetric("hone_gate_second_opinions_total", prometheus.CounterValue, leaderOnly,
+		"Total number of samples that a second judge checked for a gate machine, since the node started.")
+	gateDisputesMetric = newMetric("hone_gate_disputes_total", prometheus.CounterValue, leaderOnly,
+		"Total number of times that a second judge disagreed with a gate machine, since the node started.")
 )
 
 // reporter says which nodes report a metric.

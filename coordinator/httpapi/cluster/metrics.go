@@ -107,6 +107,27 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 	}
 	slotsMetric.emit(to, slots)
 	slotsBusyMetric.emit(to, busy)
+	g.collectGatePool(to)
+}
+
+func (g collector) collectGatePool(to chan<- prometheus.Metric) {
+	var pool api.GatePool
+	if gates, ok := g.Gates.(route.GatePool); ok {
+		pool = gates.Describe(g.Coordinator.GateQueues()).Pool
+	}
+	standings := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}
+	for i := range pool.Machines {
+		standings[cmp.Or(pool.Machines[i].Standing, healthyLabel)]++
+	}
+	for _, name := range slices.Sorted(maps.Keys(standings)) {
+		gateMachinesMetric.emit(to, standings[name], name)
+	}
+	gateSlotsMetric.emit(to, float64(pool.Slots))
+	gateSlotsBusyMetric.emit(to, float64(pool.Busy))
+	gateSlotsWantedMetric.emit(to, float64(pool.Wanted))
+	gateQueueMetric.emit(to, float64(pool.Queued))
+	gateChecksMetric.emit(to, float64(pool.Checked))
+	gateDisputesMetric.emit(to, float64(pool.Disputes))
 }
 
 // healthyLabel is the metric label of a healthy worker. The API uses an empty status instead.

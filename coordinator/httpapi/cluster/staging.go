@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -54,6 +55,25 @@ func (c *routes) staging(to huma.API) {
 	o.MaxBodyBytes, o.Metadata = maxStaged, map[string]any{route.StreamedBody: true}
 	huma.Register(to, o, route.Handler(c, c.stage))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/staging/{worker}/{unit}/{name}", "show-staged", "Get a staged file's size and digest, to avoid uploading it again", "Workers"), route.Handler(c, c.showStaged))
+	o = route.Operation(http.MethodGet, "/v1/staging/{worker}/{unit}/{name}/content", "download-staged", "Download a staged file", "Workers")
+	o.Description = "Gate machines use this for files that are on the leader's disk, and not in the shared lake."
+	huma.Register(to, route.Streams(o, "application/octet-stream", "The file"), c.downloadStaged)
+}
+
+func (c *routes) downloadStaged(ctx context.Context, in *stagedAs) (*huma.StreamResponse, error) {
+	file, size, err := c.Staging.OpenStaged(ctx, in.Worker, in.Unit, in.Name)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = loop.NotFound("name", "%s of unit %s is not staged", in.Name, in.Unit)
+	}
+	if err != nil {
+		return nil, c.Problem(err)
+	}
+	return &huma.StreamResponse{Body: func(answer huma.Context) {
+		defer file.Close()
+		answer.SetHeader("Content-Type", "application/octet-stream")
+		answer.SetHeader("Content-Length", strconv.FormatInt(size, 10))
+		_, _ = io.Copy(answer.BodyWriter(), file) // the client notices a short body
+	}}, nil
 }
 
 func (c *routes) showStaged(ctx context.Context, in *stagedAs) (out api.Staged, err error) {

@@ -28,6 +28,12 @@ type ConfigurableGates interface {
 	Status(space *loop.Space, names []string, gating *loop.Gating, start bool) []api.GateStatus
 }
 
+// GatePool is implemented by [Gates] that have gate machines, as in package gatepool.
+type GatePool interface {
+	// Describe lists the gates and the machines, and the slots that the queues want.
+	Describe(queues []loop.GateQueue) api.GateList
+}
+
 // Staging stores the files that workers upload for the gates (C19). Package lake implements it.
 type Staging interface {
 	Stage(ctx context.Context, worker, unitID, name string, r io.Reader) (int64, error)

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
-	"hone/api"
 	"hone/examples/shapes"
 	"hone/gate"
 	"hone/internal/cli/cmdutil"
@@ -19,45 +17,13 @@ import (
 	"hone/program"
 )
 
-// GateCommand returns `hone gate`.
-func GateCommand() *cli.Command {
+// GateCommand returns `hone gate`, with work as its last subcommand.
+func GateCommand(work *cli.Command) *cli.Command {
 	return &cli.Command{
 		Name:        "gate",
-		Usage:       "list and test gates (quality checks on samples)",
-		Subcommands: []*cli.Command{gateListCommand(), gateTestCommand(), gateCheckCommand()},
+		Usage:       "list, test and run gates (quality checks on samples)",
+		Subcommands: []*cli.Command{gateListCommand(), gateTestCommand(), gateCheckCommand(), work},
 	}
-}
-
-func gateListCommand() *cli.Command {
-	return &cli.Command{
-		Name:  "list",
-		Usage: "list the server's gates, the files that each requires in a sample, and their parameters",
-		Description: "A campaign selects gates by name in its gates key. A campaign is rejected if its generator declares\n" +
-			"that its samples lack a file that one of its gates requires.\n\n" +
-			"Example:\n   hone gate list",
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
-			gates, err := cmdutil.NewClient(c).Gates(c.Context)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, cmdutil.OrEmpty(gates), func(w io.Writer) { writeGates(w, gates) })
-		},
-	}
-}
-
-func writeGates(w io.Writer, gates []api.Gate) {
-	rows := make([][]string, len(gates))
-	for i, g := range gates {
-		var parameters []string
-		for _, p := range g.Parameters {
-			parameters = append(parameters, p.Name)
-		}
-		rows[i] = []string{g.Name, strings.Join(g.Members, ", "), strings.Join(parameters, ", ")}
-	}
-	cmdutil.WriteTable(w, []string{"GATE", "NEEDS", "PARAMETERS"}, rows)
 }
 
 func gateCheckCommand() *cli.Command {

@@ -39,6 +39,9 @@ func (w *world) startClients() {
 	person("operator", time.Second, 10*time.Second, steerer(w))
 	person("maintainer", time.Second, 15*time.Second, maintainer(w))
 	person("earlyOpener", time.Second/2, 4*time.Second, earlyOpener(w))
+	if len(w.pool.machines) > 0 {
+		person("repairer", time.Second, 5*time.Second, repairer(w))
+	}
 }
 
 // answer is a node's response: an event, or the result of a post.

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"hone/coordinator/leader"
@@ -93,38 +94,46 @@ func (t *term) judge() {
 			continue
 		}
 		_, d.Gatings = t.n.state.Gates(d.Unit.Campaign)
-		d.Judged = loop.Judged{Delivery: d.Delivery.Delivery}
-		t.verdicts(d, staged.blank)
-		t.put("packs", content{text: "pack of " + d.Worker + d.Unit.ID()}, int64(len(d.Judged.Samples)), func(o loop.Object, err error) {
-			if err != nil {
-				t.unknown(d, err)
-				return
-			}
-			for i := range d.Judged.Samples {
-				d.Judged.Samples[i].Address.Key = o.Key
-			}
-			if len(d.Judged.Samples) > 0 {
-				d.Judged.Packs = []loop.Object{o}
-			}
-			t.pass(d)
-		})
+		t.gate(d, staged.blank, func() { t.pack(d) })
 	}
 }
 
-// verdicts records the gates' verdict on each sample of a delivery.
-func (t *term) verdicts(d *delivery, blank bool) {
+// pack writes the accepted samples of a delivery to the lake.
+func (t *term) pack(d *delivery) {
+	t.put("packs", content{text: "pack of " + d.Worker + d.Unit.ID()}, int64(len(d.Judged.Samples)), func(o loop.Object, err error) {
+		if err != nil {
+			t.unknown(d, err)
+			return
+		}
+		for i := range d.Judged.Samples {
+			d.Judged.Samples[i].Address.Key = o.Key
+		}
+		if len(d.Judged.Samples) > 0 {
+			d.Judged.Packs = []loop.Object{o}
+		}
+		t.pass(d)
+	})
+}
+
+// verdicts records a judge's verdict on each sample of a delivery; by is nil for the server.
+func (t *term) verdicts(d *delivery, by *gateMachine, blank bool) {
+	d.Judged = loop.Judged{Delivery: d.Delivery.Delivery}
+	judge := ""
+	if by != nil {
+		judge = by.name
+	}
 	for i := range d.Unit.Count {
 		name := d.Unit.Name(i)
 		if blank {
 			t.w.ledger.blank[sample{d.Unit.Campaign, name}] = true
-		} else if accepts(d.Unit.Campaign, name) {
-			d.Judged.Verdicts = append(d.Judged.Verdicts, loop.Verdict{Index: name.Index, Accepted: true})
-			d.Judged.Samples = append(d.Judged.Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: name, Worker: d.Worker,
-				Fingerprint: t.w.fingerprintOf(d.Unit.Campaign, name)})
-			continue
 		}
-		d.Judged.Verdicts = append(d.Judged.Verdicts, loop.Verdict{Index: name.Index, Gate: "format", Reason: "blank"})
-		d.Judged.Rejected = append(d.Judged.Rejected, loop.VerdictRow{Campaign: d.Unit.Campaign, Name: name, Worker: d.Worker, Gate: "format", Reason: "blank"})
+		v := t.w.verdict(by, d.Unit.Campaign, name, blank)
+		if d.Judged.Verdicts = append(d.Judged.Verdicts, v); v.Accepted {
+			d.Judged.Samples = append(d.Judged.Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: name, Worker: d.Worker, Judge: judge,
+				Fingerprint: t.w.fingerprintOf(d.Unit.Campaign, name)})
+		} else {
+			d.Judged.Rejected = append(d.Judged.Rejected, loop.VerdictRow{Campaign: d.Unit.Campaign, Name: name, Worker: d.Worker, Gate: v.Gate, Reason: v.Reason, Judge: judge})
+		}
 	}
 }
 
@@ -206,22 +215,30 @@ func (t *term) fail(session string, u loop.Unit, problem string) {
 }
 
 // rowsOf returns the content of a part.
-func rowsOf(samples []loop.SampleRow, verdicts []loop.VerdictRow) (c content) {
+func rowsOf(samples []loop.SampleRow, verdicts []loop.VerdictRow, now int64) (c content) {
 	for i := range samples {
 		r := &samples[i]
-		c.rows = append(c.rows, row{sample{r.Campaign, r.Name}, r.Worker, r.Address.Key, string(r.Fingerprint)})
+		c.rows = append(c.rows, row{sample{r.Campaign, r.Name}, r.Worker, r.Address.Key, string(r.Fingerprint), r.Judge, now})
 	}
 	for i := range verdicts {
 		r := &verdicts[i]
-		c.rows = append(c.rows, row{sample{r.Campaign, r.Name}, r.Worker, "", ""})
+		c.rows = append(c.rows, row{sample{r.Campaign, r.Name}, r.Worker, "", "", r.Judge, now})
 	}
 	return c
 }
 
 // commit writes the rows of the gated deliveries to the lake, proposes the commit, and responds (C17).
 func (t *term) commit() {
-	deliveries := t.judged
-	t.judged = nil
+	deliveries := slices.DeleteFunc(t.judged, func(d *delivery) bool {
+		held := d.JudgeHeld(t.n.state)
+		if held {
+			t.unknown(d, errNoJudge)
+		}
+		return held
+	})
+	if t.judged = nil; len(deliveries) == 0 {
+		return
+	}
 	known := make([]*leader.Delivery, len(deliveries))
 	for i, d := range deliveries {
 		known[i] = &d.Delivery
@@ -278,9 +295,9 @@ func (t *term) commit() {
 			then(&o)
 		})
 	}
-	part(rowsOf(batch.Samples, nil), func(o *loop.Object) {
+	part(rowsOf(batch.Samples, nil, t.n.state.Time()), func(o *loop.Object) {
 		batch.Commit.Samples = o
-		part(rowsOf(nil, batch.Verdicts), func(o *loop.Object) {
+		part(rowsOf(nil, batch.Verdicts, t.n.state.Time()), func(o *loop.Object) {
 			batch.Commit.Verdicts = o
 			t.n.propose(state.Command{Commit: &batch.Commit}, settle)
 		})

@@ -9,13 +9,14 @@
 // from their disks; a node restores its own or a peer's snapshot and replays the rest of the log. A leader is paused or
 // partitioned, and keeps acting as leader after a new election. Proposals are lost, answered late or never, and enter
 // the log late, twice or out of order. That is worse than Raft's behaviour, but C10 requires every proposer to tolerate
-// it. Workers lie about their output, and wall clocks jump. Each seed chooses which faults occur and how often. The
+// it. Workers lie about their output, gate machines die or pass or reject everything, and wall clocks jump.
+// Each seed chooses which faults occur and how often. The
 // faults then stop, and every campaign must finish.
 //
 // # Checked invariants
 //
 // After every entry and every response, the simulation checks I1 to I8 and the observable guarantees of C1 to C5, C8 to
-// C11, C13 to C15, C17, C18, C20 to C22 and C24 to C26, against a ledger of acknowledgements and of the lake's
+// C11, C13 to C15, C17, C18, C20 to C22 and C24 to C26 and C29, against a ledger of acknowledgements and of the lake's
 // contents. The ledger counts rows, not indices, and shares no code with package state. The leader's leases are checked
 // against [leaseModel], a reference model of which worker has which sample. A test requires that the faults actually
 // occur.

@@ -33,6 +33,9 @@ type row struct {
 	worker      string
 	pack        string
 	fingerprint string
+	// judge is the gate machine that passed the sample, and judged the state's time when its row was written.
+	judge  string
+	judged int64
 }
 
 // staging is a unit's staging area.
@@ -54,6 +57,9 @@ func (c *content) digest() loop.Digest {
 	for i := range c.rows {
 		r := &c.rows[i]
 		fmt.Fprintf(&b, "%s %+v %s %s%x\n", r.sample.campaign, r.sample.name, r.worker, r.pack, r.fingerprint)
+		if r.judge != "" {
+			fmt.Fprintln(&b, r.judge, r.judged)
+		}
 	}
 	for _, p := range c.posts {
 		b.WriteString(p)

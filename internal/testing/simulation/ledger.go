@@ -45,6 +45,8 @@ type ledger struct {
 	cut map[string]bool
 	// blank are the samples rejected because their worker was faulty or held.
 	blank map[sample]bool
+	// misjudged are the faulty samples that a gate machine passed.
+	misjudged map[sample]bool
 	// hopeless are the units that were rejected because the gates could never judge them.
 	hopeless map[loop.Unit]bool
 	// ended are the campaigns that abandoned their open samples when their budget ran out.
@@ -63,7 +65,8 @@ func newLedger(w *world) *ledger {
 		counted: make(map[string]*post), acked: make(map[string]bool), seeds: make(map[uint64]sample), visible: make(map[schedule.Place]uint64),
 		reserved: make(map[schedule.Place]uint64), quotas: make(map[schedule.Place]uint64), abandoned: make(map[schedule.Place]uint64),
 		attempts: make(map[sample]int), rounds: make(map[string]int), evidence: make(map[string]uint64), published: make(map[string]loop.Digest), referenced: make(map[string]bool),
-		meters: make(map[string]uint64), spent: make(map[string]uint64), ended: make(map[string]bool), hopeless: make(map[loop.Unit]bool), blank: make(map[sample]bool), cut: make(map[string]bool)}
+		meters: make(map[string]uint64), spent: make(map[string]uint64), ended: make(map[string]bool), hopeless: make(map[loop.Unit]bool), blank: make(map[sample]bool), cut: make(map[string]bool),
+		misjudged: make(map[sample]bool)}
 	l.duplicates, l.committedAt = make(map[sample]bool), make(map[sample]uint64)
 	l.view = newView()
 	l.view.changed = l.row
@@ -91,7 +94,7 @@ func (l *ledger) row(x seen, by int) {
 	switch {
 	case l.revoked[s]:
 		violation("C13: %s was revoked, but counts again", s)
-	case !accepts(s.campaign, s.name):
+	case !accepts(s.campaign, s.name) && !l.misjudged[s]:
 		violation("I7: %s counts, but the gates rejected it", s)
 	}
 	seed := loop.SampleSeed(l.campaign(s.campaign).Seed, s.name)

@@ -99,6 +99,7 @@ type world struct {
 	lake    lake
 	workers []*worker
 	clients []*client
+	pool    gatePool
 
 	campaigns []*loop.Campaign
 	// truth is the reference state: a fault-free replica that applies each entry as soon as it is committed.
@@ -117,6 +118,7 @@ func newWorld(seed uint64) *world {
 	if w.chance(0.5) {
 		w.bulk = w.between(0, 25*time.Second)
 	}
+	w.pool = drawGatePool(seed)
 	w.deadly = w.chance(0.3)
 	return w
 }
@@ -304,7 +306,7 @@ func (w *world) why() string {
 			return fmt.Sprintf("node %s has applied %d of %d entries, and shows %d changes", n.name, n.applied, len(w.log.entries), n.view.sequence)
 		}
 	}
-	return ""
+	return w.unwithdrawn()
 }
 
 // owes reports whether a campaign's latest round is still to be published.

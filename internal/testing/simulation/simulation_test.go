@@ -135,4 +135,5 @@ var comesAbout = []string{
 	"a worker returns an unstarted unit", "staging a unit fails", "more is reserved", "a campaign is cut to its budget", "a sample that crashes the generator is rejected", "a delivery skips the failing gates",
 	"a campaign pauses because its gates fail", "a faulty worker is held",
 	"a duplicate is rejected", "duplicates halt a campaign", "an index of fingerprints is rebuilt", "a partly recorded pass is continued",
+	"a gate machine dies with a batch", "a gate machine is held", "what a held gate machine passed is withdrawn", "a campaign waits for a gate machine",
 }

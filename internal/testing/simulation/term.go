@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/internal/gatepool/audit"
 	"hone/loop"
 )
 
@@ -45,6 +46,11 @@ type term struct {
 	judged     []*delivery
 	conductors []*conductor
 	model      *leaseModel
+	// auditor audits the gate machines, holding has those whose hold is being proposed, and capacity is what the leader
+	// knows of them.
+	auditor  *audit.Auditor
+	holding  map[string]bool
+	capacity loop.GateCapacity
 }
 
 // session is one connection of a worker.
@@ -79,6 +85,12 @@ func (t *term) now() time.Time { return begun.Add(t.w.now) }
 func (t *term) begin() {
 	o := options
 	o.Run = strconv.Itoa(t.number)
+	if len(t.w.pool.machines) > 0 {
+		t.auditor, t.holding = audit.New(t.w.random.Uint64()), make(map[string]bool)
+		o.Gates.Capacity = func([]string, string) loop.GateCapacity { return t.capacity }
+		t.after(0, "watches the gate machines", t.watchMachines)
+		t.after(0, "withdraws what held gate machines passed", t.withdrawMisjudged)
+	}
 	t.leader = leader.New(o)
 	t.model = newLeaseModel(t)
 	t.w.note("term %d of %s begins", t.number, t.n.name)

@@ -1,0 +1,88 @@
+package leader
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/coordinator/state"
+	"hone/internal/fault"
+	"hone/loop"
+)
+
+// GatesChanged updates the gates' required members, and reconsiders backpressure, leasing and ETAs, after gate machines
+// have joined or left.
+func (l *Leader) GatesChanged(s *state.State, members map[string][]string) {
+	l.o.Members, l.outlook, l.wants.Hand = members, nil, true
+	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
+		if known := l.campaignInfos[name]; len(known.open) > 0 {
+			l.throttle(s, known)
+			l.updateLeasing(s, name)
+		}
+	}
+}
+
+// missingGate explains why nobody can judge a campaign's samples now, or is empty.
+func (l *Leader) missingGate(s *state.State, campaign string) string {
+	if l.o.Gates.Capacity == nil {
+		return ""
+	}
+	gates, _ := s.Gates(campaign)
+	return l.o.Gates.Capacity(gates, l.generatorOf(campaign)).Missing
+}
+
+// GateQueues returns the gate queue of every campaign that has one, or is running and has open samples.
+func (l *Leader) GateQueues(s *state.State) (queues []loop.GateQueue) {
+	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
+		known := l.campaignInfos[name]
+		if steered, _ := s.Steered(name); known.queued > 0 || len(known.open) > 0 && steered.To != state.Paused && steered.To != state.Closed {
+			gates, _ := s.Gates(name)
+			queues = append(queues, loop.GateQueue{Gates: gates, Generator: known.campaign.Generator, Samples: known.queued})
+		}
+	}
+	return queues
+}
+
+// JudgeHeld reports whether the gate machine that judged the delivery is held. Its verdicts must then be discarded, so
+// that its rejections cost no attempt (C29).
+func (d *Delivery) JudgeHeld(s *state.State) bool {
+	machine := ""
+	if len(d.Judged.Samples) > 0 {
+		machine = d.Judged.Samples[0].Judge
+	} else if len(d.Judged.Rejected) > 0 {
+		machine = d.Judged.Rejected[0].Judge
+	}
+	if machine == "" {
+		return false
+	}
+	_, held := s.GateHold(machine)
+	return held
+}
+
+// HoldGateMachine returns the command that holds a gate machine until a user releases it.
+func HoldGateMachine(name, gate, reason string, since time.Time) *state.HoldWorker {
+	return &state.HoldWorker{Worker: name, Gate: gate, Since: since.UnixMicro(), Until: state.Indefinitely, Reason: strings.ToValidUTF8(reason, "")}
+}
+
+// withdrawFor is how long after a gate machine's release a new leader still checks that its samples were withdrawn.
+const withdrawFor = 7 * 24 * time.Hour
+
+// GateHolds returns the holds of gate machines whose samples may remain to be withdrawn: those committed from a hold's
+// Since until its Until.
+func GateHolds(s *state.State) []state.Hold {
+	if fault.Planted("keep what a held gate machine passed") {
+		return nil
+	}
+	return slices.DeleteFunc(s.Holds(), func(h state.Hold) bool { return h.Gate == "" || h.Until < s.Time()-withdrawFor.Microseconds() })
+}
+
+// WithdrawPassed returns the command that withdraws samples that a held gate machine passed.
+func WithdrawPassed(h state.Hold, rows []loop.KeptSample) *state.Revoke {
+	c := &state.Revoke{Author: state.Hone, Reason: "gate machine " + h.Worker + " is held: " + h.Reason, Revise: true}
+	for i := range rows {
+		r := &rows[i]
+		c.Samples = append(c.Samples, state.RevokedSample{Campaign: r.Campaign, Name: r.Name, Reference: r.Reference, Row: r.Row})
+	}
+	return c
+}

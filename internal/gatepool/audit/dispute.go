@@ -1,0 +1,160 @@
+package audit
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/loop"
+)
+
+const (
+	// maxDisputed bounds the samples by which a dispute is settled, and maxJury the machines that are asked.
+	maxDisputed, maxJury = 4, 5
+	// repeats is how often both parties are asked again.
+	repeats = 2
+	// tolerance is the relative difference of scores that different hardware explains.
+	tolerance = 1e-4
+)
+
+// dispute holds samples that one judge accepted and another rejected.
+type dispute struct {
+	batch *Batch
+	other string
+	// samples are positions in the batch, and second has the other judge's verdicts on them.
+	samples []int
+	second  []loop.Verdict
+	// otherAccepts says that the other judge accepted some sample of the batch.
+	otherAccepts bool
+}
+
+// rounding reports whether two different verdicts are explained by floating-point error at a threshold: the scores of
+// the rejecting gate are close, but not identical.
+func rounding(v, w *loop.Verdict) (differ bool) {
+	if v.Accepted {
+		v, w = w, v
+	}
+	for _, score := range v.Scores {
+		if !strings.HasPrefix(score.Name, v.Gate+".") {
+			continue
+		}
+		i := slices.IndexFunc(w.Scores, func(s loop.Score) bool { return s.Name == score.Name })
+		if i < 0 || math.Abs(score.Value-w.Scores[i].Value) > tolerance*math.Abs(score.Value) {
+			return false
+		}
+		differ = differ || score.Value != w.Scores[i].Value
+	}
+	return differ
+}
+
+// settle decides a dispute and adds the result to the outcome.
+func (a *Auditor) settle(d *dispute, ask Ask, now time.Time, o *Outcome) {
+	b := d.batch
+	var questions []Question
+	for range repeats {
+		questions = append(questions, Question{b.Machine, d.samples}, Question{d.other, d.samples})
+	}
+	for _, judge := range d.jury(o) {
+		questions = append(questions, Question{judge, d.samples})
+	}
+	answers := ask(questions)
+	for i, at := range d.samples {
+		first, second := &b.Verdicts[at], &d.second[i]
+		rejection := first
+		if first.Accepted {
+			rejection = second
+		}
+		if judge, ok := contradicts(questions[:2*repeats], answers, i, first.Accepted); ok {
+			o.Unstable = fmt.Sprintf("gate %s gave different verdicts on the sample with index %d on %s", rejection.Gate, first.Index, title(judge))
+			continue
+		}
+		// A positive margin supports the batch's machine.
+		margin := 0
+		if d.other == Server {
+			margin = -serverVotes
+		}
+		for q := 2 * repeats; q < len(questions); q++ {
+			margin += vote(questions[q].Judge, answers[q], i, first.Accepted)
+		}
+		if margin == 0 {
+			margin = d.breakTie(first.Accepted)
+		}
+		if margin == 0 {
+			o.Undecided = fmt.Sprintf("gate machines %s and %s disagree on gate %s, and no third judge decides (start a third machine with the gate, or hold the faulty one)",
+				b.Machine, d.other, rejection.Gate)
+			a.mu.Lock()
+			a.record(b.Machine).disputed, a.record(d.other).disputed = true, true
+			a.mu.Unlock()
+			return
+		}
+		wrong, right, accepted := b.Machine, d.other, first.Accepted
+		if margin > 0 {
+			wrong, right, accepted = right, wrong, !accepted
+		}
+		reason := fmt.Sprintf("its gate %s rejected a sample that %s accepted: %s", rejection.Gate, title(right), rejection.Reason)
+		if accepted {
+			reason = fmt.Sprintf("its gate %s accepted a sample that %s rejected: %s", rejection.Gate, title(right), rejection.Reason)
+		}
+		o.Wrong = append(o.Wrong, Finding{Machine: wrong, Gate: rejection.Gate, Reason: reason, Since: a.since(wrong, rejection.Gate, now)})
+		return
+	}
+}
+
+// serverVotes outweighs any jury.
+const serverVotes = maxJury + 1
+
+// jury returns the judges that are asked to decide.
+func (d *dispute) jury(o *Outcome) []string {
+	if d.other == Server {
+		return nil
+	}
+	jury := slices.DeleteFunc(slices.Clone(d.batch.Peers), func(p string) bool { return p == d.other || o.blames(p) })
+	if jury = jury[:min(len(jury), maxJury)]; d.batch.Server {
+		jury = append(jury, Server)
+	}
+	return jury
+}
+
+// contradicts returns a party whose repeated verdict on a sample differs from its first. The questions alternate
+// between the batch's machine, whose first verdict is given, and the other judge.
+func contradicts(questions []Question, answers [][]loop.Verdict, sample int, accepted bool) (judge string, ok bool) {
+	for q := range questions {
+		if answers[q] != nil && (answers[q][sample].Accepted == accepted) != (q%2 == 0) {
+			return questions[q].Judge, true
+		}
+	}
+	return "", false
+}
+
+// vote returns a judge's votes for the verdict of the batch's machine; they are negative if it disagrees.
+func vote(judge string, answer []loop.Verdict, sample int, accepted bool) int {
+	votes := 1
+	if judge == Server {
+		votes = serverVotes
+	}
+	switch {
+	case answer == nil:
+		return 0
+	case answer[sample].Accepted == accepted:
+		return votes
+	default:
+		return -votes
+	}
+}
+
+// breakTie sides with the judge that rejected, since that keeps bad data out, unless it may reject everything.
+func (d *dispute) breakTie(firstAccepted bool) int {
+	switch {
+	case firstAccepted && d.otherAccepts:
+		return -1
+	case !firstAccepted && slices.ContainsFunc(d.batch.Verdicts, func(v loop.Verdict) bool { return v.Accepted }):
+		return 1
+	default:
+		return 0
+	}
+}
+
+func title(judge string) string { return cmp.Or(judge, "the server") }

@@ -1,0 +1,176 @@
+package gatepool
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/gate"
+	"hone/loop"
+)
+
+// load measures how much slot time a machine's samples get, assuming that they share its slots equally.
+type load struct {
+	// samples counts those in flight.
+	samples int
+	// served is the slot time that a sample would have had if it had been in flight from the start until at.
+	served time.Duration
+	at     time.Time
+}
+
+// advance updates served, and returns it. It must be called before samples changes.
+func (l *load) advance(now time.Time, slots int) time.Duration {
+	if l.samples > 0 {
+		l.served += time.Duration(float64(now.Sub(l.at)) * min(1, float64(slots)/float64(l.samples)))
+	}
+	l.at = now
+	return l.served
+}
+
+type costKey struct{ gates, generator string }
+
+func keyOf(gates []string, generator string) costKey {
+	return costKey{strings.Join(gates, ","), generator}
+}
+
+// cost is what samples of one generator with one list of gates take on machines, including reading and packing.
+type cost struct {
+	gates []string
+	// each is the moving average of a sample's slot time, over batches batches.
+	each    time.Duration
+	batches int
+	// busy is the moving average of the slots in use, as of at.
+	busy float64
+	at   time.Time
+}
+
+const (
+	// busyWindow is the time constant of cost.busy.
+	busyWindow = 30 * time.Second
+	// drainTime is the time within which the wanted slots judge the queue, and utilisation the share of them that is
+	// busy without a queue.
+	drainTime, utilisation = 15 * time.Second, 0.8
+	// serverBacklog is the queue at the server's own gates beyond which machines are wanted.
+	serverBacklog = 5 * time.Second
+	// idleSlots is the use below which no slot is wanted.
+	idleSlots = 0.01
+)
+
+func (c *cost) busyAt(now time.Time) float64 {
+	return c.busy * math.Exp(-now.Sub(c.at).Seconds()/busyWindow.Seconds())
+}
+
+// account records a machine's result, whose samples took the given slot time each.
+func (p *Pool) account(s *session, j *job, judged []loop.Judged, each time.Duration) {
+	samples, rejected := 0, 0
+	for i := range judged {
+		samples, rejected = samples+len(judged[i].Verdicts), rejected+len(judged[i].Rejected)
+	}
+	if samples == 0 {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	warm := s.judged > 0
+	s.judged, s.rejected = s.judged+uint64(samples), s.rejected+uint64(rejected)
+	key, now := keyOf(j.gates, j.generator()), time.Now()
+	c := p.costs[key]
+	if c == nil {
+		c = &cost{gates: j.gates, each: each}
+		p.costs[key] = c
+	}
+	if warm { // a machine's first batch includes starting its programs
+		c.batches++
+		c.each += (each - c.each) / time.Duration(min(c.batches, 16))
+	}
+	c.busy, c.at = c.busyAt(now)+float64(samples)*each.Seconds()/busyWindow.Seconds(), now
+}
+
+// serverInterval is the inverse of the throughput of the server's own gates; 0 if it is not known.
+func (p *Pool) serverInterval(gates []string, generator string) (sum time.Duration) {
+	for _, name := range gates {
+		sum += p.Interval(name, generator)
+	}
+	return sum
+}
+
+// wanted returns the slots that keep up with the workers and drain the queues, in total and by gate. The caller holds
+// the lock.
+func (p *Pool) wanted(queues []loop.GateQueue, now time.Time) (total float64, byGate map[string]float64) {
+	byGate = map[string]float64{}
+	add := func(gates []string, slots float64) {
+		total += slots
+		for _, name := range gates {
+			byGate[name] += slots
+		}
+	}
+	for _, c := range p.costs {
+		if busy := c.busyAt(now); busy >= idleSlots {
+			add(c.gates, busy/utilisation)
+		}
+	}
+	for _, q := range queues {
+		var each time.Duration
+		if known := p.costs[keyOf(q.Gates, q.Generator)]; known != nil {
+			each = known.each
+		}
+		switch onServer := p.serverInterval(q.Gates, q.Generator); {
+		case len(p.eligible(q.Gates)) > 0:
+			add(q.Gates, float64(q.Samples)*each.Seconds()/drainTime.Seconds())
+		case len(p.lacking(q.Gates)) > 0, time.Duration(q.Samples)*onServer >= serverBacklog:
+			add(q.Gates, max(1, float64(q.Samples)*max(each, onServer).Seconds()/drainTime.Seconds()))
+		}
+	}
+	return total, byGate
+}
+
+// Describe lists the gates and the machines, and the slots that the running campaigns want.
+func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
+	known := p.known()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	total, wanted := p.wanted(queues, now)
+	out := api.GateList{Gates: []api.Gate{}, Pool: api.GatePool{Machines: []api.GateMachine{}, Wanted: int(math.Ceil(total)), Checked: p.checked, Disputes: p.disputes}}
+	for _, q := range queues {
+		out.Pool.Queued += q.Samples
+		for _, name := range q.Gates {
+			if _, declared := known[name]; !declared { // the campaign waits for a gate that no machine has declared
+				known[name] = gate.Declaration{}
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(known)) {
+		_, own := p.own[name]
+		g := api.Gate{Name: name, Members: known[name].Members, Parameters: known[name].Parameters, Server: own, Wanted: int(math.Ceil(wanted[name]))}
+		for _, s := range p.eligible([]string{name}) {
+			g.Machines, g.Slots = g.Machines+1, g.Slots+s.Slots
+		}
+		out.Gates = append(out.Gates, g)
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.sessions)) {
+		s := p.sessions[name]
+		m := api.GateMachine{Name: name, Build: s.Build, Since: s.since.UTC().Format(time.RFC3339), Slots: s.Slots, Busy: min(s.Slots, s.load.samples),
+			Gates: map[string]string{}, Judged: s.judged, Rejected: s.rejected, Standing: s.standing, Why: s.reason}
+		for name, g := range s.Gates {
+			m.Gates[name] = g.Version
+		}
+		switch {
+		case s.standing != "":
+		case s.draining:
+			m.Standing = "draining"
+		case now.Before(s.avoided):
+			m.Standing, m.Why = "failing", s.trouble
+		default:
+			m.Why = p.mismatch(s)
+		}
+		if s.standing == "" && !s.draining {
+			out.Pool.Slots, out.Pool.Busy = out.Pool.Slots+m.Slots, out.Pool.Busy+m.Busy
+		}
+		out.Pool.Machines = append(out.Pool.Machines, m)
+	}
+	return out
+}

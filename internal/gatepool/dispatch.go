@@ -1,0 +1,300 @@
+package gatepool
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"hone/loop"
+)
+
+const (
+	// maxLosses is how many judges may fail a whole batch. The batch itself may be what crashes them.
+	maxLosses = 4
+	// avoidFor is how long other machines are preferred to one that failed. It doubles with each consecutive failure,
+	// up to maxDoublings times.
+	avoidFor, maxDoublings = 10 * time.Second, 6
+)
+
+// Judge judges deliveries, each campaign's on a machine or else on the server, and returns their results in order. A
+// result has loop.ErrRerouted if the campaign's capacity changed so that the caller must queue it again. Judge itself
+// fails only when ctx ends.
+func (p *Pool) Judge(ctx context.Context, lookup func(string, int) (*loop.Definition, []string, error), epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
+	jobs, positions := map[string]*job{}, map[string][]int{}
+	var local []int
+	for i := range deliveries {
+		d := &deliveries[i]
+		definition, gates, err := lookup(d.Unit.Campaign, d.Unit.Round)
+		j, known := jobs[d.Unit.Campaign]
+		if err == nil && !known {
+			if p.Capacity(gates, definition.Generator).Pooled() {
+				j = &job{epoch: epoch, gates: gates}
+			}
+			jobs[d.Unit.Campaign] = j
+		}
+		if err != nil || j == nil { // the stage reports the error
+			local = append(local, i)
+			continue
+		}
+		if j.definition(d.Unit.Round) == nil {
+			j.rounds = append(j.rounds, definition)
+		}
+		j.parcels, positions[d.Unit.Campaign] = append(j.parcels, parcelOf(d)), append(positions[d.Unit.Campaign], i)
+	}
+	if len(local) == len(deliveries) {
+		return p.Stage.Judge(ctx, lookup, epoch, deliveries)
+	}
+	judged := make([]loop.Judged, len(deliveries))
+	var running sync.WaitGroup
+	for campaign, at := range positions {
+		running.Go(func() { scatter(judged, at, p.run(ctx, jobs[campaign])) })
+	}
+	own := make([]loop.Delivery, len(local))
+	for i, at := range local {
+		own[i] = deliveries[at]
+	}
+	results, err := p.Stage.Judge(ctx, lookup, epoch, own)
+	scatter(judged, local, results)
+	running.Wait()
+	if err != nil || ctx.Err() != nil {
+		return nil, fmt.Errorf("gate pool: judge: %w", ctx.Err())
+	}
+	return judged, nil
+}
+
+func scatter(into []loop.Judged, positions []int, results []loop.Judged) {
+	for i := range results {
+		into[positions[i]] = results[i]
+	}
+}
+
+// Repack writes the packs of judged deliveries again under another epoch, on any machine or else on the server.
+func (p *Pool) Repack(ctx context.Context, epoch uint64, before []loop.Judged) ([]loop.Judged, error) {
+	judged := make([]loop.Judged, 0, len(before))
+	var parts [][]loop.Judged
+	for samples, first, i := 0, 0, 0; i < len(before); i++ {
+		if samples += before[i].Delivery.Unit.Count; i+1 == len(before) || samples+before[i+1].Delivery.Unit.Count > loop.MaxUnit {
+			parts, samples, first = append(parts, before[first:i+1]), 0, i+1
+		}
+	}
+	var running sync.WaitGroup
+	for i, part := range parts {
+		j := &job{epoch: epoch, repack: true, parcels: make([]parcel, len(part))}
+		for k := range part {
+			j.parcels[k] = parcelOf(&part[k].Delivery)
+			j.parcels[k].Judged = new(resultOf(&part[k]))
+		}
+		running.Go(func() { parts[i] = p.run(ctx, j) })
+	}
+	running.Wait()
+	if err := ctx.Err(); err != nil {
+		return nil, fmt.Errorf("gate pool: repack: %w", err)
+	}
+	for _, part := range parts {
+		judged = append(judged, part...)
+	}
+	return judged, nil
+}
+
+// attempts tracks which judges have had a job. A nil session is the server.
+type attempts struct {
+	tried  []*session
+	losses int
+}
+
+// run returns one result per delivery of a job. Deliveries with an error go to a second judge, whose result is final.
+func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
+	var a attempts
+	first := p.race(ctx, j, &a, false)
+	if first.err != nil {
+		judged := make([]loop.Judged, len(j.parcels))
+		for i := range judged {
+			judged[i] = loop.Judged{Delivery: j.parcels[i].delivery(), Err: first.err}
+		}
+		return judged
+	}
+	var failed []int
+	for i := range first.judged {
+		if first.judged[i].Err != nil {
+			failed = append(failed, i)
+		}
+	}
+	if len(failed) == 0 || first.by == nil {
+		return first.judged
+	}
+	if errors.Is(first.judged[failed[0]].Err, loop.ErrGateLoading) {
+		a.tried = append(a.tried, nil) // that is no reason to pass the bytes through the server
+	}
+	second := p.race(ctx, j.part(failed), &a, true)
+	if second.err != nil {
+		return first.judged
+	}
+	if i := slices.IndexFunc(second.judged, func(j loop.Judged) bool { return j.Err == nil }); i >= 0 {
+		p.avoid(first.by, first.judged[failed[i]].Err)
+	}
+	scatter(first.judged, failed, second.judged)
+	return first.judged
+}
+
+// attempt is the result of a job on one judge.
+type attempt struct {
+	by     *session
+	judged []loop.Judged
+	err    error
+}
+
+// errNoJudge means that every judge has had the job.
+var errNoJudge = errors.New("no other judge has the gates")
+
+// race returns the first valid result of a job. It starts another judge when one fails or takes too long. The server
+// is the last resort, and only while the campaign has machines: otherwise the caller's queue for the server applies
+// its own limits.
+func (p *Pool) race(ctx context.Context, j *job, a *attempts, second bool) attempt {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan attempt)
+	var running []*session
+	last := errNoJudge
+	for {
+		if len(running) == 0 && !second && !j.repack && p.Capacity(j.gates, "").Machines == 0 {
+			return attempt{err: loop.ErrRerouted}
+		}
+		s, patience, ok := p.choose(j, a)
+		if ok {
+			running = append(running, s)
+			// A cancelled attempt may outlive the race, but only until its judge notices.
+			go func() {
+				judged, err := p.attempt(ctx, s, j)
+				select {
+				case results <- attempt{s, judged, err}:
+				case <-ctx.Done():
+				}
+			}()
+		} else if len(running) == 0 {
+			return attempt{err: last}
+		}
+		select {
+		case r := <-results:
+			at := slices.Index(running, r.by)
+			if r.err == nil {
+				if r.by != nil && !slices.ContainsFunc(r.judged, func(j loop.Judged) bool { return j.Err != nil }) {
+					p.mu.Lock()
+					r.by.failures, r.by.avoided = 0, time.Time{}
+					p.mu.Unlock()
+				}
+				for _, slow := range running[:at] {
+					p.avoid(slow, errors.New("another judge finished its batch first"))
+				}
+				return r
+			}
+			if errors.Is(r.err, errUndecided) {
+				return r
+			}
+			running, last = slices.Delete(running, at, at+1), r.err
+			a.losses++
+			p.avoid(r.by, r.err)
+		case <-time.After(patience):
+		case <-ctx.Done():
+			return attempt{err: ctx.Err()}
+		}
+	}
+}
+
+// choose picks the next judge for a job and adds the job to its load. It also returns how long to wait for it.
+func (p *Pool) choose(j *job, a *attempts) (best *session, patience time.Duration, ok bool) {
+	if a.losses >= maxLosses {
+		return nil, p.o.Patience, false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now, n := time.Now(), j.samples()
+	rank := func(s *session) float64 {
+		busy := (float64(s.load.samples) + float64(n)/2) / float64(s.Slots)
+		if now.Before(s.avoided) {
+			return busy + 1e9
+		}
+		return busy
+	}
+	for _, s := range p.eligible(j.gates) {
+		if !slices.Contains(a.tried, s) && (best == nil || rank(s) < rank(best) || rank(s) == rank(best) && s.judged < best.judged) {
+			best = s
+		}
+	}
+	if best == nil && (slices.Contains(a.tried, nil) || len(p.lacking(j.gates)) > 0) {
+		return nil, p.o.Patience, false
+	}
+	if a.tried = append(a.tried, best); best == nil {
+		return nil, p.o.Patience, true
+	}
+	best.batches++
+	return best, p.assign(best, j), true
+}
+
+// assign adds a job to a machine's load, and returns how long to wait for its response. The caller holds the lock.
+func (p *Pool) assign(s *session, j *job) time.Duration {
+	s.load.advance(time.Now(), s.Slots)
+	s.load.samples += j.samples()
+	if known := p.costs[keyOf(j.gates, j.generator())]; known != nil {
+		return max(p.o.Patience, 4*known.each*time.Duration(1+s.load.samples/s.Slots))
+	}
+	return p.o.Patience
+}
+
+// avoid makes other machines preferred to one that failed.
+func (p *Pool) avoid(s *session, why error) {
+	if s == nil {
+		return
+	}
+	p.mu.Lock()
+	now := time.Now()
+	first := !now.Before(s.avoided)
+	if s.trouble = why.Error(); first {
+		s.avoided = now.Add(avoidFor << min(s.failures, maxDoublings))
+		if !errors.Is(why, loop.ErrGateLoading) {
+			s.failures++
+		}
+	}
+	p.mu.Unlock()
+	if first && !errors.Is(why, loop.ErrGateLoading) {
+		p.o.Logger.Warn("a gate machine failed; its batch goes to another judge", "machine", s.Name, "error", why)
+	}
+}
+
+// attempt runs a job on one judge, and verifies and audits a machine's result.
+func (p *Pool) attempt(ctx context.Context, s *session, j *job) ([]loop.Judged, error) {
+	if s == nil {
+		select {
+		case p.serverJobs <- struct{}{}:
+			defer func() { <-p.serverJobs }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		out, err := j.runOn(ctx, p.Stage)
+		return out.judged, err
+	}
+	defer func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		s.batches--
+		s.closeIfDrained()
+	}()
+	r, each, err := p.call(ctx, s, j)
+	var judged []loop.Judged
+	if err == nil {
+		judged, err = p.verify(ctx, s, j, r)
+	}
+	if err == nil && !j.repack {
+		p.account(s, j, judged, each)
+		err = p.audit(ctx, s, j, judged)
+	}
+	switch {
+	case errors.Is(err, errUndecided):
+		return nil, err
+	case err != nil: // as text, so that it cannot blame the worker
+		return nil, fmt.Errorf("gate machine %s: %s", s.Name, err.Error())
+	}
+	return judged, nil
+}

@@ -1,0 +1,231 @@
+package gatepool
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+	"github.com/gorilla/websocket"
+
+	"hone/gate"
+	"hone/loop"
+)
+
+const (
+	// Path is the route of the gate machines' websocket.
+	Path = "/v1/gate-machines"
+	// subprotocol changes when a frame changes in a way that the other end cannot ignore.
+	subprotocol = "hone.gates.v1"
+	// maxFrame bounds a frame: a definition, and a batch of inline bundles.
+	maxFrame = 512 << 20
+	// heartbeatEvery is the interval of heartbeats, and silenceLimit how long a peer may be silent or not read. The
+	// limit is short, because other machines' batches may wait for a silent machine's second opinion.
+	heartbeatEvery, silenceLimit = time.Second, 5 * time.Second
+)
+
+// frame is one message. At most one field is set; an empty frame is a heartbeat.
+type frame struct {
+	// Cluster is the leader's first frame, and Hello the machine's.
+	Cluster string `cbor:"1,keyasint,omitempty"`
+	Hello   *hello `cbor:"2,keyasint,omitempty"`
+	// Refusal answers a hello that the leader does not accept now.
+	Refusal  string    `cbor:"3,keyasint,omitempty"`
+	Request  *request  `cbor:"4,keyasint,omitempty"`
+	Response *response `cbor:"5,keyasint,omitempty"`
+	// Cancel is the ID of a request whose response is no longer needed.
+	Cancel uint64 `cbor:"6,keyasint,omitempty"`
+	// Drain asks the leader to send no more batches, and to close the connection after the last response.
+	Drain bool `cbor:"7,keyasint,omitempty"`
+	// Notice tells the machine's operator why it gets no batches.
+	Notice string `cbor:"8,keyasint,omitempty"`
+}
+
+// hello describes a machine.
+type hello struct {
+	Name string
+	// Process tells one process of that name from the next.
+	Process string
+	Build   string
+	Slots   int
+	Gates   map[string]gate.Declaration
+}
+
+// request asks a machine to judge deliveries, to recheck samples of them, or to repack them.
+type request struct {
+	ID    uint64
+	Epoch uint64
+	Gates []string
+	// Rounds are the definitions of the deliveries' rounds, as JSON.
+	Rounds     [][]byte
+	Deliveries []parcel
+	Recheck    bool
+	Repack     bool
+}
+
+// parcel is a delivery with the fields that its own encoding omits.
+type parcel struct {
+	Delivery loop.Delivery
+	Bytes    []byte
+	Priority int
+	// Offsets are the samples to recheck, and Judged the result to repack.
+	Offsets []int
+	Judged  *result
+}
+
+func parcelOf(d *loop.Delivery) parcel {
+	return parcel{Delivery: *d, Bytes: d.Bytes, Priority: d.Priority}
+}
+
+func (p *parcel) delivery() loop.Delivery {
+	d := p.Delivery
+	d.Bytes, d.Priority = p.Bytes, p.Priority
+	return d
+}
+
+// response has one result per delivery, or the verdicts of a recheck, or the error of the whole request.
+type response struct {
+	ID       uint64
+	Results  []result
+	Verdicts []loop.Verdict
+	Error    string
+}
+
+// result is a loop.Judged without its delivery, which the leader has, and with an error that can be encoded.
+type result struct {
+	Judged loop.Judged
+	// Error is the error's text. Gone, Loading and Refusal are its kind.
+	Error         string
+	Gone, Loading bool
+	Refusal       *loop.Error
+}
+
+func resultOf(j *loop.Judged) result {
+	r := result{Judged: *j}
+	r.Judged.Delivery, r.Judged.Err = loop.Delivery{}, nil
+	if err := j.Err; err != nil {
+		r.Error, r.Gone, r.Loading = err.Error(), errors.Is(err, loop.ErrStagingGone), errors.Is(err, loop.ErrGateLoading)
+		// The lake's errors have remedies too, but do not blame the worker.
+		if !errors.Is(err, loop.ErrUnavailable) && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) {
+			r.Refusal, _ = errors.AsType[*loop.Error](err)
+		}
+	}
+	return r
+}
+
+// judged is the inverse of resultOf, for a result from the named machine.
+func (r *result) judged(d *loop.Delivery, machine string) loop.Judged {
+	j := loop.Judged{Delivery: *d}
+	switch {
+	case r.Gone:
+		j.Err = fmt.Errorf("gate machine %s: %w", machine, loop.ErrStagingGone)
+	case r.Loading:
+		j.Err = fmt.Errorf("a gate of gate machine %s: %w", machine, loop.ErrGateLoading)
+	case r.Refusal != nil:
+		j.Err = fmt.Errorf("gate machine %s: %w", machine, r.Refusal)
+	case r.Error != "":
+		j.Err = fmt.Errorf("gate machine %s: %s", machine, r.Error)
+	default:
+		j = r.Judged
+		j.Delivery, j.Err = *d, nil
+	}
+	return j
+}
+
+// decoding accepts invalid UTF-8, which a program's error message may contain.
+var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode() // the options are constant and valid
+
+// socket sends and receives frames. Any goroutine may send, and one may receive.
+type socket struct {
+	conn *websocket.Conn
+	// heard, if set, is called whenever bytes arrive.
+	heard   func()
+	sending sync.Mutex
+}
+
+// send writes a frame. If that fails, it closes the connection, which ends receive.
+func (s *socket) send(f *frame) error {
+	b, err := cbor.Marshal(f)
+	if err != nil {
+		return fmt.Errorf("encode a frame: %w", err)
+	}
+	s.sending.Lock()
+	defer s.sending.Unlock()
+	w, err := s.conn.NextWriter(websocket.BinaryMessage)
+	// The deadline applies to each chunk, so that a large frame may take long on a slow link.
+	for ; err == nil && len(b) > 0; b = b[min(len(b), writeChunk):] {
+		if err = s.conn.SetWriteDeadline(time.Now().Add(silenceLimit)); err == nil {
+			_, err = w.Write(b[:min(len(b), writeChunk)])
+		}
+	}
+	if err == nil {
+		err = w.Close()
+	}
+	if err != nil {
+		s.close()
+	}
+	return err
+}
+
+const writeChunk = 256 << 10
+
+// receive returns the next frame that is not a heartbeat.
+func (s *socket) receive() (*frame, error) {
+	s.conn.SetReadLimit(maxFrame)
+	for {
+		if err := s.conn.SetReadDeadline(time.Now().Add(silenceLimit)); err != nil {
+			return nil, err
+		}
+		_, r, err := s.conn.NextReader()
+		if err != nil {
+			return nil, err
+		}
+		b, err := io.ReadAll(progress{r, s})
+		if err != nil {
+			return nil, err
+		}
+		var f frame
+		if err := decoding.Unmarshal(b, &f); err != nil {
+			return nil, fmt.Errorf("decode a frame: %w", err)
+		}
+		if f != (frame{}) {
+			return &f, nil
+		}
+	}
+}
+
+// progress extends the read deadline while a frame arrives.
+type progress struct {
+	r io.Reader
+	s *socket
+}
+
+func (p progress) Read(b []byte) (int, error) {
+	if p.s.heard != nil {
+		p.s.heard()
+	}
+	if err := p.s.conn.SetReadDeadline(time.Now().Add(silenceLimit)); err != nil {
+		return 0, err
+	}
+	return p.r.Read(b)
+}
+
+// beat sends heartbeats, and calls each before every one, until done is closed or the connection fails.
+func (s *socket) beat(done <-chan struct{}, each func()) {
+	ticker := time.NewTicker(heartbeatEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			if each(); s.send(&frame{}) != nil {
+				return
+			}
+		case <-done:
+			return
+		}
+	}
+}
+
+func (s *socket) close() { _ = s.conn.Close() } // it may be closed already

@@ -1,0 +1,112 @@
+package gatepool
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"hone/gate"
+	"hone/loop"
+)
+
+// job is work for any judge: deliveries of one campaign to judge or recheck, or deliveries of any to repack.
+type job struct {
+	epoch           uint64
+	gates           []string
+	rounds          []*loop.Definition
+	recheck, repack bool
+	parcels         []parcel
+}
+
+// output is the result of a job: the verdicts of a recheck, or else one result per delivery.
+type output struct {
+	judged   []loop.Judged
+	verdicts []loop.Verdict
+}
+
+// definition returns the definition of a round, or nil.
+func (j *job) definition(round int) *loop.Definition {
+	for _, d := range j.rounds {
+		if d.Round.Number == round {
+			return d
+		}
+	}
+	return nil
+}
+
+func (j *job) lookup(campaign string, round int) (*loop.Definition, []string, error) {
+	if d := j.definition(round); d != nil && d.Campaign == campaign {
+		return d, j.gates, nil
+	}
+	return nil, nil, loop.NotFound("round", "the request has no round %d of campaign %q", round, campaign)
+}
+
+// generator returns the name of the campaign's generator; it is empty for a repack.
+func (j *job) generator() string {
+	if len(j.rounds) == 0 {
+		return ""
+	}
+	return j.rounds[0].Generator
+}
+
+// samples counts the samples to judge or repack.
+func (j *job) samples() (n int) {
+	for i := range j.parcels {
+		if p := &j.parcels[i]; j.recheck {
+			n += len(p.Offsets)
+		} else {
+			n += p.Delivery.Unit.Count
+		}
+	}
+	return n
+}
+
+// part returns the job for some of the deliveries.
+func (j *job) part(positions []int) *job {
+	part := *j
+	part.parcels = make([]parcel, len(positions))
+	for i, at := range positions {
+		part.parcels[i] = j.parcels[at]
+	}
+	return &part
+}
+
+func (j *job) request() (*request, error) {
+	q := &request{Epoch: j.epoch, Gates: j.gates, Deliveries: j.parcels, Recheck: j.recheck, Repack: j.repack}
+	for _, d := range j.rounds {
+		text, err := json.Marshal(d)
+		if err != nil {
+			return nil, fmt.Errorf("encode a definition: %w", err)
+		}
+		q.Rounds = append(q.Rounds, text)
+	}
+	return q, nil
+}
+
+// runOn runs the job in this process.
+func (j *job) runOn(ctx context.Context, stage *gate.Stage) (out output, err error) {
+	deliveries := make([]loop.Delivery, len(j.parcels))
+	for i := range j.parcels {
+		deliveries[i] = j.parcels[i].delivery()
+	}
+	switch {
+	case j.recheck:
+		excerpts := make([]gate.Excerpt, len(deliveries))
+		for i := range deliveries {
+			excerpts[i] = gate.Excerpt{Delivery: deliveries[i], Offsets: j.parcels[i].Offsets}
+		}
+		out.verdicts, err = stage.Recheck(ctx, j.lookup, excerpts)
+	case j.repack:
+		before := make([]loop.Judged, len(deliveries))
+		for i := range deliveries {
+			if j.parcels[i].Judged == nil {
+				return out, fmt.Errorf("there is no result to repack for %s", deliveries[i].Unit.ID())
+			}
+			before[i] = j.parcels[i].Judged.judged(&deliveries[i], "")
+		}
+		out.judged, err = stage.Repack(ctx, j.epoch, before)
+	default:
+		out.judged, err = stage.Judge(ctx, j.lookup, j.epoch, deliveries)
+	}
+	return out, err
+}

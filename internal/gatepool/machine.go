@@ -1,0 +1,249 @@
+package gatepool
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	mathrand "math/rand/v2"
+	"net/http"
+	"sync"
+	"time"
+
+	"hone/api"
+	"hone/gate"
+	"hone/internal/leadersocket"
+	"hone/loop"
+)
+
+// MachineOptions configure a gate machine.
+type MachineOptions struct {
+	// Client has the cluster's nodes, and Transport connects to them. The default is http.DefaultTransport.
+	Client    *api.Client
+	Transport *http.Transport
+	// Name is unique among gate machines and workers. Build is the program's version.
+	Name, Build string
+	// Slots is how many samples the stage judges at a time.
+	Slots int
+	Stage *gate.Stage
+	// Confirm checks that the stage's lake belongs to the cluster. A *loop.Error that is not loop.ErrUnavailable stops
+	// the machine.
+	Confirm func(ctx context.Context, cluster string) error
+	// Grace is how long the machine may take to finish its batches when it stops. Default 30 s.
+	Grace time.Duration
+	// Connected, if set, is called with the leader's URL after each hello.
+	Connected func(server string)
+	Logger    *slog.Logger
+}
+
+// Machine judges batches for the leader of a cluster.
+type Machine struct {
+	o     MachineOptions
+	hello hello
+}
+
+// NewMachine returns a machine, or a *loop.Error for invalid options. Run starts it.
+func NewMachine(o MachineOptions) (*Machine, error) {
+	o.Grace = cmp.Or(o.Grace, 30*time.Second)
+	o.Transport = cmp.Or(o.Transport, http.DefaultTransport.(*http.Transport))
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	m := &Machine{o: o, hello: hello{Name: o.Name, Process: rand.Text(), Build: o.Build, Slots: o.Slots, Gates: o.Stage.Declarations()}}
+	if err := m.hello.validate(); err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+const (
+	// minBackoff and maxBackoff bound the pause between attempts to connect.
+	minBackoff, maxBackoff = 50 * time.Millisecond, time.Second
+	// leaderSilence is how long the leader may be silent before the other nodes are asked who leads.
+	leaderSilence = 1500 * time.Millisecond
+	// confirmEvery is how often a connected machine checks that the cluster still owns the lake.
+	confirmEvery = 5 * time.Second
+)
+
+// foreignLake is the error that stops a machine.
+type foreignLake struct{ error }
+
+func (e foreignLake) Unwrap() error { return e.error }
+
+// Run serves the leader, whichever node that is, until ctx ends. It then finishes its batches within the grace period
+// and returns nil. It returns an error only if the lake is not the cluster's.
+func (m *Machine) Run(ctx context.Context) error {
+	var warned time.Time
+	for pause := minBackoff; ; pause = min(2*pause, maxBackoff) {
+		began := time.Now()
+		err := m.connect(ctx)
+		if foreign, ok := errors.AsType[foreignLake](err); ok {
+			return foreign.error
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		if time.Since(began) > maxBackoff {
+			pause = minBackoff
+		}
+		level := slog.LevelInfo
+		if time.Since(warned) >= time.Minute {
+			level, warned = slog.LevelWarn, time.Now()
+		}
+		m.o.Logger.Log(ctx, level, "not connected; trying again", "server", m.o.Client.Servers.String(), "error", err)
+		select {
+		case <-time.After(pause/2 + mathrand.N(pause/2)):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// connect serves one connection, and returns why it ended.
+func (m *Machine) connect(stop context.Context) (err error) {
+	ctx, end := context.WithCancelCause(context.WithoutCancel(stop))
+	defer end(nil)
+	abortable := context.AfterFunc(stop, func() { end(nil) }) // there is nothing to finish before the hello
+	defer abortable()
+	dialer := leadersocket.Dialer{Client: m.o.Client, Transport: m.o.Transport, Path: Path, Subprotocol: subprotocol, Silence: leaderSilence}
+	opened, err := dialer.Dial(ctx)
+	if err != nil {
+		return err
+	}
+	s := &socket{conn: opened.Conn, heard: opened.Watch.Heard}
+	var running sync.WaitGroup
+	defer func() {
+		end(err)
+		opened.Release()
+		s.close()
+		running.Wait()
+		err = context.Cause(ctx)
+	}()
+	context.AfterFunc(opened.Over, s.close)
+	running.Go(func() { s.beat(ctx.Done(), func() {}) })
+	first, err := s.receive()
+	if err != nil {
+		return err
+	}
+	if err := m.confirm(ctx, first.Cluster); err != nil {
+		return err
+	}
+	if err := s.send(&frame{Hello: &m.hello}); err != nil || !abortable() {
+		return err
+	}
+	if m.o.Connected != nil {
+		m.o.Connected(opened.Server)
+	}
+	running.Go(func() { end(m.watch(ctx, stop, s, first.Cluster)) })
+	return m.listen(ctx, s, &running)
+}
+
+func (m *Machine) confirm(ctx context.Context, cluster string) error {
+	err := m.o.Confirm(ctx, cluster)
+	if _, final := errors.AsType[*loop.Error](err); final && !errors.Is(err, loop.ErrUnavailable) {
+		return foreignLake{err}
+	}
+	return err
+}
+
+// watch drains the connection when stop ends, and returns when the connection must close.
+func (m *Machine) watch(ctx, stop context.Context, s *socket, cluster string) error {
+	ticker := time.NewTicker(confirmEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			// Other errors come from the store, and fail the batches too.
+			if err := m.confirm(ctx, cluster); errors.Is(err, loop.ErrConflict) {
+				return err
+			}
+		case <-stop.Done():
+			if err := s.send(&frame{Drain: true}); err != nil {
+				return err
+			}
+			select {
+			case <-time.After(m.o.Grace):
+				m.o.Logger.Warn("the grace period is over; the unfinished batches go to another judge")
+			case <-ctx.Done():
+			}
+			return nil
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// listen starts a goroutine for each request.
+func (m *Machine) listen(ctx context.Context, s *socket, running *sync.WaitGroup) error {
+	var cancels sync.Map // by request ID
+	for {
+		f, err := s.receive()
+		switch {
+		case err != nil:
+			return err
+		case f.Refusal != "":
+			return errors.New(f.Refusal)
+		case f.Notice != "":
+			m.o.Logger.Warn(f.Notice)
+		case f.Cancel != 0:
+			if cancel, ok := cancels.Load(f.Cancel); ok {
+				cancel.(context.CancelFunc)()
+			}
+		case f.Request != nil:
+			ctx, cancel := context.WithCancel(ctx)
+			cancels.Store(f.Request.ID, cancel)
+			running.Go(func() {
+				defer cancels.Delete(f.Request.ID)
+				defer cancel()
+				r, err := m.serve(ctx, f.Request)
+				if r.ID = f.Request.ID; err != nil {
+					r.Error = err.Error()
+				}
+				if ctx.Err() == nil {
+					_ = s.send(&frame{Response: &r}) // a failure closes the connection, and the leader asks another judge
+				}
+			})
+		}
+	}
+}
+
+// serve runs a request on the stage.
+func (m *Machine) serve(ctx context.Context, q *request) (r response, err error) {
+	rounds := make([]*loop.Definition, len(q.Rounds))
+	for i, text := range q.Rounds {
+		if err := json.Unmarshal(text, &rounds[i]); err != nil {
+			return r, fmt.Errorf("decode a definition: %w", err)
+		}
+	}
+	j := &job{epoch: q.Epoch, gates: q.Gates, rounds: rounds, recheck: q.Recheck, repack: q.Repack, parcels: q.Deliveries}
+	out, err := j.runOn(ctx, m.o.Stage)
+	r.Verdicts = out.verdicts
+	for i := range out.judged {
+		r.Results = append(r.Results, resultOf(&out.judged[i]))
+		if err := out.judged[i].Err; err != nil {
+			m.o.Logger.Warn("delivery not judged", "error", err)
+		}
+	}
+	return r, err
+}
+
+// Bounds of a hello.
+const maxSlots, maxGates, maxText = 1 << 14, 256, 256
+
+func (h *hello) validate() error {
+	switch {
+	case !loop.ValidName(h.Name):
+		return &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a valid name for a gate machine", h.Name), Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
+	case h.Slots < 1 || h.Slots > maxSlots:
+		return &loop.Error{Field: "slots", Problem: fmt.Sprintf("%d slots", h.Slots), Remedy: fmt.Sprintf("1 to %d", maxSlots)}
+	case len(h.Gates) > maxGates || len(h.Process) > maxText || len(h.Build) > maxText:
+		return &loop.Error{Field: "gates", Problem: fmt.Sprintf("more than %d gates, or a build of more than %d bytes", maxGates, maxText)}
+	}
+	for name, g := range h.Gates {
+		if !loop.ValidName(name) || len(g.Version) > maxText {
+			return &loop.Error{Field: "gates", Problem: fmt.Sprintf("gate %q has an invalid name or version", name)}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,220 @@
+package gatepool
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gorilla/websocket"
+)
+
+// session is the connection of a machine, as the pool sees it. The pool's lock guards the fields below since.
+type session struct {
+	hello
+	socket *socket
+	// closed is closed when the connection has ended.
+	closed chan struct{}
+	since  time.Time
+
+	// standing is empty if the machine may get batches, and reason explains it otherwise.
+	standing, reason string
+	draining         bool
+	// avoided is the time until which other machines are preferred, and trouble the cause. failures counts such periods
+	// since its last result.
+	avoided  time.Time
+	failures int
+	trouble  string
+	// pending has the channel for the response to each request in flight.
+	pending map[uint64]chan *response
+	// batches counts the batches from their request until the end of their audit.
+	batches int
+	load    load
+	// judged and rejected count samples.
+	judged, rejected uint64
+}
+
+// errDisconnected means that a machine's connection ended before it responded.
+var errDisconnected = errors.New("it disconnected")
+
+// ServeHTTP upgrades a request to a machine's websocket, and serves it until it closes or the term ends.
+func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !slices.Contains(websocket.Subprotocols(r), subprotocol) {
+		http.Error(w, "the gate machine speaks another protocol than this server: run the same release on both", http.StatusBadRequest)
+		return
+	}
+	term, err := p.o.Leader.AdmitGateMachine()
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	upgrader := websocket.Upgrader{HandshakeTimeout: silenceLimit, Subprotocols: []string{subprotocol}}
+	conn, err := upgrader.Upgrade(w, r, nil)
+	if err != nil {
+		return // Upgrade has responded
+	}
+	s := &session{socket: &socket{conn: conn}, closed: make(chan struct{}), since: time.Now(), pending: map[uint64]chan *response{}}
+	var beating sync.WaitGroup
+	defer beating.Wait()
+	defer close(s.closed)
+	defer s.socket.close()
+	defer context.AfterFunc(term, s.socket.close)()
+	if s.socket.send(&frame{Cluster: p.o.Cluster}) != nil {
+		return
+	}
+	beating.Go(func() { s.socket.beat(s.closed, func() { p.refresh(s) }) })
+	f, err := s.socket.receive()
+	if err != nil || f.Hello == nil {
+		return
+	}
+	if err := p.join(s, f.Hello); err != nil {
+		_ = s.socket.send(&frame{Refusal: err.Error()}) // the connection closes anyway
+		return
+	}
+	p.leave(s, p.listen(s))
+}
+
+// join adds a machine to the pool. A process that reconnects replaces its previous session.
+func (p *Pool) join(s *session, h *hello) error {
+	if err := h.validate(); err != nil {
+		return err
+	}
+	standing, reason := p.o.Leader.GateMachineStanding(h.Name, h.Process)
+	p.mu.Lock()
+	if old := p.sessions[h.Name]; old != nil && old.Process != h.Process {
+		p.mu.Unlock()
+		return fmt.Errorf("another gate machine named %s is connected: give this one another --name", h.Name)
+	} else if old != nil {
+		old.socket.close()
+	}
+	s.hello, s.standing, s.reason = *h, standing, reason
+	p.sessions[h.Name] = s
+	p.declare(h.Gates)
+	p.mu.Unlock()
+	p.o.Logger.Info("gate machine connected", "machine", h.Name, "slots", h.Slots)
+	if mismatch := p.mismatch(s); mismatch != "" {
+		p.o.Logger.Warn("a gate machine has another version of a gate than the server", "machine", h.Name, "why", mismatch)
+		s.notify("this machine judges no campaign with these gates: " + mismatch)
+	}
+	if standing != "" {
+		s.notifyStanding(standing, reason)
+	}
+	p.o.Leader.GatesChanged()
+	return nil
+}
+
+func (s *session) notify(text string) {
+	_ = s.socket.send(&frame{Notice: text}) // a failure closes the connection
+}
+
+func (s *session) notifyStanding(standing, reason string) {
+	s.notify(fmt.Sprintf("this machine is %s and gets no batches (%s); to end that: hone worker release %s", standing, reason, s.Name))
+}
+
+func (p *Pool) leave(s *session, cause error) {
+	p.mu.Lock()
+	if p.sessions[s.Name] == s {
+		delete(p.sessions, s.Name)
+		p.auditor.Forget(s.Name) // its next process may have other programs
+	}
+	p.mu.Unlock()
+	p.o.Logger.Info("gate machine left", "machine", s.Name, "cause", cause)
+	p.o.Leader.GatesChanged()
+}
+
+// listen handles a machine's frames until the connection ends.
+func (p *Pool) listen(s *session) error {
+	for {
+		f, err := s.socket.receive()
+		if err != nil {
+			return err
+		}
+		p.mu.Lock()
+		if f.Response != nil && s.pending[f.Response.ID] != nil { // otherwise it was cancelled
+			s.pending[f.Response.ID] <- f.Response
+			delete(s.pending, f.Response.ID)
+		}
+		s.draining = s.draining || f.Drain
+		s.closeIfDrained()
+		p.mu.Unlock()
+		if f.Drain {
+			p.o.Leader.GatesChanged()
+		}
+	}
+}
+
+// closeIfDrained lets a stopping machine exit. The caller holds the pool's lock.
+func (s *session) closeIfDrained() {
+	if s.draining && s.batches == 0 && s.load.samples == 0 {
+		s.socket.close()
+	}
+}
+
+// refresh rereads a machine's standing, which operators and other leaders may have changed.
+func (p *Pool) refresh(s *session) {
+	p.mu.Lock()
+	name, process, before := s.Name, s.Process, p.holds
+	p.mu.Unlock()
+	if name == "" { // before its hello
+		return
+	}
+	standing, reason := p.o.Leader.GateMachineStanding(name, process)
+	p.mu.Lock()
+	changed := standing != s.standing && before == p.holds && p.holding[name] == 0
+	if changed {
+		s.standing, s.reason = standing, reason
+	}
+	p.mu.Unlock()
+	if changed {
+		if standing != "" {
+			s.notifyStanding(standing, reason)
+		}
+		p.o.Leader.GatesChanged()
+	}
+}
+
+// call sends a job to a machine whose load already includes it, and waits for the response. It returns the slot time
+// that each sample took.
+func (p *Pool) call(ctx context.Context, s *session, j *job) (r *response, cost time.Duration, err error) {
+	answered := make(chan *response, 1)
+	p.mu.Lock()
+	p.requests++
+	id, began := p.requests, s.load.advance(time.Now(), s.Slots)
+	s.pending[id] = answered
+	p.mu.Unlock()
+	defer func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(s.pending, id)
+		cost = s.load.advance(time.Now(), s.Slots) - began
+		s.load.samples -= j.samples()
+		s.closeIfDrained()
+	}()
+	q, err := j.request()
+	if err != nil {
+		return nil, 0, err
+	}
+	q.ID = id
+	if err := s.socket.send(&frame{Request: q}); err != nil {
+		return nil, 0, fmt.Errorf("%w: %w", errDisconnected, err)
+	}
+	select {
+	case r = <-answered:
+	case <-s.closed:
+		select {
+		case r = <-answered: // it responded first
+		default:
+			return nil, 0, errDisconnected
+		}
+	case <-ctx.Done():
+		_ = s.socket.send(&frame{Cancel: id}) // a failure closes the connection, which cancels it too
+		return nil, 0, ctx.Err()
+	}
+	if r.Error != "" {
+		return nil, 0, errors.New(r.Error)
+	}
+	return r, 0, nil
+}
