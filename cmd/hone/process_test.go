@@ -52,7 +52,7 @@ func TestMain(m *testing.M) {
 
 // roles are what the test binary does instead of running tests, by the variable
 // of the environment that asks for it, with whose value it is called.
-var roles = map[string]func(text string) (code int){trainingJobEnv: trainingJobMain}
+var roles = map[string]func(text string) (code int){trainingJobEnv: trainingJobMain, harshMachineEnv: harshMachineMain}
 
 // link is by what name this test binary is the program.
 var link struct {

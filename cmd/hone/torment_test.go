@@ -48,6 +48,9 @@ func torments() []torment {
 		{name: "stop a follower for a while", do: func(m *tormentor) { m.stop(m.follower(m.random).name) }},
 		{name: "kill -9 workers", do: (*tormentor).killWorkers},
 		{name: "stop a worker for a while", do: func(m *tormentor) { m.stop(m.worker()) }},
+		{name: "kill -9 gate machines", do: (*tormentor).killGateMachines},
+		{name: "stop a gate machine for a while", do: func(m *tormentor) { m.stop(gateMachines[m.random.IntN(len(gateMachines))]) }},
+		{name: "a gate machine rejects everything", do: (*tormentor).misjudge},
 		{name: "kill -9 the training jobs", do: (*tormentor).killTrainers},
 		{name: "transfer leadership", do: (*tormentor).transfer},
 		{name: "remove a node, add it again empty", power: true, do: (*tormentor).replace},
@@ -357,6 +360,8 @@ func (m *tormentor) powerLoss(nodes ...*node) {
 	}
 	if len(nodes) == len(m.nodes) {
 		disks = append(disks, m.lake)
+		m.kill(gateMachines...) // they have the lake open
+		defer m.start(gateMachines...)
 	}
 	var torn *rand.Rand
 	if m.random.IntN(2) == 0 {

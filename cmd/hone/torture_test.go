@@ -55,7 +55,7 @@ type tally struct {
 	gaps                          []time.Duration
 }
 
-// I1 to I8 with real processes: three servers on one lake, ten workers, training
+// I1 to I8 with real processes: three servers on one lake, ten workers, three gate machines, training
 // jobs and other clients, under every fault of torments, judged by an independent
 // checker from the journals of the clients, what every replica applied, and the
 // bytes in the lake.
@@ -104,7 +104,7 @@ func TestTorture(t *testing.T) {
 }
 
 // short are the torments of the short form.
-var short = []string{"kill -9 the leader", "kill -9 a node at a point", "cut the leader off from the nodes", "the power of all nodes and the lake fails"}
+var short = []string{"kill -9 gate machines", "a gate machine rejects everything", "kill -9 the leader", "kill -9 a node at a point", "cut the leader off from the nodes", "the power of all nodes and the lake fails"}
 
 type result struct {
 	tally
@@ -124,6 +124,8 @@ func tortured(t *testing.T, random *rand.Rand, length time.Duration, choose func
 	names := r.hire()
 	r.found()
 	r.put(shapes.SpaceDocument, []string{eagerPolicy}, nil)
+	r.hireGateMachines()
+	r.start(gateMachines...)
 	r.start(names...)
 	w := &work{rack: r, random: random, ledgers: map[string]string{}, rounds: map[string]int{}, seen: map[string]string{}, long: choose == nil}
 	stop := w.begin()
