@@ -1,9 +1,7 @@
-// Package hone is the root of Hone: which synthetic data a model needs next,
-// made on a fleet of workers, checked, counted exactly, and learnt from.
+// Package hone is the root of Hone, an active learning service for synthetic data: it decides which samples a model
+// needs next, generates them on a fleet of workers, validates them and counts them exactly.
 //
-// It holds no code but the tests of what concerns all packages, such as the import law
-// and the rules of docs/rules.md, and hands on what is written in Python, which no folder
-// of Go could embed. The parts are the folders beside
-// this file, each with a doc.go that says what it owns; the vocabulary and every
-// decision are in package loop, the binary is in cmd/hone.
+// This package has only the tests that span all packages, such as those of the import rules and of docs/rules.md, and
+// embeds the Python sources, which no package in a subfolder could embed. Each other package has a doc.go that
+// describes its responsibility. The domain types and all decisions are in package loop, and the binary is in cmd/hone.
 package hone

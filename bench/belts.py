@@ -1,10 +1,10 @@
-"""Renders what bench/tagging.py learns from and what it judges: a belt as examples/blender has it, and another one.
+"""Renders the training and test images of bench/tagging.py: the belt of examples/blender, and a shifted domain.
 
     pip install -r examples/blender/requirements.txt
     PYTHONPATH=examples/blender python bench/belts.py belts.npz
 
-The other belt stands in another hall. Its camera looks from lower down, its lamps hang elsewhere, its rubber is
-lighter, and its pictures come from a cheap sensor, as JPEGs.
+The second belt is in a different hall: it has a lower camera, other lamp positions and lighter rubber, and its
+images are JPEGs from a cheap sensor.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ SAMPLES, REAL, SIDE = 1000, 1200, 96
 
 
 def rendered(hall: studio.Studio, count: int, seed: int) -> tuple[list[Any], list[list[int]]]:
-    """Pictures on which all levels are alike frequent, and the number of each one's level by factor."""
+    """Renders images with uniformly distributed levels; returns them with their level indices by factor."""
     random = Random(seed)
     pictures, shown = [], []
     for number in range(count):
@@ -48,7 +48,7 @@ def rendered(hall: studio.Studio, count: int, seed: int) -> tuple[list[Any], lis
 
 
 def elsewhere() -> studio.Studio:
-    """The other hall."""
+    """Returns the scene of the second hall."""
     studio.TILT = math.radians(20)
     hall = studio.Studio(studio.Film(SIDE, rays=16, denoise=False))
     hall.window.location, hall.tube.location = (1.1, 1.3, 0.9), (-0.5, -0.4, 1.3)
@@ -60,7 +60,7 @@ def elsewhere() -> studio.Studio:
 
 
 def photographed(picture: Any, random: np.random.Generator) -> Any:
-    """As a cheap camera keeps it."""
+    """Degrades an image like a cheap camera."""
     soft = np.asarray(Image.fromarray(picture).filter(ImageFilter.GaussianBlur(0.6)), dtype=np.float64)
     noisy = soft * random.normal([1.05, 1.0, 0.92], 0.03) + random.normal(0, 5, picture.shape)
     kept = io.BytesIO()

@@ -1,7 +1,7 @@
-"""Digits for bench/tagging.py: printed ones to learn from, and 1,797 that people wrote by hand.
+"""Digits for bench/tagging.py: printed ones for training, and 1,797 handwritten ones.
 
-These come with scikit-learn, from Alpaydin and Kaynak, "Optical recognition of handwritten digits" (1998); the fonts
-come with matplotlib.
+The handwritten digits come with scikit-learn, from Alpaydin and Kaynak, "Optical recognition of handwritten digits"
+(1998); the fonts come with matplotlib.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ from PIL import Image, ImageDraw, ImageFont
 from sklearn.datasets import load_digits
 
 SIZE, FINE = 8, 32
-"""Pixels of a picture, and of the sheet that it is scanned from."""
+"""The side of an image, and of the bitmap that it is downsampled from, in pixels."""
 UNLIKE = ("cmex", "cmsy", "cmmi", "STIXNonUni", "STIXSiz", "Display")
 """Fonts without digits."""
 
 
 def printed(count: int) -> tuple[list[Image.Image], list[int]]:
-    """Digits in many fonts, turned and leaning a little."""
+    """Renders digits in many fonts, slightly rotated and sheared."""
     chance = random.Random(1)
     folder = Path(matplotlib.get_data_path()) / "fonts" / "ttf"
     fonts = [
@@ -43,7 +43,7 @@ def _scanned(digit: str, font: Any, chance: random.Random) -> Image.Image:
     )
     sheet = sheet.rotate(chance.uniform(-15, 15), Image.Resampling.BILINEAR)
     box = sheet.getbbox()
-    # As the written ones: as high as the sheet, in black and white, and then counted in blocks.
+    # Preprocess like the handwritten digits: scale to full height, binarise, and count the pixels per block.
     fine = sheet.crop(box).resize((round(FINE * chance.uniform(0.5, 0.85)), FINE), Image.Resampling.BOX)
     page = Image.new("L", (FINE, FINE))
     page.paste(fine, ((FINE - fine.width) // 2, 0))
@@ -51,7 +51,7 @@ def _scanned(digit: str, font: Any, chance: random.Random) -> Image.Image:
 
 
 def written() -> tuple[list[Image.Image], list[int]]:
-    """All of them."""
+    """Returns all handwritten digits and their labels."""
     found = load_digits()
     pictures = [Image.fromarray((page * 15.9).astype(np.uint8)).convert("RGB") for page in found.images]
     return pictures, found.target.tolist()

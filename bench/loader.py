@@ -1,6 +1,6 @@
-"""Samples a second: from Hone's server, and from the same samples in tars on this disk, read by webdataset.
+"""Measures loader throughput: samples from Hone's server, and the same samples in local tars read by webdataset.
 
-Both take turns. A line of the output is a turn: what was measured, how fast Hone was, and how fast webdataset.
+The two alternate. Each output line has the case, Hone's samples per second, and webdataset's.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ BATCH = 64
 
 
 def rate(items: Iterable[Any], size: int) -> float:
-    """Samples a second over one epoch, in items of so many samples; 0: in batches."""
+    """Returns samples per second over one epoch. ``size`` is the samples per item, or 0 if items are batches."""
     began = time.monotonic()
     count = sum(size or len(item["digest"]) for item in items)
     return count / (time.monotonic() - began)

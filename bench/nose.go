@@ -15,11 +15,9 @@ import (
 // on it and shares only its input size with the shapes world: it has eleven factors instead of nine, 14 million
 // scenarios, and time series instead of images.
 //
-// A gas is a pattern over the sensors that rises after an onset and decays when
-// the nose is purged. All factors leave a trace in the reading. In four
-// conjunctions the pattern of another gas is seen at full strength, and the true
-// one only as a weak trace, each in a way of its own, so that what is learned in
-// one helps in no other:
+// A gas is a pattern over the sensors that rises after an onset and decays when the sensors are purged. Every factor
+// affects the reading. In four conjunctions, another gas's pattern appears at full strength and the true one only as a
+// weak trace. Each conjunction does this differently, so learning one does not help with the others:
 //
 //	slice                                      deployment  uniform  where the true gas shows
 //	film       wet x floor                          1.7 %    2.8 %  it desorbs late, while the nose is purged
@@ -60,7 +58,7 @@ const (
 	noseNoise = .015
 )
 
-// trap is a conjunction in which the reading misleads.
+// trap is a planted slice: a conjunction in which the reading is misleading.
 type trap int
 
 const (

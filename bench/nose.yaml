@@ -1,5 +1,5 @@
-# The second world of the benchmark: sixteen gas sensors read sixteen times, and
-# a model that names the gas. Every target is a level's share in deployment.
+# The benchmark's second world: sixteen gas sensors are read sixteen times, and a model classifies
+# the gas. Each target is a level's share in deployment.
 name: nose
 description: An electronic nose of 16 sensors, read 16 times while a gas comes and goes
 owner: bench
@@ -21,7 +21,7 @@ factors:
     kind: ordinal
     levels: {still: 0.22, slow: 0.34, brisk: 0.28, jet: 0.16}
 
-  - name: gas # what the model is asked for
+  - name: gas # the class label
     kind: categorical
     levels: {methane: 0.21, propane: 0.18, ammonia: 0.17, acetone: 0.16, ethanol: 0.15, toluene: 0.13}
 
@@ -33,11 +33,11 @@ factors:
     kind: ordinal
     levels: {new: 0.24, run_in: 0.26, used: 0.22, worn: 0.16, spent: 0.12}
 
-  - name: interferent # what else is in the air
+  - name: interferent # another gas in the air
     kind: categorical
     levels: {none: 0.46, smoke: 0.14, perfume: 0.16, fuel: 0.12, cleaner: 0.12}
 
-  - name: load # how much of that
+  - name: load # the interferent's concentration
     kind: ordinal
     when: {interferent: [smoke, perfume, fuel, cleaner]}
     levels: {faint: 0.45, plain: 0.35, strong: 0.20}
@@ -51,5 +51,5 @@ factors:
     levels: {closed: 0.40, ajar: 0.24, open: 0.18, gusty: 0.18}
 
 constraints:
-  # Below zero nothing drips.
+  # There is no condensation below zero.
   - forbid: {temperature: frost, humidity: dripping}

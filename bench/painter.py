@@ -1,8 +1,8 @@
-"""A generator as people write it with PyTorch: 32 pictures of 128 pixels a call, on a graphics card if there is one.
+"""A typical PyTorch generator: 32 images of 128 pixels per call, on a GPU if there is one.
 
-Where there is none, a call lasts as long as a card would take, PAINTER_STEP seconds, and the processors have the rest
-of that time for themselves. PAINTER_CALLS names a file that gets a line per call: when it began and ended, and for how
-many pictures. With the argument "alone" it paints without Hone: as many batches as each line of its input says.
+Without a GPU, a call simulates one: it lasts PAINTER_STEP seconds, and leaves the CPUs idle for the rest of that
+time. PAINTER_CALLS names a file that gets a line per call: its start, its end and its number of images. With the
+argument "alone" it runs without Hone, and each input line gives a number of batches to generate.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ net = torch.nn.Sequential(
 @hone.generator(version="1", outputs=["image.png", "label.json"], batch=BATCH)
 @torch.inference_mode()
 def paint(drafts: list[hone.Draft]) -> dict[str, Any]:
-    """Pictures of noise, smoothed by a network."""
+    """Generates images of noise, smoothed by a network."""
     began = time.monotonic()
     noise = [torch.randn(3, SIZE // 8, SIZE // 8, generator=torch.Generator().manual_seed(d.seed >> 1)) for d in drafts]
     pictures = torch.nn.functional.interpolate(torch.stack(noise).to(device), scale_factor=8)

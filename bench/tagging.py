@@ -1,13 +1,14 @@
-"""How true the shares and tags of hone.tag are, on pictures of which every factor is known.
+"""Measures the accuracy of hone.tag's shares and tags, on images whose factors are all known.
 
     pip install numpy scipy pillow scikit-learn matplotlib torch transformers
     PYTHONPATH=python/src:examples/python python bench/tagging.py 40 belts.npz
 
-Taggers learn from samples and judge other pictures of the same things. Parts are drawn by the starter's renderer and by
-other code, through another camera: one that is a little soft, or one that is also noisy and unevenly lit. Digits are
-printed and written. Belts are rendered by Blender in two halls: belts.py makes them first. Of the real ones, sets of up
-to 1,000 pictures are drawn, in which one level is more frequent than others; a simulated person checks 50 of each, errs
-now and then, and looks again where the product asks to. What is tagged leaves out what was checked.
+Taggers are trained on samples and tested on images from a shifted domain. Parts are drawn by the starter's renderer,
+and by other code with another camera: either slightly blurred, or also noisy and unevenly lit. Digits are printed
+and handwritten. Belts are rendered by Blender in two halls; run belts.py first. Test sets of up to 1,000 "real"
+images are drawn with one level more frequent than the others. A simulated user labels 50 images of each set, makes
+occasional errors, and reviews the labels that Hone flags. The labelled images are excluded from the tags'
+statistics.
 """
 
 from __future__ import annotations
@@ -33,17 +34,17 @@ from picture import PARTS, SIZE
 
 SET, CHECKED = 1000, 50
 ERRORS = (0, 0.05, 0.1)
-"""How often the person errs."""
+"""The simulated user's error rates."""
 SETS = int(sys.argv[1]) if len(sys.argv) > 1 else 40
 FREQUENT = {2: 0.8, 3: 0.6, 10: 0.25}
-"""The share of the level that is more frequent than others, by how many there are."""
+"""The share of the most frequent level, by the number of levels."""
 BELT = ("item", "print", "light", "belt", "distance")
 
 Scene = dict[str, Any]
 
 
 def scene(chance: random.Random) -> Scene:
-    """All levels alike: a set is drawn from them later."""
+    """Draws levels uniformly; skewed test sets are subsampled later."""
     near = chance.random() < 0.5
     return {
         "part": chance.choice(PARTS),
@@ -56,12 +57,12 @@ def scene(chance: random.Random) -> Scene:
 
 
 def rendered(shown: Scene, chance: random.Random) -> Image.Image:
-    """As the starter's generator draws it."""
+    """Renders a scene with the starter's generator."""
     return gray(np.array(render(SimpleNamespace(scenario=shown, rng=chance))).reshape(SIZE, SIZE))
 
 
 def photographed(shown: Scene, chance: random.Random, *, far: bool) -> Image.Image:
-    """As another artist draws it large, and another camera sees it small."""
+    """Renders a scene at high resolution with different code, and downsamples it like another camera."""
     side = 8 * SIZE
     radius = 8 * 4.6 / shown["distance"] * (1.1 if far else 1.0)
     x, y = side / 2 + chance.uniform(-8, 8) * (1 if far else 0.5), side / 2 + chance.uniform(-4, 4)
@@ -87,7 +88,7 @@ def photographed(shown: Scene, chance: random.Random, *, far: bool) -> Image.Ima
 
 
 def shape(part: str, side: int, x: float, y: float, *, radius: float, turned: float) -> Array:
-    """Where the part is: 1."""
+    """Returns the part's mask."""
     mask = Image.new("1", (side, side))
     pen = ImageDraw.Draw(mask)
 
@@ -112,20 +113,20 @@ def gray(brightness: Array) -> Image.Image:
 
 @dataclass(frozen=True)
 class Pair:
-    """Samples to learn from, and real pictures of the same things."""
+    """Training samples, and real images of the same domain."""
 
     name: str
     levels: dict[str, list[str]]
     samples: list[Image.Image]
     made: Array
-    """A row per sample, a column per factor: the number of its level."""
+    """Level indices, with a row per sample and a column per factor."""
     real: list[Image.Image]
     shown: Array
     encoders: tuple[str, ...] = ()
 
 
 def drawn(*, far: bool) -> Pair:
-    """Parts, as two artists draw them."""
+    """Returns parts drawn by two different renderers."""
     levels = {
         "part": list(PARTS),
         "light": list(LIGHT),
@@ -145,7 +146,7 @@ def drawn(*, far: bool) -> Pair:
 
 
 def digits() -> Pair:
-    """One factor of ten levels: printed digits, and written ones."""
+    """Returns printed and handwritten digits: one factor with ten levels."""
     from digits import printed, written
 
     (samples, made), (real, shown) = printed(1500), written()
@@ -153,7 +154,7 @@ def digits() -> Pair:
 
 
 def belts(path: str) -> Pair:
-    """What belts.py has rendered."""
+    """Loads the images that belts.py rendered."""
     with np.load(path) as kept:
         samples, real = ([Image.fromarray(picture) for picture in kept[name]] for name in ("samples", "real"))
         levels = {name: [str(level) for level in range(kept["made"][:, n].max() + 1)] for n, name in enumerate(BELT)}
@@ -161,7 +162,7 @@ def belts(path: str) -> Pair:
 
 
 def measure(factor: Factor, seen: dict[str, Array], truth: Any, errs: float) -> list[tuple[float, ...]]:
-    """By set: whether intervals hold, the error in points, the part that is tagged, and how much of that is wrong."""
+    """Returns per set: interval coverage, the error in points, the fraction tagged, and the tags' error rate."""
     count = len(factor.levels)
     found = []
     for seed in range(SETS):
@@ -194,7 +195,7 @@ def measure(factor: Factor, seen: dict[str, Array], truth: Any, errs: float) -> 
 
 
 def judged(pair: Pair) -> Iterator[list[list[tuple[float, ...]]]]:
-    """Prints a line per factor, and returns what was measured, by how often the person errs."""
+    """Prints a line per factor, and yields its measurements for each error rate of the user."""
     seers = views(pair.encoders)
     samples, real = (
         {view.name: np.stack(list(features(view, pictures))) for view in seers}

@@ -1,6 +1,6 @@
-"""Puts the program hone into the wheel that pyproject.toml describes: hatchling calls this when it builds one.
+"""A hatchling build hook that adds the hone binary to the wheel that pyproject.toml describes.
 
-HONE_BINARY names a program that is built already. Otherwise deploy/build builds it.
+HONE_BINARY names a prebuilt binary. Otherwise deploy/build builds one.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
-ALONE = "The Python package alone needs no Go: install the folder python of this repository (pip install ./python)."
+ALONE = "The Python package by itself needs no Go: install this repository's python folder (pip install ./python)."
 
 
 class Program(BuildHookInterface[Any]):
-    """The program is a script of the wheel, so that pip puts it into the PATH as it is."""
+    """Adds the binary as a script of the wheel, so that pip installs it on the PATH unchanged."""
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:  # noqa: ARG002
         self.made = tempfile.TemporaryDirectory(prefix="hone-")
@@ -30,7 +30,7 @@ class Program(BuildHookInterface[Any]):
             return
         program = os.environ.get("HONE_BINARY") or self.build()
         if not (os.path.isfile(program) and os.access(program, os.X_OK)):
-            self.app.abort(f"HONE_BINARY names {program}, which is no program")
+            self.app.abort(f"HONE_BINARY names {program}, which is not an executable")
         build_data["shared_scripts"][os.path.abspath(program)] = "hone"
         build_data["extra_metadata"][self.licences()] = "THIRD_PARTY"
         build_data["pure_python"] = False
@@ -46,24 +46,24 @@ class Program(BuildHookInterface[Any]):
         except OSError as error:  # no bash
             self.app.abort(f"{error}\n{ALONE}")
         if built.returncode != 0:
-            self.app.abort(f"The program hone was not built, for the reason above. {ALONE}")
+            self.app.abort(f"The hone binary could not be built; see the error above. {ALONE}")
         return program
 
     def licences(self) -> str:
-        """A file with those of all that is linked into the program."""
+        """Writes a file with the licences of everything that is linked into the binary."""
         texts = os.path.join(self.made.name, "THIRD_PARTY")
         try:
             subprocess.run([os.path.join(self.root, "deploy", "licenses"), texts], check=True)
         except (OSError, subprocess.CalledProcessError) as error:
-            self.app.abort(f"the licences of what is in the program were not found: {error}\n{ALONE}")
+            self.app.abort(f"the licences of the binary's dependencies were not found: {error}\n{ALONE}")
         return texts
 
     def commit(self) -> str:
-        """The commit of this clone, for where git cannot be asked any more; empty where it cannot be asked here."""
+        """Returns this clone's commit, for later builds without git; empty if git cannot determine it."""
         try:
             ask = ["git", "rev-parse", "--show-cdup", "HEAD"]
             asked = subprocess.run(ask, cwd=self.root, capture_output=True, text=True, check=False)
         except OSError:
             return ""
         outside, _, commit = asked.stdout.partition("\n")
-        return "" if outside else commit.strip()  # a repository around this folder is another one
+        return "" if outside else commit.strip()  # an enclosing repository is a different project

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../spec/schemas/campaign.json
 #
-# A campaign: what to make, from which space, under which policy, learning from
-# which model. Put the space and the policy first:
+# A campaign requests samples: it names a space, a policy, and the model to learn from. Submit the
+# space and the policy first:
 #
 #     hone space put examples/shapes/space.yaml
 #     hone policy put examples/policy.yaml
@@ -10,80 +10,78 @@
 name: shapes-first
 owner: perception-team
 
-space: shapes           # by name; the version is that of the day it is created
-# follow_target: true   # go by the space's latest target, as hone space retarget moves it
+space: shapes           # pinned to its latest version when the campaign is created
+# follow_target: true   # adopt the space's latest target after hone space retarget
 policy: careful
-generator: shapes       # workers say which generators they have
-# settings: {fidelity: draft}   # of a generator that has any; what is left out has its default
+generator: shapes       # workers announce their generators
+# settings: {fidelity: draft}   # generator settings; omitted ones have their defaults
 
-# Everything random follows from the seed and a sample's name, so the same
-# document makes the same samples. Left out, the seed is derived from the
-# campaign's name by SHA-256.
+# All randomness derives from the seed and the sample's name, so the same document generates the
+# same samples. The default seed is derived from the campaign's name by SHA-256.
 seed: 20260101
 
-# Training samples over all rounds, spread evenly. Each round is decided from
-# what the model trained on the rounds before it got wrong. With first_samples the
-# first one makes so many, and each further one more than the one before: 300,
-# 380, 481 ... 4,019. The model then tells what it lacks before much is made.
+# Training samples, spread evenly over the rounds. Each round is decided from the failures of the
+# model that was trained on the earlier rounds. first_samples sets the size of the first round, and
+# later rounds grow: 300, 380, 481 ... 4,019. The model's weaknesses are then known before many
+# samples are generated.
 samples: 18000
 rounds: 12
 # first_samples: 300
 
-# What generating costs: an hour of a generator's work, in every slot. Forecasts,
-# previews, simulations and reports then speak of money, too; and money may bound the
-# campaign, beside samples or, where these are left out, in their place.
+# The price of one hour of generation in one slot. With a price, forecasts, previews, simulations
+# and reports include costs, and money can limit the campaign in addition to samples, or instead of
+# it.
 # price: {gpu_hour: 2.50, currency: EUR}
 # money: 500
 
-# A campaign without a loop has, in place of a policy, a list of what to make
-# (that is what `hone make` writes): any number of levels each, the rest drawn
-# as deployment is. It has one round, and learns from nothing.
+# A campaign without a feedback loop has a list of requests instead of a policy (`hone make` writes
+# one). A request fixes any number of levels; the other factors are drawn from the target. Such a
+# campaign has one round, and learns from no model.
 # make:
 #   - where: {background: metal, light: low}
 #     count: 5000
 
-# What each round makes for evaluation beside its training samples. It is kept
-# apart (dataset shapes-first.eval@ROUND) and never trained on.
+# Evaluation samples that each round generates in addition to its training samples. They are
+# published separately (dataset shapes-first.eval@ROUND) and never trained on.
 evaluation:
-  target: 1500          # drawn as deployment is: the honest mean
-  mixture: 1500         # drawn as the round trains: sharp where it matters now
-  # probe: 200          # drawn where the model is suspected of failing, to confirm it
-  pinned:               # drawn from a slice that you want reported every round
+  target: 1500          # from the target: an unbiased estimate for deployment
+  mixture: 1500         # from the round's training mixture: precise in the boosted slices
+  # probe: 200          # from slices that are suspected of failing, to confirm them
+  pinned:               # from slices that you want reported in every round
     - slice: {background: metal, light: low}
       count: 100
 
-# Outcomes that move the campaign: those of this model line's sealed versions,
-# on its own evaluation sets. What other lines post is kept, and moves nothing.
-# Other campaigns may train the same line: a version is that campaign's on whose
-# samples it was evaluated (NAME.eval), or else that after which it is called
-# (shapes-first.3); one that tells neither counts for all of them.
+# The campaign learns from the outcomes of this model line's sealed versions, on its own evaluation
+# sets. Outcomes of other lines are stored, but have no effect on it. Several campaigns may train
+# the same line: a version belongs to the campaign on whose samples it was evaluated (NAME.eval), or
+# else to the one that it is named after (shapes-first.3). Any other version counts for all of them.
 learn_from:
   - model_line: shapes-classifier
     # eval_set: warehouse   # only outcomes on this eval set, any version of it
     # task: classify        # only outcomes of this task
-    # metric: margin        # judged by this metric of the task, or by loss; else by correct
-    # importance: 1         # against the other entries, where there are several
+    # metric: margin        # the task's metric, or loss, that defines a failure; default: correct
+    # importance: 1         # relative to the other entries
 
-# Checks that every sample passes before it counts. A sample that is sent back
-# is made again: the same scenario with a fresh seed. format wants an image.png and
-# a label.json, blank a picture of more than one colour; `hone gate list` has all.
-# Where the first 64 samples are all sent back the campaign pauses and says why.
+# Checks that every sample must pass. A rejected sample is generated again, with the same scenario
+# and a new seed. format requires image.png and label.json, and blank an image with more than one
+# colour; `hone gate list` shows all gates. If the first 64 samples are all rejected, the campaign
+# pauses and reports why.
 gates: [format, blank]
 # A gate may have parameters, such as a dataset of valid samples that calibrates its thresholds. The
 # calibrated gates together reject at most the share false_rejections of the valid samples in any stratum.
 # gates: [format, {artifacts: {reference: real-train, by: [light]}}]
 # false_rejections: 0.001
-max_attempts: 3         # rejections after which a sample is abandoned, and said so
+max_attempts: 3         # rejections after which a sample is abandoned and reported
 
-# How many samples a worker makes in one go, 1 to 512.
+# Samples per unit of work, 1 to 512.
 unit_size: 50
 
-# Split every training component by this factor's levels, so that the counts per
-# level end exact too. Each class of the shapes gets its exact part.
+# Stratify every training component by this factor, so that the count for each level (here, each
+# class) is exact.
 quota_by: shape
 
-# Conditions, the first of which that holds ends the campaign before it has all its
-# samples. They are looked at whenever a round would be decided.
+# Stopping conditions: the first one that holds ends the campaign early. They are checked before
+# each round is decided.
 # until:
 #   - failure: {slice: {background: metal, light: low}, at_most: 0.1, confidence: 0.95}
 #   - gain: {samples: 1000, below: 0.001}   # or {money: 100, below: 0.001}, or gpu_hours
@@ -91,15 +89,15 @@ quota_by: shape
 #   - spend: {gpu_hours: 200}               # or {money: 500}
 #   - date: 2030-12-31                      # the last day, in UTC
 
-# Whom workers serve first, low, normal or high; and when all samples have to be there: a
-# date and time with its zone, or the time from the campaign's creation. Both can be
-# changed while it runs.
+# The scheduling priority (low, normal or high), and the deadline for all samples: a date and time
+# with its zone, or a duration from the campaign's creation. Both can be changed while the campaign
+# runs.
 # priority: high
 # deadline: 3d            # or 2030-12-31T18:00Z
 
 # sealed: a round is decided when the one before it is complete and the model
 # version trained on it has been sealed, which makes the campaign reproducible.
 advance: sealed
-# auto: a round opens as soon as it is decided. propose: it waits until somebody
-# has looked at it (hone round preview) and approves it, amended or as it is.
+# auto: a round opens as soon as it is decided. propose: it waits until a user reviews it (hone
+# round preview) and approves it, with or without amendments.
 decide: auto

@@ -1,19 +1,19 @@
 # yaml-language-server: $schema=../spec/schemas/fleet.json
 #
-# How long would this take, and how long with other graphics cards?
+# Capacity planning: how long do these campaigns take, on this fleet and with other GPUs?
 #
 #     hone fleet simulate examples/fleet.yaml
 
 pools:
-  - {name: h100, count: 100, memory: 80, price: 2.99}     # GB; a card and hour
+  - {name: h100, count: 100, memory: 80, price: 2.99}     # memory in GB; price per GPU hour
   - {name: l40s, count: 50, memory: 48, price: 0.95}
-  # Spot machines cost less, and are taken away once in twenty hours. There are none yet.
+  # Spot machines are cheaper, but are preempted once in twenty hours. This fleet has none yet.
   - {name: h100-spot, type: h100, count: 0, memory: 80, price: 1.25, preemptions: 0.05}
 
 generators:
   - name: diffusion
-    seconds: {h100: 0.74, l40s: 1.63}   # a sample; hone worker list shows how many a second
-    loading: 90                         # seconds until its model is on a card
+    seconds: {h100: 0.74, l40s: 1.63}   # per sample; hone worker list shows the measured throughput
+    loading: 90                         # seconds to load the model onto a GPU
     memory: 40
   - {name: renderer, seconds: 0.2}
 

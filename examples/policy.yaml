@@ -1,83 +1,82 @@
 # yaml-language-server: $schema=../spec/schemas/policy.json
 #
-# A policy: how the evidence of what a model gets wrong becomes the mixture that
-# the next samples are drawn from. Everything but the name may be left out; the
-# values here are the defaults. Every share is a fraction of the training mixture.
+# A policy turns a model's failures into the mixture that the next samples are drawn from. Only the
+# name is required; the values here are the defaults. Every share is a fraction of the training
+# mixture.
 #
 #     hone policy put examples/policy.yaml
 
 name: careful
 owner: perception-team
 
-# hone looks for failing slices and boosts them; uniform keeps to the base for
-# ever and is the control to compare with.
+# hone finds failing slices and boosts them; uniform always draws from the base, and serves as the
+# control.
 strategy: hone
 
-# The base leans this far from the space's target towards uniform, so that no
-# level is ever starved: (1-floor)*target + floor/levels. 1 is uniform.
+# The base is the space's target, smoothed towards uniform so that every level gets samples:
+# (1-floor)*target + floor/levels. 1 is uniform.
 floor: 0.2
 
-# Below so many outcomes no slice is boosted. Sample scores and replay do not need them.
+# The minimum number of outcomes for boosting a slice. Sample scores and replay have no minimum.
 minimum_rows: 2000
 
-# Evidence of the model version before last counts half, of the one before that
-# a quarter; older than three versions it does not count.
+# Evidence decays: the previous model version counts half, and the one before it a quarter. Only the
+# newest three versions count.
 memory: 0.5
 window: 3
 
 # Which conjunctions of levels count as failing slices.
 search:
   order: 3              # up to three predicates: light=low & glove=yes & pose=bent
-  false_discovery: 0.05 # the rate held over all slices tested (Benjamini-Hochberg)
-  minimum_support: 12   # the fewest rows that a slice is judged on
-  minimum_z: 2.5        # failures at least so many standard scores above the rest
+  false_discovery: 0.05 # false discovery rate over all tested slices (Benjamini-Hochberg)
+  minimum_support: 12   # the minimum number of rows in a slice
+  minimum_z: 2.5        # the minimum z-score of a slice's failures against the rest
   descent: 0.6          # prefer a narrower slice that holds 60 % of the excess failures
-  slices: 12            # the most slices that one round boosts
+  slices: 12            # the maximum number of boosted slices per round
 
-# How much of the mixture goes where.
+# Limits on the shares of the mixture.
 shares:
   boosted: 0.5          # to all slices and the replay, at most; boosted + base <= 1
   cap: 0.15             # to one slice, at most
   base: 0.35            # to the base, at least
-  prevalence: 0.7       # 1: care for the worst slice alone; 0: for the mean alone
-  smallest: 0.001       # a slice that would get less gets nothing
-  trust_region: 1       # one round's mixture stays within so many nats of the last
+  prevalence: 0.7       # 1: optimise the worst slice only; 0: the mean only
+  smallest: 0.001       # smaller boosts are dropped
+  trust_region: 1       # the maximum KL divergence from the previous mixture, in nats
 
-# A slice that does not get better however much is made for it is damped: its
-# share is halved each time it is judged, until it is quarantined and reported
-# to a person. Without this, samples that nobody can learn from eat the budget.
+# A slice that does not improve with more samples is damped: its share is halved at each review,
+# until it is quarantined and reported. Otherwise unlearnable samples would use up the budget.
 damping:
-  samples: 100          # judged after so many samples of its own component ...
-  rows: 15              # ... and so many fresh evaluation rows
-  progress: 0.08        # its failure rate must fall by so much ...
-  errors: 2             # ... and by so many standard errors
+  samples: 100          # review a slice after this many samples of its own component ...
+  rows: 15              # ... and this many new evaluation rows
+  progress: 0.08        # its failure rate must fall by this much ...
+  errors: 2             # ... and by this many standard errors
   least: 0.05           # the smallest damping factor
-  quarantine: 0.25      # at or below this factor its rows leave the search
-  reopen: 5             # ... for so many rounds; then it gets another chance
-  trickle: 0.02         # and until then so much of the share that it would have
+  quarantine: 0.25      # at or below this factor, its rows are excluded from the search
+  reopen: 5             # ... for this many rounds; then it is tried again
+  trickle: 0.02         # the fraction of its share that it keeps in quarantine
 
-# What counts in what a slice is worth, beside its risk, prevalence and failures.
+# What a slice's value depends on, in addition to its risk, prevalence and failures.
 value:
-  cost: true            # divide by what an accepted sample of it costs, in attempts
-  time: false           # and in seconds: then a run again does not decide the same
+  cost: true            # divide by the attempts per accepted sample
+  time: false           # and by the seconds; decisions are then not reproducible across runs
 
-# Evaluation samples of slices that are suspected of failing; how many a round
-# makes is the campaign's evaluation.probe.
+# Probes are evaluation samples of slices that are suspected of failing. The campaign's
+# evaluation.probe sets their number per round.
 probes:
-  slices: 10            # so many slices share them
+  slices: 10            # the number of slices that share the probes
 
-# How the mixture goes from the base to what the evidence asks for: at once
-# (evidence), over some rounds (linear, competence), or towards the levels whose
-# failure rate moves (learning-progress).
+# How the mixture moves from the base to the one that the evidence suggests: immediately (evidence),
+# over several rounds (linear, competence), or towards the levels whose failure rate is changing
+# (learning-progress).
 curriculum:
   schedule: evidence
-  share: 0              # of what is not slices, to levels that fail more often
-  rounds: 6             # that linear and competence take
+  share: 0              # the fraction of the non-boosted share for levels that fail more often
+  rounds: 6             # the duration of linear and competence
 
-# What a person has decided about slices, whatever the evidence says. A pinned
-# slice has exactly its share, as a component of its own; a banned one is never
-# boosted, nor is anything inside it. Both end after the day named, if one is.
-# `hone policy pin` and `hone policy ban` write these lines, and keep the others.
+# Manual overrides, which apply regardless of the evidence. A pinned slice gets its own component
+# with exactly its share. A banned slice and its sub-slices are never boosted. Both end after the
+# day in expires, if it is set. `hone policy pin` and `hone policy ban` edit these lines, and keep
+# the rest of the document.
 #
 # pins:
 #   - {slice: {light: low}, share: 0.1, author: ann, reason: the night shift begins, expires: 2030-12-31}

@@ -1,4 +1,4 @@
-"""Fixtures: a binary, servers that run it, and what the examples in docstrings may take for granted."""
+"""Fixtures: the binary, test servers, and the names that docstring examples assume."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # matrices are small here, and others test beside
+os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # matrices are small, and other tests run in parallel
 
 import hone
 from servers import ROOT, Server
@@ -35,7 +35,7 @@ def binary(tmp_path_factory: pytest.TempPathFactory) -> str:
 
 @pytest.fixture(scope="session")
 def new_server(binary: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[], Server]]:
-    """Starts servers that know the space and the policy of the examples."""
+    """Starts servers that have the examples' space and policy."""
     servers: list[Server] = []
 
     def start() -> Server:

@@ -63,8 +63,7 @@ import (
 
 func (u *uses) line(form string, args ...any) { fmt.Fprintf(&u.body, form+"\n", args...) }
 
-// has says that a value has just this type. A type that only the package itself can name
-// is left open.
+// has emits an assertion that a value has exactly this type. The type is omitted if only its own package can name it.
 func (u *uses) has(kind, value string) {
 	if strings.Contains(kind, unnameable) {
 		kind = ""
@@ -74,7 +73,7 @@ func (u *uses) has(kind, value string) {
 
 const unnameable = "?"
 
-// text is a type as the program writes it.
+// text returns a type as it is written in the generated program.
 func (u *uses) text(t types.Type) string {
 	if hidden(t, map[types.Type]bool{}) {
 		return unnameable
@@ -91,10 +90,10 @@ func (u *uses) text(t types.Type) string {
 	return unnamed.ReplaceAllString(text, "")
 }
 
-// unnamed is what the compiler calls results that have no names.
+// unnamed matches the compiler's names for unnamed results.
 var unnamed = regexp.MustCompile(`#rv\d+ `)
 
-// hidden reports whether another package cannot write a type down.
+// hidden reports whether a type cannot be named outside its package.
 func hidden(t types.Type, seen map[types.Type]bool) bool {
 	if seen[t] {
 		return false
@@ -141,7 +140,8 @@ func hidden(t types.Type, seen map[types.Type]bool) bool {
 	return false
 }
 
-// A constant keeps its type and its value: two equal keys of a map do not compile.
+// A constant must keep its type and its value. The value is checked by a map literal, since duplicate keys do not
+// compile.
 func (u *uses) constant(name string, c *types.Const) {
 	if basic, ok := c.Type().(*types.Basic); !ok || basic.Info()&types.IsUntyped == 0 {
 		u.has(u.text(c.Type()), name)
@@ -154,7 +154,7 @@ func (u *uses) constant(name string, c *types.Const) {
 func (u *uses) typeName(name string, t types.Type) {
 	switch under := t.Underlying().(type) {
 	case *types.Interface:
-		// Who calls it finds every method, and who implements it has them all.
+		// Callers must still find every method, and existing implementations must still satisfy the interface.
 		if kind := u.text(under); kind != unnameable {
 			u.line("var _ %s = %s(nil)", kind, name)
 			u.line("var _ %s = (%s)(nil)", name, kind)

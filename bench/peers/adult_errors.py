@@ -1,9 +1,8 @@
-"""Trains models on UCI Adult and says which rows they get wrong, for `bench decision --part holdout`.
+"""Trains models on UCI Adult and prints which rows they misclassify, for `bench decision --part holdout`.
 
-Takes the files of the table, and how many splits. Each split deals the rows out at
-random: 10,000 to search, 10,000 to verify, the others to train on. Prints a line a
-model and split, with a letter a row: "." trained on, "s" to search, "v" to verify, and
-a capital where the model is wrong.
+The arguments are the table's files and the number of splits. Each split assigns the rows at random: 10,000 to
+search, 10,000 to verify, and the rest to train on. The output has a line per model and split, with a letter per row:
+"." for training, "s" for search and "v" for verification, in upper case if the model is wrong.
 """
 
 import csv

@@ -1,8 +1,8 @@
-"""Finds slices by the packages sliceline and divexplorer, for `bench decision --part holdout`.
+"""Finds slices with the packages sliceline and divexplorer, for `bench decision --part holdout`.
 
-Takes tables and, before each, how many slices of it to find. A table has no header: the
-error of each row, then a level, from 1, per factor; 0 is unknown. Prints a line a slice:
-the number of the table, the package, and FACTOR=LEVEL by position.
+The arguments are tables, each preceded by the number of slices to find. A table has no header; each row has its
+error, then a level per factor, from 1 (0 is unknown). The output has a line per slice: the table's number, the
+package, and FACTOR=LEVEL by position.
 """
 
 import sys
@@ -12,8 +12,7 @@ import pandas as pd
 from divexplorer import DivergenceExplorer, DivergencePatternProcessor
 from sliceline.slicefinder import Slicefinder
 
-# Like bench/search.go, but for the support: divexplorer has no limit of conditions, and
-# takes hours for what one row in a hundred has.
+# As in bench/search.go, except for the support: divexplorer has no depth limit, and takes hours at a support of 1%.
 ALPHA, DEPTH, SUPPORT, DIVERGENCE_SUPPORT, REDUNDANT = 0.95, 3, 0.01, 0.05, 0.01
 
 

@@ -1,5 +1,5 @@
-# KEDA starts workers when there is work for their generator, and stops all when there is none. One
-# worker per 500 samples: take as many as one makes in ten minutes or so.
+# Autoscaling: KEDA starts workers when their generator has work, and scales to zero when it has
+# none. There is one worker per 500 samples; set that to about ten minutes of one worker's output.
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:
@@ -14,7 +14,7 @@ spec:
   triggers:
     - type: metrics-api
       metadata:
-        # The namespace of the servers in place of "default".
+        # Replace "default" with the servers' namespace.
         url: http://hone.default.svc:7070/v1/demand?generator=shapes
         valueLocation: samples
         targetValue: "500"

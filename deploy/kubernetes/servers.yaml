@@ -1,5 +1,6 @@
-# Three servers, of which any one may be lost, over a lake in a bucket. Before you apply it: put your
-# image in place of "hone", and the bucket and who may use it into the secret "hone-lake", as in
+# Three servers with their lake in a bucket; the cluster survives the loss of any one. Before you
+# apply this, replace the image "hone" with yours, and put the bucket and its credentials into the
+# secret "hone-lake":
 #
 #     kubectl create secret generic hone-lake --from-literal=LAKE=s3://bucket/prefix \
 #       --from-literal=AWS_REGION=... --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
@@ -11,7 +12,8 @@ metadata:
 spec:
   serviceName: hone-nodes
   replicas: 3
-  # After an outage of all they need each other to be ready. Updates go one by one all the same.
+  # After a total outage no pod is ready until there is a quorum. Updates still roll one pod at a
+  # time.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
@@ -40,8 +42,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
           envFrom:
             - secretRef: {name: hone-lake}
-          # The first founds the cluster, unless there is one: then it has lost its disk, and joins it like
-          # the others. Who belongs to it already does not ask.
+          # The first pod bootstraps the cluster, unless one exists: in that case it has lost its
+          # disk, and joins like the others. A node that is already a member does not join again.
           command:
             - sh
             - -c
@@ -79,7 +81,7 @@ spec:
         resources:
           requests: {storage: 50Gi}
 ---
-# Where clients and KEDA ask.
+# The service for clients and KEDA.
 apiVersion: v1
 kind: Service
 metadata:
@@ -90,7 +92,7 @@ spec:
   ports:
     - {name: http, port: 7070, targetPort: http}
 ---
-# The name of each node. They look for each other before they are ready.
+# A DNS name for each node. Nodes must find each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -113,7 +115,7 @@ spec:
   selector:
     matchLabels: {app: hone}
 ---
-# Nobody is authenticated: only this namespace, and KEDA, reach the servers.
+# There is no authentication, so only this namespace and KEDA may reach the servers.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

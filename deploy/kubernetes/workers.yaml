@@ -1,5 +1,5 @@
-# Workers, each with one graphics card. Before you apply it: put an image with your generator in place
-# of "hone", and your generator in place of "shapes", which is built in and needs no card.
+# Workers with one GPU each. Before you apply this, replace the image "hone" with one that has your
+# generator, and the generator "shapes" (built in, needs no GPU) with yours.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -13,7 +13,7 @@ spec:
     metadata:
       labels: {app: hone-worker}
     spec:
-      # What a pod is left before it is killed. --grace below is some seconds less.
+      # The time that a pod has before it is killed. --grace below is a few seconds less.
       terminationGracePeriodSeconds: 30
       # The pod's own process 1 then reaps the orphans of generators.
       shareProcessNamespace: true

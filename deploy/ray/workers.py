@@ -39,10 +39,10 @@ class Worker:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--workers", type=int, default=1, help="how many")
-    parser.add_argument("--cpus", type=float, default=1, help="cores for each")
-    parser.add_argument("--gpus", type=float, default=0, help="graphics cards for each")
+    parser.add_argument("--cpus", type=float, default=1, help="CPU cores per worker")
+    parser.add_argument("--gpus", type=float, default=0, help="GPUs per worker")
     parser.add_argument("--name", default="ray", help="the workers are called NAME-0, NAME-1, ...")
-    parser.add_argument("--program", default="hone", help="where the program is on every machine")
+    parser.add_argument("--program", default="hone", help="the path of the hone binary on every machine")
     parser.add_argument("arguments", nargs="*", help='for "hone work"')
     options = parser.parse_args()
 
@@ -53,7 +53,7 @@ def main() -> None:
     workers = [place.remote(f"{options.name}-{n}", options.program, arguments) for n in range(options.workers)]
     try:
         ended, _ = ray.wait([worker.wait.remote() for worker in workers])
-        raise SystemExit(f"a worker has ended by itself, with status {ray.get(ended[0])}: its log says why")
+        raise SystemExit(f"a worker exited with status {ray.get(ended[0])}: see its log")
     except KeyboardInterrupt:
         print("the workers finish what they can")
     finally:

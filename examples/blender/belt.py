@@ -1,4 +1,4 @@
-"""What lies on the belt, in numbers: a scenario and a seed decide all of it, and Blender is not needed to know it."""
+"""The layout of the belt. It depends only on the scenario and the seed, and needs no Blender."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ Colour = tuple[float, float, float]
 SIZES = {"can": (0.066, 0.115), "bottle": (0.071, 0.230), "carton": (0.070, 0.195)}
 """Width and length of each item, in metres."""
 HALF = 0.2
-"""How far from its middle things lie on the belt."""
+"""The maximum distance of an object from the belt's centre line."""
 MOST_SCRAPS = {"can": 1, "bottle": 1, "carton": 1, "card": 9, "paper": 9}
-"""How many there are of each kind of thing in one picture, at most."""
+"""The maximum number of objects of each kind in one image."""
 
 PLAIN = (0.80, 0.81, 0.82)
 PRINT = ((0.62, 0.03, 0.04), (0.02, 0.16, 0.45), (0.03, 0.32, 0.12), (0.75, 0.28, 0.02), (0.25, 0.05, 0.35))
@@ -24,7 +24,7 @@ PLASTIC = ((0.10, 0.50, 0.18), (0.15, 0.42, 0.75), (0.55, 0.27, 0.06))
 
 @dataclass(frozen=True)
 class Thing:
-    """Something on the belt. Lengths are metres from the middle of the picture, angles radians."""
+    """An object on the belt. Lengths are metres from the centre of the image; angles are radians."""
 
     kind: str
     at: tuple[float, float, float]
@@ -36,26 +36,26 @@ class Thing:
 
 @dataclass(frozen=True)
 class Belt:
-    """One picture to be taken."""
+    """The scene of one image."""
 
     item: Thing
     scraps: tuple[Thing, ...]
     distance: float
-    """From the camera to the middle of the picture."""
+    """The distance from the camera to the centre of the scene."""
     daylight: float
     lamp: float
-    """Watts beside the camera."""
+    """The power of the lamp beside the camera, in watts."""
     wet: float
     """From 0, dry, to 1."""
     place: float
-    """Which part of the belt is seen: it decides on dust and puddles."""
+    """The visible section of the belt, which determines its dust and puddles."""
 
 
 def lay(scenario: Mapping[str, Any], random: Random) -> Belt:
-    """Lays things on the belt as the scenario says; what it leaves open is drawn."""
+    """Places objects on the belt according to the scenario; everything else is random."""
     kind, distance, light = scenario["item"], float(scenario["distance"]), scenario["light"]
     width, length = SIZES[kind]
-    reach = 0.23 * distance - 0.45 * length  # nearly all of the item is in the picture
+    reach = 0.23 * distance - 0.45 * length  # keeps nearly all of the item in the image
     across = min(reach, HALF - length / 2)
     item = Thing(
         kind,
@@ -78,7 +78,7 @@ def lay(scenario: Mapping[str, Any], random: Random) -> Belt:
 
 
 def scrap(reach: float, up: float, random: Random) -> Thing:
-    """A piece of cardboard or a ball of paper, somewhere, on top of those that came before."""
+    """Returns a piece of cardboard or a ball of paper at a random place, on top of the earlier ones."""
     kind, long, shade = random.choice(("card", "card", "paper")), random.uniform(0.03, 0.08), random.uniform(0.75, 1.1)
     size = (long, long * random.uniform(0.4, 1), 0.0025) if kind == "card" else (long / 2,) * 3
     across = min(reach, HALF - long / 2)

@@ -1,4 +1,4 @@
-"""Blender as a Python module, or what to install so that it can be loaded."""
+"""Imports Blender as a Python module, or explains what to install."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ LIBRARIES = {
     "libICE.so.6": "libice6",
     "libGL.so.1": "libgl1",
 }
-"""What Blender wants of the system, though it opens no window, with the packages of Debian and Ubuntu."""
+"""The system libraries that Blender needs even when headless, with their Debian and Ubuntu packages."""
 
 
 def remedy(error: ImportError) -> str:
-    """What to do about a Blender that cannot be loaded."""
+    """Returns installation advice for an import error."""
     if isinstance(error, ModuleNotFoundError):
         return f"{error}: pip install -r examples/blender/requirements.txt, with Python 3.11"
     missing = [package for library, package in LIBRARIES.items() if library in str(error) or not there(library)]
-    return f"{error}: " + (f"apt install {' '.join(missing)}" if missing else "install what has this library")
+    return f"{error}: " + (f"apt install {' '.join(missing)}" if missing else "install the package with this library")
 
 
 def there(library: str) -> bool:

@@ -1,4 +1,4 @@
-# What to render, learning from whom.
+# The samples to render, and the model to learn from.
 #
 #     hone campaign create campaign.yaml
 
@@ -9,9 +9,9 @@ generator: belt
 settings: {fidelity: draft} # or final: 384 pixels, 64 rays for each, denoised
 
 samples: 240 # training samples over both rounds
-first_samples: 80 # the second round, which knows what the model misses, makes the rest
+first_samples: 80 # the second round targets the model's failures, and generates the rest
 rounds: 2
-evaluation: {target: 200} # made besides, every round, as deployment is: never trained on
+evaluation: {target: 200} # extra samples per round, from the target; never trained on
 
 learn_from:
   - model_line: segmenter

@@ -1,4 +1,4 @@
-"""A generator: Blender renders one thing to be picked off a sorting belt, with everything that a model may learn from.
+"""A generator: Blender renders an item to be picked from a sorting belt, with its annotations.
 
 hone work --generator-cmd belt="python3 generator.py"
 """
@@ -16,7 +16,7 @@ FIDELITY = {
     "draft": Film(pixels=96, rays=8, denoise=False),
     "final": Film(pixels=384, rays=64, denoise=True),
 }
-"""What a campaign's ``settings: {fidelity: ...}`` means."""
+"""The render settings for a campaign's ``settings: {fidelity: ...}``."""
 
 
 @hone.generator(
@@ -25,7 +25,7 @@ FIDELITY = {
     settings={"fidelity": list(FIDELITY)},
 )
 def make(draft: hone.Draft) -> dict[str, Any]:
-    """A picture; which thing each pixel shows; where things are; and how far away each pixel is, in millimetres."""
+    """Renders an image, its instance mask, its boxes, and its depth in millimetres."""
     belt = lay(draft.scenario, draft.rng)
     shot = studio(draft.settings["fidelity"]).shoot(belt, draft.rng.getrandbits(31))
     things = enumerate((belt.item, *belt.scraps), start=1)
@@ -38,13 +38,13 @@ def make(draft: hone.Draft) -> dict[str, Any]:
     }
 
 
-@lru_cache(maxsize=1)  # Blender has one scene at a time: it stays until a campaign wants another
+@lru_cache(maxsize=1)  # Blender has one scene at a time; keep it until a campaign needs another
 def studio(fidelity: str) -> Studio:
     return Studio(FIDELITY[fidelity])
 
 
 def around(pixels: Any) -> list[int]:
-    """The box around the pixels that are set: left, top, right, bottom, the last two excluded. Empty without any."""
+    """Returns a mask's bounding box: left, top, right, bottom (the last two exclusive). Empty for an empty mask."""
     down, right = pixels.nonzero()
     return [int(right.min()), int(down.min()), int(right.max()) + 1, int(down.max()) + 1] if len(down) else []
 

@@ -1,4 +1,4 @@
-"""What things are made of, as Blender's shader nodes. A thing's own colour is that of its object."""
+"""Materials, as Blender shader nodes. Some take their colour from the object."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from blender import bpy
 
 
 def material(name: str) -> Any:
-    """The material of that name, made when it is first asked for."""
+    """Returns the named material, which is created on first use."""
     return bpy.data.materials[name] if name in bpy.data.materials else MADE[name](name)
 
 
 def plain(name: str, **inputs: Any) -> Any:
-    """One colour all over."""
+    """A uniform colour."""
     made, surface = blank(name)
     for socket, value in inputs.items():
         surface.inputs[socket.replace("_", " ")].default_value = value
@@ -22,7 +22,7 @@ def plain(name: str, **inputs: Any) -> Any:
 
 
 def painted(name: str, **inputs: Any) -> Any:
-    """In the thing's own colour."""
+    """The object's colour."""
     made = plain(name, **inputs)
     nodes = made.node_tree.nodes
     made.node_tree.links.new(
@@ -32,7 +32,7 @@ def painted(name: str, **inputs: Any) -> Any:
 
 
 def printed(name: str, **inputs: Any) -> Any:
-    """In the thing's own colour, with white waves."""
+    """The object's colour, with white waves."""
     made = plain(name, **inputs)
     nodes, link = made.node_tree.nodes, made.node_tree.links.new
     wave = nodes.new("ShaderNodeTexWave")
@@ -49,7 +49,7 @@ def printed(name: str, **inputs: Any) -> Any:
 
 
 def rubber(name: str) -> Any:
-    """The belt: ribs like arrows, dust, and puddles where it is wet. "wet" and "place" are set for each picture."""
+    """The belt: chevron ribs, dust, and puddles if it is wet. "wet" and "place" are set for each image."""
     made, surface = blank(name)
     nodes, link = made.node_tree.nodes, made.node_tree.links.new
     wet, place = value(made, "wet"), value(made, "place")
@@ -96,7 +96,7 @@ def noise(made: Any, place: Any, scale: float) -> Any:
 
 
 def ramp(made: Any, source: Any, low: float, high: float, to: tuple[float, float] = (0, 1)) -> Any:
-    """From one number to another as the source goes from low to high."""
+    """Maps the source's range from low to high onto the range ``to``."""
     node = made.node_tree.nodes.new("ShaderNodeMapRange")
     for socket, number in (("From Min", low), ("From Max", high), ("To Min", to[0]), ("To Max", to[1])):
         node.inputs[socket].default_value = number

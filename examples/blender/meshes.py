@@ -1,4 +1,4 @@
-"""Shapes of what lies on the belt, as points, faces, and the number of each face's material."""
+"""Meshes of the objects on the belt: vertices, faces, and each face's material index."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def carton() -> Mesh:
 
 
 def sheet() -> Mesh:
-    """A piece of cardboard, of size 1, which does not lie quite flat."""
+    """A slightly bent piece of cardboard, of size 1."""
     random = Random(1)
     across = 6
     grid = [(i / across - 0.5, j / across - 0.5) for i in range(across + 1) for j in range(across + 1)]
@@ -91,7 +91,7 @@ def beam(length: float, width: float, height: float) -> Mesh:
 
 
 def turned(*rings: tuple[float, float, int], around: int = 40) -> Mesh:
-    """A round body along x: its radius at each place, and the material from there on."""
+    """A solid of revolution about x. Each ring has a position, a radius, and the material from there on."""
     circle: Callable[[float], Outline] = lambda r: [  # noqa: E731
         (r * math.cos(math.tau * a / around), r * math.sin(math.tau * a / around)) for a in range(around)
     ]
@@ -99,7 +99,7 @@ def turned(*rings: tuple[float, float, int], around: int = 40) -> Mesh:
 
 
 def loft(sections: Sequence[tuple[float, Outline]], materials: Sequence[int]) -> Mesh:
-    """A body through outlines of equal length that stand one behind another."""
+    """A loft through consecutive cross-sections with the same number of points."""
     points = [(x, y, z) for x, outline in sections for y, z in outline]
     return closed(points, len(sections[0][1]), materials)
 

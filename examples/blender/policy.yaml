@@ -1,5 +1,5 @@
-# How what the model gets wrong becomes what is rendered next. What is left out
-# has its default; examples/policy.yaml explains each.
+# How the model's failures decide the next samples. Omitted keys have their defaults;
+# examples/policy.yaml explains each.
 #
 #     hone policy put policy.yaml
 

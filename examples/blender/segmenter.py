@@ -1,4 +1,4 @@
-"""The model: which pixels show the thing that is to be picked. A small neural network in numpy."""
+"""The model: a small neural network in numpy that segments the item to be picked."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ from numpy.typing import NDArray
 Array = NDArray[Any]
 
 STEP = 2
-"""Every other pixel is looked at, either way."""
+"""The stride between classified pixels, in both directions."""
 SIZE = 96
-"""Pixels of the pictures that it sees, either way."""
+"""The side of an input image, in pixels."""
 
 REACH = (1, 3, 7)
-"""Around a pixel it sees nine squares of each of these half widths."""
+"""A pixel's features are the means of nine squares for each of these half widths."""
 
 
 def look(image: Array) -> Array:
-    """What the network sees of each pixel: a row of numbers, however bright the picture is."""
+    """Returns a brightness-normalised feature vector for each pixel."""
     light = np.sqrt(image.astype(np.float32) / 255)
     light = (light - light.mean()) / (light.std() + 0.02)
     height, width, _ = light.shape
@@ -29,7 +29,7 @@ def look(image: Array) -> Array:
         sums = np.pad(light, ((edge, edge), (edge, edge), (0, 0)), mode="edge").cumsum(0).cumsum(1)
         side = 2 * reach + 1
         means = (sums[side:, side:] - sums[:-side, side:] - sums[side:, :-side] + sums[:-side, :-side]) / side**2
-        # means[i] is the square whose middle is the pixel i + reach + 1 of the padded picture
+        # means[i] is the square centred on pixel i + reach + 1 of the padded image
         for down in (-2 * reach, 0, 2 * reach):
             for right in (-2 * reach, 0, 2 * reach):
                 top, left = edge - reach - 1 + down, edge - reach - 1 + right
@@ -39,7 +39,7 @@ def look(image: Array) -> Array:
 
 
 class Segmenter:
-    """Two layers: pixels that are looked at become the chance that they show the item."""
+    """Two layers that map a pixel's features to the probability that it shows the item."""
 
     def __init__(self, inputs: int, hidden: int = 48, seed: int = 0) -> None:
         random = np.random.default_rng(seed)
@@ -56,7 +56,7 @@ class Segmenter:
         return chances
 
     def learn(self, seen: Array, item: Array, weight: Array, passes: int, seed: int = 0) -> None:
-        """Adam on the cross entropy, in which each pixel counts by its weight."""
+        """Minimises the weighted cross entropy with Adam."""
         random = np.random.default_rng(seed)
         means = [np.zeros_like(layer) for layer in self.layers]
         squares = [np.zeros_like(layer) for layer in self.layers]

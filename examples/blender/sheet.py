@@ -1,4 +1,4 @@
-"""Draws the picture of the example's page: what the generator makes, without Hone.
+"""Draws the figure for the example's page from the generator's output, without Hone.
 
 python3 sheet.py pictures.jpg
 """
@@ -25,7 +25,7 @@ SIDE = 256
 
 
 def rows(shot: Shot) -> list[Image.Image]:
-    """Picture, things and depth, one above another."""
+    """Returns the image, the instance mask and the depth map, to be stacked vertically."""
     colours = np.array([(28, 32, 38), (255, 120, 30), *((70 + 16 * n, 100 + 14 * n, 150 + 6 * n) for n in range(8))])
     near = 1 - (shot.depth - shot.depth.min()) / np.ptp(shot.depth)
     return [Image.fromarray(layer.astype("uint8")) for layer in (shot.image, colours[shot.things], 255 * near)]

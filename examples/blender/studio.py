@@ -1,4 +1,4 @@
-"""Blender: belt, lamps and camera are set up once, and then rendered again and again."""
+"""The Blender scene: the belt, lamps and camera are set up once, and reused for every image."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from cards import use_card
 from materials import material
 
 ANGLE = 2 * math.atan(0.25)
-"""The camera sees half as much of the belt as it is away from it."""
+"""The field of view is half as wide as the camera's distance."""
 TILT = math.radians(32)
-"""It looks along the belt, a little from the side."""
+"""The camera's tilt along the belt."""
 
 THINGS = {
     "can": (meshes.can(), ("lacquer", "aluminium")),
@@ -32,29 +32,29 @@ THINGS = {
 
 @dataclass(frozen=True)
 class Film:
-    """How finely pictures are rendered."""
+    """The render quality."""
 
     pixels: int
     """Either way."""
     rays: int
-    """For each pixel."""
+    """Rays per pixel."""
     denoise: bool
 
 
 @dataclass(frozen=True)
 class Shot:
-    """What a picture shows."""
+    """A rendered image and its annotations."""
 
     image: Any
     """Height x width x 3 bytes."""
     things: Any
-    """For each pixel the number of the thing that it shows: 0 is the belt, 1 the item, then the scraps."""
+    """The instance mask: 0 is the belt, 1 the item, and higher numbers are scraps."""
     depth: Any
-    """For each pixel how far from the camera it is, in metres."""
+    """Each pixel's distance from the camera, in metres."""
 
 
 class Studio:
-    """Everything that pictures have in common. Taking one only moves, paints and lights it."""
+    """The scene that all images share. Rendering one only changes positions, colours and lights."""
 
     def __init__(self, film: Film) -> None:
         bpy.ops.wm.read_factory_settings(use_empty=True)
@@ -66,7 +66,7 @@ class Studio:
         self.things = {kind: [self._thing(kind) for _ in range(MOST_SCRAPS[kind])] for kind in THINGS}
 
     def shoot(self, belt: Belt, seed: int) -> Shot:
-        """Renders a belt. The same one with the same seed gives the same picture on the same machine."""
+        """Renders a belt. The same belt and seed give the same image on the same machine."""
         left = {kind: list(things) for kind, things in self.things.items()}
         for number, thing in enumerate((belt.item, *belt.scraps), start=1):
             place(left[thing.kind].pop(), thing, number)
@@ -105,7 +105,7 @@ class Studio:
         cycles.caustics_reflective = cycles.caustics_refractive = False
 
     def _outputs(self) -> None:
-        """What Cycles knows of each pixel besides its colour goes to files of its own."""
+        """Writes Cycles' render passes other than colour to separate files."""
         layer = self.scene.view_layers[0]
         layer.use_pass_object_index = layer.use_pass_z = True
         self.scene.use_nodes = True
@@ -142,7 +142,7 @@ class Studio:
             self._body("frame", meshes.beam(4, 0.5, 0.01), "paint").location.y = side * (edge + 0.27)
 
     def _lamp(self, name: str, size: tuple[float, float], where: tuple[float, float, float]) -> Any:
-        """A bright rectangle that looks at the middle of the belt."""
+        """Adds an area light that points at the middle of the belt."""
         lamp = self._add(name, bpy.data.lights.new(name, "AREA"))
         lamp.data.shape, (lamp.data.size, lamp.data.size_y) = "RECTANGLE", size
         lamp.location = where
@@ -181,7 +181,7 @@ def place(thing: Any, where: Thing, number: int) -> None:
 
 
 def read(path: Path) -> Any:
-    """A picture's pixels from the top, height x width x channels, as fractions."""
+    """Reads an image as floats, height x width x channels, top row first."""
     image = bpy.data.images.load(str(path))
     (width, height), channels = image.size, image.channels
     pixels = np.empty(width * height * channels, np.float32)

@@ -1,8 +1,8 @@
-"""A training job: learns to find the thing to be picked, from every round as it is published, and posts how it did.
+"""A training job: trains the segmenter on each round as it is published, and posts its outcomes.
 
     python3 train.py picks
 
-It may be killed at any moment and started again.
+It can be killed and restarted at any time.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ import hone
 from segmenter import SIZE, STEP, Array, Segmenter, look, overlap
 
 GOOD = 0.6
-"""A gripper finds the thing if found and true pixels overlap by so much: intersection over union."""
+"""The intersection over union that a gripper needs to find the item."""
 
 
 def read(sample: hone.Sample) -> tuple[Array, Array]:
-    """What the model sees of a picture, and which of these pixels show the item."""
+    """Returns a sample's pixel features, and which of those pixels show the item."""
     image, mask = (Image.open(io.BytesIO(sample.members[name])) for name in ("image.png", "mask.png"))
     seen = np.asarray(image.resize((SIZE, SIZE), Image.Resampling.BOX))
     things = np.asarray(mask.resize((SIZE, SIZE), Image.Resampling.NEAREST))
@@ -42,7 +42,7 @@ def train(data: hone.Dataset) -> Segmenter:
 
 
 def evaluate(model: Segmenter, data: hone.Dataset, run: hone.Run) -> float:
-    """Posts how the model does on each sample, and returns how often it finds the item."""
+    """Posts the model's outcome on each sample, and returns its success rate."""
     good = 0
     for sample in data:
         seen, item = read(sample)
@@ -54,7 +54,7 @@ def evaluate(model: Segmenter, data: hone.Dataset, run: hone.Run) -> float:
 
 def follow(campaign: str, line: str) -> None:
     """Trains on each round of the campaign as it is published."""
-    client = hone.Client()  # HONE_SERVER says where
+    client = hone.Client()  # connects to HONE_SERVER
     space = client.campaign(campaign)["space"].partition("@")[0]
     for round in client.rounds(campaign):
         version = f"{line}@{campaign}.{round.number}"
@@ -65,7 +65,7 @@ def follow(campaign: str, line: str) -> None:
         # Leaving the block seals the version, and the next round is decided.
         with hone.Run(space=space, model=version, eval_set=round.eval_dataset, client=client) as run:
             found = evaluate(model, hone.dataset(round.eval_dataset, client=client), run)
-        print(f"round {round.number}: trained on {len(data)} pictures, finds the item in {found:.0%}", flush=True)
+        print(f"round {round.number}: trained on {len(data)} images, finds the item in {found:.0%}", flush=True)
 
 
 def main() -> None:

@@ -20,11 +20,11 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--samples", type=int, default=2000, help="training samples of each arm (default: 2000)")
     parser.add_argument("--report", default="handwriting.html", help="where the report goes (default: %(default)s)")
-    parser.add_argument("--hone", help="the program hone (default: beside this Python, or on the PATH)")
+    parser.add_argument("--hone", help="the hone binary (default: beside this Python, or on the PATH)")
     given = parser.parse_args()
     program = given.hone or shutil.which("hone", path=str(Path(sys.executable).parent)) or shutil.which("hone")
     if program is None:
-        raise SystemExit("run.py: the program hone is not installed: run pip install . in the repository's root")
+        raise SystemExit("run.py: the hone binary is not installed: run pip install . in the repository's root")
     os.environ.setdefault("OMP_NUM_THREADS", "1")  # the matrices are small: more threads only contend with the server
     try:
         compare(program, given.seed, given.samples, given.report)

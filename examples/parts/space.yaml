@@ -1,8 +1,7 @@
 # yaml-language-server: $schema=../../spec/schemas/space.json
 #
-# What may vary in pictures of machine parts on a bench, which a hand may be
-# holding: an example of everything that a space can say. Target shares are those
-# of deployment; where a factor gives none, its levels are equally likely.
+# Images of machine parts on a bench, possibly held by a hand. This example uses every feature of a
+# space. Target shares describe deployment; a factor without shares has equally likely levels.
 #
 #   hone space check examples/parts/space.yaml      # how large it is, and ten scenarios
 #   hone space put examples/parts/space.yaml
@@ -10,12 +9,12 @@
 name: parts
 description: A machine part on a bench, seen by a colour camera
 owner: vision
-# approve: required   # a person approves what hone space retarget makes of observations
+# approve: required   # changes by hone space retarget need a user's approval
 
 factors:
-  # A scene takes a minute to load, a picture of it a second: so 50 consecutive
-  # samples share one. (A constraint that touches a sticky factor, as one does
-  # below, sends a few of them elsewhere.)
+  # A scene takes a minute to load and an image a second to render, so 50 consecutive samples share
+  # a scene. (A constraint on a sticky factor, like the one below, moves a few of them to another
+  # scene.)
   - name: scene
     levels: {bench: 0.5, conveyor: 0.3, tray: 0.2}
     sticky: 50
@@ -23,8 +22,8 @@ factors:
   - name: part
     levels: {bolt: 0.3, washer: 0.25, bracket: 0.25, gear: 0.15, spring: 0.05}
 
-  # Levels in an order. Their shares depend on the scene: the conveyor runs at
-  # night, and the trays stand by the window. So the target is no mere product.
+  # Ordered levels. Their shares depend on the scene: the conveyor runs at night, and the trays are
+  # by the window. So the factors are not independent.
   - name: light
     kind: ordinal
     levels: [low, day, glare]
@@ -34,9 +33,8 @@ factors:
         conveyor: {low: 0.4, day: 0.5, glare: 0.1}
         tray: {day: 0.4, glare: 0.6}
 
-  # Numbers, in metres: bins with names and edges. The concrete value is drawn
-  # inside its bin and kept. On a log scale that is by ratio: half of what is near
-  # lies below 0.32 m.
+  # A numeric factor, in metres, with named bins. The value is drawn inside its bin and recorded. On
+  # a log scale it is log-uniform: half of the near values are below 0.32 m.
   - name: distance
     kind: numeric
     scale: log
@@ -45,8 +43,8 @@ factors:
       - {name: middle, low: 1, high: 3, target: 0.4}
       - {name: far, low: 3, high: 10, target: 0.1}
 
-  # Shorter: edges alone, and the bins are named after them, "[-45,45)". On a
-  # circular scale the last borders on the first: an observed 350 is taken for -10.
+  # The short form lists only edges, and bins are named after them: "[-45,45)". A circular scale
+  # wraps around, so an observed 350 counts as -10.
   - name: heading
     edges: [-45, 45, 135, 225, 315]
     target: [0.4, 0.2, 0.2, 0.2]
@@ -55,21 +53,21 @@ factors:
   - name: glove
     levels: {bare: 0.1, gloved: 0.2, "no hand": 0.7}
 
-  # A conditional factor: there is a colour only where there is a glove. Elsewhere
-  # it is absent, which is not unknown.
+  # A conditional factor: there is a colour only if there is a glove. Otherwise the factor is
+  # absent, which differs from unknown.
   - name: glove_colour
     levels: {blue: 0.7, black: 0.2, orange: 0.1}
     when: {glove: gloved}
 
-  # The line has the old camera still, and its outcomes count as they come; but
-  # nothing is made for it any more.
+  # The production line still has the old camera, and its outcomes count, but samples are generated
+  # only for the new one.
   - name: camera
     levels: {old: 0.4, new: 0.6}
     pin: new
 
-# Where more than two factors go together, say so by classes, within each of which
-# they are independent, or by a table of combinations; such factors have no shares
-# of their own.
+# If more than two factors depend on each other, describe them as a mixture of classes, within each
+# of which they are independent, or as a table of combinations. Such factors have no shares of their
+# own.
 #
 #   target:
 #     mixture:
@@ -84,27 +82,27 @@ factors:
 #         - [gear, gloved, 0.2]
 
 constraints:
-  # Never all of these together.
+  # This combination never occurs.
   - forbid: {scene: conveyor, glove: bare} # bare hands do not reach into the conveyor
-  # Always one of these, wherever those hold.
+  # If the condition holds, one of these levels is required.
   - when: {part: spring}
-    require: {distance: [near, middle]} # a spring cannot be told from afar
+    require: {distance: [near, middle]} # a spring is not recognisable from far away
 
 risks:
-  # A failure here matters this many times as much as another.
+  # A failure in this slice counts twice.
   - slice: {part: bolt, light: low}
     weight: 2
     reason: a bolt that is missed stops the line
 
 protected:
-  # No training mixture ever has less of this, whatever the evidence says.
+  # Every training mixture has at least this share of the slice, regardless of the evidence.
   - slice: {glove: bare}
     share: 0.15
     reason: a bare hand must be seen before the press closes
 
 derived:
-  # Labels that follow from the factors: the first rule that holds gives the level.
-  # They are no factors, so they are never drawn; they come with every sample.
+  # Labels that are computed from the factors: the first matching rule gives the level. They are not
+  # factors, so they are never drawn, but every sample has them.
   - name: visible
     rules:
       - when: {light: low, glove_colour: black}
@@ -114,8 +112,8 @@ derived:
     otherwise: clearly
 
 tasks:
-  # What models are asked, and how that is scored beside correct and loss. A value
-  # beyond fail makes the outcome a failure; without fail a metric only reports.
+  # The models' tasks, and their metrics in addition to correct and loss. A value beyond fail makes
+  # the outcome a failure; a metric without fail is only reported.
   - name: segment
     description: Outline the part
     metrics:

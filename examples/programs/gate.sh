@@ -1,11 +1,10 @@
 #!/bin/sh
-# A gate for Hone in shell and awk: it sends back pictures of generator.sh that
-# are all of one grey.
+# A gate for Hone in shell and awk: it rejects blank images from generator.sh.
 #
 #     hone serve --gate-cmd grey="sh examples/programs/gate.sh"     # gates: [grey]
 #     hone gate check sh examples/programs/gate.sh
 #
-# docs/generators.md is what it keeps to.
+# docs/generators.md describes the protocol.
 export LC_ALL=C
 
 judge='
@@ -32,7 +31,7 @@ function verdict(number, accepted, rest) {
 	printf "{\"type\":\"verdict\",\"index\":%.0f,\"accepted\":%s%s}\n", number, accepted, rest
 }
 
-# look is how many levels lie between the darkest and the brightest pixel.
+# look returns the range between the darkest and the brightest pixel.
 function look(file,    row, pixel, k, i, line, low, high) {
 	low = 255; high = 0
 	for (row = 0; (getline line < file) > 0; row++) {

@@ -1,12 +1,12 @@
 #!/bin/sh
-# A generator for Hone in shell and awk: small grey pictures with some noise,
-# bright by day and dark where a factor "light" is "low". It runs with any space:
+# A generator for Hone in shell and awk: small noisy greyscale images, which are dark if a factor
+# "light" is "low" and bright otherwise. It runs with any space:
 #
 #     hone work --generator-cmd grey="sh examples/programs/generator.sh"
 #     hone generator check sh examples/programs/generator.sh
 #
-# docs/generators.md is what it keeps to. Hone writes one message a line, with
-# the keys in the order of that page, so that awk can find them.
+# docs/generators.md describes the protocol. Hone writes one message per line, with the keys in the
+# documented order, so that awk can find them.
 export LC_ALL=C
 
 make='
@@ -28,8 +28,8 @@ make='
 	printf "{\"type\":\"done\",\"samples\":%d}\n", n - 1
 }
 
-# Everything random in a sample follows from its own seed and from nothing else:
-# a linear congruence, begun with the seed taken in pieces, for it has 64 bits.
+# All randomness in a sample comes from its own seed. This is a linear congruential generator; it
+# reads the seed in pieces, because awk cannot represent 64 bits.
 function draw(file, seed, brightness,    i, x) {
 	x = 1
 	for (i = 1; i <= length(seed); i += 6) x = (x * 1103 + substr(seed, i, 6)) % 2147483647

@@ -1,4 +1,4 @@
-# What to make, learning from whom. Put the space and the policy first:
+# The samples to generate, and the model to learn from. Submit the space and the policy first:
 #
 #     hone campaign create examples/python/campaign.yaml
 
@@ -12,10 +12,10 @@ seed: 20260101
 
 samples: 900            # training samples over all rounds
 rounds: 3
-# price: {gpu_hour: 2.50, currency: EUR} # and forecasts, previews and reports speak of money
-evaluation: {target: 100} # made besides, every round, as deployment is; most evidence comes from testing training samples
+# price: {gpu_hour: 2.50, currency: EUR} # adds costs to forecasts, previews and reports
+evaluation: {target: 100} # extra samples per round, from the target; most evidence comes from testing training samples
 
-learn_from: # each campaign from its own models, also where several train one line
+learn_from: # each campaign learns from its own versions, even if several train one line
   - model_line: parts-classifier
 
 gates: [format, visible] # hone serve --gate-cmd visible="python3 examples/python/gate.py"

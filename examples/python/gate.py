@@ -1,9 +1,9 @@
-"""A gate: sends back pictures on which nothing can be seen.
+"""A gate that rejects blank images.
 
     hone serve --gate-cmd visible="python3 examples/python/gate.py"
 
-A gate lets hard but valid samples pass, or it filters away what the model most needs: the darkest part on brushed metal
-still has ten times the contrast that is asked for here.
+A gate must accept hard but valid samples, because the model needs those most: the darkest part on brushed metal
+still has ten times the contrast that this gate requires.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ LEAST = 0.02
 
 @hone.gate(version="1", scores=["contrast"])
 def visible(candidate: hone.Candidate) -> hone.Verdict:
-    """The range of brightness must not be nothing."""
+    """Requires a minimum range of brightness."""
     try:
         picture = from_png(candidate.members["image.png"])
     except (KeyError, ValueError) as error:
-        return hone.Verdict(False, f"no picture that can be read: {error}")
+        return hone.Verdict(False, f"unreadable image: {error}")
     contrast = max(picture) - min(picture)
-    reason = f"nothing to be seen: contrast {contrast:.2f}, at least {LEAST} is needed"
+    reason = f"blank image: contrast {contrast:.2f}, at least {LEAST} is needed"
     return hone.Verdict(contrast >= LEAST, reason if contrast < LEAST else "", {"contrast": contrast})
 
 

@@ -1,9 +1,9 @@
-"""A generator: draws a machine part under the conditions that Hone asks for.
+"""A generator that draws a machine part in the scenario that Hone requests.
 
     hone work --generator-cmd parts="python3 examples/python/generator.py"
 
-Everything random comes from the sample's own seed, and only additions, products and square roots are made of it: the
-same seed gives the same bytes on any machine.
+All randomness comes from the sample's own seed, and the code uses only sums, products and square roots, so the same
+seed gives the same bytes on any machine.
 """
 
 from __future__ import annotations
@@ -19,16 +19,16 @@ LIGHT = {"day": 0.55, "dusk": 0.35, "low": 0.22}
 
 @hone.generator(version="1", outputs=["image.png", "label.json"], deterministic=True)
 def make(draft: hone.Draft) -> dict[str, Any]:
-    """A picture, and which part it shows."""
+    """Returns an image and its label."""
     picture = render(draft)
-    # As with real cameras, now and then a frame is lost; the gate sends it back.
+    # Simulate a camera that occasionally drops a frame; the gate rejects it.
     if draft.rng.random() < 0.02:
         picture = [0.2] * len(picture)
     return {"image.png": to_png(picture), "label.json": {"part": draft.scenario["part"]}}
 
 
 def render(draft: hone.Draft) -> Picture:
-    """The picture that the scenario and the seed say."""
+    """Renders the image for the draft's scenario and seed."""
     scenario, rng = draft.scenario, draft.rng
     radius = 4.6 / scenario["distance"]
     x0, y0 = SIZE / 2 + rng.uniform(-0.4, 0.4), SIZE / 2 + rng.uniform(-0.4, 0.4)
@@ -43,8 +43,8 @@ def render(draft: hone.Draft) -> Picture:
             shade = 0.2 + streak + rng.uniform(-0.05, 0.05)
             if covers(scenario["part"], dx, dy, radius):
                 shade += contrast
-            # In the dark the camera's own lamp shines back from metal, brightest in the middle: where a nut and a
-            # washer have their hole, and a bolt has none.
+            # In the dark, metal reflects the camera's lamp. The glare is brightest in the middle, where it hides the
+            # hole that distinguishes a nut or a washer from a bolt.
             shade += glint * max(0.0, 1 - (dx * dx + dy * dy) / 6)
             if scenario["hand"] == "holding" and (dx > 3.2 if scenario["hand_side"] == "right" else dx < -3.2):
                 shade = 0.45
@@ -53,7 +53,7 @@ def render(draft: hone.Draft) -> Picture:
 
 
 def covers(part: str, dx: float, dy: float, radius: float) -> bool:
-    """Whether the part covers a point that lies so far from its centre."""
+    """Whether the part covers the point at this offset from its centre."""
     distance: float = (dx * dx + dy * dy) ** 0.5
     if part == "washer":  # round, with a round hole
         return 0.4 * radius <= distance <= radius

@@ -1,4 +1,4 @@
-"""Gray pictures, and just enough PNG to keep them: what generator, gate and training job share."""
+"""Greyscale images and a minimal PNG codec, shared by the generator, the gate and the training job."""
 
 from __future__ import annotations
 
@@ -6,17 +6,17 @@ import struct
 import zlib
 
 PARTS = ("nut", "washer", "bolt")
-"""What a picture may show."""
+"""The classes."""
 
 SIZE = 12
-"""Pixels, either way."""
+"""The side of an image, in pixels."""
 
 Picture = list[float]
 """SIZE * SIZE brightnesses from 0 to 1, row by row."""
 
 
 def to_png(picture: Picture) -> bytes:
-    """An 8-bit gray PNG. It is not compressed, so that equal pictures are equal bytes with any zlib."""
+    """Encodes an 8-bit greyscale PNG. It is uncompressed, so that the bytes do not depend on the zlib version."""
     pixels = bytes(round(255 * min(1.0, max(0.0, p))) for p in picture)
     rows = b"".join(b"\0" + pixels[y * SIZE : (y + 1) * SIZE] for y in range(SIZE))  # 0: unfiltered
     header = struct.pack(">IIBBBBB", SIZE, SIZE, 8, 0, 0, 0, 0)
@@ -35,7 +35,7 @@ def from_png(content: bytes) -> Picture:
     except (ValueError, struct.error, zlib.error) as error:
         raise ValueError(f"not one of our PNGs: {error}") from error
     if len(rows) != SIZE * width or any(rows[::width]):
-        raise ValueError(f"not one of our PNGs: it has not {SIZE} x {SIZE} gray pixels, unfiltered")
+        raise ValueError(f"not one of our PNGs: expected {SIZE} x {SIZE} unfiltered gray pixels")
     return [p / 255 for y in range(SIZE) for p in rows[y * width + 1 : (y + 1) * width]]
 
 

@@ -1,5 +1,5 @@
-# What may vary in the pictures that generator.py draws: a small machine part, seen
-# by a gray camera of 12 x 12 pixels. Each target is a level's share in deployment.
+# The space of the images that generator.py draws: a small machine part, seen by a greyscale camera
+# of 12 x 12 pixels. Each target is a level's share in deployment.
 #
 #     hone space put examples/python/space.yaml
 
@@ -8,7 +8,7 @@ description: A machine part, seen by a 12 x 12 gray camera
 owner: vision
 
 factors:
-  - name: part # what the model is asked for
+  - name: part # the class label
     kind: categorical
     levels: {nut: 0.4, washer: 0.35, bolt: 0.25}
 
@@ -20,20 +20,20 @@ factors:
     kind: categorical
     levels: {plain: 0.75, metal: 0.25}
 
-  - name: distance # in decimetres: a number is drawn inside the bin, and kept
+  - name: distance # in decimetres; the value is drawn inside its bin and recorded
     kind: numeric
     edges: [0.9, 1.1, 1.3]
     target: [0.6, 0.4]
 
-  - name: hand # a hand is in the picture in one of six
+  - name: hand # one image in six shows a hand
     kind: categorical
     levels: {none: 0.84, holding: 0.16}
 
-  - name: hand_side # only where there is one
+  - name: hand_side # only if there is a hand
     kind: categorical
     when: {hand: holding}
     levels: {left: 0.5, right: 0.5}
 
 constraints:
-  # In the dark nobody reaches in from the left: the lamp stands there.
+  # In low light a lamp stands on the left, so no hand comes from there.
   - forbid: {light: low, hand_side: left}

@@ -35,13 +35,13 @@ class Model:
         self.seen: list[tuple[Picture, int, float]] = []
 
     def chances(self, picture: Picture) -> list[float]:
-        """How likely each part is."""
+        """Returns each part's probability."""
         scores = [sum(map(mul, w, picture)) + w[-1] for w in self.weights]
         odds = [math.exp(score - max(scores)) for score in scores]
         return [o / sum(odds) for o in odds]
 
     def learn(self, picture: Picture, part: int, step: float) -> None:
-        """Moves a step down the slope of the loss on one picture."""
+        """Takes one gradient descent step on one image."""
         extended = [*picture, 1.0]
         for p, chance in enumerate(self.chances(picture)):
             slope = step * (chance - (p == part))
@@ -49,7 +49,7 @@ class Model:
 
 
 def read(sample: hone.Sample) -> tuple[Picture, int]:
-    """A sample's picture, around its own mean, and its part."""
+    """Returns a sample's mean-centred image and its class."""
     picture = from_png(sample.members["image.png"])
     mean = sum(picture) / len(picture)
     return [p - mean for p in picture], PARTS.index(json.loads(sample.members["label.json"])["part"])
@@ -93,15 +93,15 @@ def main() -> None:
     given = arguments.parse_args()
     try:
         follow(given.campaign, given.line)
-    except hone.HoneError as error:  # its words are enough: there is no such campaign, no server answers
+    except hone.HoneError as error:  # the message is enough, as for an unknown campaign or an unreachable server
         raise SystemExit(f"train.py: {error}") from None
-    except KeyboardInterrupt:  # what is not sealed is trained again at the next start
+    except KeyboardInterrupt:  # an unsealed version is trained again after a restart
         raise SystemExit(130) from None
 
 
 def follow(campaign: str, line: str) -> None:
     """Trains on each round of the campaign as it is published."""
-    client = hone.Client()  # HONE_SERVER says where
+    client = hone.Client()  # connects to HONE_SERVER
     space = client.campaign(campaign)["space"].partition("@")[0]
     model = Model()
     for round in client.rounds(campaign):

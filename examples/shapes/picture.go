@@ -61,7 +61,7 @@ func ReadPNG(b []byte) (*Picture, error) {
 		return nil, fmt.Errorf("decode picture: %w", err)
 	}
 	if config.Width != Side || config.Height != Side {
-		return nil, fmt.Errorf("decode picture: it has %d x %d pixels, want %d x %d", config.Width, config.Height, Side, Side)
+		return nil, fmt.Errorf("decode image: got %d x %d pixels, want %d x %d", config.Width, config.Height, Side, Side)
 	}
 	decoded, err := png.Decode(bytes.NewReader(b))
 	if err != nil {
@@ -69,7 +69,7 @@ func ReadPNG(b []byte) (*Picture, error) {
 	}
 	gray, ok := decoded.(*image.Gray)
 	if !ok {
-		return nil, fmt.Errorf("decode picture: it is a %T, want 8-bit gray", decoded)
+		return nil, fmt.Errorf("decode image: got a %T, want 8-bit gray", decoded)
 	}
 	p := new(Picture)
 	for y := range Side {
@@ -92,5 +92,5 @@ func ReadLabel(b []byte) (int, error) {
 			return class, nil
 		}
 	}
-	return 0, fmt.Errorf("decode label: %q is none of the classes %v", l.Class, Classes)
+	return 0, fmt.Errorf("decode label: %q is not one of the classes %v", l.Class, Classes)
 }

@@ -125,14 +125,14 @@ def test_a_lost_frame_is_sent_back_and_a_dark_one_is_not() -> None:
     assert judge(0.0, 0.1).accepted
     assert judge(1.0, 0.9).accepted
     assert not judge(0.2).accepted
-    assert "nothing to be seen" in judge(0.2).reason
+    assert "blank image" in judge(0.2).reason
 
 
 @pytest.mark.parametrize("content", [b"", b"IDAT", b"\0\0\0\x04IDATabcd", b"\x89PNG\0\0\xff\xffIDAT"])
 def test_what_is_no_picture_is_sent_back(content: bytes) -> None:
     verdict = gate.visible(hone.Candidate(index=0, members={"image.png": content}))
     assert isinstance(verdict, hone.Verdict)
-    assert (verdict.accepted, verdict.reason.partition(":")[0]) == (False, "no picture that can be read")
+    assert (verdict.accepted, verdict.reason.partition(":")[0]) == (False, "unreadable image")
 
 
 def test_pictures_survive_png() -> None:

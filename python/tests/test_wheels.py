@@ -80,7 +80,7 @@ def test_the_package_alone_says_that_it_has_no_program(alone: Path, tmp_path: Pa
     install(alone, tmp_path)
     answer = python_m_hone(tmp_path)
     assert answer.returncode == 1
-    assert "without the program hone" in answer.stderr
+    assert "without the hone binary" in answer.stderr
 
 
 def test_without_go_it_says_what_is_missing(tmp_path: Path) -> None:
@@ -100,4 +100,4 @@ def test_without_go_it_says_what_is_missing(tmp_path: Path) -> None:
 def test_a_program_that_is_none_is_refused(tmp_path: Path) -> None:
     built = build(ROOT, tmp_path, HONE_BINARY=str(tmp_path))
     assert built.returncode != 0
-    assert f"HONE_BINARY names {tmp_path}, which is no program" in built.stderr
+    assert f"HONE_BINARY names {tmp_path}, which is not an executable" in built.stderr

@@ -1,7 +1,7 @@
-// Package released holds what a release promised to those who use Hone: their scripts,
-// programs and stored data keep working with every later build. Only tests import it.
+// Package released records the compatibility promise of past releases: users' scripts, programs and stored data keep
+// working with every later build. Only tests import it.
 //
-// # What is promised, to whom, and which test says where it breaks
+// # Recorded interfaces, their users, and their tests
 //
 //	testdata/flags.tsv         commands and flags, to scripts             TestReleasedFlags
 //	testdata/openapi.json.gz   the HTTP routes, to programs               TestReleasedRoutes
@@ -11,24 +11,21 @@
 //	                           encoding version N of entries and
 //	                           snapshots in force, to operators
 //
-// Tests without a folder are in cmd/hone, which has all that a server is made of.
+// Tests without a folder are in cmd/hone, which can start a complete server.
 //
-// # What must go
+// # Deprecation
 //
-// It is deprecated: it does its work as before, and says what replaces it. A flag or a
-// command is hidden from the help and says so on stderr; a route is marked as deprecated
-// in the OpenAPI document; a Go name gets a paragraph "Deprecated: use X."; a Python name
-// warns with DeprecationWarning. Stored data that a later build writes otherwise is
-// migrated when it is opened.
+// A deprecated feature keeps working, and names its replacement. A flag or a command is hidden from the help and
+// prints a notice on stderr; a route is marked as deprecated in the OpenAPI document; a Go name gets a paragraph
+// "Deprecated: use X."; a Python name warns with DeprecationWarning. Stored data in an older format is migrated when
+// it is opened.
 //
-// An answer that was wrong may be corrected: the commit says which, and replaces the
-// recorded one.
+// A recorded response that was wrong may be corrected: the commit names it, and replaces the recording.
 //
-// # A release
+// # Releasing
 //
-// `just release` adds what the present build offers to what is here, and writes down the
-// stored data of its encoding version, and in testdata/commit the baseline of `just compare`.
-// Nothing is ever taken away.
+// `just release` adds the current build's interfaces to this package, records stored data for its encoding version,
+// and writes the baseline of `just compare` to testdata/commit. It never removes anything.
 package released
 
 import "embed"
