@@ -116,7 +116,7 @@ def test_waiting_for_rounds(server: Server) -> None:
     assert first == hone.Round("waiting", 1, "waiting@1", "waiting.eval@1")
     with pytest.raises(hone.Unavailable, match="round 2 of campaign waiting is not published after"):
         client.wait_for_round("waiting", 2, timeout=0.1)
-    with pytest.raises(hone.HoneError, match="will not come"):
+    with pytest.raises(hone.HoneError, match="will never be published"):
         client.wait_for_round("waiting", 3, timeout=60)
     seen = []
     for round in client.rounds("waiting"):
@@ -188,7 +188,7 @@ def test_a_refusal_that_comes_before_all_was_sent(server: Server) -> None:
 def test_an_answer_that_is_no_json(server: Server) -> None:
     with (
         proxy(server.port, lambda _, __: b"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n<a>") as network,
-        pytest.raises(hone.HoneError, match="not what it should be"),
+        pytest.raises(hone.HoneError, match="malformed response"),
     ):
         hone.Client(network.url).status()
 
@@ -224,11 +224,11 @@ def test_problem_documents() -> None:
 
 def test_answers_of_a_proxy() -> None:
     for status, headers, body, want in (
-        (502, {}, "<html>\n<title>502 Bad  Gateway</title>", "a web page answers in place of Hone: '502 Bad Gateway'"),
+        (502, {}, "<html>\n<title>502 Bad  Gateway</title>", "instead of a Hone response: '502 Bad Gateway'"),
         (413, {}, "<h1>Too large</h1>", "client_max_body_size"),
         (504, {}, "upstream request timeout", "proxy_read_timeout"),
         (401, {}, "", "HONE_TOKEN"),
-        (302, {"Location": "https://u:p@sso/"}, "", "it sends clients to ...@sso/"),
+        (302, {"Location": "https://u:p@sso/"}, "", "redirected to ...@sso/"),
     ):
         assert want in str(problem(status, "text/html", body.encode(), headers))
     for header, least, most in (("7", 7, 7), (formatdate(time.time() + 60, usegmt=True), 50, 60), ("soon", 0, 0)):
@@ -241,7 +241,7 @@ def test_a_web_page_is_no_answer(server: Server) -> None:
     page = b"HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nContent-Length: 22\r\n\r\n<title>Sign in</title>"
     with (
         proxy(server.port, lambda _, __: page) as network,
-        pytest.raises(hone.HoneError, match="a web page answers in place of Hone: 'Sign in'"),
+        pytest.raises(hone.HoneError, match="got a web page instead of a Hone response: 'Sign in'"),
     ):
         hone.Client(network.url).status()
 

@@ -85,11 +85,11 @@ def test_arrays_in_json() -> None:
 @pytest.mark.parametrize(
     ("name", "value", "want"),
     [
-        ("image.png", "picture.png", "give its bytes"),
+        ("image.png", "picture.png", "content as bytes"),
         ("image.png", Array([b"\1\2"] * 5, channels=2), "height x width"),
-        ("pose.csv", Array([b"\1"]), "give the text"),
+        ("pose.csv", Array([b"\1"]), "content as a string"),
         ("points.json", [float("nan")], "write None"),
-        ("depth.npy", {1}, "give its bytes"),
+        ("depth.npy", {1}, "content as bytes"),
     ],
 )
 def test_what_is_no_file(name: str, value: object, want: str) -> None:

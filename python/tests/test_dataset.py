@@ -143,7 +143,7 @@ def test_bytes_that_were_changed_are_found(server: Server) -> None:
 
     with proxy(server.port, change) as network:
         data._client = hone.Client(network.url)
-        with pytest.raises(hone.HoneError, match="but the bytes that came are sha256:"):
+        with pytest.raises(hone.HoneError, match="but received sha256:"):
             list(data)
     with (
         proxy(server.port, lambda n, a: a if n == 0 else a.replace(b'"attempt":0', b'"attempt":1', 1)) as network,
@@ -221,7 +221,7 @@ def test_manifest() -> None:
     ],
 )
 def test_what_is_no_manifest(text: bytes) -> None:
-    with pytest.raises(hone.HoneError, match="is not of a manifest"):
+    with pytest.raises(hone.HoneError, match="is not a valid manifest line"):
         read_manifest(io.BytesIO(text))
 
 

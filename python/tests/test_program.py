@@ -250,7 +250,7 @@ def test_a_picture_is_bytes(start: Start, unit: dict[str, Any], value: str) -> N
     program.ask(unit)
     error = program.answer()["error"]
     assert "a.png is a " in error
-    assert "give its bytes" in error
+    assert "content as bytes" in error
 
 
 @pytest.mark.parametrize(
@@ -295,9 +295,9 @@ def test_an_exception_fails_the_unit(start: Start, unit: dict[str, Any], line: s
         (b"garbage", "JSONDecodeError"),
         (b"\xff\xfe", "UnicodeDecodeError"),
         (b"[" * 100_000, "RecursionError"),
-        (b"7", "None is not a question that a generator can answer"),
-        ({"type": "judge", "id": "1", "dir": "/", "samples": []}, "'judge' is not a question"),
-        ({"type": "describe", "protocol": 2}, "protocol 2 was asked for; this package speaks 1"),
+        (b"7", "None is not a request that a generator supports"),
+        ({"type": "judge", "id": "1", "dir": "/", "samples": []}, "'judge' is not a request"),
+        ({"type": "describe", "protocol": 2}, "protocol 2 was requested; this package supports 1"),
         ({"type": "unit"}, "KeyError: 'dir'"),
         ({"type": "unit", "dir": "/nowhere", "samples": [{"index": 1, "seed": "1"}]}, "FileNotFoundError"),
         ({"type": "unit", "dir": "/nowhere", "samples": [{"index": 1, "seed": "x"}]}, "ValueError"),
@@ -345,7 +345,7 @@ hone.serve(judge)
     ("returns", "verdict"),
     [
         ("True", {"accepted": True}),
-        ("False", {"accepted": False, "reason": "sent back by judge"}),
+        ("False", {"accepted": False, "reason": "rejected by judge"}),
         ("'blurred'", {"accepted": False, "reason": "blurred"}),
         ("hone.Verdict(True, scores={'size': 3})", {"accepted": True, "scores": {"size": 3.0}}),
         (

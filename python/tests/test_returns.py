@@ -47,7 +47,7 @@ def test_masks_and_depth() -> None:
         (np.array([[0, 200.0]]), "fractions from 0 to 200: scale them to 0 to 1"),
         (np.array([[-1.0, 1.0]]), "as by .x . 1. / 2 for -1 to 1"),
         (np.array([[0, 300]]), "pixels of type int64, from 0 to 300: give uint8"),
-        (np.zeros((4, 3, 8, 8)), "of a batch each sample has its own"),
+        (np.zeros((4, 3, 8, 8)), "for a batch, pass one image per sample"),
         (np.zeros((0, 8)), "height x width"),
     ],
 )
@@ -80,7 +80,7 @@ def test_a_batch_as_a_model_returns_it() -> None:
     [
         ([{}], "1 samples for 2 drafts; return one for each, in their order"),
         ({7: {}}, "1 samples for 2 drafts: there is none for 8"),
-        ({7: {}, 8: {}, 9: {}}, "3 samples for 2 drafts: 9 is no draft's index"),
+        ({7: {}, 8: {}, 9: {}}, "3 samples for 2 drafts: 9 is not the index of a draft"),
         ({"image.png": np.zeros((3, 4, 4, 3)), "label.json": [1, 2]}, "image.png is a ndarray, 3 of them, for 2"),
         ({"image.png": np.zeros((2, 4, 4, 3))}, "the sample has no label.json"),
         (None, "the generator returned None; return a list with a sample for each draft"),

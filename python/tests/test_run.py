@@ -197,7 +197,7 @@ def test_a_restart_after_the_version_was_sealed(server: Server, caplog: pytest.L
         with hone.Run(server.url, space="shapes", model="late@1", eval_set="field") as run:
             run.log(row(i, loss=loss) for i in range(20))
     assert counted(server, "late@1") == [20, 20]
-    assert "late@1 was sealed before" in caplog.text
+    assert "late@1 was already sealed" in caplog.text
 
 
 def test_ranks_seal_together(server: Server) -> None:
@@ -302,7 +302,7 @@ def test_a_part_of_an_evaluation_set_is_named(server: Server, caplog: pytest.Log
     samples = list(hone.dataset("made.eval@1", server=server.url))
     with hone.Run(server.url, space="shapes", model="part@1", eval_set="made.eval@1") as run:
         run.log({"sample": sample, "correct": True} for sample in samples[:40])
-    assert "part@1 was judged on a part of its evaluation set: made.eval@1: 40 of 100 examples" in caplog.text
+    assert "part@1 was evaluated on only part of its evaluation set: made.eval@1: 40 of 100 examples" in caplog.text
     assert "40 of 100" in server.hone("model", "list")
 
 

@@ -148,11 +148,11 @@ def test_where_a_redirect_leads() -> None:
     for location, why in (
         ("https://n2/v1/x", "another scheme"),
         ("ws://n2/v1/x", "another scheme"),
-        ("http://n2/v1/y", "another request"),
-        ("http://n2/v1/x?y=1", "another request"),
-        ("http://u:p@n2/v1/x", "no URL"),
-        ("http://n2:99999/v1/x", "no URL"),
-        ("", "no URL"),
+        ("http://n2/v1/y", "a different path or query"),
+        ("http://n2/v1/x?y=1", "a different path or query"),
+        ("http://u:p@n2/v1/x", "not a valid URL"),
+        ("http://n2:99999/v1/x", "not a valid URL"),
+        ("", "not a valid URL"),
     ):
         with pytest.raises(hone.Unavailable, match=why):
             redirected("http://n1", "/v1/x", location)

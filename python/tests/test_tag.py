@@ -127,12 +127,12 @@ def test_pictures_as_people_have_them(tmp_path: Path) -> None:
             assert shown.size == (20, 40)
             assert np.allclose(np.asarray(shown)[[5, 35], 10, 0], (bright, 0), atol=4), picture
     (tmp_path / "IMG_1.heic").write_bytes(b"phone")
-    with pytest.raises(HoneError, match=r"IMG_1.heic is no picture that can be read"):
+    with pytest.raises(HoneError, match=r"IMG_1.heic is not a readable image"):
         list(read(find(str(tmp_path)).pictures))
 
 
 def test_it_says_nothing_without_checked_pictures(field: Field) -> None:
-    with pytest.raises(HoneError, match="0 of these 300 pictures are checked"):
+    with pytest.raises(HoneError, match="0 of these 300 images are checked"):
         field.apply()
     field.check(19)
     with pytest.raises(HoneError, match="19 of these"):

@@ -168,7 +168,7 @@ def with_nan(values: Any) -> Any:
     ("made", "real", "says"),
     [
         (MADE, replace(REAL, embeddings=REAL.embeddings[:, 1:]), "16 columns and real_embeddings 15"),
-        (MADE, replace(REAL, embeddings=None), "real_embeddings are missing"),
+        (MADE, replace(REAL, embeddings=None), "real_embeddings is required"),
         (MADE, replace(REAL, embeddings=REAL.embeddings[:0]), r"real_embeddings has the shape \(0, 16\)"),
         (replace(MADE, embeddings=MADE.embeddings.reshape(600, 4, 4)), REAL, "one row per example"),
         (replace(MADE, embeddings=with_nan(MADE.embeddings)), REAL, "row 17 of embeddings has NaN"),

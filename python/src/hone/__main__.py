@@ -21,7 +21,7 @@ def main() -> None:
     found = program()
     if found is None:
         sys.exit(
-            "python -m hone: this is the Python package alone, without the program hone.\n"
+            "python -m hone: only the Python package is installed, without the hone binary.\n"
             "Install both from a clone of Hone, which builds it with Go: pip install ."
         )
     os.execv(found, [str(found), *sys.argv[1:]])

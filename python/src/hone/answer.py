@@ -40,7 +40,7 @@ class Answer(list[dict[str, Any]]):
             try:
                 return ipc.open_stream(body).read_all()
             except (http.client.HTTPException, OSError, pyarrow.ArrowInvalid) as error:
-                raise HoneError(f"the answer broke off: {error}") from None
+                raise HoneError(f"the response was truncated: {error}") from None
 
     def to_pandas(self) -> Any:
         """A ``pandas.DataFrame`` of all rows; levels are categories, in the order of the space."""
@@ -61,7 +61,7 @@ class Answer(list[dict[str, Any]]):
             try:
                 table = polars.read_ipc_stream(io.BytesIO(body.read()))
             except (http.client.HTTPException, OSError) as error:
-                raise HoneError(f"the answer broke off: {error}") from None
+                raise HoneError(f"the response was truncated: {error}") from None
         for name, kind in table.schema.items():
             if isinstance(kind, polars.Decimal) and kind.scale == 0:
                 numbers = table[name].cast(polars.Int64, strict=False)
@@ -82,7 +82,7 @@ class LongAnswer(Answer):
             try:
                 rows = [loads(line) for line in body]
             except (http.client.HTTPException, OSError, ValueError) as error:
-                raise HoneError(f"the answer broke off: {error}") from None
+                raise HoneError(f"the response was truncated: {error}") from None
         self.__class__ = Answer  # type: ignore[assignment]
         self[:] = rows
 

@@ -61,7 +61,7 @@ def classes(name: str, labels: Any, rows: int, known: dict[Any, int]) -> Indices
         if label is None or (isinstance(label, (int, float)) and label < 0):
             return -1
         if isinstance(label, float) and not label.is_integer():
-            raise ValueError(f"{name} has the value {label}, which is no class: for regression, pass embeddings alone")
+            raise ValueError(f"{name} has the value {label}, not a class: for regression, pass only embeddings")
         return known.setdefault(label, len(known))
 
     return np.array([number(plain(label)) for label in values.tolist()], dtype=np.intp)

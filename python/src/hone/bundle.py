@@ -89,7 +89,7 @@ def _exactly(stream: Stream, size: int) -> bytes:
         except Exception as error:  # http.client raises many types
             raise Torn(str(error) or type(error).__name__) from error
         if not chunk:
-            raise Torn(f"the server broke off: {left} of {size} bytes are missing")
+            raise Torn(f"the response was truncated: {left} of {size} bytes are missing")
         chunks.append(chunk)
         left -= len(chunk)
     return b"".join(chunks)

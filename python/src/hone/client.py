@@ -278,7 +278,7 @@ class Client:
         """
         round = self._round(campaign, number, timeout)
         if round is None:
-            raise HoneError(f"round {number} of campaign {campaign} will not come: {self._end(campaign)}")
+            raise HoneError(f"round {number} of campaign {campaign} will never be published: {self._end(campaign)}")
         return round
 
     def rounds(self, campaign: str, *, start: int = 1) -> Iterator[Round]:
@@ -298,7 +298,7 @@ class Client:
     def _round(self, campaign: str, number: int, timeout: float | None) -> Round | None:
         """The published round, or None if it will never be published."""
         if number < 1:
-            raise HoneError(f"round {number} is none: rounds are counted from 1")
+            raise HoneError(f"invalid round {number}: rounds are numbered from 1")
         path = f"/v1/campaigns/{quote(campaign, safe='')}/rounds/{number}"
         deadline = None if timeout is None else time.monotonic() + timeout
         wait, ended = 0.0, False  # a campaign that has ended is not waited for
@@ -371,9 +371,9 @@ class Client:
             try:
                 return json.loads(answer.read())
             except (http.client.HTTPException, OSError) as error:
-                raise Unavailable(f"{method} {path}: the answer broke off: {error}") from None
+                raise Unavailable(f"{method} {path}: the response was truncated: {error}") from None
             except (ValueError, RecursionError) as error:
-                raise HoneError(f"{method} {path}: the answer is not what it should be: {error}") from None
+                raise HoneError(f"{method} {path}: malformed response: {error}") from None
             finally:
                 answer.close()
                 connection.close()
@@ -433,9 +433,9 @@ class Client:
         status = max(error.status for error in troubles.values())
         if len(troubles) == 1:
             ((only, trouble),) = troubles.items()
-            raise trouble if status else Unavailable(f"no server answers at {only}: {trouble.detail} {hint}")
+            raise trouble if status else Unavailable(f"no server responds at {only}: {trouble.detail} {hint}")
         each = "; ".join(f"{asked}: {trouble.detail}" for asked, trouble in troubles.items())
-        raise Unavailable(f"none of the servers can answer: {each}" + ("" if status else " " + hint), status=status)
+        raise Unavailable(f"no server is available: {each}" + ("" if status else " " + hint), status=status)
 
     def _other_leader(self, server: str) -> str:
         """Asks another node who leads while ``server`` is silent. Returns the leader if it is another server, or ""."""

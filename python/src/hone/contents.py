@@ -67,11 +67,11 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
     if ending == "npz" and (array is not None or isinstance(value, Mapping)):
         return functools.partial(bytes, _zipped(value, array))
     if ending in BINARY:
-        raise TypeError(f"{name} is {kind(value)}; give its bytes, as it would stand in a file")
+        raise TypeError(f"{name} is {kind(value)}; pass the file's content as bytes")
     if isinstance(value, str):
         return functools.partial(bytes, value.encode())
     if array is not None and ending != "json":
-        raise TypeError(f"{name} is {kind(value)}; give the text that is to stand in it")
+        raise TypeError(f"{name} is {kind(value)}; pass the file's content as a string")
     try:
         text = json.dumps(_keyed(value), allow_nan=False, separators=(",", ":"), default=_listed)
     except ValueError as error:
@@ -181,7 +181,7 @@ def _encode_pixels(name: str, ending: str, pixels: Pixels) -> bytes:
     try:
         return _encoded(importlib.import_module("PIL.Image").fromarray(array), ending)
     except ImportError:
-        raise TypeError(f"{name} is an array for PIL to write, which is not installed: make a png") from None
+        raise TypeError(f"{name} is an array, and this format needs PIL, which is not installed: use a png") from None
 
 
 def _encoded(picture: Any, ending: str) -> bytes:
@@ -203,9 +203,9 @@ def _pixels(name: str, array: Any, planes_first: bool) -> Any:
         if array.shape[2] == 1:
             array = array[:, :, 0]
     if (array.ndim != 2 and (array.ndim != 3 or array.shape[2] not in (3, 4))) or not array.size:
-        several = "; of a batch each sample has its own, as in images[i]" if array.ndim == 4 else ""
+        several = "; for a batch, pass one image per sample, as in images[i]" if array.ndim == 4 else ""
         raise TypeError(
-            f"{name} has the shape {array.shape}: a picture is height x width, with 1, 3 or 4 channels{several}"
+            f"{name} has the shape {array.shape}: an image is height x width, with 1, 3 or 4 channels{several}"
         )
     if name == MASK:
         return _mask(array)
@@ -239,7 +239,7 @@ def _mask(array: Any) -> Any:
 
 def _check_depth(name: str, deep: bool) -> None:
     if deep and name.rpartition(".")[2] in ("jpg", "jpeg", "webp"):
-        raise TypeError(f"{name} has more than 8 bits a channel, which its format cannot hold: make a png or a tiff")
+        raise TypeError(f"{name} has more than 8 bits per channel, too many for its format: use a png or a tiff")
 
 
 @functools.cache
@@ -253,7 +253,7 @@ def _warn_of_rounding(name: str) -> None:
 
 def _check_fractions(name: str, low: float, high: float) -> None:
     if math.isnan(low) or math.isnan(high):
-        raise ValueError(f"{name} has pixels that are NaN: the model has failed, as one in half precision may")
+        raise ValueError(f"{name} has pixels that are NaN: the model failed, possibly because of half precision")
     if low < -TOLERANCE or high > 1 + TOLERANCE:
         raise ValueError(
             f"{name} has fractions from {low:.3g} to {high:.3g}: scale them to 0 to 1, as by (x + 1) / 2 for -1 to 1, "

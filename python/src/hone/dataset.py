@@ -151,7 +151,7 @@ class Dataset:
         ...     learn(batch["image.png"], batch["label.json"]["class"])
         """
         if size < 1:
-            raise ValueError(f"a batch of {size} samples is none")
+            raise ValueError(f"invalid batch size {size}: it must be at least 1")
 
         def collated() -> Generator[Any, None, None]:
             batch: list[Sample] = []
@@ -201,14 +201,14 @@ class Dataset:
             count = 0
             for key, members in read_samples(io.BufferedReader(_ChunkReader(tar), BUFFER)):
                 if count == len(rows):
-                    raise HoneError(f"samples: the server sent more than the {len(rows)} asked for")
+                    raise HoneError(f"samples: the server sent more than the {len(rows)} requested")
                 row, digest = rows[count], sample_digest(members)
                 if digest != row.digest:
-                    raise HoneError(f"samples: asked for {row.digest}, but the bytes that came are {digest}")
+                    raise HoneError(f"samples: requested {row.digest}, but received {digest}")
                 count += 1
                 yield Sample(key, members, row, self._shown)
             if count < len(rows):
-                raise Torn(f"the server sent {count} of the {len(rows)} samples asked for")
+                raise Torn(f"the server sent {count} of the {len(rows)} samples requested")
 
 
 class _ChunkReader(io.RawIOBase):
@@ -262,7 +262,7 @@ class _ScenarioCache:
                 else:
                     shown[row["split"], row["round"], row["component"], row["index"]] = line
         if len(shown) < promised or promised < 0:
-            raise Torn(f"the server broke off after {len(shown)} of {max(promised, 0)} rows")
+            raise Torn(f"the response was truncated after {len(shown)} of {max(promised, 0)} rows")
         return shown
 
 

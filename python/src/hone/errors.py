@@ -114,8 +114,8 @@ def problem(status: int, content_type: str, body: bytes, headers: Mapping[str, s
 
 # Remedies for error responses that do not come from Hone.
 _REMEDIES = {
-    401: "put a token into HONE_TOKEN, or a user and a password into the server's URL; "
-    "both go only to servers that you name",
+    401: "set HONE_TOKEN, or put a user and password into the server's URL; "
+    "credentials are sent only to the servers that you list",
     413: "a proxy rejects requests of this size; raise its limit, which nginx calls client_max_body_size",
     502: "a proxy cannot reach the server behind it; check that the server is running",
     504: "a proxy timed out waiting for the response; raise its timeout, which nginx calls proxy_read_timeout",
@@ -128,11 +128,11 @@ def _foreign(status: int, text: str, location: str) -> str:
     if text.startswith("<"):
         headings = re.findall(r"(?is)<(?:title|h1)[^>]*>(.*?)</(?:title|h1)>", text)
         found = next(filter(None, (" ".join(html.unescape(one).split()) for one in headings)), "without a title")
-        said = f"a web page answers in place of Hone: {found[:200]!r}"
+        said = f"got a web page instead of a Hone response: {found[:200]!r}"
     remedy = _REMEDIES.get(status, "")
     if status in (301, 302, 303):
-        login = "and if it is a login, put a token into HONE_TOKEN"
-        remedy = f"it sends clients to {hidden(location)}; if that is the server, name it so, {login}"
+        login = "if it is a login page, set HONE_TOKEN"
+        remedy = f"redirected to {hidden(location)}; if that is the server, use that URL; {login}"
     return f"{said} ({remedy})" if remedy else said
 
 

@@ -102,7 +102,7 @@ class Findings(Sequence[Finding]):
         known = [(i, f) for i, f in enumerate(self) if f.kind != "regression"]
         if known:
             bounds = [f.lower for _, f in known], [f.upper for _, f in known]
-            ax.hlines([i for i, _ in known], *bounds, color="black", label="expected of other rows (95 %)")
+            ax.hlines([i for i, _ in known], *bounds, color="black", label="expected on new data (95 %)")
         ax.plot([f.elsewhere for f in self], places, "D", color="C3", label="baseline" if paired else "elsewhere")
         suffix = {"possible_leakage": ", possible leakage", "unknown_error": ", share without an outcome"}
         labels = [f"{f.name}\n({f.n:,} rows{suffix.get(f.kind, '')})" for f in self]
@@ -163,7 +163,7 @@ def slices(
 
 def _finding(found: dict[str, Any]) -> Finding:
     if "sql" not in found:
-        raise HoneError("the program hone is older than this package: install both from the same release")
+        raise HoneError("the hone binary is older than this package: install both from the same release")
     found["examples"] = [example["values"] for example in found["examples"]]
     if "baseline" in found:
         found["elsewhere"] = found["baseline"]["rate"]
@@ -175,7 +175,7 @@ def _program() -> str:
 
     found = program() or shutil.which("hone")
     if found is None:
-        raise HoneError("hone.slices needs the program hone: install it with the package, or put it on PATH")
+        raise HoneError("hone.slices needs the hone binary: install it with the package, or put it on PATH")
     return str(found)
 
 

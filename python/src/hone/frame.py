@@ -31,7 +31,7 @@ def lines(
         if column not in there:
             raise HoneError(f"the table has no column {column!r}: it has {', '.join(there[:20])}")
     if not wanted.keys() & {"example", "sample"}:
-        raise HoneError("say which column names the examples: example='...'")
+        raise HoneError("specify the column that identifies the examples: example='...'")
     named = dict(zip(there, frame.columns))
     columns = [_column(frame[named[column]], CONVERT.get(name, plain)) for name, column in wanted.items()]
     columns += [_column(frame[named[column]], plain) for column in factors.values()]

@@ -18,4 +18,4 @@ class Known(dict[str, V]):
     """
 
     def __missing__(self, name: str) -> NoReturn:
-        raise KeyError(f"{name} is none of {', '.join(self)}; .get({name!r}) gives None where it is absent")
+        raise KeyError(f"{name} is not one of {', '.join(self)}; .get({name!r}) gives None where it is absent")

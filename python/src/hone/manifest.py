@@ -58,7 +58,7 @@ class Rows(Sequence[Row]):
         """Appends a row. Valid only before any selection."""
         digest = bytes.fromhex(row.digest.removeprefix(DIGEST))
         if len(digest) != hashlib.sha256().digest_size or not row.digest.startswith(DIGEST):
-            raise ValueError(f"{row.digest!r} is no digest")
+            raise ValueError(f"{row.digest!r} is not a digest")
         if row.split not in self._splits:
             self._splits.append(row.split)
         self._digest += digest
@@ -136,7 +136,7 @@ def lines(body: IO[bytes]) -> Iterator[bytes]:
         while (line := body.readline()).endswith(b"\n"):
             yield line
     except (OSError, http.client.HTTPException) as error:
-        raise Torn(f"the server broke off: {error}") from error
+        raise Torn(f"the response was truncated: {error}") from error
 
 
 def read_manifest(body: IO[bytes]) -> tuple[str, Rows]:
@@ -155,7 +155,7 @@ def read_manifest(body: IO[bytes]) -> tuple[str, Rows]:
             else:
                 promised = int(document["rows"])
         except (ValueError, TypeError, KeyError, RecursionError) as error:
-            raise HoneError(f"line {number + 1} is not of a manifest: {error}") from error
+            raise HoneError(f"line {number + 1} is not a valid manifest line: {error}") from error
     if len(rows) < promised or promised < 0:
-        raise Torn(f"the server broke off after {len(rows)} of {max(promised, 0)} rows")
+        raise Torn(f"the response was truncated after {len(rows)} of {max(promised, 0)} rows")
     return "sha256:" + hashed.hexdigest(), rows

@@ -59,8 +59,8 @@ def patiently(attempt: Callable[[], T], patience: float) -> T:
                 raise
             spent += wait
             if spent > TELL_AFTER and not told:
-                log.warning("%s; trying again for %.0f s", error, patience - spent + wait)
+                log.warning("%s; retrying for %.0f s", error, patience - spent + wait)
                 told = True
         first = False
         time.sleep(wait)
-    raise AssertionError("pauses never end")
+    raise AssertionError("the backoff sequence is infinite")

@@ -133,7 +133,7 @@ class Posting:
                     self._changed.wait(left)
                 if self._closed:
                     return _UNDONE
-        raise AssertionError("pauses never end")
+        raise AssertionError("the backoff sequence is infinite")
 
     def _read(self, answer: IO[bytes]) -> None:
         """Reads the warnings in a response. The status alone acknowledges the rows, since the body may be lost."""
@@ -166,9 +166,9 @@ class Posting:
         self._first_refusal = self._first_refusal or error
         if self._refusals <= WARNINGS:
             what = "scores" if scores else "outcomes"
-            log.warning("%d %s of %s were refused: %s", rows, what, self.model, error.detail)
+            log.warning("%d %s of %s were rejected: %s", rows, what, self.model, error.detail)
         if self._refusals == WARNINGS:
-            log.warning("further refusals of outcomes of %s are counted, and not shown", self.model)
+            log.warning("further rejected outcomes of %s are counted but not logged", self.model)
 
 
 _UNDONE = HoneError("the run was closed")

@@ -137,9 +137,9 @@ class _Program:
     def _describe(self, question: dict[str, Any], say: Say) -> None:
         kind = question.get("type")
         if kind != "describe":
-            raise HoneError(f"{kind!r} is not a question that a {type(self).__name__.lower()} can answer")
+            raise HoneError(f"{kind!r} is not a request that a {type(self).__name__.lower()} supports")
         if question.get("protocol") != PROTOCOL:
-            raise HoneError(f"protocol {question.get('protocol')} was asked for; this package speaks {PROTOCOL}")
+            raise HoneError(f"protocol {question.get('protocol')} was requested; this package supports {PROTOCOL}")
         say(self._described())
 
 
@@ -308,7 +308,7 @@ class Gate(_Program):
                 raise ValueError(f"the score {name} is {scores[name]}; scores are finite numbers")
         accepted, reason = bool(answer.accepted), answer.reason
         if not accepted and not reason:
-            reason = f"sent back by {getattr(self, '__name__', 'the gate')}"
+            reason = f"rejected by {getattr(self, '__name__', 'the gate')}"
         return Verdict(accepted, reason, scores)
 
 
@@ -377,9 +377,9 @@ def generator(
     ...     return {"label.json": [draft.settings["fidelity"], int(draft.settings["steps"])]}
     """
     if batch < 0:
-        raise ValueError(f"batch={batch}: it is how many drafts the function takes at once")
+        raise ValueError(f"batch={batch}: expected the number of drafts per call")
     if not isinstance(memory, int) or memory < 0:
-        raise ValueError(f"memory={memory!r}: it is a whole number of MiB, as in memory=12000")
+        raise ValueError(f"memory={memory!r}: expected a whole number of MiB, as in memory=12000")
     _check_version(version)
     outputs = list(outputs)
     for name in outputs:
@@ -392,7 +392,7 @@ def generator(
         description["deterministic"] = True
     for name, values in (settings or {}).items():
         if not isinstance(values, (str, list, tuple)) or not all(isinstance(v, str) for v in values) or values == []:
-            raise ValueError(f"settings[{name!r}] is {values!r}: give its default as text, or a list of texts")
+            raise ValueError(f"settings[{name!r}] is {values!r}: give its default as a string, or a list of strings")
     return lambda fn: Generator(fn, description, batch, memory, settings)
 
 
@@ -545,4 +545,4 @@ def _standard_streams() -> Iterator[tuple[int, IO[bytes]]]:
 
 def _check_version(version: object) -> None:
     if not isinstance(version, str) or not version:
-        raise ValueError(f"a version is text that is not empty, as in version='1.0', not {version!r}")
+        raise ValueError(f"a version is a non-empty string, as in version='1.0', not {version!r}")

@@ -41,7 +41,7 @@ def each(returned: Any, indices: Sequence[int], outputs: Sequence[str]) -> list[
         missing = [index for index in indices if index not in returned]
         extra = [key for key in returned if key not in indices]
         if missing or extra:
-            what = f"there is none for {missing[0]}" if missing else f"{extra[0]!r} is no draft's index"
+            what = f"there is none for {missing[0]}" if missing else f"{extra[0]!r} is not the index of a draft"
             raise ValueError(f"{len(returned)} samples for {len(indices)} drafts: {what}")
         return [returned[index] for index in indices]
     try:
@@ -53,6 +53,6 @@ def each(returned: Any, indices: Sequence[int], outputs: Sequence[str]) -> list[
     if len(samples) != len(indices):
         raise ValueError(
             f"{len(samples)} samples for {len(indices)} drafts; return one for each, in their order, "
-            "or {draft.index: sample}: then the one that is missing is named"
+            "or {draft.index: sample}: then the error names the missing one"
         )
     return samples

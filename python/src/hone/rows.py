@@ -23,7 +23,7 @@ _say = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":
 MISSING = ("NAType", "NaTType")  # pandas' own
 
 
-Name = str | int | os.PathLike[str] | uuid.UUID  # it is written out as text
+Name = str | int | os.PathLike[str] | uuid.UUID  # serialised as a string
 Scenario = Mapping[str, object]
 
 
@@ -34,11 +34,11 @@ class Outcome(TypedDict, total=False):
     """
 
     sample: Sample | str
-    """The sample of a dataset of Hone's, or its digest."""
+    """A sample from a Hone dataset, or its digest."""
     example: Name
-    """What was evaluated, by its name within the evaluation set."""
+    """The example's name within the evaluation set."""
     object: Name
-    """The id of one thing within the example, such as of a box in an image: each is an outcome of its own."""
+    """The ID of an object within the example, such as a box in an image. Each object has its own outcome."""
     group: Name
     """The clip, image or patient that it belongs to: rows of a group are not independent."""
     scenario: Scenario
@@ -52,7 +52,7 @@ class Outcome(TypedDict, total=False):
     origin: str
     """``"real"`` or ``"synthetic"``."""
     uri: Name
-    """Where a person can open the example: one line of at most 2,048 bytes."""
+    """The example's location: one line of at most 2,048 bytes."""
 
 
 MEMBERS: dict[str, Any] = get_type_hints(Outcome)
@@ -75,14 +75,14 @@ def plain(value: object) -> object:
         return number if math.isfinite(number) else None
     if type(value).__name__ in MISSING:
         return None
-    if isinstance(value, date):  # and a datetime, which is one
+    if isinstance(value, date):  # including datetime
         return value.isoformat()
     item = getattr(value, "item", None)  # scalars of numpy and torch, and arrays and tensors of one element
     if not callable(item):
-        raise TypeError(f"a row cannot hold a value of type {type(value).__name__}: write text, a number or a bool")
+        raise TypeError(f"a row cannot contain a value of type {type(value).__name__}: use a str, number or bool")
     single = item()
     if hasattr(single, "item"):
-        raise TypeError(f"a row cannot hold a value of type {type(value).__name__}")
+        raise TypeError(f"a row cannot contain a value of type {type(value).__name__}")
     return plain(single)
 
 

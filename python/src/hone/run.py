@@ -105,7 +105,7 @@ class Run(Posting):
     ) -> None:
         check_version(model)
         if batch < 1 or queue < batch:
-            raise ValueError(f"batch={batch} and queue={queue} leave no room: a queue holds at least one batch")
+            raise ValueError(f"batch={batch} and queue={queue} are invalid: the queue must fit at least one batch")
         super().__init__(client or Client(server), space, model, run or "", process(rank, ranks), observer=observed_by)
         self.dropped = 0
         """How many rows were not posted because the queue was full."""
@@ -340,20 +340,20 @@ class Run(Posting):
         """Warns about sealing results that the user may not have intended."""
         if self._sealed_before:
             log.warning(
-                "%s was sealed before, with the same examples: nothing of this run was counted again. "
+                "%s was already sealed with the same examples: nothing of this run was counted again. "
                 "Another model needs another version",
                 self.model,
             )
         if waits := sealed.get("waits_for"):
             log.warning(
-                "%s is sealed as soon as others have posted theirs: %s. Where rank %d evaluates alone, "
-                "make its Run with ranks=1",
+                "%s will be sealed once the other ranks have posted: %s. If only rank %d evaluates, "
+                "create its Run with ranks=1",
                 self.model,
                 waits,
                 self._ranks.number,
             )
         if part := sealed.get("partial"):
-            log.warning("%s was judged on a part of its evaluation set: %s", self.model, part)
+            log.warning("%s was evaluated on only part of its evaluation set: %s", self.model, part)
 
     def __enter__(self) -> Run:
         return self
@@ -459,14 +459,14 @@ class Run(Posting):
         if not self._warned_of_drop:
             self._warned_of_drop = True
             log.warning(
-                "outcomes of %s are dropped: %s; the training goes on, the version cannot be sealed", self.model, why
+                "outcomes of %s are dropped: %s; training continues, but the version cannot be sealed", self.model, why
             )
 
     def _forked(self) -> None:
         self.dropped += 1
         if not self._warned_of_fork:
             self._warned_of_fork = True
-            log.warning("outcomes of %s are dropped: the run was made in another process; make one in each", self.model)
+            log.warning("outcomes of %s are dropped: the run is another process's; create one in each", self.model)
 
     def _judge(self) -> None:
         """Raises if any row or score was rejected or not posted."""
@@ -476,7 +476,7 @@ class Run(Posting):
             if self.scores:
                 rest = f"; {self.posted} rows and {self.posted_scores} scores count: seal(rows={counted}) seals them"
             raise HoneError(
-                f"{self.refused} of {self.rows + self.scores} rows of {self.model} were refused: {first.detail}"
+                f"{self.refused} of {self.rows + self.scores} rows of {self.model} were rejected: {first.detail}"
                 + (rest if self.posted or self.posted_scores else ""),
                 status=first.status,
                 mistakes=first.mistakes,
@@ -484,7 +484,7 @@ class Run(Posting):
         if self.posted < self.rows:
             raise HoneError(
                 f"{self.rows - self.posted} of {self.rows} rows were not posted ({self.dropped} dropped, "
-                "because the server was away or slow); log all of them again in another Run: every example counts once"
+                "because the server was down or slow); log them all again in a new Run: every example counts once"
             )
         if self.posted_scores < self.scores:
             raise HoneError(f"{self.scores - self.posted_scores} of {self.scores} scores were not posted")

@@ -108,7 +108,7 @@ class Sample:
 
     def _described(self) -> dict[str, Any]:
         if self._shown is None:
-            raise HoneError("this sample was not read from a server, so what it shows is not known")
+            raise HoneError("this sample was not read from a server, so its scenario is unknown")
         return self._shown.by(self.row)
 
     def __repr__(self) -> str:

@@ -47,7 +47,7 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
     from .scoring import Examples, score
 
     if real_embeddings is None:
-        raise ValueError("real_embeddings are missing: hone.usefulness(embeddings, real_embeddings=...) is the least")
+        raise ValueError("real_embeddings is required, as in hone.usefulness(embeddings, real_embeddings=...)")
     if subsample < 2:
         raise ValueError(f"subsample={subsample}: at least 2 examples are needed")
     made, real = Examples("", embeddings, probabilities), Examples("real_", real_embeddings, real_probabilities)

@@ -127,10 +127,10 @@ def _label(made: Examples, real: Examples, labels: Any, real_labels: Any) -> lis
         real.labels = classes("real_labels", real_labels, real.rows, known)
     if columns and len(known) > columns:
         raise ValueError(
-            f"the label {list(known)[columns]!r} is no column of the probabilities: use 0 to {columns - 1}"
+            f"the label {list(known)[columns]!r} is not a column of the probabilities: use 0 to {columns - 1}"
         )
     if real.labels.max() >= 0 and not np.isin(real.labels, made.labels).any():
-        raise ValueError("labels and real_labels have no class in common: name the classes alike")
+        raise ValueError("labels and real_labels have no class in common: use the same class names")
     return list(known)
 
 

@@ -98,7 +98,7 @@ def send(
         raise Elsewhere(f"it names {leader} as the leader", leader)
     refusal = problem(answer.status, answer.getheader("Content-Type") or "", text, dict(answer.getheaders()))
     if answer.status // 100 == 2:
-        raise HoneError(f"{server}: {refusal.detail} (look at the server's URL, and at what stands before it)")
+        raise HoneError(f"{server}: {refusal.detail} (check the server's URL and any proxy in front of it)")
     raise refusal
 
 
@@ -141,9 +141,9 @@ def _await(
         selector.register(connection.sock, selectors.EVENT_READ)
         while not selector.select(min(wait, end - time.monotonic())):
             if time.monotonic() >= end:
-                raise TimeoutError(f"no answer in {timeout:g} s")
+                raise TimeoutError(f"no response within {timeout:g} s")
             if elsewhere and (leader := elsewhere(server)):
-                raise Elsewhere(f"it is silent, and {leader} leads", leader)
+                raise Elsewhere(f"no response, and {leader} is now the leader", leader)
             wait = LOOKS * jitter.uniform(0.5, 1.0)
 
 

@@ -93,13 +93,13 @@ def redirected(server: str, target: str, location: str) -> str:
     except ValueError:
         valid = False
     if not valid:
-        raise Unavailable(f"it sends the request on to {hidden(location)!r}, which is no URL", status=503)
+        raise Unavailable(f"redirected to {hidden(location)!r}, which is not a valid URL", status=503)
     if url.scheme != urlsplit(server).scheme:
         raise Unavailable(
-            f"it sends the request on to {location}, by another scheme: name that one if you mean it", status=503
+            f"redirected to {location}, which uses another scheme: if intended, use that URL", status=503
         )
     if not url.geturl().endswith(target):
-        raise Unavailable(f"it sends the request on to {location}, which is another request", status=503)
+        raise Unavailable(f"redirected to {location}, which has a different path or query", status=503)
     return url.geturl().removesuffix(target)
 
 
@@ -112,9 +112,9 @@ def _url(given: str, shown: str) -> tuple[str, str]:
     except ValueError:
         valid = False
     if not valid or url.query or url.fragment:
-        escape = "; in a password write %2C for a comma, and %XX for whatever else a URL cannot have"
+        escape = "; in a password write %2C for a comma, and percent-encode other reserved characters as %XX"
         raise HoneError(
-            f"{shown!r} is not a server's URL, as in {DEFAULT_SERVER}, or several with commas between them"
+            f"{shown!r} is not a server's URL, as in {DEFAULT_SERVER}, or a comma-separated list"
             + (escape if shown != given else "")
         )
     user, at, host = url.netloc.rpartition("@")

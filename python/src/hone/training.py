@@ -63,7 +63,7 @@ class Lessons:
         found = [name for name in found if judged_on not in (name, name.partition("@")[0])]
         if not self._read and len(found) > 1:
             log.warning(
-                "%s may have been trained on %s: say which, as in hone.Run(..., trained_on=%r)",
+                "%s may have been trained on %s: specify which, as in hone.Run(..., trained_on=%r)",
                 model,
                 " or ".join(found),
                 found[0],

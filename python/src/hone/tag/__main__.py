@@ -16,7 +16,7 @@ def main() -> None:
         from ..errors import HoneError, Unavailable
         from . import apply, check, learn
     except ImportError as error:
-        sys.exit(f"hone: hone tag needs a package for Python that is not here, {error.name}: {INSTALL}")
+        sys.exit(f"hone: hone tag needs the Python package {error.name}, which is not installed: {INSTALL}")
     functions: dict[str, Callable[..., Any]] = {"learn": learn, "check": check, "apply": apply}
     try:
         answer = functions[sys.argv[1]](**json.loads(sys.argv[2]))

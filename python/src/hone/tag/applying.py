@@ -35,7 +35,8 @@ def apply(
     """Estimates the share of each level among the images, with a 90 % interval.
 
     ``tags`` is a table to write: the images' table with a column per factor, empty where the tagger is not confident.
-    ``observations`` is a table to write for ``hone observations push``: level counts, scaled to the effective sample size.
+    ``observations`` is a table to write for ``hone observations push``: level counts, scaled to the effective sample
+    size.
     Frames of one clip show one thing, so ``things`` gives the number of independent things if it is smaller.
 
     At least 20 of the images must be checked, preferably 50. They count only while they are a random sample: after a
@@ -49,8 +50,8 @@ def apply(
     fair = checked(distinct, answers)
     if fair < LEAST:
         raise HoneError(
-            f"{fair} of these {len(distinct)} pictures are checked, and shares take {LEAST}, better 50: taggers may be "
-            f"wrong on real pictures, and sure of themselves. A person tells: hone tag check {shlex.quote(pictures)}"
+            f"{fair} of these {len(distinct)} images are checked, but shares need {LEAST}, ideally 50: taggers can be "
+            f"confidently wrong on real images. To label some by hand: hone tag check {shlex.quote(pictures)}"
         )
     every, distinct = len(distinct), distinct if tags else distinct[: max(ENOUGH, fair)]
     with Progress("pictures seen", len(distinct)) as progress:

@@ -19,7 +19,7 @@ PIXELS = 98
 """The side of the square that images are resized to. With 140, taggers are no more accurate on the images of
 bench/belts.py, and take twice the time. A model that rejects this size gets the one that it was trained on.
 """
-INSTALL = 'pip install torch transformers timm, or ".[tag]" in a clone of Hone; --encoder none does without'
+INSTALL = 'pip install torch transformers timm, or ".[tag]" in a clone of Hone; --encoder none needs none'
 
 
 class Encoder:
@@ -31,7 +31,7 @@ class Encoder:
             import torch
             import transformers
         except ImportError as error:
-            raise HoneError(f"the encoder {name} needs a package that is not here, {error.name}: {INSTALL}") from None
+            raise HoneError(f"the encoder {name} needs {error.name}, which is not installed: {INSTALL}") from None
         transformers.logging.set_verbosity_error()
         transformers.logging.disable_progress_bar()
         try:

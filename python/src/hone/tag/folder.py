@@ -83,9 +83,9 @@ class Folder:
             with np.load(self.place / "learnt.npz") as arrays:
                 kept = {name: arrays[name] for name in arrays.files}
         except FileNotFoundError:
-            raise HoneError(f"{self.place} is no tagger: hone tag learn makes one", status=404) from None
+            raise HoneError(f"{self.place} is not a tagger: hone tag learn creates one", status=404) from None
         except (ValueError, KeyError, OSError) as error:
-            raise HoneError(f"{self.place} is no whole tagger: {error}; learn again") from None
+            raise HoneError(f"{self.place} is an incomplete tagger: {error}; learn again") from None
         samples = {
             name.removeprefix("samples/"): kept[name].astype(np.float64) for name in kept if name.startswith("samples/")
         }

@@ -84,7 +84,7 @@ def learn_from(
         says = [levels.get(name, ABSENT) for levels in shown]
         levels = [level for level in sorted(set(says), key=_in_order) if says.count(level) >= LEAST_OF_LEVEL]
         if len(levels) < 2:
-            print(f"{name} is left out: the samples show it in one way only", file=sys.stderr)
+            print(f"{name} is skipped: all samples have the same level", file=sys.stderr)
             continue
         truth = np.array([levels.index(level) if level in levels else -1 for level in says])
         rows = truth >= 0

@@ -26,7 +26,7 @@ LOOPBACK = re.compile(r"(localhost|127\.0\.0\.1|\[::1\])(:\d+)?")
 def serve(questions: Questions, port: int, tell: Callable[[str], None]) -> None:
     """Announces the page's URL, and returns when its questions are answered."""
     with server(questions, port) as page:
-        tell(f"Say what {len(questions.asked)} pictures show, on this machine, at http://127.0.0.1:{page.server_port}/")
+        tell(f"Label {len(questions.asked)} images in a local browser, at http://127.0.0.1:{page.server_port}/")
         page.serve_forever(poll_interval=0.1)
 
 
@@ -69,7 +69,7 @@ def server(questions: Questions, port: int = 0) -> ThreadingHTTPServer:
                 return False
             if LOOPBACK.fullmatch(self.headers.get("Host", "")):
                 return True
-            self.send_error(HTTPStatus.FORBIDDEN, "this page is for this machine alone")
+            self.send_error(HTTPStatus.FORBIDDEN, "this page accepts only local requests")
             return False
 
         def handle_one_request(self) -> None:

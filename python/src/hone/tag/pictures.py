@@ -78,7 +78,7 @@ def find(place: str, column: str = "") -> Table:
     else:
         raise HoneError(f"{place}: there is no such folder or table", status=404)
     if not table.pictures:
-        raise HoneError(f"{place} has no pictures: files called as {', '.join(sorted(KINDS))}")
+        raise HoneError(f"{place} has no images: expected files ending in {', '.join(sorted(KINDS))}")
     return table
 
 
@@ -89,11 +89,11 @@ def _table(path: Path, column: str) -> Table:
             columns = list(reader.fieldnames or [])
             rows = [{name: row[name] or "" for name in columns} for row in reader]
     except (UnicodeDecodeError, csv.Error) as error:
-        raise HoneError(f"{path} is neither a folder of pictures nor a table in CSV: {error}") from None
+        raise HoneError(f"{path} is neither a folder of images nor a CSV table: {error}") from None
     named = column or next((name for name in COLUMNS if name in columns), "")
     if named not in columns:
         raise HoneError(
-            f"{path}: which column names the pictures? It has {', '.join(columns) or 'none'}: say --column NAME"
+            f"{path}: no column of image paths was found among {', '.join(columns) or 'none'}: pass --column NAME"
         )
     return Table(columns, rows, [_picture(row[named], path.parent / row[named]) for row in rows])
 
@@ -117,8 +117,8 @@ def decoded(content: bytes, name: str, side: int = SIDE) -> Image.Image:
             return small
     except (UnidentifiedImageError, OSError, ValueError, Image.DecompressionBombError) as error:
         phones = Path(name).suffix.lower() in PHONES and not HEIC
-        why = "phones' own format takes a package, pip install pillow-heif" if phones else error
-        raise HoneError(f"{name} is no picture that can be read: {why}") from None
+        why = "HEIF images need another package: pip install pillow-heif" if phones else error
+        raise HoneError(f"{name} is not a readable image: {why}") from None
 
 
 def _in_bytes(image: Image.Image) -> Image.Image:
@@ -142,7 +142,7 @@ def picture_of(members: Mapping[str, bytes], named: str = "") -> tuple[str, byte
     """A sample's image member: the named one, or else the first image."""
     pictures = [name for name in members if name == named or (not named and Path(name).suffix.lower() in KINDS)]
     if not pictures:
-        raise HoneError(f"the samples have no picture {named}: their files are {', '.join(members)}; say --member NAME")
+        raise HoneError(f"the samples have no image {named}: their files are {', '.join(members)}; pass --member NAME")
     first = "image" if f"image{Path(pictures[0]).suffix}" in pictures else ""
     name = next((name for name in pictures if first and Path(name).stem == first), pictures[0])
     return name, members[name]

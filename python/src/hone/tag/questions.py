@@ -52,7 +52,7 @@ class Questions:
         question = self.asked[number]
         for factor, level in levels.items():
             if factor not in question.factors or level not in ("", *self.choices(factor)):
-                raise HoneError(f"{factor}={level} answers nothing that was asked")
+                raise HoneError(f"{factor}={level} is not a valid answer to any question")
         self.folder.say(question.picture, levels)
         self.answers[number] |= levels
 
