@@ -73,7 +73,7 @@ func TestLabels(t *testing.T) {
 	picture := loop.Member{Ext: "image.png", Bytes: encode(t, gray(16, flat(0)))}
 	for text, want := range map[string]string{
 		`[]`: "", `[{"class":"nut","box":[0,0,16,16]}]`: "", `[{"class":"nut","box":[15.5,15.5,0.5,0.5]}]`: "",
-		`[{"class":"nut","box":[4,4,-2,8]}]`: "boxes.json: the box of object 1, nut, has a size of -2 x 8", `[{"class":"nut","box":[40,4,8,8]}]`: "lies beyond the picture",
+		`[{"class":"nut","box":[4,4,-2,8]}]`: "boxes.json: the box of object 1, nut, has a size of -2 x 8", `[{"class":"nut","box":[40,4,8,8]}]`: "is outside the image",
 		`[{"class":"nut"}]`: "has no class or no box", `{}`: "boxes.json",
 	} {
 		if ok, reason, _ := judge(t, Labels{}, &Sample{Members: []loop.Member{{Ext: "boxes.json", Bytes: []byte(text)}, picture}}); ok != (want == "") || !strings.Contains(reason, want) {

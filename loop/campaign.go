@@ -118,7 +118,7 @@ func (c *Campaign) Validate(s *Space) error {
 		return invalid.Errorf("name", "%q is too long for the name of its evaluation set, %s", c.Name, EvaluationSet(c.Name)).
 			WithRemedy("at most %d letters", 63-len(evaluationSuffix))
 	case c.Space != s.Name:
-		return invalid.Errorf("space", "the campaign is of space %q, not %q", c.Space, s.Name)
+		return invalid.Errorf("space", "the campaign uses space %q, not %q", c.Space, s.Name)
 	case len(c.Make) == 0 && !ValidName(c.Policy):
 		return invalid.Errorf("policy", "%q is not a name", c.Policy)
 	case !ValidName(c.Generator):
@@ -130,11 +130,11 @@ func (c *Campaign) Validate(s *Space) error {
 	case c.Samples >= MaxQuota:
 		return invalid.Errorf("samples", "%d samples; at most %d are allowed", c.Samples, MaxQuota-1)
 	case c.Samples > 0 && c.Samples < uint64(c.Rounds):
-		return invalid.Errorf("samples", "%d samples cannot be spread over %d rounds", c.Samples, c.Rounds).WithRemedy("ask for fewer rounds")
+		return invalid.Errorf("samples", "%d samples cannot be spread over %d rounds", c.Samples, c.Rounds).WithRemedy("use fewer rounds")
 	case c.FirstSamples > 0 && c.Rounds == 1:
-		return invalid.Errorf("first_samples", "there is one round, which makes all samples").WithRemedy("ask for more rounds, or leave it out")
+		return invalid.Errorf("first_samples", "a single round generates all samples").WithRemedy("use more rounds, or omit it")
 	case c.FirstSamples > c.Samples/uint64(c.Rounds):
-		return invalid.Errorf("first_samples", "%d samples are more than the %d of even rounds, but rounds grow", c.FirstSamples, c.Samples/uint64(c.Rounds)).
+		return invalid.Errorf("first_samples", "%d samples exceed the %d of equal rounds, but rounds can only grow", c.FirstSamples, c.Samples/uint64(c.Rounds)).
 			WithRemedy("at most %d", c.Samples/uint64(c.Rounds))
 	case c.UnitSize < 1 || c.UnitSize > MaxUnit:
 		return invalid.Errorf("unit_size", "%d samples per unit; 1 to %d are allowed", c.UnitSize, MaxUnit)
@@ -174,15 +174,15 @@ func (c *Campaign) Validate(s *Space) error {
 		return err
 	}
 	if c.Samples+c.Evaluation.Samples() == 0 {
-		return invalid.Errorf("samples", "the campaign asks for nothing").WithRemedy("set samples, or evaluation counts")
+		return invalid.Errorf("samples", "the campaign requests no samples").WithRemedy("set samples, or evaluation counts")
 	}
 	if c.Evaluation.Mixture > 0 && c.Samples == 0 {
-		return invalid.Errorf("evaluation.mixture", "there is no mixture to draw from: the campaign asks for no training samples").
+		return invalid.Errorf("evaluation.mixture", "there is no mixture to draw from: the campaign requests no training samples").
 			WithRemedy("set evaluation.target instead")
 	}
 	if c.Rounds > 1 && len(c.LearnFrom) == 0 {
 		return invalid.Errorf("learn_from", "%d rounds, but no model line to learn from", c.Rounds).
-			WithRemedy("name the model line whose sealed versions advance the campaign, or ask for one round")
+			WithRemedy("name the model line whose sealed versions advance the campaign, or use one round")
 	}
 	if c.Evaluation.Probe > 0 && len(c.LearnFrom) == 0 {
 		return invalid.Errorf("evaluation.probe", "probes need evidence, but the campaign has no learn_from").WithRemedy("set evaluation.target instead")

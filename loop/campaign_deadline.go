@@ -77,15 +77,15 @@ func ParseDeadline(text string) (Deadline, error) {
 			continue
 		}
 		if at.Unix() <= 0 {
-			return Deadline{}, invalid.Errorf("deadline", "%s is long past", text)
+			return Deadline{}, invalid.Errorf("deadline", "%s is too far in the past", text)
 		}
 		return Deadline{At: at.UnixMicro()}, nil
 	}
 	for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04", time.DateOnly} {
 		if at, err := time.Parse(layout, text); err == nil {
-			problem := "%q does not say in which time zone"
+			problem := "%q has no time zone"
 			if layout == time.DateOnly {
-				problem = "%q says neither the hour nor its time zone"
+				problem = "%q has no time of day and no time zone"
 			}
 			return Deadline{}, invalid.Errorf("deadline", problem, text).WithRemedy("%sZ is in UTC, %s+01:00 an hour ahead of it", at.Format("2006-01-02T15:04"), at.Format("2006-01-02T15:04"))
 		}
@@ -129,7 +129,7 @@ func (c *Campaign) validateScheduling() error {
 	case !c.Priority.Valid():
 		return invalid.Errorf("priority", "%d is not a priority", c.Priority).WithRemedy("%s", strings.Join(Priorities, ", "))
 	case d.At < 0 || d.Within < 0 || d.At > 0 && d.Within > 0 || d.Within > MaxWithin.Microseconds():
-		return invalid.Errorf("deadline", "%+v is not a deadline", d).WithRemedy("a moment, or a time of up to ten years")
+		return invalid.Errorf("deadline", "%+v is not a deadline", d).WithRemedy("a timestamp, or a duration of up to ten years")
 	}
 	return nil
 }

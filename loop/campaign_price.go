@@ -75,7 +75,7 @@ func (c *Campaign) validateMoney() error {
 	case !(c.Money >= 0 && c.Money <= MaxMoney):
 		return invalid.Errorf("money", "%v is not an amount", c.Money).WithRemedy("above 0, at most %g", MaxMoney)
 	case c.Money == 0 && c.ByMoney:
-		return invalid.Errorf("samples", "neither samples nor money bound the campaign").WithRemedy("set samples, money, or both")
+		return invalid.Errorf("samples", "the campaign has no sample limit and no money limit").WithRemedy("set samples, money, or both")
 	case c.Money == 0:
 		return nil
 	case !c.Price.Known():
@@ -84,7 +84,7 @@ func (c *Campaign) validateMoney() error {
 		return invalid.Errorf("money", "money limits training samples, but the campaign requests none").WithRemedy("leave it out")
 	case c.Rounds == 1:
 		return invalid.Errorf("money", "money cannot limit a single round: the cost of a sample is known only after the first round").
-			WithRemedy("ask for several rounds, or leave money out")
+			WithRemedy("use several rounds, or omit money")
 	}
 	return nil
 }
@@ -122,8 +122,8 @@ func (c *Campaign) Afford(now *Progress, wanted Extent) (samples uint64, rounds 
 			train = min(train, asked)
 		}
 		samples, rounds = decided+uint64(min(train, float64(MaxQuota-1-min(decided, MaxQuota-1)))), now.Round+left
-		// Costs vary from round to round. A change by less than a hundredth of what is
-		// left is not worth reporting, except for the last round.
+		// Costs vary from round to round. A change of less than 1% of the remaining samples is ignored, except for the
+		// last round.
 		off := math.Abs(float64(samples) - float64(c.Samples))
 		if rounds == c.Rounds && (off == 0 || left > 1 && off <= .01*float64(samples-decided)) {
 			return c.Samples, c.Rounds, ""

@@ -17,7 +17,7 @@ type Settings map[string]string
 // Choices maps each setting that a generator declares to its allowed values. An empty list allows any string.
 type Choices map[string][]string
 
-// Bounds of settings, and of the values that a generator lists of each.
+// Limits on the number of settings, on the choices that a generator lists for each, and on their size.
 const (
 	maxSettings = 32
 	maxSetting  = 1 << 10 // bytes of a value

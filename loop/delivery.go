@@ -2,58 +2,55 @@ package loop
 
 import "hone/loop/internal/invalid"
 
-// Generator identifies a program that makes samples.
+// Generator identifies a program that generates samples.
 type Generator struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
-	// Deterministic says that equal seeds give equal bytes on any machine. Only then is
-	// a duplicate with other bytes a fault (C12).
+	// Deterministic declares that the same seed gives the same bytes on any machine. Only then is a duplicate with
+	// different bytes a fault (C12).
 	Deterministic bool `json:"deterministic,omitempty"`
 }
 
-// Worker is what a worker says of itself when it connects.
+// Worker is the description that a worker sends when it connects.
 type Worker struct {
-	// Name stays the same over restarts, and no other worker has it. It also names the
-	// worker's staging area.
+	// Name is unique among workers and stable across restarts. It also names the worker's staging area.
 	Name string `json:"name"`
-	// Process tells one process of that name from the next; empty of an older build.
+	// Process distinguishes successive processes with the same name. Older builds leave it empty.
 	Process string `json:"process,omitempty"`
-	// Slots is how many units it makes at a time.
+	// Slots is the number of units that the worker generates concurrently.
 	Slots int `json:"slots"`
 	// Type names the hardware, e.g. "H100". The leader learns rates by type.
 	Type string `json:"type,omitempty"`
-	// Memory is what its largest graphics card has, in MiB; 0: it has none, or does not say.
+	// Memory is the memory of the worker's largest GPU, in MiB; 0 if it has no GPU or does not report one.
 	Memory int64 `json:"memory,omitempty"`
-	// Pool is the zero value where nobody says; a build without it leaves it out.
+	// Pool is zero if the worker names no pool. Older builds omit it.
 	Pool       Pool        `json:"pool,omitzero"`
 	Generators []Generator `json:"generators"`
-	// Outputs are the members that every sample of a generator has, by the generator's
-	// name. Generators that do not say are left out.
+	// Outputs lists the members of every sample, by generator name. Generators that declare none are omitted.
 	Outputs map[string][]string `json:"outputs,omitempty"`
-	// Needs are what its generators need, by their names. Those that do not say are left out.
+	// Needs has the resource requirements, by generator name. Generators that declare none are omitted.
 	Needs map[string]Need `json:"needs,omitempty"`
-	// Settings are those that its generators have, by their names. Those that have none are
-	// left out, and so are all of an older build, which would not pass settings on.
+	// Settings has the available settings, by generator name. Generators without settings are omitted. Older builds
+	// omit the field, because they would not pass settings to a generator.
 	Settings map[string]Choices `json:"settings,omitempty"`
-	// Tilts says that its build draws tilted rounds (see Round.Tilted).
+	// Tilts is set if the worker's build can draw tilted rounds (see Round.Tilted).
 	Tilts bool `json:"tilts,omitempty"`
-	// Paces are how fast it has made samples before, as far as it remembers.
+	// Paces is the worker's recently measured throughput.
 	Paces Paces `json:"paces,omitempty"`
-	// Holds are the units that it has made or is making, without a verdict so far. It
-	// announces them to whichever node leads (C9).
+	// Holds lists the units that the worker is generating, or has finished without getting a final response. The
+	// worker announces them to every new leader (C9).
 	Holds []Unit `json:"holds,omitempty"`
 }
 
-// Need is what a generator declares that it needs to make samples at its full speed; 0 is not
-// said.
+// Need is the resources that a generator declares it needs for full throughput. A zero field is undeclared.
 type Need struct {
-	// Batch is how many samples it makes in the time of one: fewer at once waste the rest.
+	// Batch is the number of samples that the generator produces in the time of one. Smaller batches waste capacity.
 	Batch int `json:"batch,omitempty"`
-	// Memory is what a process of it takes of a graphics card, in MiB.
+	// Memory is the GPU memory of one generator process, in MiB.
 	Memory int64 `json:"memory,omitempty"`
 }
 
-// Validate refuses what no program can need.
+// Validate rejects negative and implausibly large values.
 func (n Need) Validate() error {
 	if n.Batch < 0 || n.Batch > maxBatch {
 		return invalid.Errorf("batch", "%d samples at once", n.Batch).WithRemedy("1 to %d, or leave it out", maxBatch)
@@ -64,34 +61,34 @@ func (n Need) Validate() error {
 	return nil
 }
 
-// Bounds of a need, beyond which a number is a slip.
+// Upper bounds of a Need. A larger number is a mistake.
 const (
 	maxBatch        = 1 << 20
 	maxNeededMemory = 1 << 24 // MiB: 16 TiB
 )
 
-// Card is a graphics card of a worker, and how it fares. A number that it does not report is -1.
+// Card describes one of a worker's GPUs and its health. A number that the GPU does not report is -1.
 type Card struct {
 	ID     string `json:"id"`
 	Name   string `json:"name"`
-	Memory int64  `json:"memory" doc:"What it has, in MiB"`
-	Busy   int    `json:"busy" doc:"In which part of the time it computes, in percent"`
+	Memory int64  `json:"memory" doc:"Total memory, in MiB"`
+	Busy   int    `json:"busy" doc:"Utilisation, in percent"`
 	Used   int64  `json:"used" doc:"Memory in use, in MiB"`
-	Others int64  `json:"others,omitempty" doc:"What of that programs have taken that are not the worker's, in MiB"`
-	// Celsius and Watts are its temperature and what it draws.
+	Others int64  `json:"others,omitempty" doc:"Memory used by processes other than the worker's, in MiB"`
+	// Celsius and Watts are the GPU's temperature and power draw.
 	Celsius int `json:"celsius"`
 	Watts   int `json:"watts"`
-	// Slowed says why it runs below its clock though it has work.
-	Slowed string `json:"slowed,omitempty" doc:"Why it runs slower than it could: heat or power"`
-	Errors int64  `json:"errors" doc:"Errors of its memory that were not corrected, since its driver was loaded"`
-	Fault  string `json:"fault,omitempty" doc:"What its driver reports to be wrong: that it is lost or needs a reset, or the last Xid error"`
+	// Slowed is the reason why the GPU is throttled under load.
+	Slowed string `json:"slowed,omitempty" doc:"Why the GPU is throttled: heat or power"`
+	Errors int64  `json:"errors" doc:"Uncorrected ECC errors since the driver was loaded"`
+	Fault  string `json:"fault,omitempty" doc:"The fault that the driver reports: the GPU is lost or needs a reset, or the last Xid error"`
 }
 
-// AtPowerLimit is what slows a card that is busy and sound.
+// AtPowerLimit is the value of Card.Slowed for a healthy GPU under full load.
 const AtPowerLimit = "its power limit"
 
-// Lease is the right to make a unit now. Only the leader's memory holds it, and no
-// sample is judged by it.
+// Lease is the right to generate a unit now. It exists only in the leader's memory, and has no effect on whether a
+// sample counts.
 type Lease struct {
 	Unit      Unit   `json:"unit"`
 	Generator string `json:"generator"`
@@ -119,32 +116,31 @@ type Staged struct {
 	// Offset and Length locate the sample's tar entries in the staged bundle.
 	Offset int64 `json:"offset"`
 	Length int64 `json:"length"`
-	// Error is why the generator could not make the sample, in at most MaxSampleError bytes. Such a
-	// sample has no bytes and no digest, and is rejected without being shown to a gate (C4).
+	// Error is the reason why the generator failed on the sample, in at most MaxSampleError bytes. Such a sample has
+	// no bytes and no digest, and is rejected without being shown to a gate (C4).
 	Error string `json:"error,omitempty"`
 }
 
 // MaxSampleError bounds Staged.Error, in bytes.
 const MaxSampleError = 200
 
-// Delivery is a unit that a worker has finished: its bytes, and a row per sample. The
-// bytes are one tar, Bundle, in the unit's staging area. Small ones come with the
-// delivery.
+// Delivery is a unit that a worker has finished: its bytes, and a row per sample. The bytes are one tar, Bundle, in
+// the unit's staging area. A small bundle is sent inline instead.
 type Delivery struct {
 	Worker    string    `json:"worker"`
 	Unit      Unit      `json:"unit"`
 	Generator Generator `json:"generator"`
 	Samples   []Staged  `json:"samples"`
-	// Millis is how long the unit took, in milliseconds of the worker's clock.
+	// Millis is the unit's generation time in milliseconds, by the worker's clock.
 	Millis int64 `json:"millis"`
-	// Loading is how long its generator took to load before that, in milliseconds. It
-	// counts once for everything that was loaded together.
+	// Loading is the time that the generator took to load beforehand, in milliseconds. Processes that loaded
+	// concurrently count once.
 	Loading int64 `json:"loading,omitempty"`
-	// Cluster is the one whose round the unit belongs to; empty if nobody knows.
+	// Cluster is the ID of the cluster whose round the unit belongs to; empty if unknown.
 	Cluster string `json:"cluster,omitempty"`
-	// Bytes is the bundle if it came with the delivery, and nil if it is staged.
+	// Bytes is the bundle if it was sent inline, and nil if it is staged.
 	Bytes []byte `json:"-"`
-	// Priority is that of its campaign, by which samples get the slots of a gate. The coordinator sets it.
+	// Priority is the campaign's priority, which orders access to a gate's slots. The coordinator sets it.
 	Priority int `json:"-"`
 	// Direct says that the worker uploaded the bundle into the lake itself, so any machine with the lake can read it.
 	// Otherwise, if the lake is a bucket, a staged bundle is on the leader's disk (C19).
@@ -167,15 +163,14 @@ const UploadDraftPrefix = ".upload-"
 // Bundle is the name of the staged tar within a unit's staging area.
 const Bundle = "samples.tar"
 
-// Validate refuses a delivery whose rows are not exactly its unit's samples, in order
-// and without overlap.
+// Validate rejects a delivery unless its rows are exactly its unit's samples, in order and without overlap.
 func (d *Delivery) Validate() error {
 	if err := d.Unit.Validate(); err != nil {
 		return err
 	}
 	if len(d.Samples) != d.Unit.Count {
 		return invalid.Errorf("samples", "%d rows for a unit of %d samples", len(d.Samples), d.Unit.Count).
-			WithRemedy("every sample of a unit has a row, also one that failed")
+			WithRemedy("every sample of a unit needs a row, even a failed one")
 	}
 	end := int64(0)
 	for i, s := range d.Samples {
@@ -188,59 +183,57 @@ func (d *Delivery) Validate() error {
 		}
 		if s.Offset < end || s.Length <= 0 && s.Error == "" || s.Length > MaxSampleBytes {
 			return invalid.Errorf(invalid.Index("samples", i), "bytes %d+%d are out of order or out of bounds", s.Offset, s.Length).
-				WithRemedy("samples lie one after another and have 1 to %d bytes", MaxSampleBytes)
+				WithRemedy("samples must be consecutive and have 1 to %d bytes", MaxSampleBytes)
 		}
 		end = s.Offset + s.Length
 	}
 	return nil
 }
 
-// MaxPixels bounds a picture that is decoded to be judged or shown: 8K UHD, 7680 x 4320,
-// fits. Otherwise a few bytes of PNG could claim memory for 65535 x 65535.
+// MaxPixels limits the size of an image that is decoded for a gate or for display; 8K UHD (7680 x 4320) fits. Without
+// a limit, a few bytes of PNG could allocate memory for 65535 x 65535 pixels.
 const MaxPixels = 1 << 25
 
-// Verdict is what the gates say of one sample.
+// Verdict is the gates' result for one sample.
 type Verdict struct {
 	Index    uint64 `json:"index"`
 	Accepted bool   `json:"accepted"`
-	// Gate and Reason say which gate sent the sample back, and why; both are empty if it
-	// was accepted. Gate is empty, too, if the generator failed at the sample.
+	// Gate and Reason are the gate that rejected the sample and its reason; both are empty if the sample was accepted.
+	// Gate is also empty if the generator failed on the sample.
 	Gate   string `json:"gate,omitempty"`
 	Reason string `json:"reason,omitempty"`
-	// Scores are what the gates measured, by "gate.score" name, ascending.
+	// Scores are the gates' measurements, sorted by their "gate.score" names.
 	Scores []Score `json:"scores,omitempty"`
 }
 
-// Standing counts how a delivery's samples stood when the state applied them (I5).
+// Standing counts a delivery's samples by the status that they had when the state applied them (I5).
 type Standing struct {
 	Fresh, Duplicate, Stale, Closed int
-	// Rejected counts the fresh ones that a gate sent back.
+	// Rejected counts the fresh samples that a gate rejected.
 	Rejected int
-	// Again says that the staged bytes are gone. The worker drops the unit, and its
-	// indices are open again (C9).
+	// Again is set if the staged bytes are missing. The worker restages the unit, or drops it so that its indices
+	// reopen (C9).
 	Again bool
 }
 
-// Answer is the last word on a delivery: how its samples stood, or an error. An *Error
-// refuses the delivery for good. After any other error nobody knows what became of it
-// (C10).
+// Answer is the final response to a delivery: the status of its samples, or an error. An *Error rejects the delivery
+// permanently. After any other error the result is unknown (C10).
 type Answer struct {
 	Standing Standing
 	Err      error
 }
 
-// Judged is what the gate stage makes of one delivery.
+// Judged is the gate stage's result for one delivery.
 type Judged struct {
 	Delivery Delivery
 	// Verdicts has one entry per sample of the unit, in index order.
 	Verdicts []Verdict
-	// Samples are the rows of the accepted ones, Rejected those of the others.
+	// Samples has the rows of the accepted samples, and Rejected those of the others.
 	Samples  []SampleRow
 	Rejected []VerdictRow
 	// Packs are the objects that hold the accepted samples' bytes.
 	Packs []Object
-	// Err says why the delivery could not be judged: ErrStagingGone (C9), an *Error if
-	// the worker described it falsely, or a failure of the gate stage, after which it
-	// may be judged again.
+	// Err is the reason why the delivery could not be checked: ErrStagingGone (C9), an *Error if the worker's
+	// description of it is wrong, or a failure of the gate stage, after which it may be retried.
 	Err error
 }

@@ -8,28 +8,28 @@ import (
 	"hone/loop/internal/invalid"
 )
 
-// Pace is how fast a worker has made samples of late by a generator, with the same settings of it. A
-// worker tells whoever leads when it joins, so that this need not be learned anew.
+// Pace is a worker's recent throughput for one generator with particular settings. A worker sends its paces when it
+// connects, so that a new leader need not measure them again.
 type Pace struct {
 	Generator string   `json:"generator"`
 	Settings  Settings `json:"settings,omitempty"`
-	// Millis is how long it took for so many samples.
+	// Millis is the time that Samples samples took.
 	Samples int   `json:"samples"`
 	Millis  int64 `json:"millis"`
-	// Loading is how many milliseconds the generator took to load; 0: nobody knows.
+	// Loading is the generator's load time in milliseconds; 0 if unknown.
 	Loading int64 `json:"loading,omitempty"`
 }
 
-// MaxPaces is how many paces a worker remembers.
+// MaxPaces is the number of paces that a worker keeps.
 const MaxPaces = 64
 
-// Bounds of a pace, beyond which a number is a slip.
+// Upper bounds of a Pace. A larger number is a mistake.
 const (
 	maxPaceSamples = 1 << 30
-	maxPaceMillis  = 1 << 40 // a generation
+	maxPaceMillis  = 1 << 40 // about 35 years
 )
 
-// Validate refuses what nobody can have seen.
+// Validate rejects an invalid generator name, invalid settings and implausible measurements.
 func (p *Pace) Validate() error {
 	if !ValidName(p.Generator) {
 		return invalid.Errorf("generator", "%q is not a name", p.Generator)
@@ -40,16 +40,17 @@ func (p *Pace) Validate() error {
 	return p.Settings.validate()
 }
 
-// Each is how many milliseconds a sample took.
+// Each returns the milliseconds per sample.
 func (p *Pace) Each() float64 { return float64(p.Millis) / float64(p.Samples) }
 
-// Paces are what a worker remembers, the newest last.
+// Paces is a worker's throughput history, oldest first.
 type Paces []Pace
 
-// lately is of how many units of a size what is remembered consists, about.
+// lately is the approximate window of the moving average, in units of equal size.
 const lately = 5
 
-// Add notes how long a unit took. What is older counts less with each.
+// Add records a unit's duration in an exponential moving average. At MaxPaces, a new entry evicts the least recently
+// updated one.
 func (p *Paces) Add(generator string, settings Settings, samples int, millis, loading int64) {
 	now := Pace{Generator: generator, Settings: settings, Samples: samples, Millis: max(millis, 1), Loading: loading}
 	if i := slices.IndexFunc(*p, func(old Pace) bool { return old.Generator == generator && maps.Equal(old.Settings, settings) }); i >= 0 {
@@ -67,7 +68,7 @@ func (p *Paces) Add(generator string, settings Settings, samples int, millis, lo
 	*p = append(*p, now)
 }
 
-// Latest is what a sample of a generator took of late; 0 where none is remembered.
+// Latest returns a generator's most recent time per sample, or 0 if there is no record.
 func (p Paces) Latest(generator string) time.Duration {
 	for i := len(p) - 1; i >= 0; i-- {
 		if p[i].Generator == generator {

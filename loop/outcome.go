@@ -114,28 +114,28 @@ const (
 // for request decoders, lake parts, SQL tables and their comments, and the command line.
 var OutcomeColumns = []OutcomeColumn{
 	{Name: "model_line", Type: OutcomeText,
-		Doc: "The lineage of trainings that the model belongs to: what stands before the @ of its name.",
+		Doc: "The model line: the part of the model's name before the @.",
 		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.ModelLine) }},
 	{Name: "model_version", Type: OutcomeText,
-		Doc: "Which model of the line was evaluated.",
+		Doc: "The evaluated version of the model line.",
 		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.Version) }},
 	{Name: "task", Type: OutcomeText,
-		Doc: "What the model was asked; empty in a space without tasks, unless the poster named one.",
+		Doc: "The model's task; empty in a space without tasks, unless the client specified one.",
 		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.Task) }},
 	{Name: "eval_set", Type: OutcomeText,
-		Doc: "The evaluation set that the example is of, as NAME or NAME@VERSION; empty where the poster named none.",
+		Doc: "The evaluation set that contains the example, as NAME or NAME@VERSION; empty if the client specified none.",
 		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.EvalSet) }},
 	{Name: "run", Type: OutcomeText,
-		Doc: "The training or evaluation job that posted the row; empty where it gave no name.",
+		Doc: "The training or evaluation job that posted the row; empty if it gave no name.",
 		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.Run) }},
 	{Name: "example", Type: OutcomeText, Most: MaxOutcomeName, Key: true, Varied: true,
-		Doc:   "What was evaluated, by its name within the evaluation set. Defaults to the sample.",
+		Doc:   "The example's name within the evaluation set. Defaults to the sample.",
 		Words: []string{"image", "img", "file", "path", "frame", "photo", "id", "name", "key", "example"},
 		Get:   func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Example) },
 		Set:   func(o *Outcome, v OutcomeValue) { o.Example = v.Text }},
 	{Name: "object", Type: OutcomeText, Most: MaxOutcomeName, Optional: true, Key: true,
-		Doc: "The id of one thing within the example, such as of one that a detector should find in an image: each is an outcome of its own. " +
-			"The rows of one example are a group, unless group says otherwise.",
+		Doc: "The ID of an object within the example, such as one that a detector should find in an image; each object has its own outcome. " +
+			"The rows of one example form a group, unless group is set.",
 		Words: []string{"object", "obj", "box", "bbox", "instance", "annotation", "ann", "detection"},
 		Get:   func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Object) },
 		Set:   func(o *Outcome, v OutcomeValue) { o.Object = v.Text }},
@@ -145,7 +145,7 @@ var OutcomeColumns = []OutcomeColumn{
 		Get:   func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Group) },
 		Set:   func(o *Outcome, v OutcomeValue) { o.Group = v.Text }},
 	{Name: "sample", Type: OutcomeText, Optional: true, Varied: true,
-		Doc: "The digest of the committed sample that was evaluated, where it was one.",
+		Doc: "The digest of the committed sample that was evaluated, if the example is a sample.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue {
 			if o.Sample.IsZero() {
 				return OutcomeValue{}
@@ -154,15 +154,15 @@ var OutcomeColumns = []OutcomeColumn{
 		},
 		Set: func(o *Outcome, v OutcomeValue) { o.Sample, _ = ParseDigest(v.Text) }},
 	{Name: "origin", Type: OutcomeText,
-		Doc: "Whether what was evaluated is real or synthetic. Defaults to synthetic for a sample that Hone made, else to real.",
+		Doc: "Whether the example is real or synthetic. Defaults to synthetic for a sample that Hone generated, and to real otherwise.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(string(o.Origin)) },
 		Set: func(o *Outcome, v OutcomeValue) { o.Origin = Origin(v.Text) }},
 	{Name: "source", Type: OutcomeText, Optional: true,
-		Doc: "What the example was drawn from: target (as deployment is), mixture (as a round's training samples are), probe (a slice that looked weak) " +
-			"or pinned (a slice that a user named). NULL for a training sample, unless it was posted as unseen: then mixture. The first three move a campaign.",
+		Doc: "The distribution that the example was drawn from: target (deployment), mixture (a round's training mixture), probe (a suspected slice) " +
+			"or pinned (a slice that a user named). NULL for a training sample, unless it was posted as unseen: then mixture. The first three count as evidence for a campaign.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(string(o.Source)) }},
 	{Name: "correct", Type: OutcomeTruth,
-		Doc:   "Whether the model was right. May be left out where a metric that has a threshold says it.",
+		Doc:   "Whether the model was correct. Optional if a metric with a threshold determines it.",
 		Words: []string{"correct", "ok", "right", "success", "pass", "hit", "match"},
 		Get:   func(_ *Post, o *Outcome) OutcomeValue { return OutcomeValue{Truth: o.Correct, Known: true} },
 		Set:   func(o *Outcome, v OutcomeValue) { o.Correct = v.Truth }},
@@ -178,16 +178,16 @@ var OutcomeColumns = []OutcomeColumn{
 			o.Loss, o.HasLoss = int64(math.RoundToEven(v.Number*MicroUnits)), true
 		}},
 	{Name: "importance_weight", Type: OutcomeNumber, Optional: true,
-		Doc: "How much more often deployment shows such an example than the round that made the sample does; NULL for what is no sample.",
+		Doc: "The importance weight: the sample's density in deployment over its density in the round that generated it; NULL if the example is not a sample.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue {
 			return OutcomeValue{Number: o.Weight, Known: o.Weight > 0 && !math.IsInf(o.Weight, 0)}
 		}},
 	{Name: "uri", Type: OutcomeText, Most: MaxURI, Optional: true, Varied: true,
-		Doc: "Where a person can open what was evaluated, as its poster says: one line, of at most 2,048 bytes, which Hone does not follow.",
+		Doc: "The example's location, as given by the client: one line of at most 2,048 bytes. Hone never fetches it.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.URI) },
 		Set: func(o *Outcome, v OutcomeValue) { o.URI = v.Text }},
 	{Name: "posted_at", Type: OutcomeMoment,
-		Doc: "When the server took the row."},
+		Doc: "When the server accepted the row."},
 }
 
 // Yields reports whether a space may use the column's name for a factor, metric or derived label. In such a

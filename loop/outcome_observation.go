@@ -24,44 +24,44 @@ const MaxObservedWeight = 1e6
 // columns factor and level are input-only: together they give the scenario in long format.
 var ObservationColumns = []OutcomeColumn{
 	{Name: "source", Type: OutcomeText,
-		Doc: "Who observed it, such as a camera or a survey: what the poster named.",
+		Doc: "The source of the observation, such as a camera or a survey, as named by the client.",
 		Get: func(p *Post, _ *Outcome) OutcomeValue { return textValue(p.Run) }},
 	{Name: "example", Type: OutcomeText, Most: MaxOutcomeName, Optional: true, Varied: true,
-		Doc: "The observed thing, by its poster's name for it. NULL where it has none.",
+		Doc: "The client's name for the observed example. NULL if it has none.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Example) },
 		Set: func(o *Outcome, v OutcomeValue) { o.Example = v.Text }},
 	{Name: "group", Type: OutcomeText, Most: MaxOutcomeName, Optional: true, Varied: true,
-		Doc:   "The clip, site or patient that it belongs to: all rows of one group of a source count as one thing. Defaults to the example.",
+		Doc:   "The clip, site or patient that the row belongs to: a source's rows with the same group count as one observation. Defaults to the example.",
 		Words: []string{"clip", "video", "scene", "patient", "session", "sequence", "group", "subject", "recording", "camera", "site"},
 		Get:   func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Group) },
 		Set:   func(o *Outcome, v OutcomeValue) { o.Group = v.Text }},
 	{Name: "factor", Type: OutcomeText, Most: MaxOutcomeName, Said: true,
 		Doc: "The factor whose level is counted, in a table that has a row per factor and level."},
 	{Name: "level", Type: OutcomeText, Most: MaxOutcomeName, Said: true,
-		Doc: "That level; unknown, or nothing, where nobody can tell."},
+		Doc: "The counted level; unknown or empty if it could not be determined."},
 	{Name: "observed_at", Type: OutcomeText, Most: MaxOutcomeName, Said: true,
-		Doc:   "When it was seen, where the window of the post does not say that: a day, or a time, in UTC unless it has a zone.",
+		Doc:   "The time of the observation, if the post's window does not give it: a date or a timestamp, in UTC unless it has a zone.",
 		Words: []string{"time", "timestamp", "datetime", "date", "day", "seen", "captured", "recorded"},
 		Set: func(o *Outcome, v OutcomeValue) {
 			o.Observed.From, o.Observed.Until = int64(v.Number), int64(v.Number)
 		}},
 	{Name: "count", Type: OutcomeWhole, Most: MaxCount,
-		Doc:   "How many such things the row stands for: 1 where no row of a post says it.",
+		Doc:   "The number of observations that the row represents; 1 if no row of the post has a count.",
 		Words: []string{"count", "n", "number", "total", "frequency"},
 		Get: func(_ *Post, o *Outcome) OutcomeValue {
 			return OutcomeValue{Number: float64(o.Observed.Count), Known: true}
 		},
 		Set: func(o *Outcome, v OutcomeValue) { o.Observed.Count = int64(v.Number) }},
 	{Name: "weight", Type: OutcomeNumber,
-		Doc: "How many things of deployment each counted one stands for, as its poster said: 10 where one frame in ten was kept.",
+		Doc: "The number of cases in deployment that each observation represents, as given by the client: 10 if one frame in ten was kept.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return OutcomeValue{Number: o.Observed.Weight, Known: true} }},
 	{Name: "observed_from", Type: OutcomeTime,
-		Doc: "When the observing began.",
+		Doc: "The start of the observation window.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue {
 			return OutcomeValue{Number: float64(o.Observed.From), Known: true}
 		}},
 	{Name: "observed_until", Type: OutcomeTime,
-		Doc: "When it ended.",
+		Doc: "The end of the observation window.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue {
 			return OutcomeValue{Number: float64(o.Observed.Until), Known: true}
 		}},
@@ -69,5 +69,5 @@ var ObservationColumns = []OutcomeColumn{
 		Doc: "Values that the space had no level for, by factor, as JSON: new_values->>'weather'. NULL where there are none.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Observed.NewValues) }},
 	{Name: "posted_at", Type: OutcomeMoment,
-		Doc: "When the server took the row."},
+		Doc: "When the server accepted the row."},
 }

@@ -21,7 +21,7 @@ var ScoreColumns = []OutcomeColumn{
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Sample.String()) },
 		Set: func(o *Outcome, v OutcomeValue) { o.Sample, _ = ParseDigest(v.Text) }},
 	{Name: "example", Type: OutcomeText, Most: MaxOutcomeName, Optional: true, Key: true, Varied: true,
-		Doc: "The poster's name for the sample, which tells samples with equal bytes apart. Optional.",
+		Doc: "The client's name for the sample, which distinguishes samples with identical content. Optional.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Example) },
 		Set: func(o *Outcome, v OutcomeValue) { o.Example = v.Text }},
 	{Name: "score", Type: OutcomeNumber,

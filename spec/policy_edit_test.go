@@ -87,7 +87,7 @@ func TestEditIsRefused(t *testing.T) {
 		want string
 	}{
 		"too much":           {"name: p\nshares: {base: 0.5}\n", override(.6, "light", "low"), "pins[0].share: with shares.base 0.5 the pins claim 1.1"},
-		"banned":             {"name: p\nbans: [{slice: {light: low}}]\n", pin, "it lies inside what bans[0] bans"},
+		"banned":             {"name: p\nbans: [{slice: {light: low}}]\n", pin, "the slice is inside the slice of bans[0]"},
 		"no policy":          {"name: p\nfloor: high\n", pin, "2:8: floor"},
 		"an odd form":        {"name: p\npins:\n- ? slice\n  : {light: day}\n  share: 0.2\n", pin, ""},
 		"a document's end":   {"name: p\n...\n", pin, ""},

@@ -17,8 +17,8 @@ var campaignSchema []byte
 //go:embed schemas/fleet.json
 var fleetSchema []byte
 
-// SpaceSchema is the JSON Schema (2020-12) of a space document. A schema holds
-// the shape; sums, references and feasibility are checked by ParseSpace alone.
+// SpaceSchema is the JSON Schema (2020-12) of a space document. A schema checks only the structure; ParseSpace also
+// checks sums, references and feasibility.
 func SpaceSchema() []byte { return slices.Clone(spaceSchema) }
 
 // PolicySchema is the JSON Schema (2020-12) of a policy document.

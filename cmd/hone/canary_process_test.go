@@ -78,7 +78,7 @@ func TestCanaryByCommands(t *testing.T) {
 	run(
 		typed{"campaign show c", 0, []string{"policy careful@1", "canary careful@2 on 50.0% of each round"}},
 		typed{"round show c 1", 0, []string{"DOMAIN NUMBER ARM SLICE", "train 0 stable everything 50.0% 100", "train 1 canary everything 50.0% 100", "evaluation 2 canary everything 50.0% 80 mixture"}},
-		typed{"round explain c 1", 0, []string{"The round has two arms: 100 samples to train on are decided by version 2 of the policy, the canary, by strategy uniform; all others by version 1."}},
+		typed{"round explain c 1", 0, []string{"The round has two arms: 100 training samples are decided by the canary (policy version 2, strategy uniform), and the rest by version 1."}},
 		typed{"policy canary careful", 0, []string{"Campaign c tried careful@2 on 50.0% of 1 rounds beside careful@1; the canary is running.", "cannot be compared: a sealed model was evaluated on 0 samples",
 			"nothing here says which of them made it better or worse", "hone experiment create"}},
 	)
@@ -138,7 +138,7 @@ func TestCanaryByCommands(t *testing.T) {
 		typed{"policy canary careful", 0, []string{"1 canary 100 100", "90.0% of 80", "all stable 200", "The models fail on 90.0% of the canary's samples and on 10.0% of the stable version's: a difference of +80.0 percentage points (95% confidence interval"}},
 		typed{"policy canary careful --campaign none", 3, nil},
 		typed{"policy canary none", 3, nil},
-		typed{"policy promote careful --author bob --reason more", 0, []string{"policy careful@3 created", "the canary careful@2 has ended", "campaign c follows careful@1; from its next round on it can follow this: hone campaign policy c careful@3"}},
+		typed{"policy promote careful --author bob --reason more", 0, []string{"policy careful@3 created", "the canary careful@2 has ended", "campaign c follows careful@1; to switch it to this version from its next round on: hone campaign policy c careful@3"}},
 		typed{"policy promote careful", 4, nil},
 		typed{"policy withdraw careful", 4, nil},
 		typed{"policy history careful", 0, []string{"canary: 50% of each round; strategy target → uniform", "canary removed"}},

@@ -48,7 +48,7 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 	hone("space drift shapes --field "+field+".gone", 2)
 	hone("space drift shapes --feild "+field, 2)
 	hone("space drift shape --field "+field, 3)
-	hone("space drift shapes --field "+field, 1, "light low 13.0% 78.0% +65.0 points", "No sign of drift: blur (2,000 observed)", "lacks: light=fog (20)")
+	hone("space drift shapes --field "+field, 1, "light low 13.0% 78.0% +65.0 points", "No drift detected: blur (2,000 observed)", "lacks: light=fog (20)")
 	hone("observe push "+field+" --space shapes --source line-2 --until 2025-01-31", 0, "8 rows accepted")
 	hone("observe push "+field+" --space shapes --source line-2 --until 2025-01-31", 0, "duplicate")
 	hone("space drift shapes --source line-2", 1, "observed by line-2", "light low 13.0% 78.0% +65.0 points", "Follow it: hone space retarget shapes --source line-2")
@@ -56,7 +56,7 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 	hone("space retarget shapes", 0, "+ levels: {low: 0.7", "the space requires approval")
 	hone("space show shapes@2", 3)
 	hone("space retarget shapes --approve --author ann", 0, "space shapes@2 created")
-	hone("space drift shapes", 0, "No sign of drift: light")
+	hone("space drift shapes", 0, "No drift detected: light")
 
 	// The model of the first round is evaluated, and so the second is decided.
 	var outcomes strings.Builder
@@ -73,8 +73,8 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 		t.Fatal(err)
 	}
 	published(2)
-	hone("campaign show c", 0, "space shapes@2", "to go by the target of shapes@2 by hone (follow_target: the target has moved)")
-	hone("round explain c 2", 0, "The target has moved since the round before, with version 2 of the space.", "light: low from 13.0% to 78.")
+	hone("campaign show c", 0, "space shapes@2", "target set to that of shapes@2 by hone (follow_target: the target has moved)")
+	hone("round explain c 2", 0, "The target has changed since the previous round (space version 2).", "light: low from 13.0% to 78.")
 	answer, err := c.client.SQL(c.ctx, "SELECT count(*) FILTER (light = 'low')::INT FROM shapes.samples WHERE campaign = 'c' AND split = 'train' GROUP BY round ORDER BY round", 0)
 	if err != nil || len(answer.Rows) != 2 {
 		t.Fatalf("%+v, %v", answer, err)
@@ -103,8 +103,8 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 	if err := os.WriteFile(planned, []byte(rows), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	hone("space drift shapes@1 --field "+planned, 0, "No sign of drift: light (10,000 observed)")
+	hone("space drift shapes@1 --field "+planned, 0, "No drift detected: light (10,000 observed)")
 	hone("observe push "+planned+" --space shapes --source line-9", 0, "20 rows accepted")
-	hone("space drift shapes@1 --source line-9", 0, "No sign of drift: light (10,000 observed)")
+	hone("space drift shapes@1 --source line-9", 0, "No drift detected: light (10,000 observed)")
 	c.check()
 }

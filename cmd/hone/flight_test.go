@@ -69,7 +69,7 @@ func askAsToolsDo(t *testing.T, address string) {
 		t.Fatal(err)
 	}
 	field, _ := schema.FieldsByName("posted_at")
-	if len(field) != 1 || !slices.Contains(field[0].Metadata.Values(), "When the server took the row.") {
+	if len(field) != 1 || !slices.Contains(field[0].Metadata.Values(), "When the server accepted the row.") {
 		t.Errorf("the columns of outcomes, which have comments: %v", schema)
 	}
 

@@ -132,7 +132,7 @@ func TestImportOfTables(t *testing.T) {
 			t.Errorf("%s: exit code %d, rows %s, want %s\n%s", name, code, got, x.rows, stderr)
 		}
 	}
-	if code, _, stderr := hone(t, "", "import", dir, "--space", "lab", "--name", "eval", "--root", dir, "--server", s.URL); code != cmdutil.ExitUsage || !strings.Contains(stderr, "hone: --root is of a table, and ") {
+	if code, _, stderr := hone(t, "", "import", dir, "--space", "lab", "--name", "eval", "--root", dir, "--server", s.URL); code != cmdutil.ExitUsage || !strings.Contains(stderr, "hone: --root applies to a table, and ") {
 		t.Errorf("--root of a folder: exit code %d: %s", code, stderr)
 	}
 	if text := datacmd.UnlistedText(map[string]int64{"a": 1, "b": 2000, "c": 3, "d": 3}); text != `"b" 2,000×, "c" 3×, "d" 3×, and 1 more` {

@@ -45,7 +45,7 @@ func TestInit(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, stderr = hone(t, "", "init", dir)
-	if text, _ := os.ReadFile(filepath.Join(dir, "space.yaml")); code != cmdutil.ExitConflict || string(text) != "mine" || !strings.Contains(stderr, "is there already") {
+	if text, _ := os.ReadFile(filepath.Join(dir, "space.yaml")); code != cmdutil.ExitConflict || string(text) != "mine" || !strings.Contains(stderr, "already exists") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 	if code, _, _ := hone(t, "", "init"); code != cmdutil.ExitUsage {

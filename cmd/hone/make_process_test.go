@@ -37,7 +37,7 @@ func TestMakeKilled(t *testing.T) {
 	}
 	var waits atomic.Bool
 	p := launch(t, c.dir, "make-1", command(), func(line string) {
-		if strings.HasPrefix(line, "No worker that is connected has generator shapes") {
+		if strings.HasPrefix(line, "No connected worker has generator shapes") {
 			waits.Store(true)
 		}
 	})

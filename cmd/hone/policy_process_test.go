@@ -35,7 +35,7 @@ func TestPolicyIsTunedByCommands(t *testing.T) {
 		{"campaign create CAMPAIGN", 0, []string{"campaign c@1 created"}},
 		{"policy pin careful --where light=low&scale=near --share 10% --author ann --reason night --expires 2030-12-31", 0, []string{
 			" name: careful # ours\n", "+  - {slice: {light: low, scale: near}, share: 0.1, author: ann, reason: night, expires: 2030-12-31}\n", "policy careful@2 created\n",
-			"campaign c follows careful@1; from its next round on it can follow this: hone campaign policy c careful@2\n"}},
+			"campaign c follows careful@1; to switch it to this version from its next round on: hone campaign policy c careful@2\n"}},
 		{"policy ban careful --where light=day --author bob --reason broken --expect 1", 4, nil},
 		{"policy ban careful --where light=day --author bob --reason broken --expect 2", 0, []string{"policy careful@3 created"}},
 		{"policy ban careful --where light=day", 2, nil},             // no reason

@@ -181,11 +181,11 @@ func TestHostileTables(t *testing.T) {
 		"slices evals.csv --where people>9":                     {cmdutil.ExitFailure, "no rows for which --where holds"},
 		"space init":                                            {cmdutil.ExitUsage, "--from"},
 		"space init --from one.csv --name 1":                    {cmdutil.ExitUsage, "--name"},
-		"space init --from one.csv --error correct":             {cmdutil.ExitFailure, "no column makes a factor"},
+		"space init --from one.csv --error correct":             {cmdutil.ExitFailure, "no column is usable as a factor"},
 		"space init --from evals.csv --field one.csv --error 1": {cmdutil.ExitOK, ""},
 		"space init --from evals.csv --field distinct.csv --factors light --error 1": {cmdutil.ExitOK, "says nothing of it"},
-		"space init --from one.csv --field null.csv --factors correct":               {cmdutil.ExitFailure, "no column makes a factor"},
-		"space init --from evals.csv --to one.csv":                                   {cmdutil.ExitConflict, "there already"},
+		"space init --from one.csv --field null.csv --factors correct":               {cmdutil.ExitFailure, "no column is usable as a factor"},
+		"space init --from evals.csv --to one.csv":                                   {cmdutil.ExitConflict, "already exists"},
 	} {
 		code, stdout, stderr := hone(t, "", strings.Fields(line)...)
 		if code != want.code || !strings.Contains(stdout+stderr, want.words) {
@@ -247,7 +247,7 @@ func TestSpaceInitWritesSpaces(t *testing.T) {
 		}
 		code, stdout, stderr := hone(t, "", "space", "init", "--from", file)
 		if code != 0 {
-			if !strings.Contains(stderr, "no column makes a factor") {
+			if !strings.Contains(stderr, "no column is usable as a factor") {
 				t.Errorf("seed %d: exit code %d: %s", seed, code, stderr)
 			}
 			continue

@@ -38,7 +38,7 @@ func TestPolicyIsTuned(t *testing.T) {
 		w.Refused(409, "it was changed concurrently", "POST", "/v1/policies?expected=1", commented+"floor: 0.5\n")
 		w.Refused(404, "light=high is not pinned (there is light=low)", "POST", "/v1/policies/plain/unpin", `{"slice":{"light":"high"}}`)
 		w.Refused(404, "there is no policy", "POST", "/v1/policies/none/pin", `{"slice":{"light":"high"},"share":0.1}`)
-		w.Refused(422, "it lies inside what bans[0] bans", "POST", "/v1/policies/plain/ban", `{"slice":{"light":"low"},"reason":"broken"}`)
+		w.Refused(422, "the slice is inside the slice of bans[0]", "POST", "/v1/policies/plain/ban", `{"slice":{"light":"low"},"reason":"broken"}`)
 		w.Refused(422, "share", "POST", "/v1/policies/plain/pin", `{"slice":{"light":"low"},"share":1.5}`)
 		w.Refused(422, "is not a day", "POST", "/v1/policies/plain/ban", `{"slice":{"light":"high"},"expires":"soon"}`)
 		w.Refused(422, "1999-12-31 is in the past", "POST", "/v1/policies/plain/ban", `{"slice":{"light":"high"},"expires":"1999-12-31"}`)

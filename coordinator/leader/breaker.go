@@ -25,7 +25,7 @@ type Patience struct {
 	Failing time.Duration
 }
 
-// OrDefault replaces what is zero by the defaults.
+// OrDefault returns p with its zero fields set to the defaults.
 func (p Patience) OrDefault() Patience {
 	return Patience{FirstPause: cmp.Or(p.FirstPause, 30*time.Second), LongestPause: cmp.Or(p.LongestPause, time.Hour),
 		Between: cmp.Or(p.Between, time.Minute), Keep: cmp.Or(p.Keep, 15*time.Minute), Failing: cmp.Or(p.Failing, 10*time.Minute)}

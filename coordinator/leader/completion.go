@@ -18,7 +18,7 @@ type Completion struct {
 	// Training time between rounds is not included.
 	Expected, Earliest, Latest time.Time
 	Limit                      Limit
-	// Deadline says whether the deadline will be met.
+	// Deadline is whether the deadline will be met.
 	Deadline Keeping
 }
 

@@ -16,7 +16,7 @@ type Delivery struct {
 	// Judged is the gates' result, and Epoch the lake epoch under which they wrote its packs.
 	Judged loop.Judged
 	Epoch  uint64
-	// Gatings is how often the campaign's gates had been changed when it was judged.
+	// Gatings is the number of changes to the campaign's gates at the time that the delivery was checked.
 	Gatings int
 	// observed: its verdicts were counted in the worker's health. poison: its generator cannot produce it.
 	observed, poison bool

@@ -34,10 +34,10 @@ func (l *Leader) failed(from *session, campaign string, now time.Time) {
 	known.failing.by[from.id] = true
 }
 
-// Pauses are the commands that pause campaigns whose generator has failed every unit for
-// Patience.Failing, or for a fifth of it if the campaign has no sample yet. A campaign is not paused
-// while a worker that has not failed is making a unit of it, nor for the last few samples of one
-// that has others: those are abandoned one by one (C4).
+// Pauses returns commands that pause each campaign whose generator has failed every unit for Patience.Failing, or for
+// a fifth of that if the campaign has no sample yet. A campaign is not paused while a worker that has not failed is
+// generating one of its units. Nor is it paused for its last few samples if others have succeeded: those are abandoned
+// individually (C4).
 func (l *Leader) Pauses(s *state.State, now time.Time) (pauses []*state.SteerCampaign) {
 	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
 		known := l.campaignInfos[name]

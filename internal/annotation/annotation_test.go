@@ -77,15 +77,15 @@ func TestRead(t *testing.T) {
 		{[]string{"keypoints.json", `[{"class":"hand","points":{"tip":[1,2],"thumb":[3,0.5],"palm":null}}]`}, "hand{1 0.5 2 1.5}[]"},
 		{[]string{"boxes.json", `[{"class":"nut","box":[-0.5,0,5,1]}]`}, "nut{0 0 4 1}[]"}, // within a pixel
 
-		{[]string{"boxes.json", `[{"class":"nut","box":[2,0,4,1]}]`}, "boxes.json: the box of object 1, nut, lies beyond the picture of 4 x 3 pixels"},
+		{[]string{"boxes.json", `[{"class":"nut","box":[2,0,4,1]}]`}, "boxes.json: the box of object 1, nut, is outside the image of 4 x 3 pixels"},
 		{[]string{"boxes.json", `[{"class":"nut","box":[2,0,0,1]}]`}, "boxes.json: the box of object 1, nut, has a size of 0 x 1"},
 		{[]string{"boxes.json", `[{"class":"nut","box":[2,0,1]}]`}, "boxes.json: a box is [x, y, width, height] in pixels, not [2,0,1]"},
 		{[]string{"boxes.json", `[{"box":[2,0,1,1]}]`}, "boxes.json: object 1 has no class or no box"},
 		{[]string{"boxes.json", `{"part":"nut"}`}, "boxes.json: it is a JSON object"},
 		{[]string{"boxes.json", `null`}, "boxes.json: it is null"},
-		{[]string{"keypoints.json", `[{"class":"hand","points":{"tip":[9,2]}}]`}, "keypoints.json: the point tip of object 1, hand, lies beyond the picture of 4 x 3 pixels"},
-		{[]string{"boxes.json", `[{"class":"hand","box":[0,0,1,1]}]`, "keypoints.json", `[{"class":"hand","points":{"tip":[9,2]}}]`}, "keypoints.json: the point tip of object 1, hand, lies beyond the picture of 4 x 3 pixels"},
-		{[]string{"boxes.json", `[{"class":"hand","box":[2,0,4,1]}]`, "keypoints.json", `[{"class":"hand","points":{"tip":[1,2]}}]`}, "boxes.json: the box of object 1, hand, lies beyond the picture of 4 x 3 pixels"},
+		{[]string{"keypoints.json", `[{"class":"hand","points":{"tip":[9,2]}}]`}, "keypoints.json: the point tip of object 1, hand, is outside the image of 4 x 3 pixels"},
+		{[]string{"boxes.json", `[{"class":"hand","box":[0,0,1,1]}]`, "keypoints.json", `[{"class":"hand","points":{"tip":[9,2]}}]`}, "keypoints.json: the point tip of object 1, hand, is outside the image of 4 x 3 pixels"},
+		{[]string{"boxes.json", `[{"class":"hand","box":[2,0,4,1]}]`, "keypoints.json", `[{"class":"hand","points":{"tip":[1,2]}}]`}, "boxes.json: the box of object 1, hand, is outside the image of 4 x 3 pixels"},
 		{[]string{"boxes.json", boxes, "keypoints.json", `[{"class":"nut","points":{"tip":[1,2]}}]`}, "keypoints.json: it has 1 objects, and boxes.json has 2"},
 		{[]string{"boxes.json", boxes, "mask.png", "3000 0110 0110"}, "mask.png: it has the value 3, and there are 2 objects"},
 		{[]string{"mask.png", "30 01"}, "mask.png: it has 2 x 2 pixels, and image.png 4 x 3"},
@@ -105,7 +105,7 @@ func TestCheck(t *testing.T) {
 		want    string
 	}{
 		{"image.png", colourful, ""}, {"mask.png", gray, ""}, {"depth.png", gray, ""}, {"label.json", []byte("nonsense"), ""},
-		{"image.png", gray[:20], "image.png: it is no picture that can be read"},
+		{"image.png", gray[:20], "image.png: it is not a readable image"},
 		{"mask.png", colourful, "mask.png: it has colours"},
 	} {
 		if got := Problem(Check(c.name, c.content)); !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {

@@ -93,7 +93,7 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 	var label importedLabel
 	if i := named("label.json"); i >= 0 {
 		if err := json.Unmarshal(members[i].Bytes, &label); err != nil && bytes.Contains(members[i].Bytes, []byte(`"annotations"`)) {
-			return nil, fileError("label.json", "its annotations are not those of COCO: "+err.Error(), "")
+			return nil, fileError("label.json", "its annotations are not in COCO format: "+err.Error(), "")
 		}
 	}
 	switch lines := max(named("txt"), named("labels.txt")); {
@@ -202,7 +202,7 @@ func (p *Picture) addYOLO(m loop.Member, y *YOLOLabel) error {
 		pose := points > 0 && points <= loop.MaxKeypoints && (each == 2 || each == 3) && len(v) == 5+points*each
 		polygon := !pose && len(v) >= 7 && len(v)%2 == 1
 		if !valid || v[0] < 0 || v[0] != math.Trunc(v[0]) || !pose && !polygon && len(v) != 5 && len(v) != 6 || slices.Max(v[1:5]) > 1.5 || polygon && slices.Max(v[1:]) > 1.5 {
-			return fileError(m.Ext, fmt.Sprintf("line %d is no YOLO label: %.60q", n+1, line), "a line is a class number, then a box or a polygon in fractions of the image; keypoints need kpt_shape in data.yaml")
+			return fileError(m.Ext, fmt.Sprintf("line %d is not a YOLO label: %.60q", n+1, line), "a line is a class number, then a box or a polygon in fractions of the image; keypoints need kpt_shape in data.yaml")
 		}
 		class := y.Class(strconv.Itoa(int(v[0])))
 		o := Object{Class: class.Name}

@@ -92,7 +92,7 @@ func truncated(file []byte) bool {
 func sizeOf(name string, content []byte) (image.Config, error) {
 	config, _, err := image.DecodeConfig(bytes.NewReader(content))
 	if err != nil {
-		return config, fileError(name, "it is no picture that can be read: "+err.Error(), "write a whole PNG, JPEG, WebP, TIFF or GIF")
+		return config, fileError(name, "it is not a readable image: "+err.Error(), "write a complete PNG, JPEG, WebP, TIFF or GIF")
 	}
 	if int64(config.Width)*int64(config.Height) > loop.MaxPixels {
 		return config, fileError(name, fmt.Sprintf("it has %d x %d pixels; at most %d in all are allowed", config.Width, config.Height, loop.MaxPixels), "")
@@ -106,7 +106,7 @@ func checkSingleChannel(name string, content []byte) error {
 		return err
 	}
 	if _, indexed := config.ColorModel.(color.Palette); !indexed && config.ColorModel != color.GrayModel && config.ColorModel != color.Gray16Model {
-		return fileError(name, "it has colours", "write a PNG of one channel with 8 or 16 bits, whose values are what counts")
+		return fileError(name, "it has colours", "write a single-channel PNG with 8 or 16 bits; the pixel values are the data")
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func (p *Picture) openMask(m loop.Member, decode func(loop.Member) (image.Image,
 		return nil, undecodable(m.Ext, err)
 	}
 	if size := plane.Bounds().Size(); size != image.Pt(p.Width, p.Height) {
-		return nil, fileError(m.Ext, fmt.Sprintf("it has %d x %d pixels, and %s %d x %d", size.X, size.Y, p.Name, p.Width, p.Height), "make both equally large")
+		return nil, fileError(m.Ext, fmt.Sprintf("it has %d x %d pixels, and %s %d x %d", size.X, size.Y, p.Name, p.Width, p.Height), "give both the same size")
 	}
 	k := &mask{name: m.Ext, plane: plane, step: 1, listed: slices.Contains(p.Declares, Boxes) || slices.Contains(p.Declares, Keypoints)}
 	const depthAt = 24

@@ -100,7 +100,7 @@ type orderedPoints struct {
 func (o *orderedPoints) UnmarshalJSON(text []byte) error {
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(text, &members); err != nil {
-		return fmt.Errorf("its points are %.30s, and no object", text)
+		return fmt.Errorf("its points are %.30s, not a JSON object", text)
 	}
 	o.points = make(map[string]*Point, len(members))
 	d := json.NewDecoder(bytes.NewReader(text))
@@ -164,7 +164,7 @@ func readBoxes(name string, content []byte) ([]Object, error) {
 			return nil, fileError(name, fmt.Sprintf("object %d has no class or no box", i+1), boxesForm)
 		}
 		if o.Box.Width <= 0 || o.Box.Height <= 0 {
-			return nil, fileError(name, fmt.Sprintf("the box of object %d, %s, has a size of %g x %g", i+1, o.Class, o.Box.Width, o.Box.Height), "leave out what is not to be seen")
+			return nil, fileError(name, fmt.Sprintf("the box of object %d, %s, has a size of %g x %g", i+1, o.Class, o.Box.Width, o.Box.Height), "omit objects that are not visible")
 		}
 		out[i] = Object{Class: o.Class, Box: *o.Box}
 	}
@@ -215,7 +215,7 @@ func readClass(name string, content []byte) (string, error) {
 	class := strings.TrimSpace(string(content))
 	if strings.HasSuffix(name, ".json") {
 		if json.Unmarshal(content, &class) != nil {
-			return "", fileError(name, "it is no text in JSON", classForm)
+			return "", fileError(name, "it is not a JSON string", classForm)
 		}
 	}
 	if class == "" || strings.ContainsAny(class, "\n\r") {

@@ -77,10 +77,10 @@ func readLists(members []loop.Member) (*Picture, map[Kind]loop.Member, error) {
 		}
 	}
 	for i := range p.Objects {
-		const remedy = "give it in pixels, from the left upper corner"
+		const remedy = "give it in pixels, from the top left corner"
 		o := &p.Objects[i]
 		beyond := func(file Kind, what string) error {
-			return fileError(files[file].Ext, fmt.Sprintf("%s of object %d, %s, lies beyond the picture of %d x %d pixels", what, i+1, o.Class, p.Width, p.Height), remedy)
+			return fileError(files[file].Ext, fmt.Sprintf("%s of object %d, %s, is outside the image of %d x %d pixels", what, i+1, o.Class, p.Width, p.Height), remedy)
 		}
 		if !o.clipBox(float64(p.Width), float64(p.Height)) {
 			return nil, nil, beyond(Boxes, "the box")
@@ -117,11 +117,11 @@ func (p *Picture) addKeypoints(m loop.Member, boxes string) error {
 		return nil
 	}
 	if len(list) != len(p.Objects) {
-		return fileError(m.Ext, fmt.Sprintf("it has %d objects, and %s has %d", len(list), boxes, len(p.Objects)), "list the same objects in both, in one order")
+		return fileError(m.Ext, fmt.Sprintf("it has %d objects, and %s has %d", len(list), boxes, len(p.Objects)), "list the same objects in both, in the same order")
 	}
 	for i := range list {
 		if list[i].Class != p.Objects[i].Class {
-			return fileError(m.Ext, fmt.Sprintf("object %d is %s, and %s in %s", i+1, list[i].Class, p.Objects[i].Class, boxes), "list the same objects in both, in one order")
+			return fileError(m.Ext, fmt.Sprintf("object %d is %s, and %s in %s", i+1, list[i].Class, p.Objects[i].Class, boxes), "list the same objects in both, in the same order")
 		}
 		p.Objects[i].Points, p.Objects[i].Order, p.Objects[i].Skeleton = list[i].Points, list[i].Order, list[i].Skeleton
 	}

@@ -114,7 +114,7 @@ func (s *screen) samples(made, wanted uint64) {
 	}
 	if s.bars == nil && time.Since(s.told) >= cmdutil.PlainEvery {
 		s.told = time.Now()
-		fmt.Fprintf(s.out, "%s of %s samples made\n", humanize.Thousands(made), humanize.Thousands(wanted))
+		fmt.Fprintf(s.out, "%s of %s samples generated\n", humanize.Thousands(made), humanize.Thousands(wanted))
 	}
 }
 
@@ -144,7 +144,7 @@ func (s *screen) round(p shapes.Progress, d *api.Decision) {
 	}
 	switch {
 	case shown == 0:
-		fmt.Fprintln(&b, "   No slice was boosted: there was no evidence yet, or none that fails more than chance explains.")
+		fmt.Fprintln(&b, "   No slice was boosted: there was no evidence yet, or no slice fails significantly more often.")
 	case more > 0:
 		fmt.Fprintf(&b, "   and %d more: %s round explain %s %d\n", more, self(), ArmLoop, p.Round)
 	}

@@ -127,8 +127,8 @@ func TestPicturesAreMended(t *testing.T) {
 // A label that is none names its sample and what belongs there, and leaves no annotations.
 func TestBadLabels(t *testing.T) {
 	for want, members := range map[string][]loop.Member{
-		"r1-t0-i2-a0: boxes.json: the box of object 1, nut, lies beyond the picture": {{Ext: "boxes.json", Bytes: []byte(`[{"class":"nut","box":[7,1,20,2]}]`)}, {Ext: "image.png"}},
-		"r1-t0-i2-a0: a sample for --format yolo has an image and boxes.json":        {{Ext: "image.png"}, {Ext: "label.json", Bytes: []byte("{}")}},
+		"r1-t0-i2-a0: boxes.json: the box of object 1, nut, is outside the image": {{Ext: "boxes.json", Bytes: []byte(`[{"class":"nut","box":[7,1,20,2]}]`)}, {Ext: "image.png"}},
+		"r1-t0-i2-a0: a sample for --format yolo has an image and boxes.json":     {{Ext: "image.png"}, {Ext: "label.json", Bytes: []byte("{}")}},
 	} {
 		s := newAlbum(t, 4)
 		for i := range members {

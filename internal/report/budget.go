@@ -118,7 +118,7 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 			}
 		}
 	}
-	c.Label = fmt.Sprintf("The training samples of %d rounds by what they were spent on; the table below has the same.", len(rounds))
+	c.Label = fmt.Sprintf("The training samples of %d rounds by component; the table below has the same data.", len(rounds))
 	return c
 }
 

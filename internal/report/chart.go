@@ -82,7 +82,7 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 		c.Label = fmt.Sprintf("%s: accuracy from %s to %s after %s samples", s.Name, c.Start, c.Now, humanize.Thousands(now.Samples))
 		if other, ok := last(s.Control); ok {
 			c.Control, c.Worse = accuracyText(other.Accuracy), other.Accuracy > now.Accuracy
-			c.Label += fmt.Sprintf("; %s came to %s", control, c.Control)
+			c.Label += fmt.Sprintf("; %s reached %s", control, c.Control)
 		}
 		c.Label += "."
 	}

@@ -79,7 +79,7 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 			}
 			paste(page, tile, picture)
 		} else {
-			drawText(page, at.X+8, at.Y+sheetTile/2, "no picture", color.Gray{Y: 110}, sheetLineChars)
+			drawText(page, at.X+8, at.Y+sheetTile/2, "no image", color.Gray{Y: 110}, sheetLineChars)
 		}
 		for n, fact := range sample.Facts {
 			y := at.Y + sheetTile + (n+1)*sheetLine

@@ -107,9 +107,9 @@ func newPage(n *Numbers) *page {
 	if n.Control != nil {
 		control = n.Control.Name
 	}
-	p.Judged = "Each campaign is judged by the evaluation samples that it learns from."
+	p.Judged = "Each campaign is measured on the evaluation samples that it learns from."
 	if n.Exam != "" {
-		p.Judged = "All are judged on the same exam, " + n.Exam + "."
+		p.Judged = "All are measured on the same evaluation set, " + n.Exam + "."
 	}
 	for i := range n.Accuracy {
 		s := &n.Accuracy[i]
@@ -151,7 +151,7 @@ func (p *page) tiles(control string) {
 		p.Headline = fmt.Sprintf("Accuracy went from %s to %s over %s", accuracyText(start.Accuracy), accuracyText(now.Accuracy), plural(len(n.Accuracy[0].Campaign), "model version"))
 		if other, ok := last(n.Accuracy[0].Control); ok {
 			compare += ", " + control + " " + accuracyText(other.Accuracy)
-			p.Headline += fmt.Sprintf("; the control, %s, came to %s", control, accuracyText(other.Accuracy))
+			p.Headline += fmt.Sprintf("; the control, %s, reached %s", control, accuracyText(other.Accuracy))
 		}
 		p.Headline += "."
 		add(accuracyText(now.Accuracy), "accuracy now", compare)
@@ -163,12 +163,12 @@ func (p *page) tiles(control string) {
 		compare := "from " + accuracyText(worst.Campaign[0].Accuracy)
 		which := "its boosted slices"
 		if worst.Asked {
-			which = "the slices that the exam asks for"
+			which = "the slices sampled for evaluation"
 		}
 		sentence := fmt.Sprintf(" The worst of %s, %s, went from %s to %s", which, worst.Name, accuracyText(worst.Campaign[0].Accuracy), accuracyText(now.Accuracy))
 		if other, ok := n.worstControl(); ok {
 			compare += ", " + control + "'s worst " + accuracyText(other)
-			sentence += fmt.Sprintf("; the worst of the control is at %s", accuracyText(other))
+			sentence += fmt.Sprintf("; the control's worst slice is at %s", accuracyText(other))
 		}
 		p.Headline += sentence + "."
 		add(accuracyText(now.Accuracy), "worst slice now", compare)

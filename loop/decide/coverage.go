@@ -43,7 +43,7 @@ func (c *Coverage) validate() error {
 	}
 	for i, name := range c.Factors {
 		if slices.Contains(c.Factors[:i], name) {
-			return invalid.Errorf(invalid.Index("coverage.factors", i), "%q stands there twice", name)
+			return invalid.Errorf(invalid.Index("coverage.factors", i), "%q is listed twice", name)
 		}
 	}
 	return nil

@@ -125,7 +125,7 @@ func (d *decision) train() error {
 	}
 	if accepted < space.MinAcceptance && d.budget.Train > 0 {
 		return invalid.Errorf("floor", "the constraints leave %.2g of the base; at least %g is needed", accepted, space.MinAcceptance).
-			WithRemedy("a lower floor, so that the base leans less towards what is forbidden; strategy uniform leans all the way")
+			WithRemedy("a lower floor, so that the base gives forbidden scenarios a smaller share; strategy uniform uses the highest floor")
 	}
 	if d.base, err = d.feasibility.Distribution(d.round.Base, nil); err != nil {
 		return err

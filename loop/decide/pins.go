@@ -30,7 +30,7 @@ func (d *decision) overrides() (pins []pinnedSlice, bans []space.Slice, err erro
 			continue
 		}
 		if fixed := space.ContradictedPin(d.space, slice); fixed != nil {
-			return nil, nil, invalid.Errorf(field+".slice", "%s is never made: the space pins %s", d.space.Describe(slice), d.space.Describe(space.Slice{*fixed})).
+			return nil, nil, invalid.Errorf(field+".slice", "%s is never generated: the space pins %s", d.space.Describe(slice), d.space.Describe(space.Slice{*fixed})).
 				WithRemedy("remove one of the two")
 		}
 		drawable, err := d.feasibility.Drawable(d.round.Base, slice)
@@ -38,8 +38,8 @@ func (d *decision) overrides() (pins []pinnedSlice, bans []space.Slice, err erro
 			return nil, nil, err
 		}
 		if !drawable {
-			return nil, nil, invalid.Errorf(field+".slice", "%s hardly occurs in the base, or the constraints all but forbid it", d.space.Describe(slice)).
-				WithRemedy("pin what can be made; with a floor above 0 the base has every level")
+			return nil, nil, invalid.Errorf(field+".slice", "%s has almost no share in the base, or the constraints exclude almost all of it", d.space.Describe(slice)).
+				WithRemedy("pin a slice that can be generated; with a floor above 0 the base has every level")
 		}
 		prevalence, err := d.feasibility.Mass(d.round.Target, slice)
 		if err != nil {
@@ -74,7 +74,7 @@ func (d *decision) checkOverrides(pins []pinnedSlice, bans []space.Slice) error 
 		case slices.ContainsFunc(pins[:i], same):
 			return invalid.Errorf("pins", "%s is pinned twice", d.space.Describe(pin.slice)).WithRemedy("keep one of the two")
 		case banned(bans, pin.slice):
-			return invalid.Errorf("pins", "%s is pinned, and lies inside what is banned", d.space.Describe(pin.slice)).WithRemedy("remove one of the two")
+			return invalid.Errorf("pins", "%s is pinned, but is inside a banned slice", d.space.Describe(pin.slice)).WithRemedy("remove one of the two")
 		}
 	}
 	for i, p := range d.space.Protected {
@@ -97,7 +97,7 @@ func (d *decision) checkOverrides(pins []pinnedSlice, bans []space.Slice) error 
 	}
 	if lacking > 0 && total+lacking > space.MaxProtectedShare+1e-9 {
 		return invalid.Errorf("pins", "the pins and the slices that the space protects claim %.4g of the mixture; at most %g is allowed", total+lacking, space.MaxProtectedShare).
-			WithRemedy("pin or protect less, so that something is left to follow the evidence")
+			WithRemedy("lower the pinned or protected shares, so that part of the mixture can follow the evidence")
 	}
 	return nil
 }

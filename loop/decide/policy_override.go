@@ -52,7 +52,7 @@ func (p *Policy) validateOverrides() error {
 		}
 		for j := range p.Bans {
 			if space.OverrideWithin(pin, &p.Bans[j]) {
-				return invalid.Errorf(field+".slice", "it lies inside what bans[%d] bans", j).WithRemedy("remove one of the two")
+				return invalid.Errorf(field+".slice", "the slice is inside the slice of bans[%d]", j).WithRemedy("remove one of the two")
 			}
 		}
 	}

@@ -56,8 +56,8 @@ func (d *decision) protection() (protection, error) {
 			return protection{}, err
 		}
 		if !drawable {
-			return protection{}, invalid.Errorf("floor", "the constraints all but forbid %s, which is protected, in the base", d.space.Describe(p.Slice)).
-				WithRemedy("a lower floor, so that the base leans less towards what is forbidden; strategy uniform leans all the way")
+			return protection{}, invalid.Errorf("floor", "the constraints exclude almost all of the protected slice %s from the base", d.space.Describe(p.Slice)).
+				WithRemedy("a lower floor, so that the base gives forbidden scenarios a smaller share; strategy uniform uses the highest floor")
 		}
 		mass, err := d.base.Mass(d.feasibility, p.Slice)
 		if err != nil {

@@ -178,7 +178,7 @@ func TestProtectedSliceThatTheBaseForbids(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := Decide(s, p, nil, nil, space.Budget{Campaign: "c", Number: 1, Train: 100}, 1)
-	if refused, ok := err.(*invalid.Error); !ok || refused.Field != "floor" || !strings.Contains(refused.Problem, "f=l0, which is protected") {
+	if refused, ok := err.(*invalid.Error); !ok || refused.Field != "floor" || !strings.Contains(refused.Problem, "the protected slice f=l0") {
 		t.Errorf("got %v", err)
 	}
 	p.Floor, p.Strategy = 0, StrategyHone

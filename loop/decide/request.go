@@ -32,12 +32,12 @@ func (d *decision) make() error {
 		levels := len(d.space.Factors[f].Levels)
 		if len(requests)*levels > space.MaxRequests {
 			return invalid.Errorf("quota_by", "%d requests by %d levels of %q; at most %d components are allowed",
-				len(requests), levels, d.budget.QuotaBy, space.MaxRequests).WithRemedy("split by a factor with fewer levels, or make fewer requests at once")
+				len(requests), levels, d.budget.QuotaBy, space.MaxRequests).WithRemedy("split by a factor with fewer levels, or list fewer requests")
 		}
 		for i := range d.round.Components {
 			if d.round.Components[i].Share < uint64(levels) {
 				return invalid.Errorf(invalid.Index("make", i)+".count", "too small a part of the campaign to be split by %q", d.budget.QuotaBy).
-					WithRemedy("make it by a campaign of its own")
+					WithRemedy("request it in a separate campaign")
 			}
 		}
 	}

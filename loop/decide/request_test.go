@@ -142,7 +142,7 @@ func TestMakeRefusals(t *testing.T) {
 		{"too many", many, "", "make: 10001 requests"},
 		{"too many once split", many[:4_000], "class2", "quota_by: 4000 requests by 3 levels"},
 		{"nothing", []space.Request{{Count: 0}}, "", "make[0].count: 0 samples of everything"},
-		{"never in deployment", []space.Request{{Count: 1}, {Slice: space.Slice{{Factor: 1, Level: 1}}, Count: 1}}, "", "make[1].where: class=never hardly occurs"},
+		{"never in deployment", []space.Request{{Count: 1}, {Slice: space.Slice{{Factor: 1, Level: 1}}, Count: 1}}, "", "make[1].where: class=never has almost no share"},
 		{"no such level", []space.Request{{Slice: space.Slice{{Factor: 1, Level: 2}}, Count: 1}}, "", `make[0].where: factor "class" has no level 2`},
 		{"too small a part", []space.Request{{Count: 1}, {Count: 4_200_000_000}}, "class2", "make[0].count: too small a part"},
 	} {
@@ -191,7 +191,7 @@ func TestNeverMade(t *testing.T) {
 		slice space.Slice
 		want  string
 	}{
-		{s, rare, "hardly occurs"}, {&pinned, rare[:1], "never made: the space pins f0=usual"},
+		{s, rare, "has almost no share"}, {&pinned, rare[:1], "never generated: the space pins f0=usual"},
 		{s, rare[:9], ""}, {&pinned, rare[1:9], ""},
 	} {
 		if err := test.space.Validate(); err != nil {

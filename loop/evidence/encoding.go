@@ -109,7 +109,7 @@ func DecodeEvidence(b []byte) (Evidence, error) {
 	d.lines(&e)
 	d.scores(&e)
 	if d.bad || len(d.rest) > 0 {
-		return Evidence{}, invalid.Errorf("evidence", "the evidence object is cut short or damaged")
+		return Evidence{}, invalid.Errorf("evidence", "the evidence object is truncated or corrupt")
 	}
 	return e, nil
 }

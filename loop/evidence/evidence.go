@@ -226,7 +226,7 @@ func (e *Evidence) Validate(s *space.Space) error {
 func (e *Evidence) validateLine(i int) error {
 	switch {
 	case int(e.From[i]) >= max(1, len(e.Learned)):
-		return invalid.Errorf(invalid.Index("evidence", i)+".from", "number %d of %d that are learned from", e.From[i], max(1, len(e.Learned)))
+		return invalid.Errorf(invalid.Index("evidence", i)+".from", "objective %d of %d", e.From[i], max(1, len(e.Learned)))
 	case e.Rows[i] < 1 || e.Rows[i] > MaxTotalRows:
 		return invalid.Errorf(invalid.Index("evidence", i)+".rows", "%d is not a number of rows", e.Rows[i])
 	case e.Failures[i] < 0 || e.Failures[i] > e.Rows[i]:
@@ -316,7 +316,7 @@ func MatchesLine(e *Evidence, slice space.Slice, line int) bool {
 
 func (e *Evidence) validateLearned() error {
 	if len(e.Learned) > MaxLearned {
-		return invalid.Errorf("evidence.learned", "%d things to learn from; at most %d are allowed", len(e.Learned), MaxLearned)
+		return invalid.Errorf("evidence.learned", "%d objectives; at most %d are allowed", len(e.Learned), MaxLearned)
 	}
 	for i := range e.Learned {
 		l, field := &e.Learned[i], invalid.Index("evidence.learned", i)

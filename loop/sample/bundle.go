@@ -107,11 +107,11 @@ func ReadSample(b []byte, limit int) (key string, members []Member, digest Diges
 		} else if k != key {
 			return fail(invalid.Errorf("sample", "members of two samples: %q and %q", key, k))
 		} else if last := members[len(members)-1].Ext; ext <= last {
-			return fail(invalid.Errorf("sample", "member %q stands behind %q", ext, last).WithRemedy("members ascend by extension, each once"))
+			return fail(invalid.Errorf("sample", "member %q comes after %q", ext, last).WithRemedy("members must be unique and sorted by extension"))
 		}
 		offset += tarBlock
 		if padded(size) > len(b)-offset {
-			return fail(invalid.Errorf("sample", "member %q is cut off: it has %d bytes, %d are left", ext, size, len(b)-offset))
+			return fail(invalid.Errorf("sample", "member %q is truncated: it has %d bytes, %d are left", ext, size, len(b)-offset))
 		}
 		content, padding := b[offset:offset+size:offset+size], b[offset+size:offset+padded(size)]
 		if !isZero(padding) {

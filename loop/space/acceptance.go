@@ -105,12 +105,12 @@ const minSliceMass = 1e-100
 // if the slice has too little target mass.
 func (x *Feasibility) inTarget(target []Marginal, field string, slice Slice, otherwise string) error {
 	if pin := ContradictedPin(x.space, slice); pin != nil {
-		return invalid.Errorf(field, "%s is never made: the space pins %s", x.space.Describe(slice), x.space.Describe(Slice{*pin})).
+		return invalid.Errorf(field, "%s is never generated: the space pins %s", x.space.Describe(slice), x.space.Describe(Slice{*pin})).
 			WithRemedy("remove the pin, or the slice")
 	}
 	drawable, err := x.Drawable(target, slice)
 	if _, mass := ConditionOn(x.space, target, slice); err == nil && (!drawable || mass < minSliceMass) {
-		err = invalid.Errorf(field, "%s hardly occurs in the target distribution, or the constraints all but forbid it", x.space.Describe(slice)).
+		err = invalid.Errorf(field, "%s has almost no share in the target distribution, or the constraints exclude almost all of it", x.space.Describe(slice)).
 			WithRemedy("%s", otherwise)
 	}
 	return err
@@ -159,7 +159,7 @@ func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *
 }
 
 func (a *acceptanceSum) refuse() error {
-	return invalid.Errorf("constraints", "the constraints entangle %d factors too tightly to compute how many scenarios they leave", len(a.group.factors)).
+	return invalid.Errorf("constraints", "the constraints couple %d factors too tightly to compute the share of feasible scenarios", len(a.group.factors)).
 		WithRemedy("use fewer or simpler constraints")
 }
 
@@ -287,7 +287,7 @@ func (s *Space) validateFeasible() error {
 	if err == nil || len(pins) == 0 || s.unpinned().checkAcceptance() != nil {
 		return err
 	}
-	return invalid.Errorf(invalid.Index("factors", pins[0].Factor)+".pin", "with %s pinned, the constraints leave next to nothing", s.Describe(pins)).
+	return invalid.Errorf(invalid.Index("factors", pins[0].Factor)+".pin", "with %s pinned, the constraints exclude almost every scenario", s.Describe(pins)).
 		WithRemedy("pin another level, or change the constraints")
 }
 

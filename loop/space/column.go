@@ -55,7 +55,7 @@ func (c columnNames) add(field, what, name string) error {
 	case ReservedColumns[lower]:
 		return invalid.Errorf(field+".name", "%q is the name of a column that every table has", name).WithRemedy("choose another name")
 	case c[lower] != "":
-		return invalid.Errorf(field+".name", "%q is already the name of %s", name, c[lower]).WithRemedy("upper and lower case are not told apart")
+		return invalid.Errorf(field+".name", "%q is already the name of %s", name, c[lower]).WithRemedy("names are case-insensitive")
 	}
 	c[lower] = field
 	return nil

@@ -76,7 +76,7 @@ func (s *Space) validateDerived(i int, columns columnNames) error {
 	for r := range d.Rules {
 		rule, here := &d.Rules[r], invalid.Index(field+".rules", r)
 		if len(rule.When) == 0 {
-			return invalid.Errorf(here+".when", "the rule holds everywhere").WithRemedy("say so by otherwise")
+			return invalid.Errorf(here+".when", "the rule matches every scenario").WithRemedy("use otherwise instead")
 		}
 		if len(rule.When) > MaxSets {
 			return invalid.Errorf(here+".when", "%d level sets; at most %d are allowed", len(rule.When), MaxSets)

@@ -121,9 +121,9 @@ func AllowsRuns(f *Factor) bool { return f.Kind != Categorical && len(f.Levels) 
 func (f *Factor) validateRun(field string, p Predicate) error {
 	switch {
 	case p.Run < 0 || p.Run >= len(f.Levels)-p.Level:
-		return invalid.Errorf(field, "factor %q has no %d levels from level %d on", f.Name, p.Run+1, p.Level)
+		return invalid.Errorf(field, "factor %q does not have %d levels starting at level %d", f.Name, p.Run+1, p.Level)
 	case f.Kind == Categorical:
-		return invalid.Errorf(field, "the levels of factor %q have no order, and so no runs", f.Name).
+		return invalid.Errorf(field, "the levels of factor %q have no order, so they cannot form a range", f.Name).
 			WithRemedy("name one level; or make the factor ordinal, if its levels are in order")
 	case p.Run == len(f.Levels)-1:
 		return invalid.Errorf(field, "%s is every level of factor %q", f.Spell(p), f.Name).WithRemedy("leave the factor out")
@@ -131,7 +131,7 @@ func (f *Factor) validateRun(field string, p Predicate) error {
 	// A level may have the same name as a run of others.
 	alone := Space{Factors: []Factor{*f}}
 	if q, err := alone.Predicate(field, 0, f.Spell(p)); err != nil || q.Level != p.Level || q.Run != p.Run {
-		return invalid.Errorf(field, "%q is not the only run of factor %q that reads so", f.Spell(p), f.Name).
+		return invalid.Errorf(field, "%q matches more than one range of levels of factor %q", f.Spell(p), f.Name).
 			WithRemedy("give its levels names without %q", runMark)
 	}
 	return nil

@@ -82,12 +82,12 @@ func TestRunsAreSpelt(t *testing.T) {
 func TestRunsAreValidated(t *testing.T) {
 	s := looptest.Weather()
 	for text, slice := range map[string]space.Slice{
-		"":                        {{Factor: 1, Level: 1, Run: 2}, {Factor: 2, Level: 0, Run: 3}},
-		"have no order":           {{Factor: 0, Level: 1, Run: 1}},
-		"is every level":          {{Factor: 1, Level: 0, Run: 4}},
-		"has no 3 levels from":    {{Factor: 1, Level: 3, Run: 2}},
-		"has no 0 levels from":    {{Factor: 1, Level: 3, Run: -1}},
-		`"spray" is absent there`: {{Factor: 1, Level: 0, Run: 2}, {Factor: 3, Level: 0}},
+		"":                                {{Factor: 1, Level: 1, Run: 2}, {Factor: 2, Level: 0, Run: 3}},
+		"have no order":                   {{Factor: 0, Level: 1, Run: 1}},
+		"is every level":                  {{Factor: 1, Level: 0, Run: 4}},
+		"does not have 3 levels starting": {{Factor: 1, Level: 3, Run: 2}},
+		"does not have 0 levels starting": {{Factor: 1, Level: 3, Run: -1}},
+		`"spray" is absent there`:         {{Factor: 1, Level: 0, Run: 2}, {Factor: 3, Level: 0}},
 	} {
 		err := s.ValidateSlice("slice", slice)
 		if (err == nil) != (text == "") || err != nil && !strings.Contains(err.Error(), text) {
@@ -99,7 +99,7 @@ func TestRunsAreValidated(t *testing.T) {
 	}
 	// Levels that are named as runs of others: what could be misread is no slice.
 	s.Factors[1].Levels[4].Name = "none..1..5"
-	if err := s.ValidateSlice("slice", space.Slice{{Factor: 1, Level: 0, Run: 2}}); err == nil || !strings.Contains(err.Error(), "not the only run") {
+	if err := s.ValidateSlice("slice", space.Slice{{Factor: 1, Level: 0, Run: 2}}); err == nil || !strings.Contains(err.Error(), "more than one range") {
 		t.Errorf("a run reads as a level: %v", err)
 	}
 }

@@ -19,14 +19,14 @@ func TestPinRefusals(t *testing.T) {
 	}{
 		"no such level":      {func(s *space.Space) { l := 2; s.Factors[1].Pin = &l }, "factors[1].pin", `factor "glove" has no level 2`},
 		"negative":           {func(s *space.Space) { l := -1; s.Factors[1].Pin = &l }, "factors[1].pin", "no level -1"},
-		"forbidden level":    {func(s *space.Space) { looptest.PinnedSpace(s, "tool", "tE") }, "factors[5].pin", "with tool=tE pinned, the constraints leave next to nothing"},
+		"forbidden level":    {func(s *space.Space) { looptest.PinnedSpace(s, "tool", "tE") }, "factors[5].pin", "with tool=tE pinned, the constraints exclude almost every scenario"},
 		"forbidden together": {func(s *space.Space) { looptest.PinnedSpace(looptest.PinnedSpace(s, "distance", "far"), "tilt", "left") }, "factors[0].pin", "with distance=far ∧ tilt=left pinned"},
 		"protected apart": {func(s *space.Space) {
 			looptest.PinnedSpace(s, "glove", "no").Protected = []space.Protected{{Slice: space.Slice{{Factor: 1, Level: 1}}, Share: .1}}
-		}, "protected[0].slice", "glove=yes is never made: the space pins glove=no"},
+		}, "protected[0].slice", "glove=yes is never generated: the space pins glove=no"},
 		"protected absent": {func(s *space.Space) {
 			looptest.PinnedSpace(s, "glove", "no").Protected = []space.Protected{{Slice: space.Slice{{Factor: 2, Level: 1}}, Share: .1}}
-		}, "protected[0].slice", "glove_colour=black hardly occurs"},
+		}, "protected[0].slice", "glove_colour=black has almost no share"},
 	} {
 		s := looptest.Rig()
 		test.spoil(s)

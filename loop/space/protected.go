@@ -25,7 +25,7 @@ func (s *Space) validateProtected() error {
 		}
 		if total += p.Share; total > MaxProtectedShare+1e-9 {
 			return invalid.Errorf(field+".share", "the protected slices claim %.4g of the mixture; at most %g is allowed", total, MaxProtectedShare).
-				WithRemedy("protect less, so that something is left to follow the evidence")
+				WithRemedy("lower the protected shares, so that part of the mixture can follow the evidence")
 		}
 		if err := x.inTarget(target, field+".slice", p.Slice, "protect a slice whose levels have a target share"); err != nil {
 			return err

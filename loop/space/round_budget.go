@@ -52,7 +52,7 @@ type EvaluationPlan struct {
 	Pinned []Pinned `json:"pinned,omitempty"`
 }
 
-// Samples is how many samples the plan asks for in each round.
+// Samples returns the number of samples that the plan requests in each round.
 func (e *EvaluationPlan) Samples() uint64 {
 	n := e.Target + e.Mixture + e.Probe
 	for _, p := range e.Pinned {
@@ -152,7 +152,7 @@ func ValidateRequests(s *Space, requests []Request) error {
 		if err := ValidatePredicates(s, field+".where", r.Slice); err != nil {
 			return err
 		}
-		if err := x.inTarget(target, field+".where", r.Slice, "ask for levels that have a target share"); err != nil {
+		if err := x.inTarget(target, field+".where", r.Slice, "request levels that have a target share"); err != nil {
 			return err
 		}
 	}

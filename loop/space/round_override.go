@@ -92,7 +92,7 @@ func LastDay(o *Override) (int, *invalid.Error) {
 	}
 	day, ok := ParseDay(o.Expires)
 	if !ok {
-		return 0, invalid.Errorf("expires", "%q is not a day", o.Expires).WithRemedy("YYYY-MM-DD, for example 2030-12-31; it holds until the end of that day, UTC")
+		return 0, invalid.Errorf("expires", "%q is not a day", o.Expires).WithRemedy("YYYY-MM-DD, for example 2030-12-31; it applies until the end of that day, UTC")
 	}
 	return day, nil
 }

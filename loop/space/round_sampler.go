@@ -114,11 +114,11 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 		return p, nil
 	}
 	if c.Canary && r.Canary == nil {
-		return ComponentSampler{}, invalid.Errorf("round", "a component is of a canary, which the round has not")
+		return ComponentSampler{}, invalid.Errorf("round", "a component belongs to a canary, but the round has none")
 	}
 	s, over := x.space, r.over(c)
 	if over == nil {
-		return ComponentSampler{}, invalid.Errorf("round", "a component is over the %s, which the round has not", c.Over)
+		return ComponentSampler{}, invalid.Errorf("round", "a component is based on the %s, but the round has none", c.Over)
 	}
 	if tilted != nil && tilted.By < 0 {
 		over = tilted.trees[0]
@@ -164,7 +164,7 @@ func (p *ComponentSampler) stratify(x *Feasibility, tilted *Distribution) error 
 		return err
 	}
 	if len(parts) == 0 {
-		return invalid.Errorf("round", "the constraints leave next to nothing of component %s under the tilt", p.space.Describe(p.Fixed))
+		return invalid.Errorf("round", "the constraints exclude almost all of component %s under the tilt", p.space.Describe(p.Fixed))
 	}
 	stratum := func(part *stratumSlice) ComponentSampler {
 		own := *p

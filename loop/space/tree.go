@@ -56,10 +56,10 @@ func (s *Space) checkMarginals(marginals []Marginal) error {
 			valid = m[r : r+levels].valid()
 		}
 		if !valid && f == s.hidden() {
-			return invalid.Errorf("round", "the marginal of the classes is not one of so many")
+			return invalid.Errorf("round", "the marginal of the classes does not match the number of classes")
 		}
 		if !valid {
-			return invalid.Errorf("round", "the marginals of factor %q are not those of its levels", s.Factors[f].Name)
+			return invalid.Errorf("round", "the marginals of factor %q do not match its levels", s.Factors[f].Name)
 		}
 	}
 	return nil

@@ -195,7 +195,7 @@ func (f *Factor) validateScale(field string) error {
 			return invalid.Errorf(here, "the edges %v and %v do not make a bin", level.Low, level.High).WithRemedy("low < high, both finite")
 		}
 		if f.Scale == Log && !(level.Low >= minLog && level.High <= maxLog) {
-			return invalid.Errorf(here, "the bin from %v to %v has no place on a log scale", level.Low, level.High).
+			return invalid.Errorf(here, "the bin from %v to %v is not valid on a log scale", level.Low, level.High).
 				WithRemedy("edges greater than 0 (%g to %g), or scale: linear", minLog, maxLog)
 		}
 		if l == 0 {

@@ -39,7 +39,7 @@ func GapsCommand() *cli.Command {
 func writeGaps(w io.Writer, g *api.Gaps) {
 	deployment := "as " + g.Space + " says"
 	if len(g.Sources) > 0 {
-		deployment = "as it was observed (source: " + humanize.Printable(strings.Join(g.Sources, ", ")) + ")"
+		deployment = "as observed (source: " + humanize.Printable(strings.Join(g.Sources, ", ")) + ")"
 	}
 	samples := "training samples"
 	if g.Samples == 1 {
@@ -47,7 +47,7 @@ func writeGaps(w io.Writer, g *api.Gaps) {
 	}
 	fmt.Fprintf(w, "Deployment is %s. Campaign %s has %s %s", deployment, g.Campaign, humanize.Thousands(g.Samples), samples)
 	if g.Boosted > 0 {
-		fmt.Fprintf(w, ", %s of them for slices that fail", humanize.Percent(g.Boosted))
+		fmt.Fprintf(w, ", %s of them for failing slices", humanize.Percent(g.Boosted))
 	}
 	fmt.Fprintf(w, ".\n\nWhich scenarios are under-represented?\n")
 	var rows [][]string
@@ -57,9 +57,9 @@ func writeGaps(w io.Writer, g *api.Gaps) {
 	if len(rows) > 0 {
 		cmdutil.WriteTable(w, []string{"  slice", "deployment", "made", "evaluated"}, rows)
 	} else if g.Samples > 0 || g.Examples > 0 {
-		fmt.Fprintln(w, "  None: there is enough of everything that deployment shows.")
+		fmt.Fprintln(w, "  None: every scenario seen in deployment has enough samples.")
 	} else {
-		fmt.Fprintln(w, "  Nothing is made yet.")
+		fmt.Fprintln(w, "  No samples have been generated yet.")
 	}
 	fmt.Fprintf(w, "\nWhich combinations break the model?\n")
 	for i, b := range g.Breaking {
@@ -76,7 +76,7 @@ func writeGaps(w io.Writer, g *api.Gaps) {
 	case g.Examples == 0:
 		fmt.Fprintln(w, "  Not known yet: no model that the campaign learns from is sealed.")
 	case len(g.Breaking) == 0:
-		fmt.Fprintf(w, "  None: %s fails nowhere more than chance explains.\n", humanize.Printable(strings.Join(g.Models, ", ")))
+		fmt.Fprintf(w, "  None: %s has no slice with a significantly higher failure rate.\n", humanize.Printable(strings.Join(g.Models, ", ")))
 	}
 	fmt.Fprintf(w, "\nWhich are rare, but costly?\n")
 	if len(g.Costly) == 0 {

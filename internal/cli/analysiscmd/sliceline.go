@@ -86,7 +86,7 @@ func showScores(c *cli.Context, coded *tablefile.Coded, table *findings.Table) e
 	}
 	rows := screened.Searched
 	if len(rows.Codes) == 0 {
-		return fmt.Errorf("no column makes a factor: %s", tableinput.LeftOut(coded.Left))
+		return fmt.Errorf("no column is usable as a factor: %s", tableinput.LeftOut(coded.Left))
 	}
 	o := objective(c, len(rows.Error))
 	if c.IsSet("order") && o.Depth < 1 {
@@ -125,7 +125,7 @@ func showScores(c *cli.Context, coded *tablefile.Coded, table *findings.Table) e
 	}
 	note("%s, mean error %.4g; %s: %s.", cmdutil.Counted(len(rows.Error), "row"), mean, cmdutil.Counted(len(rows.Codes), "factor"), factorNames(rows.Space))
 	leftOutNotes(coded, note)
-	note("SliceLine's score (alpha %v, support %d): how bad a slice is against how small. It tests nothing: some of these may be chance, and they overlap.", o.Alpha, o.Support)
+	note("SliceLine's score (alpha %v, support %d): a trade-off between a slice's error and its size. It is not a significance test: some slices may be due to chance, and they overlap.", o.Alpha, o.Support)
 	return nil
 }
 

@@ -82,7 +82,7 @@ func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
 	table := &findings.Table{Rows: &coded.Rows, All: coded.All, Describe: coded.Describe, Condition: coded.Condition,
 		Asked: func(column string) bool { return asked(c, "factors", column) }}
 	if len(coded.Codes) == 0 {
-		return fmt.Errorf("%s: no column makes a factor: %s", path, tableinput.LeftOut(coded.Left))
+		return fmt.Errorf("%s: no column is usable as a factor: %s", path, tableinput.LeftOut(coded.Left))
 	}
 	tableinput.AnnounceStep(c.App.ErrWriter, len(coded.Error), "looking for slices")
 	var answer findings.Answer

@@ -83,14 +83,14 @@ func showSlices(c *cli.Context, coded *tablefile.Coded, a *findings.Answer, sear
 }
 
 func writeSlices(w io.Writer, coded *tablefile.Coded, a *findings.Answer, list []slice) {
-	none := "No slice fails more than chance allows"
+	none := "No slice fails significantly more often"
 	if a.Comparison != nil {
 		fmt.Fprintln(w, a.Overall())
 		none = "No slice stands out as a regression"
 	}
 	for i, s := range list {
 		if i == len(a.Findings) {
-			fmt.Fprintln(w, "Less certain; as many other rows may not show it again:")
+			fmt.Fprintln(w, "Less certain; these may not replicate on new data of the same size:")
 		}
 		fmt.Fprintf(w, "%2d. %s\n    SQL: %s\n", i+1, humanize.Printable(s.Sentence), humanize.Printable(s.SQL))
 		var names []string
@@ -107,7 +107,7 @@ func writeSlices(w io.Writer, coded *tablefile.Coded, a *findings.Answer, list [
 		return
 	}
 	if gaps := unsearched(coded, a.Searched); len(gaps) > 0 {
-		fmt.Fprintf(w, "%s among the columns that were searched. These could hold the answer:\n", none)
+		fmt.Fprintf(w, "%s among the columns that were searched. The cause may be in these columns:\n", none)
 		for _, gap := range gaps {
 			fmt.Fprintln(w, "  "+humanize.Printable(gap))
 		}
@@ -159,22 +159,22 @@ func notes(c *tablefile.Coded, a *findings.Answer, search loop.Search) []string 
 		return notes
 	}
 	if s.Loss {
-		add("The loss is tested by its mean, with its measured variance; for the test alone a loss above %.3g (1 in 100) counts as that.", s.Cap)
+		add("The loss is tested by its mean, with its measured variance; for the test only, losses are capped at %.3g (the 99th percentile).", s.Cap)
 	}
 	tests := 0
 	for _, n := range s.Tested {
 		tests += n
 	}
-	add("False alarms: of the slices shown at most %s%% are expected to be chance (Benjamini-Hochberg, over the %d slices that could show at all by Tarone's minimum).",
+	add("False discovery rate: at most %s%% of the slices shown are expected to be due to chance (Benjamini-Hochberg, over the %d slices that are testable by Tarone's criterion).",
 		strings.TrimSuffix(strconv.FormatFloat(100*search.FalseDiscovery, 'f', 2, 64), ".00"), tests)
 	if len(s.Findings) > 0 {
 		add("Expected rates for new data have 95%% confidence. They are usually below the observed rates, because the slices that stand out among many are partly selected by chance.")
 	}
 	for _, d := range s.Detectable {
 		if d.Rows > s.Rows {
-			add("Too small to show: a slice that fails %g times as often would be seen with 80%% power from %d rows, more than there are.", d.Lift, d.Rows)
+			add("Detection limit: a slice that fails %g times as often needs %d rows for 80%% power, which is more than the table has.", d.Lift, d.Rows)
 		} else {
-			add("Too small to show: a slice that fails %g times as often is seen with 80%% power from %d rows (%s); smaller ones are likelier missed.", d.Lift, d.Rows, humanize.Percent(d.Share))
+			add("Detection limit: a slice that fails %g times as often is detected with 80%% power from %d rows (%s); smaller slices may be missed.", d.Lift, d.Rows, humanize.Percent(d.Share))
 		}
 	}
 	if len(s.Detectable) > 0 {

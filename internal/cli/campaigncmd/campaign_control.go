@@ -127,7 +127,7 @@ func gatesCommand() *cli.Command {
 				return err
 			}
 			if !c.IsSet("gates") {
-				return cmdutil.UsageError("%s needs --gates, all gates that the campaign is to have (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+				return cmdutil.UsageError("%s needs --gates, the complete new list of gates (see %s --help)", c.Command.HelpName, c.Command.HelpName)
 			}
 			names, setups, err := spec.ParseGates(c.String("gates"))
 			if err != nil {
@@ -263,26 +263,26 @@ func steeredWhy(c *api.Campaign) string {
 func amendments(c *api.Campaign) []string {
 	all := make([]string, len(c.Amendments))
 	for i, a := range c.Amendments {
-		all[i] = fmt.Sprintf("to %s samples in %d rounds", humanize.Thousands(a.Samples), a.Rounds)
+		all[i] = fmt.Sprintf("total set to %s samples in %d rounds", humanize.Thousands(a.Samples), a.Rounds)
 		if a.Money > 0 {
-			all[i] += fmt.Sprintf(", to cost %.2f at most", a.Money)
+			all[i] += fmt.Sprintf(", cost limit %.2f", a.Money)
 		}
 		if a.Policy != "" {
-			all[i] = "to follow " + a.Policy
+			all[i] = "policy set to " + a.Policy
 		}
 		if a.Space != "" {
-			all[i] = "to go by the target of " + a.Space
+			all[i] = "target set to that of " + a.Space
 		}
 		if a.Gates != "" {
-			all[i] = "to have the gates " + a.Gates
+			all[i] = "gates set to " + a.Gates
 		}
 		if a.Priority != "" {
-			all[i] = "to have priority " + a.Priority
+			all[i] = "priority set to " + a.Priority
 		}
 		if a.Deadline != "" {
-			all[i] = "to be done by " + cmdutil.UTC(a.Deadline)
+			all[i] = "deadline set to " + cmdutil.UTC(a.Deadline)
 			if a.Deadline == "none" {
-				all[i] = "to have no deadline"
+				all[i] = "deadline removed"
 			}
 		}
 		if a.Author != "" {
@@ -336,16 +336,16 @@ func writeNext(w io.Writer, c *api.Campaign) {
 	case c.Waiting != "":
 		fmt.Fprintf(w, "It waits for %s.\n", humanize.Printable(c.Waiting))
 	default:
-		fmt.Fprintln(w, "Its samples are being made.")
+		fmt.Fprintln(w, "Its samples are being generated.")
 	}
 	if generator, ok := strings.CutPrefix(c.Waiting, api.WaitsForWorker); ok {
 		fmt.Fprintf(w, "Start one:     %s\n", WorkerOf(generator))
 	}
 	if c.Rounds > 1 {
 		if c.Samples == 0 {
-			fmt.Fprintf(w, "Evaluate:      each round is published as %s@ROUND; seal a model evaluated on it, and the next is decided\n", loop.EvaluationSet(c.Name))
+			fmt.Fprintf(w, "Evaluate:      each round is published as %s@ROUND; seal a model evaluated on it, and the next round is decided\n", loop.EvaluationSet(c.Name))
 		} else {
-			fmt.Fprintf(w, "Train on it:   each round is published as %s@ROUND; seal the model trained on it, and the next is decided\n", c.Name)
+			fmt.Fprintf(w, "Train on it:   each round is published as %s@ROUND; seal the model trained on it, and the next round is decided\n", c.Name)
 		}
 	}
 	if deadline := deadlineOf(c); strings.Contains(deadline, ",") {

@@ -90,20 +90,20 @@ func deadlineOf(c *api.Campaign) string {
 	case c.Completion == nil:
 		return text
 	case c.Ended() && c.Completion.Deadline == api.DeadlineKept:
-		return text + ", which it kept"
+		return text + ", met"
 	case c.Ended() && c.Completion.Deadline == api.DeadlineMissed:
-		return text + ", which it missed"
+		return text + ", missed"
 	}
 	switch c.Completion.Deadline {
 	case api.DeadlineKept:
-		return text + ", which it keeps"
+		return text + ", on track"
 	case api.DeadlineAtRisk:
-		text += ", which is at risk"
+		text += ", at risk"
 	case api.DeadlineMissed:
-		text += ", which it misses"
+		text += ", will be missed"
 	}
 	if c.Completion.Possible != "" {
-		text += "; it can keep " + cmdutil.UTC(c.Completion.Possible)
+		text += "; earliest feasible deadline: " + cmdutil.UTC(c.Completion.Possible)
 	}
 	return text
 }
@@ -116,7 +116,7 @@ func endOf(c *api.Completion) string {
 	if c.Earliest == c.Latest {
 		return cmdutil.UTC(c.Expected)
 	}
-	return fmt.Sprintf("%s; in 9 of 10 cases from %s to %s", cmdutil.UTC(c.Expected), cmdutil.UTC(c.Earliest), cmdutil.UTC(c.Latest))
+	return fmt.Sprintf("%s; 90%% interval %s to %s", cmdutil.UTC(c.Expected), cmdutil.UTC(c.Earliest), cmdutil.UTC(c.Latest))
 }
 
 // Endangered returns a warning if a campaign puts other campaigns' deadlines at risk, and "" otherwise.
@@ -130,8 +130,8 @@ func Endangered(c *api.Campaign) string {
 
 // limits describes each bottleneck that can slow a campaign.
 var limits = map[string]string{
-	api.LimitWorkers:   "how many workers have its generator",
-	api.LimitNoWorker:  "no worker that can make it is connected",
+	api.LimitWorkers:   "the number of workers that have its generator",
+	api.LimitNoWorker:  "no connected worker has its generator",
 	api.LimitMemory:    "workers have too little memory for its generator",
 	api.LimitOthers:    "campaigns that are more urgent, or smaller",
 	api.LimitDeadlines: "campaigns with closer deadlines",

@@ -214,5 +214,5 @@ func canaryPrice(k *api.CanaryArm) string {
 	if k == nil {
 		return ""
 	}
-	return fmt.Sprintf("version %d of the policy decides %s of the samples to train on; the guard rails below are of the stable version", k.PolicyVersion, humanize.Thousands(k.Quota))
+	return fmt.Sprintf("version %d of the policy decides %s of the training samples; the guard rails below are those of the stable version", k.PolicyVersion, humanize.Thousands(k.Quota))
 }

@@ -164,7 +164,7 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 		case arm == "eval":
 			return nil, cmdutil.UsageError("--arm: %s.eval would be an evaluation set; choose another name for the arm", name)
 		case slices.ContainsFunc(arms, func(a plannedArm) bool { return a.Name == arm }):
-			return nil, cmdutil.UsageError("--arm: there are two arms %s (%s is the campaign as FILE has it)", arm, controlArm)
+			return nil, cmdutil.UsageError("--arm: there are two arms %s (%s is the unchanged campaign from FILE)", arm, controlArm)
 		}
 		planned := plannedArm{Arm: spec.Arm{Experiment: name, Name: arm, Policy: policy}}
 		if ext := filepath.Ext(policy); ext == ".yaml" || ext == ".yml" || ext == ".json" {

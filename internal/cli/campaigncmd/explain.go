@@ -23,7 +23,7 @@ func explain(w io.Writer, r *api.Round) {
 	fmt.Fprintf(w, "Round %d of campaign %s, by strategy %s.\n", r.Round, r.Campaign, d.Strategy)
 	switch {
 	case d.Evidence.IsZero() && d.EvidenceRows == 0:
-		fmt.Fprintln(w, "There was no evidence yet, so the whole mixture is the base.")
+		fmt.Fprintln(w, "There was no evidence yet, so the mixture consists of the base only.")
 	case d.EvidenceRows == 0:
 		fmt.Fprintf(w, "Decided from sample scores (everything up to sequence %d); there were no outcomes.\n", r.Sequence)
 	default:
@@ -31,20 +31,20 @@ func explain(w io.Writer, r *api.Round) {
 			humanize.Thousands(d.EvidenceRows), r.Sequence, humanize.Percent(d.FailureRate))
 	}
 	if r.Round > 1 && d.EvidenceRows > 0 {
-		fmt.Fprintf(w, "The mixture went %s of the way to what the evidence asks for (%s nats from the round before).\n",
+		fmt.Fprintf(w, "The mixture moved %s of the way to the one that the evidence suggests (KL divergence from the previous round: %s nats).\n",
 			humanize.Percent(d.Step), strconv.FormatFloat(d.KL, 'g', 3, 64))
 	}
 	if k := d.Canary; k != nil {
 		moved := ""
 		if r.Round > 1 && d.EvidenceRows > 0 {
-			moved = fmt.Sprintf("That is of version %d; the canary's arm went %s of the way to what it wants (%s nats). ", d.PolicyVersion, humanize.Percent(k.Step), strconv.FormatFloat(k.KL, 'g', 3, 64))
+			moved = fmt.Sprintf("That applies to version %d; the canary's arm moved %s of the way (%s nats). ", d.PolicyVersion, humanize.Percent(k.Step), strconv.FormatFloat(k.KL, 'g', 3, 64))
 		}
-		cmdutil.Paragraph(w, "", fmt.Sprintf("%sThe round has two arms: %s samples to train on are decided by version %d of the policy, the canary, by strategy %s; all others by version %d. Shares are of the whole mixture.",
+		cmdutil.Paragraph(w, "", fmt.Sprintf("%sThe round has two arms: %s training samples are decided by the canary (policy version %d, strategy %s), and the rest by version %d. Shares refer to the whole mixture.",
 			moved, humanize.Thousands(k.Quota), k.PolicyVersion, k.Strategy, d.PolicyVersion))
 	}
 	writeMoved(w, d)
 	if d.Effective > 0 {
-		fmt.Fprintf(w, "Weighted back to deployment, 100 of its training samples are worth %.0f drawn from there.\n", 100*d.Effective)
+		fmt.Fprintf(w, "With importance weights for deployment, 100 training samples have an effective sample size of %.0f.\n", 100*d.Effective)
 	}
 	boosts := 0
 	for i := range d.Components {
@@ -67,7 +67,7 @@ func explain(w io.Writer, r *api.Round) {
 			}
 		}
 		if k.Accepted > 0 && k.Accepted < 1 {
-			cmdutil.Paragraph(w, "    ", fmt.Sprintf("The constraints leave %s of its draws.", humanize.Percent(k.Accepted)))
+			cmdutil.Paragraph(w, "    ", fmt.Sprintf("The constraints accept %s of its draws.", humanize.Percent(k.Accepted)))
 		}
 	}
 	if boosts == 0 {
@@ -84,7 +84,7 @@ func explain(w io.Writer, r *api.Round) {
 // explainMade explains a round of a fixed request (hone make).
 func explainMade(w io.Writer, r *api.Round) {
 	const most = 20
-	fmt.Fprintf(w, "Round %d of campaign %s makes what was requested; nothing was decided from evidence.\n\n", r.Round, r.Campaign)
+	fmt.Fprintf(w, "Round %d of campaign %s generates a fixed list of samples; nothing was decided from evidence.\n\n", r.Round, r.Campaign)
 	more := 0
 	for i := range r.Decision.Components {
 		k := &r.Decision.Components[i]
@@ -114,13 +114,13 @@ func evaluationOf(d *api.Decision) (out []api.Component) {
 // significance describes the statistical support for a boost, which its sentence omits.
 func significance(e *loop.Reason) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Decided by a smoothed rate of %s, from an effective sample size of %s (rows count by their weights, and those of earlier models less): %s standard deviations above the rest",
+	fmt.Fprintf(&b, "Based on a smoothed rate of %s and an effective sample size of %s (rows are weighted, and earlier models are discounted): %s standard deviations above the rest",
 		humanize.Percent(e.Rate), strconv.FormatFloat(e.Support, 'f', 0, 64), strconv.FormatFloat(e.Z, 'f', 1, 64))
 	if e.Groups != e.Rows {
-		fmt.Fprintf(&b, "; the newest model's rows are of %s groups", humanize.Thousands(e.Groups))
+		fmt.Fprintf(&b, "; the newest model's rows form %s groups", humanize.Thousands(e.Groups))
 	}
 	if e.Q > 0 {
-		fmt.Fprintf(&b, "; chance alone would show it with q = %s", strconv.FormatFloat(e.Q, 'g', 2, 64))
+		fmt.Fprintf(&b, "; q-value %s", strconv.FormatFloat(e.Q, 'g', 2, 64))
 	}
 	b.WriteByte('.')
 	return b.String()
@@ -194,7 +194,7 @@ func writeMemory(w io.Writer, heading string, memory []api.Memory) {
 		if m.Quarantined {
 			state = "quarantined"
 		}
-		fmt.Fprintf(w, "  %s: %s; since round %[4]d it has had %[3]s samples, this round's included\n", humanize.Printable(m.Name), state, humanize.Thousands(m.Samples), m.Since)
+		fmt.Fprintf(w, "  %s: %s; since round %[4]d it has received %[3]s samples, including this round's\n", humanize.Printable(m.Name), state, humanize.Thousands(m.Samples), m.Since)
 		cmdutil.Paragraph(w, "    ", m.Sentence)
 	}
 }

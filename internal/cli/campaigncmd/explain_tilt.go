@@ -33,7 +33,7 @@ func writeTilt(w io.Writer, heading string, t *api.Tilt) {
 	fmt.Fprintln(w)
 	cmdutil.WriteTable(w, []string{"WITHIN", "FAVOURS MORE THAN OTHERS", "UNTILTED", "TILTED"}, rows)
 	if more := len(t.Within) - strata; more > 0 {
-		fmt.Fprintf(w, "and %d more; the SQL table tilts has all.\n", more)
+		fmt.Fprintf(w, "and %d more; the SQL table tilts lists them all.\n", more)
 	}
 }
 

@@ -42,7 +42,7 @@ Examples:
 			ahead := api.Ahead{Samples: c.Uint64("samples"), Money: c.Float64("money")}
 			switch {
 			case c.IsSet("samples") && c.IsSet("money"):
-				return cmdutil.UsageError("%s looks ahead by --samples or by --money, not by both", c.Command.HelpName)
+				return cmdutil.UsageError("%s takes --samples or --money, not both", c.Command.HelpName)
 			case c.IsSet("samples") && (ahead.Samples < 1 || ahead.Samples >= loop.MaxQuota):
 				return cmdutil.UsageError("--samples must be from 1 to %d, not %d", loop.MaxQuota-1, ahead.Samples)
 			case c.IsSet("money") && !(ahead.Money > 0 && ahead.Money <= 1e12):
@@ -66,7 +66,7 @@ func writeForecast(w io.Writer, f *api.Forecast) {
 		fmt.Fprintf(w, "Campaign %s learns from no model line, so there is no curve to extrapolate.\n", humanize.Printable(f.Campaign))
 		return
 	}
-	fmt.Fprintf(w, "If it goes on as so far: what the next %s are expected to bring (extrapolation, 90%% intervals).\n\n", aheadText(f))
+	fmt.Fprintf(w, "Expected gain from the next %s if current trends continue (extrapolation, 90%% intervals).\n\n", aheadText(f))
 	writeForecastGrid(w, f.Slices)
 	writeBought(w, f)
 	writeFlat(w, f.Flat)
@@ -99,8 +99,8 @@ func spentText(s *api.Spent) string {
 	}
 	text += fmt.Sprintf(" went into %s training and %s evaluation samples", humanize.Thousands(s.Samples), humanize.Thousands(s.Evaluation))
 	if s.Pays != nil && s.Left != nil && *s.Left > 0 {
-		text += fmt.Sprintf("; the rest pays for about %s more to train on, and the campaign asks for %s: %s", humanize.Thousands(*s.Pays), humanize.Thousands(*s.Left),
-			map[string]string{"money": "the money binds", "samples": "the samples bind"}[s.Binds])
+		text += fmt.Sprintf("; the remaining budget pays for about %s more training samples, and the campaign requests %s: %s", humanize.Thousands(*s.Pays), humanize.Thousands(*s.Left),
+			map[string]string{"money": "money is the limit", "samples": "the sample count is the limit"}[s.Binds])
 	}
 	return text + "."
 }
@@ -121,14 +121,14 @@ func writeBought(w io.Writer, f *api.Forecast) {
 func writeFlat(w io.Writer, list []api.FlatSlice) {
 	for i, s := range list {
 		if i == 0 {
-			fmt.Fprint(w, "\nMore samples of these have shown no progress:\n")
+			fmt.Fprint(w, "\nThese slices have not improved with more samples:\n")
 		}
 		text := fmt.Sprintf("%s: %s.", s.Name, s.Why)
 		if s.Samples > 0 {
-			text += fmt.Sprintf(" Since round %d %s samples of its own took %s.", s.Since, humanize.Thousands(s.Samples), s.Cost.Text())
+			text += fmt.Sprintf(" Since round %d, %s samples for this slice have cost %s.", s.Since, humanize.Thousands(s.Samples), s.Cost.Text())
 		}
 		if s.Most > s.Latest {
-			text += fmt.Sprintf(" Round %d made %s, the latest %s: about %s a round is no longer spent on it.", s.MostRound, humanize.Thousands(s.Most), humanize.Thousands(s.Latest), s.Saved.Text())
+			text += fmt.Sprintf(" Round %d generated %s and the latest round %s, which saves about %s per round.", s.MostRound, humanize.Thousands(s.Most), humanize.Thousands(s.Latest), s.Saved.Text())
 		}
 		cmdutil.Paragraph(w, "   ", text)
 	}
@@ -165,7 +165,7 @@ func writeForecastGrid(w io.Writer, list []api.SliceForecast) {
 			rows[i][5] = fmt.Sprintf("%s (%s to %s)", humanize.Percent(s.Best.Expected), humanize.Percent(s.Best.Lower), humanize.Percent(s.Best.Upper))
 		}
 	}
-	cmdutil.WriteTable(w, []string{"SLICE", "SAMPLES", "FAILS NOW", "MORE", "THEN", "AFTER 1,000 OF IT ALONE", "OUTLOOK FOR THOSE"}, rows)
+	cmdutil.WriteTable(w, []string{"SLICE", "SAMPLES", "FAILS NOW", "MORE", "THEN", "AFTER 1,000 TARGETED", "OUTLOOK"}, rows)
 }
 
 // Limits for `campaign show`: the number of slices, and the number of failures per unlearnable slice.
@@ -193,7 +193,7 @@ func writeOutlook(c *cli.Context, w io.Writer, name string) {
 		}
 	}
 	if len(shown) > 0 {
-		fmt.Fprintf(w, "\nWhat the next %s are expected to bring (extrapolation; more: hone campaign forecast %s):\n\n", aheadText(&f), f.Campaign)
+		fmt.Fprintf(w, "\nExpected gain from the next %s (extrapolation; details: hone campaign forecast %s):\n\n", aheadText(&f), f.Campaign)
 		writeForecastGrid(w, shown)
 	}
 	writeFlat(w, f.Flat)

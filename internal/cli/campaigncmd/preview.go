@@ -55,16 +55,16 @@ func previewCommand() *cli.Command {
 }
 
 func writePreview(w io.Writer, p *api.Preview) {
-	standing := "nothing is proposed: this is what would be decided now"
+	standing := "no proposal is pending: this is the round that would be decided now"
 	if p.Proposal != nil {
 		standing = proposalState(p.Proposal)
 		if p.Standing != "proposed" {
-			standing += "; below is what would be decided now"
+			standing += "; below is the round that would be decided now"
 		}
 	}
-	price := fmt.Sprintf("%s samples to train on, %s for evaluation", humanize.Thousands(p.Price.Training), humanize.Thousands(p.Price.Evaluation))
+	price := fmt.Sprintf("%s samples for training, %s for evaluation", humanize.Thousands(p.Price.Training), humanize.Thousands(p.Price.Evaluation))
 	if s := p.Price.GPUSeconds; s != nil {
-		price += fmt.Sprintf(", about %s of GPU time (by %s samples made so far)",
+		price += fmt.Sprintf(", about %s of GPU time (based on %s samples so far)",
 			time.Duration(*s*float64(time.Second)).Round(time.Second/10), humanize.Thousands(p.Price.Measured))
 	}
 	if m := p.Price.Money; m != nil {
@@ -85,7 +85,7 @@ func writePreview(w io.Writer, p *api.Preview) {
 		fmt.Fprint(w, "\nThe mixture:\n")
 		writeMixture(w, p.Slices)
 	} else {
-		fmt.Fprint(w, "\nThe mixture, from the round before:\n")
+		fmt.Fprint(w, "\nChanges to the mixture since the previous round:\n")
 		writeShares(w, p.Slices)
 	}
 	writeFactors(w, p.Factors)
@@ -153,18 +153,18 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 		l := all[i]
 		rows[i] = []string{l.factor, l.Level, humanize.Percent(l.From), humanize.Percent(l.To), percentagePoints(l.To - l.From)}
 	}
-	fmt.Fprint(w, "\nWhat is made, by factor:\n")
+	fmt.Fprint(w, "\nShares by factor:\n")
 	cmdutil.WriteTable(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, rows)
 	if len(all) > most {
-		fmt.Fprintf(w, "and %d levels that move less (--output json has all)\n", len(all)-most)
+		fmt.Fprintf(w, "and %d levels that change less (--output json has all)\n", len(all)-most)
 	}
 }
 
 func writeGuards(w io.Writer, round int, g *api.Guards) {
-	moved := fmt.Sprintf("%s of %s nats used; it went %s of the way to what the evidence asks for",
+	moved := fmt.Sprintf("%s of %s nats used; the mixture moved %s of the way to the one that the evidence suggests",
 		strconv.FormatFloat(g.KL, 'g', 3, 64), strconv.FormatFloat(g.TrustRegion, 'g', 3, 64), humanize.Percent(g.Step))
 	if round == 1 {
-		moved = "there is no round before to move from"
+		moved = "not applicable to the first round"
 	}
 	fmt.Fprint(w, "\nGuard rails:\n")
 	cmdutil.WriteFields(indented{w},

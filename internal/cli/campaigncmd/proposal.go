@@ -96,7 +96,7 @@ func waitingProposal(c *cli.Context) (api.Proposal, error) {
 		}
 	}
 	if last == nil {
-		return api.Proposal{}, loop.NotFound("round", "no round %d of campaign %q is proposed (decide: propose, in the campaign's document, makes one wait)", n, args[0])
+		return api.Proposal{}, loop.NotFound("round", "no round %d of campaign %q is proposed (rounds wait for approval only if the campaign has decide: propose)", n, args[0])
 	}
 	if seen := strings.TrimPrefix(c.String("digest"), "sha256:"); !strings.HasPrefix(strings.TrimPrefix(last.Digest.String(), "sha256:"), seen) {
 		return api.Proposal{}, loop.Conflict("digest", "the proposal has changed to %s: review it first (hone round preview %s %d)", last.Digest, args[0], n)
@@ -200,7 +200,7 @@ func writeProposal(w io.Writer, p *api.Proposal) {
 		writeShares(w, changes)
 	}
 	if p.State == api.ProposalWaiting {
-		fmt.Fprintf(w, "\nLook at it:    hone round preview %s %d\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Campaign, p.Round, p.Digest.String()[7:19])
+		fmt.Fprintf(w, "\nReview it:     hone round preview %s %d\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Campaign, p.Round, p.Digest.String()[7:19])
 	}
 }
 

@@ -75,10 +75,10 @@ func writeSimulation(w io.Writer, s *api.Simulation) {
 		rounds = fmt.Sprintf("rounds %d to %d", first, last)
 	}
 	if s.Replay {
-		cmdutil.Paragraph(w, "", fmt.Sprintf("What policy %s would have made of campaign %s in %s, beside what was decided then: each round from the evidence of its time.",
+		cmdutil.Paragraph(w, "", fmt.Sprintf("Simulation of policy %s on campaign %s for %s, compared with the actual decisions. Each round uses the evidence that was available then.",
 			s.Candidate, s.Campaign, rounds))
 	} else {
-		cmdutil.Paragraph(w, "", fmt.Sprintf("What policy %s would make of campaign %s in %s, beside what its own policy %s would: both from today's evidence, %s rows of %s.",
+		cmdutil.Paragraph(w, "", fmt.Sprintf("Simulation of policy %s on campaign %s for %s, compared with its current policy %s. Both use the current evidence, %s rows of %s.",
 			s.Candidate, s.Campaign, rounds, s.Current, humanize.Thousands(s.Rows), strings.Join(s.Models, ", ")))
 	}
 	fmt.Fprintln(w)
@@ -114,7 +114,7 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 	rows := [][]string{
 		{"samples", cmdutil.Whole(t.Samples.From), cmdutil.Whole(t.Samples.To), change(t.Samples)},
 		{"of them for slices", humanize.Percent(boosted.From), humanize.Percent(boosted.To), cmdutil.Points(boosted.To - boosted.From)},
-		{"worth, as samples of deployment", cmdutil.Whole(t.Effective.From), cmdutil.Whole(t.Effective.To), change(t.Effective)},
+		{"effective sample size for deployment", cmdutil.Whole(t.Effective.From), cmdutil.Whole(t.Effective.To), change(t.Effective)},
 	}
 	if t.Seconds != nil {
 		rows = append(rows, []string{"GPU time", cmdutil.Seconds(t.Seconds.From), cmdutil.Seconds(t.Seconds.To), proportion(*t.Seconds)})
@@ -156,7 +156,7 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 
 // writeSimulatedRounds prints one line per round.
 func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
-	fmt.Fprint(w, "\nRound by round (STEP: how far the trust region let it go; KL: how far apart the two mixtures are, in nats):\n\n")
+	fmt.Fprint(w, "\nRound by round (STEP: the step that the trust region allowed; KL: the divergence between the two mixtures, in nats):\n\n")
 	rows := [][]string{}
 	for i := range s.Rounds {
 		r := &s.Rounds[i]
@@ -179,7 +179,7 @@ func writeMovedSlices(w io.Writer, s *api.Simulation) {
 	const most = 15
 	list := s.Total.Slices
 	if len(list) == 0 {
-		fmt.Fprint(w, "\nNeither of the two boosts a slice.\n")
+		fmt.Fprint(w, "\nNeither policy boosts a slice.\n")
 		return
 	}
 	fails := map[string]string{}
@@ -223,7 +223,7 @@ func writeMovedLevels(w io.Writer, s *api.Simulation) {
 		}
 	}
 	if len(rows) > 0 {
-		fmt.Fprint(w, "\nThe levels that move most:\n\n")
+		fmt.Fprint(w, "\nThe levels that change most:\n\n")
 		cmdutil.WriteTable(w, append([]string{"LEVEL", "SAMPLES", "WOULD BE", "CHANGE"}, costHeader(s)...), rows)
 	}
 }
@@ -261,10 +261,10 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 		cmdutil.Paragraph(w, "", fmt.Sprintf("The yield for %s cannot be estimated: %s.", y.ModelLine, y.Refused))
 		return
 	}
-	text := fmt.Sprintf("The yield for %s is estimated from %s rows that it was evaluated on, worth %s drawn from the mixture itself (95%% intervals)",
+	text := fmt.Sprintf("The yield for %s is estimated from %s rows that it was evaluated on, with an effective sample size of %s for the mixture (95%% intervals)",
 		y.ModelLine, humanize.Thousands(y.Rows.Used), cmdutil.Whole(y.To.Effective))
 	if y.To.Optimism > .0005 {
-		text += fmt.Sprintf("; %.1f points are taken off, as the same rows chose the slices", 100*y.To.Optimism)
+		text += fmt.Sprintf("; %.1f points are subtracted, because the slices were selected on the same rows", 100*y.To.Optimism)
 	}
 	cmdutil.Paragraph(w, "", text+".")
 	var out []string
@@ -272,8 +272,8 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 		n   int64
 		why string
 	}{
-		{y.Rows.Unknown, "lack the level of some factor"}, {y.Rows.Impossible, "are of scenarios that the space never draws"},
-		{y.Rows.Unplaced, "were drawn from no mixture of this campaign"}, {y.Rows.Probes, "are of probes"},
+		{y.Rows.Unknown, "lack the level of some factor"}, {y.Rows.Impossible, "have scenarios that the space never draws"},
+		{y.Rows.Unplaced, "were not drawn from a mixture of this campaign"}, {y.Rows.Probes, "come from probes"},
 	} {
 		if left.n > 0 {
 			out = append(out, humanize.Thousands(left.n)+" "+left.why)

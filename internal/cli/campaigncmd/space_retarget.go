@@ -89,7 +89,7 @@ func adoptSpaceCommand() *cli.Command {
 				return err
 			}
 			if name, _, _ := strings.Cut(now.Space, "@"); name != space {
-				return cmdutil.UsageError("campaign %s is of space %s, and not of %s", args[0], name, space)
+				return cmdutil.UsageError("campaign %s uses space %s, not %s", args[0], name, space)
 			}
 			if now, err = cmdutil.NewClient(c).AdoptSpace(c.Context, args[0], api.AdoptSpace{Version: version, Steer: cmdutil.AuditInfo(c)}); err != nil {
 				return err
@@ -115,5 +115,5 @@ func writeMoved(w io.Writer, d *api.Decision) {
 		}
 		all[len(all)-1] += fmt.Sprintf("%s from %s to %s", m.Level, humanize.Percent(m.From), humanize.Percent(m.To))
 	}
-	cmdutil.Paragraph(w, "", fmt.Sprintf("The target has moved since the round before, with version %d of the space. Its base and the samples that are drawn from the target follow it. %s.", d.SpaceVersion, strings.Join(all, "; ")))
+	cmdutil.Paragraph(w, "", fmt.Sprintf("The target has changed since the previous round (space version %d). The base and the samples drawn from the target use the new one. %s.", d.SpaceVersion, strings.Join(all, "; ")))
 }

@@ -61,7 +61,7 @@ func suspectsCommand() *cli.Command {
 
 func writeSuspects(w io.Writer, s *api.Suspects) {
 	if len(s.Slices) == 0 {
-		fmt.Fprintf(w, "Round %d of campaign %s has no slice in quarantine and damps none, and none looks unlearnable.\n", s.Round, humanize.Printable(s.Campaign))
+		fmt.Fprintf(w, "Round %d of campaign %s has no slice that is quarantined, damped or seemingly unlearnable.\n", s.Round, humanize.Printable(s.Campaign))
 		return
 	}
 	for i := range s.Slices {
@@ -92,10 +92,10 @@ func writeSuspectSlice(w io.Writer, s *api.SuspectSlice) {
 		fmt.Fprintf(w, "   no version of %s is sealed yet\n", humanize.Printable(s.ModelLine))
 		return
 	case len(s.Examples) == 0:
-		fmt.Fprintf(w, "   %s fails nothing in it\n", humanize.Printable(s.Learned()))
+		fmt.Fprintf(w, "   %s has no failures in this slice\n", humanize.Printable(s.Learned()))
 		return
 	}
-	fmt.Fprintf(w, "   %s of %s failed; to look at:\n", cmdutil.Counted(s.Failures, "group"), humanize.Printable(s.Learned()))
+	fmt.Fprintf(w, "   %s of %s failed; review these:\n", cmdutil.Counted(s.Failures, "group"), humanize.Printable(s.Learned()))
 	rows := make([][]string, len(s.Examples))
 	for i, e := range s.Examples {
 		rows[i] = []string{e.EvalSet, failureName(&e), "", failureLocation(&e)}

@@ -83,7 +83,7 @@ func WarnOfVersions(w io.Writer, made []api.MadeCount) {
 	for _, m := range made {
 		name, version, known := strings.Cut(m.Generator, "@")
 		if other, seen := first[name]; seen && known && other != version {
-			Paragraph(w, "", fmt.Sprintf("Warning: several versions of generator %s made these samples: %s. In a campaign, generator: %[1]s@VERSION pins one.",
+			Paragraph(w, "", fmt.Sprintf("Warning: several versions of generator %s produced these samples: %s. In a campaign, generator: %[1]s@VERSION pins one.",
 				name, CountedBy(made, func(by api.MadeBy) string { return by.Generator })))
 			return
 		} else if known {

@@ -28,7 +28,7 @@ func retireDatasetCommand() *cli.Command {
 				return err
 			}
 			if version == 0 {
-				return cmdutil.UsageError("which version of %s? write %s@1, or another", name, name)
+				return cmdutil.UsageError("a version of %s is required, such as %s@1", name, name)
 			}
 			d, err := cmdutil.NewClient(c).RetireDataset(c.Context, name, version, cmdutil.AuditInfo(c))
 			if err != nil {

@@ -218,7 +218,7 @@ func writeImported(w io.Writer, m *importing.Result) {
 		if n := m.LeftOut - len(m.LeftFiles); n > 0 {
 			more = fmt.Sprintf(" and %s more", humanize.Thousands(n))
 		}
-		cmdutil.WriteFields(w, "left out", "no part of an example: "+strings.Join(m.LeftFiles, ", ")+more)
+		cmdutil.WriteFields(w, "left out", "not part of any example: "+strings.Join(m.LeftFiles, ", ")+more)
 	}
 	rows := make([][]string, len(m.Factors))
 	for f, x := range m.Factors {

@@ -126,7 +126,7 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 	there, err := m.client.Campaign(c.Context, name)
 	switch {
 	case err == nil && !m.request.Is(there.Document):
-		return false, loop.Conflict("--name", "there is another campaign %q; choose another name", name)
+		return false, loop.Conflict("--name", "a different campaign %q already exists; choose another name", name)
 	case err != nil && !errors.Is(err, loop.ErrNotFound):
 		return false, err
 	}
@@ -136,7 +136,7 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 	}
 	m.say("%s.", m.request.Describe())
 	if again {
-		m.say("Campaign %s was started before, with %s samples committed: it goes on.", name, humanize.Thousands(there.Committed))
+		m.say("Campaign %s already exists, with %s samples committed; continuing.", name, humanize.Thousands(there.Committed))
 		if err := m.updateExisting(c, &there); err != nil {
 			return false, err
 		}
@@ -227,7 +227,7 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 		return err
 	}
 	if m.out.Committed < m.out.Requested {
-		return fmt.Errorf("%s of %s samples were made; %s were abandoned: %s", humanize.Thousands(m.out.Committed), humanize.Thousands(m.out.Requested),
+		return fmt.Errorf("%s of %s samples were generated; %s were abandoned: %s", humanize.Thousands(m.out.Committed), humanize.Thousands(m.out.Requested),
 			humanize.Thousands(m.out.Abandoned), strings.Join(m.out.Reasons, "; "))
 	}
 	return nil
@@ -263,7 +263,7 @@ func closed(c *api.Campaign) error {
 	if c.Steered != nil && c.Steered.Reason != "" {
 		why = fmt.Sprintf(" (%s)", c.Steered.Reason)
 	}
-	return loop.Conflict("", "campaign %s was closed%s, with %s samples made: make the others under another --name", c.Name, why, humanize.Thousands(c.Committed))
+	return loop.Conflict("", "campaign %s was closed%s, with %s samples generated: request the rest under another --name", c.Name, why, humanize.Thousands(c.Committed))
 }
 
 func writeMade(w io.Writer, m *MakeResult) {

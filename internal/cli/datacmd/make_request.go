@@ -53,7 +53,7 @@ func makeRequest(c *cli.Context) (*request.Request, error) {
 func wantedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error) {
 	if path := c.String("scenarios"); path != "" {
 		if c.IsSet("where") || c.IsSet("samples") {
-			return nil, cmdutil.UsageError("--scenarios says which and how many; leave out --where and --samples")
+			return nil, cmdutil.UsageError("--scenarios sets the scenarios and their counts; omit --where and --samples")
 		}
 		return readScenarios(c, path, space)
 	}

@@ -47,7 +47,7 @@ func ModelCommand() *cli.Command {
 				return cmdutil.Show(c, sealed, func(w io.Writer) {
 					fmt.Fprintf(w, "%s@%s sealed with %d rows at sequence %d\n", sealed.ModelLine, sealed.Version, sealed.Rows, sealed.Sequence)
 					if sealed.Partial != "" {
-						fmt.Fprintf(w, "It was judged on a part of its evaluation set: %s\n", sealed.Partial)
+						fmt.Fprintf(w, "It was evaluated on only part of its evaluation set: %s\n", sealed.Partial)
 					}
 				})
 			},
@@ -61,7 +61,7 @@ func ModelCommand() *cli.Command {
 				"Example:\n   hone model trained-on detector@7 loop@3 real-train@1",
 			Action: func(c *cli.Context) error {
 				if c.NArg() < 2 {
-					return cmdutil.UsageError("which model, and on which data? hone model trained-on LINE@VERSION DATASET@VERSION")
+					return cmdutil.UsageError("a model and a dataset are required: hone model trained-on LINE@VERSION DATASET@VERSION")
 				}
 				line, version, err := cmdutil.ParseModelVersion(c.Args().First())
 				if err != nil {
@@ -99,7 +99,7 @@ func writeModels(w io.Writer, list []api.Model) {
 		is := "open"
 		switch {
 		case m.Partial != "":
-			is = "sealed, judged on a part: " + m.Partial
+			is = "sealed, partially evaluated: " + m.Partial
 		case m.Sealed:
 			is = "sealed"
 		case m.WaitsFor != "":

@@ -34,7 +34,7 @@ func pushOutcomes(c *cli.Context) error {
 	}
 	for _, flag := range []string{"task", "eval-set", "observed-by", "correct", "loss", "unseen"} {
 		if c.IsSet("score") && c.IsSet(flag) {
-			return cmdutil.UsageError("--%s applies to outcomes, and --score posts sample scores: push each by itself", flag)
+			return cmdutil.UsageError("--%s applies to outcomes, and --score posts sample scores: push them separately", flag)
 		}
 	}
 	client := cmdutil.NewClient(c)
@@ -72,7 +72,7 @@ func showPosted(c *cli.Context, posted api.Posted) error {
 	}
 	return cmdutil.Show(c, posted, func(w io.Writer) {
 		if posted.DuplicateOf != 0 {
-			fmt.Fprintf(w, "duplicate: these rows count since sequence %d\n", posted.DuplicateOf)
+			fmt.Fprintf(w, "duplicate: these rows were already accepted at sequence %d\n", posted.DuplicateOf)
 			return
 		}
 		fmt.Fprintf(w, "%s accepted at sequence %d\n", cmdutil.Counted(posted.Accepted, "row"), posted.Sequence)

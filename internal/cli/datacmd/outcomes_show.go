@@ -38,7 +38,7 @@ func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
 		fmt.Fprintf(w, "; %s with a uri", humanize.Thousands(s.URIs))
 	}
 	if s.Partial != "" {
-		fmt.Fprintf(w, "\nIt was judged on a part of its evaluation set: %s", humanize.Printable(s.Partial))
+		fmt.Fprintf(w, "\nIt was evaluated on only part of its evaluation set: %s", humanize.Printable(s.Partial))
 	}
 	fmt.Fprint(w, "\n\n")
 	var rows [][]string

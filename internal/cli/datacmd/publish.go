@@ -56,7 +56,7 @@ Examples:
 				return err
 			}
 			if len(p.Mix) > 0 && len(p.Sources) == 0 {
-				return cmdutil.UsageError("--mix is for several --from")
+				return cmdutil.UsageError("--mix requires more than one --from")
 			}
 			if typed := c.String("where"); strings.TrimSpace(typed) != "" {
 				if p.Where, err = spec.ParsePredicates(typed); err != nil {
@@ -102,6 +102,6 @@ func writePublished(w io.Writer, p *api.Published) {
 		fmt.Fprintf(w, "  %s of it, %s samples, from %s\n", humanize.Percent(float64(source.Samples)/float64(p.Samples)), humanize.Thousands(source.Samples), source.Dataset)
 	}
 	if p.Revoked > 0 {
-		fmt.Fprintf(w, "left out, as withdrawn: %s\n", humanize.Thousands(p.Revoked))
+		fmt.Fprintf(w, "withdrawn samples omitted: %s\n", humanize.Thousands(p.Revoked))
 	}
 }

@@ -54,7 +54,7 @@ func SampleCommand() *cli.Command {
 					"Example:\n   hone sample withdraw sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08 --reason \"the label is mirrored\"",
 				Action: func(c *cli.Context) error {
 					if c.NArg() == 0 {
-						return cmdutil.UsageError("which samples? name their digests")
+						return cmdutil.UsageError("at least one sample digest is required")
 					}
 					w := api.Withdraw{Steer: cmdutil.AuditInfo(c), Only: c.StringSlice("only")}
 					for _, text := range c.Args().Slice() {
@@ -71,7 +71,7 @@ func SampleCommand() *cli.Command {
 					return cmdutil.Show(c, out, func(to io.Writer) {
 						switch out.Samples {
 						case 0:
-							fmt.Fprintln(to, "Nothing changed: all were withdrawn before")
+							fmt.Fprintln(to, "Nothing changed: all were already withdrawn")
 						case 1:
 							fmt.Fprintln(to, "One sample is withdrawn")
 						default:
@@ -107,7 +107,7 @@ func writeWhy(w io.Writer, x *api.Why) {
 		cmdutil.WriteFields(w, slices.Concat([]string{
 			"sample", m.Sample,
 			"shows", m.Shows,
-			"asked for by", m.AskedFor,
+			"requested by", m.AskedFor,
 			"because", m.Sentence,
 			"evidence", outcomesOf(m),
 			"tilted by", strings.Join(m.TiltedBy, ", "),

@@ -36,15 +36,15 @@ func (w *writer) write() {
 	w.line("# yaml-language-server: $schema=space.schema.json")
 	w.line("# (hone schema space > space.schema.json lets an editor complete and check this file)")
 	w.line("#")
-	w.line("# What may vary, drafted from the %d rows of %s. Read it, edit it, then", len(w.Rows.Error), w.From)
+	w.line("# A space, drafted from the %d rows of %s. Review and edit it, then run", len(w.Rows.Error), w.From)
 	w.line("#")
 	w.line("#   hone space check FILE")
 	w.line("#")
 	if w.FieldRows != nil {
-		w.line("# Each share is what the level has of the %d rows of %s: what deployment looks like.", len(w.FieldRows.Error), w.Field)
+		w.line("# Each share is the level's frequency in the %d rows of %s, which represent deployment.", len(w.FieldRows.Error), w.Field)
 	} else {
-		w.line("# Each share is what the level has of these very rows, for want of better: if they are")
-		w.line("# not what deployment looks like, give a table that is by --field, or edit the shares.")
+		w.line("# Each share is the level's frequency in the same rows. If these rows do not represent")
+		w.line("# deployment, pass a table that does with --field, or edit the shares.")
 	}
 	for _, warning := range w.Warnings {
 		w.line("#")
@@ -64,7 +64,7 @@ func (w *writer) write() {
 	w.associations()
 	if len(w.Left) > 0 {
 		w.line("")
-		w.line("# Columns that are no factors:")
+		w.line("# Columns that are not factors:")
 		for _, l := range w.Left {
 			w.line("#   %s: %s", l.Column, l.Reason)
 		}
@@ -81,14 +81,14 @@ func (w *writer) factor(f int) {
 	}
 	dependence := w.tree[f]
 	if dependence != nil {
-		w.line("  # given %s, which tells %.2g nats about it in %d rows", w.names[dependence.On], dependence.Information, dependence.Counted)
+		w.line("  # given %s: mutual information %.2g nats in %d rows", w.names[dependence.On], dependence.Information, dependence.Counted)
 	}
 	shares := w.Rows.Shares(f)
 	if w.FieldRows != nil {
 		if field := w.FieldRows.Shares(f); field != nil {
 			shares = field
 		} else {
-			w.line("  # %s says nothing of it: these are its shares in %s", w.Field, w.From)
+			w.line("  # %s has no values for it: these are its shares in %s", w.Field, w.From)
 		}
 	}
 	w.line("  - name: %s", humanize.YAMLText(w.names[f]))
@@ -182,8 +182,8 @@ func (w *writer) constraints() {
 		return
 	}
 	w.line("")
-	w.line("# These never occur in the rows, though they would in so many if the factors were")
-	w.line("# independent. Uncomment those that cannot be; the others nobody has looked at.")
+	w.line("# These combinations never occur in the rows; each shows its expected count if the factors were")
+	w.line("# independent. Uncomment the impossible ones; the others have not been evaluated.")
 	w.line("#constraints:")
 	for _, g := range w.found.Gaps {
 		a, b := g.Slice[0], g.Slice[1]
@@ -203,10 +203,10 @@ func (w *writer) associations() {
 		return
 	}
 	w.line("")
-	w.line("# These go together (Cramér's V, 1 is completely). A space draws its factors")
-	w.line("# independently, but for `when`, `given`, `target` and `constraints`: if that makes")
-	w.line("# scenarios that are not realistic, let one depend on the other (--dependence fits")
-	w.line("# that), or forbid what cannot be.")
+	w.line("# These factors are correlated (Cramér's V; 1 is the maximum). A space draws its factors")
+	w.line("# independently, except for `when`, `given`, `target` and `constraints`. If that produces")
+	w.line("# unrealistic scenarios, let one factor depend on the other (--dependence fits")
+	w.line("# that), or forbid the impossible combinations.")
 	for _, a := range left {
 		w.line("#   %s and %s: %.2f", w.names[a.A], w.names[a.B], a.Strength)
 	}

@@ -40,7 +40,7 @@ func Unsuitable(columnType string, f *loop.Factor) string {
 		return fmt.Sprintf("%d levels; group them first", len(f.Levels))
 	}
 	if strings.HasPrefix(columnType, "TIMESTAMP") || columnType == "DATE" {
-		return "when something was recorded is nothing that can be varied"
+		return "a timestamp is not a condition that can be varied"
 	}
 	if loop.Reserved(plainName(f.Name)) {
 		return "every table of outcomes has a column of that name; rename it if it is a condition"

@@ -82,7 +82,7 @@ func TestUnsuitable(t *testing.T) {
 		kind   string
 		factor loop.Factor
 		why    string
-	}{{"VARCHAR", many, "501 levels"}, {"TIMESTAMP WITH TIME ZONE", loop.Factor{Name: "at"}, "when something was recorded"}, {"DATE", loop.Factor{Name: "day"}, "when"}, {"VARCHAR", loop.Factor{Name: "example"}, "has a column of that name"}, {"VARCHAR", loop.Factor{Name: "Correct?"}, "has a column of that name"}, {"VARCHAR", loop.Factor{Name: "light"}, ""}} {
+	}{{"VARCHAR", many, "501 levels"}, {"TIMESTAMP WITH TIME ZONE", loop.Factor{Name: "at"}, "a timestamp is not a condition"}, {"DATE", loop.Factor{Name: "day"}, "timestamp"}, {"VARCHAR", loop.Factor{Name: "example"}, "has a column of that name"}, {"VARCHAR", loop.Factor{Name: "Correct?"}, "has a column of that name"}, {"VARCHAR", loop.Factor{Name: "light"}, ""}} {
 		if got := Unsuitable(x.kind, &x.factor); !strings.Contains(got, x.why) || (got == "") != (x.why == "") {
 			t.Errorf("%s %s: %q, want %q", x.kind, x.factor.Name, got, x.why)
 		}

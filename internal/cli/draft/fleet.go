@@ -49,7 +49,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 		}
 	}
 	var b strings.Builder
-	b.WriteString("# hone fleet simulate FILE says when this is done. Times are those that workers have shown.\n\npools:\n")
+	b.WriteString("# hone fleet simulate FILE estimates the completion times. Durations were measured on the workers.\n\npools:\n")
 	used := make(map[string]bool)
 	pools := slices.SortedFunc(maps.Keys(counts), func(a, b pool) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind), cmp.Compare(a.price, b.price), cmp.Compare(a.preemptions, b.preemptions))
@@ -77,7 +77,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 		for _, kind := range slices.Sorted(maps.Keys(made[g])) {
 			seconds, known := median(made[g][kind])
 			if !known {
-				note = "   # not all of it is measured yet"
+				note = "   # only partly measured so far"
 			}
 			each = append(each, fmt.Sprintf("%s: %.3g", strconv.Quote(kind), seconds))
 		}
@@ -102,7 +102,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 		b.WriteString("}\n")
 	}
 	if open == 0 {
-		fmt.Fprintf(&b, "  - {name: next, generator: %s, samples: 100000}   # nothing is being made at the moment\n", slices.Min(slices.Collect(maps.Keys(made))))
+		fmt.Fprintf(&b, "  - {name: next, generator: %s, samples: 100000}   # no campaign is running\n", slices.Min(slices.Collect(maps.Keys(made))))
 	}
 	fmt.Fprintf(&b, "\nwhat_if:\n  - {name: 10 more, more: {%s: 10}}\n", first)
 	return b.String()

@@ -87,7 +87,7 @@ func Examine(s *loop.Space, census *loop.Census) Review {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("constraints[%d] excludes no scenario that occurs in deployment", i))
 	}
 	if census.Target < .1 {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("the constraints leave %s of the draws: make what is forbidden rarer in the shares, or the factor conditional (when)",
+		out.Warnings = append(out.Warnings, fmt.Sprintf("the constraints accept only %s of the draws: lower the shares of the forbidden levels, or make the factor conditional (when)",
 			humanize.Percent(census.Target)))
 	}
 	return out

@@ -44,7 +44,7 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Answer, error) {
 
 // Overall returns a sentence that compares the model with the baseline over all rows.
 func (a *Answer) Overall() string {
-	c, verdict := a.Comparison, "The difference may be chance"
+	c, verdict := a.Comparison, "The difference is not significant"
 	switch {
 	case c.P > .05:
 	case c.Worse > c.Better:

@@ -131,7 +131,7 @@ func parseFleetChange(typed string) (spec.FleetChange, error) {
 
 // simulateFleets simulates the fleet as given and with each change.
 func simulateFleets(c *cli.Context, f *spec.Fleet) (answers []fleet.Answer, err error) {
-	fleets, names := []spec.Fleet{*f}, []string{"as it is"}
+	fleets, names := []spec.Fleet{*f}, []string{"unchanged"}
 	for i := range f.WhatIf {
 		changed, err := f.With(&f.WhatIf[i])
 		if refusal, ok := errors.AsType[*loop.Error](err); ok {
@@ -157,7 +157,7 @@ const chartCells = 60
 
 func writeFleets(w io.Writer, answers []fleet.Answer) {
 	header, longest := []string{""}, 0.0
-	sums := [][]string{{"everything is made after"}, {"deadlines missed"}, {"cost"}, {"longest wait for gates"}, {"GPUs generating"}, {"GPUs loading models"}, {"GPUs idle"}}
+	sums := [][]string{{"all campaigns end after"}, {"deadlines missed"}, {"cost"}, {"longest wait for gates"}, {"GPUs generating"}, {"GPUs loading models"}, {"GPUs idle"}}
 	for i := range answers {
 		a := &answers[i]
 		header, longest = append(header, a.Name), max(longest, a.Seconds)

@@ -78,5 +78,5 @@ func writeMachines(w io.Writer, pools []api.Rentable, m *api.Machines) {
 		rows = append(rows, []string{p.Name, p.Type, strconv.FormatFloat(p.Price, 'f', -1, 64), cmdutil.Digits(m.There[p.Name]), cmdutil.Digits(m.Wanted[p.Name]), "of " + cmdutil.Digits(p.Count)})
 	}
 	cmdutil.WriteTable(w, []string{"POOL", "TYPE", "PRICE", "THERE", "WANTED", ""}, rows)
-	fmt.Fprintf(w, "\nThe wanted machines cost %.2f an hour.\n", m.Cost)
+	fmt.Fprintf(w, "\nThe recommended machines cost %.2f an hour.\n", m.Cost)
 }

@@ -42,14 +42,14 @@ func writeStatus(w io.Writer, s *api.Status) {
 		"leader", s.Leader,
 		"version", s.Version,
 		"up", (time.Duration(s.UptimeSeconds) * time.Second).String(),
-		"sequence", fmt.Sprintf("%d, seen by queries up to %d", s.Sequence, s.ViewSequence),
+		"sequence", fmt.Sprintf("%d, visible to queries up to %d", s.Sequence, s.ViewSequence),
 	)
 	if len(s.Campaigns) > 0 {
 		fmt.Fprintln(w)
 		campaigncmd.WriteCampaigns(w, s.Campaigns)
 		for _, c := range s.Campaigns {
 			if c.Partial != "" {
-				fmt.Fprintf(w, "%s learns from a part: %s\n", c.Name, humanize.Printable(c.Partial))
+				fmt.Fprintf(w, "%s learns from a partial evaluation: %s\n", c.Name, humanize.Printable(c.Partial))
 			}
 		}
 	}

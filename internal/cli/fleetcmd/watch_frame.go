@@ -67,7 +67,7 @@ func (v *liveView) campaignRows() string {
 		}
 	}
 	if more := len(v.Status.Campaigns) - len(v.Campaigns); more > 0 {
-		fmt.Fprintf(&b, "and %d more that are over\n", more)
+		fmt.Fprintf(&b, "and %d more that have ended\n", more)
 	}
 	return b.String()
 }

@@ -58,7 +58,7 @@ func TestWatchFrame(t *testing.T) {
 	for _, want := range []string{
 		"Hone v1 at http://127.0.0.1:7070, leader for 1h2m5s", "queries are 2 changes behind",
 		"████░░░░░░░░░░░░", "50.0", "1m0s", "0.99%", // a quarter done, 3000 to go at 50 per second
-		"paused waits for somebody to resume it", "and 2 more that are over",
+		"paused waits for somebody to resume it", "and 2 more that have ended",
 		"gpu-1", "3 of 4", "10.0%", "loop, ROUND 3: 4 BOOSTS", " 20.0%  glove=yes: It fails",
 	} {
 		if !strings.Contains(text, want) {

@@ -62,7 +62,7 @@ automatic decision.`,
 						if len(k.Generators) > 0 {
 							writeWorkers(w, []api.Worker{k.Worker})
 							if k.Idle != "" {
-								fmt.Fprintf(w, "\nIt makes less than it could: %s.\n", humanize.Printable(k.Idle))
+								fmt.Fprintf(w, "\nIt is not fully utilized: %s.\n", humanize.Printable(k.Idle))
 							}
 						} else {
 							fmt.Fprintf(w, "worker %s is not connected\n", humanize.Printable(k.Name))
@@ -99,7 +99,7 @@ func steerWorkerCommand(verb, what string, steer func(*api.Client, context.Conte
 				if standing == "" {
 					standing = "free"
 				}
-				fmt.Fprintf(w, "worker %s is %s; it makes %s\n", now.Name, standing, cmdutil.Counted(now.Busy, "unit"))
+				fmt.Fprintf(w, "worker %s is %s; it generates %s\n", now.Name, standing, cmdutil.Counted(now.Busy, "unit"))
 			})
 		},
 	}

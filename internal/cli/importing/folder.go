@@ -39,7 +39,7 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 			Remedy: fmt.Sprintf("import one of them: hone import %s --root %s", first, s.name)}
 	}
 	if o.Path != "" || o.ID != "" {
-		return misfitf("--path and --id are of a table, and %s is a folder without %s", s.name, strings.Join(folder.Metadata, " or "))
+		return misfitf("--path and --id apply to a table, and %s is a folder without %s", s.name, strings.Join(folder.Metadata, " or "))
 	}
 	levels := f.Levels(space, o.Ignore)
 	s.LeftOut, s.Notes = f.LeftOut, f.Notes
@@ -78,7 +78,7 @@ func (s *Source) noteSplits(examples []folder.Example) {
 		}
 	}
 	if len(splits) > 1 {
-		s.Notes = append(s.Notes, fmt.Sprintf("Warning: the folders %s become one dataset with one split. To keep training and evaluation apart, import each by itself.", strings.Join(splits, ", ")))
+		s.Notes = append(s.Notes, fmt.Sprintf("Warning: the folders %s become one dataset with one split. To keep training and evaluation apart, import them separately.", strings.Join(splits, ", ")))
 	}
 }
 

@@ -180,7 +180,7 @@ func (i *Import) validate(ctx context.Context) error {
 			i.addError(&loop.Error{Field: x.where, Problem: fmt.Sprintf("%q is not a valid example ID: use 1 to 1024 bytes of UTF-8 without control characters", x.id)})
 		}
 		if seen[x.id] {
-			i.addError(&loop.Error{Field: x.where, Problem: fmt.Sprintf("there is another example %q", x.id), Remedy: "specify a column of unique IDs with --id"})
+			i.addError(&loop.Error{Field: x.where, Problem: fmt.Sprintf("duplicate example %q", x.id), Remedy: "specify a column of unique IDs with --id"})
 		}
 		seen[x.id] = true
 		size := int64(0)

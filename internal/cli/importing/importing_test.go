@@ -178,7 +178,7 @@ func TestImportLayouts(t *testing.T) {
 	}
 }
 
-// What leads out of the folder, is no file, or says what cannot be, is told by name
+// What is outside the folder, is no file, or says what cannot be, is told by name
 // before anything is sent.
 func TestImportHostile(t *testing.T) {
 	one := func(path string) string { return "path,light\n" + path + ",low\n" }
@@ -188,17 +188,17 @@ func TestImportHostile(t *testing.T) {
 		options Options
 		want    []string
 	}{
-		"a link out of the folder": {map[string]string{"in/x.png": "-> ../secret.png", "secret.png": "S"}, "in", Options{}, []string{`in/x: "x.png" leads out of`}},
-		"an absolute link":         {map[string]string{"in/x.png": "-> /etc/hostname"}, "in", Options{}, []string{`"x.png" leads out of`}},
+		"a link out of the folder": {map[string]string{"in/x.png": "-> ../secret.png", "secret.png": "S"}, "in", Options{}, []string{`in/x: "x.png" is outside`}},
+		"an absolute link":         {map[string]string{"in/x.png": "-> /etc/hostname"}, "in", Options{}, []string{`"x.png" is outside`}},
 		"a link to nothing":        {map[string]string{"in/x.png": "-> nowhere"}, "in", Options{}, []string{`there is no file "x.png"`}},
 		"a link to a folder":       {map[string]string{"in/real/x.png": "P", "in/y.d": "-> real"}, "in", Options{}, []string{`"y.d" is not a plain file`}},
 		"2 GiB":                    {map[string]string{"in/x.bin": "sparse"}, "in", Options{}, []string{`"x.bin" has 2.0 GiB; a sample has at most 64.0 MiB`}},
-		"a path with ..":           {map[string]string{"in/t.csv": one("../x.png"), "x.png": "P"}, "in/t.csv", Options{}, []string{"line 2, column path", "leads out of", "--root"}},
-		"an absolute path":         {map[string]string{"in/t.csv": one("/etc/hostname")}, "in/t.csv", Options{}, []string{"leads out of"}},
+		"a path with ..":           {map[string]string{"in/t.csv": one("../x.png"), "x.png": "P"}, "in/t.csv", Options{}, []string{"line 2, column path", "is outside", "--root"}},
+		"an absolute path":         {map[string]string{"in/t.csv": one("/etc/hostname")}, "in/t.csv", Options{}, []string{"is outside"}},
 		"a missing file":           {map[string]string{"t.csv": one("1.png")}, "t.csv", Options{}, []string{`t.csv, line 2: there is no file "1.png"`}},
 		"a folder as a file":       {map[string]string{"t.csv": one("d.x"), "d.x/": ""}, "t.csv", Options{}, []string{`"d.x" is not a plain file`}},
 		"no extension":             {map[string]string{"t.csv": one("LICENSE"), "LICENSE": "L"}, "t.csv", Options{}, []string{`"LICENSE" has no extension`}},
-		"twice":                    {map[string]string{"t.csv": "path\n1.png\n./1.png\n", "1.png": "P"}, "t.csv", Options{}, []string{`line 3: there is another example "1.png"`, "--id"}},
+		"twice":                    {map[string]string{"t.csv": "path\n1.png\n./1.png\n", "1.png": "P"}, "t.csv", Options{}, []string{`line 3: duplicate example "1.png"`, "--id"}},
 		"names of broken UTF-8":    {map[string]string{"in/\xff.png": "P"}, "in", Options{}, []string{`"\xff" is not a valid example ID`}},
 		"a contradiction":          {map[string]string{"t.csv": "path,glove,colour\n1.png,false,red\n", "1.png": "P"}, "t.csv", Options{}, []string{"line 2, column colour: it is absent where glove=false"}},
 		"broken JSON":              {map[string]string{"in/x.json": `{"light":`}, "in", Options{}, []string{"in/x: its JSON is invalid"}},

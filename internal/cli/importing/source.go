@@ -168,7 +168,7 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 			}
 		}
 		if o.Root != "" {
-			return nil, misfitf("--root is of a table, and %s is a folder without %s", name, strings.Join(folder.Metadata, " or "))
+			return nil, misfitf("--root applies to a table, and %s is a folder without %s", name, strings.Join(folder.Metadata, " or "))
 		}
 		root = name
 	} else if root == "" {
@@ -183,7 +183,7 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 	case dir:
 		err = s.openFolder(space, o)
 	case o.Members != nil:
-		err = misfitf("--members is of a folder, and %s is a table", name)
+		err = misfitf("--members applies to a folder, and %s is a table", name)
 	case coco != nil:
 		err = s.openCOCO(coco, s.relativeToRoot(name), space, o)
 	default:
@@ -226,7 +226,7 @@ func (s *Source) resolvePath(typed string) (string, error) {
 		}
 	}
 	if !filepath.IsLocal(name) {
-		return "", fmt.Errorf("%q leads out of %s (--root names another folder)", typed, s.root.Name())
+		return "", fmt.Errorf("%q is outside %s (--root names another folder)", typed, s.root.Name())
 	}
 	return name, nil
 }
@@ -238,11 +238,11 @@ func (s *Source) size(name string) (int64, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return 0, fmt.Errorf("there is no file %q in %s", name, s.root.Name())
 	case err != nil && strings.Contains(err.Error(), "escapes"):
-		return 0, fmt.Errorf("%q leads out of %s", name, s.root.Name())
+		return 0, fmt.Errorf("%q is outside %s", name, s.root.Name())
 	case err != nil:
 		return 0, err
 	case !info.Mode().IsRegular():
-		return 0, fmt.Errorf("%q is not a plain file", name)
+		return 0, fmt.Errorf("%q is not a regular file", name)
 	case folder.Type(name) == "":
 		return 0, fmt.Errorf("%q has no extension, which is needed as its member name", name)
 	case info.Size() > loop.MaxSampleBytes:

@@ -125,7 +125,7 @@ func (t *OutcomeTable) post(key string, bodyIsKey bool, posted func(rows int64),
 		sum.Accepted += answer.Accepted
 		if sum.Warning == "" && answer.Warning != "" {
 			if sum.Warning = answer.Warning; several {
-				sum.Warning += fmt.Sprintf("\nThat was counted in rows %d to %d.", row+1, row+n)
+				sum.Warning += fmt.Sprintf("\nThese counts refer to rows %d to %d.", row+1, row+n)
 			}
 		}
 		sum.Sequence = max(sum.Sequence, answer.Sequence)

@@ -146,7 +146,7 @@ func (e *Estimate) Time(generator string) string {
 	if e.Others {
 		with = " with other settings"
 	}
-	rate := fmt.Sprintf("%s made %s accepted samples per second and slot%s (%s measured, %s sent back)",
+	rate := fmt.Sprintf("%s generated %s accepted samples per second and slot%s (%s measured, %s rejected)",
 		generator, rateText(e.Rate), with, humanize.Thousands(e.Measured), humanize.Percent(e.Rejected))
 	if e.Slots == 0 {
 		return fmt.Sprintf("It takes about %s of one slot: %s.", duration(e.SlotHours*3600), rate)

@@ -83,7 +83,7 @@ func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 	case c.State == api.CampaignPaused:
 		return fmt.Sprintf("Campaign %s is paused: hone campaign resume %s", c.Name, c.Name)
 	case noWorker:
-		return fmt.Sprintf("No worker that is connected has generator %s%s; waiting for one. To start one:\n   %s", generator, f.suggestGenerator(ctx, generator), f.Worker)
+		return fmt.Sprintf("No connected worker has generator %s%s; waiting for one. To start one:\n   %s", generator, f.suggestGenerator(ctx, generator), f.Worker)
 	case strings.HasPrefix(c.Waiting, api.WaitsForAnother):
 		_, problem, _ := strings.Cut(c.Waiting, ": ")
 		return fmt.Sprintf(unitFailed+" (hone campaign close %s would end that): %s", c.Name, problem)

@@ -61,7 +61,7 @@ func TestFollowTellsWhatKeepsACampaign(t *testing.T) {
 			t.Errorf("%+v, %v, %d samples", c, err, samples)
 		}
 		want := []string{
-			"No worker that is connected has generator shape (did you mean \"shapes\"?); waiting for one. To start one:\n   hone work",
+			"No connected worker has generator shape (did you mean \"shapes\"?); waiting for one. To start one:\n   hone work",
 			"A unit failed and is being retried (hone campaign close c would end that): trace\nout of memory",
 			"Campaign c is paused: hone campaign resume c",
 		}

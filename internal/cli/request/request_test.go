@@ -61,7 +61,7 @@ func TestScenariosOfATable(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	table.Rows = []byte("{}\n")
-	if _, _, err := table.Scenarios(lab(t)); err == nil || !strings.Contains(err.Error(), "asks for nothing") {
+	if _, _, err := table.Scenarios(lab(t)); err == nil || !strings.Contains(err.Error(), "no samples are requested") {
 		t.Errorf("an empty table: %v", err)
 	}
 }

@@ -54,7 +54,7 @@ func (t *ScenarioTable) Scenarios(space *loop.Space) (samples []loop.Request, no
 		return nil, "", err
 	}
 	if len(rows) == 0 {
-		return nil, "", &loop.Error{Field: t.Name, Problem: "it asks for nothing: all rows are empty"}
+		return nil, "", &loop.Error{Field: t.Name, Problem: "no samples are requested: all rows are empty"}
 	}
 	if t.Columns[count] != "" && len(uncounted) > 0 {
 		note = fmt.Sprintf("%s has no count in %s, which asks for 1 sample (rows without a count: %d).", humanize.Printable(t.Name), t.Place(int64(uncounted[0])), len(uncounted))
@@ -115,7 +115,7 @@ func (t *ScenarioTable) locate(mistakes spec.Errors, rows []int) error {
 			refusal.Field += ", column " + column
 		}
 		if member == count && refusal.Remedy == "" {
-			refusal.Remedy = "write it in digits alone, such as 1200"
+			refusal.Remedy = "use digits only, such as 1200"
 		}
 		all = append(all, &refusal)
 	}

@@ -274,7 +274,7 @@ Example:
 			if err != nil {
 				return err
 			}
-			return showSnapshot(c, about, "made node "+c.String("node")+" in "+c.String("data"))
+			return showSnapshot(c, about, "created node "+c.String("node")+" in "+c.String("data"))
 		},
 	}
 }

@@ -60,7 +60,7 @@ func writeCollected(w io.Writer, out *api.Collected) {
 		fmt.Fprintf(w, "staged: %s units that are settled (%s), %s that are open (kept)\n", cmdutil.Digits(s.Units), strings.ToLower(verb), cmdutil.Digits(s.Kept))
 	}
 	if out.Versioned {
-		fmt.Fprintln(w, "the bucket is versioned: what is deleted takes room until a lifecycle rule ends it (docs/operations.md has one)")
+		fmt.Fprintln(w, "the bucket is versioned: deleted objects use storage until a lifecycle rule expires them (docs/operations.md has one)")
 	}
 	if out.DryRun {
 		fmt.Fprintf(w, "nothing was deleted; as of sequence %d, lake epoch %d\n", out.Sequence, out.Epoch)

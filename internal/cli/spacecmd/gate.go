@@ -116,10 +116,10 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 				problem = reason
 			}
 		}
-		f := program.Finding{Check: "accepts what is good", OK: accepted > 0, Expected: "that some samples pass", Got: fmt.Sprintf("%d of %d samples accepted", accepted, len(samples))}
+		f := program.Finding{Check: "accepts valid samples", OK: accepted > 0, Expected: "that some samples pass", Got: fmt.Sprintf("%d of %d samples accepted", accepted, len(samples))}
 		if !f.OK {
 			f.Got += "; the first for: " + problem
-			f.Remedy = fmt.Sprintf("have the generator make %s for every sample, or leave %s out of the campaign's gates", needs, name)
+			f.Remedy = fmt.Sprintf("have the generator produce %s for every sample, or leave %s out of the campaign's gates", needs, name)
 		}
 		rate := float64(len(samples)) / time.Since(began).Seconds()
 		return []program.Finding{{Check: "demands", OK: true, Expected: "for information", Got: needs + " in every sample"}, f,
@@ -142,7 +142,7 @@ func testSamples(c *cli.Context, o program.Options, space *loop.Space) (samples 
 	}
 	samples, err = program.Specimens(c.Context, maker, space)
 	if err != nil && c.IsSet("space") && !c.IsSet("generator-cmd") {
-		err = fmt.Errorf("%w; --generator-cmd CMD names one that makes samples of this space", err)
+		err = fmt.Errorf("%w; --generator-cmd CMD names a generator for this space", err)
 	}
 	return samples, err
 }

@@ -53,7 +53,7 @@ Example:
 				return err
 			}
 			return cmdutil.Show(c, out, func(w io.Writer) {
-				fmt.Fprintf(w, "%s has %d files. Begin with %s, or at once:\n\n", out.Dir, len(out.Files), filepath.Join(out.Dir, "README.md"))
+				fmt.Fprintf(w, "%s has %d files. Start with %s, or run:\n\n", out.Dir, len(out.Files), filepath.Join(out.Dir, "README.md"))
 				fmt.Fprintf(w, "   cd %s\n   hone space check space.yaml\n   hone space preview space.yaml --generator-cmd \"python3 generator.py\"\n", out.Dir)
 			})
 		},
@@ -110,7 +110,7 @@ func writeStarter(dir string, files []starterFile) error {
 	defer into.Close()
 	for _, f := range files {
 		if _, err := into.Lstat(f.name); !errors.Is(err, fs.ErrNotExist) {
-			return loop.Conflict("DIR", "%s is there already; choose another directory", filepath.Join(dir, f.name))
+			return loop.Conflict("DIR", "%s already exists; choose another directory", filepath.Join(dir, f.name))
 		}
 	}
 	for _, f := range files {

@@ -75,7 +75,7 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 	cmdutil.WriteFields(w,
 		"space", out.Name,
 		"scenarios", approximate(out.Scenarios)+" combinations of levels",
-		"constraints", fmt.Sprintf("%d; they leave %s of deployment and %s of what is drawn uniformly",
+		"constraints", fmt.Sprintf("%d; they accept %s of the target distribution and %s of uniform draws",
 			out.Constraints, humanize.Percent(out.Acceptance.Target), humanize.Percent(out.Acceptance.Uniform)))
 	fmt.Fprintln(w)
 	rows := make([][]string, len(out.Factors))
@@ -100,7 +100,7 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 	if len(drawn) == 0 {
 		return
 	}
-	fmt.Fprintf(w, "\n%d scenarios, drawn as deployment is:\n\n", len(drawn))
+	fmt.Fprintf(w, "\n%d scenarios, drawn from the target distribution:\n\n", len(drawn))
 	header := make([]string, len(s.Factors))
 	for f := range header {
 		header[f] = s.Factors[f].Name

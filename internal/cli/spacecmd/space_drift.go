@@ -59,12 +59,12 @@ func showDrift(c *cli.Context) (drift api.Drift, err error) {
 	if err != nil {
 		return drift, err
 	}
-	nothing := "nothing was observed of " + name
+	nothing := "there are no observations of " + name
 	if field := c.String("field"); field != "" {
 		if c.IsSet("since") || c.IsSet("source") {
-			return drift, cmdutil.UsageError("--field is about a table, --since and --source are about what was posted")
+			return drift, cmdutil.UsageError("--field cannot be combined with --since or --source, which filter posted observations")
 		}
-		nothing = field + " has no row that says anything of " + name
+		nothing = field + " has no values for any factor of " + name
 		drift, err = fieldDrift(c, name, version, field)
 	} else {
 		if source := c.String("source"); source != "" {
@@ -73,7 +73,7 @@ func showDrift(c *cli.Context) (drift api.Drift, err error) {
 		if since := c.String("since"); since != "" {
 			nothing += " since " + since
 		}
-		nothing += " (hone observations push posts what deployment shows)"
+		nothing += " (post some with hone observations push)"
 		drift, err = cmdutil.NewClient(c).Drift(c.Context, name, api.DriftOptions{Since: c.String("since"), Source: c.String("source"), Version: version})
 	}
 	if err != nil {
@@ -123,7 +123,7 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, how string) {
 	if len(d.Factors) == 0 {
 		return
 	}
-	fmt.Fprintf(w, "Deployment against the target of %s@%d\n", d.Space, d.Version)
+	fmt.Fprintf(w, "Deployment compared with the target of %s@%d\n", d.Space, d.Version)
 	if len(d.Sources) > 0 {
 		from := day(d.From, 0) + " to"
 		if d.From == d.Until { // the window has no start
@@ -148,7 +148,7 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, how string) {
 	}
 	writeJointDrift(w, d, all)
 	if len(steady) > 0 {
-		fmt.Fprintf(w, "No sign of drift: %s\n", strings.Join(steady, ", "))
+		fmt.Fprintf(w, "No drift detected: %s\n", strings.Join(steady, ", "))
 	}
 	strange := newValues(d)
 	if strange != "" {
@@ -160,7 +160,7 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, how string) {
 		}
 	}
 	if len(d.Unobserved) > 0 {
-		fmt.Fprintf(w, "Not observed, so a drift would not show: %s\n", strings.Join(d.Unobserved, ", "))
+		fmt.Fprintf(w, "Not observed, so drift cannot be detected: %s\n", strings.Join(d.Unobserved, ", "))
 	}
 	writeRetargetHint(w, d, how, len(steady)+len(d.Unobserved) > 0 || strange != "")
 }
@@ -203,7 +203,7 @@ func writeRetargetHint(w io.Writer, d *api.Drift, how string, apart bool) {
 	if apart {
 		fmt.Fprintln(w)
 	}
-	cmdutil.Paragraph(w, "", "A target that follows would say "+strings.Join(all, "; ")+".")
+	cmdutil.Paragraph(w, "", "A fitted target would have "+strings.Join(all, "; ")+".")
 	fmt.Fprintf(w, "Follow it:  %s\n", how)
 }
 

@@ -57,7 +57,7 @@ func spaceInitCommand() *cli.Command {
 				if err := writeNew(to, text); err != nil {
 					return err
 				}
-				fmt.Fprintf(c.App.ErrWriter, "wrote %s; read it, edit it, then: hone space check %s\n", to, to)
+				fmt.Fprintf(c.App.ErrWriter, "wrote %s; review and edit it, then run: hone space check %s\n", to, to)
 				return nil
 			}
 			_, err = io.WriteString(c.App.Writer, text)
@@ -70,7 +70,7 @@ func spaceInitCommand() *cli.Command {
 func writeNew(path, text string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if errors.Is(err, os.ErrExist) {
-		return loop.Conflict("--to", "%s is there already; choose another, or remove it", path)
+		return loop.Conflict("--to", "%s already exists; choose another file, or remove it", path)
 	}
 	if err != nil {
 		return err
@@ -141,7 +141,7 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 		d.FieldRows = field.Without(drop)
 	}
 	if len(d.Columns) == 0 {
-		return nil, fmt.Errorf("%s: no column makes a factor: %s", d.From, tableinput.LeftOut(left))
+		return nil, fmt.Errorf("%s: no column is usable as a factor: %s", d.From, tableinput.LeftOut(left))
 	}
 	return d, nil
 }

@@ -60,7 +60,7 @@ func Open(c *cli.Context, path string) (*tablefile.LoadedTable, error) {
 		return nil, errors.Join(fmt.Errorf("%s: %s", path, problem), t.Close())
 	}
 	PrintNotes(c.App.ErrWriter, t.File)
-	AnnounceStep(c.App.ErrWriter, t.Rows, "making factors of the columns")
+	AnnounceStep(c.App.ErrWriter, t.Rows, "converting columns to factors")
 	return t, nil
 }
 

@@ -23,7 +23,7 @@ func Command() *cli.Command {
 	host, _ := os.Hostname() // only a default
 	return &cli.Command{
 		Name:  "work",
-		Usage: "make samples for a coordinator",
+		Usage: "generate samples for a coordinator",
 		Description: `A worker requests units, makes them, and spools each until it is committed. If it is
 killed and restarted with the same --name and --data, it resumes.
 It reconnects automatically to the cluster's leader: list all nodes
@@ -47,13 +47,13 @@ Examples:
    hone work --generator-cmd parts="python3 generator.py" --gpus all --per-gpu 2`,
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "name", Value: host, Usage: "the worker's `NAME`: stable across restarts, unique among workers"},
-			&cli.IntFlag{Name: "slots", Value: 1, Usage: "make `N` units at a time"},
+			&cli.IntFlag{Name: "slots", Value: 1, Usage: "generate `N` units at a time"},
 			&cli.StringFlag{Name: "type", Value: "cpu", Usage: "the hardware's `TYPE`; rates are learned per type"},
 			&cli.StringFlag{Name: "data", Usage: "spool uncommitted units in `DIR`", DefaultText: "./hone-worker-NAME"},
 			&cli.StringFlag{Name: "lake", Usage: "upload directly to the cluster's lake directory, mounted here at `DIR`", DefaultText: "the leader's path, if it is the same lake"},
 			&cli.StringSliceFlag{Name: "generator-cmd", Usage: "run a program as a generator: `NAME=\"CMD ...\"`, repeatable"},
 			StartTimeoutFlag(),
-			&cli.DurationFlag{Name: "unit-timeout", Value: 10 * time.Minute, Usage: "how long a unit may take to make, in `TIME` as in 90s"},
+			&cli.DurationFlag{Name: "unit-timeout", Value: 10 * time.Minute, Usage: "the `TIME` limit for generating one unit, such as 90s"},
 			&cli.DurationFlag{Name: "grace", Value: 90 * time.Second, Usage: "shutdown grace period, in `TIME`: at most the time before the worker is killed. Units that cannot finish in time are returned at once"},
 			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
 		}, append(gpuFlags(), spotFlags()...)...),
@@ -124,7 +124,7 @@ Examples:
 				if err != nil {
 					return err
 				}
-				fmt.Fprintf(c.App.ErrWriter, "worker %s makes samples for %s\n", c.String("name"), api.New(o.Server).Servers) // Servers omits any password
+				fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", c.String("name"), api.New(o.Server).Servers) // Servers omits any password
 				return agent.Run(ctx)
 			}
 			if notice != nil {

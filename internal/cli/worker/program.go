@@ -40,7 +40,7 @@ func (early) Ahead() {}
 
 // StartTimeoutFlag returns the flag that limits a program's load time.
 func StartTimeoutFlag() cli.Flag {
-	return &cli.DurationFlag{Name: "start-timeout", Value: 5 * time.Minute, Usage: "how long a program may take to describe itself, in `TIME` as in 90s"}
+	return &cli.DurationFlag{Name: "start-timeout", Value: 5 * time.Minute, Usage: "the `TIME` limit for a program to start and describe itself, such as 90s"}
 }
 
 // ProgramOptions parses a flag value of the form NAME="CMD ...".
@@ -91,7 +91,7 @@ func openGenerators(ctx context.Context, values []string, o program.Options, tel
 	}
 	for i, err := range errs {
 		if program.LacksMemory(err) && slices.ContainsFunc(opened, func(g *program.Generator) bool { return g != nil }) {
-			fmt.Fprintf(tell, "%v\nThis worker goes on without it.\n", err)
+			fmt.Fprintf(tell, "%v\nThe worker continues without it.\n", err)
 			errs[i] = nil
 		}
 	}

@@ -67,7 +67,7 @@ func Read(files fs.FS, words []string) (*Folder, error) {
 	var names []name
 	err := walk(files, func(file string) error {
 		if slices.Contains(Metadata, path.Base(file)) && path.Dir(file) != "." {
-			return &loop.Error{Field: file, Problem: "it describes only the files in its own folder", Remedy: fmt.Sprintf("import the folder %s by itself", path.Dir(file))}
+			return &loop.Error{Field: file, Problem: "it describes only the files in its own folder", Remedy: fmt.Sprintf("import the folder %s separately", path.Dir(file))}
 		}
 		if n, ok := split(file, word); ok {
 			names = append(names, n)
