@@ -104,7 +104,7 @@ func TestMoney(t *testing.T) {
 				if c.State != "done" || c.Samples != c.Committed {
 					t.Errorf("nothing is left, and %+v", c)
 				}
-				w.Refused(http.StatusConflict, "all 1 rounds are decided, so more money would buy nothing: ask for more rounds, too", "POST", "/v1/campaigns/c/extend", `{"money": 0.5}`)
+				w.Refused(http.StatusConflict, "all 1 rounds are decided, so more money would buy nothing: add rounds as well", "POST", "/v1/campaigns/c/extend", `{"money": 0.5}`)
 				// There is more to spend, and on it goes.
 				w.Refused(http.StatusUnprocessableEntity, "money", "POST", "/v1/campaigns/c/extend", `{"money": 0}`)
 				more := `{"samples": 60, "rounds": 2, "money": 0.5, "author": "ann"}`

@@ -60,7 +60,7 @@ func TestGateThatDoesWrong(t *testing.T) {
 		says string
 	}{
 		{"no verdict", RuleIndices, `"done" before index 2147483648`},
-		{"no reason", RuleMessages, "a reason for a sample that is sent back"},
+		{"no reason", RuleMessages, "a reason for a rejected sample"},
 		{"neither", RuleMessages, "a verdict with accepted"},
 		{"the verdict of another", RuleIndices, "index 2147483649"},
 		{"two verdicts", RuleIndices, "a second time"},

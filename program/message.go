@@ -294,7 +294,7 @@ func (v *verdict) answer() (accepted bool, reason string, scores []loop.Score, e
 	case v.Accepted == nil:
 		return refuse("a verdict with accepted", "none", `"accepted":true or false`)
 	case !*v.Accepted && v.Reason == "":
-		return refuse("a reason for a sample that is sent back", "none", `"reason":"a phrase that a person can read"`)
+		return refuse("a reason for a rejected sample", "none", `"reason":"a phrase that a person can read"`)
 	case len(v.Reason) > maxReason:
 		return refuse(fmt.Sprintf("a reason of at most %d bytes", maxReason), fmt.Sprintf("%d bytes", len(v.Reason)), "")
 	case len(v.Scores) > maxScores:

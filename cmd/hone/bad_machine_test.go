@@ -70,7 +70,7 @@ func TestBadMachine(t *testing.T) {
 
 	c.kill("bad")
 	c.await("that it has gone", func() bool { return len(workers()) == 3 })
-	const why = "samples were sent back, far more than of the others' samples"
+	const why = "samples were rejected, a far higher rate than other workers'"
 	for _, x := range []struct{ command, want string }{
 		{"worker show bad", why},
 		{"sql SELECT+worker,reason,clean_at<held_at+FROM+holds", why},

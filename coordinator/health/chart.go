@@ -138,9 +138,9 @@ func (c *chart) hold(now time.Time, o *Options) {
 // reason describes the evidence against the worker.
 func (c *chart) reason() string {
 	if c.sent == 0 {
-		return "it fails to make units that others make"
+		return "it fails on units that other workers complete"
 	}
-	return fmt.Sprintf("%d of its last %d samples were sent back, far more than of the others' samples", c.sent, c.made)
+	return fmt.Sprintf("%d of its last %d samples were rejected, a far higher rate than other workers'", c.sent, c.made)
 }
 
 func (c *chart) change(generator string) Change {

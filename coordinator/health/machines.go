@@ -187,9 +187,9 @@ func (m *Machines) judge(p *pool, c *chart, now time.Time) bool {
 	case height >= m.o.Doubt:
 		c.standing, c.why = Doubted, c.reason()
 	case c.allRejected():
-		c.standing, c.why = Doubted, "all its samples were sent back, and nobody else has delivered yet"
+		c.standing, c.why = Doubted, "all its samples were rejected, and no other worker has delivered yet"
 	case p.implausiblyFast(c):
-		c.standing, c.why = Doubted, fmt.Sprintf("it makes samples more than %d times as fast as others of its type: see whether they are good", tooFast)
+		c.standing, c.why = Doubted, fmt.Sprintf("it generates samples more than %d times as fast as other workers of its type: check that they are valid", tooFast)
 	default:
 		c.standing, c.why = Sound, ""
 	}

@@ -303,7 +303,7 @@ func TestFirstToFailWaitsForTheOthers(t *testing.T) {
 	for n := range 4 {
 		made(m, "good", 0, 0, time.Duration(8+n)*time.Second)
 	}
-	if s, why := m.Standing("blank", "g"); s != Held || why != "40 of its last 40 samples were sent back, far more than of the others' samples" {
+	if s, why := m.Standing("blank", "g"); s != Held || why != "40 of its last 40 samples were rejected, a far higher rate than other workers'" {
 		t.Errorf("%v, %s", s, why)
 	}
 	if s, _ := m.Standing("good", "g"); s != Sound {
@@ -404,7 +404,7 @@ func TestFailuresAreCharted(t *testing.T) {
 	for n := range 20 {
 		for _, c := range m.Failed("dead", "g", start.Add(time.Duration(30+n)*time.Second)) {
 			if c.Standing == Held {
-				if n > 12 || c.Why != "it fails to make units that others make" {
+				if n > 12 || c.Why != "it fails on units that other workers complete" {
 					t.Errorf("after %d failures: %+v", n+1, c)
 				}
 				return

@@ -112,7 +112,7 @@ func less(a, b rate) rate {
 // reset discards the pool's statistics after a fleet-wide change in the generator, a gate or the scenarios. Suspect
 // and recently held workers become healthy again.
 func (p *pool) reset(generator string, now time.Time, window time.Duration) []Change {
-	changes := []Change{{Generator: generator, Why: "many workers fail at once: look at the generator, the gates and the scenarios, not at the machines", Since: now}}
+	changes := []Change{{Generator: generator, Why: "many workers are failing at the same time: check the generator, the gates and the scenarios, not the machines", Since: now}}
 	p.all, p.held = [2]rate{}, nil
 	clear(p.classes)
 	clear(p.uncompared)

@@ -288,7 +288,7 @@ func TestExtend(t *testing.T) {
 		}
 		w.makes(s, "v1", 100, 300, 300, 300)
 		w.Ends("c", "done", api.Counts{Requested: 1000, Committed: 1000})
-		refused(`{"samples":1200}`, 409, "none is left to make 200 more samples")
+		refused(`{"samples":1200}`, 409, "none is left to generate 200 more samples")
 		if c := w.Steer("extend", `{"samples":1100,"rounds":6}`); c.State != api.CampaignRunning || c.Version != 3 {
 			t.Fatalf("extended when done: %+v", c)
 		}

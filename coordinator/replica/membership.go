@@ -191,13 +191,13 @@ func (n *Node) Promote(ctx context.Context, name string) error {
 	}
 	member, ok := memberOf(servers, name)
 	if !ok {
-		return loop.NotFound("node", "no node %q has joined: start it with --join, and it asks to be admitted by itself", name)
+		return loop.NotFound("node", "no node %q has joined: start it with --join, and it requests admission automatically", name)
 	}
 	if member.Suffrage == raft.Voter {
 		return nil
 	}
 	if err := n.checkPromotable(ctx, name); err != nil {
-		return loop.Conflict("node", "%s cannot vote yet: %v; it will by itself %s", name, err, whenVoting(servers))
+		return loop.Conflict("node", "%s cannot vote yet: %v; it will be promoted automatically %s", name, err, whenVoting(servers))
 	}
 	return n.awaitChange("add "+name, n.raft.AddVoter(member.ID, member.Address, 0, n.o.ProposeTimeout))
 }
@@ -302,7 +302,7 @@ func (n *Node) checkQuorumWithout(servers []raft.Server, name string) error {
 	case left == 0 && len(servers) > 1:
 		return loop.Conflict("node", "%s is the only node that votes: another does %s, or by hone cluster add", name, whenVoting(servers))
 	case left == 0:
-		return loop.Conflict("node", "%s is the last node, and without it there is no cluster: let another join first", name)
+		return loop.Conflict("node", "%s is the cluster's last node: add another node first", name)
 	case healthy <= left/2:
 		return loop.Conflict("node", "without %s only %d of %d voters would be healthy, which is not a quorum: bring the others back, or remove them first", name, healthy, left)
 	}

@@ -79,7 +79,7 @@ func (s *State) proposeRound(p *ProposeRound) Event {
 		return *refused(NotFound, "campaign", "there is no campaign %q", o.Round.Campaign)
 	}
 	if c.loop.Decide != loop.DecidePropose {
-		return *refused(Conflict, "campaign", "campaign %q decides by itself", c.loop.Name)
+		return *refused(Conflict, "campaign", "campaign %q opens its rounds without approval", c.loop.Name)
 	}
 	if r := checkAuthorAndReason(p.Author, p.Reason); r != nil {
 		return *r
@@ -142,7 +142,7 @@ func (s *State) ruleProposal(j *RuleProposal) Event {
 	event := ProposalRuled{Campaign: j.Campaign, Number: p.Number, Serial: p.Serial, To: to}
 	switch {
 	case p.Digest != j.Digest:
-		return *refused(Stale, "digest", "%s is not what is proposed, %s is", j.Digest, p.Digest)
+		return *refused(Stale, "digest", "%s is not the current proposal, which is %s", j.Digest, p.Digest)
 	case p.Ruling != nil && p.Ruling.To == to:
 		event.Duplicate = true // the first author and reason are kept
 		return event
@@ -168,16 +168,16 @@ func (p *Proposal) Settled(campaign string) *loop.Error {
 		by = " by " + p.Ruling.Author
 	}
 	e := &loop.Error{Field: "round"}
-	look := fmt.Sprintf("look at what waits now: hone round preview %s %d", campaign, p.Number)
+	look := fmt.Sprintf("review the current proposal: hone round preview %s %d", campaign, p.Number)
 	switch p.Ruling.To {
 	case ProposalApproved:
-		e.Problem, e.Remedy = fmt.Sprintf("round %d was approved%s, and is open", p.Number, by), "what comes after it can be changed"
+		e.Problem, e.Remedy = fmt.Sprintf("round %d was approved%s, and is open", p.Number, by), "only later rounds can be changed"
 	case ProposalRejected:
-		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was rejected%s", p.Number, by), "ask for another: hone round propose "+campaign
+		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was rejected%s", p.Number, by), "request a new one: hone round propose "+campaign
 	case ProposalAmended:
 		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was amended%s", p.Number, by), look
 	case ProposalReplaced:
-		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was replaced%s: somebody asked for another, or what it was decided from has changed", p.Number, by), look
+		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was replaced%s: a user requested a new one, or its inputs have changed", p.Number, by), look
 	default:
 		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d is void: the campaign was closed, or has no such round any more", p.Number), "see hone campaign show "+campaign
 	}

@@ -102,10 +102,10 @@ func TestProposedAndApproved(t *testing.T) {
 // Of what waits no more it is said what became of it, and what to do.
 func TestSettled(t *testing.T) {
 	for to, want := range map[ProposalState]string{
-		ProposalApproved: "round: round 4 was approved by ann, and is open (what comes after it can be changed)",
-		ProposalRejected: "round: this proposal of round 4 was rejected by ann (ask for another: hone round propose c)",
-		ProposalAmended:  "round: this proposal of round 4 was amended by ann (look at what waits now: hone round preview c 4)",
-		ProposalReplaced: "round: this proposal of round 4 was replaced by ann: somebody asked for another, or what it was decided from has changed (look at what waits now: hone round preview c 4)",
+		ProposalApproved: "round: round 4 was approved by ann, and is open (only later rounds can be changed)",
+		ProposalRejected: "round: this proposal of round 4 was rejected by ann (request a new one: hone round propose c)",
+		ProposalAmended:  "round: this proposal of round 4 was amended by ann (review the current proposal: hone round preview c 4)",
+		ProposalReplaced: "round: this proposal of round 4 was replaced by ann: a user requested a new one, or its inputs have changed (review the current proposal: hone round preview c 4)",
 		ProposalVoid:     "round: this proposal of round 4 is void: the campaign was closed, or has no such round any more (see hone campaign show c)",
 	} {
 		p := Proposal{Number: 4, Ruling: &Ruling{To: to, Author: "ann"}}

@@ -196,7 +196,7 @@ func (c *campaign) checkExtension(e *ExtendCampaign) *Refused {
 	case e.Samples < decided:
 		return refused(Conflict, "samples", "%d samples, but the rounds so far have decided on %d", e.Samples, decided).remedy("ask for more")
 	case e.Rounds == opened && e.Samples > decided:
-		return refused(Conflict, "rounds", "all %d rounds are decided, so that none is left to make %d more samples", opened, e.Samples-decided).
+		return refused(Conflict, "rounds", "all %d rounds are decided, so none is left to generate %d more samples", opened, e.Samples-decided).
 			remedy("ask for more rounds, too")
 	case e.Samples > 0 && e.Samples-decided < uint64(e.Rounds-opened):
 		return refused(Invalid, "samples", "%d samples cannot be spread over %d rounds to come", e.Samples-decided, e.Rounds-opened).

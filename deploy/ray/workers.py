@@ -20,7 +20,7 @@ import ray
 
 @ray.remote(max_restarts=-1, max_task_retries=-1, max_concurrency=2, scheduling_strategy="SPREAD")
 class Worker:
-    """One "hone work" process, with the graphics cards that Ray gives to this actor."""
+    """One "hone work" process, with the GPUs that Ray assigns to this actor."""
 
     def __init__(self, name: str, program: str, arguments: list[str]) -> None:
         data = os.path.join(tempfile.gettempdir(), "hone-workers", name)

@@ -1,5 +1,5 @@
 #!/bin/bash
-# An array of workers, each with one graphics card:
+# An array of workers, each with one GPU:
 #
 #     export HONE_SERVER=http://n1:7070,http://n2:7070
 #     sbatch deploy/slurm/workers.sbatch --generator-cmd parts="python3 generator.py"

@@ -102,7 +102,7 @@ func compareArms(e *api.Experiment) {
 	for i := range e.Arms[1:] {
 		a := &e.Arms[i+1]
 		if a.Requested != first.Requested {
-			e.Uneven = append(e.Uneven, fmt.Sprintf("%s asks for %s samples, and the control for %s", a.Arm, humanize.Thousands(a.Requested), humanize.Thousands(first.Requested)))
+			e.Uneven = append(e.Uneven, fmt.Sprintf("%s requests %s samples, and the control %s", a.Arm, humanize.Thousands(a.Requested), humanize.Thousands(first.Requested)))
 		}
 		if a.Round != first.Round {
 			e.Uneven = append(e.Uneven, fmt.Sprintf("%s is in round %d, and the control in round %d", a.Arm, a.Round, first.Round))

@@ -32,7 +32,7 @@ func TestCompareArms(t *testing.T) {
 	if e.Arms[0].Models[0].Difference != nil {
 		t.Error("the control is compared with itself")
 	}
-	want := "bold asks for 3,000 samples, and the control for 2,000; bold is in round 1, and the control in round 2"
+	want := "bold requests 3,000 samples, and the control 2,000; bold is in round 1, and the control in round 2"
 	if got := strings.Join(e.Uneven, "; "); got != want {
 		t.Errorf("%s, want %s", got, want)
 	}

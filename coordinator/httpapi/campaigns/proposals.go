@@ -182,7 +182,7 @@ func due(s *state.State, name string, models *leader.Models) (campaign state.Cam
 		return campaign, nil, nil
 	}
 	if !leader.Published(s, name, &round) || campaign.Total.Pending > 0 {
-		return campaign, &round, loop.Conflict("round", "round %d is still being made", campaign.Round)
+		return campaign, &round, loop.Conflict("round", "round %d is still being generated", campaign.Round)
 	}
 	if lines := leader.Unsealed(s, &campaign, &round, models); len(lines) > 0 {
 		return campaign, &round, loop.Conflict("round", "no version of model line %s has been sealed since round %d was published", lines[0], campaign.Round)
@@ -192,7 +192,7 @@ func due(s *state.State, name string, models *leader.Models) (campaign state.Cam
 
 // proposeRound recomputes the next round at a user's request, and proposes it.
 func (c *routes) proposeRound(ctx context.Context, in *steerRequest) (api.Proposal, error) {
-	next := leader.Proposal{Author: state.Hone, Reason: "somebody asked for another"}
+	next := leader.Proposal{Author: state.Hone, Reason: "a user requested a new proposal"}
 	if in.Body != nil {
 		if in.Body.Author != "" {
 			next.Author = in.Body.Author

@@ -105,7 +105,7 @@ func decidedRound(s *state.State, in *roundWait) (api.Round, error) {
 		if err := refuseRound(s, in); err != nil {
 			return api.Round{}, err
 		}
-		return api.Round{}, loop.NotFound("round", "campaign %q has no round %d yet: hone campaign show %s says what it waits for", in.Name, in.Number, in.Name)
+		return api.Round{}, loop.NotFound("round", "campaign %q has no round %d yet: hone campaign show %s shows what it is waiting for", in.Name, in.Number, in.Name)
 	}
 	out := roundAnswer(s, in.Name, &round)
 	if space, ok := s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion); ok {

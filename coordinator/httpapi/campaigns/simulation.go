@@ -134,7 +134,7 @@ func (c *routes) next(ctx context.Context, g *simulated, rounds int) (api.Simula
 		return api.Simulation{}, err
 	}
 	if evidence.Len() == 0 {
-		return api.Simulation{}, loop.Conflict("campaign", "campaign %q has no evidence: the sealed versions of what it learns from have no outcome that counts; post outcomes of an evaluation set drawn from the target or the mixture", name)
+		return api.Simulation{}, loop.Conflict("campaign", "campaign %q has no evidence: its sealed model versions have no usable outcomes; post outcomes of an evaluation set drawn from the target or the mixture", name)
 	}
 	outcomes, err := loop.NewOffPolicy(g.space, &evidence, g.past)
 	if err != nil {
@@ -172,7 +172,7 @@ func (c *routes) next(ctx context.Context, g *simulated, rounds int) (api.Simula
 		out.Unpredicted = append(out.Unpredicted, fmt.Sprintf("The campaign tries %s@%d as a canary: the current policy shown here is %[1]s@%[3]d alone.", g.current.Name, g.campaign.Canary, g.current.Version))
 	}
 	if g.campaign.Round >= g.campaign.Campaign.Rounds || g.campaign.State != state.Running {
-		out.Unpredicted = append(out.Unpredicted, fmt.Sprintf("The campaign is %s after %d rounds: this is what further rounds of as many samples would be, if it were extended.", g.campaign.State, g.campaign.Round))
+		out.Unpredicted = append(out.Unpredicted, fmt.Sprintf("The campaign is %s after %d rounds: the simulation shows further rounds of the same size, as if it were extended.", g.campaign.State, g.campaign.Round))
 	}
 	return g.named(out, g.query.Models), err
 }

@@ -79,9 +79,9 @@ func (p *spending) buys(money float64) (uint64, error) {
 	switch {
 	case !p.campaign.Campaign.Price.Known():
 		return 0, &loop.Error{Field: "money", Problem: fmt.Sprintf("campaign %q has no price", p.campaign.Campaign.Name),
-			Remedy: "ask by samples; the next campaign may have price: {gpu_hour: 2.50}"}
+			Remedy: "forecast by samples instead; a new campaign can set price: {gpu_hour: 2.50}"}
 	case p.now.Samples == 0 || !(p.now.Money > 0):
-		return 0, loop.Conflict("money", "what a sample of campaign %q costs is not known before some are made", p.campaign.Campaign.Name)
+		return 0, loop.Conflict("money", "the cost per sample of campaign %q is unknown until it has generated some", p.campaign.Campaign.Name)
 	}
 	return uint64(min(max(1, money/p.now.Money*float64(p.now.Samples)), float64(loop.MaxQuota))), nil
 }

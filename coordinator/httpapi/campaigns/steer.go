@@ -131,7 +131,7 @@ func (in *extension) command(s *state.State) (state.Command, error) {
 		}
 	}
 	if in.Body.Money != nil && money != campaign.Campaign.Money && next.Rounds == campaign.Round && next.Samples == campaign.Domains[loop.Train].Quota {
-		return state.Command{}, loop.Conflict("rounds", "all %d rounds are decided, so more money would buy nothing: ask for more rounds, too", next.Rounds)
+		return state.Command{}, loop.Conflict("rounds", "all %d rounds are decided, so more money would buy nothing: add rounds as well", next.Rounds)
 	}
 	asked := next
 	if campaign.Round > 0 {

@@ -22,11 +22,11 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 	case campaign.Steered.Halt:
 		return "a user to fix and resume it: " + campaign.Steered.Reason
 	case campaign.State == state.Paused && inFlight:
-		return "what is in flight, and then to be resumed"
+		return "the units in flight, and then to be resumed"
 	case campaign.State == state.Paused:
 		return "a user to resume it"
 	case campaign.State == state.Closed && campaign.Total.Pending > 0:
-		return "what is in flight"
+		return "the units in flight"
 	case campaign.State == state.Closed:
 		if round, ok := s.Round(name, number); ok && len(leader.Unpublished(s, name, &round)) > 0 {
 			return fmt.Sprintf("round %d to be published", number)
@@ -35,11 +35,11 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 	case by.Ungated != "" && campaign.Total.Pending > 0:
 		return "a gate machine: " + by.Ungated
 	case by.Unfit != "" && campaign.Total.Pending > 0:
-		return "a worker that can make it: " + by.Unfit
+		return "a suitable worker: " + by.Unfit
 	case by.Trouble != "":
 		return "another try, since this failed: " + by.Trouble
 	case by.Spent && campaign.Total.Pending > 0:
-		return "what is in flight: its money is spent"
+		return "the units in flight: its money is spent"
 	}
 	if campaign.Total.Pending == 0 {
 		if text := waitingForApproval(s, name); text != "" {

@@ -134,7 +134,7 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 		spaces[side] = spaceOf(s, d)
 	}
 	if spaces[0] != spaces[1] {
-		return &loop.Error{Field: "with", Problem: fmt.Sprintf("%s is of space %q, and %s of %q", x.datasets[0], spaces[0], x.datasets[1], spaces[1])}
+		return &loop.Error{Field: "with", Problem: fmt.Sprintf("%s belongs to space %q, but %s to %q", x.datasets[0], spaces[0], x.datasets[1], spaces[1])}
 	}
 	space, ok := s.Space(spaces[0], 0)
 	if !ok {

@@ -101,7 +101,7 @@ func (c *routes) made(ctx context.Context, k *loop.KeptSample) (out api.Made, er
 		}
 	})
 	if k.Imported {
-		out.AskedFor = fmt.Sprintf("nobody: it was imported into %s@%d", k.Campaign, k.Name.Round)
+		out.AskedFor = fmt.Sprintf("no campaign: it was imported into %s@%d", k.Campaign, k.Name.Round)
 		return out, nil
 	}
 	d := state.DatasetVersion{Name: k.Campaign, Campaign: k.Campaign}

@@ -77,19 +77,19 @@ func (c *routes) mixSources(what *api.Publish) (all []mixSource, sequence uint64
 			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is a mixture itself", from.Name, from.Version), Remedy: "mix its sources instead"}
 		}
 		if x.available == 0 {
-			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d holds no sample", from.Name, from.Version)}
+			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d has no samples", from.Name, from.Version)}
 		}
 		c.Node.View(func(s *state.State) { x.space = spaceOf(s, &from) })
 		for _, other := range all {
 			switch o := &other.from; {
 			case other.space != x.space:
-				return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is of space %q, and %s@%d of %q", o.Name, o.Version, other.space, from.Name, from.Version, x.space),
+				return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d belongs to space %q, but %s@%d to %q", o.Name, o.Version, other.space, from.Name, from.Version, x.space),
 					Remedy: "mix samples of one space"}
 			case o.Split != from.Split:
-				return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is of split %s, and %s@%d of %s", o.Name, o.Version, o.Split, from.Name, from.Version, from.Split),
+				return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d belongs to split %s, but %s@%d to %s", o.Name, o.Version, o.Split, from.Name, from.Version, from.Split),
 					Remedy: "mix only versions of the same split"}
 			case o.Campaign == from.Campaign && (o.Campaign != "" || o.Name == from.Name):
-				return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d and %s@%d may hold the same samples", o.Name, o.Version, from.Name, from.Version),
+				return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d and %s@%d may contain the same samples", o.Name, o.Version, from.Name, from.Version),
 					Remedy: "take one of them: a campaign's latest version has all of its rounds"}
 			}
 		}

@@ -132,7 +132,7 @@ func (c *routes) work(what *api.Operate) (as api.Operation, work operations.Work
 			}, nil
 		}
 		if p.From == "" {
-			return as, nil, &loop.Error{Field: "from", Problem: "it is missing", Remedy: "say which version to take samples from"}
+			return as, nil, &loop.Error{Field: "from", Problem: "it is missing", Remedy: "name the version to take samples from"}
 		}
 		name, version, err := route.SplitVersion("from", p.From)
 		if err != nil {
@@ -158,5 +158,5 @@ func (c *routes) work(what *api.Operate) (as api.Operation, work operations.Work
 			return api.OperationResult{Collected: &collected}, err
 		}, nil
 	}
-	return as, nil, &loop.Error{Problem: "exactly one operation must be requested", Remedy: "say publish, import or collect"}
+	return as, nil, &loop.Error{Problem: "exactly one operation must be requested", Remedy: "set publish, import or collect"}
 }

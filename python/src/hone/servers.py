@@ -95,9 +95,7 @@ def redirected(server: str, target: str, location: str) -> str:
     if not valid:
         raise Unavailable(f"redirected to {hidden(location)!r}, which is not a valid URL", status=503)
     if url.scheme != urlsplit(server).scheme:
-        raise Unavailable(
-            f"redirected to {location}, which uses another scheme: if intended, use that URL", status=503
-        )
+        raise Unavailable(f"redirected to {location}, which uses another scheme: if intended, use that URL", status=503)
     if not url.geturl().endswith(target):
         raise Unavailable(f"redirected to {location}, which has a different path or query", status=503)
     return url.geturl().removesuffix(target)
