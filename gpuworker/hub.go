@@ -97,8 +97,8 @@ func NewHub(o HubOptions) *Hub {
 	}
 }
 
-func timingOf(beat, ping, pong, write time.Duration) timing {
-	return timing{beat, cmp.Or(ping, defaultPing), cmp.Or(pong, defaultPong), cmp.Or(write, defaultWrite)}
+func timingOf(heartbeat, ping, pong, write time.Duration) timing {
+	return timing{heartbeat, cmp.Or(ping, defaultPing), cmp.Or(pong, defaultPong), cmp.Or(write, defaultWrite)}
 }
 
 // Run admits workers until ctx is done. It then stops leasing, sends bye, waits at most Grace for deliveries

@@ -16,9 +16,9 @@ import (
 	"hone/loop"
 )
 
-// timing holds a socket's intervals and timeouts. beat is the interval of the hub's one-way heartbeat; 0
+// timing holds a socket's intervals and timeouts. heartbeat is the interval of the hub's one-way heartbeat; 0
 // disables it.
-type timing struct{ beat, pingEvery, pongWithin, writeWithin time.Duration }
+type timing struct{ heartbeat, pingEvery, pongWithin, writeWithin time.Duration }
 
 // Defaults of a socket.
 const (
@@ -62,10 +62,10 @@ type socket struct {
 	room    chan struct{}
 	writing bool // a writer goroutine is running
 	// Pending control frames: a ping, a heartbeat, and a pong with its payload.
-	ping, beat, pong bool
-	echo             []byte
-	timer            *time.Timer
-	ticks            int
+	ping, heartbeat, pong bool
+	echo                  []byte
+	timer                 *time.Timer
+	ticks                 int
 }
 
 func newSocket(conn *websocket.Conn, p timing, do func(func())) *socket {
@@ -92,8 +92,8 @@ func newSocket(conn *websocket.Conn, p timing, do func(func())) *socket {
 
 // every returns the interval at which the socket checks whether a ping or a heartbeat is due.
 func (s *socket) every() time.Duration {
-	if s.pace.beat > 0 {
-		return min(s.pace.beat, s.pace.pingEvery)
+	if s.pace.heartbeat > 0 {
+		return min(s.pace.heartbeat, s.pace.pingEvery)
 	}
 	return s.pace.pingEvery
 }
@@ -144,10 +144,10 @@ func (s *socket) tick() {
 	}
 	s.ticks++
 	s.ping = s.ping || s.ticks%max(1, int(s.pace.pingEvery/s.every())) == 0
-	s.beat = s.pace.beat > 0
+	s.heartbeat = s.pace.heartbeat > 0
 	s.pressing = true
 	s.timer.Reset(s.every())
-	mine := (s.ping || s.beat) && !s.writing
+	mine := (s.ping || s.heartbeat) && !s.writing
 	s.writing = s.writing || mine
 	s.mu.Unlock()
 	if mine {
@@ -172,9 +172,9 @@ func (s *socket) write() {
 			return
 		}
 		var b []byte
-		ping, beat, pong, echo := s.ping, s.beat, s.pong, s.echo
-		s.ping, s.beat, s.pong, s.echo = false, false, false, nil
-		if !ping && !beat && !pong {
+		ping, heartbeat, pong, echo := s.ping, s.heartbeat, s.pong, s.echo
+		s.ping, s.heartbeat, s.pong, s.echo = false, false, false, nil
+		if !ping && !heartbeat && !pong {
 			if s.pressing {
 				b = s.take()
 			}
@@ -189,9 +189,9 @@ func (s *socket) write() {
 		switch {
 		case b != nil:
 			err = s.put(b)
-		case !ping && !beat && !pong:
+		case !ping && !heartbeat && !pong:
 			err = s.stream.flush()
-		case beat:
+		case heartbeat:
 			// Bypass the library, which would allocate for each heartbeat. This goroutine is the only writer.
 			raw := s.conn.NetConn()
 			if err = raw.SetWriteDeadline(time.Now().Add(s.pace.writeWithin)); err == nil {

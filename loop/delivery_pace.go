@@ -46,8 +46,8 @@ func (p *Pace) Each() float64 { return float64(p.Millis) / float64(p.Samples) }
 // Paces is a worker's throughput history, oldest first.
 type Paces []Pace
 
-// lately is the approximate window of the moving average, in units of equal size.
-const lately = 5
+// paceWindow is the approximate window of the moving average, in units of equal size.
+const paceWindow = 5
 
 // Add records a unit's duration in an exponential moving average. At MaxPaces, a new entry evicts the least recently
 // updated one.
@@ -55,7 +55,7 @@ func (p *Paces) Add(generator string, settings Settings, samples int, millis, lo
 	now := Pace{Generator: generator, Settings: settings, Samples: samples, Millis: max(millis, 1), Loading: loading}
 	if i := slices.IndexFunc(*p, func(old Pace) bool { return old.Generator == generator && maps.Equal(old.Settings, settings) }); i >= 0 {
 		old := (*p)[i]
-		counts := (old.Samples*(lately-1) + lately - 1) / lately
+		counts := (old.Samples*(paceWindow-1) + paceWindow - 1) / paceWindow
 		now.Samples += counts
 		now.Millis += int64(old.Each() * float64(counts))
 		if loading == 0 {

@@ -57,7 +57,7 @@ func (l *Leader) Pauses(s *state.State, now time.Time) (pauses []*state.SteerCam
 		} else if known.terms.Left <= fewSamples {
 			continue
 		}
-		if f.units < minFailures || now.Sub(f.since) < patience || l.triesAnew(name, f) {
+		if f.units < minFailures || now.Sub(f.since) < patience || l.newWorkerIsTrying(name, f) {
 			continue
 		}
 		pauses = append(pauses, &state.SteerCampaign{Campaign: name, To: state.Paused, Author: state.Hone, Version: steered.Version(),
@@ -69,8 +69,8 @@ func (l *Leader) Pauses(s *state.State, now time.Time) (pauses []*state.SteerCam
 // fewSamples is the number of remaining samples that may all be poison samples.
 const fewSamples = loop.MaxUnit / 8
 
-// triesAnew reports whether a worker that has not failed a unit of the campaign is making one.
-func (l *Leader) triesAnew(campaign string, f *failing) bool {
+// newWorkerIsTrying reports whether a worker that has not failed a unit of the campaign is making one.
+func (l *Leader) newWorkerIsTrying(campaign string, f *failing) bool {
 	for id, s := range l.sessions {
 		for u := range s.making {
 			if u.Campaign == campaign && !f.by[id] {

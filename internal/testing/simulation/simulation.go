@@ -174,7 +174,7 @@ type odds struct {
 	// per object write
 	unput float64
 	// per delivery at the gates, and per machine
-	hang, spoil float64
+	hang, faulty float64
 }
 
 // draw chooses a seed's faults. Each is usually disabled, because one fault can mask another (swarm testing).
@@ -190,7 +190,7 @@ func (w *world) draw() odds {
 		elect: some(0.3), pause: some(0.3), lose: some(0.2), late: some(0.3), twice: some(0.2), deaf: some(0.2),
 		wiped: some(0.5), mislaid: some(0.1), lie: some(0.6),
 		snapshot: 0.02 + some(0.3), stall: some(0.1), install: some(0.15), jump: some(0.1), behind: some(0.2), unput: some(0.1),
-		hang: some(0.03), spoil: some(0.6),
+		hang: some(0.03), faulty: some(0.6),
 	}
 }
 
@@ -235,7 +235,7 @@ func (w *world) setUp() {
 			Rounds: 1 + w.random.IntN(3), UnitSize: 2 + w.random.IntN(5), MaxAttempts: 1 + w.random.IntN(3),
 			LearnFrom: []loop.LearnFrom{{ModelLine: fmt.Sprint("net-", i)}}, Advance: loop.AdvanceSealed, Decide: loop.DecideAuto}
 		c.Samples = uint64(c.Rounds * (4 + w.random.IntN(20)))
-		if w.chance(0.15) || w.odds.spoil > 0 && w.chance(0.3) { // more than the initial reservation
+		if w.chance(0.15) || w.odds.faulty > 0 && w.chance(0.3) { // more than the initial reservation
 			c.UnitSize, c.Samples = 1+w.random.IntN(2), 3*c.Samples
 		}
 		if w.chance(0.5) {
@@ -256,7 +256,7 @@ func (w *world) setUp() {
 	w.enter(encode(state.Entry{At: begun.UnixMicro(), Commands: commands}))
 	for i := range 2 + w.random.IntN(4) {
 		k := newWorker(w, fmt.Sprint("w", i+1))
-		k.spoils = i == 1 && w.happens(w.odds.spoil)
+		k.faulty = i == 1 && w.happens(w.odds.faulty)
 		w.workers = append(w.workers, k)
 	}
 	w.startClients()
@@ -270,8 +270,8 @@ func (w *world) calm() {
 		n.paused = min(n.paused, w.now)
 	}
 	for _, k := range w.workers {
-		if k.spoils { // the worker is repaired and reconnects
-			k.spoils = false
+		if k.faulty { // the worker is repaired and reconnects
+			k.faulty = false
 			k.elsewhere(nil)
 		}
 	}

@@ -19,8 +19,8 @@ type worker struct {
 	w     *world
 	slots int
 	lies  bool
-	// spoils marks a faulty machine, which quickly produces only blank samples.
-	spoils bool
+	// faulty marks a machine that quickly produces only blank samples.
+	faulty bool
 	pace   time.Duration
 
 	// on disk
@@ -227,7 +227,7 @@ func (k *worker) goOn(h *hold) {
 		return
 	}
 	pace := k.pace
-	if k.spoils {
+	if k.faulty {
 		pace /= 10
 	}
 	k.w.after(k.w.between(pace/4, pace), &k.party, "has made a unit", func() {
@@ -243,7 +243,7 @@ func (k *worker) goOn(h *hold) {
 			k.w.note("the staging of %s is lost", idOf(h.unit))
 			delete(k.w.lake.staged, stagingOf(k.name, h.unit))
 		} else {
-			k.w.stage(k.name, h.unit, staging{false: k.lies && k.w.happens(k.w.odds.lie/4), blank: k.spoils})
+			k.w.stage(k.name, h.unit, staging{false: k.lies && k.w.happens(k.w.odds.lie/4), blank: k.faulty})
 		}
 		if k.lies && k.w.happens(k.w.odds.lie) {
 			k.lie()
