@@ -114,7 +114,7 @@ func TestMakeRefusesOnTheCommandLine(t *testing.T) {
 		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--where", "light"}, cmdutil.ExitFailure, "is not factor=level"},
 		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--where", "background=foliage & occlusion=light & occluder_side=bottom"}, cmdutil.ExitFailure, "the constraints exclude almost all of it"},
 		{[]string{"--space", "shapes", "--generator", "g", "--scenarios", list}, cmdutil.ExitFailure, `wanted.yaml:2:11: scenarios[1].light: factor "light" has no level "lo"`},
-		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--name", "taken"}, cmdutil.ExitConflict, `there is another campaign "taken"`},
+		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--name", "taken"}, cmdutil.ExitConflict, `a different campaign "taken" already exists`},
 	} {
 		code, _, stderr := hone(t, "", append([]string{"make", "--server", s.URL}, c.args...)...)
 		if code != c.code || !strings.Contains(stderr, c.says) {

@@ -185,7 +185,7 @@ func TestDemoInterrupted(t *testing.T) {
 		t.Skip("starts demos")
 	}
 	t.Parallel()
-	for _, when := range []string{"", "Hone runs on", "samples made", "LOOP ROUND", "uniform, round 1"} {
+	for _, when := range []string{"", "Hone runs on", "samples generated", "LOOP ROUND", "uniform, round 1"} {
 		t.Run(strings.Trim("after "+when, " "), func(t *testing.T) {
 			t.Parallel()
 			if when == "" && signal.Ignored(os.Interrupt) {

@@ -52,7 +52,7 @@ func TestReleasedData(t *testing.T) {
 			c.start("server")
 			c.answersAsRecorded("the directory")
 			c.stop("server")
-			refused(t, 0, "made node", "cluster", "restore", c.data("snapshot"), "--data", c.data("restored"), "--lake", c.data("server/lake"))
+			refused(t, 0, "created node", "cluster", "restore", c.data("snapshot"), "--data", c.data("restored"), "--lake", c.data("server/lake"))
 			c.commands["server"] = func() *exec.Cmd {
 				return exec.Command(honeBinary(t), "serve", "--data", c.data("restored"), "--lake", c.data("server/lake"),
 					"--listen", strings.TrimPrefix(c.server, "http://"), "--verbose")

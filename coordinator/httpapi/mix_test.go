@@ -86,7 +86,7 @@ func TestMixture(t *testing.T) {
 			t.Fatal(text)
 		}
 		for body, want := range map[string]string{
-			`{"name":"x","sources":["c.eval@1","c.eval@1"]}`:                               `may hold the same samples`,
+			`{"name":"x","sources":["c.eval@1","c.eval@1"]}`:                               `may contain the same samples`,
 			`{"name":"x","sources":["c@1","c.eval@1"]}`:                                    `and c.eval@1 of evaluation`,
 			`{"name":"x","sources":["c.eval@1","both@1"]}`:                                 `is a mixture itself`,
 			`{"name":"x","sources":["c.eval@1","photos"],"mix":{"rael":0.3}}`:              `no source has the name`,

@@ -55,7 +55,7 @@ def test_batches_are_all_samples_in_order(server: Server) -> None:
     assert [batch["image.png"].shape for batch in batches] == [(500, 1, 16, 16), (500, 1, 16, 16), (200, 1, 16, 16)]
     assert [digest for batch in batches for digest in batch["digest"]] == [row.digest for row in data.rows]
     assert len(list(data.batches(500, drop_last=True, collate=len))) == 2
-    with pytest.raises(ValueError, match="a batch of 0"):
+    with pytest.raises(ValueError, match="invalid batch size 0"):
         data.batches(0)
 
 

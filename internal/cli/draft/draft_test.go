@@ -108,7 +108,7 @@ constraints:
 		t.Fatal(err)
 	}
 	warnings := strings.Join(Examine(&space, &census).Warnings, "\n")
-	for _, want := range []string{"light is never glare or dusk in deployment", "constraints[1] excludes no scenario that occurs in deployment", "the constraints leave 5.00% of the draws"} {
+	for _, want := range []string{"light is never glare or dusk in deployment", "constraints[1] excludes no scenario that occurs in deployment", "the constraints accept only 5.00% of the draws"} {
 		if !strings.Contains(warnings, want) {
 			t.Errorf("%s\nlacks %s", warnings, want)
 		}

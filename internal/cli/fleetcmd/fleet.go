@@ -131,7 +131,7 @@ func parseFleetChange(typed string) (spec.FleetChange, error) {
 
 // simulateFleets simulates the fleet as given and with each change.
 func simulateFleets(c *cli.Context, f *spec.Fleet) (answers []fleet.Answer, err error) {
-	fleets, names := []spec.Fleet{*f}, []string{"unchanged"}
+	fleets, names := []spec.Fleet{*f}, []string{"as it is"}
 	for i := range f.WhatIf {
 		changed, err := f.With(&f.WhatIf[i])
 		if refusal, ok := errors.AsType[*loop.Error](err); ok {

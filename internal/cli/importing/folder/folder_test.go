@@ -105,7 +105,7 @@ func TestDescription(t *testing.T) {
 // A table of a folder's files is no example of the folder above it.
 func TestMetadataBelow(t *testing.T) {
 	_, err := Read(holding("train/a.png", "train/metadata.csv"), nil)
-	if err == nil || !strings.Contains(err.Error(), "train/metadata.csv") || !strings.Contains(err.Error(), "import the folder train by itself") {
+	if err == nil || !strings.Contains(err.Error(), "train/metadata.csv") || !strings.Contains(err.Error(), "import the folder train separately") {
 		t.Error(err)
 	}
 }
