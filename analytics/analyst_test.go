@@ -200,7 +200,7 @@ func TestRunaway(t *testing.T) {
 	}
 }
 
-// A query's process does not outlive whoever asked.
+// A query's process does not outlive its caller.
 func TestOrphan(t *testing.T) {
 	w := newWorld(t)
 	w.addSpace(shapes())
@@ -289,8 +289,8 @@ func TestCopiesFollow(t *testing.T) {
 	}
 }
 
-// Who names a sequence, as a leader does for everybody after a restart, has asked for no less
-// than that: the answer is as new as any.
+// The requested sequence is a lower bound: the result reflects the newest changes. After a restart, a leader sets a
+// sequence on every query.
 func TestAtLeastIsAMinimum(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
@@ -322,8 +322,8 @@ func TestHeldViewSaysWhy(t *testing.T) {
 	}
 }
 
-// Queries that go on for long keep the rows that they began with, and hold nobody up: others
-// see new rows meanwhile. When they have ended nothing is left of what they kept.
+// Long queries keep the snapshot that they began with, and block nothing: other queries see new rows meanwhile. The
+// snapshot is released when they end.
 func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()

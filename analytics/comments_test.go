@@ -9,8 +9,8 @@ import (
 	"hone/loop"
 )
 
-// Whoever asks DuckDB what there is reads what each table, view and column is for: also of a
-// space whose factors are called as columns of the views are, and after a new version.
+// Every table, view and column has a comment in DuckDB's catalogue, even in a space whose factors are named like the
+// views' columns, and after a new version.
 func TestEverythingHasAComment(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

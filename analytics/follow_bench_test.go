@@ -12,8 +12,8 @@ import (
 	"hone/loop"
 )
 
-// BenchmarkFollow applies small parts of samples as they come in while a cluster
-// commits, so many in a transaction, and says what one costs of the processors.
+// BenchmarkFollow applies small parts of samples, as a committing cluster produces them, with various numbers per
+// transaction, and reports the CPU time per part.
 func BenchmarkFollow(b *testing.B) {
 	const parts, rows = 300, 100
 	w := newWorld(b)
@@ -53,7 +53,7 @@ func BenchmarkFollow(b *testing.B) {
 	}
 }
 
-// processors is the time that this process has had of them.
+// processors returns the CPU time that this process has used.
 func processors(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -81,8 +81,7 @@ func TestJudgedByEntry(t *testing.T) {
 	})
 }
 
-// The coordinator hears the same, also before the first round, and of versions that
-// nobody has posted outcomes of.
+// The coordinator gets the same result, also before the first round, and for versions without outcomes.
 func TestJudgedVersions(t *testing.T) {
 	w, s := newWorld(t), shapes()
 	w.addSpace(s)

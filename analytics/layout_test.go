@@ -91,8 +91,7 @@ func TestNamesTakenOver(t *testing.T) {
 	equalLines(t, "built again", w.run(t.TempDir()).latest(w).table(query), want)
 }
 
-// Whatever SQL is made from is quoted: names that are its words, levels with
-// quotes and pictures, and as many as a factor may have.
+// All names in generated SQL are quoted: SQL keywords, levels with quotes and emoji, and the maximum number of levels.
 func TestHostileSpace(t *testing.T) {
 	many := make([]loop.Level, loop.MaxLevels)
 	set := make([]int, 0, len(many))

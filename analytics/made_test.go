@@ -12,9 +12,8 @@ import (
 	"hone/loop"
 )
 
-// What samples took is counted exactly by slice, over the rounds asked for alone:
-// what is void counts for nothing, and an index that was sent back and made again
-// in the end is not abandoned.
+// The cost of samples is counted exactly by slice, over the requested rounds only. Void rows do not count, and an
+// index that was rejected but later committed is not abandoned.
 func TestEvidenceOfWhatWasMade(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()

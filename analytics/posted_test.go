@@ -74,7 +74,7 @@ func TestPostedFindsWhatWasPostedAgain(t *testing.T) {
 
 var postedRows = flag.Int("posted-rows", 200_000, "examples of BenchmarkPosted")
 
-// BenchmarkPosted looks through an evaluation that was killed after 40 %, and posted anew.
+// BenchmarkPosted scans an evaluation that was killed after 40 % and then posted again.
 func BenchmarkPosted(b *testing.B) {
 	w := newWorld(b)
 	w.addSpace(shapes())

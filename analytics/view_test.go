@@ -134,7 +134,7 @@ func TestReopen(t *testing.T) {
 	}
 }
 
-// pausing is a catalogue in which nothing changes for as long as somebody waits for a time only.
+// pausing is a catalogue that does not change during a wait with a timeout.
 type pausing struct {
 	*world
 	resumes func()
@@ -149,7 +149,8 @@ func (p *pausing) Changes(ctx context.Context, after uint64, limit int) ([]loop.
 	return p.world.Changes(ctx, after, limit)
 }
 
-// DuckDB's log is emptied while nothing changes, so that whoever waits for a change does not wait for that, too.
+// DuckDB's log is checkpointed while the view is idle, so that callers who wait for a change do not also wait for a
+// checkpoint.
 func TestLogIsEmptiedInQuiet(t *testing.T) {
 	w := newWorld(t)
 	w.addSpace(shapes())
@@ -289,9 +290,8 @@ func (g *gap) Changes(ctx context.Context, after uint64, limit int) ([]loop.Chan
 	return g.world.Changes(ctx, after, limit)
 }
 
-// A part that is missing leads to building again, once; while it stays missing
-// the view stands still just before it, serves nobody a lower sequence, and
-// says why; when it is back the view goes on.
+// A missing part causes one rebuild. While the part stays missing, the view stops just before it, never serves a lower
+// sequence, and reports why; it continues when the part is back.
 func TestMissingPart(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
@@ -390,7 +390,7 @@ func TestPartsOfOtherLengths(t *testing.T) {
 	}
 }
 
-// Changes gather for longer under load, but not once somebody waits for them.
+// Changes are batched for longer under load, unless a caller is waiting for them.
 func TestGather(t *testing.T) {
 	o := Options{Gather: 100 * time.Millisecond, Batch: 256}
 	long := time.Duration(0)
@@ -453,7 +453,7 @@ func TestDirectoryNames(t *testing.T) {
 	}
 }
 
-// Whoever waits is answered when the view closes, and so is whoever comes later.
+// Closing the view releases waiting callers, and later calls return immediately.
 func TestClose(t *testing.T) {
 	w := newWorld(t)
 	w.addSpace(shapes())

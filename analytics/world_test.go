@@ -411,8 +411,8 @@ func (r *running) latest(w *world) *running {
 	return r
 }
 
-// inVain calls what must wait for the view, gives up as soon as the view knows that
-// somebody waits, and returns what the caller is told.
+// inVain makes a call that must wait for the view, cancels it as soon as the view has registered the waiter, and
+// returns the call's error.
 func (r *running) inVain(call func(context.Context) error) error {
 	ctx, giveUp := context.WithCancel(context.Background())
 	defer giveUp()

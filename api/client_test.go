@@ -100,7 +100,7 @@ func TestWebPage(t *testing.T) {
 	}
 }
 
-// Who asks for a pause gets it, and is not asked at all where it is longer than anybody waits.
+// The client honours Retry-After, and does not retry if the delay exceeds its retry budget.
 func TestRetryAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked []time.Duration

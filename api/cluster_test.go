@@ -564,8 +564,8 @@ func TestSilentLeader(t *testing.T) {
 	}
 }
 
-// Patience is for a cluster that nobody leads: what its nodes hold a request for counts, and
-// what somebody served does not, however it ended.
+// The retry budget applies to a cluster without a leader: the time that nodes hold a request counts, but the time that
+// a leader spent serving it does not, whatever the result.
 func TestPatience(t *testing.T) {
 	for name, c := range map[string]struct {
 		held     []time.Duration // each try, the last one again and again

@@ -7,9 +7,8 @@ import (
 	"hone/loop"
 )
 
-// TestNoseCanBeLearned: what an ordinary share of samples leaves wrong a larger
-// one mends, but for the flooded slice. Otherwise no strategy could win, and the
-// world would measure nothing.
+// TestNoseCanBeLearned: a larger share of samples fixes the failures that remain with the natural share, except in the
+// flooded slice. Otherwise no strategy could win, and the world would measure nothing.
 func TestNoseCanBeLearned(t *testing.T) {
 	if testing.Short() {
 		t.Skip("trains a network")

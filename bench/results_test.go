@@ -12,8 +12,8 @@ import (
 	"hone/loop"
 )
 
-// TestResults: a section is written anew, those of other parts stay as they are;
-// the plot is XML and has a line per strategy and world.
+// TestResults: a section is rewritten and those of other parts are unchanged; the plot is XML and has a line per
+// strategy and world.
 func TestResults(t *testing.T) {
 	o := small(t)
 	o.strategies = []string{loop.StrategyHone, loop.StrategyTarget}

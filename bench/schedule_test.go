@@ -11,8 +11,8 @@ import (
 	"hone/coordinator/fleet"
 )
 
-// Whoever schedules it, a fleet in which much goes wrong ends with exactly what it was asked for,
-// and nobody is faster than the bound. Play holds the first.
+// Under every scheduler, a fleet with many failures delivers exactly the requested samples (which Play checks), and
+// never beats the lower bound.
 func TestContestants(t *testing.T) {
 	f, err := badMachines(1)
 	if err != nil {

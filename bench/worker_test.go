@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// A rate is that of whole turns; one in which pictures are missing is none.
+// A rate is computed from complete turns; a turn with missing images has none.
 func TestCallsOfThePainter(t *testing.T) {
 	s := &workerBench{dir: t.TempDir(), batches: 3}
 	for calls, want := range map[string]string{

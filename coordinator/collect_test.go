@@ -108,8 +108,8 @@ func TestCollect(t *testing.T) {
 	})
 }
 
-// C9: what is staged of settled units goes, whoever staged it and never came back, and so does
-// what is of no round; what is open stays, and what is being imported.
+// C9: staged bytes of settled units are deleted, even if their worker never returned, and so are those that belong to
+// no round. Open units and running imports are kept.
 func TestCollectSweeps(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nsamples: 40\nrounds: 1\n")

@@ -96,8 +96,7 @@ func TestRevokedStaysPublished(t *testing.T) {
 	})
 }
 
-// A sample that is revoked while its part is merged stays revoked: the merge is
-// refused, and made anew (C21).
+// A sample that is revoked while its part is being merged stays revoked: the merge is rejected and retried (C21).
 func TestCompactionRacesWithRevoke(t *testing.T) {
 	inWorld(t, coordinator.Options{MergeParts: 4}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nsamples: 40\nrounds: 1\n")

@@ -54,8 +54,7 @@ func TestJoinSweepsWhatIsSettled(t *testing.T) {
 	})
 }
 
-// Units that nobody can make are tried again, but do not hold up the others: more is
-// reserved for who has nothing to do.
+// Units that fail on every worker are retried without blocking the others: more indices are reserved for idle workers.
 func TestUnmakeableUnits(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nseed: 7\nsamples: 2000\nlearn_from: [{model_line: net}]\n")

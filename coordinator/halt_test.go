@@ -15,8 +15,8 @@ import (
 
 const twoHundred = "seed: 7\nsamples: 200\nrounds: 1\nlearn_from: [{model_line: net}]\n"
 
-// A campaign whose gates send back its first samples is paused and says why; another one of
-// the same generator goes on. When it was mended it gets all its samples.
+// A campaign whose gates reject its first samples is paused with a reason, while another campaign of the same
+// generator continues. Once it is fixed, it gets all its samples.
 func TestHalt(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\n" + twoHundred)
@@ -48,7 +48,7 @@ func TestHalt(t *testing.T) {
 				t.Errorf("the log does not say %q", want)
 			}
 		}
-		// What was under way costs nothing either, and nothing more is made, whoever leads.
+		// Units in flight cost no attempt either, and nothing more is generated under any leader.
 		for _, u := range flying {
 			w.Accepted(s, "ann", u)
 		}

@@ -86,7 +86,7 @@ func TestDuplicatesAndStrangers(t *testing.T) {
 		}
 		w.Settle()
 		w.Check(coordinatortest.Exact)
-		// An attempt that nobody asked for, and an index beyond all reservation.
+		// An attempt that was never requested, and an index beyond the reservation.
 		stale := u
 		stale.Attempt = 5
 		beyond := u
@@ -440,7 +440,7 @@ func TestLongOutage(t *testing.T) {
 	})
 }
 
-// While the lake takes no bytes a worker keeps what it has made, and nobody else makes it.
+// While the lake rejects writes, a worker keeps its finished units, and no other worker regenerates them.
 func TestNothingCanBeStaged(t *testing.T) {
 	inWorld(t, coordinator.Options{Schedule: schedule.Options{FirstLease: time.Minute, MinLease: time.Minute, Unhurried: true}}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)
@@ -486,8 +486,8 @@ func TestCloseWithWhatIsNeverJudged(t *testing.T) {
 	})
 }
 
-// While deliveries cannot be judged their units stay with those who made them: nobody
-// else makes them, and they are paid for once. Only who leaves loses his.
+// While deliveries cannot be checked, their units stay with their workers: they are not regenerated, and are charged
+// once. Only a worker that leaves loses its units.
 func TestOutageIsNotPaidFor(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.paid(1000)

@@ -138,8 +138,7 @@ func constant(d time.Duration) func(*gate.Sample) time.Duration {
 	return func(*gate.Sample) time.Duration { return d }
 }
 
-// The throughput of a gate that waits is proportional to its slots, however few processors there
-// are and however small the units.
+// The throughput of a gate that waits is proportional to its slots, regardless of the CPU count and the unit size.
 func TestGateSlotsAreUsed(t *testing.T) {
 	for _, c := range []struct{ slots, unit int }{{8, 50}, {64, 50}, {64, 3}} {
 		withGate(t, &slowGate{slots: c.slots, latency: constant(time.Second)}, 2, time.Millisecond, func(w *world) {
@@ -187,8 +186,8 @@ func TestCollectKeepsVerdicts(t *testing.T) {
 	})
 }
 
-// Admission counts the gate; whoever breaks an admitted deadline is told; and a campaign that is done
-// says whether it kept its own, also under the next leader.
+// Admission accounts for the gate's throughput. A user who endangers an admitted deadline is warned. A finished
+// campaign reports whether it met its deadline, also after a failover.
 func TestDeadlinesAtGates(t *testing.T) {
 	withGate(t, &slowGate{slots: 2, latency: constant(time.Second)}, 1, 10*time.Millisecond, func(w *world) {
 		w.takes("first", 20, 10, "gates: [blank], deadline: 1h")

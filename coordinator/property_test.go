@@ -275,7 +275,7 @@ func (f *fleet) seal() {
 	f.Train(fmt.Sprint("v", f.trained))
 }
 
-// finish mends what is broken and lets one good worker make the rest.
+// finish repairs all faults and lets one healthy worker generate the rest.
 func (f *fleet) finish() {
 	f.broken = false
 	f.lossy.Store(false)

@@ -100,7 +100,7 @@ func TestRanksSealTogether(t *testing.T) {
 	})
 }
 
-// Whoever steers the loop is told what it learns from, and what it waits for.
+// A campaign reports the models that it learns from, and what it is waiting for.
 func TestPartialEvidenceIsNamed(t *testing.T) {
 	found := &outcomes{posted: loop.Posted{Sets: []loop.PostedSet{{Space: "lab", EvalSet: "c.eval@1", Rows: 5, Examples: 5}}}}
 	inWorld(t, coordinator.Options{Outcomes: found}, func(t *testing.T, w *world) {

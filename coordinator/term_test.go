@@ -54,8 +54,7 @@ func TestCampaignEndsExact(t *testing.T) {
 	})
 }
 
-// A sample that a gate sent back is made again, with the next attempt, by
-// another worker where there is one (C4).
+// A rejected sample is regenerated as the next attempt, by another worker if there is one (C4).
 func TestReplacementAvoidsTheRejectingWorker(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Gates.Reject = func(_ *loop.Delivery, n loop.Name) (string, string) {
@@ -160,7 +159,7 @@ func TestUnitsComeBack(t *testing.T) {
 	})
 }
 
-// The first lease of a quiet cluster expires though nothing ever wakes anybody.
+// The first lease of an idle cluster expires, although no other event wakes the leader.
 func TestLoneLeaseExpires(t *testing.T) {
 	inWorld(t, coordinator.Options{Schedule: schedule.Options{FirstLease: time.Minute, MinLease: time.Minute}}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)
@@ -177,8 +176,7 @@ func TestLoneLeaseExpires(t *testing.T) {
 	})
 }
 
-// Of those who wait, the one that has waited longest is leased first, and nobody more
-// than it has asked for.
+// The longest-waiting worker gets a lease first, and no worker gets more than it requested.
 func TestWhoWaits(t *testing.T) {
 	inWorld(t, coordinator.Options{Schedule: schedule.Options{Unhurried: true}}, func(t *testing.T, w *world) {
 		ann, bob, eve := w.Join("ann"), w.Join("bob"), w.Join("eve")
@@ -240,8 +238,8 @@ func TestJoinRefused(t *testing.T) {
 	})
 }
 
-// After a restart, what is below the inherited reservation waits one reconnect
-// window for whoever may hold it; what is above does not (C2).
+// After a restart, indices below the inherited reservation wait one reconnect window for workers that may hold them;
+// those above do not (C2).
 func TestRestartWithinReconnectWindow(t *testing.T) {
 	inWorld(t, coordinator.Options{ReconnectWindow: 10 * time.Second, Schedule: schedule.Options{Unhurried: true}}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nseed: 7\nsamples: 1000\n")
@@ -296,7 +294,7 @@ func TestRestartWithinReconnectWindow(t *testing.T) {
 		if below != reserved-30 {
 			t.Errorf("%d indices below the inherited %d are leased after the window, want all but ann's 30", below, reserved)
 		}
-		// bob comes late, with what carl was leased meanwhile: whoever is first counts.
+		// bob returns late, with units that were leased to carl meanwhile: the first delivery counts.
 		bob = w.Join("bob", bobHas...)
 		w.Accepted(bob, "bob", bobHas[0])
 		w.Check(coordinatortest.Counted)
@@ -440,8 +438,7 @@ func (p phantom) Node(context.Context, string) (api.Node, error) {
 
 func (phantom) Join(context.Context, string, api.Join) error { return errors.ErrUnsupported }
 
-// A term that is lost throws its schedule away: nobody waits on it for ever, and
-// nothing is handed out by a node that does not lead.
+// A lost term discards its schedule: no caller waits on it forever, and a deposed leader grants no lease.
 func TestLostTerm(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		_, w.Outside.Transport = raft.NewInmemTransport("n1")
@@ -459,11 +456,11 @@ func TestLostTerm(t *testing.T) {
 			waiting <- err
 		}()
 		w.Pass(time.Second)
-		// A second voter that nobody can reach: there is no majority any more.
+		// An unreachable second voter: the quorum is lost.
 		if err := w.Node.Admit(t.Context(), w.Node.Cluster(), state.Node{Name: "n2", Instance: "x", URL: "http://n2", Address: "n2", Version: state.LatestVersion}); err != nil {
 			t.Fatal(err)
 		}
-		go func() { _ = w.Node.Promote(t.Context(), "n2") }() // of which nobody hears
+		go func() { _ = w.Node.Promote(t.Context(), "n2") }() // is never replicated
 		if err := <-waiting; !errors.Is(err, loop.ErrUnavailable) || !errors.Is(err, replica.ErrLostLeadership) {
 			t.Errorf("got %v", err)
 		}
@@ -481,8 +478,7 @@ func TestLostTerm(t *testing.T) {
 	})
 }
 
-// People look while samples are committed: nobody who holds one of the two locks
-// waits for the other in the wrong order.
+// Reads run while samples are committed: the two locks are always taken in the same order.
 func TestShownWhileCommitting(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nsamples: 200\n")

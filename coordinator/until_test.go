@@ -12,9 +12,8 @@ import (
 	"hone/loop"
 )
 
-// A campaign of which a condition holds is done with what is decided, exactly, and
-// says which condition it was; the round that somebody asks for all the same is
-// made before it is looked at again (I3, C8).
+// When a stopping condition holds, the campaign ends with exactly its decided rounds, and reports the condition. A
+// round that a user requests anyway is generated before the conditions are checked again (I3, C8).
 func TestUntil(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.ThreeRounds + "until: [{plateau: {versions: 2}}, {failure: {at_most: 0.1}}]\n")
@@ -228,8 +227,8 @@ func TestMoreMoney(t *testing.T) {
 	})
 }
 
-// A campaign whose money pays for less than its first round led to expect may be
-// extended: that round is made, and holds nobody to anything.
+// A campaign whose money pays for less than its first round suggested can be extended: that round is generated, and
+// does not constrain the later ones.
 func TestMoreForWhatGrows(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nsamples: 90\nrounds: 3\nfirst_samples: 25\nmoney: 0.07\nprice: {gpu_hour: 3.6}\nlearn_from: [{model_line: net}]\n")

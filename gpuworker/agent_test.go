@@ -144,7 +144,7 @@ func TestUnknownOutcomeIsDeliveredAgain(t *testing.T) {
 	d := newDesk(units(1, 5)...)
 	d.verdict = func(n int, v loop.Delivery) (loop.Standing, error, bool) {
 		if n == 1 {
-			// It was applied, only nobody knows.
+			// It was applied, but the response was lost.
 			d.mu.Lock()
 			for i, s := range v.Samples {
 				d.committed[v.Unit.Name(i)] = s.Digest
@@ -213,7 +213,7 @@ func TestLeaseBeforeAgain(t *testing.T) {
 	}
 }
 
-// A refused delivery is dropped: delivering it again would not mend it.
+// A refused delivery is dropped, because a retry would not succeed.
 func TestRefusedDeliveryIsDropped(t *testing.T) {
 	all := units(2, 5)
 	d := newDesk(all...)
@@ -409,8 +409,8 @@ func TestDrainIsBoundedAndTheNextAgentGoesOn(t *testing.T) {
 	}
 }
 
-// What was made for one cluster is not delivered to another, which has gone on from a
-// snapshot, and whose rounds have the same numbers: there it is made anew.
+// A unit generated for one cluster is not delivered to a cluster restored from its snapshot, whose rounds have the
+// same numbers: there it is generated again.
 func TestUnitsOfAnotherCluster(t *testing.T) {
 	all := units(2, 5)
 	d := newDesk(all...)

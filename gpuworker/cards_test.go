@@ -8,7 +8,7 @@ import (
 	"hone/loop"
 )
 
-// cardDesk listens how graphics cards fare.
+// cardDesk records GPU health reports.
 type cardDesk struct {
 	*desk
 	heard chan []loop.Card
@@ -21,8 +21,8 @@ func (d *cardDesk) Cards(_ string, cards []loop.Card) {
 	}
 }
 
-// A worker tells how its graphics cards fare to a leader that listens, and to no other: an older
-// one would take it for a breach.
+// A worker reports GPU health only to a leader that supports it: an older leader would treat the report as a protocol
+// violation.
 func TestCardsAreTold(t *testing.T) {
 	cards := []loop.Card{{ID: "GPU-a", Name: "NVIDIA L4", Memory: 23034, Busy: 97, Used: 20111, Celsius: 71, Watts: 70, Slowed: "heat", Errors: 2}}
 	have := func(o *AgentOptions) { o.Cards = func(context.Context) []loop.Card { return cards } }

@@ -44,7 +44,7 @@ type member struct {
 	hub     *Hub
 	calls   chan net.Conn
 	killed  bool
-	away    bool                          // unreachable: whoever calls waits
+	away    bool                          // unreachable: connection attempts hang
 	running atomic.Pointer[chan struct{}] // closed unless it is stopped
 	conns   []net.Conn
 }
@@ -168,7 +168,7 @@ func (e *ensemble) kill(m *member) {
 	m.conns = nil
 }
 
-// freeze is SIGSTOP; with away it is a cut cable: nobody is even let in.
+// freeze simulates SIGSTOP. With away it simulates a cut cable: not even connections are accepted.
 func (e *ensemble) freeze(m *member, away bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -372,7 +372,7 @@ func TestSlowLeaderKeepsItsWorkers(t *testing.T) {
 	})
 }
 
-// While nobody leads, workers do not come in step, nor all the time.
+// While there is no leader, workers reconnect with backoff and jitter.
 func TestNoStampede(t *testing.T) {
 	const workers = 40
 	inEnsemble(t, nil, func(e *ensemble) {
@@ -466,8 +466,7 @@ func TestWorkOverLeaders(t *testing.T) {
 	})
 }
 
-// The first answer to a delivery is not written for its own sake: it goes with what comes next,
-// or with the next sign of life.
+// A delivery's first response is not flushed separately: it is sent with the next message or heartbeat.
 func TestStagedGoesWithOthers(t *testing.T) {
 	u := units(3, 1)
 	inEnsemble(t, u[2:], func(e *ensemble) {

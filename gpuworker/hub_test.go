@@ -253,8 +253,8 @@ func TestDeliveryOfSeveral(t *testing.T) {
 	}
 }
 
-// A worker that comes back with thousands of small units is not taken for one that does
-// not listen, though nobody has an answer yet but that they are staged.
+// A worker that reconnects with thousands of small units is not treated as a slow reader, although their only response
+// so far is staged.
 func TestDeliveriesWithoutAVerdict(t *testing.T) {
 	u := units(maxQueued+100, 1)
 	d, judged := newDesk(), make(chan struct{})
@@ -276,9 +276,8 @@ func TestDeliveriesWithoutAVerdict(t *testing.T) {
 	}
 }
 
-// A session of the same directory is taken over at once, before the old
-// connection is known to be dead; another directory's is not. What the worker has is
-// leased to nobody meanwhile, who waits for it as he may.
+// A session from the same directory takes over immediately, before the old connection is known to be dead; one from
+// another directory does not. The worker's units are not leased to waiting workers meanwhile.
 func TestOneWorkerOfAName(t *testing.T) {
 	held := units(1, 3)[0]
 	d := newDesk(held)
@@ -335,7 +334,7 @@ func TestComesBackInVain(t *testing.T) {
 	}
 }
 
-// A worker that does not read is cut off, and nobody waits for it.
+// A worker that does not read is disconnected, and blocks nothing.
 func TestSlowReader(t *testing.T) {
 	t.Parallel()
 	u := units(4, 2)

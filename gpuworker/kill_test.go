@@ -31,9 +31,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// C9, I1, I2: a worker process that is killed at any moment, again and again,
-// loses nothing that it has made and delivers nothing twice; the server finds
-// its own connection dead and leases what was being made to whoever comes.
+// C9, I1, I2: a worker process that is repeatedly killed at arbitrary moments loses no finished unit and delivers none
+// twice. The server detects the dead connection, and leases the unfinished units to the next worker.
 func TestKilledWorker(t *testing.T) {
 	all := units(60, 5)
 	d := newDesk(all...)

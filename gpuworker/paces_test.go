@@ -8,8 +8,8 @@ import (
 	"hone/loop"
 )
 
-// Whoever leads hears how fast a worker was: on its next connection, and after its own restart. A
-// file that is damaged costs it the memory, nothing else.
+// A worker reports its past throughput to the leader on its next connection, and after a restart. A corrupt file loses
+// only that history.
 func TestWorkersTellTheirPace(t *testing.T) {
 	d := newDesk(units(4, 50)...)
 	said := make(chan loop.Paces, 8)

@@ -6,8 +6,8 @@ import (
 	"hone/loop"
 )
 
-// Whoever leads hears what a worker costs, and how long it may last; of one that does not say,
-// as older ones do not, it hears of no pool.
+// A worker reports its price and preemption rate to the leader. One that reports none, like an older build, has no
+// pool.
 func TestPoolIsTold(t *testing.T) {
 	for _, want := range []loop.Pool{{}, {Name: "spot", Price: 1.25, Preemptions: .05}} {
 		d := newDesk()

@@ -50,7 +50,7 @@ func shake(conn net.Conn) (*byteConn, error) {
 	return w, nil
 }
 
-// piece is a frame of RFC 6455 as somebody may write it.
+// piece is an arbitrary, possibly invalid RFC 6455 frame.
 type piece struct {
 	more, bare bool // not the last one of a message; not masked
 	reserved   byte
@@ -385,9 +385,8 @@ func definitionFrame(t *testing.T) wire.Frame {
 	return wire.Frame{Definition: &wire.Definition{Campaign: d.Campaign, Round: d.Round.Number, JSON: b, Last: true}}
 }
 
-// C10, I5: a unit that another worker has leased is judged by its name, from
-// whoever delivers it; the other one's delivery is a duplicate, and its own leases
-// stay its own.
+// C10, I5: a unit that is leased to another worker counts by its name, whichever worker delivers it. The other
+// worker's delivery is a duplicate, and it keeps its own leases.
 func TestAnothersUnit(t *testing.T) {
 	u := units(2, 2)
 	d := newDesk(u...)
@@ -427,7 +426,7 @@ func TestAnothersUnit(t *testing.T) {
 	if stood[u[0].ID()] != (wire.Standing{Duplicate: 2}) || stood[u[1].ID()] != (wire.Standing{Fresh: 2}) {
 		t.Errorf("they stood %+v", stood)
 	}
-	// What has had its answer is nobody's to give back any more.
+	// A unit that has had its final response can no longer be returned.
 	owner.say(wire.Frame{Failed: &wire.Answer{Unit: u[1].ID()}})
 	owner.wantRefusal("is not with this worker", false)
 }

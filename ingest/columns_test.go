@@ -10,8 +10,7 @@ import (
 	"hone/loop"
 )
 
-// Whatever column of outcomes there is, a row may say it in NDJSON and in Arrow, and it comes
-// back as it was said. Nobody writes a decoder for a new one.
+// Every outcome column round-trips through NDJSON and through Arrow, so a new column needs no decoder.
 func TestEveryColumnInEachFormat(t *testing.T) {
 	said := map[string]any{}
 	var fields []arrow.Field

@@ -134,8 +134,8 @@ func TestSpacing(t *testing.T) {
 	})
 }
 
-// TestAcknowledgedAfterAppend is I1 and C17: nobody is answered before the log
-// has, and nothing is appended before its part is written.
+// TestAcknowledgedAfterAppend is I1 and C17: no post is acknowledged before the log has it, and none is appended
+// before its part is written.
 func TestAcknowledgedAfterAppend(t *testing.T) {
 	w := newWorld()
 	release := make(chan struct{})
@@ -254,7 +254,7 @@ func TestLeadershipMoved(t *testing.T) {
 		w := newWorld()
 		w.before = func(n int) error {
 			if n == 1 {
-				return loop.ErrUnavailable // nobody leads yet
+				return loop.ErrUnavailable // there is no leader yet
 			}
 			return fmt.Errorf("%w: %w", moved, loop.ErrUnavailable)
 		}
@@ -267,7 +267,7 @@ func TestLeadershipMoved(t *testing.T) {
 	}
 }
 
-// TestRefusedWhole: a log that refuses an entry as such is not asked again.
+// TestRefusedWhole: an entry that the log rejects as a whole is not retried.
 func TestRefusedWhole(t *testing.T) {
 	w := newWorld()
 	w.before = func(int) error { return loop.NotFound("space", "there is no such space") }

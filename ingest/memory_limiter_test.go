@@ -71,8 +71,8 @@ func TestLargePostsWaitAtTheDoor(t *testing.T) {
 	})
 }
 
-// Who has waited for too long is told to come again, and so is everybody when the server stops;
-// a post that takes more than there may ever be is refused.
+// A post that has waited too long is told to retry, as are all waiting posts when the server stops. A post that
+// exceeds the total limit is rejected.
 func TestPostsDoNotWaitForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := testMeter()

@@ -105,8 +105,8 @@ func TestParquetFlipped(t *testing.T) {
 	}
 }
 
-// This is why streams are walked before the library sees them. If it fails, the library has been
-// mended: then see whether the walks here and in gpuworker are needed for anything else.
+// This is why streams are validated before the library sees them. If this test fails, the library has been fixed: then
+// check whether the validation here and in gpuworker is still needed.
 func TestLibraryBelievesClaims(t *testing.T) {
 	schema := arrow.NewSchema(common, new(arrow.NewMetadata([]string{"k"}, []string{"v"})))
 	var b bytes.Buffer

@@ -45,7 +45,7 @@ func TestPostNDJSON(t *testing.T) {
 			Values: []float64{nan, nan, 15, nan, nan, nan}, Correct: true, Origin: loop.Synthetic, Source: loop.SourceProbe, Weight: .75},
 		{Example: "b", Group: "b", Scenario: []loop.Code{u, u, 1, 1, a, a}, Values: []float64{nan, nan, 12.5, nan, nan, nan},
 			Correct: true, HasLoss: true, Origin: loop.Real, Source: loop.SourceTarget},
-		// The colour is not red, so the tint is absent though nobody said so.
+		// The colour is not red, so the tint is absent although the row does not state it.
 		{Example: "c", Group: "c", Scenario: []loop.Code{u, u, 0, 0, 1, a}, Correct: true, Origin: loop.Synthetic, Source: loop.SourceTarget},
 	}
 	for i, o := range p.Rows {
@@ -78,7 +78,7 @@ func TestValuesAsLoopsHaveThem(t *testing.T) {
 	}
 }
 
-// Whoever posts can send the other rows alone.
+// The client can then resend only the valid rows.
 func TestWrongRowsAreListed(t *testing.T) {
 	server, _ := serve(t, newWorld(), Options{MaxMistakes: 1})
 	good := `{"example":"e","correct":true}` + "\n"

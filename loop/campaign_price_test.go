@@ -26,7 +26,7 @@ func TestAmount(t *testing.T) {
 	}
 }
 
-// Rejected attempts cost as much as accepted ones, though nobody measured them.
+// Rejected attempts are not timed, and are assumed to cost as much as accepted ones.
 func TestSpent(t *testing.T) {
 	for want, made := range map[float64][]Made{
 		0:    nil,
@@ -108,8 +108,8 @@ func TestAfford(t *testing.T) {
 	}
 }
 
-// Whatever the numbers: what is decided stays, nothing is planned that the rest does
-// not pay for, every round to come has a sample, and asked again it says no more.
+// For any input: decided rounds are unchanged, the plan fits the remaining money, every future round has a sample, and
+// a second call changes nothing.
 func TestAffordable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		count := rapid.Uint64Range(0, 1e9)

@@ -94,8 +94,7 @@ type cards string
 
 func (c cards) Environment(process int) []string { return []string{"CARD=" + string(c[process])} }
 
-// Each process has a graphics card of its own, and who comes in the place of one that died has
-// its card.
+// Each process has its own GPU, and the replacement of a dead process gets the same GPU.
 func TestProcessesHaveEnvironmentsOfTheirOwn(t *testing.T) {
 	p := newProgram(t, "right")
 	file := filepath.Join(t.TempDir(), "seats")
@@ -123,7 +122,7 @@ func TestProcessesHaveEnvironmentsOfTheirOwn(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	for len(slots) == 3 { // until its end is noticed, and somebody needs a third process
+	for len(slots) == 3 { // until its exit is noticed, and a third process is needed
 		var wg sync.WaitGroup
 		for i := range uint64(3) {
 			wg.Go(func() { _, _ = makeUnit(t.Context(), g, someUnit(4*i, 4)) })
@@ -152,14 +151,13 @@ func (l losing) Gone(process int) error {
 	return nil
 }
 
-// threeCards have memory of which nobody knows how much it is.
+// threeCards are three GPUs with an unknown amount of memory.
 type threeCards struct{}
 
 func (threeCards) Sizes() []int64                       { return make([]int64, 3) }
 func (threeCards) Taken(context.Context) (Taken, error) { return Taken{}, nil }
 
-// When a graphics card falls off the bus what was under way there fails. The processes of the other
-// cards make all that comes after it.
+// When a GPU falls off the bus, its running units fail. The processes on the other GPUs generate all later units.
 func TestACardThatFallsOffTheBus(t *testing.T) {
 	for _, room := range []bool{false, true} {
 		p := newProgram(t, "right")
@@ -376,7 +374,7 @@ func TestGeneratorThatIsOdd(t *testing.T) {
 				// That the process is gone does not mean that the pool knows.
 				await(t, "that it is noticed", func() bool { return g.pool.idleViolation() != nil })
 			}
-			if mode != "closes stdin" { // which cannot be asked again
+			if mode != "closes stdin" { // which cannot take another request
 				isRight(t, g, 100)
 			}
 			if err := g.Close(); err != nil {
@@ -559,7 +557,7 @@ func TestPausesGrow(t *testing.T) {
 	})
 }
 
-// Whoever gives a unit up gets away at once; the process is kept if it can be.
+// Cancelling a unit returns immediately; the process is kept if possible.
 func TestGiveUp(t *testing.T) {
 	t.Run("the program finishes", func(t *testing.T) {
 		p := newProgram(t, "right")

@@ -23,7 +23,7 @@ import (
 // The environment of this test binary when it is the program of a test.
 const (
 	modeEnv  = "HONE_TEST_PROGRAM" // what it does wrong
-	onceEnv  = "HONE_TEST_ONCE"    // a file: whoever creates it does wrong, all others do not
+	onceEnv  = "HONE_TEST_ONCE"    // a file: only the process that creates it misbehaves
 	tokenEnv = "HONE_TEST_TOKEN"   // by which the test finds its processes again
 	// It may also be who keeps a program: of a command, with a directory.
 	holdEnv, holdDirEnv = "HONE_TEST_HOLD", "HONE_TEST_HOLD_DIR"
@@ -438,7 +438,7 @@ func census() (goroutines, files int) {
 	return runtime.NumGoroutine(), len(open)
 }
 
-// await looks again and again, for what nobody tells of, as long as the tests may run.
+// await polls for a condition that has no notification, until the test's deadline.
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)

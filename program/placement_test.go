@@ -173,8 +173,7 @@ func TestModelsSpreadOverCards(t *testing.T) {
 	}
 }
 
-// Those of which nobody knows what they take are loaded one after another: the first is measured
-// before the next comes.
+// Programs with unknown memory use are loaded one at a time, so that each is measured before the next.
 func TestStrangersLoadOneByOne(t *testing.T) {
 	p := newPlay(80_000)
 	a, b := p.tenant(1, 0, time.Minute), p.tenant(1, 0, time.Minute)
@@ -186,8 +185,7 @@ func TestStrangersLoadOneByOne(t *testing.T) {
 	}
 }
 
-// What a program takes that nobody has measured may be as much as another's: then it does not
-// load beside it.
+// An unmeasured program is assumed to need as much memory as another, so it does not load beside that one.
 func TestUnknownMemory(t *testing.T) {
 	for memory, want := range map[int64]string{30_000: "load B on 0; B on 0", 50_000: "end A, load B on 0; B on 0", 0: "load B on 0; B on 0"} {
 		p := newPlay(80_000)

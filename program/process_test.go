@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Whoever ends a process that the kernel does not let go goes on without it.
+// Stopping a process returns even if the kernel cannot kill it.
 func TestUndyingProcess(t *testing.T) {
 	for name, end := range map[string]func(*process){"kill": (*process).kill, "stop": func(p *process) { p.stop() }} {
 		t.Run(name, func(t *testing.T) {

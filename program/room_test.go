@@ -61,8 +61,8 @@ func inRoom(t *testing.T, room *Room, d *driver, loads, mode string, memory int)
 	return open(t, p)
 }
 
-// Models that do not fit on a card together are never there together, though nobody has declared
-// what they take; and what waits for one is made before the next is loaded.
+// Models that do not fit on a GPU together are never loaded together, even without declared memory needs. A model's
+// queued units run before the next model is loaded.
 func TestRoom(t *testing.T) {
 	for _, c := range []struct{ one, other, together, loads int }{
 		{50_000, 60_000, 1, 4}, // two to be described, and one change each at most
@@ -97,7 +97,7 @@ func TestRoom(t *testing.T) {
 	}
 }
 
-// A program that finds too little memory beside another, which nobody knew, is loaded without it.
+// A program that unexpectedly runs out of memory beside another is loaded again without it.
 func TestTooLittleMemoryBesideAnother(t *testing.T) {
 	d := new(driver)
 	room, loads := NewRoom(d), filepath.Join(t.TempDir(), "loads")
@@ -123,8 +123,8 @@ func (d *driver) there() (out string) {
 	return out
 }
 
-// A model is loaded while another still works, if both fit, and stays. When one comes that needs
-// more than is left, the one goes that nobody has used for longest.
+// A model is loaded while another is still working, if both fit, and stays loaded. When a new model needs more memory
+// than is free, the least recently used one is evicted.
 func TestLoadedWhenWorkIsNear(t *testing.T) {
 	d := new(driver)
 	room, loads := NewRoom(d), filepath.Join(t.TempDir(), "loads")

@@ -298,8 +298,8 @@ func TestCampaignDefaults(t *testing.T) {
 	}
 }
 
-// Whose samples follow from money may begin with more than a pilot's: what is planned
-// follows the first round, and no number is refused that nobody wrote.
+// A campaign whose sample count derives from money may have a first round larger than the pilot size: the plan follows
+// that round, and a derived number is never rejected.
 func TestCampaignByMoney(t *testing.T) {
 	doc := strings.Replace(campaignHead, "samples: 10\n", "money: 5\nprice: {gpu_hour: 1}\nrounds: 3\nlearn_from: [{model_line: m}]\n", 1)
 	for text, samples := range map[string]uint64{"": 3 * loop.PilotSamples, "first_samples: 40\n": 3 * loop.PilotSamples, "first_samples: 4000\n": 12_000} {

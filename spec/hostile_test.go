@@ -188,8 +188,7 @@ func keysOf(n int) string {
 	return strings.Join(keys, ",")
 }
 
-// spent is the processor time that the tests have taken, which does not pass faster where
-// others work, too.
+// spent returns the tests' CPU time, which other load on the machine does not affect.
 func spent() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

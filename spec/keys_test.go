@@ -17,8 +17,8 @@ import (
 
 var update = flag.Bool("update", false, "write the tables of keys in docs/ anew")
 
-// TestKeys: the pages list every key of a document as its schema has it, and every column that
-// outcomes may be posted with. After a change of these, write the tables anew:
+// TestKeys: the pages list every key of a document as in its schema, and every column of an outcome. After changing
+// either, regenerate the tables:
 //
 //	go test ./spec -run TestKeys -update
 func TestKeys(t *testing.T) {

@@ -267,8 +267,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// A failure to look the space up is no mistake of the user's, and a refusal by
-// whoever looks is one.
+// A failed lookup of the space is not a validation error, but a rejection by the lookup is.
 func TestLookupFailures(t *testing.T) {
 	down := errors.New("the disk is gone")
 	_, err := spec.ParseCampaign([]byte(campaignHead), func(string) (*loop.Space, error) { return nil, down })

@@ -11,9 +11,8 @@ import (
 	"hone/internal/cli/cmdutil"
 )
 
-// Beside three good workers, which take their time, there is one that returns blank pictures at
-// once. The campaign gets all that it asked for, few are sent back, and whoever asks hears which
-// worker it was, also when that has gone.
+// Three healthy workers run beside a faulty one that returns blank images immediately. The campaign gets all its
+// samples with few rejections, and the faulty worker is reported, even after it has left.
 func TestBadMachine(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")

@@ -140,8 +140,7 @@ gates: [format, blank]
 			return edit(some("packs/1/*/*.tar"), func(b []byte) []byte { b[512+40] ^= 1; return b })
 		}, "no pack has"},
 		"a pack is gone": {func() func() { return remove(some("packs/1/*/*.tar")) }, "is beyond pack"},
-		// Not any: a part of verdicts tells why samples were sent back, and is not among
-		// what the judge has to go by.
+		// Not just any part: a part of verdicts only explains rejections, and is not an input of the checker.
 		"a part is gone":       {func() func() { return remove(filepath.Join(dir, "lake", history.somePart())) }, "part"},
 		"the manifest is gone": {func() func() { return remove(manifest) }, "there is no manifest"},
 		"a manifest of nobody": {func() func() {

@@ -255,7 +255,7 @@ func (c *checker) rows(campaign, version string, domain loop.Domain, rounds []lo
 		if w := sampler.Weight(domain, row.Component, scenario.Codes); w != row.Weight {
 			c.t.Errorf("%s: weight %v, want %v", what, row.Weight, w)
 		}
-		// Attempts before the one that counts were spoiled: all of one gray.
+		// Attempts before the committed one were blank images.
 		for attempt := range row.Attempt {
 			picture, _, err := renderer.Render(scenario.Codes, seedOf(seed, domain, &row, attempt))
 			if err != nil {

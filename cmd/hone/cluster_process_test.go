@@ -45,8 +45,7 @@ func threeServers(t *testing.T, ctx context.Context, lake string) (c *crew, addr
 	return c, addresses
 }
 
-// A leader that is told to stop has another one lead first: whoever upgrades a cluster node
-// by node holds nobody up for the time of an election.
+// A leader transfers leadership before it stops, so that a rolling upgrade does not block clients for an election.
 func TestStoppedLeaderHandsOver(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three servers")

@@ -113,8 +113,7 @@ func undisturbed(t *testing.T, seed, workers, slots int) course {
 	return out
 }
 
-// courseSeed is the seed of the campaign of three rounds, and reference what
-// becomes of it with one worker whom nobody disturbs.
+// courseSeed is the seed of the three-round campaign; reference is its result with one worker and no faults.
 const courseSeed = 4711
 
 var reference struct {

@@ -88,11 +88,11 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 	}
 	c.replays("c", 2)
 
-	// Whoever wants the old target back has it, and nothing but a target.
+	// A user can switch back to the old target, but can change only the target.
 	hone("campaign space c shapes@1 --reason summer", 0, "space shapes@1")
 	hone("campaign space c parts", 2)
 
-	// Deployment is as planned, and nobody says where what hides a part comes from: no slice with that has drifted.
+	// Deployment matches the target, and the occluder's side is not observed: no slice with that factor has drifted.
 	planned := filepath.Join(c.dir, "planned.csv")
 	rows = "light,occlusion,count\n"
 	for light, ofLight := range map[string]int{"low": 13, "dusk": 20, "overcast": 20, "day": 30, "glare": 17} {

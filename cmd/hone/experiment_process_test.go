@@ -82,7 +82,7 @@ func TestExperiment(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// The same 40 pictures judge both.
+	// Both arms are evaluated on the same 40 images.
 	if len(scenarios) != 40 {
 		t.Errorf("the arms are evaluated on %d pictures", len(scenarios))
 	}

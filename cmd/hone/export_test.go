@@ -130,7 +130,7 @@ func TestExportedTableInDuckDB(t *testing.T) {
 	}
 }
 
-// An export goes into a bucket as it goes into a folder, and is verified and mended there.
+// An export to a bucket works like one to a folder, including verification and repair.
 func TestExportIntoABucket(t *testing.T) {
 	s, _ := newVersion(t)
 	url, bucket := laketest.Bucket(t)

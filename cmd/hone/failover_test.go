@@ -93,7 +93,7 @@ func (h *house) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	select {
 	case h.calls <- there:
 		return here, nil
-	case <-time.After(time.Millisecond): // nobody is there
+	case <-time.After(time.Millisecond): // no receiver
 		return nil, errors.New("refused")
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -125,8 +125,8 @@ func (x exchange) Accept() (net.Conn, error) {
 func (x exchange) Close() error   { x.shut(); return nil }
 func (x exchange) Addr() net.Addr { return &net.UnixAddr{} }
 
-// worker runs one that takes its time for each unit; die ends it without a word,
-// and without a chance to say one: it is called while nobody leads.
+// worker runs a worker that takes some time per unit. die ends it silently; it is called while there is no leader, so
+// the worker cannot notify one.
 func (h *house) worker(name string) (die func()) {
 	transport := &http.Transport{DialContext: h.dial}
 	agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{Server: "http://house", Name: name, Slots: 2, Dir: filepath.Join(h.dir, name),
@@ -178,8 +178,8 @@ func (g slowly) Make(ctx context.Context, w gpuworker.Work, emit func(uint64, []
 	return nil
 }
 
-// parts are named as they would be and written nowhere: the compressor has
-// goroutines outside the bubble, and nobody reads them.
+// parts are named as usual but not written: the compressor has goroutines outside the bubble, and the test never reads
+// them.
 type parts struct{ *lake.Lake }
 
 func (parts) WriteSamples(_ context.Context, epoch uint64, _ *loop.Space, rows []loop.SampleRow) (loop.Object, error) {

@@ -40,7 +40,7 @@ func TestInit(t *testing.T) {
 	if err != nil || !slices.Contains(before, "hone/__init__.py") || !slices.Contains(before, "generator.py") {
 		t.Fatalf("%q, %v", before, err)
 	}
-	// What somebody has changed stays.
+	// A file that the user has changed is kept.
 	if err := os.WriteFile(filepath.Join(dir, "space.yaml"), []byte("mine"), 0o644); err != nil {
 		t.Fatal(err)
 	}

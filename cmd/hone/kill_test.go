@@ -29,7 +29,7 @@ gates: [format, blank]
 unit_size: 50
 `
 
-// moment is a plan to kill: when something is seen, and a little later, somebody.
+// moment is a planned kill: the event that triggers it, a short delay, and the process to kill.
 type moment struct {
 	what    string
 	after   func(s seen) bool
@@ -145,7 +145,7 @@ func killed(t *testing.T, random *rand.Rand, expected course) {
 			return err == nil && now.State == api.CampaignDone
 		})
 	}
-	// Everybody, also who comes back late, hears the last word about all it holds.
+	// Every worker, even one that restarts late, gets a final response for all its units.
 	c.await("the workers to be rid of everything", func() bool {
 		for _, name := range workers {
 			for _, folder := range []string{"held", "making"} {
@@ -191,7 +191,7 @@ type killer struct {
 	news chan seen
 	gone []string
 
-	// turn is held while somebody is dead, so that all kills have an effect.
+	// turn is held while a process is dead, so that every kill has an effect.
 	turn   sync.Mutex
 	firing sync.WaitGroup
 }
@@ -199,12 +199,12 @@ type killer struct {
 func (k *killer) tell(s seen) {
 	select {
 	case k.news <- s:
-	default: // nobody listens any more
+	default: // the receiver has stopped
 	}
 }
 
-// run watches until stop is called, which returns when nobody will be killed any
-// more and all have been started again, but who is gone for ever.
+// run watches until stop is called. stop returns when no kill is pending and all processes have been restarted, except
+// those that were removed permanently.
 func (k *killer) run() (stop func()) {
 	ctx, cancel := context.WithCancel(k.ctx)
 	var watching sync.WaitGroup
@@ -291,7 +291,7 @@ func (k *killer) strike(ctx context.Context, m *moment) {
 	}
 }
 
-// ended reports whether one of the crew has come to its end, well.
+// ended reports whether a process of the crew has exited successfully.
 func (k *killer) ended(name string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()

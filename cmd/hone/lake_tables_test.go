@@ -12,7 +12,7 @@ import (
 	"hone/loop"
 )
 
-// Whoever reads the lake by its file tables.sql has each row that counts, once for each time that it does.
+// A reader that opens the lake through tables.sql sees each counted row, as many times as it counts.
 func TestLakeByItself(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -12,7 +12,7 @@ import (
 	"hone/api"
 )
 
-// model is a generator that notes when it is loaded, and takes so much of a graphics card.
+// model is a generator that records when it is loaded, and uses the given amount of GPU memory.
 const model = `echo "$1" >>"$2/loads"; echo "$1" >"$2/taken/$$"; exec sh ../../examples/programs/generator.sh`
 
 // cardOf80000 is an nvidia-smi that knows of one card, and what models have taken of it.

@@ -92,8 +92,8 @@ func TestListenBeyondLoopback(t *testing.T) {
 	}
 }
 
-// SIGTERM stops a server while a worker is connected and makes samples, and
-// while somebody waits for a round that does not end; then the worker.
+// SIGTERM stops a server while a worker is generating samples and a client is waiting for a round that never ends;
+// then it stops the worker.
 func TestTerm(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server and a worker")
@@ -165,9 +165,9 @@ func TestTerm(t *testing.T) {
 	}
 }
 
-// tinyDemo is what demo --quick does where tinyDemoEnv asks for it: all that the small
-// demo does, but next to no learning, and too few rows for boosts, which other tests
-// have. It would take a minute of both processors; CI runs the small demo as it is.
+// tinyDemo is the size of demo --quick if tinyDemoEnv is set: every step of the small demo, but with almost no
+// training, and too few rows for boosts, which other tests cover. The small demo would take a minute on two CPUs; CI
+// runs it unchanged.
 var tinyDemo = demo.Size{Rounds: 2, Samples: 300, ExamTarget: 100, Pinned: 10,
 	Learner: shapes.LearnerOptions{Steps: 5, Rate: .003}}
 

@@ -21,8 +21,7 @@ import (
 // network is hosts, each a network namespace of its own, on one bridge to which
 // this process belongs too. Its links can be cut, each way for itself.
 //
-// What is sent over a link that is cut goes to a hardware address that nobody
-// has: it vanishes, as on a real network, and no error tells the sender.
+// Packets on a cut link go to an unassigned MAC address: they are dropped silently, as on a real network.
 type network struct {
 	t      *testing.T
 	prefix string // of the names of everything
@@ -36,7 +35,7 @@ type network struct {
 // networks counts those of this process: what is left of one goes by and by.
 var networks atomic.Int64
 
-// nobody's hardware address.
+// nobody is an unassigned MAC address.
 const nobody = "02:00:00:00:de:ad"
 
 // newNetwork makes a network, which goes with the test. Its error is why there

@@ -23,8 +23,8 @@ type block struct {
 	lines    []string
 	// answers is whether nothing stands between the block and the one before it.
 	answers bool
-	// unchecked is why nobody types the block here, or compares it with what is printed:
-	// a comment before it says so, which readers do not see.
+	// unchecked is the reason why the test neither runs the block nor compares it with output. It comes from an HTML
+	// comment before the block.
 	unchecked string
 }
 

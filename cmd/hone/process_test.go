@@ -82,8 +82,8 @@ func honeBinary(t *testing.T) string {
 	return filepath.Join(link.dir, "hone")
 }
 
-// process is a child that runs. Its output is written to a file, line by line
-// told to whoever listens, and kept in so far as it went to stdout.
+// process is a running child process. Its output is written to a file and passed to a listener line by line; its
+// stdout is also kept in memory.
 type process struct {
 	name string
 	cmd  *exec.Cmd
@@ -104,7 +104,7 @@ func launch(t *testing.T, dir, name string, cmd *exec.Cmd, told func(line string
 	}
 	p := &process{name: name, cmd: cmd, done: make(chan struct{})}
 	log := &lineWriter{to: file, told: func(line string) {
-		// Whoever is killed cannot complain by an exit code.
+		// A killed process cannot report a failure by its exit code.
 		if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") || line == "WARNING: DATA RACE" {
 			t.Errorf("%s: %s", name, line)
 		}
@@ -223,7 +223,7 @@ func newCrew(t *testing.T, ctx context.Context) *crew {
 	return c
 }
 
-// crewOf is a crew of nobody yet, who will find their server at that URL.
+// crewOf returns an empty crew whose processes will use the server at that URL.
 func crewOf(t *testing.T, ctx context.Context, server string) *crew {
 	t.Helper()
 	dir := t.ArtifactDir() // kept with -artifacts
@@ -242,9 +242,8 @@ func crewOf(t *testing.T, ctx context.Context, server string) *crew {
 	return c
 }
 
-// freeAddress is a loopback address below the range from which outgoing
-// connections take their ports, and given once: nobody else gets it while the server
-// is dead.
+// freeAddress returns a loopback address below the ephemeral port range, and never the same one twice, so that nothing
+// else takes it while the server is down.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	for range 100 {
@@ -310,8 +309,7 @@ func (c *crew) kill(names ...string) {
 	}
 }
 
-// await waits until something holds, which nobody tells us of: it looks again
-// and again.
+// await polls until a condition holds, for events that have no notification.
 func (c *crew) await(what string, holds func() bool) {
 	c.t.Helper()
 	tick := time.NewTicker(50 * time.Millisecond)
@@ -326,7 +324,7 @@ func (c *crew) await(what string, holds func() bool) {
 	}
 }
 
-// check fails the test if one of the crew has ended by itself.
+// check fails the test if a process of the crew has exited unexpectedly.
 func (c *crew) check() {
 	c.t.Helper()
 	c.mu.Lock()

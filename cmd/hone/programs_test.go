@@ -47,9 +47,8 @@ factors:
   - {name: glove_colour, kind: categorical, when: {glove: ["yes"]}, levels: {blue: 0.5, orange: 0.5}}
 `
 
-// A campaign by programs in shell, with a gate that cannot tell for a while and
-// a kill -9 of everybody on the way, comes out exact; and nothing that was
-// started outlives who started it.
+// A campaign with shell programs ends with exact counts, although a gate fails for a while and every process gets a
+// kill -9. No child process outlives its parent.
 func TestCampaignByPrograms(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -189,7 +188,7 @@ func TestGeneratorAndGateCheck(t *testing.T) {
 		{"generator", "check", "sh", "../../examples/programs/generator.sh"},
 		{"generator", "check", "--space", "../../examples/shapes/space.yaml", exampleGenerator},
 		{"gate", "check", "--generator-cmd", exampleGenerator, exampleGate},
-		{"gate", "check", exampleGate}, // it sends back what it does not know
+		{"gate", "check", exampleGate}, // it rejects samples in an unknown format
 	} {
 		code, out, errs := hone(t, "", append(args, "--output", "json")...)
 		var findings []program.Finding

@@ -70,8 +70,8 @@ with hone.Run(space="shapes", model="python@1", batch=10_000) as run:
 print(run.posted)
 `
 
-// Whoever knows only a proxy's address works as everybody does: through the one of the page, and, but for
-// workers, through one that lets nothing above 1 MB in and asks any node in turn (C10).
+// Clients that know only a proxy's address work normally: through the documented configuration and, except for
+// workers, through one with a 1 MB body limit and round-robin routing (C10).
 func TestBehindNginx(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three servers and a worker")

@@ -65,7 +65,7 @@ const (
 	numbers = "snapshot-threshold=200,snapshot-seconds=3,trailing-logs=60,segment-bytes=131072"
 )
 
-// newRack has three nodes, and nobody is started yet.
+// newRack defines three nodes without starting them.
 func newRack(t *testing.T, ctx context.Context) *rack {
 	t.Helper()
 	r := &rack{}

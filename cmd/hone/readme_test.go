@@ -220,9 +220,8 @@ func documentation(t *testing.T) []page {
 	return all
 }
 
-// TestPages: whoever follows the README and the pages of docs/, and types what they say,
-// arrives, and sees what they show. A page that goes on from another is read behind it, by
-// the same reader.
+// TestPages: the commands in the README and in docs/ succeed, and print the output that the pages show. A page that
+// continues another is run after it, in the same environment.
 func TestPages(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs servers, workers and a training job in Python")
@@ -248,8 +247,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// TestOperations: and whoever makes a server a cluster of three, as that page says, can kill
-// whichever leads.
+// TestOperations: a cluster of three that is set up as the page describes survives the loss of its leader.
 func TestOperations(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs three servers and a worker")

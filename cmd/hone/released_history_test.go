@@ -41,7 +41,7 @@ func TestReleasedHistory(t *testing.T) {
 	for _, name := range []string{"w1", "job", "server"} {
 		c.stop(name)
 	}
-	// The answers are those of a server that nobody works for, as whoever opens it will be.
+	// The responses are recorded without workers, because the test that opens the data has none either.
 	c.start("server")
 	questions, err := os.ReadFile(filepath.Join(history, "questions.txt"))
 	if err != nil {

@@ -14,9 +14,9 @@ import (
 	"hone/internal/cli/cmdutil"
 )
 
-// Whoever has lost all nodes goes on from a snapshot with the same lake, which the lost
-// ones leave alone if they come back; whoever has not, or lacks what the snapshot needs, is
-// told so.
+// After the loss of all nodes, a cluster is restored from a snapshot with the same lake, and the lost nodes do not
+// touch that lake if they return. A restore fails with a clear error if the nodes were not lost, or if data that the
+// snapshot needs is missing.
 func TestRestore(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers")
@@ -30,7 +30,7 @@ func TestRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	saved, lake := c.data("saved"), c.data("server/lake")
-	// Whoever forgot --join may add it: nothing is left of what the node was to be.
+	// A user who forgot --join can add it: the failed start leaves no state behind.
 	refused(t, cmdutil.ExitConflict, "join that cluster with --join", "serve", "--data", c.data("second"), "--lake", lake, "--listen", "127.0.0.1:0")
 	if _, err := os.Stat(filepath.Join(c.data("second"), "raft")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("%v", err)

@@ -13,7 +13,7 @@ import (
 	"hone/internal/cli/spacecmd"
 )
 
-// A generator in shell: a text file per sample, no picture.
+// A generator in shell: a text file per sample, and no image.
 const shellGenerator = `#!/bin/sh
 while read -r line; do
   case $line in

@@ -42,7 +42,7 @@ func (m *tormentor) killGateMachines() {
 // generated again (C29).
 func (m *tormentor) misjudge() {
 	count := func(is func(api.GateMachine) bool) int {
-		list, _ := m.client.GateList(m.ctx) // it is asked again
+		list, _ := m.client.GateList(m.ctx) // it is retried
 		return len(slices.DeleteFunc(list.Pool.Machines, func(g api.GateMachine) bool { return !is(g) }))
 	}
 	m.await("the gate machines", func() bool { return count(func(g api.GateMachine) bool { return g.Standing == "" }) == len(gateMachines) })

@@ -22,9 +22,9 @@ import (
 type tormentor struct {
 	*rack
 	random *rand.Rand
-	points []string // where nobody was killed yet
+	points []string // failpoints without a kill so far
 	counts map[string]int
-	// reached counts at which points somebody was killed.
+	// reached counts the kills by failpoint.
 	reached map[string]int
 	// news is what the last torment did, in words.
 	news string
@@ -209,7 +209,7 @@ func (m *tormentor) stop(name string) {
 
 func (m *tormentor) worker() string { return m.named("w")[m.random.IntN(workers)] }
 
-// named are those of the crew whose names begin so, and who have been started.
+// named returns the started processes whose names have the prefix.
 func (c *crew) named(prefix string) (names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -375,8 +375,8 @@ func (m *tormentor) powerLoss(nodes ...*node) {
 	}
 }
 
-// recovers waits until a node whose disk was bad is well again, or has ended by itself, and
-// says which. One that is about to end answers nobody any more, but may take a while.
+// recovers waits until a node with a failed disk has recovered or has exited, and reports which. A node that is about
+// to exit no longer responds, but may take a while.
 func (m *tormentor) recovers(n *node) (ended bool) {
 	m.pause(3 * time.Second) // for it to find that the disk is back, or that it was gone for too long
 	m.await(n.name+" to be well, or to end", func() bool {

@@ -22,8 +22,8 @@ import (
 	"hone/loop"
 )
 
-// A campaign of the torture. The first is that of three rounds, so that it can be
-// compared with one that nobody disturbed.
+// A campaign of the torture test. The first is the three-round campaign, so that it can be compared with a run without
+// faults.
 const torturedDocument = `name: %s
 space: shapes
 policy: eager
@@ -133,7 +133,7 @@ func tortured(t *testing.T, random *rand.Rand, length time.Duration, choose func
 	possible := m.possible()
 	if choose != nil {
 		possible = choose(possible)
-		m.points = []string{"commit-written", "apply-applied", "propose-answer"} // whoever leads comes there soon
+		m.points = []string{"commit-written", "apply-applied", "propose-answer"} // any leader reaches these soon
 	}
 	// The cluster is at work before it is disturbed.
 	w.heartbeat()
@@ -194,7 +194,7 @@ func tortured(t *testing.T, random *rand.Rand, length time.Duration, choose func
 	all := r.named("")
 	r.kill(all...)
 
-	// From here on nobody is asked but the disks.
+	// From here on, only the disks are examined.
 	history := applied(t, r.data("records"))
 	judge := newChecker(t, r.show(r.lake, "lake"), history)
 	for name, c := range courses {
@@ -392,8 +392,7 @@ func (w *work) heartbeat() time.Duration {
 	return time.Since(began)
 }
 
-// watch reads, again and again: what was seen once is never unseen, whoever
-// answers.
+// watch reads repeatedly, and checks that reads are monotonic regardless of the node that responds.
 func (w *work) watch(ctx context.Context) {
 	client := api.New(w.server)
 	client.Patience = 3 * time.Minute

@@ -65,8 +65,7 @@ func (c *crew) trainer(name, campaign string, rounds int, field bool) (ledger st
 	return c.trainerOf(name, trainingJob{Campaign: campaign, Rounds: rounds, Field: field, Every: 75 * time.Millisecond})
 }
 
-// trainerOf adds a training job; where it finds the server, and its ledger, is the
-// crew's affair.
+// trainerOf adds a training job; the crew sets its server URL and its ledger.
 func (c *crew) trainerOf(name string, job trainingJob) (ledger string) {
 	c.t.Helper()
 	self, err := os.Executable()
@@ -132,7 +131,7 @@ func trainingJobMain(text string) int {
 }
 
 func (j *trainingJob) run(ctx context.Context) error {
-	// A line that an earlier life did not finish is ended, so as not to spoil the next.
+	// Terminate a line that an earlier process left incomplete, so that it does not corrupt the next.
 	text, err := os.ReadFile(j.Ledger)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err

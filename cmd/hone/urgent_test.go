@@ -14,8 +14,8 @@ import (
 // unhurriedGenerator waits for a second before each unit.
 const unhurriedGenerator = `while read -r line; do sleep 1; echo "$line"; done | ` + exampleGenerator
 
-// Whoever needs 50 samples at once gets them, though a campaign of 3,000 was there before: workers
-// finish what they have begun of that, and then make the 50.
+// An urgent request for 50 samples goes ahead of an earlier campaign of 3,000: workers finish their current units, and
+// then generate the 50.
 func TestUrgentMake(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")

@@ -27,7 +27,7 @@ const (
 	rowsQuery = `SELECT model_line, model_version, count(*) FROM shapes.outcomes GROUP BY ALL ORDER BY ALL`
 )
 
-// ask asks one node's own DuckDB, whoever leads, once it has seen a sequence.
+// ask queries one node's own DuckDB, whether or not it is the leader, once it has reached a sequence.
 func (n *node) ask(ctx context.Context, query string, atLeast uint64) ([]string, error) {
 	body, err := json.Marshal(api.Query{Query: query, AtLeast: atLeast})
 	if err != nil {

@@ -18,14 +18,14 @@ type fleet struct {
 	random  *rand.Rand
 	workers int
 	size    int     // of a unit
-	rate    float64 // at which samples are sent back
+	rate    float64 // the rejection rate
 	// correlation of two samples of a unit.
 	correlation float64
 	each        time.Duration
 	spoils      func(worker int, now time.Duration) float64
 }
 
-// unit is how many samples of one are sent back.
+// unit returns the number of rejected samples in one unit.
 func (f *fleet) unit(worker, size int, now time.Duration) (rejected int) {
 	rate := f.rate
 	if f.correlation > 0 {
@@ -64,7 +64,7 @@ func (f *fleet) play(m *Machines, units int) (changes []Change, after []int) {
 	return changes, after
 }
 
-// Sound machines are not held, though the samples of a unit tend to be sent back together.
+// Healthy machines are not held, although rejections within a unit are correlated.
 func TestSoundMachinesAreNotHeld(t *testing.T) {
 	days := 20.
 	if long, err := strconv.ParseFloat(os.Getenv("HONE_MACHINE_DAYS"), 64); err == nil {
@@ -95,8 +95,8 @@ func TestSoundMachinesAreNotHeld(t *testing.T) {
 	}
 }
 
-// While little is known of a campaign, chance has it that one worker meets the first samples that are
-// sent back, or a slice of which hardly any can be made. That is not its fault.
+// Early in a campaign, one worker may by chance get the first rejected samples, or a slice in which almost all samples
+// fail. That worker is not blamed.
 func TestFewSamplesBlameNobody(t *testing.T) {
 	starts := 2000
 	if os.Getenv("HONE_MACHINE_DAYS") != "" {
@@ -137,9 +137,9 @@ func TestFewSamplesBlameNobody(t *testing.T) {
 	}
 }
 
-// A machine that goes bad is doubted and held soon. Each kind does so at a random moment, or is so
-// from the start, in a fleet whose units take 38 s, as 50 pictures of a diffusion model do. A worker
-// has its next unit while it makes one, and a unit is judged two seconds after its end.
+// A machine that becomes faulty is soon doubted and then held. Each kind of fault begins at a random time, or at the
+// start. Units take 38 s, like 50 images from a diffusion model. A worker prefetches its next unit, and a unit is
+// checked two seconds after it ends.
 func TestBadMachinesAreHeld(t *testing.T) {
 	fleets := 40
 	if os.Getenv("HONE_MACHINE_DAYS") != "" {
@@ -153,7 +153,7 @@ func TestBadMachinesAreHeld(t *testing.T) {
 	)
 	for _, kind := range []struct {
 		name string
-		// spoils is the part of its samples that it spoils, and each how long one takes it then.
+		// spoils is the fraction of bad samples, and each the time per sample once the machine is faulty.
 		spoils  float64
 		each    time.Duration
 		fails   bool
@@ -264,7 +264,7 @@ func made(m *Machines, worker string, component, rejected int, after time.Durati
 	return m.Made(Work{Worker: worker, Generator: "g", Class: Class{Campaign: "c", Component: component}, Samples: 8, Rejected: rejected, Each: time.Second}, start.Add(after))
 }
 
-// What is hard for everybody is held against nobody, though it comes to one worker first.
+// Samples that are hard for all workers do not count against the worker that gets them first.
 func TestHardSamplesAreNobodysFault(t *testing.T) {
 	m := New(Options{})
 	for n := range 400 {
@@ -311,7 +311,7 @@ func TestFirstToFailWaitsForTheOthers(t *testing.T) {
 	}
 }
 
-// A worker that nobody can be compared with is never held: its samples may be hard.
+// A worker without peers to compare with is never held: its samples may be hard.
 func TestLoneWorkersAreNotHeld(t *testing.T) {
 	m := New(Options{})
 	for n := range 200 {
@@ -429,8 +429,8 @@ func TestRelease(t *testing.T) {
 	}
 }
 
-// A machine that is many times faster than others of its type is pointed out, though no gate
-// sends back what it makes; one of another type is not.
+// A machine that is many times faster than others of its type is flagged, even if no gate rejects its samples; a
+// machine of another type is not.
 func TestSpeedIsPointedOut(t *testing.T) {
 	m := New(Options{})
 	made := func(worker, kind string, each time.Duration) {
@@ -471,8 +471,8 @@ func TestHeatAloneIsNoReason(t *testing.T) {
 	}
 }
 
-// A worker that gets a long run of a hard sticky level is not held, whether or not others have made that
-// level; one that spoils every level is.
+// A worker that gets a long run of a hard sticky level is not held, whether or not others have generated that level. A
+// worker that produces bad samples for every level is.
 func TestStickyLevels(t *testing.T) {
 	for _, c := range []struct {
 		levels    int

@@ -8,8 +8,8 @@ import (
 	"hone/coordinator/coordinatortest"
 )
 
-// What scales workers learns how many machines of each pool pay: none where there is nothing to make,
-// and one, the cheapest, while nobody knows how long that takes.
+// An autoscaler gets the desired number of machines per pool: none without work, and one of the cheapest while the
+// throughput is unknown.
 func TestMachines(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		machines := func(want string) {

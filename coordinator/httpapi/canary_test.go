@@ -35,9 +35,8 @@ func quotas(d *api.Decision) (train, mixture [2]uint64) {
 	return train, mixture
 }
 
-// A canary is tried beside the version that a campaign follows from its next round
-// on, until it is promoted or withdrawn: rounds hold both arms and replay to the byte
-// (I4), also on a node that was started again; whoever comes meanwhile is given the
+// A canary runs beside a campaign's policy version from the next round on, until it is promoted or withdrawn. Rounds
+// have both arms and replay byte for byte (I4), even after a restart. A campaign that is created meanwhile gets the
 // stable version.
 func TestCanaryIsTried(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
@@ -259,8 +258,8 @@ func TestCanaryIsRejected(t *testing.T) {
 	})
 }
 
-// The arms are compared by what they were given, what was sent back, what it took and
-// how the models fail on it; where too little is known that is said, and no number.
+// The arms are compared by their quotas, rejections, cost and the models' failure rates. With too little data, the
+// comparison gives a reason instead of a number.
 func TestCanaryIsCompared(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		session := w.learning(fiveRounds + "price: {gpu_hour: 3600, currency: EUR}\n")

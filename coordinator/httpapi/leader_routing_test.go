@@ -84,8 +84,7 @@ func TestFront(t *testing.T) {
 		go func() { waiting <- ask(t.Context(), leader, "GET", "/wait").Body.String() }()
 		replicatest.Pass(time.Second) // it has begun to wait
 
-		// Cut off, it knows of nobody who could answer, and says so in time; what may be
-		// stale it answers on.
+		// A partitioned node knows no leader, and reports that within the timeout. It still serves stale reads.
 		c.Network.Part(leader)
 		if a := ask(t.Context(), leader, "GET", "/v1/spaces"); a.Code != 503 || a.Header().Get("Retry-After") == "" {
 			t.Errorf("a leader without followers: %d %s", a.Code, a.Body)
@@ -108,8 +107,8 @@ func TestFront(t *testing.T) {
 	})
 }
 
-// A node that stops while a request waits says that it was not answered: an empty 200
-// would acknowledge what nobody has heard of.
+// A node that stops while a request is waiting returns an error: an empty 200 would acknowledge a write that was never
+// proposed.
 func TestFrontOfStoppingNode(t *testing.T) {
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		ask := fronts(c)

@@ -6,8 +6,8 @@ import (
 	"hone/internal/fault"
 )
 
-// The check can fail: it finds reads that ask nobody whether the node still leads. What runs at
-// the same moment differs from time to time, and so does the history that shows it.
+// The check can fail: it detects reads that skip the leadership check. Concurrency differs between runs, and so does
+// the history that shows the bug.
 func TestPlantedAnswersThatNobodyCanExplain(t *testing.T) {
 	fault.Plant("read without asking the others")
 	defer fault.Plant("")

@@ -319,7 +319,7 @@ func (o *open) live(seed uint64, seconds int) {
 				if dice.IntN(4) > 0 {
 					node = o.ask(client, node, in)
 				} else {
-					o.ask(client, fmt.Sprintf("n%d", 1+dice.IntN(3)), in) // as one who knows nobody yet
+					o.ask(client, fmt.Sprintf("n%d", 1+dice.IntN(3)), in) // like a client that does not know the leader yet
 				}
 				replicatest.Pass(time.Duration(5+dice.IntN(100)) * time.Millisecond)
 			}
@@ -339,7 +339,7 @@ func (o *open) trouble(dice *rand.Rand, end time.Time) {
 		}
 		switch dice.IntN(4) {
 		case 0:
-			_ = leader.Transfer("") // to whom it can; it may find nobody
+			_ = leader.Transfer("") // to any node; there may be none
 			continue
 		case 1:
 			o.Network.Part(leader.Name())

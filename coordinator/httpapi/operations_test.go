@@ -12,8 +12,8 @@ import (
 	"hone/coordinator/coordinatortest"
 )
 
-// What takes long goes on when the client goes away; who asks for the same joins it, by the old
-// route as well; and when the leader ends, the same request does all of it anew (C10).
+// A long-running operation continues when its client disconnects. An identical request joins it, also through the old
+// route. After a failover, the same request restarts it (C10).
 func TestOperations(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)

@@ -114,7 +114,7 @@ func TestCampaignAdoptsPolicy(t *testing.T) {
 		if len(pinned.Campaigns) != 1 || pinned.Campaigns[0] != (api.PolicyUser{Campaign: "c", Version: 1}) {
 			t.Errorf("behind are %+v", pinned.Campaigns)
 		}
-		// A slip is said at once where somebody follows the policy, and else by whoever would.
+		// A mistake is reported immediately if a campaign uses the policy, and otherwise when one tries to.
 		w.Refused(422, `"slice.gloves"`, "POST", "/v1/policies/plain/pin", `{"slice":{"gloves":"bare"},"share":0.1}`)
 		w.Refused(422, `its levels are `, "POST", "/v1/policies/plain/ban", `{"slice":{"glove":"bar"}}`)
 		slip := asked[api.PolicyPut](w, "POST", "/v1/policies", "name: plain\nstrategy: uniform\npins: [{slice: {gloves: bare}, share: 0.1}]\n")

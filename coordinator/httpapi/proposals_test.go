@@ -24,8 +24,8 @@ func (w *world) preview(n int) (p api.Preview) {
 	return p
 }
 
-// C8: what is decided waits until somebody approves it, across a restart and for
-// any time; what opens is what was seen. Amended it waits again; and it replays.
+// C8: a decided round waits for approval indefinitely, also across a restart, and opens exactly as reviewed. An
+// amended round waits again, and can be replayed.
 func TestProposeAmendApprove(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
@@ -135,8 +135,8 @@ func sum(shares []api.ShareChange) (from, to float64) {
 	return from, to
 }
 
-// C8: after a rejection a campaign waits for new evidence, another version of
-// what it asks for, or somebody who asks; then it proposes again.
+// C8: after a rejection, a campaign proposes again when it has new evidence, a new version of its specification, or a
+// user's request.
 func TestRejectedRoundIsProposedAgain(t *testing.T) {
 	for name, x := range map[string]struct {
 		again  func(w *world)
@@ -248,8 +248,8 @@ func TestWaitingRoundIsProposedAgain(t *testing.T) {
 	})
 }
 
-// Nobody knows whether what they asked for has happened (C10): asked for again it
-// is answered as it was, and happens once.
+// A client cannot know whether its request was applied (C10): a retry gets the same response, and the request takes
+// effect once.
 func TestProposalsWhereAnswersAreLost(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		turn := 0

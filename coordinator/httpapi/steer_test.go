@@ -184,7 +184,7 @@ func TestCloseWithoutWorkers(t *testing.T) {
 			t.Fatalf("a worker that hangs holds up the end: %+v", c)
 		}
 	})
-	inWorld(t, o, func(t *testing.T, w *world) { // before anybody has worked at it
+	inWorld(t, o, func(t *testing.T, w *world) { // before any work has been done
 		w.Campaign(coordinatortest.FourRounds)
 		w.Steer("close", "")
 		w.Pass(3 * time.Second)
@@ -197,8 +197,7 @@ func TestCloseWithoutWorkers(t *testing.T) {
 	})
 }
 
-// A campaign has not ended, for whoever watches it, before its last round is
-// published: what is typed next is to export it.
+// A campaign is not reported as ended until its last round is published, because the user's next step is to export it.
 func TestEndedIsPublished(t *testing.T) {
 	for end, before := range map[string]string{"done": "running", "closed": "closed"} {
 		inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {

@@ -71,8 +71,8 @@ func TestWithdraw(t *testing.T) {
 	})
 }
 
-// Whoever evaluates a set that was published goes on when a sample of it is withdrawn: its outcome
-// is taken, and teaches nothing (C13).
+// Evaluation on a published set continues after one of its samples is withdrawn: that sample's outcome is accepted,
+// but is not evidence (C13).
 func TestOutcomesOfWithdrawn(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.ThreeRounds)

@@ -19,7 +19,7 @@ func TestBreakerSparesTheGates(t *testing.T) {
 			if b.closes(now) {
 				leased++
 			}
-			if b.startProbe(now) { // somebody always holds a unit
+			if b.startProbe(now) { // some worker always holds a unit
 				tried++
 				now, busy = now.Add(hangs), busy+hangs
 				b.probeFailed(now, &p)

@@ -18,9 +18,9 @@ import (
 // fleets is how many fleets TestForecast plays.
 var fleets = flag.Uint64("fleets", 40, "play so many fleets")
 
-// In 9 of 10 cases a campaign ends between the bounds that were foreseen, whatever the fleet is: big
-// or small, of one hardware or three, with machines that are taken away, and with others' campaigns
-// of any size, priority and deadline. And the bounds say something: they are not far apart.
+// In 9 of 10 cases a campaign ends within its prediction interval, for any fleet: large or small, with one GPU type or
+// three, with preemptions, and with other campaigns of any size, priority and deadline. The intervals are also narrow
+// enough to be useful.
 func TestForecast(t *testing.T) {
 	var within, early, late int
 	var widths []float64

@@ -97,7 +97,7 @@ func TestBothWantEverything(t *testing.T) {
 	}
 }
 
-// A thousand campaigns, each with a deadline, are looked at while nobody else is served.
+// Forecasts a thousand campaigns with deadlines; the leader serves no other request during that time.
 func BenchmarkForesee(b *testing.B) {
 	demands := make([]demand, 1000)
 	for i := range demands {

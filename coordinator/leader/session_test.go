@@ -49,8 +49,8 @@ func TestWhoIsNewGoesOnOnceItIsJudged(t *testing.T) {
 	}
 }
 
-// A new worker asks for the next unit while it brings the last one. One that makes blank pictures at
-// once would have a dozen before the first is judged.
+// A new worker requests its next unit while it delivers the last one. Without a limit, a worker that instantly
+// produces blank images would get a dozen units before the first is checked.
 func TestWhoIsNewHasFewUnits(t *testing.T) {
 	l, s, now := New(Options{}), state.New("cluster"), time.Unix(0, 0)
 	l.Join(s, "s", loop.Worker{Name: "ann", Slots: 1, Generators: []loop.Generator{{Name: "g", Version: "1"}}}, now)

@@ -50,7 +50,7 @@ func TestFaultsOfCardsAreCounted(t *testing.T) {
 	}
 }
 
-// What is remembered of graphics cards is a reading a minute and each change, and bounded.
+// The GPU history is bounded, and has one reading per minute plus every change.
 func TestReadingsAreFew(t *testing.T) {
 	l, now := New(Options{}), time.Unix(0, 0)
 	l.Join(state.New("cluster"), "s", loop.Worker{Name: "ann", Slots: 1}, now)

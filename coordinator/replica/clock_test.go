@@ -11,8 +11,8 @@ import (
 	"hone/loop"
 )
 
-// C24: a leader whose clock disagrees with the log's by more than five minutes
-// proposes nothing until somebody confirms; one that comes back after a night does.
+// C24: a leader whose clock differs from the log's by more than five minutes proposes nothing until an operator
+// confirms it. A leader that restarts after a night's downtime does propose.
 func TestClock(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"hone/loop"
 )
 
-// A new leader whose clock is not the last one's proposes nothing (C24): what it wrote
-// would put everybody else in the wrong.
+// A new leader whose clock differs from its predecessor's proposes nothing (C24): its entries would make every other
+// node's clock look wrong.
 func TestClockOfNewLeader(t *testing.T) {
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		c.Options = func(o *replica.Options) {
@@ -50,7 +50,7 @@ func TestClockOfNewLeader(t *testing.T) {
 				t.Errorf("%s, confirmed: %v", name, err)
 			}
 		}
-		// It goes by the last entry's time, so that the others need nobody's word.
+		// It uses the last entry's time, so that the other nodes need no confirmation.
 		to("n1")
 		c.Put(10)
 		c.Equal()
@@ -66,8 +66,8 @@ func (u unsure) Node(ctx context.Context, url string) (api.Node, error) {
 	return n, err
 }
 
-// A leader whose clock is set wrong hands over to one whose clock is right, so that the
-// cluster goes on; where nobody's is, leadership stays where it is (C24).
+// A leader with a wrong clock transfers leadership to a node with a correct one, so that the cluster stays available.
+// If there is none, it keeps the leadership (C24).
 func TestClockCostsLeadership(t *testing.T) {
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		ahead := map[string]*atomic.Int64{}

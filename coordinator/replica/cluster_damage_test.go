@@ -60,8 +60,8 @@ func TestDamagedNodeJoinsAgain(t *testing.T) {
 	}
 }
 
-// A batch that a loss of power tore was acknowledged by nobody here: the log ends
-// before it, and the rest is fetched from the others.
+// A batch that was torn by a power loss was never acknowledged by this node: the log is truncated before it, and the
+// rest is fetched from the other nodes.
 func TestTornBatchIsFetchedAgain(t *testing.T) {
 	replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
 		for i := range 5 {
@@ -104,7 +104,7 @@ func TestNodeWithAConflict(t *testing.T) {
 		old := c.Leader()
 		c.Network.Part(old.Name())
 		for range 30 {
-			old.Raft().Barrier(0) // entries that nobody hears of
+			old.Raft().Barrier(0) // entries that are never replicated
 		}
 		leader := c.AwaitLeader(old.Name())
 		c.Put(1)

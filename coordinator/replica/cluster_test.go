@@ -85,8 +85,7 @@ func TestComparisonsAreNotRepeated(t *testing.T) {
 	})
 }
 
-// A node that hears the others but is not heard, and the reverse, keeps nobody from
-// deciding for long.
+// A one-way partition of one node, in either direction, does not block the cluster for long.
 func TestClusterOneWay(t *testing.T) {
 	for _, deaf := range []bool{false, true} {
 		t.Run(fmt.Sprintf("deaf=%v", deaf), func(t *testing.T) {
@@ -158,7 +157,7 @@ func TestClusterMembership(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 
-		// One of three is down: to remove another that is up would leave nobody to decide.
+		// One node of three is down: removing a live one would lose the quorum.
 		down := c.Follower()
 		c.Stop(down.Name())
 		c.Await("the loss to be noticed", func() bool { return !c.Healthy(down.Name()) })

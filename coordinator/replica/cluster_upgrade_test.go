@@ -15,9 +15,8 @@ import (
 	"hone/loop"
 )
 
-// C25: three nodes are upgraded one after another while work goes on. Nothing that was
-// answered is lost (I1), the version rises when the last of them has come back, and
-// whoever goes back to the old build afterwards stops, and harms nobody.
+// C25: three nodes are upgraded one by one under load. No acknowledged write is lost (I1), and the version rises when
+// the last node is back. A node that is then downgraded stops without affecting the others.
 func TestRollingUpgrade(t *testing.T) {
 	understands := map[string]int{"n1": 1, "n2": 1, "n3": 1}
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {

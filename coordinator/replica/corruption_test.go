@@ -61,7 +61,7 @@ func (k kept) put(t *testing.T, dir string) {
 	}
 }
 
-// nodeFiles is what a node has before it hears of anybody: what its files say.
+// nodeFiles is the state that a node reads from its files, before it contacts any peer.
 type nodeFiles struct {
 	state loop.Digest
 	term  uint64
@@ -185,7 +185,7 @@ func TestEveryByteOfANode(t *testing.T) {
 	}
 	for kind := range whole.kinds() {
 		t.Logf("%-10s refused %5d, unharmed %5d", kind, refused[kind], same[kind])
-		// Of reached one of two slots is enough; nobody reads what wal-meta.db says.
+		// One of the two slots of reached is enough, and the content of wal-meta.db is never read.
 		if kind != "wal-meta.db" && kind != "reached" && refused[kind] == 0 {
 			t.Errorf("no damage of %s is noticed", kind)
 		}

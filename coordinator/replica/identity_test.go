@@ -87,8 +87,8 @@ func TestEmptyNodeDoesNotVote(t *testing.T) {
 	})
 }
 
-// A removal that stopped halfway, with its leader, leaves nobody's vote to who comes
-// in the place of the node that was removed.
+// If a removal is interrupted by the loss of its leader, a node that replaces the removed one does not inherit its
+// vote.
 func TestRemovalThatStoppedHalfway(t *testing.T) {
 	replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
 		gone := c.Follower().Name()
@@ -115,7 +115,7 @@ func TestRemovalThatStoppedHalfway(t *testing.T) {
 	})
 }
 
-// A restore that is refused changes nothing, and one that was cut off is begun anew.
+// A rejected restore changes nothing, and an interrupted one starts over.
 func TestRestoreSnapshotAgain(t *testing.T) {
 	var file bytes.Buffer
 	if err := state.New("abc").Snapshot().Encode(&file); err != nil {

@@ -137,8 +137,8 @@ func TestLogGivesBack(t *testing.T) {
 	}
 }
 
-// A write of which a part has failed leaves the log where raft does not believe it to be:
-// where that can be mended it is, and else the node stops and says so.
+// After a partly failed write, the log differs from what raft assumes. The node repairs it if possible, and otherwise
+// stops with an error.
 func TestWriteFailsHalfway(t *testing.T) {
 	l, err := openDir(t.TempDir())
 	if err != nil {
@@ -401,8 +401,8 @@ func TestLogOfANodeThatMakesSnapshots(t *testing.T) {
 	})
 }
 
-// A disk that is full for a moment, when the log needs its next file, costs the process:
-// raft-wal takes no entry from then on, and says so to nobody but who appends.
+// If the disk is briefly full when the log needs its next segment, the process must exit: raft-wal accepts no more
+// entries, and reports that only to the caller of an append.
 func TestFullDiskBetweenSegments(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	if err := os.Mkdir(path, 0o755); err != nil {

@@ -47,9 +47,9 @@ func (d *directory) Join(ctx context.Context, url string, j api.Join) error {
 		Address: j.Node.Address, Version: j.Node.Version, Build: j.Node.Build})
 }
 
-// Containers that are all made anew have new names and ports, and their old disks; some
-// where another was before. The nodes find each other by --join, although none leads who
-// could say where they are. Afterwards they do without: the log says where each is.
+// Recreated containers have new names and ports, but their old disks; some take another node's former address. The
+// nodes find each other through --join, although there is no leader to announce addresses. Afterwards they do not need
+// --join: the log has every address.
 func TestAllNodesMove(t *testing.T) {
 	dir := t.TempDir()
 	join := []string{"http://n1", "http://n2", "http://n3"}

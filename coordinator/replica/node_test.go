@@ -148,9 +148,8 @@ func TestNodeRestart(t *testing.T) {
 	})
 }
 
-// A log that takes long to apply is no disk that hangs: a node in whose place nobody can
-// lead starts all the same. Real time passes here: who reads the state meanwhile waits for
-// a lock, and a bubble's clock waits for whoever does.
+// A long log replay is not mistaken for a hung disk: a node that no other can replace as the leader still starts. This
+// test uses real time, because readers of the state wait for a lock meanwhile, which would stop a bubble's clock.
 func TestLongReplay(t *testing.T) {
 	o := Options{Dir: t.TempDir(), Name: "n1"}
 	_, o.Outside.Transport = raft.NewInmemTransport("n1")
@@ -445,8 +444,8 @@ func TestMembership(t *testing.T) {
 	}
 }
 
-// The log on disk holds what was answered before anybody heard of it (I1): a
-// second reader of the files, after a clean stop, finds every entry.
+// Entries are on disk before they are acknowledged (I1): after a clean stop, an independent reader of the files finds
+// every entry.
 func TestLogOnDisk(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {

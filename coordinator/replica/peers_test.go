@@ -83,7 +83,7 @@ func (a *authority) write(dir string, ip net.IP) *Certificates {
 	return c
 }
 
-// echo is a node's stream that sends back what it receives.
+// echo is a node's stream that echoes its input.
 func echo(t *testing.T, c *Certificates) *stream {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -127,8 +127,8 @@ func say(conn net.Conn, err error) error {
 	return err
 }
 
-// Nodes let in whom their authority has signed, and nobody else: not who has another
-// authority, no certificate, no TLS, or the certificate of another host.
+// Nodes accept only peers with a certificate from their CA. They reject another CA, a missing certificate, plain TCP,
+// and another host's certificate.
 func TestPeersKnowEachOther(t *testing.T) {
 	own, foreign := newAuthority(t), newAuthority(t)
 	here := net.IPv4(127, 0, 0, 1)

@@ -37,8 +37,8 @@ func TestGroupCommit(t *testing.T) {
 	})
 }
 
-// An entry stays small; a command that no entry can hold, or that nobody could
-// read back, is refused alone, and its neighbours are not.
+// Entries stay small. A command that is too large for any entry, or that could not be decoded, is rejected without
+// affecting the others in its batch.
 func TestPack(t *testing.T) {
 	large := func(bytes int) state.Command {
 		c := policy(bytes)

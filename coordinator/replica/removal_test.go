@@ -64,8 +64,7 @@ func TestToleranceFollowsRemovals(t *testing.T) {
 	})
 }
 
-// A node that takes the place of one that was gone for too long has time of its own; and
-// who removes that one once more removes nobody.
+// A node that replaces a dead one gets its own timeout, and removing the dead one again has no effect.
 func TestPlaceOfTheDead(t *testing.T) {
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		c.Options = func(o *replica.Options) { o.DeadAfter = 5 * time.Minute }
@@ -87,8 +86,8 @@ func TestPlaceOfTheDead(t *testing.T) {
 	})
 }
 
-// Who joins from where it is not, but somebody else answers, is told so: the leader would
-// take its own health for the other's, and itself for a follower.
+// A join is rejected if a different node responds at the advertised address: the leader would mistake its own health
+// for the joining node's, and itself for a follower.
 func TestJoinFromTheWrongPlace(t *testing.T) {
 	replicatest.InCluster(t, 1, func(t *testing.T, c *replicatest.Cluster) {
 		c.Options = func(o *replica.Options) { o.URL = "http://n1" }
@@ -242,7 +241,7 @@ func TestPromoteWhoIsNotThere(t *testing.T) {
 	})
 }
 
-// Who asks a node for its cluster while it reads its log is told to ask again.
+// A node that is still reading its log tells clients who ask for the membership to retry.
 func TestMembersBeforeTheStart(t *testing.T) {
 	n, err := replica.New(replica.Options{Dir: t.TempDir()})
 	if err != nil {

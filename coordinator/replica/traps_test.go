@@ -105,8 +105,7 @@ func TestSnapshotOverAConflict(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		stores func(*testing.T, *replica)
-		// unheard is how many entries the old leader wrote that nobody heard of; the
-		// snapshot ends with the fourth.
+		// unheard is the number of entries that the old leader never replicated; the snapshot ends with the fourth.
 		unheard int
 		loops   bool
 	}{

@@ -61,7 +61,7 @@ func TestRental(t *testing.T) {
 	}
 }
 
-// Nobody knows yet how long a sample takes: one machine finds it out, the cheapest.
+// While the time per sample is unknown, one machine of the cheapest pool measures it.
 func TestRentalOfTheUnknown(t *testing.T) {
 	s := New(Options{})
 	r := run("c", 1, 0, 1e6)

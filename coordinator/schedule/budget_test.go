@@ -6,9 +6,8 @@ import (
 	"hone/loop"
 )
 
-// C14: so much may be taken, and what leases may take is reserved of it: at first one
-// at a time, as nobody knows what a unit takes, then as many as the rest pays for,
-// and none more when that is used up.
+// C14: the possible cost of each lease is reserved from the budget. There is one lease at a time while a unit's cost
+// is unknown, then as many as the remaining budget covers, and none once it is spent.
 func TestAfford(t *testing.T) {
 	s := New(Options{})
 	s.Join(maker("a", "H100", "g"), at(0))

@@ -93,7 +93,7 @@ func TestPriority(t *testing.T) {
 		s.Offer(run(campaign, 1, 0, uint64(50+50*i)), at(0))
 	}
 	wantIDs(t, s.Next("a", 4, at(0)), "high.1-t0-0-0-50", "high.1-t0-0-50-50", "high.1-t0-0-100-50", "normal.1-t0-0-0-50")
-	s.Agree("low", Terms{Priority: 2, Left: 50}, at(0)) // somebody has changed their mind
+	s.Agree("low", Terms{Priority: 2, Left: 50}, at(0)) // a user changes the priority
 	wantIDs(t, s.Next("a", 2, at(0)), "low.1-t0-0-0-50", "normal.1-t0-0-50-50")
 }
 

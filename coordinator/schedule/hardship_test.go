@@ -23,8 +23,8 @@ func planned(t *testing.T) (*Schedule, []string) {
 	return s, names
 }
 
-// A pool that shrinks to nothing leaves nothing behind that is due time and again, and whoever comes
-// then makes all that is left.
+// A pool that shrinks to zero workers leaves no timer that keeps firing, and the next worker generates all remaining
+// samples.
 func TestNobodyIsLeft(t *testing.T) {
 	s, names := planned(t)
 	for _, name := range names {

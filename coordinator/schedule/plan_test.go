@@ -8,7 +8,7 @@ import (
 	"hone/loop"
 )
 
-// crowd has workers of two types join, which have one graphics card each: two models do not fit.
+// crowd adds workers of two types, each with one GPU that is too small for two models.
 func crowd(s *Schedule, count int, generators ...string) (names []string) {
 	for i := range count {
 		w := maker(fmt.Sprint("w", i), []string{"H100", "L40S"}[i%2], generators...)
@@ -57,7 +57,7 @@ func TestPlanSuitsHardware(t *testing.T) {
 	}
 }
 
-// What is due first is planned so that it is done by then, whoever else waits.
+// The plan meets the earliest deadline, regardless of the other waiting campaigns.
 func TestPlanKeepsDeadlines(t *testing.T) {
 	s := New(Options{})
 	crowd(s, 20, "g", "h")
@@ -135,8 +135,8 @@ func TestPlanLeavesOutWhatIsSmall(t *testing.T) {
 	}
 }
 
-// While the first plan is being made nobody is to load something that it will not have them make;
-// without a plan to come nobody waits.
+// While the first plan is being computed, no worker loads a generator that the plan may not assign to it. If no plan
+// is pending, no worker waits.
 func TestFirstPlanIsAwaited(t *testing.T) {
 	s := New(Options{})
 	crowd(s, 20, "g", "h")
@@ -160,8 +160,8 @@ func TestFirstPlanIsAwaited(t *testing.T) {
 	}
 }
 
-// While nobody knows who is good at what, workers of every type try every generator, as much as is
-// asked for; and no other plan is made before the first of them have delivered.
+// While throughputs are unknown, workers of every type try every generator, in proportion to demand. There is no new
+// plan until the first of them have delivered.
 func TestPlanTriesEverything(t *testing.T) {
 	s := New(Options{})
 	names := crowd(s, 40, "g", "h")
@@ -198,8 +198,8 @@ func TestPlanTriesEverything(t *testing.T) {
 	}
 }
 
-// The last samples of a campaign, such as those that gates have sent back, are too few for a plan to
-// give them a slot. Nobody has their generator any more, and the next free worker makes them all the same.
+// A campaign's last samples, such as rejected ones, are too few to get a slot in the plan. The next free worker
+// generates them anyway, although no worker still has their generator loaded.
 func TestRemnantsAreMade(t *testing.T) {
 	s := New(Options{})
 	names := crowd(s, 20, "g", "h", "rare")

@@ -31,8 +31,8 @@ func TestTheLastSamplesAreGivenUp(t *testing.T) {
 	}
 }
 
-// A sample that fails for ever, and that its campaign may not give up, keeps nobody from finding
-// out which sample of another unit is to blame.
+// A sample that always fails, and that its campaign may not abandon, does not block the bisection of another failing
+// unit.
 func TestOneFailureHoldsUpNoOther(t *testing.T) {
 	s := New(Options{})
 	s.Join(maker("a", "H100", "g"), at(0))

@@ -36,7 +36,7 @@ type hold struct {
 type grant struct {
 	hold
 	staged string // by whom
-	// overtakes: another worker is making it, too.
+	// overtakes marks speculative execution: another worker is also generating it.
 	overtakes bool
 }
 
@@ -404,7 +404,7 @@ func fourSlots(name string) loop.Worker {
 	return w
 }
 
-// consistent checks the bookkeeping that nobody sees from outside.
+// consistent checks the schedule's internal bookkeeping.
 func consistent(s *Schedule) error {
 	for i, d := range s.deadline {
 		if l := d.lease; l.at != i || !l.deadline.Equal(d.deadline) {

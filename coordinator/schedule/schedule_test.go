@@ -96,8 +96,8 @@ func TestOnlyGeneratorsThatAWorkerHas(t *testing.T) {
 	wantIDs(t, s.Next("a", 1, at(0)), "c.1-t0-0-0-50")
 }
 
-// Drafts and final pictures of one generator go to workers that know the difference, and take
-// their own time.
+// Draft and final images of one generator go to workers that support the setting, and have separate throughput
+// estimates.
 func TestSettingsHaveTheirOwnSpeed(t *testing.T) {
 	s := New(Options{UnitTime: 50 * time.Second})
 	knows := maker("a", "H100", "g")
@@ -322,8 +322,8 @@ func TestComparativeAdvantage(t *testing.T) {
 	}
 }
 
-// C9: what a reconnecting worker announces is in flight with it, whichever way
-// round Offer and Join come; what is with somebody else stays there.
+// C9: the units that a reconnecting worker announces are in flight with it, in either order of Offer and Join. Units
+// that another worker has stay there.
 func TestHolds(t *testing.T) {
 	place := Place{Campaign: "c", Round: 1}
 	held := loop.Unit{Campaign: "c", Round: 1, First: 10, Count: 50}
@@ -359,7 +359,7 @@ func TestHolds(t *testing.T) {
 		s.Join(maker("b", "H100", "g"), at(0))
 		s.Offer(run("c", 1, 0, 100), at(0))
 		wantIDs(t, s.Next("b", 1, at(0)), "c.1-t0-0-0-50")
-		s.Join(back, at(0)) // indices 50 to 59 are nobody's
+		s.Join(back, at(0)) // indices 50 to 59 are unassigned
 		wantFlow(t, s, place, 60, 40)
 		s.Failed(held, "a", at(0))
 		wantFlow(t, s, place, 50, 50)
@@ -368,8 +368,7 @@ func TestHolds(t *testing.T) {
 	})
 }
 
-// C9: staged work is nobody's lease; again opens it; a delivery that went
-// astray does not stay in flight for ever.
+// C9: a staged unit has no lease; the response again reopens it; a lost delivery does not stay in flight forever.
 func TestStaged(t *testing.T) {
 	place := Place{Campaign: "c", Round: 1}
 	u := loop.Unit{Campaign: "c", Round: 1, First: 0, Count: 50}
@@ -446,8 +445,7 @@ func TestFailuresPause(t *testing.T) {
 	wantFlow(t, s, PlaceOf(u), 1, 0)
 }
 
-// A unit that fails again and again comes in halves: most of it can be made, whether it
-// was too large, or there is one sample that nobody can make.
+// A unit that keeps failing is bisected, so most of it is generated, whether it was too large or has a poison sample.
 func TestFailuresHalve(t *testing.T) {
 	s := New(Options{})
 	s.Join(maker("a", "H100", "g"), at(0))

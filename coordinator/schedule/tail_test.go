@@ -17,8 +17,8 @@ type hand struct {
 	free  time.Time // when it is done with the first
 }
 
-// play lets workers make all that a schedule has of some campaigns, and returns when each of them was
-// done. Samples count once, whoever brings them first.
+// play lets workers generate all samples of some campaigns, and returns each campaign's completion time. The first
+// delivery of a sample counts.
 func play(t *testing.T, s *Schedule, samples map[string]int, hands ...*hand) map[string]time.Duration {
 	t.Helper()
 	made, done := make(map[loop.Unit]bool), make(map[string]time.Duration)
@@ -83,7 +83,7 @@ func hands(s *Schedule, each ...time.Duration) (all []*hand) {
 	return all
 }
 
-// A worker that is a hundred times slower than the others holds up nobody.
+// A worker that is a hundred times slower than the others delays no campaign.
 func TestOneSlowWorker(t *testing.T) {
 	const each = 100 * time.Millisecond
 	took := func(speeds ...time.Duration) time.Duration {

@@ -106,7 +106,7 @@ func TestCanaryVoidsProposal(t *testing.T) {
 	}
 }
 
-// A snapshot with a canary that nobody put is refused.
+// A snapshot with a canary that was never submitted is rejected.
 func TestRestoreRefusesCanary(t *testing.T) {
 	for name, share := range map[string]uint32{"nothing beside it": loop.MostCanary, "too great a share": loop.MostCanary + 1} {
 		var b builder

@@ -360,7 +360,7 @@ func (y *yard) check(t *rapid.T) {
 	}
 }
 
-// follow applies up to so many changes; a view that lacks an object begins anew.
+// follow applies up to limit changes; a view that finds an object missing rebuilds itself.
 func (y *yard) follow(v *tail, limit int) *tail {
 	for _, c := range y.s.Changes(v.at, limit) {
 		if v.apply(&c, y.shelf) {

@@ -168,7 +168,7 @@ func delivered(units ...loop.Unit) Command {
 	return Command{Commit: c}
 }
 
-// spoiled is a commit of a unit of which every sample was sent back.
+// spoiled returns the commit of a unit whose samples were all rejected.
 func spoiled(u loop.Unit) Command {
 	parts++
 	d := Delivered{Worker: "w", Unit: u}

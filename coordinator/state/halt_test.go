@@ -17,7 +17,7 @@ func onTrial(t *testing.T, quota uint64, maxAttempts int) *State {
 	return s
 }
 
-// sendBack has the gates send back what is open, unit by unit, until the campaign is halted.
+// sendBack rejects the open samples, unit by unit, until the campaign is halted.
 func sendBack(t *testing.T, s *State) (attempts int, halted Halted) {
 	t.Helper()
 	for range 1000 {
@@ -31,8 +31,8 @@ func sendBack(t *testing.T, s *State) (attempts int, halted Halted) {
 	return 0, Halted{}
 }
 
-// A campaign of which nothing passes its gates is paused by what they sent back. That
-// costs its samples no attempt, nor does what was under way (C4, I3).
+// A campaign is paused if none of its samples pass its gates. Neither those rejections nor the units in flight cost an
+// attempt (C4, I3).
 func TestHalt(t *testing.T) {
 	for name, c := range map[string]struct {
 		quota       uint64
@@ -62,7 +62,7 @@ func TestHalt(t *testing.T) {
 				}
 				answer[CampaignSteered](t, s, steer(Running, "ann", "mended"))
 			}
-			// Mended, each sample has all its attempts: all but the last go wrong.
+			// After the fix, each sample has all its attempts: all but the last fail.
 			names := map[loop.Name]bool{}
 			for n := range c.maxAttempts {
 				if n == 0 && c.maxAttempts > 1 { // one that passes ends the trial
@@ -89,8 +89,8 @@ func TestHalt(t *testing.T) {
 	}
 }
 
-// Whoever has ever made a good sample is not halted, however many are sent back, and
-// neither is anybody before all nodes know of halts (C25).
+// A campaign with an accepted sample is never halted, however many are rejected. No campaign is halted until all nodes
+// support halts (C25).
 func TestNoHalt(t *testing.T) {
 	s := onTrial(t, 200, 3)
 	answer[Committed](t, s, delivered(s.OpenRuns("c", 1, loop.Train, 0, 0, 1)[0]))
@@ -188,8 +188,8 @@ func TestChangeGateParameters(t *testing.T) {
 	refusedAs(t, s, Invalid, orphan)
 }
 
-// What is sent back of a worker whose samples mostly are costs them no attempt (C4): the next
-// worker has as many as ever.
+// Rejections from a worker whose samples are mostly rejected cost no attempt (C4): the next worker has the full
+// number.
 func TestDoubtedWorkersCostNoAttempt(t *testing.T) {
 	s := onTrial(t, 4, 2)
 	doubted := spoiled(s.OpenRuns("c", 1, loop.Train, 0, 0, 1)[0])

@@ -71,7 +71,7 @@ func TestImport(t *testing.T) {
 	}
 }
 
-// No name is both an import's and a campaign's, whoever comes first.
+// An import and a campaign cannot share a name, whichever is created first.
 func TestImportNames(t *testing.T) {
 	s := prepared(t, 600, 2, 2)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 300), nil, []uint64{300}))

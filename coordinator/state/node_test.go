@@ -2,9 +2,8 @@ package state
 
 import "testing"
 
-// A name belongs to the instance that took it first, and an address to one node;
-// what a node says of itself may change; a late ForgetNode of another instance
-// forgets nobody. All of it survives a snapshot.
+// A name belongs to the first instance that took it, and an address to one node. A node's announcement may change. A
+// late ForgetNode for another instance has no effect. All of this survives a snapshot.
 func TestNodes(t *testing.T) {
 	s := New("cluster")
 	n1 := Node{Name: "n1", Instance: "a", URL: "http://one", Address: "one:1", Version: 1}

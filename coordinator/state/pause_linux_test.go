@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// worked is how long this thread has had a processor.
+// worked returns this thread's CPU time.
 func worked() time.Duration {
 	const thread = 1 // RUSAGE_THREAD
 	var u syscall.Rusage
@@ -20,10 +20,9 @@ func worked() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// pauses are how long Apply waits for a snapshot, then takes for the longest of the
-// entries after it, and for the longest while it is written; quiet is the longest
-// without one. Each is the median of several times, in processor time of this thread,
-// what the collector has it do included: what else the machine does counts for little.
+// pauses measures how long a snapshot blocks Apply, the longest Apply after it, and the longest while it is being
+// written; quiet is the longest without a snapshot. Each is a median of this thread's CPU time, including GC assists,
+// so other load on the machine has little effect.
 func pauses(s *State, snapshots, entries int) (snapshot, after, during, quiet time.Duration) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

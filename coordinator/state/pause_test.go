@@ -51,8 +51,8 @@ func loaded(t testing.TB, committed, keys, references int, random bool) *State {
 	return s
 }
 
-// busy is a realistic entry: units units of 50 delivered from where the leader
-// leases, open ones made anew among what is committed, a batch of posts.
+// busy returns a realistic entry: the given number of units of 50 from the range being leased, regenerated indices
+// among the committed ones, and a batch of posts.
 func busy(s *State, r *rand.Rand, units, posts int) Entry {
 	k := s.component("c", 1, loop.Train, 0)
 	reserved := k.reserved

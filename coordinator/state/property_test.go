@@ -24,7 +24,7 @@ type machine struct {
 	flight       []Command
 	proposed     int
 	campaigns    []loop.Campaign
-	// strict: most samples are sent back.
+	// strict: most samples are rejected.
 	strict bool
 	// fingerprints: accepted samples must be checked for duplicates.
 	fingerprints bool
@@ -103,8 +103,7 @@ func (m *machine) openRound(t *rapid.T) {
 	m.propose(o)
 }
 
-// rule approves or rejects a proposal, mostly the last, as somebody who saw it, or
-// another.
+// rule approves or rejects a proposal, usually the latest, with its own digest or another's.
 func (m *machine) rule(t *rapid.T) {
 	all := m.state.Proposals("b")
 	if len(all) == 0 {

@@ -85,7 +85,7 @@ func TestProposedAndApproved(t *testing.T) {
 		if got := answer[ProposalRuled](t, s, approve); !got.Duplicate {
 			t.Errorf("sent again: %+v", got)
 		}
-		// Whoever asks for what is so already changes nothing.
+		// Repeating a decision changes nothing.
 		if got := answer[ProposalRuled](t, s, ruling(s, 1, true, "bob")); !got.Duplicate || ruled(t, s, 1, ProposalApproved).Ruling.Author != "ann" {
 			t.Errorf("approved by a second: %+v", got)
 		}
@@ -150,8 +150,8 @@ func TestProposalsRefused(t *testing.T) {
 	refusedAs(t, prepared(t, 12, 3, 3), Conflict, proposeRound(prepared(t, 12, 3, 3), 1, 1, nil, 4)) // decides by itself
 }
 
-// An amendment takes the place of what it amends, and says what it changed; what
-// was amended is approved by nobody any more (C8).
+// An amendment replaces the proposal that it amends, and records its changes. The old proposal can no longer be
+// approved (C8).
 func TestProposalAmended(t *testing.T) {
 	s := proposing(t)
 	answer[RoundProposed](t, s, proposeRound(s, 1, 1, nil, 3, 1))
@@ -288,7 +288,7 @@ func TestProposalsAreBounded(t *testing.T) {
 	answer[RoundProposed](t, s, proposeRound(s, maxProposals+1, 2, []uint64{4}, 4))
 }
 
-// A snapshot that nobody wrote is refused.
+// A snapshot that no valid state could produce is rejected.
 func TestRestoreRefusesProposals(t *testing.T) {
 	s := proposing(t)
 	answer[RoundProposed](t, s, proposeRound(s, 1, 1, nil, 4))

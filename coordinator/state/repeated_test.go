@@ -57,7 +57,7 @@ func TestScoresAreCountedApart(t *testing.T) {
 	}
 }
 
-// Ranks are told apart by number, and a job that is started again begins anew.
+// Ranks are identified by number, and a restarted job starts over.
 func TestFinishRank(t *testing.T) {
 	s := prepared(t, 1, 1, 3)
 	finish := func(job string, rank, ranks int, rows uint64) Command {

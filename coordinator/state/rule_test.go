@@ -425,7 +425,7 @@ func TestSealModel(t *testing.T) {
 	}
 }
 
-// A model version knows what it was trained on, whoever says it, and whenever.
+// A model version's training data can be recorded by any client at any time.
 func TestNoteTraining(t *testing.T) {
 	s := prepared(t, 1, 1, 3)
 	answer[Published](t, s, importOf("photos", 0, "a", 5))

@@ -96,7 +96,7 @@ func TestLateSteering(t *testing.T) {
 	at := func(version int, to CampaignState) Command {
 		return Command{SteerCampaign: &SteerCampaign{Campaign: "c", To: to, Version: version}}
 	}
-	// Nobody knows what came of the pause, so somebody resumes what still runs.
+	// The result of the pause is unknown, so a user resumes a campaign that is still running.
 	if got := answer[CampaignSteered](t, s, at(1, Running)); !got.Duplicate {
 		t.Errorf("resumed what runs: %+v", got)
 	}
@@ -120,8 +120,7 @@ func TestLateSteering(t *testing.T) {
 	}
 }
 
-// Whoever resumes a campaign that came to its end while it was paused finds it
-// running when it is extended.
+// A campaign that finished while paused, and was then resumed, is running after an extension.
 func TestResumeOfWhatIsDone(t *testing.T) {
 	s := prepared(t, 2, 1, 3)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 2), nil, []uint64{2}))
@@ -238,7 +237,7 @@ func TestWrittenBeforeSteering(t *testing.T) {
 	}
 }
 
-// A snapshot that nobody wrote is refused.
+// A snapshot that no valid state could produce is rejected.
 func TestRestoreRefusesSteering(t *testing.T) {
 	for name, change := range map[string]func(*campaignRecord){
 		"no state to steer to": func(r *campaignRecord) { r.Steered = &steeredRecord{To: Done} },

@@ -49,7 +49,7 @@ type twinCampaign struct {
 	deduplication       Deduplication
 	steered             CampaignState
 	by                  string
-	// halted: by its gates; tried counts what they sent back while nothing had passed.
+	// halted is set by the gates; tried counts their rejections before any sample passed.
 	halted        bool
 	tried         int
 	gates         string

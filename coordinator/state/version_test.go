@@ -22,8 +22,8 @@ func registered(name string, version int) Command {
 
 func raise(to int) Command { return Command{RaiseVersion: &RaiseVersion{To: to}} }
 
-// C25: a version is in force once all nodes have said that they understand it, for
-// ever, also after a snapshot; nobody who understands less comes in any more.
+// C25: a version takes effect once all nodes have announced support for it, permanently and across snapshots. Nodes
+// that do not support it can no longer join.
 func TestRaiseVersion(t *testing.T) {
 	s := populated(t)
 	old := snapshotOf(t, s)

@@ -99,8 +99,8 @@ func TestSteerWorker(t *testing.T) {
 	refusedAs(t, s, Invalid, Command{SteerWorker: &SteerWorker{Worker: "a b", To: WorkerHeld}})
 }
 
-// What the leader has found out about a worker outlives it: whoever leads next holds the worker
-// on, and people see which samples may be spoilt. Their word ends it.
+// A worker's hold survives a failover: the next leader keeps it, and users can see which samples are suspect. An
+// operator's decision ends it.
 func TestHoldWorker(t *testing.T) {
 	s := populated(t)
 	hold := func(generator string, until int64) Command {

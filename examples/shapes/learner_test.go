@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// school is some pictures of the ordinary world.
+// school returns training images from the ordinary world.
 func school(t testing.TB, seed uint64, n int) (pictures []Picture, classes []uint8) {
 	t.Helper()
 	space, r := newRenderer(t, World{Null: true})
@@ -48,9 +48,8 @@ func TestLearnerLearns(t *testing.T) {
 	}
 }
 
-// TestLearnerIsDeterministic: the same samples and seed give the same
-// judgements to the bit, however many processors there are; another seed does
-// not.
+// TestLearnerIsDeterministic: the same samples and seed give bit-identical predictions with any number of CPUs;
+// another seed does not.
 func TestLearnerIsDeterministic(t *testing.T) {
 	pictures, classes := school(t, 3, 300)
 	judge := func(seed uint64) []Judgement {

@@ -26,8 +26,8 @@ func newRenderer(t testing.TB, world World) (*loop.Space, *Renderer) {
 	return space, r
 }
 
-// draw draws codes from the target until the picture lies in the slice asked
-// for; fixed levels, by name, come first.
+// drawCodes draws codes from the target until the scene is in the requested slice; fixed levels, by name, take
+// precedence.
 func drawCodes(space *loop.Space, r *Renderer, random *rand.Rand, want planted, fixed map[string]string) []loop.Code {
 	for {
 		codes := make([]loop.Code, len(space.Factors))
@@ -82,8 +82,7 @@ var plantedConditions = func() map[planted]map[string]string {
 	return all
 }()
 
-// TestContactSheet writes a picture of pictures: two rows per planted slice and
-// of ordinary scenes, four columns per class.
+// TestContactSheet writes a contact sheet: two rows per planted slice and for ordinary scenes, four columns per class.
 func TestContactSheet(t *testing.T) {
 	space, r := newRenderer(t, World{})
 	random := rand.New(rand.NewPCG(1, 2))
@@ -118,8 +117,7 @@ func TestContactSheet(t *testing.T) {
 	t.Log("contact sheet:", path)
 }
 
-// TestGolden pins pictures to the byte (I4, C12): everything random comes from
-// the seed.
+// TestGolden pins the images' bytes (I4, C12): all randomness comes from the seed.
 func TestGolden(t *testing.T) {
 	const want = "064f74e054f8f1cd5a4f96adf75469e2f301ee9b9bad0d0bca659688c74aae96"
 	space, r := newRenderer(t, World{})
@@ -155,7 +153,7 @@ func TestSpoiledSeeds(t *testing.T) {
 	if spoiled < 60 || spoiled > 140 {
 		t.Errorf("%d of %d pictures have one value, want about %d", spoiled, n, n/corruptOneIn)
 	}
-	// A saturated picture is not a spoiled one: a gate can tell them apart.
+	// A gate can distinguish a saturated image from a blank one.
 	for seed := range uint64(2000) {
 		codes := drawCodes(space, r, random, saturated, plantedConditions[saturated])
 		p, _ := mustRender(t, r, codes, seed)
@@ -191,8 +189,7 @@ func TestSaturatedShowsNothing(t *testing.T) {
 	}
 }
 
-// TestNullWorld: without planted slices pictures outside them are the same, and
-// those inside are ordinary.
+// TestNullWorld: without planted slices, images outside them are unchanged, and those inside are ordinary.
 func TestNullWorld(t *testing.T) {
 	space, r := newRenderer(t, World{})
 	_, null := newRenderer(t, World{Null: true})

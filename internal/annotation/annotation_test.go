@@ -114,8 +114,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// Whatever the files hold, reading them ends in words that name one, or in objects that
-// lie in the picture.
+// For any input, reading returns either an error that names a file, or objects that are inside the image.
 func FuzzRead(f *testing.F) {
 	picture, mask := encoded(f, image.NewRGBA(image.Rect(0, 0, 4, 3))), encoded(f, plane("2110", "0110", "0000"))
 	f.Add([]byte(`[{"class":"nut","box":[1,0,2,2.5]},{"class":"a","box":[0,0,1,1]}]`), []byte(`[{"class":"nut","points":{"a":[1,1]}},{"class":"a","points":{"a":null}}]`), mask)

@@ -125,7 +125,7 @@ func TestExportGoesOn(t *testing.T) {
 			t.Fatal(err)
 		}
 		equalFiles(t, format+", killed", o.Dir, want)
-		// Whole, it is verified, and mended where it is damaged.
+		// A complete export is verified, and repaired where it is damaged.
 		s.limit(-1)
 		if again, err := s.export(t, o); err != nil || s.sent != 0 || again.Samples != n {
 			t.Errorf("%s: exported again: %v, %d samples fetched", format, err, s.sent)

@@ -16,8 +16,7 @@ import (
 	"hone/loop"
 )
 
-// newAlbum serves n pictures of 8 x 6 pixels, each with a nut that has a mask and a
-// keypoint, and a bolt that is behind it.
+// newAlbum serves n images of 8 x 6 pixels, each with a nut that has a mask and a keypoint, and a bolt behind it.
 func newAlbum(t *testing.T, n int) *shelf {
 	t.Helper()
 	s := newShelf(t, n, n, 1)
@@ -83,8 +82,8 @@ func TestLabelledPicturesGolden(t *testing.T) {
 	}
 }
 
-// Broken off, an export of pictures goes on; a picture that is damaged or gone is made
-// again, and in the end all is as if nothing had happened.
+// An interrupted image export resumes. Damaged or missing images are rewritten, and the result equals that of an
+// uninterrupted export.
 func TestPicturesAreMended(t *testing.T) {
 	s := newAlbum(t, 40)
 	o := Options{Dir: newDir(t), Format: "coco", ShardSamples: 10, ShardBytes: 1 << 20}

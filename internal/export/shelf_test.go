@@ -18,7 +18,7 @@ import (
 	"hone/loop"
 )
 
-// shelf serves one version of a dataset as a server does, and can break off.
+// shelf is a fake server for one dataset version that can truncate its responses.
 type shelf struct {
 	*httptest.Server
 	rows     []api.Row
@@ -32,7 +32,7 @@ type shelf struct {
 	left int
 	// sent counts the samples that were asked for.
 	sent int
-	// spoil changes a sample's bytes on their way.
+	// spoil corrupts a sample's bytes in transit.
 	spoil loop.Digest
 }
 

@@ -25,8 +25,8 @@ import (
 	"hone/loop"
 )
 
-// numbers is a database that knows one column. It answers "endless" for as long as somebody reads, and
-// breaks off "broken" behind the first rows. cmd/hone asks the real one.
+// numbers is a fake database with one column. The query "endless" returns rows for as long as the client reads, and
+// "broken" fails after the first rows. The tests in cmd/hone use the real database.
 type numbers struct {
 	// ended has how each query ended.
 	ended chan error
@@ -110,7 +110,7 @@ func read(t *testing.T, c *flightsql.Client, from *flight.FlightInfo) (rows int6
 	return rows, r.Err()
 }
 
-// Whoever stops reading loses the query, which others wait for, and is told so.
+// A client that stops reading loses its query, which other queries are waiting for, and gets an error.
 func TestClientThatStopsReading(t *testing.T) {
 	t.Parallel()
 	c, n := serve(t, 20*time.Millisecond)

@@ -131,7 +131,7 @@ func TestMachinesWithoutCards(t *testing.T) {
 	}
 }
 
-// A driver that hangs holds nobody up for ever.
+// A call to a hung driver times out.
 func TestDriversThatHang(t *testing.T) {
 	driver(t, "nvidia-smi", "exec sleep 1000")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)

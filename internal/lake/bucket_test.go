@@ -96,7 +96,7 @@ func TestNodesShareABucket(t *testing.T) {
 		t.Errorf("another cluster's claim: %v", err)
 	}
 
-	// Other bytes than the key names are not taken, whoever has changed them.
+	// Bytes that do not match the key are rejected, wherever they were changed.
 	damaged := put(t, a, Pack, 1, []byte("0123456789"))
 	if err := os.WriteFile(filepath.Join(dir, "some/lake", damaged.Key), []byte("0123456780"), 0o644); err != nil {
 		t.Fatal(err)
@@ -107,7 +107,7 @@ func TestNodesShareABucket(t *testing.T) {
 	if _, _, err := b.Path(ctx, damaged.Key); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("damaged in the bucket: %v", err)
 	}
-	put(t, b, Pack, 1, []byte("0123456789")) // put again, it is mended
+	put(t, b, Pack, 1, []byte("0123456789")) // a second put repairs it
 	if err := opened(t, bucket+"/some/lake", t.TempDir(), 0).Verify(ctx, damaged.Key); err != nil {
 		t.Error(err)
 	}
@@ -272,7 +272,7 @@ func TestCopiesAreBounded(t *testing.T) {
 			t.Errorf("object %d after a restart: %v", i, err)
 		}
 	}
-	if err := os.RemoveAll(filepath.Join(home, "packs")); err != nil { // somebody makes room
+	if err := os.RemoveAll(filepath.Join(home, "packs")); err != nil { // free some disk space
 		t.Fatal(err)
 	}
 	if err := l.Verify(ctx, objects[2].Key); err != nil {
@@ -283,10 +283,10 @@ func TestCopiesAreBounded(t *testing.T) {
 	}
 }
 
-// weather stands between a lake and its server, and spoils requests.
+// weather is a proxy between a lake and its server that injects faults.
 type weather struct {
 	mu sync.Mutex
-	// spoils answers a request badly, or returns false.
+	// spoils responds to a request with a fault, or returns false.
 	spoils func(w http.ResponseWriter, r *http.Request) bool
 	server http.Handler
 }
@@ -322,7 +322,7 @@ func newWeather(t *testing.T) *weather {
 	return w
 }
 
-// times spoils as many requests of a method, and lets the others pass.
+// times injects a fault into the first n requests with a method, and passes the others through.
 func times(n int, method string, how http.HandlerFunc) func(http.ResponseWriter, *http.Request) bool {
 	var mu sync.Mutex
 	return func(w http.ResponseWriter, r *http.Request) bool {
@@ -337,8 +337,8 @@ func times(n int, method string, how http.HandlerFunc) func(http.ResponseWriter,
 	}
 }
 
-// A store in trouble is asked again; what breaks off is never taken for an object, at
-// either end; and an object that cannot be had now is not said to be gone.
+// Requests to a failing store are retried. A truncated transfer is never treated as an object, at either end, and an
+// unavailable object is not reported as missing.
 func TestBucketInTrouble(t *testing.T) {
 	bucket, dir := laketest.Bucket(t)
 	w := newWeather(t)
@@ -450,8 +450,8 @@ func TestBucketSettings(t *testing.T) {
 	}
 }
 
-// What a bucket refuses for good is said at once, with what to do, and is not taken for the end of what it
-// has: somebody may mend it.
+// A bucket's permanent error is reported immediately with a remedy, and is not treated as the loss of its objects,
+// because an operator may fix it.
 func TestBucketVanishes(t *testing.T) {
 	url, dir := laketest.Bucket(t)
 	l := opened(t, url, t.TempDir(), 0)
@@ -501,7 +501,7 @@ func TestHostsAndChecksums(t *testing.T) {
 	t.Setenv("AWS_REGION", "eu-west-1")
 	for endpoint, google := range map[string]bool{"https://storage.googleapis.com": true, store.URL: false} {
 		t.Setenv("AWS_ENDPOINT_URL", endpoint)
-		if b := opened(t, "s3://bucket", t.TempDir(), 0).store.(*bucket); b.google != google { // and nobody is asked
+		if b := opened(t, "s3://bucket", t.TempDir(), 0).store.(*bucket); b.google != google { // without any request
 			t.Errorf("%s is taken for Google's: %v", endpoint, b.google)
 		}
 	}
@@ -518,7 +518,7 @@ func TestHostsAndChecksums(t *testing.T) {
 	for asked, host := range map[string]string{"": "bucket.s3.eu-west-1.amazonaws.com", "true": "bucket.s3.dualstack.eu-west-1.amazonaws.com"} {
 		t.Setenv("AWS_USE_DUALSTACK_ENDPOINT", asked)
 		client := opened(t, "s3://bucket", t.TempDir(), 0).store.(*bucket).client
-		if at, err := client.PresignedGetObject(t.Context(), "bucket", "x", time.Minute, nil); err != nil || at.Host != host { // which asks nobody
+		if at, err := client.PresignedGetObject(t.Context(), "bucket", "x", time.Minute, nil); err != nil || at.Host != host { // which sends no request
 			t.Errorf("AWS_USE_DUALSTACK_ENDPOINT=%s: %v, %v", asked, at, err)
 		}
 	}

@@ -42,7 +42,7 @@ func TestObjects(t *testing.T) {
 	slices.Sort(want)
 	want = slices.Compact(want)
 	manifest, addresses := put(t, l, Manifest, 1, []byte("m")), put(t, l, Addresses, 1, []byte("a"))
-	// What somebody else has put there.
+	// Files that Hone did not write.
 	for _, path := range []string{"packs/readme", "packs/1/notes", "packs/1/ab/notes.tar", "packs/x/ab/notes.tar", "packs/2/sub/ab/notes.tar"} {
 		path = filepath.Join(l.dir, path)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte("x"), 0o644)); err != nil {

@@ -34,7 +34,7 @@ func write(t *testing.T, path, text string) {
 	}
 }
 
-// Whoever AWS's own tools take for the caller signs here, too, wherever they find it.
+// Requests are signed with the credentials that AWS's own tools would use, from any of their sources.
 func TestCredentials(t *testing.T) {
 	const answer = `{"Version":1,"AccessKeyId":"AK","SecretAccessKey":"SK","Token":"T","SessionToken":"T"%s}`
 	for name, c := range map[string]func(t *testing.T, dir string) (asked func() int){

@@ -117,7 +117,7 @@ func TestPutKeepsAndHeals(t *testing.T) {
 		t.Errorf("an object that was there was replaced (%v)", err)
 	}
 
-	// Damage that changes the size is mended by the next put of the bytes.
+	// Corruption that changes the size is repaired by the next put of the bytes.
 	if err := os.Truncate(path, 100); err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +129,7 @@ func TestPutKeepsAndHeals(t *testing.T) {
 		t.Errorf("after another put: %d bytes, %v", len(got), err)
 	}
 
-	// Damage that does not is found by whoever reads the whole.
+	// Other corruption is detected by a reader of the whole object.
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)

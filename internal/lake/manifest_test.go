@@ -83,7 +83,7 @@ func TestManifestGolden(t *testing.T) {
 			t.Errorf("the object is %+v", c.o)
 		}
 	}
-	// Equal content, equal digest, wherever the bytes lie and whoever made them.
+	// Equal content has an equal digest, regardless of the bytes' location and their worker.
 	moved := threeEntries()
 	for i := range moved {
 		moved[i].address = loop.Address{Key: packKey(9), Offset: int64(i) * 512, Length: 512}

@@ -10,7 +10,7 @@ import (
 	"hone/loop"
 )
 
-// What the files of a sample say is seen over its picture, in a colour for each class.
+// A sample's annotations are drawn over its image, in one colour per class.
 func TestAnnotatedThumbnail(t *testing.T) {
 	mask := image.NewGray(image.Rect(0, 0, 80, 80))
 	for x := 60; x < 70; x++ {

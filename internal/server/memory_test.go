@@ -5,7 +5,7 @@ import (
 	"testing/fstest"
 )
 
-// A server takes no more than its machine has, nor than any control group that it is in allows.
+// A server's memory is limited by the machine's and by the limit of every enclosing cgroup.
 func TestAllowedMemory(t *testing.T) {
 	const gib = 1 << 30
 	for name, c := range map[string]struct {

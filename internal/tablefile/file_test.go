@@ -174,8 +174,7 @@ func TestTableLayouts(t *testing.T) {
 	}
 }
 
-// What the values of a column say, whichever way people write them, and what is said
-// of it where somebody might see it otherwise.
+// A column's kind is inferred from its values in any common notation, with a note if they are ambiguous.
 func TestColumnKinds(t *testing.T) {
 	r := newReader(t)
 	for _, c := range []struct {

@@ -282,7 +282,7 @@ func TestErrorExpressions(t *testing.T) {
 			t.Errorf("%s: %v", flag, err)
 		}
 	}
-	// Whoever breaks off is not told that the expression was wrong.
+	// A cancellation is not reported as an invalid expression.
 	ended, end := context.WithCancel(t.Context())
 	end()
 	for _, text := range []string{"not correct", "loss"} {

@@ -127,8 +127,7 @@ func TestProfileCountsSamples(t *testing.T) {
 		if err != nil {
 			return // no mixture, no profile
 		}
-		// A sample takes 10 ms, as every other attempt is sent back, but three times as
-		// long in the first slice.
+		// A sample takes 10 ms, because every other attempt is rejected, and three times as long in the first slice.
 		made := []evidence.Made{{Accepted: 10, Rejected: 10, Millis: 50}}
 		for _, c := range r.Components {
 			if len(made) == 1 && c.Domain == sample.Train && len(c.Slice) > 0 {

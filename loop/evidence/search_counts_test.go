@@ -540,8 +540,8 @@ func compareCovers(t rapid.TB, s *space.Space, settings Search, rows []outcome, 
 	return got
 }
 
-// The search equals its twin, on rows of weights and groups, failures or graded
-// errors, whatever has been taken away before.
+// The search matches its reference model on weighted and grouped rows, with failures or graded errors, after any
+// slices have been removed.
 func TestCoverEqualsItsTwin(t *testing.T) {
 	found := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -571,8 +571,7 @@ func TestCoverEqualsItsTwin(t *testing.T) {
 	}
 }
 
-// SliceCounts counts what its slow twin counts, at first and after any slices are taken
-// away.
+// SliceCounts matches its slow reference model, initially and after any slices are removed.
 func TestTallyEqualsItsTwin(t *testing.T) {
 	compared, removals := 0, 0
 	rapid.Check(t, func(t *rapid.T) {

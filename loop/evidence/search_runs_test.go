@@ -92,8 +92,8 @@ func (n *naive) tells(slice space.Slice, rows func(space.Slice) float64) bool {
 	return true
 }
 
-// The search over runs equals its twin, on rows of weights and groups, failures or
-// graded errors, whatever has been taken away before.
+// The search over runs matches its reference model on weighted and grouped rows, with failures or graded errors, after
+// any slices have been removed.
 func TestRunsCoverEqualsItsTwin(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -203,8 +203,7 @@ func TestSurveyFindsRuns(t *testing.T) {
 	}
 }
 
-// Rows that are added are counted as if they had been there, and a survey that is
-// asked again says the same.
+// Added rows count as if they had been there from the start, and repeating a survey gives the same result.
 func TestRunsOfAddedRows(t *testing.T) {
 	search := DefaultSearch()
 	search.Runs = 3

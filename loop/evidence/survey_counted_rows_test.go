@@ -76,8 +76,8 @@ func TestAddedRowsAreCounted(t *testing.T) {
 	}
 }
 
-// So are rows with the first value that nobody knows, after a survey that took large slices
-// away and remembers their rows.
+// That also holds for rows with the first unknown value, after a survey that removed large slices and cached their
+// rows.
 func TestAddedRowsWithTheFirstUnknownValue(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 0))
 	s := &space.Space{}

@@ -397,8 +397,7 @@ func TestUncertainSlicesAreListedApart(t *testing.T) {
 	}
 }
 
-// Rows whose losses do not vary, once all findings are taken away, still leave something
-// to expect of the findings.
+// Findings have an expected loss even if the losses of the remaining rows have no variance.
 func TestExpectationWithoutVariance(t *testing.T) {
 	prior := statistics.FitPrior([]statistics.Cells{{Count: 9, N: 4, K: 1}}, .3, 0, nil)
 	first := &Cell{prior: prior, expected: .4, variance: .01}

@@ -81,8 +81,8 @@ func TestPairsDrift(t *testing.T) {
 	}
 }
 
-// Whoever looks again and again at deployment that is as the target says is told of a pair or a
-// slice that has drifted in at most one of a hundred cases: the rest of the risk is the factors'.
+// Repeated checks of a deployment that matches the target give a false alarm for a pair or a slice in at most 1% of
+// cases. The rest of the false alarm rate is allotted to the factors.
 func TestNothingTogetherNoAlarm(t *testing.T) {
 	t.Parallel()
 	sp := driftSpace()

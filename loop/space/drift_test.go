@@ -108,8 +108,8 @@ func drifted(d space.Drift) (names string) {
 	return names
 }
 
-// Whoever looks again and again at deployment that is as the target says is told of a drift in at
-// most one of twenty cases, also where rows come in clips.
+// Repeated checks of a deployment that matches the target give a false alarm in at most 5% of cases, even if rows are
+// grouped in clips.
 func TestNoDriftNoAlarm(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ things, group int }{{2000, 1}, {200, 20}} {

@@ -13,7 +13,7 @@ from hone.contents import contents, writer
 
 
 class Array:
-    """An array of numpy, as far as a picture needs it: rows of bytes."""
+    """A minimal stand-in for a numpy image: rows of bytes."""
 
     def __init__(self, rows: list[bytes], channels: int = 0) -> None:
         self.rows = rows

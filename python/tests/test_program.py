@@ -219,7 +219,7 @@ def test_an_engine_returns_one_sample_for_each_draft(start: Start, unit: dict[st
 
 
 def test_pictures_are_compressed_while_the_next_is_made(start: Start, unit: dict[str, Any]) -> None:
-    """Each picture waits for the next sample to begin: who compressed first and made then would wait for ever."""
+    """Each image waits for the next sample to begin, so compressing before generating would deadlock."""
     program = start(f"""
         import threading
         begun = [threading.Event() for _ in range({len(unit["samples"]) + 1})]

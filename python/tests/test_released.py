@@ -44,7 +44,7 @@ def test_names_and_arguments_are_kept(released: Path) -> None:
 
 
 def test_a_job_with_the_released_package_works(released: Path, server: Server) -> None:
-    """Whoever upgrades the server has trainings that go on with the package that they have."""
+    """After a server upgrade, training jobs keep working with their old package."""
     environment = {**os.environ, "PYTHONPATH": str(released), "HONE_SERVER": server.url}
     subprocess.run([sys.executable, "-c", JOB], env=environment, check=True, timeout=300)
     assert server.client.sealed("released@1")

@@ -1,4 +1,4 @@
-"""What people return from generators: pictures, arrays and tensors, one by one and in batches."""
+"""Generators' return values: images, arrays and tensors, singly and in batches."""
 
 from __future__ import annotations
 

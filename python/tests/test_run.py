@@ -144,7 +144,7 @@ def test_a_job_that_starts_again_counts_once(server: Server) -> None:
 
 
 def test_a_restart_in_another_order_counts_once(server: Server) -> None:
-    """The model was trained anew, so the rows differ, too: of each example the last one counts."""
+    """The model was retrained, so the rows differ too: each example's last row counts."""
     again: dict[str, Any] = {"server": server.url, "space": "shapes", "model": "failed@1", "eval_set": "field"}
     for number, batch in enumerate((100, 70), 1):
         run = hone.Run(**again, batch=batch)
@@ -376,7 +376,7 @@ def test_refused_rows_surface_at_the_end(server: Server, caplog: pytest.LogCaptu
     assert len(warnings) == 1
     assert "row 5 of the run" in warnings[0]
     assert not server.client.sealed("refused@1")
-    with pytest.raises(hone.HoneError, match="the other 8 count"):  # and again, for whoever did not listen
+    with pytest.raises(hone.HoneError, match="the other 8 count"):  # and again, for a caller that ignored the first error
         run.seal()
     run.seal(rows=8)
     assert server.client.sealed("refused@1")
@@ -582,7 +582,7 @@ def frame(rows: int) -> Frame:
         light=Column(["low", None] * (rows // 2)),
         correct=Column([0, 1] * (rows // 2)),
         loss=Column([0.5, math.nan] * (rows // 2)),
-        taken=Column([object()] * rows),  # nobody asked for it
+        taken=Column([object()] * rows),  # an unused column
     )
 
 

@@ -35,7 +35,7 @@ Levels = dict[str, str]
 
 
 class Mean:
-    """An encoder that sees how bright a picture is, and no more."""
+    """An encoder that measures only an image's brightness."""
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -46,7 +46,9 @@ class Mean:
 
 
 def scenes(count: int, seed: int, *, dark: float = 0.5, real: bool = False) -> tuple[list[Any], list[Levels]]:
-    """Pictures of a bar: its light is the same on samples and real pictures, but its colour has another meaning."""
+    """Images of a bar: light looks the same in samples and real images, but the bar's colour has a different
+    meaning.
+    """
     random = np.random.default_rng(seed)
     pictures, shown = [], []
     for _ in range(count):
@@ -70,7 +72,7 @@ def _encoder() -> Iterator[None]:
 
 @pytest.fixture(scope="module")
 def learnt(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A tagger that knows samples, and no real picture."""
+    """A tagger that was trained on samples only."""
     folder = tmp_path_factory.mktemp("tagger")
     samples, shown = scenes(300, seed=1)
     about = Learnt("bars@1", "bars", ["some/encoder"], {})
@@ -80,7 +82,7 @@ def learnt(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 class Field:
-    """A folder of real pictures, and a person who knows what they show."""
+    """A folder of real images, and a simulated user who knows their levels."""
 
     def __init__(self, place: Path, tagger: Path, count: int = 300) -> None:
         self.place, self.tagger = place / "field", place / "tagger"
@@ -115,7 +117,7 @@ def test_pictures_as_people_have_them(tmp_path: Path) -> None:
     top = np.zeros((40, 20), dtype=np.uint8)
     top[:20] = 200
     sideways = Image.Exif()
-    sideways[0x112] = 6  # a phone was held upright, and keeps the picture lying
+    sideways[0x112] = 6  # a phone held upright stores the image rotated
     Image.fromarray(top).rotate(90, expand=True).convert("RGB").save(tmp_path / "Größe 1.JPG", exif=sideways)
     Image.fromarray(top.astype(np.uint16) * 16).save(tmp_path / "12 bits.tif")
     Image.fromarray(top.astype(np.uint16) * 2).save(tmp_path / "12 dark bits.tif")
@@ -161,7 +163,7 @@ def test_shares_are_those_of_the_real_pictures(field: Field, tmp_path: Path) -> 
         assert sum(given) >= 0.9 * len(given)
         assert len(given) == 50 if name == "colour" else len(given) > 250, name
 
-    # What is posted counts less than the pictures, as the shares are not known that well.
+    # The posted counts are below the number of images, to reflect the uncertainty of the shares.
     with (tmp_path / "counts.csv").open(newline="") as table:
         counts = [int(row["count"]) for row in csv.DictReader(table) if row["light"]]
     assert 50 <= sum(counts) < 300
@@ -191,7 +193,7 @@ def test_a_folder_that_has_grown_needs_a_few_more_checks(field: Field) -> None:
 
 
 def test_intervals_hold_though_taggers_do_not() -> None:
-    """Nine times in ten, for taggers that are right on 95 % and on 40 % of real pictures, and sure of it both times."""
+    """Coverage is 90 % for confident taggers that are right on 95 % and on 40 % of real images."""
     random = np.random.default_rng(4)
     for right in (0.95, 0.4):
         held, wide = [], []

@@ -57,7 +57,7 @@ def test_a_batch_has_the_same_settings(tmp_path: Path) -> None:
 
 
 def test_an_engine_does_not_wait_for_the_files_of_its_last_batch(tmp_path: Path) -> None:
-    """However many units it was of: here no picture is written before the next batch is begun."""
+    """This holds for a batch of any number of units: here no image is written until the next batch has begun."""
     begun = Event()
 
     class Picture:

@@ -35,8 +35,8 @@ func TestBoostedSlices(t *testing.T) {
 	}
 }
 
-// Samples add up over versions, everything is judged by the target's rows or, if
-// there are none, by all, and a version that nobody asked for is left out.
+// Samples accumulate over versions. The overall curve uses the target's rows, or all rows if there are none. Versions
+// that were not requested are omitted.
 func TestCurves(t *testing.T) {
 	n := func(i int) json.Number { return json.Number(fmt.Sprint(i)) }
 	o := &outlook{campaign: &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "m", EvalSet: "e"}}}, space: forecastSpace(),

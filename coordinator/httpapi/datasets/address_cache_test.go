@@ -37,7 +37,7 @@ func (s *shelves) Addresses(ctx context.Context, key string) iter.Seq2[loop.Addr
 	}
 }
 
-// What is being read is read once, and forgotten when nobody reads it, or others need the room.
+// Addresses in use are loaded once, and evicted when they have no readers or their memory is needed.
 func TestAddresses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shelves := &shelves{fail: errors.New("the disk is away")}

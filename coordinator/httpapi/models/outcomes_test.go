@@ -23,8 +23,8 @@ tasks:
       - {name: error_mm, unit: mm, better: lower, fail: 5}
 `
 
-// A summary says of each factor how often the model fails where the value is known and
-// where it is not: a difference means that what nobody recorded hides failures.
+// A summary gives each factor's failure rate for known and for unknown values: a difference means that missing values
+// hide failures.
 func TestSummarise(t *testing.T) {
 	space, err := spec.ParseSpace([]byte(partsSpace))
 	if err != nil {

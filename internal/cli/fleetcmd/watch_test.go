@@ -128,7 +128,7 @@ type brokenPipe struct{}
 
 func (brokenPipe) Write([]byte) (int, error) { return 0, errors.New("broken pipe") }
 
-// A pace forgets what is long ago, and begins anew where a count has fallen.
+// The rate drops old readings, and resets when a count decreases.
 func TestPace(t *testing.T) {
 	var p rateWindow
 	at := time.Unix(0, 0)

@@ -43,8 +43,8 @@ func (m *measured) SQL(_ context.Context, query string, _ uint64) (api.Table, er
 	return api.Table{Rows: [][]any{row}}, nil
 }
 
-// A final picture may take a hundred times what a draft does: samples with the same settings count,
-// and others only where there are none, which the estimate says.
+// A final image may take a hundred times as long as a draft. The estimate uses samples with the same settings; if
+// there are none, it uses others and reports that.
 func TestEstimateMindsSettings(t *testing.T) {
 	for fidelity, others := range map[string]bool{"draft": false, "final": true} {
 		e, err := Measure(t.Context(), &measured{}, "lab", "g", loop.Settings{"fidelity": fidelity}, 7200, 0)

@@ -11,7 +11,7 @@ import (
 	"hone/api"
 )
 
-// script is a server on which a campaign is in another state each time somebody looks.
+// script is a server that returns the campaign's next state on each request.
 type script struct {
 	states  []api.Campaign
 	looked  int
@@ -34,7 +34,7 @@ func (s *script) Status(context.Context) (api.Status, error) {
 	return api.Status{Workers: s.workers}, nil
 }
 
-// Whoever waits for a campaign is told once what keeps it, and nothing when it goes on.
+// The user is told once what blocks a campaign, and nothing when it continues.
 func TestFollowTellsWhatKeepsACampaign(t *testing.T) {
 	const running = api.CampaignRunning
 	failed := api.WaitsForAnother + "c.1-t0-0, since this failed: trace\nout of memory"

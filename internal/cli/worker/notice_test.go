@@ -206,7 +206,7 @@ func TestNoticeWarnings(t *testing.T) {
 	}
 }
 
-// Nobody is asked unless it is told whom.
+// No endpoint is polled unless one is configured.
 func TestNoticeIsOptIn(t *testing.T) {
 	for _, f := range Command().Flags {
 		if f.Names()[0] == "preemption-notice" {

@@ -293,7 +293,7 @@ func TestTornNames(t *testing.T) {
 	}
 }
 
-// twin is the disk, told naively: whoever syncs makes a copy of all that it keeps.
+// twin is a naive reference model of the disk: a sync copies all the data that it makes durable.
 type twin struct {
 	now  map[string]*node
 	kept map[string]*node
@@ -514,7 +514,7 @@ func TestFull(t *testing.T) {
 	write(t, at+"/small", "there is room again")
 }
 
-// Nobody but this process holds the disk: it ends with us.
+// Child processes do not inherit the disk, so it ends with this process.
 func TestChildrenHoldNoDisk(t *testing.T) {
 	mounted(t)
 	out, err := exec.Command("sh", "-c", "ls -l /proc/self/fd").Output()

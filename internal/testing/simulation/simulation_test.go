@@ -15,10 +15,9 @@ import (
 // seedsInShort is how many seeds the short form plays: some seconds.
 const seedsInShort = 260
 
-// Whatever goes wrong, nothing that was acknowledged is lost or counts twice, and in
-// the end everything is done (I1 to I7). HONE_SIMULATION=10m plays seeds that nobody
-// has seen for as long, HONE_SIMULATION=5000 so many from the first on, and
-// HONE_SIMULATION_SEED=N that one.
+// Under any faults, nothing acknowledged is lost or counted twice, and all work eventually completes (I1 to I7).
+// HONE_SIMULATION=10m runs new seeds for that long, HONE_SIMULATION=5000 runs the first 5000 seeds, and
+// HONE_SIMULATION_SEED=N runs one.
 func TestSimulation(t *testing.T) {
 	if text := os.Getenv("HONE_SIMULATION_SEED"); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
@@ -66,8 +65,8 @@ type sum struct {
 	seeds int
 }
 
-// playAll plays seeds one after another on all processors, for as long as there is
-// neither a failure nor an end. Of several failures it returns that of the least seed.
+// playAll runs consecutive seeds on all CPUs until one fails or goes returns false. Of several failures it returns
+// that of the lowest seed.
 func playAll(first uint64, goes func(played uint64) bool) (sum sum, least *Failure) {
 	sum.Met = make(map[string]int)
 	var next atomic.Uint64

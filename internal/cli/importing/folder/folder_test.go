@@ -173,7 +173,7 @@ func TestCOCO(t *testing.T) {
 	}
 }
 
-// Annotations are found in a folder, and the pictures that they name below it.
+// Annotations are found in a folder, and the images that they name in its subfolders.
 func TestAnnotationsInAFolder(t *testing.T) {
 	files := holding("photos/a.jpg", "photos/b.jpg", "other/b.jpg", "annotations/val.json="+coco)
 	f, err := Read(files, nil)
