@@ -14,7 +14,7 @@ import (
 )
 
 // All threads of a process that answers a query let others go first, and more so after a while.
-func TestQueriesAreMeek(t *testing.T) {
+func TestQueriesHaveLowPriority(t *testing.T) {
 	w := newWorld(t)
 	w.addSpace(shapes())
 	v := w.run(t.TempDir()).latest(w)

@@ -124,7 +124,7 @@ func (w *world) join(worker loop.Worker) string {
 // A campaign that sets what its generator does not have is refused before anything is made;
 // where the campaign was there first, it waits for a worker that has it, and others, such as those
 // of an older build, are leased nothing of it.
-func TestSettingsThatNobodyHas(t *testing.T) {
+func TestUnsupportedSettings(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nsettings: {fidelity: final}\n" + twoHundred)
 		old := w.join(loop.Worker{Name: "ann"})
@@ -184,7 +184,7 @@ func TestMisfit(t *testing.T) {
 // A campaign whose generator needs more memory than any card has is refused before anything is
 // made. Where it was there first it waits, and says so; and a worker whose card is too small, or
 // taken by other programs, is leased nothing of it.
-func TestMemoryThatNoCardHas(t *testing.T) {
+func TestMemoryThatNoGPUHas(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\n" + twoHundred)
 		join := func(name string, card int64) string {

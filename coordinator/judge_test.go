@@ -41,7 +41,7 @@ func TestSweptAgain(t *testing.T) {
 
 // What is delivered twice, by whom it was not leased, or on a session that never
 // was, is judged by name alone (I5, C10); the first delivery counts (C12).
-func TestDuplicatesAndStrangers(t *testing.T) {
+func TestDuplicateAndUnleasedDeliveries(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)
 		ann, bob := w.Join("ann"), w.Join("bob")

@@ -12,7 +12,7 @@ import (
 
 // A generator that dies at one sample costs this one, which is named; all others are made. One
 // that dies at every sample costs none: its campaign is paused.
-func TestSpoilt(t *testing.T) {
+func TestPoisonSample(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\n" + twoHundred)
 		s := w.Join("ann")

@@ -23,7 +23,7 @@ func (d *cardDesk) Cards(_ string, cards []loop.Card) {
 
 // A worker reports GPU health only to a leader that supports it: an older leader would treat the report as a protocol
 // violation.
-func TestCardsAreTold(t *testing.T) {
+func TestGPUHealthIsReported(t *testing.T) {
 	cards := []loop.Card{{ID: "GPU-a", Name: "NVIDIA L4", Memory: 23034, Busy: 97, Used: 20111, Celsius: 71, Watts: 70, Slowed: "heat", Errors: 2}}
 	have := func(o *AgentOptions) { o.Cards = func(context.Context) []loop.Card { return cards } }
 	listens := &cardDesk{newDesk(), make(chan []loop.Card, 1)}
@@ -49,7 +49,7 @@ func TestCardsAreTold(t *testing.T) {
 }
 
 // A driver's program that never answers holds up neither units nor the end.
-func TestCardsThatNeverAnswer(t *testing.T) {
+func TestGPUsThatNeverRespond(t *testing.T) {
 	d := newDesk(units(3, 5)...)
 	s := serve(t, d, "127.0.0.1:0", nil)
 	w := work(t, s.url(), func(o *AgentOptions) {

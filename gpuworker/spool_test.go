@@ -61,7 +61,7 @@ func putTest(t *testing.T, s *spool, u loop.Unit) *held {
 
 // C9: what is in the spool is found by the next agent, whole; what was being
 // made is gone; what was removed stays away.
-func TestShelfOutlivesItsAgent(t *testing.T) {
+func TestSpoolOutlivesItsAgent(t *testing.T) {
 	dir := t.TempDir()
 	s := openTestShelf(t, dir)
 	all := units(3, 4)
@@ -96,7 +96,7 @@ func TestShelfOutlivesItsAgent(t *testing.T) {
 	}
 }
 
-func TestShelfIsOneAgents(t *testing.T) {
+func TestSpoolIsExclusive(t *testing.T) {
 	dir := t.TempDir()
 	openTestShelf(t, dir)
 	if _, err := openSpool(dir); err == nil || !strings.Contains(err.Error(), "another worker uses this directory") {

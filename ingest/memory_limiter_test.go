@@ -51,7 +51,7 @@ func TestPostsWaitForMemory(t *testing.T) {
 }
 
 // A large post does not begin before there is room for all of it; small ones pass by.
-func TestLargePostsWaitAtTheDoor(t *testing.T) {
+func TestLargePostsGetBackpressure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := testMeter()
 		first, large, small := m.open(t.Context(), nil, 0, 4<<20), m.open(t.Context(), nil, 0, 4<<20), m.open(t.Context(), nil, 0, 1000)

@@ -158,7 +158,7 @@ func (threeCards) Sizes() []int64                       { return make([]int64, 3
 func (threeCards) Taken(context.Context) (Taken, error) { return Taken{}, nil }
 
 // When a GPU falls off the bus, its running units fail. The processes on the other GPUs generate all later units.
-func TestACardThatFallsOffTheBus(t *testing.T) {
+func TestGPUFallsOffTheBus(t *testing.T) {
 	for _, room := range []bool{false, true} {
 		p := newProgram(t, "right")
 		gone := filepath.Join(t.TempDir(), "gone")

@@ -113,7 +113,7 @@ func TestLargeModelsTakeTurns(t *testing.T) {
 
 // A model whose work never ends does not keep another one out, and no more than a tenth of the
 // time goes into changes.
-func TestNobodyWaitsForEver(t *testing.T) {
+func TestNoStarvation(t *testing.T) {
 	p := newPlay(80_000)
 	a, b := p.tenant(1, 50_000, 20*time.Second), p.tenant(1, 60_000, 20*time.Second)
 	p.wait(a, 2)
@@ -131,7 +131,7 @@ func TestNobodyWaitsForEver(t *testing.T) {
 
 // Two small models share a card, each is loaded once, and a model is loaded while the other one
 // works.
-func TestSmallModelsShareACard(t *testing.T) {
+func TestSmallModelsShareAGPU(t *testing.T) {
 	p := newPlay(80_000)
 	a, b := p.tenant(1, 30_000, time.Second), p.tenant(1, 40_000, time.Second)
 	p.wait(a, 3)
@@ -158,7 +158,7 @@ func TestSideBySide(t *testing.T) {
 
 // Of several cards each has one unit at a time, whichever program makes it, and a model goes where
 // it costs the others least.
-func TestModelsSpreadOverCards(t *testing.T) {
+func TestModelsSpreadOverGPUs(t *testing.T) {
 	p := newPlay(80_000, 80_000)
 	a, b := p.tenant(2, 50_000, time.Second), p.tenant(2, 60_000, time.Second)
 	p.wait(a, 1)
@@ -174,7 +174,7 @@ func TestModelsSpreadOverCards(t *testing.T) {
 }
 
 // Programs with unknown memory use are loaded one at a time, so that each is measured before the next.
-func TestStrangersLoadOneByOne(t *testing.T) {
+func TestUnmeasuredProgramsLoadOneByOne(t *testing.T) {
 	p := newPlay(80_000)
 	a, b := p.tenant(1, 0, time.Minute), p.tenant(1, 0, time.Minute)
 	p.wait(a, 1)

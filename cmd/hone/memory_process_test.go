@@ -30,7 +30,7 @@ esac
 // Models share a card where they fit, stay loaded, and make room for one that does not: each is
 // loaded once for a campaign, though units of two campaigns come by turns. What needs more than the
 // card has is refused before it begins.
-func TestModelsShareACard(t *testing.T) {
+func TestModelsShareAGPU(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}

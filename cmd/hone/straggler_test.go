@@ -16,7 +16,7 @@ const stuckGenerator = `sh -c 'while read -r line; do
 done'`
 
 // A campaign ends though a worker would need hours for what it has begun: others make that, too.
-func TestStragglerIsOvertaken(t *testing.T) {
+func TestStragglerRunsSpeculatively(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}

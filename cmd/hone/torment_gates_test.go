@@ -45,7 +45,9 @@ func (m *tormentor) misjudge() {
 		list, _ := m.client.GateList(m.ctx) // it is retried
 		return len(slices.DeleteFunc(list.Pool.Machines, func(g api.GateMachine) bool { return !is(g) }))
 	}
-	m.await("the gate machines", func() bool { return count(func(g api.GateMachine) bool { return g.Standing == "" }) == len(gateMachines) })
+	m.await("the gate machines", func() bool {
+		return count(func(g api.GateMachine) bool { return g.Standing == "" }) == len(gateMachines)
+	})
 	name := fmt.Sprint("harsh", m.random.Uint32())
 	m.mu.Lock()
 	m.commands[name] = func() *exec.Cmd {

@@ -20,7 +20,7 @@ campaigns:
 
 // Machines that come and go with the work cost far less than those that are always there, and
 // deadlines are kept all the same. What is cheapest for its work is found out: here spot machines.
-func TestRentedMachines(t *testing.T) {
+func TestAutoscaledMachines(t *testing.T) {
 	play := func(document string) Answer {
 		f, err := spec.ParseFleet([]byte(document))
 		if err != nil {

@@ -97,7 +97,7 @@ func TestSoundMachinesAreNotHeld(t *testing.T) {
 
 // Early in a campaign, one worker may by chance get the first rejected samples, or a slice in which almost all samples
 // fail. That worker is not blamed.
-func TestFewSamplesBlameNobody(t *testing.T) {
+func TestFewSamplesHoldNoWorker(t *testing.T) {
 	starts := 2000
 	if os.Getenv("HONE_MACHINE_DAYS") != "" {
 		starts = 100_000
@@ -265,7 +265,7 @@ func made(m *Machines, worker string, component, rejected int, after time.Durati
 }
 
 // Samples that are hard for all workers do not count against the worker that gets them first.
-func TestHardSamplesAreNobodysFault(t *testing.T) {
+func TestHardSamplesHoldNoWorker(t *testing.T) {
 	m := New(Options{})
 	for n := range 400 {
 		for w := range 6 {

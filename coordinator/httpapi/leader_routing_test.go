@@ -43,7 +43,7 @@ func fronts(c *replicatest.Cluster) func(ctx context.Context, node, method, targ
 
 // A leader answers; others send clients to it, path and query kept; each answers what
 // is about itself, and labels what may be stale.
-func TestFront(t *testing.T) {
+func TestLeaderRouting(t *testing.T) {
 	dir := t.TempDir()
 	replicatest.InBubble(t, dir, func(t *testing.T, c *replicatest.Cluster) {
 		ask := fronts(c)
@@ -109,7 +109,7 @@ func TestFront(t *testing.T) {
 
 // A node that stops while a request is waiting returns an error: an empty 200 would acknowledge a write that was never
 // proposed.
-func TestFrontOfStoppingNode(t *testing.T) {
+func TestLeaderRoutingOnStoppingNode(t *testing.T) {
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		ask := fronts(c)
 		c.Grow(3)

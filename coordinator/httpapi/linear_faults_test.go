@@ -8,7 +8,7 @@ import (
 
 // The check can fail: it detects reads that skip the leadership check. Concurrency differs between runs, and so does
 // the history that shows the bug.
-func TestPlantedAnswersThatNobodyCanExplain(t *testing.T) {
+func TestPlantedStaleReadsAreDetected(t *testing.T) {
 	fault.Plant("read without asking the others")
 	defer fault.Plant("")
 	for seed := range uint64(60) {

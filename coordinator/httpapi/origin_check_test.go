@@ -40,7 +40,7 @@ func door(t *testing.T, local bool, hosts ...string) *httpapi.Door {
 
 // A page whose own name leads to this machine is refused by that name; a server's own names
 // are known in every way to write them.
-func TestDoorKnowsItsHosts(t *testing.T) {
+func TestHostCheck(t *testing.T) {
 	alone, open := door(t, true, "Hone.Example.com."), door(t, false, "hone.example.com")
 	for _, c := range []struct {
 		host        string
@@ -70,7 +70,7 @@ func TestDoorKnowsItsHosts(t *testing.T) {
 
 // Whatever a page of another origin asks for is refused, be it a POST that browsers send
 // without asking first, a read, or the workers' socket. Programs and links are let in.
-func TestDoorRefusesForeignPages(t *testing.T) {
+func TestCrossOriginRequestsAreRejected(t *testing.T) {
 	d := door(t, true)
 	const host = "127.0.0.1:7070"
 	for what, c := range map[string]struct {
@@ -103,7 +103,7 @@ func TestDoorRefusesForeignPages(t *testing.T) {
 	}
 }
 
-func TestDoorHostsAreNames(t *testing.T) {
+func TestAllowedHostsAreNames(t *testing.T) {
 	for _, host := range []string{"", "http://hone.example", "*.example", "a b", "[", ":7070"} {
 		if _, err := httpapi.NewDoor(true, host); err == nil {
 			t.Errorf("--host %q was taken", host)

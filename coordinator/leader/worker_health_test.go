@@ -29,7 +29,7 @@ func TestMemoryErrorsAreCounted(t *testing.T) {
 }
 
 // So do faults that the driver reports, each once; a card that two workers use is pointed out.
-func TestFaultsOfCardsAreCounted(t *testing.T) {
+func TestGPUFaultsAreCounted(t *testing.T) {
 	l, now := New(Options{}), time.Unix(0, 0)
 	for _, name := range []string{"ann", "ben"} {
 		l.Join(state.New("cluster"), name, loop.Worker{Name: name, Slots: 1, Generators: []loop.Generator{{Name: "g", Version: "1"}}}, now)

@@ -9,7 +9,7 @@ import (
 )
 
 // Of machines that can be had, those are wanted by which all is done in time at the least cost.
-func TestRental(t *testing.T) {
+func TestAutoscaling(t *testing.T) {
 	pool := func(kind string, most int, price float64) Pool {
 		return Pool{Pool: loop.Pool{Name: kind, Price: price}, Type: kind, Most: most, Slots: 1}
 	}
@@ -62,7 +62,7 @@ func TestRental(t *testing.T) {
 }
 
 // While the time per sample is unknown, one machine of the cheapest pool measures it.
-func TestRentalOfTheUnknown(t *testing.T) {
+func TestAutoscalingWithUnknownThroughput(t *testing.T) {
 	s := New(Options{})
 	r := run("c", 1, 0, 1e6)
 	r.Generator = "g"
@@ -75,7 +75,7 @@ func TestRentalOfTheUnknown(t *testing.T) {
 
 // As many machines do for one deadline and a later one, rather than many for the first and few then:
 // each that is started costs money before it makes anything.
-func TestRentalIsEven(t *testing.T) {
+func TestAutoscalingIsEven(t *testing.T) {
 	for _, c := range []struct {
 		cheap int
 		want  []int

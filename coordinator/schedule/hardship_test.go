@@ -25,7 +25,7 @@ func planned(t *testing.T) (*Schedule, []string) {
 
 // A pool that shrinks to zero workers leaves no timer that keeps firing, and the next worker generates all remaining
 // samples.
-func TestNobodyIsLeft(t *testing.T) {
+func TestPoolShrinksToZero(t *testing.T) {
 	s, names := planned(t)
 	for _, name := range names {
 		s.Next(name, 2, at(1))

@@ -135,7 +135,7 @@ func TestWhatIsNearlyMadeCountsLittle(t *testing.T) {
 
 // While a campaign with a deadline ends, those who have its generator make small units of others: soon one
 // of them can help with what is late.
-func TestSomebodyIsFreeSoon(t *testing.T) {
+func TestAWorkerIsFreeSoon(t *testing.T) {
 	s := New(Options{})
 	s.rates.observe("cpu", "g", 1, 1000, 1)
 	hands(s, time.Second, time.Second)

@@ -63,7 +63,7 @@ func tree(t *testing.T, dir string) map[string]string {
 	return out
 }
 
-func TestLabelledPicturesGolden(t *testing.T) {
+func TestLabelledImagesGolden(t *testing.T) {
 	for _, format := range []string{"coco", "yolo"} {
 		s, dir := newAlbum(t, 2), t.TempDir()
 		if _, err := s.export(t, Options{Dir: dir, Format: format, Order: OrderMade, ShardBytes: 1 << 20}); err != nil {
@@ -84,7 +84,7 @@ func TestLabelledPicturesGolden(t *testing.T) {
 
 // An interrupted image export resumes. Damaged or missing images are rewritten, and the result equals that of an
 // uninterrupted export.
-func TestPicturesAreMended(t *testing.T) {
+func TestImagesAreRepaired(t *testing.T) {
 	s := newAlbum(t, 40)
 	o := Options{Dir: newDir(t), Format: "coco", ShardSamples: 10, ShardBytes: 1 << 20}
 	if _, err := s.export(t, o); err != nil {

@@ -48,7 +48,7 @@ END
 esac
 `
 
-func TestCardsOfNVIDIA(t *testing.T) {
+func TestNVIDIAGPUs(t *testing.T) {
 	driver(t, "nvidia-smi", machine)
 	cards, err := Find(t.Context())
 	if err != nil || len(cards) != 3 {
@@ -103,7 +103,7 @@ func TestChoose(t *testing.T) {
 }
 
 // A batch system says by CUDA_VISIBLE_DEVICES which cards a job may use.
-func TestOnlyVisibleCardsAreFound(t *testing.T) {
+func TestOnlyVisibleGPUsAreFound(t *testing.T) {
 	driver(t, "nvidia-smi", machine)
 	for visible, want := range map[string]int{"0": 1, "GPU-1aa0f3c2-8a58-4c2b-9e0c-0c9a1f0a8c11,1": 3, "-1": 0, "": 0} {
 		t.Setenv("CUDA_VISIBLE_DEVICES", visible)
@@ -114,7 +114,7 @@ func TestOnlyVisibleCardsAreFound(t *testing.T) {
 }
 
 // Without a GPU, the user learns whether the tool is missing or what it said.
-func TestMachinesWithoutCards(t *testing.T) {
+func TestMachinesWithoutGPUs(t *testing.T) {
 	driver(t, "none", "")
 	cards, err := Find(t.Context())
 	if _, why := Choose(cards, "all"); err != nil || why == nil || !strings.Contains(why.Error(), "neither nvidia-smi nor amd-smi is in PATH=") {

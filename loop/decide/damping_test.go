@@ -212,7 +212,7 @@ func TestJudge(t *testing.T) {
 
 // A slice in quarantine leaves the rows of a narrower one that makes progress in the
 // search.
-func TestQuarantineLeavesWhatMends(t *testing.T) {
+func TestQuarantineSparesImprovingSubSlices(t *testing.T) {
 	s := looptest.OneFactor(2)
 	s.Factors = append(s.Factors, space.Factor{Name: "g", Kind: space.Categorical, Levels: []space.Level{{Name: "a", Target: .5}, {Name: "b", Target: .5}}})
 	wide := space.Slice{{Factor: 0, Level: 0}}

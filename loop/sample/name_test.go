@@ -44,7 +44,7 @@ var spoiltUnits = []string{
 	"c.1-t0-65537-0-1", "c.1-t0-0-0-1 ", "../x.1-t0-0-0-1", "é.1-t0-0-0-1", "c.1-t99999999999999999999-0-0-1",
 }
 
-func TestSpoiltUnitsAreRefused(t *testing.T) {
+func TestInvalidUnitsAreRejected(t *testing.T) {
 	for _, id := range spoiltUnits {
 		var refused *invalid.Error
 		if u, err := sample.ParseUnit(id); !errors.As(err, &refused) || refused.Field != "unit" {

@@ -16,7 +16,7 @@ import (
 )
 
 // What programs take that the worker has not started is not there for its own, and it says so.
-func TestOthersOnTheCard(t *testing.T) {
+func TestOtherProgramsOnTheGPU(t *testing.T) {
 	folder := t.TempDir()
 	driver := fmt.Sprintf(`#!/bin/sh
 case "$*" in
@@ -63,7 +63,7 @@ func TestWorkerAsProcessOne(t *testing.T) {
 }
 
 // Who starts a worker hears of a generator that none of its cards is large enough for.
-func TestGeneratorLargerThanTheCards(t *testing.T) {
+func TestGeneratorLargerThanTheGPUs(t *testing.T) {
 	says := func(memory int) string {
 		return fmt.Sprintf(`large-%d=while read -r line; do echo '{"type":"description","protocol":1,"version":"1","memory":%[1]d}'; done`, memory)
 	}

@@ -38,7 +38,7 @@ var notices = map[string]test{
 	"let evidence go backwards":                  {"coordinator/state", "TestOpenRoundExpectations"},
 	"publish revoked samples":                    {"coordinator/state", "TestTracePublishOfRevokedSample"},
 	"report a timed-out proposal as failed":      {"coordinator", "TestLostTerm"},
-	"read without asking the others":             {"coordinator/httpapi", "TestFront"},
+	"read without asking the others":             {"coordinator/httpapi", "TestLeaderRouting"},
 	"reserve whole blocks only":                  simulation,
 	"reuse an index after failover":              simulation,
 	"revoke without the attempt":                 {"coordinator/state", "TestTraceResentRevoke"},
