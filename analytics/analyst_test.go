@@ -392,7 +392,7 @@ func TestCopiesAreRebuilt(t *testing.T) {
 	ask(v, w.add(loop.Change{Space: s}))
 }
 
-// Every type of value comes out as JSON that says what it is.
+// Every type of value is returned as unambiguous JSON.
 func TestValues(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -13,7 +13,7 @@ import (
 	"hone/api"
 )
 
-// What a stream writes of a value is what an answer says of it, whatever its type.
+// A streamed value equals the value in a JSON result, for every type.
 func TestStreamedValues(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

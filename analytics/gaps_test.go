@@ -9,9 +9,8 @@ import (
 	"hone/loop"
 )
 
-// The view gaps says of each level, and of each two together, what deployment has of it, what a
-// campaign made of it, and how its newest model does there. What people say of the risk of a
-// failure counts from the version on that says it.
+// For each level and pair of levels, the view gaps has the share in deployment, the share of a campaign's samples, and
+// the newest model's failure rate. Risk weights apply from the space version that sets them.
 func TestGaps(t *testing.T) {
 	w, _ := firstParts(t)
 	var rows []loop.SampleRow

@@ -176,8 +176,7 @@ func TestLabelTooLong(t *testing.T) {
 	equalLines(t, "labels", w.run(t.TempDir()).latest(w).table(`SELECT long, visible FROM shapes.samples`), []string{"<nil>|yes"})
 }
 
-// Derived labels are what loop.Space.Derive says of the codes that the newest
-// version has, for whatever definition, rows and versions.
+// Derived labels equal loop.Space.Derive on the newest version's codes, for any definition, rows and versions.
 func TestDerivedProperty(t *testing.T) {
 	t.Parallel()
 	db := newWorld(t).db

@@ -19,8 +19,8 @@ import (
 
 var update = flag.Bool("update", false, "write docs/sql.md anew")
 
-// docs/sql.md says of every table, view and column what its comment in DuckDB says, and shows
-// queries with the answers that they have.
+// docs/sql.md has the DuckDB comment of every table, view and column, and its example queries return the results
+// shown.
 func TestSQLPage(t *testing.T) {
 	const page = "../docs/sql.md"
 	w, made := firstParts(t)

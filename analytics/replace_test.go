@@ -80,8 +80,8 @@ func TestReplace(t *testing.T) {
 	}
 }
 
-// C15: a view that was behind what was compacted answers nothing until it has come to
-// what replaces that: it would lack rows that were there long before.
+// C15: a view that lags behind a compaction serves no query until it has reached the replacement part, because it
+// would lack old rows.
 func TestReplaceBehind(t *testing.T) {
 	t.Parallel()
 	for have := range 5 {

@@ -86,8 +86,7 @@ func TestStreamOfParquet(t *testing.T) {
 	}
 }
 
-// What is wrong is said before anything is sent, if it can be known by then; and what has broken off does
-// not look whole.
+// An error that is known in advance is reported before any output, and a truncated stream does not look complete.
 func TestStreamsSayWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

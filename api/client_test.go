@@ -324,8 +324,8 @@ func TestManifestGoesOn(t *testing.T) {
 	}
 }
 
-// TestManifestEnds: one that breaks without any progress, or says nonsense, is
-// an error and not tried for ever.
+// TestManifestEnds: a download that fails without progress, or is malformed, returns an error instead of retrying
+// forever.
 func TestManifestEnds(t *testing.T) {
 	content := manifest(3)
 	for name, broken := range map[string]func(w http.ResponseWriter){

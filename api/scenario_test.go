@@ -105,8 +105,7 @@ func TestDescribeImported(t *testing.T) {
 	}
 }
 
-// Whatever JSON comes, each code is a level, absent or unknown, and what is not
-// refused holds together.
+// For any JSON, each code is a level, absent or unknown, and an accepted scenario is consistent.
 func FuzzReadScenario(f *testing.F) {
 	for _, seed := range []string{`{}`, `{"light":"low","glove":"no","pose":1e300}`, `{"glove":"yes","colour":"absent"}`, `{"pose":[{}],"x":null}`, `[]`, `{"pose":-1e-320}`} {
 		f.Add(seed)

@@ -68,8 +68,8 @@ func TestCompaction(t *testing.T) {
 	})
 }
 
-// What is published keeps its bytes, also when all samples of a pack are revoked, made
-// again, and left out of the parts: then the version alone says which pack they lie in (I8).
+// A published version keeps its bytes even if all samples of a pack are revoked, regenerated and compacted away, so
+// that only the version references the pack (I8).
 func TestRevokedStaysPublished(t *testing.T) {
 	inWorld(t, coordinator.Options{MergeParts: 2}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nsamples: 20\nrounds: 1\n")

@@ -566,7 +566,7 @@ func TestSpacesDoNotMix(t *testing.T) {
 	})
 }
 
-// Where gates are slower than workers, what is urgent does not wait for what came before it.
+// If gates are slower than workers, urgent deliveries are checked before earlier ones.
 func TestGatesJudgeWhatIsUrgentFirst(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		const slow = 10 * time.Second

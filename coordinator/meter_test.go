@@ -150,8 +150,8 @@ func TestMoneyIsRaised(t *testing.T) {
 	})
 }
 
-// A worker that stops gives back what it will not finish, and another makes that at once. What was
-// not begun costs nothing; what was, as long as it took.
+// A stopping worker returns the units that it will not finish, and another worker gets them immediately. Units that
+// were not started cost nothing; the others are charged for their elapsed time.
 func TestGivenBack(t *testing.T) {
 	for _, begun := range []bool{false, true} {
 		inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {

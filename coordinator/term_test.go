@@ -220,8 +220,7 @@ func TestRejoin(t *testing.T) {
 	})
 }
 
-// A worker whose name is none, or whose generator contradicts what is known, is
-// refused for good.
+// A worker with an invalid name, or whose generator contradicts the recorded one, is rejected permanently.
 func TestJoinRefused(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Join("ann")
@@ -310,8 +309,7 @@ func TestRestartWithinReconnectWindow(t *testing.T) {
 	})
 }
 
-// What is delivered once more within the window, and is stale, says nothing of who
-// makes the later attempt (C2).
+// A stale redelivery within the window does not affect which worker has the later attempt (C2).
 func TestStaleWithinReconnectWindow(t *testing.T) {
 	inWorld(t, coordinator.Options{ReconnectWindow: 10 * time.Second}, func(t *testing.T, w *world) {
 		w.Gates.Reject = func(_ *loop.Delivery, n loop.Name) (string, string) {

@@ -438,8 +438,7 @@ func TestUnitsOfAnotherCluster(t *testing.T) {
 	}
 }
 
-// A bundle that is small by what the hub says goes with its delivery (C19: any other
-// is staged).
+// A bundle below the hub's size limit is sent inline with its delivery; any other is staged (C19).
 func TestSmallBundles(t *testing.T) {
 	small, large := units(10, 1), loop.Unit{Campaign: "c", Round: 1, First: 500, Count: 25}
 	d := newDesk(append(small, large)...)

@@ -404,8 +404,8 @@ func TestDrainFrame(t *testing.T) {
 	})
 }
 
-// "Take no more" is not "abandon what is done": a stopping hub says bye, lets a
-// verdict come, and sends it on.
+// A stopping hub accepts no more work, but does not abandon finished work: it says bye, waits for the verdict, and
+// forwards it.
 func TestStoppingHubFinishesVerdicts(t *testing.T) {
 	u := units(3, 1)
 	d := newDesk()

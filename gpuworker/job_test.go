@@ -30,8 +30,8 @@ func (e engine) Make(ctx context.Context, w Work, emit func(uint64, []loop.Membe
 	return e.echo.Make(ctx, w, emit)
 }
 
-// A program has its next unit before it has made the last one, and no more than that. One that
-// waits is given back when the worker stops, and the one that was begun is finished.
+// A program prefetches exactly one unit. When the worker stops, the waiting unit is returned and the running one is
+// finished.
 func TestNextUnitIsAtHand(t *testing.T) {
 	d := newDesk(units(10, 5)...)
 	s := serve(t, d, "127.0.0.1:0", nil)

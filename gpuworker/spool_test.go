@@ -59,8 +59,7 @@ func putTest(t *testing.T, s *spool, u loop.Unit) *held {
 	return h
 }
 
-// C9: what is in the spool is found by the next agent, whole; what was being
-// made is gone; what was removed stays away.
+// C9: the next agent finds the spooled units intact, but neither unfinished nor removed ones.
 func TestSpoolOutlivesItsAgent(t *testing.T) {
 	dir := t.TempDir()
 	s := openTestShelf(t, dir)

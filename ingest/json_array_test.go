@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A list of rows means what they do as lines; what is no list is refused, and says where.
+// A JSON array of rows is equivalent to NDJSON. A malformed array is rejected with the error's position.
 func TestList(t *testing.T) {
 	lines := `{"example":"a","correct":true,"scenario":{"light":"low","size":12}}
 {"example":"b","correct":false,"loss":1.5,"light":"high"}`

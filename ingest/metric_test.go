@@ -73,7 +73,7 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// TestTaskNamed: which task a post is of, and which need not say it.
+// TestTaskNamed: how a post's task is determined, and when it may be omitted.
 func TestTaskNamed(t *testing.T) {
 	const row = `{"example":"a","correct":true}`
 	two := taskSpace()
@@ -186,8 +186,8 @@ func TestRefusedMetrics(t *testing.T) {
 	}
 }
 
-// TestCorrectProperty: for any metrics and thresholds, what is correct is what
-// loop.Metric.Fails says of each, and a row that says otherwise is refused.
+// TestCorrectProperty: for any metrics and thresholds, correct agrees with loop.Metric.Fails, and a row that
+// contradicts it is rejected.
 func TestCorrectProperty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		space := testSpace()

@@ -41,7 +41,7 @@ func parquetFile(t testing.TB, fields []arrow.Field, groups []string, codec comp
 	return b.Bytes()
 }
 
-// What is no Parquet file of outcomes is refused by name; nothing of it counts.
+// A file that is not a Parquet table of outcomes is rejected with a specific error, and none of its rows count.
 func TestRefusedParquet(t *testing.T) {
 	whole := parquetFile(t, common, []string{`[{"example":"a","correct":true}]`}, compress.Codecs.Snappy)
 	for name, c := range map[string]struct {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A check says what a program takes, and warns where it declares something else.
+// A check reports a program's memory use, and warns if it differs from the declaration.
 func TestCheckOfMemory(t *testing.T) {
 	for declares, want := range map[int]string{
 		0:      "12000 MiB of GPU memory; declare memory: 12600, so that Hone knows before loading it",

@@ -359,7 +359,7 @@ func TestGeneratorThatDoesWrong(t *testing.T) {
 	}
 }
 
-// What is unusual and yet allowed.
+// Unusual but valid behaviour.
 func TestGeneratorThatIsOdd(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"floods stderr", "read-only directories", "closes stdin", "ends after the unit", "talks on", "ignores the end",

@@ -96,8 +96,8 @@ func newPlay(sizes ...int64) *play {
 	return &play{placement: placement{sizes: sizes}, now: time.Unix(1e9, 0)}
 }
 
-// Two models that do not fit together take turns: what is there for one is made before it has to
-// go, in whatever order it came.
+// Two models that do not fit together take turns: a model's queued units run before it is evicted, in whatever order
+// they arrived.
 func TestLargeModelsTakeTurns(t *testing.T) {
 	p := newPlay(80_000)
 	a, b := p.tenant(1, 50_000, time.Minute), p.tenant(1, 60_000, time.Minute)

@@ -183,7 +183,7 @@ func TestMemoryInAContainer(t *testing.T) {
 	}
 }
 
-// One that grows until it lacks memory in its unit, beside another, goes on without that.
+// A program that grows until it runs out of memory during a unit continues after its neighbour is evicted.
 func TestGrowsBesideAnother(t *testing.T) {
 	d := new(driver)
 	room, loads := NewRoom(d), filepath.Join(t.TempDir(), "loads")
@@ -200,7 +200,7 @@ func TestGrowsBesideAnother(t *testing.T) {
 	}
 }
 
-// What a program says that lacks memory while it loads is one line, whatever else it wrote.
+// An out-of-memory failure during loading is reported in one line, whatever else the program wrote.
 func TestTooLittleMemoryIsOneLine(t *testing.T) {
 	_, err := OpenGenerator(t.Context(), newProgram(t, "lacks memory at start").options)
 	if err == nil || strings.Contains(err.Error(), "\n") || !strings.Contains(err.Error(), "too little memory: torch.OutOfMemoryError: CUDA out of memory. Tried") || !LacksMemory(err) {

@@ -206,8 +206,7 @@ target:
 	}
 }
 
-// The showcase says everything that a space can say, and means what its comments
-// say.
+// The showcase uses every feature of a space, and means what its comments say.
 func TestShowcase(t *testing.T) {
 	s, err := spec.ParseSpace(read(t, "../examples/parts/space.yaml"))
 	if err != nil {
@@ -256,7 +255,7 @@ func TestShowcase(t *testing.T) {
 	}
 }
 
-// What was added to spaces has defaults that change nothing.
+// Keys that were added to spaces later have defaults that change nothing.
 func TestSpaceDefaults(t *testing.T) {
 	s, err := spec.ParseSpace([]byte(light + "- {name: angle, edges: [0, 90, 180]}\ntasks: [{name: detect}]\nprotected: []\nderived: []\n"))
 	if err != nil {

@@ -125,9 +125,8 @@ func stagedPhoto(t *testing.T) photo {
 		loop.Digest(sha256.Sum256([]byte(rows))))}
 }
 
-// Every route that /openapi.json describes answers as it says, when it succeeds
-// and when it refuses: real answers of a real server, that has real work behind
-// it.
+// Every route responds as /openapi.json describes, on success and on error. The responses come from a real server with
+// real data.
 func TestContract(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server and a worker")

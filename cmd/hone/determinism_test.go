@@ -130,8 +130,7 @@ func referenceCourse(t *testing.T) course {
 	return reference.course
 }
 
-// I4, C26: what is made, and what is published, follows from the seed and from
-// nothing else: not from who works, how many they are, or what they cost.
+// I4, C26: generated and published samples depend only on the seed, not on the workers, their number or their cost.
 func TestTheSeedDecidesEverything(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers and workers")

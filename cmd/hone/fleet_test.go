@@ -25,7 +25,7 @@ func simulateFleet(t *testing.T, document string, more ...string) (code int, std
 	return code, out.String(), err.String()
 }
 
-// What is asked in the file and on the command line stands beside the fleet as it is.
+// The variants from the file and from the command line are shown beside the unchanged fleet.
 func TestFleetSimulate(t *testing.T) {
 	code, text, problem := simulateFleet(t, smallFleet, "--more", "a=-1,b=3", "--output", "json")
 	var got []fleet.Answer

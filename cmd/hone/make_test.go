@@ -34,8 +34,7 @@ func newMaker(t *testing.T) *service {
 	return s
 }
 
-// What would be started, as it is written: the name follows from what is asked
-// for, and from nothing else.
+// The submitted document is as expected, and its name depends only on the request.
 func TestMakeRequest(t *testing.T) {
 	s := newMaker(t)
 	list := filepath.Join(t.TempDir(), "wanted.csv")

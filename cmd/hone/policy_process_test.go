@@ -11,9 +11,8 @@ import (
 	"hone/examples/shapes"
 )
 
-// A policy is tuned by commands as they are typed, beside a real server: each says
-// what it changed, who is behind, and what to type next; and a round says whose
-// pin it keeps.
+// A policy is tuned with CLI commands against a real server. Each prints its change, the campaigns on older versions,
+// and the next command; a round names the author of each pin.
 func TestPolicyIsTunedByCommands(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server")

@@ -17,7 +17,7 @@ import (
 	"hone/internal/cli/cmdutil"
 )
 
-// C13: the replacement of a withdrawn sample is published, and every sample says what made it.
+// C13: the replacement of a withdrawn sample is published, and every sample records its provenance.
 func TestReplacementsAndProvenance(t *testing.T) {
 	s := newSignals(t, "", "samples: 40, rounds: 1, gates: [format], evaluation: {target: 10}")
 	s.published(1)

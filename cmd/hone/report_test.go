@@ -19,7 +19,7 @@ import (
 	"hone/spec"
 )
 
-// A report is written whole or not at all, and says what stands in its way.
+// A report is written atomically, and a failure names its cause.
 func TestSaveReport(t *testing.T) {
 	dir := t.TempDir()
 	n := &report.Numbers{Accuracy: []report.SliceAccuracy{{Name: "everything"}}}

@@ -33,7 +33,7 @@ func TestServers(t *testing.T) {
 	}
 }
 
-// --stale asks for an answer of any node, and says that it is one.
+// --stale accepts a response from any node, and marks it as stale.
 func TestStaleFlag(t *testing.T) {
 	s := newService(t)
 	s.mux.HandleFunc("GET /v1/status", func(w http.ResponseWriter, r *http.Request) {

@@ -15,7 +15,7 @@ import (
 	"hone/internal/cli/cmdutil"
 )
 
-// The score of SliceLine, from a table, is what its formula says of every conjunction.
+// The SliceLine scores of a table equal the formula's for every conjunction.
 func TestSliceLineOfATable(t *testing.T) {
 	file := evaluations(t)
 	const alpha, support = .9, 50

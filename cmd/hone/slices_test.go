@@ -114,8 +114,8 @@ func TestSlicesWords(t *testing.T) {
 	}
 }
 
-// What is not a table, or not what it is said to be, is refused in words, by the
-// documented exit codes, and nothing is printed as if it were an answer.
+// A file that is not a table, or not in its stated format, is rejected with a message and the documented exit code,
+// and no result is printed.
 func TestHostileTables(t *testing.T) {
 	file := evaluations(t)
 	whole, err := os.ReadFile(file)

@@ -14,8 +14,8 @@ import (
 	"hone/loop"
 )
 
-// A mixture has the shares that were asked for, each sample with its own importance weight, and
-// says where each comes from. What is revoked of it is an advisory (C26).
+// A mixed dataset has the requested shares, and each sample keeps its importance weight and its source. Revoked
+// samples become an advisory (C26).
 func TestMixture(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.ThreeRounds)

@@ -20,8 +20,8 @@ import (
 	"hone/coordinator/replica/replicatest"
 )
 
-// Every node says that it lives; one is ready while it can serve clients or send them to who does,
-// and a balancer finds the one that leads.
+// Every node passes the liveness probe. A node is ready while it can serve or redirect clients, and a load balancer
+// can find the leader.
 func TestProbes(t *testing.T) {
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		nodes := map[string]http.Handler{}

@@ -112,8 +112,8 @@ func TestPublishUnderAnotherName(t *testing.T) {
 	})
 }
 
-// A campaign without a loop ends exact, per request, and what its rows show is
-// what its round says; the other campaign's rounds are what they are without it.
+// A campaign without a loop ends with exact counts per request, and its rows match its round. It does not affect
+// another campaign's rounds.
 func TestMakeCampaign(t *testing.T) {
 	rounds := func(beside bool) (out []string) {
 		inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {

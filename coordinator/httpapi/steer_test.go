@@ -19,8 +19,8 @@ import (
 	"hone/loop"
 )
 
-// A paused campaign leases nothing, counts what was in flight, publishes what
-// that completes, decides nothing, and goes on where it was.
+// A paused campaign leases and decides nothing, but counts the units in flight and publishes the rounds that they
+// complete. It resumes where it stopped.
 func TestPauseAndResume(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.FourRounds)

@@ -134,7 +134,7 @@ func TestClusterTransfer(t *testing.T) {
 	})
 }
 
-// What would harm the cluster is refused, and says what to do.
+// An unsafe membership change is rejected with a remedy.
 func TestClusterMembership(t *testing.T) {
 	replicatest.InCluster(t, 1, func(t *testing.T, c *replicatest.Cluster) {
 		leader := c.Leader()

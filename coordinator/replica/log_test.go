@@ -235,8 +235,8 @@ func TestHalfFounded(t *testing.T) {
 	}
 }
 
-// A log that ends before where it has been is refused, but not one of which the
-// end was removed on purpose, nor one that a snapshot goes on from.
+// A log that is shorter than its recorded high-water mark is rejected, unless it was truncated on purpose or a
+// snapshot covers the rest.
 func TestLogReached(t *testing.T) {
 	for _, tt := range []struct {
 		name string
@@ -302,7 +302,7 @@ func TestLogReached(t *testing.T) {
 	}
 }
 
-// Whatever the place where the file is torn, it says at most what is true.
+// Wherever the file is torn, it never overstates the high-water mark.
 func TestReachedTorn(t *testing.T) {
 	dir := t.TempDir()
 	write := func(path string, upTo uint64) []byte {

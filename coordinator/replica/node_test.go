@@ -260,7 +260,7 @@ func TestEntryOfTheFuture(t *testing.T) {
 	}
 }
 
-// Two nodes of one directory: the second refuses at once, and the first goes on.
+// A second node on the same directory fails immediately, and the first keeps running.
 func TestTwoNodes(t *testing.T) {
 	inBubble(t, func(t *testing.T, dir string) {
 		first := run(t, dir).leading()

@@ -103,7 +103,7 @@ func TestPack(t *testing.T) {
 
 var zero float64
 
-// A refusal is an error of its kind; what is not known is unavailable (C10).
+// A rejection wraps the error for its reason; an unknown result is reported as unavailable (C10).
 func TestProposeErrors(t *testing.T) {
 	inBubble(t, func(t *testing.T, dir string) {
 		n := run(t, dir).leading()

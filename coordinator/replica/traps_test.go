@@ -96,11 +96,9 @@ func TestHeartbeatBesideTheMainLoop(t *testing.T) {
 	}
 }
 
-// hashicorp/raft #697: a follower that is sent a snapshot which ends within what
-// it has written, other than the snapshot says, installs it, refuses what follows
-// it, and is sent it again, for ever. A monotonic log store, which is emptied by
-// the installation, does not help: raft goes on believing that the log ends where
-// it did. Ours says that raft must be started again.
+// hashicorp/raft #697: a follower gets a snapshot that ends within its own conflicting log. It installs the snapshot,
+// rejects the entries after it, and gets the snapshot again, forever. A monotonic log store, which the installation
+// empties, does not help, because raft keeps its old last index. Our store signals that raft must be restarted.
 func TestSnapshotOverAConflict(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
@@ -193,9 +191,9 @@ func TestConflictRightBehindASnapshot(t *testing.T) {
 	}
 }
 
-// A node that was stopped finds what was sent to it meanwhile, in any order: an old snapshot
-// behind a newer one, or behind entries. Raft installs it, and goes on from there: it misses
-// what lies between, and panics, or applies it again. Ours has all, each once.
+// A node that was suspended receives its queued messages in any order, such as an old snapshot after a newer one, or
+// after entries. Raft installs the old one and continues from there, so it either misses entries and panics, or
+// applies them twice. Our node applies every entry exactly once.
 func TestLateSnapshot(t *testing.T) {
 	for name, trailing := range map[string]uint64{"log begins after it": 0, "log holds what follows it": 100} {
 		t.Run(name, func(t *testing.T) {

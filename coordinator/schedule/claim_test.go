@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// What is small does not wait for what is large, whichever came first.
+// A small campaign does not wait for a large one, whichever came first.
 func TestSmallCampaignBeforeLarge(t *testing.T) {
 	s := New(Options{})
 	s.Join(maker("a", "H100", "g"), at(0))

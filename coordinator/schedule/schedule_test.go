@@ -131,8 +131,8 @@ func TestTiltedRoundsGoToWorkersThatDrawTilts(t *testing.T) {
 	wantIDs(t, s.Next("current", 9, at(0)), "tilted.1-t0-0-0-25")
 }
 
-// Within a campaign the oldest round first, also when it was offered last; what was rejected
-// before what is fresh; components in turn.
+// Within a campaign, the oldest round goes first even if it was offered last, rejected samples go before fresh ones,
+// and components take turns.
 func TestOrder(t *testing.T) {
 	s := New(Options{})
 	s.Join(maker("a", "H100", "g"), at(0))

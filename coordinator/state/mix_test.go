@@ -19,8 +19,8 @@ func mixture(s *State) Command {
 	return c
 }
 
-// C26: a version may mix others, each of which holds what is taken of it. What is revoked of a
-// campaign is an advisory of the mixture, too (C13).
+// C26: a version may mix others, each of which must contain the samples taken from it. Revoking a campaign's sample
+// also adds an advisory to the mix (C13).
 func TestMixture(t *testing.T) {
 	s := prepared(t, 4, 1, 3)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 2, 2), nil, []uint64{2, 2}))

@@ -72,8 +72,8 @@ func busy(s *State, r *rand.Rand, units, posts int) Entry {
 	return Entry{At: s.Time() + 1, Commands: commands}
 }
 
-// C23: the first entry after a snapshot copies no more than it touches, however much
-// there is. What is copied is what Apply would wait for.
+// C23: the first entry after a snapshot copies only the data that it touches, regardless of the state's size. Copying
+// blocks Apply.
 func TestSnapshotCopiesLittle(t *testing.T) {
 	for _, random := range []bool{false, true} {
 		s := loaded(t, 40_000_000, 1<<16, 2000, random)

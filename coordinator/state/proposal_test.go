@@ -99,7 +99,7 @@ func TestProposedAndApproved(t *testing.T) {
 	}
 }
 
-// Of what waits no more it is said what became of it, and what to do.
+// The error for a settled proposal gives its result and a remedy.
 func TestSettled(t *testing.T) {
 	for to, want := range map[ProposalState]string{
 		ProposalApproved: "round: round 4 was approved by ann, and is open (only later rounds can be changed)",

@@ -108,7 +108,7 @@ func TestCampaignIsPinnedToVersions(t *testing.T) {
 	refusedAs(t, s, Conflict, other(func(c *CreateCampaign) { c.Campaign.Name = "e" }))
 }
 
-// C15, C3, I3: what open round expects, and what it refuses.
+// C15, C3, I3: the preconditions of opening a round.
 func TestOpenRoundExpectations(t *testing.T) {
 	s := prepared(t, 10, 3, 3)
 	first := openRound(testRound("c", 1, 2, 2), nil, []uint64{2, 2})
@@ -517,7 +517,7 @@ func TestRevokeNamesASampleTwice(t *testing.T) {
 	}
 }
 
-// C26: what publish refuses.
+// C26: the preconditions of publishing.
 func TestPublishExpectations(t *testing.T) {
 	s := prepared(t, 4, 1, 3)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 2, 2), nil, []uint64{2, 2}))

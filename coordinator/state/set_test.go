@@ -110,7 +110,7 @@ func TestSet(t *testing.T) {
 	})
 }
 
-// A list that goes on does not show in one that was frozen.
+// Appending to a list does not change a frozen copy.
 func TestList(t *testing.T) {
 	var l list[int]
 	var frozen []list[int]

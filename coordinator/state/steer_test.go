@@ -50,8 +50,8 @@ func TestPaused(t *testing.T) {
 	}
 }
 
-// Closing cuts what is not reserved; what is open may count until it is given up,
-// and nothing opens any more (C3, C13, I3).
+// Closing cuts the unreserved indices. Open indices may still be committed until they are given up, and no index
+// reopens (C3, C13, I3).
 func TestClosed(t *testing.T) {
 	s := prepared(t, 12, 3, 3)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 8), nil, []uint64{4}))

@@ -143,8 +143,8 @@ func TestExportGoesOn(t *testing.T) {
 	}
 }
 
-// What is there already, and is not this export, stays as it is; what comes and
-// is not what the manifest says gets no name.
+// Existing files from another source are left unchanged, and downloads that do not match the manifest never get their
+// final name.
 func TestExportRefusals(t *testing.T) {
 	s := newShelf(t, 20, 20, 10)
 	o := Options{Format: "webdataset", ShardSamples: 10, ShardBytes: 1 << 20}

@@ -23,7 +23,7 @@ import (
 	"hone/loop"
 )
 
-// What is said of a lake says nothing of where its objects are.
+// The lake's contract also holds when its objects are in a bucket.
 func TestAllOfItInABucket(t *testing.T) {
 	bucket, _ := laketest.Bucket(t)
 	for name, test := range map[string]func(*testing.T){

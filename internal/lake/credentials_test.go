@@ -95,8 +95,8 @@ func TestCredentials(t *testing.T) {
 	}
 }
 
-// A store whose certificate an authority of one's own has signed is trusted by AWS_CA_BUNDLE. One that is
-// not is said to be, and not asked for ever.
+// A store with a certificate from a private CA is trusted through AWS_CA_BUNDLE. An untrusted store is reported, and
+// not retried forever.
 func TestAuthorities(t *testing.T) {
 	store := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusNotFound)

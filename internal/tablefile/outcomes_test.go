@@ -211,7 +211,7 @@ func TestScenariosOfTables(t *testing.T) {
 	}
 }
 
-// Labelled examples keep what is said of them as it is written.
+// Labelled examples keep their labels verbatim.
 func TestExamplesOfTables(t *testing.T) {
 	for name, c := range map[string]struct {
 		file, text string

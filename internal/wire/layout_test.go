@@ -9,8 +9,7 @@ import (
 	"hone/loop"
 )
 
-// A stream that is read by its layout says what Arrow's reader says it does,
-// whichever byte of it is another.
+// Reading a stream by its layout gives the same result as Arrow's reader, whichever byte is changed.
 func TestLayout(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, n := range []int{1, 2, 3, 7, 50, 64, loop.MaxUnit} {

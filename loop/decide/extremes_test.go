@@ -79,8 +79,8 @@ func TestDecideOnLevelsWithoutTarget(t *testing.T) {
 	}
 }
 
-// Evidence of what cannot be made moves nothing and stops nothing: a slice that
-// is forbidden, impossible, or all but forbidden.
+// Evidence for a slice that cannot be generated (forbidden, impossible or almost entirely forbidden) neither changes
+// nor blocks a decision.
 func TestDecideOnInfeasibleEvidence(t *testing.T) {
 	s := looptest.OneFactor(20)
 	s.Factors = append(s.Factors, looptest.Categorical("g", "no", .5, "yes", .5), looptest.Categorical("h", "a", .5, "b", .5))

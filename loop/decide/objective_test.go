@@ -198,8 +198,8 @@ func TestSeverityCorrelatesInGroups(t *testing.T) {
 	}
 }
 
-// Two objectives that differ in their eval set alone are told apart by it, also in what
-// damping remembers; what was remembered before is of the first.
+// Two objectives that differ only in their eval set are distinguished by it, also in the damping state. Older state
+// belongs to the first objective.
 func TestObjectivesOfTwoEvalSets(t *testing.T) {
 	s := looptest.Shapes()
 	e := twoLines(t, s, 1)

@@ -223,8 +223,8 @@ func TestNeverMade(t *testing.T) {
 	}
 }
 
-// A level that the constraints all but forbid within a request cannot be counted
-// by itself, and is not left out in silence: it is part of what was asked for.
+// A level that the constraints almost exclude from a request cannot get its own quota. It is part of the request, so
+// it is not silently dropped.
 func TestMakeLosesNoLevel(t *testing.T) {
 	s := &space.Space{Name: "s", Factors: []space.Factor{looptest.Categorical("light", "low", .5, "day", .5), looptest.Categorical("weather", "dry", .5, "fog", .5), looptest.Categorical("hand", "none", .9995, "bare", .0005)}}
 	s.Constraints = []space.Constraint{{When: []space.LevelSet{{Factor: 0, Levels: []int{0}}, {Factor: 1, Levels: []int{1}}}, Then: []space.LevelSet{{Factor: 2, Levels: []int{1}}}}}

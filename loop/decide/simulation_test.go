@@ -119,7 +119,7 @@ func TestSimulatedRoundsDampNothing(t *testing.T) {
 	}
 }
 
-// A profile is what the samples are, counted one by one; pairs too.
+// A profile equals the counts of the individual samples, for levels and for pairs.
 func TestProfileCountsSamples(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := looptest.DrawValid(t, 4, 4)
@@ -306,7 +306,7 @@ func TestYieldIsRefused(t *testing.T) {
 	}
 }
 
-// What is estimated of any mixture from any evidence is a probability, or refused.
+// The estimate for any mixture from any evidence is a probability or an error.
 func TestYieldIsAProbability(t *testing.T) {
 	t.Parallel()
 	estimated := 0

@@ -108,7 +108,7 @@ func about(t *testing.T, what string, got, want float64) {
 	}
 }
 
-// What follows no evidence, whatever there is of it.
+// These strategies ignore the evidence.
 func TestTargetAndStratified(t *testing.T) {
 	s := looptest.Shapes()
 	factor, level := "blur", "motion"

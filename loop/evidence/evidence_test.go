@@ -152,8 +152,8 @@ func (e *Evidence) grade() {
 	}
 }
 
-// What was written before there were runs reads and writes as it did, and a build
-// of that time refuses evidence with a run (C25).
+// Evidence from before level runs existed round-trips unchanged, and a build of that time rejects evidence with a run
+// (C25).
 func TestWrittenBeforeRuns(t *testing.T) {
 	made := func(p space.Predicate) []byte {
 		e := Evidence{Made: []Made{{Slice: space.Slice{p}, Accepted: 1}}}

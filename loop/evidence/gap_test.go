@@ -44,8 +44,8 @@ func gapCounts(observed, made, evaluated [4]float64) (all []space.Represented) {
 	return all
 }
 
-// Under-represented is what deployment shows twice as often as there is of it: by what was observed,
-// else by the target; and not what makes room for failing slices, or is explained by what stands above it.
+// A slice is under-represented if its share in deployment (observed, or else the target) is twice its share of the
+// samples. Shortfalls that are due to boosts, or explained by a higher-ranked gap, do not count.
 func TestUnderrepresented(t *testing.T) {
 	target := [4]float64{140, 60, 560, 240}
 	for _, c := range []struct {

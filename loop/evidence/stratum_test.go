@@ -9,8 +9,8 @@ import (
 	"hone/loop/space"
 )
 
-// A broad slice is not blamed for a narrower one that was boosted: its rows count
-// for what deployment has of them.
+// A broad slice is not blamed for a narrower one that was boosted: the narrower one's rows are weighted by its share
+// of deployment.
 func TestBoostedChildDoesNotConvictItsParent(t *testing.T) {
 	s := &space.Space{Name: "two", Version: 1, Factors: []space.Factor{looptest.Categorical("a", "l0", .25, "l1", .25, "l2", .25, "l3", .25), looptest.Categorical("b", "l0", .9, "l1", .1)}}
 	child, parent := space.Slice{{Factor: 0, Level: 0}, {Factor: 1, Level: 1}}, space.Slice{{Factor: 0, Level: 0}}

@@ -61,8 +61,8 @@ func TestTreeOfIndependentFactors(t *testing.T) {
 	}
 }
 
-// A tree is found again, with its tables; a factor that is conditional depends on
-// what is there wherever it is; an unknown value says nothing.
+// A planted tree is recovered with its tables. A conditional factor's parent is present wherever it is, and unknown
+// values are ignored.
 func TestTreeIsFound(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 5))
 	r := independent(rng, 20_000, 7, 4)

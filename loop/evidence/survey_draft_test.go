@@ -11,8 +11,8 @@ import (
 	"hone/loop/space"
 )
 
-// A factor that has a value only where another has certain levels is conditional
-// on it, and stands behind it; one that is missing at random is not.
+// A factor that has a value only at certain levels of another is conditional on it, and is ordered after it. A factor
+// that is missing at random is not.
 func TestDraftFindsConditions(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	r := clips(rng, 4000, 1, 5, 4, func([]space.Code, float64) float64 { return 0 })

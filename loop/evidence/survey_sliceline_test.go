@@ -87,7 +87,7 @@ func TestBestEqualsItsTwin(t *testing.T) {
 	}
 }
 
-// What can be no objective is refused; what has no error has no slice.
+// An invalid objective is rejected, and a table without errors has no slice.
 func TestObjectiveRefusals(t *testing.T) {
 	r := clips(rand.New(rand.NewPCG(1, 1)), 10, 1, 2, 2, func([]space.Code, float64) float64 { return 0 })
 	good := Objective{Alpha: .95, Support: 1, Top: 3}

@@ -185,8 +185,8 @@ func TestShuffledErrorsAreNotSlices(t *testing.T) {
 	}
 }
 
-// What a survey says that its rows suffice to show, they show, about as often as
-// it says; and half of it in as many more rows as it says.
+// Slices of the reported detectable size are found with about the reported power, and so are slices of half that size
+// given the reported number of additional rows.
 func TestDetectableSlicesAreDetected(t *testing.T) {
 	t.Parallel()
 	const rate, levels = .05, 40

@@ -98,7 +98,7 @@ func TestAcceptanceOfLargeSpaces(t *testing.T) {
 	}
 }
 
-// What is too entangled to compute is refused in good time, never approximated.
+// A space whose constraints are too coupled to compute is rejected promptly, never approximated.
 func TestEntangledSpaceIsRefused(t *testing.T) {
 	t.Parallel()
 	s := looptest.Chained(40, 20, func(i int) (int, int) { return i, i + 1 })

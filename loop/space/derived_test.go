@@ -38,9 +38,8 @@ func naiveLabel(d *space.Derived, codes []space.Code) space.Code {
 	return space.Code(d.Otherwise)
 }
 
-// Of a complete scenario a label is what its rules say. Where values are unknown
-// it is what they say of every completion, or else unknown; and where a single
-// rule depends on what is unknown, it is known exactly if all completions agree.
+// For a complete scenario, a label follows its rules. With unknown values it is the label of every completion, or else
+// unknown. If only one rule depends on unknown values, the label is known exactly when all completions agree.
 func TestDeriveEqualsItsTwin(t *testing.T) {
 	known, unknown := 0, 0
 	rapid.Check(t, func(t *rapid.T) {

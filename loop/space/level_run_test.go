@@ -152,8 +152,7 @@ func at1(factor, level int) []space.Code {
 	return codes
 }
 
-// What is drawn of a run has its levels in the proportions of the base, exactly as
-// its density says.
+// Draws from a run have its levels in the base's proportions, exactly matching its density.
 func TestRunKeepsTheProportionsOfTheBase(t *testing.T) {
 	s := looptest.Weather()
 	for l, share := range []float64{.4, .3, .15, .1, .05} {

@@ -10,7 +10,7 @@ import (
 	"hone/loop/space"
 )
 
-// What a pin makes impossible is refused by name.
+// Anything that a pin makes impossible is rejected with its field.
 func TestPinRefusals(t *testing.T) {
 	for name, test := range map[string]struct {
 		spoil   func(s *space.Space)

@@ -12,8 +12,7 @@ import (
 	"hone/loop/space"
 )
 
-// A density is what exact arithmetic makes of it, however small, and what float64
-// makes of it to the bit where that is enough.
+// A density matches exact arithmetic however small it is, and matches float64 bit for bit where that suffices.
 func TestDensityEqualsItsTwins(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func() (d space.Density, exact *big.Float, plain float64) {

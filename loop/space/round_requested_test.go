@@ -9,7 +9,7 @@ import (
 	"hone/loop/space"
 )
 
-// What a round asks for of each level is what its mixture has of it.
+// A round's requested share of each level equals the level's share of its mixture.
 func TestRequestedIsTheMixture(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := looptest.DrawValid(t, 5, 4)

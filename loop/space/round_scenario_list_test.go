@@ -11,8 +11,7 @@ import (
 	"hone/loop/space"
 )
 
-// What is listed of a part is all that an enumeration says it has, each once, and
-// whatever does not fit is not listed at all.
+// A part's scenario list equals its enumeration, without duplicates. A part that is too large is not listed at all.
 func TestListEqualsItsTwin(t *testing.T) {
 	several := 0
 	rapid.Check(t, func(t *rapid.T) {

@@ -88,8 +88,8 @@ func (p *played) play(r *rand.Rand) (d Difference, models, data float64) {
 	return d, models, data
 }
 
-// The interval holds as often as it says: of these two models where each side has one, and of what
-// the data do where it has several. What one training alone cannot tell, it does not.
+// The interval has its nominal coverage: for the two models if each side has one, and for the effect of the data if
+// each has several. It claims nothing that a single training run cannot show.
 func TestDifferenceHolds(t *testing.T) {
 	const plays = 400
 	for _, x := range []struct {

@@ -29,7 +29,7 @@ func TestDamped(t *testing.T) {
 	}
 }
 
-// A failure has what was known of it, and nothing else.
+// A failure has exactly the fields that are known.
 func TestFailures(t *testing.T) {
 	o := &outlook{campaign: &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "m"}}}, space: forecastSpace(),
 		sealed: map[string][]string{"m": {"1", "it's 2"}}, sequence: 7}

@@ -9,7 +9,7 @@ import (
 	"hone/spec"
 )
 
-// What is written is a fleet, with the workers as they are and what is left to make.
+// The output is a valid fleet with the current workers and the remaining samples.
 func TestFleet(t *testing.T) {
 	now := time.Date(2027, 1, 31, 18, 0, 0, 0, time.UTC)
 	card := []loop.Card{{ID: "0", Memory: 81920}}

@@ -43,8 +43,7 @@ func sight(t *testing.T) *liveView {
 
 var escapes = regexp.MustCompile("\x1b\\[[0-9;?]*[a-zA-Z]")
 
-// What is drawn fits the terminal, says what there is to say, and is as readable
-// without colours.
+// A frame fits the terminal, is complete, and is readable without colours.
 func TestWatchFrame(t *testing.T) {
 	v := sight(t)
 	wide := drawn(v.frame(), 120, 40, true)

@@ -178,8 +178,7 @@ func TestImportLayouts(t *testing.T) {
 	}
 }
 
-// What is outside the folder, is no file, or says what cannot be, is told by name
-// before anything is sent.
+// Paths outside the folder, non-regular files and invalid values are reported by name before anything is sent.
 func TestImportHostile(t *testing.T) {
 	one := func(path string) string { return "path,light\n" + path + ",low\n" }
 	for name, x := range map[string]struct {

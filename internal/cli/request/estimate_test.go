@@ -10,7 +10,7 @@ import (
 	"hone/loop"
 )
 
-// What was never made has no rate.
+// A generator without past samples has no rate.
 func TestEstimateOfTheUnknown(t *testing.T) {
 	var e Estimate
 	if got := e.Time("g") + " " + e.Cost(2); got != "No time estimate: g has not generated any samples yet. No cost estimate either." {

@@ -15,7 +15,7 @@ import (
 	"hone/program"
 )
 
-// What programs take that the worker has not started is not there for its own, and it says so.
+// GPU memory that other programs use is unavailable to the worker's generators, and the worker reports that.
 func TestOtherProgramsOnTheGPU(t *testing.T) {
 	folder := t.TempDir()
 	driver := fmt.Sprintf(`#!/bin/sh

@@ -30,7 +30,7 @@ func noticeAt(t *testing.T, path string, answer http.HandlerFunc) *notice {
 	return n
 }
 
-// Every cloud says it in its own way; what none of them says is no notice, and an error.
+// Each cloud has its own notice format; any other response is an error, not a notice.
 func TestNotices(t *testing.T) {
 	const preempt = `{"DocumentIncarnation": 2, "Events": [{"EventType": %q, "ResourceType": "VirtualMachine", "Resources": ["gpu_3", %q], "EventStatus": "Scheduled", "NotBefore": "Mon, 19 Sep 2016 18:29:47 GMT"}]}`
 	for name, c := range map[string]struct {
@@ -179,7 +179,7 @@ type timeouts struct{}
 
 func (timeouts) RoundTrip(*http.Request) (*http.Response, error) { return nil, os.ErrDeadlineExceeded }
 
-// The log warns once of what may hide a notice, and not of what is normal.
+// The log warns once about conditions that may hide a notice, and never about normal ones.
 func TestNoticeWarnings(t *testing.T) {
 	for _, c := range []struct {
 		path     string

@@ -492,7 +492,7 @@ func TestStall(t *testing.T) {
 	must(t, f.Close())
 }
 
-// A full disk says so; what was on it stays.
+// A full disk returns an error and keeps its data.
 func TestFull(t *testing.T) {
 	if err := Supported(); err != nil {
 		t.Skip(err)
@@ -524,7 +524,7 @@ func TestChildrenHoldNoDisk(t *testing.T) {
 	}
 }
 
-// What is shown is what is there, also after a loss.
+// The listing matches the disk's content, also after a power loss.
 func TestShow(t *testing.T) {
 	d, at := mounted(t)
 	must(t, os.Mkdir(at+"/d", 0o755))
