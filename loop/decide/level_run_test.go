@@ -18,7 +18,7 @@ func TestRunOverridesCollide(t *testing.T) {
 	for want, o := range map[string][2][]space.Override{
 		"":                            {{over("20..80", .1), over("20..60", .1)}, {over("40..100", 0)}},
 		"is pinned twice":             {{over("20..60", .1), over("[20,40)..[40,60)", .1)}, nil},
-		"lies inside what is banned":  {{over("20..60", .1)}, {over("20..80", 0)}},
+		"is inside a banned slice":    {{over("20..60", .1)}, {over("20..80", 0)}},
 		`factor "speed" has no level`: {{over("30..60", .1)}, nil},
 		"is every level":              {{over("0..100", .1)}, nil},
 	} {
