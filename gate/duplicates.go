@@ -222,6 +222,27 @@ func textOf(m loop.Member) string {
 	return text.String()
 }
 
+// lossyMemory bounds the memory with which decodeImage decodes a JPEG or WebP member, and is 0 for other members. A
+// progressive JPEG keeps a 32-bit coefficient for each channel of each pixel.
+func lossyMemory(m loop.Member) int64 {
+	const bytesPerPixel = 16
+	if !isImage(m) {
+		return 0
+	}
+	config, _, _ := image.DecodeConfig(bytes.NewReader(m.Bytes)) // empty on error
+	return bytesPerPixel * min(int64(config.Width)*int64(config.Height), loop.MaxPixels)
+}
+
+// verifyFingerprint checks the row of a sample that another process judged. Without a valid fingerprint the sample
+// would be published unchecked, or would make every pass fail.
+func (s *Stage) verifyFingerprint(gates []string, row *loop.SampleRow) error {
+	if _, builtIn := s.gates[loop.DuplicatesGate].(Duplicates); len(row.Fingerprint) == 0 && !(builtIn && slices.Contains(gates, loop.DuplicatesGate)) {
+		return nil
+	}
+	_, err := fingerprint.Decode(row.Fingerprint)
+	return err
+}
+
 // decodeImage is [Sample.Picture] for JPEG and WebP, too.
 func decodeImage(s *Sample, m loop.Member) (image.Image, error) {
 	if suffix(m) == ".png" {

@@ -178,6 +178,7 @@ func TestDuplicateTexts(t *testing.T) {
 		{"a typo", "{}", "text.txt", text, edited, "near"},
 		{"the same topic", "{}", "text.txt", text, "Two weeks ago I ordered a card. Where is it? It has not arrived.", "distinct"},
 		{"short", "{}", "text.txt", "Yes, please.", "Yes, please!", "distinct"},
+		{"too long to hash", "{}", "text.txt", strings.Repeat(text, 10_000), strings.Repeat(text, 10_001), "distinct"},
 		{"records", "{}", "record.json", chat(text), chat(edited), "distinct"},
 		{"equal records", "{}", "record.json", chat(text), chat(text), "exact"},
 		{"JSON that is named", `{"members":["chat.json"]}`, "chat.json", chat(text), chat(edited), "near"},
@@ -224,13 +225,22 @@ func TestDuplicatesBadInput(t *testing.T) {
 	}
 }
 
+// Rows have fingerprints, and a gate machine's result is refused without them.
 func TestRowsHaveFingerprints(t *testing.T) {
 	shelf := newShelf()
 	delivery := deliver(t, shelf, unitOf(loop.Train, 0, 0, 2), members(t))
 	for gate, want := range map[string]bool{"duplicates": true, "blank": false} {
-		rows := judgeAll(t, New(Options{Lake: shelf}), lookupOf(world(t), gate), delivery)[0].Samples
-		if len(rows) != 2 || (rows[1].Fingerprint != nil) != want {
-			t.Errorf("gate %s: %+v", gate, rows)
+		stage := New(Options{Lake: shelf})
+		judged := judgeAll(t, stage, lookupOf(world(t), gate), delivery)[0]
+		if len(judged.Samples) != 2 || (judged.Samples[1].Fingerprint != nil) != want {
+			t.Fatalf("gate %s: %+v", gate, judged.Samples)
+		}
+		if err := stage.Verify(world(t), []string{gate}, &judged); err != nil {
+			t.Error(err)
+		}
+		judged.Samples[1].Fingerprint = nil
+		if err := stage.Verify(world(t), []string{gate}, &judged); (err != nil) != want {
+			t.Errorf("gate %s, a row without a fingerprint: %v", gate, err)
 		}
 	}
 }

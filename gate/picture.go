@@ -59,6 +59,7 @@ func (s *Sample) weight() int64 {
 	var kept, other int64
 	for _, m := range s.Members {
 		if !fastpng.HasSignature(m.Bytes) {
+			other = max(other, lossyMemory(m))
 			continue
 		}
 		file, err := fastpng.Parse(m.Bytes, loop.MaxPixels)

@@ -110,7 +110,7 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 			err = errors.New("the verdict contradicts the rows or the delivery")
 		case v.Accepted:
 			if err = t.verifyRow(i, &accepted[0]); err == nil {
-				err = verifyAddress(&accepted[0], staged, j.Packs)
+				err = errors.Join(verifyAddress(&accepted[0], staged, j.Packs), s.verifyFingerprint(gates, &accepted[0]))
 			}
 			accepted = accepted[1:]
 		case len(v.Reason) > maxReason || rejected[0].Gate != v.Gate || definition != nil && staged.Error == "" && !slices.Contains(gates, v.Gate):

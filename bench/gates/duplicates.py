@@ -2,8 +2,9 @@
 
 Usage: duplicates.py DIRECTORY SEED [FASHION_MNIST_IMAGES]
 
-Each set of images becomes DIRECTORY/SET/GROUP-N.png. The groups are `kept`, `valid` (other images of the set) and one per
-fault (altered copies of kept images). Prints, by set, method and group, each image's distance to the nearest kept one.
+Each set of images becomes DIRECTORY/SET/GROUP-N.png. The groups are `kept`, `valid` (other images of the set) and one
+per fault (altered copies of kept images). Prints, by set, method and group, each image's distance to the nearest kept
+one.
 """
 
 import contextlib
@@ -76,7 +77,9 @@ def phash(paths: dict[str, list[Path]], size: int) -> dict[str, list[int]]:
 
     kept = hashes("kept")
     return {
-        group: [int(np.bitwise_count(kept ^ h).sum(axis=1).min()) for h in hashes(group)] for group in paths if group != "kept"
+        group: [int(np.bitwise_count(kept ^ h).sum(axis=1).min()) for h in hashes(group)]
+        for group in paths
+        if group != "kept"
     }
 
 
@@ -101,7 +104,11 @@ def main() -> None:
     for name, images in sets.items():
         folder = Path(sys.argv[1]) / name
         paths = write(folder, images, random)
-        result[name] = {"phash64": phash(paths, 8), "phash256": phash(paths, 16), "cleanvision": cleanvision(folder, paths)}
+        result[name] = {
+            "phash64": phash(paths, 8),
+            "phash256": phash(paths, 16),
+            "cleanvision": cleanvision(folder, paths),
+        }
     json.dump(result, sys.stdout)
 
 

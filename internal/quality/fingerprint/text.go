@@ -15,11 +15,17 @@ const (
 	longText = 1000
 	// minText is the number of characters below which a text has no hash.
 	minText = 20
+	// maxText is the number of bytes above which a text has no hash. It bounds the time and memory for one sample.
+	maxText = 1 << 20
 )
 
 // HashText returns the 1-bit MinHash (Li and König, WWW 2010) of a text's shingles. Two texts with Jaccard similarity
-// J differ in 128(1-J) bits on average. Case, punctuation and spacing are ignored. ok is false for a very short text.
+// J differ in 128(1-J) bits on average. Case, punctuation and spacing are ignored. ok is false for a very short or
+// very long text.
 func HashText(text string) (h Hash, ok bool) {
+	if len(text) > maxText {
+		return h, false
+	}
 	characters := normalise(text)
 	if len(characters) < minText {
 		return h, false
