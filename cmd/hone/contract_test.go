@@ -24,6 +24,7 @@ import (
 	"hone/examples/shapes"
 	"hone/gpuworker"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/gatepool"
 	"hone/loop"
 )
 
@@ -441,6 +442,8 @@ func TestContract(t *testing.T) {
 		{"PUT /v1/staging/{worker}/{unit}/{name}", "/v1/staging/ann/" + unit + "/" + loop.Bundle, "application/octet-stream", "bytes", 200},
 		{"GET /v1/staging/{worker}/{unit}/{name}", "/v1/staging/ann/" + unit + "/" + loop.Bundle, "", "", 200},
 		{"GET /v1/staging/{worker}/{unit}/{name}", "/v1/staging/bob/" + unit + "/" + loop.Bundle, "", "", 404},
+		{"GET /v1/staging/{worker}/{unit}/{name}/content", "/v1/staging/ann/" + unit + "/" + loop.Bundle + "/content", "", "", 200},
+		{"GET /v1/staging/{worker}/{unit}/{name}/content", "/v1/staging/bob/" + unit + "/" + loop.Bundle + "/content", "", "", 404},
 		{"PUT /v1/staging/{worker}/{unit}/{name}", "/v1/staging/ann/unit/" + loop.Bundle, "application/octet-stream", "bytes", 422},
 		{"POST /v1/observations", observations + "&source=night", api.NDJSON, `{"light":"low","count":100000}`, 200},
 		{"POST /v1/spaces/{name}/retarget", "/v1/spaces/shapes/retarget", jsonType, `{"source":"night","author":"ann"}`, 200},
@@ -472,6 +475,7 @@ func TestContract(t *testing.T) {
 		{"GET /v1/status", "/v1/status", "", "", 200},
 		{"GET /v1/status", "/v1/status?", "", "", 200},
 		{"GET /v1/workers", "/v1/workers", "", "", 426},
+		{"GET /v1/gate-machines", "/v1/gate-machines", "", "", 426},
 		{"POST /v1/workers/{name}/hold", "/v1/workers/w/hold", jsonType, `{"author":"ann","reason":"its fan is loud"}`, 200},
 		{"POST /v1/workers/{name}/hold", "/v1/workers/w/hold", jsonType, `{"because":"of it"}`, 422},
 		{"POST /v1/workers/{name}/drain", "/v1/workers/w/drain", "", "", 200},
@@ -487,14 +491,16 @@ func TestContract(t *testing.T) {
 		held.hold(x.operation, code, kind, body)
 	}
 
-	dialer := websocket.Dialer{Subprotocols: []string{gpuworker.Subprotocol}}
-	conn, answer, err := dialer.DialContext(c.ctx, "ws"+strings.TrimPrefix(c.server, "http")+"/v1/workers", nil)
-	if err != nil {
-		t.Fatal(err)
+	for path, subprotocol := range map[string]string{"/v1/workers": gpuworker.Subprotocol, gatepool.Path: gatepool.Subprotocol} {
+		dialer := websocket.Dialer{Subprotocols: []string{subprotocol}}
+		conn, answer, err := dialer.DialContext(c.ctx, "ws"+strings.TrimPrefix(c.server, "http")+path, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer.Body.Close()
+		conn.Close()
+		held.hold("GET "+path, answer.StatusCode, "", nil)
 	}
-	defer answer.Body.Close()
-	conn.Close()
-	held.hold("GET /v1/workers", answer.StatusCode, "", nil)
 
 	// What a person is shown, to check the labels: where to open what the poster named.
 	for _, x := range []struct{ more, want string }{

@@ -83,6 +83,7 @@ var commandRoutes = map[string][]string{
 	"sample withdraw":       {"POST /v1/samples/withdraw"},
 	"dataset diff":          {"GET /v1/datasets/{name}/{version}", "GET /v1/datasets/{name}/{version}/diff"},
 	"dataset impact":        {"GET /v1/datasets/{name}/{version}", "GET /v1/datasets/{name}/{version}/impact"},
+	"gate work":             {"GET /v1/gate-machines", "GET /v1/staging/{worker}/{unit}/{name}/content", "GET /v1/datasets/{name}/{version}/rows", "POST /v1/samples"},
 	"gate test":             {"GET /v1/spaces/{name}", "GET /v1/datasets/{name}/{version}", "GET /v1/datasets/{name}/{version}/rows", "POST /v1/samples"},
 	"dataset retire":        {"POST /v1/datasets/{name}/{version}/retire"},
 	"import":                {"GET /v1/spaces/{name}", "GET /v1/staging/{worker}/{unit}/{name}", "PUT /v1/staging/{worker}/{unit}/{name}", "POST /v1/operations", "GET /v1/operations/{id}"},

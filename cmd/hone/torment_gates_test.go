@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/examples/shapes"
 	"hone/gate"
 	"hone/internal/gatepool"
 	"hone/internal/lake"
@@ -38,8 +39,7 @@ func (m *tormentor) killGateMachines() {
 	m.start(names...)
 }
 
-// misjudge adds a machine that rejects everything, until it is held. The checker then finds that no good sample was
-// generated again (C29).
+// misjudge adds a machine that rejects everything, until it is held. None of its verdicts may count (C29).
 func (m *tormentor) misjudge() {
 	count := func(is func(api.GateMachine) bool) int {
 		list, _ := m.client.GateList(m.ctx) // it is retried
@@ -57,14 +57,22 @@ func (m *tormentor) misjudge() {
 	}
 	m.mu.Unlock()
 	m.start(name)
-	// The campaigns may have ended, so that it gets no batch.
-	held, end := false, time.Now().Add(10*time.Second)
+	m.await(name, func() bool { return count(func(g api.GateMachine) bool { return g.Name == name }) > 0 })
+	// The other campaigns may have ended.
+	m.put(shapes.SpaceDocument, nil, []string{fmt.Sprintf("{name: %s, space: shapes, policy: eager, generator: shapes, samples: 50, gates: [format, blank]}", name)})
 	m.await(name+" to be held", func() bool {
-		held = count(func(g api.GateMachine) bool { return g.Name == name && g.Standing == "held" }) > 0
-		return held || time.Now().After(end)
+		return count(func(g api.GateMachine) bool { return g.Name == name && g.Standing == "held" }) > 0
 	})
-	m.say("%s; it was held: %t", name, held)
+	m.await("its campaign", func() bool { _, err := m.client.Dataset(m.ctx, name, 1); return err == nil })
 	m.kill(name)
+	m.say("%s", name)
+	m.await("the verdicts", func() bool {
+		table, err := m.client.SQL(m.ctx, "SELECT count(*) FROM shapes.verdicts WHERE judge = '"+name+"'", 0)
+		if err == nil && fmt.Sprint(table.Rows) != "[[0]]" {
+			m.t.Errorf("%v rejections by %s cost an attempt (C29)", table.Rows, name)
+		}
+		return err == nil
+	})
 }
 
 // harshMachineEnv makes the test binary a gate machine that rejects everything. Its lines are the name, the servers

@@ -17,8 +17,8 @@ import (
 const (
 	// Path is the route of the gate machines' websocket.
 	Path = "/v1/gate-machines"
-	// subprotocol changes when a frame changes in a way that the other end cannot ignore.
-	subprotocol = "hone.gates.v1"
+	// Subprotocol changes when a frame changes in a way that the other end cannot ignore.
+	Subprotocol = "hone.gates.v1"
 	// maxFrame bounds a frame: a definition, and a batch of inline bundles.
 	maxFrame = 512 << 20
 	// heartbeatEvery is the interval of heartbeats, and silenceLimit how long a peer may be silent or not read. The

@@ -106,7 +106,7 @@ func (m *Machine) connect(stop context.Context) (err error) {
 	defer end(nil)
 	abortable := context.AfterFunc(stop, func() { end(nil) }) // there is nothing to finish before the hello
 	defer abortable()
-	dialer := leadersocket.Dialer{Client: m.o.Client, Transport: m.o.Transport, Path: Path, Subprotocol: subprotocol, Silence: leaderSilence}
+	dialer := leadersocket.Dialer{Client: m.o.Client, Transport: m.o.Transport, Path: Path, Subprotocol: Subprotocol, Silence: leaderSilence}
 	opened, err := dialer.Dial(ctx)
 	if err != nil {
 		return err

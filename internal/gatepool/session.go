@@ -42,7 +42,7 @@ var errDisconnected = errors.New("it disconnected")
 
 // ServeHTTP upgrades a request to a machine's websocket, and serves it until it closes or the term ends.
 func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !slices.Contains(websocket.Subprotocols(r), subprotocol) {
+	if !slices.Contains(websocket.Subprotocols(r), Subprotocol) {
 		http.Error(w, "the gate machine speaks another protocol than this server: run the same release on both", http.StatusBadRequest)
 		return
 	}
@@ -51,7 +51,7 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	upgrader := websocket.Upgrader{HandshakeTimeout: silenceLimit, Subprotocols: []string{subprotocol}}
+	upgrader := websocket.Upgrader{HandshakeTimeout: silenceLimit, Subprotocols: []string{Subprotocol}}
 	conn, err := upgrader.Upgrade(w, r, nil)
 	if err != nil {
 		return // Upgrade has responded

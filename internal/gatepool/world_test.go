@@ -156,7 +156,7 @@ func (w *world) run(m *Machine) (stop func()) {
 func (w *world) startFaulty(name string, tamper func(*response) bool) {
 	w.t.Helper()
 	m := w.newMachine(name, 64, w.lake, &textGate{})
-	conn, answer, err := (&websocket.Dialer{Subprotocols: []string{subprotocol}}).DialContext(w.t.Context(), "ws"+strings.TrimPrefix(w.server.URL, "http"), http.Header{})
+	conn, answer, err := (&websocket.Dialer{Subprotocols: []string{Subprotocol}}).DialContext(w.t.Context(), "ws"+strings.TrimPrefix(w.server.URL, "http"), http.Header{})
 	if err != nil {
 		w.t.Fatal(err)
 	}

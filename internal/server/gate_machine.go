@@ -35,6 +35,10 @@ type GateMachineOptions struct {
 // machineCache bounds a gate machine's cache of a bucket's objects. It only writes them.
 const machineCache = 256 << 20
 
+// machineLoadWait is how long a batch waits for a machine to load references, before it goes to another. It delays no
+// other campaign, so it is much longer than the server's.
+const machineLoadWait = 20 * time.Second
+
 // RunGateMachine judges batches for a cluster until ctx ends, and then finishes those that it has.
 func RunGateMachine(ctx context.Context, o GateMachineOptions) (err error) {
 	if err := RequireLake(o.Lake); err != nil {
@@ -57,7 +61,7 @@ func RunGateMachine(ctx context.Context, o GateMachineOptions) (err error) {
 	}
 	defer func() { err = errors.Join(err, stopGates()) }()
 	stage := gate.New(gate.Options{Lake: gatepool.MachineLake{Lake: store, Leader: o.Client}, Gates: gates, Workers: o.Programs.Processes,
-		References: gate.ServerReferences{Client: o.Client}, LoadWait: loadWait})
+		References: gate.ServerReferences{Client: o.Client}, LoadWait: machineLoadWait})
 	defer stage.Close()
 	machine, err := gatepool.NewMachine(gatepool.MachineOptions{
 		Client: o.Client, Name: o.Name, Build: buildinfo.Version(), Slots: o.Programs.Processes, Stage: stage, Grace: o.Grace, Connected: o.Connected, Logger: o.Logger,
