@@ -161,9 +161,9 @@ func (p *Pool) recheck(ctx context.Context, s *session, j *job) ([]loop.Verdict,
 	}
 	p.mu.Lock()
 	patience := p.assign(s, j)
-	// A second opinion skips the machine's queue, and another batch waits for it. Only a new machine may need long.
-	if known := p.costs[keyOf(j.gates, j.generator())]; known != nil && (s.judged > 0 || s.failures > 0) {
-		patience = max(minRecheckPatience, 8*known.each*time.Duration(1+j.samples()/s.Slots))
+	// A second opinion skips the machine's queue, and another batch waits for it. Only loading may take long.
+	if key := keyOf(j.gates, j.generator()); p.costs[key] != nil && (s.warm[key] || s.failures > 0) {
+		patience = max(minRecheckPatience, 8*p.costs[key].each*time.Duration(1+j.samples()/s.Slots))
 	}
 	p.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, patience)

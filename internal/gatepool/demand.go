@@ -39,7 +39,8 @@ func keyOf(gates []string, generator string) costKey {
 // cost is what samples of one generator with one list of gates take on machines, including reading and packing.
 type cost struct {
 	gates []string
-	// each is the moving average of a sample's slot time, over batches batches.
+	// each is the moving average of a sample's slot time, over batches warm batches. Without any, it is
+	// that of a batch that included loading.
 	each    time.Duration
 	batches int
 	// busy is the moving average of the slots in use, as of at.
@@ -63,8 +64,9 @@ func (c *cost) busyAt(now time.Time) float64 {
 	return c.busy * math.Exp(-now.Sub(c.at).Seconds()/busyWindow.Seconds())
 }
 
-// account records a machine's result, whose samples took the given slot time each.
-func (p *Pool) account(s *session, j *job, judged []loop.Judged, each time.Duration) {
+// account records a machine's result, whose samples took the given slot time each. warm says that the machine had
+// finished a batch of the same kind before it got this one, so that the time includes no loading.
+func (p *Pool) account(s *session, j *job, judged []loop.Judged, each time.Duration, warm bool) {
 	samples, rejected := 0, 0
 	for i := range judged {
 		samples, rejected = samples+len(judged[i].Verdicts), rejected+len(judged[i].Rejected)
@@ -74,7 +76,6 @@ func (p *Pool) account(s *session, j *job, judged []loop.Judged, each time.Durat
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	warm := s.judged > 0
 	s.judged, s.rejected = s.judged+uint64(samples), s.rejected+uint64(rejected)
 	key, now := keyOf(j.gates, j.generator()), time.Now()
 	c := p.costs[key]
@@ -82,7 +83,7 @@ func (p *Pool) account(s *session, j *job, judged []loop.Judged, each time.Durat
 		c = &cost{gates: j.gates, each: each}
 		p.costs[key] = c
 	}
-	if warm { // a machine's first batch includes starting its programs
+	if s.warm[key] = true; warm {
 		c.batches++
 		c.each += (each - c.each) / time.Duration(min(c.batches, 16))
 	}
@@ -114,7 +115,7 @@ func (p *Pool) wanted(queues []loop.GateQueue, now time.Time) (total float64, by
 	}
 	for _, q := range queues {
 		var each time.Duration
-		if known := p.costs[keyOf(q.Gates, q.Generator)]; known != nil {
+		if known := p.costs[keyOf(q.Gates, q.Generator)]; known != nil && known.batches > 0 {
 			each = known.each
 		}
 		switch onServer := p.serverInterval(q.Gates, q.Generator); {

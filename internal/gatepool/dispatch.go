@@ -281,13 +281,16 @@ func (p *Pool) attempt(ctx context.Context, s *session, j *job) ([]loop.Judged, 
 		s.batches--
 		s.closeIfDrained()
 	}()
+	p.mu.Lock()
+	warm := s.warm[keyOf(j.gates, j.generator())]
+	p.mu.Unlock()
 	r, each, err := p.call(ctx, s, j)
 	var judged []loop.Judged
 	if err == nil {
 		judged, err = p.verify(ctx, s, j, r)
 	}
 	if err == nil && !j.repack {
-		p.account(s, j, judged, each)
+		p.account(s, j, judged, each, warm)
 		err = p.audit(ctx, s, j, judged)
 	}
 	switch {

@@ -33,6 +33,8 @@ type session struct {
 	// batches counts the batches from their request until the end of their audit.
 	batches int
 	load    load
+	// warm has the kinds of batch that the machine has finished.
+	warm map[costKey]bool
 	// judged and rejected count samples.
 	judged, rejected uint64
 }
@@ -56,7 +58,7 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return // Upgrade has responded
 	}
-	s := &session{socket: &socket{conn: conn}, closed: make(chan struct{}), since: time.Now(), pending: map[uint64]chan *response{}}
+	s := &session{socket: &socket{conn: conn}, closed: make(chan struct{}), since: time.Now(), pending: map[uint64]chan *response{}, warm: map[costKey]bool{}}
 	var beating sync.WaitGroup
 	defer beating.Wait()
 	defer close(s.closed)
