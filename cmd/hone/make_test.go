@@ -56,7 +56,7 @@ func TestMakeRequest(t *testing.T) {
 	}
 	// 4 samples per second, of which 1 in 5 is rejected: 3.2 per slot.
 	for _, says := range []string{"5,000 samples of background=metal ∧ light=low, from space shapes, by generator shapes, gates: none.",
-		"It takes about 9 minutes on the 3 slots that are connected", "3.2 accepted samples per second and slot (1,000 measured, 20.0% sent back)", "It costs about 3.12: 0.434 slot hours at 7.2."} {
+		"It takes about 9 minutes on the 3 slots that are connected", "3.2 accepted samples per second and slot (1,000 measured, 20.0% rejected)", "It costs about 3.12: 0.434 slot hours at 7.2."} {
 		if !strings.Contains(stderr, says) {
 			t.Errorf("%s\nwant %s", stderr, says)
 		}

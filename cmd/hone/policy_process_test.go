@@ -54,7 +54,7 @@ func TestPolicyIsTunedByCommands(t *testing.T) {
 		{"policy rollback careful 3 --author ann --reason mended", 0, []string{"policy careful@5 created"}},
 		{"policy rollback careful 3 --reason mended", 4, nil},
 		{"policy history careful", 0, []string{"VERSION", "the first", "start", "pins[light=low ∧ scale=near]: 10% by ann (night), until 2030-12-31", "bans[light=day] removed", "mended"}},
-		{"campaign policy c careful@2 --author ann --reason night", 0, []string{"careful@2", "to follow careful@2 by ann (night)"}},
+		{"campaign policy c careful@2 --author ann --reason night", 0, []string{"careful@2", "policy set to careful@2 by ann (night)"}},
 		{"campaign policy c careful@9", 3, nil},
 		{"campaign policy none careful", 3, nil},
 	} {

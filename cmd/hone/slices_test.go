@@ -183,7 +183,7 @@ func TestHostileTables(t *testing.T) {
 		"space init --from one.csv --name 1":                    {cmdutil.ExitUsage, "--name"},
 		"space init --from one.csv --error correct":             {cmdutil.ExitFailure, "no column is usable as a factor"},
 		"space init --from evals.csv --field one.csv --error 1": {cmdutil.ExitOK, ""},
-		"space init --from evals.csv --field distinct.csv --factors light --error 1": {cmdutil.ExitOK, "says nothing of it"},
+		"space init --from evals.csv --field distinct.csv --factors light --error 1": {cmdutil.ExitOK, "has no values for it"},
 		"space init --from one.csv --field null.csv --factors correct":               {cmdutil.ExitFailure, "no column is usable as a factor"},
 		"space init --from evals.csv --to one.csv":                                   {cmdutil.ExitConflict, "already exists"},
 	} {

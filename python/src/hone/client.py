@@ -433,7 +433,7 @@ class Client:
         status = max(error.status for error in troubles.values())
         if len(troubles) == 1:
             ((only, trouble),) = troubles.items()
-            raise trouble if status else Unavailable(f"no server responds at {only}: {trouble.detail} {hint}")
+            raise trouble if status else Unavailable(f"no server answers at {only}: {trouble.detail} {hint}")
         each = "; ".join(f"{asked}: {trouble.detail}" for asked, trouble in troubles.items())
         raise Unavailable(f"no server is available: {each}" + ("" if status else " " + hint), status=status)
 
