@@ -17,6 +17,8 @@ type Declaration struct {
 	Version    string
 	Members    []string
 	Parameters []loop.GateParameter
+	// Batch is how many samples share a slot of a [Batched] gate; 0 for other gates.
+	Batch int
 }
 
 // Declarations describes the stage's gates, by name.
@@ -24,7 +26,11 @@ func (s *Stage) Declarations() map[string]Declaration {
 	all, members, parameters := make(map[string]Declaration, len(s.gates)), s.Members(), s.Parameters()
 	for name, g := range s.gates {
 		_, version, _ := strings.Cut(versionsOf([]Gate{g}), "@")
-		all[name] = Declaration{Version: version, Members: members[name], Parameters: parameters[name]}
+		d := Declaration{Version: version, Members: members[name], Parameters: parameters[name]}
+		if batch := batchOf(g); batch > 1 {
+			d.Batch = batch
+		}
+		all[name] = d
 	}
 	return all
 }

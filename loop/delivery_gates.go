@@ -12,7 +12,7 @@ var ErrRerouted = errors.New("no gate machine can judge the delivery any more")
 // GateCapacity says where samples with a list of gates are judged, and how fast. The zero value means that the server
 // judges them.
 type GateCapacity struct {
-	// Machines counts the gate machines that have all the gates, and Slots is their total number of slots.
+	// Machines counts the gate machines that have all the gates, and Slots is how many samples they judge at a time.
 	Machines, Slots int
 	// Team is equal for lists of gates that compete for the same machines.
 	Team string

@@ -142,14 +142,19 @@ func (p *Pool) eligible(gates []string) (all []*session) {
 func (p *Pool) Capacity(gates []string, generator string) (c loop.GateCapacity) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	slots := 0
 	for _, s := range p.eligible(gates) {
+		batch := 1
+		for _, name := range gates {
+			batch = max(batch, min(s.Gates[name].Batch, loop.MaxUnit))
+		}
 		if c.Machines == 0 || s.Name < c.Team {
 			c.Team = s.Name
 		}
-		c.Machines, c.Slots = c.Machines+1, c.Slots+s.Slots
+		c.Machines, c.Slots, slots = c.Machines+1, c.Slots+s.Slots*batch, slots+s.Slots
 	}
 	if known := p.costs[keyOf(gates, generator)]; known != nil && c.Slots > 0 {
-		c.Interval = known.each / time.Duration(c.Slots)
+		c.Interval = known.each / time.Duration(slots)
 	}
 	if lacking := p.lacking(gates); c.Machines == 0 && len(lacking) > 0 {
 		c.Missing = fmt.Sprintf("the server has no gate %q, and no active gate machine has all of %s (run hone gate work --gate-cmd %[1]s=CMD, or see hone gate list)",

@@ -40,7 +40,7 @@ Examples:
 			&cli.IntFlag{Name: "slots", Usage: "judge `N` samples at a time, with up to N processes of each gate program", DefaultText: "the number of CPUs"},
 			&cli.StringFlag{Name: "data", Usage: "keep temporary files in `DIR`", DefaultText: "./hone-gates-NAME"},
 			&cli.StringSliceFlag{Name: "gate-cmd", Usage: "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"},
-			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a gate program to check one sample, such as 90s"},
+			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a gate program to check one sample or batch, such as 90s"},
 			worker.StartTimeoutFlag(),
 			&cli.DurationFlag{Name: "grace", Value: 25 * time.Second, Usage: "the `TIME` allowed for finishing batches at shutdown; the rest go to another machine"},
 			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
