@@ -23,11 +23,16 @@ const (
 	enoughRows  = 1024
 )
 
+// bulkInterval is the interval between the commits of deliveries that can wait: see [leader.Leader.CanWait]. Their
+// bytes bypass the leader, whose cost is therefore mostly per commit.
+const bulkInterval = 2 * time.Second
+
 // commit is the group commit loop: it batches judged deliveries of one space version into a part and a log entry.
 func (t *term) commit(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	slots := make(chan struct{}, judges)
 	var waiting [][]*delivery
+	var last time.Time
 	for {
 		var batch []*delivery
 		var rest [][]*delivery
@@ -59,6 +64,10 @@ func (t *term) commit(ctx context.Context) error {
 		case more:
 			gatherMore(ctx, t.judged, t.c.o.Linger, take)
 		}
+		for len(rest) == 0 && rows < enoughRows && time.Since(last) < bulkInterval && ctx.Err() == nil && t.canWait(batch) {
+			gatherMore(ctx, t.judged, bulkInterval/8, func(judged []*delivery) bool { take(judged); return false })
+		}
+		last = time.Now()
 		// Keep growing the batch while earlier batches occupy all commit slots.
 		for held := false; !held; {
 			more := t.judged
@@ -81,6 +90,13 @@ func (t *term) commit(ctx context.Context) error {
 			return nil
 		})
 	}
+}
+
+func (t *term) canWait(batch []*delivery) (can bool) {
+	if batch[0].Direct {
+		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { can = l.CanWait(inner(batch)) })
+	}
+	return can
 }
 
 // spaceOf returns the space version that a campaign is pinned to, which determines the columns of a part.

@@ -186,3 +186,48 @@ func TestStagingLimitBelowOneUnit(t *testing.T) {
 		w.Ends("c", "done", api.Counts{Requested: 100, Committed: 100})
 	})
 }
+
+// remoteGates marks its results as those of a gate machine.
+type remoteGates struct{ *coordinatortest.Gates }
+
+func (g *remoteGates) Judge(ctx context.Context, lookup func(string, int) (*loop.Definition, []string, error), epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
+	judged, err := g.Gates.Judge(ctx, lookup, epoch, deliveries)
+	for _, j := range judged {
+		for i := range j.Samples {
+			j.Samples[i].Judge = "machine"
+		}
+	}
+	return judged, err
+}
+
+// Deliveries whose bytes bypass the leader share a commit every two seconds, but a campaign's last ones do not wait.
+func TestDirectUploadsShareCommits(t *testing.T) {
+	for direct, want := range map[bool][2]int{true: {5, 7}, false: {20, 20}} {
+		gates := new(remoteGates)
+		inWorld(t, coordinator.Options{Gates: gates}, func(t *testing.T, w *world) {
+			gates.Gates = w.Gates
+			w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
+			w.Must("POST", "/v1/policies", coordinatortest.PolicyDocument)
+			w.Must("POST", "/v1/campaigns", document("c", 200, 10, ""))
+			ann := w.Join("ann")
+			var mu sync.Mutex
+			commits, units := map[time.Time]bool{}, 0
+			for next := w.Next(ann, 1); len(next) > 0; units++ {
+				d := coordinatortest.Made("ann", next[0])
+				d.Direct, next = direct, w.Next(ann, 1)
+				w.Stage("ann", d.Unit)
+				w.Coord.Deliver(ann, []loop.Delivery{d}, func() {}, func([]loop.Answer) {
+					mu.Lock()
+					defer mu.Unlock()
+					commits[time.Now()] = true
+				})
+				w.Idle(time.Second / 2)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if n := len(commits); n < want[0] || n > want[1] || w.Show("c").Committed != 200 {
+				t.Errorf("direct %v: %d commits of %d units; %+v", direct, n, units, w.Show("c").Counts)
+			}
+		})
+	}
+}

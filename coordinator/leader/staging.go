@@ -74,3 +74,23 @@ func (l *Leader) limitStaging(campaign string) {
 		l.wakeIfResumed(campaign, func() { l.schedule.Throttle(campaign, false) })
 	}
 }
+
+// CanWait reports whether judged deliveries may wait for a larger commit. That needs direct uploads that gate machines
+// have judged, more samples of each campaign on their way, and no lease that depends on the commit.
+func (l *Leader) CanWait(batch []*Delivery) bool {
+	samples := make(map[string]uint64)
+	for _, d := range batch {
+		j, from := &d.Judged, l.sessions[d.Session]
+		pooled := len(j.Samples) > 0 && j.Samples[0].Judge != ""
+		if !d.Direct || !pooled || from == nil || !from.known || len(from.doubts) > 0 || l.schedule.Rests(d.Unit.Campaign) {
+			return false
+		}
+		samples[d.Unit.Campaign] += uint64(d.Unit.Count)
+	}
+	for campaign, n := range samples {
+		if l.schedule.Flying(campaign) <= n {
+			return false
+		}
+	}
+	return true
+}
