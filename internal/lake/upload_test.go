@@ -113,6 +113,12 @@ func TestPresignedUploadC19(t *testing.T) {
 		if _, err := io.Copy(&got, in); err != nil || !bytes.Equal(got.Bytes(), body) {
 			t.Errorf("read %d bytes, %v", got.Len(), err)
 		}
+		if _, err := in.(io.Seeker).Seek(int64(len(body)-3), io.SeekStart); err != nil {
+			t.Fatal(err)
+		}
+		if end, err := io.ReadAll(in); err != nil || string(end) != "789" {
+			t.Errorf("after a seek: %q, %v", end, err)
+		}
 	})
 	t.Run("a bundle that came through the leader wins", func(t *testing.T) {
 		if _, err := leader.Stage(ctx, "w1", u.ID(), loop.Bundle, strings.NewReader("second")); err != nil {
