@@ -22,6 +22,8 @@ type part struct {
 
 // parts are run in this order.
 var parts = []part{
+	{name: "bytes", run: leaderBytes, flags: []cli.Flag{&cli.IntFlag{Name: "large-samples", Usage: "bytes: the `NUMBER` of 400 KB samples in each campaign", Value: 2000}}},
+	{name: "slots", run: slots},
 	{name: "decode", run: decode},
 	recallPart,
 	duplicatesPart,
@@ -65,6 +67,7 @@ func Command(write func(w io.Writer, output string, measures []Measure) error) *
 			&cli.StringSliceFlag{Name: "part", Usage: "a `PART` to run, repeatable: " + strings.Join(names, ", ") + " (default: all)"},
 			&cli.StringFlag{Name: "output", Usage: "the `FORMAT`: table or json", Value: "table"},
 			&cli.Uint64Flag{Name: "seed", Usage: "the seed of images and planted faults", Value: 1},
+			&cli.StringFlag{Name: "hone", Usage: "the hone `PROGRAM` to measure (default: build it)"},
 			&cli.StringFlag{Name: "python", Usage: "a Python `PROGRAM` with the packages of bench/gates/requirements.txt (default: install them into a cached environment)"},
 		}, flags...),
 		Action: func(c *cli.Context) error {
