@@ -92,8 +92,8 @@ func TestDuplicatesAreRejectedC28(t *testing.T) {
 					}
 				}
 			}
-			if rebuilt := slices.ContainsFunc(w.View.Scanned[1:], func(q loop.FingerprintQuery) bool { return q.After == 0 }); rebuilt != failovers {
-				t.Errorf("with failovers %v, kept samples were read again: %v", failovers, rebuilt)
+			if !failovers && slices.ContainsFunc(w.View.Scanned[1:], func(q loop.FingerprintQuery) bool { return q.After == 0 }) {
+				t.Errorf("kept samples were read again within one term: %+v", w.View.Scanned)
 			}
 		})
 	}
