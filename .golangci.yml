@@ -1,82 +1,99 @@
-# Lint, golangci-lint v2. Nothing is on but what is named here, each with its
-# reason; .ci/lint installs the pinned version. Who may import whom, and what pure
-# packages must not do, stands in law_test.go, so that `go test` alone finds it.
+# Configuration of golangci-lint v2; .ci/lint installs the pinned version. Only the linters listed here are enabled.
+# Import and purity rules are in law_test.go, so that `go test` alone enforces them.
 version: "2"
 
 run:
   build-tags: [duckdb_arrow] # analytics does not build without it
   timeout: 15m
-  allow-serial-runners: true # two at a time wait for each other
+  allow-serial-runners: true # concurrent runs wait for each other
   relative-path-mode: gomod
 
 linters:
   default: none
   enable:
-    - bodyclose    # an HTTP body left open holds its connection
-    - errorlint    # errors are compared with errors.Is and AsType, wrapped with %w
-    - exhaustive   # a new command, event or kind must be thought of everywhere
-    - govet        # what the compiler lets pass
-    - ineffassign  # a value that nobody reads is a mistake in waiting
+    - bodyclose    # an unclosed HTTP body leaks its connection
+    - errcheck     # an ignored write error loses data (I1); `_ =` marks a deliberate one
+    - errorlint    # errors are compared with errors.Is and AsType, and wrapped with %w
+    - exhaustive   # every switch handles a new command, event or kind
+    - govet
+    - ineffassign
     - misspell     # comments are documentation
-    - nilerr       # "if err != nil { return nil }" loses what I1 promises to keep
-    - revive       # only its rules below
+    - nilerr       # "if err != nil { return nil }" hides a failure (I1)
+    - revive       # only the rules below
     - sloglint     # log attributes have constant keys, so that logs can be searched
-    - staticcheck  # real bugs, deprecated names
-    - unconvert    # noise
-    - unused       # code that nothing calls is a stub or a leftover
-  # Left off, and why:
-  #   contextcheck  work in flight has a context of its own by design ("take no
-  #                 more" is not "abandon what is done"), which it takes for a mistake
-  #   errcheck      every deferred Close of something read would need a comment;
-  #                 writes are checked by review and by the durability tests
-  #   funlen, gocyclo, gocognit, lll, mnd   taste, not mistakes; a file near 300 lines is the rule
-  #   gosec         flags every file mode and conversion; input is bounded by fuzzed decoders
+    - staticcheck
+    - unconvert
+    - unused
+  # Disabled:
+  #   contextcheck  in-flight work has its own context by design, because draining must not cancel it
+  #   funlen, gocyclo, gocognit, lll, mnd   matters of style; files stay near 300 lines
+  #   gosec         flags every file mode and conversion; fuzzed decoders bound the input
   #   wrapcheck     `op: ...: %w` belongs where an operation has a name, not at every return
-  #   testpackage   some tests compare a clever function with its naive twin from inside
-  #   paralleltest  tests share two cores with each other as it is
+  #   testpackage   some tests compare an unexported function with a reference implementation
+  #   paralleltest  packages already run in parallel
 
   settings:
+    errcheck:
+      exclude-functions:
+        # Terminal and log output.
+        - fmt.Fprint
+        - fmt.Fprintf
+        - fmt.Fprintln
+        # Closing readers and connections. Close of a file is not exempt unless it is deferred: see the rules below.
+        - (io.Closer).Close
+        - (io.ReadCloser).Close
+        - (net.Conn).Close
+        - (net.Listener).Close
+        - (*database/sql.Rows).Close
+        # Never fails, or reports its error at Flush.
+        - crypto/rand.Read
+        - (*bufio.Writer).Write
+        - (*bufio.Writer).WriteByte
+        - (*bufio.Writer).WriteString
+
     exhaustive:
-      # A default that says what happens to everything else is an answer.
       default-signifies-exhaustive: true
-      # Of other people's types we care for what we take, and refuse the rest.
+      # Switches on other modules' enums handle the values that Hone supports, and reject the rest.
       ignore-enum-types: ^github\.com/
 
     govet:
       enable-all: true
       disable:
-        - fieldalignment # fields are ordered for readers; the big collections are bitmaps and columns
-        - shadow         # a shadowed err in a short scope is idiom
+        - fieldalignment # fields are ordered for readers; the large collections are bitmaps and columns
+        - shadow         # shadowing err in a short scope is idiomatic
 
     misspell:
-      locale: UK       # comments are in British English, as is the vocabulary
-      ignore-rules: [artifact, artifacts, catalogs, materialized, materializes] # the words of package testing and of SQL
-      mode: restricted # comments only: SQL, image/color and misspelt test data are as they are
+      locale: UK
+      ignore-rules: [artifact, artifacts, catalogs, materialized, materializes, prioritize] # names in Go, SQL and the CLI
+      mode: restricted # comments only
 
     revive:
       rules:
-        # What is exported says what it is. The other rules repeat staticcheck or are taste.
+        # The other rules repeat staticcheck or are matters of style.
         - name: exported
           arguments: [disableStutteringCheck]
         - name: package-comments
 
     sloglint:
       no-mixed-args: true
-      # static-msg is off: what raft logs is passed on as it came.
+      # static-msg is off, because Raft's log messages are forwarded unchanged.
       key-naming-case: snake
 
     staticcheck:
       checks:
         - all
-        - -ST1000 # revive's package-comments says it
-        - -QF*    # suggestions for an editor
+        - -ST1000 # duplicates revive's package-comments
+        - -QF*    # editor suggestions
 
   exclusions:
     rules:
-      # A test may insist that the very type is returned, unwrapped; and may look at
-      # only some of the kinds.
+      # A test may require an unwrapped error type, handle only some kinds, and ignore errors that a later assertion
+      # would reveal.
       - path: _test\.go$
-        linters: [errorlint, exhaustive]
+        linters: [errcheck, errorlint, exhaustive]
+      # Deferred cleanup. A writer is closed explicitly, and that error is checked.
+      - source: '^\s*defer .*\b(Close|Cleanup|Remove|RemoveAll|Rollback|stop)\('
+        linters: [errcheck]
 
 issues:
   max-issues-per-linter: 0 # show everything

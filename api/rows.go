@@ -40,7 +40,7 @@ func (c *Client) Rows(ctx context.Context, name string, version int, from int64)
 				}
 			}
 			defer func() {
-				body.close()
+				_ = body.close()
 				body = nil
 			}()
 			for err == nil && next < header.Samples {
@@ -76,11 +76,11 @@ func (c *Client) openRows(ctx context.Context, name string, version int, from in
 	}
 	s := &rowStream{bufio.NewReaderSize(answer.Body, maxRow), answer.Body.Close}
 	if err := s.decode(&header); err != nil {
-		s.close()
+		_ = s.close()
 		return nil, header, err
 	}
 	if header.Hone != RowsFormat {
-		s.close()
+		_ = s.close()
 		return nil, header, fmt.Errorf("the response format is %q, not %q", header.Hone, RowsFormat)
 	}
 	return s, header, nil

@@ -183,7 +183,7 @@ func (c *cluster) stop() error {
 		case <-time.After(20 * time.Second):
 			n.kill()
 		}
-		n.log.Close()
+		_ = n.log.Close()
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func profiled(path string) (end func(), err error) {
 	}
 	return func() {
 		pprof.StopCPUProfile()
-		file.Close()
+		_ = file.Close()
 	}, nil
 }
 

@@ -115,7 +115,7 @@ func (c *loadGenerator) leave() {
 	c.running.Wait()
 	for _, w := range c.workers {
 		if w.conn != nil {
-			w.conn.Close()
+			_ = w.conn.Close()
 		}
 	}
 	c.client.CloseIdleConnections()

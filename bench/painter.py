@@ -17,30 +17,30 @@ import torch
 import hone
 
 BATCH, SIZE = 32, 128
-CARD = torch.cuda.is_available()
-STEP = 0.0 if CARD else float(os.environ.get("PAINTER_STEP", "0.5"))
+GPU = torch.cuda.is_available()
+STEP = 0.0 if GPU else float(os.environ.get("PAINTER_STEP", "0.5"))
 
 torch.manual_seed(1)
 torch.set_num_threads(1)
-device = torch.device("cuda" if CARD else "cpu")
+device = torch.device("cuda" if GPU else "cpu")
 net = torch.nn.Sequential(
-    torch.nn.Conv2d(3, 64 if CARD else 4, 5, padding=2),
+    torch.nn.Conv2d(3, 64 if GPU else 4, 5, padding=2),
     torch.nn.Tanh(),
-    torch.nn.Conv2d(64 if CARD else 4, 3, 5, padding=2),
+    torch.nn.Conv2d(64 if GPU else 4, 3, 5, padding=2),
     torch.nn.Sigmoid(),
 ).to(device)
 
 
 @hone.generator(version="1", outputs=["image.png", "label.json"], batch=BATCH)
-@torch.inference_mode()
+@torch.inference_mode()  # type: ignore[untyped-decorator, unused-ignore]  # torch may not be installed
 def paint(drafts: list[hone.Draft]) -> dict[str, Any]:
     """Generates images of noise, smoothed by a network."""
     began = time.monotonic()
     noise = [torch.randn(3, SIZE // 8, SIZE // 8, generator=torch.Generator().manual_seed(d.seed >> 1)) for d in drafts]
     pictures = torch.nn.functional.interpolate(torch.stack(noise).to(device), scale_factor=8)
-    for _ in range(400 if CARD else 1):
+    for _ in range(400 if GPU else 1):
         pictures = net(pictures)
-    if CARD:
+    if GPU:
         torch.cuda.synchronize()
     else:
         time.sleep(max(0.0, began + STEP - time.monotonic()))

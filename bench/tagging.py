@@ -58,7 +58,8 @@ def scene(chance: random.Random) -> Scene:
 
 def rendered(shown: Scene, chance: random.Random) -> Image.Image:
     """Renders a scene with the starter's generator."""
-    return gray(np.array(render(SimpleNamespace(scenario=shown, rng=chance))).reshape(SIZE, SIZE))
+    draft: Any = SimpleNamespace(scenario=shown, rng=chance)
+    return gray(np.array(render(draft), dtype=np.float64).reshape(SIZE, SIZE))
 
 
 def photographed(shown: Scene, chance: random.Random, *, far: bool) -> Image.Image:
@@ -164,7 +165,7 @@ def belts(path: str) -> Pair:
 def measure(factor: Factor, seen: dict[str, Array], truth: Any, errs: float) -> list[tuple[float, ...]]:
     """Returns per set: interval coverage, the error in points, the fraction tagged, and the tags' error rate."""
     count = len(factor.levels)
-    found = []
+    found: list[tuple[float, ...]] = []
     for seed in range(SETS):
         chance = np.random.default_rng([seed, *truth[:9]])
         shares = np.full(count, (1 - FREQUENT[count]) / (count - 1))
@@ -202,7 +203,7 @@ def judged(pair: Pair) -> Iterator[list[list[tuple[float, ...]]]]:
         for pictures in (pair.samples, pair.real)
     )
     for number, (name, levels) in enumerate(pair.levels.items()):
-        truth, field = pair.made[:, number], pair.shown[:, number]
+        truth, field = pair.made[:, number].astype(np.int64), pair.shown[:, number]
         taggers, known = {}, []
         for view, rows in samples.items():
             taggers[view], share = train(rows, truth, len(levels), np.random.default_rng(0))

@@ -74,7 +74,7 @@ func newSocket(conn *websocket.Conn, p timing, do func(func())) *socket {
 		s.stream.gathers = true
 	}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
-	s.alive()
+	_ = s.alive()
 	conn.SetReadLimit(2 * wire.MaxFrame) // read enforces a lower limit, with a clear error
 	conn.SetPongHandler(func(string) error { return s.alive() })
 	conn.SetPingHandler(func(text string) error {

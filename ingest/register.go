@@ -126,7 +126,7 @@ func (in *Ingest) serve(c huma.Context, take func(huma.Context) (*api.Posted, er
 	if err == nil {
 		c.SetHeader("Content-Type", "application/json")
 		c.SetStatus(http.StatusOK)
-		json.NewEncoder(c.BodyWriter()).Encode(posted) //nolint:errchkjson // the client may have disconnected
+		_ = json.NewEncoder(c.BodyWriter()).Encode(posted) // the client may have disconnected
 		return
 	}
 	problem := api.ProblemFrom(err)
@@ -138,7 +138,7 @@ func (in *Ingest) serve(c huma.Context, take func(huma.Context) (*api.Posted, er
 	}
 	c.SetHeader("Content-Type", api.ProblemType)
 	c.SetStatus(problem.Status)
-	json.NewEncoder(c.BodyWriter()).Encode(problem) //nolint:errchkjson // the client may have disconnected
+	_ = json.NewEncoder(c.BodyWriter()).Encode(problem) // the client may have disconnected
 }
 
 // outcomes handles a post of outcomes.

@@ -76,7 +76,7 @@ func start(typed string, environment []string, grace time.Duration, k *reaper, l
 	closeAll := func(files [3]*os.File) {
 		for _, f := range files {
 			if f != nil {
-				f.Close()
+				_ = f.Close()
 			}
 		}
 	}
@@ -116,13 +116,13 @@ func start(typed string, environment []string, grace time.Duration, k *reaper, l
 			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		}
 		k.ended(cmd.Process.Pid)
-		p.stdin.Close()
+		_ = p.stdin.Close()
 		soon := time.Now().Add(drained)
 		_ = ours[1].SetReadDeadline(soon) // pipes have deadlines
 		_ = ours[2].SetReadDeadline(soon)
 		readers.Wait()
-		ours[1].Close()
-		ours[2].Close()
+		_ = ours[1].Close()
+		_ = ours[2].Close()
 		close(p.gone)
 	}()
 	return p, nil
@@ -286,7 +286,7 @@ func (p *process) awaitGone() {
 func (p *process) stop() (e ending) {
 	began := time.Now()
 	p.once.Do(func() { close(p.stopping) })
-	p.stdin.Close()
+	_ = p.stdin.Close()
 	if !p.exits() {
 		e.signalled = "SIGTERM"
 		p.signal(syscall.SIGTERM)

@@ -38,7 +38,7 @@ func startReaper() (*reaper, error) {
 	k.cmd.Dir = "/"
 	k.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shields it from the terminal's Ctrl-C
 	if err := k.cmd.Start(); err != nil {
-		write.Close()
+		_ = write.Close()
 		return nil, fmt.Errorf("start the process reaper: %w", err)
 	}
 	return k, nil

@@ -48,7 +48,7 @@ func openScratch(base string) (*scratch, error) {
 		dir := filepath.Join(base, e.Name())
 		if lock, err := lockDir(dir, filelock.TryLock); e.IsDir() && err == nil {
 			err = removeAll(dir)
-			lock.Close()
+			_ = lock.Close()
 			if err != nil {
 				return nil, fmt.Errorf("sweep %s: %w", base, err)
 			}
@@ -71,7 +71,7 @@ func lockDir(dir string, lock func(*os.File) error) (*os.File, error) {
 		return nil, err
 	}
 	if err := lock(f); err != nil {
-		f.Close()
+		_ = f.Close()
 		return nil, err
 	}
 	return f, nil
@@ -118,7 +118,7 @@ func newCollector(dir string) (*collector, error) {
 	return &collector{root: root, seen: map[string]bool{}}, nil
 }
 
-func (c *collector) close() { c.root.Close() }
+func (c *collector) close() { _ = c.root.Close() }
 
 // members reads a sample's files, given by member name. Its errors are violations of RuleFiles.
 func (c *collector) members(files map[string]string) ([]loop.Member, error) {

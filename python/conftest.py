@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 from collections.abc import Callable, Iterator
@@ -14,6 +15,18 @@ os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # matrices are small, and ot
 
 import hone
 from servers import ROOT, Server
+
+# Libraries that are too large for CI. `just clients` runs their tests; bpy is for examples/blender.
+OPTIONAL = re.compile(r"\b(bpy|datasets|lightning|mlcroissant|torch|transformers)\b", re.IGNORECASE)
+
+
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    """Fail a CI run that skipped a test for another reason than a missing optional library."""
+    reporter: Any = session.config.pluginmanager.get_plugin("terminalreporter")
+    for report in reporter.stats.get("skipped", []) if os.environ.get("CI") else []:
+        if not OPTIONAL.search(reason := report.longrepr[2]):
+            reporter.write_line(f"\nunexpected skip of {report.nodeid}: {reason}")
+            session.exitstatus = pytest.ExitCode.TESTS_FAILED
 
 
 @pytest.fixture(autouse=True)

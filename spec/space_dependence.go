@@ -155,6 +155,6 @@ func (e *editor) quote(name string) string {
 	var quoted bytes.Buffer
 	encoder := json.NewEncoder(&quoted)
 	encoder.SetEscapeHTML(false)
-	encoder.Encode(name) //nolint:errchkjson // a string always encodes
+	_ = encoder.Encode(name) // a string always encodes
 	return strings.TrimSpace(quoted.String())
 }

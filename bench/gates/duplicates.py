@@ -14,11 +14,13 @@ import json
 import sys
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import imagehash
 import numpy as np
 import skimage.data
 from cleanvision import Imagelab
+from numpy.typing import NDArray
 from PIL import Image, ImageFilter
 
 COPIES = 300
@@ -37,7 +39,7 @@ def photo_crops() -> list[Image.Image]:
 
 
 def faults(random: np.random.Generator) -> dict[str, Callable[[Image.Image], Image.Image]]:
-    def add(image: Image.Image, levels: np.ndarray | int) -> Image.Image:
+    def add(image: Image.Image, levels: NDArray[Any] | int) -> Image.Image:
         return Image.fromarray(np.clip(np.asarray(image, float) + levels, 0, 255).round().astype(np.uint8))
 
     def jpeg(image: Image.Image) -> Image.Image:
@@ -71,7 +73,7 @@ def write(folder: Path, images: list[Image.Image], random: np.random.Generator) 
 
 
 def phash(paths: dict[str, list[Path]], size: int) -> dict[str, list[int]]:
-    def hashes(group: str) -> np.ndarray:
+    def hashes(group: str) -> NDArray[Any]:
         bits = [imagehash.phash(Image.open(path), size).hash.ravel() for path in paths[group]]
         return np.packbits(bits, axis=1).view(np.uint64)
 

@@ -7,8 +7,10 @@ search, 10,000 to verify, and the rest to train on. The output has a line per mo
 
 import csv
 import sys
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 from sklearn.compose import make_column_transformer
 from sklearn.ensemble import HistGradientBoostingClassifier
 from sklearn.linear_model import LogisticRegression
@@ -20,7 +22,7 @@ NAMES = [1, 3, 5, 6, 7, 8, 9, 13]
 HELD = 10_000
 
 
-def read(paths: list[str]) -> tuple[np.ndarray, np.ndarray]:
+def read(paths: list[str]) -> tuple[NDArray[Any], NDArray[Any]]:
     rows = []
     for path in paths:
         with open(path, newline="") as file:
@@ -36,9 +38,7 @@ def main() -> None:
         order = np.random.default_rng(split).permutation(len(label))
         search, verify, train = order[:HELD], order[HELD : 2 * HELD], order[2 * HELD :]
         linear = make_pipeline(
-            make_column_transformer(
-                (StandardScaler(), NUMBERS), (OneHotEncoder(handle_unknown="ignore"), NAMES)
-            ),
+            make_column_transformer((StandardScaler(), NUMBERS), (OneHotEncoder(handle_unknown="ignore"), NAMES)),
             LogisticRegression(max_iter=1000),
         )
         trees = make_pipeline(

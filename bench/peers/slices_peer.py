@@ -6,27 +6,25 @@ package, and FACTOR=LEVEL by position.
 """
 
 import sys
+from typing import Any
 
 import numpy as np
 import pandas as pd
 from divexplorer import DivergenceExplorer, DivergencePatternProcessor
+from numpy.typing import NDArray
 from sliceline.slicefinder import Slicefinder
 
 # As in bench/search.go, except for the support: divexplorer has no depth limit, and takes hours at a support of 1%.
 ALPHA, DEPTH, SUPPORT, DIVERGENCE_SUPPORT, REDUNDANT = 0.95, 3, 0.01, 0.05, 0.01
 
 
-def sliceline(table: np.ndarray, top: int) -> list[dict[int, int]]:
-    finder = Slicefinder(
-        alpha=ALPHA, k=top, max_l=DEPTH, min_sup=int(SUPPORT * len(table)), verbose=False
-    )
+def sliceline(table: NDArray[Any], top: int) -> list[dict[int, int]]:
+    finder = Slicefinder(alpha=ALPHA, k=top, max_l=DEPTH, min_sup=int(SUPPORT * len(table)), verbose=False)
     finder.fit(table[:, 1:].astype(int), table[:, 0])
-    return [
-        {f: int(level) for f, level in enumerate(s) if level is not None} for s in finder.top_slices_
-    ]
+    return [{f: int(level) for f, level in enumerate(s) if level is not None} for s in finder.top_slices_]
 
 
-def divexplorer(table: np.ndarray, top: int) -> list[dict[int, int]]:
+def divexplorer(table: NDArray[Any], top: int) -> list[dict[int, int]]:
     frame = pd.DataFrame(table[:, 1:].astype(int)).rename(columns=str)
     frame["error"] = table[:, 0].astype(int)
     patterns = DivergenceExplorer(frame).get_pattern_divergence(

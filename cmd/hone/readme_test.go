@@ -274,7 +274,7 @@ func TestReadmeCommandsAreRun(t *testing.T) {
 	for command, run := range map[string]struct{ by, as string }{
 		"pip install .":                    {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
 		"hone demo":                        {".ci/install", `(?m)^tries wheel hone$`},
-		"go test -tags duckdb_arrow ./...": {".ci/run", `(?m)^([A-Z]+=\S+ )?go test -tags duckdb_arrow \./\.\.\.( \|\| .*)?$`},
+		"go test -tags duckdb_arrow ./...": {".ci/run", `(?m)^report go test -tags duckdb_arrow \./\.\.\.( \|\| .*)?$`},
 	} {
 		if !slices.ContainsFunc(commands, func(line string) bool { return line == command || strings.HasPrefix(line, command+" ") }) {
 			t.Errorf("README.md does not have %q", command)

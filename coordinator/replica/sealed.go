@@ -87,7 +87,7 @@ func copySegment(files *segment.Filer, from types.SegmentWriter, to types.Segmen
 		}
 		batch = append(batch, types.LogEntry{Index: i, Data: append([]byte(nil), entry.Bs...)})
 		bytes += len(entry.Bs)
-		entry.Close()
+		_ = entry.Close()
 		if bytes < batchBytes && i < from.LastIndex() {
 			continue
 		}

@@ -49,7 +49,7 @@ def main() -> None:
     arguments = ["--gpus", "all", *options.arguments] if options.gpus else options.arguments
     ray.init()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # in place of Ray's, which aborts
-    place = Worker.options(num_cpus=options.cpus, num_gpus=options.gpus)
+    place = Worker.options(num_cpus=options.cpus, num_gpus=options.gpus)  # type: ignore[attr-defined]  # Ray adds it
     workers = [place.remote(f"{options.name}-{n}", options.program, arguments) for n in range(options.workers)]
     try:
         ended, _ = ray.wait([worker.wait.remote() for worker in workers])

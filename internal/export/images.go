@@ -139,11 +139,11 @@ func (t *target) imageRecords(shards ...Shard) iter.Seq2[imageRecord, error] {
 				var line imageRecord
 				err := lines.Decode(&line)
 				if !yield(line, err) || err != nil {
-					file.Close()
+					_ = file.Close()
 					return
 				}
 			}
-			file.Close()
+			_ = file.Close()
 		}
 	}
 }

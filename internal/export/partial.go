@@ -54,7 +54,7 @@ func (p *partial) commit() (loop.Digest, error) {
 // discard removes the file, unless it is committed.
 func (p *partial) discard() {
 	if p.file != nil {
-		p.file.Close()
+		_ = p.file.Close()
 		_ = os.Remove(p.path())
 		p.file = nil
 	}

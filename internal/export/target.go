@@ -137,7 +137,7 @@ func (t *target) aboutPath(name string) string { return filepath.Join(t.about, n
 func (t *target) close() error {
 	for _, f := range []*os.File{t.journal, t.lock} {
 		if f != nil {
-			f.Close()
+			_ = f.Close()
 		}
 	}
 	if t.scratch == "" {

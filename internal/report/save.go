@@ -14,8 +14,8 @@ func Save(path string, n *Numbers) (err error) {
 	}
 	defer func() {
 		if err != nil {
-			file.Close()
-			os.Remove(file.Name())
+			_ = file.Close()
+			_ = os.Remove(file.Name())
 			err = fmt.Errorf("write %s: %w", path, err)
 		}
 	}()

@@ -315,13 +315,13 @@ func LockDir(dir string) (unlock func(), err error) {
 		return nil, fmt.Errorf("open %s: %w", dir, err)
 	}
 	if err := filelock.TryLock(file); err != nil {
-		file.Close()
+		_ = file.Close()
 		if !errors.Is(err, filelock.ErrLocked) {
 			return nil, &loop.Error{Field: "data", Problem: fmt.Sprintf("%s cannot be locked: %v", dir, err), Remedy: "choose a --data on a disk of this machine"}
 		}
 		return nil, loop.Conflict("data", "%s is in use by another process: stop that one, or choose another --data", dir)
 	}
-	return func() { file.Close() }, nil
+	return func() { _ = file.Close() }, nil
 }
 
 // keepPrivate removes group and other permissions from an existing directory.

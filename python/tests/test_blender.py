@@ -49,7 +49,7 @@ def python(program: str, *path: Path) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.skipif(find_spec("bpy") is None, reason="pip install -r examples/blender/requirements.txt")
+@pytest.mark.skipif(find_spec("bpy") is None, reason="needs bpy; see examples/blender/requirements.txt")
 def test_a_picture_comes_with_what_it_shows() -> None:
     said = python(RENDER)
     first, other, again = json.loads(said.stderr.splitlines()[-1])

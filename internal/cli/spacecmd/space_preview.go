@@ -199,12 +199,12 @@ func previewGenerator(c *cli.Context) (gpuworker.Generator, func(), error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	remove := func() { os.RemoveAll(dir) }
+	remove := func() { _ = os.RemoveAll(dir) }
 	opened, err := program.OpenGenerator(c.Context, program.Options{Name: "preview", Command: command, Dir: dir,
 		StartTimeout: c.Duration("start-timeout"), Logger: worker.Logger(c)})
 	if err != nil {
 		remove()
 		return nil, nil, err
 	}
-	return worker.Program{Generator: opened}, func() { opened.Close(); remove() }, nil
+	return worker.Program{Generator: opened}, func() { _ = opened.Close(); remove() }, nil
 }
