@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -153,6 +154,11 @@ func (h *history) apply(c *state.Command) {
 			h.rounds[name] = append(h.rounds[name], c.OpenRound.Round)
 		}
 	case c.Commit != nil:
+		for i := range c.Commit.Deliveries {
+			if d := &c.Commit.Deliveries[i]; slices.ContainsFunc(d.Rejected, func(r state.Rejected) bool { return r.Reason == harshReason }) {
+				h.t.Errorf("%s lost an attempt to a faulty gate machine (C29)", d.Unit.ID())
+			}
+		}
 		h.commit(c.Commit)
 	case c.Append != nil:
 		h.append(c.Append)
@@ -172,6 +178,10 @@ func (h *history) apply(c *state.Command) {
 			h.merged[c.Compact.Part.Key] = true
 		}
 	case c.Account != nil:
+	case c.HoldWorker != nil && c.HoldWorker.Gate != "":
+		if !strings.HasPrefix(c.HoldWorker.Worker, "harsh") {
+			h.t.Errorf("a sound gate machine is held: %+v (C29)", c.HoldWorker)
+		}
 	case c.RegisterNode != nil, c.ForgetNode != nil, c.Checkpoint != nil, c.RaiseVersion != nil:
 	default:
 		h.t.Fatalf("a command that these tests do not bring about: %+v", c)

@@ -39,7 +39,8 @@ func (m *tormentor) killGateMachines() {
 	m.start(names...)
 }
 
-// misjudge adds a machine that rejects everything, until it is held. None of its verdicts may count (C29).
+// misjudge adds a machine that rejects everything, until it is held. The history checks that none of its verdicts
+// entered the log (C29).
 func (m *tormentor) misjudge() {
 	count := func(is func(api.GateMachine) bool) int {
 		list, _ := m.client.GateList(m.ctx) // it is retried
@@ -66,13 +67,6 @@ func (m *tormentor) misjudge() {
 	m.await("its campaign", func() bool { _, err := m.client.Dataset(m.ctx, name, 1); return err == nil })
 	m.kill(name)
 	m.say("%s", name)
-	m.await("the verdicts", func() bool {
-		table, err := m.client.SQL(m.ctx, "SELECT count(*) FROM shapes.verdicts WHERE judge = '"+name+"'", 0)
-		if err == nil && fmt.Sprint(table.Rows) != "[[0]]" {
-			m.t.Errorf("%v rejections by %s cost an attempt (C29)", table.Rows, name)
-		}
-		return err == nil
-	})
 }
 
 // harshMachineEnv makes the test binary a gate machine that rejects everything. Its lines are the name, the servers
@@ -82,11 +76,13 @@ const harshMachineEnv = "HONE_TEST_HARSH_MACHINE"
 // harshGate has the name and version of the gate blank.
 type harshGate struct{}
 
+const harshReason = "the gate is broken"
+
 func (harshGate) Name() string    { return "blank" }
 func (harshGate) Version() string { return gate.New(gate.Options{}).Declarations()["blank"].Version }
 
 func (harshGate) Judge(context.Context, *gate.Sample) (bool, string, []loop.Score, error) {
-	return false, "the gate is broken", nil, nil
+	return false, harshReason, nil, nil
 }
 
 func harshMachineMain(text string) (code int) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hone/gate"
+	"hone/internal/gatepool/audit"
 	"hone/loop"
 )
 
@@ -222,6 +223,21 @@ func TestLenientMachineIsHeld(t *testing.T) {
 	w.expect("2+1 by m1", w.deliver("a bad c"))
 	if len(w.held) != 1 || w.held["lenient"] != "its gate text accepted a sample that m1 rejected: it is bad" || w.Capacity([]string{"text"}, "g").Slots != 14 {
 		t.Errorf("held are %v", w.held)
+	}
+}
+
+// A second opinion on a rejection costs one sample, however far into the bundle that is.
+func TestRejectionIsJudgedTwice(t *testing.T) {
+	w, second := newWorld(t, 0), &textGate{}
+	w.auditor = audit.New(1)
+	w.start("m1", 64, &textGate{})
+	w.start("m2", 1, second)
+	w.judge(w.deliver("a")) // the first two batches are checked anyway
+	w.judge(w.deliver("a"))
+	second.calls.Store(0)
+	w.expect("2+1 by m1", w.deliver(strings.Repeat("x", 300<<10)+" bad c"))
+	if pool := w.Describe(nil).Pool; second.calls.Load() != 1 || pool.Checked != 3 || pool.Disputes != 0 {
+		t.Errorf("the second machine judged %d samples: %+v", second.calls.Load(), pool)
 	}
 }
 

@@ -451,3 +451,24 @@ func TestFingerprintColumn(t *testing.T) {
 		t.Errorf("the merged column is %s", got)
 	}
 }
+
+// C29: rows name the gate machine that judged them, also in a part that has the server's rows too.
+func TestJudgeColumn(t *testing.T) {
+	l, ctx, space := openLake(t), t.Context(), glove(t)
+	samples := []loop.SampleRow{sampleRow(0), sampleRow(1)}
+	samples[1].Judge, samples[1].Fingerprint = "cpu-1", []byte{1}
+	o, err := l.WriteSamples(ctx, 1, space, samples)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := l.ReadSamples(ctx, o.Key, space); err != nil || got[0].Judge != "" || got[1].Judge != "cpu-1" {
+		t.Errorf("%+v, %v", got, err)
+	}
+	verdict := loop.VerdictRow{Campaign: "c", Name: samples[0].Name, Scenario: samples[0].Scenario, Millis: 3, Judge: "cpu-2"}
+	if o, err = l.WriteVerdicts(ctx, 1, space, []loop.VerdictRow{verdict}); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := l.ReadVerdicts(ctx, o.Key, space); err != nil || got[0].Judge != "cpu-2" || got[0].Millis != 3 {
+		t.Errorf("%+v, %v", got, err)
+	}
+}

@@ -96,6 +96,21 @@ func TestPresignedUploadC19(t *testing.T) {
 		}
 	}
 
+	t.Run("a download seeks", func(t *testing.T) {
+		putTo(t, target.URL, body)
+		in, _, err := other.OpenStaged(ctx, "w1", u.ID(), loop.Bundle)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer in.Close()
+		if _, err := in.(io.Seeker).Seek(999_993, io.SeekStart); err != nil {
+			t.Fatal(err)
+		}
+		if rest, err := io.ReadAll(in); err != nil || string(rest) != "3456789" {
+			t.Errorf("%d bytes, %v", len(rest), err)
+		}
+	})
+
 	t.Run("a broken download resumes", func(t *testing.T) {
 		putTo(t, target.URL, body)
 		in, _, err := other.OpenStaged(ctx, "w1", u.ID(), loop.Bundle)
