@@ -115,8 +115,8 @@ func (a *Agent) ahead() int {
 }
 
 // room returns how many more units the worker can accept: one per free slot, plus the prefetch. Units that a
-// program has pipelined beyond the slots do not count, nor do those waiting for a failed generator. The caller
-// holds the lock.
+// program has pipelined beyond the slots do not count, nor do those waiting for a failed generator, up to the
+// limit at which accept rejects a lease. The caller holds the lock.
 func (a *Agent) room() int {
 	var in [spooling + 1]int
 	for _, j := range a.busy {
@@ -127,5 +127,5 @@ func (a *Agent) room() int {
 	if in[spooling]+a.uploading >= maxUploads+a.o.Slots || in[spooling]+len(a.held) >= a.o.MaxHeld {
 		return 0 // backpressure: the disk or the server is slower than the generators
 	}
-	return a.o.Slots + a.ahead() - in[waiting] - min(in[making], a.o.Slots)
+	return min(a.o.Slots+a.ahead()-in[waiting]-min(in[making], a.o.Slots), cap(a.tasks)-len(a.busy))
 }

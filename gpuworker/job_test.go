@@ -82,3 +82,17 @@ func TestNextUnitIsAskedForInTime(t *testing.T) {
 		}
 	}
 }
+
+// A program may take tiny units faster than their files are collected. The worker must not request a lease that it
+// would then have to report as failed.
+func TestCreditsStayWithinTheQueue(t *testing.T) {
+	a := &Agent{o: AgentOptions{Slots: 2, MaxHeld: 72}, tasks: make(chan task, 10), busy: map[loop.Unit]*job{}}
+	for _, u := range units(100, 1) {
+		if a.room() > 0 {
+			a.busy[u] = &job{phase: making}
+		}
+	}
+	if len(a.busy) != cap(a.tasks) {
+		t.Errorf("the worker requested %d units, and accepts %d", len(a.busy), cap(a.tasks))
+	}
+}

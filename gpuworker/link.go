@@ -281,7 +281,7 @@ func (a *Agent) accept(t task) error {
 		return nil
 	}
 	if len(a.busy) >= cap(a.tasks) {
-		return errors.New("there is no room for it")
+		return fmt.Errorf("the worker already has %d unfinished units, which is its limit", len(a.busy))
 	}
 	a.busy[t.unit] = &job{generator: t.generator.Describe().Name}
 	a.start(t)
