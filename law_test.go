@@ -64,7 +64,7 @@ var law = map[string]struct {
 	"coordinator/operations":          {hone: []string{"api"}},
 	"coordinator/replica":             {hone: []string{"loop", "api", "internal/fault", "coordinator/state", "coordinator/replica/replicatest", "internal/filelock"}, modules: []string{"*"}},
 	"coordinator/replica/replicatest": {hone: []string{"loop", "api", "coordinator/state", "coordinator/replica"}, modules: []string{"github.com/hashicorp/raft"}},
-	"coordinator":                     {hone: []string{"loop", "spec", "api", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest"}, tests: []string{"gate", "internal/quality/fingerprint"}, modules: []string{"*"}},
+	"coordinator":                     {hone: []string{"loop", "spec", "api", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest", "internal/quality/membership"}, tests: []string{"gate", "internal/quality/fingerprint"}, modules: []string{"*"}},
 	"coordinator/coordinatortest":     {hone: []string{"loop", "api", "coordinator", "coordinator/httpapi", "coordinator/state", "coordinator/schedule", "coordinator/replica"}},
 
 	"coordinator/httpapi":                 {hone: []string{"api", "coordinator", "coordinator/coordinatortest", "coordinator/httpapi/apidocs", "coordinator/httpapi/campaigns", "coordinator/httpapi/cluster", "coordinator/httpapi/datasets", "coordinator/httpapi/models", "coordinator/httpapi/route", "coordinator/httpapi/spaces", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/schedule", "coordinator/state", "internal/fault", "loop", "spec"}, modules: []string{"*"}},
@@ -83,7 +83,7 @@ var law = map[string]struct {
 	"internal/leadersocket":   {hone: []string{"loop", "api"}, modules: []string{"github.com/gorilla/websocket"}},
 	"internal/wire":           {hone: []string{"loop"}, modules: []string{"github.com/apache/arrow-go/v18", "github.com/fxamacker/cbor/v2"}},
 
-	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation", "internal/quality/artifacts", "internal/quality/fastpng", "internal/quality/fingerprint"}, modules: []string{"*"}},
+	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation", "internal/quality/artifacts", "internal/quality/membership", "internal/quality/neighbours", "internal/quality/fastpng", "internal/quality/fingerprint"}, modules: []string{"*"}},
 
 	"internal/annotation": {hone: []string{"loop", "internal/quality/fastpng"}, modules: []string{"golang.org/x/image/"}},
 
@@ -92,6 +92,9 @@ var law = map[string]struct {
 	"internal/quality/fastpng": {modules: []string{"github.com/klauspost/compress/"}, pure: true},
 
 	"internal/quality/artifacts": {pure: true},
+
+	"internal/quality/neighbours": {modules: []string{"gonum.org/v1/gonum/"}, pure: true},
+	"internal/quality/membership": {modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 
 	"program": {hone: []string{"loop", "internal/annotation", "internal/filelock"}, modules: []string{"*"}},
 
@@ -112,7 +115,7 @@ var law = map[string]struct {
 
 	"internal/export": {hone: []string{"loop", "api", "internal/humanize", "internal/annotation", "internal/filelock"}, modules: []string{"*"}},
 
-	"internal/report":            {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/report/reporttest"}, modules: []string{"*"}},
+	"internal/report":            {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/quality/neighbours", "internal/report/reporttest"}, modules: []string{"*"}},
 	"internal/report/reporttest": {modules: []string{"golang.org/x/net/html"}},
 
 	// Wiring and commands may import any package. Those without cgo stay cheap to test.

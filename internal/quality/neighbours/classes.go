@@ -1,0 +1,82 @@
+package neighbours
+
+import "math"
+
+// K is the number of nearest references whose distances are averaged.
+const K = 5
+
+// Classes holds reference vectors of equal length by class. The zero value is empty. After the last Add it is safe for
+// concurrent use.
+type Classes struct{ of map[int]*class }
+
+type class struct {
+	vectors [][]float32
+	// squares are the vectors' squared lengths.
+	squares []float32
+}
+
+// Add adds a reference, and retains the vector.
+func (c *Classes) Add(label int, vector []float32) {
+	if c.of == nil {
+		c.of = map[int]*class{}
+	}
+	if c.of[label] == nil {
+		c.of[label] = &class{}
+	}
+	of := c.of[label]
+	of.vectors, of.squares = append(of.vectors, vector), append(of.squares, dot(vector, vector))
+}
+
+// Score returns the mean distance to the [K] nearest references of a class, and the ratio of that to the least such
+// distance of any other class. Classes with fewer than K references are ignored: a result that needs one is NaN.
+func (c *Classes) Score(label int, vector []float32) (distance, ratio float64) {
+	distance, other := math.NaN(), math.Inf(1)
+	for l, of := range c.of {
+		switch {
+		case len(of.vectors) < K:
+		case l == label:
+			distance = of.distance(vector)
+		default:
+			other = min(other, of.distance(vector))
+		}
+	}
+	if math.IsInf(other, 1) {
+		return distance, math.NaN()
+	}
+	const least = 1e-3 // keeps the ratio finite, and at 1 if both distances are rounding errors
+	return distance, max(distance, least) / max(other, least)
+}
+
+func (c *class) distance(vector []float32) (mean float64) {
+	square, best := dot(vector, vector), newShortlist(K)
+	for i, reference := range c.vectors {
+		best.offer(i, square+c.squares[i]-2*dot(vector, reference))
+	}
+	for _, near := range best.entries {
+		mean += math.Sqrt(float64(max(0, near.cost))) / K
+	}
+	return mean
+}
+
+// shortlist keeps the entries with the lowest costs, in ascending order. Of equal costs it keeps the first.
+type shortlist struct{ entries []entry }
+
+type entry struct {
+	id   int
+	cost float32
+}
+
+func newShortlist(size int) shortlist { return shortlist{make([]entry, 0, size)} }
+
+func (s *shortlist) offer(id int, cost float32) {
+	if n := len(s.entries); n < cap(s.entries) {
+		s.entries = s.entries[:n+1]
+	} else if cost >= s.entries[n-1].cost {
+		return
+	}
+	i := len(s.entries) - 1
+	for ; i > 0 && s.entries[i-1].cost > cost; i-- {
+		s.entries[i] = s.entries[i-1]
+	}
+	s.entries[i] = entry{id, cost}
+}

@@ -1,0 +1,108 @@
+package neighbours
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+)
+
+// Weighted is a vector with a positive importance weight.
+type Weighted struct {
+	Vector []float32
+	Weight float64
+}
+
+// Discrepancy is the result of a two-sample test.
+type Discrepancy struct {
+	// Squared estimates the squared maximum mean discrepancy. It is about 0, and may be negative, if both sets follow
+	// one distribution, and then exceeds Threshold with probability [MMDLevel].
+	Squared, Threshold float64
+	// Effective is the effective size of the weighted samples.
+	Effective float64
+}
+
+// MMDLevel is the significance level of [MMD].
+const MMDLevel = 0.01
+
+const bootstraps = 499
+
+// MMD compares weighted samples with a weighted reference, with a Gaussian kernel whose bandwidth is the median distance
+// between references. Each set needs two vectors. Time and memory are quadratic in their total.
+//
+// The threshold is from a wild bootstrap, which keeps each weight with its vector. A permutation test would be invalid:
+// weights depend on scenarios, so samples and references are not exchangeable.
+func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
+	all := slices.Concat(samples, reference)
+	n, kernel := len(all), gaussianKernel(all, len(samples))
+	// The discrepancy is the squared length of the sum of the feature vectors, each times its signed share.
+	shares, squares := make([]float64, 0, n), 0.0
+	for k, set := range [][]Weighted{samples, reference} {
+		total := 0.0
+		for _, x := range set {
+			total += x.Weight
+		}
+		for _, x := range set {
+			shares = append(shares, float64(1-2*k)*x.Weight/total)
+		}
+	}
+	for _, share := range shares[:len(samples)] {
+		squares += share * share
+	}
+	// Centre the features on the mean of both sets, and drop each vector's product with itself, which is a bias.
+	means, mean := make([]float64, n), 0.0
+	for i := range n {
+		for j, share := range shares {
+			means[i] += math.Abs(share) / 2 * float64(kernel[i*n+j])
+		}
+		mean += math.Abs(shares[i]) / 2 * means[i]
+	}
+	for i := range n {
+		for j := range i {
+			kernel[i*n+j] = float32(2 * shares[i] * shares[j] * (float64(kernel[i*n+j]) - means[i] - means[j] + mean))
+		}
+	}
+	signs := slices.Repeat([]float32{1}, n)
+	statistic := func() (sum float64) {
+		for i := 1; i < n; i++ {
+			sum += float64(signs[i] * dot(signs[:i], kernel[i*n:][:i]))
+		}
+		return sum
+	}
+	observed, null := statistic(), make([]float64, bootstraps)
+	for b := range null {
+		for i := range signs {
+			signs[i] = float32(2*random.IntN(2) - 1)
+		}
+		null[b] = statistic()
+	}
+	slices.Sort(null)
+	return Discrepancy{Squared: observed, Threshold: null[int((bootstraps+1)*(1-MMDLevel))-1], Effective: 1 / squares}
+}
+
+// gaussianKernel returns the kernel matrix. The vectors from first on set the bandwidth.
+func gaussianKernel(all []Weighted, first int) []float32 {
+	n := len(all)
+	kernel, between := make([]float32, n*n), []float32{}
+	difference := make([]float32, len(all[0].Vector))
+	for i := range n {
+		for j := range i {
+			copy(difference, all[i].Vector)
+			blas.Saxpy(len(difference), -1, all[j].Vector, 1, difference, 1)
+			if kernel[i*n+j] = dot(difference, difference); j >= first && kernel[i*n+j] > 0 {
+				between = append(between, kernel[i*n+j])
+			}
+		}
+	}
+	median := 1.0
+	if slices.Sort(between); len(between) > 0 {
+		median = float64(between[len(between)/2])
+	}
+	for i := range n {
+		kernel[i*n+i] = 1
+		for j := range i {
+			kernel[i*n+j] = float32(math.Exp(-float64(kernel[i*n+j]) / median))
+			kernel[j*n+i] = kernel[i*n+j]
+		}
+	}
+	return kernel
+}

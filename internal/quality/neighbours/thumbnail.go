@@ -1,0 +1,170 @@
+package neighbours
+
+import (
+	"image"
+	"math"
+
+	"gonum.org/v1/gonum/blas/gonum"
+)
+
+var blas gonum.Implementation
+
+// Thumbnail is an image averaged to a square, whatever its aspect ratio. Its planes are in row-major order, with luma
+// from 0 to 1. Transparent pixels count as black.
+type Thumbnail struct {
+	side int
+	luma []float32
+	// blue and red are the differences of those channels from the luma.
+	blue, red []float32
+}
+
+// NewThumbnail averages an image that is not empty to side x side pixels.
+func NewThumbnail(img image.Image, side int) *Thumbnail {
+	b := img.Bounds()
+	_, grey8 := img.(*image.Gray)
+	_, grey16 := img.(*image.Gray16)
+	channels := 3
+	if grey8 || grey16 {
+		channels = 1
+	}
+	planes := resample(b.Dx(), b.Dy(), channels, side, func(y int, rows [][]float32) { readRow(img, b.Min.Y+y, rows) })
+	t := &Thumbnail{side: side, luma: planes[0], blue: make([]float32, side*side), red: make([]float32, side*side)}
+	for i := 0; channels == 3 && i < len(t.luma); i++ {
+		r, g, b := planes[0][i], planes[1][i], planes[2][i]
+		y := g + 0.299*(r-g) + 0.114*(b-g)
+		t.luma[i], t.blue[i], t.red[i] = y, b-y, r-y
+	}
+	return t
+}
+
+// readRow fills one slice per channel with a row's values, from 0 to 1.
+func readRow(img image.Image, y int, rows [][]float32) {
+	left := img.Bounds().Min.X
+	switch img := img.(type) {
+	case *image.Gray:
+		for x, v := range img.Pix[img.PixOffset(left, y):][:len(rows[0])] {
+			rows[0][x] = float32(v) * (1.0 / 255)
+		}
+	case *image.Gray16:
+		pix := img.Pix[img.PixOffset(left, y):]
+		for x := range rows[0] {
+			rows[0][x] = float32(uint16(pix[2*x])<<8|uint16(pix[2*x+1])) * (1.0 / 65535)
+		}
+	case *image.RGBA:
+		pix := img.Pix[img.PixOffset(left, y):]
+		for x := range rows[0] {
+			rows[0][x], rows[1][x], rows[2][x] = float32(pix[4*x])*(1.0/255), float32(pix[4*x+1])*(1.0/255), float32(pix[4*x+2])*(1.0/255)
+		}
+	case image.RGBA64Image:
+		for x := range rows[0] {
+			c := img.RGBA64At(left+x, y)
+			rows[0][x], rows[1][x], rows[2][x] = float32(c.R)*(1.0/65535), float32(c.G)*(1.0/65535), float32(c.B)*(1.0/65535)
+		}
+	default:
+		for x := range rows[0] {
+			r, g, b, _ := img.At(left+x, y).RGBA()
+			rows[0][x], rows[1][x], rows[2][x] = float32(r)*(1.0/65535), float32(g)*(1.0/65535), float32(b)*(1.0/65535)
+		}
+	}
+}
+
+// resample averages an image by area to one plane of side x side per channel. It holds one row at a time.
+func resample(width, height, channels, side int, read func(y int, rows [][]float32)) [][]float32 {
+	rows, sums := make([][]float32, channels), make([]float64, channels*side*side)
+	for c := range rows {
+		rows[c] = make([]float32, width)
+	}
+	// In units of 1/side of a pixel, source pixel x spans [x·side, (x+1)·side) and cell i spans [i·width, (i+1)·width).
+	cells := make([]float64, side)
+	for y := range height {
+		read(y, rows)
+		for c, row := range rows {
+			for i := range cells {
+				from, to := i*width, (i+1)*width
+				first, last, sum := from/side, (to-1)/side, 0.0
+				for _, v := range row[first : last+1] {
+					sum += float64(v)
+				}
+				cells[i] = sum*float64(side) - float64(row[first])*float64(from-first*side) - float64(row[last])*float64((last+1)*side-to)
+			}
+			for j := y * side / height; j*height < (y+1)*side; j++ {
+				overlap := float64(min((j+1)*height, (y+1)*side) - max(j*height, y*side))
+				for i, v := range cells {
+					sums[(c*side+j)*side+i] += v * overlap
+				}
+			}
+		}
+	}
+	planes := make([][]float32, channels)
+	for c := range planes {
+		planes[c] = make([]float32, side*side)
+		for i := range planes[c] {
+			planes[c][i] = float32(sums[c*side*side+i] / float64(width) / float64(height))
+		}
+	}
+	return planes
+}
+
+// shrink averages a square plane to another side.
+func shrink(plane []float32, from, to int) []float32 {
+	return resample(from, from, 1, to, func(y int, rows [][]float32) { copy(rows[0], plane[y*from:]) })[0]
+}
+
+// The sides of the planes of [Pixels].
+const (
+	lumaSide   = 16
+	chromaSide = 4
+)
+
+// Pixels returns an image as a vector: 16 x 16 of luma, then 4 x 4 of each chroma plane.
+func Pixels(img image.Image) []float32 {
+	t := NewThumbnail(img, lumaSide)
+	vector := append(make([]float32, 0, lumaSide*lumaSide+2*chromaSide*chromaSide), t.luma...)
+	for _, plane := range [][]float32{t.blue, t.red} {
+		for _, v := range shrink(plane, lumaSide, chromaSide) {
+			vector = append(vector, v*lumaSide/chromaSide/2) // a cell stands for many pixels
+		}
+	}
+	return vector
+}
+
+// Normalised returns [Pixels] with the luma centred, scaled to length 1, so that brightness and contrast do not count.
+// A flat grey image gives the zero vector.
+func Normalised(img image.Image) []float32 {
+	vector := Pixels(img)
+	centre(vector[:lumaSide*lumaSide])
+	unit(vector)
+	return vector
+}
+
+func centre(vector []float32) {
+	sum := 0.0
+	for _, v := range vector {
+		sum += float64(v)
+	}
+	for i, v := range vector {
+		vector[i] = float32(float64(v) - sum/float64(len(vector)))
+	}
+}
+
+// flat is the length below which a centred vector is only rounding error. One 16-bit level in one cell is longer.
+const flat = 1e-5
+
+// unit scales a vector to length 1. It clears a flat one, and reports false.
+func unit(vector []float32) bool {
+	sum := 0.0
+	for _, v := range vector {
+		sum += float64(v) * float64(v)
+	}
+	length := math.Sqrt(sum)
+	if length < flat {
+		clear(vector)
+		return false
+	}
+	for i, v := range vector {
+		vector[i] = float32(float64(v) / length)
+	}
+	return true
+}
+
+func dot(a, b []float32) float32 { return blas.Sdot(len(a), a, 1, b, 1) }
