@@ -74,6 +74,10 @@ func (s *Stage) scoreReference(ctx context.Context, c *configured, data *Data, s
 	scores, seen, skipped, reason := strataScores{}, 0, 0, ""
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(cap(s.workerSlots))
+	slots := s.slots[c.gate.Name()]
+	if slots != nil {
+		group.SetLimit(slots.size)
+	}
 	for sample, err := range data.samples(ctx, c.plan.CalibrateOn, data.forCalibration) {
 		if err != nil || ctx.Err() != nil {
 			group.Go(func() error { return cmp.Or(err, ctx.Err()) })
@@ -83,8 +87,10 @@ func (s *Stage) scoreReference(ctx context.Context, c *configured, data *Data, s
 		group.Go(func() error {
 			held := &resources{stage: s}
 			defer held.release()
-			if err := held.acquire(ctx, sample); err != nil {
-				return err
+			if slots == nil { // a slow gate program must not hold the slots of the built-in gates
+				if err := held.acquire(ctx, sample); err != nil {
+					return err
+				}
 			}
 			scored, err := c.score(ctx, scorer, sample)
 			if err != nil {

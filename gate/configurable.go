@@ -50,6 +50,10 @@ type Plan struct {
 	// Private withholds scores and thresholds from rows, reasons and reports. Since nothing can then be reviewed, a
 	// private gate has one stratum, and fails to load if it has too few references.
 	Private bool
+
+	// CheckReferences optionally validates the datasets, by parameter, when they are pinned. The field of a *loop.Error
+	// is the parameter's name.
+	CheckReferences func(references map[string]loop.Reference) error
 }
 
 // Check is one score of a calibrated gate. A higher score is worse.
@@ -97,7 +101,7 @@ type Scored struct {
 // CalibrationParameters declares by and thresholds, which the stage interprets for every calibrated gate.
 func CalibrationParameters() []loop.GateParameter {
 	return []loop.GateParameter{
-		{Name: "by", Type: loop.ParameterList, Doc: "The factors whose levels form the strata. Default: the factor named class or label, if there is one"},
+		{Name: "by", Type: loop.ParameterList, Doc: "The factors whose levels form the strata. Default: the class factor, if there is one"},
 		{Name: "thresholds", Type: loop.ParameterObject, Doc: "Explicit thresholds by check name. These checks are not calibrated"},
 	}
 }
@@ -125,6 +129,8 @@ type Data struct {
 
 	references References
 	plan       *Plan
+	// auditor is set by the Fit of the gate privacy.
+	auditor *auditor
 }
 
 // Has reports whether the campaign sets a dataset parameter.

@@ -35,6 +35,7 @@ type load struct {
 	gate      Gate
 	scorer    Scorer
 	reference strataScores
+	auditor   *auditor
 	err       error
 	ended     time.Time
 
@@ -96,6 +97,7 @@ func (s *Stage) find(space *loop.Space, c *configured, start bool) *load {
 		} else if l.scorer, l.err = c.plan.Fit(s.loads.ctx, data); l.err == nil && c.needsReference() {
 			l.reference, l.err = s.scoreReference(s.loads.ctx, c, data, l.scorer)
 		}
+		l.auditor = data.auditor
 	})
 	return l
 }

@@ -83,7 +83,7 @@ func (c *configured) validate(space *loop.Space) error {
 		return nil
 	}
 	plan.CalibrateOn = cmp.Or(plan.CalibrateOn, "reference")
-	if c.by, err = strataFactors(space, values["by"], plan.Private); err != nil {
+	if c.by, err = strataFactors(space, values, plan.Private); err != nil {
 		return err
 	}
 	_, hasReference := values[plan.CalibrateOn]
@@ -150,14 +150,38 @@ func jsonText(value any) string {
 	return fmt.Sprintf("%.60s", text)
 }
 
+// classParameter returns the factor that a gate's parameter class names, or else [ClassFactor].
+func classParameter(space *loop.Space, values map[string]any) (int, error) {
+	if name, given := values["class"].(string); given && name != "" {
+		return namedFactor(space, "class", name)
+	}
+	return ClassFactor(space), nil
+}
+
+func namedFactor(space *loop.Space, field string, value any) (int, error) {
+	name, _ := value.(string)
+	if f := space.Factor(name); f >= 0 {
+		return f, nil
+	}
+	known := make([]string, len(space.Factors))
+	for f := range known {
+		known[f] = space.Factors[f].Name
+	}
+	return -1, &loop.Error{Field: field, Problem: fmt.Sprintf("space %q has no factor %s", space.Name, jsonText(value)), Remedy: spec.Suggest(name, known)}
+}
+
 // strataFactors resolves the parameter by.
-func strataFactors(space *loop.Space, value any, private bool) (by []int, err error) {
-	list, given := value.([]any)
+func strataFactors(space *loop.Space, values map[string]any, private bool) (by []int, err error) {
+	class, err := classParameter(space, values)
+	if err != nil {
+		return nil, err
+	}
+	list, given := values["by"].([]any)
 	if private && len(list) > 0 {
 		return nil, &loop.Error{Field: "by", Problem: "this gate has one threshold for all samples", Remedy: "remove by"}
 	}
-	if f := ClassFactor(space); !given && !private && f >= 0 {
-		return []int{f}, nil
+	if !given && !private && class >= 0 {
+		return []int{class}, nil
 	}
 	return namedFactors(space, "by", list)
 }
@@ -165,17 +189,13 @@ func strataFactors(space *loop.Space, value any, private bool) (by []int, err er
 // namedFactors resolves a parameter that lists factors.
 func namedFactors(space *loop.Space, parameter string, list []any) (by []int, err error) {
 	for i, item := range list {
-		name, _ := item.(string)
-		field, f := fmt.Sprintf("%s[%d]", parameter, i), space.Factor(name)
-		if f < 0 {
-			known := make([]string, len(space.Factors))
-			for f := range known {
-				known[f] = space.Factors[f].Name
-			}
-			return nil, &loop.Error{Field: field, Problem: fmt.Sprintf("space %q has no factor %s", space.Name, jsonText(item)), Remedy: spec.Suggest(name, known)}
+		field := fmt.Sprintf("%s[%d]", parameter, i)
+		f, err := namedFactor(space, field, item)
+		if err != nil {
+			return nil, err
 		}
 		if slices.Contains(by, f) {
-			return nil, &loop.Error{Field: field, Problem: fmt.Sprintf("factor %q is named twice", name), Remedy: "remove one"}
+			return nil, &loop.Error{Field: field, Problem: fmt.Sprintf("factor %q is named twice", item), Remedy: "remove one"}
 		}
 		by = append(by, f)
 	}

@@ -193,6 +193,10 @@ func (s *Stage) pin(ctx context.Context, space *loop.Space, c *configured, resol
 		if err == nil {
 			r, err = resolve(name, version)
 		}
+		if err == nil && r.Protected && c.plan.Fit != nil && !c.plan.Private {
+			err = &loop.Error{Problem: fmt.Sprintf("%s is protected, and this gate's scores and thresholds, which are visible in SQL, would describe its records", r),
+				Remedy: "name a dataset that is not protected"}
+		}
 		if err == nil {
 			err = s.probe(ctx, space, c, p.Name, r)
 		}
@@ -205,6 +209,11 @@ func (s *Stage) pin(ctx context.Context, space *loop.Space, c *configured, resol
 			c.setup.References = map[string]loop.Reference{}
 		}
 		values[p.Name], c.setup.References[p.Name] = r.String(), r
+	}
+	if c.plan.CheckReferences != nil {
+		if err := c.plan.CheckReferences(c.setup.References); err != nil {
+			return err
+		}
 	}
 	c.setup.Parameters, err = loop.CanonicalParameters(values)
 	return err

@@ -16,6 +16,9 @@ import (
 // DefaultFalseRejections is the default false-rejection budget of a campaign (C30).
 const DefaultFalseRejections = 0.001
 
+// AlignmentGate names the gate whose parameter reference a campaign's report compares each round with.
+const AlignmentGate = "alignment"
+
 // Limits of the false-rejection budget, and of one gate's parameters in bytes.
 const (
 	minFalseRejections = 1e-6
@@ -40,6 +43,8 @@ type Reference struct {
 	Version  int    `json:"version"`
 	Manifest Digest `json:"manifest_sha256"`
 	Samples  uint64 `json:"samples,omitempty"`
+	// Protected is set if the dataset was imported as protected (C31).
+	Protected bool `json:"protected,omitempty"`
 }
 
 // String returns NAME@VERSION.

@@ -1,0 +1,122 @@
+package gate
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"hone/internal/quality/neighbours"
+	"hone/loop"
+)
+
+// Alignment is the calibrated gate "alignment": it rejects an image.png that is further from the real images of its
+// class than real images of its stratum are, and marks one for review that is nearer to another class.
+type Alignment struct{ Unconfigured }
+
+// The references that samples are compared with: a share of the dataset, within limits that bound memory (1.2 KiB
+// each) and the time per sample. The rest of the dataset sets the thresholds.
+const (
+	alignmentFitShare = 0.3
+	maxNeighbours     = 20_000
+	minPerClass       = 20
+	maxPerClass       = 2_000
+)
+
+// Name is "alignment".
+func (Alignment) Name() string { return loop.AlignmentGate }
+
+// Version is raised when the gate would give other scores to the same sample.
+func (Alignment) Version() string { return "1" }
+
+// Members returns the files that the gate requires.
+func (Alignment) Members() []string { return []string{imageMember} }
+
+// Parameters declares reference and class, and those of every calibrated gate.
+func (Alignment) Parameters() []loop.GateParameter {
+	return append([]loop.GateParameter{
+		{Name: "reference", Type: loop.ParameterDataset, Required: true, Doc: "A dataset of real images with their classes"},
+		{Name: "class", Type: loop.ParameterString, Doc: "The factor that holds the class. Default: the factor named class or label, if there is one"},
+	}, CalibrationParameters()...)
+}
+
+// Configure validates the parameters.
+func (Alignment) Configure(space *loop.Space, parameters json.RawMessage) (Plan, error) {
+	var given map[string]any
+	if err := json.Unmarshal(parameters, &given); err != nil {
+		return Plan{}, err
+	}
+	class, err := classParameter(space, given)
+	if err != nil {
+		return Plan{}, err
+	}
+	plan := Plan{FitShare: alignmentFitShare, Checks: []Check{{Name: "distance", Problem: "the image is unlike the reference"}}}
+	if class >= 0 {
+		plan.Checks[0].Problem += " images of its class"
+		plan.Checks = append(plan.Checks, Check{Name: "label_ratio", Floor: new(1.0), Flag: ScoreSuspectedLabel})
+	}
+	checks := len(plan.Checks)
+	plan.Fit = func(ctx context.Context, data *Data) (Scorer, error) {
+		references, err := classReferences(ctx, data, class)
+		return func(_ context.Context, s *Sample) (Scored, error) {
+			picture, err := s.Picture(imageMember)
+			if err != nil {
+				return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
+			}
+			distance, ratio := references.Score(classOf(s, class), neighbours.Normalised(picture))
+			return Scored{Values: []float64{distance, ratio}[:checks], Review: math.IsNaN(distance)}, nil
+		}, err
+	}
+	return plan, nil
+}
+
+// classOf returns a sample's level of the class factor. Without that factor, all samples are of one class.
+func classOf(s *Sample, class int) int {
+	if class < 0 {
+		return 0
+	}
+	return int(s.Scenario.Codes[class])
+}
+
+// classReferences reads the references with the lowest digests of each class: a random subset, however the dataset is
+// sorted.
+func classReferences(ctx context.Context, data *Data, class int) (*neighbours.Classes, error) {
+	type reference struct {
+		digest loop.Digest
+		vector []float32
+	}
+	limit, kept, problem := maxPerClass, map[int][]reference{}, "none has a class"
+	if class >= 0 {
+		limit = min(maxPerClass, max(minPerClass, maxNeighbours/len(data.Space.Factors[class].Levels)))
+	}
+	for s, err := range data.Samples(ctx, "reference") {
+		if err != nil {
+			return nil, err
+		}
+		label := classOf(s, class)
+		at, _ := slices.BinarySearchFunc(kept[label], s.Digest, func(r reference, d loop.Digest) int { return bytes.Compare(r.digest[:], d[:]) })
+		if at == limit || class >= 0 && s.Scenario.Codes[class] == loop.Unknown {
+			continue
+		}
+		picture, err := s.Picture(imageMember)
+		if err != nil {
+			problem = err.Error()
+			continue
+		}
+		of := slices.Insert(kept[label], at, reference{s.Digest, neighbours.Normalised(picture)})
+		kept[label] = of[:min(len(of), limit)]
+	}
+	if len(kept) == 0 {
+		return nil, fmt.Errorf("%s has too few usable samples to compare with: %s", data.Setup.References["reference"], problem)
+	}
+	classes := new(neighbours.Classes)
+	for _, label := range slices.Sorted(maps.Keys(kept)) {
+		for _, r := range kept[label] {
+			classes.Add(label, r.vector)
+		}
+	}
+	return classes, nil
+}

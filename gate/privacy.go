@@ -1,0 +1,148 @@
+package gate
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+
+	"hone/internal/quality/membership"
+	"hone/internal/quality/neighbours"
+	"hone/loop"
+)
+
+// Privacy is the calibrated gate "privacy": it rejects an image.png that is nearer to a protected record than the
+// images of a holdout are, and has each dataset version audited for membership inference. It stores no score, and its
+// reason names no record or distance (C31).
+type Privacy struct{ Unconfigured }
+
+const (
+	// maxProtected bounds the memory of the protected records, and the time per sample. A subset would not do: copies of
+	// the other records would pass.
+	maxProtected = 250_000
+	// certainCopy is a copy ratio that is rejected whatever the calibration. Holdout images below it are left out of the
+	// calibration: one image that is in both datasets could otherwise set a threshold that exact copies pass.
+	certainCopy = 0.1
+	copyReason  = "the image is too similar to a protected record"
+)
+
+// privacyParameters are the parameters of the gate besides its datasets.
+type privacyParameters struct {
+	MaxTPR       *float64 `json:"max_tpr"`
+	AuditSamples *float64 `json:"audit_samples"`
+}
+
+// Name is "privacy".
+func (Privacy) Name() string { return "privacy" }
+
+// Version is raised when the gate would give other scores to the same sample.
+func (Privacy) Version() string { return "1" }
+
+// Members returns the files that the gate requires.
+func (Privacy) Members() []string { return []string{imageMember} }
+
+// Parameters declares protected, holdout, max_tpr, audit_samples and thresholds.
+func (Privacy) Parameters() []loop.GateParameter {
+	return []loop.GateParameter{
+		{Name: "protected", Type: loop.ParameterDataset, Required: true, Doc: "The records that the generator was trained on, imported with --protected"},
+		{Name: "holdout", Type: loop.ParameterDataset, Required: true, Doc: "Records of the same population that the generator has not seen"},
+		{Name: "max_tpr", Type: loop.ParameterNumber, Doc: "Publish a version only if the audit's true-positive rate at 1% false positives is confidently at most this, such as 0.05"},
+		{Name: "audit_samples", Type: loop.ParameterInteger, Doc: "The most samples of a version that the audit reads. Default: 100000, or all with max_tpr"},
+		{Name: "thresholds", Type: loop.ParameterObject, Doc: "{copy: X} rejects copy ratios below 1 - X, without calibration"},
+	}
+}
+
+// Configure validates the parameters.
+func (Privacy) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, error) {
+	var p privacyParameters
+	if err := json.Unmarshal(parameters, &p); err != nil {
+		return Plan{}, err
+	}
+	if p.MaxTPR != nil && !(*p.MaxTPR > membership.FalsePositives && *p.MaxTPR < 1) {
+		return Plan{}, &loop.Error{Field: "max_tpr", Problem: fmt.Sprintf("%g is not between 0.01, the rate of guessing, and 1", *p.MaxTPR), Remedy: "write 0.05 for 5%"}
+	}
+	if p.AuditSamples != nil && *p.AuditSamples < 1 {
+		return Plan{}, &loop.Error{Field: "audit_samples", Problem: fmt.Sprintf("%g is less than 1", *p.AuditSamples), Remedy: "write a number of samples, or remove the parameter"}
+	}
+	return Plan{
+		// The score is 1 minus the copy ratio. At the floor, a sample is as far from a record as that record's neighbour.
+		Checks:      []Check{{Name: "copy", Problem: copyReason, Floor: new(0.0)}},
+		CalibrateOn: "holdout", Private: true, CheckReferences: p.checkReferences, Fit: p.fit,
+	}, nil
+}
+
+func (p privacyParameters) checkReferences(references map[string]loop.Reference) error {
+	protected, holdout := references["protected"], references["holdout"]
+	switch {
+	case !protected.Protected:
+		return &loop.Error{Field: "protected", Problem: fmt.Sprintf("%s was not imported as protected, so its records are visible in SQL", protected),
+			Remedy: "import the records under another name with hone import --protected"}
+	case protected.Samples > maxProtected:
+		return &loop.Error{Field: "protected", Problem: fmt.Sprintf("%s has %d records; at most %d are allowed", protected, protected.Samples, maxProtected),
+			Remedy: "use a gate program with an approximate index"}
+	case holdout.Dataset == protected.Dataset:
+		return &loop.Error{Field: "holdout", Problem: "the holdout is the protected dataset", Remedy: "name records that the generator was not trained on"}
+	case p.MaxTPR == nil:
+		return nil
+	}
+	members, others := int(min(protected.Samples, maxAttacked)), int(min(holdout.Samples, maxAttacked))
+	smallest := membership.SmallestBound(members, others)
+	if smallest <= *p.MaxTPR {
+		return nil
+	}
+	remedy := fmt.Sprintf("set max_tpr to %.3f or more", math.Ceil(1000*smallest)/1000)
+	if smallest > 0.999 {
+		remedy = "remove max_tpr"
+	}
+	for n := 100; n <= maxAttacked; n += 100 {
+		if membership.SmallestBound(max(members, n), max(others, n)) <= *p.MaxTPR {
+			remedy += fmt.Sprintf(", or use at least %d records in each dataset", n)
+			break
+		}
+	}
+	return &loop.Error{Field: "max_tpr", Remedy: remedy,
+		Problem: fmt.Sprintf("an audit of %d protected and %d holdout records cannot show a rate of at most %g, even if nothing leaks", members, others, *p.MaxTPR)}
+}
+
+// fit reads the protected records. Its errors name no record.
+func (p privacyParameters) fit(ctx context.Context, data *Data) (Scorer, error) {
+	records, side, unreadable, problem := new(neighbours.Records), 0, 0, ""
+	for s, err := range data.Samples(ctx, "protected") {
+		if err != nil {
+			return nil, err
+		}
+		picture, err := s.Picture(imageMember)
+		if err != nil {
+			unreadable, problem = unreadable+1, err.Error()
+			continue
+		}
+		if side == 0 {
+			side = neighbours.RecordSide(picture)
+		}
+		if r := neighbours.NewRecord(picture, side); r != nil {
+			records.Add(r)
+		}
+	}
+	switch protected := data.Setup.References["protected"]; {
+	case unreadable > 0:
+		return nil, fmt.Errorf("%d records of %s cannot be read, so their copies would pass (%s): import them as PNG", unreadable, protected, problem)
+	case records.Len() <= neighbours.K:
+		return nil, fmt.Errorf("%s has %d distinct images that are not flat, but the copy ratio needs %d", protected, records.Len(), neighbours.K+1)
+	}
+	data.auditor = &auditor{parameters: p, data: data, protected: records, side: side}
+	return func(_ context.Context, s *Sample) (Scored, error) {
+		picture, err := s.Picture(imageMember)
+		if err != nil {
+			return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
+		}
+		r := neighbours.NewRecord(picture, side)
+		if r == nil { // a flat image reveals nothing
+			return Scored{Values: []float64{math.NaN()}}, nil
+		}
+		ratio := records.CopyRatio(r)
+		if ratio < certainCopy {
+			return Scored{Reject: copyReason}, nil
+		}
+		return Scored{Values: []float64{1 - ratio}}, nil
+	}, nil
+}
