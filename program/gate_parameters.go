@@ -45,7 +45,7 @@ func (g *Gate) With(space *loop.Space, setup loop.GateSetup, samples func(parame
 		setup: &gateSetup{Parameters: setup.Parameters, References: map[string]reference{}}}
 	for _, parameter := range sortedKeys(setup.References) {
 		r := setup.References[parameter]
-		entry, _ := g.references.LoadOrStore(fmt.Sprint(r, r.Manifest, space.Name, space.Version), new(referenceDir))
+		entry, _ := g.references.LoadOrStore(fmt.Sprint(r, r.Manifest, space.Name, space.Version, g.fitted(parameter)), new(referenceDir))
 		dir, err := entry.(*referenceDir).get(g.pool.scratch, samples(parameter))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", parameter, err)

@@ -85,6 +85,8 @@ type (
 		Settings      loop.Choices         `json:"settings"`   // a generator's
 		Scores        []string             `json:"scores"`     // a gate's
 		Parameters    []loop.GateParameter `json:"parameters"` // a gate's
+		Checks        []Check              `json:"checks"`     // a gate's
+		FitShare      float64              `json:"fit_share"`  // a gate's
 	}
 
 	sample struct {
@@ -248,6 +250,9 @@ func (d *description) check() error {
 		return refuse(fmt.Sprintf("at most %d scores", maxScores), strconv.Itoa(len(d.Scores)), "")
 	}
 	if err := checkParameters(d.Parameters); err != nil {
+		return err
+	}
+	if err := d.checkChecks(); err != nil {
 		return err
 	}
 	if err := d.need().Validate(); err != nil {

@@ -1,13 +1,17 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"iter"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -45,25 +49,67 @@ type configurableProgram struct{ gateProgram }
 
 // Configure accepts all values: the stage has compared them with the program's declarations.
 func (g configurableProgram) Configure(*loop.Space, json.RawMessage) (gate.Plan, error) {
-	return gate.Plan{Load: func(ctx context.Context, data *gate.Data) (gate.Gate, error) {
-		with, err := g.With(data.Space, data.Setup, func(parameter string) iter.Seq2[program.TestSample, error] {
-			return func(yield func(program.TestSample, error) bool) {
-				for s, err := range data.Samples(ctx, parameter) {
-					if err != nil {
-						yield(program.TestSample{}, err)
-						return
-					}
-					if !yield(program.TestSample{Space: s.Space, Scenario: s.Scenario, Members: s.Members}, nil) {
-						return
-					}
+	return gate.Plan{Load: func(ctx context.Context, data *gate.Data) (gate.Gate, error) { return g.load(ctx, data) }}, nil
+}
+
+// load copies the references for the program.
+func (g gateProgram) load(ctx context.Context, data *gate.Data) (gateProgram, error) {
+	with, err := g.With(data.Space, data.Setup, func(parameter string) iter.Seq2[program.TestSample, error] {
+		return func(yield func(program.TestSample, error) bool) {
+			for s, err := range data.Samples(ctx, parameter) {
+				if err != nil {
+					yield(program.TestSample{}, err)
+					return
+				}
+				if !yield(testSample(s), nil) {
+					return
 				}
 			}
-		})
-		return gateProgram{with}, err
-	}}, nil
+		}
+	})
+	return gateProgram{with}, err
+}
+
+// calibratedProgram is a gate program that declares checks: it scores, and the stage sets the thresholds.
+type calibratedProgram struct{ gateProgram }
+
+func (g calibratedProgram) Parameters() []loop.GateParameter {
+	return slices.Concat(g.Gate.Parameters(), gate.CalibrationParameters())
+}
+
+// Batch is 1, because a gate.Scorer takes one sample.
+func (calibratedProgram) Batch() int { return 1 }
+
+func (g calibratedProgram) Configure(*loop.Space, json.RawMessage) (plan gate.Plan, _ error) {
+	checks, fitShare := g.Checks()
+	for _, c := range checks {
+		plan.Checks = append(plan.Checks, gate.Check{Name: c.Name, Problem: c.Problem, Floor: c.Floor, Flag: c.Flag})
+	}
+	plan.FitShare, plan.Fit = fitShare, func(ctx context.Context, data *gate.Data) (gate.Scorer, error) {
+		with, err := g.load(ctx, data)
+		return func(ctx context.Context, s *gate.Sample) (gate.Scored, error) {
+			accepted, reason, scores, err := with.Judge(ctx, s)
+			if err != nil || !accepted {
+				return gate.Scored{Reject: cmp.Or(reason, "no reason given")}, err
+			}
+			values := slices.Repeat([]float64{math.NaN()}, len(checks))
+			for _, score := range scores {
+				i := slices.IndexFunc(checks, func(c program.Check) bool { return c.Name == score.Name })
+				if i < 0 {
+					return gate.Scored{}, fmt.Errorf("the score %s is not among the program's checks", score.Name)
+				}
+				values[i] = score.Value
+			}
+			return gate.Scored{Values: values, Review: len(scores) == 0}, nil
+		}, err
+	}
+	return plan, nil
 }
 
 func adapt(g *program.Gate) gate.Gate {
+	if checks, _ := g.Checks(); len(checks) > 0 {
+		return calibratedProgram{gateProgram{g}}
+	}
 	if len(g.Parameters()) > 0 {
 		return configurableProgram{gateProgram{g}}
 	}

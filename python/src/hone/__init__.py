@@ -35,7 +35,7 @@ from .dataset import Dataset, Sample, dataset
 from .errors import HoneError, Mistake, Unavailable
 from .findings import Finding, Findings, slices
 from .manifest import Row
-from .program import Candidate, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
+from .program import Candidate, Check, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
 from .rows import Outcome
 from .run import Run
 from .scores import ScoreCheck, check_scores, usefulness
@@ -44,6 +44,7 @@ __version__ = "0.1.0"
 
 __all__ = [
     "Candidate",
+    "Check",
     "Client",
     "Dataset",
     "Draft",

@@ -25,7 +25,7 @@ from .questions import Questions
 from .returns import checked, each
 from .units import Units
 
-__all__ = ["Candidate", "Draft", "Gate", "Generator", "Reference", "Verdict", "gate", "generator", "serve"]
+__all__ = ["Candidate", "Check", "Draft", "Gate", "Generator", "Reference", "Verdict", "gate", "generator", "serve"]
 
 PROTOCOL = 1
 Say = Callable[[dict[str, Any]], None]
@@ -115,6 +115,19 @@ class Verdict:
     reason: str = ""
     """Why the sample is rejected, in a human-readable phrase."""
     scores: Mapping[str, float] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class Check:
+    """A gate's score whose threshold Hone calibrates. A higher score is worse."""
+
+    name: str
+    problem: str = ""
+    """Begins the reason for a rejection, such as "the image is blurred"."""
+    floor: float | None = None
+    """The lowest threshold that calibration may set."""
+    flag: str = ""
+    """If set, a sample above the threshold is accepted with this score set to 1, such as ``suspected_label``."""
 
 
 class _Program:
@@ -397,7 +410,13 @@ def generator(
 
 
 def gate(
-    *, version: str, scores: Sequence[str] = (), parameters: Mapping[str, Any] | None = None, batch: int = 0
+    *,
+    version: str,
+    scores: Sequence[str] = (),
+    parameters: Mapping[str, Any] | None = None,
+    batch: int = 0,
+    checks: Sequence[Check] = (),
+    fit_share: float = 0.0,
 ) -> Callable[[Callable[[Any], Any]], Gate]:
     """Turns a function of one :class:`Candidate` into a gate, to be run by :func:`serve`.
 
@@ -430,11 +449,20 @@ def gate(
     ...     return ["label.json" in candidate.members or "no label" for candidate in candidates]
     >>> all_labelled([hone.Candidate(index=0, members={"label.json": b"1"}), hone.Candidate(index=1)])
     [True, 'no label']
+
+    With ``checks`` instead of ``scores``, the function accepts every sample that it can score, and Hone rejects those
+    above a calibrated threshold. The gate needs a :class:`Reference` parameter named ``reference``: the function can
+    read ``fit_share`` of that dataset, and Hone has it score the rest.
     """
     if not isinstance(batch, int) or batch < 0:
         raise ValueError(f"batch={batch!r}: it is how many candidates the function takes at once, as in batch=32")
     _check_version(version)
     description: dict[str, Any] = {"version": version, "scores": list(scores)}
+    if checks:
+        description["scores"] += [check.name for check in checks]
+        description["checks"] = [{k: v for k, v in vars(check).items() if v not in (None, "")} for check in checks]
+    if fit_share:
+        description["fit_share"] = fit_share
     if parameters:
         description["parameters"] = [_declared(name, value) for name, value in parameters.items()]
     defaults = {name: value for name, value in (parameters or {}).items() if not isinstance(value, type)}

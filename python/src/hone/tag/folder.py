@@ -163,7 +163,7 @@ class Folder:
 
 def _replace(path: Path, write: Callable[[IO[bytes]], object]) -> None:
     """Replaces a file atomically: a kill leaves the old file."""
-    part = path.with_name(path.name + ".part")
+    part = path.with_name(f"{path.name}.{os.getpid()}.part")  # the processes of a gate share a cache
     with part.open("wb") as file:
         write(file)
     part.replace(path)

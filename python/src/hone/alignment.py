@@ -1,0 +1,130 @@
+"""The gate ``alignment`` on embeddings: a gate program that compares each image with real images of its class.
+
+    hone serve --gate-cmd alignment="python -m hone.alignment --encoder facebook/dinov2-small"
+
+It replaces the built-in gate of that name, which compares pixels, and has the same parameters and scores. It only
+scores: Hone calibrates the thresholds. It needs the packages of :mod:`hone.tag`, whose encoder and cache it uses.
+"""
+
+from __future__ import annotations
+
+import argparse
+import functools
+import hashlib
+import json
+import os
+import sys
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from .errors import HoneError
+from .program import Candidate, Check, Gate, Reference, Verdict, gate, serve
+from .tag.encoder import DEFAULT
+from .tag.folder import FORMAT, Folder, views
+from .tag.pictures import Picture, decoded, picture_of
+from .tag.views import Array, View
+
+__all__ = ["alignment"]
+
+NEAREST = 5
+"""The number of nearest references whose distances are averaged."""
+PER_CLASS = 2000
+"""The most references of a class that are embedded."""
+CHECKS = (
+    Check("distance", "the image is unlike the reference images of its class"),
+    Check("label_ratio", floor=1.0, flag="suspected_label"),
+)
+
+
+def alignment(view: View, cache: Path) -> Gate:
+    """The gate, on the features of ``view``. Those of the references are cached in the directory ``cache``."""
+
+    @functools.lru_cache(maxsize=8)
+    def classes(reference: Reference, factor: str) -> dict[object, Array]:
+        cache.mkdir(parents=True, exist_ok=True)
+        pictures = _pictures(reference, factor)
+        rows = Folder(cache).seen([view], [one for each in pictures.values() for one in each], lambda _: None)
+        ends = np.cumsum([len(each) for each in pictures.values()])
+        return dict(zip(pictures, np.split(_unit(rows[view.name]), ends[:-1])))
+
+    parameters = {"reference": Reference, "class": ""}
+
+    @gate(version=f"1.{FORMAT}-{Path(view.name).name}", checks=CHECKS, fit_share=0.3, parameters=parameters)
+    def judge(candidate: Candidate) -> Verdict:
+        factor = candidate.parameters["class"]
+        references = classes(candidate.parameters["reference"], factor)
+        try:
+            name, content = picture_of(candidate.members)
+            picture = decoded(content, name)
+        except HoneError as error:
+            return Verdict(False, str(error))
+        vector = _unit(view.look([picture]))[0]
+        distances = {label: _distance(rows, vector) for label, rows in references.items()}
+        own = distances.pop(_class_of(factor, candidate.scenario, candidate.levels), None)
+        if own is None:  # without scores, Hone marks the sample for review
+            return Verdict(True)
+        scores = {"distance": own}
+        if distances:
+            scores["label_ratio"] = max(own, 1e-3) / max(min(distances.values()), 1e-3)
+        return Verdict(True, scores=scores)
+
+    return judge
+
+
+def _class_of(factor: str, scenario: Mapping[str, Any], levels: Mapping[str, str]) -> object:
+    """A sample's level of the class factor: None if it is unknown, and "" if the sample has no such factor."""
+    name = factor or ("class" if "class" in scenario else "label")
+    return levels.get(name, scenario.get(name, ""))
+
+
+def _pictures(reference: Reference, factor: str) -> dict[object, list[Picture]]:
+    """The images of each class that has enough of them. Those with the lowest digests are a random subset."""
+    found: dict[object, list[Picture]] = {}
+    with open(reference.directory / "samples.ndjson", "rb") as lines:
+        for line in lines:
+            sample = json.loads(line)
+            label = _class_of(factor, sample.get("scenario") or {}, sample.get("levels") or {})
+            name, _ = picture_of(dict.fromkeys(sample["files"], b""))
+            path = reference.directory / sample["files"][name]
+            found.setdefault(label, []).append(Picture(name, path, hashlib.sha256(path.read_bytes()).hexdigest()))
+    found.pop(None, None)
+    usable = {
+        label: sorted(each, key=lambda picture: picture.digest)[:PER_CLASS]
+        for label, each in found.items()
+        if len(each) >= NEAREST
+    }
+    if not usable:
+        raise HoneError(f"{reference.dataset} has too few images of each class to compare with: use a larger dataset")
+    return usable
+
+
+def _unit(rows: Array) -> Array:
+    scaled: Array = rows / np.maximum(np.linalg.norm(rows, axis=1, keepdims=True), 1e-12)
+    return scaled
+
+
+def _distance(rows: Array, vector: Array) -> float:
+    """The mean distance to the nearest rows. All vectors have length 1."""
+    nearest = np.partition(rows @ vector, -NEAREST)[-NEAREST:]
+    return float(np.sqrt(np.maximum(0, 2 - 2 * nearest)).mean())
+
+
+def main() -> None:
+    """Serves the gate."""
+    parser = argparse.ArgumentParser("python -m hone.alignment", description="The gate alignment on embeddings.")
+    home = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
+    parser.add_argument("--encoder", default=DEFAULT, help="a model's name or folder (default: %(default)s)")
+    parser.add_argument("--cache", type=Path, default=home / "hone" / "alignment", help="default: %(default)s")
+    arguments = parser.parse_args()
+    try:
+        view = views([arguments.encoder])[-1]
+    except HoneError as error:
+        sys.exit(f"hone: {error}")
+    serve(alignment(view, arguments.cache))
+
+
+if __name__ == "__main__":
+    main()
