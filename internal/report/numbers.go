@@ -60,6 +60,8 @@ type Numbers struct {
 	Gates   []PassRate `json:"gates"`
 	Workers []PassRate `json:"workers"`
 	Slices  []PassRate `json:"slices"`
+	// Alignment is set if the campaign has the gate alignment.
+	Alignment *Alignment `json:"alignment,omitempty"`
 	// Held lists the holds (cordons) placed on the campaign's workers while it ran.
 	Held []HeldWorker `json:"held"`
 	Cost Cost         `json:"cost"`
@@ -248,6 +250,9 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	}
 	boosts := n.Accuracy[1:]
 	if err := q.gates(ctx, n, boosts); err != nil {
+		return nil, err
+	}
+	if n.Alignment, err = q.alignment(ctx); err != nil {
 		return nil, err
 	}
 	if n.Held, err = q.held(ctx); err != nil {

@@ -43,9 +43,10 @@ func hostileNumbers() *Numbers {
 		Gates: []PassRate{{Name: hostile, Attempts: 3, Rejected: 1, Rate: .67}}, Workers: []PassRate{{Name: hostile}}, Slices: []PassRate{{Name: hostile}},
 		Cost:     Cost{Seconds: 1e9, Price: 2, Money: 3, Currency: hostile, ByRound: []CostShare{{Name: "1", Seconds: 3}}, BySlice: []CostShare{{Name: hostile, Seconds: 2}}},
 		Datasets: []api.Dataset{{Name: hostile, Version: 1, Advisory: hostile}}, Version: hostile,
-		latest:   &api.Decision{},
-		pictures: []shownSlice{{Name: hostile, Missing: hostile}, {Name: hostile, Pictures: []inlineImage{{Source: pngDataURI([]byte("png")), Title: hostile, Small: true}}}},
-		failures: []shownSlice{{Name: hostile, Sentence: hostile, Examples: forecast.Examples}},
+		Alignment: &Alignment{Reference: hostile, References: 2, Rounds: []RoundAlignment{{Round: 1, Differs: true}, {Round: 2}}},
+		latest:    &api.Decision{},
+		pictures:  []shownSlice{{Name: hostile, Missing: hostile}, {Name: hostile, Pictures: []inlineImage{{Source: pngDataURI([]byte("png")), Title: hostile, Small: true}}}},
+		failures:  []shownSlice{{Name: hostile, Sentence: hostile, Examples: forecast.Examples}},
 	}
 	for round := 1; round <= maxRounds; round++ {
 		b := RoundBudget{Round: round, Samples: 100, Parts: []BudgetShare{{Name: "everything", Samples: 60, Share: .6}}}

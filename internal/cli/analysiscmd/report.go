@@ -18,8 +18,8 @@ func ReportCommand() *cli.Command {
 		Usage:     "write an HTML report on a campaign",
 		ArgsUsage: "CAMPAIGN",
 		Description: `Writes one self-contained file for sharing or printing. It covers accuracy by round and slice, how
-the budget was spent and why, damped and seemingly unlearnable slices, coverage, gates, cost, the
-forecast for more samples, and the newest samples of boosted slices.
+the budget was spent and why, damped and seemingly unlearnable slices, coverage, gates, alignment
+with real data, cost, the forecast for more samples, and the newest samples of boosted slices.
 
 With --output json or yaml, prints the report's data instead, and writes a file only if --to is
 given.

@@ -1,0 +1,151 @@
+package report
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"image"
+	"iter"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/quality/neighbours"
+	"hone/loop"
+)
+
+// Alignment compares the latest rounds' training images with the reference of the gate alignment. It rejects nothing.
+type Alignment struct {
+	Reference string `json:"reference"`
+	// References counts the reference's images that were compared.
+	References int              `json:"references"`
+	Rounds     []RoundAlignment `json:"rounds"`
+}
+
+// RoundAlignment is a two-sample test of a round's images, weighted by their importance weights, against the reference.
+type RoundAlignment struct {
+	Round int `json:"round"`
+	// Samples counts the images that were compared, and Effective is their effective number under the weights.
+	Samples   int     `json:"samples"`
+	Effective float64 `json:"effective_samples"`
+	// MMD estimates the squared maximum mean discrepancy of the pixels. Differs is set if it exceeds Threshold, as it
+	// does for 1% of the rounds that match the reference.
+	MMD       float64 `json:"mmd_squared"`
+	Threshold float64 `json:"threshold"`
+	Differs   bool    `json:"differs"`
+}
+
+// Limits on what the comparison downloads. A set is cut at its byte limit, but not below minCompared images.
+const (
+	alignmentRounds   = 8
+	comparedPerRound  = 300
+	comparedReference = 600
+	minCompared       = 50
+	comparedBytes     = 32 << 20
+)
+
+// alignment returns nil if the campaign has no gate alignment with a reference that may be shown.
+func (q *queries) alignment(ctx context.Context) (*Alignment, error) {
+	i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == loop.AlignmentGate })
+	if i < 0 {
+		return nil, nil //nolint:nilnil // the report has no such section
+	}
+	r, ok := q.arm.GateSetups[i].References["reference"]
+	if !ok || r.Protected {
+		return nil, nil //nolint:nilnil // as above
+	}
+	reference, err := q.referenceImages(ctx, r)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", r, err)
+	}
+	// The lowest digests are a random subset.
+	table, err := q.query(ctx, `SELECT round, digest, importance_weight FROM %s
+WHERE campaign = %s AND split = 'train' AND round > %d AND length <= %d
+QUALIFY row_number() OVER (PARTITION BY round ORDER BY digest, component, "index") <= %d ORDER BY round, digest`,
+		q.arm.table("samples"), api.SQLText(q.arm.Name), q.arm.Round-alignmentRounds, maxSampleBytes, comparedPerRound)
+	if err != nil {
+		return nil, err
+	}
+	digests, weights := map[int][]loop.Digest{}, map[int][]float64{}
+	for row := range rowsOf(&table) {
+		digest, err := loop.ParseDigest(row.text(1))
+		if err != nil {
+			return nil, err
+		}
+		round := int(row.integer(0))
+		digests[round], weights[round] = append(digests[round], digest), append(weights[round], row.number(2))
+	}
+	out := &Alignment{Reference: r.String(), References: len(reference), Rounds: []RoundAlignment{}}
+	for _, round := range slices.Sorted(maps.Keys(digests)) {
+		samples, err := weightedImages(q.client.Samples(ctx, digests[round]), weights[round], comparedBytes)
+		if err != nil {
+			return nil, err
+		}
+		if len(samples) < 2 || len(reference) < 2 {
+			continue
+		}
+		d := neighbours.MMD(samples, reference, rand.New(rand.NewPCG(q.arm.Seed, uint64(round))))
+		out.Rounds = append(out.Rounds, RoundAlignment{Round: round, Samples: len(samples), Effective: d.Effective,
+			MMD: d.Squared, Threshold: d.Threshold, Differs: d.Squared > d.Threshold})
+	}
+	return out, nil
+}
+
+// referenceImages returns the images of a reference that have the lowest digests.
+func (q *queries) referenceImages(ctx context.Context, r loop.Reference) ([]neighbours.Weighted, error) {
+	_, rows, err := q.client.Rows(ctx, r.Dataset, r.Version, 0)
+	if err != nil {
+		return nil, err
+	}
+	var digests []loop.Digest
+	var positions []int64
+	var weights []float64
+	position := int64(0)
+	for row, err := range rows {
+		if err != nil {
+			return nil, err
+		}
+		at, _ := slices.BinarySearchFunc(digests, row.Digest, func(a, b loop.Digest) int { return bytes.Compare(a[:], b[:]) })
+		if n := min(len(digests)+1, comparedReference); at < n {
+			digests, positions, weights = slices.Insert(digests, at, row.Digest)[:n], slices.Insert(positions, at, position)[:n], slices.Insert(weights, at, row.Weight)[:n]
+		}
+		position++
+	}
+	return weightedImages(q.client.DatasetRows(ctx, r.String(), positions, digests), weights, 2*comparedBytes)
+}
+
+// weightedImages reads samples until budget bytes are used up. It skips those without a readable image.
+func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, budget int) (all []neighbours.Weighted, _ error) {
+	for sample, err := range samples {
+		if err != nil {
+			return nil, err
+		}
+		if picture := imageOf(sample.Members); picture != nil && weights[0] > 0 {
+			all = append(all, neighbours.Weighted{Vector: neighbours.Pixels(picture), Weight: weights[0]})
+		}
+		weights = weights[1:]
+		for _, m := range sample.Members {
+			budget -= len(m.Bytes)
+		}
+		if budget <= 0 && len(all) >= minCompared {
+			break
+		}
+	}
+	return all, nil
+}
+
+// imageOf decodes the first member named image that is one, or returns nil.
+func imageOf(members []loop.Member) image.Image {
+	for _, m := range members {
+		config, _, err := image.DecodeConfig(bytes.NewReader(m.Bytes))
+		if pixels := int64(config.Width) * int64(config.Height); err != nil || !strings.HasPrefix(m.Ext, "image.") || pixels == 0 || pixels > loop.MaxPixels {
+			continue
+		}
+		if picture, _, err := image.Decode(bytes.NewReader(m.Bytes)); err == nil {
+			return picture
+		}
+	}
+	return nil
+}
