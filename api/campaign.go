@@ -107,11 +107,12 @@ func (c *Campaign) Ended() bool {
 
 // Steered records who paused, resumed or closed a campaign, when and why.
 type Steered struct {
-	To     string `json:"to" enum:"running,paused,closed"`
-	At     string `json:"at" format:"date-time"`
-	Author string `json:"author,omitempty"`
-	Reason string `json:"reason,omitempty"`
-	Halt   bool   `json:"halt,omitempty" doc:"Whether Hone paused the campaign because no samples pass its gates. The reason names the gate and the cause"`
+	To       string `json:"to" enum:"running,paused,closed"`
+	At       string `json:"at" format:"date-time"`
+	Author   string `json:"author,omitempty"`
+	Reason   string `json:"reason,omitempty"`
+	Halt     bool   `json:"halt,omitempty" doc:"Whether Hone paused the campaign because no samples pass its gates. The reason names the gate and the cause"`
+	Withheld bool   `json:"withheld,omitempty" doc:"Whether a dataset version is not published because its membership audit exceeds the campaign's bound"`
 }
 
 // Amendment is a change to a campaign, which creates its next version.

@@ -19,11 +19,13 @@ type Dataset struct {
 	Advisory string      `json:"advisory,omitempty" doc:"Notices added after publication, such as withdrawn samples or retirement"`
 	Origin   string      `json:"origin,omitempty" enum:"real,synthetic" doc:"Whether the samples of an imported version are real or synthetic"`
 	// A mixed version has no campaign of its own.
-	Mixture *Mixture `json:"mixture,omitempty" doc:"The sources of a mixed version"`
-	Owner   string   `json:"owner,omitempty" doc:"Who published it"`
-	Reason  string   `json:"reason,omitempty" doc:"Why it was published"`
-	Retired bool     `json:"retired,omitempty" doc:"Whether the version is deprecated for new use"`
-	Revised string   `json:"revised,omitempty" example:"loop.revised@1" doc:"The version in which its withdrawn samples are replaced"`
+	Mixture   *Mixture    `json:"mixture,omitempty" doc:"The sources of a mixed version"`
+	Owner     string      `json:"owner,omitempty" doc:"Who published it"`
+	Reason    string      `json:"reason,omitempty" doc:"Why it was published"`
+	Retired   bool        `json:"retired,omitempty" doc:"Whether the version is deprecated for new use"`
+	Revised   string      `json:"revised,omitempty" example:"loop.revised@1" doc:"The version in which its withdrawn samples are replaced"`
+	Protected bool        `json:"protected,omitempty" doc:"Whether it was imported as protected"`
+	Audit     *loop.Audit `json:"audit,omitempty" doc:"The membership-inference audit, if its campaign has the gate privacy"`
 }
 
 // Mixture lists the sources of a mixed dataset version.
@@ -41,10 +43,11 @@ type Source struct {
 // rows.ndjson with one row per sample. It stages them as worker hone-import, under a unit ID with campaign NAME,
 // round 1 and component 0.
 type Import struct {
-	Space  string       `json:"space" example:"shapes" doc:"The space that describes the samples' scenarios. Its latest version is used"`
-	Split  string       `json:"split" enum:"train,evaluation"`
-	Origin string       `json:"origin" enum:"real,synthetic"`
-	Units  []ImportUnit `json:"units" minItems:"1" maxItems:"20000" doc:"The staged units, in order"`
+	Space     string       `json:"space" example:"shapes" doc:"The space that describes the samples' scenarios. Its latest version is used"`
+	Split     string       `json:"split" enum:"train,evaluation"`
+	Origin    string       `json:"origin" enum:"real,synthetic"`
+	Units     []ImportUnit `json:"units" minItems:"1" maxItems:"20000" doc:"The staged units, in order"`
+	Protected bool         `json:"protected,omitempty" doc:"Store only the samples' files, for the gate privacy. Their names and scenarios are discarded, and SQL has no rows of them"`
 }
 
 // ImportUnit is one staged unit of an import.

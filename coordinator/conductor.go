@@ -27,7 +27,7 @@ func (t *term) conduct(ctx context.Context) error {
 	begin := func(name string) {
 		c := conductors[name]
 		if c == nil {
-			c = &conductor{t: t, name: name, next: t.leader.Conduct(name), news: make(chan struct{}, 1)}
+			c = &conductor{t: t, name: name, next: t.leader.Conduct(name), news: make(chan struct{}, 1), audits: map[loop.Domain]*auditProgress{}}
 			conductors[name] = c
 			group.Go(func() error { return c.run(ctx) })
 		}
@@ -67,6 +67,8 @@ type conductor struct {
 	next *leader.Conductor
 	// news is signalled when the campaign or a model has changed.
 	news chan struct{}
+	// audits holds the latest audit of each split in this term.
+	audits map[loop.Domain]*auditProgress
 	// duplicates holds the index of the campaign's fingerprints for this term.
 	duplicates leader.Deduplicator
 }
@@ -134,7 +136,7 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 	case leader.Deduplicate:
 		return step.Action, c.deduplicate(ctx, step.Pass)
 	case leader.Publish:
-		return step.Action, c.t.publish(ctx, &step.Campaign, step.Domain, step.Revises)
+		return step.Action, c.publish(ctx, &step.Campaign, step.Domain, step.Revises)
 	case leader.Open:
 		if moved, err := c.t.follow(ctx, &step.Campaign); moved || err != nil {
 			return step.Action, err
@@ -152,6 +154,9 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 		}
 		c.t.c.log.Info("campaign ended", "campaign", c.name, "why", cmp.Or(step.GiveUp.Reason, "closed"), "given_up", event.(state.GivenUp).Indices)
 	default: // there is nothing to do
+		if now := step.Campaign.State; now == state.Done || now == state.DoneShort || now == state.Closed {
+			clear(c.audits) // release the protected records
+		}
 		if now := step.Campaign.State; now == state.Done || now == state.DoneShort || now == state.Closed {
 			c.duplicates = leader.Deduplicator{} // release the index
 		}

@@ -79,6 +79,9 @@ type Options struct {
 	View       View
 	// GateRows is required if Gates is [PooledGates].
 	GateRows GateRows
+	// Auditor may be nil: then no version is audited. Packs is required with it.
+	Auditor Auditor
+	Packs   Packs
 	// Outcomes may be nil: then rows count as they were posted.
 	Outcomes Outcomes
 	// Judges may be nil: then a campaign is judged by all versions of its model lines.

@@ -83,6 +83,8 @@ func Imported(n *replica.Node, space, evalSet string) (set string, version int, 
 	case d.Version == 0 || strconv.Itoa(version) != text || version < 1:
 		err = &loop.Error{Field: "eval_set", Problem: fmt.Sprintf("%q is not a version of the imported dataset %s", evalSet, set),
 			Remedy: fmt.Sprintf("the latest is %s@%d", set, latest.Version)}
+	case d.Protected():
+		err = &loop.Error{Field: "eval_set", Problem: evalSet + " is protected, and outcomes for its records would be visible in SQL", Remedy: "evaluate on a dataset that is not protected"}
 	case d.Import.Space != space:
 		err = &loop.Error{Field: "eval_set", Problem: fmt.Sprintf("%s was imported for space %q, not for %q", evalSet, d.Import.Space, space)}
 	}
@@ -118,6 +120,8 @@ func (i *importing) run(ctx context.Context) (out state.DatasetVersion, created 
 		return out, false, loop.Conflict("name", "dataset %q belongs to campaign %q; choose another name", i.name, latest.Campaign)
 	case latest.Import != nil && latest.Import.Space != i.body.Space:
 		return out, false, loop.Conflict("space", "dataset %q belongs to space %q; choose another name", i.name, latest.Import.Space)
+	case latest.Import != nil && latest.Protected() != i.body.Protected:
+		return out, false, loop.Conflict("protected", "either all versions of dataset %q are protected, or none; choose another name", i.name)
 	}
 	content, err := i.content()
 	if err != nil {
@@ -131,7 +135,8 @@ func (i *importing) run(ctx context.Context) (out state.DatasetVersion, created 
 	if err != nil {
 		return out, false, err
 	}
-	command := state.Import{Name: i.name, ExpectedLatest: latest.Version, Space: i.space.Name, Domain: i.domain, Origin: loop.Origin(i.body.Origin), Content: content}
+	command := state.Import{Name: i.name, ExpectedLatest: latest.Version, Space: i.space.Name, Domain: i.domain, Origin: loop.Origin(i.body.Origin), Content: content,
+		Protected: i.body.Protected}
 	if err := i.pack(ctx, int64(samples), &command); err != nil {
 		return out, false, err
 	}
@@ -159,7 +164,8 @@ func (i *importing) pack(ctx context.Context, samples int64, command *state.Impo
 	var rows []loop.SampleRow
 	epoch := i.t.c.node.Epoch()
 	write := func() error {
-		if len(rows) == 0 {
+		if len(rows) == 0 || command.Protected { // protected samples have no rows (C31)
+			rows = nil
 			return nil
 		}
 		object, err := i.t.c.o.Parts.WriteSamples(ctx, epoch, i.space, rows)

@@ -14,17 +14,29 @@ import (
 
 // publish makes the latest round's dataset version: all training samples so
 // far, or this round's evaluation samples (C26). If revises is not 0, it publishes
-// that round's version again, with the replacements of its withdrawn samples (C13).
-func (t *term) publish(ctx context.Context, campaign *state.Campaign, domain loop.Domain, revises int) error {
-	name, round := campaign.Campaign.Name, cmp.Or(revises, campaign.Round)
+// that round's version again, with the replacements of its withdrawn samples (C13). A version whose audit exceeds
+// its bound is withheld instead (C31).
+func (c *conductor) publish(ctx context.Context, campaign *state.Campaign, domain loop.Domain, revises int) error {
+	t, name, round := c.t, campaign.Campaign.Name, cmp.Or(revises, campaign.Round)
 	wanted := loop.Selection{Space: campaign.Campaign.Space, Campaign: name, Domain: domain,
 		FirstRound: 1, LastRound: round}
 	set := name
 	if domain == loop.Evaluation {
 		set, wanted.FirstRound = loop.EvaluationSet(name), round
 	}
+	version := fmt.Sprintf("%s@%d", set, round)
+	if revises != 0 {
+		version = "the revision of " + version
+	}
+	audit, err := c.audit(ctx, wanted)
+	if err != nil {
+		return fmt.Errorf("audit %s: %w", version, err)
+	}
+	if audit != nil && audit.Exceeded() {
+		return c.withhold(ctx, version, audit)
+	}
 	var command state.Publish
-	_, err := t.c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
+	_, err = t.c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		command = state.Publish{Name: set, Version: round, Campaign: name}
 		if revises != 0 {
 			command.Name, command.Revises = state.RevisedSet(set), revises
@@ -43,6 +55,14 @@ func (t *term) publish(ctx context.Context, campaign *state.Campaign, domain loo
 		command.Sequence = frozen.Sequence()
 		command.Selection = frozen.Select(name, domain, wanted.FirstRound, wanted.LastRound)
 		wanted.AtLeast = command.Sequence
+		if audit != nil {
+			var now state.Campaign // no older than the snapshot
+			t.c.node.View(func(s *state.State) { now, _ = s.Campaign(name) })
+			if err := audit.current(&now, countSelected(command.Selection)); err != nil {
+				return state.Command{}, err
+			}
+			command.Audit = &audit.Audit
+		}
 		err = t.writeManifest(ctx, epoch, wanted, command.Selection, &command, func(int64, int64) {})
 		fault.Point("publish-written")
 		return state.Command{Publish: &command}, err
@@ -57,10 +77,7 @@ func (t *term) publish(ctx context.Context, campaign *state.Campaign, domain loo
 // writeManifest writes the manifest and the addresses of the samples that the command selects. The view must yield
 // exactly the samples that state has committed, in the same order; if the two disagree, nothing is published.
 func (t *term) writeManifest(ctx context.Context, epoch uint64, wanted loop.Selection, committed []state.Selected, command *state.Publish, at operations.At) (err error) {
-	rows := uint64(0)
-	for _, s := range command.Selection {
-		rows += s.Indices.Count()
-	}
+	rows := countSelected(command.Selection)
 	expected, stop := iter.Pull2(names(committed))
 	defer stop()
 	selected := selector(command.Selection)

@@ -81,6 +81,7 @@ func (w *World) Start() {
 		o.Gates = w.Gates
 	}
 	o.Node, o.Parts, o.Staging, o.Collection, o.Merger, o.View = node, w.Lake, w.Lake, w.Lake, w.Lake, w.View
+	o.Packs = w.Lake
 	o.Logger = slog.New(slog.NewTextHandler(&w.Log, nil))
 	w.Coord = coordinator.New(o)
 	w.Mux = http.NewServeMux()

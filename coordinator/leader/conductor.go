@@ -111,6 +111,9 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 	case !round.Terminal || campaign.Total.Pending > 0:
 		return step // a revoke may have opened an index of an earlier round, too
 	}
+	if steered.Withheld {
+		return step // until a user resumes or closes the campaign (C31)
+	}
 	if owed := Unpublished(s, c.name, &round); len(owed) > 0 {
 		// Publish the training set last, so that a model trained on it is newer than all of the round's versions.
 		step.Action, step.Domain = Publish, owed[len(owed)-1]

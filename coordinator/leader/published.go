@@ -23,6 +23,9 @@ func DatasetsOf(campaign string) []Dataset {
 // those alone.
 func Unpublished(s *state.State, campaign string, round *state.Round) (owed []loop.Domain) {
 	steered, _ := s.Steered(campaign)
+	if steered.To == state.Closed && steered.Withheld {
+		return nil
+	}
 	made := map[loop.Domain]bool{}
 	for _, p := range round.Components {
 		made[p.Domain] = made[p.Domain] || p.Committed > 0
@@ -50,9 +53,15 @@ func Published(s *state.State, campaign string, round *state.Round) bool {
 	return round.Terminal && !Barren(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
 }
 
-// Barren reports whether a round ended without samples, because its campaign was closed or out of budget, and so will
-// never have a dataset version.
+// Barren reports whether a round will never have its dataset versions: it ended without samples, because its campaign
+// was closed or out of budget, or its campaign was closed while it withheld a version (C31).
 func Barren(s *state.State, campaign string, round *state.Round) bool {
+	if steered, _ := s.Steered(campaign); steered.To == state.Closed && steered.Withheld {
+		return slices.ContainsFunc(DatasetsOf(campaign), func(set Dataset) bool {
+			_, there := s.Dataset(set.Name, round.Decided.Round.Number)
+			return !there && round.Decided.Round.Quota(set.Domain) > 0
+		})
+	}
 	if !round.Terminal || round.Total.Committed > 0 || len(Unpublished(s, campaign, round)) > 0 {
 		return false
 	}

@@ -90,6 +90,9 @@ type SteerCampaign struct {
 	// Version is the Steered.Version that the proposer saw. 0 skips the check, as in log entries that predate the
 	// field.
 	Version int `cbor:"5,keyasint,omitempty"`
+	// Withhold, with To Paused, stops the campaign from publishing until it is resumed or closed, because an audit
+	// exceeds its bound (C31). It also pauses a campaign that has all its samples. A closed campaign stays closed.
+	Withhold bool `cbor:"6,keyasint,omitempty"`
 }
 
 // ExtendCampaign sets a campaign's total numbers of training samples and rounds, which creates a new campaign version
@@ -426,6 +429,8 @@ type Publish struct {
 	// Revises is the version of the campaign's dataset that this one republishes with replacements for its withdrawn
 	// samples, or 0. See [State.Unrevised].
 	Revises int `cbor:"13,keyasint,omitempty"`
+	// Audit is the version's membership-inference audit, if its campaign has one (C31).
+	Audit *loop.Audit `cbor:"16,keyasint,omitempty"`
 }
 
 // Source is the selection that a mixed version takes from one dataset version. The mixed manifest lists the first
@@ -465,6 +470,8 @@ type Import struct {
 	// Samples are the parts that hold one row per sample, in sample order.
 	Samples []loop.Object `cbor:"9,keyasint"`
 	Packs   []string      `cbor:"10,keyasint"`
+	// Protected means that the samples have no rows, so that no view ever holds them (C31). Samples is empty.
+	Protected bool `cbor:"11,keyasint,omitempty"`
 }
 
 // Compact replaces consecutive parts of one kind and space, or a single part with void rows, by one part that holds

@@ -37,12 +37,15 @@ func (s *State) importDataset(c *Import) Event {
 		Name: c.Name, Version: latest + 1, Samples: uint64(c.Manifest.Rows), Split: c.Domain.String(),
 		Manifest: c.Manifest, Addresses: c.Addresses, Packs: slices.Compact(packs), Sequence: s.Sequence(), At: s.last,
 		Selection: []Selected{{Round: latest + 1, Domain: c.Domain, Indices: allBelow(uint64(c.Manifest.Rows))}},
-		Import:    &Imported{Space: c.Space, Origin: c.Origin, Content: c.Content},
+		Import:    &Imported{Space: c.Space, Origin: c.Origin, Content: c.Content, Protected: c.Protected},
 	}
 	s.datasets[c.Name] = append(versions, version)
 	s.referenceDataset(version)
 	return Published{Name: c.Name, Version: version.Version, Samples: version.Samples, Sequence: version.Sequence}
 }
+
+// Protected reports whether the version was imported as protected (C31).
+func (v *DatasetVersion) Protected() bool { return v.Import != nil && v.Import.Protected }
 
 func allBelow(n uint64) (s Indices) {
 	s.set.addRange(0, n)
@@ -55,6 +58,10 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 		return refused(Invalid, "name", "%q is not a name", c.Name)
 	case len(versions) > 0 && versions[0].Import.Space != c.Space:
 		return refused(Conflict, "space", "dataset %q is of space %q", c.Name, versions[0].Import.Space).remedy("choose another name")
+	case len(versions) > 0 && versions[0].Import.Protected != c.Protected:
+		return refused(Conflict, "protected", "either all versions of dataset %q are protected, or none", c.Name).remedy("choose another name")
+	case c.Protected && len(c.Samples) > 0:
+		return refused(Invalid, "samples", "a protected dataset has no rows")
 	case c.Domain != loop.Train && c.Domain != loop.Evaluation:
 		return refused(Invalid, "split", "%q; train and evaluation are allowed", c.Domain)
 	case c.Origin != loop.Real && c.Origin != loop.Synthetic:
@@ -87,7 +94,7 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 		}
 		rows += c.Samples[i].Rows
 	}
-	if rows == 0 || rows != c.Manifest.Rows {
+	if c.Manifest.Rows <= 0 || rows != c.Manifest.Rows && !c.Protected {
 		return refused(Invalid, "manifest", "%d rows for %d samples", c.Manifest.Rows, rows)
 	}
 	return nil

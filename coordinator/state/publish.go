@@ -44,7 +44,7 @@ func (s *State) publish(c *Publish) Event {
 		Name: c.Name, Version: c.Version, Campaign: c.Campaign, Samples: uint64(c.Manifest.Rows),
 		Manifest: c.Manifest, Addresses: c.Addresses, Packs: slices.Compact(packs),
 		Sequence: c.Sequence, At: s.last, Selection: c.Selection, Split: split,
-		Sources: sources, Owner: c.Owner, Reason: c.Reason,
+		Sources: sources, Owner: c.Owner, Reason: c.Reason, Audit: c.Audit,
 	}
 	s.datasets[c.Name] = append(versions, version)
 	s.referenceDataset(version)
@@ -118,6 +118,8 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 		return r
 	}
 	switch {
+	case c.Audit.Exceeded():
+		return refused(Invalid, "audit", "its upper limit, %v, exceeds the bound %v", c.Audit.Upper, c.Audit.Bound)
 	case c.Version <= c.ExpectedLatest || c.ExpectedLatest < 0:
 		return refused(Invalid, "version", "version %d does not follow version %d", c.Version, c.ExpectedLatest)
 	case c.ExpectedLatest != latest:
@@ -195,6 +197,9 @@ func (s *State) checkSources(c *Publish) *Refused {
 		}
 		if from.Campaign != source.Campaign || len(from.Sources) > 0 || splitOf(source.Selection) != splitOf(c.Sources[0].Selection) {
 			return refused(Invalid, field, "%s@%d cannot be mixed with the others", source.Dataset, source.Version)
+		}
+		if from.Protected() {
+			return refused(Invalid, field, "%s@%d is protected", source.Dataset, source.Version)
 		}
 		for _, other := range c.Sources[:i] {
 			if other.Campaign == source.Campaign && (other.Campaign != "" || other.Dataset == source.Dataset) {

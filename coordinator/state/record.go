@@ -100,8 +100,9 @@ type steeredRecord struct {
 	Author string        `cbor:"3,keyasint,omitempty"`
 	Reason string        `cbor:"4,keyasint,omitempty"`
 	// Answers is 0 in snapshots that predate the field.
-	Answers int  `cbor:"5,keyasint,omitempty"`
-	Halt    bool `cbor:"6,keyasint,omitempty"`
+	Answers  int  `cbor:"5,keyasint,omitempty"`
+	Halt     bool `cbor:"6,keyasint,omitempty"`
+	Withheld bool `cbor:"7,keyasint,omitempty"`
 }
 
 type amendmentRecord struct {
@@ -262,6 +263,7 @@ type datasetRecord struct {
 	Retired   *Retired       `cbor:"16,keyasint,omitempty"`
 	Revise    bool           `cbor:"17,keyasint,omitempty"`
 	Revised   int            `cbor:"18,keyasint,omitempty"`
+	Audit     *loop.Audit    `cbor:"19,keyasint,omitempty"`
 }
 
 type sourceRecord struct {
@@ -270,9 +272,10 @@ type sourceRecord struct {
 }
 
 type importRecord struct {
-	Space   string      `cbor:"1,keyasint"`
-	Origin  loop.Origin `cbor:"2,keyasint"`
-	Content loop.Digest `cbor:"3,keyasint"`
+	Space     string      `cbor:"1,keyasint"`
+	Origin    loop.Origin `cbor:"2,keyasint"`
+	Content   loop.Digest `cbor:"3,keyasint"`
+	Protected bool        `cbor:"4,keyasint,omitempty"`
 }
 
 // The number of items per record, and the size of a packed keyUse. A record of changes holds one chunk of the list.

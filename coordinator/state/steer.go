@@ -27,6 +27,9 @@ func (s *State) steer(c *SteerCampaign) Event {
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return *r
 	}
+	if c.Withhold {
+		return s.withhold(c)
+	}
 	now := campaign.state()
 	switch {
 	case now == Closed && c.To != Closed:
@@ -57,6 +60,23 @@ func (s *State) steer(c *SteerCampaign) Event {
 		}
 	}
 	return CampaignSteered{Name: c.Campaign, To: campaign.state()}
+}
+
+// withhold stops a campaign from publishing. The next change of its steering lets it try again (C31).
+func (s *State) withhold(c *SteerCampaign) Event {
+	switch steered := s.campaigns[c.Campaign].steered; {
+	case c.To != Paused:
+		return *refused(Invalid, "to", "a campaign that withholds a version is paused, not %s", c.To)
+	case c.Version != steered.Version():
+		return *refused(Stale, "version", "version %d is not that of the campaign's steering, %d is", c.Version, steered.Version())
+	}
+	campaign := s.ownCampaign(c.Campaign)
+	steered := Steered{To: Paused, At: s.last, Author: c.Author, Reason: c.Reason, Answers: campaign.steered.Answers + 1, Halt: true, Withheld: true}
+	if campaign.steered.To == Closed {
+		steered.To, steered.Halt = Closed, false
+	}
+	campaign.steered = steered
+	return CampaignSteered{Name: c.Campaign, To: steered.To}
 }
 
 // is reports whether steering the campaign to a state would be a no-op: it is already in that state, or has finished. A
@@ -98,8 +118,8 @@ func (c *campaign) cutAll() {
 
 // state returns the campaign's lifecycle state.
 func (c *campaign) state() CampaignState {
-	if c.steered.To == Closed {
-		return Closed
+	if c.steered.To == Closed || c.steered.Withheld {
+		return c.steered.To
 	}
 	// Check all rounds, not only the last: a revoke may have reopened an index of an earlier round (C8, C13).
 	// The check for duplicates may reopen some, too (C28).

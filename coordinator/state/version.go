@@ -36,7 +36,9 @@ const (
 	// Calibrating adds the parameters, references and false-rejection budget of gates.
 	Calibrating = 5
 	// GatePool adds gate machines: their holds, and their names in rows.
-	GatePool      = 5
+	GatePool = 5
+	// Auditing adds protected datasets, the audits of dataset versions, and the withholding of versions.
+	Auditing      = 5
 	LatestVersion = 5
 )
 
@@ -69,6 +71,8 @@ func (c *Command) Needs() int {
 	switch {
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Gating() != nil, c.ChangeGates != nil && (len(c.ChangeGates.Setups) > 0 || c.ChangeGates.FalseRejections != 0):
 		return Calibrating
+	case c.Import != nil && c.Import.Protected, c.Publish != nil && c.Publish.Audit != nil, c.SteerCampaign != nil && c.SteerCampaign.Withhold:
+		return Auditing
 	case c.Append != nil && c.Append.Scored, c.VoidOutcomes != nil && c.VoidOutcomes.Scores, c.OpenRound.isRevised(), c.ProposeRound != nil && c.ProposeRound.Open.isRevised():
 		return Scoring
 	case c.Deduplicate != nil, c.Commit != nil && slices.ContainsFunc(c.Commit.Deliveries, func(d Delivered) bool { return d.Fingerprinted }):

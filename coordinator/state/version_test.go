@@ -138,7 +138,11 @@ func eachField(way []reflect.StructField, at reflect.Type, visit func(name strin
 			continue
 		}
 		there := append(slices.Clip(way), field)
-		visit(at.String()+"."+cmp.Or(key, field.Name), there)
+		name := at.String()
+		if strings.HasPrefix(at.PkgPath(), "hone/loop/") { // by its alias
+			name = "loop." + at.Name()
+		}
+		visit(name+"."+cmp.Or(key, field.Name), there)
 		eachField(there, field.Type, visit)
 	}
 }

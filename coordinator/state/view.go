@@ -50,6 +50,8 @@ type Steered struct {
 	Answers int
 	// Halt is set if the campaign was paused automatically because of gate rejections.
 	Halt bool
+	// Withheld is set while a version is not published because of its audit (C31).
+	Withheld bool
 }
 
 // Version returns the version that a SteerCampaign must name in order not to be stale. No-ops increment it too: if a
@@ -242,6 +244,8 @@ type DatasetVersion struct {
 	// dataset [RevisedSet] that contains them, or 0.
 	Revise  bool
 	Revised int
+	// Audit is nil unless the version was audited. It is shared and must not be modified.
+	Audit *loop.Audit
 }
 
 // Mixed is a source of a mixed version, with the source's samples that were revoked after publishing.
@@ -276,4 +280,6 @@ type Imported struct {
 	Space   string
 	Origin  loop.Origin
 	Content loop.Digest
+	// Protected means that the catalogue has no rows of the samples.
+	Protected bool
 }

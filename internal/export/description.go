@@ -16,6 +16,8 @@ type Description struct {
 	Samples int64  `json:"samples"`
 	Bytes   int64  `json:"bytes"` // total size of the shards
 	Split   string `json:"split"`
+	// Audit is the version's membership-inference audit, if it has one.
+	Audit *loop.Audit `json:"audit,omitempty"`
 	// Advisory is the version's advisory at the time of the export. It is not part of the manifest.
 	Advisory string          `json:"advisory,omitempty"`
 	Space    string          `json:"space"`

@@ -367,7 +367,7 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 	if shards == nil {
 		shards = []Shard{}
 	}
-	return &Description{Head: e.target.head, Dir: e.o.Dir, About: e.about(), Samples: samples, Bytes: bytes, Split: d.Split, Advisory: d.Advisory,
+	return &Description{Head: e.target.head, Dir: e.o.Dir, About: e.about(), Samples: samples, Bytes: bytes, Split: d.Split, Audit: d.Audit, Advisory: d.Advisory,
 		Space: e.header.Space, Factors: e.header.Factors, Labels: e.header.Labels, Levels: e.header.Levels, Shards: shards,
 		Lineage: lineage}, nil
 }

@@ -156,6 +156,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Cluster: node.Cluster(), Logger: o.Logger})
 	coord := coordinator.New(coordinator.Options{
 		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Logger: o.Logger, Build: buildinfo.Version(),
+		Auditor: stage, Packs: store,
 	})
 	workers.Coordinator = coord
 	var uploads gpuworker.Uploads

@@ -202,7 +202,7 @@ func (c *routes) showCampaign(_ context.Context, in *route.Named) (out api.Campa
 			e.Possible = route.ToSecond(l.Possible(s, campaign.Campaign, time.UnixMicro(campaign.Deadline)))
 		}
 		if by := campaign.Steered; by.To != "" {
-			out.Steered = &api.Steered{To: string(by.To), At: route.RFC3339(by.At), Author: by.Author, Reason: by.Reason, Halt: by.Halt}
+			out.Steered = &api.Steered{To: string(by.To), At: route.RFC3339(by.At), Author: by.Author, Reason: by.Reason, Halt: by.Halt, Withheld: by.Withheld}
 		}
 		for i, a := range campaign.Amendments {
 			amendment := api.Amendment{Version: 2 + i, Samples: a.Samples, Rounds: a.Rounds,

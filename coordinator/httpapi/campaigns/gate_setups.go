@@ -53,7 +53,7 @@ func reference(s *state.State, campaign *loop.Campaign, name string, version int
 	} else if !ok {
 		return loop.Reference{}, &loop.Error{Problem: fmt.Sprintf("dataset %q has no version %d", name, version), Remedy: fmt.Sprintf("its latest is %d", latest.Version)}
 	}
-	r := loop.Reference{Dataset: d.Name, Version: d.Version, Manifest: d.Manifest.Digest, Samples: d.Samples}
+	r := loop.Reference{Dataset: d.Name, Version: d.Version, Manifest: d.Manifest.Digest, Samples: d.Samples, Protected: d.Protected()}
 	if d.Retired != nil && !slices.Contains(referencesOf(s.Gating(campaign.Name)), r) {
 		return r, &loop.Error{Problem: retired(&d), Remedy: "name another dataset or version"}
 	}

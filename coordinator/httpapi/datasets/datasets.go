@@ -49,7 +49,7 @@ func (c *routes) datasets(to huma.API) {
 
 func dataset(d *state.DatasetVersion) api.Dataset {
 	out := api.Dataset{Name: d.Name, Version: d.Version, Samples: int64(d.Samples), Manifest: d.Manifest.Digest,
-		Sequence: d.Sequence, Campaign: d.Campaign, Split: d.Split}
+		Sequence: d.Sequence, Campaign: d.Campaign, Split: d.Split, Protected: d.Protected(), Audit: d.Audit}
 	if d.Import != nil {
 		out.Origin = string(d.Import.Origin)
 	}

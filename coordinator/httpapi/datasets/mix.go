@@ -73,6 +73,9 @@ func (c *routes) mixSources(what *api.Publish) (all []mixSource, sequence uint64
 		if from.Import != nil {
 			x.origin = from.Import.Origin
 		}
+		if from.Protected() {
+			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is protected", from.Name, from.Version), Remedy: "mix only datasets that are not protected"}
+		}
 		if len(from.Sources) > 0 {
 			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is a mixture itself", from.Name, from.Version), Remedy: "mix its sources instead"}
 		}

@@ -103,6 +103,13 @@ func (c *routes) addProvenance(ctx context.Context, x *expansion) (err error) {
 
 func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*expansion, error) {
 	x := &expansion{node: c.Node, version: d, view: c.Samples}
+	if d.Protected() {
+		c.Node.View(func(s *state.State) {
+			space, _ := s.Space(d.Import.Space, 0)
+			x.space = space.Space
+		})
+		return x, nil
+	}
 	if d.Import != nil {
 		return x, x.loadPage(ctx, 0)
 	}
@@ -163,6 +170,11 @@ func (x *expansion) loadPage(ctx context.Context, from uint64) error {
 
 // imported returns the imported sample that a manifest row refers to.
 func (x *expansion) imported(ctx context.Context, row *api.ManifestRow) (*loop.ImportedSample, error) {
+	if x.version.Protected() { // it has no stored name or scenario (C31)
+		factors := len(x.space.Factors)
+		return &loop.ImportedSample{Index: row.Index, Digest: row.Digest,
+			Scenario: loop.Scenario{Codes: slices.Repeat([]loop.Code{loop.Unknown}, factors), Fractions: make([]uint32, factors)}}, nil
+	}
 	if len(x.page) == 0 || row.Index < x.page[0].Index || row.Index > x.page[len(x.page)-1].Index {
 		if err := x.loadPage(ctx, row.Index); err != nil {
 			return nil, err

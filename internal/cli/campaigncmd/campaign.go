@@ -138,7 +138,7 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	}
 	cmdutil.WriteFields(w, append(lines, "reasons", strings.Join(c.Reasons, "; "))...)
 	if c.Steered != nil && c.Steered.Halt && c.State == api.CampaignPaused {
-		fmt.Fprintf(w, "\n%s\n", HaltRemedy(c.Name))
+		fmt.Fprintf(w, "\n%s\n", HaltRemedy(c))
 	}
 	fmt.Fprintln(w)
 	rows := [][]string{}

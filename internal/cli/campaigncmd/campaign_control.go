@@ -148,7 +148,12 @@ func gatesCommand() *cli.Command {
 
 // HaltRemedy explains how to recover a campaign that was paused automatically because none of its samples pass its
 // gates.
-func HaltRemedy(campaign string) string {
+func HaltRemedy(c *api.Campaign) string {
+	campaign := c.Name
+	if c.Steered != nil && c.Steered.Withheld {
+		return fmt.Sprintf("To audit the version again, change the parameters of gate privacy and resume the campaign; or close it without that version:\n"+
+			"   hone campaign gates %[1]s --gates ...\n   hone campaign resume %[1]s\n   hone campaign close %[1]s", campaign)
+	}
 	return fmt.Sprintf("To continue, fix the generator and restart its workers, or change the gates; then resume the campaign.\n"+
 		"Every sample's attempts are reset:\n   hone campaign gates %s --gates NAME,...\n   hone campaign resume %s", campaign, campaign)
 }

@@ -73,7 +73,8 @@ func DatasetCommand() *cli.Command {
 						}, cmdutil.SetupFields(p.GateSetups), []string{
 							"owner", d.Owner,
 							"reason", d.Reason,
-							"imported", d.Origin,
+							"imported", originOf(&d),
+							"membership audit", d.Audit.Describe(uint64(d.Samples)),
 							"manifest", d.Manifest.String(),
 							"sequence", cmdutil.Digits(d.Sequence),
 							"advisory", d.Advisory,
@@ -128,4 +129,12 @@ func sourcesOf(d *api.Dataset) string {
 		all = append(all, fmt.Sprintf("%s samples of %s", humanize.Thousands(source.Samples), source.Dataset))
 	}
 	return strings.Join(all, ", ")
+}
+
+// originOf describes the origin of an imported version.
+func originOf(d *api.Dataset) string {
+	if d.Protected {
+		return d.Origin + ", protected"
+	}
+	return d.Origin
 }

@@ -57,6 +57,7 @@ Examples:
 			&cli.StringFlag{Name: "name", Usage: "the dataset's `NAME`"},
 			&cli.StringFlag{Name: "split", Value: loop.Evaluation.String(), Usage: "the `SPLIT`: evaluation (to post outcomes for) or train"},
 			&cli.StringFlag{Name: "origin", Value: string(loop.Real), Usage: "`ORIGIN`: real or synthetic"},
+			&cli.BoolFlag{Name: "protected", Usage: "store only the files, for the gate privacy: no names, no factors and no rows in SQL"},
 			&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated"},
 			&cli.StringFlag{Name: "root", Usage: "resolve the table's paths relative to `DIR` (default: the table's folder)"},
 			&cli.StringFlag{Name: "path", Usage: "the `COLUMN` that names a file (default: path, file, file_name or image)"},
@@ -72,7 +73,7 @@ Examples:
 			if err := cmdutil.RequireFlags(c, "space", "name"); err != nil {
 				return err
 			}
-			request := api.Import{Space: c.String("space"), Split: c.String("split"), Origin: c.String("origin")}
+			request := api.Import{Space: c.String("space"), Split: c.String("split"), Origin: c.String("origin"), Protected: c.Bool("protected")}
 			if err := checkSplit(request.Split, request.Origin); err != nil {
 				return err
 			}
@@ -212,7 +213,7 @@ func writeImported(w io.Writer, m *importing.Result) {
 		what = "unchanged: it already has this content"
 	}
 	fmt.Fprintf(w, "dataset %s@%d %s\n", m.Name, m.Version, what)
-	cmdutil.WriteFields(w, "samples", humanize.Thousands(m.Samples)+", "+humanize.Size(m.Bytes), "split", m.Split, "origin", m.Origin, "manifest", m.Manifest.String())
+	cmdutil.WriteFields(w, "samples", humanize.Thousands(m.Samples)+", "+humanize.Size(m.Bytes), "split", m.Split, "origin", originOf(&m.Dataset), "manifest", m.Manifest.String())
 	if m.LeftOut > 0 {
 		more := ""
 		if n := m.LeftOut - len(m.LeftFiles); n > 0 {

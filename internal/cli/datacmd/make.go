@@ -250,7 +250,7 @@ func (m *makeRun) follow(ctx context.Context) error {
 	case c.State == api.CampaignClosed:
 		return closed(&c)
 	case request.Halted(&c):
-		return loop.Conflict("", "%s was paused: %s\n%s\nThe same command then follows it again.", c.Name, c.Steered.Reason, campaigncmd.HaltRemedy(c.Name))
+		return loop.Conflict("", "%s was paused: %s\n%s\nThe same command then follows it again.", c.Name, c.Steered.Reason, campaigncmd.HaltRemedy(&c))
 	}
 	m.out.Campaign, m.out.State = c.Name, c.State
 	m.out.Requested, m.out.Committed, m.out.Rejected, m.out.Abandoned, m.out.Reasons = c.Requested, c.Committed, c.Rejected, c.Abandoned, c.Reasons

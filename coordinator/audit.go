@@ -1,0 +1,181 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"hone/coordinator/state"
+	"hone/internal/quality/membership"
+	"hone/loop"
+)
+
+// Auditor starts the membership-inference audits of dataset versions (C31). Package gate's Stage implements it.
+type Auditor interface {
+	// NewAudit returns nil if the gates have no audit.
+	NewAudit(ctx context.Context, space *loop.Space, gates []string, gating *loop.Gating) (loop.Auditing, error)
+}
+
+// Packs reads committed samples. Package lake implements it.
+type Packs interface {
+	ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error)
+}
+
+// auditInputs identifies everything that an audit depends on besides its rounds.
+type auditInputs struct {
+	gateChanges int
+	lastRevoke  uint64
+}
+
+func auditInputsOf(c *state.Campaign) auditInputs { return auditInputs{c.Gatings, c.LastRevoke} }
+
+// auditProgress is an audit that has read all samples of the rounds first to last. A training version includes the
+// earlier ones, so its audit continues the previous one.
+type auditProgress struct {
+	loop.Auditing
+	inputs      auditInputs
+	first, last int
+}
+
+// audited is the result of an audit, with the number of samples that the version had.
+type audited struct {
+	loop.Audit
+	inputs  auditInputs
+	samples uint64
+}
+
+// audit audits the version that wanted selects, or returns nil if the campaign has no audit. It runs in the campaign's
+// own goroutine and holds no lock, so it does not delay other campaigns.
+func (c *conductor) audit(ctx context.Context, wanted loop.Selection) (*audited, error) {
+	o, began := &c.t.c.o, time.Now()
+	if o.Auditor == nil {
+		return nil, nil //nolint:nilnil // there is nothing to audit
+	}
+	var campaign state.Campaign
+	var space state.SpaceVersion
+	var gates []string
+	var gating *loop.Gating
+	o.Node.View(func(s *state.State) {
+		campaign, _ = s.Campaign(c.name)
+		space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+		gates, _ = s.Gates(c.name)
+		gating, wanted.AtLeast = s.Gating(c.name), s.Sequence()
+	})
+	p, inputs := c.audits[wanted.Domain], auditInputsOf(&campaign)
+	delete(c.audits, wanted.Domain) // it is invalid after an error
+	if p == nil || p.inputs != inputs || p.first != wanted.FirstRound || p.last > wanted.LastRound {
+		p = &auditProgress{inputs: inputs, first: wanted.FirstRound, last: wanted.FirstRound - 1}
+	}
+	start := func() (err error) {
+		p.Auditing, err = o.Auditor.NewAudit(ctx, space.Space, gates, gating)
+		p.last = p.first - 1
+		return err
+	}
+	if p.Auditing == nil {
+		if err := start(); err != nil || p.Auditing == nil {
+			return nil, err
+		}
+	}
+	frozen, err := o.Node.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	samples := countSelected(frozen.Select(c.name, wanted.Domain, wanted.FirstRound, wanted.LastRound))
+	// Beyond the limit, samples are taken at equal intervals. The interval changes with each version.
+	limit, seen := min(samples, p.Limit()), uint64(0)
+	if limit < samples && p.last >= p.first {
+		if err := start(); err != nil {
+			return nil, err
+		}
+	}
+	take := func() bool {
+		seen += limit
+		taken := seen >= samples
+		seen %= max(1, samples)
+		return taken
+	}
+	for ; p.last < wanted.LastRound; p.last++ {
+		round := wanted
+		round.FirstRound, round.LastRound = p.last+1, p.last+1
+		if err := p.Add(ctx, c.t.c.readSamples(ctx, round, take)); err != nil {
+			return nil, err
+		}
+	}
+	result := &audited{p.Result(), inputs, samples}
+	if result.Samples != limit {
+		return nil, fmt.Errorf("read %d samples instead of %d: %w", result.Samples, limit, errAuditStale)
+	}
+	if limit == samples {
+		c.audits[wanted.Domain] = p
+	}
+	c.t.c.log.Info("audited", "campaign", c.name, "split", wanted.Domain.String(), "round", wanted.LastRound, "result", result.Describe(samples),
+		"took", time.Since(began).Round(time.Millisecond))
+	return result, nil
+}
+
+var errAuditStale = errors.New("the samples or gates changed during the audit")
+
+func countSelected(selection []state.Selected) (n uint64) {
+	for _, s := range selection {
+		n += s.Indices.Count()
+	}
+	return n
+}
+
+// readSamples yields the bytes of the selected samples that take accepts. It lists their addresses first, at 32 bytes
+// each, because a long read of the view would delay its writer.
+func (c *Coordinator) readSamples(ctx context.Context, selection loop.Selection, take func() bool) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		var addresses []loop.Address
+		for sample, err := range c.o.View.Committed(ctx, selection) {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			if at := sample.Address; take() {
+				if n := len(addresses); n > 0 && addresses[n-1].Key == at.Key {
+					at.Key = addresses[n-1].Key // share the string
+				}
+				addresses = append(addresses, at)
+			}
+		}
+		for _, at := range addresses {
+			if b, err := c.o.Packs.ReadRange(ctx, at.Key, at.Offset, at.Length); !yield(b, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// current returns an error unless the audit still describes a campaign's version with that many samples.
+func (a *audited) current(campaign *state.Campaign, samples uint64) error {
+	if a.inputs != auditInputsOf(campaign) || a.samples != samples {
+		return errAuditStale
+	}
+	return nil
+}
+
+// withhold pauses the campaign instead of publishing a version whose audit exceeds its bound.
+func (c *conductor) withhold(ctx context.Context, version string, a *audited) error {
+	var now state.Campaign
+	c.t.c.node.View(func(s *state.State) { now, _ = s.Campaign(c.name) })
+	if err := a.current(&now, a.samples); err != nil {
+		return err
+	}
+	remedy := "The generator reproduces its training records: retrain it, and start a new campaign"
+	switch {
+	case a.Lower <= membership.FalsePositives:
+		remedy = "The audit can neither show nor exclude a leak: use more protected and holdout records"
+	case a.Attack == membership.Hole:
+		remedy = "The rejected copies leave gaps that reveal the records: start a new campaign with a lower false_rejections or fewer samples"
+	}
+	reason := fmt.Sprintf("%s is not published, because its membership audit exceeds the bound: %s. %s; or raise max_tpr of gate privacy", version, a.Describe(a.samples), remedy)
+	command := state.SteerCampaign{Campaign: c.name, To: state.Paused, Author: state.Hone, Reason: reason, Version: now.Steered.Version(), Withhold: true}
+	if _, err := c.t.c.node.Propose(ctx, state.Command{SteerCampaign: &command}); err != nil {
+		return fmt.Errorf("withhold %s: %w", version, err)
+	}
+	c.t.c.log.Warn("campaign paused", "campaign", c.name, "why", reason)
+	return nil
+}
