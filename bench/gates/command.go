@@ -27,6 +27,8 @@ var parts = []part{
 	{name: "decode", run: decode},
 	recallPart,
 	duplicatesPart,
+	{name: "alignment", run: runAlignment},
+	{name: "privacy", run: runPrivacy},
 }
 
 // options are shared by all parts.

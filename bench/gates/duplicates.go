@@ -23,8 +23,8 @@ import (
 var duplicatesScript string
 
 var duplicatesPart = part{name: "duplicates", run: runDuplicates, flags: []cli.Flag{
-	&cli.StringFlag{Name: "mnist-images", Usage: "duplicates: MNIST's `FILE` train-images-idx3-ubyte.gz, with its labels beside it"},
-	&cli.StringFlag{Name: "fashion-images", Usage: "duplicates: the same `FILE` of Fashion-MNIST"},
+	&cli.StringFlag{Name: "mnist-images", Usage: "duplicates, alignment, privacy: MNIST's `FILE` train-images-idx3-ubyte.gz, with its labels beside it"},
+	&cli.StringFlag{Name: "fashion-images", Usage: "duplicates, alignment, privacy: the same `FILE` of Fashion-MNIST"},
 	&cli.StringFlag{Name: "banking77", Usage: "duplicates: banking77's `FILE` train.csv"},
 	&cli.IntFlag{Name: "fingerprints", Usage: "duplicates: the `NUMBER` of fingerprints in the large index; 0 skips it", Value: 10_000_000},
 }}
