@@ -4,9 +4,8 @@
 #     export HONE_SERVER=http://n1:7070,http://n2:7070
 #     sbatch deploy/slurm/workers.sbatch --generator-cmd parts="python3 generator.py"
 #
-# Two minutes before its time is over a worker takes nothing new, finishes what it can and gives the
-# rest back. Options for sbatch, such as --array=0-63, stand before the script's name; what stands
-# behind it goes to "hone work".
+# Two minutes before its time limit, a worker stops accepting units, finishes those that it can, and returns the rest.
+# Options for sbatch, such as --array=0-63, go before the script's name; arguments after it are passed to "hone work".
 #SBATCH --job-name=hone
 #SBATCH --array=0-7
 #SBATCH --gpus=1
@@ -16,7 +15,7 @@
 #SBATCH --open-mode=append
 set -euo pipefail
 
-# The next worker of a name delivers what the last one made, so all machines must reach this folder.
+# A worker delivers the units that its predecessor of the same name left, so this folder must be shared.
 folder=${HONE_WORKERS:-$PWD/hone-workers}
 mkdir -p "$folder"
 

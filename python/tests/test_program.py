@@ -259,7 +259,7 @@ def test_a_picture_is_bytes(start: Start, unit: dict[str, Any], value: str) -> N
         ("raise ValueError('no lamp')", "sample 100: ValueError: no lamp (program.py, line 5)"),
         ("int('x')", "sample 100: ValueError: invalid literal for int() with base 10: 'x' (program.py, line 5)"),
         ("raise KeyError", "sample 100: KeyError"),
-        ("draft.scenario['glove']", "sample 100: KeyError: \"glove is none of light, distance; .get('glove')"),
+        ("draft.scenario['glove']", "sample 100: KeyError: \"glove is not one of light, distance; .get('glove')"),
         ("return None", "sample 100: TypeError: the generator returned None; return a dict of ['a.json']"),
         ("return {}", "sample 100: ValueError: the sample has no a.json, which is one of outputs=['a.json']"),
         ("return {'a.json': 1, 'b': 2}", "sample 100: ValueError: the sample has 'b', which is not one of"),

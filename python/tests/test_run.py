@@ -631,7 +631,7 @@ def test_arguments() -> None:
     for model in ("detector", "detector@", "@1", "yolo v8@1", "runs/best.pt@1"):
         with pytest.raises(hone.HoneError, match="LINE@VERSION"):
             hone.Run(space="shapes", model=model)
-    with pytest.raises(ValueError, match="room"):
+    with pytest.raises(ValueError, match="at least one batch"):
         hone.Run(space="shapes", model="a@1", batch=10, queue=5)
     with pytest.raises(hone.HoneError, match="URL"):
         hone.Run("ftp://x", space="shapes", model="a@1")

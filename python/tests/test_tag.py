@@ -245,7 +245,7 @@ def test_a_person_checks_on_a_page_of_this_machine(field: Field) -> None:
         answer = connection.getresponse()
         return answer.status, answer.read()
 
-    assert b"What does this picture show?" in ask("GET", "/")[1]
+    assert b"What does this image show?" in ask("GET", "/")[1]
     assert ask("GET", "/", Host="elsewhere.example")[0] == 403
     assert ask("POST", "/answer", {}, **{"Content-Type": "text/plain"})[0] == 415
     assert ask("POST", "/answer", {"question": 0, "levels": {"light": "bright"}})[0] == 400

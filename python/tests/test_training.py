@@ -69,7 +69,7 @@ def test_what_other_processes_read_is_what_is_open(caplog: pytest.LogCaptureFixt
     assert it.of("m@4", "") == ["b@1"]
     assert not caplog.records
     assert it.of("m@5", "") == []
-    assert "m@5 may have been trained on a@1 or b@1: say which" in caplog.text
+    assert "m@5 may have been trained on a@1 or b@1: specify which" in caplog.text
     del a
     gc.collect()
     assert it.of("m@6", "") == ["b@1"]

@@ -35,7 +35,7 @@ def ask(questions: Questions) -> None:
 def _ask(questions: Questions, number: int) -> None:
     question = questions.asked[number]
     wide, _ = os.get_terminal_size(sys.stderr.fileno()) if sys.stderr.isatty() else (80, 24)
-    title = "Once more, please" if question.again else f"Picture {number + 1} of {len(questions.asked)}"
+    title = "Once more, please" if question.again else f"Image {number + 1} of {len(questions.asked)}"
     tell(f"\n{title}: {question.picture.path}\n")
     for line in drawn(question.picture.path, min(COLUMNS, wide)):
         tell(line)
