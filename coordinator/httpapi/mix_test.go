@@ -87,7 +87,7 @@ func TestMixture(t *testing.T) {
 		}
 		for body, want := range map[string]string{
 			`{"name":"x","sources":["c.eval@1","c.eval@1"]}`:                               `may contain the same samples`,
-			`{"name":"x","sources":["c@1","c.eval@1"]}`:                                    `and c.eval@1 of evaluation`,
+			`{"name":"x","sources":["c@1","c.eval@1"]}`:                                    `but c.eval@1 to evaluation`,
 			`{"name":"x","sources":["c.eval@1","both@1"]}`:                                 `is a mixture itself`,
 			`{"name":"x","sources":["c.eval@1","photos"],"mix":{"rael":0.3}}`:              `no source has the name`,
 			`{"name":"x","sources":["c.eval@1","photos"],"mix":{"real":1.3}}`:              `not a valid share`,

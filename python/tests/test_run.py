@@ -376,9 +376,7 @@ def test_refused_rows_surface_at_the_end(server: Server, caplog: pytest.LogCaptu
     assert len(warnings) == 1
     assert "row 5 of the run" in warnings[0]
     assert not server.client.sealed("refused@1")
-    with pytest.raises(
-        hone.HoneError, match="the other 8 count"
-    ):  # and again, for a caller that ignored the first error
+    with pytest.raises(hone.HoneError, match="the other 8 count"):  # the error is raised again
         run.seal()
     run.seal(rows=8)
     assert server.client.sealed("refused@1")

@@ -14,7 +14,7 @@ class Known(dict[str, V]):
 
     >>> Known(codec="none")["bitrate"]
     Traceback (most recent call last):
-    KeyError: "bitrate is none of codec; .get('bitrate') gives None where it is absent"
+    KeyError: "bitrate is not one of codec; .get('bitrate') gives None where it is absent"
     """
 
     def __missing__(self, name: str) -> NoReturn:
