@@ -89,7 +89,7 @@ func (g *Gate) JudgeBatch(ctx context.Context, samples []TestSample) (verdicts [
 	if len(samples) == 0 || len(samples) > g.Batch() || len(positions) < len(samples) {
 		return nil, fmt.Errorf("a batch of %d samples with %d indices; the gate takes 1 to %d distinct ones", len(samples), len(positions), g.Batch())
 	}
-	err = g.pool.use(ctx, request{samples: len(samples), warmUp: g.warmUp,
+	err = g.pool.use(ctx, request{samples: len(samples), judges: true, warmUp: g.warmUp,
 		encode: func(dir string) ([]byte, error) { return g.encode(dir, samples) },
 		receive: func(ctx context.Context, process *process, dir string) (err error) {
 			verdicts, err = receiveVerdicts(ctx, process, positions)
@@ -100,7 +100,7 @@ func (g *Gate) JudgeBatch(ctx context.Context, samples []TestSample) (verdicts [
 		}})
 	if err != nil {
 		if len(samples) > 1 && ctx.Err() == nil {
-			g.pool.o.Logger.Warn("a gate failed on a batch", "gate", g.Name(), "samples", len(samples), "error", err)
+			g.pool.o.Logger.Warn("a gate failed on a batch", "samples", len(samples), "error", err)
 		}
 		return nil, err
 	}

@@ -206,3 +206,18 @@ func TestCheckFindsVerdictsThatDependOnTheBatch(t *testing.T) {
 		t.Errorf("%+v, %v", findings, err)
 	}
 }
+
+func TestGateTimeoutNamesItsFlag(t *testing.T) {
+	p := newProgram(t, "right")
+	p.options.UnitTimeout = time.Nanosecond
+	g, err := OpenGate(t.Context(), p.options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := g.JudgeBatch(t.Context(), batchOf("a", "b")); err == nil || !strings.Contains(err.Error(), "--gate-timeout") {
+		t.Error(err)
+	}
+	if err := g.Close(); err != nil {
+		t.Error(err)
+	}
+}

@@ -16,6 +16,8 @@ type request struct {
 	receive func(ctx context.Context, process *process, dir string) error
 	// samples is the number of samples in the request.
 	samples int
+	// judges marks the request of a gate.
+	judges bool
 	// taken is called once the request has been sent to a process.
 	taken func()
 	// alone disables pipelining: the process gets no other request meanwhile.
@@ -109,9 +111,12 @@ func (p *pool) run(ctx context.Context, e *request) (again bool, err error) {
 	if e.warmUp != "" && !slices.Contains(process.warm, e.warmUp) {
 		timeout, process.warm = timeout+p.o.StartTimeout, append(process.warm, e.warmUp)
 	}
-	timed, done := context.WithTimeoutCause(ctx, timeout, &ProtocolViolation{Rule: RuleTime,
-		Expected: fmt.Sprintf("the unit within %v", timeout), Got: "no end of it",
-		Remedy: "ask for smaller units, or allow more by --unit-timeout"})
+	late := &ProtocolViolation{Rule: RuleTime, Expected: fmt.Sprintf("the unit within %v", timeout), Got: "no end of it",
+		Remedy: "ask for smaller units, or allow more by --unit-timeout"}
+	if e.judges {
+		late.Expected, late.Got, late.Remedy = fmt.Sprintf(`all verdicts and "done" within %v`, timeout), "a timeout", "raise --gate-timeout, or declare a smaller batch"
+	}
+	timed, done := context.WithTimeoutCause(ctx, timeout, late)
 	err = e.receive(timed, process, dir)
 	done()
 	breach, broken := errors.AsType[*ProtocolViolation](err)
