@@ -218,11 +218,14 @@ func (t *term) fail(session string, u loop.Unit, problem string) {
 func rowsOf(samples []loop.SampleRow, verdicts []loop.VerdictRow, now int64) (c content) {
 	for i := range samples {
 		r := &samples[i]
-		c.rows = append(c.rows, row{sample{r.Campaign, r.Name}, r.Worker, r.Address.Key, string(r.Fingerprint), r.Judge, now})
+		c.rows = append(c.rows, row{sample: sample{r.Campaign, r.Name}, worker: r.Worker, pack: r.Address.Key, fingerprint: string(r.Fingerprint)})
+		if r.Judge != "" {
+			c.rows[i].judge, c.rows[i].judged = r.Judge, now
+		}
 	}
 	for i := range verdicts {
 		r := &verdicts[i]
-		c.rows = append(c.rows, row{sample{r.Campaign, r.Name}, r.Worker, "", "", r.Judge, now})
+		c.rows = append(c.rows, row{sample: sample{r.Campaign, r.Name}, worker: r.Worker})
 	}
 	return c
 }

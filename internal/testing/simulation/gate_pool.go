@@ -43,7 +43,12 @@ func drawGatePool(seed uint64) (p gatePool) {
 	}
 	faulty, kind := p.machines[0], random.IntN(4)
 	faulty.lenient, faulty.harsh, faulty.broken = kind < 2, kind == 2, time.Duration(random.IntN(2)*random.IntN(10))*time.Second
-	p.only, p.crash = random.IntN(3) == 0, float64(random.IntN(3))/10
+	// The faulty machine may be alone at first, and pass faulty samples before anybody can tell.
+	late := time.Duration(random.IntN(3)*random.IntN(15)) * time.Second
+	for _, m := range p.machines[1:] {
+		m.down = late
+	}
+	p.only, p.crash = random.IntN(2) == 0, float64(random.IntN(3))/10
 	return p
 }
 
