@@ -49,6 +49,7 @@ func (e *Export) writeCard(d *Description) error {
 	for _, f := range d.Factors {
 		fmt.Fprintf(&card, "| %s | %s |\n", cell(f.Name), cell(strings.Join(d.Levels[f.Name], ", ")))
 	}
+	writeSets(&card, d, e.target.format.ext)
 	if len(d.Lineage.Made) > 0 {
 		card.WriteString("\n| samples | generator | settings | gates |\n| --- | --- | --- | --- |\n")
 	}

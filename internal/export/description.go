@@ -80,13 +80,18 @@ type Head struct {
 	OrderSeed    int64       `json:"order_seed"`
 	ShardSamples int         `json:"shard_samples"`
 	ShardBytes   int64       `json:"shard_bytes"`
+	ShardBy      string      `json:"shard_by,omitempty"`
 }
 
 func (h *Head) ordered() string {
+	order := "in generation order"
 	if h.Order == OrderShuffled {
-		return fmt.Sprintf("shuffled by %d", h.OrderSeed)
+		order = fmt.Sprintf("shuffled by %d", h.OrderSeed)
 	}
-	return "in generation order"
+	if h.ShardBy != "" {
+		order += ", sharded by " + h.ShardBy
+	}
+	return order
 }
 
 // headFormat is the format version of Head, Shard and Description. An export in olderFormat can be verified, but not
@@ -102,6 +107,8 @@ type Shard struct {
 	SHA256  loop.Digest `json:"sha256"`
 	Bytes   int64       `json:"bytes"` // file size
 	Samples int64       `json:"samples"`
+	// Set is zero unless the export is sharded by a factor. The shards of a set are consecutive.
+	Set ShardSet `json:"set,omitzero"`
 	// Members lists the members that the shard's samples may have.
 	Members []string `json:"members"`
 	// Features maps members to their types, for formats whose readers would otherwise infer them.

@@ -33,6 +33,8 @@ type Options struct {
 	// Order is OrderShuffled (the default), seeded by OrderSeed, or OrderMade.
 	Order     string
 	OrderSeed int64
+	// ShardBy names a factor or derived label. Each of its levels then gets its own shards.
+	ShardBy string
 }
 
 // about returns the location of the export's metadata files.
@@ -55,6 +57,9 @@ func (o *Options) Validate() error {
 	}
 	if elsewhere && formats[o.Format].finish != nil {
 		return &loop.Error{Problem: fmt.Sprintf("--format %s is written into a directory, not into a bucket: it has a file for each sample", o.Format)}
+	}
+	if o.ShardBy != "" && formats[o.Format].finish != nil {
+		return &loop.Error{Problem: fmt.Sprintf("--shard-by needs --format webdataset or parquet: %s has a file for each sample, not shards", o.Format)}
 	}
 	if o.Order != "" && o.Order != OrderShuffled && o.Order != OrderMade {
 		return &loop.Error{Problem: fmt.Sprintf("--order is %s or %s, not %q", OrderShuffled, OrderMade, o.Order)}
@@ -97,12 +102,17 @@ type Export struct {
 	absent map[string]bool
 }
 
-// Open creates and locks the directory and reads the state of any earlier attempt. It fetches nothing from the server.
-// If the directory contains anything else, or another export has locked it, Open returns loop.ErrConflict and leaves it
+// Open creates and locks the directory and reads the state of any earlier attempt. It asks the server only about
+// ShardBy. If the directory contains anything else, or another export has locked it, Open returns loop.ErrConflict and leaves it
 // unchanged.
 func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*Export, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
+	}
+	if o.ShardBy != "" {
+		if err := checkShardBy(ctx, client, &d, o.ShardBy); err != nil {
+			return nil, err
+		}
 	}
 	if o.ShardSamples == 0 {
 		o.ShardSamples = shardSamples(d.Samples)
@@ -115,7 +125,7 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 		open = func(head Head) (*target, error) { return openRemote(ctx, o, head) }
 	}
 	target, err := open(Head{Hone: headFormat, Dataset: fmt.Sprintf("%s@%d", d.Name, d.Version), Manifest: d.Manifest,
-		Format: o.Format, Order: o.Order, OrderSeed: o.OrderSeed, ShardSamples: o.ShardSamples, ShardBytes: o.ShardBytes})
+		Format: o.Format, Order: o.Order, OrderSeed: o.OrderSeed, ShardSamples: o.ShardSamples, ShardBytes: o.ShardBytes, ShardBy: o.ShardBy})
 	if err != nil {
 		return nil, fmt.Errorf("export %s@%d: %w", d.Name, d.Version, err)
 	}

@@ -47,6 +47,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 		}
 	}()
 	seen := newFactorCover(&header)
+	sets := newGrouping(header.Levels[e.o.ShardBy])
 	var lines bytes.Buffer
 	write := func() error {
 		defer lines.Reset()
@@ -71,6 +72,9 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 			}
 		}
 		seen.note(n, &row)
+		if e.o.ShardBy != "" {
+			sets.note(e.setOf(&row))
+		}
 		if err := json.NewEncoder(&lines).Encode(&row); err != nil {
 			return nil, err
 		}
@@ -87,6 +91,9 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 	}
 	if e.o.Order == OrderShuffled {
 		l.order = shuffled(n, uint64(e.o.OrderSeed), seen.all())
+	}
+	if e.o.ShardBy != "" {
+		l.order = sets.sort(l.order)
 	}
 	return l, write()
 }

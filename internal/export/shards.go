@@ -71,6 +71,7 @@ type sharder struct {
 
 	file    *partial // nil between shards
 	writer  shardWriter
+	set     ShardSet
 	bytes   int64 // size of the current shard's samples
 	samples int64
 	own     []string // members of the current shard's samples, sorted
@@ -85,13 +86,14 @@ func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
 	for _, m := range s.Members {
 		size += int64(len(m.Bytes))
 	}
-	if w.file != nil && !w.rewriting && (w.samples == int64(w.e.o.ShardSamples) || w.bytes+size > w.e.o.ShardBytes) {
+	set := w.e.setOf(row)
+	if w.file != nil && !w.rewriting && (set != w.set || w.samples == int64(w.e.o.ShardSamples) || w.bytes+size > w.e.o.ShardBytes) {
 		if err := w.end(ctx); err != nil {
 			return err
 		}
 	}
 	if w.file == nil {
-		if err := w.begin(); err != nil {
+		if err := w.begin(set); err != nil {
 			return err
 		}
 	}
@@ -107,9 +109,9 @@ func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
 	return nil
 }
 
-func (w *sharder) begin() (err error) {
-	w.bytes, w.samples, w.own, w.late = 0, 0, nil, false
-	if w.file, err = create(filepath.Split(w.e.target.path(w.e.target.shardName(w.number)))); err == nil {
+func (w *sharder) begin(set ShardSet) (err error) {
+	w.set, w.bytes, w.samples, w.own, w.late = set, 0, 0, nil, false
+	if w.file, err = create(filepath.Split(w.e.target.path(w.e.target.shardName(w.number, set)))); err == nil {
 		w.writer = w.e.target.format.begin(w.file, w.e)
 	}
 	return err
@@ -149,7 +151,7 @@ func (w *sharder) end(ctx context.Context) error {
 		return err
 	}
 	s.File, s.SHA256, s.Bytes, s.Samples, s.Members, s.Space = w.file.name, digest, s.Bytes+w.file.bytes, w.samples, w.own, w.e.header.Space
-	s.Provenance = w.e.header.Provenance
+	s.Provenance, s.Set = w.e.header.Provenance, w.set
 	if w.e.target.format.table {
 		s.Members = slices.Clone(w.members)
 	}

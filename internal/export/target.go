@@ -248,7 +248,7 @@ func (t *target) place(s Shard) bool {
 			return true
 		}
 	}
-	if s.File != t.shardName(len(t.shards)) {
+	if s.File != t.shardName(len(t.shards), s.Set) {
 		return false
 	}
 	t.shards = append(t.shards, s)
@@ -263,8 +263,16 @@ func (t *target) add(s Shard) error {
 	return t.appendJournal(s)
 }
 
-func (t *target) shardName(n int) string {
+// shardName returns the file name of the export's n-th shard. The shards of each set are numbered from 0.
+func (t *target) shardName(n int, set ShardSet) string {
 	name, _, _ := strings.Cut(t.head.Dataset, "@")
+	if set.Name != "" {
+		first := n
+		for first > 0 && t.shards[first-1].Set == set {
+			first--
+		}
+		name, n = name+"-"+set.Name, n-first
+	}
 	return fmt.Sprintf("%s-%06d.%s", name, n, t.format.ext)
 }
 

@@ -27,7 +27,7 @@ func FuzzJournal(f *testing.F) {
 			return
 		}
 		before := len(target.shards)
-		if err := target.add(Shard{File: target.shardName(before), Samples: 5}); err != nil {
+		if err := target.add(Shard{File: target.shardName(before, ShardSet{}), Samples: 5}); err != nil {
 			t.Fatal(err)
 		}
 		_ = target.close()

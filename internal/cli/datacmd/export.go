@@ -21,6 +21,7 @@ func exportFlags() []cli.Flag {
 		&cli.StringFlag{Name: "format", Value: "webdataset", Usage: "the `LAYOUT`: webdataset, parquet, coco or yolo"},
 		&cli.StringFlag{Name: "order", Value: export.OrderShuffled, Usage: "the sample `ORDER`: shuffled, or made (by round and component)"},
 		&cli.Int64Flag{Name: "order-seed", Usage: "shuffle with the seed `N`"},
+		&cli.StringFlag{Name: "shard-by", Usage: "write separate shards for each level of `FACTOR`, named NAME-LEVEL-000000 (webdataset and parquet)"},
 		&cli.IntFlag{Name: "shard-samples", Usage: "at most `N` samples per shard", DefaultText: "enough shards for 8 readers, up to 10,000 samples each"},
 		&cli.IntFlag{Name: "shard-size", Value: 256, Usage: "limit each shard to about `MIB` of samples"},
 	}
@@ -74,7 +75,7 @@ Examples:
 
 func readExportOptions(c *cli.Context) (export.Options, error) {
 	o := export.Options{Dir: c.String("to"), Format: c.String("format"), ShardSamples: c.Int("shard-samples"), ShardBytes: int64(c.Int("shard-size")) << 20,
-		Order: c.String("order"), OrderSeed: c.Int64("order-seed")}
+		Order: c.String("order"), OrderSeed: c.Int64("order-seed"), ShardBy: c.String("shard-by")}
 	if err := cmdutil.RequireFlags(c, "to"); err != nil {
 		return o, err
 	}
@@ -115,5 +116,5 @@ func exportDataset(ctx context.Context, client *api.Client, d api.Dataset, o exp
 
 func writeExported(w io.Writer, e *export.Description) {
 	cmdutil.WriteFields(w, "dataset", e.Dataset, "directory", e.Dir, "described in", e.About, "format", e.Format, "samples", humanize.Thousands(e.Samples),
-		"shards", cmdutil.Digits(len(e.Shards)), "size", humanize.Size(e.Bytes), "manifest", e.Manifest.String(), "advisory", e.Advisory)
+		"shards", cmdutil.Digits(len(e.Shards)), "sharded by", e.ShardBy, "size", humanize.Size(e.Bytes), "manifest", e.Manifest.String(), "advisory", e.Advisory)
 }

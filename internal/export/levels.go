@@ -1,0 +1,144 @@
+package export
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// ShardSet is the shards of one level of the factor that an export is sharded by.
+type ShardSet struct {
+	// Name is the part of the shards' file names that identifies the set: DATASET-NAME-000000.EXT.
+	Name string `json:"name"`
+	// Level is empty for the sets absentSet and unknownSet.
+	Level string `json:"level,omitempty"`
+}
+
+// The sets of samples without a level: the factor does not apply to them, or its value was not imported. No level has
+// these names.
+const (
+	absentSet  = "__absent"
+	unknownSet = "__unknown"
+)
+
+var (
+	// plainLevel matches the levels that are their own set names: those that are safe in any file system, URL and glob,
+	// and that no other level equals when case is ignored. A hyphen would let one set's glob match another set.
+	plainLevel = regexp.MustCompile(`^[a-z0-9]+(_[a-z0-9]+)*$`)
+	notPlain   = regexp.MustCompile(`[^a-z0-9]+`)
+)
+
+// maxSetName bounds the readable part of a set's name.
+const maxSetName = 40
+
+// setOfLevel names a level's set. A level that is not plain keeps its ASCII letters and digits, followed by two
+// underscores and a hash. The name depends on no other level, so it is the same in every export.
+func setOfLevel(level string) ShardSet {
+	if plainLevel.MatchString(level) && len(level) <= maxSetName {
+		return ShardSet{level, level}
+	}
+	readable := notPlain.ReplaceAllString(strings.ToLower(level), "_")
+	readable = strings.Trim(readable[:min(len(readable), maxSetName)], "_")
+	hash := sha256.Sum256([]byte(level))
+	return ShardSet{fmt.Sprintf("%s__%x", cmp.Or(readable, "level"), hash[:6]), level}
+}
+
+// setOf returns a sample's set: that of its level, bin or derived label. It is zero if the export is not sharded by a
+// factor.
+func (e *Export) setOf(row *api.Row) ShardSet {
+	by := e.o.ShardBy
+	if by == "" {
+		return ShardSet{}
+	}
+	value, applies := row.Scenario[by]
+	text, _ := value.(string)
+	switch level := cmp.Or(row.Levels[by], row.Labels[by], text); {
+	case level != "":
+		return setOfLevel(level)
+	case applies:
+		return ShardSet{Name: unknownSet}
+	}
+	return ShardSet{Name: absentSet}
+}
+
+// checkShardBy rejects a name that is neither a factor nor a derived label of the version.
+func checkShardBy(ctx context.Context, client *api.Client, d *api.Dataset, by string) error {
+	header, rows, err := client.Rows(ctx, d.Name, d.Version, d.Samples)
+	if err != nil {
+		return err
+	}
+	for range rows {
+	}
+	var names []string
+	for _, f := range header.Factors {
+		names = append(names, f.Name)
+	}
+	if names = append(names, header.Labels...); slices.Contains(names, by) {
+		return nil
+	}
+	return &loop.Error{Field: "--shard-by", Problem: fmt.Sprintf("%q is not a factor or derived label of space %s", by, header.Space), Remedy: "one of " + strings.Join(names, ", ")}
+}
+
+// grouping reorders a listing by set.
+type grouping struct {
+	// number numbers the sets: first the space's levels, in order, then others as they occur. of holds each row's set.
+	number map[ShardSet]int32
+	of     []int32
+}
+
+func newGrouping(levels []string) *grouping {
+	g := &grouping{number: map[ShardSet]int32{}}
+	for _, level := range levels {
+		g.numberOf(setOfLevel(level))
+	}
+	return g
+}
+
+func (g *grouping) numberOf(set ShardSet) int32 {
+	if _, ok := g.number[set]; !ok {
+		g.number[set] = int32(len(g.number))
+	}
+	return g.number[set]
+}
+
+// note adds the next row of the manifest.
+func (g *grouping) note(set ShardSet) { g.of = append(g.of, g.numberOf(set)) }
+
+// sort groups the export positions by set, and keeps the order within each. A nil order is manifest order.
+func (g *grouping) sort(order []int64) []int64 {
+	rows := make([][]int64, len(g.number))
+	for place := range g.of {
+		row := int64(place)
+		if order != nil {
+			row = order[place]
+		}
+		rows[g.of[row]] = append(rows[g.of[row]], row)
+	}
+	return slices.Concat(rows...)
+}
+
+// writeSets describes the shard sets on the dataset card.
+func writeSets(card *strings.Builder, d *Description, ext string) {
+	if d.ShardBy == "" {
+		return
+	}
+	fmt.Fprintf(card, "\nEach shard holds one level of %s, so interleave or shuffle the shards for training.\n\n| %[1]s | files | shards | samples |\n| --- | --- | --- | --- |\n", cell(d.ShardBy))
+	name, _, _ := strings.Cut(d.Dataset, "@")
+	for shards := d.Shards; len(shards) > 0; {
+		set, n, samples := shards[0].Set, 0, int64(0)
+		for ; n < len(shards) && shards[n].Set == set; n++ {
+			samples += shards[n].Samples
+		}
+		level := cmp.Or(cell(set.Level), map[string]string{absentSet: "(does not apply)", unknownSet: "(unknown)"}[set.Name])
+		fmt.Fprintf(card, "| %s | `%s-%s-*.%s` | %d | %s |\n", level, name, set.Name, ext, n, humanize.Thousands(samples))
+		shards = shards[n:]
+	}
+}
