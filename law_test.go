@@ -67,13 +67,14 @@ var law = map[string]struct {
 	"coordinator":                     {hone: []string{"loop", "spec", "api", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest", "internal/quality/membership"}, tests: []string{"gate", "internal/quality/fingerprint"}, modules: []string{"*"}},
 	"coordinator/coordinatortest":     {hone: []string{"loop", "api", "coordinator", "coordinator/httpapi", "coordinator/state", "coordinator/schedule", "coordinator/replica"}},
 
-	"coordinator/httpapi":                 {hone: []string{"api", "coordinator", "coordinator/coordinatortest", "coordinator/httpapi/apidocs", "coordinator/httpapi/campaigns", "coordinator/httpapi/cluster", "coordinator/httpapi/datasets", "coordinator/httpapi/models", "coordinator/httpapi/route", "coordinator/httpapi/spaces", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/schedule", "coordinator/state", "internal/fault", "loop", "spec"}, modules: []string{"*"}},
+	"coordinator/httpapi":                 {hone: []string{"api", "coordinator", "coordinator/coordinatortest", "coordinator/httpapi/apidocs", "coordinator/httpapi/campaigns", "coordinator/httpapi/cluster", "coordinator/httpapi/datasets", "coordinator/httpapi/models", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/httpapi/spaces", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/schedule", "coordinator/state", "internal/fault", "loop", "spec"}, tests: []string{"coordinator/leader"}, modules: []string{"*"}},
 	"coordinator/httpapi/route":           {hone: []string{"api", "coordinator", "coordinator/replica", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/route/routetest": {hone: []string{"api"}},
 	"coordinator/httpapi/apidocs":         {hone: []string{"api", "coordinator/httpapi/route"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/spaces":          {hone: []string{"api", "coordinator/httpapi/route", "coordinator/replica", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/campaigns":       {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/httpapi/route/routetest", "coordinator/httpapi/spaces", "coordinator/leader", "coordinator/replica", "coordinator/state", "internal/humanize", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/models":          {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/httpapi/route/routetest", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"coordinator/httpapi/reviews":         {hone: []string{"api", "coordinator/httpapi/route", "coordinator/leader", "coordinator/replica", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/datasets":        {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/operations", "coordinator/replica", "coordinator/state", "loop", "loop/statistics", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/cluster":         {hone: []string{"api", "coordinator", "coordinator/httpapi/campaigns", "coordinator/httpapi/route", "coordinator/leader", "coordinator/schedule", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2", "github.com/prometheus/"}},
 
@@ -128,6 +129,7 @@ var law = map[string]struct {
 	"internal/cli/fleetcmd":    {hone: []string{"*"}, modules: []string{"*"}},
 	"internal/cli/servercmd":   {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
 	"internal/cli/spacecmd":    {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
+	"internal/cli/reviewcmd":   {hone: []string{"*"}, modules: []string{"*"}},
 	"internal/cli/sqlcmd":      {hone: []string{"*"}, modules: []string{"*"}},
 
 	"internal/buildinfo":      {hone: []string{""}},

@@ -96,7 +96,7 @@ var (
 	}}
 )
 
-var recordTables = []*sqlTable{&campaignsTable, &datasetsTable, &contentsTable, &modelsTable, &policiesTable, &spendingView, &gatesView}
+var recordTables = []*sqlTable{&campaignsTable, &datasetsTable, &contentsTable, &modelsTable, &policiesTable, &reviewsTable, &spendingView, &gatesView}
 
 // liveTables lists the tables and views that are created per query instead of being stored, in dependency order.
 var liveTables = append(append([]*sqlTable{}, machineTables...), recordTables...)
@@ -155,7 +155,8 @@ func (v *View) records(names func(...*sqlTable) bool, tell func(*sqlTable, any))
 	for _, t := range []struct {
 		table *sqlTable
 		rows  any
-	}{{&campaignsTable, all(r.Campaigns)}, {&datasetsTable, all(r.Datasets)}, {&contentsTable, all(r.Contents)}, {&modelsTable, all(r.Models)}, {&policiesTable, all(r.Policies)}} {
+	}{{&campaignsTable, all(r.Campaigns)}, {&datasetsTable, all(r.Datasets)}, {&contentsTable, all(r.Contents)}, {&modelsTable, all(r.Models)}, {&policiesTable, all(r.Policies)},
+		{&reviewsTable, all(r.Reviews)}} {
 		if names(t.table) || t.table == &campaignsTable && names(&spendingView, &gatesView) {
 			tell(t.table, t.rows)
 		}

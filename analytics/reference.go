@@ -122,6 +122,11 @@ var (
 		{name: "millis", kind: "DOUBLE", optional: true, comment: "Generation time, in milliseconds; NULL if unknown."},
 		scoresColumn,
 		judgeColumn,
+		{name: "digest", kind: "VARCHAR", optional: true, comment: "The digest of the attempt's bytes if they are kept for review; otherwise NULL."},
+		{name: "pack", kind: "VARCHAR", optional: true, comment: "The tar object in the lake that holds the kept bytes. It holds only rejected attempts."},
+		{name: "offset", kind: "BIGINT", optional: true, comment: "The byte offset of the kept bytes in the pack."},
+		{name: "length", kind: "BIGINT", optional: true, comment: "The length of the kept bytes."},
+		{name: "_gates", kind: "VARCHAR", optional: true, comment: "Internal: the versions of the campaign's gates, for a kept attempt."},
 		{name: "judged_at", kind: "TIMESTAMPTZ", source: changeTime, comment: "When the rejection was recorded."},
 	}}
 )

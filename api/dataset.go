@@ -200,10 +200,13 @@ type Made struct {
 	TiltedBy    []string `json:"tilted_by,omitempty" doc:"The model versions whose sample scores tilted the distribution that it was drawn from"`
 	Policy      string   `json:"policy,omitempty"`
 	Generator   string   `json:"generator,omitempty"`
-	Withdrawn   string   `json:"withdrawn,omitempty" doc:"For an imported sample that was withdrawn: the reasons given for withdrawals from its dataset"`
+	Withdrawn   string   `json:"withdrawn,omitempty" doc:"For an imported sample that was withdrawn: the reasons given for withdrawals from its dataset. Also set for a reviewed sample that was withdrawn"`
 	Datasets    []string `json:"datasets,omitempty" doc:"The dataset versions that contain it"`
 	Models      []string `json:"models,omitempty" doc:"The model versions trained on one of those datasets, as reported by their training jobs"`
 	NamedAfter  []string `json:"named_after,omitempty" doc:"Model versions with no recorded training data whose name refers to one of those datasets, as detector@loop.3 does to loop@3"`
+
+	Review     *Review `json:"review,omitempty" doc:"A reviewer's verdict on it"`
+	RejectedBy string  `json:"rejected_by,omitempty" doc:"For a reviewed attempt that was never committed: the gate that rejected it"`
 
 	GeneratorVersion string      `json:"generator_version,omitempty"`
 	Settings         string      `json:"settings,omitempty" example:"fidelity=draft"`

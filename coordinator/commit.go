@@ -236,7 +236,10 @@ func (t *term) commitOf(ctx context.Context, epoch uint64, batch []*delivery) (c
 		return command, nil
 	}
 	fault.Point("commit-judged")
-	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Weigh(s, inner(batch), now) })
+	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+		l.Weigh(s, inner(batch), now)
+		l.LimitKept(s, inner(batch))
+	})
 	b := leader.BatchOf(inner(batch))
 	command = b.Commit
 	definition, err := t.c.definition(batch[0].Unit.Campaign, batch[0].Unit.Round)

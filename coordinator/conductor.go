@@ -215,7 +215,7 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 	}
 	var d *leader.Decision
 	t.c.node.View(func(s *state.State) { d = leader.Decide(s, campaign, previous, &models, time.Now()) })
-	d.Budget.Pins, d.Budget.Bans = how.pins, how.bans
+	d.Override(how.pins, how.bans)
 	d.Open.Build, d.Open.Architecture = t.c.o.Build, runtime.GOARCH
 	var evidence *loop.Evidence
 	var digest loop.Digest

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -104,7 +105,7 @@ func (c *Coordinator) definition(campaign string, round int) (d loop.Definition,
 // gateLookup caches what the gates need for one batch: the last round definition, since most of a batch belongs to one
 // round, and each campaign's gate names, which must not change within the batch.
 type gateLookup struct {
-	c    *Coordinator
+	t    *term
 	last *loop.Definition
 	of   map[string]gating
 }
@@ -118,7 +119,7 @@ type gating struct {
 
 func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []string, error) {
 	if g.last == nil || g.last.Campaign != campaign || g.last.Round.Number != round {
-		d, err := g.c.definition(campaign, round)
+		d, err := g.t.c.definition(campaign, round)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -126,9 +127,13 @@ func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []str
 	}
 	now, known := g.of[campaign]
 	if !known {
-		g.c.node.View(func(s *state.State) {
+		g.t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
 			now.gates, now.changes = s.Gates(campaign)
 			now.setup = s.Gating(campaign)
+			if room := l.KeepRoom(s, campaign); room > 0 && len(now.gates) > 0 {
+				now.setup = cmp.Or(now.setup, &loop.Gating{})
+				now.setup.KeepBytes = room
+			}
 		})
 		g.of[campaign] = now
 	}

@@ -141,7 +141,7 @@ func (t *term) pass(ctx context.Context, epoch uint64, batch []*delivery) (judge
 	for i, d := range batch {
 		deliveries[i] = d.Delivery.Delivery
 	}
-	by := &gateLookup{c: t.c, of: make(map[string]gating)}
+	by := &gateLookup{t: t, of: make(map[string]gating)}
 	answers, err := t.c.o.Gates.Judge(ctx, by.lookup, epoch, deliveries)
 	if err == nil && len(answers) != len(batch) {
 		err = fmt.Errorf("%d answers for %d deliveries", len(answers), len(batch))

@@ -14,6 +14,7 @@ func (c *Coordinator) Records() (r loop.Records) {
 	c.node.View(func(s *state.State) {
 		for _, campaign := range s.Campaigns() {
 			r.Campaigns = append(r.Campaigns, campaignRecord(s, &campaign))
+			r.Reviews = appendReviews(r.Reviews, campaign.Campaign.Name, s.Reviews(campaign.Campaign.Name))
 		}
 		for _, name := range s.Datasets() {
 			for _, d := range s.DatasetVersions(name) {
@@ -68,6 +69,18 @@ func campaignRecord(s *state.State, c *state.Campaign) loop.CampaignRecord {
 		r.Spent = new(float64(c.Spent.Micros) / 1e6)
 	}
 	return r
+}
+
+func appendReviews(records []loop.ReviewRecord, campaign string, reviews []state.Review) []loop.ReviewRecord {
+	latest := state.LatestReviews(reviews)
+	for i := range reviews {
+		v, x := &reviews[i], &reviews[i].Sample
+		overruled := latest[x.Name] != v
+		records = append(records, loop.ReviewRecord{Campaign: campaign, Sample: x.Name.Key(), Digest: x.Digest.String(), Round: x.Name.Round,
+			Split: x.Name.Domain.String(), Component: x.Name.Component, Index: x.Name.Index, Attempt: x.Name.Attempt, Verdict: string(v.Verdict), Author: v.Author,
+			Reason: v.Reason, Queues: x.Queues, RejectedBy: x.RejectedBy, Calibrates: x.Calibration != nil && !overruled, Overruled: overruled, At: moment(v.At)})
+	}
+	return records
 }
 
 func datasetRecord(d *state.DatasetVersion) loop.DatasetRecord {

@@ -39,8 +39,15 @@ func (c *configured) stratum(s *Sample) string {
 	return stratumOf(s.Space, c.by, func(f int) string { return s.Space.Text(f, s.Scenario.Codes[f]) })
 }
 
-// strataScores holds ascending scores by stratum and check.
+// strataScores holds scores by stratum and check.
 type strataScores map[string][][]float64
+
+func (t strataScores) of(stratum string, check int) []float64 {
+	if t[stratum] == nil {
+		return nil
+	}
+	return t[stratum][check]
+}
 
 func (t strataScores) add(stratum string, values []float64) {
 	if t[stratum] == nil {
@@ -120,11 +127,12 @@ func (s *Stage) scoreReference(ctx context.Context, c *configured, data *Data, s
 	return scores, nil
 }
 
-// reviewedScores collects the scores of reviewed samples that may calibrate the gate: those that it could not judge,
-// and those that it rejected. A sample that passed a threshold is left out, because such samples are below the
-// threshold by selection, and would lower it.
-func (c *configured) reviewedScores(space *loop.Space, reviewed []loop.Reviewed) strataScores {
-	scores, name, label := strataScores{}, c.gate.Name(), c.label()
+// reviewedScores collects, in the order of the verdicts, the scores of accepted samples that the gate could not judge,
+// and of those that it rejected. A sample that passed its thresholds is left out, because such samples are below them
+// by selection, and would lower them.
+func (c *configured) reviewedScores(space *loop.Space, reviewed []loop.Reviewed) (unjudged, appealed strataScores) {
+	unjudged, appealed = strataScores{}, strataScores{}
+	name, label := c.gate.Name(), c.label()
 	for _, r := range reviewed {
 		find := func(score string) float64 {
 			if i := slices.IndexFunc(r.Scores, func(s loop.Score) bool { return s.Name == name+"."+score }); i >= 0 {
@@ -139,9 +147,13 @@ func (c *configured) reviewedScores(space *loop.Space, reviewed []loop.Reviewed)
 		for i, check := range c.plan.Checks {
 			values[i] = find(check.Name)
 		}
+		scores := unjudged
+		if r.RejectedBy == name {
+			scores = appealed
+		}
 		scores.add(stratumOf(space, c.by, func(f int) string { return r.Levels[space.Factors[f].Name] }), values)
 	}
-	return scores
+	return unjudged, appealed
 }
 
 // Threshold is the threshold of one check in one stratum.
@@ -158,9 +170,10 @@ type Threshold struct {
 // Calibrated is a calibrated gate with its thresholds (C30).
 type Calibrated struct {
 	*configured
-	scorer              Scorer
-	reference, reviewed strataScores
-	gating              *loop.Gating
+	scorer Scorer
+	// reference is sorted. reviewed and appealed are the results of reviewedScores.
+	reference, reviewed, appealed strataScores
+	gating                        *loop.Gating
 	// alpha is each check's share of the false-rejection budget.
 	alpha float64
 
@@ -190,30 +203,44 @@ func (c *Calibrated) Thresholds(stratum string) []Threshold {
 			all[i] = Threshold{Value: x, Set: true, Explicit: true}
 			continue
 		}
-		var scores []float64
-		if of := c.reference[stratum]; of != nil {
-			scores = of[i]
-		}
-		if of := c.reviewed[stratum]; of != nil {
-			scores = slices.Concat(scores, of[i])
-			slices.Sort(scores)
-		}
 		alpha := c.alpha
 		if check.Flag != "" {
 			alpha = FlagRate
 		}
-		t := Threshold{References: len(scores), Needed: referencesNeeded(alpha)}
-		if rank := conformalRank(len(scores), alpha); rank <= len(scores) {
-			if t.Value, t.Set = scores[rank-1], true; check.Floor != nil {
-				t.Value = max(t.Value, *check.Floor)
-			}
+		all[i] = calibrate(alpha, c.reference.of(stratum, i), c.reviewed.of(stratum, i), c.appealed.of(stratum, i))
+		if all[i].Set && check.Floor != nil {
+			all[i].Value = max(all[i].Value, *check.Floor)
 		}
-		all[i] = t
 	}
 	if c.reference[stratum] != nil || c.reviewed[stratum] != nil { // other strata are unbounded in number
 		c.thresholds.Store(stratum, all)
 	}
 	return all
+}
+
+// calibrate returns the conformal threshold of one check in one stratum (C30, C32).
+//
+// Reviewed scores count only until there are enough: later samples were judged with the threshold, so they are below
+// it by selection. Appealed scores were selected for being high, so they cannot establish a threshold, and count only
+// if they are above it. They can then only raise it, which keeps the bound on false rejections.
+func calibrate(alpha float64, reference, reviewed, appealed []float64) Threshold {
+	t, scores := Threshold{Needed: referencesNeeded(alpha)}, reference
+	if lacking := min(t.Needed-len(reference), len(reviewed)); lacking > 0 {
+		scores = slices.Concat(reference, reviewed[:lacking])
+		slices.Sort(scores)
+	}
+	t.References = len(scores)
+	rank := conformalRank(len(scores), alpha)
+	if rank > len(scores) {
+		return t
+	}
+	t.Value, t.Set = scores[rank-1], true
+	if above := slices.DeleteFunc(slices.Clone(appealed), func(x float64) bool { return x <= t.Value }); len(above) > 0 {
+		scores = slices.Concat(scores, above)
+		slices.Sort(scores)
+		t.Value, t.References = scores[conformalRank(len(scores), alpha)-1], len(scores)
+	}
+	return t
 }
 
 // Judge rejects a sample if a score exceeds its threshold. If a check has no threshold in the sample's stratum, the

@@ -218,7 +218,7 @@ func TestReviewedSamplesCalibrateC30(t *testing.T) {
 		counts   bool
 	}{
 		"marked for review":        {loop.Reviewed{Scores: marked, Gates: label}, true},
-		"rejected by the gate":     {loop.Reviewed{Scores: scores, RejectedBy: "meter"}, true},
+		"rejected by the gate":     {loop.Reviewed{Scores: scores, RejectedBy: "meter"}, false},
 		"passed by a threshold":    {loop.Reviewed{Scores: scores, Gates: label}, false},
 		"rejected by another gate": {loop.Reviewed{Scores: scores, RejectedBy: "blank"}, false},
 		"scored by another setup":  {loop.Reviewed{Scores: marked, Gates: "format@1,meter@1+00000000"}, false},

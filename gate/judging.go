@@ -135,7 +135,7 @@ func (t *judging) judge(ctx context.Context, held *resources, i int, b []byte) r
 		return result{err: err}
 	}
 	r.row.Scores, r.row.Fingerprint = r.verdict.Scores, s.fingerprint
-	if r.verdict.Accepted {
+	if r.verdict.Accepted || t.reviewable(r.verdict.Gate) {
 		r.bytes = b
 	}
 	return r

@@ -184,7 +184,7 @@ func (l *load) result(space *loop.Space, c *configured, gating *loop.Gating, alp
 	}
 	g := &Calibrated{configured: c, scorer: l.scorer, reference: l.reference, gating: gating, alpha: alpha}
 	if gating != nil {
-		g.reviewed = c.reviewedScores(space, gating.Reviewed)
+		g.reviewed, g.appealed = c.reviewedScores(space, gating.Reviewed)
 	}
 	for _, t := range g.Thresholds("") {
 		if c.plan.Private && !t.Set {

@@ -10,7 +10,8 @@ import (
 )
 
 // Repack writes the accepted samples of judged deliveries into new packs under another epoch. It rereads and rehashes
-// the staged bytes, and keeps the verdicts without running the gates. It fails like [Stage.Judge].
+// the staged bytes, and keeps the verdicts without running the gates. It drops the pack of rejected samples, and
+// fails like [Stage.Judge].
 func (s *Stage) Repack(ctx context.Context, epoch uint64, before []loop.Judged) ([]loop.Judged, error) {
 	judged := slices.Clone(before)
 	packer := &packer{lake: s.lake, epoch: epoch, limit: s.packBytes, judged: judged, open: map[group]*pack{}}

@@ -172,9 +172,14 @@ func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveri
 			done.Wait()
 			if samples -= deliveries[i].Unit.Count; err != nil {
 				fail(j, err)
-			} else {
-				packer.add(ctx, i, record(j, results))
+				return
 			}
+			accepted := record(j, results)
+			if err := judging.keepRejected(ctx, epoch, j, results); err != nil {
+				fail(j, err)
+				return
+			}
+			packer.add(ctx, i, accepted)
 		})
 		settle(2 * judging.slots)
 	}

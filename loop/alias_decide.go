@@ -53,6 +53,9 @@ type Simulation = decide.Simulation
 // SliceYield is an alias of [decide.SliceYield].
 type SliceYield = decide.SliceYield
 
+// SignOff is an alias of [decide.SignOff].
+type SignOff = decide.SignOff
+
 // Value is an alias of [decide.Value].
 type Value = decide.Value
 
@@ -88,6 +91,9 @@ func Decide(s *Space, p *Policy, previous *Round, e *Evidence, b Budget, seed ui
 
 // DefaultPolicy calls [decide.DefaultPolicy].
 func DefaultPolicy() Policy { return decide.DefaultPolicy() }
+
+// DefaultSignOff calls [decide.DefaultSignOff].
+func DefaultSignOff() SignOff { return decide.DefaultSignOff() }
 
 // NewOffPolicy calls [decide.NewOffPolicy].
 func NewOffPolicy(s *Space, e *Evidence, past []*Sampler) (*OffPolicy, error) {

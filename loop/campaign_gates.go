@@ -115,8 +115,12 @@ type Gating struct {
 	Setups GateSetups `json:"setups,omitempty"`
 	// FalseRejections is the budget that the calibrated checks share; 0 means [DefaultFalseRejections].
 	FalseRejections float64 `json:"false_rejections,omitempty"`
-	// Reviewed lists samples that reviewers accepted. Their scores extend the references' scores (C30).
+	// Reviewed lists samples that reviewers accepted, in the order of their verdicts. Their scores extend the
+	// references' scores (C30).
 	Reviewed []Reviewed `json:"reviewed,omitempty"`
+	// KeepBytes bounds the pack in which a delivery's rejected samples are kept for review; 0 keeps none (C32). It
+	// affects no verdict.
+	KeepBytes int64 `json:"keep_bytes,omitempty"`
 }
 
 // Reviewed is a sample that a reviewer accepted as valid.

@@ -61,6 +61,10 @@ type VerdictRow struct {
 	Judge string
 	// Millis is the attempt's generation time in milliseconds, or 0 if unknown.
 	Millis float64
+	// Digest, Address and Gates are as in [SampleRow]. They are set only if the bytes are kept for review (C32).
+	Digest  Digest
+	Address Address
+	Gates   string
 }
 
 // ManifestRow is one line of a dataset version's manifest (C26).

@@ -103,7 +103,7 @@ type Definition struct {
 	Settings  Settings `json:"settings,omitempty"`
 	Space     Space    `json:"space"`
 	Round     Round    `json:"round"`
-	// Gating is set only for the gates, and only if the campaign configures them. Workers never receive it.
+	// Gating is set only for the gates, and may be nil. Workers never receive it.
 	Gating *Gating `json:"gating,omitempty"`
 }
 
@@ -231,7 +231,7 @@ type Judged struct {
 	// Samples has the rows of the accepted samples, and Rejected those of the others.
 	Samples  []SampleRow
 	Rejected []VerdictRow
-	// Packs are the objects that hold the accepted samples' bytes.
+	// Packs are the objects that hold the accepted samples' bytes, and at most one of rejected samples (C32).
 	Packs []Object
 	// Err is the reason why the delivery could not be checked: ErrStagingGone (C9), an *Error if the worker's
 	// description of it is wrong, or a failure of the gate stage, after which it may be retried.

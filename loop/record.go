@@ -9,6 +9,7 @@ type Records struct {
 	Contents  []ContentRecord
 	Models    []ModelRecord
 	Policies  []PolicyRecord
+	Reviews   []ReviewRecord
 }
 
 // CampaignRecord is the status of a campaign. Names are NAME@VERSION.

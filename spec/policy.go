@@ -10,7 +10,7 @@ func ParsePolicy(doc []byte) (loop.Policy, error) {
 	}
 	p := loop.DefaultPolicy()
 	root, ok := d.object(d.root, "", "name", "owner", "strategy", "floor", "minimum_rows", "memory", "window",
-		"search", "shares", "damping", "value", "probes", "curriculum", "coverage", "pins", "bans")
+		"search", "shares", "damping", "value", "probes", "curriculum", "coverage", "sign_off", "pins", "bans")
 	if !ok {
 		return loop.Policy{}, d.err()
 	}
@@ -83,6 +83,13 @@ func ParsePolicy(doc []byte) (loop.Policy, error) {
 				d.readText(n, at("coverage.factors", i), &name)
 				p.Coverage.Factors = append(p.Coverage.Factors, name)
 			}
+		}
+	}
+	if n := root.get("sign_off"); n != nil {
+		if o, ok := d.object(n, "sign_off", "samples", "accepted"); ok {
+			p.SignOff = loop.DefaultSignOff()
+			o.small("samples", &p.SignOff.Samples)
+			o.number("accepted", &p.SignOff.Accepted)
 		}
 	}
 	for i, n := range root.some("pins", loop.MaxOverrides) {

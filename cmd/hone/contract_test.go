@@ -150,11 +150,12 @@ func TestContract(t *testing.T) {
 		t.Fatal(err)
 	}
 	var digest loop.Digest
+	var key string
 	for row, err := range c.client.Manifest(c.ctx, "c", 1) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		digest = row.Digest
+		digest, key = row.Digest, loop.Name{Round: row.Round, Component: row.Component, Index: row.Index, Attempt: row.Attempt}.Key()
 	}
 	_, rows, err := c.client.Rows(c.ctx, "c.eval", 1, 0)
 	if err != nil {
@@ -433,6 +434,17 @@ func TestContract(t *testing.T) {
 		{"GET /v1/samples/{digest}/why", "/v1/samples/" + loop.Digest{}.String() + "/why", "", "", 404},
 		{"POST /v1/samples", "/v1/samples", jsonType, `{"digests":["` + digest.String() + `"]}`, 200},
 		{"POST /v1/samples", "/v1/samples", jsonType, `{"digests":[]}`, 422},
+		{"POST /v1/campaigns/{name}/review", "/v1/campaigns/c/review", jsonType, `{"samples":["` + key + `"],"verdict":"accept","author":"ann"}`, 200},
+		{"POST /v1/campaigns/{name}/review", "/v1/campaigns/c/review", jsonType, `{"samples":["` + key + `"],"verdict":"reject","author":"bob","reason":"dark"}`, 409},
+		{"POST /v1/campaigns/{name}/review", "/v1/campaigns/c/review", jsonType, `{"samples":null,"verdict":"accept","author":"ann"}`, 422},
+		{"GET /v1/campaigns/{name}/review", "/v1/campaigns/c/review?status=all&limit=5", "", "", 200},
+		{"GET /v1/campaigns/{name}/review", "/v1/campaigns/c/review?after=last", "", "", 422},
+		{"GET /v1/campaigns/{name}/review", "/v1/campaigns/none/review", "", "", 404},
+		{"GET /v1/campaigns/{name}/review/{sample}", "/v1/campaigns/c/review/" + key, "", "", 200},
+		{"GET /v1/campaigns/{name}/review/{sample}", "/v1/campaigns/c/review/r9-t0-i0-a0", "", "", 404},
+		{"GET /v1/campaigns/{name}/review/{sample}/files", "/v1/campaigns/c/review/" + key + "/files", "", "", 200},
+		{"GET /v1/campaigns/{name}/review/{sample}/files", "/v1/campaigns/c/review/" + key + "/files?member=image.png", "", "", 200},
+		{"GET /v1/campaigns/{name}/review/{sample}/files", "/v1/campaigns/c/review/" + key + "/files?member=none", "", "", 404},
 		{"POST /v1/samples", "/v1/samples", jsonType, `{"dataset":"c@1","rows":[0,1]}`, 200},
 		{"POST /v1/sql", "/v1/sql", jsonType, `{"query":"select * from shapes.outcomes"}`, 200},
 		{"POST /v1/sql", "/v1/sql", jsonType, `{"query":"selec"}`, 422},

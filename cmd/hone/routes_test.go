@@ -52,6 +52,7 @@ var commandRoutes = map[string][]string{
 	"campaign gates":        {"POST /v1/campaigns/{name}/gates"},
 	"campaign prioritize":   {"POST /v1/campaigns/{name}/priority"},
 	"campaign deadline":     {"POST /v1/campaigns/{name}/deadline"},
+	"review":                {"GET /v1/campaigns/{name}/review", "POST /v1/campaigns/{name}/review", "GET /v1/campaigns/{name}/review/{sample}", "GET /v1/campaigns/{name}/review/{sample}/files"},
 	"gate list":             {"GET /v1/gates"},
 	"campaign watch":        {"GET /v1/campaigns/{name}/watch"},
 	"campaign forecast":     {"GET /v1/campaigns/{name}/forecast"},

@@ -17,6 +17,8 @@ type Gates struct {
 	mu sync.Mutex
 	// Reject returns the gate that rejects a sample, and the reason.
 	Reject func(d *loop.Delivery, n loop.Name) (gate, reason string)
+	// KeepAll keeps every rejected sample for review, whatever room the campaign has.
+	KeepAll bool
 	// Fingerprint returns the fingerprint of an accepted sample.
 	Fingerprint func(campaign string, n loop.Name) []byte
 	// Refuse injects an error for one delivery, and Broken for the whole stage.
@@ -108,6 +110,16 @@ func (g *Gates) judge(lookup func(string, int) (*loop.Definition, []string, erro
 			j.Samples[k].Address.Key = object.Key
 		}
 		j.Packs = []loop.Object{object}
+	}
+	if g.KeepAll && len(j.Rejected) > 0 {
+		object, err := g.Lake.Put("packs", epoch, int64(len(j.Rejected)), []byte("rejected "+d.Unit.ID()))
+		if err != nil {
+			return fail(err)
+		}
+		for k := range j.Rejected {
+			j.Rejected[k].Address = loop.Address{Key: object.Key, Length: object.Bytes}
+		}
+		j.Packs = append(j.Packs, object)
 	}
 	return j
 }

@@ -16,6 +16,7 @@ import (
 	"hone/coordinator/httpapi/cluster"
 	"hone/coordinator/httpapi/datasets"
 	"hone/coordinator/httpapi/models"
+	"hone/coordinator/httpapi/reviews"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/httpapi/spaces"
 )
@@ -51,6 +52,7 @@ var tags = []*huma.Tag{
 	{Name: "Rounds", Description: "The decisions of a campaign, each with its reasons."},
 	{Name: "Datasets", Description: "Immutable, published versions of committed samples."},
 	{Name: "Samples", Description: "Download, trace and withdraw samples."},
+	{Name: "Review", Description: "Queue samples for human review, and record verdicts."},
 	{Name: "Outcomes", Description: "Per-example evaluation results of models."},
 	{Name: "Models", Description: "Model versions that have outcomes. Sealing one advances the campaigns that learn from it."},
 	{Name: "Queries", Description: "Read-only SQL over samples, outcomes and campaigns."},
@@ -114,5 +116,6 @@ func Register(to huma.API, o Options) {
 	campaigns.Register(to, s)
 	models.Register(to, s)
 	datasets.Register(to, s)
+	reviews.Register(to, s)
 	cluster.Register(to, s)
 }

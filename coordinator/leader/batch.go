@@ -32,6 +32,7 @@ func BatchOf(deliveries []*Delivery) (b Batch) {
 			}
 		}
 		delivered.Fingerprinted = slices.ContainsFunc(d.Judged.Samples, func(r loop.SampleRow) bool { return len(r.Fingerprint) > 0 })
+		delivered.Kept = keptPack(&d.Judged)
 		b.Samples = append(b.Samples, d.Judged.Samples...)
 		b.Verdicts = append(b.Verdicts, d.Judged.Rejected...)
 		b.Commit.Deliveries = append(b.Commit.Deliveries, delivered)

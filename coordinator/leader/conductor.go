@@ -138,6 +138,9 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 		step.Action = Weigh
 		return step
 	}
+	if AwaitedSignOff(s, &campaign) != "" { // C32
+		return step
+	}
 	return c.decide(s, &step, models)
 }
 

@@ -23,6 +23,7 @@ type Decision struct {
 	Open *state.OpenRound
 
 	unitSize int
+	signOffs []NewSlice
 }
 
 // Decide begins to decide the round after previous; nil for the first.
@@ -31,6 +32,7 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 	space, _ := s.Space(c.Space, campaign.SpaceVersion)
 	d := &Decision{Space: space.Space, Arms: ArmsOf(s, campaign), Budget: Budget(c, campaign.Round+1, campaign.Domains[loop.Train].Quota), unitSize: c.UnitSize}
 	d.Budget.Day, d.Budget.Revision = Day(now), s.Revision()
+	d.signOffs = signOffs(s, campaign)
 	d.Query = EvidenceQuery(s, campaign, Widest(d.Arms.Stable, d.Arms.Canary), models)
 	d.Query.Scores = true
 	d.Open = &state.OpenRound{Previous: campaign.Round, CampaignVersion: campaign.Version,

@@ -18,6 +18,8 @@ type Delivery struct {
 	Epoch  uint64
 	// Gatings is the number of changes to the campaign's gates at the time that the delivery was checked.
 	Gatings int
+	// keptKey is the pack of rejected samples that LimitKept has counted.
+	keptKey string
 	// observed: its verdicts were counted in the worker's health. poison: its generator cannot produce it.
 	observed, poison bool
 	// queued: it is counted in its campaign's gate queue.

@@ -68,6 +68,8 @@ type Leader struct {
 	failures map[string]failure
 	// troubles holds the error of each campaign's last step, until a step succeeds.
 	troubles map[string]string
+	// kept counts each campaign's kept rejected samples, including those whose commit is in flight.
+	kept map[string]state.Kept
 	// outputs counts sessions by generator and declared output files. unfits holds, by campaign, why its generator
 	// cannot serve it.
 	outputs map[string]map[string]int
@@ -105,6 +107,7 @@ func New(o Options) *Leader {
 		sessions: make(map[string]*session), workers: make(map[string]*session), absent: make(map[string]time.Time),
 		campaignInfos: make(map[string]*campaignInfo), places: make(map[schedule.Place]*place), wanting: make(map[string]bool),
 		stagingFull: make(map[string]bool), meters: newMeters(), breakers: make(map[string]*breaker), failures: make(map[string]failure), troubles: make(map[string]string),
+		kept:    make(map[string]state.Kept),
 		outputs: make(map[string]map[string]int), unfits: make(map[string]string), machines: health.New(o.Health),
 	}
 }

@@ -70,6 +70,8 @@ func (t *Touched) command(c *state.Command, event state.Event) {
 		}
 	case state.Deduplicated:
 		t.campaign(c.Deduplicate.Campaign, len(c.Deduplicate.Samples) > 0)
+	case state.ReviewsRecorded:
+		t.campaign(e.Campaign, len(e.Revoked.Reopened) > 0)
 	case state.ModelSealed:
 		t.All = true
 	case state.PolicyPut:

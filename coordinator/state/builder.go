@@ -60,6 +60,8 @@ func (b *builder) add(r *record) error {
 		return b.addComponent(r.Component)
 	case r.Proposal != nil:
 		return b.addProposal(r.Proposal)
+	case r.Review != nil:
+		return b.addReviewing(r.Review)
 	case r.Model != nil:
 		return b.addModel(r.Model)
 	case r.Changes != nil:

@@ -28,6 +28,7 @@ type campaign struct {
 	// proposals holds every proposal made; only the last can be pending.
 	proposals []Proposal
 	meters    meters
+	review    reviewing
 }
 
 // version starts at 1 and grows with each amendment. A round names the version that it was decided for (C15).

@@ -39,6 +39,7 @@ type Command struct {
 	NoteTraining      *NoteTraining      `cbor:"34,keyasint,omitempty"`
 	RegisterClasses   *RegisterClasses   `cbor:"35,keyasint,omitempty"`
 	Deduplicate       *Deduplicate       `cbor:"40,keyasint,omitempty"`
+	RecordReviews     *RecordReviews     `cbor:"45,keyasint,omitempty"`
 }
 
 // PutSpace stores the next version of a space. If the content equals the latest version's, ignoring version number and
@@ -313,6 +314,8 @@ type Delivered struct {
 	Doubted bool `cbor:"8,keyasint,omitempty"`
 	// Fingerprinted is set if the accepted samples have fingerprints, and so must be checked for duplicates (C28).
 	Fingerprinted bool `cbor:"12,keyasint,omitempty"`
+	// Kept is the pack that holds some of the rejected samples for review (C32).
+	Kept *loop.Object `cbor:"15,keyasint,omitempty"`
 }
 
 // Rejected is one sample that a gate rejected, with the reason.

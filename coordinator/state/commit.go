@@ -89,6 +89,9 @@ func (s *State) judgeDelivery(d *Delivered, samples, verdicts *freshness) loop.S
 		verdicts.row(row, j)
 		row++
 	}
+	if d.Kept != nil && judged.Rejected > 0 {
+		s.keepPack(s.ownCampaign(u.Campaign), *d.Kept)
+	}
 	return judged
 }
 
@@ -105,6 +108,11 @@ func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
 		}
 		if !d.Accepted.within(d.Unit.Count) {
 			return "", refused(Invalid, field+".accepted", "an offset is beyond the unit's %d samples", d.Unit.Count)
+		}
+		if d.Kept != nil {
+			if r := s.admit(field+".kept", d.Kept); r != nil {
+				return "", r
+			}
 		}
 		last := -1
 		for _, v := range d.Rejected {

@@ -59,7 +59,7 @@ func (c *Command) set() int {
 		c.SealModel != nil, c.Publish != nil, c.Revoke != nil, c.RaiseEpoch != nil,
 		c.SteerCampaign != nil, c.ExtendCampaign != nil, c.GiveUp != nil, c.Import != nil, c.AdoptPolicy != nil,
 		c.ProposeRound != nil, c.RuleProposal != nil, c.RegisterNode != nil, c.ForgetNode != nil, c.RaiseVersion != nil,
-		c.Account != nil, c.Compact != nil, c.Checkpoint != nil, c.VoidOutcomes != nil, c.FinishRank != nil, c.ChangeGates != nil, c.SteerWorker != nil, c.HoldWorker != nil, c.ChangeTerms != nil, c.AdoptSpace != nil, c.RetireDataset != nil, c.NoteTraining != nil, c.RegisterClasses != nil} {
+		c.Account != nil, c.Compact != nil, c.Checkpoint != nil, c.VoidOutcomes != nil, c.FinishRank != nil, c.ChangeGates != nil, c.SteerWorker != nil, c.HoldWorker != nil, c.ChangeTerms != nil, c.AdoptSpace != nil, c.RetireDataset != nil, c.NoteTraining != nil, c.RegisterClasses != nil, c.RecordReviews != nil} {
 		if is {
 			n++
 		}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -53,10 +54,16 @@ func (s *State) Gates(campaign string) (gates []string, changes int) {
 	return c.loop.Gates, c.gateChanges
 }
 
-// Gating returns the current parameters, references and budget of a campaign's gates, or nil if it has none.
+// Gating returns the current parameters, references, budget and reviewed scores of a campaign's gates, or nil if it has
+// none. The caller owns the struct, but not its map and slice.
 func (s *State) Gating(campaign string) *loop.Gating {
 	if c := s.campaigns[campaign]; c != nil {
-		return c.loop.Gating()
+		gating := c.loop.Gating()
+		if len(c.review.calibration) > 0 {
+			gating = cmp.Or(gating, &loop.Gating{})
+			gating.Reviewed = c.review.calibration
+		}
+		return gating
 	}
 	return nil
 }

@@ -445,6 +445,9 @@ func (m *machine) compare(t *rapid.T, c Command, got, want Event, isRefused bool
 	case Revoked:
 		event.Advisories = nil
 		got = event
+	case ReviewsRecorded:
+		event.Revoked.Advisories = nil
+		got = event
 	case Committed:
 		for i := range event.Halted {
 			event.Halted[i].Reason = ""
@@ -664,6 +667,7 @@ func (m *machine) checkCampaign(t *rapid.T, c loop.Campaign) {
 	if got := m.state.Deduplication(c.Name); got != w.deduplication {
 		t.Fatalf("%s has %+v, the twin %+v (C28)", c.Name, got, w.deduplication)
 	}
+	m.checkReviews(t, c.Name)
 	want := w.state()
 	switch q := view.Domains[loop.Train].Quota; {
 	case (want == Done || want == DoneShort) && q != w.samples:

@@ -26,6 +26,8 @@ type record struct {
 	Hold      *Hold          `cbor:"17,keyasint,omitempty"`
 	// Classes holds all classes of one space. These records follow the generators.
 	Classes *RegisterClasses `cbor:"18,keyasint,omitempty"`
+	// Review belongs to the preceding campaign, and follows its proposals.
+	Review *reviewRecord `cbor:"24,keyasint,omitempty"`
 }
 
 type headerRecord struct {

@@ -191,6 +191,7 @@ func (e *emitter) campaign(c *campaign) {
 	for i := range c.proposals {
 		e.put(&record{Proposal: recordProposal(&c.proposals[i])})
 	}
+	e.reviewing(&c.review)
 }
 
 func (e *emitter) component(k *component) {

@@ -112,6 +112,8 @@ func (s *State) apply(c *Command) Event {
 		return s.revoke(c.Revoke)
 	case c.Deduplicate != nil:
 		return s.deduplicate(c.Deduplicate)
+	case c.RecordReviews != nil:
+		return s.recordReviews(c.RecordReviews)
 	case c.SteerCampaign != nil:
 		return s.steer(c.SteerCampaign)
 	case c.ExtendCampaign != nil:

@@ -47,6 +47,7 @@ type twinCampaign struct {
 	opened              []*twinRound
 	lastRevoke          uint64
 	deduplication       Deduplication
+	verdicts            map[loop.Name]loop.ReviewVerdict
 	steered             CampaignState
 	by                  string
 	// halted is set by the gates; tried counts their rejections before any sample passed.
@@ -183,6 +184,8 @@ func (w *twin) apply(c Command) (event Event, refused bool) {
 		return w.commit(c.Commit), false
 	case c.Deduplicate != nil:
 		return w.deduplicate(c.Deduplicate)
+	case c.RecordReviews != nil:
+		return w.recordReviews(c.RecordReviews)
 	case c.ChangeGates != nil:
 		return w.changeGates(c.ChangeGates)
 	case c.Append != nil:

@@ -30,6 +30,8 @@ const (
 	Scoring = 5
 	// Deduplicating adds the fingerprints of samples, and the rejection of duplicates.
 	Deduplicating = 5
+	// Reviewing adds reviewers' verdicts, kept rejected samples, and policies that require sign-off.
+	Reviewing = 5
 	// Revising adds the publishing of replacements for withdrawn samples, pinned generator versions, and numbered
 	// object classes.
 	Revising = 5
@@ -75,6 +77,9 @@ func (c *Command) Needs() int {
 		return Auditing
 	case c.Append != nil && c.Append.Scored, c.VoidOutcomes != nil && c.VoidOutcomes.Scores, c.OpenRound.isRevised(), c.ProposeRound != nil && c.ProposeRound.Open.isRevised():
 		return Scoring
+	case c.RecordReviews != nil, c.PutPolicy != nil && c.PutPolicy.Policy.SignOff != loop.SignOff{},
+		c.Commit != nil && slices.ContainsFunc(c.Commit.Deliveries, func(d Delivered) bool { return d.Kept != nil }):
+		return Reviewing
 	case c.Deduplicate != nil, c.Commit != nil && slices.ContainsFunc(c.Commit.Deliveries, func(d Delivered) bool { return d.Fingerprinted }):
 		return Deduplicating
 	case c.Revoke != nil && c.Revoke.Revise, c.Publish != nil && c.Publish.Revises != 0, c.RegisterClasses != nil, c.CreateCampaign != nil && c.CreateCampaign.Campaign.GeneratorVersion != "":

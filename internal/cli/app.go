@@ -15,6 +15,7 @@ import (
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/datacmd"
 	"hone/internal/cli/fleetcmd"
+	"hone/internal/cli/reviewcmd"
 	"hone/internal/cli/servercmd"
 	"hone/internal/cli/spacecmd"
 	"hone/internal/cli/sqlcmd"
@@ -61,6 +62,7 @@ func CommandGroups() []CommandGroup {
 			datacmd.ModelCommand(),
 			datacmd.DatasetCommand(),
 			datacmd.SampleCommand(),
+			reviewcmd.Command(),
 			datacmd.ImportCommand(),
 			datacmd.TagCommand(),
 		}},

@@ -394,7 +394,7 @@ func BenchmarkWriteOutcomes(b *testing.B) {
 // Verdicts from before Hone knew how long an attempt took are read, and say nothing of that.
 func TestVerdictsWithoutTimes(t *testing.T) {
 	l, ctx, space := openLake(t), context.Background(), glove(t)
-	fields, err := verdictFields(space, false)
+	fields, err := verdictFields(space, false, false)
 	if err != nil {
 		t.Fatal(err)
 	}

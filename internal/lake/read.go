@@ -59,21 +59,26 @@ func (l *Lake) ReadSamples(ctx context.Context, key string, space *loop.Space) (
 
 // ReadVerdicts is like ReadSamples, for a part of verdicts.
 func (l *Lake) ReadVerdicts(ctx context.Context, key string, space *loop.Space) ([]loop.VerdictRow, error) {
-	timed, err := verdictFields(space, true)
-	if err != nil {
-		return nil, fmt.Errorf("lake: read verdicts: %w", err)
-	}
-	before, err := verdictFields(space, false)
-	if err != nil {
-		return nil, fmt.Errorf("lake: read verdicts: %w", err)
+	var kinds [][]field
+	for _, kind := range [][2]bool{{true, true}, {true, false}, {false, false}} {
+		fields, err := verdictFields(space, kind[0], kind[1])
+		if err != nil {
+			return nil, fmt.Errorf("lake: read verdicts: %w", err)
+		}
+		kinds = append(kinds, fields)
 	}
 	var rows []loop.VerdictRow
 	levels := levelsOf(space)
-	err = l.readPart(ctx, key, [][]field{timed, before}, func(v *values) {
+	err := l.readPart(ctx, key, kinds, func(v *values) {
 		r := loop.VerdictRow{Campaign: v.text(), Name: v.name(), Worker: v.text(), Generator: v.text(),
 			Gate: v.text(), Reason: v.text(), Scores: v.scores()}
 		if v.next < int(v.batch.NumCols()) && v.batch.ColumnName(v.next) == "millis" {
 			r.Millis = v.doubleOrZero()
+		}
+		if kept := v.batch.Schema().HasField(gatesColumn); kept && v.batch.Column(v.next).IsNull(v.row) {
+			v.next += keptColumns
+		} else if kept {
+			r.Digest, r.Address, r.Gates = v.digest(), loop.Address{Key: v.text(), Offset: v.int64(), Length: v.int64()}, v.text()
 		}
 		r.Scenario, r.Judge = v.scenario(space, levels), v.judge()
 		rows = append(rows, r)

@@ -42,14 +42,17 @@ func sampleFields(space *loop.Space, imported, extended, fingerprinted bool) ([]
 }
 
 // verdictFields returns the columns of rejected attempts. Parts written before Hone recorded their duration are not
-// timed.
-func verdictFields(space *loop.Space, timed bool) ([]field, error) {
+// timed. A part with kept attempts also has their digests, addresses and gates.
+func verdictFields(space *loop.Space, timed, kept bool) ([]field, error) {
 	fields := []field{
 		text("campaign"), int32s("round"), int32s("component"), text("domain"), int64s("index"), int32s("attempt"),
 		text("worker"), text("generator"), text("gate"), text("reason"), orNull(text("scores")),
 	}
 	if timed {
 		fields = append(fields, orNull(doubles("millis")))
+	}
+	if kept {
+		fields = append(fields, orNull(digest("digest")), orNull(text("pack")), orNull(int64s("offset")), orNull(int64s("length")), orNull(text(gatesColumn)))
 	}
 	return withFactors(fields, space)
 }
@@ -204,10 +207,11 @@ func (l *Lake) writeJudged(ctx context.Context, epoch uint64, fields []field, ro
 }
 
 // WriteVerdicts stores a part of attempts that a gate rejected, in the order given. Columns: campaign, round,
-// component, domain, index, attempt, worker, generator, gate, reason, scores, millis (null if unknown), then the
-// factors.
+// component, domain, index, attempt, worker, generator, gate, reason, scores, millis (null if unknown), digest,
+// pack, offset, length and _gates if any attempt's bytes are kept, then the factors.
 func (l *Lake) WriteVerdicts(ctx context.Context, epoch uint64, space *loop.Space, rows []loop.VerdictRow) (loop.Object, error) {
-	fields, err := verdictFields(space, true)
+	kept := slices.ContainsFunc(rows, func(r loop.VerdictRow) bool { return r.Address.Key != "" })
+	fields, err := verdictFields(space, true, kept)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write verdicts: %w", err)
 	}
@@ -232,6 +236,9 @@ func (l *Lake) WriteVerdicts(ctx context.Context, epoch uint64, space *loop.Spac
 			c.double(r.Millis)
 		} else {
 			c.null()
+		}
+		if kept {
+			c.kept(r)
 		}
 		return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) { return space.Value(f, r.Scenario) })
 	})
@@ -291,6 +298,24 @@ func (l *Lake) WriteOutcomes(ctx context.Context, epoch uint64, space *loop.Spac
 	}
 	return object, nil
 }
+
+// kept writes the columns of a rejected attempt whose bytes may be kept.
+func (c *columns) kept(r *loop.VerdictRow) {
+	if r.Address.Key == "" {
+		for range keptColumns {
+			c.null()
+		}
+		return
+	}
+	c.text(r.Digest.String())
+	c.text(r.Address.Key)
+	c.int64(r.Address.Offset)
+	c.int64(r.Address.Length)
+	c.text(r.Gates)
+}
+
+// keptColumns is the number of columns that kept writes.
+const keptColumns = 5
 
 func (c *columns) name(n loop.Name) {
 	c.int32(n.Round)

@@ -36,6 +36,7 @@ type Policy struct {
 
 	Probes     Probes             `json:"probes,omitzero"`
 	Curriculum CurriculumSettings `json:"curriculum,omitzero"`
+	SignOff    SignOff            `json:"sign_off,omitzero"`
 
 	// Pins and Bans are manual overrides for slices.
 	Pins []space.Override `json:"pins,omitempty"`
@@ -176,6 +177,8 @@ func (p *Policy) Validate() error {
 		{"damping.reopen", float64(p.Damping.Reopen), 0, 10_000},
 		{"damping.trickle", p.Damping.Trickle, 0, 1},
 		{"probes.slices", float64(p.Probes.Slices), 0, 1000},
+		{"sign_off.samples", float64(p.SignOff.Samples), 0, 512},
+		{"sign_off.accepted", p.SignOff.Accepted, 0, 1},
 		{"curriculum.share", p.Curriculum.Share, 0, 1},
 		{"curriculum.rounds", float64(p.Curriculum.Rounds), 0, space.MaxRounds},
 	} {

@@ -187,6 +187,9 @@ func due(s *state.State, name string, models *leader.Models) (campaign state.Cam
 	if lines := leader.Unsealed(s, &campaign, &round, models); len(lines) > 0 {
 		return campaign, &round, loop.Conflict("round", "no version of model line %s has been sealed since round %d was published", lines[0], campaign.Round)
 	}
+	if awaited := leader.AwaitedSignOff(s, &campaign); awaited != "" {
+		return campaign, &round, loop.Conflict("round", "round %d waits for %s", campaign.Round+1, awaited)
+	}
 	return campaign, &round, nil
 }
 
@@ -217,7 +220,8 @@ func (c *routes) proposeRound(ctx context.Context, in *steerRequest) (api.Propos
 			// A retry after a lost response must not create another proposal (C10).
 			last, there, changed := leader.Proposed(s, &campaign, &models)
 			resent = there && changed == "" && last.Ruling == nil && last.Author == next.Author && last.Reason == next.Reason &&
-				(last.Open.Budget == nil || len(last.Open.Budget.Pins)+len(last.Open.Budget.Bans) == 0)
+				(last.Open.Budget == nil || len(last.Open.Budget.Pins) == 0 &&
+					!slices.ContainsFunc(last.Open.Budget.Bans, func(ban loop.Override) bool { return !leader.IsSignOffBan(ban) }))
 		}
 	})
 	if resent {

@@ -1,6 +1,7 @@
 package campaigns
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -65,14 +66,18 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 	case number >= campaign.Campaign.Rounds:
 		return ""
 	}
+	signOff := leader.AwaitedSignOff(s, campaign)
 	if lines := leader.Unsealed(s, campaign, &round, models); len(lines) > 0 {
 		on := "trained on " + name
 		if campaign.Campaign.Samples == 0 {
 			on = "evaluated on " + loop.EvaluationSet(name)
 		}
-		return fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "), on, number) + models.Others(s, lines) + unfinished(s, lines)
+		if signOff != "" {
+			signOff = "; and " + signOff
+		}
+		return fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "), on, number) + models.Others(s, lines) + unfinished(s, lines) + signOff
 	}
-	return "the evidence of round " + strconv.Itoa(number)
+	return cmp.Or(signOff, "the evidence of round "+strconv.Itoa(number))
 }
 
 // waitingForApproval describes the user action that a campaign's proposal is waiting for, or returns "".

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
 	"hone/loop"
 )
@@ -26,6 +27,8 @@ func (c *routes) why(ctx context.Context, in *digestOf) (out api.Why, err error)
 	if err != nil {
 		return out, err
 	}
+	committed := len(kept)
+	kept, reviews := c.withReviewed(kept, digest)
 	if len(kept) == 0 {
 		return out, notCommitted("digest", digest)
 	}
@@ -34,10 +37,41 @@ func (c *routes) why(ctx context.Context, in *digestOf) (out api.Why, err error)
 		if err != nil {
 			return out, err
 		}
+		if review := reviews[made.Sample]; review != nil {
+			made.Review, made.RejectedBy = route.Review(review), review.Sample.RejectedBy
+		}
+		if i >= committed { // the datasets that made found hold another attempt
+			made.Datasets, made.Models, made.NamedAfter = nil, nil, nil
+			if made.RejectedBy == "" {
+				made.Withdrawn = "yes; versions that were published with it have an advisory"
+			}
+		}
 		out.Made = append(out.Made, made)
 	}
 	out.Scores, err = c.scoresOf(ctx, kept[0].Campaign, digest)
 	return out, err
+}
+
+// withReviewed returns the verdicts on the samples with a digest, by sample name, and appends to kept those of them
+// that are not committed.
+func (c *routes) withReviewed(kept []loop.KeptSample, digest loop.Digest) ([]loop.KeptSample, map[string]*state.Review) {
+	reviews, committed := map[string]*state.Review{}, len(kept)
+	c.Node.View(func(s *state.State) {
+		for campaign, all := range s.AllReviews() {
+			for i := range all {
+				x := &all[i].Sample
+				if x.Digest != digest {
+					continue
+				}
+				reviews[sampleName(campaign, x.Name)] = &all[i]
+				if !slices.ContainsFunc(kept, func(k loop.KeptSample) bool { return k.Campaign == campaign && k.Name == x.Name }) {
+					kept = append(kept, loop.KeptSample{Digest: digest, Campaign: campaign, Name: x.Name})
+				}
+			}
+		}
+	})
+	slices.SortStableFunc(kept[committed:], func(a, b loop.KeptSample) int { return strings.Compare(a.Campaign, b.Campaign) })
+	return kept, reviews
 }
 
 // scoresOf lists the latest scores of a sample of a campaign or imported dataset.

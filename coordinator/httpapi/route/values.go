@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"hone/api"
+	"hone/coordinator/state"
 	"hone/loop"
 )
 
@@ -64,3 +66,8 @@ func ToSecond(at time.Time) string {
 
 // MinEvaluated is how many evaluated samples each side of a comparison needs before a difference is shown.
 const MinEvaluated = 30
+
+// Review converts a recorded verdict.
+func Review(r *state.Review) *api.Review {
+	return &api.Review{Verdict: r.Verdict, Author: r.Author, Reason: r.Reason, At: RFC3339(r.At), Calibrates: r.Sample.Calibration != nil}
+}

@@ -116,6 +116,8 @@ func writeWhy(w io.Writer, x *api.Why) {
 			"settings", m.Settings,
 			"gates", m.Gates,
 		}, cmdutil.SetupFields(m.GateSetups), []string{
+			"rejected by", m.RejectedBy,
+			"review", m.Review.String(),
 			"withdrawn", m.Withdrawn,
 			"datasets", strings.Join(m.Datasets, ", "),
 			"trained on by", strings.Join(m.Models, ", "),

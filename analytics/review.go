@@ -1,0 +1,125 @@
+//go:build duckdb_arrow && cgo
+
+package analytics
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"hone/loop"
+)
+
+var reviewsTable = sqlTable{name: "reviews", comment: "Reviewers' verdicts on samples. A sample has a second row if its acceptance was overruled.", columns: []sqlColumn{
+	{name: "campaign", kind: "VARCHAR", comment: "The campaign."},
+	{name: "sample", kind: "VARCHAR", comment: "The sample's name, as hone review lists it."},
+	{name: "digest", kind: "VARCHAR", comment: "The digest of the sample's bytes."},
+	{name: "round", kind: "INTEGER", comment: "The campaign's round, from 1."},
+	{name: "split", kind: "VARCHAR", comment: splitColumn.comment},
+	{name: "component", kind: "INTEGER", comment: "The component of the round's mixture, from 0 in each split."},
+	{name: "index", kind: "UBIGINT", comment: "The sample's index in its component."},
+	{name: "attempt", kind: "INTEGER", comment: "The attempt that was reviewed, from 0."},
+	{name: "verdict", kind: "VARCHAR", comment: "accept, reject or wrong_label. The last two withdrew the sample, unless a gate had rejected it."},
+	{name: "author", kind: "VARCHAR", comment: "The reviewer."},
+	{name: "reason", kind: "VARCHAR", source: "nullif(p.reason, '')", comment: "The reviewer's reason."},
+	{name: "queues", kind: "VARCHAR[]", source: "coalesce(p.queues, [])", comment: "Why it was queued: slice, uncalibrated, suspected_label or rejected. Empty if the reviewer chose it."},
+	{name: "rejected_by", kind: "VARCHAR", source: "nullif(p.rejected_by, '')", comment: "The gate that had rejected it; NULL for a committed sample."},
+	{name: "calibrates", kind: "BOOLEAN", comment: "Whether its scores are passed to the gates for calibration."},
+	{name: "overruled", kind: "BOOLEAN", comment: "Whether a later verdict replaced this one."},
+	{name: "reviewed_at", kind: "TIMESTAMPTZ", comment: "When the verdict was recorded."},
+}}
+
+// ReviewRows returns the rows from which a campaign's review queue is derived, from one snapshot (C32).
+func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop.ReviewRow, err error) {
+	_, err = v.read(ctx, q.AtLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
+		found = nil
+		l := spaces[q.Space]
+		if l == nil {
+			return loop.NotFound("space", "%q is not a space", q.Space)
+		}
+		read := func(flag int, query string, args ...any) error {
+			rows, err := conn.QueryContext(ctx, query, args...)
+			if err == nil {
+				found, err = scanReviewRows(rows, flag, found)
+			}
+			return err
+		}
+		const shared = `SELECT split::VARCHAR, round, component, "index", attempt, digest, pack, "offset", length, coalesce(scores::VARCHAR, '{}'), _reference, _row, `
+		gates := ident(l.named("gates"))
+		committed := shared + `coalesce(` + gates + `, ''), '', '' FROM ` + l.table("samples") + ` s `
+		if len(q.Places) > 0 {
+			if err := read(-1, committed+`SEMI JOIN (VALUES `+placeValues(q.Places)+`) p(r, d, c, i)
+				ON s.round = p.r AND s.split::VARCHAR = p.d AND s.component = p.c AND s."index" = p.i WHERE campaign = ?`, q.Campaign); err != nil {
+				return err
+			}
+		}
+		for i, f := range q.Flags {
+			strata := []string{"true"}
+			for _, factor := range f.By {
+				c := l.holder(factor)
+				if c == nil {
+					return loop.NotFound("by", "%q is not a factor of space %q", factor, q.Space)
+				}
+				strata = append(strata, ident(c.labels()))
+			}
+			// The text of scores is canonical, so a substring search finds a flag without parsing JSON. Only narrow
+			// columns are ranked.
+			name, err := json.Marshal(f.Score)
+			if err != nil {
+				return err
+			}
+			const order = `round, "index", split, component`
+			if err := read(i, committed+`JOIN (SELECT _reference AS _at, _row AS _in, row_number() OVER (PARTITION BY `+strings.Join(strata, ", ")+` ORDER BY `+order+`) AS _rank
+				FROM `+l.table("samples")+` WHERE campaign = $1 AND (contains(scores::VARCHAR, $2 || ':1,') OR suffix(scores::VARCHAR, $2 || ':1}'))
+				AND ($3 = '' OR contains(',' || `+gates+` || ',', ',' || $3 || ',')) QUALIFY _rank <= `+fmt.Sprint(f.PerStratum)+`) k ON s._reference = k._at AND s._row = k._in
+				ORDER BY k._rank, `+order+` LIMIT `+fmt.Sprint(f.Total), q.Campaign, string(name), f.Gate); err != nil {
+				return err
+			}
+		}
+		if !q.Rejected {
+			return nil
+		}
+		return read(-1, shared+`coalesce(_gates, ''), gate, reason FROM `+l.table("verdicts")+` WHERE campaign = ? AND pack IS NOT NULL`, q.Campaign)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read the review queue: %w", err)
+	}
+	return found, nil
+}
+
+// placeValues returns SQL rows of the names' round, split, component and index.
+func placeValues(names []loop.Name) string {
+	rows := make([]string, len(names))
+	for i, n := range names {
+		rows[i] = fmt.Sprintf("(%d, '%s', %d, %d)", n.Round, n.Domain, n.Component, n.Index)
+	}
+	return strings.Join(rows, ", ")
+}
+
+func scanReviewRows(rows *sql.Rows, flag int, found []loop.ReviewRow) ([]loop.ReviewRow, error) {
+	defer rows.Close()
+	for rows.Next() {
+		r := loop.ReviewRow{Flag: flag}
+		var split, digest, text string
+		err := rows.Scan(&split, &r.Name.Round, &r.Name.Component, &r.Name.Index, &r.Name.Attempt, &digest, &r.Address.Key, &r.Address.Offset, &r.Address.Length,
+			&text, &r.Reference, &r.Row, &r.Gates, &r.RejectedBy, &r.Reason)
+		if err != nil {
+			return nil, err
+		}
+		var scores map[string]float64
+		r.Digest, err = loop.ParseDigest(digest)
+		if err := errors.Join(err, r.Name.Domain.UnmarshalText([]byte(split)), json.Unmarshal([]byte(text), &scores)); err != nil {
+			return nil, err
+		}
+		for _, name := range slices.Sorted(maps.Keys(scores)) {
+			r.Scores = append(r.Scores, loop.Score{Name: name, Value: scores[name]})
+		}
+		found = append(found, r)
+	}
+	return found, errors.Join(rows.Err(), rows.Close())
+}

@@ -1,0 +1,163 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"hone/loop"
+)
+
+// The queues of a campaign's review: the reasons for which a sample is queued.
+const (
+	// QueueSlice holds a stratified sample of each slice, from the first round that boosted it.
+	QueueSlice = "slice"
+	// QueueUncalibrated holds samples that a gate accepted because it had no threshold for their stratum.
+	QueueUncalibrated = "uncalibrated"
+	// QueueSuspectedLabel holds samples whose label a gate doubts.
+	QueueSuspectedLabel = "suspected_label"
+	// QueueRejected holds the rejected attempts whose bytes were kept.
+	QueueRejected = "rejected"
+)
+
+// Values of [ReviewFilter].Status.
+const (
+	ReviewPending  = "pending"
+	ReviewReviewed = "reviewed"
+	ReviewAll      = "all"
+)
+
+// ReviewFilter selects a page of a review queue. Zero values select the first 50 pending samples of all queues.
+type ReviewFilter struct {
+	Status string `query:"status" enum:"pending,reviewed,all" default:"pending" doc:"Whether the samples have a verdict"`
+	Queue  string `query:"queue" enum:"slice,uncalibrated,suspected_label,rejected" doc:"Only the samples that are queued for this reason"`
+	After  string `query:"after" example:"r3-t2-i17-a0" doc:"The previous page's next"`
+	Limit  int    `query:"limit" minimum:"1" maximum:"512" default:"50"`
+}
+
+// ReviewQueue is a page of a campaign's review queue, with totals that ignore the filter.
+type ReviewQueue struct {
+	Campaign string         `json:"campaign"`
+	Pending  int            `json:"pending" doc:"The number of queued samples without a verdict"`
+	Queues   map[string]int `json:"queues" doc:"The pending samples by queue. A sample may be in several"`
+	Reviewed int            `json:"reviewed" doc:"The number of samples with a verdict"`
+	Slices   []SliceReview  `json:"slices" doc:"The slices that the campaign has boosted, by their first round"`
+	Matching int            `json:"matching" doc:"The number of samples that match the filter, on all pages"`
+	Items    []ReviewItem   `json:"items" doc:"Ordered by round, split, component, index and attempt"`
+	Next     string         `json:"next,omitempty" doc:"The value of after for the next page; omitted on the last"`
+}
+
+// SliceReview is the review of a boosted slice.
+type SliceReview struct {
+	Slice    string `json:"slice" example:"light=low ∧ glove=yes"`
+	Round    int    `json:"round" doc:"The first round that boosted it"`
+	Queued   int    `json:"queued" doc:"The size of its sample"`
+	Reviewed int    `json:"reviewed"`
+	Accepted int    `json:"accepted"`
+	SignOff  string `json:"sign_off" enum:"not_required,waiting,passed,failed" doc:"waiting: the next round waits for its review. failed: it is banned from later rounds"`
+}
+
+// ReviewItem is a sample as a reviewer needs it.
+type ReviewItem struct {
+	Sample string      `json:"sample" example:"r3-t2-i17-a0"`
+	Digest loop.Digest `json:"digest"`
+	Queues []string    `json:"queues" enum:"slice,uncalibrated,suspected_label,rejected" doc:"Why it is or was queued; empty if it was not"`
+	Why    []string    `json:"why,omitempty" doc:"The same in words, with the slice, gate, stratum or reason"`
+	Described
+	Scores     map[string]float64 `json:"scores,omitempty" doc:"The gates' scores, named GATE.SCORE"`
+	RejectedBy string             `json:"rejected_by,omitempty" doc:"The gate that rejected it; omitted for a committed sample"`
+	Withdrawn  bool               `json:"withdrawn,omitempty" doc:"It was withdrawn, so its scores and files are no longer available"`
+	Review     *Review            `json:"review,omitempty" doc:"Its verdict; omitted while it is pending"`
+	Files      []ReviewFile       `json:"files,omitempty" doc:"Its members. Only the route for one sample lists them"`
+}
+
+// ReviewFile is a member of a sample.
+type ReviewFile struct {
+	Member string `json:"member" example:"image.png"`
+	Bytes  int    `json:"bytes"`
+}
+
+// Review is a reviewer's verdict on a sample.
+type Review struct {
+	Verdict    loop.ReviewVerdict `json:"verdict" enum:"accept,reject,wrong_label"`
+	Author     string             `json:"author"`
+	Reason     string             `json:"reason,omitempty"`
+	At         string             `json:"at" format:"date-time"`
+	Calibrates bool               `json:"calibrates,omitempty" doc:"Its scores are passed to the gates for calibration"`
+}
+
+// String formats the verdict as "reject by ann: the glove is missing". It is empty for a nil Review.
+func (r *Review) String() string {
+	if r == nil {
+		return ""
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%s by %s: %s", r.Verdict, r.Author, r.Reason), ": ")
+}
+
+// Verdicts gives one verdict to several samples.
+type Verdicts struct {
+	Samples  []string           `json:"samples" minItems:"1" maxItems:"512" example:"[\"r3-t2-i17-a0\"]"`
+	Verdict  loop.ReviewVerdict `json:"verdict" enum:"accept,reject,wrong_label" doc:"reject and wrong_label withdraw a committed sample, and are final"`
+	Author   string             `json:"author" minLength:"1" maxLength:"128" example:"ann"`
+	Reason   string             `json:"reason,omitempty" maxLength:"1024" example:"the glove is missing" doc:"Required unless the verdict is accept"`
+	Overrule bool               `json:"overrule,omitempty" doc:"Replace earlier acceptances of these samples"`
+}
+
+// VerdictsRecorded is the result of [Verdicts].
+type VerdictsRecorded struct {
+	Recorded   int      `json:"recorded" doc:"The number of new verdicts"`
+	Duplicates int      `json:"duplicates" doc:"The number of samples that already had this verdict"`
+	Withdrawn  int      `json:"withdrawn" doc:"The number of committed samples that were withdrawn"`
+	Versions   []string `json:"versions" doc:"The dataset versions that contain a withdrawn sample, and now have an advisory"`
+}
+
+// ReviewQueue returns a page of a campaign's review queue.
+func (c *Client) ReviewQueue(ctx context.Context, campaign string, f ReviewFilter) (ReviewQueue, error) {
+	query := url.Values{}
+	for key, value := range map[string]string{"status": f.Status, "queue": f.Queue, "after": f.After} {
+		if value != "" {
+			query.Set(key, value)
+		}
+	}
+	if f.Limit != 0 {
+		query.Set("limit", strconv.Itoa(f.Limit))
+	}
+	return get[ReviewQueue](ctx, c, segments("v1", "campaigns", campaign, "review"), query)
+}
+
+// ReviewItem returns a sample that is committed, kept after its rejection, or reviewed. It need not be queued.
+func (c *Client) ReviewItem(ctx context.Context, campaign, sample string) (ReviewItem, error) {
+	return get[ReviewItem](ctx, c, segments("v1", "campaigns", campaign, "review", sample), nil)
+}
+
+// ReviewFiles downloads an item's members, and verifies them against its digest.
+func (c *Client) ReviewFiles(ctx context.Context, campaign string, item *ReviewItem) ([]loop.Member, error) {
+	answer, err := c.tryServers(ctx, request{method: http.MethodGet, path: segments("v1", "campaigns", campaign, "review", item.Sample, "files")})
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	end := len(loop.AppendEnd(nil))
+	tar, err := io.ReadAll(io.LimitReader(answer.Body, int64(loop.MaxSampleBytes+end)))
+	if err != nil {
+		return nil, fmt.Errorf("download %s: %w", item.Sample, err)
+	}
+	_, members, digest, err := loop.ReadSample(tar[:max(0, len(tar)-end)], loop.MaxSampleBytes)
+	if err != nil {
+		return nil, fmt.Errorf("download %s: %w", item.Sample, err)
+	}
+	if digest != item.Digest {
+		return nil, fmt.Errorf("download %s: its bytes have digest %s, not %s", item.Sample, digest, item.Digest)
+	}
+	return members, nil
+}
+
+// RecordVerdicts records all of the verdicts or none. If a sample has another verdict, or was withdrawn meanwhile, the
+// error wraps loop.ErrConflict. The request is idempotent.
+func (c *Client) RecordVerdicts(ctx context.Context, campaign string, v Verdicts) (VerdictsRecorded, error) {
+	return postJSON[VerdictsRecorded](ctx, c, segments("v1", "campaigns", campaign, "review"), v)
+}

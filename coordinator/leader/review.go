@@ -1,0 +1,262 @@
+package leader
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// SignOffState is how far a boosted slice is with its sign-off (C32).
+type SignOffState string
+
+// The states of a sign-off.
+const (
+	// SignOffNotRequired: the policy requires none, or the slice contains a pinned or protected one, which a ban would
+	// contradict.
+	SignOffNotRequired SignOffState = "not_required"
+	SignOffWaiting     SignOffState = "waiting"
+	SignOffPassed      SignOffState = "passed"
+	SignOffFailed      SignOffState = "failed"
+)
+
+// NewSlice is a slice in the first round that generated training samples for it, with its review.
+type NewSlice struct {
+	Slice loop.Slice
+	Round int
+	// Unreviewed are its queued indices without a verdict, as names of attempt 0.
+	Unreviewed []loop.Name
+	// Reviewed counts its queued indices with a verdict, and Accepted those whose first reviewed attempt was accepted.
+	// A withdrawn sample's replacement does not count, or every slice would pass in the end.
+	Reviewed, Accepted int
+	SignOff            SignOffState
+}
+
+// NewSlices returns the slices that a campaign has boosted, in order of their first round. The result depends only on
+// the state.
+func NewSlices(s *state.State, campaign *state.Campaign) (all []NewSlice) {
+	name := campaign.Campaign.Name
+	required, exempt := signOffOf(s, campaign)
+	size := cmp.Or(required.Samples, loop.DefaultSignOff().Samples)
+	verdicts := firstVerdicts(s.Reviews(name))
+	seen := map[string]bool{}
+	for _, round := range s.Rounds(name) {
+		for _, components := range bySlice(&round.Decided.Round) {
+			n := NewSlice{Slice: components[0].Slice, Round: round.Decided.Round.Number}
+			key := fmt.Sprint(n.Slice)
+			if seen[key] {
+				continue
+			}
+			if n.queue(s, name, components, size, verdicts); n.Reviewed+len(n.Unreviewed) == 0 {
+				continue // it has no samples, so a later round is its first
+			}
+			switch {
+			case required.Samples == 0 || containsAny(n.Slice, exempt):
+				n.SignOff = SignOffNotRequired
+			case len(n.Unreviewed) > 0:
+				n.SignOff = SignOffWaiting
+			case float64(n.Accepted) >= required.Accepted*float64(n.Reviewed)-1e-9:
+				n.SignOff = SignOffPassed
+			default:
+				n.SignOff = SignOffFailed
+			}
+			seen[key], all = true, append(all, n)
+		}
+	}
+	return all
+}
+
+// maxAbandoned bounds how many abandoned indices are skipped in search of a slice's samples.
+const maxAbandoned = 1 << 14
+
+// queue takes the first indices of the slice's components in turn. That is a stratified sample: the components are the
+// levels of quota_by, and every prefix of a component is balanced in each factor.
+func (n *NewSlice) queue(s *state.State, campaign string, components []*loop.Component, size int, verdicts map[loop.Name]*state.Review) {
+	skipped := 0
+	for index := uint64(0); len(components) > 0; index++ {
+		components = slices.DeleteFunc(components, func(c *loop.Component) bool { return index >= c.Quota })
+		for _, c := range components {
+			if n.Reviewed+len(n.Unreviewed) == size || skipped == maxAbandoned {
+				return
+			}
+			place := loop.Name{Domain: loop.Train, Round: n.Round, Component: c.Number, Index: index}
+			switch review := verdicts[place]; {
+			case review != nil:
+				if n.Reviewed++; review.Verdict == loop.ReviewAccept {
+					n.Accepted++
+				}
+			case s.Judge(campaign, place) == state.JudgedClosed:
+				skipped++
+			default:
+				n.Unreviewed = append(n.Unreviewed, place)
+			}
+		}
+	}
+}
+
+// firstVerdicts maps each index, as a name of attempt 0, to the verdict on its earliest committed attempt that has one.
+func firstVerdicts(reviews []state.Review) map[loop.Name]*state.Review {
+	first := map[loop.Name]*state.Review{}
+	for name, review := range state.LatestReviews(reviews) {
+		place := name
+		place.Attempt = 0
+		if before := first[place]; review.Sample.RejectedBy == "" && (before == nil || name.Attempt < before.Sample.Name.Attempt) {
+			first[place] = review
+		}
+	}
+	return first
+}
+
+// bySlice groups a round's training components that have a slice.
+func bySlice(r *loop.Round) (groups [][]*loop.Component) {
+	at := map[string]int{}
+	for i := range r.Components {
+		c := &r.Components[i]
+		if c.Domain != loop.Train || len(c.Slice) == 0 {
+			continue
+		}
+		key := fmt.Sprint(c.Slice)
+		if _, ok := at[key]; !ok {
+			at[key], groups = len(groups), append(groups, nil)
+		}
+		groups[at[key]] = append(groups[at[key]], c)
+	}
+	return groups
+}
+
+// signOffOf returns the sign-off that a campaign's policy requires, and the pinned and protected slices.
+func signOffOf(s *state.State, campaign *state.Campaign) (required loop.SignOff, exempt []loop.Slice) {
+	if campaign.PolicyVersion == 0 {
+		return required, nil
+	}
+	arms := ArmsOf(s, campaign)
+	space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+	for _, p := range space.Space.Protected {
+		exempt = append(exempt, p.Slice)
+	}
+	for _, policy := range []*loop.Policy{arms.Stable, arms.Canary} {
+		if policy != nil {
+			exempt = append(exempt, pinned(space.Space, policy.Pins, Day(time.UnixMicro(s.Time())))...)
+		}
+	}
+	return arms.Stable.SignOff, exempt
+}
+
+// pinned resolves the pins that have not expired. It skips invalid ones, which the decision reports.
+func pinned(space *loop.Space, pins []loop.Override, day int) (all []loop.Slice) {
+	for i := range pins {
+		if slice, err := pins[i].Resolve(space, "pins"); err == nil && !pins[i].Expired(day) {
+			all = append(all, slice)
+		}
+	}
+	return all
+}
+
+func containsAny(slice loop.Slice, others []loop.Slice) bool {
+	return slices.ContainsFunc(others, func(other loop.Slice) bool { return other.Within(slice) })
+}
+
+// signOffs is NewSlices if the campaign's policy requires sign-off, and otherwise nil.
+func signOffs(s *state.State, campaign *state.Campaign) []NewSlice {
+	if campaign.PolicyVersion == 0 || ArmsOf(s, campaign).Stable.SignOff.Samples == 0 {
+		return nil
+	}
+	return NewSlices(s, campaign)
+}
+
+// AwaitedSignOff describes the reviews that the campaign's next round waits for, or returns "" if there are none.
+func AwaitedSignOff(s *state.State, campaign *state.Campaign) string {
+	waiting, samples := 0, 0
+	for _, n := range signOffs(s, campaign) {
+		if n.SignOff == SignOffWaiting {
+			waiting, samples = waiting+1, samples+len(n.Unreviewed)
+		}
+	}
+	if waiting == 0 {
+		return ""
+	}
+	return fmt.Sprintf("sign-off (slices: %d, samples to review: %d): hone review %s --queue slice", waiting, samples, campaign.Campaign.Name)
+}
+
+// failedSignOff begins the reason of the ban of a slice that failed its sign-off.
+const failedSignOff = "failed sign-off"
+
+// IsSignOffBan reports whether a ban is the result of a failed sign-off, rather than a user's.
+func IsSignOffBan(ban loop.Override) bool {
+	return ban.Author == state.Hone && strings.HasPrefix(ban.Reason, failedSignOff)
+}
+
+// Override sets the round's own pins and bans: a user's, and a ban for each slice that failed its sign-off and that
+// contains none of the pins. The round's budget records them, so a replay needs no verdicts (I4).
+func (d *Decision) Override(pins, bans []loop.Override) {
+	d.Budget.Pins, d.Budget.Bans = pins, nil
+	var banned []loop.Slice
+	for _, ban := range bans {
+		if IsSignOffBan(ban) { // from an earlier proposal
+			continue
+		}
+		d.Budget.Bans = append(d.Budget.Bans, ban)
+		if slice, err := ban.Resolve(d.Space, "bans"); err == nil && !ban.Expired(d.Budget.Day) {
+			banned = append(banned, slice)
+		}
+	}
+	exempt := pinned(d.Space, pins, d.Budget.Day)
+	for _, n := range d.signOffs {
+		if n.SignOff != SignOffFailed || containsAny(n.Slice, exempt) || slices.ContainsFunc(banned, n.Slice.Within) {
+			continue
+		}
+		banned = append(banned, n.Slice)
+		d.Budget.Bans = append(d.Budget.Bans, loop.Override{Slice: d.Space.Names(n.Slice), Author: state.Hone,
+			Reason: fmt.Sprintf("%s: %d of %d samples of round %d accepted", failedSignOff, n.Accepted, n.Reviewed, n.Round)})
+	}
+}
+
+// keptPack returns the pack of a delivery's rejected samples, or nil.
+func keptPack(j *loop.Judged) *loop.Object {
+	for i := range j.Rejected {
+		if at := slices.IndexFunc(j.Packs, func(p loop.Object) bool { return p.Key == j.Rejected[i].Address.Key }); at >= 0 {
+			return &j.Packs[at]
+		}
+	}
+	return nil
+}
+
+// LimitKept removes the addresses of rejected samples whose pack exceeds its campaign's limit, or was dropped in
+// repacking. It counts packs whose commit is still in flight, so that no committed row has the address of a pack that
+// the state machine does not keep (C32).
+func (l *Leader) LimitKept(s *state.State, deliveries []*Delivery) {
+	for _, d := range deliveries {
+		pack := keptPack(&d.Judged)
+		if pack != nil && d.keptKey != pack.Key {
+			name := d.Unit.Campaign
+			kept, limit := s.KeptRejections(name)
+			if promised, ok := l.kept[name]; ok {
+				kept = promised
+			}
+			if kept = kept.Add(pack); kept.Within(limit) {
+				l.kept[name], d.keptKey = kept, pack.Key
+			}
+		}
+		for i := range d.Judged.Rejected {
+			if r := &d.Judged.Rejected[i]; pack == nil || r.Address.Key != d.keptKey {
+				r.Digest, r.Address, r.Gates = loop.Digest{}, loop.Address{}, ""
+			}
+		}
+	}
+}
+
+// KeepRoom returns how many bytes of rejected samples the gates may keep of one of the campaign's deliveries.
+func (l *Leader) KeepRoom(s *state.State, campaign string) int64 {
+	kept, limit := s.KeptRejections(campaign)
+	if promised, ok := l.kept[campaign]; ok {
+		kept = promised
+	}
+	if gates, _ := s.Gates(campaign); kept.Samples+int64(len(gates)) > limit.Samples { // a pack has up to one sample per gate
+		return 0
+	}
+	return max(0, limit.Bytes-kept.Bytes)
+}

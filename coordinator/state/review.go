@@ -1,0 +1,299 @@
+package state
+
+import (
+	"cmp"
+	"errors"
+	"iter"
+	"slices"
+	"strconv"
+
+	"hone/loop"
+)
+
+// Limits of review (C32).
+const (
+	// MaxReviews bounds a campaign's verdicts, and MaxReviewBatch those of one command.
+	MaxReviews     = 1 << 15
+	MaxReviewBatch = 512
+	// MaxKeptSamples and MaxKeptBytes bound the rejected samples whose bytes a campaign keeps.
+	MaxKeptSamples = 256
+	MaxKeptBytes   = 256 << 20
+	// maxEvidenceBytes bounds the encoded size of a ReviewedSample.
+	maxEvidenceBytes = 8 << 10
+)
+
+// RecordReviews records one verdict on several samples of a campaign. Unless the verdict accepts them, it also
+// withdraws those that are committed (C13). A sample that already has this verdict is a duplicate; one that has
+// another is a Conflict. Result: ReviewsRecorded.
+type RecordReviews struct {
+	Campaign string             `cbor:"1,keyasint"`
+	Verdict  loop.ReviewVerdict `cbor:"2,keyasint"`
+	Author   string             `cbor:"3,keyasint"`
+	Reason   string             `cbor:"4,keyasint,omitempty"`
+	Samples  []ReviewedSample   `cbor:"5,keyasint"`
+	// Overrule allows the verdict to replace acceptances. Other verdicts are final, so a delayed command cannot undo
+	// a newer one (C10).
+	Overrule bool `cbor:"6,keyasint,omitempty"`
+}
+
+// ReviewedSample is what the proposer read about a sample from the view.
+type ReviewedSample struct {
+	Name   loop.Name   `cbor:"1,keyasint"`
+	Digest loop.Digest `cbor:"2,keyasint"`
+	// RejectedBy names the gate that rejected the attempt. It is empty for a committed sample, whose row Reference and
+	// Row locate.
+	RejectedBy string `cbor:"3,keyasint,omitempty"`
+	Reference  uint64 `cbor:"4,keyasint,omitempty"`
+	Row        uint32 `cbor:"5,keyasint,omitempty"`
+	// Queues lists why the sample was queued. It is empty if the reviewer chose the sample.
+	Queues []string `cbor:"6,keyasint,omitempty"`
+	// Calibration holds the scores that calibrate gates if the sample is accepted.
+	Calibration *loop.Reviewed `cbor:"7,keyasint,omitempty"`
+}
+
+// Review is a recorded verdict.
+type Review struct {
+	Sample  ReviewedSample     `cbor:"1,keyasint"`
+	Verdict loop.ReviewVerdict `cbor:"2,keyasint"`
+	Author  string             `cbor:"3,keyasint"`
+	Reason  string             `cbor:"4,keyasint,omitempty"`
+	At      int64              `cbor:"5,keyasint"`
+}
+
+// Withdrew reports whether the verdict withdrew a committed sample.
+func (r *Review) Withdrew() bool { return r.Verdict != loop.ReviewAccept && r.Sample.RejectedBy == "" }
+
+// ReviewsRecorded is the result of RecordReviews.
+type ReviewsRecorded struct {
+	Campaign string
+	// Recorded counts the new verdicts; the other samples were duplicates.
+	Recorded int
+	Revoked  Revoked
+}
+
+func (ReviewsRecorded) event() {}
+
+// reviewing is a campaign's part of review. Its slices only grow or are replaced, so snapshots share them.
+type reviewing struct {
+	// verdicts are in log order. An overruled acceptance stays in the list.
+	verdicts []Review
+	// kept are the packs of rejected samples.
+	kept []loop.Object
+	// calibration is derived from verdicts.
+	calibration []loop.Reviewed
+}
+
+// Reviews returns a campaign's verdicts in log order, with overruled ones. The slice must not be modified.
+func (s *State) Reviews(campaign string) []Review {
+	if c := s.campaigns[campaign]; c != nil {
+		return slices.Clip(c.review.verdicts)
+	}
+	return nil
+}
+
+// LatestReviews indexes the verdicts that are not overruled by sample.
+func LatestReviews(reviews []Review) map[loop.Name]*Review {
+	latest := make(map[loop.Name]*Review, len(reviews))
+	for i := range reviews {
+		latest[reviews[i].Sample.Name] = &reviews[i]
+	}
+	return latest
+}
+
+// AllReviews yields the verdicts of every campaign, as [State.Reviews] returns them, in no particular order.
+func (s *State) AllReviews() iter.Seq2[string, []Review] {
+	return func(yield func(string, []Review) bool) {
+		for name := range s.campaigns {
+			if !yield(name, s.Reviews(name)) {
+				return
+			}
+		}
+	}
+}
+
+func (s *State) recordReviews(c *RecordReviews) Event {
+	fresh, r := s.checkReviews(c)
+	if r != nil {
+		return *r
+	}
+	event := ReviewsRecorded{Campaign: c.Campaign, Recorded: len(fresh)}
+	revoke := Revoke{Author: c.Author, Reason: c.Reason, Revise: true}
+	for i := range fresh {
+		x := &fresh[i].Sample
+		if fresh[i].Withdrew() {
+			revoke.Samples = append(revoke.Samples, RevokedSample{c.Campaign, x.Name, x.Reference, x.Row})
+		}
+		x.Reference, x.Row = 0, 0 // compaction moves rows
+	}
+	if len(revoke.Samples) > 0 { // the last step that can fail
+		result := s.revoke(&revoke)
+		var ok bool
+		if event.Revoked, ok = result.(Revoked); !ok {
+			return result
+		}
+	}
+	if len(fresh) > 0 {
+		own := &s.ownCampaign(c.Campaign).review
+		own.verdicts = append(own.verdicts, fresh...)
+		own.calibrate()
+	}
+	return event
+}
+
+// checkReviews returns the verdicts that are not duplicates.
+func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
+	campaign := s.campaigns[c.Campaign]
+	switch err := c.Verdict.Validate(); {
+	case campaign == nil:
+		return nil, refused(NotFound, "campaign", "there is no campaign %q", c.Campaign)
+	case err != nil:
+		return nil, invalid(err)
+	case c.Author == "":
+		return nil, refused(Invalid, "author", "a verdict needs an author")
+	case c.Reason == "" && c.Verdict != loop.ReviewAccept:
+		return nil, refused(Invalid, "reason", "the verdict %s needs a reason", c.Verdict).remedy("say what is wrong with the samples")
+	case len(c.Samples) == 0 || len(c.Samples) > MaxReviewBatch:
+		return nil, refused(Invalid, "samples", "%d samples; 1 to %d are allowed", len(c.Samples), MaxReviewBatch)
+	}
+	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
+		return nil, r
+	}
+	latest := LatestReviews(campaign.review.verdicts)
+	for i, x := range c.Samples {
+		field := "samples[" + strconv.Itoa(i) + "]"
+		switch before := latest[x.Name]; {
+		case before != nil && before.Verdict == c.Verdict:
+			continue
+		case before != nil && (before.Verdict != loop.ReviewAccept || !c.Overrule):
+			return nil, disagreement(field, before)
+		case before != nil && s.Judge(c.Campaign, x.Name) != JudgedDuplicate:
+			x = before.Sample // it may have been withdrawn since, and must still be removable from the calibration
+		default:
+			if r := s.checkReviewed(field, c.Campaign, &x); r != nil {
+				return nil, r
+			}
+		}
+		if c.Verdict != loop.ReviewAccept {
+			x.Calibration = nil
+		}
+		review := Review{x, c.Verdict, c.Author, c.Reason, s.last}
+		fresh, latest[x.Name] = append(fresh, review), &review
+	}
+	if len(campaign.review.verdicts)+len(fresh) > MaxReviews {
+		return nil, refused(Conflict, "samples", "campaign %q would have more than %d verdicts", c.Campaign, MaxReviews).
+			remedy("withdraw bad samples with hone sample withdraw; to continue without sign-off, adopt a policy without it")
+	}
+	return fresh, nil
+}
+
+// disagreement rejects a verdict that differs from an earlier one.
+func disagreement(field string, before *Review) *Refused {
+	r := refused(Conflict, field, "%s already has the verdict %s by %s (%s); nothing was recorded", before.Sample.Name.Key(), before.Verdict, before.Author, cmp.Or(before.Reason, "no reason given"))
+	if before.Verdict == loop.ReviewAccept {
+		return r.remedy("leave the sample out, or overrule the acceptance with --overrule")
+	}
+	return r.remedy("that verdict is final: leave the sample out")
+}
+
+// checkReviewed rejects a sample that is not what the proposer read.
+func (s *State) checkReviewed(field, campaign string, x *ReviewedSample) *Refused {
+	if encoded, err := encoding.Marshal(x); err != nil || len(encoded) > maxEvidenceBytes {
+		return refused(Invalid, field, "the scores of %s cannot be encoded in %d bytes", x.Name.Key(), maxEvidenceBytes)
+	}
+	switch committed := s.Judge(campaign, x.Name) == JudgedDuplicate; {
+	case s.component(campaign, x.Name.Round, x.Name.Domain, x.Name.Component) == nil:
+		return refused(NotFound, field, "campaign %q has no sample %s", campaign, x.Name.Key())
+	case committed && x.RejectedBy != "":
+		return refused(Invalid, field, "%s is committed, not rejected", x.Name.Key())
+	case !committed && x.RejectedBy == "":
+		return refused(Conflict, field, "%s is no longer committed: it was withdrawn; nothing was recorded", x.Name.Key()).
+			remedy("leave the sample out, and list the queue again")
+	}
+	return nil
+}
+
+// calibrate derives the scores of the accepted samples, in the order of their verdicts.
+func (r *reviewing) calibrate() {
+	r.calibration = nil
+	latest := LatestReviews(r.verdicts)
+	for i := range r.verdicts {
+		if v := &r.verdicts[i]; v.Sample.Calibration != nil && latest[v.Sample.Name] == v {
+			r.calibration = append(r.calibration, *v.Sample.Calibration)
+		}
+	}
+}
+
+// Kept counts rejected samples whose bytes are kept.
+type Kept struct{ Samples, Bytes int64 }
+
+// Add returns the counts with one more pack.
+func (k Kept) Add(pack *loop.Object) Kept { return Kept{k.Samples + pack.Rows, k.Bytes + pack.Bytes} }
+
+// Within reports whether neither count exceeds its limit.
+func (k Kept) Within(limit Kept) bool { return k.Samples <= limit.Samples && k.Bytes <= limit.Bytes }
+
+// KeptRejections returns what a campaign keeps, and how much it may keep by now. The limit grows with the rounds, from
+// an eighth of the maximum, so that the first round does not use it up. It is 0 until all nodes support review (C25).
+func (s *State) KeptRejections(campaign string) (kept, limit Kept) {
+	c := s.campaigns[campaign]
+	if c == nil || s.version < Reviewing {
+		return kept, limit
+	}
+	part := func(whole int64) int64 {
+		return whole/8 + (whole-whole/8)*int64(min(len(c.rounds), c.loop.Rounds))/int64(c.loop.Rounds)
+	}
+	return c.review.keptTotal(), Kept{part(MaxKeptSamples), part(MaxKeptBytes)}
+}
+
+func (r *reviewing) keptTotal() (total Kept) {
+	for i := range r.kept {
+		total = total.Add(&r.kept[i])
+	}
+	return total
+}
+
+// keepPack references a pack of rejected samples, unless that would exceed the campaign's limits. An unreferenced pack is
+// garbage-collected (C18).
+func (s *State) keepPack(c *campaign, pack loop.Object) bool {
+	fits := pack.Rows > 0 && pack.Bytes <= MaxKeptBytes && c.review.keptTotal().Add(&pack).Within(Kept{MaxKeptSamples, MaxKeptBytes})
+	if fits {
+		pack.Key = s.reference(pack.Key)
+		c.review.kept = append(c.review.kept, pack)
+	}
+	return fits
+}
+
+// reviewRecord is the stored form of a campaign's reviewing. It follows the campaign's other records.
+type reviewRecord struct {
+	Verdicts []Review       `cbor:"1,keyasint,omitempty"`
+	Kept     []objectRecord `cbor:"2,keyasint,omitempty"`
+}
+
+func (e *emitter) reviewing(r *reviewing) {
+	stored := &reviewRecord{Verdicts: r.verdicts}
+	for _, pack := range r.kept {
+		stored.Kept = append(stored.Kept, objectRecord(pack))
+	}
+	if len(stored.Verdicts)+len(stored.Kept) > 0 {
+		e.put(&record{Review: stored})
+	}
+}
+
+func (b *builder) addReviewing(r *reviewRecord) error {
+	if b.campaign == nil || len(b.campaign.review.verdicts)+len(b.campaign.review.kept) > 0 {
+		return errOrder
+	}
+	for _, v := range r.Verdicts {
+		if n := v.Sample.Name; b.s.component(b.campaign.loop.Name, n.Round, n.Domain, n.Component) == nil {
+			return errors.New("it has a verdict on a sample of no round")
+		}
+	}
+	for _, pack := range r.Kept {
+		if !b.s.keepPack(b.campaign, loop.Object(pack)) {
+			return errors.New("it keeps too many rejected samples")
+		}
+	}
+	b.campaign.review.verdicts = r.Verdicts
+	b.campaign.review.calibrate()
+	return nil
+}

@@ -1,0 +1,99 @@
+package gate
+
+import (
+	"context"
+	"io"
+	"slices"
+
+	"hone/loop"
+)
+
+// privacyGate names the gate that finds copies of protected records, whether it is built in or a program.
+const privacyGate = "privacy"
+
+// reviewable reports whether a sample that this gate rejected may be kept for review. It must have passed every
+// private gate: otherwise it may be a copy of a protected record (C32).
+func (t *judging) reviewable(rejectedBy string) bool {
+	at := slices.IndexFunc(t.gates, func(g Gate) bool { return g.Name() == rejectedBy })
+	return at >= 0 && t.definition.Gating != nil && t.definition.Gating.KeepBytes > 0 && !slices.ContainsFunc(t.gates[at:], func(g Gate) bool {
+		private, ok := g.(interface{ Private() bool })
+		return g.Name() == privacyGate || ok && private.Private()
+	})
+}
+
+// keepRejected writes the first sample that each gate rejected in a delivery into a pack of their own, which no
+// dataset version refers to, and adds their digests and addresses to their rows.
+func (t *judging) keepRejected(ctx context.Context, epoch uint64, j *loop.Judged, results []result) error {
+	var rows []*loop.VerdictRow
+	var pack []byte
+	next := 0
+	for i := range results {
+		r := &results[i]
+		if r.verdict.Accepted {
+			continue
+		}
+		row := &j.Rejected[next]
+		next++
+		sameGate := func(kept *loop.VerdictRow) bool { return kept.Gate == row.Gate }
+		if r.bytes == nil || slices.ContainsFunc(rows, sameGate) || int64(len(pack)+len(r.bytes)+len(loop.AppendEnd(nil))) > t.definition.Gating.KeepBytes {
+			continue
+		}
+		row.Digest, row.Gates, row.Address = r.row.Digest, t.versions, loop.Address{Offset: int64(len(pack)), Length: int64(len(r.bytes))}
+		rows, pack = append(rows, row), append(pack, r.bytes...)
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	object, err := t.stage.lake.PutPack(ctx, epoch, int64(len(rows)), func(w io.Writer) error {
+		_, err := w.Write(loop.AppendEnd(pack))
+		return err
+	})
+	for _, row := range rows {
+		row.Address.Key = object.Key
+	}
+	j.Packs = append(j.Packs, object)
+	return err
+}
+
+// Strata describes the named gates whose thresholds reviewers can calibrate. It does not wait for references: until
+// they are loaded, every stratum lacks all of its scores.
+func (s *Stage) Strata(space *loop.Space, names []string, gating *loop.Gating) map[string]loop.GateStrata {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return s.gates[name] == nil })
+	all, err := s.configure(space, names, gating)
+	if err != nil {
+		return nil // the campaign's deliveries fail with this error, which its status shows
+	}
+	alpha, strata := shareOfBudget(all, gating), map[string]loop.GateStrata{}
+	for i := range all {
+		c := &all[i]
+		if c.plan == nil || c.plan.Fit == nil || c.plan.Private {
+			continue
+		}
+		g := &Calibrated{configured: c, alpha: alpha}
+		needed := missing(g.Thresholds(""))
+		if gating != nil {
+			g.reviewed, g.appealed = c.reviewedScores(space, gating.Reviewed)
+		}
+		if l := s.find(space, c, false); l != nil && l.finished() {
+			g.reference = l.reference
+		}
+		of := loop.GateStrata{Label: c.label(), Needed: needed, Missing: func(levels map[string]string) int {
+			return missing(g.Thresholds(stratumOf(space, c.by, func(f int) string { return levels[space.Factors[f].Name] })))
+		}}
+		for _, f := range c.by {
+			of.By = append(of.By, space.Factors[f].Name)
+		}
+		strata[names[i]] = of
+	}
+	return strata
+}
+
+// missing returns how many more scores would set all thresholds.
+func missing(thresholds []Threshold) (n int) {
+	for _, t := range thresholds {
+		if !t.Set {
+			n = max(n, t.Needed-t.References)
+		}
+	}
+	return n
+}
