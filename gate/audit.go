@@ -120,11 +120,11 @@ func (s *Stage) NewAudit(ctx context.Context, space *loop.Space, names []string,
 	if err != nil {
 		return nil, err
 	}
-	return &audit{auditor: l.auditor, stage: s, attacked: t, nearest: slices.Repeat([]float64{math.Inf(1)}, t.Len()),
+	return &audit{auditor: l.auditor, stage: s, attacked: t, records: slices.Repeat([]membership.Record{{Ratio: math.Inf(1)}}, t.Len()),
 		radius: max(certainCopy, 1-filter.(*Calibrated).Thresholds("")[0].Value)}, nil
 }
 
-// audit implements loop.Auditing. It retains one number per target, however many samples it reads.
+// audit implements loop.Auditing. It retains two numbers per target, however many samples it reads.
 type audit struct {
 	*auditor
 	stage    *Stage
@@ -132,8 +132,8 @@ type audit struct {
 	// radius is the copy ratio below which the gate rejects.
 	radius float64
 
-	// nearest is each target's distance to the nearest sample so far.
-	nearest []float64
+	// records describes each target by the samples so far.
+	records []membership.Record
 	samples uint64
 }
 
@@ -169,9 +169,7 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 			matches := a.attacked.Search(r)
 			mu.Lock()
 			defer mu.Unlock()
-			for _, m := range matches {
-				a.nearest[m.Position] = min(a.nearest[m.Position], m.Distance)
-			}
+			a.note(matches)
 			return nil
 		})
 	}
@@ -181,12 +179,20 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 	return ctx.Err()
 }
 
-func (a *audit) Result() loop.Audit {
-	t, ratios := a.attacked, make([]float64, len(a.nearest))
-	for i, distance := range a.nearest {
-		ratios[i] = distance / t.spacings[i]
+// note updates the targets that are near one sample. There are always several.
+func (a *audit) note(matches []neighbours.Match) {
+	for i, m := range matches {
+		r, spacing := &a.records[m.Position], a.attacked.spacings[m.Position]
+		if r.Ratio = min(r.Ratio, m.Distance/spacing); i == 0 {
+			next := matches[1].Distance
+			r.Margin = max(r.Margin, (next*next-m.Distance*m.Distance)/(spacing*spacing))
+		}
 	}
-	r, references := membership.Audit(ratios[:t.members], ratios[t.members:], a.radius), a.data.Setup.References
+}
+
+func (a *audit) Result() loop.Audit {
+	t := a.attacked
+	r, references := membership.Audit(a.records[:t.members], a.records[t.members:], a.radius), a.data.Setup.References
 	out := loop.Audit{Protected: references["protected"].String(), Holdout: references["holdout"].String(), Members: t.members, NonMembers: t.Len() - t.members,
 		Samples: a.samples, Attack: r.Attack, TPR: r.Rate, Lower: r.Lower, Upper: r.Upper}
 	if a.parameters.MaxTPR != nil {

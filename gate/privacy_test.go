@@ -186,6 +186,13 @@ func TestAuditFindsWhatTheFilterPassesC31(t *testing.T) {
 	if slices.Reverse(leaking); !a.Exceeded() || a.Lower < 0.15 || audit(leaking) != a {
 		t.Errorf("noisy copies of half of the records: %+v", a)
 	}
+	// Heavy noise takes a copy as far from its record as independent samples are from theirs.
+	for i := range leaking {
+		leaking[i] = c.sample(c.patients[i], 0.25)
+	}
+	if a := audit(leaking); a.Attack != "margin" || !a.Exceeded() {
+		t.Errorf("copies with heavy noise: %+v", a)
+	}
 	if none, err := stage.NewAudit(t.Context(), c.space, []string{"format"}, nil); none != nil || err != nil {
 		t.Errorf("without the gate: %v, %v", none, err)
 	}

@@ -13,7 +13,7 @@ type Audit struct {
 	Members    int     `json:"members" cbor:"3,keyasint" doc:"The protected records that were attacked"`
 	NonMembers int     `json:"non_members" cbor:"4,keyasint" doc:"The holdout records that were attacked"`
 	Samples    uint64  `json:"samples" cbor:"5,keyasint" doc:"The samples that the attacks used. If the version has more, the rate is an underestimate"`
-	Attack     string  `json:"attack" cbor:"6,keyasint" enum:"nearest,rim,hole" doc:"The attack with the highest upper limit"`
+	Attack     string  `json:"attack" cbor:"6,keyasint" enum:"nearest,rim,margin,hole" doc:"The attack with the highest upper limit"`
 	TPR        float64 `json:"tpr" cbor:"7,keyasint" doc:"The best attack's true-positive rate at 1% false positives. Guessing gives 0.01"`
 	Lower      float64 `json:"lower" cbor:"8,keyasint" doc:"The lower limit of the rate's 95% confidence interval"`
 	Upper      float64 `json:"upper" cbor:"9,keyasint" doc:"The upper limit of the rate's 95% confidence interval"`

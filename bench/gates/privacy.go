@@ -170,7 +170,7 @@ func auditCoverage(ctx context.Context, _ *options, d *deck) (measures []Measure
 }
 
 // auditBehindFilter audits samples that all passed the filter: independent images, then also copies of a tenth of the
-// records with just enough noise to pass, and separately many independent images.
+// records with just enough noise to pass or with heavy noise, and separately many independent images.
 func auditBehindFilter(ctx context.Context, _ *options, d *deck) (measures []Measure, err error) {
 	g, records, _, err := protect(ctx, d, auditedRecords, map[string]any{})
 	if err != nil {
@@ -178,6 +178,10 @@ func auditBehindFilter(ctx context.Context, _ *options, d *deck) (measures []Mea
 	}
 	defer g.stage.Close()
 	independent, _, _, err := g.judge(ctx, d.samples(d.deal(8*auditedRecords)))
+	if err != nil {
+		return nil, err
+	}
+	heavy, _, _, err := g.judge(ctx, d.samples(each(records[:auditedRecords/10], d.noisy(1, 80))))
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +195,8 @@ func auditBehindFilter(ctx context.Context, _ *options, d *deck) (measures []Mea
 		}
 		copies = append(copies, passed[0])
 	}
-	for _, of := range []group{{"independent_500", independent[:500]}, {"with_100_noisy_copies", slices.Concat(independent[:500], copies)}, {"independent_8000", independent}} {
+	for _, of := range []group{{"independent_500", independent[:500]}, {"with_100_noisy_copies", slices.Concat(independent[:500], copies)},
+		{fmt.Sprintf("with_%d_copies_of_noise80", len(heavy)), slices.Concat(independent[:500], heavy)}, {"independent_8000", independent}} {
 		audit, err := g.newAudit(ctx)
 		if err != nil {
 			return nil, err

@@ -18,10 +18,23 @@ const (
 	// Rim does so too, but skips records with a sample inside the copy filter's radius. Those are not members, and
 	// would otherwise use up the false positives, which hides copies that lie just outside the radius.
 	Rim = "rim"
+	// Margin is like Rim, but infers that a record is a member if a sample is much nearer to it than to any other record.
+	// Noise moves a copy away from all records alike, so it hides the copy from Rim, but not from Margin.
+	Margin = "margin"
 	// Hole infers that a record with a sample near it is not a member, because the filter would have rejected the
 	// sample. Its positives are the holdout.
 	Hole = "hole"
 )
+
+// Record is what the attacks know about one record. Distances are in units of the record's distance to the nearest
+// other member.
+type Record struct {
+	// Ratio is the distance to the nearest sample, or +Inf if no sample is near.
+	Ratio float64
+	// Margin is the most by which a sample's squared distance to every other record exceeds that to this one, or 0 if
+	// this record is no sample's nearest.
+	Margin float64
+}
 
 // Result is an attack's true-positive rate at [FalsePositives], with a 95 % confidence interval.
 type Result struct {
@@ -32,28 +45,41 @@ type Result struct {
 // tail is the probability that the true rate lies beyond one end of the interval.
 const tail = 0.025
 
-// Audit returns the attack with the highest upper limit, and the rate and interval of the best attack. A ratio is +Inf
-// if no sample is near the record. The copy filter rejects ratios below radius. Neither set may be empty.
-func Audit(members, holdout []float64, radius float64) Result {
-	sorted := func(ratios []float64, from float64) []float64 {
-		out := slices.Clone(ratios)
-		for i, x := range out {
-			if x < from {
-				out[i] = math.Inf(1)
-			}
+// Audit returns the attack with the highest upper limit, and the rate and interval of the best attack. The copy filter
+// rejects ratios below radius. Neither set may be empty.
+func Audit(members, holdout []Record, radius float64) Result {
+	// An attack flags the lowest scores, and never +Inf.
+	never := math.Inf(1)
+	nearest := func(r Record) float64 { return r.Ratio }
+	rim := func(r Record) float64 {
+		if r.Ratio < radius {
+			return never
 		}
-		slices.Sort(out)
-		return out
+		return r.Ratio
 	}
-	in, out := sorted(members, 0), sorted(holdout, 0)
+	margin := func(r Record) float64 {
+		if r.Ratio < radius || r.Margin == 0 {
+			return never
+		}
+		return -r.Margin
+	}
+	sorted := func(records []Record, score func(Record) float64) []float64 {
+		scores := make([]float64, len(records))
+		for i, r := range records {
+			scores[i] = score(r)
+		}
+		slices.Sort(scores)
+		return scores
+	}
 	attacks := []struct {
 		name                 string
-		positives, negatives []float64
-	}{{Nearest, in, out}, {Rim, sorted(members, radius), sorted(holdout, radius)}, {Hole, out, in}}
+		score                func(Record) float64
+		positives, negatives []Record
+	}{{Nearest, nearest, members, holdout}, {Rim, rim, members, holdout}, {Margin, margin, members, holdout}, {Hole, nearest, holdout, members}}
 	var best Result
 	for _, a := range attacks {
 		// The lower limit holds for all attacks at once (Bonferroni). The upper limit need only hold for the best one.
-		rate, lower, upper := truePositives(a.positives, a.negatives, tail/float64(len(attacks)))
+		rate, lower, upper := truePositives(sorted(a.positives, a.score), sorted(a.negatives, a.score), tail/float64(len(attacks)))
 		if upper > best.Upper {
 			best.Attack, best.Upper = a.name, upper
 		}

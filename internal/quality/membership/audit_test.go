@@ -7,11 +7,11 @@ import (
 )
 
 // ratios draws n ratios from 0.5 to 1.5, of which a share is replaced by leaked().
-func ratios(random *rand.Rand, n int, share float64, leaked func() float64) []float64 {
-	all := make([]float64, n)
+func ratios(random *rand.Rand, n int, share float64, leaked func() float64) []Record {
+	all := make([]Record, n)
 	for i := range all {
-		if all[i] = 0.5 + random.Float64(); random.Float64() < share {
-			all[i] = leaked()
+		if all[i] = (Record{0.5 + random.Float64(), random.Float64()}); random.Float64() < share {
+			all[i].Ratio = leaked()
 		}
 	}
 	return all
@@ -48,6 +48,13 @@ func TestTheFilterHidesNothing(t *testing.T) {
 	if r := Audit(members, holdout, radius); r.Attack != Rim || r.Lower < 0.25 {
 		t.Errorf("copies just outside the radius: %+v", r)
 	}
+	members = ratios(random, 2000, 0, nil)
+	for i := range 600 {
+		members[i].Margin = 2
+	}
+	if r := Audit(members, holdout, radius); r.Attack != Margin || r.Lower < 0.25 {
+		t.Errorf("copies that are no nearer than other samples: %+v", r)
+	}
 }
 
 func TestAHarmlessDatasetMeetsTheSmallestBound(t *testing.T) {
@@ -81,8 +88,8 @@ func TestASmallHoldoutShowsALargeLeak(t *testing.T) {
 }
 
 func TestTooFewRecordsProveNothing(t *testing.T) {
-	far := []float64{math.Inf(1)}
-	if r := Audit([]float64{1}, []float64{1}, 0); r.Lower != 0 || r.Upper != 1 {
+	far := []Record{{Ratio: math.Inf(1)}}
+	if r := Audit([]Record{{1, 1}}, []Record{{1, 1}}, 0); r.Lower != 0 || r.Upper != 1 {
 		t.Errorf("one record each: %+v", r)
 	}
 	if r := Audit(far, far, 0); r.Rate != 0 || SmallestBound(1, 1) != 1 {

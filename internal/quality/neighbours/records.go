@@ -34,7 +34,9 @@ func RecordSide(img image.Image) int {
 }
 
 // NewRecord returns an image's record, or nil if the image is flat.
-func NewRecord(img image.Image, side int) *Record { return recordOf(NewThumbnail(img, side).luma, side) }
+func NewRecord(img image.Image, side int) *Record {
+	return recordOf(NewThumbnail(img, side).luma, side)
+}
 
 // recordOf overwrites plane.
 func recordOf(plane []float32, side int) *Record {
