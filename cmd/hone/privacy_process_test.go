@@ -44,7 +44,7 @@ func (s signals) importImages(from string, first, end int, name, flags string, a
 
 // create creates a campaign of one round, and returns the exit code and all output.
 func (s signals) create(name, keys string) (int, string) {
-	document := fmt.Sprintf("{name: %s, space: shapes, generator: shapes, seed: 8, rounds: 1, max_attempts: 30, %s}", name, keys)
+	document := fmt.Sprintf("{name: %s, space: shapes, generator: shapes, seed: 8, rounds: 1, max_attempts: 3, %s}", name, keys)
 	code, stdout, stderr := hone(s.t, document, "campaign", "create", "-", "--server", s.server)
 	return code, stdout + stderr
 }
@@ -75,6 +75,9 @@ func TestPrivacyC31(t *testing.T) {
 	}
 	// This filter is so wide that the gaps around the protected records give them away.
 	const gate = "{privacy: {protected: patients, holdout: others, thresholds: {copy: 0}, max_tpr: %v}}"
+	if code, out := s.hone("gate", "test", "patients", "--gates", fmt.Sprintf(gate, 0.5)); code != 0 || !strings.Contains(out, "299 of 300") { // one image is flat
+		t.Errorf("hone gate test on the records themselves: %s", out)
+	}
 	if code, out := s.create("d", "policy: p, samples: 600, gates: ["+fmt.Sprintf(gate, 0.12)+"]"); code != 0 {
 		t.Fatal(out)
 	}

@@ -221,6 +221,10 @@ func writeImported(w io.Writer, m *importing.Result) {
 		}
 		cmdutil.WriteFields(w, "left out", "not part of any example: "+strings.Join(m.LeftFiles, ", ")+more)
 	}
+	if m.Protected {
+		fmt.Fprintln(w, "Only the files were stored: no example names, no factors and no rows in SQL.")
+		return
+	}
 	rows := make([][]string, len(m.Factors))
 	for f, x := range m.Factors {
 		rows[f] = []string{x.Name, humanize.Percent(x.Rate), UnlistedText(x.Unlisted)}

@@ -96,7 +96,7 @@ func findDataset(c *cli.Context, name string, version int) (loop.Reference, erro
 	if d.Retired {
 		fmt.Fprintf(c.App.ErrWriter, "Warning: %s@%d is retired.\n", d.Name, d.Version)
 	}
-	return loop.Reference{Dataset: d.Name, Version: d.Version, Manifest: d.Manifest, Samples: uint64(d.Samples)}, err
+	return loop.Reference{Dataset: d.Name, Version: d.Version, Manifest: d.Manifest, Samples: uint64(d.Samples), Protected: d.Protected}, err
 }
 
 func datasetSource(c *cli.Context, name string, version int) (*trialSource, error) {

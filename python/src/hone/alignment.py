@@ -46,7 +46,7 @@ def alignment(view: View, cache: Path) -> Gate:
     def classes(reference: Reference, factor: str) -> dict[object, Array]:
         cache.mkdir(parents=True, exist_ok=True)
         pictures = _pictures(reference, factor)
-        rows = Folder(cache).seen([view], [one for each in pictures.values() for one in each], lambda _: None)
+        rows = Folder(str(cache)).seen([view], [one for each in pictures.values() for one in each], lambda _: None)
         ends = np.cumsum([len(each) for each in pictures.values()])
         return dict(zip(pictures, np.split(_unit(rows[view.name]), ends[:-1])))
 
