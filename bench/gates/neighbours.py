@@ -14,11 +14,12 @@ from pathlib import Path
 
 import imagehash
 import numpy as np
+import numpy.typing as npt
 from cleanvision import Imagelab
 from PIL import Image
 
 Groups = dict[str, list[Path]]
-Scores = dict[str, np.ndarray]
+Scores = dict[str, npt.NDArray[np.float64]]
 QUALITY = ("blurry", "dark", "light", "low_information")
 
 
