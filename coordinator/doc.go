@@ -30,7 +30,7 @@
 // leader logs the cause and a remedy. If the connected workers' declared outputs lack a member that a gate needs,
 // nothing is leased at all.
 //
-// If the gates are [PooledGates], batches in flight follow the gate machines' slots. A campaign whose gates nobody has
+// If the gates are [PooledGates], batches in flight follow the gate machines' slots. A campaign whose gates no judge has
 // gets no leases, and its deliveries wait. What a held gate machine passed is withdrawn (C29).
 //
 // A campaign that decides by proposals never opens a round by itself. The proposal stays in state, across failovers,

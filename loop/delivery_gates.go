@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// ErrRerouted means that the gate machines that a delivery was routed to have left. It is nobody's fault, and the
+// ErrRerouted means that the gate machines that a delivery was routed to have left. The worker is not at fault, and the
 // delivery is queued again (C29).
 var ErrRerouted = errors.New("no gate machine can judge the delivery any more")
 

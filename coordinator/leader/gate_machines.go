@@ -23,7 +23,7 @@ func (l *Leader) GatesChanged(s *state.State, members map[string][]string) {
 	}
 }
 
-// missingGate explains why nobody can judge a campaign's samples now, or is empty.
+// missingGate explains why neither the server nor a machine can judge a campaign's samples now, or is empty.
 func (l *Leader) missingGate(s *state.State, campaign string) string {
 	if l.o.Gates.Capacity == nil {
 		return ""

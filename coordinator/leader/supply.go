@@ -172,7 +172,7 @@ func (l *Leader) scanPlace(s *state.State, at schedule.Place, campaign *loop.Cam
 }
 
 // updateLeasing suspends or resumes leasing for a campaign, and updates its budget. Leasing is suspended if the
-// campaign is paused or closed, its breaker is open, it is under backpressure, nobody has its gates, or its generator
+// campaign is paused or closed, its breaker is open, it is under backpressure, no judge has its gates, or its generator
 // cannot serve it.
 func (l *Leader) updateLeasing(s *state.State, name string) {
 	if fault.Planted("lease of a paused campaign") {

@@ -70,7 +70,7 @@ func (m *logMeta) first(dir string) error {
 	if errors.Is(err, fs.ErrNotExist) || string(content) == boltPlaceholder {
 		// raft-wal would delete segments that the metadata does not list.
 		if segments, err := filepath.Glob(filepath.Join(dir, "*.wal")); err != nil || len(segments) > 0 {
-			return errors.Join(err, damaged(m.path, fmt.Errorf("it is missing, and there are %d segments of a log", len(segments))))
+			return errors.Join(err, damaged(m.path, fmt.Errorf("the metadata file is missing, but %d Raft log segments exist", len(segments))))
 		}
 		return replaceFile(old, []byte(boltPlaceholder))
 	}

@@ -49,7 +49,7 @@ func (p *Picture) PNG() ([]byte, error) {
 	var b bytes.Buffer
 	err := encoder.Encode(&b, &image.Gray{Pix: p[:], Stride: Side, Rect: image.Rect(0, 0, Side, Side)})
 	if err != nil {
-		return nil, fmt.Errorf("encode picture: %w", err)
+		return nil, fmt.Errorf("encode image: %w", err)
 	}
 	return b.Bytes(), nil
 }
@@ -58,14 +58,14 @@ func (p *Picture) PNG() ([]byte, error) {
 func ReadPNG(b []byte) (*Picture, error) {
 	config, err := png.DecodeConfig(bytes.NewReader(b))
 	if err != nil {
-		return nil, fmt.Errorf("decode picture: %w", err)
+		return nil, fmt.Errorf("decode image: %w", err)
 	}
 	if config.Width != Side || config.Height != Side {
 		return nil, fmt.Errorf("decode image: got %d x %d pixels, want %d x %d", config.Width, config.Height, Side, Side)
 	}
 	decoded, err := png.Decode(bytes.NewReader(b))
 	if err != nil {
-		return nil, fmt.Errorf("decode picture: %w", err)
+		return nil, fmt.Errorf("decode image: %w", err)
 	}
 	gray, ok := decoded.(*image.Gray)
 	if !ok {

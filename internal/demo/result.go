@@ -128,11 +128,11 @@ func (d *demo) noiseShare(ctx context.Context, arm string, atLeast uint64) (floa
 		return 0, err
 	}
 	if len(table.Rows) != 1 || len(table.Rows[0]) != 1 {
-		return 0, fmt.Errorf("noise share of %s: the query returned no number", arm)
+		return 0, fmt.Errorf("compute the unlearnable slice's share of campaign %s: the query returned no number", arm)
 	}
 	share, ok := table.Rows[0][0].(json.Number)
 	if !ok {
-		return 0, fmt.Errorf("noise share of %s: the query returned no number", arm)
+		return 0, fmt.Errorf("compute the unlearnable slice's share of campaign %s: the query returned no number", arm)
 	}
 	return share.Float64()
 }

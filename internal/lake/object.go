@@ -60,7 +60,7 @@ func (l *Lake) regular(path string) (*os.File, int64, error) {
 	}
 	opened, err := f.Stat()
 	if err == nil && !os.SameFile(named, opened) {
-		err = fmt.Errorf("%s changed while it was opened", path)
+		err = fmt.Errorf("%s was replaced between being checked and being opened", path)
 	}
 	if err != nil {
 		_ = f.Close()

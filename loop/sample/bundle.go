@@ -127,7 +127,7 @@ func ReadSample(b []byte, limit int) (key string, members []Member, digest Diges
 // that appendHeader writes for them. Other tar fields are inspected only to improve error messages.
 func readHeader(b []byte, offset int) (name string, size int, refusal *invalid.Error) {
 	if len(b)-offset < tarBlock {
-		return "", 0, invalid.Errorf("sample", "%d bytes are left, less than a header", len(b)-offset)
+		return "", 0, invalid.Errorf("sample", "truncated tar archive: %d bytes remain, less than a header", len(b)-offset)
 	}
 	block := b[offset : offset+tarBlock]
 	if isZero(block) {

@@ -203,7 +203,7 @@ func writeText(w io.Writer, text string) {
 	}
 }
 
-// writeEdited prints an edit's diff and the version that it created.
+// writeEdited prints the diff and new version from a command that changes a policy, such as rollback.
 func writeEdited(w io.Writer, edited *api.PolicyEdited) {
 	writeText(w, edited.Diff.Text)
 	writePolicyPut(w, &edited.PolicyPut)

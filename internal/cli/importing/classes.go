@@ -51,7 +51,7 @@ func (s *Source) nameClasses(x *labelledExample, y *annotation.YOLOLabel) (err e
 			}
 			number := strconv.FormatFloat(n, 'f', -1, 64)
 			if own.Names[number] = y.Names[number]; y.Names[number] == "" {
-				return &loop.Error{Field: x.files[at].Path, Problem: fmt.Sprintf("it has the class %s, and only %d classes are named", number, len(y.Names)), Remedy: "add its name to the list of classes"}
+				return &loop.Error{Field: x.files[at].Path, Problem: fmt.Sprintf("class %s has no name in the list of %d classes", number, len(y.Names)), Remedy: "add its name to the list of classes"}
 			}
 			if names := y.Keypoints[number]; names != nil {
 				own.Keypoints[number] = names

@@ -69,7 +69,7 @@ func servedBy(g *api.Gate) string {
 	if g.Server {
 		by = append(by, "server")
 	}
-	return cmp.Or(strings.Join(by, ", "), "nobody")
+	return cmp.Or(strings.Join(by, ", "), "none")
 }
 
 func writeGatePool(w io.Writer, pool *api.GatePool) {

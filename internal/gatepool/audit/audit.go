@@ -64,7 +64,7 @@ type Outcome struct {
 	Checked, Disputes int
 	// Wrong lists the machines to hold. If the batch's machine is among them, its verdicts must be discarded.
 	Wrong []Finding
-	// Undecided describes a dispute that nobody could settle. The batch's verdicts must then be discarded.
+	// Undecided describes a dispute that no judge could settle. The batch's verdicts must then be discarded.
 	Undecided string
 	// Unstable describes a gate that gave different verdicts on one sample on one judge.
 	Unstable string

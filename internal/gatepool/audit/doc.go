@@ -14,7 +14,7 @@
 //
 // # Who is wrong
 //
-// Both judges are asked twice more. If one contradicts itself, the gate is not deterministic and nobody is blamed.
+// Both judges are asked twice more. If one contradicts itself, the gate is not deterministic and neither is held.
 // Otherwise the server decides, if it has the gates, or else the majority of up to five more machines. In a tie, the
 // judge that accepted is wrong if the other accepted any sample of the batch; otherwise the batch is undecided and
 // must not be committed.

@@ -25,14 +25,14 @@ type gatePool struct {
 // gateMachine is a simulated gate machine.
 type gateMachine struct {
 	name string
-	// down is when it has restarted.
+	// down is the time at which the machine is available again.
 	down time.Duration
 	// From broken on, until the faults stop, it accepts everything if it is lenient, and rejects everything if harsh.
 	lenient, harsh bool
 	broken         time.Duration
 }
 
-// drawGatePool uses a source of its own, so that seeds without machines play as they would without this file.
+// drawGatePool uses a separate random source, so that it does not change the simulation's other draws.
 func drawGatePool(seed uint64) (p gatePool) {
 	random := rand.New(rand.NewPCG(seed, 0x706f6f6c))
 	if random.IntN(4) > 0 {
@@ -101,7 +101,7 @@ func (w *world) verdict(m *gateMachine, campaign string, name loop.Name, blank b
 	return loop.Verdict{Index: name.Index, Gate: "format", Reason: "blank"}
 }
 
-var errNoJudge = errors.New("nobody can judge")
+var errNoJudge = errors.New("no judge is available")
 
 // gate has a machine, or else the server, judge a delivery, and calls done when it has verdicts that count.
 func (t *term) gate(d *delivery, blank bool, done func()) {
@@ -131,7 +131,7 @@ func (t *term) gate(d *delivery, blank bool, done func()) {
 		case t.holding[m.name] || d.JudgeHeld(t.n.state):
 			t.gate(d, blank, done)
 		default:
-			// Only a rejection that nobody could check may be wrong (C29).
+			// Only a rejection that no other judge could check may be wrong (C29).
 			for i, v := range d.Judged.Verdicts {
 				if x := (sample{d.Unit.Campaign, d.Unit.Name(i)}); v.Accepted != w.verdict(nil, x.campaign, x.name, blank).Accepted {
 					w.ledger.misjudged[x] = w.ledger.misjudged[x] || v.Accepted
