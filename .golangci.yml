@@ -64,7 +64,7 @@ linters:
 
     misspell:
       locale: UK
-      ignore-rules: [artifact, artifacts, catalogs, materialized, materializes, prioritize] # names in Go, SQL and the CLI
+      ignore-rules: [artifact, artifacts, catalogs, humanize, materialized, materializes, prioritize] # names in Go, SQL and the CLI
       mode: restricted # comments only
 
     revive:

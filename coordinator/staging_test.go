@@ -141,7 +141,7 @@ func TestStagingLimitC19(t *testing.T) {
 		metrics := w.Must("GET", "/metrics", "")
 		for _, line := range []string{`hone_staged_bytes{campaign="c"} 10240`, "hone_campaigns_staging_full 1",
 			`hone_delivered_bytes_total{route="direct"} 10240`, `hone_delivered_bytes_total{route="leader"} 10240`} {
-			if !strings.Contains(string(metrics), line) {
+			if !strings.Contains(metrics, line) {
 				t.Errorf("the metrics lack %s", line)
 			}
 		}

@@ -235,7 +235,7 @@ func TestStalledUploadIsAbandoned(t *testing.T) {
 func TestUploadBreaker(t *testing.T) {
 	var b uploadBreaker
 	at := func(seconds int) time.Time { return time.Unix(int64(seconds), 0) }
-	if !b.allows(at(1)) || !b.allows(at(1)) || b.trip(at(1), at(2)) != time.Minute || b.trip(at(1), at(3)) != 0 {
+	if !b.allows(at(0)) || !b.allows(at(1)) || b.trip(at(1), at(2)) != time.Minute || b.trip(at(1), at(3)) != 0 {
 		t.Fatal("concurrent failures do not count once")
 	}
 	if b.reset(at(1)); b.allows(at(61)) {
@@ -247,7 +247,7 @@ func TestUploadBreaker(t *testing.T) {
 	if b.allows(at(183)) || !b.allows(at(184)) {
 		t.Error("the second probe is not after two minutes")
 	}
-	if b.reset(at(184)); !b.allows(at(185)) || !b.allows(at(185)) {
+	if b.reset(at(184)); !b.allows(at(185)) || !b.allows(at(186)) {
 		t.Error("a verdict on the probe did not close the breaker")
 	}
 }

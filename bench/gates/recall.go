@@ -195,5 +195,6 @@ func mostRejected(name string, crops []*crop, detectors []detector) (Measure, er
 	const z = 1.96
 	k, n := float64(most), float64(len(crops))
 	centre, half := (k+z*z/2)/(n+z*z), z*math.Sqrt(k*(n-k)/n+z*z/4)/(n+z*z)
-	return Measure{Name: name, Value: 100 * k / n, Unit: "%", Lower: new(100 * max(0, centre-half)), Upper: new(100 * min(1, centre+half))}, nil
+	lower, upper := 100*max(0, centre-half), 100*min(1, centre+half)
+	return Measure{Name: name, Value: 100 * k / n, Unit: "%", Lower: &lower, Upper: &upper}, nil
 }

@@ -50,9 +50,9 @@ func leaderBytes(ctx context.Context, o *options) (all []Measure, err error) {
 			inServer := of(0)
 			all = append(all, Measure{Name: "bytes/" + lake + "/" + name, Value: of(1), Unit: unit, Baseline: &inServer, Note: note})
 		}
-		compare("leader-reads", "%", "all that the leader reads from sockets and files, as a share of the samples' bytes; the target is under 1 %",
+		compare("leader-reads", "%", "all that the leader reads from sockets and files, as a share of the samples' bytes",
 			func(i int) float64 { return 100 * float64(used[i].read) / 1e6 / megabytes })
-		compare("leader-cpu", "ms/MB", "from creating the campaign until it is published; the target is under 0.5 ms/MB",
+		compare("leader-cpu", "ms/MB", "from creating the campaign until it is published",
 			func(i int) float64 { return 1000 * used[i].cpu.Seconds() / megabytes })
 		compare("throughput", "MB/s", "the baseline uploads through the leader and runs the gates there; all processes share this machine",
 			func(i int) float64 { return megabytes / took[i].Seconds() })

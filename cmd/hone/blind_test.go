@@ -77,7 +77,12 @@ gates: [format, blank]
 		if err != nil || len(paths) == 0 {
 			t.Fatalf("no %s: %v", pattern, err)
 		}
-		return paths[0]
+		// The largest, because a small pack may hold only rejected samples that are kept for review.
+		size := func(path string) int {
+			b, _ := os.ReadFile(path)
+			return len(b)
+		}
+		return slices.MaxFunc(paths, func(a, b string) int { return size(a) - size(b) })
 	}
 	edit := func(path string, change func([]byte) []byte) (undo func()) {
 		before, err := os.ReadFile(path)
@@ -136,7 +141,7 @@ gates: [format, blank]
 		spoil func() (undo func())
 		finds string
 	}{
-		"a bit of a picture": {func() func() {
+		"a bit of an image": {func() func() {
 			return edit(some("packs/1/*/*.tar"), func(b []byte) []byte { b[512+40] ^= 1; return b })
 		}, "no pack has"},
 		"a pack is gone": {func() func() { return remove(some("packs/1/*/*.tar")) }, "is beyond pack"},

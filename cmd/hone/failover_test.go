@@ -60,7 +60,7 @@ func (h *house) lead() {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	judges := server.GateStage{gate.New(gate.Options{Lake: h.store})}
+	judges := server.GateStage{Stage: gate.New(gate.Options{Lake: h.store})}
 	coord := coordinator.New(coordinator.Options{Node: node, Gates: judges, Schedule: schedule.Options{Unhurried: true},
 		Parts: parts{h.store}, Staging: h.store, Collection: h.store, View: blank{node: node}, Logger: log})
 	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: log, Grace: time.Millisecond})

@@ -65,7 +65,7 @@ func TestRestore(t *testing.T) {
 	if err := os.Rename(away, parts); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, 0, "made node n1", append(restore, lake)...)
+	refused(t, 0, "created node n1", append(restore, lake)...)
 	address := freeAddress(t)
 	c.commands["restored"] = func() *exec.Cmd {
 		return exec.Command(honeBinary(t), "serve", "--data", c.data("restored"), "--lake", lake, "--listen", address)

@@ -26,7 +26,7 @@ func TestBodiesShareMemory(t *testing.T) {
 				if strings.HasPrefix(string(in.RawBody), "hold") {
 					<-finish
 				}
-				return &route.Body[int]{len(in.RawBody)}, nil
+				return &route.Body[int]{Body: len(in.RawBody)}, nil
 			})
 		send := func(content io.Reader) int {
 			answer := httptest.NewRecorder()

@@ -40,7 +40,7 @@ func TestBodies(t *testing.T) {
 			func(ctx context.Context, in *struct{ Body struct{ Name string } }) (*route.Body[string], error) {
 				select {
 				case <-time.After(time.Hour):
-					return &route.Body[string]{in.Body.Name}, nil
+					return &route.Body[string]{Body: in.Body.Name}, nil
 				case <-ctx.Done():
 					return nil, ctx.Err()
 				}

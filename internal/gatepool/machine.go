@@ -82,7 +82,7 @@ func (m *Machine) Run(ctx context.Context) error {
 			return foreign.error
 		}
 		if ctx.Err() != nil {
-			return nil
+			return nil //nolint:nilerr // cancellation is the normal way to stop
 		}
 		if time.Since(began) > maxBackoff {
 			pause = minBackoff

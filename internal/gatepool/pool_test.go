@@ -36,7 +36,7 @@ func TestMachineJudgesLikeTheServer(t *testing.T) {
 		j.Rejected[0].Judge = "m1"
 	}
 	w.start("m1", 2, &textGate{})
-	if got := w.judge(staged, inline); !reflect.DeepEqual(got, want) {
+	if got := w.judge(staged, inline); !reflect.DeepEqual(got, want) { //nolint:govet // all errors are nil
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
 }

@@ -23,7 +23,7 @@ var (
 	samplesRejectedMetric = newMetric("hone_samples_rejected_total", prometheus.CounterValue, leaderOnly,
 		"Total number of samples that gates rejected.")
 	stagedBytesMetric = newMetric("hone_staged_bytes", prometheus.GaugeValue, leaderOnly,
-		"Size of the delivered samples that await a verdict, for each campaign that uses staging space.", "campaign")
+		"Size of the delivered samples that await a verdict, for each running campaign.", "campaign")
 	stagingFullMetric = newMetric("hone_campaigns_staging_full", prometheus.GaugeValue, leaderOnly,
 		"Number of campaigns that lease no units because they have reached --staging-limit.")
 	deliveredBytesMetric = newMetric("hone_delivered_bytes_total", prometheus.CounterValue, leaderOnly,

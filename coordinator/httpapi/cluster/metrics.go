@@ -73,7 +73,7 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 			if campaigns.WhyHalted(&campaign, by) != "" {
 				halted++
 			}
-			if by != nil && by.Staging.Staged+by.Staging.Leased > 0 {
+			if by != nil && campaign.State == state.Running {
 				if staged[campaign.Campaign.Name] = float64(by.Staging.Staged); by.Staging.Full() {
 					full++
 				}

@@ -55,7 +55,7 @@ func CampaignCommand() *cli.Command {
 					if err != nil {
 						return err
 					}
-					shown := cmdutil.ShownCampaign{campaign, cmdutil.GeneratorsOf(c, &campaign)}
+					shown := cmdutil.ShownCampaign{Campaign: campaign, Generators: cmdutil.GeneratorsOf(c, &campaign)}
 					return cmdutil.Show(c, shown, func(w io.Writer) {
 						writeCampaign(w, &campaign)
 						cmdutil.WarnOfVersions(w, shown.Generators)

@@ -71,7 +71,8 @@ func TestMedian(t *testing.T) {
 		random, most := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)), rapid.Int32Range(1, math.MaxInt32).Draw(t, "most")
 		values := make([]int32, 2*rapid.IntRange(1, 96).Draw(t, "pairs"))
 		for i := range values {
-			values[i] = random.Int32N(most) - random.Int32N(most)
+			values[i] = random.Int32N(most)
+			values[i] -= random.Int32N(most)
 		}
 		if want, got := slices.Sorted(slices.Values(values))[len(values)/2-1], median(values); got != want {
 			t.Fatalf("%d, want %d", got, want)
