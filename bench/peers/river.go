@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -92,7 +91,7 @@ func startRiver(ctx context.Context, o *options) (queue, error) {
 	return q, nil
 }
 
-func silent() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
+func silent() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 // notRoot switches to the user postgres and gives it dir if this process is root: PostgreSQL does not run as root.
 func notRoot(dir string) (*syscall.SysProcAttr, error) {
