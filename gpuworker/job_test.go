@@ -71,7 +71,7 @@ func TestNextUnitIsAskedForInTime(t *testing.T) {
 		room    int
 	}{{50, 10 * time.Second, 0}, {50, 49 * time.Second, 1}, {50, time.Hour, 1}, {1, 0, 1}} {
 		u := loop.Unit{Campaign: "c", Round: 1, Count: c.samples}
-		a := &Agent{o: AgentOptions{Slots: 1, MaxHeld: 64}, busy: map[loop.Unit]*job{
+		a := &Agent{tasks: make(chan task, 8), o: AgentOptions{Slots: 1, MaxHeld: 64}, busy: map[loop.Unit]*job{
 			u: {phase: making, generator: "g", draft: newDraft(u, "", nil), spent: &unitTimer{began: time.Now().Add(-c.since)}}}}
 		a.paces.Add("g", nil, 50, 50*each.Milliseconds(), 0)
 		if got := a.room(); got != c.room {
