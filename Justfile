@@ -101,6 +101,10 @@ dispatch *args:
     cd bench/peers && go build -o ../../.peers .
     go run -tags {{tags}} ./bench dispatch --peers ./.peers {{args}}
 
+# Measure the gates' speed and accuracy, e.g. `just gates --part bytes`: a few minutes per part.
+gates *args:
+    go run -tags {{tags}} ./bench gates {{args}}
+
 # Compare the headline benchmarks with the last release, or with a commit: ten minutes.
 compare *commit:
     bench/compare {{commit}}
