@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -574,6 +575,7 @@ func TestGatesJudgeWhatIsUrgentFirst(t *testing.T) {
 		s := w.Join("ann")
 		w.Accepted(s, "ann", w.Next(s, 1)[0]) // it is known
 		w.Gates.Set(func(g *coordinatortest.Gates) { g.Broken = func() error { w.Idle(slow); return nil } })
+		var mu sync.Mutex // guards what the callbacks write
 		deliver := func(units []loop.Unit, answered func()) {
 			for _, u := range units {
 				w.Stage("ann", u)
@@ -581,6 +583,8 @@ func TestGatesJudgeWhatIsUrgentFirst(t *testing.T) {
 					if _, err := coordinatortest.Deliver(w.Coord, s, coordinatortest.Made("ann", u)); err != nil {
 						t.Errorf("%s: %v", u.ID(), err)
 					}
+					mu.Lock()
+					defer mu.Unlock()
 					answered()
 				}()
 			}
@@ -593,6 +597,8 @@ func TestGatesJudgeWhatIsUrgentFirst(t *testing.T) {
 		began, took := time.Now(), time.Duration(0)
 		deliver(w.Next(s, 2), func() { took, before = time.Since(began), all-left })
 		w.Idle(10 * slow)
+		mu.Lock()
+		defer mu.Unlock()
 		if left > 0 || took == 0 || took > 2*slow+time.Second || before > all/2 {
 			t.Errorf("the urgent one had its answers after %v and %d units of the other, of which %d are left", took, before, left)
 		}

@@ -16,8 +16,9 @@ os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # matrices are small, and ot
 import hone
 from servers import ROOT, Server
 
-# Libraries that are too large for CI. `just clients` runs their tests; bpy is for examples/blender.
-OPTIONAL = re.compile(r"\b(bpy|datasets|lightning|mlcroissant|torch|transformers)\b", re.IGNORECASE)
+# Libraries that are too large for CI (`just clients` runs their tests; bpy is for examples/blender), and docstring
+# examples that are marked +SKIP.
+OPTIONAL = re.compile(r"\b(bpy|datasets|lightning|mlcroissant|torch|transformers)\b|\+SKIP", re.IGNORECASE)
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:

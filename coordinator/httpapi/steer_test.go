@@ -407,7 +407,7 @@ func TestWatchCampaign(t *testing.T) {
 		if !slices.Equal(states, []string{"running", "paused", "running", "done"}) || last.Committed != 100 || !answer.Flushed {
 			t.Errorf("told %v, in the end %+v", states, last)
 		}
-		if n := strings.Count(answer.Body.String(), "\n"); n < 8 || n > 20 {
+		if n := strings.Count(answer.Body.String(), "\n"); n < 8 || n > 25 { // at most two for each unit, and none while nothing changes
 			t.Errorf("%d lines:\n%s", n, answer.Body)
 		}
 	})

@@ -268,7 +268,7 @@ func TestLogReached(t *testing.T) {
 			if err := os.Remove(filepath.Join(dir, "log", "meta")); err != nil {
 				t.Error(err)
 			}
-		}, "the metadata file is missing, and there are 1 segments"},
+		}, "the metadata file is missing, but 1 Raft log segments"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := t.TempDir()
