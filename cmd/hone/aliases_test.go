@@ -11,9 +11,9 @@ import (
 // own action reports.
 func TestAliases(t *testing.T) {
 	for _, c := range []struct{ standard, released, rest, want string }{
-		{"lake gc", "lake collect", "extra", "hone lake gc takes no argument"},
-		{"campaign prioritize", "campaign prioritise", "night", "hone campaign prioritize needs PRIORITY"},
-		{"observations push", "observe push", "", "hone observations push needs FILE"},
+		{"lake gc", "lake collect", "extra", "takes no argument"},
+		{"campaign prioritize", "campaign prioritise", "night", "needs PRIORITY"},
+		{"observations push", "observe push", "", "push needs FILE"},
 		{"worker run", "work", "--grace 0s", "--grace must be more than 0s"},
 		{"serve --lake-cache", "serve --lake-copies", "0", "--lake-cache must be at least 1"},
 	} {

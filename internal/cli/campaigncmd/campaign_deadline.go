@@ -24,12 +24,12 @@ func ForceFlag() cli.Flag {
 
 func prioritizeCommand() *cli.Command {
 	return &cli.Command{
-		Name:      "prioritize",
-		Aliases:   []string{"prioritise"},
+		Name:      "prioritise",
+		Aliases:   []string{"prioritize"},
 		Usage:     "set a campaign's scheduling priority",
 		ArgsUsage: "NAME low|normal|high",
 		Description: "Workers serve campaigns of higher priority before campaigns of lower priority.\n\n" +
-			"Example:\n   hone campaign prioritize loop high --reason \"the demo is tomorrow\"",
+			"Example:\n   hone campaign prioritise loop high --reason \"the demo is tomorrow\"",
 		Flags: cmdutil.AuditFlags(),
 		Action: func(c *cli.Context) error {
 			args, err := cmdutil.Arguments(c, "NAME", "PRIORITY")

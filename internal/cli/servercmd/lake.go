@@ -17,8 +17,8 @@ func LakeCommand() *cli.Command {
 		Name:  "lake",
 		Usage: "manage the object store",
 		Subcommands: []*cli.Command{{
-			Name:    "gc",
-			Aliases: []string{"collect"},
+			Name:    "collect",
+			Aliases: []string{"gc"},
 			Usage:   "garbage-collect unreferenced objects",
 			Flags:   []cli.Flag{&cli.BoolFlag{Name: "dry-run", Usage: "delete nothing; report what would be deleted if no writes were in progress"}},
 			Description: `Revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
@@ -28,7 +28,7 @@ withdrawn later. Older cluster snapshots may need deleted objects, so take a new
 afterwards.
 
 Examples:
-   hone lake gc --dry-run
+   hone lake collect --dry-run
    hone lake gc`,
 			Action: func(c *cli.Context) error {
 				if _, err := cmdutil.Arguments(c); err != nil {

@@ -42,7 +42,7 @@ Examples:
    hone gate check "python3 gate.py"
    hone gate check --space space.yaml --generator-cmd "python3 generator.py" "python3 gate.py"`,
 		Flags: append(checkFlags(),
-			&cli.StringFlag{Name: "builtin", Hidden: true, Usage: "check the built-in gate `NAME`"},
+			&cli.StringFlag{Name: "builtin", Usage: "check the built-in gate `NAME` (deprecated: use hone gate test)"},
 			&cli.StringFlag{Name: "generator-cmd", Usage: "use samples from the generator `\"CMD ...\"`"}),
 		Action: func(c *cli.Context) error {
 			space, o, err := checkOptions(c, !c.IsSet("generator-cmd"))
