@@ -76,7 +76,7 @@ func TestReplacementAvoidsTheRejectingWorker(t *testing.T) {
 				break
 			}
 			if leased[0].Attempt > 0 {
-				t.Fatalf("ann was leased %s, which she spoiled", leased[0].ID())
+				t.Fatalf("ann was leased %s, whose samples from her were rejected", leased[0].ID())
 			}
 			w.Accepted(ann, "ann", leased[0])
 		}

@@ -51,7 +51,7 @@ func (l *Leader) Fail(s *state.State, id string, u loop.Unit, problem string, no
 // crashing, while it produces others. Like a sample rejected by a gate, it gets a limited number of attempts, each
 // with a fresh seed, and is then abandoned with the generator's error as the reason (C4).
 func (l *Leader) rejectPoison(s *state.State, from *session, u loop.Unit, problem string) *Delivery {
-	if !s.Judged(u.Campaign) || !l.schedule.Spoils(u, from.worker.Name) || fault.Planted("try for ever what nobody can make") {
+	if !s.Judged(u.Campaign) || !l.schedule.IsPoison(u, from.worker.Name) || fault.Planted("try for ever what nobody can make") {
 		return nil
 	}
 	definition, ok := s.Definition(u.Campaign, u.Round)

@@ -52,7 +52,7 @@
 //
 // A unit that keeps failing is split in half, because it may contain a poison sample that no worker can generate. If
 // other units succeed meanwhile, it is bisected down to that sample, which the caller then rejects
-// ([Schedule.Spoils]).
+// ([Schedule.IsPoison]).
 //
 // A worker that fails consecutive units of a campaign enters exponential backoff for that campaign and serves other
 // campaigns meanwhile.

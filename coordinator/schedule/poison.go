@@ -30,9 +30,9 @@ const (
 	fewLeft = 64
 )
 
-// Spoils reports whether a failing unit is a poison sample: a single sample that has exhausted its retries although
+// IsPoison reports whether a failing unit is a poison sample: a single sample that has exhausted its retries although
 // its generator produces others. The caller rejects it, as a gate would.
-func (s *Schedule) Spoils(u loop.Unit, name string) bool {
+func (s *Schedule) IsPoison(u loop.Unit, name string) bool {
 	if u.Count != 1 {
 		return false
 	}

@@ -17,7 +17,7 @@ func TestTheLastSamplesAreGivenUp(t *testing.T) {
 			t.Fatalf("%d of 8 samples are given up after an hour", given)
 		}
 		for _, l := range s.Next("a", 9, now) {
-			if !s.Spoils(l.Unit, "a") {
+			if !s.IsPoison(l.Unit, "a") {
 				s.Failed(l.Unit, "a", now)
 				continue
 			}

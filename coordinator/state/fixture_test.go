@@ -168,8 +168,8 @@ func delivered(units ...loop.Unit) Command {
 	return Command{Commit: c}
 }
 
-// spoiled returns the commit of a unit whose samples were all rejected.
-func spoiled(u loop.Unit) Command {
+// rejectedUnit returns the commit of a unit whose samples were all rejected.
+func rejectedUnit(u loop.Unit) Command {
 	parts++
 	d := Delivered{Worker: "w", Unit: u}
 	for i := range u.Count {

@@ -23,7 +23,7 @@ func sendBack(t *testing.T, s *State) (attempts int, halted Halted) {
 	for range 1000 {
 		u := s.OpenRuns("c", 1, loop.Train, 0, 0, 1)[0]
 		attempts += u.Count
-		if e := answer[Committed](t, s, spoiled(u)); len(e.Halted) > 0 {
+		if e := answer[Committed](t, s, rejectedUnit(u)); len(e.Halted) > 0 {
 			return attempts, e.Halted[0]
 		}
 	}
@@ -58,7 +58,7 @@ func TestHalt(t *testing.T) {
 					}
 				}
 				if s.JudgeUnit(late).Fresh == late.Count {
-					answer[Committed](t, s, spoiled(late))
+					answer[Committed](t, s, rejectedUnit(late))
 				}
 				answer[CampaignSteered](t, s, steer(Running, "ann", "mended"))
 			}
@@ -78,7 +78,7 @@ func TestHalt(t *testing.T) {
 					if n == c.maxAttempts-1 {
 						answer[Committed](t, s, delivered(u))
 					} else {
-						answer[Committed](t, s, spoiled(u))
+						answer[Committed](t, s, rejectedUnit(u))
 					}
 				}
 			}
@@ -98,7 +98,7 @@ func TestNoHalt(t *testing.T) {
 	answer[RoundOpened](t, old, openRound(testRound("c", 1, 200), nil, []uint64{200}))
 	for _, s := range []*State{s, old} {
 		for _, u := range s.OpenRuns("c", 1, loop.Train, 0, 0, 1000) {
-			answer[Committed](t, s, spoiled(u))
+			answer[Committed](t, s, rejectedUnit(u))
 		}
 		if c := campaignOf(t, s); c.State != Running || c.Total.Rejected < 100 {
 			t.Errorf("%s after %d rejections", c.State, c.Total.Rejected)
@@ -110,7 +110,7 @@ func TestNoHalt(t *testing.T) {
 func TestNoHaltWhileOthersAreAwaited(t *testing.T) {
 	s := onTrial(t, 200, 3)
 	for i, u := range s.OpenRuns("c", 1, loop.Train, 0, 0, 20) {
-		c := spoiled(u)
+		c := rejectedUnit(u)
 		if i < 19 {
 			c.Commit.Awaited = []string{"c"}
 		}
@@ -192,14 +192,14 @@ func TestChangeGateParameters(t *testing.T) {
 // number.
 func TestDoubtedWorkersCostNoAttempt(t *testing.T) {
 	s := onTrial(t, 4, 2)
-	doubted := spoiled(s.OpenRuns("c", 1, loop.Train, 0, 0, 1)[0])
+	doubted := rejectedUnit(s.OpenRuns("c", 1, loop.Train, 0, 0, 1)[0])
 	doubted.Commit.Deliveries[0].Doubted = true
 	answer[Committed](t, s, doubted)
 	next := s.OpenRuns("c", 1, loop.Train, 0, 0, 1)
 	if c := campaignOf(t, s); len(next) != 1 || next[0].Attempt != 1 || next[0].Count != 4 || c.Total.Abandoned > 0 || c.Total.Rejected != 4 {
 		t.Fatalf("%+v, %+v", next, c.Total)
 	}
-	answer[Committed](t, s, spoiled(next[0]))
+	answer[Committed](t, s, rejectedUnit(next[0]))
 	if left := s.OpenRuns("c", 1, loop.Train, 0, 0, 1); len(left) != 1 || left[0].Attempt != 2 {
 		t.Errorf("after the first attempt that counts: %+v", left)
 	}

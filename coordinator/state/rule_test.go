@@ -208,7 +208,7 @@ func TestRoundKeepsItsCanonicalBytes(t *testing.T) {
 func TestJudgement(t *testing.T) {
 	s := prepared(t, 10, 1, 2)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 10), nil, []uint64{6}))
-	answer[Committed](t, s, spoiled(unit("c", 1, 0, 0, 1, 2)), spoiled(unit("c", 1, 0, 1, 2, 1)), delivered(unit("c", 1, 0, 0, 3, 1)), delivered(unit("c", 1, 0, 1, 1, 1)))
+	answer[Committed](t, s, rejectedUnit(unit("c", 1, 0, 0, 1, 2)), rejectedUnit(unit("c", 1, 0, 1, 2, 1)), delivered(unit("c", 1, 0, 0, 3, 1)), delivered(unit("c", 1, 0, 1, 1, 1)))
 	for _, test := range []struct {
 		name loop.Name
 		want Judgement
@@ -258,7 +258,7 @@ func TestMaxAttempts(t *testing.T) {
 			if c := counts(t, s); c.Abandoned != 0 {
 				t.Fatalf("max_attempts %d: abandoned after %d rejections", most, attempt)
 			}
-			answer[Committed](t, s, spoiled(unit("c", 1, 0, attempt, 0, 1)))
+			answer[Committed](t, s, rejectedUnit(unit("c", 1, 0, attempt, 0, 1)))
 		}
 		c := counts(t, s)
 		if c.Abandoned != 1 || c.Rejected != uint64(most) || c.Pending != 1 {
@@ -361,7 +361,7 @@ func TestClosedEpoch(t *testing.T) {
 	create := *campaignOf(t, s).Campaign
 	create.Name = "d"
 	answer[CampaignCreated](t, s, Command{CreateCampaign: &CreateCampaign{Campaign: create, SpaceVersion: 1, PolicyVersion: 1}})
-	verdicts, pack := spoiled(unit("c", 1, 0, 0, 1, 1)), delivered(unit("c", 1, 0, 0, 2, 1))
+	verdicts, pack := rejectedUnit(unit("c", 1, 0, 0, 1, 1)), delivered(unit("c", 1, 0, 0, 2, 1))
 	pack.Commit.Samples = objectAt("parts", 2, "put again", 1)
 	late := []Command{delivered(unit("c", 1, 0, 0, 1, 1)), post("k", "b", 1), published(s, "c", 1, s.Sequence()),
 		verdicts, pack, importOf("photos", 0, "a", 2), opening}

@@ -25,8 +25,8 @@ func populated(t testing.TB) *State {
 	answer[RoundOpened](t, s, first)
 	answer[GeneratorRegistered](t, s, Command{RegisterGenerator: &RegisterGenerator{loop.Generator{Name: "shapes", Version: "1"}}})
 	added := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 150), unit("c", 1, 1, 0, 0, 50)))
-	answer[Committed](t, s, spoiled(unit("c", 1, 0, 0, 150, 20)))
-	answer[Committed](t, s, spoiled(unit("c", 1, 0, 1, 150, 3)))
+	answer[Committed](t, s, rejectedUnit(unit("c", 1, 0, 0, 150, 20)))
+	answer[Committed](t, s, rejectedUnit(unit("c", 1, 0, 1, 150, 3)))
 	answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 140, 20)))
 	for i := range 7 {
 		answer[Appended](t, s, post(fmt.Sprint("key ", i), "body", 2))
@@ -249,7 +249,7 @@ func TestChangedBytes(t *testing.T) {
 	var entries [][]byte
 	for _, commands := range [][]Command{
 		{openRound(testRound("c", 2, 300), []uint64{200, 100}, []uint64{3}), delivered(unit("c", 1, 0, 0, 0, 2)), delivered(unit("c", 2, 0, 0, 0, 2)),
-			spoiled(unit("c", 1, 0, 0, 170, 5)), extension(1, 3)},
+			rejectedUnit(unit("c", 1, 0, 0, 170, 5)), extension(1, 3)},
 		{post("k", "b", 3), {SealModel: &SealModel{Line: "net", Version: "1", Rows: 3}}},
 		{revoked(3, 9, sampleName(1, 0, 9, 0)), revoked(6, 17, sampleName(1, 0, 157, 1))},
 		{published(populated(t), "c", 3, 9)},
@@ -308,7 +308,7 @@ func TestChangedBytes(t *testing.T) {
 func seeds(f *testing.F) (entries, snapshots [][]byte) {
 	for _, commands := range [][]Command{
 		preparation(testCampaign("c", 3, 1)),
-		{openRound(testRound("c", 1, 3), nil, []uint64{3}), delivered(unit("c", 1, 0, 0, 0, 2)), spoiled(unit("c", 1, 0, 0, 2, 1)), extension(1, 3)},
+		{openRound(testRound("c", 1, 3), nil, []uint64{3}), delivered(unit("c", 1, 0, 0, 0, 2)), rejectedUnit(unit("c", 1, 0, 0, 2, 1)), extension(1, 3)},
 		{post("k", "b", 3), {SealModel: &SealModel{Line: "net", Version: "1", Rows: 3}}, {RaiseEpoch: &RaiseEpoch{1}}},
 		{{RegisterNode: &RegisterNode{Node{Name: "n1", Instance: "a", Version: 2}}}, raise(2), revoked(3, 0, sampleName(1, 0, 0, 0)), {RegisterGenerator: &RegisterGenerator{loop.Generator{Name: "g", Version: "1"}}}},
 		{published(populated(f), "c", 3, 9)},

@@ -62,7 +62,7 @@ func TestClosed(t *testing.T) {
 		t.Fatalf("%+v", c)
 	}
 	answer[Committed](t, s, extension(1, 8)) // what was under way to be reserved is not
-	answer[Committed](t, s, spoiled(unit("c", 1, 0, 0, 1, 1)))
+	answer[Committed](t, s, rejectedUnit(unit("c", 1, 0, 0, 1, 1)))
 	answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 2, 1)))
 	for _, s := range []*State{s, restored(t, s)} {
 		if got := answer[GivenUp](t, s, Command{GiveUp: &GiveUp{Campaign: "c"}}); got.Indices != 2 {

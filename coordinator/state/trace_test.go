@@ -57,7 +57,7 @@ func TestTraceLateExtension(t *testing.T) {
 func TestTraceRevokedSampleRevived(t *testing.T) {
 	s := prepared(t, 1, 1, 3)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 1), nil, []uint64{1}))
-	answer[Committed](t, s, spoiled(unit("c", 1, 0, 0, 0, 1)))
+	answer[Committed](t, s, rejectedUnit(unit("c", 1, 0, 0, 0, 1)))
 	commit := delivered(unit("c", 1, 0, 1, 0, 1))
 	added := answer[Committed](t, s, commit)
 	if added.Deliveries[0].Fresh != 1 {
@@ -237,7 +237,7 @@ func TestTraceIdempotencyKeys(t *testing.T) {
 func TestTraceAttemptsAfterRevoke(t *testing.T) {
 	s := prepared(t, 1, 1, 2)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 1), nil, []uint64{1}))
-	answer[Committed](t, s, spoiled(unit("c", 1, 0, 0, 0, 1)))
+	answer[Committed](t, s, rejectedUnit(unit("c", 1, 0, 0, 0, 1)))
 	added := answer[Committed](t, s, delivered(unit("c", 1, 0, 1, 0, 1)))
 	if c, _ := s.Campaign("c"); c.State != Done {
 		t.Fatalf("%s, want done", c.State)
@@ -255,7 +255,7 @@ func TestTraceAttemptsAfterRevoke(t *testing.T) {
 	if c, _ := other.Campaign("c"); c.State != Done {
 		t.Fatalf("made again: %s", c.State)
 	}
-	answer[Committed](t, s, spoiled(runs[0]))
+	answer[Committed](t, s, rejectedUnit(runs[0]))
 	c, _ := s.Campaign("c")
 	if c.State != DoneShort || c.Total.Abandoned != 1 || c.Total.Rejected != 2 {
 		t.Fatalf("after the next rejection: %s %+v", c.State, c.Total)

@@ -115,7 +115,7 @@ func TestKeptRejectionsAreBoundedC32(t *testing.T) {
 		answer[RoundOpened](t, s, openRound(testRound("c", 1, 100), nil, []uint64{100}))
 		var keys []string
 		for i, index := range []int{0, 0, 1, 2} {
-			c := spoiled(unit("c", 1, 0, 0, index, 1))
+			c := rejectedUnit(unit("c", 1, 0, 0, index, 1))
 			pack := objectAt("packs", 1, fmt.Sprint("kept", i), int(size.Samples))
 			pack.Bytes, c.Commit.Deliveries[0].Kept, keys = size.Bytes, pack, append(keys, pack.Key)
 			answer[Committed](t, s, c)
