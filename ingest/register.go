@@ -109,13 +109,14 @@ func encodingParameter() *huma.Param {
 		Schema: &huma.Schema{Type: huma.TypeString, Enum: []any{"gzip", "zstd"}}}
 }
 
-// add registers an operation and its error responses.
+// add registers an operation for trainers, and its error responses.
 func (in *Ingest) add(server huma.API, op *huma.Operation, take func(huma.Context) (*api.Posted, error)) {
 	problem := server.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")
 	for _, status := range []int{400, 404, 409, 413, 415, 422, 503} {
 		op.Responses[strconv.Itoa(status)] = &huma.Response{Description: http.StatusText(status),
 			Content: map[string]*huma.MediaType{api.ProblemType: {Schema: problem}}}
 	}
+	op.Extensions = map[string]any{api.RolesExtension: []api.Role{api.RoleTrainer}}
 	server.OpenAPI().AddOperation(op)
 	server.Adapter().Handle(op, server.Middlewares().Handler(func(c huma.Context) { in.serve(c, take) }))
 }

@@ -36,12 +36,20 @@ func NewAPIWithin(mux *http.ServeMux, version string, memory BodyMemory) huma.AP
 	config.SchemasPath = ""
 	config.CreateHooks = nil // omit $schema from responses
 	config.Tags = tags
+	config.OnAddOperation = append(config.OnAddOperation, requireRole)
 	describeProblems()
 	to := humago.New(mux, config)
 	to.UseMiddleware(withIdleTimeout, newBodies(memory).limit)
 	apidocs.Register(mux, to)
 	mux.Handle("/", unknown(mux))
 	return to
+}
+
+// requireRole stops the start of a server that has a route without a role (C33).
+func requireRole(_ *huma.OpenAPI, o *huma.Operation) {
+	if len(route.Roles(o)) == 0 {
+		panic(fmt.Sprintf("httpapi: %s %s declares no role: describe it with route.Operation", o.Method, o.Path))
+	}
 }
 
 // tags are the resources of the API, in the order in which a new user needs them.

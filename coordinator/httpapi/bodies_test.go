@@ -12,6 +12,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"hone/api"
 	"hone/coordinator/httpapi/route"
 )
 
@@ -21,7 +22,7 @@ func TestBodiesShareMemory(t *testing.T) {
 		mux := http.NewServeMux()
 		to := NewAPIWithin(mux, "test", BodyMemory{Shared: 32 << 20, Single: 100 << 20})
 		finish := make(chan struct{})
-		huma.Register(to, route.Operation(http.MethodPost, "/hold", "hold", "Hold a document", "Status"),
+		huma.Register(to, route.Operation(http.MethodPost, "/hold", "hold", "Hold a document", "Status", api.RoleViewer),
 			func(_ context.Context, in *route.Document) (*route.Body[int], error) {
 				if strings.HasPrefix(string(in.RawBody), "hold") {
 					<-finish

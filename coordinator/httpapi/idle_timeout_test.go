@@ -14,6 +14,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"hone/api"
 	"hone/coordinator/httpapi/route"
 )
 
@@ -36,7 +37,7 @@ func TestBodies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mux := http.NewServeMux()
 		to := NewAPI(mux, "test")
-		huma.Register(to, route.Operation(http.MethodPost, "/long", "long", "Take an hour", "Status"),
+		huma.Register(to, route.Operation(http.MethodPost, "/long", "long", "Take an hour", "Status", api.RoleViewer),
 			func(ctx context.Context, in *struct{ Body struct{ Name string } }) (*route.Body[string], error) {
 				select {
 				case <-time.After(time.Hour):

@@ -33,10 +33,10 @@ learn_from: [{model_line: detector}]
 `
 
 func (c *routes) campaigns(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodPost, "/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns"), route.Handler(c, c.createCampaign))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner), route.Handler(c, c.createCampaign))
 	route.DescribeDocumentBody(to, "/v1/campaigns", "campaign", campaignExample)
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns"), route.Handler(c, c.listCampaigns))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns"), route.Handler(c, c.showCampaign))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer), route.Handler(c, c.listCampaigns))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns", api.RoleViewer), route.Handler(c, c.showCampaign))
 	c.steer(to)
 }
 

@@ -19,7 +19,7 @@ import (
 
 // canaries adds the routes that compare, promote and withdraw a canary policy.
 func (c *routes) canaries(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/policies/{name}/canary", "policy-canary", "Compare a policy's canary with its stable version", "Policies")
+	o := route.Operation(http.MethodGet, "/v1/policies/{name}/canary", "policy-canary", "Compare a policy's canary with its stable version", "Policies", api.RoleViewer)
 	o.Description = "Reports on the latest canary of each campaign: samples per arm, gate rejections, cost per sample, slices " +
 		"that only one arm boosts, and the models' failure rate on each arm's evaluation samples. It cannot show " +
 		"which arm improved a model, because one model is trained on both. Use an experiment for that."
@@ -39,7 +39,7 @@ func (c *routes) canaries(to huma.API) {
 				return versions[len(versions)-1]
 			}},
 	} {
-		o := route.Operation(http.MethodPost, "/v1/policies/{name}/"+end.verb, end.id, end.summary, "Policies")
+		o := route.Operation(http.MethodPost, "/v1/policies/{name}/"+end.verb, end.id, end.summary, "Policies", api.RoleTuner)
 		o.Description = end.description
 		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *edit[api.Because]) (api.PolicyEdited, error) {
 			return c.editPolicy(ctx, in.Name, in.Body, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {

@@ -25,7 +25,7 @@ type experimentOf struct {
 }
 
 func (c *routes) experiments(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/experiments/{name}", "show-experiment", "Compare campaigns that differ only in their policy", "Campaigns"),
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/experiments/{name}", "show-experiment", "Compare campaigns that differ only in their policy", "Campaigns", api.RoleViewer),
 		route.Handler(c, c.showExperiment))
 }
 

@@ -29,7 +29,7 @@ const (
 
 func (c *routes) forecasts(to huma.API) {
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}/forecast", "forecast-campaign",
-		"Forecast the effect of more samples, by slice", "Campaigns"), route.Handler(c, c.forecast))
+		"Forecast the effect of more samples, by slice", "Campaigns", api.RoleViewer), route.Handler(c, c.forecast))
 }
 
 // outlook is the part of the state that a forecast needs.

@@ -24,7 +24,7 @@ import (
 const maxGaps = 10
 
 func (c *routes) gaps(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/campaigns/{name}/gaps", "campaign-gaps", "Find a campaign's data gaps", "Campaigns")
+	o := route.Operation(http.MethodGet, "/v1/campaigns/{name}/gaps", "campaign-gaps", "Find a campaign's data gaps", "Campaigns", api.RoleViewer)
 	o.Description = "Lists under-represented scenarios, combinations on which the model fails, and rare but costly slices. The " +
 		"deployment distribution is estimated from observations or, where they are few, from the space's target."
 	huma.Register(to, o, route.Handler(c, c.gapsOf))

@@ -20,11 +20,11 @@ type changeGatesRequest struct {
 }
 
 func (c *routes) gates(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/gates", "change-gates", "Replace a campaign's gates", "Campaigns")
+	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/gates", "change-gates", "Replace a campaign's gates", "Campaigns", api.RoleTuner)
 	o.Description = "The new gates apply to all uncommitted samples, including those being checked. Samples that earlier gates " +
 		"rejected keep their verdict."
 	huma.Register(to, o, route.Handler(c, c.changeGates))
-	o = route.Operation(http.MethodGet, "/v1/gates", "list-gates", "List gates, their requirements and the gate machines", "Campaigns")
+	o = route.Operation(http.MethodGet, "/v1/gates", "list-gates", "List gates, their requirements and the gate machines", "Campaigns", api.RoleViewer)
 	o.Description = "A gate rejects every sample that lacks one of its required members. A campaign is rejected if its generator " +
 		"declares that it does not produce such a member. An autoscaler of gate machines polls pool.wanted_slots."
 	huma.Register(to, o, route.Handler(c, c.listGates))

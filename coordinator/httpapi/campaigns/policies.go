@@ -46,17 +46,17 @@ type edit[T any] struct {
 // policies adds the routes that manage policies.
 func (c *routes) policies(to huma.API) {
 	described := func(method, path, id, summary, description string) huma.Operation {
-		o := route.Operation(method, path, id, summary, "Policies")
+		o := route.Operation(method, path, id, summary, "Policies", api.RoleTuner)
 		o.Description = description
 		return o
 	}
 	huma.Register(to, described(http.MethodPost, "/v1/policies", "put-policy", "Create or update a policy",
 		"Campaigns keep their current version. With canary, each of them gives that share of its next rounds to this version, until any newer version is stored."), route.Handler(c, c.putPolicy))
 	route.DescribeDocumentBody(to, "/v1/policies", "policy", policyExample)
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/policies", "list-policies", "List policies", "Policies"), route.Handler(c, c.listPolicies))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/policies/{name}", "show-policy", "Get a policy's document", "Policies"), route.Handler(c, c.showPolicy))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/policies/{name}/history", "policy-history", "List a policy's versions", "Policies"), route.Handler(c, c.policyHistory))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/policies/{name}/diff", "diff-policy", "Compare two versions of a policy", "Policies"), route.Handler(c, c.diffPolicy))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/policies", "list-policies", "List policies", "Policies", api.RoleViewer), route.Handler(c, c.listPolicies))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/policies/{name}", "show-policy", "Get a policy's document", "Policies", api.RoleViewer), route.Handler(c, c.showPolicy))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/policies/{name}/history", "policy-history", "List a policy's versions", "Policies", api.RoleViewer), route.Handler(c, c.policyHistory))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/policies/{name}/diff", "diff-policy", "Compare two versions of a policy", "Policies", api.RoleViewer), route.Handler(c, c.diffPolicy))
 	huma.Register(to, described(http.MethodPost, "/v1/policies/{name}/rollback", "rollback-policy", "Roll a policy back to an older version",
 		"The older version's document and settings become the next version. No version is ever deleted."), route.Handler(c, c.rollbackPolicy))
 	const keeps = "The edit creates the next version of the policy's document, preserving comments and order. Campaigns keep their version until they are switched."
@@ -69,7 +69,7 @@ func (c *routes) policies(to huma.API) {
 
 	c.canaries(to)
 
-	adopt := route.Operation(http.MethodPost, "/v1/campaigns/{name}/policy", "adopt-policy", "Switch a campaign to a policy version", "Campaigns")
+	adopt := route.Operation(http.MethodPost, "/v1/campaigns/{name}/policy", "adopt-policy", "Switch a campaign to a policy version", "Campaigns", api.RoleTuner)
 	adopt.Description = "Takes effect from the next round. Rounds already decided keep their version. The request is idempotent."
 	huma.Register(to, adopt, route.Handler(c, c.adoptPolicy))
 }

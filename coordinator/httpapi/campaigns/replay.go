@@ -22,7 +22,7 @@ import (
 const maxDifferences = 20
 
 func (c *routes) replays(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/replay", "replay-round", "Recompute a past round and compare the result", "Rounds")
+	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/replay", "replay-round", "Recompute a past round and compare the result", "Rounds", api.RoleViewer)
 	o.Description = "Uses the round's evidence object, space and policy versions, previous round, budget and seed. The same " +
 		"build on the same architecture must produce the same bytes. No state is changed."
 	huma.Register(to, o, route.Handler(c, c.replayRound))

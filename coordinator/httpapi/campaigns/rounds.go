@@ -27,9 +27,9 @@ type roundWait struct {
 }
 
 func (c *routes) rounds(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds"), route.Handler(c, c.listRounds))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}", "show-round", "Get a round, optionally waiting until it is published", "Rounds"), route.Handler(c, c.showRound))
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round", "Download a round's canonical bytes", "Rounds"),
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds", api.RoleViewer), route.Handler(c, c.listRounds))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}", "show-round", "Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer), route.Handler(c, c.showRound))
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round", "Download a round's canonical bytes", "Rounds", api.RoleViewer),
 		"application/json", "The exact bytes of the decision. The same evidence, policy, space and seed give the same bytes"), c.canonicalRound)
 }
 

@@ -27,7 +27,7 @@ type deadlineRequest struct {
 
 // terms adds the routes that set a campaign's priority and deadline.
 func (c *routes) terms(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/priority", "prioritise-campaign", "Set a campaign's priority", "Campaigns")
+	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/priority", "prioritise-campaign", "Set a campaign's priority", "Campaigns", api.RoleTuner)
 	o.Description = "Applies to leases from now on; units in flight finish. It does not change which samples the campaign " +
 		"generates."
 	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *priorityRequest) (api.Campaign, error) {
@@ -37,7 +37,7 @@ func (c *routes) terms(to huma.API) {
 		}
 		return c.changeTerms(ctx, &state.ChangeTerms{Campaign: in.Name, Version: in.Body.Version, Priority: &priority, Author: in.Body.Author, Reason: in.Body.Reason})
 	}))
-	o = route.Operation(http.MethodPost, "/v1/campaigns/{name}/deadline", "set-deadline", "Set a campaign's deadline", "Campaigns")
+	o = route.Operation(http.MethodPost, "/v1/campaigns/{name}/deadline", "set-deadline", "Set a campaign's deadline", "Campaigns", api.RoleTuner)
 	o.Description = "Unless forced, a deadline that cannot be met is rejected, and the error names the earliest feasible one. A " +
 		"campaign that misses its deadline keeps running."
 	huma.Register(to, o, route.Handler(c, c.setDeadline))

@@ -32,7 +32,7 @@ type simulateIn struct {
 }
 
 func (c *routes) simulations(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/simulate", "simulate-policy", "Simulate what another policy would decide", "Campaigns")
+	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/simulate", "simulate-policy", "Simulate what another policy would decide", "Campaigns", api.RoleViewer)
 	o.Description = "Decides future or past rounds with a candidate policy, which need not be stored, and compares them with the " +
 		"campaign's own policy. No state is changed. Only one simulation runs at a time."
 	o.Metadata = map[string]any{route.EmbedsYAML: true}

@@ -24,7 +24,7 @@ type adoptSpaceRequest struct {
 }
 
 func (c *routes) spaceAdoption(to huma.API) {
-	adopt := route.Operation(http.MethodPost, "/v1/campaigns/{name}/space", "adopt-space", "Switch a campaign to another version of its space", "Campaigns")
+	adopt := route.Operation(http.MethodPost, "/v1/campaigns/{name}/space", "adopt-space", "Switch a campaign to another version of its space", "Campaigns", api.RoleTuner)
 	adopt.Description = "Takes effect from the next round. The version may differ from the current one only in its target. Rounds " +
 		"already decided keep their version. The request is idempotent."
 	huma.Register(to, adopt, route.Handler(c, c.adoptSpace))

@@ -29,7 +29,7 @@ type suspectsOf struct {
 
 func (c *routes) suspectRoutes(to huma.API) {
 	o := route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/suspects", "round-suspects",
-		"List failures that may be mislabelled", "Rounds")
+		"List failures that may be mislabelled", "Rounds", api.RoleViewer)
 	o.Description = "Covers the slices that the round quarantines or damps because more samples have not helped, and those " +
 		"forecast to be unlearnable. For each it lists failures of the newest sealed model version, one per group, " +
 		"highest loss first, with the references needed to inspect them."

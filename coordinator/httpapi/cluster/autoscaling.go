@@ -24,7 +24,7 @@ type machinesRequest struct {
 }
 
 func (c *routes) rentals(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/machines", "machines", "Get the desired size of each machine pool", "Workers")
+	o := route.Operation(http.MethodGet, "/v1/machines", "machines", "Get the desired size of each machine pool", "Workers", api.RoleViewer)
 	o.Description = "Returns the smallest and cheapest set of machines that finishes the open rounds in time. An autoscaler can " +
 		"poll this every minute. Workers belong to the pool that they name with --pool. Workers without a pool count " +
 		"as fixed capacity."

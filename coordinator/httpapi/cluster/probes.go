@@ -36,15 +36,15 @@ type demandRequest struct {
 
 // probes adds the routes for orchestrators and autoscalers, such as Kubernetes.
 func (c *routes) probes(to huma.API) {
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/healthz", "healthy", "Liveness probe", "Status"), "text/plain", "The process is responding, although it may still be starting"),
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/healthz", "healthy", "Liveness probe", "Status", api.RoleAnyone), "text/plain", "The process is responding, although it may still be starting"),
 		func(context.Context, *struct{}) (*huma.StreamResponse, error) {
 			return &huma.StreamResponse{Body: func(to huma.Context) {
 				to.SetHeader("Content-Type", "text/plain")
 				_, _ = io.WriteString(to.BodyWriter(), Healthy)
 			}}, nil
 		})
-	huma.Register(to, route.Operation(http.MethodGet, "/readyz", "ready", "Readiness probe: this node leads, or has caught up with the leader", "Status"), route.Handler(c, c.ready))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/demand", "demand", "Get the backlog for a generator's workers", "Workers"), route.Handler(c, c.demand))
+	huma.Register(to, route.Operation(http.MethodGet, "/readyz", "ready", "Readiness probe: this node leads, or has caught up with the leader", "Status", api.RoleAnyone), route.Handler(c, c.ready))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/demand", "demand", "Get the backlog for a generator's workers", "Workers", api.RoleViewer), route.Handler(c, c.demand))
 }
 
 func (c *routes) ready(ctx context.Context, in *readiness) (api.Node, error) {

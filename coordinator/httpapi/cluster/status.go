@@ -22,7 +22,7 @@ type query struct {
 }
 
 func (c *routes) status(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/status", "status", "Get the status of the node and its workers", "Status"), route.Handler(c, c.showStatus))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/status", "status", "Get the status of the node and its workers", "Status", api.RoleViewer), route.Handler(c, c.showStatus))
 	c.sql(to)
 }
 

@@ -15,7 +15,7 @@ type collection struct {
 }
 
 func (c *routes) collections(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/lake/collect", "collect-lake", "Garbage-collect the lake", "Lake")
+	o := route.Operation(http.MethodPost, "/v1/lake/collect", "collect-lake", "Garbage-collect the lake", "Lake", api.RoleOperator)
 	o.Description = "Closes the lake's epoch and deletes unreferenced objects from it and from earlier epochs. Also deletes " +
 		"staged files of settled or unknown units, such as those left by lost workers, and of imports that were " +
 		"abandoned a day ago. Concurrent writes are repeated under the open epoch, so committed data is never lost. " +

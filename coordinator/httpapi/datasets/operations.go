@@ -27,12 +27,12 @@ type operationOf struct {
 }
 
 func (c *routes) operations(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/operations", "operate", "Start a long-running publish, import or garbage collection", "Operations")
+	o := route.Operation(http.MethodPost, "/v1/operations", "operate", "Start a long-running publish, import or garbage collection", "Operations", api.RoleTuner)
 	o.Description = "An identical request joins the running operation. Operations are atomic: if the leader fails, the operation " +
 		"has either fully happened or not at all. Repeat the request to restart it on the new leader."
 	huma.Register(to, o, route.Handler(c, c.operate))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/operations", "list-operations", "List running and recently finished operations", "Operations"), route.Handler(c, c.listOperations))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/operations/{id}", "show-operation", "Get an operation's progress", "Operations"), route.Handler(c, c.showOperation))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/operations", "list-operations", "List running and recently finished operations", "Operations", api.RoleViewer), route.Handler(c, c.listOperations))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/operations/{id}", "show-operation", "Get an operation's progress", "Operations", api.RoleViewer), route.Handler(c, c.showOperation))
 }
 
 func (c *routes) operate(ctx context.Context, in *operate) (api.Operation, error) {

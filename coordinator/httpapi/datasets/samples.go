@@ -23,12 +23,12 @@ type wanted struct {
 const tarType = "application/x-tar"
 
 func (c *routes) samples(to huma.API) {
-	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/samples/{digest}", "sample", "Download a sample", "Samples"), tarType,
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/samples/{digest}", "sample", "Download a sample", "Samples", api.RoleViewer), tarType,
 		"A tar of the sample's members, named KEY.EXT"), c.sample)
-	huma.Register(to, route.Streams(route.Operation(http.MethodPost, "/v1/samples", "samples", "Download a batch of samples", "Samples"), tarType,
+	huma.Register(to, route.Streams(route.Operation(http.MethodPost, "/v1/samples", "samples", "Download a batch of samples", "Samples", api.RoleViewer), tarType,
 		"A tar in WebDataset layout: samples in request order, with the members of each adjacent"), c.manySamples)
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/samples/{digest}/why", "sample-why", "Get a sample's lineage", "Samples"), route.Handler(c, c.why))
-	o := route.Operation(http.MethodPost, "/v1/samples/withdraw", "withdraw-samples", "Withdraw bad samples", "Samples")
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/samples/{digest}/why", "sample-why", "Get a sample's lineage", "Samples", api.RoleViewer), route.Handler(c, c.why))
+	o := route.Operation(http.MethodPost, "/v1/samples/withdraw", "withdraw-samples", "Withdraw bad samples", "Samples", api.RoleTuner)
 	o.Description = "Their campaigns generate replacements with new seeds. Published versions keep their bytes, and carry an " +
 		"advisory."
 	huma.Register(to, o, route.Handler(c, c.withdraw))

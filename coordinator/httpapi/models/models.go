@@ -27,18 +27,18 @@ type training struct {
 }
 
 func (c *routes) models(to huma.API) {
-	seal := route.Operation(http.MethodPost, "/v1/models/{line}/{version}/seal", "seal-model", "Seal a model version", "Models")
+	seal := route.Operation(http.MethodPost, "/v1/models/{line}/{version}/seal", "seal-model", "Seal a model version", "Models", api.RoleTrainer)
 	seal.Description = "Closes the version to further outcomes and advances the campaigns that learn from its line. rows is the " +
 		"total over all posts. If examples were posted again, for example by a restarted job, rows may be the number " +
 		"of distinct examples; the last row of each then counts. In a distributed evaluation each process sends its " +
 		"rank and the number of ranks, and the last one seals the version. A version with outcomes for only part of a " +
 		"published evaluation set is still sealed, and is marked by the field partial."
 	huma.Register(to, seal, route.Handler(c, c.sealModel))
-	trained := route.Operation(http.MethodPost, "/v1/models/{line}/{version}/trained-on", "note-training", "Record a model version's training datasets", "Models")
+	trained := route.Operation(http.MethodPost, "/v1/models/{line}/{version}/trained-on", "note-training", "Record a model version's training datasets", "Models", api.RoleTrainer)
 	trained.Description = "Links samples to the models trained on them, and enables comparing the models of two dataset versions. It " +
 		"can be called at any time, including after sealing, and by several processes."
 	huma.Register(to, trained, route.Handler(c, c.noteTraining))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/models", "list-models", "List model versions", "Models"), route.Handler(c, c.listModels))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/models", "list-models", "List model versions", "Models", api.RoleViewer), route.Handler(c, c.listModels))
 }
 
 func (c *routes) sealModel(ctx context.Context, in *sealRequest) (api.Model, error) {

@@ -30,13 +30,13 @@ var memberTypes = map[string]string{".png": "image/png", ".jpg": "image/jpeg", "
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
 	const queue, tag = "/v1/campaigns/{name}/review", "Review"
-	huma.Register(to, route.Operation(http.MethodGet, queue, "review-queue", "List a campaign's review queue", tag), route.Handler(c, c.list))
-	record := route.Operation(http.MethodPost, queue, "record-verdicts", "Record a verdict on samples", tag)
+	huma.Register(to, route.Operation(http.MethodGet, queue, "review-queue", "List a campaign's review queue", tag, api.RoleViewer), route.Handler(c, c.list))
+	record := route.Operation(http.MethodPost, queue, "record-verdicts", "Record a verdict on samples", tag, api.RoleReviewer)
 	record.Description = "All verdicts and withdrawals take effect together, or none does. Repeating a verdict changes nothing. " +
 		"If a sample has another verdict, or was withdrawn meanwhile, the status is 409, and the problem names the sample and the other reviewer."
 	huma.Register(to, record, route.Handler(c, c.record))
-	huma.Register(to, route.Operation(http.MethodGet, queue+"/{sample}", "review-item", "Get a sample for review", tag), route.Handler(c, c.show))
-	files := route.Streams(route.Operation(http.MethodGet, queue+"/{sample}/files", "review-files", "Download a committed or kept sample", tag), tarType,
+	huma.Register(to, route.Operation(http.MethodGet, queue+"/{sample}", "review-item", "Get a sample for review", tag, api.RoleViewer), route.Handler(c, c.show))
+	files := route.Streams(route.Operation(http.MethodGet, queue+"/{sample}/files", "review-files", "Download a committed or kept sample", tag, api.RoleViewer), tarType,
 		"A tar of the sample's members, named KEY.EXT; or, with member, that member's bytes")
 	content := files.Responses["200"].Content
 	for _, kind := range append(slices.Collect(maps.Values(memberTypes)), binaryType) {

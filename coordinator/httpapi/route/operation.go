@@ -7,11 +7,15 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
 )
 
-// Operation describes a route, with the error statuses that are common to its method and path.
-func Operation(method, path, id, summary, tag string) huma.Operation {
+// Operation describes a route, with the error statuses that are common to its method and path. A caller needs role, or
+// one of the alternatives (C33).
+func Operation(method, path, id, summary, tag string, role api.Role, alternatives ...api.Role) huma.Operation {
 	o := huma.Operation{Method: method, Path: path, OperationID: id, Summary: summary, Tags: []string{tag},
+		Extensions:   map[string]any{api.RolesExtension: append([]api.Role{role}, alternatives...)},
 		MaxBodyBytes: MaxDocument, Errors: []int{http.StatusUnprocessableEntity, http.StatusInternalServerError, http.StatusServiceUnavailable}}
 	if strings.Contains(path, "{") {
 		o.Errors = append(o.Errors, http.StatusNotFound)
@@ -21,6 +25,12 @@ func Operation(method, path, id, summary, tag string) huma.Operation {
 			http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType)
 	}
 	return o
+}
+
+// Roles returns the roles that an operation declares, any of which may use it.
+func Roles(o *huma.Operation) []api.Role {
+	roles, _ := o.Extensions[api.RolesExtension].([]api.Role)
+	return roles
 }
 
 // Streams describes a route that writes its own response in a format other than JSON.

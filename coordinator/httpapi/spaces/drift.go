@@ -28,7 +28,7 @@ type observedOf struct {
 }
 
 func (c *routes) drifts(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/spaces/{name}/drift", "space-drift", "Compare deployment observations with the target", "Spaces")
+	o := route.Operation(http.MethodGet, "/v1/spaces/{name}/drift", "space-drift", "Compare deployment observations with the target", "Spaces", api.RoleViewer)
 	o.Description = "A factor has drifted if its observed shares differ significantly from the target. The test is " +
 		"anytime-valid: if the target is correct, the probability of ever reporting drift is at most 5%, however " +
 		"often it is run. The rows of a group count as one item."

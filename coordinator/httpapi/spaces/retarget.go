@@ -22,7 +22,7 @@ type retargetRequest struct {
 }
 
 func (c *routes) retargets(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/spaces/{name}/retarget", "retarget-space", "Update the target to the observed distribution", "Spaces")
+	o := route.Operation(http.MethodPost, "/v1/spaces/{name}/retarget", "retarget-space", "Update the target to the observed distribution", "Spaces", api.RoleTuner)
 	o.Description = "Creates the next version of the space, in which drifted factors have their observed shares, shrunk towards " +
 		"the old ones if observations are few. If the dependence of two factors has drifted, the later factor is " +
 		"conditioned on the earlier one. The rest of the document is unchanged. Campaigns that follow the target use " +

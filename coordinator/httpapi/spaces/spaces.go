@@ -22,11 +22,11 @@ factors:
 
 // spaces adds the routes that manage spaces.
 func (c *routes) spaces(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodPost, "/v1/spaces", "put-space", "Create or update a space", "Spaces"), route.Handler(c, c.putSpace))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/spaces", "put-space", "Create or update a space", "Spaces", api.RoleTuner), route.Handler(c, c.putSpace))
 	route.DescribeDocumentBody(to, "/v1/spaces", "space", spaceExample)
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/spaces", "list-spaces", "List spaces", "Spaces"), route.Handler(c, c.listSpaces))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/spaces/{name}", "show-space", "Get a space's document", "Spaces"), route.Handler(c, c.showSpace))
-	classes := route.Operation(http.MethodPost, "/v1/spaces/{name}/classes", "register-classes", "Assign numbers to object classes", "Spaces")
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/spaces", "list-spaces", "List spaces", "Spaces", api.RoleViewer), route.Handler(c, c.listSpaces))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/spaces/{name}", "show-space", "Get a space's document", "Spaces", api.RoleViewer), route.Handler(c, c.showSpace))
+	classes := route.Operation(http.MethodPost, "/v1/spaces/{name}/classes", "register-classes", "Assign numbers to object classes", "Spaces", api.RoleTrainer)
 	classes.Description = "Appends the classes and keypoints that are new to the space. Numbers never change, so all COCO and YOLO " +
 		"exports of a space agree. Send an empty list to read the classes."
 	huma.Register(to, classes, route.Handler(c, c.registerClasses))

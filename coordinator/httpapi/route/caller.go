@@ -1,0 +1,67 @@
+package route
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"hone/api"
+)
+
+// Kind is a kind of resource that can have an owner.
+type Kind = string
+
+// The kinds of resource. The owner of a worker, which may also be a gate machine, is a token's name.
+const (
+	Campaign Kind = "campaign"
+	Space    Kind = "space"
+	Policy   Kind = "policy"
+	Model    Kind = "model"
+	Dataset  Kind = "dataset"
+	Worker   Kind = "worker"
+)
+
+// Access holds the permissions of one request (C33). The authorisation middleware has checked the route's role, and
+// the owner of a resource that the path names. Handlers check what depends on the request's body.
+type Access interface {
+	// Caller returns who sent the request.
+	Caller() api.Caller
+	// Require returns an error unless the caller has the role. action completes the sentence "only the role R may".
+	Require(role api.Role, action string) error
+	// Own returns an error unless the caller may change the resource. If the resource does not exist yet, it becomes
+	// the caller's. declared is the owner that the request gives the resource, or "".
+	Own(ctx context.Context, kind Kind, name, declared string) error
+	// Redeem uses up the caller's token if it is a one-time token, and returns an error if another holder has done
+	// so. holder identifies the joining node, so that it can retry.
+	Redeem(ctx context.Context, holder string) error
+}
+
+type accessKey struct{}
+
+// WithAccess returns a context for a request with these permissions.
+func WithAccess(ctx context.Context, a Access) context.Context {
+	return context.WithValue(ctx, accessKey{}, a)
+}
+
+// AccessOf returns the permissions of a request. An API without the middleware allows everything.
+func AccessOf(ctx context.Context) Access {
+	if a, ok := ctx.Value(accessKey{}).(Access); ok {
+		return a
+	}
+	return unrestricted{}
+}
+
+// Caller returns who sent a request.
+func Caller(ctx context.Context) api.Caller { return AccessOf(ctx).Caller() }
+
+// Forbidden returns a problem with status 403.
+func Forbidden(format string, args ...any) *api.Problem {
+	return api.NewProblem(http.StatusForbidden, fmt.Sprintf(format, args...))
+}
+
+type unrestricted struct{}
+
+func (unrestricted) Caller() api.Caller                              { return api.Caller{Role: api.RoleOperator} }
+func (unrestricted) Require(api.Role, string) error                  { return nil }
+func (unrestricted) Own(context.Context, Kind, string, string) error { return nil }
+func (unrestricted) Redeem(context.Context, string) error            { return nil }
