@@ -132,7 +132,7 @@ func (in *Ingest) serve(c huma.Context, take func(huma.Context) (*api.Posted, er
 	}
 	problem := api.ProblemFrom(err)
 	if problem.Status >= 500 {
-		in.Logger.Warn("post failed", "path", c.Operation().Path, "space", c.Query("space"), "model", c.Query("model"), "error", err)
+		in.Logger.WarnContext(c.Context(), "post failed", "path", c.Operation().Path, "space", c.Query("space"), "model", c.Query("model"), "error", err)
 	}
 	if problem.Status == http.StatusServiceUnavailable {
 		c.SetHeader("Retry-After", "1")

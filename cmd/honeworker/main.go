@@ -30,7 +30,7 @@ func main() {
 	err := app.RunContext(ctx, os.Args)
 	stop()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "honeworker: "+err.Error())
+		fmt.Fprintln(app.ErrWriter, "honeworker: "+err.Error())
 		if _, ok := errors.AsType[*worker.Misuse](err); ok {
 			os.Exit(2)
 		}

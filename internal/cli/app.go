@@ -102,7 +102,7 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if err == nil {
 		err = app.RunContext(ctx, args)
 	}
-	return cmdutil.ExitCode(ctx, err, stderr)
+	return cmdutil.ExitCode(ctx, err, app.ErrWriter)
 }
 
 // NewApp returns the root command with all subcommands.

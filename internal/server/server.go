@@ -65,6 +65,7 @@ type Options struct {
 // stop before their dependencies: HTTP and ingest, then the workers' socket, so that their work in progress can
 // still be committed; then the coordinator; and last the view, which the coordinator reads.
 func Run(ctx context.Context, o Options) (err error) {
+	o.Logger = httpapi.WithRequestIDs(o.Logger)
 	listener, err := listenAt(ctx, "--listen", o.Listen, o.InsecureListen)
 	if err != nil {
 		return err
@@ -168,11 +169,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	memory.posts(&taking)
 	intake := ingest.New(taking)
 
-	mux := http.NewServeMux()
+	mux, requests := http.NewServeMux(), httpapi.NewRequestLog(o.Logger)
 	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies())
 	httpapi.Register(routes, httpapi.Options{
 		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{view},
-		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(),
+		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), Responses: requests.Responses,
 	})
 	intake.Register(routes)
 	RegisterWorkers(mux, routes, hub)
@@ -186,7 +187,7 @@ func Run(ctx context.Context, o Options) (err error) {
 			return nil
 		},
 		func(ctx context.Context) error {
-			return RunHTTP(ctx, listener, httpapi.Drain(hostCheck.Guard(httpapi.Front(coord, mux))), func() {
+			return RunHTTP(ctx, listener, requests.Wrap(httpapi.Drain(hostCheck.Guard(httpapi.Front(coord, mux)))), func() {
 				noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(leaderless(node)) })
 				defer noLeader.Stop()
 				select {

@@ -153,7 +153,7 @@ type canonical struct {
 	Body        []byte
 }
 
-func (c *routes) canonicalRound(_ context.Context, in *roundOf) (*canonical, error) {
+func (c *routes) canonicalRound(ctx context.Context, in *roundOf) (*canonical, error) {
 	var out *canonical
 	c.Node.View(func(s *state.State) {
 		if round, ok := s.Round(in.Name, in.Number); ok {
@@ -161,7 +161,7 @@ func (c *routes) canonicalRound(_ context.Context, in *roundOf) (*canonical, err
 		}
 	})
 	if out == nil {
-		return nil, c.Problem(loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number))
+		return nil, c.Problem(ctx, loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number))
 	}
 	return out, nil
 }

@@ -153,7 +153,7 @@ const (
 // watchCampaign sends the campaign whenever it has changed.
 func (c *routes) watchCampaign(ctx context.Context, in *route.Named) (*huma.StreamResponse, error) {
 	if _, err := c.showCampaign(ctx, in); err != nil {
-		return nil, c.Problem(err)
+		return nil, c.Problem(ctx, err)
 	}
 	return &huma.StreamResponse{Body: func(answer huma.Context) {
 		answer.SetHeader("Content-Type", api.NDJSON)

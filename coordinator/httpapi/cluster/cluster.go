@@ -85,15 +85,15 @@ func (c *routes) verify(ctx context.Context, _ *struct{}) (api.Verification, err
 	return c.Node.Compare(ctx)
 }
 
-func (c *routes) confirmClock(context.Context, *struct{}) (api.Cluster, error) {
+func (c *routes) confirmClock(ctx context.Context, _ *struct{}) (api.Cluster, error) {
 	c.Node.ConfirmClock()
 	return c.Node.Members()
 }
 
-func (c *routes) snapshot(context.Context, *struct{}) (*huma.StreamResponse, error) {
+func (c *routes) snapshot(ctx context.Context, _ *struct{}) (*huma.StreamResponse, error) {
 	frozen, err := c.Node.Snapshot()
 	if err != nil {
-		return nil, c.Problem(err)
+		return nil, c.Problem(ctx, err)
 	}
 	return &huma.StreamResponse{Body: func(to huma.Context) {
 		to.SetHeader("Content-Type", "application/octet-stream")

@@ -12,6 +12,8 @@ var (
 		"Sequence number of the latest change in the node's replicated state.")
 	viewSequenceMetric = newMetric("hone_view_sequence", prometheus.GaugeValue, everyNode,
 		"Sequence number of the latest change that SQL queries on the node can see.")
+	responsesMetric = newMetric("hone_http_responses_total", prometheus.CounterValue, everyNode,
+		"Total number of HTTP responses, by status code.", "code")
 	campaignsMetric = newMetric("hone_campaigns", prometheus.GaugeValue, leaderOnly,
 		"Number of campaigns, by state: running, paused, done, done_short or closed.", "state")
 	campaignsHaltedMetric = newMetric("hone_campaigns_halted", prometheus.GaugeValue, leaderOnly,

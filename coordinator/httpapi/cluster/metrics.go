@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -53,6 +54,11 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 	leadingMetric.emit(to, map[bool]float64{true: 1}[leads])
 	sequenceMetric.emit(to, float64(g.Node.Sequence()))
 	viewSequenceMetric.emit(to, float64(g.Queries.Sequence()))
+	if g.Responses != nil {
+		for status, count := range g.Responses() {
+			responsesMetric.emit(to, float64(count), strconv.Itoa(status))
+		}
+	}
 	if !leads {
 		return
 	}

@@ -90,7 +90,7 @@ func (c *routes) table(ctx huma.Context, q *api.Query) {
 	_, w := humago.Unwrap(ctx)
 	answer, err := c.query(ctx.Context(), &query{Body: *q})
 	if err != nil {
-		if p, ok := errors.AsType[*api.Problem](c.Problem(err)); ok {
+		if p, ok := errors.AsType[*api.Problem](c.Problem(ctx.Context(), err)); ok {
 			route.WriteProblem(w, p)
 		}
 		return
@@ -143,7 +143,7 @@ func (c *routes) stream(ctx huma.Context, q *api.Query, format string) {
 		}
 		panic(http.ErrAbortHandler)
 	default:
-		if p, ok := errors.AsType[*api.Problem](c.Problem(err)); ok {
+		if p, ok := errors.AsType[*api.Problem](c.Problem(ctx.Context(), err)); ok {
 			route.WriteProblem(w, p)
 		}
 	}

@@ -66,7 +66,7 @@ func (c *routes) downloadStaged(ctx context.Context, in *stagedAs) (*huma.Stream
 		err = loop.NotFound("name", "%s of unit %s is not staged", in.Name, in.Unit)
 	}
 	if err != nil {
-		return nil, c.Problem(err)
+		return nil, c.Problem(ctx, err)
 	}
 	return &huma.StreamResponse{Body: func(answer huma.Context) {
 		defer file.Close()

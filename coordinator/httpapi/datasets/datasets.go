@@ -143,11 +143,11 @@ func (c *routes) retireDataset(ctx context.Context, in *retireRequest) (out api.
 func (c *routes) manifest(ctx context.Context, in *datasetOf) (*huma.StreamResponse, error) {
 	d, err := c.DatasetVersion(in.Name, in.Version)
 	if err != nil {
-		return nil, c.Problem(err)
+		return nil, c.Problem(ctx, err)
 	}
 	object, size, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
 	if err != nil {
-		return nil, c.Problem(fmt.Errorf("open manifest: %w", err))
+		return nil, c.Problem(ctx, fmt.Errorf("open manifest: %w", err))
 	}
 	return &huma.StreamResponse{Body: func(answer huma.Context) {
 		defer object.Close()

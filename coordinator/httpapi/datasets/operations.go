@@ -112,7 +112,7 @@ func (c *routes) begin(what *api.Operate) (*operations.Operation, error) {
 	return book.Begin(as, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
 		result, err := work(ctx, at)
 		if err != nil {
-			return api.OperationResult{}, c.Problem(err)
+			return api.OperationResult{}, c.Problem(ctx, err)
 		}
 		return result, nil
 	}), nil

@@ -30,23 +30,23 @@ type rowsOf struct {
 func (c *routes) rows(ctx context.Context, in *rowsOf) (*huma.StreamResponse, error) {
 	d, err := c.DatasetVersion(in.Name, in.Version)
 	if err != nil {
-		return nil, c.Problem(err)
+		return nil, c.Problem(ctx, err)
 	}
 	if uint64(in.From) > d.Samples {
-		return nil, c.Problem(&loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d has only %d rows", in.Name, in.Version, d.Samples)})
+		return nil, c.Problem(ctx, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d has only %d rows", in.Name, in.Version, d.Samples)})
 	}
 	x, err := c.newExpansion(ctx, &d)
 	if err != nil {
-		return nil, c.Problem(err)
+		return nil, c.Problem(ctx, err)
 	}
 	if err := c.addProvenance(ctx, x); err != nil {
 		x.close()
-		return nil, c.Problem(err)
+		return nil, c.Problem(ctx, err)
 	}
 	object, _, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
 	if err != nil {
 		x.close()
-		return nil, c.Problem(fmt.Errorf("open manifest: %w", err))
+		return nil, c.Problem(ctx, fmt.Errorf("open manifest: %w", err))
 	}
 	return &huma.StreamResponse{Body: func(answer huma.Context) {
 		defer object.Close()

@@ -37,11 +37,11 @@ func (c *routes) samples(to huma.API) {
 func (c *routes) sample(ctx context.Context, in *digestOf) (*huma.StreamResponse, error) {
 	digest, err := loop.ParseDigest(in.Digest)
 	if err != nil {
-		return nil, c.Problem(err)
+		return nil, c.Problem(ctx, err)
 	}
 	at, err := c.located(ctx, []loop.Digest{digest})
 	if err != nil {
-		return nil, c.Problem(err)
+		return nil, c.Problem(ctx, err)
 	}
 	return c.send(ctx, at), nil
 }
@@ -49,7 +49,7 @@ func (c *routes) sample(ctx context.Context, in *digestOf) (*huma.StreamResponse
 func (c *routes) manySamples(ctx context.Context, in *wanted) (*huma.StreamResponse, error) {
 	at, err := c.wanted(ctx, &in.Body)
 	if err != nil {
-		return nil, c.Problem(err)
+		return nil, c.Problem(ctx, err)
 	}
 	return c.send(ctx, at), nil
 }

@@ -161,7 +161,7 @@ type filesRequest struct {
 func (c *routes) files(ctx context.Context, in *filesRequest) (*huma.StreamResponse, error) {
 	body, kind, err := c.file(ctx, in)
 	if err != nil {
-		return nil, c.Problem(err)
+		return nil, c.Problem(ctx, err)
 	}
 	return &huma.StreamResponse{Body: func(answer huma.Context) {
 		answer.SetHeader("Content-Type", kind)

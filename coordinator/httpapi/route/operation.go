@@ -69,11 +69,13 @@ type Body[T any] struct{ Body T }
 
 // Handler adapts a function to a huma handler, and converts its error to a problem document. c is a [Server], or
 // a type that embeds one.
-func Handler[I, O any](c interface{ Problem(error) error }, f func(context.Context, *I) (O, error)) func(context.Context, *I) (*Body[O], error) {
+func Handler[I, O any](c interface {
+	Problem(context.Context, error) error
+}, f func(context.Context, *I) (O, error)) func(context.Context, *I) (*Body[O], error) {
 	return func(ctx context.Context, in *I) (*Body[O], error) {
 		out, err := f(ctx, in)
 		if err != nil {
-			return nil, c.Problem(err)
+			return nil, c.Problem(ctx, err)
 		}
 		return &Body[O]{out}, nil
 	}

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,12 +14,15 @@ import (
 
 // Problem converts an error to a problem document. The errors in a document are listed individually, each with its
 // line and column.
-func (c *Server) Problem(err error) error {
+func (c *Server) Problem(ctx context.Context, err error) error {
 	mistakes, ok := errors.AsType[spec.Errors](err)
 	if !ok {
 		p := api.ProblemFrom(err)
 		if p.Status == http.StatusInternalServerError {
-			c.Logger.Error("a request failed", "error", err)
+			c.Logger.ErrorContext(ctx, "a request failed", "error", err)
+			if id := RequestID(ctx); id != "" {
+				p = api.NewProblem(p.Status, p.Detail+" (request ID "+id+")")
+			}
 		}
 		return p
 	}

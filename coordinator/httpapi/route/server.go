@@ -21,6 +21,8 @@ type Options struct {
 	Samples     Samples
 	Queries     Queries
 	Logger      *slog.Logger
+	// Responses returns the number of HTTP responses by status. It may be nil.
+	Responses func() map[int]uint64
 	// Version is the build version.
 	Version string
 	// Started is when the node started. The status route reports the uptime from it.

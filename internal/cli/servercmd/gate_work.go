@@ -44,6 +44,7 @@ Examples:
 			worker.StartTimeoutFlag(),
 			&cli.DurationFlag{Name: "grace", Value: 25 * time.Second, Usage: "the `TIME` allowed for finishing batches at shutdown; the rest go to another machine"},
 			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
+			worker.LogFormatFlag(),
 		},
 		Action: func(c *cli.Context) error {
 			if _, err := cmdutil.Arguments(c); err != nil {

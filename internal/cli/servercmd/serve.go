@@ -61,6 +61,7 @@ Examples:
 			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a gate program to check one sample or batch, such as 90s"},
 			worker.StartTimeoutFlag(),
 			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
+			worker.LogFormatFlag(),
 		}, peerFlags()...),
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 0 {

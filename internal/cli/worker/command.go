@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -56,6 +55,7 @@ Examples:
 			&cli.DurationFlag{Name: "unit-timeout", Value: 10 * time.Minute, Usage: "the `TIME` limit for generating one unit, such as 90s"},
 			&cli.DurationFlag{Name: "grace", Value: 90 * time.Second, Usage: "shutdown grace period, in `TIME`: at most the time before the worker is killed. Units that cannot finish in time are returned at once"},
 			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
+			LogFormatFlag(),
 		}, append(gpuFlags(), spotFlags()...)...),
 		Action: func(c *cli.Context) (err error) {
 			if c.NArg() > 0 {
@@ -133,15 +133,6 @@ Examples:
 			return work(c.Context)
 		},
 	}
-}
-
-// Logger returns a logger that writes warnings and errors to stderr, and with --verbose also info messages.
-func Logger(c *cli.Context) *slog.Logger {
-	level := slog.LevelWarn
-	if c.Bool("verbose") {
-		level = slog.LevelInfo
-	}
-	return slog.New(slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: level}))
 }
 
 // Misuse is a command-line usage error.
