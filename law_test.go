@@ -101,6 +101,8 @@ var law = map[string]struct {
 
 	"internal/filelock": {},
 
+	"internal/ca": {hone: []string{"loop", "api"}},
+
 	"internal/gpu": {hone: []string{"loop"}},
 
 	"internal/lake":          {hone: []string{"loop", "spec", "api", "internal/fault", "internal/lake/laketest"}, modules: []string{"*"}},

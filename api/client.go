@@ -28,6 +28,7 @@ type Client struct {
 	// Servers are the nodes that requests may go to.
 	Servers *Servers
 	// Token, if set, is sent as a bearer token to the configured servers, except those whose URL includes a user.
+	// For a secure cluster use NewWithToken, which also makes the client trust the cluster's CA.
 	Token string
 	// HTTP sends the requests. Leave its Timeout at 0, because downloads and long polls take a long time.
 	HTTP *http.Client
@@ -53,6 +54,11 @@ type Client struct {
 	invalid error
 	// probes counts leader probes, to rotate them among the nodes.
 	probes *atomic.Uint64
+	// pins are the token's. public lists the hosts that may have a public certificate instead, and pinned is the
+	// transport that checks both.
+	pins   []CAPin
+	public []string
+	pinned http.RoundTripper
 }
 
 // New returns a client for one server, e.g. "http://127.0.0.1:7070", or for a comma-separated list of cluster
@@ -252,11 +258,15 @@ func (c *Client) finalResponse(answer *http.Response, server string) (*http.Resp
 	return nil, p
 }
 
-// combineFailures combines the failures of all servers into one Problem.
+// combineFailures combines the failures of all servers into one Problem, or a TrustError if none is trusted.
 func combineFailures(failures []serverFailure) error {
-	responded := false
+	responded, untrusted := false, true
 	for _, t := range failures {
-		responded = responded || t.responded
+		_, rejected := errors.AsType[*TrustError](t.err)
+		responded, untrusted = responded || t.responded, untrusted && rejected
+	}
+	if untrusted { // a retry would not help
+		return fmt.Errorf("%s: %w", failures[0].server, failures[0].err)
 	}
 	var p *Problem
 	if first := failures[0]; len(failures) > 1 {
@@ -370,7 +380,7 @@ func (c *Client) once(ctx context.Context, r request, server string) (*http.Resp
 		if u, ok := errors.AsType[*url.Error](err); ok {
 			err = u.Err
 		}
-		return nil, &noResponseError{err}
+		return nil, &noResponseError{explainCertificate(err)}
 	}
 	return answer, nil
 }

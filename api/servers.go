@@ -81,13 +81,14 @@ func redact(text string) string {
 	return "..." + text[at:]
 }
 
-// Credentials returns the Authorization header for a server. It returns "" for a server that was not configured,
-// because a redirect can point anywhere.
+// Credentials returns the Authorization header for a server. A redirect can point anywhere, so a server that was not
+// configured gets the token only if the connection to it checks the pin (C34).
 func (c *Client) Credentials(server string) string {
 	if user := c.Servers.users[server]; user != "" {
 		return user
 	}
-	if token := strings.TrimSpace(c.Token); token != "" && slices.Contains(c.Servers.given, server) {
+	checked := c.pinned != nil && c.HTTP.Transport == c.pinned && strings.HasPrefix(server, "https://")
+	if token := strings.TrimSpace(c.Token); token != "" && (checked || slices.Contains(c.Servers.given, server)) {
 		return "Bearer " + token
 	}
 	return ""

@@ -1,0 +1,207 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/hex"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/loop"
+)
+
+// CAPin identifies a CA: it is the SHA-256 of its certificate's SubjectPublicKeyInfo (RFC 7469).
+type CAPin [32]byte
+
+// PinOf returns the pin of a CA's certificate.
+func PinOf(ca *x509.Certificate) CAPin { return sha256.Sum256(ca.RawSubjectPublicKeyInfo) }
+
+// String abbreviates the pin for messages.
+func (p CAPin) String() string { return hex.EncodeToString(p[:6]) }
+
+// PinnedProtocol is offered in ALPN, beside HTTP/1.1, by clients that have a pin. A node then presents the certificate
+// from the cluster's CA, even if it has a public one for that host name.
+const PinnedProtocol = "hone-pinned"
+
+// CAPath is where a secure node serves the certificate of the cluster's CA, as PEM, without authentication.
+const CAPath = "/ca.pem"
+
+// TrustError means that a server's certificate was rejected. Nothing was sent to that server.
+type TrustError struct{ Reason string }
+
+func (e *TrustError) Error() string { return e.Reason }
+
+// VerifyPinned checks a peer's chain, which must include a pinned CA, and returns a *TrustError or nil. It ignores
+// host names: a cluster's CA certifies only its nodes, so they may be reached by any address (C34).
+func VerifyPinned(chain []*x509.Certificate, pins []CAPin, now time.Time) error {
+	i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return slices.Contains(pins, PinOf(c)) })
+	if i < 1 {
+		return &TrustError{fmt.Sprintf("the server's certificate is not from the CA that the token pins (%s): the token is for another cluster, the cluster has a new CA, or a proxy terminates TLS", pins[0])}
+	}
+	roots := x509.NewCertPool()
+	roots.AddCert(chain[i])
+	_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now})
+	return explainCertificate(err)
+}
+
+// explainCertificate converts an error of certificate verification to a *TrustError with a remedy. It returns any
+// other error unchanged.
+func explainCertificate(err error) error {
+	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
+	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
+	_, misnamed := errors.AsType[x509.HostnameError](err)
+	switch {
+	case isInvalid && invalid.Reason == x509.Expired:
+		return &TrustError{fmt.Sprintf("the server's certificate has expired or is not valid yet (%s): check the clocks of both machines, or renew the certificate if it is your own", invalid.Detail)}
+	case unknown:
+		return &TrustError{"the server's certificate is from an unknown CA: for a secure cluster, set HONE_TOKEN or HONE_TOKEN_FILE to one of its tokens; for a proxy, name its CA in SSL_CERT_FILE"}
+	case isInvalid, misnamed:
+		return &TrustError{"the server's certificate is rejected: " + err.Error()}
+	}
+	return err
+}
+
+// NewWithToken is [New] with a bearer token. A Hone token also supplies the servers, if the list is "", and the CA to
+// trust; the default scheme is then https. Servers that the list adds to the token's may instead have a certificate
+// from one of the system's CAs, as a proxy has.
+func NewWithToken(servers, token string) *Client {
+	t, err := ParseToken(token)
+	if err != nil {
+		c := New(servers)
+		if c.Token = token; IsToken(token) {
+			c.invalid = err
+		}
+		return c
+	}
+	list := strings.Split(cmp.Or(strings.TrimSpace(servers), strings.Join(t.Servers, ",")), ",")
+	for i, server := range list {
+		if server = strings.TrimSpace(server); server != "" && !strings.Contains(server, "://") {
+			list[i] = "https://" + server
+		}
+	}
+	c := New(strings.Join(list, ","))
+	c.Token = token
+	var public []string
+	for _, server := range c.Servers.given {
+		u, err := url.Parse(server)
+		switch {
+		case err != nil || slices.Contains(t.Servers, server): // New has rejected an invalid URL
+		case u.Scheme == "https":
+			public = append(public, u.Hostname())
+		case u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback():
+			c.invalid = cmp.Or(c.invalid, error(&loop.Error{Field: "server", Problem: server + " would receive the token unencrypted",
+				Remedy: "write https://, or omit --server and HONE_SERVER to use the token's addresses"}))
+		}
+	}
+	if len(t.Pins) > 0 {
+		c.pins, c.public = t.Pins, public
+		c.SetTransport(c.HTTP.Transport.(*http.Transport))
+	}
+	return c
+}
+
+// Err returns the error in the client's servers or token, which every request would return.
+func (c *Client) Err() error { return c.invalid }
+
+// TLSConfig returns a new TLS configuration that trusts what the client trusts, or nil if the client has no pin.
+func (c *Client) TLSConfig() *tls.Config {
+	if len(c.pins) == 0 {
+		return nil
+	}
+	return &tls.Config{
+		InsecureSkipVerify:          true, // VerifyConnection replaces the default verification
+		VerifyConnection:            c.verify,
+		NextProtos:                  []string{PinnedProtocol, "http/1.1"},
+		DynamicRecordSizingDisabled: true,
+	}
+}
+
+// verify accepts a certificate from a pinned CA, or a public one for a host that the user named.
+func (c *Client) verify(s tls.ConnectionState) error {
+	err := VerifyPinned(s.PeerCertificates, c.pins, time.Now())
+	if err == nil {
+		return nil
+	}
+	for _, host := range c.public {
+		if s.ServerName != "" && !strings.EqualFold(s.ServerName, strings.TrimSuffix(host, ".")) { // it is "" for an IP address
+			continue
+		}
+		intermediates := x509.NewCertPool()
+		for _, certificate := range s.PeerCertificates[1:] {
+			intermediates.AddCert(certificate)
+		}
+		_, problem := s.PeerCertificates[0].Verify(x509.VerifyOptions{DNSName: host, Intermediates: intermediates})
+		if problem == nil {
+			return nil
+		}
+		if _, invalid := errors.AsType[x509.CertificateInvalidError](problem); invalid {
+			err = explainCertificate(problem)
+		}
+	}
+	return err
+}
+
+// SetTransport makes the client connect through t or, if it has a pin, through a copy of t that checks the pin.
+func (c *Client) SetTransport(t *http.Transport) {
+	if config := c.TLSConfig(); config != nil {
+		t = t.Clone()
+		t.TLSClientConfig, t.ForceAttemptHTTP2, t.TLSNextProto = config, false, nil
+		c.pinned = t
+	}
+	c.HTTP = &http.Client{Transport: t}
+}
+
+// CA returns the certificate of the cluster's CA as PEM, followed by its successor's if there is one.
+func (c *Client) CA(ctx context.Context) ([]byte, error) {
+	text, _, err := c.fetchCA(ctx)
+	return text, err
+}
+
+// fetchCA also reports whether the client reached a node itself, and not a proxy or a public certificate.
+func (c *Client) fetchCA(ctx context.Context) (text []byte, direct bool, err error) {
+	answer, err := c.send(ctx, request{method: http.MethodGet, path: CAPath})
+	if errors.Is(err, loop.ErrNotFound) {
+		return nil, false, loop.NotFound("server", "%s has no CA and uses no tokens: start it with --secure", c.Servers)
+	} else if err != nil {
+		return nil, false, err
+	}
+	defer answer.Body.Close()
+	text, err = io.ReadAll(io.LimitReader(answer.Body, 64<<10))
+	return text, len(c.pins) > 0 && answer.TLS != nil && VerifyPinned(answer.TLS.PeerCertificates, c.pins, time.Now()) == nil, err
+}
+
+// GenerateToken returns a random token, which the cluster does not know yet, with the addresses of all nodes and the pins of
+// their CA. If the client reaches the cluster through a proxy, the token has the proxy's address instead.
+func (c *Client) GenerateToken(ctx context.Context) (Token, error) {
+	t := GenerateToken()
+	text, direct, err := c.fetchCA(ctx)
+	if err != nil || !direct {
+		t.Servers = slices.Clone(c.Servers.given)
+		return t, err
+	}
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		certificate, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			return t, fmt.Errorf("GET %s: %w", CAPath, err)
+		}
+		t.Pins = append(t.Pins, PinOf(certificate))
+	}
+	cluster, err := c.Cluster(ctx)
+	for _, m := range cluster.Members {
+		if _, address, ok := strings.Cut(m.URL, "://"); ok {
+			t.Servers = append(t.Servers, "https://"+address) // a node that is migrating to TLS registers http
+		}
+	}
+	return t, err
+}

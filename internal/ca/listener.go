@@ -1,0 +1,125 @@
+package ca
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// handshakeTimeout bounds the time from accepting a connection to the end of its TLS handshake.
+const handshakeTimeout = 10 * time.Second
+
+// recordHandshake is the first byte of a TLS connection (RFC 8446, 5.1).
+const recordHandshake = 22
+
+// NewListener returns a listener whose connections have completed their TLS handshake. If plaintext is true, it also
+// returns, unchanged, the TCP connections that do not begin with one. Handshakes run concurrently, and failed ones are
+// dropped silently: the client knows the reason, and anybody could fill the log with them.
+func NewListener(inner net.Listener, config *tls.Config, plaintext bool) net.Listener {
+	l := &listener{Listener: inner, config: config, plaintext: plaintext, results: make(chan accepted), stopped: make(chan struct{})}
+	l.ctx, l.cancel = context.WithCancel(context.Background())
+	return l
+}
+
+type listener struct {
+	net.Listener
+	config    *tls.Config
+	plaintext bool
+
+	start   sync.Once
+	results chan accepted
+	ctx     context.Context
+	cancel  context.CancelFunc
+	// stopped is closed once the inner listener is no longer used.
+	stopped chan struct{}
+}
+
+type accepted struct {
+	conn net.Conn
+	err  error
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	l.start.Do(func() { go l.run() })
+	select {
+	case r := <-l.results:
+		return r.conn, r.err
+	case <-l.ctx.Done():
+		return nil, net.ErrClosed
+	}
+}
+
+// Close also closes the connections that Accept has not returned yet.
+func (l *listener) Close() error {
+	l.cancel()
+	err := l.Listener.Close()
+	l.start.Do(func() { close(l.stopped) })
+	<-l.stopped
+	return err
+}
+
+func (l *listener) run() {
+	defer close(l.stopped)
+	for l.ctx.Err() == nil {
+		conn, err := l.Listener.Accept()
+		if err != nil {
+			l.deliver(accepted{err: err}) // the caller decides whether to back off or stop
+			continue
+		}
+		go func() {
+			if ready, err := l.negotiate(conn); err != nil || !l.deliver(accepted{conn: ready}) {
+				_ = conn.Close()
+			}
+		}()
+	}
+}
+
+func (l *listener) deliver(r accepted) bool {
+	select {
+	case l.results <- r:
+		return true
+	case <-l.ctx.Done():
+		return false
+	}
+}
+
+func (l *listener) negotiate(conn net.Conn) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(l.ctx, handshakeTimeout)
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	if l.plaintext {
+		if first, err := peek(conn); err != nil || first != recordHandshake {
+			return conn, err
+		}
+	}
+	secured := tls.Server(conn, l.config)
+	return secured, secured.Handshake()
+}
+
+// peek returns a socket's first byte without consuming it.
+func peek(conn net.Conn) (byte, error) {
+	socket, ok := conn.(syscall.Conn)
+	if !ok {
+		return 0, errors.ErrUnsupported
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+	var first [1]byte
+	var n int
+	var failure error
+	err = raw.Read(func(fd uintptr) bool {
+		n, _, failure = syscall.Recvfrom(int(fd), first[:], syscall.MSG_PEEK)
+		return !errors.Is(failure, syscall.EAGAIN)
+	})
+	if err = errors.Join(err, failure); err == nil && n == 0 {
+		err = io.EOF
+	}
+	return first[0], err
+}
