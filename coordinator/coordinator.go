@@ -37,6 +37,12 @@ type PartWriter interface {
 	WriteManifest(ctx context.Context, epoch uint64, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, err error)
 }
 
+// DeltaWriter is an optional extension of [PartWriter]. Package lake implements it.
+type DeltaWriter interface {
+	// WriteDelta is like WriteManifest, but stores the difference from the two objects with the given keys, if it can.
+	WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseAddresses, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, isDelta bool, err error)
+}
+
 // Staging holds the bytes that workers upload for the gates (C19). Package lake implements it.
 type Staging interface {
 	OpenStaged(ctx context.Context, worker, unitID, name string) (io.ReadCloser, int64, error)

@@ -63,7 +63,7 @@ func (c *conductor) publish(ctx context.Context, campaign *state.Campaign, domai
 			}
 			command.Audit = &audit.Audit
 		}
-		err = t.writeManifest(ctx, epoch, wanted, command.Selection, &command, func(int64, int64) {})
+		err = t.writeManifest(ctx, frozen, epoch, wanted, command.Selection, &command, func(int64, int64) {})
 		fault.Point("publish-written")
 		return state.Command{Publish: &command}, err
 	})
@@ -76,7 +76,7 @@ func (c *conductor) publish(ctx context.Context, campaign *state.Campaign, domai
 
 // writeManifest writes the manifest and the addresses of the samples that the command selects. The view must yield
 // exactly the samples that state has committed, in the same order; if the two disagree, nothing is published.
-func (t *term) writeManifest(ctx context.Context, epoch uint64, wanted loop.Selection, committed []state.Selected, command *state.Publish, at operations.At) (err error) {
+func (t *term) writeManifest(ctx context.Context, frozen *state.Frozen, epoch uint64, wanted loop.Selection, committed []state.Selected, command *state.Publish, at operations.At) (err error) {
 	rows := countSelected(command.Selection)
 	expected, stop := iter.Pull2(names(committed))
 	defer stop()
@@ -112,7 +112,17 @@ func (t *term) writeManifest(ctx context.Context, epoch uint64, wanted loop.Sele
 			broken = fmt.Errorf("the view lacks index %d of round %d, %s component %d, which state has committed", index, of.Round, of.Domain, of.Component)
 		}
 	}
-	command.Manifest, command.Addresses, err = t.c.o.Parts.WriteManifest(ctx, epoch, command.Name, int64(rows), samples)
+	base, hasBase := frozen.DeltaBase(command.Name, command.Version)
+	// The versions of an evaluation set share no samples.
+	if deltas, ok := t.c.o.Parts.(DeltaWriter); ok && hasBase && wanted.Domain == loop.Train {
+		var isDelta bool
+		command.Manifest, command.Addresses, isDelta, err = deltas.WriteDelta(ctx, epoch, base.Manifest.Key, base.Addresses.Key, command.Name, int64(rows), samples)
+		if isDelta {
+			command.Base = base.Version
+		}
+	} else {
+		command.Manifest, command.Addresses, err = t.c.o.Parts.WriteManifest(ctx, epoch, command.Name, int64(rows), samples)
+	}
 	if broken != nil {
 		return broken
 	}

@@ -103,7 +103,7 @@ func (p *republication) publish(ctx context.Context) (latest state.DatasetVersio
 		return latest, false, 0, err
 	}
 	wanted.AtLeast = command.Sequence
-	if err := p.t.writeManifest(ctx, p.epoch, wanted, committed, &command, p.at); err != nil {
+	if err := p.t.writeManifest(ctx, frozen, p.epoch, wanted, committed, &command, p.at); err != nil {
 		return latest, false, 0, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
 	if latest.Version == 0 || latest.Manifest.Digest != command.Manifest.Digest {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 	"io/fs"
 	"os"
@@ -170,24 +169,18 @@ func (c *checker) version(version, name string) manifest {
 	if m.name != name {
 		c.t.Errorf("%s: the manifest is of %s", version, m.name)
 	}
-	text, err := os.ReadFile(filepath.Join(c.lake, filepath.FromSlash(published.Addresses.Key)))
-	if err != nil {
-		c.t.Fatal(err)
+	if digest := loop.Digest(sha256.Sum256(m.bytes)); published.Base != 0 && digest != published.Manifest.Digest {
+		c.t.Errorf("%s: the delta expands to %s, not to %s", version, digest, published.Manifest.Digest)
 	}
-	lines := strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
-	var packs []string
+	_, addresses := c.lines(published.Addresses.Key)
 	row := 0
-	for _, line := range lines[1:] {
-		var pack struct{ Pack string }
-		if json.Unmarshal([]byte(line), &pack) == nil {
-			packs = append(packs, pack.Pack)
-			continue
-		}
-		var at [3]int
-		if err := json.Unmarshal([]byte(line), &at); err != nil || at[0] >= len(packs) || row >= len(m.rows) {
+	for _, line := range addresses {
+		var pack string
+		var offset, length int
+		if _, err := fmt.Sscan(line, &pack, &offset, &length); err != nil || row >= len(m.rows) {
 			c.t.Fatalf("%s: address %q of row %d: %v", version, line, row, err)
 		}
-		c.lies(version, m.rows[row].Digest, packs[at[0]], at[1], at[2])
+		c.lies(version, m.rows[row].Digest, pack, offset, length)
 		row++
 	}
 	if row != len(m.rows) {

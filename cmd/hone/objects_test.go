@@ -11,7 +11,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -39,7 +41,46 @@ func (c *checker) object(key string, b []byte) {
 		c.parts[key] = c.readPart(key, b)
 	case "ndjson":
 		c.manifests[key] = c.readManifest(key, b)
+	case "delta":
+		header, rows := c.lines(key)
+		c.manifests[key] = c.readManifest(key, fmt.Appendf(nil, `{"hone":"manifest/1","name":%q,"rows":%.0f}`+"\n%s\n", header["name"], header["rows"], strings.Join(rows, "\n")))
 	}
+}
+
+// lines returns the header and the rows of a manifest or an address object, with the copies of a delta resolved. An
+// address becomes "PACK OFFSET LENGTH".
+func (c *checker) lines(key string) (header map[string]any, rows []string) {
+	c.t.Helper()
+	text, err := os.ReadFile(filepath.Join(c.lake, filepath.FromSlash(key)))
+	if err != nil {
+		c.t.Fatalf("there is no manifest or address object: %v", err)
+	}
+	lines := strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
+	if err := json.Unmarshal([]byte(lines[0]), &header); err != nil {
+		c.t.Fatalf("%s: %v", key, err)
+	}
+	var base, packs []string
+	if of, ok := header["base"].(string); ok {
+		_, base = c.lines(of)
+	}
+	for _, line := range lines[1:] {
+		var object struct {
+			Pack string
+			Copy [2]int
+		}
+		var at [3]int
+		switch {
+		case json.Unmarshal([]byte(line), &at) == nil && at[0] < len(packs):
+			rows = append(rows, fmt.Sprint(packs[at[0]], " ", at[1], at[2]))
+		case json.Unmarshal([]byte(line), &object) == nil && object.Pack != "":
+			packs = append(packs, object.Pack)
+		case object.Copy[1] > 0 && object.Copy[0]+object.Copy[1] <= len(base):
+			rows = append(rows, base[object.Copy[0]:][:object.Copy[1]]...)
+		default:
+			rows = append(rows, line)
+		}
+	}
+	return header, rows
 }
 
 // members are a sample's files as a tar has them.

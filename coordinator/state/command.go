@@ -434,6 +434,9 @@ type Publish struct {
 	Revises int `cbor:"13,keyasint,omitempty"`
 	// Audit is the version's membership-inference audit, if its campaign has one (C31).
 	Audit *loop.Audit `cbor:"16,keyasint,omitempty"`
+	// Base, if not 0, is the dataset's version that Manifest and Addresses are deltas of. The manifest's digest and size
+	// are then those of the full manifest, not of the object under its key.
+	Base int `cbor:"60,keyasint,omitempty"`
 }
 
 // Source is the selection that a mixed version takes from one dataset version. The mixed manifest lists the first

@@ -44,7 +44,7 @@ func (s *State) publish(c *Publish) Event {
 		Name: c.Name, Version: c.Version, Campaign: c.Campaign, Samples: uint64(c.Manifest.Rows),
 		Manifest: c.Manifest, Addresses: c.Addresses, Packs: slices.Compact(packs),
 		Sequence: c.Sequence, At: s.last, Selection: c.Selection, Split: split,
-		Sources: sources, Owner: c.Owner, Reason: c.Reason, Audit: c.Audit,
+		Sources: sources, Owner: c.Owner, Reason: c.Reason, Audit: c.Audit, Base: c.Base,
 	}
 	s.datasets[c.Name] = append(versions, version)
 	s.referenceDataset(version)
@@ -132,7 +132,7 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	if r := s.checkDeduplicated(c); r != nil {
 		return r
 	}
-	if r := s.admit("manifest", &c.Manifest); r != nil {
+	if r := s.admitManifest(c); r != nil {
 		return r
 	}
 	if r := s.admit("addresses", &c.Addresses); r != nil {
@@ -154,6 +154,36 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 		return refused(Invalid, "manifest", "%d rows for %d selected samples", c.Manifest.Rows, samples)
 	}
 	return r
+}
+
+// admitManifest is admit for a version's manifest, which may be a delta.
+func (s *State) admitManifest(c *Publish) *Refused {
+	if c.Base == 0 {
+		return s.admit("manifest", &c.Manifest)
+	}
+	if _, ok := s.Dataset(c.Name, c.Base); !ok {
+		return refused(Stale, "base", "there is no dataset %s@%d", c.Name, c.Base)
+	}
+	return s.admitKey("manifest.key", c.Manifest.Key)
+}
+
+// deltaRadix is how many consecutive versions are stored as deltas of their predecessors.
+const deltaRadix = 32
+
+// DeltaBase returns the version that a dataset's new version should be stored as a delta of (C26). That is usually the
+// previous one. Every 32nd version goes back 32, every 1,024th 1,024, and so on. So a reader follows at most 31 deltas, and a
+// row is stored once, for each base-32 digit of the version's number.
+func (f *Frozen) DeltaBase(name string, version int) (DatasetVersion, bool) {
+	step := 1
+	for version > 0 && version%(step*deltaRadix) == 0 {
+		step *= deltaRadix
+	}
+	for _, v := range slices.Backward(f.state.datasets[name]) {
+		if v.Version <= version-step && f.state.version >= Deltas {
+			return *v, true
+		}
+	}
+	return DatasetVersion{}, false
 }
 
 // owner identifies what a dataset belongs to. campaign is empty for imported and mixed datasets.

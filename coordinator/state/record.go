@@ -266,6 +266,7 @@ type datasetRecord struct {
 	Revise    bool           `cbor:"17,keyasint,omitempty"`
 	Revised   int            `cbor:"18,keyasint,omitempty"`
 	Audit     *loop.Audit    `cbor:"19,keyasint,omitempty"`
+	Base      int            `cbor:"60,keyasint,omitempty"`
 }
 
 type sourceRecord struct {

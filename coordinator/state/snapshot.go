@@ -289,7 +289,7 @@ func (e *emitter) datasets(datasets map[string][]*DatasetVersion) {
 				packs[i] = at[key]
 			}
 			r := &datasetRecord{v.Name, v.Version, v.Campaign, objectRecord(v.Manifest), objectRecord(v.Addresses),
-				v.Sequence, v.At, v.Selection, v.Advisory, IndicesOf(packs...), nil, nil, v.Owner, v.Reason, v.Withdrawn, v.Retired, v.Revise, v.Revised, v.Audit}
+				v.Sequence, v.At, v.Selection, v.Advisory, IndicesOf(packs...), nil, nil, v.Owner, v.Reason, v.Withdrawn, v.Retired, v.Revise, v.Revised, v.Audit, v.Base}
 			for _, source := range v.Sources {
 				r.Sources = append(r.Sources, sourceRecord{source.Source, source.Advisory})
 			}

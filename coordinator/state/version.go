@@ -39,6 +39,8 @@ const (
 	Calibrating = 5
 	// GatePool adds gate machines: their holds, and their names in rows.
 	GatePool = 5
+	// Deltas adds dataset versions that are stored as their difference from an earlier one.
+	Deltas = 5
 	// Auditing adds protected datasets, the audits of dataset versions, and the withholding of versions.
 	Auditing      = 5
 	LatestVersion = 5
@@ -71,6 +73,8 @@ func checkVersion(what string, version byte, known int) error {
 // is active.
 func (c *Command) Needs() int {
 	switch {
+	case c.Publish != nil && c.Publish.Base != 0:
+		return Deltas
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Gating() != nil, c.ChangeGates != nil && (len(c.ChangeGates.Setups) > 0 || c.ChangeGates.FalseRejections != 0):
 		return Calibrating
 	case c.Import != nil && c.Import.Protected, c.Publish != nil && c.Publish.Audit != nil, c.SteerCampaign != nil && c.SteerCampaign.Withhold:

@@ -246,6 +246,8 @@ type DatasetVersion struct {
 	Revised int
 	// Audit is nil unless the version was audited. It is shared and must not be modified.
 	Audit *loop.Audit
+	// Base is the version that Manifest and Addresses are deltas of, or 0: see [Publish].
+	Base int
 }
 
 // Mixed is a source of a mixed version, with the source's samples that were revoked after publishing.

@@ -84,22 +84,22 @@ func checkAddress(a loop.Address) error {
 	return nil
 }
 
-// Addresses yields the location of each sample of a manifest, in row order, from its address object. An error is
-// yielded last.
+// Addresses yields the location of each sample of a manifest, in row order, from its address object or its delta. An
+// error is yielded last.
 func (l *Lake) Addresses(ctx context.Context, key string) iter.Seq2[loop.Address, error] {
 	return func(yield func(loop.Address, error) bool) {
-		f, err := l.verified(ctx, key)
+		open := chain{ctx: ctx, lake: l, verify: true}
+		defer open.close()
+		rows, next, err := open.addresses(key)
+		for ; err == nil && rows > 0; rows-- {
+			var a loop.Address
+			if a, err = next(); err == nil && !yield(a, nil) {
+				return
+			}
+		}
 		if err != nil {
 			yield(loop.Address{}, fmt.Errorf("lake: addresses: %w", err))
-			return
 		}
-		defer f.Close()
-		_, rows, err := ReadAddresses(&contextReader{ctx, f})
-		if err != nil {
-			yield(loop.Address{}, err)
-			return
-		}
-		rows(yield)
 	}
 }
 
@@ -136,25 +136,16 @@ func ReadAddresses(r io.Reader) (rows int64, _ iter.Seq2[loop.Address, error], _
 
 // addressedPacks returns the keys of the packs that an address object references.
 func (l *Lake) addressedPacks(ctx context.Context, key string) (packs []string, err error) {
-	f, err := l.verified(ctx, key)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	lines := bufio.NewScanner(&contextReader{ctx, f})
-	for lines.Scan() {
-		if line := lines.Bytes(); len(line) == 0 || line[0] != '{' {
-			continue // an address row
-		}
-		var p packLine
-		if err := json.Unmarshal(lines.Bytes(), &p); err != nil {
+	seen := map[string]bool{}
+	for a, err := range l.Addresses(ctx, key) {
+		if err != nil {
 			return nil, err
 		}
-		if p.Pack != "" { // skip the header
-			packs = append(packs, p.Pack)
+		if !seen[a.Key] {
+			seen[a.Key], packs = true, append(packs, a.Key)
 		}
 	}
-	return packs, lines.Err()
+	return packs, nil
 }
 
 type addressReader struct {

@@ -96,15 +96,23 @@ func (l *Lake) Delete(ctx context.Context, key string) error {
 func (l *Lake) Versioned(ctx context.Context) bool { return l.store.versioned(ctx) }
 
 // Packs returns the distinct keys of the packs referenced by an address object or by a part of samples, including its
-// void rows. It verifies the object's digest first, so that corruption cannot hide a reference.
+// void rows. For a delta it also returns the keys of its bases. It verifies the object's digest first, so that corruption cannot hide a reference.
 func (l *Lake) Packs(ctx context.Context, key string) (packs []string, err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("lake: packs of %s: %w", key, err)
 		}
 	}()
-	if k, _ := ParseKey(key); k.Kind == Addresses {
-		return l.addressedPacks(ctx, key)
+	switch k, _ := ParseKey(key); k.Kind {
+	case ManifestDelta:
+		return l.bases(ctx, key)
+	case Addresses, AddressDelta:
+		if packs, err = l.addressedPacks(ctx, key); err != nil {
+			return nil, err
+		}
+		bases, err := l.bases(ctx, key)
+		return append(packs, bases...), err
+	default: // a part
 	}
 	reader, err := l.openPart(ctx, key)
 	if err != nil {

@@ -10,6 +10,7 @@
 //	parts/E/hh/DIGEST.parquet        rows of samples, verdicts or outcomes
 //	manifests/E/hh/DIGEST.ndjson     the rows of a dataset version
 //	manifests/E/hh/DIGEST.addresses  where the samples of a manifest lie
+//	manifests/E/hh/DIGEST.delta      either of the two (.addresses.delta), as its difference from an earlier version's
 //	evidence/E/hh/DIGEST.bin         the input of a round's decision
 //	staging/WORKER/UNIT/NAME         a worker's uploads (C19)
 //	tmp/                             drafts (temporary files), invisible to readers

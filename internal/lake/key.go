@@ -19,6 +19,8 @@ const (
 	Manifest
 	Addresses
 	Evidence
+	ManifestDelta
+	AddressDelta
 )
 
 // kindLayout is the top-level folder and the file extension of a kind's keys.
@@ -30,6 +32,9 @@ var kinds = [...]kindLayout{
 	Manifest:  {"manifests", "ndjson"},
 	Addresses: {"manifests", "addresses"},
 	Evidence:  {"evidence", "bin"},
+
+	ManifestDelta: {"manifests", "delta"},
+	AddressDelta:  {"manifests", "addresses.delta"},
 }
 
 // Key is the name of an object (C16): its kind, the lake epoch in which it was

@@ -5,9 +5,11 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"iter"
 	"math"
@@ -42,6 +44,17 @@ const maxLine = 1 << 12
 // component, index), and number exactly rows (I2), so a sequence cut short by a failing source stores nothing. Rows are
 // streamed, and nothing is stored unless all of them could be written.
 func (l *Lake) WriteManifest(ctx context.Context, epoch uint64, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, err error) {
+	return l.putManifest(ctx, epoch, name, rows, Manifest, Addresses, func(lines, places io.Writer) error {
+		addresses, err := newAddressWriter(places, rows)
+		if err != nil {
+			return err
+		}
+		return writeRows(lines, name, rows, samples, func(_ *loop.ManifestRow, _ []byte, a loop.Address) error { return addresses.write(a) })
+	})
+}
+
+// putManifest stores the two objects that write writes, as the given kinds.
+func (l *Lake) putManifest(ctx context.Context, epoch uint64, name string, rows int64, linesKind, placesKind Kind, write func(lines, places io.Writer) error) (manifest, addresses loop.Object, err error) {
 	fail := func(err error) (loop.Object, loop.Object, error) {
 		return loop.Object{}, loop.Object{}, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
@@ -57,28 +70,25 @@ func (l *Lake) WriteManifest(ctx context.Context, epoch uint64, name string, row
 		lines.discard()
 		return fail(err)
 	}
-	if err := writeManifest(lines, places, name, rows, samples); err != nil {
+	if err := write(lines, places); err != nil {
 		lines.discard()
 		places.discard()
 		return fail(err)
 	}
 	// Store the addresses first, so that any manifest that exists is usable.
-	if addresses, err = places.commit(Addresses, epoch, rows); err != nil {
+	if addresses, err = places.commit(placesKind, epoch, rows); err != nil {
 		lines.discard()
 		return fail(err)
 	}
-	if manifest, err = lines.commit(Manifest, epoch, rows); err != nil {
+	if manifest, err = lines.commit(linesKind, epoch, rows); err != nil {
 		return fail(err)
 	}
 	return manifest, addresses, nil
 }
 
-func writeManifest(lines, places io.Writer, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address]) error {
-	if err := writeHeader(lines, ManifestHeader{ManifestFormat, name, rows}); err != nil {
-		return err
-	}
-	addresses, err := newAddressWriter(places, rows)
-	if err != nil {
+// writeRows validates the samples, writes their full manifest, and calls each with every row and its line.
+func writeRows(manifest io.Writer, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address], each func(*loop.ManifestRow, []byte, loop.Address) error) error {
+	if err := writeHeader(manifest, ManifestHeader{ManifestFormat, name, rows}); err != nil {
 		return err
 	}
 	var line []byte
@@ -88,14 +98,13 @@ func writeManifest(lines, places io.Writer, name string, rows int64, samples ite
 		if err := checkManifestRow(row, last, n == 0); err != nil {
 			return fmt.Errorf("row %d: %w", n, err)
 		}
-		line = appendManifestRow(line[:0], row)
-		if _, err := lines.Write(line); err != nil {
+		last, line = row, appendManifestRow(line[:0], row)
+		if _, err := manifest.Write(line); err != nil {
 			return err
 		}
-		if err := addresses.write(address); err != nil {
+		if err := each(&last, line, address); err != nil {
 			return fmt.Errorf("row %d: %w", n, err)
 		}
-		last = row
 		n++
 	}
 	if n != rows {
@@ -103,6 +112,21 @@ func writeManifest(lines, places io.Writer, name string, rows int64, samples ite
 	}
 	return nil
 }
+
+// hashingWriter computes the digest and the size of what is written to it.
+type hashingWriter struct {
+	sum  hash.Hash
+	size int64
+}
+
+func newHashingWriter() *hashingWriter { return &hashingWriter{sum: sha256.New()} }
+
+func (w *hashingWriter) Write(p []byte) (int, error) {
+	w.size += int64(len(p))
+	return w.sum.Write(p)
+}
+
+func (w *hashingWriter) digest() loop.Digest { return loop.Digest(w.sum.Sum(nil)) }
 
 func writeHeader(w io.Writer, header any) error {
 	b, err := json.Marshal(header)
@@ -197,15 +221,12 @@ func ReadManifest(r io.Reader) (ManifestHeader, iter.Seq2[loop.ManifestRow, erro
 		var again []byte
 		var last loop.ManifestRow
 		for n := range header.Rows {
-			var l manifestLine
+			var row loop.ManifestRow
 			line, err := readLine(in)
-			if err == nil && json.Unmarshal(line, &l) != nil {
-				err = errNotCanonical
-			}
-			row := loop.ManifestRow{Name: loop.Name{Round: l.Round, Component: l.Component, Index: l.Index, Attempt: l.Attempt},
-				Digest: l.Digest, Weight: l.Weight, Split: l.Split}
 			if err == nil {
-				row.Name.Domain, _ = loop.ParseDomain(l.Split) // an invalid split is caught below
+				row, err = parseManifestRow(line)
+			}
+			if err == nil {
 				err = checkManifestRow(row, last, n == 0)
 			}
 			if again = appendManifestRow(again[:0], row); err == nil && !bytes.Equal(again, line) {
@@ -224,6 +245,17 @@ func ReadManifest(r io.Reader) (ManifestHeader, iter.Seq2[loop.ManifestRow, erro
 			yield(loop.ManifestRow{}, fmt.Errorf("lake: read manifest: %w", cmp.Or(err, errTrailing)))
 		}
 	}, nil
+}
+
+// parseManifestRow parses a line. It does not validate the row.
+func parseManifestRow(line []byte) (loop.ManifestRow, error) {
+	var l manifestLine
+	if json.Unmarshal(line, &l) != nil {
+		return loop.ManifestRow{}, errNotCanonical
+	}
+	domain, _ := loop.ParseDomain(l.Split)
+	return loop.ManifestRow{Name: loop.Name{Domain: domain, Round: l.Round, Component: l.Component, Index: l.Index, Attempt: l.Attempt},
+		Digest: l.Digest, Weight: l.Weight, Split: l.Split}, nil
 }
 
 var (

@@ -24,8 +24,16 @@ func (l *Lake) Path(ctx context.Context, key string) (path string, done func(), 
 	return filepath.Join(l.dir, filepath.FromSlash(key)), done, nil
 }
 
-// OpenObject opens an object for reading and returns its size. It does not verify the digest; Read and Verify do.
+// OpenObject opens an object for reading and returns its size. It does not verify the digest; Read and Verify do. For
+// the delta of a manifest it returns the full manifest, and the size -1.
 func (l *Lake) OpenObject(ctx context.Context, key string) (io.ReadCloser, int64, error) {
+	if k, _ := ParseKey(key); k.Kind == ManifestDelta {
+		manifest, err := l.expand(ctx, key)
+		if err != nil {
+			return nil, 0, fmt.Errorf("lake: open object: %w", err)
+		}
+		return manifest, -1, nil
+	}
 	f, size, err := l.object(ctx, key)
 	if err != nil {
 		return nil, 0, fmt.Errorf("lake: open object: %w", err)

@@ -139,20 +139,20 @@ func (c *routes) retireDataset(ctx context.Context, in *retireRequest) (out api.
 	return c.showDataset(ctx, &datasetOf{in.Name, in.Version})
 }
 
-// manifest sends the manifest exactly as it is stored in the lake.
+// manifest sends the bytes that hash to the version's digest.
 func (c *routes) manifest(ctx context.Context, in *datasetOf) (*huma.StreamResponse, error) {
 	d, err := c.DatasetVersion(in.Name, in.Version)
 	if err != nil {
 		return nil, c.Problem(ctx, err)
 	}
-	object, size, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
+	object, _, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
 	if err != nil {
 		return nil, c.Problem(ctx, fmt.Errorf("open manifest: %w", err))
 	}
 	return &huma.StreamResponse{Body: func(answer huma.Context) {
 		defer object.Close()
 		answer.SetHeader("Content-Type", api.NDJSON)
-		answer.SetHeader("Content-Length", fmt.Sprint(size))
+		answer.SetHeader("Content-Length", fmt.Sprint(d.Manifest.Bytes))
 		if _, err := io.Copy(answer.BodyWriter(), object); err != nil {
 			c.Logger.Debug("manifest download aborted", "dataset", in.Name, "error", err)
 		}
