@@ -1,8 +1,11 @@
 package api
 
+import "time"
+
 // Collect is the body of POST /v1/lake/collect.
 type Collect struct {
-	DryRun bool `json:"dry_run,omitempty" doc:"Delete nothing, and report what would be deleted if no writes were in progress"`
+	DryRun           bool `json:"dry_run,omitempty" doc:"Delete nothing, and report what would be deleted if no writes were in progress"`
+	ReplaceSnapshots bool `json:"replace_snapshots,omitempty" doc:"First replace all snapshots in the lake with a new one, so that they keep no deleted data"`
 }
 
 // Collected reports what a garbage collection deleted, or would delete.
@@ -13,8 +16,9 @@ type Collected struct {
 	Sequence uint64          `json:"sequence" doc:"The sequence at which references were read"`
 	Kinds    []CollectedKind `json:"kinds"`
 	// Versioned means that deleted objects still use storage.
-	Versioned bool            `json:"versioned,omitempty" doc:"Whether the lake is a versioned bucket, which keeps deleted objects until a lifecycle rule expires them"`
-	Staged    CollectedStaged `json:"staged"`
+	Versioned   bool            `json:"versioned,omitempty" doc:"Whether the lake is a versioned bucket, which keeps deleted objects until a lifecycle rule expires them"`
+	Staged      CollectedStaged `json:"staged"`
+	PinnedBytes int64           `json:"pinned_bytes,omitempty" doc:"The part of the kept bytes that only snapshots in the lake reference"`
 }
 
 // CollectedStaged counts the units that had staged files.
@@ -30,4 +34,22 @@ type CollectedKind struct {
 	Bytes     int64  `json:"bytes"`
 	Kept      int64  `json:"kept" doc:"Referenced objects"`
 	KeptBytes int64  `json:"kept_bytes"`
+}
+
+// Disk is the storage that the lake and one node use.
+type Disk struct {
+	Lake []DiskUse `json:"lake" doc:"The lake's folders: packs (samples), parts (rows), manifests, evidence, snapshots and staging"`
+	Node []DiskUse `json:"node" doc:"This node's data directory: raft (log and snapshots), analytics (the view) and cache (copies of a bucket's objects)"`
+	// Free and Capacity are 0 if the operating system does not report them.
+	Free       int64     `json:"free_bytes,omitempty" doc:"Available space on the file system of this node's data directory"`
+	Capacity   int64     `json:"capacity_bytes,omitempty" doc:"The size of that file system"`
+	Snapshot   time.Time `json:"latest_snapshot,omitzero" doc:"The time of the state in the lake's latest snapshot"`
+	MeasuredAt time.Time `json:"measured_at" doc:"When the files were counted. A large lake is counted less often, but at least every six hours"`
+}
+
+// DiskUse is the size of the files of one kind.
+type DiskUse struct {
+	Kind  string `json:"kind"`
+	Files int64  `json:"files"`
+	Bytes int64  `json:"bytes"`
 }

@@ -28,6 +28,7 @@ type Status struct {
 	ViewSequence  uint64            `json:"view_sequence" doc:"Queries reflect all changes up to this sequence"`
 	Campaigns     []CampaignSummary `json:"campaigns"`
 	Workers       []Worker          `json:"workers"`
+	Disk          *Disk             `json:"disk,omitempty" doc:"Disk usage by kind. Omitted until the files have been counted once"`
 }
 
 // Worker is a connected worker.

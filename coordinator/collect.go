@@ -36,18 +36,20 @@ type Collection interface {
 var collected = [...]string{"parts", "manifests", "evidence", "packs"}
 
 // Collect garbage-collects the lake. Progress is reported without a total, since the number of objects is unknown.
-func (c *Coordinator) Collect(ctx context.Context, dryRun bool, at operations.At) (api.Collected, error) {
+func (c *Coordinator) Collect(ctx context.Context, how api.Collect, at operations.At) (api.Collected, error) {
 	t, err := c.leading()
 	if err != nil {
 		return api.Collected{}, err
 	}
-	return t.collect(ctx, dryRun, at)
+	return t.collect(ctx, how, at)
 }
 
 // collect deletes the keys of closed epochs that are unreferenced at one sequence after the epoch was closed (C18).
 // Such a key is garbage for ever, since Apply rejects any later command that names it. So collection needs no
 // coordination and no lock, and a deletion that is late, repeated or made by a deposed leader is harmless.
-func (t *term) collect(ctx context.Context, dryRun bool, at operations.At) (out api.Collected, err error) {
+func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (out api.Collected, err error) {
+	dryRun := how.DryRun
+	defer t.c.o.Maintained()
 	out.DryRun, out.Epoch, out.Versioned = dryRun, t.c.node.Epoch(), t.c.o.Collection.Versioned(ctx)
 	last := out.Epoch
 	staged, err := t.everStaged(ctx)
@@ -75,11 +77,10 @@ func (t *term) collect(ctx context.Context, dryRun bool, at operations.At) (out 
 		return out, fmt.Errorf("collect: %w", err)
 	}
 	out.Staged.Units += left
-	kept, sequence, err := t.referenced(ctx)
+	kept, pinned, err := t.live(ctx, how, &out.Sequence)
 	if err != nil {
 		return out, fmt.Errorf("collect: %w", err)
 	}
-	out.Sequence = sequence
 	seen := int64(0)
 	for _, kind := range collected {
 		of := api.CollectedKind{Kind: kind}
@@ -89,8 +90,11 @@ func (t *term) collect(ctx context.Context, dryRun bool, at operations.At) (out 
 			}
 			seen++
 			at(seen, 0)
-			if kept[object.Key] {
+			if kept[object.Key] || pinned[object.Key] {
 				of.Kept, of.KeptBytes = of.Kept+1, of.KeptBytes+object.Bytes
+				if !kept[object.Key] {
+					out.PinnedBytes += object.Bytes
+				}
 				continue
 			}
 			if !dryRun {
@@ -148,12 +152,38 @@ func (t *term) sweepAbandonedImports(ctx context.Context, dryRun bool) (units in
 	return units, nil
 }
 
+// live returns the keys that the state references at one sequence, which it sets, and those that snapshots in the lake
+// reference.
+func (t *term) live(ctx context.Context, how api.Collect, sequence *uint64) (kept, pinned map[string]bool, err error) {
+	if how.ReplaceSnapshots && !how.DryRun {
+		stored, err := t.storedSnapshots(ctx)
+		if len(stored) > 0 {
+			err = t.snapshot(ctx, 1)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	lists := packLists{}
+	if kept, *sequence, err = t.referenced(ctx, t.c.node.View, lists); err != nil || how.ReplaceSnapshots && how.DryRun {
+		return kept, nil, err
+	}
+	pinned, err = t.pinned(ctx, lists)
+	return kept, pinned, err
+}
+
+// packLists caches the packs that objects list, because the state and its snapshots share most objects.
+type packLists map[string][]string
+
+// errObjectLost means that the lake lacks a referenced object.
+var errObjectLost = errors.New("the lake lacks")
+
 // referenced returns the keys that are live at one sequence: those referenced by state, and the packs that referenced
 // objects list. Voided rows count too: their packs stay until a compaction drops the rows.
-func (t *term) referenced(ctx context.Context) (kept map[string]bool, sequence uint64, err error) {
+func (t *term) referenced(ctx context.Context, view func(func(*state.State)), cache packLists) (kept map[string]bool, sequence uint64, err error) {
 	for {
 		var lists []string
-		t.c.node.View(func(s *state.State) {
+		view(func(s *state.State) {
 			sequence, lists, kept = s.Sequence(), s.PackLists(), make(map[string]bool)
 			for key := range s.Referenced() {
 				kept[key] = true
@@ -161,7 +191,10 @@ func (t *term) referenced(ctx context.Context) (kept map[string]bool, sequence u
 		})
 		gone := ""
 		for _, list := range lists {
-			packs, err := t.c.o.Collection.Packs(ctx, list)
+			packs, cached := cache[list]
+			if !cached {
+				packs, err = t.c.o.Collection.Packs(ctx, list)
+			}
 			if errors.Is(err, fs.ErrNotExist) {
 				gone = list
 				break
@@ -169,6 +202,7 @@ func (t *term) referenced(ctx context.Context) (kept map[string]bool, sequence u
 			if err != nil {
 				return nil, 0, err
 			}
+			cache[list] = packs
 			for _, pack := range packs {
 				kept[pack] = true
 			}
@@ -178,9 +212,10 @@ func (t *term) referenced(ctx context.Context) (kept map[string]bool, sequence u
 		}
 		// The object was either compacted and collected meanwhile, or is lost.
 		lost := false
-		t.c.node.View(func(s *state.State) { lost = s.References(gone) })
+		view(func(s *state.State) { lost = s.References(gone) })
 		if lost {
-			return nil, 0, fmt.Errorf("the lake lacks %s, which is referenced; nothing is deleted", gone)
+			return nil, 0, fmt.Errorf("%w %s, which is referenced; nothing is deleted", errObjectLost, gone)
 		}
+		err = nil
 	}
 }

@@ -83,6 +83,11 @@ type Options struct {
 	Collection Collection
 	Merger     Merger
 	View       View
+	// Snapshots may be nil: then Maintenance takes no snapshots.
+	Snapshots   Snapshots
+	Maintenance Maintenance
+	// Maintained, if set, is called after garbage collection and after a snapshot.
+	Maintained func()
 	// GateRows is required if Gates is [PooledGates].
 	GateRows GateRows
 	// Auditor may be nil: then no version is audited. Packs is required with it.
@@ -122,6 +127,8 @@ type Coordinator struct {
 	importing chan struct{}
 	// finishing is held while a rank's launch is chosen and recorded: see finishRank.
 	finishing chan struct{}
+	// snapshotting is held from the freezing of the state until its snapshot is in the lake (C38).
+	snapshotting sync.Mutex
 	// joined numbers sessions uniquely across terms.
 	joined atomic.Uint64
 
@@ -147,6 +154,9 @@ func New(o Options) *Coordinator {
 	}
 	if o.Linger == 0 {
 		o.Linger = 25 * time.Millisecond
+	}
+	if o.Maintained == nil {
+		o.Maintained = func() {}
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

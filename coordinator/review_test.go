@@ -3,6 +3,7 @@ package coordinator_test
 import (
 	"testing"
 
+	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/coordinatortest"
 	"hone/coordinator/state"
@@ -25,7 +26,7 @@ func TestKeptRejectionsSurviveCollectionC32(t *testing.T) {
 		w.Campaign("name: c\nsamples: 800\nrounds: 1\ngates: [blank]\n")
 		w.Work(w.Join("ann"), "ann")
 		w.Restart()
-		collected, err := w.Coord.Collect(t.Context(), false, func(int64, int64) {})
+		collected, err := w.Coord.Collect(t.Context(), api.Collect{}, func(int64, int64) {})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -38,6 +38,8 @@ type term struct {
 	plans chan *schedule.Problem
 	// operations are the term's long-running operations.
 	operations *operations.Book
+	// failing maps each scheduled job to whether its last run failed.
+	failing sync.Map
 
 	// mu guards the fields below. Lock order: take mu before reading the state, or a deadlock is possible.
 	mu     sync.Mutex
@@ -90,6 +92,12 @@ func (t *term) run() error {
 	}
 	if t.lanes.pool != nil {
 		group.Go(func() error { return t.withdrawMisjudged(ctx) })
+	}
+	if t.c.o.Maintenance.SnapshotEvery > 0 && t.c.o.Snapshots != nil {
+		group.Go(func() error { return t.snapshotPeriodically(ctx) })
+	}
+	if t.c.o.Maintenance.CollectEvery > 0 {
+		group.Go(func() error { return t.collectPeriodically(ctx) })
 	}
 	if t.c.o.Merger != nil {
 		group.Go(func() error { return t.compact(ctx) })

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"hone/api"
 	"hone/examples/shapes"
@@ -80,4 +81,50 @@ func TestRestore(t *testing.T) {
 	}
 	refused(t, cmdutil.ExitConflict, "it is the lake of cluster", "serve", "--data", c.data("server"), "--listen", "127.0.0.1:0")
 	c.check()
+}
+
+// C38: after the loss of every node, the lake alone restores the cluster. A corrupt snapshot is skipped with a warning.
+func TestRestoreLatest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts servers")
+	}
+	t.Parallel()
+	c := newCrew(t, patient(t))
+	lake, address := c.data("lake"), freeAddress(t)
+	restore := []string{"cluster", "restore", "--latest", "--data", c.data("restored"), "--lake", lake}
+	for _, name := range []string{"first", "second", "restored"} {
+		c.commands[name] = func() *exec.Cmd {
+			args := []string{"serve", "--data", c.data(strings.Replace(name, "second", "first", 1)), "--lake", lake, "--listen", address}
+			if name == "second" {
+				args = append(args, "--snapshot-every", "1h") // takes one at once, because there is none
+			}
+			return exec.Command(honeBinary(t), args...)
+		}
+	}
+	c.client = api.New(address)
+	c.start("first")
+	c.put(shapes.SpaceDocument, nil, nil)
+	c.kill("first")
+	refused(t, cmdutil.ExitNotFound, "--snapshot-every", restore...)
+
+	c.start("second")
+	for tick := time.Tick(50 * time.Millisecond); ; <-tick {
+		status, err := c.client.Status(c.ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if status.Disk != nil && !status.Disk.Snapshot.IsZero() {
+			break
+		}
+	}
+	refused(t, 0, "snapshots ", "status", "--server", address)
+	c.kill("second")
+	if err := os.WriteFile(filepath.Join(lake, "snapshots", "29990101T000000.000000Z.snapshot"), []byte("hone state\n\x05"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	refused(t, 0, "skipping snapshots/2999", restore...)
+	c.start("restored")
+	if _, err := c.client.ShowSpace(c.ctx, "shapes", 1); err != nil {
+		t.Error(err)
+	}
 }

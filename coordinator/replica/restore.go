@@ -43,6 +43,11 @@ type Lake interface {
 	Objects(ctx context.Context, kind string, last uint64) iter.Seq2[loop.Object, error]
 }
 
+// UnusableSnapshot is the error for a snapshot that is corrupt, or references objects that the lake lacks.
+type UnusableSnapshot struct{ error }
+
+func (u UnusableSnapshot) Unwrap() error { return u.error }
+
 // RestoreSnapshot creates, in an empty directory, the single node of a new cluster that starts from a snapshot and
 // takes over the original cluster's lake. The original may still be alive, or come back, with a diverged history, so
 // the new cluster gets a new ID and only one of them owns the lake. The restore is rejected if a node of the lake's
@@ -57,8 +62,10 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 		return api.Snapshot{}, &loop.Error{Field: "node", Problem: fmt.Sprintf("%q is not a node's name", name)}
 	}
 	s, err := state.Restore(r)
-	if err != nil {
+	if _, newer := errors.AsType[*state.VersionError](err); newer {
 		return api.Snapshot{}, fmt.Errorf("restore: %w", err)
+	} else if err != nil {
+		return api.Snapshot{}, UnusableSnapshot{fmt.Errorf("restore: %w", err)}
 	}
 	if there, err := os.ReadDir(dir); err == nil && len(there) > 0 {
 		return api.Snapshot{}, loop.Conflict("data", "there is a node in %s already: start it, or choose an empty --data", dir)
@@ -142,8 +149,8 @@ func checkLakeComplete(ctx context.Context, s *state.State, lake Lake) error {
 			delete(keys, object.Key)
 		}
 		for key := range keys {
-			return loop.Conflict("snapshot", "the lake no longer has %s, and %d more %s that the snapshot references: it was taken before the last hone lake gc; "+
-				"restore a newer one, or bring them back from a copy of the lake", key, len(keys)-1, kind)
+			return UnusableSnapshot{loop.Conflict("snapshot", "the lake no longer has %s, and %d more %s that the snapshot references: it was taken before the last hone lake gc; "+
+				"restore a newer one, or bring them back from a copy of the lake", key, len(keys)-1, kind)}
 		}
 	}
 	return nil

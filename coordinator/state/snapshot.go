@@ -42,6 +42,9 @@ func (s *State) Snapshot() *Frozen {
 // Sequence returns the sequence of the last change.
 func (f *Frozen) Sequence() uint64 { return f.state.Sequence() }
 
+// Time is like [State.Time].
+func (f *Frozen) Time() int64 { return f.state.Time() }
+
 // Epoch is the lake's open epoch.
 func (f *Frozen) Epoch() uint64 { return f.state.epoch }
 

@@ -29,7 +29,7 @@ func TestAllOfItInABucket(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"put": TestPutC16, "reads": TestReads, "puts at once": TestConcurrentPuts, "keys": TestParseKeyRefuses, "claim": TestClaim,
 		"failing writer": TestFailingWriterPutsNothing, "objects": TestObjects, "packs": TestPacks, "samples": TestSamplesRoundTrip,
-		"merge": TestMerge, "merge refuses": TestMergeRefuses, "staging": TestStagingC19,
+		"merge": TestMerge, "merge refuses": TestMergeRefuses, "staging": TestStagingC19, "snapshots": TestSnapshots,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(bucketVariable, bucket+"/"+strings.ReplaceAll(name, " ", "-"))

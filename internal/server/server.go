@@ -43,6 +43,9 @@ type Options struct {
 	// StagingLimit bounds the bytes of a campaign's staged and leased samples; 0 selects the default.
 	StagingLimit int64
 
+	// Maintenance schedules snapshots and garbage collection.
+	Maintenance coordinator.Maintenance
+
 	Peers  PeerOptions
 	Listen string
 	// Flight is the Arrow Flight SQL address; "" disables it.
@@ -155,9 +158,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	stage := gate.New(gate.Options{Lake: store, Gates: allGates, References: ownReferences(listener.Addr()), LoadWait: loadWait})
 	defer stage.Close()
 	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Cluster: node.Cluster(), Logger: o.Logger})
+	disk := &diskMeter{ctx: ctx, dir: o.Dir, lake: store, logger: o.Logger}
 	coord := coordinator.New(coordinator.Options{
 		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Logger: o.Logger, Build: buildinfo.Version(),
 		Auditor: stage, Packs: store,
+		Snapshots: store, Maintenance: o.Maintenance, Maintained: disk.Invalidate,
 	})
 	workers.Coordinator = coord
 	var uploads gpuworker.Uploads
@@ -173,7 +178,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies())
 	httpapi.Register(routes, httpapi.Options{
 		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{view},
-		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), Responses: requests.Responses,
+		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), Responses: requests.Responses, Disk: disk.Usage,
 	})
 	intake.Register(routes)
 	RegisterWorkers(mux, routes, hub)

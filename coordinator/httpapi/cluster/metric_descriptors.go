@@ -14,6 +14,20 @@ var (
 		"Sequence number of the latest change that SQL queries on the node can see.")
 	responsesMetric = newMetric("hone_http_responses_total", prometheus.CounterValue, everyNode,
 		"Total number of HTTP responses, by status code.", "code")
+	nodeBytesMetric = newMetric("hone_node_bytes", prometheus.GaugeValue, everyNode,
+		"Size of the files in the node's data directory, by kind: raft, analytics or cache.", "kind")
+	diskFreeMetric = newMetric("hone_disk_free_bytes", prometheus.GaugeValue, everyNode,
+		"Available space on the file system of the node's data directory.")
+	diskCapacityMetric = newMetric("hone_disk_capacity_bytes", prometheus.GaugeValue, everyNode,
+		"Size of the file system of the node's data directory.")
+	lakeBytesMetric = newMetric("hone_lake_bytes", prometheus.GaugeValue, leaderOnly,
+		"Size of the lake's files, by folder.", "kind")
+	nodesMetric = newMetric("hone_nodes", prometheus.GaugeValue, leaderOnly,
+		"Number of nodes in the cluster.")
+	failureToleranceMetric = newMetric("hone_failure_tolerance", prometheus.GaugeValue, leaderOnly,
+		"Number of nodes that may fail now without loss of the quorum.")
+	jobFailingMetric = newMetric("hone_maintenance_failing", prometheus.GaugeValue, leaderOnly,
+		"1 if the last run of a scheduled task failed, otherwise 0, by task: snapshot or gc.", "task")
 	campaignsMetric = newMetric("hone_campaigns", prometheus.GaugeValue, leaderOnly,
 		"Number of campaigns, by state: running, paused, done, done_short or closed.", "state")
 	campaignsHaltedMetric = newMetric("hone_campaigns_halted", prometheus.GaugeValue, leaderOnly,

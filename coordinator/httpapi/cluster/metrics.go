@@ -59,8 +59,16 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 			responsesMetric.emit(to, float64(count), strconv.Itoa(status))
 		}
 	}
+	g.collectDisk(to, leads)
 	if !leads {
 		return
+	}
+	for job, failing := range g.Coordinator.FailingJobs() {
+		jobFailingMetric.emit(to, map[bool]float64{true: 1}[failing], job)
+	}
+	if cluster, err := g.Node.Members(); err == nil {
+		nodesMetric.emit(to, float64(len(cluster.Members)))
+		failureToleranceMetric.emit(to, float64(cluster.Tolerate))
 	}
 
 	states, owed := map[string]float64{api.CampaignRunning: 0, api.CampaignPaused: 0}, map[string]float64{}
@@ -114,6 +122,28 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 	slotsMetric.emit(to, slots)
 	slotsBusyMetric.emit(to, busy)
 	g.collectGatePool(to)
+}
+
+func (g collector) collectDisk(to chan<- prometheus.Metric, leads bool) {
+	if g.Disk == nil {
+		return
+	}
+	disk := g.Disk()
+	if disk == nil {
+		return
+	}
+	for _, use := range disk.Node {
+		nodeBytesMetric.emit(to, float64(use.Bytes), use.Kind)
+	}
+	if disk.Capacity > 0 {
+		diskFreeMetric.emit(to, float64(disk.Free))
+		diskCapacityMetric.emit(to, float64(disk.Capacity))
+	}
+	if leads {
+		for _, use := range disk.Lake {
+			lakeBytesMetric.emit(to, float64(use.Bytes), use.Kind)
+		}
+	}
 }
 
 func (g collector) collectGatePool(to chan<- prometheus.Metric) {

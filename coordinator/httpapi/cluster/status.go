@@ -71,6 +71,9 @@ func (c *routes) showStatus(context.Context, *struct{}) (api.Status, error) {
 		ViewSequence: c.Queries.Sequence(), Campaigns: summaries, Workers: []api.Worker{},
 	}
 	out.Sequence = c.Node.Sequence()
+	if c.Disk != nil {
+		out.Disk = c.Disk()
+	}
 	if other, ok := c.Node.Leader(); ok {
 		out.Leader = other.Name
 	}

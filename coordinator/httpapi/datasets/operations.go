@@ -154,7 +154,7 @@ func (c *routes) work(what *api.Operate) (as api.Operation, work operations.Work
 		}, nil
 	case p == nil && i == nil && g != nil:
 		return api.Operation{Kind: "collect"}, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
-			collected, err := c.Coordinator.Collect(ctx, g.DryRun, at)
+			collected, err := c.Coordinator.Collect(ctx, *g, at)
 			return api.OperationResult{Collected: &collected}, err
 		}, nil
 	}

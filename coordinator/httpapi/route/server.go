@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
@@ -23,6 +24,8 @@ type Options struct {
 	Logger      *slog.Logger
 	// Responses returns the number of HTTP responses by status. It may be nil.
 	Responses func() map[int]uint64
+	// Disk returns the cached disk usage, or nil. It may be nil.
+	Disk func() *api.Disk
 	// Version is the build version.
 	Version string
 	// Started is when the node started. The status route reports the uptime from it.

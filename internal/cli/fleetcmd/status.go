@@ -37,13 +37,13 @@ func StatusCommand() *cli.Command {
 }
 
 func writeStatus(w io.Writer, s *api.Status) {
-	cmdutil.WriteFields(w,
-		"node", s.Node+" ("+s.Role+")",
+	cmdutil.WriteFields(w, append([]string{
+		"node", s.Node + " (" + s.Role + ")",
 		"leader", s.Leader,
 		"version", s.Version,
 		"up", (time.Duration(s.UptimeSeconds) * time.Second).String(),
 		"sequence", fmt.Sprintf("%d, visible to queries up to %d", s.Sequence, s.ViewSequence),
-	)
+	}, diskFields(s.Disk)...)...)
 	if len(s.Campaigns) > 0 {
 		fmt.Fprintln(w)
 		campaigncmd.WriteCampaigns(w, s.Campaigns)
@@ -59,6 +59,40 @@ func writeStatus(w io.Writer, s *api.Status) {
 		return
 	}
 	writeWorkers(w, s.Workers)
+}
+
+// diskFields returns the labels and values of the lines about disk usage.
+func diskFields(d *api.Disk) []string {
+	if d == nil {
+		return nil
+	}
+	lake, node := diskByKind(d.Lake), diskByKind(d.Node)
+	if time.Since(d.MeasuredAt) > time.Minute {
+		lake += ", as of " + cmdutil.UTC(d.MeasuredAt.Format(time.RFC3339))
+	}
+	if d.Capacity > 0 {
+		node += ", " + humanize.Size(d.Free) + " free"
+	}
+	fields := []string{"lake", lake, "node disk", node}
+	if !d.Snapshot.IsZero() {
+		fields = append(fields, "snapshot", cmdutil.UTC(d.Snapshot.Format(time.RFC3339)))
+	}
+	return fields
+}
+
+// diskByKind formats a total, followed by its non-empty parts.
+func diskByKind(uses []api.DiskUse) string {
+	var total int64
+	var parts []string
+	for _, use := range uses {
+		if total += use.Bytes; use.Bytes > 0 {
+			parts = append(parts, use.Kind+" "+humanize.Size(use.Bytes))
+		}
+	}
+	if total == 0 {
+		return "empty"
+	}
+	return humanize.Size(total) + " (" + strings.Join(parts, ", ") + ")"
 }
 
 func writeWorkers(w io.Writer, workers []api.Worker) {

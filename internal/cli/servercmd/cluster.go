@@ -151,8 +151,8 @@ func clusterSnapshotCommand() *cli.Command {
 		Name:  "snapshot",
 		Usage: "back up the cluster's state to a file",
 		Description: `The snapshot contains the replicated state but not the lake, so keep the lake as long as the
-snapshot. hone cluster restore creates a cluster from it. Take a new snapshot after every hone lake
-collect: garbage collection deletes merged objects that older snapshots still need.
+snapshot. hone cluster restore creates a cluster from it. Garbage collection deletes objects that an
+older snapshot file may need, so take a new one afterwards, or use hone serve --snapshot-every.
 
 If a majority of nodes is permanently lost, the rest stop responding. Stop them and use --data to
 save the state of one. Choose the node whose log ends with the highest term and, among those, the
@@ -230,7 +230,7 @@ func clusterRestoreCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "restore",
 		Usage:     "create a new cluster from a snapshot after losing the old one",
-		ArgsUsage: "FILE",
+		ArgsUsage: "[FILE]",
 		Description: `Creates a data directory from which hone serve starts a new single-node cluster, which takes over
 the snapshot's lake. Other nodes join it with empty directories.
 
@@ -239,24 +239,30 @@ alive: start replacements with --join instead. If only a minority is alive, stop
 first save the state of one with hone cluster snapshot --data DIR --to FILE. Nodes of the old
 cluster that come back shut down, because they no longer own the lake.
 
-Example:
+Examples:
+   hone cluster restore --latest --data ./n1 --node n1 --lake s3://bucket/prefix
    hone cluster restore monday.snapshot --data ./n1 --node n1 --lake ./lake
    hone serve --node n1 --data ./n1 --lake ./lake`,
 		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "latest", Usage: "instead of a FILE, restore the newest snapshot that hone serve --snapshot-every stored in the lake"},
 			&cli.StringFlag{Name: "data", Value: "./hone-data", Usage: "create the node in `DIR`, which must not contain one"},
 			&cli.StringFlag{Name: "node", Value: "n1", Usage: "the new node's `NAME`"},
 			&cli.StringFlag{Name: "lake", Usage: "take over the lake in `DIR`, or at s3://BUCKET/PREFIX", DefaultText: "lake in --data"},
 		},
 		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "FILE")
-			if err != nil {
-				return err
+			var file *os.File
+			if !c.Bool("latest") {
+				args, err := cmdutil.Arguments(c, "FILE")
+				if err != nil {
+					return err
+				}
+				if file, err = os.Open(args[0]); err != nil {
+					return err
+				}
+				defer file.Close()
+			} else if c.NArg() > 0 {
+				return cmdutil.UsageError("pass either a FILE or --latest, not both")
 			}
-			file, err := os.Open(args[0])
-			if err != nil {
-				return err
-			}
-			defer file.Close()
 			unlock, err := server.LockDir(c.String("data"))
 			if err != nil {
 				return err
@@ -270,7 +276,15 @@ Example:
 				return err
 			}
 			defer store.Close()
-			about, err := replica.RestoreSnapshot(c.Context, server.RaftDir(c.String("data")), c.String("node"), file, store)
+			restore := func(snapshot io.Reader) (api.Snapshot, error) {
+				return replica.RestoreSnapshot(c.Context, server.RaftDir(c.String("data")), c.String("node"), snapshot, store)
+			}
+			var about api.Snapshot
+			if file != nil {
+				about, err = restore(file)
+			} else {
+				about, err = restoreLatest(c.Context, store, c.App.ErrWriter, restore)
+			}
 			if err != nil {
 				return err
 			}

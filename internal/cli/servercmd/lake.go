@@ -20,12 +20,15 @@ func LakeCommand() *cli.Command {
 			Name:    "collect",
 			Aliases: []string{"gc"},
 			Usage:   "garbage-collect unreferenced objects",
-			Flags:   []cli.Flag{&cli.BoolFlag{Name: "dry-run", Usage: "delete nothing; report what would be deleted if no writes were in progress"}},
+			Flags: []cli.Flag{
+				&cli.BoolFlag{Name: "dry-run", Usage: "delete nothing; report what would be deleted if no writes were in progress"},
+				&cli.BoolFlag{Name: "replace-snapshots", Usage: "first replace all snapshots in the lake with a new one, so that they keep no deleted data"},
+			},
 			Description: `Revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
 they are garbage-collected. It is safe to run this at any time, even while workers deliver: writes
 in progress are retried. Published versions keep all their data, including samples that were
-withdrawn later. Older cluster snapshots may need deleted objects, so take a new snapshot
-afterwards.
+withdrawn later. Snapshots in the lake keep the objects that they reference; a snapshot file
+elsewhere does not, so take a new one afterwards. hone serve --gc-every runs this on a schedule.
 
 Examples:
    hone lake collect --dry-run
@@ -36,7 +39,7 @@ Examples:
 				}
 				client, working := cmdutil.OperationClient(c)
 				defer working.Close()
-				out, err := client.CollectLake(c.Context, api.Collect{DryRun: c.Bool("dry-run")})
+				out, err := client.CollectLake(c.Context, api.Collect{DryRun: c.Bool("dry-run"), ReplaceSnapshots: c.Bool("replace-snapshots")})
 				if err != nil {
 					return err
 				}
@@ -58,6 +61,9 @@ func writeCollected(w io.Writer, out *api.Collected) {
 	cmdutil.WriteTable(w, []string{"KIND", verb, "BYTES", "KEPT", "BYTES KEPT"}, rows)
 	if s := out.Staged; s.Units+s.Kept > 0 {
 		fmt.Fprintf(w, "staged: %s units that are settled (%s), %s that are open (kept)\n", cmdutil.Digits(s.Units), strings.ToLower(verb), cmdutil.Digits(s.Kept))
+	}
+	if out.PinnedBytes > 0 {
+		fmt.Fprintf(w, "%s bytes are kept only for snapshots in the lake; --replace-snapshots frees them\n", cmdutil.Digits(out.PinnedBytes))
 	}
 	if out.Versioned {
 		fmt.Fprintln(w, "the bucket is versioned: deleted objects use storage until a lifecycle rule expires them (docs/operations.md has one)")

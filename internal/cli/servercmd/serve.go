@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/internal/cli/cmdutil"
@@ -51,6 +52,9 @@ Examples:
 			&cli.Int64Flag{Name: "lake-cache", Aliases: []string{"lake-copies"}, Value: lake.DefaultCopyLimit >> 30, Usage: "cache up to `GIB` of the bucket's objects in --data"},
 			&cli.BoolFlag{Name: "no-direct-uploads", Usage: "make workers upload through the leader, even if they can reach the lake"},
 			&cli.Float64Flag{Name: "staging-limit", Value: leader.DefaultStagingLimit >> 30, Usage: "lease no units of a campaign while its staged and leased samples have `GIB` (backpressure)"},
+			&cli.DurationFlag{Name: "snapshot-every", Usage: "store a snapshot of the state in the lake every `TIME`, such as 1h, for hone cluster restore --latest", DefaultText: "never"},
+			&cli.IntFlag{Name: "snapshot-keep", Value: 24, Usage: "keep the newest `N` snapshots in the lake, and all objects that they reference"},
+			&cli.DurationFlag{Name: "gc-every", Usage: "garbage-collect the lake every `TIME`, such as 24h", DefaultText: "never"},
 			&cli.Float64Flag{Name: "memory", Usage: "use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)", DefaultText: "the machine's memory or cgroup limit, up to 4"},
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:7070", Usage: "serve HTTP on `HOST:PORT`", EnvVars: []string{"HONE_LISTEN"}},
 			&cli.StringFlag{Name: "flight", Usage: "also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", DefaultText: "disabled"},
@@ -84,13 +88,18 @@ Examples:
 			if !(staging >= 0.001 && staging <= 1<<30) {
 				return cmdutil.UsageError("--staging-limit is in GiB, from 0.001 to %d", 1<<30)
 			}
+			maintenance, err := maintenanceOf(c)
+			if err != nil {
+				return err
+			}
 			memory := int64(c.Float64("memory") * (1 << 30))
 			if c.IsSet("memory") && memory < server.MinMemory {
 				return cmdutil.UsageError("--memory must be at least 1 GiB, not %v", c.Float64("memory"))
 			}
 			return server.Run(c.Context, server.Options{
 				Dir: c.String("data"), Lake: c.String("lake"), StagingLimit: int64(staging * (1 << 30)), NoDirectUploads: c.Bool("no-direct-uploads"), LakeCopies: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
-				Logger: worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
+				Maintenance: maintenance,
+				Logger:      worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
 					Processes: c.Int("gate-slots"), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
 				},
 				Ready: func(url string) {
@@ -99,6 +108,22 @@ Examples:
 			})
 		},
 	}
+}
+
+func maintenanceOf(c *cli.Context) (coordinator.Maintenance, error) {
+	m := coordinator.Maintenance{SnapshotEvery: c.Duration("snapshot-every"), SnapshotsKept: c.Int("snapshot-keep"), CollectEvery: c.Duration("gc-every")}
+	for _, flag := range []string{"snapshot-every", "gc-every"} {
+		if every := c.Duration(flag); every != 0 && every < time.Second {
+			return m, cmdutil.UsageError("--%s must be at least 1s, or 0 for never, not %v", flag, every)
+		}
+	}
+	if m.SnapshotsKept < 1 {
+		return m, cmdutil.UsageError("--snapshot-keep must be at least 1, not %d", m.SnapshotsKept)
+	}
+	if c.IsSet("snapshot-keep") && m.SnapshotEvery == 0 {
+		return m, cmdutil.UsageError("--snapshot-keep needs --snapshot-every, such as 1h")
+	}
+	return m, nil
 }
 
 func peerFlags() []cli.Flag {

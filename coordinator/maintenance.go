@@ -1,0 +1,184 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/operations"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// Snapshots stores snapshots of the state in the lake, each under the time of its last log entry. Package lake
+// implements it.
+type Snapshots interface {
+	PutSnapshot(ctx context.Context, at time.Time, write func(io.Writer) error) error
+	// Snapshots lists the stored snapshots, newest first.
+	Snapshots(ctx context.Context) ([]time.Time, error)
+	OpenSnapshot(ctx context.Context, at time.Time) (io.ReadCloser, error)
+	DeleteSnapshot(ctx context.Context, at time.Time) error
+}
+
+// Maintenance schedules the leader's periodic jobs. An interval of 0 disables its job.
+type Maintenance struct {
+	SnapshotEvery time.Duration
+	// SnapshotsKept is how many snapshots are kept; at least one is.
+	SnapshotsKept int
+	CollectEvery  time.Duration
+}
+
+// The periodic jobs, as [Coordinator.FailingJobs] names them.
+const (
+	snapshotJob = "snapshot"
+	collectJob  = "gc"
+)
+
+// retryJobAfter is the longest wait before a failed job is retried.
+const retryJobAfter = 5 * time.Minute
+
+// FailingJobs reports, for each scheduled job, whether its last run on this leader failed.
+func (c *Coordinator) FailingJobs() map[string]bool {
+	failing := map[string]bool{}
+	if t, err := c.leading(); err == nil {
+		t.failing.Range(func(job, failed any) bool {
+			failing[job.(string)] = failed.(bool)
+			return true
+		})
+	}
+	return failing
+}
+
+// runEvery runs a job at the multiples of an interval. Counting from the start of the term instead would never run a
+// daily job on a cluster that restarts daily.
+func (t *term) runEvery(ctx context.Context, name string, interval time.Duration, atStart bool, job func(context.Context) error) error {
+	var err error
+	for ; ; atStart = false {
+		t.failing.Store(name, err != nil)
+		wait := time.Until(time.Now().Truncate(interval).Add(interval))
+		if atStart {
+			wait = 0
+		} else if err != nil {
+			wait = min(wait, retryJobAfter)
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		if err = job(ctx); err != nil && ctx.Err() == nil {
+			t.c.log.Warn("a scheduled job failed; retrying", "job", name, "error", err)
+		}
+	}
+}
+
+// collectPeriodically runs garbage collection as an operation, so that its progress is visible.
+func (t *term) collectPeriodically(ctx context.Context) error {
+	return t.runEvery(ctx, collectJob, t.c.o.Maintenance.CollectEvery, false, func(ctx context.Context) error {
+		var cause error // the operation's own error has no cause, because clients read it
+		_, err := t.operations.Begin(api.Operation{ID: "scheduled-gc", Kind: "collect"}, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
+			var out api.Collected
+			out, cause = t.collect(ctx, api.Collect{}, at)
+			return api.OperationResult{Collected: &out}, cause
+		}).Wait(ctx)
+		if ctx.Err() == nil && cause != nil {
+			return cause
+		}
+		return err
+	})
+}
+
+// snapshotPeriodically also takes a snapshot at the start of the term, if the latest one is overdue.
+func (t *term) snapshotPeriodically(ctx context.Context) error {
+	m := t.c.o.Maintenance
+	stored, err := t.c.o.Snapshots.Snapshots(ctx)
+	overdue := err != nil || len(stored) == 0 || time.Since(stored[0]) > m.SnapshotEvery
+	return t.runEvery(ctx, snapshotJob, m.SnapshotEvery, overdue, func(ctx context.Context) error { return t.snapshot(ctx, m.SnapshotsKept) })
+}
+
+// snapshot stores the state in the lake, and then deletes all but the newest keep snapshots (C38).
+func (t *term) snapshot(ctx context.Context, keep int) error {
+	t.c.snapshotting.Lock()
+	defer t.c.snapshotting.Unlock()
+	defer t.c.o.Maintained()
+	frozen, err := t.c.node.Snapshot()
+	if err != nil {
+		return err
+	}
+	store := t.c.o.Snapshots
+	if err := store.PutSnapshot(ctx, time.UnixMicro(frozen.Time()), frozen.Encode); err != nil {
+		return err
+	}
+	// A new leader may have collected objects of this snapshot before it appeared, so a deposed leader deletes nothing.
+	if err := errors.Join(t.c.node.Verify(), ctx.Err()); err != nil {
+		return fmt.Errorf("snapshot: %w", err)
+	}
+	stored, err := store.Snapshots(ctx)
+	if err != nil {
+		return err
+	}
+	for _, at := range stored[min(len(stored), max(keep, 1)):] {
+		if err := store.DeleteSnapshot(ctx, at); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// storedSnapshots lists the snapshots after any snapshot in progress has finished. A snapshot that is not listed
+// therefore has a state that is newer than the call.
+func (t *term) storedSnapshots(ctx context.Context) ([]time.Time, error) {
+	if t.c.o.Snapshots == nil {
+		return nil, nil
+	}
+	t.c.snapshotting.Lock()
+	defer t.c.snapshotting.Unlock()
+	return t.c.o.Snapshots.Snapshots(ctx)
+}
+
+// pinned returns the keys that stored snapshots reference (C38). It must be called after the state's own references
+// were read. An unreadable snapshot is an error, because its references are unknown.
+func (t *term) pinned(ctx context.Context, lists packLists) (map[string]bool, error) {
+	stored, err := t.storedSnapshots(ctx)
+	if err != nil {
+		return nil, err
+	}
+	pinned := map[string]bool{}
+	for _, at := range stored {
+		s, err := t.readSnapshot(ctx, at)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // replaced by a newer one
+		} else if err != nil {
+			return nil, unreadableSnapshot(at, err)
+		}
+		keys, _, err := t.referenced(ctx, func(read func(*state.State)) { read(s) }, lists)
+		if errors.Is(err, errObjectLost) {
+			t.c.log.Warn("a snapshot in the lake cannot be restored, and keeps no objects", "snapshot", at, "error", err)
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		for key := range keys {
+			pinned[key] = true
+		}
+	}
+	return pinned, nil
+}
+
+func (t *term) readSnapshot(ctx context.Context, at time.Time) (*state.State, error) {
+	r, err := t.c.o.Snapshots.OpenSnapshot(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	return state.Restore(r)
+}
+
+func unreadableSnapshot(at time.Time, cause error) error {
+	return loop.Conflict("snapshots", "the lake's snapshot of %s is unreadable (%v), so nothing was deleted: retry, or run hone lake gc --replace-snapshots",
+		at.Format(time.RFC3339), cause)
+}

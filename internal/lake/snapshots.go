@@ -1,0 +1,110 @@
+package lake
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"hone/loop"
+)
+
+// Snapshots of the cluster's state are named by the time of the state's last log entry, which never decreases (C24). So
+// a restore finds the latest one by listing a folder, without any state.
+const (
+	snapshotFolder = "snapshots"
+	snapshotLayout = "20060102T150405.000000Z.snapshot"
+)
+
+// SnapshotPath returns the path of a snapshot in the lake.
+func SnapshotPath(at time.Time) string { return snapshotFolder + "/" + at.UTC().Format(snapshotLayout) }
+
+// PutSnapshot atomically and durably stores a snapshot of the state at a time.
+func (l *Lake) PutSnapshot(ctx context.Context, at time.Time, write func(io.Writer) error) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("lake: write %s: %w", SnapshotPath(at), err)
+		}
+	}()
+	d, err := l.draft(ctx)
+	if err != nil {
+		return err
+	}
+	defer d.discard()
+	if err := write(d); err != nil {
+		return err
+	}
+	if err := d.finish(); err != nil {
+		return err
+	}
+	if b, ok := l.store.(*bucket); ok {
+		f, err := l.root.Open(d.path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		return b.upload(ctx, SnapshotPath(at), f, d.size, loop.Digest(d.sum.Sum(nil)), map[string]string{})
+	}
+	if err := l.dirs.ensure(snapshotFolder); err != nil {
+		return err
+	}
+	if err := l.disk.rename(d.path, SnapshotPath(at)); err != nil {
+		return err
+	}
+	return l.dirs.sync(snapshotFolder)
+}
+
+// Snapshots returns the times of the stored snapshots, newest first.
+func (l *Lake) Snapshots(ctx context.Context) (times []time.Time, err error) {
+	err = l.walk(ctx, snapshotFolder, func(path string, _ int64) {
+		if at, err := time.Parse(snapshotLayout, strings.TrimPrefix(path, snapshotFolder+"/")); err == nil {
+			times = append(times, at)
+		}
+	})
+	slices.SortFunc(times, func(a, b time.Time) int { return b.Compare(a) })
+	return times, err
+}
+
+// OpenSnapshot opens a stored snapshot, or returns fs.ErrNotExist.
+func (l *Lake) OpenSnapshot(ctx context.Context, at time.Time) (io.ReadCloser, error) {
+	if b, ok := l.store.(*bucket); ok {
+		return b.open(ctx, SnapshotPath(at), minio.GetObjectOptions{})
+	}
+	return l.root.Open(SnapshotPath(at))
+}
+
+// DeleteSnapshot removes a snapshot; deleting a missing one succeeds.
+func (l *Lake) DeleteSnapshot(ctx context.Context, at time.Time) error {
+	return l.store.remove(ctx, SnapshotPath(at))
+}
+
+// walk calls each for every file below a top-level folder of the directory or bucket. It skips files that are deleted
+// meanwhile.
+func (l *Lake) walk(ctx context.Context, folder string, each func(path string, bytes int64)) error {
+	if b, ok := l.store.(*bucket); ok {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel() // stops the listing on an early return
+		for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}) {
+			if o.Err != nil {
+				return fmt.Errorf("lake: list %s: %w", folder, b.mapError(o.Err))
+			}
+			each(strings.TrimPrefix(o.Key, b.prefix), o.Size)
+		}
+		return ctx.Err()
+	}
+	return l.forEachEntry(ctx, folder, func(e fs.DirEntry) error {
+		if e.IsDir() {
+			return l.walk(ctx, folder+"/"+e.Name(), each)
+		}
+		info, err := e.Info()
+		if err == nil {
+			each(folder+"/"+e.Name(), info.Size())
+		}
+		return ignoring(err, fs.ErrNotExist)
+	})
+}
