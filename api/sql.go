@@ -88,6 +88,8 @@ type JudgedBy struct {
 	// Exam, if set, selects the outcomes on that evaluation set instead, whether or not the campaign learns from
 	// them.
 	Exam string
+	// AnySet selects the outcomes on all evaluation sets instead, unless Exam is set.
+	AnySet bool
 	// Where is an SQL condition on the outcomes.
 	Where string
 }
@@ -101,6 +103,8 @@ func (j *JudgedBy) Query() string {
 		if by := loop.EvaluatedCampaign(j.Exam); by != "" {
 			made = by
 		}
+	} else if j.AnySet {
+		view = "examined"
 	}
 	return fmt.Sprintf(`SELECT o.*, coalesce(k.fixed, MAP {}) AS _fixed FROM (
 	SELECT * FROM %[1]s.%[2]s WHERE campaign = %[4]s AND entry = %[5]d AND %[6]s

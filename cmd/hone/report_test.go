@@ -186,4 +186,5 @@ factors:
 			t.Errorf("%v: code %d, not %d: %s", bad.args, code, bad.want, stderr)
 		}
 	}
+	checkDashboardRoutes(t, c)
 }

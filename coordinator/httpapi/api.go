@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/httpapi/apidocs"
+	"hone/coordinator/httpapi/browse"
 	"hone/coordinator/httpapi/campaigns"
 	"hone/coordinator/httpapi/cluster"
 	"hone/coordinator/httpapi/datasets"
@@ -125,5 +126,6 @@ func Register(to huma.API, o Options) {
 	models.Register(to, s)
 	datasets.Register(to, s)
 	reviews.Register(to, s)
+	browse.Register(to, s)
 	cluster.Register(to, s)
 }

@@ -10,12 +10,12 @@ import (
 )
 
 // accuracy returns, for each slice, the accuracy of each version of the arm's model line.
-func accuracy(ctx context.Context, client *api.Client, a *arm, wanted []SliceAccuracy, exam string) ([][]AccuracyPoint, error) {
+func accuracy(ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, exam string) ([][]AccuracyPoint, error) {
 	out := make([][]AccuracyPoint, len(wanted))
 	if a.line == "" {
 		return out, nil
 	}
-	q := &queries{client: client, arm: a, atLeast: a.Sequence}
+	q := &queries{ask: sql, arm: a}
 	judged := api.JudgedBy{Schema: a.schema, Campaign: &a.config, Exam: exam, Where: "true"}
 	versions, err := q.query(ctx, "SELECT v.model_version, count(s.round), coalesce(max(s.round), 0) FROM ("+judged.Versions()+") v LEFT JOIN ("+judged.Learned()+
 		") s ON s.learned_by = v.model_version GROUP BY v.model_version, v.first_post ORDER BY v.first_post, v.model_version")

@@ -2,10 +2,12 @@ package report
 
 import (
 	"fmt"
+	"html/template"
 	"math"
 	"strconv"
 	"strings"
 
+	"hone/api"
 	"hone/internal/humanize"
 )
 
@@ -36,6 +38,19 @@ type chartTick struct {
 	Text string
 }
 
+// Chart draws a slice's accuracy curves as SVG, as the report does. Its elements have the classes rule, band, line and
+// dot, and control-band, control-line and control-dot. The y axis runs from 0 to 1, or with zoom around the curves.
+func Chart(s *api.SliceCurves, control string, width, height int, zoom bool) (template.HTML, error) {
+	curves := &SliceAccuracy{Name: s.Name, Campaign: s.Campaign, Control: s.Control}
+	low, high := 0.0, 1.0
+	if zoom {
+		low, high = accuracyRange(curves)
+	}
+	var svg strings.Builder
+	err := pageLayout.ExecuteTemplate(&svg, "chart", newLineChart(curves, width, height, low, high, control))
+	return template.HTML(svg.String()), err // the template has escaped it
+}
+
 // newLineChart lays out the chart of one slice, with a y axis from low to high.
 func newLineChart(s *SliceAccuracy, width, height int, low, high float64, control string) lineChart {
 	c := lineChart{Title: s.Name, Width: width, Height: height, Left: 40, Right: float64(width) - 12, Top: 10, Bottom: float64(height) - 22,
@@ -60,8 +75,8 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 			over = append(over, xy(x(p.Samples), y(p.Upper)))
 			under = append(under, xy(x(p.Samples), y(p.Lower)))
 			middle = append(middle, xy(x(p.Samples), y(p.Accuracy)))
-			dots = append(dots, chartDot{x(p.Samples), y(p.Accuracy), fmt.Sprintf("version %s, after %s samples: %s (%s to %s, %s rows)",
-				p.ModelVersion, humanize.Thousands(p.Samples), accuracyText(p.Accuracy), accuracyText(p.Lower), accuracyText(p.Upper), humanize.Thousands(p.Rows))})
+			dots = append(dots, chartDot{x(p.Samples), y(p.Accuracy), fmt.Sprintf("version %s, after round %d and %s samples: %s (%s to %s, %s rows)",
+				p.ModelVersion, p.Round, humanize.Thousands(p.Samples), accuracyText(p.Accuracy), accuracyText(p.Lower), accuracyText(p.Upper), humanize.Thousands(p.Rows))})
 		}
 		for i := len(under) - 1; i >= 0; i-- {
 			over = append(over, under[i])

@@ -30,11 +30,11 @@ type CoverageCell struct {
 	Ratio float64 `json:"ratio"`
 }
 
-// coverageDraws is the number of scenarios drawn to estimate the target's shares.
-const coverageDraws = 20_000
+// CoverageDraws is the number of scenarios drawn to estimate the target's shares.
+const CoverageDraws = 20_000
 
-// otherLevels is the bucket for the levels that do not get their own row.
-const otherLevels = "(other)"
+// OtherLevels is the bucket for the levels that do not get their own row.
+const OtherLevels = "(other)"
 
 // coverage counts the committed training samples by the most informative factor pairs.
 func (q *queries) coverage(ctx context.Context, n *Numbers) ([]PairCoverage, error) {
@@ -43,6 +43,17 @@ func (q *queries) coverage(ctx context.Context, n *Numbers) ([]PairCoverage, err
 	if len(pairs) == 0 || q.arm.Committed == 0 {
 		return []PairCoverage{}, nil
 	}
+	drawn, err := space.Draw(nil, CoverageDraws, 1)
+	if err != nil {
+		return nil, err
+	}
+	return q.countPairs(ctx, pairs, n, drawn)
+}
+
+// countPairs counts the committed training samples by each pair of factors, and compares them with scenarios drawn
+// from the target.
+func (q *queries) countPairs(ctx context.Context, pairs [][2]int, n *Numbers, drawn []loop.Scenario) ([]PairCoverage, error) {
+	space := q.arm.space
 	out := make([]PairCoverage, len(pairs))
 	var each []string
 	for i, p := range pairs {
@@ -56,10 +67,6 @@ func (q *queries) coverage(ctx context.Context, n *Numbers) ([]PairCoverage, err
 	}
 	table, err := q.query(ctx, "WITH s AS (SELECT * FROM "+q.arm.table("samples")+" WHERE campaign = "+api.SQLText(q.arm.Name)+" AND split = 'train')\n"+
 		strings.Join(each, "\nUNION ALL "))
-	if err != nil {
-		return nil, err
-	}
-	drawn, err := space.Draw(nil, coverageDraws, 1)
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +137,7 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 }
 
 // shownLevels returns the levels of a factor that get a row, in the space's order. If there are too many, it keeps
-// those of the charted slices and the most frequent ones, followed by otherLevels for the rest.
+// those of the charted slices and the most frequent ones, followed by OtherLevels for the rest.
 func shownLevels(space *loop.Space, factor int, n *Numbers) []string {
 	f := &space.Factors[factor]
 	keep := make([]bool, len(f.Levels))
@@ -164,7 +171,7 @@ func shownLevels(space *loop.Space, factor int, n *Numbers) []string {
 		}
 	}
 	if len(out) < len(f.Levels) {
-		out = append(out, otherLevels)
+		out = append(out, OtherLevels)
 	}
 	if f.When != nil {
 		out = append(out, loop.AbsentName)
@@ -172,25 +179,25 @@ func shownLevels(space *loop.Space, factor int, n *Numbers) []string {
 	return out
 }
 
-// levelSQL returns an SQL expression for a factor's level that maps the levels not shown to otherLevels.
+// levelSQL returns an SQL expression for a factor's level that maps the levels not shown to OtherLevels.
 func levelSQL(f *loop.Factor, shown []string) string {
 	column := api.LevelColumn(f) + "::VARCHAR"
-	if !slices.Contains(shown, otherLevels) {
+	if !slices.Contains(shown, OtherLevels) {
 		return column
 	}
 	names := make([]string, len(shown))
 	for i, s := range shown {
 		names[i] = api.SQLText(s)
 	}
-	return fmt.Sprintf("CASE WHEN %s IN (%s) THEN %s ELSE %s END", column, strings.Join(names, ", "), column, api.SQLText(otherLevels))
+	return fmt.Sprintf("CASE WHEN %s IN (%s) THEN %s ELSE %s END", column, strings.Join(names, ", "), column, api.SQLText(OtherLevels))
 }
 
-// levelIndex returns a level's index in shown, or else that of otherLevels, or -1.
+// levelIndex returns a level's index in shown, or else that of OtherLevels, or -1.
 func levelIndex(shown []string, level string) int {
 	if i := slices.Index(shown, level); i >= 0 {
 		return i
 	}
-	return slices.Index(shown, otherLevels)
+	return slices.Index(shown, OtherLevels)
 }
 
 // target allocates the cells and estimates each one's share of deployment from the drawn scenarios.

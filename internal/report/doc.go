@@ -15,6 +15,9 @@
 // colours and sizes are in page.css. A [ContactSheet] lays out samples next to their scenarios. Output goes to the
 // caller's writer; the package touches no files.
 //
+// The server's dashboard routes compute single parts of a report with a [Source], and show samples with [Draw] and
+// [Preview]. The web UI draws [Chart]. So a live page and a report cannot disagree.
+//
 // # Failures
 //
 // A control from another space causes a [*Mismatch]. Server errors are returned as the API client reports them. A

@@ -90,20 +90,7 @@ type SliceAccuracy struct {
 }
 
 // AccuracyPoint is the accuracy of one model version in one slice.
-type AccuracyPoint struct {
-	ModelVersion string `json:"model_version"`
-	// Round and Samples are the campaign's progress when the version's first outcome was posted, an upper bound on its
-	// training data.
-	Round   int   `json:"round"`
-	Samples int64 `json:"samples"`
-	// Rows counts the outcomes used, and Groups their groups. Outcomes within a group are not independent.
-	Rows   int64 `json:"rows"`
-	Groups int64 `json:"groups"`
-	// Accuracy is between 0 and 1. Lower and Upper bound its 95% confidence interval.
-	Accuracy float64 `json:"accuracy"`
-	Lower    float64 `json:"lower"`
-	Upper    float64 `json:"upper"`
-}
+type AccuracyPoint = api.AccuracyPoint
 
 // RoundBudget is the allocation of a round's training samples.
 type RoundBudget struct {
@@ -122,12 +109,7 @@ type BudgetShare struct {
 }
 
 // PassRate is the fraction of attempts that passed the gates.
-type PassRate struct {
-	Name     string  `json:"name"`
-	Attempts int64   `json:"attempts"`
-	Rejected int64   `json:"rejected"`
-	Rate     float64 `json:"pass_rate"` // from 0 to 1
-}
+type PassRate = api.PassRate
 
 // HeldWorker is a period in which a worker was held (cordoned), with the reason. Times are RFC 3339, in UTC.
 type HeldWorker struct {
@@ -228,7 +210,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 			return nil, err
 		}
 	}
-	q := &queries{client: client, arm: a, atLeast: a.Sequence}
+	q := &queries{client: client, ask: client.OwnSQL, arm: a}
 	if n.Budget, err = q.budget(ctx); err != nil {
 		return nil, err
 	}
@@ -236,7 +218,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 		return nil, err
 	}
 	for i, arm := range arms {
-		points, err := accuracy(ctx, client, arm, n.Accuracy, o.Exam)
+		points, err := accuracy(ctx, client.OwnSQL, arm, n.Accuracy, o.Exam)
 		if err != nil {
 			return nil, err
 		}

@@ -16,9 +16,9 @@ import (
 
 // queries runs a report's SQL queries through the public API.
 type queries struct {
-	client  *api.Client
-	arm     *arm
-	atLeast uint64
+	client *api.Client // nil in a [Source], which reads no samples
+	ask    Query
+	arm    *arm
 }
 
 // row is one row of a query result. A missing cell, or one of another type, reads as 0 or "".
@@ -58,7 +58,7 @@ func (q *queries) query(ctx context.Context, query string, args ...any) (api.Tab
 	if len(args) > 0 {
 		query = fmt.Sprintf(query, args...)
 	}
-	table, err := q.client.OwnSQL(ctx, query, q.atLeast)
+	table, err := q.ask(ctx, query, q.arm.Sequence)
 	if err == nil && table.Truncated {
 		err = fmt.Errorf("the server truncated a query result to %d rows, but the report needs all of them", len(table.Rows))
 	}
@@ -114,7 +114,6 @@ func (q *queries) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy)
 		each = append(each, fmt.Sprintf("SELECT %s, %s::VARCHAR, count(*) FROM %s WHERE campaign = %s AND %s GROUP BY ALL",
 			api.SQLText(kind), name, q.arm.table(table), api.SQLText(q.arm.Name), in))
 	}
-	count("gate", "gate", "verdicts", "true")
 	for _, table := range []string{"samples", "verdicts"} {
 		count(table, "worker", table, "true")
 		for i, b := range boosts {
@@ -126,49 +125,61 @@ func (q *queries) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy)
 		return err
 	}
 	counts := map[string]map[string]int64{}
-	var gates, workers []string
+	var workers []string
 	for r := range rowsOf(&table) {
 		kind, name := r.text(0), r.text(1)
 		if counts[kind] == nil {
 			counts[kind] = map[string]int64{}
 		}
 		counts[kind][name] = r.integer(2)
-		switch {
-		case kind == "gate":
-			gates = append(gates, name)
-		case kind != "samples" && kind != "verdicts" || slices.Contains(workers, name):
-		default:
+		if (kind == "samples" || kind == "verdicts") && !slices.Contains(workers, name) {
 			workers = append(workers, name)
 		}
 	}
-	rate := func(name string, passed, rejected int64) PassRate {
-		return PassRate{Name: name, Attempts: passed + rejected, Rejected: rejected, Rate: float64(passed) / float64(max(1, passed+rejected))}
+	if n.Gates, err = q.byGate(ctx, nil); err != nil {
+		return err
 	}
-	var passed, rejected int64
-	for _, c := range counts["samples"] {
-		passed += c
-	}
-	for _, c := range counts["verdicts"] {
-		rejected += c
-	}
-	// Also list the gates that rejected nothing.
-	for _, g := range q.arm.config.Gates {
-		if counts["gate"][g] == 0 {
-			gates = append(gates, g)
-		}
-	}
-	n.Gates, n.Workers, n.Slices = []PassRate{}, []PassRate{}, []PassRate{}
-	for _, g := range gates {
-		n.Gates = append(n.Gates, rate(g, passed+rejected-counts["gate"][g], counts["gate"][g]))
-	}
+	n.Workers, n.Slices = []PassRate{}, []PassRate{}
 	for _, w := range workers {
-		n.Workers = append(n.Workers, rate(w, counts["samples"][w], counts["verdicts"][w]))
+		n.Workers = append(n.Workers, passRate(w, counts["samples"][w], counts["verdicts"][w]))
 	}
 	for i, b := range boosts {
 		key := strconv.Itoa(i)
-		n.Slices = append(n.Slices, rate(b.Name, counts["samples in"][key], counts["verdicts in"][key]))
+		n.Slices = append(n.Slices, passRate(b.Name, counts["samples in"][key], counts["verdicts in"][key]))
 	}
 	return nil
+}
+
+func passRate(name string, passed, rejected int64) PassRate {
+	return PassRate{Name: name, Attempts: passed + rejected, Rejected: rejected, Rate: float64(passed) / float64(max(1, passed+rejected))}
+}
+
+// byGate queries the pass rate of each gate in a slice, including the gates that rejected nothing.
+func (q *queries) byGate(ctx context.Context, in loop.Slice) ([]PassRate, error) {
+	table, err := q.query(ctx, `SELECT gate::VARCHAR, count(*), arg_max(reason, judged_at) FROM %[1]s WHERE campaign = %[3]s AND %[4]s GROUP BY ALL
+UNION ALL SELECT NULL, count(*), NULL FROM %[2]s WHERE campaign = %[3]s AND %[4]s
+ORDER BY 2 DESC, 1`, q.arm.table("verdicts"), q.arm.table("samples"), api.SQLText(q.arm.Name), api.InSlice(q.arm.space, in))
+	if err != nil {
+		return nil, err
+	}
+	var attempts int64
+	for r := range rowsOf(&table) {
+		attempts += r.integer(1)
+	}
+	out := []PassRate{}
+	for r := range rowsOf(&table) {
+		if r[0] != nil {
+			rate := passRate(r.text(0), attempts-r.integer(1), r.integer(1))
+			rate.Reason = r.text(2)
+			out = append(out, rate)
+		}
+	}
+	for _, gate := range q.arm.config.Gates {
+		if !slices.ContainsFunc(out, func(r PassRate) bool { return r.Name == gate }) {
+			out = append(out, passRate(gate, attempts, 0))
+		}
+	}
+	return out, nil
 }
 
 // cost queries the generation time of the committed samples.

@@ -10,6 +10,7 @@ import (
 	_ "image/gif"  // what people's generators write
 	_ "image/jpeg" // is decoded by the standard library
 	"image/png"
+	"iter"
 	"math"
 	"slices"
 	"strings"
@@ -24,7 +25,50 @@ import (
 // precedence over masks and depth maps, and gets the sample's boxes, keypoints and masks drawn over it. Thumbnail
 // returns nil if no member is an image, and an error if the image is corrupt or declares more than loop.MaxPixels.
 func Thumbnail(members []loop.Member, size int) (small []byte, width, height int, err error) {
-	all := members
+	picture, err := Draw(members, Drawing{Size: size})
+	if picture == nil {
+		return nil, 0, 0, err
+	}
+	var out bytes.Buffer
+	if err := png.Encode(&out, picture); err != nil {
+		return nil, 0, 0, err
+	}
+	return out.Bytes(), picture.Bounds().Dx(), picture.Bounds().Dy(), nil
+}
+
+// Drawing says how [Draw] shows an image.
+type Drawing struct {
+	// Size is the most pixels per side.
+	Size int
+	// NoLabels omits boxes, keypoints and masks.
+	NoLabels bool
+	// Window is the width of the range of a 16-bit image's values that is shown from black to white, and Level is its
+	// centre. If Window is 0, the range is the image's own: most sensors use only 10 to 14 of the bits, so their images
+	// would otherwise look black.
+	Window, Level int
+}
+
+// Draw is [Thumbnail] with options, and without encoding.
+func Draw(members []loop.Member, how Drawing) (image.Image, error) {
+	picture, m, err := decodeImage(members)
+	if picture == nil {
+		return nil, err
+	}
+	low := how.Level - how.Window/2
+	high := low + how.Window
+	if how.Window == 0 {
+		low, high, _ = valueRange(picture)
+	}
+	stretch(picture, low, high)
+	picture = annotation.Upright(shrink(picture, how.Size), annotation.Orientation(m.Bytes))
+	if how.NoLabels {
+		return picture, nil
+	}
+	return annotated(picture, m.Ext, members), nil
+}
+
+// decodeImage decodes the member that represents a sample. It returns nil if no member is an image.
+func decodeImage(members []loop.Member) (image.Image, loop.Member, error) {
 	isImage := func(m loop.Member) bool { return strings.HasPrefix(m.Ext, "image.") }
 	if i := slices.IndexFunc(members, isImage); i > 0 {
 		members = members[i:]
@@ -35,25 +79,19 @@ func Thumbnail(members []loop.Member, size int) (small []byte, width, height int
 			continue
 		}
 		if int64(config.Width)*int64(config.Height) > loop.MaxPixels {
-			return nil, 0, 0, fmt.Errorf("%s has %d x %d pixels", m.Ext, config.Width, config.Height)
+			return nil, m, fmt.Errorf("%s has %d x %d pixels", m.Ext, config.Width, config.Height)
 		}
 		picture, _, err := image.Decode(bytes.NewReader(m.Bytes))
 		if err != nil {
-			return nil, 0, 0, fmt.Errorf("%s is a broken %s: %w", m.Ext, kind, err)
+			return nil, m, fmt.Errorf("%s is a broken %s: %w", m.Ext, kind, err)
 		}
-		var out bytes.Buffer
-		picture = annotated(annotation.Upright(shrink(stretchContrast(picture), size), annotation.Orientation(m.Bytes)), m.Ext, all)
-		if err := png.Encode(&out, picture); err != nil {
-			return nil, 0, 0, err
-		}
-		return out.Bytes(), picture.Bounds().Dx(), picture.Bounds().Dy(), nil
+		return picture, m, nil
 	}
-	return nil, 0, 0, nil
+	return nil, loop.Member{}, nil
 }
 
-// stretchContrast rescales a 16-bit image in place to the full range. Most sensors use only 10 to 14 of the bits, so
-// their images would otherwise look black. Other images are unchanged.
-func stretchContrast(in image.Image) image.Image {
+// deepValues yields the two bytes of every colour value of a 16-bit image, and nothing for other images.
+func deepValues(in image.Image) iter.Seq[[]byte] {
 	var pix []byte
 	channels := 4
 	switch in := in.(type) {
@@ -64,24 +102,34 @@ func stretchContrast(in image.Image) image.Image {
 	case *image.NRGBA64:
 		pix = in.Pix
 	}
-	colours := func(visit func(value []byte)) {
+	return func(yield func([]byte) bool) {
 		for i := 0; i < len(pix); i += 2 {
-			if i/2%channels != 3 { // not alpha
-				visit(pix[i:])
+			if alpha := i/2%channels == 3; !alpha && !yield(pix[i:]) {
+				return
 			}
 		}
 	}
-	low, high := uint32(math.MaxUint16), uint32(0)
-	colours(func(value []byte) {
-		v := uint32(binary.BigEndian.Uint16(value))
-		low, high = min(low, v), max(high, v)
-	})
-	if high > low {
-		colours(func(value []byte) {
-			binary.BigEndian.PutUint16(value, uint16((uint32(binary.BigEndian.Uint16(value))-low)*math.MaxUint16/(high-low)))
-		})
+}
+
+// valueRange returns the lowest and highest value of an image, if it has 16 bits.
+func valueRange(in image.Image) (low, high int, deep bool) {
+	low = math.MaxUint16
+	for value := range deepValues(in) {
+		v := int(binary.BigEndian.Uint16(value))
+		low, high, deep = min(low, v), max(high, v), true
 	}
-	return in
+	return min(low, high), high, deep
+}
+
+// stretch rescales a 16-bit image in place, so that low is black and high is white. Other images are unchanged.
+func stretch(in image.Image, low, high int) {
+	if high <= low {
+		return
+	}
+	for value := range deepValues(in) {
+		v := min(max(int(binary.BigEndian.Uint16(value)), low), high)
+		binary.BigEndian.PutUint16(value, uint16(int64(v-low)*math.MaxUint16/int64(high-low)))
+	}
 }
 
 // shrink scales an image down to at most size pixels per side. A smaller image is unchanged.

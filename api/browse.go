@@ -1,0 +1,283 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"hone/loop"
+)
+
+// Selection is the part of a request that all summaries of a campaign share. The server caches a summary, and computes
+// it again at most every ten seconds unless AtLeast requires it.
+type Selection struct {
+	Where   []string `query:"where,explode" maxItems:"64" example:"light=low" doc:"Only this slice: FACTOR=LEVEL, once per factor. A level may be a range, FIRST..LAST"`
+	AtLeast uint64   `query:"at_least" doc:"Wait until the result reflects this sequence. Otherwise it may be up to 30 seconds old"`
+}
+
+// Where converts a slice, given as the level of each factor, to the form of [Selection].Where.
+func Where(slice map[string]string) (where []string) {
+	for _, factor := range slices.Sorted(maps.Keys(slice)) {
+		where = append(where, factor+"="+slice[factor])
+	}
+	return where
+}
+
+// query encodes the selection, and the pairs of name and value whose value is not zero.
+func (s Selection) query(pairs ...any) url.Values {
+	query := url.Values{}
+	for _, predicate := range s.Where {
+		query.Add("where", predicate)
+	}
+	for pair := range slices.Chunk(append(pairs, "at_least", s.AtLeast), 2) {
+		if value := pair[1]; value != "" && value != 0 && value != uint64(0) {
+			query.Set(fmt.Sprint(pair[0]), fmt.Sprint(pair[1]))
+		}
+	}
+	return query
+}
+
+// RatesOptions selects a campaign's throughput.
+type RatesOptions struct {
+	Selection
+	By     string `query:"by" example:"class" doc:"The factor to split by. Default: the campaign's quota_by, the factor named class or label, or the first categorical one"`
+	Window string `query:"window" example:"1h" doc:"How far to look back from the latest sample, from 1m to 8760h. Default: 15m"`
+}
+
+// Rates is a campaign's throughput over time: its committed samples and rejected attempts, counted in equal steps.
+// Evaluation samples are included. The last step has the latest sample, and may be incomplete.
+type Rates struct {
+	By       string       `json:"by" doc:"The factor whose levels name the series"`
+	Start    string       `json:"start,omitempty" format:"date-time" doc:"The start of the first step. Omitted if there are no samples"`
+	Step     int64        `json:"step_seconds"`
+	Series   []RateSeries `json:"series" doc:"The committed samples by level, in the space's order. Beyond ten levels, the rarest are summed as (other)"`
+	Rejected []int64      `json:"rejected" doc:"The rejected attempts in each step"`
+	Sequence uint64       `json:"sequence"`
+}
+
+// RateSeries counts the samples of one level.
+type RateSeries struct {
+	Level   string  `json:"level"`
+	Samples []int64 `json:"samples" doc:"The number in each step"`
+}
+
+// Rates returns a campaign's throughput over time, by the levels of a factor.
+func (c *Client) Rates(ctx context.Context, campaign string, o RatesOptions) (Rates, error) {
+	return get[Rates](ctx, c, segments("v1", "campaigns", campaign, "rates"), o.query("by", o.By, "window", o.Window))
+}
+
+// PassRate is the fraction of attempts that passed a gate, or all gates.
+type PassRate struct {
+	Name     string  `json:"name"`
+	Attempts int64   `json:"attempts"`
+	Rejected int64   `json:"rejected"`
+	Rate     float64 `json:"pass_rate" doc:"From 0 to 1"`
+	Reason   string  `json:"latest_reason,omitempty" doc:"The reason for a gate's latest rejection"`
+}
+
+// PassRates is the response to GET /v1/campaigns/NAME/pass-rates.
+type PassRates struct {
+	Gates    []PassRate `json:"gates" doc:"By descending rejections. An attempt counts against the first gate that rejects it"`
+	Sequence uint64     `json:"sequence"`
+}
+
+// PassRates returns the pass rate of each of a campaign's gates.
+func (c *Client) PassRates(ctx context.Context, campaign string, s Selection) (PassRates, error) {
+	return get[PassRates](ctx, c, segments("v1", "campaigns", campaign, "pass-rates"), s.query())
+}
+
+// CoverageOptions selects a coverage map.
+type CoverageOptions struct {
+	Rows    string `query:"rows" example:"light" doc:"The factor of the rows. Default: a factor of the most boosted slice"`
+	Columns string `query:"columns" example:"background" doc:"The factor of the columns"`
+	AtLeast uint64 `query:"at_least" doc:"Wait until the result reflects this sequence. Otherwise it may be up to 30 seconds old"`
+}
+
+// Coverage compares a campaign's training samples with its target, for each pair of levels of two factors.
+type Coverage struct {
+	Rows         string      `json:"rows" doc:"The factor of the rows"`
+	Columns      string      `json:"columns" doc:"The factor of the columns; that of the rows if the space has only one"`
+	RowLevels    []string    `json:"row_levels" doc:"Beyond twelve levels, the rarest are summed as (other)"`
+	ColumnLevels []string    `json:"column_levels"`
+	Cells        [][]Covered `json:"cells" doc:"By row, then by column"`
+	Basis        string      `json:"basis" enum:"space,request" doc:"What the target is: the space's target distribution, or the scenarios that the campaign lists"`
+	Sequence     uint64      `json:"sequence"`
+}
+
+// Covered counts the samples of one pair of levels.
+type Covered struct {
+	Target    int64   `json:"target" doc:"The pair's part of all requested training samples if no slice were boosted, estimated from 20,000 scenarios"`
+	Made      int64   `json:"made" doc:"The committed training samples"`
+	Remaining int64   `json:"remaining" doc:"target - made, or 0"`
+	Ratio     float64 `json:"ratio" doc:"The pair's share of the samples so far, divided by its share of the target; 0 if the target has none"`
+}
+
+// Coverage returns a campaign's coverage map.
+func (c *Client) Coverage(ctx context.Context, campaign string, o CoverageOptions) (Coverage, error) {
+	return get[Coverage](ctx, c, segments("v1", "campaigns", campaign, "coverage"), Selection{AtLeast: o.AtLeast}.query("rows", o.Rows, "columns", o.Columns))
+}
+
+// None is the value of [AccuracyOptions].Control or Exam that turns the default off.
+const None = "-"
+
+// AccuracyOptions selects accuracy curves.
+type AccuracyOptions struct {
+	Selection
+	Control string `query:"control" example:"uniform" doc:"A campaign of the same space to compare with, or - for none. Default: the experiment's control, or else the space's only campaign with the strategy uniform"`
+	Exam    string `query:"exam" example:"exam.eval" doc:"The evaluation set, or - for the outcomes that each campaign learns from. Default: the largest set on which both campaigns' models were evaluated, if any"`
+}
+
+// Accuracy has the accuracy of a campaign's model versions, overall and by slice.
+type Accuracy struct {
+	Control  string        `json:"control,omitempty"`
+	Exam     string        `json:"exam,omitempty"`
+	Controls []string      `json:"controls" doc:"Campaigns that can be the control; at most 50"`
+	Exams    []string      `json:"exams" doc:"Evaluation sets that can be the exam; at most 50"`
+	Slices   []SliceCurves `json:"slices" doc:"Overall first; then the requested slice, or else up to twelve that the exam pins or the campaign has boosted"`
+	Model    string        `json:"model,omitempty" doc:"The newest model version with outcomes on real examples, which real and synthetic refer to"`
+	Sequence uint64        `json:"sequence"`
+}
+
+// SliceCurves has the accuracy in one slice.
+type SliceCurves struct {
+	Name      string            `json:"name" example:"light=low ∧ glove=yes"`
+	Slice     map[string]string `json:"slice"`
+	Campaign  []AccuracyPoint   `json:"campaign" doc:"One point per model version, in the order of their first outcomes"`
+	Control   []AccuracyPoint   `json:"control,omitempty"`
+	Real      *FailureRate      `json:"real,omitempty" doc:"The failures on real examples, of all evaluation sets"`
+	Synthetic *FailureRate      `json:"synthetic,omitempty" doc:"The same model's failures on synthetic examples"`
+}
+
+// AccuracyPoint is the accuracy of one model version in one slice.
+type AccuracyPoint struct {
+	ModelVersion string  `json:"model_version"`
+	Round        int     `json:"round" doc:"The campaign's round when the version's first outcome was posted"`
+	Samples      int64   `json:"samples" doc:"The training samples by then, an upper bound on its training data"`
+	Rows         int64   `json:"rows" doc:"The number of outcomes"`
+	Groups       int64   `json:"groups" doc:"Their groups. Outcomes within a group are not independent"`
+	Accuracy     float64 `json:"accuracy" doc:"From 0 to 1"`
+	Lower        float64 `json:"lower" doc:"The lower end of the 95% confidence interval"`
+	Upper        float64 `json:"upper"`
+}
+
+// FailureRate is the fraction of outcomes that failed, with its 95% confidence interval.
+type FailureRate struct {
+	Rows  int64   `json:"rows"`
+	Rate  float64 `json:"rate"`
+	Lower float64 `json:"lower"`
+	Upper float64 `json:"upper"`
+}
+
+// Accuracy returns the accuracy of a campaign's models by version and slice, beside a control.
+func (c *Client) Accuracy(ctx context.Context, campaign string, o AccuracyOptions) (Accuracy, error) {
+	return get[Accuracy](ctx, c, segments("v1", "campaigns", campaign, "accuracy"), o.query("control", o.Control, "exam", o.Exam))
+}
+
+// SampleFilter selects a page of a campaign's committed samples.
+type SampleFilter struct {
+	Selection
+	Split string `query:"split" enum:"train,evaluation" doc:"Default: both"`
+	Round int    `query:"round" minimum:"0" maximum:"1000000000" doc:"Default: all rounds"`
+	After string `query:"after" maxLength:"128" doc:"The previous page's next"`
+	Limit int    `query:"limit" minimum:"1" maximum:"200" default:"48"`
+}
+
+// SampleList is a page of samples, newest first. Samples that are committed meanwhile do not shift later pages.
+type SampleList struct {
+	Samples  []ListedSample `json:"samples"`
+	Matching int64          `json:"matching" doc:"The number of samples that match the filter, on all pages"`
+	Next     string         `json:"next,omitempty" doc:"The value of after for the next page; omitted on the last"`
+	Sequence uint64         `json:"sequence"`
+}
+
+// ListedSample is a committed sample.
+type ListedSample struct {
+	Sample    string            `json:"sample" example:"r3-t2-i17-a0"`
+	Digest    loop.Digest       `json:"digest"`
+	Round     int               `json:"round"`
+	Split     string            `json:"split" enum:"train,evaluation"`
+	Levels    map[string]string `json:"levels" doc:"The level or bin of each factor"`
+	Worker    string            `json:"worker"`
+	Committed string            `json:"committed_at" format:"date-time"`
+}
+
+// ListSamples returns a page of a campaign's committed samples.
+func (c *Client) ListSamples(ctx context.Context, campaign string, f SampleFilter) (SampleList, error) {
+	return get[SampleList](ctx, c, segments("v1", "campaigns", campaign, "samples"), f.query("split", f.Split, "round", f.Round, "after", f.After, "limit", f.Limit))
+}
+
+// SamplePreview describes a sample's contents for display.
+type SamplePreview struct {
+	Image   *PreviewImage `json:"image,omitempty" doc:"The image that the thumbnail shows. Omitted if there is none"`
+	Class   string        `json:"class,omitempty" doc:"The class in the sample's class file"`
+	Objects []ObjectCount `json:"objects,omitempty" doc:"The annotated objects, by class; at most 50 classes"`
+	Files   []PreviewFile `json:"files"`
+	Problem string        `json:"problem,omitempty" doc:"Why the image or its labels cannot be shown"`
+}
+
+// PreviewImage describes an image.
+type PreviewImage struct {
+	Member string `json:"member" example:"image.png"`
+	Width  int    `json:"width"`
+	Height int    `json:"height"`
+	Bits   int    `json:"bits" enum:"8,16" doc:"Bits per channel"`
+	Low    int    `json:"low,omitempty" doc:"The lowest value of a 16-bit image"`
+	High   int    `json:"high,omitempty" doc:"Its highest value"`
+}
+
+// ObjectCount counts the objects of one class in an image.
+type ObjectCount struct {
+	Class  string `json:"class"`
+	Count  int    `json:"count"`
+	Colour string `json:"colour" example:"#ff8037" doc:"The colour of the class in thumbnails"`
+}
+
+// PreviewFile is a member of a sample.
+type PreviewFile struct {
+	Member    string        `json:"member" example:"text.txt"`
+	Bytes     int           `json:"bytes"`
+	Text      string        `json:"text,omitempty" doc:"The contents, if they are text. The files of a sample share 16 KiB"`
+	Turns     []PreviewTurn `json:"turns,omitempty" doc:"The messages, in place of text, if the file is a conversation"`
+	Truncated bool          `json:"truncated,omitempty" doc:"Whether text or turns are only the beginning"`
+}
+
+// PreviewTurn is one message of a conversation.
+type PreviewTurn struct {
+	Role string `json:"role" example:"user"`
+	Text string `json:"text"`
+}
+
+// PreviewSample describes a committed sample's image and text. If campaign is set, the sample may also be a rejected
+// attempt that this campaign kept for review.
+func (c *Client) PreviewSample(ctx context.Context, digest loop.Digest, campaign string) (SamplePreview, error) {
+	return get[SamplePreview](ctx, c, segments("v1", "samples", digest.String(), "preview"), Selection{}.query("campaign", campaign))
+}
+
+// ThumbnailOptions says how to draw a thumbnail.
+type ThumbnailOptions struct {
+	Campaign string `query:"campaign" doc:"Also look among the rejected attempts that this campaign kept for review"`
+	Size     int    `query:"size" minimum:"16" maximum:"2048" default:"256" doc:"The longer side, in pixels. Smaller images keep their size"`
+	Labels   string `query:"labels" enum:"on,off" default:"on" doc:"Whether boxes, keypoints and masks are drawn"`
+	Window   int    `query:"window" minimum:"0" maximum:"65536" doc:"For a 16-bit image: the width of the range of values that is shown from black to white. Default: the image's own range"`
+	Level    int    `query:"level" minimum:"0" maximum:"65535" doc:"The centre of that range"`
+}
+
+// Values encodes the options as the route's query.
+func (o ThumbnailOptions) Values() url.Values {
+	return Selection{}.query("campaign", o.Campaign, "size", o.Size, "labels", o.Labels, "window", o.Window, "level", o.Level)
+}
+
+// Thumbnail returns a sample's image, scaled down and with its labels drawn, and its media type: PNG or JPEG.
+func (c *Client) Thumbnail(ctx context.Context, digest loop.Digest, o ThumbnailOptions) (picture []byte, mediaType string, err error) {
+	answer, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "samples", digest.String(), "thumbnail"), query: o.Values()})
+	if err != nil {
+		return nil, "", err
+	}
+	defer answer.Body.Close()
+	picture, err = io.ReadAll(io.LimitReader(answer.Body, maxResponse))
+	return picture, answer.Header.Get("Content-Type"), err
+}

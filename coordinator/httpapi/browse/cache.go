@@ -1,0 +1,140 @@
+package browse
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"hone/loop"
+)
+
+const (
+	// refreshAfter is the least age at which a result is computed again, if its inputs have changed.
+	refreshAfter = 10 * time.Second
+	// recheckAfter is that age if only the sequence has changed. It covers changes that inputs miss, such as an erasure.
+	recheckAfter = 5 * time.Minute
+	// maxStale is how long a result is served after it was last known to be current.
+	maxStale = 30 * time.Second
+
+	computeTimeout = time.Minute
+	maxResults     = 512
+	maxComputing   = 32
+)
+
+// revision is the state that a result is computed from.
+type revision struct {
+	// inputs summarizes the part of the state that the result depends on.
+	inputs   string
+	sequence uint64
+}
+
+// computation is a result, or will be one when done is closed.
+type computation struct {
+	revision
+	done  chan struct{}
+	value any
+	err   error
+}
+
+// slot holds the latest result for a key, and its successor while that is computed.
+type slot struct {
+	latest, next *computation
+	// finished is when latest was completed, current when it was last known to be current, and used when it was last
+	// requested.
+	finished, current, used time.Time
+}
+
+// results caches the results of queries. Its zero value is empty.
+type results struct {
+	mu        sync.Mutex
+	slots     map[string]*slot
+	computing int
+}
+
+// cached returns the result for a key, which reflects at least the sequence atLeast. compute must read the state of
+// now; it runs at most once at a time per key.
+func cached[T any](ctx context.Context, r *results, key string, now revision, atLeast uint64, compute func(context.Context) (T, error)) (out T, _ error) {
+	for {
+		c, err := r.choose(ctx, key, now, atLeast, func(ctx context.Context) (any, error) { return compute(ctx) })
+		if err != nil {
+			return out, err
+		}
+		select {
+		case <-c.done:
+		case <-ctx.Done():
+			return out, fmt.Errorf("the result is still being computed: %w", loop.ErrUnavailable)
+		}
+		if c.sequence >= atLeast {
+			out, _ = c.value.(T)
+			return out, c.err
+		}
+	}
+}
+
+// choose returns the computation that answers a request, and starts one if it is due.
+func (r *results) choose(ctx context.Context, key string, now revision, atLeast uint64, compute func(context.Context) (any, error)) (*computation, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.slot(key)
+	usable, due := false, true
+	if old := s.latest; old != nil && old.sequence >= atLeast {
+		age := time.Since(s.finished)
+		changed := old.inputs != now.inputs || old.err != nil || old.sequence != now.sequence && age >= recheckAfter
+		if !changed {
+			s.current = time.Now()
+		}
+		usable, due = time.Since(s.current) < maxStale, changed && age >= refreshAfter
+	}
+	if due && s.next == nil && r.computing < maxComputing {
+		r.computing++
+		s.next = &computation{revision: now, done: make(chan struct{})}
+		go r.run(context.WithoutCancel(ctx), s, s.next, compute)
+	}
+	switch {
+	case usable:
+		return s.latest, nil
+	case s.next == nil:
+		return nil, fmt.Errorf("%d other results are being computed: %w", r.computing, loop.ErrUnavailable)
+	}
+	return s.next, nil
+}
+
+// slot returns a key's slot. To make room for a new one, it drops the least recently used.
+func (r *results) slot(key string) *slot {
+	s := r.slots[key]
+	if s == nil {
+		if r.slots == nil {
+			r.slots = map[string]*slot{}
+		}
+		if len(r.slots) >= maxResults {
+			oldest := ""
+			for other, o := range r.slots {
+				if oldest == "" || o.used.Before(r.slots[oldest].used) {
+					oldest = other
+				}
+			}
+			delete(r.slots, oldest)
+		}
+		s = &slot{}
+		r.slots[key] = s
+	}
+	s.used = time.Now()
+	return s
+}
+
+func (r *results) run(ctx context.Context, s *slot, c *computation, compute func(context.Context) (any, error)) {
+	ctx, cancel := context.WithTimeout(ctx, computeTimeout)
+	defer cancel()
+	defer func() {
+		if cause := recover(); cause != nil { // as net/http would, had the handler panicked
+			c.err = fmt.Errorf("compute a result: panic: %v", cause)
+		}
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.computing--
+		s.latest, s.next, s.finished, s.current = c, nil, time.Now(), time.Now()
+		close(c.done)
+	}()
+	c.value, c.err = compute(ctx)
+}

@@ -1,0 +1,21 @@
+// Package browse has the read-only routes that dashboards need: a campaign's throughput, pass rates, coverage and
+// accuracy; pages of its samples; and thumbnails and previews of single samples. Package report has the queries and
+// the drawing that a report also uses.
+//
+// # Caching
+//
+// Every SQL query starts a process, so results are shared between clients. A result is computed again only if the
+// replicated state says that it may have changed, and at most every ten seconds. A client that polls gets the previous
+// result meanwhile, and does not wait. A computation outlives the request that started it, so a page can be sent
+// without the result and ask again. Each result has its sequence, and at_least waits for a later one.
+//
+// Thumbnails and previews are cached by digest, in bounded memory. Every request still looks the sample up, so the cache
+// never serves a sample that is gone.
+//
+// # Failures
+//
+// A query's error is cached like a result. If too many results are being computed, the status is 503.
+//
+// Rules enforced here: I7 (only committed samples are listed). A generator's bytes are never served as they are: images
+// are decoded and encoded again, and text is a JSON string.
+package browse

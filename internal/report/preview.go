@@ -1,0 +1,87 @@
+package report
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"hone/api"
+	"hone/internal/annotation"
+	"hone/loop"
+)
+
+// Limits of a preview.
+const (
+	previewBytes   = 16 << 10 // of text, in all files together
+	previewClasses = 50
+)
+
+// Preview describes a sample's image, labels and text.
+func Preview(members []loop.Member) api.SamplePreview {
+	out := api.SamplePreview{Files: []api.PreviewFile{}}
+	picture, m, err := decodeImage(members)
+	if picture != nil {
+		shown := &api.PreviewImage{Member: m.Ext, Width: picture.Bounds().Dx(), Height: picture.Bounds().Dy(), Bits: 8}
+		if annotation.Orientation(m.Bytes) >= 5 { // turned by a right angle
+			shown.Width, shown.Height = shown.Height, shown.Width
+		}
+		if low, high, deep := valueRange(picture); deep {
+			shown.Bits, shown.Low, shown.High = 16, low, high
+		}
+		out.Image = shown
+		var labels *annotation.Picture
+		if labels, err = annotation.Read(members); labels != nil {
+			out.Class, out.Objects = labels.Class, countObjects(labels.Objects)
+		}
+	}
+	if err != nil {
+		out.Problem = err.Error()
+	}
+	texts := 0
+	for _, m := range members {
+		if isText(m.Bytes) {
+			texts++
+		}
+	}
+	for _, m := range members {
+		file := api.PreviewFile{Member: m.Ext, Bytes: len(m.Bytes)}
+		if isText(m.Bytes) {
+			addText(&file, m, previewBytes/texts)
+		}
+		out.Files = append(out.Files, file)
+	}
+	return out
+}
+
+func isText(content []byte) bool { return bytes.IndexByte(content, 0) < 0 && utf8.Valid(content) }
+
+// addText adds at most room bytes of a member's text to its preview.
+func addText(file *api.PreviewFile, m loop.Member, room int) {
+	file.Text, file.Truncated = clipText(string(m.Bytes[:min(len(m.Bytes), room+1)]), room)
+}
+
+// clipText returns at most room bytes of a text, without splitting a character.
+func clipText(text string, room int) (_ string, clipped bool) {
+	if len(text) <= room {
+		return text, false
+	}
+	return strings.ToValidUTF8(text[:room], ""), true
+}
+
+// countObjects counts objects by class, the most frequent first.
+func countObjects(objects []annotation.Object) (out []api.ObjectCount) {
+	counts := map[string]int{}
+	for i := range objects {
+		counts[objects[i].Class]++
+	}
+	classes := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(counts[b]-counts[a], strings.Compare(a, b)) })
+	for _, class := range classes[:min(len(classes), previewClasses)] {
+		ink := classColour(class)
+		out = append(out, api.ObjectCount{Class: class, Count: counts[class], Colour: fmt.Sprintf("#%02x%02x%02x", ink.R, ink.G, ink.B)})
+	}
+	return out
+}

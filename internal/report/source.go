@@ -1,0 +1,125 @@
+package report
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// Query runs SQL on data that reflects at least a sequence, as [api.Client.SQL] does.
+type Query func(ctx context.Context, query string, atLeast uint64) (api.Table, error)
+
+// Source is a campaign as of one sequence. Its methods compute single parts of a report.
+type Source struct {
+	Query    Query
+	Campaign *loop.Campaign
+	Space    *loop.Space
+	// Schema has the space's tables.
+	Schema   string
+	Sequence uint64
+}
+
+func (s *Source) queries() *queries {
+	a := &arm{Campaign: api.Campaign{Name: s.Campaign.Name, Sequence: s.Sequence}, config: *s.Campaign, space: s.Space, schema: s.Schema}
+	if len(a.config.LearnFrom) > 0 {
+		a.line = a.config.LearnFrom[0].ModelLine
+	}
+	return &queries{ask: s.Query, arm: a}
+}
+
+// PassRates returns the pass rate of each gate in a slice, which may be empty.
+func (s *Source) PassRates(ctx context.Context, in loop.Slice) ([]api.PassRate, error) {
+	return s.queries().byGate(ctx, in)
+}
+
+// charted returns the whole space, followed by the slices.
+func (s *Source) charted(slices []loop.Slice) (out []SliceAccuracy) {
+	for _, in := range append([]loop.Slice{nil}, slices...) {
+		out = append(out, SliceAccuracy{Name: s.Space.Describe(in), Slice: s.Space.Names(in), in: in})
+	}
+	return out
+}
+
+// Coverage compares the training samples with scenarios drawn from the target, by two factors. A factor whose index
+// is negative is chosen as for a report: from the boosted slices, or by how far the latest decision, which may be nil,
+// shifts it. The levels of the boosted slices always get a row or column.
+func (s *Source) Coverage(ctx context.Context, pair [2]int, boosted []loop.Slice, latest *api.Decision, target []loop.Scenario) (api.Coverage, error) {
+	n := &Numbers{Accuracy: s.charted(boosted), latest: latest}
+	candidates := append(choosePairs(s.Space, n), [2]int{0, len(s.Space.Factors) - 1})[0]
+	for side := range pair {
+		if pair[side] < 0 {
+			if pair[side] = candidates[side]; pair[side] == pair[1-side] {
+				pair[side] = candidates[1-side]
+			}
+		}
+	}
+	counted, err := s.queries().countPairs(ctx, [][2]int{pair}, n, target)
+	if err != nil {
+		return api.Coverage{}, err
+	}
+	p := &counted[0]
+	out := api.Coverage{Rows: p.Rows, Columns: p.Columns, RowLevels: p.Levels[0], ColumnLevels: p.Levels[1], Sequence: s.Sequence}
+	for _, row := range p.Cells {
+		cells := make([]api.Covered, len(row))
+		for i, c := range row {
+			wanted := int64(math.Round(c.Target * float64(s.Campaign.Samples)))
+			cells[i] = api.Covered{Target: wanted, Made: c.Samples, Remaining: max(0, wanted-c.Samples), Ratio: c.Ratio}
+		}
+		out.Cells = append(out.Cells, cells)
+	}
+	return out, nil
+}
+
+// Accuracy returns the accuracy curves of the whole space and of each slice. control may be nil; exam is as in
+// [Options].
+func (s *Source) Accuracy(ctx context.Context, slices []loop.Slice, control *Source, exam string) ([]api.SliceCurves, error) {
+	wanted := s.charted(slices)
+	own, err := accuracy(ctx, s.Query, s.queries().arm, wanted, exam)
+	other := make([][]AccuracyPoint, len(wanted))
+	if err == nil && control != nil {
+		other, err = accuracy(ctx, control.Query, control.queries().arm, wanted, exam)
+	}
+	if err != nil {
+		return nil, err
+	}
+	out := make([]api.SliceCurves, len(wanted))
+	for i, w := range wanted {
+		out[i] = api.SliceCurves{Name: w.Name, Slice: w.Slice, Campaign: append([]AccuracyPoint{}, own[i]...), Control: other[i]}
+	}
+	return out, nil
+}
+
+// AddOrigins adds the failure rates on real and on synthetic examples to the result of [Source.Accuracy]. They are
+// those of the newest model version that has outcomes on real examples, which it returns; "" if there is none.
+func (s *Source) AddOrigins(ctx context.Context, slices []loop.Slice, curves []api.SliceCurves) (model string, err error) {
+	// As in accuracy, the overall rate uses the outcomes drawn from the target or, if there are none, all of them.
+	conditions := []string{"source = 'target'"}
+	for _, in := range slices {
+		conditions = append(conditions, api.InSlice(s.Space, in)+" AND "+api.StandsFor(s.Space, in, s.Campaign.QuotaBy))
+	}
+	var each []string
+	for i, in := range append(conditions, "true") {
+		each = append(each, fmt.Sprintf(`SELECT %d, origin::VARCHAR, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE failed), min(model_line || '@' || model_version) FROM o WHERE %s GROUP BY origin`, i, in))
+	}
+	newest := fmt.Sprintf("model_version = (SELECT arg_max(model_version, posted_at) FROM %s.examined WHERE campaign = %s AND entry = 0 AND origin = 'real')",
+		api.SQLName(s.Schema), api.SQLText(s.Campaign.Name))
+	judged := api.JudgedBy{Schema: s.Schema, Campaign: s.Campaign, AnySet: true, Where: newest}
+	table, err := s.queries().query(ctx, "WITH o AS ("+judged.Query()+")\n"+strings.Join(each, "\nUNION ALL ")+"\nORDER BY 1")
+	for r := range rowsOf(&table) {
+		rate := &api.FailureRate{Rows: r.integer(2), Rate: r.number(4) / max(1, r.number(2))}
+		rate.Lower, rate.Upper = wilson(rate.Rate, min(r.number(2), r.number(3)))
+		of := &curves[int(r.integer(0))%len(curves)]
+		to := &of.Synthetic
+		if r.text(1) == "real" {
+			to = &of.Real
+		}
+		if model = r.text(5); *to == nil {
+			*to = rate
+		}
+	}
+	return model, err
+}
