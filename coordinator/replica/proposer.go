@@ -46,6 +46,7 @@ func (n *Node) Propose(ctx context.Context, c state.Command) (state.Event, error
 	if err := n.admit(&c); err != nil {
 		return nil, err
 	}
+	n.attribute(ctx, &c)
 	if n.o.Outside.Carry != nil {
 		return n.o.Outside.Carry(func() (state.Event, error) { return n.put(ctx, c) })
 	}

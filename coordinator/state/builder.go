@@ -78,6 +78,15 @@ func (b *builder) add(r *record) error {
 		return nil
 	case r.Dataset != nil:
 		return b.addDataset(r.Dataset)
+	case r.Token != nil:
+		return b.addToken(r.Token)
+	case r.Assignment != nil:
+		return b.addAssignment(r.Assignment)
+	case r.AuditLog != nil:
+		for _, e := range r.AuditLog {
+			b.s.auditLog.append(e)
+		}
+		return nil
 	case r.Node != nil:
 		return b.addNode(r.Node)
 	case r.Worker != nil:

@@ -2,8 +2,16 @@ package state
 
 import "hone/loop"
 
-// Command is one operation on the state machine. Exactly one field is set.
+// Command is one operation on the state machine. Exactly one field other than By is set.
 type Command struct {
+	// By is the API request that caused the command, if any.
+	By *Request `cbor:"50,keyasint,omitempty"`
+
+	CreateTokens *CreateTokens `cbor:"51,keyasint,omitempty"`
+	EndTokens    *EndTokens    `cbor:"52,keyasint,omitempty"`
+	AssignOwner  *AssignOwner  `cbor:"53,keyasint,omitempty"`
+	Note         *Note         `cbor:"54,keyasint,omitempty"`
+
 	PutSpace          *PutSpace          `cbor:"1,keyasint,omitempty"`
 	PutPolicy         *PutPolicy         `cbor:"2,keyasint,omitempty"`
 	CreateCampaign    *CreateCampaign    `cbor:"3,keyasint,omitempty"`

@@ -7,7 +7,8 @@
 // The state holds definitions (spaces, policies, campaigns, generators); rounds, with their reserved, committed and
 // abandoned indices and each index's attempt (C1); the catalogue, a change feed that views consume (C20); idempotency
 // keys (C22); model versions and their sealing order (C8); published dataset versions (C26); and the lake's garbage
-// collection epoch (C18). Bulk data stays in the lake, the object store; the state only references it.
+// collection epoch (C18); tokens, owners and the audit log (C33).
+// Bulk data stays in the lake, the object store; the state only references it.
 //
 // The package is pure: no clock, I/O, goroutines or randomness. Apply never depends on map iteration order or on
 // floating-point arithmetic (I6).

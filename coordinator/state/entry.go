@@ -55,6 +55,7 @@ func DecodeEntryUpTo(b []byte, version int) (Entry, error) {
 func (c *Command) set() int {
 	n := 0
 	for _, is := range [...]bool{c.PutSpace != nil, c.PutPolicy != nil, c.CreateCampaign != nil,
+		c.CreateTokens != nil, c.EndTokens != nil, c.AssignOwner != nil, c.Note != nil,
 		c.RegisterGenerator != nil, c.OpenRound != nil, c.Commit != nil, c.Append != nil, c.Deduplicate != nil,
 		c.SealModel != nil, c.Publish != nil, c.Revoke != nil, c.RaiseEpoch != nil,
 		c.SteerCampaign != nil, c.ExtendCampaign != nil, c.GiveUp != nil, c.Import != nil, c.AdoptPolicy != nil,

@@ -823,6 +823,7 @@ func (m *machine) actions() map[string]func(*rapid.T) {
 		"gate":       m.gate,
 		"agree":      m.agree,
 		"give up":    m.giveUp,
+		"access":     m.access,
 		"nodes":      m.nodes,
 		"worker":     m.worker,
 		"entry":      m.deliverEntry,

@@ -20,6 +20,10 @@ type record struct {
 	// Proposal belongs to the preceding campaign, and follows its rounds.
 	Proposal *proposalRecord `cbor:"13,keyasint,omitempty"`
 	Node     *Node           `cbor:"14,keyasint,omitempty"`
+	// These three follow Forgotten.
+	Token      *Token       `cbor:"50,keyasint,omitempty"`
+	Assignment *Assignment  `cbor:"51,keyasint,omitempty"`
+	AuditLog   []AuditEntry `cbor:"52,keyasint,omitempty"`
 	// Forgotten are the instances of nodes that were removed.
 	Forgotten []string       `cbor:"15,keyasint,omitempty"`
 	Worker    *SteeredWorker `cbor:"16,keyasint,omitempty"`

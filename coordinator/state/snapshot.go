@@ -31,6 +31,7 @@ func (s *State) Snapshot() *Frozen {
 	f.state.campaigns = maps.Clone(s.campaigns)
 	f.state.models = maps.Clone(s.models)
 	f.state.datasets = maps.Clone(s.datasets)
+	f.state.access = s.access.frozen()
 	f.state.nodes = maps.Clone(s.nodes)
 	f.state.workers = maps.Clone(s.workers)
 	f.state.referenced, f.state.void = nil, nil
@@ -146,6 +147,10 @@ func (s *State) records(emit func(*record) error) error {
 	}
 	if len(s.forgotten) > 0 {
 		e.put(&record{Forgotten: s.forgotten})
+	}
+	e.access(s)
+	for piece := range s.auditLog.pieces {
+		e.put(&record{AuditLog: piece})
 	}
 	for _, w := range s.SteeredWorkers() {
 		e.put(&record{Worker: &w})

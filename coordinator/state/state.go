@@ -27,8 +27,10 @@ type State struct {
 	models     map[string]*modelLine
 	datasets   map[string][]*DatasetVersion
 	// changes is the catalogue, in order. Compaction removes the changes that it replaces.
-	changes list[loop.Change]
-	keys    keys
+	changes  list[loop.Change]
+	keys     keys
+	access   access
+	auditLog auditLog
 	// nodes are the members of the cluster.
 	nodes map[string]Node
 	// forgotten holds the instance IDs of removed nodes, oldest first.
@@ -66,6 +68,7 @@ func newSized(clusterID string, remembered int) *State {
 		cluster: clusterID, epoch: 1, version: FirstVersion,
 		spaces: map[string][]SpaceVersion{}, policies: map[string][]PolicyVersion{},
 		generators: map[string][]loop.Generator{}, classes: map[string][]loop.ObjectClass{}, campaigns: map[string]*campaign{},
+		access: newAccess(),
 		models: map[string]*modelLine{}, datasets: map[string][]*DatasetVersion{},
 		keys: newKeys(remembered), nodes: map[string]Node{}, workers: map[string]SteeredWorker{},
 		referenced: map[string]referenced{}, void: map[uint64]*roaring.Bitmap{},
@@ -79,6 +82,9 @@ func (s *State) Apply(e Entry) []Event {
 	events := make([]Event, len(e.Commands))
 	for i := range e.Commands {
 		events[i] = s.apply(&e.Commands[i])
+		if by := e.Commands[i].By; by != nil && changed(events[i]) {
+			s.auditLog.append(AuditEntry{s.last, *by})
+		}
 	}
 	return events
 }
@@ -140,6 +146,14 @@ func (s *State) apply(c *Command) Event {
 		return s.proposeRound(c.ProposeRound)
 	case c.RuleProposal != nil:
 		return s.ruleProposal(c.RuleProposal)
+	case c.CreateTokens != nil:
+		return s.createTokens(c.CreateTokens)
+	case c.EndTokens != nil:
+		return s.endTokens(c.EndTokens)
+	case c.AssignOwner != nil:
+		return s.assignOwner(c.AssignOwner)
+	case c.Note != nil:
+		return AccessChanged{}
 	case c.RegisterNode != nil:
 		return s.registerNode(c.RegisterNode)
 	case c.ForgetNode != nil:

@@ -11,6 +11,8 @@ import (
 // twin is the rules of docs/rules.md again, with plain maps and no cleverness: no
 // bitmaps, no open set, no copy on write. What it is judged by are its answers.
 type twin struct {
+	access twinAccess
+
 	nodes     twinNodes
 	workers   map[string]SteeredWorker
 	held      map[string]bool // by Hone
@@ -169,6 +171,8 @@ func (w *twin) judge(campaign string, name loop.Name) Judgement {
 // apply answers what State must: the same event, or that it is refused.
 func (w *twin) apply(c Command) (event Event, refused bool) {
 	switch {
+	case c.CreateTokens != nil, c.EndTokens != nil, c.AssignOwner != nil:
+		return w.access.apply(c)
 	case c.OpenRound != nil:
 		return w.openRound(c.OpenRound)
 	case c.ProposeRound != nil:

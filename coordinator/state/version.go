@@ -37,6 +37,8 @@ const (
 	Revising = 5
 	// Calibrating adds the parameters, references and false-rejection budget of gates.
 	Calibrating = 5
+	// Authenticating adds tokens, owners and the audit log.
+	Authenticating = 5
 	// GatePool adds gate machines: their holds, and their names in rows.
 	GatePool = 5
 	// Deltas adds dataset versions that are stored as their difference from an earlier one.
@@ -77,6 +79,8 @@ func (c *Command) Needs() int {
 		return Deltas
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Gating() != nil, c.ChangeGates != nil && (len(c.ChangeGates.Setups) > 0 || c.ChangeGates.FalseRejections != 0):
 		return Calibrating
+	case c.By != nil, c.CreateTokens != nil, c.EndTokens != nil, c.AssignOwner != nil, c.Note != nil:
+		return Authenticating
 	case c.Import != nil && c.Import.Protected, c.Publish != nil && c.Publish.Audit != nil, c.SteerCampaign != nil && c.SteerCampaign.Withhold:
 		return Auditing
 	case c.Append != nil && c.Append.Scored, c.VoidOutcomes != nil && c.VoidOutcomes.Scores, c.OpenRound.isRevised(), c.ProposeRound != nil && c.ProposeRound.Open.isRevised():

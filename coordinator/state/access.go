@@ -1,0 +1,295 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"hone/loop"
+)
+
+// Token is a credential, of whose secret the state has only hashes (C33). Times are in Unix microseconds.
+type Token struct {
+	ID string `cbor:"1,keyasint"`
+	// Name is the identity. Several tokens may share it, so that one can replace another without downtime.
+	Name   string   `cbor:"2,keyasint"`
+	Role   string   `cbor:"3,keyasint"`
+	Owners []string `cbor:"4,keyasint,omitempty"`
+	// Expires is 0 for never. Requests are checked against the clock of the node that serves them.
+	Expires      int64       `cbor:"5,keyasint,omitempty"`
+	Hash         loop.Digest `cbor:"6,keyasint"`
+	ReadOnlyHash loop.Digest `cbor:"7,keyasint"`
+	// Apply sets the remaining fields. Holder identifies the node that has used a one-time token.
+	Created int64  `cbor:"8,keyasint,omitempty"`
+	Revoked *int64 `cbor:"9,keyasint,omitempty"`
+	Holder  string `cbor:"10,keyasint,omitempty"`
+}
+
+// Active reports whether the token is neither revoked nor expired at a time.
+func (t *Token) Active(now int64) bool {
+	return t.Revoked == nil && (t.Expires == 0 || now < t.Expires)
+}
+
+// CreateTokens registers tokens, all or none. A token that is registered already stays as it is, even if it was
+// revoked. Result: AccessChanged.
+type CreateTokens struct {
+	Tokens []Token `cbor:"1,keyasint"`
+	// First makes the command a Conflict if the cluster has other tokens.
+	First bool `cbor:"2,keyasint,omitempty"`
+}
+
+// EndTokens revokes tokens or, with a Holder, uses up one-time tokens: only that holder may repeat it. Result:
+// AccessChanged.
+type EndTokens struct {
+	IDs    []string `cbor:"1,keyasint"`
+	Holder string   `cbor:"2,keyasint,omitempty"`
+	Reason string   `cbor:"3,keyasint,omitempty"`
+}
+
+// Assignment gives a resource to an owner, or a worker's name to a token's name.
+type Assignment struct {
+	Kind  string `cbor:"1,keyasint"`
+	Name  string `cbor:"2,keyasint"`
+	Owner string `cbor:"3,keyasint,omitempty"`
+	// At is set by Apply.
+	At int64 `cbor:"4,keyasint,omitempty"`
+}
+
+// AssignOwner stores an assignment, or removes it if it has no Owner. It is Stale unless the resource is assigned to
+// Previous, so that only one of two concurrent claims succeeds. Result: AccessChanged.
+type AssignOwner struct {
+	Assignment Assignment `cbor:"1,keyasint"`
+	Previous   string     `cbor:"2,keyasint,omitempty"`
+}
+
+// AccessChanged is the result of CreateTokens, EndTokens, AssignOwner and Note.
+type AccessChanged struct{ Duplicate bool }
+
+func (AccessChanged) event() {}
+
+const (
+	// maxTokens includes revoked tokens, which are kept so that they cannot be registered again.
+	maxTokens = 100_000
+	// maxAssignments is the limit per kind and owner; beyond it the oldest is removed. Autoscaled workers have new
+	// names every day.
+	maxAssignments = 1 << 15
+)
+
+// access holds tokens and assignments. Its values are replaced, never modified.
+type access struct {
+	tokens      map[string]Token
+	assignments map[resource]Assignment
+	// assigned counts the assignments by kind and owner. It is derived.
+	assigned map[resource]int
+}
+
+type resource struct{ kind, name string }
+
+func newAccess() access {
+	return access{tokens: map[string]Token{}, assignments: map[resource]Assignment{}, assigned: map[resource]int{}}
+}
+
+func (a *access) frozen() access {
+	return access{tokens: maps.Clone(a.tokens), assignments: maps.Clone(a.assignments)}
+}
+
+func (s *State) createTokens(c *CreateTokens) Event {
+	added := map[string]Token{}
+	active := map[string]Token{} // by name; the tokens of a name agree in what is compared
+	for _, t := range s.access.tokens {
+		if t.Active(s.last) {
+			active[t.Name] = t
+		}
+	}
+	for _, t := range c.Tokens {
+		if r := checkToken(&t); r != nil {
+			return *r
+		}
+		known, ok := s.access.tokens[t.ID]
+		if !ok {
+			known, ok = added[t.ID]
+		}
+		if ok {
+			if known.Name != t.Name || !sameRights(&known, &t) || known.Expires != t.Expires || known.Hash != t.Hash || known.ReadOnlyHash != t.ReadOnlyHash {
+				return *refused(Conflict, "id", "another token has the ID %s", t.ID).remedy("a token cannot be changed: create a new one")
+			}
+			continue
+		}
+		if t.Created, t.Revoked, t.Holder = s.last, nil, ""; t.Active(s.last) {
+			if other, ok := active[t.Name]; ok && !sameRights(&other, &t) {
+				return *refused(Conflict, "name", "a token named %s exists with another role or other owners", t.Name).
+					remedy("choose another name, or revoke that token first")
+			}
+			active[t.Name] = t
+		}
+		added[t.ID] = t
+	}
+	switch {
+	case len(added) == 0:
+		return AccessChanged{Duplicate: true}
+	case c.First && len(s.access.tokens) > 0:
+		return *refused(Conflict, "", "the cluster has tokens already")
+	case len(s.access.tokens)+len(added) > maxTokens:
+		return *refused(Conflict, "tokens", "a cluster can have at most %d tokens, including revoked ones", maxTokens)
+	}
+	maps.Copy(s.access.tokens, added)
+	return AccessChanged{}
+}
+
+func sameRights(a, b *Token) bool { return a.Role == b.Role && slices.Equal(a.Owners, b.Owners) }
+
+func checkToken(t *Token) *Refused {
+	switch {
+	case t.ID == "" || t.Role == "":
+		return refused(Invalid, "id", "a token needs an ID and a role")
+	case !loop.ValidName(strings.Replace(t.Name, "@", ".", 1)):
+		return refused(Invalid, "name", "%q is not a name for a token", t.Name).
+			remedy("use up to 63 letters, digits, '_', '.', '-' and one '@', starting with a letter")
+	case strings.EqualFold(t.Name, Hone):
+		return refused(Invalid, "name", "%q is the author of the server's own changes", t.Name).remedy("choose another name")
+	case slices.ContainsFunc(t.Owners, func(o string) bool { return o == "" || len(o) > maxAuthorLength }):
+		return refused(Invalid, "owners", "an owner must have 1 to %d bytes", maxAuthorLength)
+	}
+	return nil
+}
+
+func (s *State) endTokens(c *EndTokens) Event {
+	if r := checkAuthorAndReason("", c.Reason); r != nil {
+		return *r
+	}
+	for _, id := range c.IDs {
+		t, ok := s.access.tokens[id]
+		if !ok {
+			return *refused(NotFound, "token", "there is no token %s", id)
+		}
+		if c.Holder != "" && (t.Revoked != nil || t.Holder != "" && t.Holder != c.Holder) {
+			return *refused(Conflict, "token", "the token %s works once, and was used or revoked", t.Name).
+				remedy("hone token create NAME --role node creates another")
+		}
+	}
+	duplicate := true
+	for _, id := range c.IDs {
+		t := s.access.tokens[id]
+		if c.Holder != "" && t.Holder == "" {
+			t.Holder, duplicate = c.Holder, false
+		} else if c.Holder == "" && t.Revoked == nil {
+			t.Revoked, duplicate = new(s.last), false
+		}
+		s.access.tokens[id] = t
+	}
+	return AccessChanged{Duplicate: duplicate}
+}
+
+func (s *State) assignOwner(c *AssignOwner) Event {
+	a := c.Assignment
+	if a.Kind == "" || a.Name == "" || len(a.Name) > maxAuthorLength || len(a.Owner) > maxAuthorLength {
+		return *refused(Invalid, "name", "a %s's name must have 1 to %d bytes, and its owner at most as many", a.Kind, maxAuthorLength)
+	}
+	switch now := s.Assigned(a.Kind, a.Name); now {
+	case a.Owner:
+		return AccessChanged{Duplicate: true}
+	case c.Previous:
+	default:
+		return *refused(Stale, "owner", "%s %s was assigned to %q in the meantime", a.Kind, a.Name, now)
+	}
+	s.access.unassign(resource{a.Kind, a.Name})
+	if a.Owner != "" {
+		if s.access.assigned[resource{a.Kind, a.Owner}] >= maxAssignments {
+			s.access.unassign(s.access.oldest(a.Kind, a.Owner))
+		}
+		a.At = s.last
+		s.access.assign(a)
+	}
+	return AccessChanged{}
+}
+
+func (a *access) assign(to Assignment) {
+	a.assignments[resource{to.Kind, to.Name}] = to
+	a.assigned[resource{to.Kind, to.Owner}]++
+}
+
+func (a *access) unassign(r resource) {
+	if was, ok := a.assignments[r]; ok {
+		delete(a.assignments, r)
+		a.assigned[resource{was.Kind, was.Owner}]--
+	}
+}
+
+// oldest returns an owner's first assignment of a kind. Ties go by name, so map order does not matter (I6).
+func (a *access) oldest(kind, owner string) resource {
+	var first Assignment
+	for _, x := range a.assignments {
+		if x.Kind == kind && x.Owner == owner && (first.Name == "" || cmp.Or(cmp.Compare(x.At, first.At), cmp.Compare(x.Name, first.Name)) < 0) {
+			first = x
+		}
+	}
+	return resource{kind, first.Name}
+}
+
+// HasTokens reports whether a token was ever created.
+func (s *State) HasTokens() bool { return len(s.access.tokens) > 0 }
+
+// Token returns the token with an ID, even if it has expired or was revoked.
+func (s *State) Token(id string) (Token, bool) {
+	t, ok := s.access.tokens[id]
+	return t, ok
+}
+
+// Tokens returns all tokens by name, and those of one name oldest first.
+func (s *State) Tokens() []Token {
+	return slices.SortedFunc(maps.Values(s.access.tokens), func(a, b Token) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Created, b.Created), cmp.Compare(a.ID, b.ID))
+	})
+}
+
+// HasActiveToken reports whether a token with this name is active at a time.
+func (s *State) HasActiveToken(name string, now int64) bool {
+	for _, t := range s.access.tokens {
+		if t.Name == name && t.Active(now) {
+			return true
+		}
+	}
+	return false
+}
+
+// Assigned returns the owner that a resource is assigned to, or "".
+func (s *State) Assigned(kind, name string) string {
+	return s.access.assignments[resource{kind, name}].Owner
+}
+
+// Assignments returns all assignments, by kind and name.
+func (s *State) Assignments() []Assignment {
+	return slices.SortedFunc(maps.Values(s.access.assignments), func(a, b Assignment) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
+	})
+}
+
+func (e *emitter) access(s *State) {
+	for _, t := range s.Tokens() {
+		e.put(&record{Token: &t})
+	}
+	for _, a := range s.Assignments() {
+		e.put(&record{Assignment: &a})
+	}
+}
+
+func (b *builder) addToken(t *Token) error {
+	if _, twice := b.s.access.tokens[t.ID]; twice {
+		return fmt.Errorf("token %s is there twice", t.ID)
+	}
+	if r := checkToken(t); r != nil {
+		return r
+	}
+	b.s.access.tokens[t.ID] = *t
+	return nil
+}
+
+func (b *builder) addAssignment(a *Assignment) error {
+	if a.Name == "" || a.Owner == "" || b.s.Assigned(a.Kind, a.Name) != "" {
+		return fmt.Errorf("%s %q has no owner, or two", a.Kind, a.Name)
+	}
+	b.s.access.assign(*a)
+	return nil
+}
