@@ -76,6 +76,19 @@ type Join struct {
 	Node    Node   `json:"node"`
 }
 
+// RedeemPath is the route by which a new node gets the cluster's CA. It requires TLS in every mode.
+const RedeemPath = "/v1/cluster/ca"
+
+// Redemption uses up a node token.
+type Redemption struct {
+	Holder string `json:"holder" minLength:"16" maxLength:"128" doc:"A random text that identifies the joining process, which alone may repeat the request"`
+}
+
+// ClusterCA is the secret that makes a process a node.
+type ClusterCA struct {
+	PEM string `json:"pem" doc:"The CA's private key and certificate"`
+}
+
 // Transfer is a request to transfer leadership.
 type Transfer struct {
 	To string `json:"to,omitempty" doc:"The new leader. If empty, the node with the most up-to-date log"`
@@ -103,6 +116,12 @@ func (c *Client) Node(ctx context.Context) (Node, error) { return get[Node](ctx,
 // Cluster returns the cluster membership.
 func (c *Client) Cluster(ctx context.Context) (Cluster, error) {
 	return get[Cluster](ctx, c, "/v1/cluster", nil)
+}
+
+// RedeemNodeToken exchanges the client's one-time node token for the file of the cluster's CA.
+func (c *Client) RedeemNodeToken(ctx context.Context, holder string) ([]byte, error) {
+	ca, err := postJSON[ClusterCA](ctx, c, RedeemPath, Redemption{holder})
+	return []byte(ca.PEM), err
 }
 
 // Join adds a node to the cluster. The node may already be a member.

@@ -18,13 +18,14 @@ import (
 	"hone/loop"
 )
 
-// AgentOptions configure an agent. Server, Name, Dir and at least one generator
+// AgentOptions configure an agent. Server or Token, Name, Dir and at least one generator
 // are required.
 type AgentOptions struct {
 	// Server is the coordinator's base URL, e.g. "http://127.0.0.1:7070", or a comma-separated list of a cluster's
 	// nodes, among which the worker finds the leader.
 	Server string
-	// Token, if set, is sent to these servers as a bearer token.
+	// Token, if set, is sent to these servers as a bearer token. A Hone token also supplies the CA to trust, and the
+	// servers if Server is "".
 	Token string
 	// Name is stable over restarts and unique among the fleet: a letter, then up
 	// to 62 letters, digits, '_', '.' or '-'.
@@ -148,10 +149,10 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	servers, err := api.NewServers(o.Server)
+	client := api.NewWithToken(o.Server, o.Token)
 	switch {
-	case err != nil:
-		return nil, err
+	case client.Err() != nil:
+		return nil, client.Err()
 	case o.Dir == "":
 		return nil, &loop.Error{Field: "dir", Problem: "a worker needs a directory of its own"}
 	case o.MaxHeld < 1 || o.MaxHeld > wire.MaxHolds/2:
@@ -165,8 +166,8 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		// Other nodes are contacted only during failover.
 		o.Transport.IdleConnTimeout = 10 * time.Second
 	}
-	client := api.New("")
-	client.Servers, client.Token, client.HTTP, client.Patience = servers, o.Token, &http.Client{Transport: o.Transport}, 0
+	client.SetTransport(o.Transport)
+	client.Patience = 0
 	customStage := o.Stage != nil
 	if !customStage {
 		o.Stage = stageOverHTTP(client, o.Name)

@@ -90,6 +90,9 @@ func (a *Agent) stayConnected() {
 				&loop.Error{Field: f.Field, Problem: f.Problem, Remedy: f.Remedy}))
 			return
 		}
+		if errors.Is(err, leadersocket.ErrRejected) {
+			a.fail(err)
+		}
 		if a.life.Err() != nil {
 			return
 		}

@@ -70,7 +70,7 @@ type socket struct {
 
 func newSocket(conn *websocket.Conn, p timing, do func(func())) *socket {
 	s := &socket{conn: conn, pace: p, do: do, room: make(chan struct{}, 1), closed: make(chan struct{})}
-	if s.stream, _ = conn.NetConn().(*stream); s.stream != nil { // otherwise TLS is in between
+	if s.stream, _ = conn.NetConn().(*stream); s.stream != nil { // otherwise TLS through a proxy is in between
 		s.stream.gathers = true
 	}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())

@@ -39,6 +39,8 @@ type Options struct {
 	// StopWithin, if set, bounds Close. Processes are killed this long after the context that the program was
 	// opened with is done, or after Close is called, whichever is first.
 	StopWithin time.Duration
+	// Credentials, if set, replace those in the environment that the program inherits.
+	Credentials *Credentials
 	// Logger defaults to one that discards.
 	Logger *slog.Logger
 
@@ -412,7 +414,7 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 	if p.o.Places != nil {
 		environment = append(environment, p.o.Places.Environment(slot)...)
 	}
-	process, err := start(p.o.Command, environment, p.o.grace, p.reaper, p.o.Logger)
+	process, err := start(p.o.Command, append(p.o.Credentials.environment(), environment...), p.o.grace, p.reaper, p.o.Logger)
 	if err != nil {
 		return nil, err
 	}

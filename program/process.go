@@ -70,7 +70,7 @@ var closed = func() chan struct{} {
 	return c
 }()
 
-// start runs a shell command line. The caller must stop or kill the process.
+// start runs a shell command line in the given environment. The caller must stop or kill the process.
 func start(typed string, environment []string, grace time.Duration, k *reaper, log *slog.Logger) (*process, error) {
 	var ours, theirs [3]*os.File
 	closeAll := func(files [3]*os.File) {
@@ -92,7 +92,7 @@ func start(typed string, environment []string, grace time.Duration, k *reaper, l
 		}
 	}
 	cmd := exec.Command("/bin/sh", "-c", registration+command(typed))
-	cmd.Env = append(os.Environ(), environment...)
+	cmd.Env = environment
 	cmd.ExtraFiles = []*os.File{k.input}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = theirs[0], theirs[1], theirs[2]
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -34,7 +35,15 @@ const (
 // a proxy. Every node serves two kinds of request locally: those about the node itself, and reads with
 // ?consistency=stale, whose responses carry the sequence up to which they are current.
 func Front(c *coordinator.Coordinator, next http.Handler) http.Handler {
-	f := &front{coordinator: c, node: c.Node(), next: next, relay: &relay{c, c.Node().Name()}}
+	return FrontWithTLS(c, nil, next)
+}
+
+// FrontWithTLS is Front for a secure cluster: it forwards requests to the leader with this TLS configuration.
+func FrontWithTLS(c *coordinator.Coordinator, config *tls.Config, next http.Handler) http.Handler {
+	f := &front{coordinator: c, node: c.Node(), next: next, relay: &relay{coordinator: c, name: c.Node().Name()}}
+	if config != nil {
+		f.relay.secure = relayTransport(config)
+	}
 	return http.HandlerFunc(f.serve)
 }
 
@@ -139,9 +148,19 @@ func (f *front) read(w http.ResponseWriter, r *http.Request) (answered bool) {
 	return true
 }
 
+// leaderURL returns where a request continues. One that came over TLS stays on TLS, although a leader that is migrating
+// to it has registered an http URL (C34).
+func leaderURL(r *http.Request, leader state.Node) string {
+	if address, plain := strings.CutPrefix(leader.URL, "http://"); plain && r.TLS != nil {
+		return "https://" + address
+	}
+	return leader.URL
+}
+
 func redirect(w http.ResponseWriter, r *http.Request, leader state.Node) {
-	w.Header().Set("Location", leader.URL+r.URL.RequestURI())
-	route.WriteProblem(w, api.NewProblem(http.StatusTemporaryRedirect, "node "+leader.Name+" leads; ask "+leader.URL))
+	to := leaderURL(r, leader)
+	w.Header().Set("Location", to+r.URL.RequestURI())
+	route.WriteProblem(w, api.NewProblem(http.StatusTemporaryRedirect, "node "+leader.Name+" leads; ask "+to))
 }
 
 // verifyingWriter is a ResponseWriter that verifies leadership before it sends a 4xx. A deposed leader with stale state

@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -28,15 +30,23 @@ const relayedBy = "Hone-Relayed-By"
 type relay struct {
 	coordinator *coordinator.Coordinator
 	name        string
+	// secure replaces relaying in a secure cluster.
+	secure http.RoundTripper
 }
 
-// relaying is the transport from a follower to the leader.
-var relaying http.RoundTripper = &http.Transport{
-	DialContext:           (&net.Dialer{Timeout: 2 * time.Second}).DialContext,
-	MaxIdleConnsPerHost:   64,
-	IdleConnTimeout:       30 * time.Second, // the leader closes idle connections after that
-	ExpectContinueTimeout: time.Second,
-	DisableCompression:    true,
+// relaying is the transport from a follower to the leader in a cluster without TLS.
+var relaying http.RoundTripper = relayTransport(nil)
+
+func relayTransport(config *tls.Config) *http.Transport {
+	return &http.Transport{
+		DialContext:           (&net.Dialer{Timeout: 2 * time.Second}).DialContext,
+		TLSClientConfig:       config,
+		TLSHandshakeTimeout:   10 * time.Second,
+		MaxIdleConnsPerHost:   64,
+		IdleConnTimeout:       30 * time.Second, // the leader closes idle connections after that
+		ExpectContinueTimeout: time.Second,
+		DisableCompression:    true,
+	}
 }
 
 // throughProxy reports whether a request came through a proxy. Most proxies add a header; nginx by default does
@@ -53,7 +63,7 @@ func throughProxy(r *http.Request) bool {
 // serve forwards a request to the leader. It cancels the request if the leader changes, because the old leader may
 // be suspended and never respond.
 func (p *relay) serve(w http.ResponseWriter, r *http.Request, leader state.Node) {
-	to, err := url.Parse(leader.URL)
+	to, err := url.Parse(leaderURL(r, leader))
 	if err != nil {
 		p.again(w, leader, err)
 		return
@@ -76,7 +86,7 @@ func (p *relay) serve(w http.ResponseWriter, r *http.Request, leader state.Node)
 		}
 	}()
 	(&httputil.ReverseProxy{
-		Transport:     relaying,
+		Transport:     cmp.Or(p.secure, relaying),
 		FlushInterval: -1, // a campaign watch needs each line immediately
 		ErrorLog:      log.New(io.Discard, "", 0),
 		Rewrite: func(r *httputil.ProxyRequest) {

@@ -54,7 +54,7 @@ type Options struct {
 	// Logger receives the node's log; default discards it.
 	Logger *slog.Logger
 
-	// Outside is for tests.
+	// Outside is for tests, except that a secure node sets Others.
 	Outside Outside
 }
 

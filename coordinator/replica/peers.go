@@ -30,6 +30,8 @@ type Peers struct {
 	Address string
 	// Certificates enables mutual TLS; nil for plain TCP.
 	Certificates *Certificates
+	// Dial, if set, connects to a peer's HOST:PORT instead. It and Listener then provide TLS.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
 // peerTimeout bounds one RPC to a peer. For a snapshot it applies per 256 KiB.
@@ -137,12 +139,13 @@ type stream struct {
 	net.Listener
 	self         handshake
 	certificates *Certificates
+	connect      func(ctx context.Context, address string) (net.Conn, error)
 	advertised   net.Addr
 	own          *net.TCPAddr // the listening address
 }
 
 func newStream(p *Peers, self handshake) (*stream, error) {
-	s := &stream{Listener: p.Listener, self: self, certificates: p.Certificates, advertised: p.Listener.Addr()}
+	s := &stream{Listener: p.Listener, self: self, certificates: p.Certificates, connect: p.Dial, advertised: p.Listener.Addr()}
 	s.own, _ = p.Listener.Addr().(*net.TCPAddr)
 	if p.Address != "" {
 		s.advertised = address(p.Address)
@@ -272,6 +275,9 @@ func (s *stream) isSelf(conn net.Conn) bool {
 func (s *stream) dial(to string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
+	if s.connect != nil {
+		return s.connect(ctx, to)
+	}
 	if s.certificates == nil {
 		return new(net.Dialer).DialContext(ctx, "tcp", to)
 	}

@@ -72,7 +72,7 @@ type foreignLake struct{ error }
 func (e foreignLake) Unwrap() error { return e.error }
 
 // Run serves the leader, whichever node that is, until ctx ends. It then finishes its batches within the grace period
-// and returns nil. It returns an error only if the lake is not the cluster's.
+// and returns nil. It returns an error only if the lake is not the cluster's, or the token is rejected.
 func (m *Machine) Run(ctx context.Context) error {
 	var warned time.Time
 	for pause := minBackoff; ; pause = min(2*pause, maxBackoff) {
@@ -80,6 +80,9 @@ func (m *Machine) Run(ctx context.Context) error {
 		err := m.connect(ctx)
 		if foreign, ok := errors.AsType[foreignLake](err); ok {
 			return foreign.error
+		}
+		if errors.Is(err, leadersocket.ErrRejected) {
+			return err
 		}
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // cancellation is the normal way to stop

@@ -2,10 +2,12 @@ package leadersocket
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -28,11 +30,15 @@ var errNotLeading = errors.New("it does not lead")
 // ErrMoved ends the wait for a silent server after the leadership has moved.
 var ErrMoved = errors.New("the server is silent, and another one leads")
 
+// ErrRejected means that retrying cannot help: the cluster refuses the client's Hone token, or no server has a
+// certificate that the token trusts.
+var ErrRejected = errors.New("the token does not work")
+
 // Dialer opens websockets to the leader of a cluster.
 type Dialer struct {
 	// Client has the servers and the credentials.
 	Client *api.Client
-	// Transport provides the proxy, the dial function and the TLS configuration.
+	// Transport provides the proxy, the dial function and, unless Client has a pin, the TLS configuration.
 	Transport *http.Transport
 	// Path and Subprotocol identify the socket.
 	Path, Subprotocol string
@@ -64,6 +70,7 @@ func (o *Socket) Release() {
 // of workers polling every node at once would keep the nodes from electing a leader.
 func (d *Dialer) Dial(ctx context.Context) (o *Socket, err error) {
 	asked := make(map[string]bool)
+	refused, untrusted := false, true
 	for _, server := range d.Client.Servers.Turn() {
 		for hops := 0; server != "" && !asked[server]; hops++ {
 			asked[server] = true
@@ -73,6 +80,8 @@ func (d *Dialer) Dial(ctx context.Context) (o *Socket, err error) {
 				return o, nil
 			}
 			d.Client.Servers.Failed(server)
+			_, distrusts := errors.AsType[*api.TrustError](trouble)
+			refused, untrusted = refused || refusesToken(trouble), untrusted && distrusts
 			trouble = fmt.Errorf("%s: %w", server, trouble)
 			if err != nil {
 				trouble = fmt.Errorf("%w; %w", err, trouble)
@@ -83,7 +92,36 @@ func (d *Dialer) Dial(ctx context.Context) (o *Socket, err error) {
 			server = next
 		}
 	}
+	if (refused || untrusted) && api.IsToken(d.Client.Token) {
+		return nil, fmt.Errorf("%w: %w", ErrRejected, err)
+	}
 	return nil, err
+}
+
+func refusesToken(err error) bool {
+	p, ok := errors.AsType[*api.Problem](err)
+	return ok && (p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden)
+}
+
+// tlsConfig returns the TLS configuration for a server, or nil for the library's default.
+func (d *Dialer) tlsConfig() *tls.Config {
+	config := d.Client.TLSConfig()
+	if config == nil && d.Transport.TLSClientConfig != nil {
+		// The transport offers HTTP/2, which has no websocket upgrade, and the library would blame any failure on that.
+		config = d.Transport.TLSClientConfig.Clone()
+		config.NextProtos = nil
+	}
+	return config
+}
+
+// proxied reports whether the transport reaches a server through a proxy.
+func (d *Dialer) proxied(server string) bool {
+	to, err := url.Parse(server)
+	if err != nil || d.Transport.Proxy == nil {
+		return false
+	}
+	proxy, err := d.Transport.Proxy(&http.Request{URL: to})
+	return proxy != nil || err != nil
 }
 
 // dialOne opens a websocket to one server, or returns the server that it redirects to.
@@ -110,30 +148,41 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 	// The websocket library honours the context only until the connection is established.
 	hangUp := func() bool { return true }
 	defer func() { hangUp() }()
-	secured := t.TLSClientConfig
-	if secured != nil {
-		// The transport offers HTTP/2, which has no websocket upgrade, and the library would blame any failure on
-		// that.
-		secured = secured.Clone()
-		secured.NextProtos = nil
+	// open connects, with TLS if there is a configuration. Wrap goes above TLS, so that it can batch writes into one record.
+	open := func(config *tls.Config) func(context.Context, string, string) (net.Conn, error) {
+		return func(dialing context.Context, network, address string) (net.Conn, error) {
+			tcp, err := connect(dialing, network, address)
+			if err != nil {
+				return nil, err
+			}
+			hangUp = context.AfterFunc(o.Over, func() { _ = tcp.Close() })
+			conn := tcp
+			if config != nil {
+				config.ServerName, _, _ = net.SplitHostPort(address)
+				secured := tls.Client(tcp, config)
+				if err := secured.HandshakeContext(dialing); err != nil {
+					_ = tcp.Close()
+					return nil, err
+				}
+				conn = secured
+			}
+			if d.Wrap != nil {
+				conn = d.Wrap(conn)
+			}
+			return conn, nil
+		}
 	}
 	dialer := websocket.Dialer{
-		Proxy: t.Proxy,
-		NetDialContext: func(dialing context.Context, network, address string) (net.Conn, error) {
-			conn, err := connect(dialing, network, address)
-			if err == nil {
-				hangUp = context.AfterFunc(o.Over, func() { _ = conn.Close() })
-				if d.Wrap != nil {
-					conn = d.Wrap(conn)
-				}
-			}
-			return conn, err
-		},
-		TLSClientConfig:  secured,
+		Proxy:            t.Proxy,
+		NetDialContext:   open(nil),
+		TLSClientConfig:  d.tlsConfig(),
 		HandshakeTimeout: handshakeTimeout,
 		Subprotocols:     []string{d.Subprotocol},
 		ReadBufferSize:   4 << 10,
 		WriteBufferSize:  4 << 10,
+	}
+	if pinned := d.Client.TLSConfig(); pinned != nil && !d.proxied(server) {
+		dialer.NetDialTLSContext, dialer.TLSClientConfig = open(pinned), nil
 	}
 	header := http.Header{}
 	if credentials := d.Client.Credentials(server); credentials != "" {

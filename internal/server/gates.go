@@ -157,15 +157,15 @@ func OpenGates(ctx context.Context, values []string, o program.Options) (gates [
 // saves their workers a redelivery.
 const loadWait = time.Second
 
-// ownReferences reads datasets through this node's own API, as a gate machine does.
-func ownReferences(listener net.Addr) gate.References {
+// ownClient returns a client of this node's own API, through which its gates read datasets as a gate machine's do.
+func ownClient(listener net.Addr, secure *nodeTLS) *api.Client {
 	address := listener.String()
 	if tcp, ok := listener.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() {
 		address = net.JoinHostPort("localhost", strconv.Itoa(tcp.Port))
 	}
-	client := api.New(address)
+	client := secure.client(address)
 	if transport, ok := client.HTTP.Transport.(*http.Transport); ok {
 		transport.Proxy = nil
 	}
-	return gate.ServerReferences{Client: client}
+	return client
 }

@@ -88,15 +88,16 @@ func (u *unusedConns) close() {
 	}
 }
 
-// listenAt listens on the address given by a flag. There is no authentication, so it rejects non-loopback
-// addresses unless insecure is set.
-func listenAt(ctx context.Context, flag, address string, insecure bool) (net.Listener, error) {
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
+// isLoopback reports whether only this machine can reach a listen address.
+func isLoopback(address string) bool {
+	host, _, _ := net.SplitHostPort(address) // listenAt rejects an invalid one
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+// listenAt listens on the address given by a flag.
+func listenAt(ctx context.Context, flag, address string) (net.Listener, error) {
+	if _, _, err := net.SplitHostPort(address); err != nil {
 		return nil, cmdutil.UsageError("%s %q is not HOST:PORT: %v", flag, address, err)
-	}
-	if ip := net.ParseIP(host); !insecure && host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		return nil, cmdutil.UsageError("%s %s would give full access to anyone who can reach this machine, as there is no authentication yet; listen on 127.0.0.1, or pass --insecure-listen", flag, address)
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if errors.Is(err, syscall.EADDRINUSE) {

@@ -35,7 +35,7 @@ type PeerOptions struct {
 }
 
 // open starts listening for peers, or returns nil if the node is not clustered. http is the node's client address.
-func (o *PeerOptions) open(ctx context.Context, http net.Addr, insecure bool) (*replica.Peers, error) {
+func (o *PeerOptions) open(ctx context.Context, http net.Addr) (*replica.Peers, error) {
 	if !o.Clustered {
 		return nil, nil
 	}
@@ -50,8 +50,7 @@ func (o *PeerOptions) open(ctx context.Context, http net.Addr, insecure bool) (*
 		}
 		o.Listen = net.JoinHostPort(host, strconv.Itoa(n+1))
 	}
-	// With mutual TLS, peers are authenticated, so any address is safe.
-	listener, err := listenAt(ctx, "--peer-listen", o.Listen, insecure || o.Certificates != nil)
+	listener, err := listenAt(ctx, "--peer-listen", o.Listen)
 	if err != nil {
 		return nil, err
 	}
@@ -96,14 +95,14 @@ const joinTimeout = 30 * time.Second
 
 // clusterToJoin asks the --join nodes for their cluster's ID. It returns "" if this node already belongs to a
 // cluster.
-func (o *PeerOptions) clusterToJoin(ctx context.Context, data string) (id string, err error) {
+func (o *PeerOptions) clusterToJoin(ctx context.Context, data string, secure *nodeTLS) (id string, err error) {
 	if len(o.Join) == 0 {
 		return "", nil
 	}
 	if _, err := os.Stat(filepath.Join(RaftDir(data), "cluster")); !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
-	client := api.New(strings.Join(o.Join, ","))
+	client := secure.client(o.Join...)
 	client.Patience = joinTimeout
 	node, err := client.Node(ctx)
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Unreached {

@@ -22,6 +22,7 @@ import (
 	"hone/gpuworker"
 	"hone/ingest"
 	"hone/internal/buildinfo"
+	"hone/internal/cli/worker"
 	"hone/internal/filelock"
 	"hone/internal/flight"
 	"hone/internal/gatepool"
@@ -50,8 +51,9 @@ type Options struct {
 	Listen string
 	// Flight is the Arrow Flight SQL address; "" disables it.
 	Flight string
-	// InsecureListen allows non-loopback addresses, although there is no authentication yet.
+	// InsecureListen serves non-loopback addresses without TLS and tokens.
 	InsecureListen bool
+	TLS            TLSOptions
 	// Hosts are additional host names that clients may use.
 	Hosts  []string
 	Logger *slog.Logger
@@ -60,6 +62,8 @@ type Options struct {
 	// Gates are the gate programs, each as NAME="CMD ...". Programs configures how they run.
 	Gates    []string
 	Programs program.Options
+	// PassEnv lists the credentials that gate programs inherit even on a secure server.
+	PassEnv []string
 	// Ready is called with the server's URL once it can serve requests.
 	Ready func(url string)
 }
@@ -69,14 +73,18 @@ type Options struct {
 // still be committed; then the coordinator; and last the view, which the coordinator reads.
 func Run(ctx context.Context, o Options) (err error) {
 	o.Logger = httpapi.WithRequestIDs(o.Logger)
-	listener, err := listenAt(ctx, "--listen", o.Listen, o.InsecureListen)
+	wantsTLS, err := o.wantsTLS()
+	if err != nil {
+		return err
+	}
+	listener, err := listenAt(ctx, "--listen", o.Listen)
 	if err != nil {
 		return err
 	}
 	defer listener.Close()
 	var flightListener net.Listener
 	if o.Flight != "" {
-		if flightListener, err = listenAt(ctx, "--flight", o.Flight, o.InsecureListen); err != nil {
+		if flightListener, err = listenAt(ctx, "--flight", o.Flight); err != nil {
 			return err
 		}
 		defer flightListener.Close()
@@ -85,8 +93,6 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	begin := serveStarting(listener, 10*time.Second)
-	defer begin()
 	unlock, err := LockDir(o.Dir)
 	if err != nil {
 		return err
@@ -95,20 +101,31 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := keepPrivate(o.Dir); err != nil {
 		o.Logger.Warn("other users of this machine may be able to read the data directory", "data", o.Dir, "error", err)
 	}
+	var secure *nodeTLS
+	if wantsTLS {
+		if secure, err = o.openTLS(ctx, listener.Addr()); err != nil {
+			return err
+		}
+	}
+	begin := serveStarting(listener, secure, 10*time.Second)
+	defer begin()
+	self := ownClient(listener.Addr(), secure)
+	o.Programs.Credentials = worker.ProgramCredentials(self, o.PassEnv)
 	o.Programs.Dir, o.Programs.Logger = filepath.Join(o.Dir, "programs"), o.Logger
 	allGates, stopGates, err := OpenGates(ctx, o.Gates, o.Programs)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stopGates()) }()
-	peers, err := o.Peers.open(ctx, listener.Addr(), o.InsecureListen)
+	peers, err := o.Peers.open(ctx, listener.Addr())
 	if err != nil {
 		return err
 	}
 	if peers != nil {
+		secure.securePeers(peers)
 		defer peers.Listener.Close()
 	}
-	cluster, err := o.Peers.clusterToJoin(ctx, o.Dir)
+	cluster, err := o.Peers.clusterToJoin(ctx, o.Dir, secure)
 	if err != nil {
 		return err
 	}
@@ -123,10 +140,11 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	url := "http://" + o.Peers.advertised(listener.Addr())
+	url := secure.url(o.Peers.advertised(listener.Addr()))
 	node, err := replica.New(replica.Options{
 		Dir: RaftDir(o.Dir), Name: o.Peers.Node, Cluster: cluster, Join: urls(o.Peers.Join), Peers: peers,
 		URL: url, Build: buildinfo.Version(), DeadAfter: o.Peers.DeadAfter, Logger: o.Logger,
+		Outside: replica.Outside{Others: secure.others()},
 	})
 	if err != nil {
 		return err
@@ -155,7 +173,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	current := currentView{view, node, store}
-	stage := gate.New(gate.Options{Lake: store, Gates: allGates, References: ownReferences(listener.Addr()), LoadWait: loadWait})
+	stage := gate.New(gate.Options{Lake: store, Gates: allGates, References: gate.ServerReferences{Client: self}, LoadWait: loadWait})
 	defer stage.Close()
 	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Cluster: node.Cluster(), Logger: o.Logger})
 	disk := &diskMeter{ctx: ctx, dir: o.Dir, lake: store, logger: o.Logger}
@@ -178,7 +196,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies())
 	httpapi.Register(routes, httpapi.Options{
 		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{view},
-		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), Responses: requests.Responses, Disk: disk.Usage,
+		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: secure.caFile(), Responses: requests.Responses, Disk: disk.Usage,
 	})
 	intake.Register(routes)
 	RegisterWorkers(mux, routes, hub)
@@ -192,7 +210,7 @@ func Run(ctx context.Context, o Options) (err error) {
 			return nil
 		},
 		func(ctx context.Context) error {
-			return RunHTTP(ctx, listener, requests.Wrap(httpapi.Drain(hostCheck.Guard(httpapi.Front(coord, mux)))), func() {
+			return RunHTTP(ctx, secure.httpListener(listener), requests.Wrap(httpapi.Drain(secure.guard(hostCheck.Guard(httpapi.FrontWithTLS(coord, secure.clientConfig(), mux))))), func() {
 				noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(leaderless(node)) })
 				defer noLeader.Stop()
 				select {
@@ -207,10 +225,11 @@ func Run(ctx context.Context, o Options) (err error) {
 				<-ctx.Done()
 				return ctx.Err()
 			}
-			return flight.Serve(ctx, flightListener, flight.Options{Queries: flightQueries{view, coord}, Catalog: analytics.Catalog, Version: buildinfo.Version(), Logger: o.Logger})
+			return flight.Serve(ctx, secure.flightListener(flightListener), flight.Options{Queries: flightQueries{view, coord}, Catalog: analytics.Catalog, Version: buildinfo.Version(), Logger: o.Logger})
 		},
 		func(ctx context.Context) error { return store.Keep(ctx, node.Cluster()) },
 		func(ctx context.Context) error { return describeLake(ctx, coord, store, o.Logger) },
+		func(ctx context.Context) error { return secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
 		coordinator.PaceGarbage,
 		intake.Run,
 		hub.Run,

@@ -17,13 +17,13 @@ import (
 // serveStarting responds with 503 on the listener until begin is called. Gates may take minutes to load models,
 // during which connections would otherwise be accepted but never served. Clients retry a limited number of times,
 // so each request is delayed by hold, except for clients such as workers that would rather try another node.
-func serveStarting(listener net.Listener, hold time.Duration) (begin func()) {
+func serveStarting(listener net.Listener, secure *nodeTLS, hold time.Duration) (begin func()) {
 	tcp, ok := listener.(*net.TCPListener)
 	if !ok {
 		return func() {}
 	}
 	beginning := make(chan struct{})
-	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: secure.guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/healthz": // a failed liveness probe would cause a restart loop
 			_, _ = io.WriteString(w, httpapi.Healthy)
@@ -42,11 +42,11 @@ func serveStarting(listener net.Listener, hold time.Duration) (begin func()) {
 		w.Header().Set("Retry-After", "1")
 		w.WriteHeader(http.StatusServiceUnavailable)
 		_ = json.NewEncoder(w).Encode(api.NewProblem(http.StatusServiceUnavailable, "the server is still starting: it is loading its gates or its log"))
-	})}
+	}))}
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = server.Serve(borrowedListener{tcp})
+		_ = server.Serve(secure.httpListener(borrowedListener{tcp}))
 	}()
 	return sync.OnceFunc(func() {
 		close(beginning)

@@ -18,7 +18,7 @@ func TestAnswerNotYet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	begin := serveStarting(listener, time.Millisecond)
+	begin := serveStarting(listener, nil, time.Millisecond)
 	client := api.New(listener.Addr().String())
 	client.Patience = 0
 	if _, err := client.Status(t.Context()); !errors.Is(err, loop.ErrUnavailable) {

@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
+	"hone/loop"
 )
 
 type joinRequest struct{ Body api.Join }
@@ -33,6 +34,7 @@ func (c *routes) cluster(to huma.API) {
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/node", "node", "Get this node's status", "Cluster", api.RoleViewer), route.Handler(c, c.showNode))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/cluster", "cluster", "List cluster members", "Cluster", api.RoleViewer), route.Handler(c, c.showCluster))
 	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/members", "join", "Add a node to the cluster", "Cluster", api.RoleNode), route.Handler(c, c.join))
+	huma.Register(to, route.Operation(http.MethodPost, api.RedeemPath, "redeem", "Exchange a one-time node token for the cluster's CA", "Cluster", api.RoleNode), route.Handler(c, c.redeem))
 	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/members/{name}/vote", "promote", "Promote a joining node to voter", "Cluster", api.RoleOperator), route.Handler(c, c.promote))
 	huma.Register(to, route.Operation(http.MethodDelete, "/v1/cluster/members/{name}", "remove", "Remove a node permanently", "Cluster", api.RoleOperator), route.Handler(c, c.remove))
 	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/transfer", "transfer", "Transfer leadership", "Cluster", api.RoleOperator), route.Handler(c, c.transfer))
@@ -56,6 +58,20 @@ func (c *routes) join(ctx context.Context, in *joinRequest) (api.Cluster, error)
 		return api.Cluster{}, err
 	}
 	return c.Node.Members()
+}
+
+// redeem hands out the CA's key, but only for a token that it uses up (C34).
+func (c *routes) redeem(ctx context.Context, in *struct{ Body api.Redemption }) (api.ClusterCA, error) {
+	if c.CA == nil {
+		return api.ClusterCA{}, loop.Conflict("token", "this cluster has no CA and uses no tokens: join it without one")
+	}
+	if caller := route.Caller(ctx); caller.Role != api.RoleNode || caller.Expires == "" { // the nodes' own token never expires
+		return api.ClusterCA{}, route.Forbidden("a node joins with a one-time token: run hone token create NAME --role node")
+	}
+	if err := route.AccessOf(ctx).Redeem(ctx, in.Body.Holder); err != nil {
+		return api.ClusterCA{}, err
+	}
+	return api.ClusterCA{PEM: string(c.CA)}, nil
 }
 
 func (c *routes) promote(ctx context.Context, in *memberPath) (api.Cluster, error) {

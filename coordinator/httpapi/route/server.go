@@ -30,6 +30,8 @@ type Options struct {
 	Version string
 	// Started is when the node started. The status route reports the uptime from it.
 	Started time.Time
+	// CA is the file of a secure cluster's CA, with its private key, for joining nodes.
+	CA []byte
 }
 
 // Server is the node that the routes act on. Each resource package embeds it in the receiver of its handlers.

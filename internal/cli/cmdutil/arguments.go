@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/cli/worker"
 	"hone/loop"
 	"hone/spec"
 )
@@ -25,8 +26,7 @@ const maxDocument = 16 << 20
 // NewClient returns a client for the servers on the command line. It gives up quickly on a single unreachable server,
 // but waits long enough for a cluster to elect a leader.
 func NewClient(c *cli.Context) *api.Client {
-	client := api.New(c.String("server"))
-	client.Token = os.Getenv("HONE_TOKEN")
+	client := worker.Client(c)
 	client.Patience, client.Election = 2*time.Second, 10*time.Second
 	if len(client.Servers.Turn()) > 1 {
 		client.Patience = client.Election

@@ -17,8 +17,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	root "hone"
-	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/worker"
 	"hone/internal/humanize"
 	"hone/loop"
 )
@@ -256,7 +256,7 @@ func runTagger(c *cli.Context, function string, options map[string]any, answer a
 	const start = "import sys; sys.path.insert(0, sys.argv.pop(1)); from hone.tag.__main__ import main; main()"
 	program := exec.CommandContext(c.Context, python, "-c", start, dir, function, string(arguments))
 	// Encoders that spin-wait for a CPU take twice as long on a shared machine.
-	program.Env = append(append([]string{"OMP_WAIT_POLICY=PASSIVE"}, os.Environ()...), "HONE_SERVER="+cmp.Or(c.String("server"), api.DefaultServer), "PYTHONDONTWRITEBYTECODE=1",
+	program.Env = append(append([]string{"OMP_WAIT_POLICY=PASSIVE"}, os.Environ()...), "HONE_SERVER="+worker.Servers(c), "PYTHONDONTWRITEBYTECODE=1",
 		"OPENBLAS_NUM_THREADS=1") // the matrices are small; encoders still use all CPUs
 	program.Cancel = func() error { return program.Process.Signal(os.Interrupt) }
 	program.WaitDelay = 5 * time.Second

@@ -1,6 +1,7 @@
 package fleetcmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/worker"
 	"hone/loop"
 	"hone/spec"
 )
@@ -59,7 +61,7 @@ Example:
 				can[i] = api.Rentable{Name: p.Name, Type: p.Type, Count: p.Count, Price: p.Price, Preemptions: p.Preemptions}
 			}
 			if c.Bool("url") {
-				_, err := fmt.Fprintln(c.App.Writer, api.MachinesURL(c.String("server"), can, patience))
+				_, err := fmt.Fprintln(c.App.Writer, api.MachinesURL(cmp.Or(worker.Servers(c), worker.Client(c).Servers.Turn()[0]), can, patience))
 				return err
 			}
 			m, err := cmdutil.NewClient(c).Machines(c.Context, can, patience)

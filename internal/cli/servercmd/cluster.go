@@ -140,6 +140,7 @@ Example:
 					return showCluster(c, cluster, err)
 				},
 			},
+			clusterCACommand(),
 			clusterSnapshotCommand(),
 			clusterRestoreCommand(),
 		},

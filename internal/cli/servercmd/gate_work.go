@@ -9,7 +9,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/api"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/worker"
 	"hone/internal/server"
@@ -26,9 +25,9 @@ servers' --lake and, for a bucket, credentials as for hone serve. It has the bui
 of --gate-cmd, and gets the campaigns all of whose gates it has. While no machine has them, the server
 runs the gates itself, or the campaign waits if the server lacks one.
 
-It reconnects automatically to the cluster's leader: list all nodes in --server. The first Ctrl-C, or
-SIGTERM, lets it finish its batches within --grace. If it is killed, they go to another machine.
-hone gate list shows the machines; see docs/gate-pool.md.
+It reconnects automatically to the cluster's leader: a token lists the nodes; without one, list them
+all in --server. The first Ctrl-C, or SIGTERM, lets it finish its batches within --grace. If it is
+killed, they go to another machine. hone gate list shows the machines; see docs/gate-pool.md.
 
 Examples:
    hone gate work --lake ./hone-data/lake
@@ -41,6 +40,7 @@ Examples:
 			&cli.StringFlag{Name: "data", Usage: "keep temporary files in `DIR`", DefaultText: "./hone-gates-NAME"},
 			&cli.StringSliceFlag{Name: "gate-cmd", Usage: "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"},
 			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a gate program to check one sample or batch, such as 90s"},
+			worker.PassEnvFlag(),
 			worker.StartTimeoutFlag(),
 			&cli.DurationFlag{Name: "grace", Value: 25 * time.Second, Usage: "the `TIME` allowed for finishing batches at shutdown; the rest go to another machine"},
 			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
@@ -60,17 +60,17 @@ Examples:
 			if slots < 1 || c.Duration("start-timeout") <= 0 || c.Duration("gate-timeout") <= 0 || c.Duration("grace") <= 0 {
 				return cmdutil.UsageError("--slots, --start-timeout, --gate-timeout and --grace must be more than 0")
 			}
-			if _, err := api.NewServers(c.String("server")); err != nil {
+			client := worker.Client(c)
+			if err := client.Err(); err != nil {
 				return err
 			}
 			host, _ := os.Hostname() // only a default
 			name := cmp.Or(c.String("name"), host+"-gates")
-			client := api.New(c.String("server"))
-			client.Token = os.Getenv("HONE_TOKEN")
 			return server.RunGateMachine(c.Context, server.GateMachineOptions{
 				Client: client, Name: name, Dir: cmp.Or(c.String("data"), "hone-gates-"+name), Lake: c.String("lake"), Gates: c.StringSlice("gate-cmd"),
-				Programs: program.Options{Processes: slots, StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout")},
-				Grace:    c.Duration("grace"), Logger: worker.Logger(c),
+				Programs: program.Options{Processes: slots, StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
+					Credentials: worker.ProgramCredentials(client, c.StringSlice("pass-env"))},
+				Grace: c.Duration("grace"), Logger: worker.Logger(c),
 				Connected: func(server string) {
 					fmt.Fprintf(c.App.ErrWriter, "gate machine %s judges samples for %s\n", name, server)
 				},

@@ -2,13 +2,16 @@ package servercmd
 
 import (
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/replica"
+	"hone/internal/ca"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/worker"
 	"hone/internal/lake"
@@ -29,11 +32,12 @@ select by name. The program speaks JSON lines; see docs/generators.md.
 For high availability, run three servers that share a lake; the cluster tolerates the loss of one.
 Start the first with --node, the others with --node and --join, and all with the same --gate-cmd.
 Each uses two ports: the --listen port and the next one. On separate hosts they need --listen
-0.0.0.0:7070 --insecure-listen, and --advertise HOST if other nodes cannot reach them by their
-hostname.
+0.0.0.0:7070, and --advertise HOST if other nodes cannot reach them by their hostname.
 
-There is no authentication, but the server checks the Host and Origin headers. It accepts the names
-that it listens on, any IP address and --host NAME, and rejects cross-origin requests.
+Beyond loopback, or with --secure, the server creates a CA and an operator's token in --data, and from
+then on requires TLS and tokens. A node joins it with a one-time token in HONE_TOKEN or
+HONE_TOKEN_FILE; see docs/tls.md. Every server checks the Host and Origin headers: it accepts the
+names that it listens on, any IP address and --host NAME, and rejects cross-origin requests.
 
 The lake is a directory that all nodes can access, or an S3-compatible bucket. Configure S3 as for
 the AWS tools: AWS_ENDPOINT_URL (not needed for AWS itself), AWS_REGION, and either
@@ -42,6 +46,7 @@ must allow listing, reading, writing and deleting objects.
 
 Examples:
    hone serve --data ./hone-data
+   hone serve --listen 0.0.0.0:7070
    hone serve --node n1 --data ./n1 --lake ./lake
    hone serve --node n2 --data ./n2 --lake ./lake --listen 127.0.0.1:7080 --join 127.0.0.1:7070
    AWS_ENDPOINT_URL=http://minio:9000 hone serve --lake s3://bucket/prefix
@@ -58,15 +63,16 @@ Examples:
 			&cli.Float64Flag{Name: "memory", Usage: "use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)", DefaultText: "the machine's memory or cgroup limit, up to 4"},
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:7070", Usage: "serve HTTP on `HOST:PORT`", EnvVars: []string{"HONE_LISTEN"}},
 			&cli.StringFlag{Name: "flight", Usage: "also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", DefaultText: "disabled"},
-			&cli.BoolFlag{Name: "insecure-listen", Usage: "allow --listen and --flight on non-loopback addresses, although there is no authentication"},
+			&cli.BoolFlag{Name: "insecure-listen", Usage: "serve non-loopback addresses without TLS and tokens: any client that can connect has full access"},
 			&cli.StringSliceFlag{Name: "host", Usage: "also accept requests for the host `NAME`, as used by a proxy or a forwarded port; repeatable"},
 			&cli.StringSliceFlag{Name: "gate-cmd", Usage: "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"},
 			&cli.IntFlag{Name: "gate-slots", Value: 1, Usage: "run up to `N` processes of each gate program, regardless of the CPU count; campaigns share them by priority"},
 			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a gate program to check one sample or batch, such as 90s"},
+			worker.PassEnvFlag(),
 			worker.StartTimeoutFlag(),
 			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
 			worker.LogFormatFlag(),
-		}, peerFlags()...),
+		}, append(tlsFlags(), peerFlags()...)...),
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 0 {
 				return cmdutil.UsageError("serve takes no arguments, got %q", c.Args().First())
@@ -80,6 +86,10 @@ Examples:
 			}
 			if len(peers.Join) > 0 && c.String("lake") == "" {
 				return cmdutil.UsageError("--join needs --lake: the nodes of a cluster share one, by the same directory or bucket on all of them")
+			}
+			secure, err := tlsOf(c)
+			if err != nil {
+				return err
 			}
 			if c.Int64("lake-cache") < 1 {
 				return cmdutil.UsageError("--lake-cache must be at least 1")
@@ -102,6 +112,7 @@ Examples:
 				Logger:      worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
 					Processes: c.Int("gate-slots"), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
 				},
+				TLS: secure, PassEnv: c.StringSlice("pass-env"),
 				Ready: func(url string) {
 					fmt.Fprintf(c.App.ErrWriter, "hone serves %s, data in %s\n", url, c.String("data"))
 				},
@@ -124,6 +135,29 @@ func maintenanceOf(c *cli.Context) (coordinator.Maintenance, error) {
 		return m, cmdutil.UsageError("--snapshot-keep needs --snapshot-every, such as 1h")
 	}
 	return m, nil
+}
+
+func tlsFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.BoolFlag{Name: "secure", Usage: "require TLS and tokens on loopback too, as on other addresses"},
+		&cli.StringFlag{Name: "ca", Usage: "use the CA in `FILE`, from hone cluster ca --create or another node's ca.key; --join then needs no token", DefaultText: "ca.key in --data"},
+		&cli.StringFlag{Name: "tls-cert", Usage: "present the certificate chain in this PEM `FILE` to browsers and drivers that ask for one of its hosts; reloaded when it changes"},
+		&cli.StringFlag{Name: "tls-key", Usage: "the private key of --tls-cert, as a PEM `FILE`"},
+		&cli.BoolFlag{Name: "allow-http", Usage: "require tokens, but also accept clients without TLS, such as a proxy that terminates it"},
+	}
+}
+
+// tlsOf reads the flags, and the token of a joining node.
+func tlsOf(c *cli.Context) (o server.TLSOptions, err error) {
+	o = server.TLSOptions{Secure: c.Bool("secure"), CA: c.String("ca"), Certificate: c.String("tls-cert"), Key: c.String("tls-key"),
+		AllowHTTP: c.Bool("allow-http"), Migrating: c.Bool("log-only")}
+	if (o.Certificate == "") != (o.Key == "") {
+		return o, cmdutil.UsageError("--tls-cert and --tls-key go together")
+	}
+	if _, missing := os.Stat(ca.Path(c.String("data"))); missing != nil && o.CA == "" && c.IsSet("join") { // later, the token may be gone
+		o.JoinToken, err = api.EnvToken()
+	}
+	return o, err
 }
 
 func peerFlags() []cli.Flag {

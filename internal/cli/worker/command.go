@@ -11,7 +11,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/api"
 	"hone/examples/shapes"
 	"hone/gpuworker"
 	"hone/program"
@@ -25,8 +24,8 @@ func Command() *cli.Command {
 		Usage: "generate samples for a coordinator",
 		Description: `A worker requests units, makes them, and spools each until it is committed. If it is
 killed and restarted with the same --name and --data, it resumes.
-It reconnects automatically to the cluster's leader: list all nodes
-in --server. The first Ctrl-C, or SIGTERM, lets it finish the units in progress, within
+It reconnects automatically to the cluster's leader: a token lists the nodes; without one, list
+them all in --server. The first Ctrl-C, or SIGTERM, lets it finish the units in progress, within
 --grace: systemd allows 90 s, and Kubernetes 30 s.
 Under systemd, set KillMode=mixed so that its programs can finish too.
 
@@ -51,6 +50,7 @@ Examples:
 			&cli.StringFlag{Name: "data", Usage: "spool uncommitted units in `DIR`", DefaultText: "./hone-worker-NAME"},
 			&cli.StringFlag{Name: "lake", Usage: "upload directly to the cluster's lake directory, mounted here at `DIR`", DefaultText: "the leader's path, if it is the same lake"},
 			&cli.StringSliceFlag{Name: "generator-cmd", Usage: "run a program as a generator: `NAME=\"CMD ...\"`, repeatable"},
+			PassEnvFlag(),
 			StartTimeoutFlag(),
 			&cli.DurationFlag{Name: "unit-timeout", Value: 10 * time.Minute, Usage: "the `TIME` limit for generating one unit, such as 90s"},
 			&cli.DurationFlag{Name: "grace", Value: 90 * time.Second, Usage: "shutdown grace period, in `TIME`: at most the time before the worker is killed. Units that cannot finish in time are returned at once"},
@@ -66,6 +66,10 @@ Examples:
 			}
 			if strings.HasPrefix(c.String("lake"), "s3://") {
 				return misuse("--lake is only for a directory: for a bucket, the leader sends presigned URLs, so omit it")
+			}
+			client := Client(c)
+			if err := client.Err(); err != nil {
+				return err
 			}
 			dir := c.String("data")
 			if dir == "" {
@@ -96,7 +100,7 @@ Examples:
 				room = program.NewRoom(on) // they may not fit on a GPU together
 			}
 			generators, stop, err := openGenerators(c.Context, c.StringSlice("generator-cmd"), program.Options{
-				Dir: filepath.Join(dir, "programs"), Processes: on.slots, Places: on, Room: room, Logger: log,
+				Dir: filepath.Join(dir, "programs"), Processes: on.slots, Places: on, Room: room, Logger: log, Credentials: ProgramCredentials(client, c.StringSlice("pass-env")),
 				StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("unit-timeout"),
 				StopWithin: c.Duration("grace") - c.Duration("grace")/20, // the rest is for cleaning up
 			}, c.App.ErrWriter)
@@ -112,7 +116,7 @@ Examples:
 				return err
 			}
 			o := gpuworker.AgentOptions{
-				Server: c.String("server"), Token: os.Getenv("HONE_TOKEN"), Name: c.String("name"), Type: on.kind, Memory: on.largest(), Pool: pool, Slots: on.slots, Dir: dir, Lake: c.String("lake"), Logger: log,
+				Server: Servers(c), Token: client.Token, Name: c.String("name"), Type: on.kind, Memory: on.largest(), Pool: pool, Slots: on.slots, Dir: dir, Lake: c.String("lake"), Logger: log,
 				Generators: append(generators, shapes.Generator{}), UnitTimeout: c.Duration("unit-timeout"), Cards: on.read(), Grace: c.Duration("grace") - c.Duration("grace")/10, // the rest is for the programs
 			}
 			if len(generators) > 0 {
@@ -124,7 +128,7 @@ Examples:
 				if err != nil {
 					return err
 				}
-				fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", c.String("name"), api.New(o.Server).Servers) // Servers omits any password
+				fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", c.String("name"), client.Servers) // Servers omits any password
 				return agent.Run(ctx)
 			}
 			if notice != nil {

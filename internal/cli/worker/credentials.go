@@ -1,0 +1,34 @@
+package worker
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/program"
+)
+
+// Servers returns --server, or "" if it has its default, which a Hone token's addresses replace.
+func Servers(c *cli.Context) string {
+	if !c.IsSet("server") {
+		return ""
+	}
+	return c.String("server")
+}
+
+// Client returns a client for --server, with the token from the environment.
+func Client(c *cli.Context) *api.Client { return api.FromEnv(Servers(c)) }
+
+// PassEnvFlag returns --pass-env.
+func PassEnvFlag() cli.Flag {
+	return &cli.StringSliceFlag{Name: "pass-env", Usage: "on a secure cluster, pass the variable `NAME`, or all that match a pattern such as 'AWS_*', to programs, which otherwise get a read-only token and no AWS_ variables; repeatable"}
+}
+
+// ProgramCredentials returns the credentials for the programs of a process that uses client: the read-only form of its
+// token. It returns nil if the client has no Hone token.
+func ProgramCredentials(client *api.Client, inherit []string) *program.Credentials {
+	token, err := api.ParseToken(client.Token)
+	if err != nil {
+		return nil
+	}
+	return &program.Credentials{Server: client.Servers.String(), Token: token.ReadOnly().Encode(), Inherit: inherit}
+}
