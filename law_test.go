@@ -122,6 +122,8 @@ var law = map[string]struct {
 	"internal/report":            {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/quality/neighbours", "internal/report/reporttest"}, modules: []string{"*"}},
 	"internal/report/reporttest": {modules: []string{"golang.org/x/net/html"}},
 
+	"internal/web": {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/report"}, modules: []string{"golang.org/x/net/html"}},
+
 	// Wiring and commands may import any package. Those without cgo stay cheap to test.
 	"internal/server":          {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
 	"internal/demo":            {hone: []string{"*"}, modules: []string{"*"}, cgo: true},

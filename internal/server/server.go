@@ -27,6 +27,7 @@ import (
 	"hone/internal/flight"
 	"hone/internal/gatepool"
 	"hone/internal/lake"
+	"hone/internal/web"
 	"hone/loop"
 	"hone/program"
 )
@@ -201,6 +202,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	intake.Register(routes)
 	RegisterWorkers(mux, routes, hub)
 	RegisterGateMachines(mux, routes, pool)
+	ui := web.New(web.Options{API: httpapi.FrontWithTLS(coord, secure.clientConfig(), mux), Logger: o.Logger})
 
 	begin()
 	return runInOrder(ctx,
@@ -210,7 +212,7 @@ func Run(ctx context.Context, o Options) (err error) {
 			return nil
 		},
 		func(ctx context.Context) error {
-			return RunHTTP(ctx, secure.httpListener(listener), requests.Wrap(httpapi.Drain(secure.guard(hostCheck.Guard(httpapi.FrontWithTLS(coord, secure.clientConfig(), mux))))), func() {
+			return RunHTTP(ctx, secure.httpListener(listener), requests.Wrap(httpapi.Drain(secure.guard(hostCheck.Guard(ui)))), func() {
 				noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(leaderless(node)) })
 				defer noLeader.Stop()
 				select {

@@ -1,0 +1,73 @@
+package web
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"time"
+
+	"hone/api"
+)
+
+// action handles a posted form.
+type action struct {
+	// pattern is an [http.ServeMux] pattern without a method.
+	pattern string
+	do      func(*request) (result, error)
+}
+
+// result is the outcome of an action.
+type result struct {
+	// Message confirms it in one sentence.
+	Message string `json:"message,omitempty"`
+	// Next is the page that shows the outcome, from the root. A page with a script stays where it is, unless Leave is
+	// set.
+	Next  string `json:"next"`
+	Leave bool   `json:"leave,omitempty"`
+
+	// cookies are Set-Cookie headers of the API.
+	cookies []string
+}
+
+const (
+	// maxForm bounds a posted form, in bytes.
+	maxForm = 1 << 20
+	// actionPatience is how long an action is retried, which is enough for an election.
+	actionPatience = 10 * time.Second
+)
+
+// serveAction responds to a plain form with a redirect or a page, and to the script with JSON.
+func (h *Handler) serveAction(w http.ResponseWriter, visitor *http.Request, a *action) {
+	r, cancel := h.newRequest(visitor, nil)
+	defer cancel()
+	r.API.Patience = actionPatience
+	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+	var done result
+	err := r.ParseForm()
+	if err != nil {
+		err = api.NewProblem(http.StatusBadRequest, "the form is malformed, or larger than 1 MiB")
+	} else {
+		done, err = a.do(r)
+	}
+	w.Header()["Set-Cookie"] = done.cookies
+	script := r.Header.Get("Accept") == "application/json"
+	switch {
+	case script && err != nil:
+		problem := h.problem(r, err)
+		writeJSON(w, problem.Status, result{Message: problem.Error()})
+	case script:
+		done.Next = root(visitor) + strings.TrimPrefix(done.Next, "/")
+		writeJSON(w, http.StatusOK, done)
+	case err != nil:
+		h.serveProblem(w, r, err)
+	default:
+		w.Header().Set("Location", root(visitor)+strings.TrimPrefix(done.Next, "/")) // http.Redirect would make it absolute
+		w.WriteHeader(http.StatusSeeOther)
+	}
+}
+
+func writeJSON(w http.ResponseWriter, status int, r result) {
+	setHeaders(w, "application/json", "no-store")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(r) // the client may have disconnected
+}

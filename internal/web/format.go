@@ -1,0 +1,176 @@
+package web
+
+import (
+	"fmt"
+	"html/template"
+	"math"
+	"net/url"
+	"reflect"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"hone/internal/humanize"
+)
+
+// functions are the functions of all templates. Those that format a number take any numeric type, or a pointer to one.
+var functions = template.FuncMap{
+	"count":    numeric(count),
+	"compact":  numeric(compact),
+	"rate":     numeric(rate),
+	"percent":  numeric(percent),
+	"money":    numeric(money),
+	"bytes":    numeric(func(x float64) string { return humanize.Size(int64(x)) }),
+	"seconds":  numeric(func(x float64) string { return duration(time.Duration(x * float64(time.Second))) }),
+	"duration": duration,
+	"ratio":    func(part, whole any) float64 { return number(part) / number(whole) },
+	"plural":   func(n any, noun string) string { return plural(number(n), noun) },
+	"when":     when,
+	"bar":      func(fraction any, tone string) template.HTML { return bar(number(fraction), tone) },
+	"icon":     icon,
+	"sentence": sentence,
+	"segment":  url.PathEscape,
+	"static":   staticURL,
+	"command":  command,
+	"join":     strings.Join,
+	"badge":    func(text, tone string) badge { return badge{text, tone} },
+	"empty":    func(title, text, command string) empty { return empty{title, text, command} },
+}
+
+// missing stands for a number that is unknown or undefined.
+const missing = "–"
+
+// number converts any number. A nil pointer becomes NaN.
+func number(value any) float64 {
+	switch v := reflect.Indirect(reflect.ValueOf(value)); {
+	case v.CanInt():
+		return float64(v.Int())
+	case v.CanUint():
+		return float64(v.Uint())
+	case v.CanFloat():
+		return v.Float()
+	}
+	return math.NaN()
+}
+
+func numeric(format func(float64) string) func(any) string {
+	return func(value any) string {
+		if x := number(value); !math.IsNaN(x) && !math.IsInf(x, 0) {
+			return format(x)
+		}
+		return missing
+	}
+}
+
+// count formats 12345 as 12,345.
+func count(x float64) string { return humanize.Thousands(int64(math.Round(x))) }
+
+// compact formats 12345 as 12.3k.
+func compact(x float64) string {
+	if math.Abs(x) < 10_000 {
+		return count(x)
+	}
+	unit := 0
+	for x /= 1000; math.Abs(x) >= 999.5 && unit < 3; x /= 1000 {
+		unit++
+	}
+	return strconv.FormatFloat(x, 'g', 3, 64) + "kMBT"[unit:unit+1]
+}
+
+// rate formats a number with decimals only if it is small.
+func rate(x float64) string {
+	switch {
+	case x == 0 || x >= 99.95:
+		return count(x)
+	case x >= 0.995:
+		return strconv.FormatFloat(x, 'f', 1, 64)
+	case x >= 0.005:
+		return strconv.FormatFloat(x, 'f', 2, 64)
+	}
+	return "<0.01"
+}
+
+// percent formats a fraction, with a decimal near 0 and 1, where it is never rounded to either.
+func percent(x float64) string {
+	switch p := 100 * x; {
+	case p > 0 && p < 0.05:
+		return "<0.1%"
+	case p > 99.9 && p < 100:
+		return "99.9%"
+	case p > 0 && p < 9.95 || p > 99 && p < 100:
+		return strconv.FormatFloat(p, 'f', 1, 64) + "%"
+	default:
+		return count(p) + "%"
+	}
+}
+
+// money formats an amount, without its currency.
+func money(x float64) string {
+	switch {
+	case math.Abs(x) >= 999.995:
+		return count(x)
+	case x > 0 && x < 0.005:
+		return "<0.01"
+	}
+	return strconv.FormatFloat(x, 'f', 2, 64)
+}
+
+func duration(d time.Duration) string {
+	switch s := int64(d / time.Second); {
+	case d < time.Second:
+		return fmt.Sprintf("%d ms", d.Milliseconds())
+	case d < time.Minute:
+		return fmt.Sprintf("%d s", s)
+	case d < time.Hour:
+		return fmt.Sprintf("%d min", s/60)
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%d h %d min", s/3600, s/60%60)
+	default:
+		return fmt.Sprintf("%d days", s/86400)
+	}
+}
+
+// plural formats a count with a regular noun, such as "3 workers".
+func plural(n float64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return count(n) + " " + noun
+}
+
+// when formats a time.Time or an RFC 3339 string in UTC. The script converts it to the visitor's time zone.
+func when(value any) template.HTML {
+	t, _ := value.(time.Time)
+	if text, ok := value.(string); ok {
+		t, _ = time.Parse(time.RFC3339, text) // the zero time if it is empty
+	}
+	if t.IsZero() {
+		return missing
+	}
+	return template.HTML(`<time datetime="` + t.UTC().Format(time.RFC3339) + `">` + t.UTC().Format("2 Jan 15:04 UTC") + `</time>`)
+}
+
+// bar draws a fraction as a horizontal bar. It is decorative: show the number next to it.
+func bar(fraction float64, tone string) template.HTML {
+	if math.IsNaN(fraction) {
+		fraction = 0
+	}
+	return template.HTML(`<svg class="bar ` + template.HTMLEscapeString(tone) + `" aria-hidden="true"><rect width="` +
+		strconv.Itoa(int(math.Round(100*min(max(fraction, 0), 1)))) + `%" height="100%"/></svg>`)
+}
+
+// icon draws a symbol of static/icons.svg.
+func icon(name string) template.HTML {
+	return template.HTML(`<svg class="icon" aria-hidden="true"><use href="` + staticURL("icons.svg") + "#" + template.HTMLEscapeString(name) + `"/></svg>`)
+}
+
+// sentence turns an API message into a sentence.
+func sentence(text string) string {
+	if text == "" {
+		return ""
+	}
+	first, size := utf8.DecodeRuneInString(text)
+	return string(unicode.ToUpper(first)) + strings.TrimSuffix(text[size:], ".") + "."
+}

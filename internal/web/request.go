@@ -1,0 +1,104 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// request is a visitor's request for a view or an action.
+type request struct {
+	*http.Request
+	// API calls the HTTP API with the visitor's credentials. Its responses are buffered, so it is not for downloads.
+	API *api.Client
+	// Live is false for a page's first paint, which should not wait for slow data, and true for its updates.
+	Live bool
+	// Caller is the visitor. It is set for views; an action leaves authorisation to the API.
+	Caller api.Caller
+
+	transport *transport
+	node      api.Node
+}
+
+// requestTimeout bounds the API calls of one page or action.
+const requestTimeout = 30 * time.Second
+
+// newRequest prepares the API client for a visitor. t is the tick whose responses it shares, or nil.
+func (h *Handler) newRequest(r *http.Request, t *tick) (*request, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	tr := &transport{api: h.API, visitor: r, tick: t, audience: credentials(r)}
+	client := *h.client
+	client.HTTP, client.Patience, client.Election = &http.Client{Transport: tr}, 0, 0
+	return &request{Request: r.WithContext(ctx), API: &client, transport: tr}, cancel
+}
+
+// credentials returns a key that is equal for requests that the API cannot tell apart.
+func credentials(r *http.Request) string {
+	var key strings.Builder
+	for _, name := range credentialHeaders {
+		key.WriteString(strings.Join(r.Header[name], "; ") + "\n")
+	}
+	return key.String()
+}
+
+// identify finds out who the visitor is, and whether the node knows a leader. If it does not, the client makes stale
+// reads.
+func (r *request) identify() (err error) {
+	if r.node, err = r.API.Node(r.Context()); err != nil {
+		return err
+	}
+	r.API.Stale = r.node.Leader == ""
+	identity, err := r.API.Whoami(r.Context())
+	if errors.Is(err, loop.ErrNotFound) {
+		identity.Role, err = api.RoleOperator, nil
+	}
+	r.Caller = identity.Caller
+	// The visitor's own credentials have just been accepted, and what the API shows depends only on the role.
+	r.transport.audience = fmt.Sprintf("%s %q", identity.Role, identity.Owners)
+	return err
+}
+
+// query returns a query parameter, without surrounding spaces.
+func (r *request) query(name string) string { return strings.TrimSpace(r.URL.Query().Get(name)) }
+
+// offset returns the query parameter that a [pager] sets. An invalid one means the first page.
+func (r *request) offset() int {
+	n, _ := strconv.Atoi(r.query("offset"))
+	return max(n, 0)
+}
+
+// with returns the request's URL with parameters replaced, given as names and values. An empty value removes a
+// parameter. The offset is removed unless it is given, because it refers to another list.
+func (r *request) with(pairs ...string) string {
+	query := r.URL.Query()
+	query.Del("offset")
+	for i := 0; i+1 < len(pairs); i += 2 {
+		if query.Del(pairs[i]); pairs[i+1] != "" {
+			query.Set(pairs[i], pairs[i+1])
+		}
+	}
+	return strings.TrimSuffix(r.URL.EscapedPath()+"?"+query.Encode(), "?")
+}
+
+// can reports whether the visitor may do what a role may.
+func (r *request) can(role api.Role) bool { return r.Caller.Has(role) }
+
+// steer returns the author and reason of a posted form. A server with tokens replaces the author with the token's name.
+func (r *request) steer() api.Steer {
+	return api.Steer{Author: "web", Reason: strings.TrimSpace(r.PostFormValue("reason"))}
+}
+
+// root returns the relative URL of the UI's root.
+func root(r *http.Request) string {
+	if depth := strings.Count(r.URL.EscapedPath(), "/") - 1; depth > 0 {
+		return strings.Repeat("../", depth)
+	}
+	return "./"
+}

@@ -1,0 +1,88 @@
+// The page's event stream. It is open only while the tab is visible, because browsers allow six connections to a host.
+import { apply } from "./update.js";
+
+const button = document.getElementById("live");
+// The server sends an event at least every 10 s.
+const silenceLimit = 25_000;
+const retryDelay = 1000;
+
+let source, timer;
+let paused = false;
+// lastContact is when the page was last known to be current. problem is why it no longer is.
+let lastContact = Date.now();
+let problem = "";
+
+export function start() {
+  button.hidden = false;
+  button.addEventListener("click", () => {
+    paused = !paused;
+    connect();
+  });
+  document.addEventListener("visibilitychange", () => connect());
+  addEventListener("pagehide", disconnect);
+  addEventListener("pageshow", (event) => event.persisted && connect());
+  connect();
+}
+
+// refresh updates the page now, even while paused, after the user has changed something within scope.
+export function refresh(scope = document.body) {
+  connect(scope);
+}
+
+function disconnect() {
+  source?.close();
+  clearTimeout(timer);
+}
+
+function connect(scope) {
+  disconnect();
+  showStatus();
+  if (document.hidden || (paused && !scope)) return;
+  const retry = (delay) => {
+    clearTimeout(timer);
+    timer = setTimeout(() => connect(scope), delay);
+  };
+  const on = (kind, handle) =>
+    source.addEventListener(kind, (event) => {
+      handle(event.data);
+      if (!problem) lastContact = Date.now();
+      showStatus();
+      if (paused) disconnect();
+      else retry(silenceLimit);
+    });
+  source = new EventSource(location.href);
+  retry(silenceLimit);
+  on("page", (html) => {
+    problem = "";
+    apply(html, scope);
+    scope = undefined;
+  });
+  on("same", () => {});
+  on("problem", (text) => (problem = text));
+  on("reload", () => location.reload());
+  // EventSource gives up after an error response, such as a proxy's 502.
+  source.addEventListener("error", () => {
+    disconnect();
+    problem = "the server does not respond";
+    showStatus();
+    retry(retryDelay * (1 + Math.random()));
+  });
+}
+
+function showStatus() {
+  const state = paused ? "paused" : problem ? "stale" : "live";
+  const since = new Date(lastContact).toLocaleTimeString("en-GB");
+  button.dataset.state = state;
+  button.textContent = { live: "Live", paused: "Paused", stale: "Stale" }[state];
+  let banner = document.getElementById("offline");
+  if (state !== "stale" || document.querySelector("#problem, #stale")) {
+    banner?.remove();
+    return;
+  }
+  if (!banner) {
+    banner = Object.assign(document.createElement("p"), { id: "offline", className: "offline", role: "status" });
+    document.body.append(banner);
+  }
+  const text = `Not updated since ${since}: ${problem}. Retrying.`;
+  if (banner.textContent !== text) banner.textContent = text;
+}

@@ -1,0 +1,32 @@
+// The entry point. Pages work without it; it adds live updates, forms without reloading, and keys.
+import "./forms.js";
+import { start } from "./live.js";
+import { localiseTimes } from "./update.js";
+
+localiseTimes(document);
+if ("live" in document.body.dataset) start();
+
+const theme = document.getElementById("theme");
+theme.hidden = false;
+theme.addEventListener("click", () => {
+  const root = document.documentElement;
+  const system = matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light";
+  root.dataset.theme = (root.dataset.theme ?? system) === "dark" ? "light" : "dark";
+  try {
+    localStorage.theme = root.dataset.theme === system ? "" : root.dataset.theme;
+  } catch {
+    // Storage is disabled: the choice lasts for this page.
+  }
+});
+
+const typed = "textarea, select, input:not([type=checkbox], [type=radio], [type=range])";
+
+document.addEventListener("keydown", (event) => {
+  if (event.ctrlKey || event.metaKey || event.altKey || event.repeat || event.target.matches(typed)) return;
+  const scope = document.querySelector(":popover-open") ?? document;
+  const target = scope.querySelector(`[data-key="${CSS.escape(event.key)}"]`);
+  if (!target) return;
+  event.preventDefault();
+  if (target.matches(typed)) target.focus();
+  else target.click();
+});

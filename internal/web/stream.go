@@ -1,0 +1,105 @@
+package web
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"hone/api"
+)
+
+const eventStream = "text/event-stream"
+
+// writeTimeout ends the stream of a client that has stopped reading.
+const writeTimeout = 30 * time.Second
+
+// event is a server-sent event.
+type event struct {
+	kind string
+	data []byte
+}
+
+// The kinds of event.
+const (
+	// eventPage has the page's whole content, so a client that reconnects needs no replay.
+	eventPage = "page"
+	// eventSame says that the last event is still current. It also serves as the heartbeat.
+	eventSame = "same"
+	// eventProblem says why there is no update. The client keeps what it shows.
+	eventProblem = "problem"
+	// eventReload makes the client load the page again, because the visitor must sign in.
+	eventReload = "reload"
+)
+
+// serveStream sends a view whenever it changes, until the client disconnects.
+func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
+	setHeaders(w, eventStream, "no-store")
+	w.Header().Set("X-Accel-Buffering", "no") // for nginx
+	control, key := http.NewResponseController(w), credentials(r)+r.URL.RequestURI()
+	// The first event is not shared: the current tick may predate a change that the visitor has just made.
+	next, last := h.update(r, v, nil), event{}
+	for t := h.ticks.current(); ; {
+		_ = control.SetWriteDeadline(time.Now().Add(writeTimeout)) // unsupported in some tests
+		send := next
+		if next.kind == last.kind && bytes.Equal(next.data, last.data) {
+			send = event{kind: eventSame}
+		}
+		if writeEvent(w, send) != nil || control.Flush() != nil || next.kind == eventReload || r.Method == http.MethodHead {
+			return
+		}
+		select {
+		case <-time.After(time.Until(t.end)):
+		case <-r.Context().Done():
+			return
+		}
+		t, last = h.ticks.current(), next
+		next, _ = t.events.do(key, func() (event, bool, error) {
+			defer t.measure()()
+			e := h.update(r, v, t)
+			return e, r.Context().Err() == nil, nil
+		})
+	}
+}
+
+// update renders a view as an event. t is the tick whose API responses it shares, or nil.
+func (h *Handler) update(visitor *http.Request, v *view, t *tick) event {
+	r, cancel := h.newRequest(visitor, t)
+	defer cancel()
+	r.Live = true
+	content, err := r.content(v)
+	if err == nil {
+		return event{eventPage, content}
+	}
+	problem := h.problem(r, err)
+	if problem.Status == http.StatusUnauthorized {
+		return event{kind: eventReload}
+	}
+	return event{eventProblem, []byte(problem.Error())}
+}
+
+// content renders the part of a page that updates replace.
+func (r *request) content(v *view) ([]byte, error) {
+	if err := r.identify(); err != nil {
+		return nil, err
+	}
+	// Only the leader knows workers, rates and estimates. Replacing them during an election would move the whole page.
+	if r.API.Stale && !v.local {
+		return nil, api.NewProblem(http.StatusServiceUnavailable, fmt.Sprintf("node %s knows of no leader at the moment", r.node.Name))
+	}
+	p, err := r.load(v)
+	if err != nil {
+		return nil, err
+	}
+	return p.render(v.template, "content")
+}
+
+// lineBreaks continues an event's data on the next line. A bare carriage return also ends a line of a stream.
+var lineBreaks = strings.NewReplacer("\r\n", "\ndata: ", "\r", "\ndata: ", "\n", "\ndata: ")
+
+func writeEvent(w io.Writer, e event) error {
+	_, err := io.WriteString(w, "event: "+e.kind+"\ndata: "+lineBreaks.Replace(string(e.data))+"\n\n")
+	return err
+}

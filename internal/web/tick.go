@@ -1,0 +1,97 @@
+package web
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+// The interval between ticks is costFactor times the time that a tick's renderings take, within these bounds. Open
+// pages thus use at most 1/costFactor of a core, until the interval reaches its maximum.
+const (
+	minInterval = time.Second
+	maxInterval = 10 * time.Second
+	costFactor  = 70
+)
+
+// tick is the period for which streams share API responses and rendered pages.
+type tick struct {
+	end       time.Time
+	responses memo[*response]
+	events    memo[event]
+
+	mu sync.Mutex
+	// active counts the renderings in progress, since start. busy is the time during which there were any.
+	active int
+	start  time.Time
+	busy   time.Duration
+}
+
+// measure counts the time until done is called as busy.
+func (t *tick) measure() (done func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.active++; t.active == 1 {
+		t.start = time.Now()
+	}
+	return func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if t.active--; t.active == 0 {
+			t.busy += time.Since(t.start)
+		}
+	}
+}
+
+// ticks starts ticks on demand, so nothing runs while no page is open.
+type ticks struct {
+	mu   sync.Mutex
+	last *tick
+	// costs are the busy times of the latest ticks. The smallest is the best estimate of their CPU time, because the
+	// others include waiting.
+	costs [5]time.Duration
+}
+
+// current returns the tick that includes the present.
+func (s *ticks) current() *tick {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	if s.last != nil && now.Before(s.last.end) {
+		return s.last
+	}
+	if s.last != nil {
+		copy(s.costs[1:], s.costs[:])
+		s.last.mu.Lock()
+		s.costs[0] = s.last.busy
+		s.last.mu.Unlock()
+	}
+	s.last = &tick{end: now.Add(min(max(costFactor*slices.Min(s.costs[:]), minInterval), maxInterval))}
+	return s.last
+}
+
+// memo computes each key's value once, for all callers.
+type memo[T any] struct{ entries sync.Map }
+
+type memoEntry[T any] struct {
+	done   chan struct{}
+	value  T
+	shared bool
+}
+
+// do returns the value of a key, and computes it if no other caller has. If compute says that its value cannot be
+// shared, for example because its caller has disconnected, the other callers compute their own.
+func (m *memo[T]) do(key string, compute func() (value T, shared bool, err error)) (value T, err error) {
+	stored, exists := m.entries.LoadOrStore(key, &memoEntry[T]{done: make(chan struct{})})
+	entry := stored.(*memoEntry[T])
+	if !exists {
+		defer close(entry.done)
+		entry.value, entry.shared, err = compute()
+		return entry.value, err
+	}
+	if <-entry.done; entry.shared {
+		return entry.value, nil
+	}
+	value, _, err = compute()
+	return value, err
+}

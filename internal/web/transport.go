@@ -1,0 +1,82 @@
+package web
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+)
+
+// via is the Via header of the UI's API requests. It makes a follower relay them to the leader instead of redirecting.
+const via = "1.1 hone-web"
+
+// credentialHeaders are the headers that identify a visitor.
+var credentialHeaders = []string{"Authorization", "Cookie"}
+
+// transport serves a client's requests in process, on behalf of a visitor.
+type transport struct {
+	api     http.Handler
+	visitor *http.Request
+	// tick, if set, shares successful GET responses among the streams of the same audience.
+	tick     *tick
+	audience string
+}
+
+func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	var recorded *response
+	var err error
+	if t.tick != nil && r.Method == http.MethodGet {
+		recorded, err = t.tick.responses.do(t.audience+"\n"+r.URL.RequestURI(), func() (*response, bool, error) {
+			recorded, err := t.serve(r)
+			return recorded, err == nil && recorded.status == http.StatusOK, err
+		})
+	} else {
+		recorded, err = t.serve(r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &http.Response{
+		StatusCode: recorded.status, Status: fmt.Sprintf("%d %s", recorded.status, http.StatusText(recorded.status)), Header: recorded.header,
+		ContentLength: int64(recorded.body.Len()), Body: io.NopCloser(bytes.NewReader(recorded.body.Bytes())), Request: r,
+	}, nil
+}
+
+func (t *transport) serve(r *http.Request) (_ *response, err error) {
+	r = r.Clone(r.Context())
+	r.URL.Scheme, r.URL.Host, r.RequestURI = "", "", r.URL.RequestURI()
+	r.Host, r.RemoteAddr, r.TLS = t.visitor.Host, t.visitor.RemoteAddr, t.visitor.TLS
+	if r.Body == nil {
+		r.Body = http.NoBody
+	}
+	defer r.Body.Close()
+	r.Header.Set("Via", via)
+	for _, name := range append(credentialHeaders, "X-Forwarded-For", "X-Forwarded-Proto") {
+		if values := t.visitor.Header[name]; values != nil {
+			r.Header[name] = values
+		}
+	}
+	defer func() {
+		// This is how a handler reports that it failed in the middle of a response.
+		if p := recover(); p == http.ErrAbortHandler { //nolint:errorlint // a panic's value is not wrapped
+			err = errors.New("the response was interrupted")
+		} else if p != nil {
+			panic(p)
+		}
+	}()
+	recorded := &response{header: http.Header{}, status: http.StatusOK}
+	t.api.ServeHTTP(recorded, r)
+	return recorded, nil
+}
+
+// response is an [http.ResponseWriter] that keeps the response in memory.
+type response struct {
+	status int
+	header http.Header
+	body   bytes.Buffer
+}
+
+func (r *response) Header() http.Header         { return r.header }
+func (r *response) WriteHeader(status int)      { r.status = status }
+func (r *response) Write(b []byte) (int, error) { return r.body.Write(b) }
