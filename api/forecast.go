@@ -38,6 +38,23 @@ func (c *Cost) Text() string {
 	return price.Amount(*c.Money)
 }
 
+// Usage is an amount that generators or gates have reported and, if it has a price, its cost.
+type Usage struct {
+	Name     string   `json:"name" example:"judge.input_tokens" doc:"A gate's usage has the gate's name as a prefix"`
+	Amount   uint64   `json:"amount"`
+	Money    *float64 `json:"money,omitempty"`
+	Currency string   `json:"currency,omitempty" example:"EUR"`
+}
+
+// CostText formats the cost, or says that there is no price.
+func (u *Usage) CostText() string {
+	if u.Money == nil {
+		return "no price"
+	}
+	price := loop.Price{Currency: u.Currency}
+	return price.Amount(*u.Money)
+}
+
 // Spent is a campaign's cost so far, and the limit that will end it.
 type Spent struct {
 	Cost

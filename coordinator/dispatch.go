@@ -165,6 +165,20 @@ func (c *Coordinator) Unfinished(session string, unit loop.Unit) {
 	}
 }
 
+// Used records the usage of a unit that a worker returns through Fail.
+func (c *Coordinator) Used(session string, unit loop.Unit, used loop.Usage) {
+	if t, err := c.leading(); err == nil {
+		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Used(s, session, unit.Campaign, used) })
+	}
+}
+
+// RateLimited records that a worker's generator waits for an outside service.
+func (c *Coordinator) RateLimited(session string, unit loop.Unit, reason string) {
+	if t, err := c.leading(); err == nil {
+		t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.RateLimited(session, unit, reason, now) })
+	}
+}
+
 // Fail records that a worker could not generate a unit. An empty problem means that the worker is stopping.
 func (c *Coordinator) Fail(_ context.Context, id string, unit loop.Unit, problem string) error {
 	t, err := c.leading()

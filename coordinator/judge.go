@@ -150,6 +150,9 @@ func (t *term) pass(ctx context.Context, epoch uint64, batch []*delivery) (judge
 		return nil, err
 	}
 	for i, d := range batch {
+		if used := answers[i].Usage; len(used) > 0 {
+			t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Used(s, d.Session, d.Unit.Campaign, used) })
+		}
 		d.Gatings = by.of[d.Unit.Campaign].changes
 		if d.Judged, d.Epoch = answers[i], epoch; d.Judged.Err != nil {
 			t.unjudged(d, d.Judged.Err)

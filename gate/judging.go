@@ -29,6 +29,19 @@ type judging struct {
 	// slots is the total slot count of its slotted gates, and rank is its position in their queues.
 	slots int
 	rank  rank
+	// whole is the delivery's context, which does not end when one of its samples fails.
+	whole context.Context
+
+	mu sync.Mutex
+	// usage is what the gates have reported so far.
+	usage loop.Usage
+}
+
+// used returns the gates' usage.
+func (t *judging) used() loop.Usage {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.usage
 }
 
 // result is the result for one sample.
@@ -56,6 +69,7 @@ func (t *judging) run(ctx context.Context) ([]result, error) {
 			Problem: fmt.Sprintf("bytes %d+%d of a bundle of %d", last.Offset, last.Length, size), Remedy: "stage the whole bundle before it is delivered"})
 	}
 
+	t.whole = ctx
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results := make([]result, len(d.Samples))
@@ -130,7 +144,7 @@ func (t *judging) judge(ctx context.Context, held *resources, i int, b []byte) r
 		return result{err: t.unreadable(err)}
 	}
 	r.row.Digest, r.row.Gates = digest, t.versions
-	s := &Sample{Space: &t.definition.Space, Name: r.row.Name, Scenario: r.row.Scenario, Members: members, Digest: digest}
+	s := &Sample{Space: &t.definition.Space, Name: r.row.Name, Scenario: r.row.Scenario, Members: members, Digest: digest, judging: t}
 	if r.verdict, err = t.pass(ctx, held, s); err != nil {
 		return result{err: err}
 	}
@@ -263,6 +277,9 @@ func (t *judging) call(ctx context.Context, held *resources, g Gate, s *Sample) 
 			return false, "", nil, err
 		}
 		defer slots.release()
+		if g, ok := g.(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
+			ctx = t.whole // a call to a paid service is not abandoned before it has reported its usage
+		}
 	} else if err := held.acquire(ctx, s); err != nil {
 		return false, "", nil, err
 	}

@@ -170,6 +170,7 @@ func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveri
 		samples += deliveries[i].Unit.Count
 		running = append(running, func() {
 			done.Wait()
+			j.Usage = judging.used()
 			if samples -= deliveries[i].Unit.Count; err != nil {
 				fail(j, err)
 				return
@@ -193,7 +194,7 @@ func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveri
 
 // fail replaces a delivery's result with an error.
 func fail(j *loop.Judged, err error) {
-	*j = loop.Judged{Delivery: j.Delivery, Err: fmt.Errorf("gate: judge %s of %s: %w", j.Delivery.Unit.ID(), j.Delivery.Worker, err)}
+	*j = loop.Judged{Delivery: j.Delivery, Usage: j.Usage, Err: fmt.Errorf("gate: judge %s of %s: %w", j.Delivery.Unit.ID(), j.Delivery.Worker, err)}
 }
 
 // prepare checks a delivery against its round.

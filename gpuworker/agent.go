@@ -122,6 +122,8 @@ type Agent struct {
 	abandoned int
 	// cards is the latest GPU telemetry.
 	cards []loop.Card
+	// toldWaiting is when the hub was last told that a generator is rate limited.
+	toldWaiting time.Time
 	// uploading counts the bundles that are being staged or queued for staging.
 	uploading int
 	// news is closed, and replaced, whenever a field above changes.
@@ -323,10 +325,11 @@ func (a *Agent) giveBack(u loop.Unit, problem error) {
 	a.o.Logger.Warn("a unit has failed", "unit", u.ID(), "problem", problem)
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	used := a.usageOf(u)
 	delete(a.busy, u)
 	delete(a.held, u)
 	if a.link != nil {
-		a.link.socket.post(wire.Frame{Failed: &wire.Answer{Unit: u.ID(), Problem: cmp.Or(wire.Clip(problem.Error()), "it does not say why")}})
+		a.link.socket.post(wire.Frame{Failed: &wire.Answer{Unit: u.ID(), Problem: cmp.Or(wire.Clip(problem.Error()), "it does not say why"), Usage: used}})
 	}
 	a.changed()
 	a.ask()

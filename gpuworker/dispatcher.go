@@ -48,6 +48,14 @@ type Timekeeper interface {
 	Unfinished(session string, unit loop.Unit)
 }
 
+// UsageKeeper is a [Receiver] that follows generators' use of outside services. Its methods do not block.
+type UsageKeeper interface {
+	// Used reports the usage of a unit that will not be delivered. A call of Fail follows.
+	Used(session string, unit loop.Unit, used loop.Usage)
+	// RateLimited reports that the unit's generator waits for a service, and so needs more time.
+	RateLimited(session string, unit loop.Unit, reason string)
+}
+
 // Receiver is the hub's interface to the component that judges deliveries.
 type Receiver interface {
 	// Deliver accepts finished units without blocking. Their bytes are inline or in the worker's staging area. It

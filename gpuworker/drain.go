@@ -91,9 +91,10 @@ func (a *Agent) drain() {
 // again on its own. The caller holds the lock.
 func (a *Agent) leave(u loop.Unit) {
 	begun := a.busy[u] != nil && a.busy[u].phase == making
+	used := a.usageOf(u)
 	delete(a.busy, u)
 	if a.link != nil {
-		a.link.socket.post(wire.Frame{Failed: &wire.Answer{Unit: u.ID(), Begun: begun}})
+		a.link.socket.post(wire.Frame{Failed: &wire.Answer{Unit: u.ID(), Begun: begun, Usage: used}})
 	}
 	a.changed()
 }

@@ -13,6 +13,7 @@ import (
 // samples that a gate would reject for a missing member. Need() [loop.Need] declares what it needs to run at
 // full speed. Settings() [loop.Choices] declares the settings that campaigns may set. DownUntil() [time.Time]
 // reports, after a failure, until when it cannot begin a unit; the worker does not wait for it meanwhile.
+// Concurrency() int, if positive, says that an [Ahead] generator overlaps units, so the next is always prefetched.
 type Generator interface {
 	// Describe names the generator and its version; it is constant.
 	Describe() loop.Generator
@@ -52,6 +53,24 @@ type Work struct {
 	taken func()
 	took  func(time.Duration)
 	fail  func(index uint64, cause error) error
+	use   func(loop.Usage)
+	wait  func(reason string)
+}
+
+// Use adds to the unit's usage of an outside service, such as tokens. It counts even if the unit fails. The usage must
+// be valid.
+func (w *Work) Use(used loop.Usage) {
+	if w.use != nil {
+		w.use(used)
+	}
+}
+
+// Wait reports that the generator waits for an outside service that limits its rate. That restarts the unit's timeout
+// and renews its lease. A generator repeats the call every ten seconds or sooner while it waits.
+func (w *Work) Wait(reason string) {
+	if w.wait != nil {
+		w.wait(reason)
+	}
 }
 
 // Fail says that one sample cannot be made, in place of emitting it. That costs the sample an

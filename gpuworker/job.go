@@ -17,6 +17,8 @@ type job struct {
 	leave context.CancelCauseFunc
 	draft *draft
 	spent *unitTimer
+	// usage is what the generator has reported for the unit.
+	usage loop.Usage
 }
 
 type phase int
@@ -92,6 +94,9 @@ func (a *Agent) ahead() int {
 	next, makes := a.lasted, false
 	for u, j := range a.busy {
 		if j.phase == making && j.draft != nil && !a.down(j) {
+			if g, ok := a.generators[j.generator].(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
+				return 1 // it has room for the next unit long before this one ends
+			}
 			lacks := j.remaining(u.Count, a.paces.Latest(j.generator))
 			if !makes || lacks < next {
 				next, makes = lacks, true

@@ -34,6 +34,8 @@ type link struct {
 	cards bool
 	// errors reports that the hub accepts deliveries with failed samples.
 	errors bool
+	// waiting reports that the hub wants to know of generators that are rate limited.
+	waiting bool
 	// direct reports that bundles may be uploaded directly into the lake. targets holds, by unit ID, the channel of
 	// each upload that waits for its target.
 	direct  bool
@@ -189,7 +191,7 @@ func (l *link) welcomed(g *wire.Greeting) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	l.welcome, l.small, l.cluster, l.cards, l.errors = true, g.Small, g.Cluster, g.Cards, g.Errors
-	l.direct = g.Direct && !a.customStage
+	l.direct, l.waiting = g.Direct && !a.customStage, g.Waiting
 	l.tellCards()
 	a.o.Logger.Info("connected", "server", l.server, "holds", len(a.held)+len(a.busy))
 	if a.draining {

@@ -56,9 +56,10 @@ func (a *Agent) serve(t task) {
 	a.busy[t.unit].phase, a.lasted = spooling, took
 	a.paces.Add(t.generator.Describe().Name, t.expander.definition.Settings, t.unit.Count, took.Milliseconds(), loading.Milliseconds())
 	a.cooldowns[t.generator.Describe().Name].pause.reset()
+	used := a.usageOf(t.unit)
 	a.mu.Unlock()
 	delivery := loop.Delivery{Worker: a.o.Name, Unit: t.unit, Generator: t.generator.Describe(), Cluster: t.cluster,
-		Millis: took.Milliseconds(), Loading: loading.Milliseconds()}
+		Millis: took.Milliseconds(), Loading: loading.Milliseconds(), Usage: used}
 	a.wg.Go(func() { a.keep(d, delivery) })
 }
 
@@ -186,6 +187,15 @@ func (s *unitTimer) begin(loading time.Duration) {
 	}
 }
 
+// renew restarts the timeout of a unit in progress.
+func (s *unitTimer) renew() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.took == 0 {
+		s.timer.Reset(s.most)
+	}
+}
+
 // since returns when the unit began.
 func (s *unitTimer) since() time.Time {
 	s.mu.Lock()
@@ -220,6 +230,8 @@ func (a *Agent) guarded(ctx context.Context, t task, d *draft, spent *unitTimer)
 	w.begun = spent.begin
 	w.took = spent.tell
 	w.taken = func() { a.taken(t.unit) }
+	w.use = func(used loop.Usage) { a.used(t.unit, spent, used) }
+	w.wait = func(reason string) { spent.renew(); a.rateLimited(t.unit, reason) }
 	record := &t.expander.record
 	w.fail = func(index uint64, cause error) error { return d.fail(index, cause, record.failed(t.unit.Attempt > 0)) }
 	return t.generator.Make(ctx, w, func(index uint64, members []loop.Member) error {

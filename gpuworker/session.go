@@ -126,7 +126,7 @@ func (s *session) greet() error {
 	}
 	s.hub.until(s, term)
 	_, listens := s.hub.o.Dispatcher.(CardWatcher)
-	s.socket.post(wire.Frame{Welcome: &wire.Greeting{Small: s.hub.o.Small, Cluster: s.hub.o.Cluster, Cards: listens, Errors: true, Direct: s.hub.o.Uploads != nil}})
+	s.socket.post(wire.Frame{Welcome: &wire.Greeting{Small: s.hub.o.Small, Cluster: s.hub.o.Cluster, Cards: listens, Errors: true, Waiting: true, Direct: s.hub.o.Uploads != nil}})
 	return nil
 }
 
@@ -178,6 +178,8 @@ func (s *session) handle(f *wire.Frame) error {
 		return s.upload(f.Upload)
 	case f.Failed != nil:
 		return s.failed(f.Failed)
+	case f.Waiting != nil:
+		return s.waiting(f.Waiting)
 	case f.Cards != nil:
 		return s.cards(f.Cards)
 	case f.Drain != nil:
@@ -343,6 +345,15 @@ func (s *session) answered(u loop.Unit) bool {
 	return n > 0
 }
 
+// waiting handles a report that a unit's generator is rate limited.
+func (s *session) waiting(a *wire.Answer) error {
+	u, err := loop.ParseUnit(a.Unit)
+	if keeper, ok := s.hub.o.Receiver.(UsageKeeper); ok && err == nil {
+		keeper.RateLimited(s.id, u, wire.Clip(a.Problem))
+	}
+	return err
+}
+
 // failed handles a returned unit. A worker may return only its own units.
 func (s *session) failed(a *wire.Answer) error {
 	u, err := loop.ParseUnit(a.Unit)
@@ -358,6 +369,12 @@ func (s *session) failed(a *wire.Answer) error {
 	problem := wire.Clip(a.Problem)
 	if problem != "" {
 		s.log().Warn("a worker failed a unit", "unit", u.ID(), "problem", problem)
+	}
+	if err := a.Usage.Validate(); err != nil {
+		return err
+	}
+	if keeper, ok := s.hub.o.Receiver.(UsageKeeper); ok && len(a.Usage) > 0 {
+		keeper.Used(s.id, u, a.Usage)
 	}
 	if keeper, ok := s.hub.o.Receiver.(Timekeeper); ok && a.Begun && problem == "" {
 		keeper.Unfinished(s.id, u)

@@ -15,6 +15,9 @@ type Price struct {
 	GPUHour float64 `json:"gpu_hour"`
 	// Currency is the unit shown with amounts. It may be empty.
 	Currency string `json:"currency,omitempty"`
+	// PerMillion prices the usage that generators and gates report; nil if none is priced. It is a pointer so that
+	// Price stays comparable.
+	PerMillion *UsagePrices `json:"per_million,omitempty"`
 }
 
 // Bounds of prices and amounts.
@@ -33,12 +36,14 @@ func (p *Price) validate() error {
 		return invalid.Errorf("price.gpu_hour", "%v is not a price", p.GPUHour).WithRemedy("above 0, at most %g", maxPrice)
 	case p.Currency != "" && !currency.MatchString(p.Currency):
 		return invalid.Errorf("price.currency", "%q is not a currency", p.Currency).WithRemedy("up to 8 letters, for example EUR")
+	case p.PerMillion != nil:
+		return p.PerMillion.validate()
 	}
 	return nil
 }
 
 // Known reports whether a price is set.
-func (p *Price) Known() bool { return p.GPUHour > 0 }
+func (p *Price) Known() bool { return p.GPUHour > 0 || p.PerMillion != nil }
 
 // Of returns the cost of millis milliseconds of generator time.
 func (p *Price) Of(millis float64) float64 { return millis / millisPerHour * p.GPUHour }

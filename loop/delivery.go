@@ -136,6 +136,8 @@ type Delivery struct {
 	// Loading is the time that the generator took to load beforehand, in milliseconds. Processes that loaded
 	// concurrently count once.
 	Loading int64 `json:"loading,omitempty"`
+	// Usage is what the generator reported for the unit.
+	Usage Usage `json:"usage,omitempty"`
 	// Cluster is the ID of the cluster whose round the unit belongs to; empty if unknown.
 	Cluster string `json:"cluster,omitempty"`
 	// Bytes is the bundle if it was sent inline, and nil if it is staged.
@@ -166,6 +168,9 @@ const Bundle = "samples.tar"
 // Validate rejects a delivery unless its rows are exactly its unit's samples, in order and without overlap.
 func (d *Delivery) Validate() error {
 	if err := d.Unit.Validate(); err != nil {
+		return err
+	}
+	if err := d.Usage.Validate(); err != nil {
 		return err
 	}
 	if len(d.Samples) != d.Unit.Count {
@@ -233,6 +238,8 @@ type Judged struct {
 	Rejected []VerdictRow
 	// Packs are the objects that hold the accepted samples' bytes, and at most one of rejected samples (C32).
 	Packs []Object
+	// Usage is what the gates reported, also if Err is set.
+	Usage Usage
 	// Err is the reason why the delivery could not be checked: ErrStagingGone (C9), an *Error if the worker's
 	// description of it is wrong, or a failure of the gate stage, after which it may be retried.
 	Err error

@@ -57,8 +57,12 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	root.small("rounds", &c.Rounds)
 	root.count("first_samples", math.MaxInt64, &c.FirstSamples)
 	if n := root.get("price"); n != nil {
-		if o, ok := d.object(n, "price", "gpu_hour", "currency"); ok {
-			o.need("gpu_hour")
+		if o, ok := d.object(n, "price", "gpu_hour", "per_million", "currency"); ok {
+			if n := o.get("per_million"); n != nil {
+				c.Price.PerMillion = d.readUsagePrices(n)
+			} else {
+				o.need("gpu_hour")
+			}
 			o.positive("gpu_hour", "what an hour of a generator's work costs", &c.Price.GPUHour)
 			o.text("currency", &c.Price.Currency)
 		}
@@ -194,4 +198,21 @@ func (d *document) readEvaluation(space *loop.Space, n *node, plan *loop.Evaluat
 func DefaultSeed(name string) uint64 {
 	sum := sha256.Sum256([]byte("hone/campaign/1" + name))
 	return binary.BigEndian.Uint64(sum[:])
+}
+
+// readUsagePrices reads price.per_million.
+func (d *document) readUsagePrices(n *node) *loop.UsagePrices {
+	const field = "price.per_million"
+	if n.kind != mapping {
+		d.reject(n, field, "for example {input_tokens: 0.15, output_tokens: 0.60}", "a mapping from usage to price is expected, not %s", n.kind)
+		return nil
+	}
+	prices := loop.UsagePrices{}
+	for i, key := range n.keys {
+		here, price := field+"."+key.text, 0.0
+		d.places[here] = n.items[i]
+		d.readNumber(n.items[i], here, &price)
+		prices[key.text] = price
+	}
+	return &prices
 }

@@ -29,6 +29,7 @@ type Delivery struct {
 // Staged records that a delivery is safely queued for the gates.
 func (l *Leader) Staged(s *state.State, d *Delivery, now time.Time) {
 	l.charge(s, d.Session, d.Unit, d.Millis, d.Loading)
+	l.chargeUsage(s, d)
 	if from := l.sessions[d.Session]; from != nil {
 		delete(from.making, d.Unit)
 		from.judging[d.Unit] = true
@@ -57,6 +58,7 @@ func (l *Leader) Settled(s *state.State, d *Delivery, standing loop.Standing, no
 	if from := l.sessions[d.Session]; from != nil {
 		if _, made := from.making[d.Unit]; made { // wasted work is still charged
 			l.charge(s, d.Session, d.Unit, d.Millis, d.Loading)
+			l.chargeUsage(s, d)
 		}
 		delete(from.making, d.Unit)
 	}
@@ -135,6 +137,7 @@ func (l *Leader) endJudging(d *Delivery) {
 
 // forget drops the per-unit state that was kept for a redelivery.
 func (l *Leader) forget(d *Delivery) {
+	delete(l.meters.used, madeKey{d.Worker, d.Unit, d.Millis})
 	l.endJudging(d)
 	if from := l.sessions[d.Session]; from != nil {
 		delete(from.charged, d.Unit)

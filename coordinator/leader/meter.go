@@ -19,6 +19,10 @@ type meters struct {
 	of map[meterKey]*meter
 	// unreported holds each campaign's milliseconds that are not yet in state.
 	unreported map[string]int64
+	// unreportedUsage likewise holds the cost of its usage, in millionths.
+	unreportedUsage map[string]int64
+	// used marks the deliveries whose usage has been charged, and which may be delivered again.
+	used map[madeKey]bool
 	// spent marks the campaigns whose budget is exhausted.
 	spent map[string]bool
 	// vanished holds the per-unit charges of disconnected workers, which may return and deliver those units.
@@ -29,10 +33,22 @@ type meters struct {
 type meterKey struct{ connection, campaign string }
 
 // meter is a reading in milliseconds: the total, the part reported to state, and the part spent loading generators.
-type meter struct{ millis, told, loading int64 }
+type meter struct {
+	millis, told, loading int64
+	usage                 usageMeter
+}
 
 func newMeters() meters {
-	return meters{of: map[meterKey]*meter{}, unreported: map[string]int64{}, spent: map[string]bool{}, vanished: map[string]map[loop.Unit]int64{}}
+	return meters{of: map[meterKey]*meter{}, unreported: map[string]int64{}, spent: map[string]bool{}, vanished: map[string]map[loop.Unit]int64{},
+		unreportedUsage: map[string]int64{}, used: map[madeKey]bool{}}
+}
+
+// meter returns a meter, creating it if needed.
+func (l *Leader) meter(at meterKey) *meter {
+	if l.meters.of[at] == nil {
+		l.meters.of[at] = &meter{}
+	}
+	return l.meters.of[at]
 }
 
 // connection returns an ID for a session that is unique across terms.
@@ -63,12 +79,7 @@ func (l *Leader) charge(s *state.State, session string, u loop.Unit, millis, loa
 		from.loading += max(0, min(loading, millis))
 	}
 	if millis > 0 {
-		at := meterKey{connection, u.Campaign}
-		m := l.meters.of[at]
-		if m == nil {
-			m = &meter{}
-			l.meters.of[at] = m
-		}
+		m := l.meter(meterKey{connection, u.Campaign})
 		m.millis += millis
 		m.loading += min(loading, millis)
 		l.meters.unreported[u.Campaign] += millis
@@ -117,8 +128,12 @@ func (l *Leader) Report(s *state.State, now time.Time) []state.Meter {
 			delete(l.meters.vanished, worker)
 		}
 	}
+	maps.DeleteFunc(l.meters.used, func(key madeKey, _ bool) bool { return s.JudgeUnit(key.unit).Fresh == 0 })
 	for _, known := range l.campaignInfos { // the gates' throughput may have become known
 		l.throttle(s, known)
+		if now.After(known.rateLimit.until) {
+			known.rateLimit = rateLimit{}
+		}
 	}
 	l.retry(s, now)
 	l.logDeadlines(s, now)
@@ -136,7 +151,7 @@ func (l *Leader) readings(s *state.State, of iter.Seq[meterKey]) (out []state.Me
 		if m == nil {
 			continue
 		}
-		if m.millis == m.told {
+		if m.millis == m.told && sumOf(m.usage.amounts) == m.usage.told {
 			if from, ok := l.sessionOf(at.connection); from == nil && ok {
 				delete(l.meters.of, at) // the reading of a connection that has ended never rises again
 			}
@@ -147,7 +162,8 @@ func (l *Leader) readings(s *state.State, of iter.Seq[meterKey]) (out []state.Me
 			reading.Loading = min(uint64(m.loading), reading.Millis)
 		}
 		if asked, ok := s.Asked(at.campaign); ok {
-			reading.Micros = min(uint64(micros(asked.Price.Of(float64(reading.Millis)))), state.MaxMicros)
+			reading.Usage, reading.UsageMicros = m.usage.amounts, uint64(m.usage.micros)
+			reading.Micros = min(uint64(micros(asked.Price.Of(float64(reading.Millis))))+reading.UsageMicros, state.MaxMicros)
 		}
 		out = append(out, reading)
 	}
@@ -168,6 +184,11 @@ func (l *Leader) Accounted(s *state.State, readings []state.Meter) {
 			m.told += more
 			l.meters.unreported[r.Campaign] -= more
 		}
+		m.usage.told = max(m.usage.told, sumOf(r.Usage))
+		if more := int64(r.UsageMicros) - m.usage.toldMicros; more > 0 {
+			m.usage.toldMicros += more
+			l.meters.unreportedUsage[r.Campaign] -= more
+		}
 		l.afford(s, r.Campaign)
 	}
 }
@@ -187,6 +208,9 @@ func (l *Leader) afford(s *state.State, name string) {
 
 // affordable is how many milliseconds a campaign that has a price can still pay for.
 func (l *Leader) affordable(asked *loop.Campaign, spent state.Spent) float64 {
+	if asked.Price.PerMillion != nil {
+		return l.affordableWithUsage(asked, spent)
+	}
 	return math.Floor((micros(asked.Money)-float64(spent.Micros))/(1e6*asked.Price.Of(1))) - float64(l.meters.unreported[asked.Name])
 }
 

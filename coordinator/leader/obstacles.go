@@ -21,6 +21,8 @@ type Obstacles struct {
 	Ungated string
 	// Trouble says why its last step failed, and is empty once one has succeeded.
 	Trouble string
+	// RateLimit says why its generator waits for an outside service.
+	RateLimit string
 	// Staging is its use of staging space.
 	Staging Staging
 	// Spent: its budget is exhausted.
@@ -39,6 +41,9 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	o := Obstacles{InFlight: l.InFlight(s, name), Unfit: l.unfits[name], Trouble: l.troubles[name], Spent: l.meters.spent[name],
 		Failed: f.unit, Problem: f.problem, Maker: l.has(campaign.Generator), Ungated: l.missingGate(s, name)}
 	o.Staging = l.Staging(name)
+	if known := l.campaignInfos[name]; known != nil {
+		o.RateLimit = known.rateLimit.reason
+	}
 	if l.breakerOpen(name) {
 		o.Unjudged = f.problem
 	}
@@ -129,7 +134,7 @@ func (l *Leader) Supplies(look func(schedule.Place, Supply)) {
 
 // Remembers counts the entries kept for departed workers and possible redeliveries. The count must not grow over time.
 func (l *Leader) Remembers() (n int) {
-	n = len(l.meters.of) + len(l.meters.vanished)
+	n = len(l.meters.of) + len(l.meters.vanished) + len(l.meters.used)
 	for _, s := range l.sessions {
 		n += len(s.charged) + len(s.kept)
 	}

@@ -29,6 +29,8 @@ type campaignInfo struct {
 	staging         staging
 	// failing is nil unless its last unit failed.
 	failing *failing
+	// rateLimit is zero unless its generator has recently waited for an outside service.
+	rateLimit rateLimit
 	// sticky are the sticky factors of the space of round stickyRound.
 	sticky      []int
 	stickyRound int

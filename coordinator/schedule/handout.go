@@ -226,7 +226,11 @@ func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease
 	if m, ok := s.each(w, t.making); ok {
 		// The worker finishes its earlier leases first.
 		turns := 1 + len(w.leases)/w.slots
-		term = time.Duration(s.o.LeaseFactor * m * float64(to-from) * float64(turns) * float64(time.Millisecond))
+		count := to - from
+		if t.by != nil {
+			count = max(count, w.least(t.by)) // a partial batch takes as long as a whole one
+		}
+		term = time.Duration(s.o.LeaseFactor * m * float64(count) * float64(turns) * float64(time.Millisecond))
 		if w.warm[t.by] < w.slots {
 			term += s.o.FirstLease
 		}

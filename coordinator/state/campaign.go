@@ -155,7 +155,7 @@ func (s *State) Campaign(name string) (Campaign, bool) {
 	view := Campaign{
 		Campaign: c.loop, Version: c.version(), Decisive: c.decisive(), Deadline: c.deadline(), Gatings: c.gateChanges, SpaceVersion: c.spaceVersion, PolicyVersion: c.policyVersion, Canary: s.canary(c),
 		Document: c.document, At: c.at, Round: len(c.rounds), State: c.state(),
-		Steered: c.steered, Amendments: slices.Clone(c.amendments), Wanted: c.wanted(), Requested: c.requested(), LastRevoke: c.lastRevoke, Spent: c.meters.spent,
+		Steered: c.steered, Amendments: slices.Clone(c.amendments), Wanted: c.wanted(), Requested: c.requested(), LastRevoke: c.lastRevoke, Usage: c.meters.usage, Spent: c.meters.spent,
 	}
 	for n, r := range c.rounds {
 		for _, k := range r.components {

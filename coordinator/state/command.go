@@ -224,6 +224,9 @@ type Meter struct {
 	Micros uint64 `cbor:"4,keyasint,omitempty"`
 	// Loading is the part of Millis that generators spent loading.
 	Loading uint64 `cbor:"5,keyasint,omitempty"`
+	// Usage is what generators and gates reported for the connection's units, and UsageMicros its part of Micros.
+	Usage       loop.Usage `cbor:"75,keyasint,omitempty"`
+	UsageMicros uint64     `cbor:"76,keyasint,omitempty"`
 }
 
 // RegisterGenerator records a generator version announced in a worker's hello. Result: GeneratorRegistered.

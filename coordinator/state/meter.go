@@ -17,6 +17,8 @@ type Spent struct {
 	Micros uint64
 	// Loading is the part of Millis that generators spent loading.
 	Loading uint64
+	// UsageMicros is the part of Micros that is priced usage, such as tokens.
+	UsageMicros uint64
 }
 
 // meters holds a campaign's greatest reading per connection, in two generations that rotate by count, like keys. A
@@ -24,7 +26,8 @@ type Spent struct {
 // usage counts twice.
 type meters struct {
 	spent             Spent
-	current, previous []Meter // sorted by Connection; Campaign is unset
+	usage             loop.Usage // replaced, never modified, like that of a Meter
+	current, previous []Meter    // sorted by Connection; Campaign is unset
 }
 
 // rememberedMeters must exceed the number of workers that a leader admits (gpuworker: 20,000). Otherwise a full fleet
@@ -47,6 +50,8 @@ func checkMeters(readings []Meter) *Refused {
 			return refused(Invalid, field+".connection", "%d bytes; 1 to %d are allowed", len(m.Connection), maxConnection)
 		case m.Millis > MaxMillis || m.Micros > MaxMicros || m.Loading > m.Millis:
 			return refused(Invalid, field, "%d milliseconds, %d of them for loading, and %d millionths are out of bounds", m.Millis, m.Loading, m.Micros)
+		case m.UsageMicros > m.Micros || m.Usage.Validate() != nil:
+			return refused(Invalid, field+".usage", "%d names and %d of %d millionths are out of bounds", len(m.Usage), m.UsageMicros, m.Micros)
 		}
 	}
 	return nil
@@ -74,7 +79,20 @@ func (s *State) note(readings []Meter) {
 
 func (m *meters) rises(r *Meter) bool {
 	last := m.find(r.Connection)
-	return r.Millis > last.Millis || r.Micros > last.Micros
+	return r.Millis > last.Millis || r.Micros > last.Micros || len(increase(last.Usage, r.Usage)) > 0
+}
+
+// increase returns the amounts by which a reading exceeds the last one.
+func increase(last, reading loop.Usage) (more loop.Usage) {
+	for name, amount := range reading {
+		if amount > last[name] {
+			if more == nil {
+				more = loop.Usage{}
+			}
+			more[name] = amount - last[name]
+		}
+	}
+	return more
 }
 
 // find returns the greatest stored reading of a connection, or the zero value.
@@ -96,6 +114,9 @@ func (m *meters) note(r Meter) {
 		r.Millis += last.Millis
 	}
 	next := Meter{Connection: r.Connection, Millis: max(last.Millis, r.Millis), Micros: max(last.Micros, r.Micros), Loading: max(last.Loading, r.Loading)}
+	more := increase(last.Usage, r.Usage)
+	next.Usage, next.UsageMicros = last.Usage.Plus(more), max(last.UsageMicros, r.UsageMicros)
+	m.usage, m.spent.UsageMicros = m.usage.Plus(more), add(m.spent.UsageMicros, next.UsageMicros-last.UsageMicros)
 	m.spent.Millis = add(m.spent.Millis, next.Millis-last.Millis)
 	m.spent.Micros = add(m.spent.Micros, next.Micros-last.Micros)
 	m.spent.Loading = add(m.spent.Loading, next.Loading-last.Loading)
@@ -125,6 +146,11 @@ func (s *State) Spent(campaign string) (spent Spent, ok bool) {
 		return Spent{}, false
 	}
 	return c.meters.spent, true
+}
+
+// Price returns the campaign's price with its usage so far folded into the hourly rate, for estimates.
+func (c *Campaign) Price() loop.Price {
+	return c.Campaign.Price.Including(float64(c.Spent.UsageMicros)/1e6, float64(c.Spent.Millis))
 }
 
 // endAtCostLimit ends a campaign that has reached its cost limit, and abandons all its outstanding indices (C14).
@@ -190,18 +216,18 @@ func (m *meters) record() *spentRecord {
 	if len(m.current) == 0 {
 		return nil
 	}
-	r := &spentRecord{Millis: m.spent.Millis, Micros: m.spent.Micros, Loading: m.spent.Loading}
+	r := &spentRecord{Millis: m.spent.Millis, Micros: m.spent.Micros, Loading: m.spent.Loading, Usage: m.usage, UsageMicros: m.spent.UsageMicros}
 	for _, x := range m.current {
-		r.Current = append(r.Current, meterRecord{x.Connection, x.Millis, x.Micros, x.Loading})
+		r.Current = append(r.Current, meterRecord{x.Connection, x.Millis, x.Micros, x.Loading, x.Usage, x.UsageMicros})
 	}
 	for _, x := range m.previous {
-		r.Previous = append(r.Previous, meterRecord{x.Connection, x.Millis, x.Micros, x.Loading})
+		r.Previous = append(r.Previous, meterRecord{x.Connection, x.Millis, x.Micros, x.Loading, x.Usage, x.UsageMicros})
 	}
 	return r
 }
 
 func (m *meters) restore(r *spentRecord) error {
-	m.spent = Spent{r.Millis, r.Micros, r.Loading}
+	m.spent, m.usage = Spent{r.Millis, r.Micros, r.Loading, r.UsageMicros}, r.Usage
 	for _, of := range [...]struct {
 		to   *[]Meter
 		from []meterRecord
@@ -210,7 +236,7 @@ func (m *meters) restore(r *spentRecord) error {
 			if i >= rememberedMeters || i > 0 && x.Connection <= of.from[i-1].Connection {
 				return errors.New("the meters are out of order, or too many")
 			}
-			*of.to = append(*of.to, Meter{Connection: x.Connection, Millis: x.Millis, Micros: x.Micros, Loading: x.Loading})
+			*of.to = append(*of.to, Meter{Connection: x.Connection, Millis: x.Millis, Micros: x.Micros, Loading: x.Loading, Usage: x.Usage, UsageMicros: x.UsageMicros})
 		}
 		if r := checkMeters(*of.to); r != nil {
 			return r

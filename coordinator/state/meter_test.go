@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -37,13 +38,13 @@ func TestMeters(t *testing.T) {
 		command Command
 		want    Spent
 	}{
-		{"with a commit", commit, Spent{150, 15, 40}},
-		{"resent", commit, Spent{150, 15, 40}},
-		{"without one", accounting(reading("a", "c", 130, 13)), Spent{180, 18, 40}},
-		{"an earlier one", accounting(reading("a", "c", 120, 12)), Spent{180, 18, 40}},
-		{"two of one connection", accounting(reading("b", "c", 60, 6), reading("b", "c", 55, 9)), Spent{190, 22, 40}},
-		{"of no campaign", accounting(reading("a", "none", 1000, 1000)), Spent{190, 22, 40}},
-		{"none", accounting(), Spent{190, 22, 40}},
+		{"with a commit", commit, Spent{Millis: 150, Micros: 15, Loading: 40}},
+		{"resent", commit, Spent{Millis: 150, Micros: 15, Loading: 40}},
+		{"without one", accounting(reading("a", "c", 130, 13)), Spent{Millis: 180, Micros: 18, Loading: 40}},
+		{"an earlier one", accounting(reading("a", "c", 120, 12)), Spent{Millis: 180, Micros: 18, Loading: 40}},
+		{"two of one connection", accounting(reading("b", "c", 60, 6), reading("b", "c", 55, 9)), Spent{Millis: 190, Micros: 22, Loading: 40}},
+		{"of no campaign", accounting(reading("a", "none", 1000, 1000)), Spent{Millis: 190, Micros: 22, Loading: 40}},
+		{"none", accounting(), Spent{Millis: 190, Micros: 22, Loading: 40}},
 	} {
 		apply(t, s, x.command)
 		s = restored(t, s)
@@ -51,7 +52,7 @@ func TestMeters(t *testing.T) {
 			t.Fatalf("%s: %+v, want %+v", x.what, got, x.want)
 		}
 	}
-	if c := campaignOf(t, s); c.Spent != (Spent{190, 22, 40}) {
+	if c := campaignOf(t, s); c.Spent != (Spent{Millis: 190, Micros: 22, Loading: 40}) {
 		t.Errorf("%+v", c.Spent)
 	}
 	for name, bad := range map[string]Meter{
@@ -188,4 +189,27 @@ func openRoundFor(s *State, r loop.Round, cuts, reserve []uint64) Command {
 	campaign, _ := s.Campaign(r.Campaign)
 	c.OpenRound.CampaignVersion = campaign.Version
 	return c
+}
+
+// C14: each name of a connection's usage counts by its greatest reading, also after a snapshot.
+func TestMetersOfUsage(t *testing.T) {
+	var m meters
+	for _, r := range []Meter{
+		{Connection: "a", Usage: loop.Usage{"tokens": 10}, Micros: 5, UsageMicros: 5},
+		{Connection: "a", Usage: loop.Usage{"tokens": 30, "calls": 2}, Micros: 15, UsageMicros: 15},
+		{Connection: "b", Usage: loop.Usage{"calls": 1}},
+		{Connection: "a", Usage: loop.Usage{"tokens": 10}, Micros: 5, UsageMicros: 5},
+	} {
+		if m.rises(&r) {
+			m.note(r)
+		}
+		record := m.record()
+		m = meters{}
+		if err := m.restore(record); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !maps.Equal(m.usage, loop.Usage{"tokens": 30, "calls": 3}) || m.spent != (Spent{Micros: 15, UsageMicros: 15}) {
+		t.Errorf("%v, %+v", m.usage, m.spent)
+	}
 }

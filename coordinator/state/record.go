@@ -91,6 +91,9 @@ type spentRecord struct {
 	Current  []meterRecord `cbor:"3,keyasint,omitempty"`
 	Previous []meterRecord `cbor:"4,keyasint,omitempty"`
 	Loading  uint64        `cbor:"5,keyasint,omitempty"`
+
+	Usage       loop.Usage `cbor:"75,keyasint,omitempty"`
+	UsageMicros uint64     `cbor:"76,keyasint,omitempty"`
 }
 
 type meterRecord struct {
@@ -98,6 +101,9 @@ type meterRecord struct {
 	Millis     uint64 `cbor:"2,keyasint"`
 	Micros     uint64 `cbor:"3,keyasint"`
 	Loading    uint64 `cbor:"4,keyasint,omitempty"`
+
+	Usage       loop.Usage `cbor:"75,keyasint,omitempty"`
+	UsageMicros uint64     `cbor:"76,keyasint,omitempty"`
 }
 
 type steeredRecord struct {

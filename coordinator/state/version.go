@@ -39,6 +39,8 @@ const (
 	Calibrating = 5
 	// Authenticating adds tokens, owners and the audit log.
 	Authenticating = 5
+	// Usage adds the usage that generators and gates report, and its prices.
+	Usage = 5
 	// GatePool adds gate machines: their holds, and their names in rows.
 	GatePool = 5
 	// Deltas adds dataset versions that are stored as their difference from an earlier one.
@@ -81,6 +83,9 @@ func (c *Command) Needs() int {
 		return Calibrating
 	case c.By != nil, c.CreateTokens != nil, c.EndTokens != nil, c.AssignOwner != nil, c.Note != nil:
 		return Authenticating
+	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Price.PerMillion != nil,
+		c.Commit != nil && slices.ContainsFunc(c.Commit.Meters, Meter.hasUsage), c.Account != nil && slices.ContainsFunc(c.Account.Meters, Meter.hasUsage):
+		return Usage
 	case c.Import != nil && c.Import.Protected, c.Publish != nil && c.Publish.Audit != nil, c.SteerCampaign != nil && c.SteerCampaign.Withhold:
 		return Auditing
 	case c.Append != nil && c.Append.Scored, c.VoidOutcomes != nil && c.VoidOutcomes.Scores, c.OpenRound.isRevised(), c.ProposeRound != nil && c.ProposeRound.Open.isRevised():
@@ -141,6 +146,8 @@ func renames(s *loop.Space) bool {
 }
 
 func (m Meter) hasLoading() bool { return m.Loading != 0 }
+
+func (m Meter) hasUsage() bool { return len(m.Usage) > 0 || m.UsageMicros != 0 }
 
 // needs returns the oldest encoding version that supports all commands of the entry, so that older nodes can read it
 // whenever possible.

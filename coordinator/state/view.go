@@ -121,6 +121,8 @@ type Campaign struct {
 	Abandoned []Abandonment
 	// Spent is the usage reported by the workers' meters (C14).
 	Spent Spent
+	// Usage is what its generators and gates have reported. It must not be modified.
+	Usage loop.Usage
 	// LastRevoke is the sequence of the last revoke; 0 if none (C26).
 	LastRevoke uint64
 }

@@ -135,6 +135,9 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 	if i := slices.IndexFunc(second.judged, func(j loop.Judged) bool { return j.Err == nil }); i >= 0 {
 		p.avoid(first.by, first.judged[failed[i]].Err)
 	}
+	for i, at := range failed {
+		second.judged[i].Usage = second.judged[i].Usage.Plus(first.judged[at].Usage)
+	}
 	scatter(first.judged, failed, second.judged)
 	return first.judged
 }

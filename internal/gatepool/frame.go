@@ -131,6 +131,9 @@ func (r *result) judged(d *loop.Delivery, machine string) loop.Judged {
 		j = r.Judged
 		j.Delivery, j.Err = *d, nil
 	}
+	if j.Usage = r.Judged.Usage; j.Usage.Validate() != nil {
+		j.Usage = nil
+	}
 	return j
 }
 

@@ -131,6 +131,8 @@ type Cost struct {
 	ByRound  []CostShare `json:"by_round"`         // evaluation samples included
 	BySlice  []CostShare `json:"by_slice"`         // training samples only
 	Training float64     `json:"training_seconds"` // the part of Seconds spent on training samples
+	// UsageMoney is the cost of the campaign's usage, such as tokens. Money does not include it.
+	UsageMoney float64 `json:"usage_money,omitempty"`
 }
 
 // CostShare is the cost of one round or slice.
@@ -246,6 +248,11 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	}
 	if n.Cost, err = q.cost(ctx, &price); err != nil {
 		return nil, err
+	}
+	for _, u := range n.Campaign.Usage {
+		if u.Money != nil {
+			n.Cost.UsageMoney += *u.Money
+		}
 	}
 	if n.Coverage, err = q.coverage(ctx, n); err != nil {
 		return nil, err

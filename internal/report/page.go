@@ -174,7 +174,9 @@ func (p *page) tiles(control string) {
 		add(accuracyText(now.Accuracy), "worst slice now", compare)
 	}
 	add(humanize.Thousands(n.Campaign.Committed), "training samples", note)
-	if n.Cost.Price > 0 {
+	if n.Cost.UsageMoney > 0 {
+		add(moneyText(n.Cost.Money+n.Cost.UsageMoney, n.Cost), "generation cost", moneyText(n.Cost.UsageMoney, n.Cost)+" of it for usage")
+	} else if n.Cost.Price > 0 {
 		add(moneyText(n.Cost.Money, n.Cost), "generation cost", durationText(n.Cost.Seconds)+" of generation")
 	} else {
 		add(durationText(n.Cost.Seconds), "of generation", "evaluation samples included")

@@ -43,6 +43,8 @@ type Frame struct {
 	Cards []loop.Card `cbor:"16,keyasint,omitempty"`
 	// Upload is sent only if the hub's greeting offers direct uploads.
 	Upload *Upload `cbor:"17,keyasint,omitempty"`
+	// Waiting says why a unit's generator waits for an outside service. It is sent only if the hub's greeting allows it.
+	Waiting *Answer `cbor:"75,keyasint,omitempty"`
 
 	// From the hub:
 	Welcome    *Greeting   `cbor:"2,keyasint,omitempty"`
@@ -114,6 +116,8 @@ type Greeting struct {
 	Errors bool `cbor:"4,keyasint,omitempty"`
 	// Direct offers uploads directly into the lake. An older hub would close the connection on an Upload frame.
 	Direct bool `cbor:"5,keyasint,omitempty"`
+	// Waiting allows the frame of that name.
+	Waiting bool `cbor:"75,keyasint,omitempty"`
 }
 
 // Upload requests a Target for a bundle of Size bytes. Without a size, it is the heartbeat of an upload in progress.
@@ -176,6 +180,8 @@ type Made struct {
 	Errors []SampleError `cbor:"5,keyasint,omitempty"`
 	// Direct says that the bundle was uploaded to a Target.
 	Direct bool `cbor:"6,keyasint,omitempty"`
+	// Usage is what the generator reported for the unit.
+	Usage loop.Usage `cbor:"75,keyasint,omitempty"`
 }
 
 // SampleError is the reason why a sample failed.
@@ -201,6 +207,8 @@ type Answer struct {
 	Standing *Standing `cbor:"3,keyasint,omitempty"`
 	// Begun reports that a unit returned without a problem had been started.
 	Begun bool `cbor:"4,keyasint,omitempty"`
+	// Usage is what the generator reported for a unit that is returned.
+	Usage loop.Usage `cbor:"75,keyasint,omitempty"`
 }
 
 // Standing counts a committed unit's samples by status.
@@ -292,7 +300,7 @@ func Decode(b []byte) (Frame, error) {
 	for _, set := range []bool{f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
 		f.Welcome != nil, f.Definition != nil, f.Lease != nil, f.Staged != nil, f.Committed != nil,
 		f.Cards != nil, f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Error != nil,
-		f.Upload != nil, f.Target != nil} {
+		f.Upload != nil, f.Target != nil, f.Waiting != nil} {
 		if set {
 			kinds++
 		}

@@ -132,7 +132,7 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 		if m.Millis < 0 || m.Loading < 0 {
 			return nil, &loop.Error{Field: "millis", Problem: fmt.Sprintf("%d is not a time", min(m.Millis, m.Loading))}
 		}
-		out[i] = loop.Delivery{Worker: d.Worker, Unit: u, Generator: g, Millis: m.Millis, Loading: m.Loading}
+		out[i] = loop.Delivery{Worker: d.Worker, Unit: u, Generator: g, Millis: m.Millis, Loading: m.Loading, Usage: m.Usage}
 		if len(m.Bundle) > 0 {
 			out[i].Bytes = m.Bundle
 		} else {

@@ -26,6 +26,7 @@ type canaryOf struct {
 type canaryTrial struct {
 	outlook
 	trial  api.CanaryTrial
+	price  loop.Price
 	rounds []state.Round
 	spaces []*loop.Space // one per round
 }
@@ -75,7 +76,7 @@ func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryOf) *ca
 	if version == 0 && own {
 		version = campaign.Canary
 	}
-	k := &canaryTrial{trial: api.CanaryTrial{Campaign: name, Rounds: []api.CanaryRound{}}}
+	k := &canaryTrial{price: campaign.Price(), trial: api.CanaryTrial{Campaign: name, Rounds: []api.CanaryRound{}}}
 	for _, r := range slices.Backward(s.Rounds(name)) {
 		decided := &r.Decided.Round
 		if decided.Canary == nil || r.Decided.Policy != in.Name || version != 0 && decided.Canary.PolicyVersion != version {
@@ -156,12 +157,12 @@ func (c *routes) fill(ctx context.Context, k *canaryTrial) error {
 				own[arm].effective = effective * float64(own[arm].samples)
 				together[arm].add(&own[arm])
 			}
-			out := api.CanaryRound{Round: decided.Number, CanaryArms: compared(&own[0], &own[1], &k.campaign.Price)}
+			out := api.CanaryRound{Round: decided.Number, CanaryArms: compared(&own[0], &own[1], &k.price)}
 			out.OnlyStable, out.OnlyCanary = only(k.spaces[i], decided, false), only(k.spaces[i], decided, true)
 			k.trial.Rounds = append(k.trial.Rounds, out)
 		}
 	}
-	k.trial.Together = compared(&together[0], &together[1], &k.campaign.Price)
+	k.trial.Together = compared(&together[0], &together[1], &k.price)
 	return nil
 }
 

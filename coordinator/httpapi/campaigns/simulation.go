@@ -165,7 +165,7 @@ func (c *routes) next(ctx context.Context, g *simulated, rounds int) (api.Simula
 			return api.Simulation{}, err
 		}
 	}
-	out, err := api.NewSimulation(g.space, g.campaign.Campaign.Price, m, learned(g, &evidence), candidate.Last[0])
+	out, err := api.NewSimulation(g.space, g.campaign.Price(), m, learned(g, &evidence), candidate.Last[0])
 	out.Evidence, out.Rows = evidence.Digest(), evidence.TotalRows()
 	out.Unpredicted = m.Unpredicted(false)
 	if g.campaign.Canary > 0 {
@@ -262,7 +262,7 @@ func (c *routes) replay(ctx context.Context, g *simulated, rounds int) (api.Simu
 			return api.Simulation{}, err
 		}
 	}
-	out, err := api.NewSimulation(g.space, g.campaign.Campaign.Price, m, learned(g, evidence), candidate.Last[0])
+	out, err := api.NewSimulation(g.space, g.campaign.Price(), m, learned(g, evidence), candidate.Last[0])
 	if evidence != nil {
 		out.Rows = evidence.TotalRows()
 	}

@@ -3,6 +3,7 @@ package campaigns
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -52,7 +53,7 @@ func (c *routes) spending(ctx context.Context, name string) (*spending, error) {
 }
 
 // cost converts generator time to a cost at the campaign's price.
-func (p *spending) cost(millis float64) api.Cost { return costOf(&p.campaign.Campaign.Price, millis) }
+func (p *spending) cost(millis float64) api.Cost { return costOf(new(p.campaign.Price()), millis) }
 
 // costOf converts generator time to a cost at a price.
 func costOf(price *loop.Price, millis float64) api.Cost {
@@ -159,4 +160,16 @@ func (p *spending) flat(space *loop.Space, forecasts []api.SliceForecast, sliced
 		}
 	}
 	return out
+}
+
+// usageOf lists a campaign's usage by name, with the cost of what has a price.
+func usageOf(campaign *state.Campaign) (all []api.Usage) {
+	for _, name := range slices.Sorted(maps.Keys(campaign.Usage)) {
+		u, price := api.Usage{Name: name, Amount: campaign.Usage[name]}, &campaign.Campaign.Price
+		if money, ok := price.OfAmount(name, u.Amount); ok {
+			u.Money, u.Currency = &money, price.Currency
+		}
+		all = append(all, u)
+	}
+	return all
 }

@@ -207,6 +207,6 @@ func withoutCounts(c api.Campaign) api.Campaign {
 	if c.Ended() {
 		return c
 	}
-	c.Counts, c.Evaluation, c.Spent, c.Loading = api.Counts{Requested: c.Requested}, nil, 0, 0
+	c.Counts, c.Evaluation, c.Spent, c.Loading, c.Usage = api.Counts{Requested: c.Requested}, nil, 0, 0, nil
 	return c
 }

@@ -39,6 +39,8 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 		return "a suitable worker: " + by.Unfit
 	case by.Trouble != "":
 		return "another try, since this failed: " + by.Trouble
+	case by.RateLimit != "" && inFlight:
+		return "a service that limits the rate of its generator: " + by.RateLimit
 	case by.Spent && campaign.Total.Pending > 0:
 		return "the units in flight: its money is spent"
 	}

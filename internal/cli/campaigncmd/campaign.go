@@ -128,7 +128,12 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	for _, reference := range c.RetiredReferences {
 		lines = append(lines, "warning", "the gates keep using a retired reference until hone campaign gates replaces it: "+reference)
 	}
-	lines = append(lines, "took", generatorTime(c), "owner", c.Owner, "seed", cmdutil.Digits(c.Seed))
+	lines = append(lines, "took", generatorTime(c))
+	label := "used"
+	for _, u := range c.Usage {
+		lines, label = append(lines, label, fmt.Sprintf("%s %s (%s)", humanize.Thousands(u.Amount), u.Name, u.CostText())), ""
+	}
+	lines = append(lines, "owner", c.Owner, "seed", cmdutil.Digits(c.Seed))
 	for i, change := range amendments(c) {
 		name := ""
 		if i == 0 {
