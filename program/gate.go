@@ -37,6 +37,8 @@ type TestSample struct {
 	Index    uint64
 	Scenario loop.Scenario
 	Members  []loop.Member
+	// Used, if set, is called from any goroutine with each report of usage. A batch reports to its first sample.
+	Used func(loop.Usage)
 }
 
 // Specimen is the former name of [TestSample].
@@ -61,8 +63,11 @@ func (g *Gate) Name() string { return g.pool.o.Name }
 // Version returns the version from the program's description.
 func (g *Gate) Version() string { return g.pool.described.Version }
 
-// Slots returns the maximum number of processes, and thus of concurrent calls.
-func (g *Gate) Slots() int { return g.pool.o.Processes }
+// Slots returns the maximum number of concurrent calls: that of processes, times the program's concurrency.
+func (g *Gate) Slots() int { return g.pool.o.Processes * max(1, g.Concurrency()) }
+
+// Concurrency returns how many calls a process works on at a time; 0 if the program declares none.
+func (g *Gate) Concurrency() int { return g.pool.described.Concurrency }
 
 // Batch returns the maximum number of samples in one message: what the program declares, or else 1.
 func (g *Gate) Batch() int { return min(max(1, g.pool.described.Batch), loop.MaxUnit) }
@@ -89,10 +94,11 @@ func (g *Gate) JudgeBatch(ctx context.Context, samples []TestSample) (verdicts [
 	if len(samples) == 0 || len(samples) > g.Batch() || len(positions) < len(samples) {
 		return nil, fmt.Errorf("a batch of %d samples with %d indices; the gate takes 1 to %d distinct ones", len(samples), len(positions), g.Batch())
 	}
-	err = g.pool.use(ctx, request{samples: len(samples), judges: true, warmUp: g.warmUp,
-		encode: func(dir string) ([]byte, error) { return g.encode(dir, samples) },
-		receive: func(ctx context.Context, process *process, dir string) (err error) {
-			verdicts, err = receiveVerdicts(ctx, process, positions)
+	id := strconv.FormatInt(g.next.Add(1), 10)
+	err = g.pool.use(ctx, request{id: id, used: samples[0].Used, samples: len(samples), judges: true, warmUp: g.warmUp,
+		encode: func(dir string) ([]byte, error) { return g.encode(id, dir, samples) },
+		receive: func(ctx context.Context, from *exchange, dir string) (err error) {
+			verdicts, err = receiveVerdicts(ctx, from, positions)
 			for i := 0; err == nil && g.watched && i < len(samples); i++ {
 				err = unchanged(dir, &samples[i])
 			}
@@ -113,8 +119,8 @@ func fileOf(s *TestSample, m loop.Member) string {
 }
 
 // encode writes the samples' files and returns the "judge" message.
-func (g *Gate) encode(dir string, samples []TestSample) ([]byte, error) {
-	message := judge{Type: "judge", ID: strconv.FormatInt(g.next.Add(1), 10), Dir: dir, gateSetup: *g.setup}
+func (g *Gate) encode(id, dir string, samples []TestSample) ([]byte, error) {
+	message := judge{Type: "judge", ID: id, Dir: dir, gateSetup: *g.setup}
 	for i := range samples {
 		s := &samples[i]
 		c, err := conditionsOf(s.Space, s.Scenario)
@@ -138,7 +144,7 @@ func (g *Gate) encode(dir string, samples []TestSample) ([]byte, error) {
 
 // receiveVerdicts reads a process's verdicts, which may come in any order. positions maps indices to their places in
 // the result.
-func receiveVerdicts(ctx context.Context, process *process, positions map[uint64]int) ([]loop.Verdict, error) {
+func receiveVerdicts(ctx context.Context, from *exchange, positions map[uint64]int) ([]loop.Verdict, error) {
 	verdicts, open := make([]loop.Verdict, len(positions)), make(map[uint64]bool, len(positions))
 	for index := range positions {
 		open[index] = true
@@ -149,7 +155,7 @@ func receiveVerdicts(ctx context.Context, process *process, positions map[uint64
 			end    done
 			gave   failed
 		)
-		kind, err := process.next(ctx, map[string]any{"verdict": &judged, "done": &end, "failed": &gave})
+		kind, err := from.next(ctx, map[string]any{"verdict": &judged, "done": &end, "failed": &gave})
 		switch {
 		case err != nil:
 			return nil, err

@@ -37,6 +37,10 @@ type Unit struct {
 	// Failed, if it is set, is called in place of emit for a sample that the program could not make.
 	// If it is not set, or returns an error, the unit fails.
 	Failed func(index uint64, cause error) error
+	// Used, if set, is called with each report of usage, and Waits whenever the program says that it is rate limited.
+	// Both are called from any goroutine, and must not block.
+	Used  func(loop.Usage)
+	Waits func(reason string)
 }
 
 // Sample is one sample of a unit.
@@ -77,6 +81,9 @@ func (g *Generator) Need() loop.Need {
 	return need
 }
 
+// Concurrency returns how many samples a process works on at a time, across units; 0 if the program declares none.
+func (g *Generator) Concurrency() int { return g.pool.described.Concurrency }
+
 // Settings returns the settings that the program declares.
 func (g *Generator) Settings() loop.Choices { return g.pool.described.Settings }
 
@@ -95,10 +102,10 @@ func (g *Generator) DownUntil() time.Time {
 // It may be called concurrently, and blocks while all processes are busy. An error from emit is final; a
 // *ProtocolViolation describes the program's protocol violation.
 func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
-	err := g.pool.use(ctx, request{samples: len(u.Samples), taken: u.Taken,
+	err := g.pool.use(ctx, request{id: u.ID, samples: len(u.Samples), taken: u.Taken, used: u.Used, waits: u.Waits,
 		encode: func(dir string) ([]byte, error) { return encode(dir, &u) },
-		receive: func(ctx context.Context, process *process, dir string) error {
-			return g.receive(ctx, process, dir, &u, emit)
+		receive: func(ctx context.Context, from *exchange, dir string) error {
+			return g.receive(ctx, from, dir, &u, emit)
 		}})
 	if err != nil {
 		return fmt.Errorf("generator %s: %w", g.pool.o.Name, err)
@@ -121,7 +128,7 @@ func encode(dir string, u *Unit) ([]byte, error) {
 }
 
 // receive reads a process's responses for a unit and emits the samples.
-func (g *Generator) receive(ctx context.Context, process *process, dir string, u *Unit, emit func(index uint64, members []loop.Member) error) error {
+func (g *Generator) receive(ctx context.Context, from *exchange, dir string, u *Unit, emit func(index uint64, members []loop.Member) error) error {
 	open := make(map[uint64]bool, len(u.Samples))
 	for i := range u.Samples {
 		open[u.Samples[i].Index] = true
@@ -132,8 +139,7 @@ func (g *Generator) receive(ctx context.Context, process *process, dir string, u
 	}
 	defer files.close()
 	if u.Begun != nil {
-		u.Begun(process.loaded)
-		process.loaded = 0
+		u.Begun(from.loaded)
 	}
 	var lost error // why the unit fails; the process is kept, so its responses are read to the end
 	for {
@@ -142,7 +148,7 @@ func (g *Generator) receive(ctx context.Context, process *process, dir string, u
 			end    unitDone
 			reason failed
 		)
-		kind, err := process.next(ctx, map[string]any{"sample": &made, "done": &end, "failed": &reason})
+		kind, err := from.next(ctx, map[string]any{"sample": &made, "done": &end, "failed": &reason})
 		switch {
 		case err != nil:
 			return err

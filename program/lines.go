@@ -55,6 +55,8 @@ type outputLog struct {
 	told, left int
 	// printed is the first non-protocol line on standard output.
 	printed string
+	// warned is when the program's waiting was last logged.
+	warned time.Time
 }
 
 // listen reads r until EOF. It consumes everything, so that a verbose program never blocks on a full pipe.
@@ -106,6 +108,16 @@ func (w *outputLog) print(line []byte) {
 	defer w.mu.Unlock()
 	if w.printed == "" {
 		w.printed = strings.TrimSpace(text)
+	}
+}
+
+// waiting logs, at most once a minute, that the program waits for an outside service.
+func (w *outputLog) waiting(reason string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if now := time.Now(); now.Sub(w.warned) >= time.Minute {
+		w.warned = now
+		w.log.Warn("the program is rate limited, and waits", "reason", strings.ToValidUTF8(reason[:min(len(reason), maxLogLine)], ""))
 	}
 }
 

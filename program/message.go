@@ -2,6 +2,7 @@ package program
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,11 +20,12 @@ const Protocol = 1
 
 // Limits on a program's messages.
 const (
-	maxLine    = 1 << 20 // bytes of a line
-	maxVersion = 128     // bytes of a version
-	maxReason  = 1 << 10 // bytes of a verdict's reason; the gate stage keeps fewer
-	maxScores  = 64      // of a verdict
-	maxRoom    = 1 << 20 // samples that a process may request in advance
+	maxLine        = 1 << 20 // bytes of a line
+	maxVersion     = 128     // bytes of a version
+	maxReason      = 1 << 10 // bytes of a verdict's reason; the gate stage keeps fewer
+	maxScores      = 64      // of a verdict
+	maxConcurrency = 4096    // samples in progress in one process
+	maxRoom        = 1 << 20 // samples that a process may request in advance
 )
 
 // Messages that Hone sends.
@@ -81,6 +83,7 @@ type (
 		Outputs       []string             `json:"outputs"`       // a generator's
 		Deterministic bool                 `json:"deterministic"` // a generator's
 		Batch         int                  `json:"batch"`
+		Concurrency   int                  `json:"concurrency"`
 		Memory        int64                `json:"memory"`     // a generator's
 		Settings      loop.Choices         `json:"settings"`   // a generator's
 		Scores        []string             `json:"scores"`     // a gate's
@@ -89,7 +92,9 @@ type (
 		FitShare      float64              `json:"fit_share"`  // a gate's
 	}
 
+	// In a response, ID names the request. Only a concurrent program must set it.
 	sample struct {
+		ID    string            `json:"id"`
 		Type  string            `json:"type"`
 		Index *uint64           `json:"index"`
 		Files map[string]string `json:"files"`
@@ -97,6 +102,7 @@ type (
 	}
 
 	verdict struct {
+		ID       string             `json:"id"`
 		Type     string             `json:"type"`
 		Index    *uint64            `json:"index"`
 		Accepted *bool              `json:"accepted"`
@@ -105,6 +111,7 @@ type (
 	}
 
 	done struct {
+		ID      string `json:"id"`
 		Type    string `json:"type"`
 		Samples *int   `json:"samples"`
 	}
@@ -119,7 +126,20 @@ type (
 		Samples int    `json:"samples"`
 	}
 
+	usage struct {
+		Type    string     `json:"type"`
+		ID      string     `json:"id"`
+		Amounts loop.Usage `json:"amounts"`
+	}
+
+	waiting struct {
+		Type   string `json:"type"`
+		ID     string `json:"id"`
+		Reason string `json:"reason"`
+	}
+
 	failed struct {
+		ID    string `json:"id"`
 		Type  string `json:"type"`
 		Error string `json:"error"`
 	}
@@ -223,7 +243,7 @@ func parse(line []byte, awaited map[string]any) (kind string, err error) {
 // oneOf lists the awaited message types that signal progress, for error messages.
 func oneOf(awaited map[string]any) string {
 	s := ""
-	for _, kind := range []string{"description", "sample", "verdict", "done"} {
+	for _, kind := range []string{"description", "sample", "verdict", "done", "usage", "waiting"} {
 		if _, ok := awaited[kind]; ok {
 			if s != "" {
 				s += " or "
@@ -246,6 +266,10 @@ func (d *description) check() error {
 		return refuse(fmt.Sprintf("a version of 1 to %d bytes", maxVersion), quoted(d.Version), "name the code and whatever it loads, e.g. \"2.1\"")
 	case len(d.Outputs) > loop.MaxMembers:
 		return refuse(fmt.Sprintf("at most %d outputs", loop.MaxMembers), strconv.Itoa(len(d.Outputs)), "")
+	case d.Concurrency < 0 || d.Concurrency > maxConcurrency:
+		return refuse(fmt.Sprintf("a concurrency of at most %d", maxConcurrency), strconv.Itoa(d.Concurrency), "run more processes instead")
+	case d.Concurrency > 0 && d.Batch > 0:
+		return refuse("batch or concurrency", "both", "a batch ends with its slowest sample, and concurrent samples do not; leave one out")
 	case len(d.Scores) > maxScores:
 		return refuse(fmt.Sprintf("at most %d scores", maxScores), strconv.Itoa(len(d.Scores)), "")
 	}
@@ -274,7 +298,10 @@ func (d *description) check() error {
 	return nil
 }
 
-func (d *description) need() loop.Need { return loop.Need{Batch: d.Batch, Memory: d.Memory} }
+// need counts concurrency as a batch: either way, that many samples take the time of one.
+func (d *description) need() loop.Need {
+	return loop.Need{Batch: cmp.Or(d.Batch, d.Concurrency), Memory: d.Memory}
+}
 
 // check rejects a sample that has both files and an error.
 func (s *sample) check() error {

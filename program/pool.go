@@ -407,7 +407,7 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 	if slot == anySlot {
 		slot = fewest
 	}
-	environment := []string{fmt.Sprint("HONE_SLOT=", slot)}
+	environment := []string{fmt.Sprint("HONE_SLOT=", slot), "HONE_EXTENSIONS=" + extensions}
 	if p.eager && !p.o.strict {
 		environment = append(environment, "HONE_SAMPLE_ERRORS=1")
 	}
@@ -489,12 +489,6 @@ func (p *pool) backoffUntil() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.ready
-}
-
-func (p *pool) succeeded() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.pause = 0
 }
 
 func wait(ctx context.Context, d time.Duration) error {

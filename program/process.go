@@ -2,6 +2,7 @@ package program
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ type process struct {
 	// lines carries the messages from standard output and is closed at its end. If the reader stopped early, cut
 	// holds the reason.
 	lines     chan []byte
-	cut       error
+	cut       *ProtocolViolation
 	outputLog *outputLog
 	// stopping is closed when lines no longer has a receiver.
 	stopping chan struct{}
@@ -37,10 +38,11 @@ type process struct {
 	// taken and lost apply to an idle process: taken claims it, and lost is closed if it exits or sends an
 	// unsolicited message.
 	taken, lost chan struct{}
-	// loaded is the startup time. It is reset once it has been reported with a unit.
+	// exchanges are its outstanding requests.
+	exchanges exchanges
+	// loaded is the startup time. It is reset once it has been reported with a unit. Once the process has a request,
+	// the pool's mu guards this field and the next three.
 	loaded time.Duration
-	// busy is true while a request is in progress. Only the goroutine that holds the process uses it.
-	busy bool
 	// warm lists the warmUp keys of the requests that it has had.
 	warm []string
 	// failed counts consecutive "failed" responses, and fails is the time of the first.
@@ -147,7 +149,7 @@ func (p *process) read(stdout *os.File) {
 		if err != nil && !errors.Is(err, errLongLine) {
 			return
 		}
-		if of == nil {
+		if of == nil || p.exchanges.route(of) {
 			continue
 		}
 		select {
@@ -218,18 +220,17 @@ func (p *process) next(ctx context.Context, awaited map[string]any) (kind string
 			if !ok {
 				return "", p.eofError("a line with " + oneOf(awaited))
 			}
-			kind, err = parse(l, awaited)
-			if err == nil && kind == "more" {
+			if kind, err = parse(l, awaited); err != nil {
+				return "", cmp.Or(misplacedNotice(l), err)
+			}
+			if kind == "more" {
 				if wish.Samples < 1 {
 					return "", &ProtocolViolation{Rule: RuleMessages, Expected: `"more" with samples, 1 at least`, Got: quoted(l)}
 				}
 				p.more(wish.Samples)
 				continue
 			}
-			if kind == "done" || kind == "failed" {
-				p.busy = false
-			}
-			return kind, err
+			return kind, nil
 		case <-ctx.Done():
 			return "", context.Cause(ctx)
 		}
@@ -239,7 +240,7 @@ func (p *process) next(ctx context.Context, awaited map[string]any) (kind string
 // eofError explains why standard output has ended.
 func (p *process) eofError(expected string) error {
 	if p.cut != nil {
-		return p.cut
+		return new(*p.cut) // each concurrent request gets its own
 	}
 	b := &ProtocolViolation{Rule: RuleAlive, Expected: expected, Remedy: "a program reads standard input until it ends, and ends then"}
 	timer := time.NewTimer(drained)

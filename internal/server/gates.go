@@ -27,21 +27,22 @@ import (
 type gateProgram struct{ *program.Gate }
 
 func (g gateProgram) Judge(ctx context.Context, s *gate.Sample) (bool, string, []loop.Score, error) {
-	return g.Gate.Judge(ctx, testSample(s))
+	return g.Gate.Judge(ctx, g.testSample(s))
 }
 
 func (g gateProgram) JudgeBatch(ctx context.Context, samples []*gate.Sample) ([]loop.Verdict, error) {
 	batch := make([]program.TestSample, len(samples))
 	for i, s := range samples {
-		batch[i] = testSample(s)
+		batch[i] = g.testSample(s)
 	}
 	return g.Gate.JudgeBatch(ctx, batch)
 }
 
 var _ gate.Batched = gateProgram{}
 
-func testSample(s *gate.Sample) program.TestSample {
-	return program.TestSample{Space: s.Space, Index: s.Name.Index, Scenario: s.Scenario, Members: s.Members}
+func (g gateProgram) testSample(s *gate.Sample) program.TestSample {
+	return program.TestSample{Space: s.Space, Index: s.Name.Index, Scenario: s.Scenario, Members: s.Members,
+		Used: func(used loop.Usage) { s.Use(g.Name(), used) }}
 }
 
 // configurableProgram is a gate program that declares parameters.
@@ -61,7 +62,7 @@ func (g gateProgram) load(ctx context.Context, data *gate.Data) (gateProgram, er
 					yield(program.TestSample{}, err)
 					return
 				}
-				if !yield(testSample(s), nil) {
+				if !yield(g.testSample(s), nil) {
 					return
 				}
 			}

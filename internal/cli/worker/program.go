@@ -24,7 +24,8 @@ type Program struct{ *program.Generator }
 
 // Make has the program make a unit.
 func (g Program) Make(ctx context.Context, work gpuworker.Work, emit func(index uint64, members []loop.Member) error) error {
-	u := program.Unit{ID: work.Unit.ID(), Campaign: work.Unit.Campaign, CampaignSeed: work.Seed, Settings: work.Settings, Space: work.Space, Taken: work.Take, Begun: work.Begin, Took: work.Took, Failed: work.Fail}
+	u := program.Unit{ID: work.Unit.ID(), Campaign: work.Unit.Campaign, CampaignSeed: work.Seed, Settings: work.Settings, Space: work.Space, Taken: work.Take, Begun: work.Begin, Took: work.Took, Failed: work.Fail,
+		Used: work.Use, Waits: work.Wait}
 	for _, s := range work.Samples {
 		u.Samples = append(u.Samples, program.Sample{Index: s.Name.Index, Scenario: s.Scenario, Seed: s.Seed})
 	}
@@ -32,7 +33,7 @@ func (g Program) Make(ctx context.Context, work gpuworker.Work, emit func(index 
 }
 
 // early is a program that may receive units ahead of time, because it limits its own concurrency to the number
-// of slots: it is the worker's only program, or shares a Room with the others.
+// of slots: it is the worker's only program, shares a Room with the others, or declares its concurrency.
 type early struct{ Program }
 
 // Ahead tells the agent that the program accepts units ahead of time.
@@ -102,7 +103,7 @@ func openGenerators(ctx context.Context, values []string, o program.Options, tel
 		if g == nil {
 			continue
 		}
-		if len(opened) == 1 || o.Room != nil {
+		if len(opened) == 1 || o.Room != nil || g.Concurrency() > 0 {
 			generators = append(generators, early{Program{g}})
 		} else {
 			generators = append(generators, Program{g})

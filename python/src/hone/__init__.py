@@ -36,6 +36,7 @@ from .errors import HoneError, Mistake, Unavailable
 from .findings import Finding, Findings, slices
 from .manifest import Row
 from .program import Candidate, Check, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
+from .ratelimit import RateLimited
 from .rows import Outcome
 from .run import Run
 from .scores import ScoreCheck, check_scores, usefulness
@@ -55,6 +56,7 @@ __all__ = [
     "HoneError",
     "Mistake",
     "Outcome",
+    "RateLimited",
     "Reference",
     "Round",
     "Row",

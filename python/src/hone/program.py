@@ -15,19 +15,23 @@ from pathlib import Path
 from threading import Lock
 from typing import IO, Any, cast
 
+from . import notices
 from .blame import Blamed, Misshapen, blaming, explained
 from .bundle import MAX_MEMBERS, MEMBER_NAME
+from .concurrency import Concurrent, Request
 from .contents import kind, single
 from .errors import HoneError
 from .known import Known
 from .pending import Waiter
 from .questions import Questions
+from .ratelimit import Backoff, requested_delay
 from .returns import checked, each
-from .units import Units
+from .units import Units, members_of, write
 
 __all__ = ["Candidate", "Check", "Draft", "Gate", "Generator", "Reference", "Verdict", "gate", "generator", "serve"]
 
 PROTOCOL = 1
+MAX_CONCURRENCY = 4096
 Say = Callable[[dict[str, Any]], None]
 """Sends a message to Hone."""
 
@@ -57,6 +61,16 @@ class Draft:
     """The name of the sample's campaign."""
     settings: Mapping[str, str] = field(default_factory=dict)
     """The generator's ``settings``: the campaign's values, and defaults for the rest."""
+    _request: str = field(default="", repr=False, compare=False)
+
+    def report_usage(self, **amounts: int) -> None:
+        """Adds to the campaign's usage of an outside service, which its ``price`` can price.
+
+        Call it right after each paid call: the usage counts even if the sample then fails or is rejected.
+
+        >>> hone.Draft(index=0, seed=7).report_usage(calls=1, input_tokens=412, output_tokens=96)
+        """
+        notices.report_usage(self._request, amounts)
 
     @functools.cached_property
     def rng(self) -> random.Random:
@@ -83,6 +97,11 @@ class Candidate:
     """The sample's files by name; each is read on access."""
     parameters: Mapping[str, Any] = field(default_factory=dict)
     """The gate's ``parameters``: the campaign's values, and defaults for the rest."""
+    _request: str = field(default="", repr=False, compare=False)
+
+    def report_usage(self, **amounts: int) -> None:
+        """Like :meth:`Draft.report_usage`. The campaign lists a gate's usage as ``GATE.NAME``."""
+        notices.report_usage(self._request, amounts)
 
 
 @dataclass(frozen=True)
@@ -133,8 +152,10 @@ class Check:
 class _Program:
     """A user function with its protocol description."""
 
-    def __init__(self, fn: Callable[[Any], Any], description: dict[str, Any]) -> None:
-        self._fn = fn
+    asked: str
+
+    def __init__(self, fn: Callable[[Any], Any], description: dict[str, Any], concurrency: int = 0) -> None:
+        self._fn, self._concurrency, self._waiter = fn, concurrency, Waiter()
         self.description = {"type": "description", "protocol": PROTOCOL, **description}
         """What the program answers to ``describe``."""
         functools.update_wrapper(cast("Callable[[Any], Any]", self), fn)
@@ -144,8 +165,36 @@ class _Program:
         return self.description
 
     def _handle_requests(self, questions: Questions, say: Say) -> None:
-        """Handles requests until the input ends."""
+        """Handles requests in order, until the input ends."""
         raise NotImplementedError
+
+    def _concurrent_request(self, question: dict[str, Any]) -> Request:
+        """A work request, as a concurrent program handles it."""
+        raise NotImplementedError
+
+    def _is_concurrent(self) -> bool:
+        return self._concurrency > 0 and notices.supported("concurrency")
+
+    def _serve(self, questions: Questions, say: Say) -> None:
+        def read(line: bytes) -> Request | None:
+            question: dict[str, Any] = {}
+            try:
+                question = _read(line)
+                if question.get("type") == self.asked:
+                    return self._concurrent_request(question)
+                self._describe(question, say)
+            except Exception as error:
+                say({**explained(error), "id": str(question.get("id", ""))})
+            return None
+
+        try:
+            with notices.sending(say):
+                if self._is_concurrent():
+                    Concurrent(self._fn, self._concurrency, say).run(questions, read)
+                else:
+                    self._handle_requests(questions, say)
+        finally:
+            self._waiter.close()
 
     def _describe(self, question: dict[str, Any], say: Say) -> None:
         kind = question.get("type")
@@ -153,7 +202,7 @@ class _Program:
             raise HoneError(f"{kind!r} is not a request that a {type(self).__name__.lower()} supports")
         if question.get("protocol") != PROTOCOL:
             raise HoneError(f"protocol {question.get('protocol')} was requested; this package supports {PROTOCOL}")
-        say(self._described())
+        say({**self._described(), **({"concurrency": self._concurrency} if self._is_concurrent() else {})})
 
 
 class Generator(_Program):
@@ -169,10 +218,11 @@ class Generator(_Program):
         batch: int = 0,
         memory: int = 0,
         settings: Mapping[str, str | Sequence[str]] | None = None,
+        *,
+        concurrency: int = 0,
     ) -> None:
-        super().__init__(fn, description)
+        super().__init__(fn, description, concurrency)
         self._batch, self._memory, settings = batch, memory, settings or {}
-        self._waiter = Waiter()
         self._choices = {name: [] if isinstance(values, str) else list(values) for name, values in settings.items()}
         self._defaults = {name: values if isinstance(values, str) else values[0] for name, values in settings.items()}
 
@@ -197,9 +247,7 @@ class Generator(_Program):
                     try:
                         question = _read(line)
                         if question.get("type") == self.asked:
-                            settings = {**self._defaults, **(question.get("settings") or {})}
-                            directory, samples = question["dir"], question["samples"]
-                            units.add(directory, [_draft(asked, question, settings) for asked in samples])
+                            units.add(question["dir"], self._drafts(question))
                         else:
                             self._describe(question, say)
                     except Exception as error:
@@ -209,9 +257,39 @@ class Generator(_Program):
                 units.go_on()
         finally:
             units.close()
-            self._waiter.close()
+
+    def _drafts(self, unit: dict[str, Any]) -> list[Draft]:
+        settings = {**self._defaults, **(unit.get("settings") or {})}
+        return [_draft(asked, unit, settings) for asked in unit["samples"]]
+
+    def _concurrent_request(self, question: dict[str, Any]) -> Request:
+        directory, partial = Path(question["dir"]), "HONE_SAMPLE_ERRORS" in os.environ
+
+        def respond(draft: Draft, result: Any) -> dict[str, Any]:
+            members = members_of(self._fn, draft.index, self._checked(draft, result))
+            return write(self._fn, directory, draft.index, members, partial=partial)
+
+        return Request(question["id"], self._drafts(question), respond, timed=True)
 
     def _samples(self, drafts: list[Draft]) -> list[Mapping[str, Any] | Blamed]:
+        """Like ``_attempt``, and retries the drafts that are rate limited."""
+        samples: dict[int, Mapping[str, Any] | Blamed] = {}
+        backoff, left = Backoff(), list(range(len(drafts)))
+        while True:
+            try:
+                samples.update(
+                    zip(left, self._attempt([replace(drafts[at]) if samples else drafts[at] for at in left]))
+                )
+            except Blamed as error:
+                if len(left) == len(drafts) and requested_delay(error) is None:
+                    raise
+                samples.update(dict.fromkeys(left, error))
+            left = [at for at in left if requested_delay(samples[at]) is not None]
+            if not left:
+                return [samples[at] for at in range(len(drafts))]
+            backoff.sleep(cast("Blamed", samples[left[0]]), (draft._request for draft in drafts))
+
+    def _attempt(self, drafts: list[Draft]) -> list[Mapping[str, Any] | Blamed]:
         """Calls the function on drafts, and returns a sample or an error for each."""
         outputs = self.description["outputs"]
         if not self._batch:
@@ -224,14 +302,14 @@ class Generator(_Program):
                 returned = list(returned)
         with blaming(what, self._fn, Misshapen):
             results = self._waiter.each(each(returned, [draft.index for draft in drafts], outputs))
-        samples: list[Mapping[str, Any] | Blamed] = []
-        for draft, result in zip(drafts, results):
-            try:
-                with blaming(f"sample {draft.index}", self._fn):
-                    samples.append(checked(result, outputs))
-            except Blamed as error:
-                samples.append(error)
-        return samples
+        return [self._checked(draft, result) for draft, result in zip(drafts, results)]
+
+    def _checked(self, draft: Draft, result: Any) -> Mapping[str, Any] | Blamed:
+        try:
+            with blaming(f"sample {draft.index}", self._fn):
+                return checked(result, self.description["outputs"])
+        except Blamed as error:
+            return error
 
 
 class Gate(_Program):
@@ -246,8 +324,9 @@ class Gate(_Program):
         description: dict[str, Any],
         defaults: Mapping[str, Any] | None = None,
         batch: int = 0,
+        concurrency: int = 0,
     ) -> None:
-        super().__init__(fn, description)
+        super().__init__(fn, description, concurrency)
         self._defaults, self._batch = dict(defaults or {}), batch
 
     def _described(self) -> dict[str, Any]:
@@ -275,28 +354,52 @@ class Gate(_Program):
             except Exception as error:
                 say(explained(error))
 
-    def _judge(self, unit: dict[str, Any], say: Say) -> None:
-        parameters = dict(unit.get("parameters") or {})
+    def _candidates(self, unit: dict[str, Any]) -> list[Candidate]:
+        parameters = {**self._defaults, **(unit.get("parameters") or {})}
         for name, reference in (unit.get("references") or {}).items():
             parameters[name] = Reference(reference["dataset"], Path(reference["dir"]))
-        candidates = [_candidate(asked, Path(unit["dir"]), parameters) for asked in unit["samples"]]
-        answers = self._answers(candidates) if self._batch else None
-        for position, candidate in enumerate(candidates):
-            with blaming(f"sample {candidate.index}", self._fn):
-                verdict = self._verdict(self(candidate) if answers is None else answers[position])
-            answer = {"type": "verdict", "index": candidate.index, "accepted": verdict.accepted}
-            if verdict.reason:
-                answer["reason"] = verdict.reason
-            if verdict.scores:
-                answer["scores"] = verdict.scores
-            say(answer)
-        say({"type": "done", "samples": len(unit["samples"])})
+        return [_candidate(asked, Path(unit["dir"]), parameters, unit.get("id", "")) for asked in unit["samples"]]
+
+    def _concurrent_request(self, question: dict[str, Any]) -> Request:
+        return Request(question["id"], self._candidates(question), self._response)
+
+    def _judge(self, unit: dict[str, Any], say: Say) -> None:
+        candidates = self._candidates(unit)
+        for some in [candidates] if self._batch else [[candidate] for candidate in candidates]:
+            for candidate, answer in zip(some, self._answers_patiently(some)):
+                say(self._response(candidate, answer))
+        say({"type": "done", "samples": len(candidates)})
+
+    def _response(self, candidate: Candidate, answer: object) -> dict[str, Any]:
+        if isinstance(answer, Blamed):
+            raise answer
+        with blaming(f"sample {candidate.index}", self._fn):
+            verdict = self._verdict(answer)
+        response = {"type": "verdict", "index": candidate.index, "accepted": verdict.accepted}
+        if verdict.reason:
+            response["reason"] = verdict.reason
+        if verdict.scores:
+            response["scores"] = verdict.scores
+        return response
+
+    def _answers_patiently(self, candidates: list[Candidate]) -> list[Any]:
+        """Like ``_answers``, and retries while the function is rate limited."""
+        backoff = Backoff()
+        while True:
+            try:
+                return self._answers(candidates)
+            except Blamed as error:
+                if requested_delay(error) is None:
+                    raise
+                backoff.sleep(error, (candidate._request for candidate in candidates))
 
     def _answers(self, candidates: list[Candidate]) -> list[Any]:
-        """Calls the function on a batch, and returns its answer for each candidate."""
+        """Calls the function on a batch or a single candidate, and returns its answer for each candidate."""
         what = f"a batch of {len(candidates)} samples" if len(candidates) > 1 else f"sample {candidates[0].index}"
         with blaming(what, self._fn):
-            returned = self(candidates)
+            if not self._batch:
+                return [self._waiter.one(self(candidates[0]))]
+            returned = self._waiter.one(self(candidates))
             if isinstance(returned, (str, bytes, Mapping, Set)) or not isinstance(returned, Iterable):
                 raise TypeError(f"the gate returned {kind(returned)}; return a list with an answer for each candidate")
             answers = list(returned)
@@ -352,6 +455,7 @@ def generator(
     batch: int = 0,
     memory: int = 0,
     settings: Mapping[str, str | Sequence[str]] | None = None,
+    concurrency: int = 0,
 ) -> Callable[[Callable[[Any], Any]], Generator]:
     """Turns a function of one :class:`Draft` into a generator, to be run by :func:`serve`.
 
@@ -382,6 +486,15 @@ def generator(
     list returned for a batch, a sample may be an exception, a coroutine or a future; these are awaited concurrently and
     fail independently. If the function itself raises for a batch, it is retried with each draft alone.
 
+    With ``concurrency``, each process keeps that many calls in progress, and starts another as soon as one ends. An
+    ``async def`` runs on one event loop, and a plain function in threads. That suits a function that calls an API:
+
+    >>> @hone.generator(version="1", outputs=["text.txt"], concurrency=64)
+    ... async def write(draft):
+    ...     answer = await ask(draft.scenario)
+    ...     draft.report_usage(calls=1, output_tokens=answer.tokens)
+    ...     return {"text.txt": answer.text}
+
     ``settings`` declares what a campaign may set, as in ``settings: {fidelity: final}`` in its document. Each maps to a
     list of allowed values, the default first, or to a single default, in which case any string is allowed:
 
@@ -393,6 +506,7 @@ def generator(
         raise ValueError(f"batch={batch}: expected the number of drafts per call")
     if not isinstance(memory, int) or memory < 0:
         raise ValueError(f"memory={memory!r}: expected a whole number of MiB, as in memory=12000")
+    _check_concurrency(concurrency, batch)
     _check_version(version)
     outputs = list(outputs)
     for name in outputs:
@@ -406,7 +520,7 @@ def generator(
     for name, values in (settings or {}).items():
         if not isinstance(values, (str, list, tuple)) or not all(isinstance(v, str) for v in values) or values == []:
             raise ValueError(f"settings[{name!r}] is {values!r}: give its default as a string, or a list of strings")
-    return lambda fn: Generator(fn, description, batch, memory, settings)
+    return lambda fn: Generator(fn, description, batch, memory, settings, concurrency=concurrency)
 
 
 def gate(
@@ -417,6 +531,7 @@ def gate(
     batch: int = 0,
     checks: Sequence[Check] = (),
     fit_share: float = 0.0,
+    concurrency: int = 0,
 ) -> Callable[[Callable[[Any], Any]], Gate]:
     """Turns a function of one :class:`Candidate` into a gate, to be run by :func:`serve`.
 
@@ -450,12 +565,16 @@ def gate(
     >>> all_labelled([hone.Candidate(index=0, members={"label.json": b"1"}), hone.Candidate(index=1)])
     [True, 'no label']
 
+    The function may be an ``async def``. With ``concurrency``, each process judges that many samples at a time, as in
+    :func:`generator`.
+
     With ``checks`` instead of ``scores``, the function accepts every sample that it can score, and Hone rejects those
     above a calibrated threshold. The gate needs a :class:`Reference` parameter named ``reference``: the function can
     read ``fit_share`` of that dataset, and Hone has it score the rest.
     """
     if not isinstance(batch, int) or batch < 0:
         raise ValueError(f"batch={batch!r}: it is how many candidates the function takes at once, as in batch=32")
+    _check_concurrency(concurrency, batch)
     _check_version(version)
     description: dict[str, Any] = {"version": version, "scores": list(scores)}
     if checks:
@@ -466,7 +585,7 @@ def gate(
     if parameters:
         description["parameters"] = [_declared(name, value) for name, value in parameters.items()]
     defaults = {name: value for name, value in (parameters or {}).items() if not isinstance(value, type)}
-    return lambda fn: Gate(fn, description, defaults, batch)
+    return lambda fn: Gate(fn, description, defaults, batch, concurrency)
 
 
 _PARAMETER_TYPES: dict[type, str] = {
@@ -489,7 +608,7 @@ def _declared(name: str, value: object) -> dict[str, Any]:
     return {"name": name, "type": _PARAMETER_TYPES[of], "required": isinstance(value, type)}
 
 
-def _candidate(asked: dict[str, Any], directory: Path, parameters: Mapping[str, Any]) -> Candidate:
+def _candidate(asked: dict[str, Any], directory: Path, parameters: Mapping[str, Any], request: str = "") -> Candidate:
     return Candidate(
         index=asked["index"],
         scenario=Known(asked.get("scenario") or {}),
@@ -497,6 +616,7 @@ def _candidate(asked: dict[str, Any], directory: Path, parameters: Mapping[str, 
         labels=asked.get("labels") or {},
         members=_Files(directory, asked.get("files") or {}),
         parameters=parameters,
+        _request=request,
     )
 
 
@@ -522,7 +642,7 @@ def serve(program: Generator | Gate) -> None:
                     answers.write(text.encode() + b"\n")
                     answers.flush()
 
-            program._handle_requests(Questions(questions, answers.fileno()), say)
+            program._serve(Questions(questions, answers.fileno()), say)
     except BrokenPipeError:
         pass  # Hone has exited, so responses have no reader
 
@@ -546,6 +666,7 @@ def _draft(asked: dict[str, Any], unit: dict[str, Any], settings: Mapping[str, s
         labels=asked.get("labels") or {},
         campaign=unit.get("campaign", ""),
         settings=settings,
+        _request=unit.get("id", ""),
     )
 
 
@@ -569,6 +690,15 @@ def _standard_streams() -> Iterator[tuple[int, IO[bytes]]]:
             os.dup2(inherited_out, 1)
             sys.stdin.close()
             sys.stdin, sys.stdout = stdin, stdout
+
+
+def _check_concurrency(concurrency: object, batch: int) -> None:
+    if not isinstance(concurrency, int) or not 0 <= concurrency <= MAX_CONCURRENCY:
+        raise ValueError(
+            f"concurrency={concurrency!r}: expected the number of calls at a time, up to {MAX_CONCURRENCY}"
+        )
+    if concurrency and batch:
+        raise ValueError("a function takes a batch, or one sample with concurrency: leave batch or concurrency out")
 
 
 def _check_version(version: object) -> None:

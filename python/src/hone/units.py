@@ -19,8 +19,9 @@ from typing import Any
 
 from .blame import Blamed, Misshapen, blaming, explained, explained_sample
 from .contents import writer
+from .ratelimit import StillLimited
 
-__all__ = ["Units"]
+__all__ = ["Units", "members_of", "write"]
 
 WRITERS = min(8, os.cpu_count() or 1)
 """How many threads write a generator's files."""
@@ -75,6 +76,37 @@ class _Response:
 
     unit: Unit
     answer: Future[list[Future[dict[str, Any]]]] | dict[str, Any] | BaseException
+
+
+def members_of(fn: Callable[[Any], Any], index: int, sample: Mapping[str, Any] | Exception) -> Members | Exception:
+    """The writers of a sample's files, or its error."""
+    if isinstance(sample, Exception):
+        return sample
+    try:
+        with blaming(f"sample {index}", fn):
+            return {name: writer(name, value) for name, value in sample.items()}
+    except Blamed as error:
+        return error
+
+
+def write(
+    fn: Callable[[Any], Any], directory: Path, index: int, members: Members | Exception, *, partial: bool
+) -> dict[str, Any]:
+    """Writes a sample's files, and returns the response with their names. Only with ``partial`` may it be an error."""
+    try:
+        if isinstance(members, Exception):
+            raise members
+        with blaming(f"sample {index}", fn):
+            contents = {name: content() for name, content in members.items()}
+    except Exception as error:
+        if not partial:
+            raise
+        return explained_sample(index, error)
+    files = {name: f"{index}.{name}" for name in contents}
+    with blaming(f"sample {index}", fn):  # a full disk is not the sample's fault: it fails the unit
+        for name, content in contents.items():
+            (directory / files[name]).write_bytes(content)
+    return {"type": "sample", "index": index, "files": files}
 
 
 class Units:
@@ -175,6 +207,10 @@ class Units:
         """Makes a batch, and adds the results to ``made``."""
         try:
             samples = self._make([draft for _, draft in batch])
+        except StillLimited as error:
+            for unit, _ in batch:
+                unit.fail(error)
+            return
         except Exception as error:
             if len(batch) > 1 or isinstance(error, Misshapen):
                 self._split(batch, made, error)
@@ -183,7 +219,7 @@ class Units:
         for (unit, draft), sample in zip(batch, samples):
             if unit.error:
                 continue
-            members = self._members(draft.index, sample)
+            members = members_of(self._fn, draft.index, sample)
             if isinstance(members, Exception):
                 if not unit.works:
                     unit.failures.append(members)
@@ -214,35 +250,10 @@ class Units:
             if not part[0][0].error:
                 self._call(part, made)
 
-    def _members(self, index: int, sample: Mapping[str, Any] | Exception) -> Members | Exception:
-        if isinstance(sample, Exception):
-            return sample
-        try:
-            with blaming(f"sample {index}", self._fn):
-                return {name: writer(name, value) for name, value in sample.items()}
-        except Blamed as error:
-            return error
-
     def _submit_writes(self, unit: Unit, samples: Samples) -> list[Future[dict[str, Any]]]:
         """Submits the samples to the writer pool. Runs in that pool, so that the function need not wait for it."""
-        return [self._writers.submit(self._write, unit, index, members) for index, members in samples]
-
-    def _write(self, unit: Unit, index: int, members: Members | Exception) -> dict[str, Any]:
-        """Writes a sample's files, and returns the response with their names or the sample's error."""
-        if isinstance(members, Exception):
-            return explained_sample(index, members)
-        try:
-            with blaming(f"sample {index}", self._fn):
-                contents = {name: content() for name, content in members.items()}
-        except Blamed as error:
-            if not self._partial:
-                raise
-            return explained_sample(index, error)
-        files = {name: f"{index}.{name}" for name in members}
-        with blaming(f"sample {index}", self._fn):  # a full disk is not the sample's fault: it fails the unit
-            for name, content in contents.items():
-                (unit.directory / files[name]).write_bytes(content)
-        return {"type": "sample", "index": index, "files": files}
+        submit = self._writers.submit
+        return [submit(write, self._fn, unit.directory, *sample, partial=self._partial) for sample in samples]
 
     def _end(self) -> None:
         """Queues the final response of each finished unit."""

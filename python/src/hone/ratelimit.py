@@ -1,0 +1,106 @@
+"""Recognises a service's rate limit in an exception, and waits for it without failing the sample."""
+
+from __future__ import annotations
+
+import random
+import time
+from collections.abc import Iterable
+from contextlib import suppress
+
+from .blame import Blamed
+from .errors import _retry_after
+from .notices import report_waiting
+
+__all__ = ["Backoff", "RateLimited", "StillLimited", "requested_delay"]
+
+STATUSES = (429, 503, 529)
+"""Too Many Requests, Service Unavailable, and Anthropic's Overloaded."""
+FIRST_DELAY, LONGEST_DELAY = 1.0, 30.0
+"""The bounds of the exponential backoff, in seconds."""
+PATIENCE = 1800.0
+"""How long a sample is retried, in seconds. Then its request fails, so that another machine can try."""
+REPORT_AFTER, REPORT_EVERY = 5.0, 2.0
+"""Hone is told of a sample that has been rate limited for this many seconds, and then at this interval."""
+
+
+class RateLimited(Exception):
+    """Raise it in a generator or gate to have the sample retried later, at no cost of an attempt.
+
+    The errors of HTTP clients for status 429, 503 and 529 have the same effect. ``retry_after`` is the least delay, in
+    seconds.
+
+    >>> hone.RateLimited("the quota is used up", retry_after=20).retry_after
+    20
+    """
+
+    def __init__(self, reason: str = "", *, retry_after: float = 0.0) -> None:
+        super().__init__(reason)
+        self.retry_after = retry_after
+
+
+class StillLimited(Blamed):
+    """A rate limit has outlasted the patience. No sample is at fault."""
+
+
+def requested_delay(error: object) -> float | None:
+    """The delay that a rate limit asks for, or 0 if it names none. None if neither the error nor a cause is one."""
+    for _ in range(8):  # causes may form a cycle
+        if not isinstance(error, BaseException):
+            break
+        if isinstance(error, RateLimited):
+            return float(error.retry_after)
+        # openai, anthropic, aiohttp and urllib have these on the error; httpx and requests on its response.
+        for source in (error, getattr(error, "response", None)):
+            if any(_is_limit(getattr(source, name, None)) for name in ("status_code", "status", "code")):
+                return _delay_of(error) or _delay_of(getattr(error, "response", None))
+        error = error.__cause__
+    return None
+
+
+def _is_limit(status: object) -> bool:
+    return isinstance(status, int) and status in STATUSES
+
+
+def _delay_of(source: object) -> float:
+    with suppress(AttributeError):
+        header = str(source.headers.get("Retry-After") or "")  # type: ignore[attr-defined]
+        with suppress(ValueError):
+            return max(0.0, float(header))
+        return _retry_after(header)
+    return 0.0
+
+
+class Backoff:
+    """The delays between the retries of one call."""
+
+    def __init__(self) -> None:
+        self._since: float | None = None
+        self._bound = FIRST_DELAY
+        self.reason = ""
+        """The latest rate limit's message."""
+
+    def delay(self, error: Blamed) -> float:
+        """How long to wait after a rate limit. Raises :class:`StillLimited` once the patience has ended."""
+        now = time.monotonic()
+        self._since, self.reason = now if self._since is None else self._since, error.reason
+        left = self._since + PATIENCE - now
+        if left <= 0:
+            raise StillLimited(f"rate limited for {PATIENCE / 60:g} minutes", error.reason) from error.__cause__
+        jittered = self._bound * random.SystemRandom().uniform(0.5, 1)  # leaves the function's own generator alone
+        self._bound = min(2 * self._bound, LONGEST_DELAY)
+        return min(left, max(jittered, requested_delay(error) or 0))
+
+    def lasts(self) -> bool:
+        """Whether the rate limit has lasted long enough to be reported."""
+        return self._since is not None and time.monotonic() - self._since >= REPORT_AFTER
+
+    def sleep(self, error: Blamed, requests: Iterable[str]) -> None:
+        """Blocks for the next delay, and keeps the requests from timing out."""
+        until, requests = time.monotonic() + self.delay(error), set(requests)
+        while (left := until - time.monotonic()) > 0:
+            for request in requests if self.lasts() else ():
+                report_waiting(request, self.reason)
+            time.sleep(min(left, REPORT_EVERY))
+
+
+RateLimited.__module__ = "hone"
