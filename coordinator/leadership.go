@@ -40,6 +40,14 @@ func (l *Leadership) Obstacles(s *state.State, campaign *loop.Campaign) *leader.
 	return &o
 }
 
+// Queued returns the number of a campaign's samples that await the gates; 0 on a follower.
+func (l *Leadership) Queued(campaign string) uint64 {
+	if l == nil {
+		return 0
+	}
+	return l.l.Queued(campaign)
+}
+
 // Delivered returns the bytes that workers have delivered in this term; zero on a follower.
 func (l *Leadership) Delivered() leader.Delivered {
 	if l == nil {

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hone/coordinator/budget"
 	"hone/coordinator/leader"
 	"hone/coordinator/operations"
 	"hone/coordinator/schedule"
@@ -248,7 +249,7 @@ func (t *term) plan(ctx context.Context) error {
 const reportEvery = 5 * time.Second
 
 // report replicates the meter readings that no commit carries: failed units and wasted work (C14). It also pauses
-// campaigns whose generator keeps failing.
+// campaigns whose generator keeps failing, or that would exceed a budget (C36).
 func (t *term) report(ctx context.Context) error {
 	ticker := time.NewTicker(reportEvery)
 	defer ticker.Stop()
@@ -259,10 +260,15 @@ func (t *term) report(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 		var readings []state.Meter
-		var pauses []*state.SteerCampaign
+		var pauses, overBudget []*state.SteerCampaign
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 			readings, pauses = l.Report(s, now), l.Pauses(s, now)
+			overBudget = budget.Read(s, now, l.Queued).Pauses()
 		})
+		for _, pause := range overBudget {
+			_, err := t.c.node.Propose(ctx, state.Command{SteerCampaign: pause})
+			t.c.log.Warn("pausing a campaign that would exceed a budget", "campaign", pause.Campaign, "why", pause.Reason, "error", err)
+		}
 		for _, pause := range pauses {
 			_, err := t.c.node.Propose(ctx, state.Command{SteerCampaign: pause})
 			t.c.log.Warn("pausing a campaign whose generator keeps failing", "campaign", pause.Campaign, "why", pause.Reason,

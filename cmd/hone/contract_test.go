@@ -194,6 +194,8 @@ func TestContract(t *testing.T) {
 		}
 		return answer.StatusCode, answer.Header.Get("Content-Type"), text
 	}
+	chat := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer chat.Close()
 	status, _, document := send("GET", "/openapi.json", "", "")
 	if status != http.StatusOK {
 		t.Fatal(status)
@@ -480,6 +482,20 @@ func TestContract(t *testing.T) {
 		{"GET /readyz", "/readyz?leader", "", "", 200},
 		{"GET /readyz", "/readyz?leader=no", "", "", 422},
 		{"GET /metrics", "/metrics", "", "", 200},
+		{"POST /v1/budgets", "/v1/budgets", jsonType, `{"owner":"ann","limit_micros":1000000,"currency":"USD","per":"year"}`, 200},
+		{"POST /v1/budgets", "/v1/budgets", jsonType, `{"limit_micros":1000000,"currency":"EUR","per":"year"}`, 409},
+		{"GET /v1/budgets", "/v1/budgets", "", "", 200},
+		{"DELETE /v1/budgets", "/v1/budgets?owner=ann", "", "", 200},
+		{"GET /v1/costs", "/v1/costs?period=all&by=owner,campaign,slice,cause", "", "", 200},
+		{"GET /v1/costs", "/v1/costs?period=soon", "", "", 422},
+		{"GET /v1/attention", "/v1/attention", "", "", 200},
+		{"POST /v1/webhooks/{name}", "/v1/webhooks/team", jsonType, `{"url":"` + chat.URL + `","secret":"whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYX"}`, 200},
+		{"POST /v1/webhooks/{name}", "/v1/webhooks/team", jsonType, `{"url":"` + chat.URL + `","secret":"short"}`, 422},
+		{"POST /v1/webhooks/{name}/test", "/v1/webhooks/team/test", "", "", 200},
+		{"POST /v1/webhooks/{name}/test", "/v1/webhooks/none/test", "", "", 404},
+		{"GET /v1/webhooks", "/v1/webhooks", "", "", 200},
+		{"DELETE /v1/webhooks/{name}", "/v1/webhooks/team", "", "", 200},
+		{"DELETE /v1/webhooks/{name}", "/v1/webhooks/-", "", "", 422},
 		{"GET /v1/demand", "/v1/demand?generator=none", "", "", 200},
 		{"GET /v1/demand", "/v1/demand", "", "", 422},
 		{"GET /v1/machines", "/v1/machines?pool=spot,count:3,price:1", "", "", 200},
@@ -544,6 +560,7 @@ func TestContract(t *testing.T) {
 
 	// These take nothing that could be wrong.
 	refusesNothing := []string{"GET /v1/spaces", "GET /v1/policies", "GET /v1/campaigns", "GET /v1/gates", "GET /v1/datasets", "GET /v1/models", "GET /v1/status",
+		"GET /v1/budgets", "DELETE /v1/budgets", "GET /v1/attention", "GET /v1/webhooks",
 		"GET /v1/operations", "GET /v1/node", "GET /healthz", "GET /metrics", "GET /v1/cluster", "GET /v1/cluster/snapshot", "POST /v1/cluster/verify", "POST /v1/cluster/clock"}
 	for path, methods := range held.paths {
 		for method := range methods {

@@ -12,7 +12,9 @@ import (
 
 	"hone/api"
 	"hone/coordinator/httpapi/apidocs"
+	"hone/coordinator/httpapi/attention"
 	"hone/coordinator/httpapi/browse"
+	"hone/coordinator/httpapi/budgets"
 	"hone/coordinator/httpapi/campaigns"
 	"hone/coordinator/httpapi/cluster"
 	"hone/coordinator/httpapi/datasets"
@@ -64,6 +66,8 @@ var tags = []*huma.Tag{
 	{Name: "Review", Description: "Queue samples for human review, and record verdicts."},
 	{Name: "Outcomes", Description: "Per-example evaluation results of models."},
 	{Name: "Models", Description: "Model versions that have outcomes. Sealing one advances the campaigns that learn from it."},
+	{Name: "Budgets", Description: "Spending limits per owner and for the installation, and cost reports."},
+	{Name: "Attention", Description: "What needs a person, and the webhooks that announce it."},
 	{Name: "Queries", Description: "Read-only SQL over samples, outcomes and campaigns."},
 	{Name: "Lake", Description: "The object store that holds all bulk data."},
 	{Name: "Operations", Description: "Long-running operations, which continue after the client disconnects."},
@@ -127,5 +131,7 @@ func Register(to huma.API, o Options) {
 	datasets.Register(to, s)
 	reviews.Register(to, s)
 	browse.Register(to, s)
+	budgets.Register(to, s)
+	attention.Register(to, s)
 	cluster.Register(to, s)
 }

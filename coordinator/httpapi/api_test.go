@@ -285,6 +285,8 @@ func TestOpenAPI(t *testing.T) {
 			"/v1/spaces": {"get", "post"}, "/v1/spaces/{name}": {"get"}, "/v1/spaces/{name}/drift": {"get"}, "/v1/campaigns/{name}/gaps": {"get"}, "/v1/spaces/{name}/retarget": {"post"}, "/v1/campaigns/{name}/space": {"post"}, "/v1/policies": {"get", "post"}, "/v1/policies/{name}": {"get"},
 			"/v1/policies/{name}/history": {"get"}, "/v1/policies/{name}/diff": {"get"}, "/v1/policies/{name}/rollback": {"post"}, "/v1/policies/{name}/canary": {"get"}, "/v1/policies/{name}/promote": {"post"}, "/v1/policies/{name}/withdraw": {"post"}, "/v1/policies/{name}/pin": {"post"},
 			"/v1/policies/{name}/unpin": {"post"}, "/v1/policies/{name}/ban": {"post"}, "/v1/policies/{name}/unban": {"post"}, "/v1/campaigns/{name}/policy": {"post"},
+			"/v1/budgets": {"delete", "get", "post"}, "/v1/costs": {"get"}, "/v1/attention": {"get"},
+			"/v1/webhooks": {"get"}, "/v1/webhooks/{name}": {"delete", "post"}, "/v1/webhooks/{name}/test": {"post"},
 			"/v1/campaigns": {"get", "post"}, "/v1/campaigns/{name}": {"get"},
 			"/v1/workers/{name}/hold": {"post"}, "/v1/workers/{name}/drain": {"post"}, "/v1/workers/{name}/release": {"post"},
 			"/v1/campaigns/{name}/pause": {"post"}, "/v1/campaigns/{name}/resume": {"post"}, "/v1/campaigns/{name}/close": {"post"},
@@ -331,7 +333,7 @@ func TestOpenAPI(t *testing.T) {
 						t.Errorf("%s %s: %s is described as %s", method, path, status, o.Responses[status])
 					}
 				}
-				takesNothing := method == "get" || method == "delete" || strings.HasSuffix(path, "/replay") || strings.HasSuffix(path, "/vote") || strings.HasSuffix(path, "/verify") || strings.HasSuffix(path, "/clock")
+				takesNothing := method == "get" || method == "delete" || strings.HasSuffix(path, "/replay") || strings.HasSuffix(path, "/test") || strings.HasSuffix(path, "/vote") || strings.HasSuffix(path, "/verify") || strings.HasSuffix(path, "/clock")
 				if takesNothing != (o.RequestBody == nil) {
 					t.Errorf("%s %s: request body %+v", method, path, o.RequestBody)
 				}

@@ -146,3 +146,11 @@ func (l *Leader) awaitsVerdict(from *session) bool {
 	}
 	return false
 }
+
+// Queued returns the number of a campaign's samples that are generated and charged, but still await the gates.
+func (l *Leader) Queued(campaign string) uint64 {
+	if known := l.campaignInfos[campaign]; known != nil {
+		return uint64(max(0, known.queued))
+	}
+	return 0
+}

@@ -89,6 +89,8 @@ func (b *builder) add(r *record) error {
 		return nil
 	case r.Node != nil:
 		return b.addNode(r.Node)
+	case r.Budgeting != nil:
+		return b.addBudgeting(r.Budgeting)
 	case r.Worker != nil:
 		return b.addWorker(r.Worker)
 	case r.Hold != nil:

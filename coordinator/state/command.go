@@ -46,6 +46,9 @@ type Command struct {
 	RetireDataset     *RetireDataset     `cbor:"33,keyasint,omitempty"`
 	NoteTraining      *NoteTraining      `cbor:"34,keyasint,omitempty"`
 	RegisterClasses   *RegisterClasses   `cbor:"35,keyasint,omitempty"`
+	SetBudget         *SetBudget         `cbor:"65,keyasint,omitempty"`
+	PutWebhook        *PutWebhook        `cbor:"66,keyasint,omitempty"`
+	Announce          *Announce          `cbor:"67,keyasint,omitempty"`
 	Deduplicate       *Deduplicate       `cbor:"40,keyasint,omitempty"`
 	RecordReviews     *RecordReviews     `cbor:"45,keyasint,omitempty"`
 }

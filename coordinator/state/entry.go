@@ -58,6 +58,7 @@ func (c *Command) set() int {
 		c.CreateTokens != nil, c.EndTokens != nil, c.AssignOwner != nil, c.Note != nil,
 		c.RegisterGenerator != nil, c.OpenRound != nil, c.Commit != nil, c.Append != nil, c.Deduplicate != nil,
 		c.SealModel != nil, c.Publish != nil, c.Revoke != nil, c.RaiseEpoch != nil,
+		c.SetBudget != nil, c.PutWebhook != nil, c.Announce != nil,
 		c.SteerCampaign != nil, c.ExtendCampaign != nil, c.GiveUp != nil, c.Import != nil, c.AdoptPolicy != nil,
 		c.ProposeRound != nil, c.RuleProposal != nil, c.RegisterNode != nil, c.ForgetNode != nil, c.RaiseVersion != nil,
 		c.Account != nil, c.Compact != nil, c.Checkpoint != nil, c.VoidOutcomes != nil, c.FinishRank != nil, c.ChangeGates != nil, c.SteerWorker != nil, c.HoldWorker != nil, c.ChangeTerms != nil, c.AdoptSpace != nil, c.RetireDataset != nil, c.NoteTraining != nil, c.RegisterClasses != nil, c.RecordReviews != nil} {

@@ -73,7 +73,10 @@ func (s *State) note(readings []Meter) {
 		if c := s.campaigns[r.Campaign]; c == nil || !c.meters.rises(r) {
 			continue
 		}
-		s.ownCampaign(r.Campaign).meters.note(*r)
+		c := s.ownCampaign(r.Campaign)
+		before := c.meters.spent
+		c.meters.note(*r)
+		s.charge(c, before, MonthOf(s.last))
 	}
 }
 

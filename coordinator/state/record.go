@@ -25,9 +25,10 @@ type record struct {
 	Assignment *Assignment  `cbor:"51,keyasint,omitempty"`
 	AuditLog   []AuditEntry `cbor:"52,keyasint,omitempty"`
 	// Forgotten are the instances of nodes that were removed.
-	Forgotten []string       `cbor:"15,keyasint,omitempty"`
-	Worker    *SteeredWorker `cbor:"16,keyasint,omitempty"`
-	Hold      *Hold          `cbor:"17,keyasint,omitempty"`
+	Forgotten []string         `cbor:"15,keyasint,omitempty"`
+	Budgeting *budgetingRecord `cbor:"65,keyasint,omitempty"`
+	Worker    *SteeredWorker   `cbor:"16,keyasint,omitempty"`
+	Hold      *Hold            `cbor:"17,keyasint,omitempty"`
 	// Classes holds all classes of one space. These records follow the generators.
 	Classes *RegisterClasses `cbor:"18,keyasint,omitempty"`
 	// Review belongs to the preceding campaign, and follows its proposals.

@@ -29,6 +29,7 @@ func (s *State) Snapshot() *Frozen {
 	f.state.generators = maps.Clone(s.generators)
 	f.state.classes = maps.Clone(s.classes)
 	f.state.campaigns = maps.Clone(s.campaigns)
+	f.state.budgeting = s.budgeting.clone()
 	f.state.models = maps.Clone(s.models)
 	f.state.datasets = maps.Clone(s.datasets)
 	f.state.access = s.access.frozen()
@@ -152,6 +153,7 @@ func (s *State) records(emit func(*record) error) error {
 	for piece := range s.auditLog.pieces {
 		e.put(&record{AuditLog: piece})
 	}
+	e.budgeting(s)
 	for _, w := range s.SteeredWorkers() {
 		e.put(&record{Worker: &w})
 	}

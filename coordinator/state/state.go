@@ -36,6 +36,8 @@ type State struct {
 	// forgotten holds the instance IDs of removed nodes, oldest first.
 	forgotten []string
 
+	budgeting budgeting
+
 	// workers holds the workers that users have held, drained or released.
 	workers map[string]SteeredWorker
 	// holds lists the leader's automatic holds, oldest first. The slice is replaced, never modified.
@@ -65,7 +67,7 @@ func New(clusterID string) *State { return newSized(clusterID, RememberedKeys) }
 
 func newSized(clusterID string, remembered int) *State {
 	return &State{
-		cluster: clusterID, epoch: 1, version: FirstVersion,
+		cluster: clusterID, epoch: 1, version: FirstVersion, budgeting: newBudgeting(),
 		spaces: map[string][]SpaceVersion{}, policies: map[string][]PolicyVersion{},
 		generators: map[string][]loop.Generator{}, classes: map[string][]loop.ObjectClass{}, campaigns: map[string]*campaign{},
 		access: newAccess(),
@@ -138,6 +140,12 @@ func (s *State) apply(c *Command) Event {
 		return s.steerWorker(c.SteerWorker)
 	case c.HoldWorker != nil:
 		return s.holdWorker(c.HoldWorker)
+	case c.SetBudget != nil:
+		return s.setBudget(c.SetBudget)
+	case c.PutWebhook != nil:
+		return s.putWebhook(c.PutWebhook)
+	case c.Announce != nil:
+		return s.announce(c.Announce)
 	case c.GiveUp != nil:
 		return s.giveUp(c.GiveUp)
 	case c.Import != nil:

@@ -14,6 +14,7 @@ type twin struct {
 	access twinAccess
 
 	nodes     twinNodes
+	budgets   twinBudgets
 	workers   map[string]SteeredWorker
 	held      map[string]bool // by Hone
 	campaigns map[string]*twinCampaign
@@ -214,6 +215,8 @@ func (w *twin) apply(c Command) (event Event, refused bool) {
 		return w.steerWorker(c.SteerWorker)
 	case c.HoldWorker != nil:
 		return w.holdWorker(c.HoldWorker), false
+	case c.SetBudget != nil, c.PutWebhook != nil, c.Announce != nil:
+		return w.budgets.apply(c)
 	case c.GiveUp != nil:
 		return w.giveUp(c.GiveUp)
 	case c.Import != nil:

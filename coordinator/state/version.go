@@ -41,6 +41,8 @@ const (
 	Authenticating = 5
 	// Usage adds the usage that generators and gates report, and its prices.
 	Usage = 5
+	// Budgeting adds budgets, the ledger of monthly spending, and webhooks.
+	Budgeting = 5
 	// GatePool adds gate machines: their holds, and their names in rows.
 	GatePool = 5
 	// Deltas adds dataset versions that are stored as their difference from an earlier one.
@@ -97,6 +99,8 @@ func (c *Command) Needs() int {
 		return Deduplicating
 	case c.Revoke != nil && c.Revoke.Revise, c.Publish != nil && c.Publish.Revises != 0, c.RegisterClasses != nil, c.CreateCampaign != nil && c.CreateCampaign.Campaign.GeneratorVersion != "":
 		return Revising
+	case c.SetBudget != nil, c.PutWebhook != nil, c.Announce != nil:
+		return Budgeting
 	case c.HoldWorker != nil && c.HoldWorker.Gate != "":
 		return GatePool
 	case c.VoidOutcomes != nil, c.FinishRank != nil, c.SealModel != nil && len(c.SealModel.Partial) > 0:
@@ -175,7 +179,10 @@ func (s *State) raiseVersion(c *RaiseVersion) Event {
 		return *refused(Conflict, "to", "%s not encoding version %d", understand(behind), c.To).
 			remedy("upgrade them first, or remove them: hone cluster remove NODE")
 	}
-	s.version = c.To
+	hadLedger := s.version >= Budgeting
+	if s.version = c.To; !hadLedger {
+		s.openLedger()
+	}
 	return VersionRaised{Version: s.version}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/analysiscmd"
+	"hone/internal/cli/budgetcmd"
 	"hone/internal/cli/campaigncmd"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/datacmd"
@@ -71,6 +72,8 @@ func CommandGroups() []CommandGroup {
 			worker.Command(),
 			fleetcmd.WorkerCommand(),
 			fleetcmd.StatusCommand(),
+			budgetcmd.BudgetCommand(),
+			budgetcmd.WebhookCommand(),
 			fleetcmd.FleetCommand(),
 			servercmd.ClusterCommand(),
 			servercmd.LakeCommand(),

@@ -17,7 +17,10 @@ import (
 	"hone/analytics"
 	"hone/coordinator"
 	"hone/coordinator/httpapi"
+	"hone/coordinator/httpapi/attention"
+	"hone/coordinator/httpapi/route"
 	"hone/coordinator/replica"
+	"hone/coordinator/webhook"
 	"hone/gate"
 	"hone/gpuworker"
 	"hone/ingest"
@@ -195,7 +198,10 @@ func Run(ctx context.Context, o Options) (err error) {
 
 	mux, requests := http.NewServeMux(), httpapi.NewRequestLog(o.Logger)
 	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies())
+	waiting := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Logger: o.Logger}))
+	announcer := webhook.New(webhook.Options{Leader: coord, Log: node, Items: waiting.List, Logger: o.Logger})
 	httpapi.Register(routes, httpapi.Options{
+		Webhooks:    announcer,
 		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{view},
 		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: secure.caFile(), Responses: requests.Responses, Disk: disk.Usage,
 	})
@@ -232,6 +238,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		func(ctx context.Context) error { return store.Keep(ctx, node.Cluster()) },
 		func(ctx context.Context) error { return describeLake(ctx, coord, store, o.Logger) },
 		func(ctx context.Context) error { return secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
+		announcer.Run,
 		coordinator.PaceGarbage,
 		intake.Run,
 		hub.Run,

@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/budget"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
 	"hone/coordinator/replica"
@@ -60,6 +61,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		return api.Put{}, err
 	}
 	c.Node.View(func(s *state.State) {
+		budget.DefaultPrice(s, &campaign)
 		if len(campaign.Make) > 0 {
 			return
 		}
@@ -96,7 +98,11 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		}
 	}
 	command.Campaign = campaign
-	event, err := c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
+	var event state.Event
+	err = c.withinBudgets(ctx, func(b *budget.Book) error { return b.Create(&command.Campaign) }, func() (err error) {
+		event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
+		return err
+	})
 	if err != nil {
 		if errors.Is(err, replica.ErrStale) {
 			err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
@@ -108,6 +114,22 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		gates.Status(space, campaign.Gates, campaign.Gating(), true) // load references while the first units are generated
 	}
 	return api.Put{Name: created.Name, Version: created.Version, Created: created.Created}, nil
+}
+
+// withinBudgets makes a change if the budgets admit it. Such changes take turns, so two cannot reserve the same money
+// (C36).
+func (c *routes) withinBudgets(ctx context.Context, admit func(*budget.Book) error, change func() error) (err error) {
+	select {
+	case c.admitting <- struct{}{}:
+		defer func() { <-c.admitting }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) { err = admit(budget.Read(s, time.Now(), l.Queued)) })
+	if err != nil {
+		return err
+	}
+	return change()
 }
 
 // campaignDocument is the request to create a campaign.

@@ -13,6 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/coordinator/budget"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
@@ -49,13 +50,19 @@ func (c *routes) steer(to huma.API) {
 			if in.Body != nil {
 				command.Author, command.Reason = in.Body.Author, in.Body.Reason
 			}
-			_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
-				now, _ := s.Steered(in.Name)
-				next := command
-				next.Version = now.Version()
-				return state.Command{SteerCampaign: &next}, nil
-			})
-			return c.steered(ctx, in.Name, err)
+			steer := func() error {
+				_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+					now, _ := s.Steered(in.Name)
+					next := command
+					next.Version = now.Version()
+					return state.Command{SteerCampaign: &next}, nil
+				})
+				return err
+			}
+			if r.to == state.Running {
+				return c.steered(ctx, in.Name, c.withinBudgets(ctx, func(b *budget.Book) error { return b.Resume(in.Name) }, steer))
+			}
+			return c.steered(ctx, in.Name, steer())
 		}))
 	}
 	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/extend", "extend-campaign", "Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner)
@@ -90,16 +97,19 @@ func (c *routes) steered(ctx context.Context, name string, err error) (api.Campa
 // extendCampaign computes new totals from one version of the campaign and proposes them for that version only, so
 // that concurrent extensions never overwrite each other.
 func (c *routes) extendCampaign(ctx context.Context, in *extension) (api.Campaign, error) {
+	var command state.Command
 	var err error
-	if in.Body.Version == 0 {
-		_, err = c.Node.ProposeAnew(ctx, in.command)
-	} else {
-		var command state.Command
-		c.Node.View(func(s *state.State) { command, err = in.command(s) })
-		if err == nil {
+	if c.Node.View(func(s *state.State) { command, err = in.command(s) }); err != nil {
+		return api.Campaign{}, err
+	}
+	err = c.withinBudgets(ctx, func(b *budget.Book) error { return b.Extend(command.ExtendCampaign) }, func() (err error) {
+		if in.Body.Version == 0 {
+			_, err = c.Node.ProposeAnew(ctx, in.command)
+		} else {
 			_, err = c.Node.Propose(ctx, command)
 		}
-	}
+		return err
+	})
 	return c.steered(ctx, in.Name, err)
 }
 

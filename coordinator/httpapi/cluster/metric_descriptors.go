@@ -44,6 +44,18 @@ var (
 		"Number of campaigns that lease no units because they have reached --staging-limit.")
 	deliveredBytesMetric = newMetric("hone_delivered_bytes_total", prometheus.CounterValue, leaderOnly,
 		"Total size of the samples delivered to this leader, by upload route: direct (into the lake) or leader.", "route")
+	budgetLimitMetric = newMetric("hone_budget_limit", prometheus.GaugeValue, leaderOnly,
+		"A budget's limit for the current month or year. The installation's budget has no owner.", "owner", "currency")
+	budgetSpentMetric = newMetric("hone_budget_spent", prometheus.GaugeValue, leaderOnly,
+		"Money spent of a budget in the current month or year.", "owner", "currency")
+	budgetReservedMetric = newMetric("hone_budget_reserved", prometheus.GaugeValue, leaderOnly,
+		"Money that a budget's running campaigns are still expected to spend.", "owner", "currency")
+	budgetForecastMetric = newMetric("hone_budget_forecast", prometheus.GaugeValue, leaderOnly,
+		"Money that is expected to be spent of a budget by the end of the current month or year.", "owner", "currency")
+	webhookFailuresMetric = newMetric("hone_webhook_failures_total", prometheus.CounterValue, leaderOnly,
+		"Total number of messages that a webhook did not acknowledge, since the node started.", "webhook")
+	webhookPendingMetric = newMetric("hone_webhook_pending", prometheus.GaugeValue, leaderOnly,
+		"Number of announcements that a webhook has not acknowledged yet.", "webhook")
 	workersMetric = newMetric("hone_workers", prometheus.GaugeValue, leaderOnly,
 		"Number of connected workers, by health status: sound (healthy), doubted (suspect), held (cordoned), on trial (on probation) or draining.", "standing")
 	slotsMetric = newMetric("hone_slots", prometheus.GaugeValue, leaderOnly,

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -16,6 +17,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/budget"
 	"hone/coordinator/httpapi/campaigns"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
@@ -122,6 +124,26 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 	slotsMetric.emit(to, slots)
 	slotsBusyMetric.emit(to, busy)
 	g.collectGatePool(to)
+	g.collectBudgets(to)
+}
+
+func (g collector) collectBudgets(to chan<- prometheus.Metric) {
+	var budgets []budget.Status
+	var webhooks []state.Webhook
+	g.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		budgets, webhooks = budget.Read(s, time.Now(), l.Queued).Statuses, s.Webhooks()
+	})
+	for _, b := range budgets {
+		budgetLimitMetric.emit(to, float64(b.Micros)/1e6, b.Owner, b.Currency)
+		budgetSpentMetric.emit(to, float64(b.Spent)/1e6, b.Owner, b.Currency)
+		budgetReservedMetric.emit(to, float64(b.Reserved)/1e6, b.Owner, b.Currency)
+		budgetForecastMetric.emit(to, float64(b.Forecast)/1e6, b.Owner, b.Currency)
+	}
+	for _, w := range webhooks {
+		status := g.Webhooks.Status(w.Name)
+		webhookFailuresMetric.emit(to, float64(status.Failures), w.Name)
+		webhookPendingMetric.emit(to, float64(status.Pending), w.Name)
+	}
 }
 
 func (g collector) collectDisk(to chan<- prometheus.Metric, leads bool) {

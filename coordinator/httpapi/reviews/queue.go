@@ -271,3 +271,17 @@ func (q *queue) item(e *entry) (api.ReviewItem, error) {
 func compareNames(a, b loop.Name) int {
 	return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Domain, b.Domain), cmp.Compare(a.Component, b.Component), cmp.Compare(a.Index, b.Index), cmp.Compare(a.Attempt, b.Attempt))
 }
+
+// Flagged counts the samples of a campaign that its gates have queued for review, and that have no verdict.
+func Flagged(ctx context.Context, s *route.Server, campaign string) (n int, err error) {
+	q, err := (&routes{s}).read(ctx, campaign, nil)
+	if err != nil {
+		return 0, err
+	}
+	for _, e := range q.entries {
+		if e.review == nil && (slices.Contains(e.queues, api.QueueUncalibrated) || slices.Contains(e.queues, api.QueueSuspectedLabel)) {
+			n++
+		}
+	}
+	return n, nil
+}

@@ -10,6 +10,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/coordinator/webhook"
 	"hone/loop"
 )
 
@@ -26,6 +27,8 @@ type Options struct {
 	Responses func() map[int]uint64
 	// Disk returns the cached disk usage, or nil. It may be nil.
 	Disk func() *api.Disk
+	// Webhooks sends the announcements. If it is nil, webhooks can be stored, but nothing is sent.
+	Webhooks *webhook.Announcer
 	// Version is the build version.
 	Version string
 	// Started is when the node started. The status route reports the uptime from it.

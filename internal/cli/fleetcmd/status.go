@@ -31,7 +31,12 @@ func StatusCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return cmdutil.Show(c, s, func(w io.Writer) { writeStatus(w, &s) })
+			return cmdutil.Show(c, s, func(w io.Writer) {
+				writeStatus(w, &s)
+				if list, err := cmdutil.NewClient(c).Attention(c.Context); err == nil { // older servers have no such list
+					writeAttention(w, list.Items)
+				}
+			})
 		},
 	}
 }
@@ -93,6 +98,15 @@ func diskByKind(uses []api.DiskUse) string {
 		return "empty"
 	}
 	return humanize.Size(total) + " (" + strings.Join(parts, ", ") + ")"
+}
+
+func writeAttention(w io.Writer, items []api.Attention) {
+	if len(items) > 0 {
+		fmt.Fprintln(w, "\nNeeds attention:")
+	}
+	for _, item := range items {
+		fmt.Fprintf(w, "   %s → %s\n", humanize.Printable(item.Summary), humanize.Printable(item.Command))
+	}
 }
 
 func writeWorkers(w io.Writer, workers []api.Worker) {

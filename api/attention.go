@@ -1,0 +1,93 @@
+package api
+
+import (
+	"context"
+	"net/http"
+)
+
+// The kinds of [Attention].
+const (
+	AttentionBudget   = "budget"
+	AttentionPaused   = "paused"
+	AttentionStalled  = "stalled"
+	AttentionDeadline = "deadline"
+	AttentionProposal = "proposal"
+	AttentionReview   = "review"
+	AttentionWorker   = "worker"
+)
+
+// Attention is something that needs a person.
+type Attention struct {
+	ID       string `json:"id" example:"proposal/night-shift/2/0" doc:"Stays the same until the matter is resolved, even if its figures change"`
+	Kind     string `json:"kind" enum:"budget,paused,stalled,deadline,proposal,review,worker" doc:"budget: 80% or all of one is spent. paused: a campaign is paused. stalled: a running campaign lacks a worker or gate. deadline: one is at risk or missed. proposal: a round awaits approval. review: samples await verdicts. worker: a worker or gate machine is held"`
+	Summary  string `json:"summary" doc:"One sentence of plain text"`
+	Command  string `json:"command" example:"hone round preview night-shift" doc:"The command to start with"`
+	Campaign string `json:"campaign,omitempty"`
+	Round    int    `json:"round,omitempty"`
+	Worker   string `json:"worker,omitempty"`
+	Owner    string `json:"owner,omitempty" doc:"The owner of the campaign or budget"`
+	Since    string `json:"since,omitempty" format:"date-time" doc:"Omitted if unknown"`
+}
+
+// AttentionList is the response to GET /v1/attention, sorted by kind and ID.
+type AttentionList struct {
+	Items []Attention `json:"items"`
+}
+
+// The formats of a webhook's messages.
+const (
+	WebhookJSON       = "json"
+	WebhookSlack      = "slack"
+	WebhookDiscord    = "discord"
+	WebhookTeams      = "teams"
+	WebhookGoogleChat = "google-chat"
+)
+
+// PutWebhook is a request to create or replace a webhook.
+type PutWebhook struct {
+	URL    string `json:"url" doc:"An http or https URL. No route returns it"`
+	Secret string `json:"secret" doc:"The signing secret: whsec_ and 24 to 64 bytes in base64, as in Standard Webhooks. No route returns it"`
+	Format string `json:"format,omitempty" enum:"json,slack,discord,teams,google-chat" doc:"Default: json"`
+	Owner  string `json:"owner,omitempty" maxLength:"128" doc:"Announce only what concerns this owner's campaigns and budget"`
+}
+
+// Webhook is the status of a webhook.
+type Webhook struct {
+	Name      string `json:"name"`
+	Format    string `json:"format"`
+	Owner     string `json:"owner,omitempty"`
+	Delivered string `json:"delivered,omitempty" format:"date-time" doc:"When it last acknowledged an announcement"`
+	Pending   int    `json:"pending" doc:"Announcements that it has not acknowledged yet"`
+	Problem   string `json:"problem,omitempty" doc:"Why the last message failed, if it did"`
+}
+
+// WebhookList is the response to GET /v1/webhooks, sorted by name.
+type WebhookList struct {
+	Webhooks []Webhook `json:"webhooks"`
+}
+
+// Attention lists what needs a person.
+func (c *Client) Attention(ctx context.Context) (AttentionList, error) {
+	return get[AttentionList](ctx, c, "/v1/attention", nil)
+}
+
+// Webhooks lists the webhooks.
+func (c *Client) Webhooks(ctx context.Context) (WebhookList, error) {
+	return get[WebhookList](ctx, c, "/v1/webhooks", nil)
+}
+
+// PutWebhook creates or replaces a webhook.
+func (c *Client) PutWebhook(ctx context.Context, name string, w PutWebhook) (Webhook, error) {
+	return postJSON[Webhook](ctx, c, segments("v1", "webhooks", name), w)
+}
+
+// DeleteWebhook removes a webhook, and returns the remaining ones.
+func (c *Client) DeleteWebhook(ctx context.Context, name string) (out WebhookList, err error) {
+	err = c.call(ctx, request{method: http.MethodDelete, path: segments("v1", "webhooks", name)}, &out)
+	return out, err
+}
+
+// TestWebhook sends a test message. The result's Problem is set if the endpoint did not acknowledge it.
+func (c *Client) TestWebhook(ctx context.Context, name string) (Webhook, error) {
+	return postJSON[Webhook](ctx, c, segments("v1", "webhooks", name, "test"), struct{}{})
+}

@@ -1,0 +1,152 @@
+package budget
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// DefaultPrice gives a campaign without a price that of its owner's budget, or else that of the installation's. If the
+// campaign exists, it keeps the price that it got, so that a repeated request stays a duplicate.
+func DefaultPrice(s *state.State, c *loop.Campaign) {
+	if c.Price.Known() {
+		return
+	}
+	if existing, ok := s.Asked(c.Name); ok {
+		c.Price = existing.Price
+		return
+	}
+	for _, b := range s.Budgets() { // the installation's comes first
+		if b.GPUHour > 0 && (b.Owner == "" || b.Owner == c.Owner) {
+			c.Price = loop.Price{GPUHour: b.GPUHour, Currency: b.Currency}
+		}
+	}
+}
+
+// Create returns an error if a new campaign would exceed a budget (C36). A campaign that exists is admitted: the request
+// is a retry.
+func (b *Book) Create(c *loop.Campaign) error {
+	if b.find(c.Name) != nil {
+		return nil
+	}
+	return cmp.Or(b.checkPrice(c), b.admit(c, 0, b.reservation(&state.Campaign{Campaign: c})))
+}
+
+// Extend returns an error if an extension would exceed a budget. One that needs no more money is always admitted, and a
+// paused campaign is checked when it is resumed.
+func (b *Book) Extend(e *state.ExtendCampaign) error {
+	c := b.find(e.Campaign)
+	if c == nil || c.State == state.Closed {
+		return nil
+	}
+	asked, extended := *c.Campaign, *c
+	asked.Samples, asked.Rounds, asked.Money, extended.Campaign = e.Samples, e.Rounds, cmp.Or(e.Money, asked.Money), &asked
+	grows := asked.Samples > c.Campaign.Samples || asked.Rounds > c.Campaign.Rounds
+	if err := b.checkPrice(&asked); err != nil && grows {
+		return err
+	}
+	held, needed := uint64(0), b.reservation(&extended)
+	if c.State == state.Running {
+		held = b.reservation(c)
+	}
+	if c.Steered.To == state.Paused || !grows && (needed <= held || c.State != state.Running) {
+		return nil
+	}
+	return b.admit(&asked, held, needed)
+}
+
+// Resume returns an error if a paused campaign would exceed a budget.
+func (b *Book) Resume(name string) error {
+	c := b.find(name)
+	if c == nil || c.State != state.Paused || c.Round == c.Campaign.Rounds && c.Total.Pending == 0 {
+		return nil
+	}
+	return b.admit(c.Campaign, 0, b.reservation(c))
+}
+
+func (b *Book) find(name string) *state.Campaign {
+	at, ok := slices.BinarySearchFunc(b.campaigns, name, func(c state.Campaign, name string) int { return cmp.Compare(c.Campaign.Name, name) })
+	if !ok {
+		return nil
+	}
+	return &b.campaigns[at]
+}
+
+// checkPrice refuses a campaign whose cost a budget could not count.
+func (b *Book) checkPrice(c *loop.Campaign) error {
+	for i := range b.Statuses {
+		switch s := &b.Statuses[i]; {
+		case !s.covers(c.Owner) || s.counts(c):
+		case !c.Price.Known():
+			return &loop.Error{Field: "price", Problem: fmt.Sprintf("the campaign has no price, so %s cannot count it", s.Title()),
+				Remedy: fmt.Sprintf("create it with price: {gpu_hour: 2.50, currency: %s}, or give the budget a default: hone budget set --gpu-hour", s.Currency)}
+		default:
+			return &loop.Error{Field: "price.currency", Problem: fmt.Sprintf("the price is in %s, but %s is in %s", c.Price.Currency, s.Title(), s.Currency),
+				Remedy: "create the campaign with a price in " + s.Currency}
+		}
+	}
+	return nil
+}
+
+// admit refuses a campaign that holds a reservation and needs another in its place, unless each of its budgets has room.
+func (b *Book) admit(c *loop.Campaign, held, needed uint64) error {
+	for i := range b.Statuses {
+		s := &b.Statuses[i]
+		if others := s.Reserved - min(s.Reserved, held); s.counts(c) && !s.fits(others, needed) {
+			return fmt.Errorf("%w: %w", loop.ErrConflict, &loop.Error{Field: "budget", Problem: s.shortfall(others, needed),
+				Remedy: "ask for fewer samples or less money, pause another campaign, or raise the budget: hone budget set"})
+		}
+	}
+	return nil
+}
+
+// fits reports whether a reservation fits beside others. A campaign of unknown cost needs some money to be left.
+func (b *Status) fits(others, needed uint64) bool {
+	return add(add(b.Spent, others), max(needed, 1)) <= b.Micros
+}
+
+func (b *Status) shortfall(others, needed uint64) string {
+	need := "the campaign needs " + b.Amount(needed) + ", but " + b.Title() + " has " + b.Amount(b.Micros-min(b.Micros, add(b.Spent, others))) + " left"
+	if needed == 0 {
+		need = b.Title() + " has nothing left"
+	}
+	return fmt.Sprintf("%s (limit %s, spent %s, reserved by other campaigns %s)", need, b.Amount(b.Micros), b.Amount(b.Spent), b.Amount(others))
+}
+
+// Pauses returns commands that pause the running campaigns that do not fit their budgets (C36). Money goes to campaigns
+// of higher priority first, and then to older ones.
+func (b *Book) Pauses() (pauses []*state.SteerCampaign) {
+	var running []*state.Campaign
+	for i := range b.campaigns {
+		if b.campaigns[i].State == state.Running {
+			running = append(running, &b.campaigns[i])
+		}
+	}
+	slices.SortStableFunc(running, func(x, y *state.Campaign) int {
+		return cmp.Or(cmp.Compare(y.Campaign.Priority, x.Campaign.Priority), cmp.Compare(x.At, y.At))
+	})
+	granted := make([]uint64, len(b.Statuses))
+	for _, c := range running {
+		needed, why := b.reservation(c), ""
+		for i := range b.Statuses {
+			// A campaign that needs nothing more is left to finish, unless the money is spent and its cost is unknown.
+			s := &b.Statuses[i]
+			if finishing := needed == 0 && (c.Campaign.Money > 0 || b.made(c) >= leastSamples || s.Spent < s.Micros); s.counts(c.Campaign) && !finishing && !s.fits(granted[i], needed) {
+				why = s.shortfall(granted[i], needed)
+			}
+		}
+		if why != "" {
+			pauses = append(pauses, &state.SteerCampaign{Campaign: c.Campaign.Name, To: state.Paused, Author: state.Hone, Version: c.Steered.Version(), Reason: why})
+			continue
+		}
+		for i := range b.Statuses {
+			if b.Statuses[i].counts(c.Campaign) {
+				granted[i] = add(granted[i], needed)
+			}
+		}
+	}
+	return pauses
+}

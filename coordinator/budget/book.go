@@ -1,0 +1,176 @@
+package budget
+
+import (
+	"math"
+	"math/bits"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// Status is a budget in its current period. Amounts are in millionths.
+type Status struct {
+	state.Budget
+	// Period is the month, as 2027-03, or the year.
+	Period                    string
+	Spent, Reserved, Forecast uint64
+	// Uncounted are the running campaigns that have no price in the budget's currency.
+	Uncounted []string
+}
+
+// Available returns what is neither spent nor reserved.
+func (b *Status) Available() uint64 { return b.Micros - min(b.Micros, add(b.Spent, b.Reserved)) }
+
+// Title names the budget in a sentence.
+func (b *Status) Title() string {
+	if b.Owner == "" {
+		return "the installation's budget for " + b.Period
+	}
+	return "the budget of " + b.Owner + " for " + b.Period
+}
+
+// Amount formats millionths of the budget's currency.
+func (b *Status) Amount(micros uint64) string { return api.Micros(micros).In(b.Currency) }
+
+func (b *Status) covers(owner string) bool { return b.Owner == "" || b.Owner == owner }
+
+// counts reports whether a campaign's spending counts towards the budget.
+func (b *Status) counts(c *loop.Campaign) bool {
+	return b.covers(c.Owner) && c.Price.Known() && b.takes(c.Price.Currency)
+}
+
+// takes reports whether amounts in a currency count. A price without a currency is taken to be in the budget's.
+func (b *Status) takes(currency string) bool {
+	return currency == "" || strings.EqualFold(currency, b.Currency)
+}
+
+// Book is all budgets at one moment, with the campaigns that draw on them.
+type Book struct {
+	// Statuses are sorted by owner, so the installation's budget comes first.
+	Statuses []Status
+
+	campaigns []state.Campaign
+	queued    func(campaign string) uint64
+	// paces sums the work of all campaigns, by generator and settings.
+	paces map[string]pace
+}
+
+// pace is what some samples took.
+type pace struct {
+	spent   state.Spent
+	samples uint64
+}
+
+// Read computes the budgets from the state. queued returns the number of a campaign's samples that are charged but not
+// yet committed.
+func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *Book {
+	budgets := s.Budgets()
+	if len(budgets) == 0 {
+		return &Book{queued: queued}
+	}
+	b := &Book{campaigns: s.Campaigns(), queued: queued, paces: map[string]pace{}}
+	for i := range b.campaigns {
+		c := &b.campaigns[i]
+		if key := paceKey(c.Campaign); c.Spent.Millis > 0 {
+			b.paces[key] = pace{b.paces[key].spent.Plus(c.Spent), b.paces[key].samples + b.made(c)}
+		}
+	}
+	month := state.MonthOf(now.UnixMicro())
+	charges := s.Charges(min(month-1, month-month%12), month)
+	for _, budget := range budgets {
+		status := Status{Budget: budget}
+		for i := range b.campaigns {
+			switch c := &b.campaigns[i]; {
+			case c.State != state.Running || !status.covers(c.Campaign.Owner):
+			case status.counts(c.Campaign):
+				status.Reserved = add(status.Reserved, b.reservation(c))
+			default:
+				status.Uncounted = append(status.Uncounted, c.Campaign.Name)
+			}
+		}
+		status.tally(charges, now)
+		b.Statuses = append(b.Statuses, status)
+	}
+	return b
+}
+
+// tally sets the period, what is spent and the forecast. The forecast continues the rate of this month and the last.
+func (b *Status) tally(charges []state.Charge, now time.Time) {
+	month := state.MonthOf(now.UnixMicro())
+	first, end := month, month+1
+	if b.Period = month.Start().Format("2006-01"); b.Yearly {
+		first = month - month%12
+		end, b.Period = first+12, month.Start().Format("2006")
+	}
+	recent, began := uint64(0), now.UnixMicro()
+	for i := range charges {
+		c := &charges[i]
+		if !b.covers(c.Owner) || !b.takes(c.Currency) || c.Spent.Micros == 0 {
+			continue
+		}
+		if c.Month >= first {
+			b.Spent = add(b.Spent, c.Spent.Micros)
+		}
+		if began = min(began, c.Created); c.Month >= month-1 {
+			recent = add(recent, c.Spent.Micros)
+		}
+	}
+	began = max(began, (month - 1).Start().UnixMicro())
+	elapsed := max(now.Sub(time.UnixMicro(began)), leastHistory)
+	b.Forecast = add(b.Spent, max(b.Reserved, scale(recent, uint64(end.Start().Sub(now)), uint64(elapsed))))
+}
+
+// leastHistory is the shortest time over which a rate is taken, so that a first busy hour is not continued for a year.
+const leastHistory = 7 * 24 * time.Hour
+
+// leastSamples is how many samples must have been generated before their cost predicts that of others.
+const leastSamples = 20
+
+func paceKey(c *loop.Campaign) string { return c.Generator + " " + c.Settings.String() }
+
+// made counts the samples that a campaign has paid for, without rejected attempts.
+func (b *Book) made(c *state.Campaign) uint64 { return c.Total.Committed + b.queued(c.Campaign.Name) }
+
+// reservation returns what a campaign is expected to spend from now on: the rest of its own limit if it has one, and
+// otherwise its remaining samples at its own cost per sample, or at that of other campaigns with its generator and
+// settings. It is 0 if the cost is unknown.
+func (b *Book) reservation(c *state.Campaign) uint64 {
+	asked, made := c.Campaign, b.made(c)
+	if asked.Money > 0 {
+		limit := micros(asked.Money)
+		return limit - min(limit, c.Spent.Micros)
+	}
+	left := asked.Samples + uint64(asked.Rounds)*asked.Evaluation.Samples()
+	left -= min(left, made+c.Total.Abandoned)
+	if made >= leastSamples {
+		loading := micros(asked.Price.Of(float64(c.Spent.Loading)))
+		return scale(c.Spent.Micros-min(c.Spent.Micros, loading), left, made)
+	}
+	if p := b.paces[paceKey(asked)]; p.samples >= leastSamples {
+		cost := micros(asked.Price.Of(float64(scale(p.spent.Millis-min(p.spent.Millis, p.spent.Loading), left, p.samples))))
+		if asked.Price.PerMillion != nil {
+			cost = add(cost, scale(p.spent.UsageMicros, left, p.samples))
+		}
+		return cost
+	}
+	return 0
+}
+
+// micros converts an amount to millionths.
+func micros(money float64) uint64 { return uint64(min(math.Round(money*1e6), state.MaxMicros)) }
+
+// add is saturating addition.
+func add(a, b uint64) uint64 { return a + min(b, math.MaxUint64-a) }
+
+// scale returns x*numerator/denominator, rounded down and saturating.
+func scale(x, numerator, denominator uint64) uint64 {
+	high, low := bits.Mul64(x, numerator)
+	if high >= denominator {
+		return math.MaxUint64
+	}
+	quotient, _ := bits.Div64(high, low, denominator)
+	return quotient
+}

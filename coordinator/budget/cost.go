@@ -1,0 +1,87 @@
+package budget
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"hone/api"
+	"hone/coordinator/state"
+)
+
+// Work is the attempts of one campaign that share a slice and a cause: training, evaluation or rejected.
+type Work struct {
+	Slice, Cause     string
+	Attempts, Millis uint64
+}
+
+// Divide splits what a campaign spent among slices and causes. The rows sum to spent exactly (C36). Metered time that
+// neither loading nor work explains has the cause rest. If the work took longer than was metered, as when a unit is
+// charged in one month and committed in the next, it is scaled down.
+func Divide(spent state.Spent, work []Work, rest string) []api.CostRow {
+	loading := min(spent.Loading, spent.Millis)
+	rows, weights, explained := make([]api.CostRow, len(work)), make([]uint64, len(work)), uint64(0)
+	for i, w := range work {
+		rows[i], weights[i], explained = api.CostRow{Slice: w.Slice, Cause: w.Cause}, w.Millis, add(explained, w.Millis)
+	}
+	explained = min(explained, spent.Millis-loading)
+	rows = append(rows, api.CostRow{Cause: api.CauseLoading}, api.CostRow{Cause: rest})
+	millis := append(apportion(explained, weights), loading, spent.Millis-loading-explained)
+	usage := min(spent.UsageMicros, spent.Micros)
+	for i, cost := range apportion(spent.Micros-usage, millis) {
+		rows[i].Millis, rows[i].Cost = millis[i], api.Micros(cost)
+	}
+	if len(work) == 0 {
+		rows = append(rows, api.CostRow{Cause: api.CauseUsage, Cost: api.Micros(usage)})
+	}
+	for i, w := range work {
+		weights[i] = w.Attempts // usage is not recorded by sample
+	}
+	for i, cost := range apportion(usage, weights) {
+		rows = append(rows, api.CostRow{Slice: work[i].Slice, Cause: api.CauseUsage, Cost: api.Micros(cost)})
+	}
+	return slices.DeleteFunc(rows, func(r api.CostRow) bool { return r.Millis == 0 && r.Cost == 0 })
+}
+
+// apportion splits total in proportion to weights. Each part is the difference of two rounded cumulative shares, so it
+// is off by less than 1, and the parts sum to total. Without any weight, the last part gets all.
+func apportion(total uint64, weights []uint64) []uint64 {
+	var sum, cumulative, given uint64
+	for _, w := range weights {
+		sum = add(sum, w)
+	}
+	parts := make([]uint64, len(weights))
+	for i, w := range weights {
+		cumulative = add(cumulative, w)
+		upTo := total
+		if i < len(weights)-1 {
+			upTo = scale(total, cumulative, max(sum, 1))
+		}
+		parts[i], given = upTo-given, upTo
+	}
+	return parts
+}
+
+// Group sums the rows that agree in the given dimensions and in their currency, and returns the most expensive first.
+func Group(rows []api.CostRow, by ...string) []api.CostRow {
+	keep := func(dimension, value string) string {
+		if slices.Contains(by, dimension) {
+			return value
+		}
+		return ""
+	}
+	sums := map[api.CostRow]api.CostRow{}
+	for _, r := range rows {
+		key := api.CostRow{Owner: keep(api.ByOwner, r.Owner), Campaign: keep(api.ByCampaign, r.Campaign), Slice: keep(api.BySlice, r.Slice),
+			Cause: keep(api.ByCause, r.Cause), Currency: r.Currency}
+		sum := key
+		sum.Millis, sum.Cost = add(sums[key].Millis, r.Millis), api.Micros(add(uint64(sums[key].Cost), uint64(r.Cost)))
+		sums[key] = sum
+	}
+	out := slices.AppendSeq([]api.CostRow{}, maps.Values(sums))
+	slices.SortFunc(out, func(a, b api.CostRow) int {
+		return cmp.Or(cmp.Compare(b.Cost, a.Cost), cmp.Compare(b.Millis, a.Millis), cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Campaign, b.Campaign),
+			cmp.Compare(a.Slice, b.Slice), cmp.Compare(a.Cause, b.Cause), cmp.Compare(a.Currency, b.Currency))
+	})
+	return out
+}

@@ -1,0 +1,152 @@
+package budgets
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/budget"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// period is a range of months, including both ends.
+type period struct{ first, last state.Month }
+
+func parsePeriod(text string) (period, error) {
+	if text == "all" {
+		return period{12, 12*9999 - 1}, nil
+	}
+	for layout, months := range map[string]state.Month{"2006-01": 1, "2006": 12} {
+		if start, err := time.Parse(layout, text); err == nil && start.Year() > 0 && start.Year() < 9999 {
+			first := state.MonthOf(start.UnixMicro())
+			return period{first, first + months - 1}, nil
+		}
+	}
+	return period{}, &loop.Error{Field: "period", Problem: fmt.Sprintf("%.40q is not a period", text), Remedy: "a month such as 2027-03, a year such as 2027, or all"}
+}
+
+// contains returns a SQL condition on a timestamp column.
+func (p period) contains(column string) string {
+	return fmt.Sprintf("%[1]s >= TIMESTAMPTZ '%[2]s' AND %[1]s < TIMESTAMPTZ '%[3]s'", column, p.first.Start().Format(time.RFC3339), (p.last + 1).Start().Format(time.RFC3339))
+}
+
+// account is what one campaign spent in the period. space is empty if the campaign was deleted.
+type account struct {
+	spent state.Spent
+	space string
+}
+
+// costs takes each campaign's total from the ledger, and divides it by the times of its samples and verdicts.
+func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, error) {
+	out := api.CostReport{Period: cmp.Or(in.Period, time.Now().UTC().Format("2006-01")), By: strings.Split(cmp.Or(in.By, "owner,campaign"), ",")}
+	months, err := parsePeriod(out.Period)
+	if err != nil {
+		return out, err
+	}
+	for _, by := range out.By {
+		if !slices.Contains([]string{api.ByOwner, api.ByCampaign, api.BySlice, api.ByCause}, by) {
+			return out, &loop.Error{Field: "by", Problem: fmt.Sprintf("%.40q is not a dimension", by), Remedy: "owner, campaign, slice or cause, separated by commas"}
+		}
+	}
+	var accounts map[state.Charged]account
+	var sequence uint64
+	c.Node.View(func(s *state.State) { accounts, sequence = accountsOf(s, months, in), s.Sequence() })
+	work := map[string][]budget.Work{}
+	if slices.Contains(out.By, api.BySlice) || slices.Contains(out.By, api.ByCause) {
+		campaigns := map[string][]string{} // by space
+		for of, a := range accounts {
+			if a.space != "" {
+				campaigns[a.space] = append(campaigns[a.space], api.SQLText(of.Campaign))
+			}
+		}
+		for _, space := range slices.Sorted(maps.Keys(campaigns)) {
+			if err := c.readWork(ctx, work, space, campaigns[space], months, sequence); err != nil {
+				return out, fmt.Errorf("cost of the campaigns of space %s: %w", space, err)
+			}
+		}
+	}
+	var rows []api.CostRow
+	for of, a := range accounts {
+		divided := budget.Divide(a.spent, nil, api.CauseDeleted)
+		if a.space != "" {
+			divided = budget.Divide(a.spent, work[of.Campaign], api.CauseLost)
+		}
+		for _, r := range divided {
+			r.Owner, r.Campaign, r.Currency = of.Owner, of.Campaign, of.Currency
+			rows = append(rows, r)
+		}
+	}
+	out.Rows, out.Totals = budget.Group(rows, out.By...), budget.Group(rows)
+	return out, nil
+}
+
+// accountsOf sums the ledger over a period, by campaign. Currencies are matched as budgets match them.
+func accountsOf(s *state.State, months period, q *api.CostQuery) map[state.Charged]account {
+	currency := ""
+	if budgets := s.Budgets(); len(budgets) > 0 {
+		currency = budgets[0].Currency
+	}
+	accounts := map[state.Charged]account{}
+	for _, charge := range s.Charges(months.first, months.last) {
+		of := charge.Charged
+		if q.Owner != "" && of.Owner != q.Owner || q.Campaign != "" && of.Campaign != q.Campaign {
+			continue
+		}
+		if of.Month = 0; of.Currency == "" || strings.EqualFold(of.Currency, currency) {
+			of.Currency = currency
+		}
+		a, seen := accounts[of]
+		if !seen {
+			if campaign, ok := s.Campaign(of.Campaign); ok && campaign.At == of.Created {
+				a.space = campaign.Campaign.Space
+			}
+		}
+		a.spent = a.spent.Plus(charge.Spent)
+		accounts[of] = a
+	}
+	return accounts
+}
+
+// readWork adds the attempts of some campaigns of a space, given as SQL literals, to work. If the result has too many
+// rows, it asks for each half of the campaigns.
+func (c *routes) readWork(ctx context.Context, work map[string][]budget.Work, space string, campaigns []string, months period, sequence uint64) error {
+	schema, err := api.Schema(ctx, c.Queries.Query, space, sequence)
+	if err != nil {
+		return err
+	}
+	table, err := c.Queries.Query(ctx, fmt.Sprintf(`SELECT campaign, coalesce(slice, ''), cause, sum(n)::BIGINT::VARCHAR, (sum(micros) // 1000)::BIGINT::VARCHAR FROM (
+	SELECT campaign, round, split, component, cause, count(*) AS n, coalesce(sum(round(millis * 1000)::HUGEINT), 0) AS micros FROM (
+		SELECT campaign, round, split, component, if(split = 'train', 'training', 'evaluation') AS cause, millis FROM %[1]s.samples WHERE %[2]s
+		UNION ALL SELECT campaign, round, split, component, 'rejected', millis FROM %[1]s.verdicts WHERE %[3]s
+	) WHERE campaign IN (%[4]s) GROUP BY ALL
+) LEFT JOIN %[1]s.components USING (campaign, round, split, component) GROUP BY ALL ORDER BY ALL`,
+		api.SQLName(schema), months.contains("committed_at"), months.contains("judged_at"), strings.Join(campaigns, ", ")), sequence)
+	switch half := len(campaigns) / 2; {
+	case err != nil:
+		return err
+	case table.Truncated && half == 0:
+		return &loop.Error{Field: "period", Problem: fmt.Sprintf("campaign %s has too many slices for one report", campaigns[0]), Remedy: "choose a shorter period"}
+	case table.Truncated:
+		if err := c.readWork(ctx, work, space, campaigns[:half], months, sequence); err != nil {
+			return err
+		}
+		return c.readWork(ctx, work, space, campaigns[half:], months, sequence)
+	}
+	for _, row := range table.Rows {
+		campaign, w := fmt.Sprint(row[0]), budget.Work{Slice: fmt.Sprint(row[1]), Cause: fmt.Sprint(row[2])}
+		for i, to := range []*uint64{&w.Attempts, &w.Millis} {
+			if *to, err = strconv.ParseUint(fmt.Sprint(row[3+i]), 10, 64); err != nil {
+				return err
+			}
+		}
+		work[campaign] = append(work[campaign], w)
+	}
+	return nil
+}

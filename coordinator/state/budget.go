@@ -1,0 +1,215 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/loop"
+)
+
+// Budget limits what one owner's campaigns, or all campaigns, may spend in each calendar month or year (C36).
+type Budget struct {
+	// Owner is empty for the budget of the whole installation.
+	Owner string `cbor:"1,keyasint,omitempty"`
+	// Micros is the limit, in millionths of Price.Currency.
+	Micros uint64 `cbor:"2,keyasint,omitempty"`
+	Yearly bool   `cbor:"3,keyasint,omitempty"`
+	// Currency is the same for all budgets. GPUHour, if not 0, is the price given to new campaigns that have none.
+	Currency string  `cbor:"4,keyasint,omitempty"`
+	GPUHour  float64 `cbor:"5,keyasint,omitempty"`
+}
+
+// SetBudget stores or replaces a budget, or removes it if Micros is 0. The command is idempotent. Result: Configured.
+type SetBudget struct {
+	Budget Budget `cbor:"1,keyasint"`
+	// Version is the [State.Configuration] that the proposer saw, so that a delayed command (C10) cannot undo a newer one.
+	Version int    `cbor:"2,keyasint,omitempty"`
+	Author  string `cbor:"3,keyasint,omitempty"`
+	Reason  string `cbor:"4,keyasint,omitempty"`
+}
+
+// Configured is the result of the commands that change budgets and webhooks.
+type Configured struct{ Duplicate bool }
+
+func (Configured) event() {}
+
+// Month is a calendar month in UTC, counted from January of the year 0.
+type Month int
+
+// MonthOf returns the month of a time in Unix microseconds.
+func MonthOf(at int64) Month {
+	year, month, _ := time.UnixMicro(at).UTC().Date()
+	return Month(12*year + int(month) - 1)
+}
+
+// Start returns the first moment of the month.
+func (m Month) Start() time.Time {
+	return time.Date(int(m)/12, time.Month(m%12+1), 1, 0, 0, 0, 0, time.UTC)
+}
+
+// Charged identifies one campaign in one month. It stays in the ledger when the campaign is deleted.
+type Charged struct {
+	Month    Month  `cbor:"1,keyasint"`
+	Campaign string `cbor:"2,keyasint"`
+	// Created tells apart campaigns that had the same name, in Unix microseconds.
+	Created  int64  `cbor:"3,keyasint"`
+	Owner    string `cbor:"4,keyasint,omitempty"`
+	Currency string `cbor:"5,keyasint,omitempty"`
+}
+
+// Charge is an entry of the ledger: what one campaign spent in one month.
+type Charge struct {
+	Charged `cbor:"1,keyasint"`
+	Spent   Spent `cbor:"2,keyasint"`
+}
+
+// budgeting holds the budgets, the ledger and the webhooks. Its maps hold values, so a snapshot clones them shallowly.
+type budgeting struct {
+	// version counts the changes of budgets and webhooks.
+	version  int
+	budgets  map[string]Budget
+	ledger   map[Charged]Spent
+	webhooks map[string]Webhook
+}
+
+func newBudgeting() budgeting {
+	return budgeting{budgets: map[string]Budget{}, ledger: map[Charged]Spent{}, webhooks: map[string]Webhook{}}
+}
+
+func (b budgeting) clone() budgeting {
+	return budgeting{b.version, maps.Clone(b.budgets), maps.Clone(b.ledger), maps.Clone(b.webhooks)}
+}
+
+// Limits of budgets.
+const (
+	maxBudgets     = 1 << 12
+	maxOwnerLength = 128
+	// MaxBudgetMicros is loop.MaxMoney in millionths.
+	MaxBudgetMicros = uint64(loop.MaxMoney * 1e6)
+)
+
+func (s *State) setBudget(c *SetBudget) Event {
+	next := c.Budget
+	if r := cmp.Or(checkAuthorAndReason(c.Author, c.Reason), s.checkBudget(&next)); r != nil {
+		return *r
+	}
+	switch old, exists := s.budgeting.budgets[next.Owner]; {
+	case old == next, !exists && next.Micros == 0:
+		return Configured{Duplicate: true}
+	case c.Version != s.budgeting.version:
+		return *refused(Stale, "version", "budgets or webhooks were changed since")
+	case next.Micros == 0:
+		delete(s.budgeting.budgets, next.Owner)
+	default:
+		s.budgeting.budgets[next.Owner] = next
+	}
+	s.budgeting.version++
+	return Configured{}
+}
+
+func (s *State) checkBudget(b *Budget) *Refused {
+	_, exists := s.budgeting.budgets[b.Owner]
+	switch {
+	case b.Micros == 0:
+		return nil
+	case len(b.Owner) > maxOwnerLength:
+		return refused(Invalid, "owner", "%d bytes; at most %d are allowed", len(b.Owner), maxOwnerLength)
+	case b.Micros > MaxBudgetMicros:
+		return refused(Invalid, "limit", "the limit exceeds %g", loop.MaxMoney)
+	case !exists && len(s.budgeting.budgets) >= maxBudgets:
+		return refused(Conflict, "owner", "there are %d budgets already", maxBudgets).remedy("delete one")
+	}
+	for _, other := range s.Budgets() {
+		if other.Owner != b.Owner && !strings.EqualFold(other.Currency, b.Currency) {
+			return refused(Conflict, "currency", "the other budgets are in %s, and Hone does not convert currencies", other.Currency).remedy("use " + other.Currency)
+		}
+	}
+	return nil
+}
+
+// Configuration returns the version that a SetBudget or PutWebhook must name in order not to be stale.
+func (s *State) Configuration() int { return s.budgeting.version }
+
+// Budgets returns all budgets, sorted by owner: that of the installation comes first.
+func (s *State) Budgets() []Budget {
+	return slices.SortedFunc(maps.Values(s.budgeting.budgets), func(a, b Budget) int { return cmp.Compare(a.Owner, b.Owner) })
+}
+
+// charge adds what a campaign has spent since it stood at before to a month of the ledger (C36).
+func (s *State) charge(c *campaign, before Spent, month Month) {
+	if s.version < Budgeting || c.meters.spent == before {
+		return
+	}
+	at := Charged{Month: month, Campaign: c.loop.Name, Created: c.at, Owner: c.loop.Owner, Currency: c.loop.Price.Currency}
+	s.budgeting.ledger[at] = s.budgeting.ledger[at].Plus(c.meters.spent.minus(before))
+}
+
+// openLedger charges what was spent before there was a ledger to the month in which each campaign was created.
+func (s *State) openLedger() {
+	for _, c := range s.campaigns { // each has an entry of its own, so the order does not matter
+		s.charge(c, Spent{}, MonthOf(c.at))
+	}
+}
+
+// Plus returns the saturating sum of two usages.
+func (a Spent) Plus(b Spent) Spent {
+	return Spent{Millis: add(a.Millis, b.Millis), Micros: add(a.Micros, b.Micros), Loading: add(a.Loading, b.Loading), UsageMicros: add(a.UsageMicros, b.UsageMicros)}
+}
+
+func (a Spent) minus(b Spent) Spent {
+	return Spent{Millis: a.Millis - b.Millis, Micros: a.Micros - b.Micros, Loading: a.Loading - b.Loading, UsageMicros: a.UsageMicros - b.UsageMicros}
+}
+
+// Charges returns the ledger's entries of the months from first to last, in no particular order.
+func (s *State) Charges(first, last Month) (all []Charge) {
+	for at, spent := range s.budgeting.ledger {
+		if first <= at.Month && at.Month <= last {
+			all = append(all, Charge{at, spent})
+		}
+	}
+	return all
+}
+
+// budgetingRecord is the stored form of budgeting, with sorted lists in place of its maps.
+type budgetingRecord struct {
+	Version  int       `cbor:"1,keyasint,omitempty"`
+	Budgets  []Budget  `cbor:"2,keyasint,omitempty"`
+	Ledger   []Charge  `cbor:"3,keyasint,omitempty"`
+	Webhooks []Webhook `cbor:"4,keyasint,omitempty"`
+}
+
+func (e *emitter) budgeting(s *State) {
+	r := &budgetingRecord{Version: s.budgeting.version, Budgets: s.Budgets(), Webhooks: s.Webhooks()}
+	for at, spent := range s.budgeting.ledger {
+		r.Ledger = append(r.Ledger, Charge{at, spent})
+	}
+	slices.SortFunc(r.Ledger, func(a, b Charge) int {
+		return cmp.Or(cmp.Compare(a.Month, b.Month), cmp.Compare(a.Campaign, b.Campaign), cmp.Compare(a.Created, b.Created),
+			cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Currency, b.Currency))
+	})
+	if r.Version > 0 || len(r.Ledger) > 0 {
+		e.put(&record{Budgeting: r})
+	}
+}
+
+func (b *builder) addBudgeting(r *budgetingRecord) error {
+	to := newBudgeting()
+	to.version = r.Version
+	for _, budget := range r.Budgets {
+		to.budgets[budget.Owner] = budget
+	}
+	for _, c := range r.Ledger {
+		to.ledger[c.Charged] = c.Spent
+	}
+	for _, w := range r.Webhooks {
+		to.webhooks[w.Name] = w
+	}
+	if len(to.budgets) != len(r.Budgets) || len(to.ledger) != len(r.Ledger) || len(to.webhooks) != len(r.Webhooks) {
+		return errOrder
+	}
+	b.s.budgeting = to
+	return nil
+}

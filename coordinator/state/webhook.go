@@ -1,0 +1,101 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"hone/loop"
+)
+
+// Endpoint is where and how a webhook's messages are sent. URL and Secret are confidential: never log or show them.
+type Endpoint struct {
+	Name   string `cbor:"1,keyasint"`
+	URL    string `cbor:"2,keyasint,omitempty"`
+	Secret string `cbor:"3,keyasint,omitempty"`
+	Format string `cbor:"4,keyasint,omitempty"`
+	// Owner, if set, limits the messages to that owner's campaigns and budget.
+	Owner string `cbor:"5,keyasint,omitempty"`
+}
+
+// Webhook is an endpoint, with what it has been told.
+type Webhook struct {
+	Endpoint `cbor:"1,keyasint"`
+	// Announced holds the sorted IDs of the items that the endpoint has acknowledged. It is replaced, never modified.
+	Announced []string `cbor:"2,keyasint,omitempty"`
+	// Serial counts the changes of Announced, and At is when the endpoint last acknowledged a message.
+	Serial int   `cbor:"3,keyasint,omitempty"`
+	At     int64 `cbor:"4,keyasint,omitempty"`
+}
+
+// PutWebhook stores or replaces a webhook, or removes it if its URL is empty. A replaced webhook keeps the record of
+// its announcements. The command is idempotent. Result: Configured.
+type PutWebhook struct {
+	Endpoint Endpoint `cbor:"1,keyasint"`
+	// Version works like SetBudget.Version.
+	Version int `cbor:"2,keyasint,omitempty"`
+}
+
+// Announce records the items that a webhook has acknowledged, and forgets items that have been resolved, so that a new
+// leader announces neither too few nor all again (C36). Result: Configured.
+type Announce struct {
+	Webhook string `cbor:"1,keyasint"`
+	// Serial is the Webhook.Serial that the proposer saw.
+	Serial int      `cbor:"2,keyasint,omitempty"`
+	Add    []string `cbor:"3,keyasint,omitempty"`
+	Forget []string `cbor:"4,keyasint,omitempty"`
+}
+
+const maxWebhooks = 256
+
+func (s *State) putWebhook(c *PutWebhook) Event {
+	next := c.Endpoint
+	hook, exists := s.budgeting.webhooks[next.Name]
+	switch {
+	case !loop.ValidName(next.Name):
+		return *refused(Invalid, "name", "%q is not a name", next.Name)
+	case hook.Endpoint == next, !exists && next.URL == "":
+		return Configured{Duplicate: true}
+	case c.Version != s.budgeting.version:
+		return *refused(Stale, "version", "budgets or webhooks were changed since")
+	case next.URL == "":
+		delete(s.budgeting.webhooks, next.Name)
+	case !exists && len(s.budgeting.webhooks) >= maxWebhooks:
+		return *refused(Conflict, "name", "there are %d webhooks already", maxWebhooks).remedy("delete one")
+	default:
+		hook.Endpoint = next
+		s.budgeting.webhooks[next.Name] = hook
+	}
+	s.budgeting.version++
+	return Configured{}
+}
+
+func (s *State) announce(c *Announce) Event {
+	hook, exists := s.budgeting.webhooks[c.Webhook]
+	if !exists || c.Serial != hook.Serial {
+		return *refused(Stale, "serial", "webhook %q was removed, or has other announcements since", c.Webhook)
+	}
+	forget := slices.Sorted(slices.Values(c.Forget))
+	ids := slices.DeleteFunc(slices.Concat(hook.Announced, c.Add), func(id string) bool {
+		_, found := slices.BinarySearch(forget, id)
+		return found
+	})
+	slices.Sort(ids)
+	hook.Announced, hook.Serial = slices.Compact(ids), hook.Serial+1
+	if len(c.Add) > 0 {
+		hook.At = s.last
+	}
+	s.budgeting.webhooks[c.Webhook] = hook
+	return Configured{}
+}
+
+// Webhook returns a webhook by name.
+func (s *State) Webhook(name string) (Webhook, bool) {
+	w, ok := s.budgeting.webhooks[name]
+	return w, ok
+}
+
+// Webhooks returns all webhooks, sorted by name.
+func (s *State) Webhooks() []Webhook {
+	return slices.SortedFunc(maps.Values(s.budgeting.webhooks), func(a, b Webhook) int { return cmp.Compare(a.Name, b.Name) })
+}

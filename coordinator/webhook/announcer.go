@@ -1,0 +1,215 @@
+package webhook
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/state"
+)
+
+// Options holds an announcer's dependencies.
+type Options struct {
+	// Leader bounds a context by this node's term, as a coordinator does.
+	Leader interface {
+		WhileLeading(ctx context.Context) (bounded context.Context, end func(), leads bool)
+	}
+	// Log is the Raft node.
+	Log interface {
+		View(read func(*state.State))
+		Propose(ctx context.Context, c state.Command) (state.Event, error)
+	}
+	// Items returns what needs a person now.
+	Items func(ctx context.Context) []api.Attention
+	// Transport may be nil for the default.
+	Transport http.RoundTripper
+	Logger    *slog.Logger
+}
+
+const (
+	// interval is how often the list is read, and so the least time between two messages to an endpoint.
+	interval   = 5 * time.Second
+	maxBackoff = 10 * time.Minute
+	// forgetAfter is how long an item must stay off the list before its return is announced again. A flapping item, or
+	// one that a new leader has yet to derive, is therefore announced once.
+	forgetAfter = time.Hour
+)
+
+// settle is how long an item of a kind must last to be announced. These kinds come and go as workers connect.
+var settle = map[string]time.Duration{api.AttentionDeadline: time.Minute, api.AttentionStalled: 5 * time.Minute}
+
+// Announcer sends announcements while its node leads.
+type Announcer struct {
+	o Options
+
+	mu        sync.Mutex
+	endpoints map[string]*endpoint
+}
+
+// Status describes the deliveries to an endpoint.
+type Status struct {
+	// Pending counts the items that it has not acknowledged, and Failures the failed messages since the node started.
+	Pending, Failures int
+	// Problem is the cause of the last message's failure, and empty after a success.
+	Problem string
+}
+
+// endpoint is the soft state of a webhook.
+type endpoint struct {
+	Status
+	to      state.Endpoint
+	busy    bool
+	backoff time.Duration
+	retryAt time.Time
+}
+
+// New returns an announcer; Run starts it.
+func New(o Options) *Announcer {
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	return &Announcer{o: o, endpoints: map[string]*endpoint{}}
+}
+
+// Status returns the status of a webhook. a may be nil.
+func (a *Announcer) Status(name string) Status {
+	if a == nil {
+		return Status{}
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if e := a.endpoints[name]; e != nil {
+		return e.Status
+	}
+	return Status{}
+}
+
+// Test sends a test message once. a may be nil.
+func (a *Announcer) Test(ctx context.Context, to *state.Endpoint) error {
+	if a == nil {
+		return errors.New("this server sends no messages")
+	}
+	_, err := a.send(ctx, to, &message{id: "msg_" + rand.Text(), kind: "hone.test", lines: []string{"This is a test of Hone's webhook " + to.Name + "."}})
+	return err
+}
+
+// Run announces in every term of this node, until ctx ends.
+func (a *Announcer) Run(ctx context.Context) error {
+	for wait(ctx) {
+		if term, end, leads := a.o.Leader.WhileLeading(ctx); leads {
+			a.lead(term)
+			end()
+		}
+	}
+	return ctx.Err()
+}
+
+// wait sleeps for an interval, and reports whether ctx is still alive.
+func wait(ctx context.Context) bool {
+	select {
+	case <-time.After(interval):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// history is when each item was first and last on the list, in the term that began at start.
+type history struct {
+	start       time.Time
+	first, last map[string]time.Time
+}
+
+// note records the list, and returns the items that have lasted long enough.
+func (h *history) note(items []api.Attention, now time.Time) (settled []api.Attention) {
+	first := make(map[string]time.Time, len(items))
+	for _, item := range items {
+		since, known := h.first[item.ID]
+		if !known {
+			since = now
+		}
+		if first[item.ID], h.last[item.ID] = since, now; now.Sub(since) >= settle[item.Kind] {
+			settled = append(settled, item)
+		}
+	}
+	h.first = first
+	maps.DeleteFunc(h.last, func(_ string, at time.Time) bool { return now.Sub(at) >= forgetAfter })
+	return settled
+}
+
+// resolved reports whether an item has been off the list for forgetAfter.
+func (h *history) resolved(id string, now time.Time) bool {
+	_, recent := h.last[id]
+	return !recent && now.Sub(h.start) >= forgetAfter
+}
+
+func (a *Announcer) lead(ctx context.Context) {
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	seen := history{start: time.Now(), last: map[string]time.Time{}}
+	for alive := true; alive; alive = wait(ctx) {
+		var items []api.Attention
+		if len(a.webhooks()) > 0 {
+			items = seen.note(a.o.Items(ctx), time.Now())
+		}
+		a.mu.Lock() // before the state is read: a delivery that is no longer busy has been recorded
+		previous, now := a.endpoints, time.Now()
+		a.endpoints = map[string]*endpoint{}
+		for _, hook := range a.webhooks() {
+			e := previous[hook.Name]
+			if e == nil || e.to != hook.Endpoint && !e.busy {
+				e = &endpoint{to: hook.Endpoint} // a corrected URL is tried at once
+			}
+			news := slices.DeleteFunc(slices.Clone(items), func(item api.Attention) bool {
+				_, announced := slices.BinarySearch(hook.Announced, item.ID)
+				return announced || hook.Owner != "" && item.Owner != hook.Owner
+			})
+			forget := slices.DeleteFunc(slices.Clone(hook.Announced), func(id string) bool { return !seen.resolved(id, now) })
+			if a.endpoints[hook.Name], e.Pending = e, len(news); !e.busy && !now.Before(e.retryAt) && len(news)+len(forget) > 0 {
+				e.busy = true
+				sending.Go(func() { a.deliver(ctx, e, &hook, news, forget) })
+			}
+		}
+		a.mu.Unlock()
+	}
+}
+
+func (a *Announcer) webhooks() (all []state.Webhook) {
+	a.o.Log.View(func(s *state.State) { all = s.Webhooks() })
+	return all
+}
+
+// deliver sends one message about the news, and records its acknowledgement (C36).
+func (a *Announcer) deliver(ctx context.Context, e *endpoint, hook *state.Webhook, news []api.Attention, forget []string) {
+	record := &state.Announce{Webhook: hook.Name, Serial: hook.Serial, Forget: forget}
+	var retryAfter time.Duration
+	var err error
+	if len(news) > 0 {
+		m := announcement(hook, news)
+		retryAfter, err = a.send(ctx, &hook.Endpoint, m)
+		for _, item := range m.items {
+			record.Add = append(record.Add, item.ID)
+		}
+	}
+	if err == nil {
+		_, err = a.o.Log.Propose(ctx, state.Command{Announce: record})
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch e.busy = false; {
+	case err == nil:
+		e.Pending, e.Problem, e.backoff = max(0, e.Pending-len(record.Add)), "", 0
+	case ctx.Err() == nil:
+		e.Failures, e.Problem, e.backoff = e.Failures+1, err.Error(), min(max(2*e.backoff, interval), maxBackoff)
+		delay := max(e.backoff, min(retryAfter, maxBackoff))
+		e.retryAt = time.Now().Add(delay)
+		a.o.Logger.Warn("cannot deliver to a webhook; retrying", "webhook", hook.Name, "error", err, "retry_in", delay)
+	}
+}

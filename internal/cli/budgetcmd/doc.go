@@ -1,0 +1,2 @@
+// Package budgetcmd implements `hone budget` and `hone webhook`.
+package budgetcmd

@@ -1,0 +1,152 @@
+package budgetcmd
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/cli/cmdutil"
+)
+
+// WebhookCommand returns `hone webhook`.
+func WebhookCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "webhook",
+		Usage: "announce what needs a person to a chat tool",
+		Subcommands: []*cli.Command{
+			{
+				Name:      "set",
+				Usage:     "create or replace a webhook",
+				ArgsUsage: "NAME URL|-",
+				Flags: []cli.Flag{
+					&cli.StringFlag{Name: "format", Usage: "the `FORMAT` of messages: json, slack, discord, teams or google-chat", Value: api.WebhookJSON},
+					&cli.StringFlag{Name: "owner", Usage: "announce only what concerns this `OWNER`"},
+				},
+				Description: `With -, the URL is read from standard input, which keeps it out of the shell's history. Messages are
+signed with the secret in HONE_WEBHOOK_SECRET, or else with a new one, which is printed once.
+
+Example:
+   hone webhook set team - --format slack < url.txt`,
+				Action: setWebhook,
+			},
+			{
+				Name:        "list",
+				Usage:       "list the webhooks and their failures",
+				Description: "Example:\n   hone webhook list",
+				Action: func(c *cli.Context) error {
+					if _, err := cmdutil.Arguments(c); err != nil {
+						return err
+					}
+					list, err := cmdutil.NewClient(c).Webhooks(c.Context)
+					return showWebhooks(c, list, err)
+				},
+			},
+			{
+				Name:        "test",
+				Usage:       "have the leader send a test message",
+				ArgsUsage:   "NAME",
+				Description: "Example:\n   hone webhook test team",
+				Action:      testWebhook,
+			},
+			{
+				Name:        "delete",
+				Usage:       "remove a webhook",
+				ArgsUsage:   "NAME",
+				Description: "Example:\n   hone webhook delete team",
+				Action:      deleteWebhook,
+			},
+		},
+	}
+}
+
+func setWebhook(c *cli.Context) error {
+	args, err := cmdutil.Arguments(c, "NAME", "URL")
+	if err != nil {
+		return err
+	}
+	put := api.PutWebhook{URL: args[1], Secret: os.Getenv("HONE_WEBHOOK_SECRET"), Format: c.String("format"), Owner: c.String("owner")}
+	if put.URL == "-" {
+		text, err := cmdutil.ReadDocument(c, "-")
+		if err != nil {
+			return err
+		}
+		put.URL = strings.TrimSpace(string(text))
+	}
+	var shown struct {
+		api.Webhook
+		Secret string `json:"secret,omitempty"`
+	}
+	if put.Secret == "" {
+		key := make([]byte, 32)
+		_, _ = rand.Read(key) // it never fails
+		put.Secret = "whsec_" + base64.StdEncoding.EncodeToString(key)
+		shown.Secret = put.Secret
+	}
+	if shown.Webhook, err = cmdutil.NewClient(c).PutWebhook(c.Context, args[0], put); err != nil {
+		return err
+	}
+	return cmdutil.Show(c, shown, func(w io.Writer) {
+		fmt.Fprintf(w, "webhook %s is set; try it: hone webhook test %[1]s\n", shown.Name)
+		if shown.Secret != "" {
+			fmt.Fprintf(w, "its signing secret, which is not shown again: %s\n", shown.Secret)
+		}
+	})
+}
+
+func testWebhook(c *cli.Context) error {
+	args, err := cmdutil.Arguments(c, "NAME")
+	if err != nil {
+		return err
+	}
+	hook, err := cmdutil.NewClient(c).TestWebhook(c.Context, args[0])
+	if err != nil {
+		return err
+	}
+	if hook.Problem != "" {
+		return fmt.Errorf("webhook %s did not take the test message: %s", hook.Name, hook.Problem)
+	}
+	return cmdutil.Show(c, hook, func(w io.Writer) { fmt.Fprintf(w, "webhook %s acknowledged the test message\n", hook.Name) })
+}
+
+func deleteWebhook(c *cli.Context) error {
+	args, err := cmdutil.Arguments(c, "NAME")
+	if err != nil {
+		return err
+	}
+	client := cmdutil.NewClient(c)
+	list, err := client.Webhooks(c.Context)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(list.Webhooks, func(w api.Webhook) bool { return w.Name == args[0] }) {
+		return fmt.Errorf("there is no webhook %q (hone webhook list)", args[0])
+	}
+	list, err = client.DeleteWebhook(c.Context, args[0])
+	return showWebhooks(c, list, err)
+}
+
+// showWebhooks prints the result of a request, unless it failed.
+func showWebhooks(c *cli.Context, list api.WebhookList, err error) error {
+	if err != nil {
+		return err
+	}
+	return cmdutil.Show(c, list, func(w io.Writer) {
+		if len(list.Webhooks) == 0 {
+			fmt.Fprintln(w, "no webhook is set")
+			return
+		}
+		var rows [][]string
+		for _, h := range list.Webhooks {
+			rows = append(rows, []string{h.Name, h.Format, h.Owner, cmp.Or(cmdutil.UTC(h.Delivered), "never"), cmdutil.Digits(h.Pending), h.Problem})
+		}
+		cmdutil.WriteTable(w, []string{"WEBHOOK", "FORMAT", "OWNER", "LAST DELIVERY", "PENDING", "PROBLEM"}, rows)
+	})
+}
