@@ -20,7 +20,8 @@ from .errors import HoneError, Unavailable
 from .operations import Progress, operate
 from .patience import MAX_PAUSE, jitter, patiently
 from .sending import Elsewhere, Reached, Request, hang_up, send
-from .servers import DEFAULT_SERVER, Servers
+from .servers import Servers
+from .tokens import Untrusted, from_environment
 from .training import TrainedOn, named
 
 __all__ = ["Client", "Round"]
@@ -59,14 +60,15 @@ class Client:
     """A client of a server or a cluster. It may be shared between threads and processes.
 
     ``server`` is a URL, or a comma-separated list of a cluster's nodes; the client finds and remembers the leader. It
-    defaults to the environment variable ``HONE_SERVER``, then to ``http://127.0.0.1:7070``. If no server is reachable
-    or available, a request is retried with jittered exponential backoff for ``patience`` seconds, and then raises
-    :class:`Unavailable`, which names each server and its error. The default is 30 seconds, or five minutes once a
-    server has responded, so that a job survives a server restart. A request that the server rejects raises
-    :class:`HoneError`. Proxy environment variables are ignored.
+    defaults to the environment variable ``HONE_SERVER``, then to the token's nodes, then to ``http://127.0.0.1:7070``.
+    If no server is reachable or available, a request is retried with jittered exponential backoff for ``patience``
+    seconds, and then raises :class:`Unavailable`, which names each server and its error. The default is 30 seconds, or
+    five minutes once a server has responded, so that a job survives a server restart. A request that the server rejects
+    raises :class:`HoneError`. Proxy environment variables are ignored.
 
-    A URL may contain a user and a password. The other servers get ``token``, by default ``HONE_TOKEN``, as a bearer
-    token. Credentials are sent only to the listed servers.
+    ``token`` defaults to ``HONE_TOKEN``, then to the contents of ``HONE_TOKEN_FILE``. A token from ``hone token create``
+    is all that a secure cluster needs: it lists the nodes and pins their CA. Any other token, and a user and password
+    in a URL, are for a proxy, and are sent only to the listed servers.
 
     >>> client = hone.Client()                                    # doctest: +SKIP
     >>> client.status()["role"]                                   # doctest: +SKIP
@@ -74,8 +76,8 @@ class Client:
     """
 
     def __init__(self, server: str | None = None, *, patience: float | None = None, token: str | None = None) -> None:
-        self._given = server or os.environ.get("HONE_SERVER") or DEFAULT_SERVER
-        self._token = os.environ.get("HONE_TOKEN", "") if token is None else token
+        self._given = server or os.environ.get("HONE_SERVER", "")
+        self._token = from_environment() if token is None else token
         self._servers = Servers(self._given, self._token)
         self.server = str(self._servers)
         """The configured servers, without credentials."""
@@ -100,7 +102,7 @@ class Client:
         >>> hone.Client("n1", patience=5, token="t").made_of()
         ('n1', 5, 't')
         """
-        return self._given, self.patience, self._token
+        return self._given or self.server, self.patience, self._token
 
     def __repr__(self) -> str:
         return f"hone.Client({self.server!r})"
@@ -415,8 +417,8 @@ class Client:
             server, hops = first, 0
             while server and server not in troubles:
                 try:
-                    credentials = self._servers.credentials(server)
-                    reached = send(server, request, credentials, self._other_leader, timeout=2 * LONG_POLL)
+                    credentials, trust = self._servers.credentials(server), self._servers.trust(server)
+                    reached = send(server, request, credentials, self._other_leader, timeout=2 * LONG_POLL, trust=trust)
                 except Unavailable as error:
                     troubles[server] = error
                     self._servers.failed(server)
@@ -429,6 +431,8 @@ class Client:
                     self._servers.answered(server)
                     self._has_responded = True
                     return reached
+        if all(isinstance(trouble, Untrusted) for trouble in troubles.values()):  # a retry would not help
+            raise HoneError(next(iter(troubles.values())).detail)
         hint = "(hone serve starts one; HONE_SERVER names another)"
         status = max(error.status for error in troubles.values())
         if len(troubles) == 1:
@@ -451,7 +455,8 @@ class Client:
     def _who_leads(self, server: str, timeout: float) -> str:
         """The leader according to ``server``, possibly itself; "" if it does not respond in time."""
         try:
-            hang_up(send(server, WHO_LEADS, self._servers.credentials(server), timeout=timeout))
+            credentials, trust = self._servers.credentials(server), self._servers.trust(server)
+            hang_up(send(server, WHO_LEADS, credentials, timeout=timeout, trust=trust))
         except Elsewhere as other:
             return other.server
         except HoneError:

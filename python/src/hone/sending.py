@@ -7,7 +7,6 @@ import http.client
 import io
 import selectors
 import socket
-import ssl
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -17,6 +16,7 @@ from urllib.parse import SplitResult, urlsplit
 from .errors import HoneError, Unavailable, problem
 from .patience import jitter
 from .servers import redirected
+from .tokens import Trust, connect
 
 if TYPE_CHECKING:
     from _typeshed import WriteableBuffer
@@ -29,6 +29,7 @@ CONNECTING = 5.0  # connect timeout, in seconds
 STALLED = 30.0  # idle timeout in the middle of a request or a response, in seconds
 LARGE = 1 << 16  # bodies of more bytes are sent with Expect: 100-continue
 WANTED = 1.0  # seconds to wait for 100 Continue
+PUBLIC = Trust()
 
 Reached = tuple[http.client.HTTPConnection, http.client.HTTPResponse]
 
@@ -58,6 +59,7 @@ def send(
     elsewhere: Callable[[str], str] | None = None,
     *,
     timeout: float,
+    trust: Trust = PUBLIC,
 ) -> Reached:
     """Sends a request to one server, once. Raises HoneError for a non-2xx response, and Unavailable for none.
 
@@ -65,12 +67,11 @@ def send(
     wait ends as soon as another server does.
     """
     url = urlsplit(server)
-    connection = _connection(url, min(timeout, CONNECTING))
+    connection = _connect(url, trust, min(timeout, CONNECTING))
     headers = {"User-Agent": "hone-python", "Connection": "close", **request.headers}
     if credentials:
         headers["Authorization"] = credentials
     try:
-        connection.connect()
         line = connection.sock  # the connection drops this reference once it has the response
         line.settimeout(STALLED)
         answer = _send_request(connection, url.path, request, headers)
@@ -86,9 +87,6 @@ def send(
     except Elsewhere:
         connection.close()
         raise
-    except ssl.SSLCertVerificationError as error:
-        connection.close()
-        raise HoneError(f"the server at {url.netloc} is not trusted: {error}") from None
     except (OSError, http.client.HTTPException) as error:
         connection.close()
         raise Unavailable(str(error) or type(error).__name__) from None
@@ -108,11 +106,15 @@ def hang_up(reached: Reached) -> None:
         one.close()
 
 
-def _connection(url: SplitResult, timeout: float) -> http.client.HTTPConnection:
-    if url.scheme != "https":
-        return http.client.HTTPConnection(url.hostname or "", url.port, timeout=timeout)
-    context = ssl.create_default_context()
-    return http.client.HTTPSConnection(url.hostname or "", url.port, timeout=timeout, context=context)
+def _connect(url: SplitResult, trust: Trust, timeout: float) -> http.client.HTTPConnection:
+    try:
+        if url.scheme == "https":
+            return connect(url, trust, timeout)
+        connection = http.client.HTTPConnection(url.hostname or "", url.port, timeout=timeout)
+        connection.connect()
+    except (OSError, http.client.HTTPException) as error:
+        raise Unavailable(str(error) or type(error).__name__) from None
+    return connection
 
 
 def _send_request(

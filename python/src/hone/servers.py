@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import base64
+import ipaddress
 from urllib.parse import SplitResult, unquote, urljoin, urlsplit
 
 from .errors import HoneError, Unavailable, hidden
+from .tokens import Token, Trust, parse
 
 DEFAULT_SERVER = "http://127.0.0.1:7070"
 
@@ -28,12 +30,20 @@ class Servers:
 
     def __init__(self, given: str, token: str = "") -> None:
         token = token.strip()
+        self._bearer = f"Bearer {token}" if token else ""
+        issued = parse(token)
+        self._token = issued or Token((), ())
         self._credentials: dict[str, str] = {}
-        for one in filter(None, map(str.strip, given.split(","))):
-            server, user = _url(one, hidden(given) if "@" in given else one)
-            self._credentials.setdefault(server, user or (f"Bearer {token}" if token else ""))
+        for one in filter(None, map(str.strip, given.split(",") if given.strip() else self._token.servers)):
+            server, user = _url(one, hidden(given) if "@" in given else one, "https" if issued else "http")
+            if issued and server not in issued.servers and not _is_private(server):
+                raise HoneError(
+                    f"{server} would receive the token unencrypted "
+                    "(write https://, or omit the server and HONE_SERVER to use the token's addresses)"
+                )
+            self._credentials.setdefault(server, user or self._bearer)
         if not self._credentials:
-            self._credentials[DEFAULT_SERVER] = f"Bearer {token}" if token else ""
+            self._credentials[DEFAULT_SERVER] = self._bearer
         self._given = self._order = tuple(self._credentials)
         self.leader = ""
         """The server that responded last."""
@@ -42,7 +52,7 @@ class Servers:
         return ",".join(self._given)
 
     def credentials(self, server: str) -> str:
-        """The ``Authorization`` header for a server; "" for a server that was not configured.
+        """The ``Authorization`` header for a server. One that was not configured gets a token only under its pin.
 
         >>> servers = Servers("http://ann:secret@n1,n2", token="t")
         >>> servers.turn()
@@ -50,7 +60,13 @@ class Servers:
         >>> [servers.credentials(f"http://n{i}") for i in (1, 2, 3)]
         ['Basic YW5uOnNlY3JldA==', 'Bearer t', '']
         """
-        return self._credentials.get(server, "")
+        pinned = self._token.pins and server.startswith("https://")
+        return self._credentials.get(server, self._bearer if pinned else "")
+
+    def trust(self, server: str) -> Trust:
+        """What a server must prove. With a pin, only those that the user added may have a public certificate."""
+        added = server in self._given and server not in self._token.servers
+        return Trust(self._token.pins, public=added or not self._token.pins)
 
     def turn(self) -> tuple[str, ...]:
         """The order in which to try the servers: the last one that responded, then the others."""
@@ -101,9 +117,18 @@ def redirected(server: str, target: str, location: str) -> str:
     return url.geturl().removesuffix(target)
 
 
-def _url(given: str, shown: str) -> tuple[str, str]:
+def _is_private(server: str) -> bool:
+    """Whether nobody on the network can read what is sent to a server."""
+    url = urlsplit(server)
+    try:
+        return url.scheme == "https" or url.hostname == "localhost" or ipaddress.ip_address(url.hostname or "").is_loopback
+    except ValueError:
+        return False
+
+
+def _url(given: str, shown: str, scheme: str) -> tuple[str, str]:
     """Splits a server's URL into the URL without credentials and the Basic ``Authorization`` header for them."""
-    server = given if "://" in given else "http://" + given
+    server = given if "://" in given else f"{scheme}://{given}"
     try:
         url: SplitResult = urlsplit(server)
         valid = url.scheme in ("http", "https") and url.hostname and url.port != 0
