@@ -31,8 +31,8 @@ const (
 
 // Front is the middleware that routes requests to the leader. The leader verifies its leadership with a quorum
 // before each read and before it rejects a write. Reads are therefore linearizable, and no request is rejected on
-// the basis of stale state. Any other node redirects clients to the leader, or forwards requests that came through
-// a proxy. Every node serves two kinds of request locally: those about the node itself, and reads with
+// the basis of stale state. Any other node redirects clients to the leader, or forwards the requests of those that
+// could not follow. Every node serves two kinds of request locally: those about the node itself, and reads with
 // ?consistency=stale, whose responses carry the sequence up to which they are current.
 func Front(c *coordinator.Coordinator, next http.Handler) http.Handler {
 	return FrontWithTLS(c, nil, next)
@@ -110,7 +110,7 @@ func (f *front) lead(w http.ResponseWriter, r *http.Request) {
 				return
 			}
 		} else if leader, ok := f.coordinator.Elsewhere(); ok && r.Header.Get(relayedBy) == "" {
-			if throughProxy(r) {
+			if !followsRedirects(r) {
 				f.relay.serve(w, r, leader)
 			} else {
 				redirect(w, r, leader)
@@ -181,7 +181,7 @@ func (w *verifyingWriter) WriteHeader(status int) {
 	}
 	w.again = true
 	clear(w.Header())
-	if leader, ok := w.front.coordinator.Elsewhere(); ok && !throughProxy(w.request) && w.request.Header.Get(relayedBy) == "" {
+	if leader, ok := w.front.coordinator.Elsewhere(); ok && followsRedirects(w.request) && w.request.Header.Get(relayedBy) == "" {
 		redirect(w.ResponseWriter, w.request, leader)
 	} else {
 		w.front.noLeader(w.ResponseWriter)

@@ -25,8 +25,7 @@ import (
 // leader does not forward the request again.
 const relayedBy = "Hone-Relayed-By"
 
-// relay is a reverse proxy to the leader. It serves clients that cannot follow a redirect, because they reach the
-// cluster only through a proxy.
+// relay is a reverse proxy to the leader. It serves clients that cannot follow a redirect.
 type relay struct {
 	coordinator *coordinator.Coordinator
 	name        string
@@ -58,6 +57,13 @@ func throughProxy(r *http.Request) bool {
 		}
 	}
 	return !r.ProtoAtLeast(1, 1)
+}
+
+// followsRedirects reports whether a client can be sent to the leader. One behind a proxy cannot reach it. On a secure
+// cluster only Hone's own clients can, because browsers, curl and HTTP libraries drop credentials when the host changes.
+func followsRedirects(r *http.Request) bool {
+	agent := r.UserAgent()
+	return !throughProxy(r) && (r.TLS == nil || agent == "hone" || agent == "hone-python" || r.Header.Get("Upgrade") != "")
 }
 
 // serve forwards a request to the leader. It cancels the request if the leader changes, because the old leader may
