@@ -25,9 +25,15 @@
 // scheme. A node that fails is retried after all the others. While a node is silent, the Client polls the others for
 // the leader ([LeaderWatch]), so it abandons a suspended or partitioned leader when, and only when, another node leads.
 //
+// # Secure clusters
+//
+// A [Token] holds a cluster's addresses, the pin of its CA and a secret. [FromEnv] and [NewWithToken] return a client
+// that trusts that CA, and sends the token to every node that it has certified. A certificate that is rejected causes
+// a [TrustError], which is not retried unless another server may still respond.
+//
 // # Rules
 //
 // C10 (a request with an unknown outcome is retried, never reported as failed and dropped), C22 (every post has an
 // idempotency key, the caller's or a generated one), I8 (the digests of samples and manifests are verified on
-// download).
+// download), C34 (a token is sent only to a verified server).
 package api

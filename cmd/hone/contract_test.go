@@ -505,6 +505,7 @@ func TestContract(t *testing.T) {
 		{"POST /v1/cluster/members", "/v1/cluster/members", jsonType, joins(node.Cluster, "n2", "x"), 200},
 		{"POST /v1/cluster/members", "/v1/cluster/members", jsonType, joins("another", "n3", "y"), 409},
 		{"POST /v1/cluster/members", "/v1/cluster/members", jsonType, joins(node.Cluster, "n2", "y"), 409},
+		{"POST /v1/cluster/ca", "/v1/cluster/ca", jsonType, `{"holder":"n2/0123456789abcdef"}`, 409},
 		{"POST /v1/cluster/members/{name}/vote", "/v1/cluster/members/n1/vote", "", "", 200},
 		{"POST /v1/cluster/members/{name}/vote", "/v1/cluster/members/n9/vote", "", "", 404},
 		{"DELETE /v1/cluster/members/{name}", "/v1/cluster/members/n2", "", "", 200},
@@ -557,6 +558,8 @@ func TestContract(t *testing.T) {
 			t.Errorf("suspects %s: %d\n%s\nwant\n%s\n%s", x.more, code, stdout, x.want, stderr)
 		}
 	}
+
+	held.succeeded["POST /v1/cluster/ca"] = true // only on a secure cluster: see TestSecureClusterC34
 
 	// These take nothing that could be wrong.
 	refusesNothing := []string{"GET /v1/spaces", "GET /v1/policies", "GET /v1/campaigns", "GET /v1/gates", "GET /v1/datasets", "GET /v1/models", "GET /v1/status",

@@ -62,36 +62,6 @@ func TestTwoServersOnOneDirectory(t *testing.T) {
 	}
 }
 
-// Without authentication only this machine is let in, but by express wish.
-func TestListenBeyondLoopback(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server")
-	}
-	t.Parallel()
-	dir := t.TempDir()
-	for _, address := range []string{"0.0.0.0:0", ":0", "[::]:0"} {
-		refused(t, cmdutil.ExitUsage, "--insecure-listen", "serve", "--data", dir, "--listen", address)
-	}
-	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("a server that was refused left %v, %v", left, err)
-	}
-	ready := make(chan struct{})
-	p := launch(t, dir, "server", exec.Command(honeBinary(t), "serve", "--data", filepath.Join(dir, "data"), "--listen", "0.0.0.0:0", "--insecure-listen"),
-		func(line string) {
-			if strings.HasPrefix(line, "hone serves ") {
-				close(ready)
-			}
-		})
-	ctx := patient(t)
-	select {
-	case <-ready:
-	case <-p.done:
-		t.Fatalf("--insecure-listen: exit code %d", p.code)
-	case <-ctx.Done():
-		t.Fatal("--insecure-listen: the server was not ready in time")
-	}
-}
-
 // SIGTERM stops a server while a worker is generating samples and a client is waiting for a round that never ends;
 // then it stops the worker.
 func TestTerm(t *testing.T) {

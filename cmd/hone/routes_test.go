@@ -111,7 +111,8 @@ var commandRoutes = map[string][]string{
 	"cluster verify":        {"POST /v1/cluster/verify"},
 	"cluster confirm-clock": {"POST /v1/cluster/clock"},
 	"cluster snapshot":      {"GET /v1/cluster/snapshot"},
-	"serve":                 {"GET /v1/node", "POST /v1/cluster/members"},
+	"serve":                 {"GET /v1/node", "POST /v1/cluster/members", "POST /v1/cluster/ca"},
+	"cluster ca":            nil, // GET /ca.pem is outside the API
 	"worker list":           {"GET /v1/status"},
 	"worker show":           {"GET /v1/status", "POST /v1/sql"},
 	"worker hold":           {"POST /v1/workers/{name}/hold"},

@@ -66,9 +66,9 @@ class Client:
     five minutes once a server has responded, so that a job survives a server restart. A request that the server rejects
     raises :class:`HoneError`. Proxy environment variables are ignored.
 
-    ``token`` defaults to ``HONE_TOKEN``, then to the contents of ``HONE_TOKEN_FILE``. A token from ``hone token create``
-    is all that a secure cluster needs: it lists the nodes and pins their CA. Any other token, and a user and password
-    in a URL, are for a proxy, and are sent only to the listed servers.
+    ``token`` defaults to ``HONE_TOKEN``, then to the contents of ``HONE_TOKEN_FILE``. A Hone token is all that a
+    secure cluster needs: it lists the nodes and pins their CA. Any other token, and a user and password in a URL, are
+    for a proxy, and are sent only to the listed servers.
 
     >>> client = hone.Client()                                    # doctest: +SKIP
     >>> client.status()["role"]                                   # doctest: +SKIP

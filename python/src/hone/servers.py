@@ -121,7 +121,9 @@ def _is_private(server: str) -> bool:
     """Whether nobody on the network can read what is sent to a server."""
     url = urlsplit(server)
     try:
-        return url.scheme == "https" or url.hostname == "localhost" or ipaddress.ip_address(url.hostname or "").is_loopback
+        return (
+            url.scheme == "https" or url.hostname == "localhost" or ipaddress.ip_address(url.hostname or "").is_loopback
+        )
     except ValueError:
         return False
 
