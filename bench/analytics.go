@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -37,11 +36,22 @@ func analyticsCommand() *cli.Command {
 			&cli.DurationFlag{Name: "each", Value: 3 * time.Second, Usage: "measure each figure for `TIME`"},
 			&cli.IntFlag{Name: "held", Value: 10_000_000, Usage: "store `ROWS` rows before the measurements that depend on table size"},
 			&cli.StringFlag{Name: "hone", Usage: "measure this `BINARY`", DefaultText: "one built from this checkout"},
+			&cli.BoolFlag{Name: "secure", Usage: "instead compare a server with TLS and tokens with a plain one, in alternating runs"},
 			&cli.StringFlag{Name: "to", Usage: "write the results into this Markdown `FILE`, too"},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table or json"},
 		},
-		Action: func(c *cli.Context) error {
-			measures, err := measureAnalytics(c.Context, c.String("hone"), c.Duration("each"), c.Int("held"))
+		Action: func(c *cli.Context) (err error) {
+			var measures []measure
+			switch {
+			case c.Duration("each") < time.Millisecond:
+				return errors.New("--each must be at least 1ms")
+			case c.Bool("secure") && c.IsSet("to"):
+				return errors.New("--to writes the table of the comparison with DuckDB, which --secure does not run")
+			case c.Bool("secure"):
+				measures, err = measureSecureAnalytics(c.Context, c.String("hone"), c.Duration("each"))
+			default:
+				measures, err = measureAnalytics(c.Context, c.String("hone"), c.Duration("each"), c.Int("held"))
+			}
 			if to := c.String("to"); to != "" && err == nil {
 				err = writeInto(to, "analytics", measures)
 			}
@@ -114,42 +124,77 @@ type analystBench struct {
 	server *node
 }
 
+// builtUnlessGiven returns binary, or else builds the product into dir.
+func builtUnlessGiven(ctx context.Context, binary, dir string) (string, error) {
+	if binary != "" {
+		return binary, nil
+	}
+	binary = filepath.Join(dir, "hone")
+	if out, err := goCommand(ctx, "build", "-tags", "duckdb_arrow", "-o", binary, "./cmd/hone").CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build hone: %w\n%s", err, out)
+	}
+	return binary, nil
+}
+
+// startAnalyst starts a server that has the benchmark's space.
+func startAnalyst(ctx context.Context, binary, data string, each time.Duration, secure bool) (_ *analystBench, err error) {
+	address, _, err := freePorts()
+	if err != nil {
+		return nil, err
+	}
+	server := exec.CommandContext(ctx, binary, "serve", "--data", data, "--listen", address)
+	if secure {
+		server.Args = append(server.Args, "--secure")
+	}
+	server.Stderr = os.Stderr
+	server.Cancel = func() error { return server.Process.Signal(os.Interrupt) }
+	if err := server.Start(); err != nil {
+		return nil, err
+	}
+	b := &analystBench{each: each, server: &node{name: "the server", process: server, log: os.Stderr}}
+	defer func() {
+		if err != nil {
+			b.stop()
+		}
+	}()
+	var token string
+	if secure {
+		if token, err = operatorToken(ctx, data); err != nil {
+			return nil, err
+		}
+	}
+	b.client = api.NewWithToken(address, token)
+	b.url = b.client.Servers.String()
+	if t, ok := b.client.HTTP.Transport.(*http.Transport); ok { // real training jobs reuse their connections
+		t.MaxIdleConns, t.MaxIdleConnsPerHost = 1000, 1000
+	}
+	_, err = b.client.PutSpace(ctx, analystDocument())
+	return b, err
+}
+
+func (b *analystBench) stop() {
+	_ = b.server.process.Process.Signal(os.Interrupt)
+	_ = b.server.process.Wait() // it was interrupted above
+}
+
 func measureAnalytics(ctx context.Context, binary string, each time.Duration, held int) (all []measure, err error) {
 	dir, err := os.MkdirTemp("", "hone-analytics-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	if binary == "" {
-		binary = filepath.Join(dir, "hone")
-		if out, err := exec.CommandContext(ctx, "go", "build", "-tags", "duckdb_arrow", "-o", binary, "./cmd/hone").CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("build hone: %w\n%s", err, out)
-		}
+	if binary, err = builtUnlessGiven(ctx, binary, dir); err != nil {
+		return nil, err
 	}
-	free, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	b, err := startAnalyst(ctx, binary, filepath.Join(dir, "server"), each, false)
 	if err != nil {
 		return nil, err
 	}
-	address := free.Addr().String()
-	free.Close()
-	server := exec.CommandContext(ctx, binary, "serve", "--data", filepath.Join(dir, "server"), "--listen", address)
-	server.Stderr = os.Stderr
-	server.Cancel = func() error { return server.Process.Signal(os.Interrupt) }
-	if err := server.Start(); err != nil {
-		return nil, err
-	}
 	defer func() {
-		_ = server.Process.Signal(os.Interrupt)
-		_ = server.Wait() // it was interrupted above
-		all = append(all, measure{Name: "memory/server", Value: peakMiB(server.ProcessState), Unit: "MiB"}.goal(peakMiB(server.ProcessState) < 2048, "below 2048"))
+		b.stop()
+		peak := peakMiB(b.server.process.ProcessState)
+		all = append(all, measure{Name: "memory/server", Value: peak, Unit: "MiB"}.goal(peak < 2048, "below 2048"))
 	}()
-	b := &analystBench{client: api.New("http://" + address), url: "http://" + address, each: each, server: &node{name: "the server", process: server, log: os.Stderr}}
-	if t, ok := b.client.HTTP.Transport.(*http.Transport); ok { // real training jobs reuse their connections
-		t.MaxIdleConns, t.MaxIdleConnsPerHost = 1000, 1000
-	}
-	if _, err := b.client.PutSpace(ctx, analystDocument()); err != nil {
-		return nil, err
-	}
 	plain, err := openPlain(ctx, filepath.Join(dir, "plain.duckdb"))
 	if err != nil {
 		return nil, err

@@ -63,13 +63,16 @@ immediately. Two cycles are measured:
    core      the same coordinator, log, socket and parts of rows, but samples' bytes
              are neither transferred nor inspected, as in a job queue
 
+On request, the cycle secure is the product with TLS and tokens. If both run, the part
+peak compares it with the cycle product.
+
 The disk's fsync rate is measured before and after each part.`,
 		UsageText: "bench dispatch --part gate --rate 1000 --seconds 30\n" +
 			"bench dispatch --part peak --connections 8,1000 --repeat 5 --output json\n" +
 			"bench dispatch --part failover --times 100",
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "part", Usage: "a `PART` to run, repeatable: " + strings.Join(dispatchNames(), ", ") + " (default: all)"},
-			&cli.StringSliceFlag{Name: "cycle", Usage: "a `CYCLE` to measure, repeatable: product, core (default: both)"},
+			&cli.StringSliceFlag{Name: "cycle", Usage: "a `CYCLE` to measure, repeatable: product, core, secure (default: the first two)"},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
 			&cli.StringFlag{Name: "dir", Usage: "keep the data of nodes and peers in `DIR`, on the disk to be measured", DefaultText: "a temporary directory"},
 			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
@@ -131,9 +134,12 @@ func readDispatch(c *cli.Context) (*dispatchOptions, []dispatchPart, error) {
 		repeat: c.Int("repeat"), times: c.Int("times"), idle: c.Int("idle"), idleFor: c.Duration("idle-for"), profile: c.String("profile"),
 		peers: c.String("peers"), kinds: c.StringSlice("peer"),
 	}
-	names, err := chosenOf("cycle", c.StringSlice("cycle"), []string{string(product), string(core)})
+	names, err := chosenOf("cycle", c.StringSlice("cycle"), []string{string(product), string(core), string(secure)})
 	if err != nil {
 		return nil, nil, err
+	}
+	if !c.IsSet("cycle") {
+		names = names[:2]
 	}
 	for _, name := range names {
 		o.cycles = append(o.cycles, cycle(name))
@@ -162,7 +168,7 @@ func dispatch(c *cli.Context, o *dispatchOptions, chosen []dispatchPart) (err er
 			return err
 		}
 	}
-	if slices.Contains(o.cycles, product) || slices.ContainsFunc(chosen, func(p dispatchPart) bool { return p != peakPart{} && p != pacedPart{} }) {
+	if slices.Contains(o.cycles, product) || slices.Contains(o.cycles, secure) || slices.ContainsFunc(chosen, func(p dispatchPart) bool { return p != peakPart{} && p != pacedPart{} }) {
 		if err := o.build(c.Context); err != nil {
 			return err
 		}

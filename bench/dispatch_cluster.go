@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/ca"
 	"hone/loop"
 )
 
@@ -24,6 +25,8 @@ type cycle string
 const (
 	product cycle = "product"
 	core    cycle = "core"
+	// secure is the product with TLS and tokens.
+	secure cycle = "secure"
 )
 
 // cluster is three nodes, each a separate process.
@@ -36,9 +39,11 @@ type cluster struct {
 // node is one server process.
 type node struct {
 	name, url string
-	command   []string
-	log       *os.File
-	process   *exec.Cmd
+	// token is the nodes' own token, or "" without TLS.
+	token   string
+	command []string
+	log     *os.File
+	process *exec.Cmd
 	// gone is closed when the process has ended.
 	gone chan struct{}
 }
@@ -59,13 +64,27 @@ func (o *dispatchOptions) start(ctx context.Context, of cycle) (_ *cluster, err 
 			err = errors.Join(err, c.stop())
 		}
 	}()
+	scheme, token, caFile := "http://", "", filepath.Join(dir, "ca.key")
+	if of == secure {
+		authority, err := ca.New()
+		if err != nil {
+			return nil, err
+		}
+		if err := authority.Save(caFile); err != nil {
+			return nil, err
+		}
+		scheme, token = "https://", authority.Token(ca.NodeToken).Encode()
+	}
 	for i := range 3 {
 		http, peer, err := freePorts()
 		if err != nil {
 			return nil, err
 		}
-		n := &node{name: fmt.Sprintf("n%d", i+1), url: "http://" + http}
+		n := &node{name: fmt.Sprintf("n%d", i+1), url: scheme + http, token: token}
 		n.command = []string{o.hone, "serve"}
+		if of == secure {
+			n.command = append(n.command, "--ca", caFile)
+		}
 		if of == core {
 			self, err := os.Executable()
 			if err != nil {
@@ -78,7 +97,7 @@ func (o *dispatchOptions) start(ctx context.Context, of cycle) (_ *cluster, err 
 		n.command = append(n.command, "--node", n.name, "--data", filepath.Join(dir, n.name), "--lake", filepath.Join(dir, "lake"),
 			"--listen", http, "--peer-listen", peer)
 		if i > 0 {
-			n.command = append(n.command, "--join", strings.TrimPrefix(urls[0], "http://"))
+			n.command = append(n.command, "--join", urls[0])
 		}
 		if n.log, err = os.Create(filepath.Join(dir, n.name+".log")); err != nil {
 			return nil, err
@@ -88,7 +107,12 @@ func (o *dispatchOptions) start(ctx context.Context, of cycle) (_ *cluster, err 
 			return nil, err
 		}
 	}
-	c.client = api.New(strings.Join(urls, ","))
+	if of == secure {
+		if token, err = operatorToken(ctx, filepath.Join(dir, "n1")); err != nil {
+			return nil, err
+		}
+	}
+	c.client = api.NewWithToken(strings.Join(urls, ","), token)
 	return c, c.settled(ctx)
 }
 
@@ -119,8 +143,7 @@ func (n *node) start(ctx context.Context) error {
 		_ = process.Wait() // the log says why
 		close(gone)
 	}(n.process, n.gone)
-	client := api.New(n.url)
-	client.Patience = 0
+	client := clientOf(n)
 	return until(ctx, startWithin, n.name+" answers", func() bool {
 		about, err := client.Node(ctx)
 		return err == nil && (about.Role == "leader" || about.Role == "follower")
@@ -259,9 +282,7 @@ func goCommand(ctx context.Context, args ...string) *exec.Cmd {
 
 // node asks one node about itself.
 func (c *cluster) node(ctx context.Context, n *node) (api.Node, error) {
-	client := api.New(n.url)
-	client.Patience = 0
-	return client.Node(ctx)
+	return clientOf(n).Node(ctx)
 }
 
 // maker is the generator that the benchmark's workers offer and its campaign requests.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net/http"
 	"sync"
@@ -16,6 +17,9 @@ import (
 type loadGenerator struct {
 	server string
 	client *http.Client
+	// tls and header connect to a secure server; both are nil for a plain one.
+	tls    *tls.Config
+	header http.Header
 	// bytes makes the workers send real sample bytes. closed selects a closed loop: a worker requests a unit whenever
 	// one of its units is committed.
 	bytes, closed bool
@@ -86,7 +90,11 @@ func (o *dispatchOptions) gather(ctx context.Context, c *cluster, connections, s
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConns, transport.MaxIdleConnsPerHost, transport.MaxConnsPerHost = 64, 64, 64
-	load := &loadGenerator{server: leader.url, client: &http.Client{Transport: transport}, bytes: c.cycle == product, closed: closed, payload: o.payload}
+	load := &loadGenerator{server: leader.url, client: &http.Client{Transport: transport}, bytes: c.cycle != core, closed: closed, payload: o.payload}
+	if c.cycle == secure {
+		load.tls, load.header = c.client.TLSConfig(), http.Header{"Authorization": {c.client.Credentials(leader.url)}}
+		transport.TLSClientConfig = c.client.TLSConfig()
+	}
 	load.ctx, load.fail = context.WithCancelCause(ctx)
 	var group errgroup.Group
 	group.SetLimit(16)

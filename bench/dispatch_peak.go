@@ -25,7 +25,9 @@ type contender interface {
 
 // reading is the result of one run.
 type reading struct {
-	rate     float64 // units per second
+	rate float64 // units per second
+	// cost is the nodes' CPU time per unit in microseconds, or 0 if unknown.
+	cost     float64
 	note     string
 	measures []measure
 }
@@ -49,7 +51,7 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 		return nil, err
 	}
 	all = append(all, others...)
-	rates := make(map[string][]float64)
+	rates, costs := make(map[string][]float64), make(map[string][]float64)
 	last := make(map[string]reading)
 	var order []string
 	for i := range o.repeat {
@@ -67,7 +69,7 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 				if rates[cell] == nil {
 					order = append(order, cell)
 				}
-				rates[cell], last[cell] = append(rates[cell], r.rate), r
+				rates[cell], costs[cell], last[cell] = append(rates[cell], r.rate), append(costs[cell], r.cost), r
 			}
 		}
 	}
@@ -75,6 +77,12 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 		mean, lower, upper := interval(rates[cell])
 		measures = append(measures, measure{Name: cell + "/units", Value: mean, Unit: "units/s", Note: last[cell].note}.within(lower, upper))
 		measures = append(measures, last[cell].measures...)
+	}
+	for _, n := range o.connections {
+		if with, without := fmt.Sprint("peak/hone-secure/", n), fmt.Sprint("peak/hone-product/", n); rates[with] != nil && rates[without] != nil {
+			measures = append(measures, againstPlain(fmt.Sprintf("secure/%d/units", n), "units/s", rates[with], rates[without]),
+				againstPlain(fmt.Sprintf("secure/%d/processors", n), "µs/unit", costs[with], costs[without]))
+		}
 	}
 	return measures, err
 }
@@ -135,6 +143,9 @@ func (u *honeContender) read(ctx context.Context, connections int) (r reading, e
 		return r, err
 	}
 	r.rate, r.note = float64(got.committed)/got.seconds, u.o.unitNote(u.cluster.cycle)
+	for i := range after {
+		r.cost += float64((after[i].cpu - before[i].cpu).Microseconds()) / float64(max(1, got.committed))
+	}
 	name := fmt.Sprintf("peak/%s/%d", u.name(), connections)
 	r.measures = append(r.measures,
 		measure{Name: name + "/samples", Value: r.rate * float64(u.o.unit), Unit: "samples/s"},

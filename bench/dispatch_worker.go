@@ -3,10 +3,12 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"strings"
@@ -85,11 +87,15 @@ func (w *worker) connect(ctx context.Context, server string, slots int) error {
 			if err != nil {
 				return nil, err
 			}
+			if w.load.tls != nil {
+				conn = tls.Client(conn, w.load.tls) // below the buffer, as in a real worker
+			}
 			w.tcp = &lazyConn{Conn: conn}
 			w.tcp.idle = func() { _ = w.tcp.flush() } // on error the read fails too
 			return w.tcp, nil
 		}}
-	conn, answer, err := dialer.DialContext(ctx, "ws"+strings.TrimPrefix(server, "http")+"/v1/workers", nil)
+	dialer.NetDialTLSContext = dialer.NetDialContext
+	conn, answer, err := dialer.DialContext(ctx, "ws"+strings.TrimPrefix(server, "http")+"/v1/workers", w.load.header)
 	if answer != nil {
 		defer answer.Body.Close()
 	}
@@ -328,6 +334,7 @@ func (c *loadGenerator) put(ctx context.Context, worker string, u loop.Unit, bun
 	if err != nil {
 		return err
 	}
+	maps.Copy(r.Header, c.header)
 	answer, err := c.client.Do(r)
 	if err != nil {
 		return err

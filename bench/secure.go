@@ -1,0 +1,107 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/api"
+)
+
+// maxSecureCost is the share of throughput that TLS and tokens may cost.
+const maxSecureCost = .05
+
+// operatorToken waits for the token that a secure server writes into its data directory at its first start.
+func operatorToken(ctx context.Context, data string) (token string, err error) {
+	err = until(ctx, startWithin, "the server writes its operator's token", func() bool {
+		text, _ := os.ReadFile(filepath.Join(data, "operator.token")) // missing until then
+		token = strings.TrimSpace(string(text))
+		return token != ""
+	})
+	return token, err
+}
+
+// againstPlain compares runs on a secure server with the plain runs that they alternated with. Its ratio is the mean
+// of the pairs' ratios.
+func againstPlain(name, unit string, secure, plain []float64) measure {
+	ratios := make([]float64, min(len(secure), len(plain)))
+	for i := range ratios {
+		ratios[i] = secure[i] / plain[i]
+	}
+	value, _, _ := interval(secure)
+	baseline, _, _ := interval(plain)
+	ratio, lower, upper := interval(ratios)
+	m := measure{Name: name, Value: value, Unit: unit, Baseline: &baseline, Ratio: &ratio, Note: "with TLS and tokens; the baseline has neither"}.within(lower, upper)
+	if strings.HasSuffix(unit, "/s") {
+		m = m.goal(ratio > 1-maxSecureCost, "above %.2f of the baseline", 1-maxSecureCost)
+	}
+	return m
+}
+
+// measureSecureAnalytics runs the same posts and queries on a plain and a secure server, alternately.
+func measureSecureAnalytics(ctx context.Context, binary string, each time.Duration) (all []measure, err error) {
+	dir, err := os.MkdirTemp("", "hone-analytics-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	if binary, err = builtUnlessGiven(ctx, binary, dir); err != nil {
+		return nil, err
+	}
+	var servers [2]*analystBench // plain, secure
+	for i := range servers {
+		if servers[i], err = startAnalyst(ctx, binary, filepath.Join(dir, fmt.Sprint("server", i)), each, i == 1); err != nil {
+			return nil, err
+		}
+		defer servers[i].stop()
+	}
+	// compare alternates the servers, and which of them goes first. run returns one figure for each of names.
+	compare := func(names, units []string, run func(b *analystBench) ([]float64, error)) error {
+		const turns = 10
+		figures := make([][2][]float64, len(names))
+		for turn := range turns {
+			for _, i := range []int{turn % 2, 1 - turn%2} {
+				got, err := run(servers[i])
+				if err != nil {
+					return err
+				}
+				for n, figure := range got {
+					figures[n][i] = append(figures[n][i], figure)
+				}
+			}
+		}
+		for n, name := range names {
+			all = append(all, againstPlain("secure/"+name, units[n], figures[n][1], figures[n][0]))
+		}
+		return nil
+	}
+	for _, rows := range []int{10_000, 100} {
+		name := fmt.Sprint("ingest/", rows)
+		err = errors.Join(err, compare([]string{name, name + "/processors"}, []string{"rows/s", "µs/row"}, func(b *analystBench) ([]float64, error) {
+			speed, cost, err := b.ingest(ctx, rows, 0)
+			return []float64{speed, cost}, err
+		}))
+	}
+	err = errors.Join(err, compare([]string{"stream/arrow"}, []string{"rows/s"}, func(b *analystBench) ([]float64, error) {
+		speed, err := b.stream(ctx)
+		return []float64{speed}, err
+	}))
+	err = errors.Join(err, compare([]string{"small/median"}, []string{"ms"}, func(b *analystBench) ([]float64, error) {
+		took, err := b.small(ctx)
+		slices.Sort(took)
+		return []float64{float64(took[len(took)/2].Microseconds()) / 1000}, err
+	}))
+	return all, err
+}
+
+// clientOf returns a client that tries one node once.
+func clientOf(n *node) *api.Client {
+	client := api.NewWithToken(n.url, n.token)
+	client.Patience = 0
+	return client
+}
