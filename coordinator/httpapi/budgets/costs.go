@@ -126,7 +126,7 @@ func (c *routes) readWork(ctx context.Context, work map[string][]budget.Work, sp
 		SELECT campaign, round, split, component, if(split = 'train', 'training', 'evaluation') AS cause, millis FROM %[1]s.samples WHERE %[2]s
 		UNION ALL SELECT campaign, round, split, component, 'rejected', millis FROM %[1]s.verdicts WHERE %[3]s
 	) WHERE campaign IN (%[4]s) GROUP BY ALL
-) LEFT JOIN %[1]s.components USING (campaign, round, split, component) GROUP BY ALL ORDER BY ALL`,
+) LEFT JOIN main.components USING (campaign, round, split, component) GROUP BY ALL ORDER BY ALL`,
 		api.SQLName(schema), months.contains("committed_at"), months.contains("judged_at"), strings.Join(campaigns, ", ")), sequence)
 	switch half := len(campaigns) / 2; {
 	case err != nil:

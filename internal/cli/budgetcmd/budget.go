@@ -128,6 +128,9 @@ func deleteBudget(c *cli.Context) error {
 	return showBudgets(c, list, err)
 }
 
+// digits formats an amount for a numeric column.
+func digits(m api.Micros) string { return strings.ReplaceAll(m.In(""), ",", "") }
+
 // showBudgets prints the result of a request, unless it failed.
 func showBudgets(c *cli.Context, list api.BudgetList, err error) error {
 	if err != nil {
@@ -141,7 +144,7 @@ func showBudgets(c *cli.Context, list api.BudgetList, err error) error {
 		var rows [][]string
 		var uncounted []string
 		for _, b := range list.Budgets {
-			rows = append(rows, []string{cmp.Or(b.Owner, "(installation)"), b.Period, b.Limit.In(""), b.Spent.In(""), b.Reserved.In(""), b.Available.In(""), b.Forecast.In(""), b.Currency})
+			rows = append(rows, []string{cmp.Or(b.Owner, "(installation)"), b.Period, digits(b.Limit), digits(b.Spent), digits(b.Reserved), digits(b.Available), digits(b.Forecast), b.Currency})
 			uncounted = append(uncounted, b.Uncounted...)
 		}
 		cmdutil.WriteTable(w, []string{"OWNER", "PERIOD", "LIMIT", "SPENT", "RESERVED", "AVAILABLE", "FORECAST", "CURRENCY"}, rows)
