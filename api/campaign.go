@@ -190,9 +190,13 @@ type CampaignSummary struct {
 	Completion *Completion `json:"completion,omitempty" doc:"Estimated completion time, as in Campaign"`
 	Partial    string      `json:"partial,omitempty" doc:"As in Campaign: model versions that it learns from and that were evaluated on only part of their evaluation set"`
 	Halt       string      `json:"halt,omitempty" doc:"Why the campaign is stalled although no user paused it: no samples pass its gates, the gates cannot run, or no worker has its generator"`
+
+	Progress *CampaignProgress `json:"progress,omitempty" doc:"Only with the parameter progress"`
 }
 
-// CampaignList is the response to GET /v1/campaigns, sorted by name.
+// CampaignList is the response to GET /v1/campaigns, by default sorted by name.
 type CampaignList struct {
 	Campaigns []CampaignSummary `json:"campaigns"`
+	Total     int               `json:"total,omitempty" doc:"The number of campaigns that match the query, on all pages"`
+	Totals    *CampaignTotals   `json:"totals,omitempty" doc:"Only with the parameter progress"`
 }

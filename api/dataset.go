@@ -139,6 +139,7 @@ type ShareDiff struct {
 // and GET /v1/datasets/NAME (its versions, from the first).
 type DatasetList struct {
 	Datasets []Dataset `json:"datasets"`
+	Total    int       `json:"total,omitempty" doc:"The number of entries that match the query, on all pages"`
 }
 
 // ManifestRow is one line of a manifest after the header line (C26).

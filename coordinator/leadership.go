@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"iter"
 	"time"
 
 	"hone/coordinator/leader"
@@ -87,6 +88,30 @@ func (l *Leadership) Endangers(s *state.State, campaign *state.Campaign) []strin
 
 // Workers returns the connected workers, sorted by name.
 func (l *Leadership) Workers() []leader.Worker { return l.l.Workers() }
+
+// EachWorker yields the connected workers in no particular order. Each is valid only until the next is yielded.
+func (l *Leadership) EachWorker() iter.Seq[*leader.Worker] { return l.l.EachWorker() }
+
+// Worker returns a worker, and whether it is connected. None is connected to a follower.
+func (l *Leadership) Worker(name string) (leader.Worker, bool) {
+	if l == nil {
+		return leader.Worker{}, false
+	}
+	return l.l.Worker(name)
+}
+
+// LoadedGenerators returns the generators that a worker is planned to have in memory, most recently used first.
+func (l *Leadership) LoadedGenerators(worker string) []loop.Generator {
+	return l.l.LoadedGenerators(worker)
+}
+
+// Throughput returns a campaign's commits per second in the last minute; 0 on a follower.
+func (l *Leadership) Throughput(campaign string) float64 {
+	if l == nil {
+		return 0
+	}
+	return l.l.Throughput(campaign, time.Now())
+}
 
 // Rental returns the autoscaling problem for some pools, and fills in their current sizes; nil on a follower.
 func (l *Leadership) Rental(pools []schedule.Pool, patience time.Duration) *schedule.Rental {

@@ -520,6 +520,12 @@ func TestContract(t *testing.T) {
 		{"GET /v1/workers", "/v1/workers", "", "", 426},
 		{"GET /v1/gate-machines", "/v1/gate-machines", "", "", 426},
 		{"POST /v1/workers/{name}/hold", "/v1/workers/w/hold", jsonType, `{"author":"ann","reason":"its fan is loud"}`, 200},
+		{"GET /v1/workers/{name}", "/v1/workers/w", "", "", 200},
+		{"GET /v1/workers/{name}", "/v1/workers/nobody", "", "", 404},
+		{"GET /v1/fleet", "/v1/fleet?limit=10", "", "", 200},
+		{"GET /v1/fleet", "/v1/fleet?sort=colour", "", "", 422},
+		{"GET /v1/campaigns", "/v1/campaigns?progress=true&sort=-rate&limit=2", "", "", 200},
+		{"GET /v1/disk", "/v1/disk", "", "", 200},
 		{"POST /v1/workers/{name}/hold", "/v1/workers/w/hold", jsonType, `{"because":"of it"}`, 422},
 		{"POST /v1/workers/{name}/drain", "/v1/workers/w/drain", "", "", 200},
 		{"POST /v1/workers/{name}/drain", "/v1/workers/nobody/drain", "", "", 409},
@@ -563,7 +569,7 @@ func TestContract(t *testing.T) {
 
 	// These take nothing that could be wrong.
 	refusesNothing := []string{"GET /v1/spaces", "GET /v1/policies", "GET /v1/campaigns", "GET /v1/gates", "GET /v1/datasets", "GET /v1/models", "GET /v1/status",
-		"GET /v1/budgets", "DELETE /v1/budgets", "GET /v1/attention", "GET /v1/webhooks",
+		"GET /v1/budgets", "DELETE /v1/budgets", "GET /v1/attention", "GET /v1/webhooks", "GET /v1/disk",
 		"GET /v1/operations", "GET /v1/node", "GET /healthz", "GET /metrics", "GET /v1/cluster", "GET /v1/cluster/snapshot", "POST /v1/cluster/verify", "POST /v1/cluster/clock"}
 	for path, methods := range held.paths {
 		for method := range methods {

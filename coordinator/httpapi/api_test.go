@@ -288,6 +288,8 @@ func TestOpenAPI(t *testing.T) {
 			"/v1/budgets": {"delete", "get", "post"}, "/v1/costs": {"get"}, "/v1/attention": {"get"},
 			"/v1/webhooks": {"get"}, "/v1/webhooks/{name}": {"delete", "post"}, "/v1/webhooks/{name}/test": {"post"},
 			"/v1/campaigns": {"get", "post"}, "/v1/campaigns/{name}": {"get"},
+			"/v1/fleet": {"get"}, "/v1/workers/{name}": {"get"}, "/v1/disk": {"get"},
+
 			"/v1/workers/{name}/hold": {"post"}, "/v1/workers/{name}/drain": {"post"}, "/v1/workers/{name}/release": {"post"},
 			"/v1/campaigns/{name}/pause": {"post"}, "/v1/campaigns/{name}/resume": {"post"}, "/v1/campaigns/{name}/close": {"post"},
 			"/v1/campaigns/{name}/extend": {"post"}, "/v1/campaigns/{name}/gates": {"post"}, "/v1/campaigns/{name}/priority": {"post"}, "/v1/campaigns/{name}/deadline": {"post"}, "/v1/gates": {"get"}, "/v1/campaigns/{name}/watch": {"get"}, "/v1/campaigns/{name}/forecast": {"get"}, "/v1/campaigns/{name}/simulate": {"post"}, "/v1/campaigns/{name}/rounds": {"get"},

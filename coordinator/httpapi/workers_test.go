@@ -1,10 +1,13 @@
 package httpapi_test
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/coordinatortest"
 )
@@ -42,5 +45,39 @@ func TestWorkersAreSteered(t *testing.T) {
 		if got := w.Request("POST", "/v1/workers/nobody/drain", ""); got.Code != 409 {
 			t.Errorf("%d %s", got.Code, got.Body)
 		}
+	})
+}
+
+func TestTheFleetIsListedWorstFirstInPages(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.Campaign(coordinatortest.OneRound)
+		session := w.Join("ann")
+		for _, name := range []string{"bob", "cat", "dan"} {
+			w.Join(name)
+		}
+		w.Must("POST", "/v1/workers/dan/hold", ``)
+		w.Must("POST", "/v1/workers/cat/drain", ``)
+		w.Accepted(session, "ann", w.Next(session, 1)[0])
+		for query, want := range map[string]string{
+			"": "dan cat ann bob of 4", "offset=1&limit=2": "cat ann of 4", "offset=9": "of 4", "only=unhealthy": "dan cat of 2",
+			"q=AN": "dan ann of 2", "sort=-rate&limit=1": "ann of 4", "sort=-name": "dan cat bob ann of 4",
+		} {
+			fleet := coordinatortest.Asked[api.Fleet](w.World, "GET", "/v1/fleet?"+query, "")
+			got := ""
+			for _, worker := range fleet.Workers {
+				got += worker.Name + " "
+			}
+			if got += fmt.Sprint("of ", fleet.Total); got != want || fleet.Totals.Workers != 4 || fleet.Totals.Unhealthy != 2 {
+				t.Errorf("?%s lists %s with %+v, want %s", query, got, fleet.Totals, want)
+			}
+		}
+		if ann := coordinatortest.Asked[api.FleetWorker](w.World, "GET", "/v1/workers/ann", ""); ann.Recent <= 0 || !slices.Equal(ann.Loaded, ann.Generators) {
+			t.Errorf("after a delivery: %+v", ann)
+		}
+		list := coordinatortest.Asked[api.CampaignList](w.World, "GET", "/v1/campaigns?progress=true&state=running", "")
+		if list.Total != 1 || list.Totals.Running != 1 || list.Campaigns[0].Progress.Rate <= 0 {
+			t.Errorf("after a delivery: %+v", list)
+		}
+		w.Refused(422, "use one of health, name", "GET", "/v1/fleet?sort=colour", "")
 	})
 }

@@ -70,8 +70,13 @@ func (l *Leader) Settled(s *state.State, d *Delivery, standing loop.Standing, no
 
 // Committed records the result of committing a delivery. Its rejected samples are offered to other workers.
 func (l *Leader) Committed(s *state.State, d *Delivery, standing loop.Standing, now time.Time) {
+	committed, took := standing.Fresh-standing.Rejected, time.Duration(d.Millis)*time.Millisecond
+	if known := l.campaignInfos[d.Unit.Campaign]; known != nil {
+		known.throughput.add(committed, took, now)
+	}
 	if from := l.sessions[d.Session]; from != nil {
-		from.committed += uint64(standing.Fresh - standing.Rejected)
+		from.throughput.add(committed, took, now)
+		from.committed += uint64(committed)
 		from.rejected += uint64(standing.Rejected)
 		delete(from.making, d.Unit) // it may have been leased to the same worker once more
 	}
@@ -79,7 +84,7 @@ func (l *Leader) Committed(s *state.State, d *Delivery, standing loop.Standing, 
 	l.dequeue(s, d)
 	l.resetBreaker(s, d.Unit.Campaign)
 	l.schedule.Done(d.Unit, now)
-	if standing.Fresh-standing.Rejected < d.Unit.Count { // otherwise none of its indices is open
+	if committed < d.Unit.Count { // otherwise none of its indices is open
 		l.updateLeasing(s, d.Unit.Campaign) // another commit of the same entry may have halted it
 		l.offerUnit(s, d.Unit, standing, d.Worker, now)
 	}

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -30,6 +31,7 @@ type session struct {
 	kept map[loop.Unit]time.Time
 	// committed and rejected count the samples of its deliveries.
 	committed, rejected uint64
+	throughput          throughput
 	// doubts are the generators for which the worker is suspect; last describes its latest rejection.
 	doubts []health.Change
 	last   string
@@ -222,36 +224,68 @@ type Worker struct {
 	// StandsSince is when it got that status, and Until when an automatically held worker is put on probation.
 	Standing, Why      string
 	StandsSince, Until time.Time
+
+	throughput throughput
 }
 
 // Workers returns the connected workers, sorted by name.
 func (l *Leader) Workers() []Worker {
 	out := make([]Worker, 0, len(l.workers))
-	for _, s := range l.workers {
-		w := Worker{Worker: s.worker, Since: s.since, Making: len(s.making), Committed: s.committed, Rejected: s.rejected, Loading: s.loading, Cards: s.cards}
-		for _, g := range s.worker.Generators {
-			if s.lacks(g.Name) {
-				w.Lacks = append(w.Lacks, g.Name)
-			}
-		}
-		worst := health.Sound
-		for _, d := range s.doubts {
-			if d.Standing > worst {
-				worst = d.Standing
-				w.Standing, w.Why, w.StandsSince, w.Until = d.Standing.String(), d.Why, d.At, d.Until
-				if d.Why != "" && s.last != "" {
-					w.Why += ", " + s.last
-				}
-			}
-		}
-		if by := &s.steered; by.Bars(s.worker.Process) {
-			w.Standing, w.Why = by.To.String(), strings.Trim(by.Author+": "+by.Reason, ": ")
-			w.StandsSince, w.Until = time.UnixMicro(by.At), time.Time{}
-		}
-		out = append(out, w)
+	for w := range l.EachWorker() {
+		out = append(out, *w)
 	}
 	slices.SortFunc(out, func(a, b Worker) int { return cmp.Compare(a.Name, b.Name) })
 	return out
+}
+
+// EachWorker yields the connected workers in no particular order. Each is valid only until the next is yielded.
+func (l *Leader) EachWorker() iter.Seq[*Worker] {
+	return func(yield func(*Worker) bool) {
+		var w Worker
+		for _, s := range l.workers {
+			if s.describe(&w); !yield(&w) {
+				return
+			}
+		}
+	}
+}
+
+// Worker returns a worker, and whether it is connected.
+func (l *Leader) Worker(name string) (w Worker, connected bool) {
+	s := l.workers[name]
+	if s != nil {
+		s.describe(&w)
+	}
+	return w, s != nil
+}
+
+// LoadedGenerators returns the generators that a worker is planned to have in memory, most recently used first.
+func (l *Leader) LoadedGenerators(worker string) []loop.Generator {
+	return l.schedule.LoadedGenerators(worker)
+}
+
+func (s *session) describe(w *Worker) {
+	*w = Worker{Worker: s.worker, Since: s.since, Making: len(s.making), Committed: s.committed, Rejected: s.rejected, Loading: s.loading, Cards: s.cards,
+		throughput: s.throughput}
+	for _, g := range s.worker.Generators {
+		if s.lacks(g.Name) {
+			w.Lacks = append(w.Lacks, g.Name)
+		}
+	}
+	worst := health.Sound
+	for _, d := range s.doubts {
+		if d.Standing > worst {
+			worst = d.Standing
+			w.Standing, w.Why, w.StandsSince, w.Until = d.Standing.String(), d.Why, d.At, d.Until
+			if d.Why != "" && s.last != "" {
+				w.Why += ", " + s.last
+			}
+		}
+	}
+	if by := &s.steered; by.Bars(s.worker.Process) {
+		w.Standing, w.Why = by.To.String(), strings.Trim(by.Author+": "+by.Reason, ": ")
+		w.StandsSince, w.Until = time.UnixMicro(by.At), time.Time{}
+	}
 }
 
 // has reports whether a worker that is connected, and not held, has the generator.

@@ -27,6 +27,7 @@ type campaignInfo struct {
 	slow, throttled bool
 	unitTime        time.Duration
 	staging         staging
+	throughput      throughput
 	// failing is nil unless its last unit failed.
 	failing *failing
 	// rateLimit is zero unless its generator has recently waited for an outside service.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"hone/loop"
 )
 
 // assignment tracks the slots of one hardware type for one generator.
@@ -27,6 +29,20 @@ func (w *worker) assignment(g *generator) *assignment {
 // ready reports whether a worker has a generator loaded, or is about to.
 func (w *worker) ready(g *generator) bool {
 	return slices.ContainsFunc(w.loaded, func(p *assignment) bool { return p.of == g })
+}
+
+// LoadedGenerators returns the generators that a worker has loaded or is about to, most recently used first.
+func (s *Schedule) LoadedGenerators(worker string) (loaded []loop.Generator) {
+	w := s.workers[worker]
+	if w == nil {
+		return nil
+	}
+	for _, p := range slices.Backward(w.loaded) {
+		if i := slices.IndexFunc(w.versions, func(g loop.Generator) bool { return g.Name == p.of.name }); i >= 0 {
+			loaded = append(loaded, w.versions[i])
+		}
+	}
+	return loaded
 }
 
 // engage records that the worker runs g next. It marks g as loaded and evicts the least recently used generators that

@@ -36,7 +36,9 @@ learn_from: [{model_line: detector}]
 func (c *routes) campaigns(to huma.API) {
 	huma.Register(to, route.Operation(http.MethodPost, "/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner), route.Handler(c, c.createCampaign))
 	route.DescribeDocumentBody(to, "/v1/campaigns", "campaign", campaignExample)
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer), route.Handler(c, c.listCampaigns))
+	list := route.Operation(http.MethodGet, "/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer)
+	list.Description = listDescription
+	huma.Register(to, list, route.Handler(c, c.listCampaigns))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns", api.RoleViewer), route.Handler(c, c.showCampaign))
 	c.steer(to)
 }
@@ -164,32 +166,6 @@ func formatDeadline(deadline int64) string {
 		return ""
 	}
 	return route.RFC3339(deadline)
-}
-
-func (c *routes) listCampaigns(context.Context, *struct{}) (api.CampaignList, error) {
-	return api.CampaignList{Campaigns: Summaries(c.Server)}, nil
-}
-
-// Summaries returns a summary of every campaign.
-func Summaries(c *route.Server) []api.CampaignSummary {
-	out := []api.CampaignSummary{}
-	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
-		for _, campaign := range s.Campaigns() {
-			domain := countedDomain(campaign.Campaign)
-			priority := ""
-			if p := campaign.Campaign.Priority; p != loop.PriorityNormal {
-				priority = p.String()
-			}
-			out = append(out, api.CampaignSummary{
-				Priority: priority, Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, campaign.Campaign.Name)),
-				Halt: WhyHalted(&campaign, l.Obstacles(s, campaign.Campaign)),
-				Name: campaign.Campaign.Name, State: coordinator.StateOf(s, &campaign), Space: campaign.Campaign.Space,
-				Requested: campaign.Requested[domain], Committed: campaign.Domains[domain].Committed,
-				Round: campaign.Round, Rounds: campaign.Campaign.Rounds, Partial: judgedInPart(s, campaign.Campaign, c.Coordinator.KnownModels(campaign.Campaign.Name)),
-			})
-		}
-	})
-	return out
 }
 
 // countedDomain returns the domain that a campaign's counts refer to: training, or evaluation if it has no training

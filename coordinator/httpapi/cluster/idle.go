@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"hone/api"
 	"hone/coordinator"
@@ -47,8 +48,13 @@ func idleReasons(s *state.State, l *coordinator.Leadership) (all []idleReason) {
 	return all
 }
 
+// lazyIdleReasons postpones [idleReasons], which visits every campaign, until a worker is found to be idle.
+func lazyIdleReasons(s *state.State, l *coordinator.Leadership) func() []idleReason {
+	return sync.OnceValue(func() []idleReason { return idleReasons(s, l) })
+}
+
 // idle explains why a worker is underutilised. It returns "" if the worker is busy or is about to get work.
-func idle(w *leader.Worker, all []idleReason) string {
+func idle(w *leader.Worker, reasons func() []idleReason) string {
 	switch {
 	case w.Making >= w.Slots:
 		return ""
@@ -56,6 +62,7 @@ func idle(w *leader.Worker, all []idleReason) string {
 		return "it is " + w.Standing
 	}
 	var whys, names []string
+	all := reasons()
 	for _, g := range w.Generators {
 		names = append(names, g.Name)
 		if slices.Contains(w.Lacks, g.Name) {

@@ -19,6 +19,7 @@ func Register(to huma.API, s *route.Server) {
 	c.metrics(to)
 	c.rentals(to)
 	c.workers(to)
+	c.fleet(to)
 	c.staging(to)
 	c.cluster(to)
 }

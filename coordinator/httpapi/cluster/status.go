@@ -23,6 +23,9 @@ type query struct {
 
 func (c *routes) status(to huma.API) {
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/status", "status", "Get the status of the node and its workers", "Status", api.RoleViewer), route.Handler(c, c.showStatus))
+	disk := route.Operation(http.MethodGet, "/v1/disk", "show-disk", "Get the disk usage of the lake and the node", "Status", api.RoleViewer)
+	disk.Errors = append(disk.Errors, http.StatusNotFound)
+	huma.Register(to, disk, route.Handler(c, c.showDisk))
 	c.sql(to)
 }
 
@@ -68,7 +71,7 @@ func (c *routes) showStatus(context.Context, *struct{}) (api.Status, error) {
 	summaries := campaigns.Summaries(c.Server)
 	out := api.Status{
 		Version: c.Version, Node: c.Node.Name(), Role: "follower", UptimeSeconds: time.Since(c.Started).Seconds(),
-		ViewSequence: c.Queries.Sequence(), Campaigns: summaries, Workers: []api.Worker{},
+		ViewSequence: c.Queries.Sequence(), Campaigns: summaries,
 	}
 	out.Sequence = c.Node.Sequence()
 	if c.Disk != nil {
@@ -82,14 +85,12 @@ func (c *routes) showStatus(context.Context, *struct{}) (api.Status, error) {
 			out.Role, out.Leader = "leader", c.Node.Name()
 		}
 	})
-	for _, w := range c.connected() {
-		out.Workers = append(out.Workers, w.Worker)
-	}
+	out.Workers = c.connected()
 	return out, nil
 }
 
 // connected returns the workers connected to this node, sorted by name. Only the leader has any.
-func (c *routes) connected() []connected {
+func (c *routes) connected() []api.Worker {
 	var workers []leader.Worker
 	var reasons []idleReason
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
@@ -97,23 +98,35 @@ func (c *routes) connected() []connected {
 			workers, reasons = l.Workers(), idleReasons(s, l)
 		}
 	})
-	out := make([]connected, len(workers))
+	out := make([]api.Worker, len(workers))
 	for i := range workers {
-		k := &workers[i]
-		w := api.Worker{Name: k.Name, Type: k.Type, Slots: k.Slots,
-			Busy:      min(k.Making, k.Slots), // further units are queued on the worker
-			Committed: k.Committed, Rejected: k.Rejected, Loading: float64(k.Loading) / 1000, Standing: k.Standing, Why: k.Why, Idle: idle(k, reasons), Cards: k.Cards}
-		if k.Pool != (loop.Pool{}) {
-			w.Pool = &k.Pool
-		}
-		w.Since, w.Until = route.ToSecond(k.StandsSince), route.ToSecond(k.Until)
-		if seconds := time.Since(k.Since).Seconds(); seconds > 0 {
-			w.Rate = float64(k.Committed) / seconds
-		}
-		for _, g := range k.Generators {
-			w.Generators = append(w.Generators, g.Name+"@"+g.Version)
-		}
-		out[i] = connected{w, k.Process}
+		out[i] = describeWorker(&workers[i], func() []idleReason { return reasons })
 	}
 	return out
+}
+
+func describeWorker(k *leader.Worker, reasons func() []idleReason) api.Worker {
+	w := api.Worker{Name: k.Name, Type: k.Type, Slots: k.Slots,
+		Busy:      min(k.Making, k.Slots), // further units are queued on the worker
+		Committed: k.Committed, Rejected: k.Rejected, Loading: float64(k.Loading) / 1000, Standing: k.Standing, Why: k.Why, Idle: idle(k, reasons), Cards: k.Cards}
+	if k.Pool != (loop.Pool{}) {
+		w.Pool = &k.Pool
+	}
+	w.Since, w.Until = route.ToSecond(k.StandsSince), route.ToSecond(k.Until)
+	if seconds := time.Since(k.Since).Seconds(); seconds > 0 {
+		w.Rate = float64(k.Committed) / seconds
+	}
+	for _, g := range k.Generators {
+		w.Generators = append(w.Generators, g.Name+"@"+g.Version)
+	}
+	return w
+}
+
+func (c *routes) showDisk(context.Context, *struct{}) (*api.Disk, error) {
+	if c.Disk != nil {
+		if disk := c.Disk(); disk != nil {
+			return disk, nil
+		}
+	}
+	return nil, loop.NotFound("disk", "the files have not been counted yet")
 }

@@ -4,13 +4,15 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/coordinator"
 	"hone/coordinator/httpapi/route"
+	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
 )
@@ -72,22 +74,23 @@ func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.Wo
 
 // connected is a worker and the ID of its process.
 type connected struct {
-	api.Worker
+	api.FleetWorker
 	process string
 }
 
 // worker returns a worker and whether it is connected. A disconnected worker has only its name and any status that
 // a user set.
 func (c *routes) worker(name string) (w connected, is bool) {
-	all := c.connected()
-	if i := slices.IndexFunc(all, func(w connected) bool { return w.Name == name }); i >= 0 {
-		return all[i], true
-	}
-	w.Worker = api.Worker{Name: name, Generators: []string{}}
-	c.Node.View(func(s *state.State) {
+	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		var k leader.Worker
+		if k, is = l.Worker(name); is {
+			w = connected{fleetWorker(&k, l, lazyIdleReasons(s, l)), k.Process}
+			return
+		}
+		w.Worker = api.Worker{Name: name, Generators: []string{}}
 		if by := s.SteeredWorker(name); by.To != state.WorkerFree {
-			w.Standing, w.Since = by.To.String(), route.ToSecond(time.UnixMicro(by.At))
+			w.Standing, w.Why, w.Since = by.To.String(), strings.Trim(by.Author+": "+by.Reason, ": "), route.ToSecond(time.UnixMicro(by.At))
 		}
 	})
-	return w, false
+	return w, is
 }

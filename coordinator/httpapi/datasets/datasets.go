@@ -24,13 +24,13 @@ type datasetOf struct {
 }
 
 func (c *routes) datasets(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets", "list-datasets", "List the latest version of each dataset", "Datasets", api.RoleViewer), route.Handler(c, c.listDatasets))
+	huma.Register(to, listing(route.Operation(http.MethodGet, "/v1/datasets", "list-datasets", "List the latest version of each dataset", "Datasets", api.RoleViewer)), route.Handler(c, c.listDatasets))
 	huma.Register(to, route.Operation(http.MethodPost, "/v1/datasets", "publish-dataset", "Publish a subset or a mix of dataset versions", "Datasets", api.RoleTuner), route.Handler(c, c.publishDataset))
 	o := route.Operation(http.MethodPost, "/v1/datasets/{name}/import", "import-dataset", "Import staged samples as a dataset's next version", "Datasets", api.RoleTuner)
 	o.Description = "Outcomes posted with this version as their evaluation set need only name its examples. All digests are " +
 		"verified. Errors are reported by example and column, and any error aborts the whole import."
 	huma.Register(to, o, route.Handler(c, c.importDataset))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}", "list-dataset-versions", "List a dataset's versions", "Datasets", api.RoleViewer), route.Handler(c, c.listVersions))
+	huma.Register(to, listing(route.Operation(http.MethodGet, "/v1/datasets/{name}", "list-dataset-versions", "List a dataset's versions", "Datasets", api.RoleViewer)), route.Handler(c, c.listVersions))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}", "show-dataset", "Get a dataset version", "Datasets", api.RoleViewer), route.Handler(c, c.showDataset))
 	huma.Register(to, route.Operation(http.MethodPost, "/v1/datasets/{name}/{version}/retire", "retire-dataset", "Retire (deprecate) a dataset version", "Datasets", api.RoleTuner), route.Handler(c, c.retireDataset))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/diff", "diff-datasets", "Compare the scenarios and provenance of two dataset versions", "Datasets", api.RoleViewer), route.Handler(c, c.difference))
@@ -95,29 +95,6 @@ func advisory(d *state.DatasetVersion) string {
 		all = append(all, text)
 	}
 	return strings.Join(all, "; ")
-}
-
-func (c *routes) listDatasets(context.Context, *struct{}) (out api.DatasetList, _ error) {
-	out.Datasets = []api.Dataset{}
-	c.Node.View(func(s *state.State) {
-		for _, name := range s.Datasets() {
-			d, _ := s.Dataset(name, 0)
-			out.Datasets = append(out.Datasets, dataset(&d))
-		}
-	})
-	return out, nil
-}
-
-func (c *routes) listVersions(_ context.Context, in *route.Named) (out api.DatasetList, err error) {
-	c.Node.View(func(s *state.State) {
-		for _, d := range s.DatasetVersions(in.Name) {
-			out.Datasets = append(out.Datasets, dataset(&d))
-		}
-	})
-	if len(out.Datasets) == 0 {
-		return out, loop.NotFound("dataset", "there is no dataset %q", in.Name)
-	}
-	return out, nil
 }
 
 func (c *routes) showDataset(_ context.Context, in *datasetOf) (api.Dataset, error) {

@@ -1,0 +1,79 @@
+package route
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// Orders are the sort keys of a list, each with its ascending comparison. "name" must be one: it breaks ties.
+type Orders[T any] map[string]func(a, b T) int
+
+// By returns the comparison of a key.
+func By[T any, K cmp.Ordered](key func(T) K) func(a, b T) int {
+	return func(a, b T) int { return cmp.Compare(key(a), key(b)) }
+}
+
+// Page collects one page of a list, without keeping or sorting all of its entries.
+type Page[T any] struct {
+	// Total counts the entries that were added.
+	Total int
+
+	search      string
+	offset, end int
+	compare     func(a, b T) int
+	// kept includes the first end entries. If full is set, kept[:end] is sorted.
+	kept []T
+	full bool
+}
+
+// NewPage returns the empty page for a query. standard is the default sort key.
+func NewPage[T any](q api.ListQuery, standard string, orders Orders[T]) (*Page[T], error) {
+	key, descending := strings.CutPrefix(cmp.Or(q.Sort, standard), "-")
+	order, tie := orders[key], orders["name"]
+	if order == nil {
+		return nil, &loop.Error{Field: "sort", Problem: fmt.Sprintf("%q is not a sort key", key),
+			Remedy: "use one of " + strings.Join(slices.Sorted(maps.Keys(orders)), ", ")}
+	}
+	p := &Page[T]{search: strings.ToLower(q.Search), offset: q.Offset, end: q.Offset + cmp.Or(q.Limit, math.MaxInt32/2)}
+	p.compare = func(a, b T) int {
+		switch c := order(a, b); {
+		case c == 0:
+			return tie(a, b)
+		case descending:
+			return -c
+		default:
+			return c
+		}
+	}
+	return p, nil
+}
+
+// Matches reports whether any of an entry's texts contains the query's search text.
+func (p *Page[T]) Matches(texts ...string) bool {
+	return p.search == "" || slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(strings.ToLower(text), p.search) })
+}
+
+// Add adds an entry of the list.
+func (p *Page[T]) Add(entry T) {
+	p.Total++
+	if p.full && p.compare(entry, p.kept[p.end-1]) >= 0 {
+		return
+	}
+	if p.kept = append(p.kept, entry); len(p.kept)/2 >= p.end {
+		slices.SortFunc(p.kept, p.compare)
+		p.kept, p.full = p.kept[:p.end], true
+	}
+}
+
+// Entries returns the page. It is never nil.
+func (p *Page[T]) Entries() []T {
+	slices.SortFunc(p.kept, p.compare)
+	return append([]T{}, p.kept[min(p.offset, len(p.kept)):min(p.end, len(p.kept))]...)
+}
