@@ -32,6 +32,7 @@ type Attention struct {
 // AttentionList is the response to GET /v1/attention, sorted by kind and ID.
 type AttentionList struct {
 	Items []Attention `json:"items"`
+	Total int         `json:"total" doc:"The number of items on all pages"`
 }
 
 // The formats of a webhook's messages.
@@ -69,6 +70,11 @@ type WebhookList struct {
 // Attention lists what needs a person.
 func (c *Client) Attention(ctx context.Context) (AttentionList, error) {
 	return get[AttentionList](ctx, c, "/v1/attention", nil)
+}
+
+// AttentionPage returns at most limit of the things that need a person, after skipping offset.
+func (c *Client) AttentionPage(ctx context.Context, offset, limit int) (AttentionList, error) {
+	return get[AttentionList](ctx, c, "/v1/attention", ListQuery{Offset: offset, Limit: limit}.values())
 }
 
 // Webhooks lists the webhooks.

@@ -1,16 +1,20 @@
 package web
 
 import (
+	"errors"
 	"net/url"
 	"time"
 
 	"hone/api"
+	"hone/loop"
 )
 
 type clusterView struct {
 	api.Cluster
 	Nodes   []nodeRow
 	Healthy int
+	// Disk is nil until the files have been counted.
+	Disk *api.Disk
 }
 
 type nodeRow struct {
@@ -28,6 +32,11 @@ func loadCluster(r *request) (page, error) {
 		return page{}, err
 	}
 	v := clusterView{Cluster: cluster}
+	if disk, err := r.API.Disk(r.Context()); err == nil {
+		v.Disk = &disk
+	} else if !errors.Is(err, loop.ErrNotFound) {
+		return page{}, err
+	}
 	var newest uint64
 	for _, m := range cluster.Members {
 		newest = max(newest, m.LastIndex)

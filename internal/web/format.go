@@ -26,17 +26,25 @@ var functions = template.FuncMap{
 	"seconds":  numeric(func(x float64) string { return duration(time.Duration(x * float64(time.Second))) }),
 	"duration": duration,
 	"ratio":    func(part, whole any) float64 { return number(part) / number(whole) },
-	"plural":   func(n any, noun string) string { return plural(number(n), noun) },
-	"when":     when,
-	"bar":      func(fraction any, tone string) template.HTML { return bar(number(fraction), tone) },
-	"icon":     icon,
-	"sentence": sentence,
-	"segment":  url.PathEscape,
-	"static":   staticURL,
-	"command":  command,
-	"join":     strings.Join,
-	"badge":    func(text, tone string) badge { return badge{text, tone} },
-	"empty":    func(title, text, command string) empty { return empty{title, text, command} },
+	"rejection": func(rejected, committed any) float64 {
+		return number(rejected) / (number(rejected) + number(committed))
+	},
+	"units":     func(micros any) float64 { return number(micros) / 1e6 },
+	"hours":     numeric(func(seconds float64) string { return rate(seconds / 3600) }),
+	"gibibytes": numeric(gibibytes),
+	"fraction":  numeric(func(x float64) string { return strconv.FormatFloat(x, 'f', 2, 64) }),
+	"capital":   capital,
+	"plural":    func(n any, noun string) string { return plural(number(n), noun) },
+	"when":      when,
+	"bar":       func(fraction any, tone string) template.HTML { return bar(number(fraction), tone) },
+	"icon":      icon,
+	"sentence":  sentence,
+	"segment":   url.PathEscape,
+	"static":    staticURL,
+	"command":   command,
+	"join":      strings.Join,
+	"badge":     func(text, tone string) badge { return badge{text, tone} },
+	"empty":     func(title, text, command string) empty { return empty{title, text, command} },
 }
 
 // missing stands for a number that is unknown or undefined.
@@ -117,6 +125,14 @@ func money(x float64) string {
 	return strconv.FormatFloat(x, 'f', 2, 64)
 }
 
+// gibibytes formats mebibytes. A GPU reports an unknown amount as negative.
+func gibibytes(x float64) string {
+	if x < 0 {
+		return missing
+	}
+	return strconv.FormatFloat(x/1024, 'f', 1, 64)
+}
+
 func duration(d time.Duration) string {
 	switch s := int64(d / time.Second); {
 	case d < time.Second:
@@ -171,6 +187,14 @@ func sentence(text string) string {
 	if text == "" {
 		return ""
 	}
+	return capital(strings.TrimSuffix(text, ".")) + "."
+}
+
+// capital capitalises the first letter.
+func capital(text string) string {
 	first, size := utf8.DecodeRuneInString(text)
-	return string(unicode.ToUpper(first)) + strings.TrimSuffix(text[size:], ".") + "."
+	if size == 0 {
+		return ""
+	}
+	return string(unicode.ToUpper(first)) + text[size:]
 }

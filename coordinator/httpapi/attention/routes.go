@@ -17,13 +17,20 @@ import (
 // routes is the receiver of the package's handlers.
 type routes struct{ *route.Server }
 
+type listQuery struct {
+	Offset int `query:"offset" minimum:"0" doc:"The number of items to skip"`
+	Limit  int `query:"limit" minimum:"0" doc:"The maximum number of items. Default: all"`
+}
+
 // Register adds the routes for what needs a person, and for webhooks.
 func Register(to huma.API, s *route.Server) {
 	c, source := &routes{s}, NewSource(s)
 	const hook, tag = "/v1/webhooks/{name}", "Attention"
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/attention", "list-attention", "List what needs a person", tag, api.RoleViewer),
-		route.Handler(c, func(ctx context.Context, _ *struct{}) (api.AttentionList, error) {
-			return api.AttentionList{Items: source.List(ctx)}, nil
+		route.Handler(c, func(ctx context.Context, in *listQuery) (api.AttentionList, error) {
+			all := source.List(ctx)
+			rest := all[min(in.Offset, len(all)):]
+			return api.AttentionList{Items: rest[:min(cmp.Or(in.Limit, len(rest)), len(rest))], Total: len(all)}, nil
 		}))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/webhooks", "list-webhooks", "List the webhooks, without their URLs and secrets", tag, api.RoleOperator), route.Handler(c, c.list))
 	huma.Register(to, route.Operation(http.MethodPost, hook, "put-webhook", "Create or replace a webhook", tag, api.RoleOperator), route.Handler(c, c.put))

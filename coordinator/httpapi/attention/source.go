@@ -2,7 +2,6 @@ package attention
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -94,13 +93,9 @@ func held(s *state.State, l *coordinator.Leadership, now time.Time) (all []Held)
 			all = append(all, Held{Name: h.Worker, Reason: h.Reason, At: h.At})
 		}
 	}
-	steered := slices.DeleteFunc(s.SteeredWorkers(), func(w state.SteeredWorker) bool { return w.To != state.WorkerHeld })
-	if l == nil || len(steered) == 0 {
-		return all
-	}
-	for _, w := range l.Workers() {
-		if by := s.SteeredWorker(w.Name); by.To == state.WorkerHeld {
-			all = append(all, Held{Name: w.Name, Author: by.Author, Reason: by.Reason, At: by.At})
+	for _, by := range s.SteeredWorkers() {
+		if _, connected := l.Worker(by.Name); connected && by.To == state.WorkerHeld {
+			all = append(all, Held{Name: by.Name, Author: by.Author, Reason: by.Reason, At: by.At})
 		}
 	}
 	return all

@@ -5,8 +5,11 @@ const button = document.getElementById("live");
 // The server sends an event at least every 10 s.
 const silenceLimit = 25_000;
 const retryDelay = 1000;
+// So many windows may keep a stream open at once. Further ones poll, which leaves connections for loading pages.
+const streams = 4;
+const pollInterval = 3000;
 
-let source, timer;
+let source, timer, releaseStream;
 let paused = false;
 // lastContact is when the page was last known to be current. problem is why it no longer is.
 let lastContact = Date.now();
@@ -32,25 +35,45 @@ export function refresh(scope = document.body) {
 function disconnect() {
   source?.close();
   clearTimeout(timer);
+  releaseStream?.();
+  source = releaseStream = undefined;
+}
+
+// mayStayOpen reports whether this window has, or can get, one of the streams.
+async function mayStayOpen(own) {
+  if (releaseStream || !navigator.locks) return true;
+  for (let i = 0; i < streams; i++) {
+    const granted = await new Promise((resolve) => {
+      navigator.locks.request(`hone-stream-${i}`, { ifAvailable: true }, (lock) => {
+        resolve(lock !== null);
+        if (lock && source === own && !releaseStream) return new Promise((release) => (releaseStream = release));
+      });
+    });
+    if (granted) return true;
+  }
+  return false;
 }
 
 function connect(scope) {
   disconnect();
   showStatus();
   if (document.hidden || (paused && !scope)) return;
+  const own = new EventSource(location.href);
   const retry = (delay) => {
     clearTimeout(timer);
     timer = setTimeout(() => connect(scope), delay);
   };
   const on = (kind, handle) =>
-    source.addEventListener(kind, (event) => {
+    own.addEventListener(kind, async (event) => {
       handle(event.data);
       if (!problem) lastContact = Date.now();
       showStatus();
-      if (paused) disconnect();
-      else retry(silenceLimit);
+      const stay = !paused && (await mayStayOpen(own));
+      if (source !== own) return;
+      if (!stay) disconnect();
+      retry(stay ? silenceLimit : pollInterval);
     });
-  source = new EventSource(location.href);
+  source = own;
   retry(silenceLimit);
   on("page", (html) => {
     problem = "";
@@ -61,7 +84,7 @@ function connect(scope) {
   on("problem", (text) => (problem = text));
   on("reload", () => location.reload());
   // EventSource gives up after an error response, such as a proxy's 502.
-  source.addEventListener("error", () => {
+  own.addEventListener("error", () => {
     disconnect();
     problem = "the server does not respond";
     showStatus();

@@ -1,0 +1,75 @@
+package web
+
+import (
+	"cmp"
+	"time"
+
+	"hone/api"
+)
+
+type budgetsView struct {
+	Budgets []budgetRow
+	// Costs is a page of the cost report, grouped By one dimension.
+	Costs           []costRow
+	Totals          []api.CostRow
+	By              string
+	Groups, Periods []link
+	Pager           pager
+}
+
+type budgetRow struct {
+	api.Budget
+	Status badge
+	// SpentShare and CommittedShare are fractions of the limit; the latter includes what is reserved.
+	SpentShare, CommittedShare float64
+}
+
+type costRow struct {
+	api.CostRow
+	Name string
+	// Share is its part of the total cost in its currency or, without a price, of the generator time.
+	Share float64
+}
+
+// budgetWarning is the share of a budget from which it is highlighted.
+const budgetWarning = 0.8
+
+func loadBudgets(r *request) (page, error) {
+	budgets, err := r.API.Budgets(r.Context())
+	if err != nil {
+		return page{}, err
+	}
+	v := budgetsView{By: cmp.Or(r.query("by"), api.ByCampaign)}
+	for _, b := range budgets.Budgets {
+		row := budgetRow{Budget: b, Status: badge{"within budget", "good"},
+			SpentShare: float64(b.Spent) / float64(b.Limit), CommittedShare: float64(b.Spent+b.Reserved) / float64(b.Limit)}
+		switch {
+		case b.Spent >= b.Limit:
+			row.Status = badge{"spent", "bad"}
+		case row.SpentShare >= budgetWarning:
+			row.Status = badge{"nearly spent", "warn"}
+		case b.Forecast > b.Limit:
+			row.Status = badge{"forecast over limit", "warn"}
+		}
+		v.Budgets = append(v.Budgets, row)
+	}
+	report, err := r.API.Costs(r.Context(), api.CostQuery{Period: r.query("period"), By: v.By})
+	if err != nil {
+		return page{}, err
+	}
+	v.Totals, v.Pager = report.Totals, r.pager(pageSize, len(report.Rows))
+	for _, c := range report.Rows[min(r.offset(), len(report.Rows)):v.Pager.Last] {
+		row := costRow{CostRow: c, Name: cmp.Or(c.Campaign, c.Owner, c.Cause)}
+		for _, total := range report.Totals {
+			if total.Currency == c.Currency && total.Cost > 0 {
+				row.Share = float64(c.Cost) / float64(total.Cost)
+			} else if total.Currency == c.Currency {
+				row.Share = float64(c.Millis) / float64(total.Millis)
+			}
+		}
+		v.Costs = append(v.Costs, row)
+	}
+	v.Groups = r.segments("by", link{Text: "Campaign"}, link{Text: "Owner", URL: api.ByOwner}, link{Text: "Cause", URL: api.ByCause})
+	v.Periods = r.segments("period", link{Text: "This month"}, link{Text: "This year", URL: time.Now().UTC().Format("2006")}, link{Text: "All time", URL: "all"})
+	return page{Title: "Budgets", JSON: "/v1/budgets", Command: command("budget", "list"), Data: v}, nil
+}

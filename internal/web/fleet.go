@@ -1,0 +1,199 @@
+package web
+
+import (
+	"context"
+	"net/url"
+	"slices"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// rowGPUs is how many GPUs a row of the list shows.
+const rowGPUs = 8
+
+// A GPU's temperature is highlighted from these values, in °C. Data centre GPUs begin to throttle at 85 to 90.
+const (
+	warmCelsius = 83
+	hotCelsius  = 90
+)
+
+type fleetView struct {
+	Totals  api.FleetTotals
+	Subsets []link
+	Workers []workerRow
+	Pager   pager
+	// Machines is the beginning of the list of gate machines, and Pool has the totals.
+	Machines []machineRow
+	Pool     api.GatePool
+}
+
+type workerRow struct {
+	api.FleetWorker
+	URL    string
+	Status badge
+	// Note explains the status.
+	Note string
+	GPUs []gpuTile
+	// MoreGPUs counts those that the list omits.
+	MoreGPUs    int
+	Actions     []form
+	GateMachine bool
+}
+
+// gpuTile is a GPU's last reading. Values that it does not report are nil.
+type gpuTile struct {
+	loop.Card
+	Utilisation, MemoryShare *float64
+	Problem                  string
+	// HeatTone is the tone of its temperature.
+	HeatTone string
+}
+
+type machineRow struct {
+	api.GateMachine
+	Status  badge
+	Actions []form
+}
+
+func loadFleet(r *request) (page, error) {
+	fleet, err := r.API.Fleet(r.Context(), r.query("only"), r.listQuery("health"))
+	if err != nil {
+		return page{}, err
+	}
+	gates, err := r.API.GateList(r.Context())
+	if err != nil {
+		return page{}, err
+	}
+	t := fleet.Totals
+	v := fleetView{Totals: t, Pager: r.pager(pageSize, fleet.Total), Pool: gates.Pool}
+	v.Subsets = r.segments("only", link{Text: "All", Count: t.Workers},
+		link{Text: "Unhealthy", URL: api.WorkersUnhealthy, Count: t.Unhealthy}, link{Text: "Idle", URL: api.WorkersIdle, Count: t.Idle})
+	for _, w := range fleet.Workers {
+		row := newWorkerRow(w)
+		if len(row.GPUs) > rowGPUs {
+			row.GPUs, row.MoreGPUs = row.GPUs[:rowGPUs], len(row.GPUs)-rowGPUs
+		}
+		v.Workers = append(v.Workers, row)
+	}
+	for _, m := range worstMachines(gates.Pool.Machines) {
+		row := machineRow{GateMachine: m, Status: standingBadge(m.Standing)}
+		if m.Standing == "held" || m.Standing == "draining" {
+			row.Actions = r.workerActions(m.Name, "release")
+		} else {
+			row.Actions = r.workerActions(m.Name, "hold")
+		}
+		v.Machines = append(v.Machines, row)
+	}
+	return page{Title: "Fleet", JSON: "/v1/fleet?limit=100", Command: command("worker", "list"), Data: v}, nil
+}
+
+// worstMachines returns the first gate machines, beginning with those that have a standing.
+func worstMachines(all []api.GateMachine) (worst []api.GateMachine) {
+	const most = 8
+	for _, healthy := range []bool{false, true} {
+		for _, m := range all {
+			if (m.Standing == "") == healthy && len(worst) < most {
+				worst = append(worst, m)
+			}
+		}
+	}
+	return worst
+}
+
+func loadWorker(r *request) (page, error) {
+	name := r.PathValue("name")
+	w, err := r.API.Worker(r.Context(), name)
+	row := newWorkerRow(w)
+	if w.Connected == "" { // holds also apply to gate machines
+		gates, _ := r.API.GateList(r.Context()) // without it, the worker's page or error stands
+		if i := slices.IndexFunc(gates.Pool.Machines, func(m api.GateMachine) bool { return m.Name == name }); i >= 0 {
+			m := gates.Pool.Machines[i]
+			w.Name, w.Standing, w.Why = name, m.Standing, m.Why
+			row, err = workerRow{FleetWorker: w, Status: standingBadge(m.Standing), GateMachine: true}, nil
+		}
+	}
+	if err != nil {
+		return page{}, err
+	}
+	var verbs []string
+	if w.Connected != "" && w.Standing != "draining" {
+		verbs = append(verbs, "drain")
+	}
+	if w.Standing != "held" || w.Until != "" { // a user's hold replaces an automatic one, and does not expire
+		verbs = append(verbs, "hold")
+	}
+	if w.Standing != "" {
+		verbs = append(verbs, "release")
+	}
+	row.Actions = r.workerActions(w.Name, verbs...)
+	return page{Title: w.Name, JSON: "/v1/workers/" + url.PathEscape(w.Name), Command: command("worker", "show", w.Name), Data: row}, nil
+}
+
+func workerURL(name string) string { return "/fleet/" + url.PathEscape(name) }
+
+func newWorkerRow(w api.FleetWorker) workerRow {
+	row := workerRow{FleetWorker: w, URL: workerURL(w.Name), Status: standingBadge(w.Standing), Note: w.Why}
+	for _, c := range w.Cards {
+		tile := gpuTile{Card: c, Problem: api.GPUProblem(&c)}
+		if c.Busy >= 0 {
+			tile.Utilisation = new(float64(c.Busy) / 100)
+		}
+		if c.Used >= 0 && c.Memory > 0 {
+			tile.MemoryShare = new(float64(c.Used) / float64(c.Memory))
+		}
+		if c.Celsius >= hotCelsius {
+			tile.HeatTone = "bad"
+		} else if c.Celsius >= warmCelsius {
+			tile.HeatTone = "warn"
+		}
+		if tile.Problem != "" && row.Status.Tone == "good" {
+			row.Status, row.Note = badge{"GPU problem", "bad"}, tile.Problem
+		}
+		row.GPUs = append(row.GPUs, tile)
+	}
+	if row.Status.Tone == "good" && w.Busy == 0 {
+		row.Status, row.Note = badge{Text: "idle"}, w.Idle
+	}
+	return row
+}
+
+func standingBadge(standing string) badge {
+	switch standing {
+	case "":
+		return badge{"healthy", "good"}
+	case "held", "failing":
+		return badge{standing, "bad"}
+	case "draining":
+		return badge{standing, "info"}
+	}
+	return badge{standing, "warn"}
+}
+
+// workerVerbs are the actions on a worker or gate machine.
+var workerVerbs = map[string]struct{ tone, text string }{
+	"hold":    {"", "It finishes its current work and gets no more until it is released, even after a restart."},
+	"drain":   {"", "It finishes its current work and can then be stopped. A restart ends the drain."},
+	"release": {"primary", "It gets work again, and Hone discards its evidence against it."},
+}
+
+// workerActions returns the forms for some verbs, or none if the visitor may not use them.
+func (r *request) workerActions(name string, verbs ...string) (forms []form) {
+	if !r.can(api.RoleOperator) {
+		return nil
+	}
+	for _, verb := range verbs {
+		label := capital(verb)
+		forms = append(forms, form{ID: verb + "-" + name, Label: label, Title: label + " " + name, Text: workerVerbs[verb].text, Tone: workerVerbs[verb].tone,
+			URL: workerURL(name) + "/" + verb, Command: command("worker", verb, name), Reason: true})
+	}
+	return forms
+}
+
+// steerWorker returns the action that calls a client method. outcome describes the worker afterwards.
+func steerWorker(steer func(*api.Client, context.Context, string, api.Steer) (api.Worker, error), outcome string) func(*request) (result, error) {
+	return func(r *request) (result, error) {
+		w, err := steer(r.API, r.Context(), r.PathValue("name"), r.steer())
+		return result{Message: w.Name + " is " + outcome + ".", Next: "/fleet"}, err
+	}
+}
