@@ -93,6 +93,8 @@ var law = map[string]struct {
 
 	"internal/annotation": {hone: []string{"loop", "internal/quality/fastpng"}, modules: []string{"golang.org/x/image/"}},
 
+	"internal/chat": {pure: true},
+
 	"internal/quality/fingerprint": {pure: true},
 
 	"internal/quality/fastpng": {modules: []string{"github.com/klauspost/compress/"}, pure: true},
@@ -121,9 +123,9 @@ var law = map[string]struct {
 
 	"internal/flight": {hone: []string{"loop", "api"}, modules: []string{"github.com/apache/arrow-go/v18", "google.golang.org/grpc"}},
 
-	"internal/export": {hone: []string{"loop", "api", "internal/humanize", "internal/annotation", "internal/filelock"}, modules: []string{"*"}},
+	"internal/export": {hone: []string{"loop", "api", "internal/humanize", "internal/annotation", "internal/chat", "internal/filelock"}, modules: []string{"*"}},
 
-	"internal/report":            {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/quality/neighbours", "internal/report/reporttest"}, modules: []string{"*"}},
+	"internal/report":            {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/chat", "internal/quality/neighbours", "internal/report/reporttest"}, modules: []string{"*"}},
 	"internal/report/reporttest": {modules: []string{"golang.org/x/net/html"}},
 
 	"internal/web": {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/report"}, modules: []string{"golang.org/x/net/html"}},

@@ -70,7 +70,7 @@ func newVersion(t *testing.T) (*service, []api.Row) {
 }
 
 // DuckDB reads the shards of an export as one table, with the columns of the SQL
-// table samples and a BLOB per member, though the last samples alone have a mask.
+// table samples and a column per member, though the last samples alone have a mask.
 func TestExportedTableInDuckDB(t *testing.T) {
 	s, listed := newVersion(t)
 	dir := filepath.Join(t.TempDir(), "out")
@@ -87,7 +87,7 @@ func TestExportedTableInDuckDB(t *testing.T) {
 	defer db.Close()
 	table := `read_parquet('` + filepath.Join(dir, "*.parquet") + `', union_by_name = true)`
 	rows, err := db.QueryContext(t.Context(), `SELECT digest, key, round, component, "index", attempt, seed, importance_weight, split,
-		light, distance, distance__level, colour, visible, image_png, label_json, mask_png FROM `+table+` ORDER BY component, "index"`)
+		light, distance, distance__level, colour, visible, image_png, encode(label_json::VARCHAR), mask_png FROM `+table+` ORDER BY component, "index"`)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -131,6 +131,9 @@ func (e *Export) columns() (out []column) {
 		}
 		out = append(out, column{member, all[member]})
 	}
+	if e.o.Format == "jsonl" {
+		return append(out, column{metadataKey, metadataFeature(&e.header)})
+	}
 	text := &feature{Type: "string"}
 	return append(out, column{metadataMember, metadataFeature(&e.header)}, column{"__key__", text}, column{"__url__", text})
 }

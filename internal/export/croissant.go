@@ -80,7 +80,7 @@ type (
 )
 
 // mediaTypes maps the file extensions of shards and members to media types.
-var mediaTypes = map[string]string{"tar": "application/x-tar", "parquet": "application/x-parquet", "ndjson": "application/jsonlines",
+var mediaTypes = map[string]string{"tar": "application/x-tar", "parquet": "application/x-parquet", "ndjson": "application/jsonlines", "jsonl": "application/jsonlines",
 	"json": "application/json", "txt": "text/plain", "png": "image/png", "jpg": "image/jpeg", "jpeg": "image/jpeg", "webp": "image/webp"}
 
 func (e *Export) writeCroissant(d *Description) error {
@@ -106,7 +106,7 @@ func (e *Export) writeCroissant(d *Description) error {
 		c.Distribution = append(c.Distribution, croissantFiles{Type: "cr:FileSet", ID: id, Name: id, ContainedIn: shards, Format: format, Includes: name})
 	}
 	switch {
-	case len(shards) == 0:
+	case len(shards) == 0, e.o.Format == "jsonl": // its values are nested, and only the card describes them
 	case e.target.format.table:
 		// A file set is either inside archives or in a directory below croissant.json. Parquet files are not archives.
 		shards = nil

@@ -111,6 +111,8 @@ type Shard struct {
 	Set ShardSet `json:"set,omitzero"`
 	// Members lists the members that the shard's samples may have.
 	Members []string `json:"members"`
+	// Text lists those that a table stores as text or JSON. The others are binary.
+	Text []string `json:"text,omitempty"`
 	// Features maps members to their types, for formats whose readers would otherwise infer them.
 	Features map[string]*feature `json:"features,omitempty"`
 	// Space is the space version whose factors and levels describe the shard's samples.

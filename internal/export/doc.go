@@ -3,7 +3,7 @@
 //
 // # What it owns
 //
-//	DIR/NAME-000000.EXT         complete shards: tar (webdataset) or parquet
+//	DIR/NAME-000000.EXT         complete shards: tar (webdataset), parquet or jsonl
 //	DIR/NAME-SET-000000.EXT     the same, with Options.ShardBy: one set per level
 //	DIR/images/KEY.EXT, ...     images (coco, yolo), listed by shards in DIR.about
 //	DIR/README.md               the dataset card; in DIR.about for table formats

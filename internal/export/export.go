@@ -23,7 +23,7 @@ type Options struct {
 	// Remote is the store to write to when Dir is s3://BUCKET/PREFIX. It is rooted at the parent of the prefix, so that
 	// it also reaches the sibling PREFIX.about.
 	Remote Remote
-	// Format is the layout: webdataset, parquet, coco or yolo.
+	// Format is the layout: webdataset, parquet, jsonl, coco or yolo.
 	Format string
 	// ShardSamples limits the samples per shard; with 0, Open picks a limit that lets [Readers] readers share the
 	// shards evenly. ShardBytes limits the total size of a shard's members and is at least 1 MiB; a larger sample gets
@@ -48,7 +48,7 @@ func (e *Export) about() string {
 // Validate returns a *loop.Error for invalid options. The message names the command-line flags.
 func (o *Options) Validate() error {
 	if _, ok := formats[o.Format]; !ok {
-		return &loop.Error{Problem: fmt.Sprintf("--format is webdataset, parquet, coco or yolo, not %q", o.Format)}
+		return &loop.Error{Problem: fmt.Sprintf("--format is webdataset, parquet, jsonl, coco or yolo, not %q", o.Format)}
 	}
 	scheme, place, elsewhere := strings.Cut(o.Dir, "://")
 	_, prefix, _ := strings.Cut(strings.Trim(place, "/"), "/")
@@ -59,7 +59,7 @@ func (o *Options) Validate() error {
 		return &loop.Error{Problem: fmt.Sprintf("--format %s is written into a directory, not into a bucket: it has a file for each sample", o.Format)}
 	}
 	if o.ShardBy != "" && formats[o.Format].finish != nil {
-		return &loop.Error{Problem: fmt.Sprintf("--shard-by needs --format webdataset or parquet: %s has a file for each sample, not shards", o.Format)}
+		return &loop.Error{Problem: fmt.Sprintf("--shard-by needs --format webdataset, parquet or jsonl: %s has a file for each sample, not shards", o.Format)}
 	}
 	if o.Order != "" && o.Order != OrderShuffled && o.Order != OrderMade {
 		return &loop.Error{Problem: fmt.Sprintf("--order is %s or %s, not %q", OrderShuffled, OrderMade, o.Order)}
@@ -100,6 +100,8 @@ type Export struct {
 	progress Progress
 	// absent is the set of factors that some samples lack.
 	absent map[string]bool
+	// notText lists, sorted, the members that a table stores as binary although their names declare text.
+	notText []string
 }
 
 // Open creates and locks the directory and reads the state of any earlier attempt. It asks the server only about
@@ -227,7 +229,7 @@ func (e *Export) fetchManifest(ctx context.Context) error {
 }
 
 // fetchShards rewrites the damaged shards, then writes the missing ones, and finally rewrites any table shards that
-// lack a column because its member first appeared in a later shard.
+// lack a column because its member first appeared in a later shard, or that store it as another type.
 func (e *Export) fetchShards(ctx context.Context, bad []int) error {
 	if err := e.target.reopen(ctx); err != nil {
 		return err
@@ -246,6 +248,9 @@ func (e *Export) fetchShards(ctx context.Context, bad []int) error {
 		e.header.Provenance = e.header.Provenance && s.Provenance
 		for _, m := range s.Members {
 			w.members = insertSorted(w.members, m)
+			if namesText(m) && !slices.Contains(s.Text, m) { // also if an earlier release began the export
+				e.notText = insertSorted(e.notText, m)
+			}
 		}
 	}
 	again := func(i int) error {
@@ -266,8 +271,8 @@ func (e *Export) fetchShards(ctx context.Context, bad []int) error {
 	if err := e.fetch(ctx, rows, w, e.dataset.Samples); err != nil {
 		return err
 	}
-	for i := range e.target.shards {
-		if e.target.format.table && !slices.Equal(e.target.shards[i].Members, w.members) {
+	for i, s := range e.target.shards {
+		if e.target.format.table && !(slices.Equal(s.Members, w.members) && slices.Equal(s.Text, e.textMembers(w.members))) {
 			if err := again(i); err != nil {
 				return err
 			}

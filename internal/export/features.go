@@ -32,7 +32,7 @@ var imageExtensions = []string{"png", "jpg", "jpeg", "webp", "tif", "tiff", "gif
 
 // featureOf infers the type of a tar member from its extension and content. It returns nil if the type is unknown.
 func featureOf(member string, content []byte) *feature {
-	switch ending := member[strings.LastIndexByte(member, '.')+1:]; {
+	switch ending := extensionOf(member); {
 	case slices.Contains(imageExtensions, ending):
 		return &feature{Type: "image"}
 	case ending == "txt":
@@ -130,6 +130,17 @@ func (f *feature) merge(g *feature) *feature {
 		return &feature{Type: "struct", Fields: fields}
 	}
 	return f
+}
+
+// observe merges a value's type, which is nil if unknown, into that of its column.
+func observe(columns map[string]*feature, name string, f *feature) {
+	if there, ok := columns[name]; ok {
+		f = there.merge(f)
+	}
+	if f == nil {
+		f = &feature{Type: mixed}
+	}
+	columns[name] = f
 }
 
 // empty reports whether f is or contains a struct without fields.

@@ -104,7 +104,7 @@ func TestShardByBinsLabelsAndMistakes(t *testing.T) {
 			t.Errorf("by %s: %v, want %v", by, got, want)
 		}
 	}
-	for want, o := range map[string]Options{"one of light, distance, colour, visible": {Format: "parquet", ShardBy: "ligth"}, "webdataset or parquet": {Format: "coco", ShardBy: "light"}} {
+	for want, o := range map[string]Options{"one of light, distance, colour, visible": {Format: "parquet", ShardBy: "ligth"}, "webdataset, parquet or jsonl": {Format: "coco", ShardBy: "light"}} {
 		o.Dir, o.ShardBytes = newDir(t), 1<<20
 		if _, err := s.export(t, o); err == nil || !strings.Contains(err.Error(), want) || exists(o.Dir) {
 			t.Errorf("%+v: %v", o, err)

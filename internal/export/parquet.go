@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/extensions"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/apache/arrow-go/v18/parquet"
 	"github.com/apache/arrow-go/v18/parquet/compress"
@@ -18,12 +19,14 @@ import (
 )
 
 // parquetTable writes a shard as a Parquet table with one row per sample. Factor columns have the same names and types
-// as in the SQL table samples; members are binary columns.
+// as in the SQL table samples; members are text, JSON or binary columns.
 type parquetTable struct {
 	to io.Writer
 	e  *Export
 	// members are the members that have a column. They are fixed when the first group is written.
 	members []string
+	// text are those of them that are stored as text or JSON.
+	text    []string
 	columns []parquetColumn
 	out     *pqarrow.FileWriter // nil until the first group is written
 	rows    *array.RecordBuilder
@@ -46,7 +49,7 @@ func (t *parquetTable) write(group []entry, members []string) error {
 			return err
 		}
 	}
-	if len(members) > len(t.members) {
+	if len(members) > len(t.members) || !slices.Equal(t.text, t.e.textMembers(members)) {
 		return errLateMember
 	}
 	at := make(map[string]int, len(members))
@@ -62,9 +65,9 @@ func (t *parquetTable) write(group []entry, members []string) error {
 	// There may be thousands of member columns, and each sample has only a few of them.
 	for n, x := range group {
 		for _, m := range x.sample.Members {
-			values := t.rows.Field(at[m.Ext]).(*array.BinaryBuilder)
+			values := t.rows.Field(at[m.Ext])
 			values.AppendNulls(n - values.Len())
-			values.Append(m.Bytes)
+			bytesOf(values).Append(m.Bytes)
 		}
 	}
 	for _, i := range at {
@@ -76,6 +79,17 @@ func (t *parquetTable) write(group []entry, members []string) error {
 	return t.out.Write(record)
 }
 
+// bytesOf returns the builder that holds the bytes of a member's column.
+func bytesOf(column array.Builder) *array.BinaryBuilder {
+	if extension, ok := column.(*array.ExtensionBuilder); ok {
+		column = extension.StorageBuilder()
+	}
+	if text, ok := column.(*array.StringBuilder); ok {
+		return text.BinaryBuilder
+	}
+	return column.(*array.BinaryBuilder)
+}
+
 func (t *parquetTable) end() (Shard, error) {
 	t.rows.Release()
 	return Shard{}, t.out.Close()
@@ -83,32 +97,36 @@ func (t *parquetTable) end() (Shard, error) {
 
 // open fixes the schema and starts the file.
 func (t *parquetTable) open(members []string) (err error) {
-	t.members = slices.Clone(members)
-	if t.columns, err = columnsOf(&t.e.header, members); err != nil {
+	t.members, t.text = slices.Clone(members), t.e.textMembers(members)
+	if t.columns, err = columnsOf(&t.e.header, members, t.text); err != nil {
 		return err
 	}
 	options := []parquet.WriterProperty{parquet.WithCompression(compress.Codecs.Zstd), parquet.WithCreatedBy("hone"),
 		parquet.WithVersion(parquet.V2_6), parquet.WithDataPageVersion(parquet.DataPageV1)}
-	fields := make([]arrow.Field, len(t.columns))
+	fields, properties := make([]arrow.Field, len(t.columns)), pqarrow.DefaultWriterProps()
 	for i, c := range t.columns {
 		fields[i] = arrow.Field{Name: c.name, Type: c.kind, Nullable: true}
+		if c.member != "" {
+			options = append(options, parquet.WithDictionaryFor(c.name, false), parquet.WithStatsFor(c.name, false))
+		}
 		if c.kind.ID() == arrow.BINARY { // usually already compressed by the generator
-			options = append(options, parquet.WithDictionaryFor(c.name, false), parquet.WithStatsFor(c.name, false),
-				parquet.WithCompressionFor(c.name, compress.Codecs.Uncompressed))
+			options = append(options, parquet.WithCompressionFor(c.name, compress.Codecs.Uncompressed))
+		} else if c.kind.ID() == arrow.EXTENSION { // without Arrow's schema, polars reads JSON as binary
+			properties = pqarrow.NewArrowWriterProperties(pqarrow.WithStoreSchema())
 		}
 	}
 	head := &t.e.target.head
 	metadata := arrow.NewMetadata([]string{"hone.dataset", "hone.manifest_sha256"}, []string{head.Dataset, head.Manifest.String()})
 	schema := arrow.NewSchema(fields, &metadata)
-	t.out, err = pqarrow.NewFileWriter(schema, struct{ io.Writer }{t.to}, parquet.NewWriterProperties(options...), pqarrow.DefaultWriterProps())
+	t.out, err = pqarrow.NewFileWriter(schema, struct{ io.Writer }{t.to}, parquet.NewWriterProperties(options...), properties)
 	if err == nil {
 		t.rows = array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	}
 	return err
 }
 
-// columnsOf returns the columns of a table whose samples may have the given members.
-func columnsOf(h *api.RowsHeader, members []string) ([]parquetColumn, error) {
+// columnsOf returns the columns of a table whose samples may have the given members, of which some are text.
+func columnsOf(h *api.RowsHeader, members, text []string) ([]parquetColumn, error) {
 	columns := rowColumns(h)
 	taken := make(map[string]bool)
 	for _, c := range columns {
@@ -120,20 +138,31 @@ func columnsOf(h *api.RowsHeader, members []string) ([]parquetColumn, error) {
 			return nil, fmt.Errorf("no unused column name for member %s: %w", m, errNameClash)
 		}
 		taken[name] = true
-		columns = append(columns, parquetColumn{name: name, kind: arrow.BinaryTypes.Binary, member: m})
+		c := parquetColumn{name: name, kind: arrow.BinaryTypes.Binary, member: m}
+		if slices.Contains(text, m) {
+			c.kind = arrow.BinaryTypes.String
+		}
+		if c.kind.ID() == arrow.STRING && extensionOf(m) == "json" {
+			var err error
+			if c.kind, err = extensions.NewJSONType(c.kind); err != nil {
+				return nil, err
+			}
+		}
+		columns = append(columns, c)
 	}
 	return columns, nil
 }
 
 // tableColumns returns the types of a table's columns.
 func (e *Export) tableColumns() (out []column) {
-	kinds := map[arrow.Type]string{arrow.STRING: "string", arrow.INT32: "int32", arrow.UINT64: "uint64", arrow.FLOAT64: "float64", arrow.BINARY: "binary"}
-	var members []string
+	kinds := map[arrow.Type]string{arrow.STRING: "string", arrow.INT32: "int32", arrow.UINT64: "uint64", arrow.FLOAT64: "float64", arrow.BINARY: "binary",
+		arrow.EXTENSION: "string"} // only recent versions of `datasets` have a type for JSON
+	var members, text []string
 	if len(e.target.shards) > 0 {
-		members = e.target.shards[0].Members
+		members, text = e.target.shards[0].Members, e.target.shards[0].Text
 	}
 	h := &e.header
-	all, err := columnsOf(h, members)
+	all, err := columnsOf(h, members, text)
 	if err != nil {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 var formats = map[string]format{
 	"webdataset": {ext: "tar", begin: beginWebDataset},
 	"parquet":    {ext: "parquet", table: true, begin: beginParquet},
+	"jsonl":      {ext: "jsonl", begin: beginJSONLines},
 	"coco":       {ext: "ndjson", begin: beginImages, finish: finishCOCO},
 	"yolo":       {ext: "ndjson", begin: beginImages, finish: finishYOLO},
 }
@@ -53,7 +54,8 @@ const (
 var (
 	// errNameClash means that a member's name collides with another column or with Hone's metadata member.
 	errNameClash = errors.New("duplicate column or member name")
-	// errLateMember means that a new member appeared after the shard's columns were fixed. The shard must be rewritten.
+	// errLateMember means that a new member appeared, or a text column got other bytes, after the shard's columns were
+	// fixed. The shard must be rewritten.
 	errLateMember = errors.New("new member after the shard's columns were fixed")
 )
 
@@ -99,6 +101,9 @@ func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
 	}
 	for _, m := range s.Members {
 		w.members, w.own = insertSorted(w.members, m.Ext), insertSorted(w.own, m.Ext)
+		if w.e.target.format.table && namesText(m.Ext) && !holdsText(m) {
+			w.e.notText = insertSorted(w.e.notText, m.Ext)
+		}
 	}
 	w.group = append(w.group, entry{row, s})
 	w.bytes, w.groupBytes = w.bytes+size, w.groupBytes+size
@@ -153,7 +158,7 @@ func (w *sharder) end(ctx context.Context) error {
 	s.File, s.SHA256, s.Bytes, s.Samples, s.Members, s.Space = w.file.name, digest, s.Bytes+w.file.bytes, w.samples, w.own, w.e.header.Space
 	s.Provenance, s.Set = w.e.header.Provenance, w.set
 	if w.e.target.format.table {
-		s.Members = slices.Clone(w.members)
+		s.Members, s.Text = slices.Clone(w.members), w.e.textMembers(w.members)
 	}
 	w.file, w.number, w.first = nil, w.number+1, w.first+w.samples
 	return w.e.target.commitShard(ctx, s)

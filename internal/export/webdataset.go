@@ -46,14 +46,7 @@ func (w *webDataset) add(row *api.Row, s *api.Sample) error {
 		return fmt.Errorf("the sample has a member %s, but that name is reserved for its metadata: %w", metadataMember, errNameClash)
 	}
 	for _, m := range s.Members {
-		f := featureOf(m.Ext, m.Bytes)
-		if there, ok := w.features[m.Ext]; ok {
-			f = there.merge(f)
-		}
-		if f == nil {
-			f = &feature{Type: mixed}
-		}
-		w.features[m.Ext] = f
+		observe(w.features, m.Ext, featureOf(m.Ext, m.Bytes))
 	}
 	metadata, err := json.Marshal(newMetadata(&w.e.header, row))
 	if err != nil {

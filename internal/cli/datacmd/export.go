@@ -18,10 +18,10 @@ import (
 func exportFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "to", Usage: "write to `DIR` (new, or holding an earlier attempt of the same export) or to s3://BUCKET/PREFIX"},
-		&cli.StringFlag{Name: "format", Value: "webdataset", Usage: "the `LAYOUT`: webdataset, parquet, coco or yolo"},
+		&cli.StringFlag{Name: "format", Value: "webdataset", Usage: "the `LAYOUT`: webdataset, parquet, jsonl, coco or yolo"},
 		&cli.StringFlag{Name: "order", Value: export.OrderShuffled, Usage: "the sample `ORDER`: shuffled, or made (by round and component)"},
 		&cli.Int64Flag{Name: "order-seed", Usage: "shuffle with the seed `N`"},
-		&cli.StringFlag{Name: "shard-by", Usage: "write separate shards for each level of `FACTOR`, named NAME-LEVEL-000000 (webdataset and parquet)"},
+		&cli.StringFlag{Name: "shard-by", Usage: "write separate shards for each level of `FACTOR`, named NAME-LEVEL-000000 (webdataset, parquet and jsonl)"},
 		&cli.IntFlag{Name: "shard-samples", Usage: "at most `N` samples per shard", DefaultText: "enough shards for 8 readers, up to 10,000 samples each"},
 		&cli.IntFlag{Name: "shard-size", Value: 256, Usage: "limit each shard to about `MIB` of samples"},
 	}
@@ -30,7 +30,7 @@ func exportFlags() []cli.Flag {
 func exportCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "export",
-		Usage:     "export a dataset version as WebDataset, Parquet, COCO or YOLO files",
+		Usage:     "export a dataset version as WebDataset, Parquet, JSON Lines, COCO or YOLO files",
 		ArgsUsage: "NAME[@VERSION]",
 		Description: `All data is checked against the version's manifest during the export. Files get their final name
 only when complete, and dataset.json is written last. After a crash or a full disk, the same command
@@ -41,8 +41,11 @@ webdataset: NAME-000000.tar, ... with each sample's files, and its metadata (sce
 weight, seed, ...) as KEY.hone.json.
 
 parquet: NAME-000000.parquet, ... with one row per sample, one column per factor as in the SQL table
-samples, and one BLOB per file (image.png becomes image_png). All shards have the same columns, so
-pandas, polars and DuckDB read DIR as one table.
+samples, and one per file (image.png becomes image_png), as text, JSON or BLOB. All shards have the
+same columns, so pandas, polars and DuckDB read DIR as one table.
+
+jsonl: NAME-000000.jsonl, ... for samples of text, as TRL and datasets read them. A conversation is
+under messages, any other file under its name (prompt.txt becomes prompt), and the metadata under hone.
 
 coco: images/KEY.png, ... and annotations.json, built from boxes.json, keypoints.json and mask.png,
 or from imported COCO and YOLO labels. yolo: images/, labels/ and data.yaml, without masks. Class

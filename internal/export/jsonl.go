@@ -1,0 +1,124 @@
+package export
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"hone/internal/chat"
+	"hone/loop"
+)
+
+// Keys of a line. metadataKey holds the factors too, because trainers give meaning to keys such as prompt and label.
+const metadataKey, messagesKey = "hone", "messages"
+
+// trainerKeys are the keys under which TRL expects a part of a conversation.
+var trainerKeys = []string{messagesKey, "prompt", "completion", "chosen", "rejected"}
+
+// jsonLines writes a shard with one JSON object per sample, as Hugging Face's `datasets` and TRL read it.
+type jsonLines struct {
+	to *json.Encoder
+	e  *Export
+	// features holds the types inferred so far, by key.
+	features map[string]*feature
+}
+
+func beginJSONLines(to io.Writer, e *Export) shardWriter {
+	encoder := json.NewEncoder(to)
+	encoder.SetEscapeHTML(false)
+	return &jsonLines{to: encoder, e: e, features: make(map[string]*feature)}
+}
+
+func (w *jsonLines) write(group []entry, _ []string) error {
+	for _, x := range group {
+		values, err := lineOf(x.sample.Members)
+		if err != nil {
+			return fmt.Errorf("%s: %w", x.row.Key, err)
+		}
+		for key, value := range values {
+			observe(w.features, key, featureOf("json", value))
+		}
+		if values[metadataKey], err = json.Marshal(newMetadata(&w.e.header, x.row)); err != nil {
+			return err
+		}
+		if err := w.to.Encode(values); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *jsonLines) end() (Shard, error) { return Shard{Features: w.features}, nil }
+
+// lineOf returns the keys and values for a sample's members. A member's key is its name without the extension, or its
+// whole name if that is taken. A conversation goes under "messages", unless its name has another meaning to trainers.
+func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
+	values := map[string]json.RawMessage{metadataKey: nil}
+	// Members with a trainer's name go first, so that they get it.
+	members = slices.Clone(members)
+	slices.SortStableFunc(members, func(a, b loop.Member) int {
+		return slices.Index(trainerKeys, lineKey(b.Ext)) - slices.Index(trainerKeys, lineKey(a.Ext))
+	})
+	for _, m := range members {
+		value, err := valueOf(m)
+		if err != nil {
+			return nil, err
+		}
+		key, own := lineKey(m.Ext), map[string]json.RawMessage{}
+		if extensionOf(m.Ext) == "json" && chat.Parse(value) != nil {
+			if json.Unmarshal(value, &own) != nil && !slices.Contains(trainerKeys, key) {
+				own = map[string]json.RawMessage{messagesKey: value}
+			}
+		}
+		if len(own) == 0 || anyKeyIn(own, values) {
+			own = map[string]json.RawMessage{key: value}
+		}
+		if anyKeyIn(own, values) {
+			own = map[string]json.RawMessage{strings.ReplaceAll(m.Ext, ".", "_"): value}
+		}
+		if anyKeyIn(own, values) {
+			return nil, fmt.Errorf("no unused key for member %s: %w", m.Ext, errNameClash)
+		}
+		maps.Copy(values, own)
+	}
+	delete(values, metadataKey)
+	return values, nil
+}
+
+func anyKeyIn(some, others map[string]json.RawMessage) bool {
+	for key := range some {
+		if _, taken := others[key]; taken {
+			return true
+		}
+	}
+	return false
+}
+
+// lineKey returns a member's name without its extension. An imported file has only an extension.
+func lineKey(member string) string {
+	if member == "txt" {
+		return "text"
+	}
+	return strings.TrimSuffix(member, "."+extensionOf(member))
+}
+
+// valueOf returns a JSON member as it is, and other text as a string.
+func valueOf(m loop.Member) (json.RawMessage, error) {
+	switch {
+	case !holdsText(m) && extensionOf(m.Ext) == "json":
+		return nil, &loop.Error{Problem: m.Ext + " is not valid JSON", Remedy: "--format parquet or webdataset keeps its bytes"}
+	case !holdsText(m) || !namesText(m.Ext) && bytes.IndexByte(m.Bytes, 0) >= 0:
+		return nil, &loop.Error{Problem: m.Ext + " is not UTF-8 text, and --format jsonl holds only text", Remedy: "use --format parquet or webdataset"}
+	case extensionOf(m.Ext) == "json":
+		return m.Bytes, nil
+	}
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(string(m.Bytes))
+	return text.Bytes(), err
+}
