@@ -73,7 +73,7 @@ func (s *sqlBuilder) add(text string, args ...any) {
 	s.args = append(s.args, args...)
 }
 
-// outcomes starts a statement with the CTE o of the entry's outcomes. It has the given columns, _age, _source, and
+// outcomes starts a statement with the CTE o of the entry's outcomes. It has the given columns, _age, _drawn (the source's number), and
 // _value if the entry has a metric.
 func (x *entry) outcomes(r *evidenceReader, columns string) *sqlBuilder {
 	s := &sqlBuilder{}
@@ -90,7 +90,7 @@ func (x *entry) table(r *evidenceReader, s *sqlBuilder, columns string) {
 		// outside the clamped range.
 		s.add(", "+x.value+" AS _measured, greatest(least(_measured, ?), ?) AS _value", loop.MaxMeasured, -loop.MaxMeasured)
 	}
-	s.add(", " + x.age() + " AS _age, map_extract_value(MAP {" + numbers(evidenceSources) + "}, source) AS _source FROM " + r.layout.table("outcomes") +
+	s.add(", " + x.age() + " AS _age, map_extract_value(MAP {" + numbers(evidenceSources) + "}, _source) AS _drawn FROM " + r.layout.table("outcomes") +
 		" WHERE model_line IN (" + literals(x.each(func(m *loop.EvidenceModel) string { return m.ModelLine })) + ")")
 	if !x.most {
 		// DuckDB does not infer this filter from _age. It lets the scan skip rows of other versions.
@@ -99,7 +99,7 @@ func (x *entry) table(r *evidenceReader, s *sqlBuilder, columns string) {
 	if x.metric != nil {
 		s.add(" AND " + x.value + " IS NOT NULL")
 	}
-	s.add(") WHERE _age IS NOT NULL AND _source IS NOT NULL)\n")
+	s.add(") WHERE _age IS NOT NULL AND _drawn IS NOT NULL)\n")
 }
 
 // each returns the distinct values of a field of the entry's models.
@@ -134,7 +134,7 @@ func (x *entry) age() string {
 			where += " AND " + api.OnEvalSet("eval_set", literal(first.EvalSet))
 		}
 		if first.Task != "" {
-			where += " AND task = " + literal(first.Task)
+			where += " AND _task = " + literal(first.Task)
 		}
 		age := "map_extract_value(MAP {" + strings.Join(versions, ", ") + "}, model_version)"
 		if len(rest) > 0 || len(all) > 0 || first.EvalSet != "" || first.Task != "" { // otherwise all rows are of this model line
@@ -203,7 +203,7 @@ func (x *entry) lines(r *evidenceReader) *sqlBuilder {
 	}
 	s := x.outcomes(r, levels.String()+fmt.Sprintf(`"group" AS _name, _group, loss, NOT correct AS _wrong,
 	coalesce(map_extract_value(MAP {%[2]s}, origin), 0::UTINYINT) AS _origin,
-	CASE WHEN map_extract_value(MAP {'target': true}, source) OR importance_weight IS NULL THEN %[1]d
+	CASE WHEN map_extract_value(MAP {'target': true}, _source) OR importance_weight IS NULL THEN %[1]d
 		ELSE greatest(least(round(importance_weight * %[1]d), 1e12), 1)::BIGINT END AS _weight`, loop.MicroUnits, numbers(evidenceOrigins)))
 	group, join := "_group, ", ""
 	if x.preaggregate {
@@ -240,7 +240,7 @@ func (x *entry) lines(r *evidenceReader) *sqlBuilder {
 			sums[i], by = "greatest(least(sum("+sums[i]+"), 9e18::HUGEINT), -9e18::HUGEINT)::BIGINT", " GROUP BY ALL"
 		}
 	}
-	s.add(" FROM o)\nSELECT " + r.codes.words(r.key) + group + strings.Join(sums, ", ") + ", _age, _source, _origin, _weight" +
+	s.add(" FROM o)\nSELECT " + r.codes.words(r.key) + group + strings.Join(sums, ", ") + ", _age, _drawn, _origin, _weight" +
 		"\nFROM l" + join + by)
 	return s
 }

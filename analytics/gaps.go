@@ -88,7 +88,7 @@ func (l *layout) gaps() string {
 	return fmt.Sprintf(`CREATE VIEW %[1]s AS WITH r AS (
 	SELECT campaign, %[2]s, 1 AS samples, importance_weight AS target, 0 AS examples, 0 AS failures, 0 AS cost, 0 AS things FROM %[3]s WHERE split = 'train'
 	UNION ALL SELECT _campaign, %[2]s, 0, 0, 1, _failed::INT, CASE WHEN _failed THEN %[4]s ELSE 0 END, 0
-	FROM (SELECT campaign AS _campaign, failed AS _failed, %[5]s FROM %[6]s WHERE age = 0) WHERE source = 'target'
+	FROM (SELECT campaign AS _campaign, failed AS _failed, %[5]s FROM %[6]s WHERE age = 0) WHERE _source = 'target'
 	UNION ALL SELECT NULL, %[2]s, 0, 0, 0, 0, 0, _things FROM %[7]s
 ), c AS (
 	SELECT campaign, key, ((key >> 48) << 16) | ((key >> 16) & 65535) AS of, sum(samples) AS samples, sum(target) AS target,

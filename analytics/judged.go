@@ -87,10 +87,10 @@ func (l *layout) examined() string {
 	}
 	return fmt.Sprintf(`CREATE VIEW %s AS SELECT m.campaign, m.entry, m.age, m.made,
 	CASE WHEN m.threshold IS NULL THEN NOT o.correct WHEN m.better = '%s' THEN %[3]s > m.threshold ELSE %[3]s < m.threshold END AS failed,
-	m.counts AND o.source IN %[4]s AS counts,
+	m.counts AND o._source IN %[4]s AS counts,
 	%[7]s
 FROM %[5]s o JOIN main.campaign_models m ON m.model_line = o.model_line AND m.model_version = o.model_version AND m.eval_set = coalesce(o.eval_set, '')
-WHERE m.space = %[6]s AND (m.task = '' OR m.task = o.task) AND (m.metric = '' OR %[3]s IS NOT NULL)`,
+WHERE m.space = %[6]s AND (m.task = '' OR m.task = o._task) AND (m.metric = '' OR %[3]s IS NOT NULL)`,
 		l.table("examined"), loop.Lower, value, countedSources, l.table("outcomes"), literal(l.space), strings.Join(outcomes, ", "))
 }
 

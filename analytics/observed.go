@@ -49,7 +49,7 @@ var thingsView = sqlTable{name: "_things", view: true, comment: "Internal: the o
 func (l *layout) things() string {
 	own := func(name string) string { return ident(l.named(name)) }
 	return fmt.Sprintf(`CREATE VIEW %s AS SELECT *, _counted * %s AS _things FROM (
-	SELECT *, (CASE WHEN "group" IS NULL THEN %[3]s ELSE %[3]s / sum(%[3]s) OVER (PARTITION BY source, "group") END)::DOUBLE AS _counted FROM %[4]s WHERE %[3]s > 0
+	SELECT *, (CASE WHEN "group" IS NULL THEN %[3]s ELSE %[3]s / sum(%[3]s) OVER (PARTITION BY _source, "group") END)::DOUBLE AS _counted FROM %[4]s WHERE %[3]s > 0
 )`, l.table(thingsView.name), own("weight"), own("count"), l.table(string(loop.ObservationParts)))
 }
 
@@ -67,7 +67,7 @@ func (l *layout) eachFactor(query func(f *loop.Factor, level string) string) str
 func (l *layout) observed() string {
 	own := func(name string) string { return ident(l.named(name)) }
 	return "CREATE VIEW " + l.table(observedView.name) + " AS " + l.eachFactor(func(f *loop.Factor, level string) string {
-		seen := fmt.Sprintf(`(SELECT coalesce(%s, json_extract_string(%s, %s)) AS value, source, "group" AS g, %s AS since, %s AS until, %s AS w, %s AS n FROM %s) WHERE value IS NOT NULL AND n > 0`,
+		seen := fmt.Sprintf(`(SELECT coalesce(%s, json_extract_string(%s, %s)) AS value, _source AS source, "group" AS g, %s AS since, %s AS until, %s AS w, %s AS n FROM %s) WHERE value IS NOT NULL AND n > 0`,
 			level, own("new_values"), literal(`$."`+f.Name+`"`), own("observed_from"), own("observed_until"), own("weight"), own("count"), l.table(string(loop.ObservationParts)))
 		return fmt.Sprintf(`SELECT %s AS factor, value, source, since AS observed_from, until AS observed_until, sum(n * w)::DOUBLE AS things, sum(n)::DOUBLE AS counted FROM (
 	SELECT value, source, since, until, w, n FROM %[2]s AND g IS NULL

@@ -213,7 +213,8 @@ func (s *insertGroup) insertion(l *layout) (string, error) {
 		// A part written under another version of the space may lack a factor, or store it as another kind.
 		column := &l.columns[i]
 		for _, called := range slices.Concat([]string{column.name}, column.was) {
-			name, labels := strings.ToLower(called), strings.ToLower(called+levelSuffix)
+			name := strings.ToLower(loop.PartColumn(called))
+			labels := name + levelSuffix
 			if has[labels] != "" {
 				m.add(column.labels(), "p."+ident(labels))
 				if column.valued {

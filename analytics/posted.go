@@ -70,7 +70,7 @@ func byReference(voids map[uint64]*loop.Void) (all []loop.Void) {
 // ofVersion selects a model version's outcomes, ofSet those of one task and evaluation set.
 const (
 	ofVersion = "model_line = ? AND model_version = ?"
-	ofSet     = ofVersion + " AND coalesce(task, '') = ? AND coalesce(eval_set, '') = ?"
+	ofSet     = ofVersion + " AND coalesce(_task, '') = ? AND coalesce(eval_set, '') = ?"
 )
 
 // postedSet holds the counts of one set. distinct is the number of outcomes after deduplication. several is set if an
@@ -86,8 +86,8 @@ func (l *layout) posted(ctx context.Context, conn *sql.Conn, line, version strin
 	for _, column := range l.keys()[1:] {
 		several += " OR " + ident(column) + " IS NOT NULL"
 	}
-	rows, err := conn.QueryContext(ctx, `SELECT coalesce(task, ''), coalesce(eval_set, ''), count(*), count(DISTINCT hash(`+l.key(ident)+`)), coalesce(bool_or(example = sample), false),
-		coalesce(bool_or(source = 'mixture'), false), bool_or(`+several+`) FROM `+l.table("outcomes")+` WHERE `+ofVersion+` GROUP BY ALL ORDER BY ALL`, line, version)
+	rows, err := conn.QueryContext(ctx, `SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(DISTINCT hash(`+l.key(ident)+`)), coalesce(bool_or(example = sample), false),
+		coalesce(bool_or(_source = 'mixture'), false), bool_or(`+several+`) FROM `+l.table("outcomes")+` WHERE `+ofVersion+` GROUP BY ALL ORDER BY ALL`, line, version)
 	if err != nil {
 		return nil, err
 	}

@@ -101,7 +101,7 @@ var (
 		{name: "committed_at", kind: "TIMESTAMPTZ", source: changeTime, comment: "When it was committed."},
 		{name: "pack", kind: "VARCHAR", comment: "The tar object in the lake that holds its bytes."},
 		{name: "offset", kind: "BIGINT", comment: "The sample's byte offset in the pack."},
-		{name: "length", kind: "BIGINT", comment: "The sample's length in bytes."},
+		{name: "length", kind: "BIGINT", yields: true, comment: "The sample's length in bytes."},
 		{name: "millis", kind: "DOUBLE", optional: true, comment: "Generation time, in milliseconds."},
 		scoresColumn,
 		{name: "example", kind: "VARCHAR", optional: true, comment: "The name of an imported sample; NULL for a generated one."},
@@ -111,7 +111,7 @@ var (
 		judgeColumn,
 		{name: "_content", kind: "VARCHAR", optional: true, comment: "Internal: the digest of an imported sample's input, without its labels."},
 		{name: "_fingerprint", kind: "BLOB", optional: true, comment: "Internal: what the gate duplicates compares; NULL without that gate."},
-		digestPrefix("digest"),
+		digestPrefix("digest"), lengthCopy,
 	}}
 	verdictsTable = sqlTable{name: string(loop.VerdictParts), comment: "Gate rejections: one row per rejected attempt. The index was retried with a new seed.", columns: []sqlColumn{
 		campaignColumn, roundColumn, componentColumn, indexColumn,
@@ -125,11 +125,21 @@ var (
 		{name: "digest", kind: "VARCHAR", optional: true, comment: "The digest of the attempt's bytes if they are kept for review; otherwise NULL."},
 		{name: "pack", kind: "VARCHAR", optional: true, comment: "The tar object in the lake that holds the kept bytes. It holds only rejected attempts."},
 		{name: "offset", kind: "BIGINT", optional: true, comment: "The byte offset of the kept bytes in the pack."},
-		{name: "length", kind: "BIGINT", optional: true, comment: "The length of the kept bytes."},
+		{name: "length", kind: "BIGINT", optional: true, yields: true, comment: "The length of the kept bytes."},
 		{name: "_gates", kind: "VARCHAR", optional: true, comment: "Internal: the versions of the campaign's gates, for a kept attempt."},
 		{name: "judged_at", kind: "TIMESTAMPTZ", source: changeTime, comment: "When the rejection was recorded."},
+		lengthCopy,
 	}}
 )
+
+// copyOf returns an internal copy of a column whose name a factor may take (see [loop.SharedColumn]). Hone's own queries
+// read the copy, whose name is the same in every space.
+func copyOf(c sqlColumn) sqlColumn {
+	return sqlColumn{name: "_" + c.name, kind: c.kind, part: c.name, source: c.source, optional: c.optional,
+		comment: "Internal: the built-in column " + c.name + ", even if a factor has its name."}
+}
+
+var lengthCopy = copyOf(sqlColumn{name: "length", kind: "BIGINT", source: "p.length", optional: true})
 
 var judgeColumn = sqlColumn{name: "judge", kind: "VARCHAR", part: "_judge", source: "p._judge", optional: true, yields: true,
 	comment: "The gate machine that judged it; NULL if the server did."}
@@ -150,7 +160,7 @@ var internalColumns = []sqlColumn{
 
 // outcomesOf converts outcome column definitions to table columns.
 func outcomesOf(list []loop.OutcomeColumn) []sqlColumn {
-	var columns []sqlColumn
+	var columns, copies []sqlColumn
 	for i := range list {
 		from := &list[i]
 		if from.Said {
@@ -178,9 +188,12 @@ func outcomesOf(list []loop.OutcomeColumn) []sqlColumn {
 		case loop.OutcomeMoment:
 			c.kind, c.source = "TIMESTAMPTZ", changeTime
 		}
+		if loop.SharedColumn(c.name) {
+			c.yields, copies = true, append(copies, copyOf(c))
+		}
 		columns = append(columns, c)
 	}
-	return columns
+	return append(columns, copies...)
 }
 
 // viewTable is the internal table that records the file's position in the catalogue.

@@ -49,7 +49,7 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			}
 			return err
 		}
-		const shared = `SELECT split::VARCHAR, round, component, "index", attempt, digest, pack, "offset", length, coalesce(scores::VARCHAR, '{}'), _reference, _row, `
+		const shared = `SELECT split::VARCHAR, round, component, "index", attempt, digest, pack, "offset", _length, coalesce(scores::VARCHAR, '{}'), _reference, _row, `
 		gates := ident(l.named("gates"))
 		committed := shared + `coalesce(` + gates + `, ''), '', '' FROM ` + l.table("samples") + ` s `
 		if len(q.Places) > 0 {

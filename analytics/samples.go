@@ -36,7 +36,7 @@ func (v *View) Committed(ctx context.Context, s loop.Selection) iter.Seq2[loop.C
 			}
 			last := loop.Name{Round: -1}
 			for _, page := range pages {
-				err := duck.ReadArrow(ctx, conn, `SELECT round::BIGINT, component::BIGINT, "index"::UBIGINT, attempt::BIGINT, digest, importance_weight, pack, "offset", length
+				err := duck.ReadArrow(ctx, conn, `SELECT round::BIGINT, component::BIGINT, "index"::UBIGINT, attempt::BIGINT, digest, importance_weight, pack, "offset", _length
 				FROM `+l.table("samples")+` WHERE campaign = ? AND split = ? AND `+page+` ORDER BY round, component, "index"`, []any{s.Campaign, s.Domain.String()}, func(b arrow.RecordBatch) error {
 					return committedBatch(b, s.Domain, func(c loop.CommittedSample) error {
 						name := c.Row.Name
@@ -172,7 +172,7 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 	_, err := v.read(ctx, 0, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		clear(located)
 		for _, l := range sorted(spaces) {
-			rows, err := conn.QueryContext(ctx, `SELECT s.digest, s.pack, s."offset", s.length
+			rows, err := conn.QueryContext(ctx, `SELECT s.digest, s.pack, s."offset", s._length
 				FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest) q JOIN `+l.table("samples")+` s ON s.digest = q.digest
 				WHERE s._digest IN (`+digestPrefixes(digests)+`)
 				ORDER BY s._sequence, s._row`, texts(digests))

@@ -188,7 +188,7 @@ func (l *layout) lineageColumns() []sqlColumn {
 	take("r", shared("rounds"), "space_version", "policy", "policy_version", "strategy", "settings", "evidence", "evidence_key", "evidence_sequence", "decided_at")
 	take("c", shared("components"), "slice", "share", "sentence")
 	for _, c := range outcomesTable.columns {
-		if c.name == "sample" || c.name == "importance_weight" || c.name == groupHash.name { // the first two would be mistaken for the sample's own columns
+		if c.name == "sample" || c.name == "importance_weight" || strings.HasPrefix(c.name, "_") { // the first two would be mistaken for the sample's own columns
 			continue
 		}
 		c.source = "o." + ident(l.named(c.name))
@@ -239,8 +239,8 @@ LEFT JOIN (
 		FROM main.evidence_models GROUP BY ALL
 	) m
 	JOIN %s o ON o.model_line = m.model_line AND o.model_version = m.model_version
-	WHERE o.source IN %s AND len(list_filter(m.wanted, lambda w:
-		(w.e = '' OR %s) AND (w.t = '' OR o.task = w.t) AND (%s))) > 0
+	WHERE o._source IN %s AND len(list_filter(m.wanted, lambda w:
+		(w.e = '' OR %s) AND (w.t = '' OR o._task = w.t) AND (%s))) > 0
 ) o ON o._campaign = r.campaign AND o._round = r.round AND o._sequence <= r.evidence_sequence%s`,
 		strings.Join(shown, ", "), samples, literal(l.space), l.table("outcomes"), countedSources, api.OnEvalSet("o.eval_set", "w.e"), scored, inSlice.String())
 }

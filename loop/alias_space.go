@@ -245,3 +245,9 @@ func PresenceAmong(count, told, untold, absent float64) Presence {
 
 // Requested calls [space.Requested].
 func Requested(requests []Request) (n uint64) { return space.Requested(requests) }
+
+// SharedColumn calls [space.SharedColumn].
+func SharedColumn(name string) bool { return space.SharedColumn(name) }
+
+// PartColumn calls [space.PartColumn].
+func PartColumn(factor string) string { return space.PartColumn(factor) }

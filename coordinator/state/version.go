@@ -43,6 +43,8 @@ const (
 	Usage = 5
 	// Budgeting adds budgets, the ledger of monthly spending, and webhooks.
 	Budgeting = 5
+	// SharingNames adds factors and derived labels with the name of a built-in column.
+	SharingNames = 5
 	// GatePool adds gate machines: their holds, and their names in rows.
 	GatePool = 5
 	// Deltas adds dataset versions that are stored as their difference from an earlier one.
@@ -88,6 +90,8 @@ func (c *Command) Needs() int {
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Price.PerMillion != nil,
 		c.Commit != nil && slices.ContainsFunc(c.Commit.Meters, Meter.hasUsage), c.Account != nil && slices.ContainsFunc(c.Account.Meters, Meter.hasUsage):
 		return Usage
+	case c.PutSpace != nil && sharesNames(&c.PutSpace.Space):
+		return SharingNames
 	case c.Import != nil && c.Import.Protected, c.Publish != nil && c.Publish.Audit != nil, c.SteerCampaign != nil && c.SteerCampaign.Withhold:
 		return Auditing
 	case c.Append != nil && c.Append.Scored, c.VoidOutcomes != nil && c.VoidOutcomes.Scores, c.OpenRound.isRevised(), c.ProposeRound != nil && c.ProposeRound.Open.isRevised():
@@ -147,6 +151,12 @@ func renames(s *loop.Space) bool {
 	return slices.ContainsFunc(s.Factors, func(f loop.Factor) bool {
 		return f.Was != "" || slices.ContainsFunc(f.Levels, func(l loop.Level) bool { return l.Was != "" })
 	})
+}
+
+// sharesNames reports whether a space uses a name that older builds reserve.
+func sharesNames(s *loop.Space) bool {
+	return slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return loop.SharedColumn(f.Name) }) ||
+		slices.ContainsFunc(s.Derived, func(d loop.Derived) bool { return loop.SharedColumn(d.Name) })
 }
 
 func (m Meter) hasLoading() bool { return m.Loading != 0 }

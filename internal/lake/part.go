@@ -51,7 +51,7 @@ func orNull(f field) field      { f.nullable = true; return f }
 // string "absent" means absent. A missing value is null.
 func withFactors(fields []field, space *loop.Space, last ...field) ([]field, error) {
 	for _, c := range space.Columns() {
-		name := c.Name
+		name := loop.PartColumn(c.Name)
 		if c.Kind == loop.Numeric {
 			fields = append(fields, orNull(doubles(name)))
 			name += LevelSuffix

@@ -39,7 +39,7 @@ func accuracy(ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, ex
 	}
 	// Overall accuracy uses the outcomes drawn from the target. If there are none it uses all outcomes, which are
 	// counted under the index after the last slice.
-	ask(0, "source = 'target'")
+	ask(0, "_source = 'target'")
 	for i, s := range wanted[1:] {
 		// The control's version of the space may lack the slice's factors or levels.
 		if in, ok := sliceOf(a.space, s.Slice); ok {

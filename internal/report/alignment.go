@@ -62,7 +62,7 @@ func (q *queries) alignment(ctx context.Context) (*Alignment, error) {
 	}
 	// The lowest digests are a random subset.
 	table, err := q.query(ctx, `SELECT round, digest, importance_weight FROM %s
-WHERE campaign = %s AND split = 'train' AND round > %d AND length <= %d
+WHERE campaign = %s AND split = 'train' AND round > %d AND _length <= %d
 QUALIFY row_number() OVER (PARTITION BY round ORDER BY digest, component, "index") <= %d ORDER BY round, digest`,
 		q.arm.table("samples"), api.SQLText(q.arm.Name), q.arm.Round-alignmentRounds, maxSampleBytes, comparedPerRound)
 	if err != nil {

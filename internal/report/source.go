@@ -97,7 +97,7 @@ func (s *Source) Accuracy(ctx context.Context, slices []loop.Slice, control *Sou
 // those of the newest model version that has outcomes on real examples, which it returns; "" if there is none.
 func (s *Source) AddOrigins(ctx context.Context, slices []loop.Slice, curves []api.SliceCurves) (model string, err error) {
 	// As in accuracy, the overall rate uses the outcomes drawn from the target or, if there are none, all of them.
-	conditions := []string{"source = 'target'"}
+	conditions := []string{"_source = 'target'"}
 	for _, in := range slices {
 		conditions = append(conditions, api.InSlice(s.Space, in)+" AND "+api.StandsFor(s.Space, in, s.Campaign.QuotaBy))
 	}

@@ -221,5 +221,7 @@ func millionths(counts []float64) []float64 {
 	return parts
 }
 
-// Reserved reports whether name belongs to a built-in column, which every table has in addition to its factors.
-func Reserved(name string) bool { return space.ReservedColumns[strings.ToLower(name)] }
+// Reserved reports whether name belongs to a built-in column, so that no factor can have it.
+func Reserved(name string) bool {
+	return space.ReservedColumns[strings.ToLower(name)] && !space.SharedColumn(name)
+}

@@ -52,7 +52,7 @@ func (c columnNames) add(field, what, name string) error {
 			WithRemedy("a letter, then up to 62 letters, digits or '_': it becomes a column")
 	case strings.HasSuffix(lower, levelSuffix):
 		return invalid.Errorf(field+".name", "%q ends in __level, which is reserved for the level columns of numeric factors", name).WithRemedy("choose another name")
-	case ReservedColumns[lower]:
+	case ReservedColumns[lower] && (what == "metric" || !SharedColumn(lower)):
 		return invalid.Errorf(field+".name", "%q is the name of a column that every table has", name).WithRemedy("choose another name")
 	case c[lower] != "":
 		return invalid.Errorf(field+".name", "%q is already the name of %s", name, c[lower]).WithRemedy("names are case-insensitive")
@@ -81,8 +81,27 @@ func (s *Space) HasColumn(name string) bool {
 	return false
 }
 
-// ReservedColumns holds the built-in column names that factors may not use. Never add a name: existing spaces may
-// already use it. A new column yields its name to such a space instead (see loop.OutcomeColumn.Yields).
+// SharedColumn reports whether a name is one of the [ReservedColumns] that a factor or derived label may have all the
+// same, because spaces of text need these words. In SQL the built-in column then yields its name. In parts it keeps it.
+func SharedColumn(name string) bool {
+	switch strings.ToLower(name) {
+	case "length", "domain", "task", "source":
+		return true
+	}
+	return false
+}
+
+// PartColumn returns the name of a factor's column in parts.
+func PartColumn(factor string) string {
+	if SharedColumn(factor) {
+		return "_factor_" + factor
+	}
+	return factor
+}
+
+// ReservedColumns holds the built-in column names that metrics and, but for [SharedColumn], factors may not use. Never
+// add a name: existing spaces may already use it. A new column yields its name to such a space instead (see
+// loop.OutcomeColumn.Yields).
 var ReservedColumns = map[string]bool{
 	"digest": true, "campaign": true, "round": true, "component": true, "domain": true, "index": true,
 	"attempt": true, "seed": true, "importance_weight": true, "split": true, "worker": true,

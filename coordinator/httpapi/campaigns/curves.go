@@ -51,7 +51,7 @@ func (k *curves) ask(ctx context.Context, queries route.Queries, schema string) 
 func (k *curves) outcomes(ctx context.Context, queries route.Queries, schema string) error {
 	var each []string
 	for i := range k.points {
-		in := "source = 'target'"
+		in := "_source = 'target'"
 		switch {
 		case i == len(k.slices):
 			in = "true"

@@ -75,7 +75,7 @@ type armOutcomes struct {
 func pairModels(ctx context.Context, queries route.Queries, m, control *api.ExperimentModel, own, other armOutcomes) error {
 	side := func(of armOutcomes) string {
 		return fmt.Sprintf(`SELECT coalesce(sample, eval_set, '') AS of_set, example, any_value("group") AS "group", count(*) AS n, avg(failed::INT) AS failed
-	FROM (%s) WHERE source = 'target' AND coalesce(task, '') = %s GROUP BY ALL`, of.query, api.SQLText(m.Task))
+	FROM (%s) WHERE _source = 'target' AND coalesce(_task, '') = %s GROUP BY ALL`, of.query, api.SQLText(m.Task))
 	}
 	table, err := queries.Query(ctx, `SELECT count(*), coalesce(sum(n), 0)::DOUBLE, coalesce(sum(d), 0), coalesce(sum(n*n), 0)::DOUBLE, coalesce(sum(n*d), 0), coalesce(sum(d*d), 0) FROM (
 SELECT sum(a.n) AS n, sum(a.n * (a.failed - b.failed)) AS d FROM (`+side(own)+`) a JOIN (`+side(other)+`) b USING (of_set, example, n) GROUP BY a."group")`, max(own.sequence, other.sequence))
@@ -177,10 +177,10 @@ func newestModel(ctx context.Context, queries route.Queries, campaign *loop.Camp
 		SELECT model_version FROM main.campaign_models WHERE campaign = %[2]s AND model_line = %[1]s AND counts AND model_version IN (%[3]s) ORDER BY age LIMIT 1)`,
 		api.SQLText(from.ModelLine), api.SQLText(campaign.Name), strings.Join(sealed, ", "))}
 	// The interval needs the sums by group, since rows of a group are not independent.
-	table, err := queries.Query(ctx, fmt.Sprintf(`SELECT task, source, count(*), sum(n)::DOUBLE, sum(k)::DOUBLE, sum(n*n)::DOUBLE, sum(n*k)::DOUBLE, sum(k*k)::DOUBLE, model_version
-FROM (SELECT coalesce(task, '') AS task, source, "group", model_version, count(*) AS n, count(*) FILTER (failed) AS k FROM (%s)
-	WHERE source IN ('target', 'mixture') GROUP BY ALL)
-GROUP BY ALL ORDER BY task, source`, judged.Query()), sequence)
+	table, err := queries.Query(ctx, fmt.Sprintf(`SELECT _of, _source, count(*), sum(n)::DOUBLE, sum(k)::DOUBLE, sum(n*n)::DOUBLE, sum(n*k)::DOUBLE, sum(k*k)::DOUBLE, model_version
+FROM (SELECT coalesce(_task, '') AS _of, _source, "group", model_version, count(*) AS n, count(*) FILTER (failed) AS k FROM (%s)
+	WHERE _source IN ('target', 'mixture') GROUP BY ALL)
+GROUP BY ALL ORDER BY _of, _source`, judged.Query()), sequence)
 	if err != nil {
 		return nil, "", err
 	}

@@ -104,7 +104,7 @@ type gapQueries struct {
 
 // represented finds the under-represented slices.
 func (g *gapQueries) represented(ctx context.Context, out *api.Gaps, unboosted float64) error {
-	answer, err := g.queries.Query(ctx, `SELECT to_json(fixed)::VARCHAR, things, _things, samples, _samples, examples, _examples, (SELECT to_json(list(DISTINCT source ORDER BY source))::VARCHAR FROM `+g.schema+`._things) FROM `+g.schema+`.gaps
+	answer, err := g.queries.Query(ctx, `SELECT to_json(fixed)::VARCHAR, things, _things, samples, _samples, examples, _examples, (SELECT to_json(list(DISTINCT _source ORDER BY _source))::VARCHAR FROM `+g.schema+`._things) FROM `+g.schema+`.gaps
 WHERE campaign = `+api.SQLText(out.Campaign)+` ORDER BY deployment DESC, slice`, g.atLeast)
 	if err != nil {
 		return err

@@ -375,8 +375,8 @@ func (x *modelComparison) query(schema string, pairs bool, partition, partitions
 	// string.
 	return fmt.Sprintf(`WITH who(_line, _version, _model) AS (VALUES %s),
 o AS (SELECT o.*, (NOT correct)::INTEGER AS _failed, _model FROM %s.outcomes o JOIN who ON model_line = _line AND model_version = _version WHERE correct IS NOT NULL AND hash("group") %% %d = %d),
-e AS (SELECT any_value(hash("group")) AS _group, coalesce(bool_and(source = 'target'), false) AS _target, %s, %s
-	FROM o GROUP BY hash(coalesce(task, ''), split_part(coalesce(eval_set, ''), '@', 1), example, %s) HAVING %s),
+e AS (SELECT any_value(hash("group")) AS _group, coalesce(bool_and(_source = 'target'), false) AS _target, %s, %s
+	FROM o GROUP BY hash(coalesce(_task, ''), split_part(coalesce(eval_set, ''), '@', 1), example, %s) HAVING %s),
 s AS (SELECT *, list_avg([%s]) AS _a, list_avg([%s]) AS _b, unnest(list_where([%s], [%s])) AS _slice FROM e),
 g AS (SELECT _slice, _target, _group, count(_a)::DOUBLE AS _na, coalesce(sum(_a), 0) AS _ka, count(_b)::DOUBLE AS _nb, coalesce(sum(_b), 0) AS _kb, %s FROM s GROUP BY _slice, _target, _group)
 SELECT _slice, _target::INTEGER, count(*) FILTER (_na > 0), sum(_na), sum(_ka), count(*) FILTER (_nb > 0), sum(_nb), sum(_kb), %s, %s FROM g GROUP BY _slice, _target`,

@@ -59,7 +59,7 @@ func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesOf) (out api
 func (s *outcomesOf) condition() string {
 	all := []string{"model_line = " + api.SQLText(s.Line), "model_version = " + api.SQLText(s.Version)}
 	if s.Task != "" {
-		all = append(all, "task = "+api.SQLText(s.Task))
+		all = append(all, "_task = "+api.SQLText(s.Task))
 	}
 	if s.EvalSet != "" {
 		all = append(all, api.OnEvalSet("eval_set", api.SQLText(s.EvalSet)))
@@ -96,7 +96,7 @@ func summarise(ctx context.Context, queries route.Queries, space *loop.Space, s 
 	if out.Model = s.Line + "@" + s.Version; out.Rows == 0 {
 		return api.OutcomeSummary{}, loop.NotFound("model", "%s has no outcomes in space %q%s", out.Model, space.Name, s.narrowed())
 	}
-	sets, err := queries.Query(ctx, "SELECT coalesce(task, ''), coalesce(eval_set, ''), count(*), count(*) FILTER (NOT correct)"+from+" GROUP BY ALL ORDER BY ALL", atLeast)
+	sets, err := queries.Query(ctx, "SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(*) FILTER (NOT correct)"+from+" GROUP BY ALL ORDER BY ALL", atLeast)
 	if err != nil {
 		return api.OutcomeSummary{}, err
 	}

@@ -71,11 +71,11 @@ func (c *routes) latestSpace(name string, version int) (space *loop.Space, seque
 	return space, sequence, err
 }
 
-// condition returns the selection as an SQL condition.
-func (in *observedOf) condition(now time.Time) (string, error) {
+// condition returns the selection as an SQL condition on a table that has the source in that column.
+func (in *observedOf) condition(source string, now time.Time) (string, error) {
 	where := "true"
 	if in.Source != "" {
-		where = "source = " + api.SQLText(in.Source)
+		where = source + " = " + api.SQLText(in.Source)
 	}
 	if in.Since == "" {
 		return where, nil
@@ -111,7 +111,7 @@ func beyondEdges(space *loop.Space) string {
 // observed compares observations with the target. Query results have a row limit, so a value that is rarer than
 // thousands of others is not reported.
 func observed(ctx context.Context, queries route.Queries, space *loop.Space, in *observedOf, atLeast uint64) (comparison, error) {
-	where, err := in.condition(time.Now())
+	where, err := in.condition("source", time.Now())
 	if err != nil {
 		return comparison{}, err
 	}

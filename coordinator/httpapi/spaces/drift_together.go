@@ -22,7 +22,7 @@ const (
 
 // together adds the drift of factor pairs and of notable slices to out, and returns the drift of the pairs.
 func (c *routes) together(ctx context.Context, space *loop.Space, in *observedOf, schema string, atLeast uint64, out *api.Drift) ([]loop.PairDrift, error) {
-	where, err := in.condition(time.Now())
+	where, err := in.condition("_source", time.Now())
 	if err != nil {
 		return nil, err
 	}
