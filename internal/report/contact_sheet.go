@@ -9,12 +9,16 @@ import (
 	"image/color"
 	"image/png"
 	"io"
+	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/image/draw"
 	"golang.org/x/image/font"
 	"golang.org/x/image/font/basicfont"
 	"golang.org/x/image/math/fixed"
+
+	"hone/api"
 )
 
 // ContactSheet shows samples next to their scenarios, so that a user can inspect a generator's output before spending
@@ -26,11 +30,12 @@ type ContactSheet struct {
 
 // Contact is one sample of a sheet.
 type Contact struct {
-	Picture       []byte   // a PNG; nil if the sample has no image
-	Width, Height int      // image size in pixels
-	Facts         []Fact   // factors, then derived labels
-	Files         []string // the members, with their sizes
-	Problem       string   // validation error, if any
+	Picture       []byte            // a PNG; nil if the sample has no image
+	Text          []api.PreviewTurn // shown if there is no image; see [Excerpt]
+	Width, Height int               // image size in pixels
+	Facts         []Fact            // factors, then derived labels
+	Files         []string          // the members, with their sizes
+	Problem       string            // validation error, if any
 }
 
 // Fact is a factor or derived label of a sample, with its level or value.
@@ -78,6 +83,8 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 				return fmt.Errorf("sample %d: %w", i, err)
 			}
 			paste(page, tile, picture)
+		} else if len(sample.Text) > 0 {
+			drawTurns(page, tile, sample.Text)
 		} else {
 			drawText(page, at.X+8, at.Y+sheetTile/2, "no image", color.Gray{Y: 110}, sheetLineChars)
 		}
@@ -93,6 +100,24 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 	}
 	return png.Encode(w, page)
 }
+
+// drawTurns fills a tile with the beginning of each turn.
+func drawTurns(page draw.Image, tile image.Rectangle, turns []api.PreviewTurn) {
+	const lines, letters = sheetTile / sheetLine, sheetLineChars - 1
+	turns, y := turns[:min(len(turns), lines/2)], tile.Min.Y
+	for _, turn := range turns {
+		y += sheetLine
+		drawText(page, tile.Min.X+4, y, turn.Role, color.Gray{Y: 120}, letters)
+		text := []rune(strings.Join(strings.Fields(turn.Text), " "))
+		for line := range slices.Chunk(text[:min(len(text), (lines/len(turns)-1)*letters)], letters) {
+			y += sheetLine
+			drawText(page, tile.Min.X+4, y, string(line), color.Black, letters)
+		}
+	}
+}
+
+// ShownText is the size in bytes of a sample's [Excerpt] on a sheet.
+const ShownText = 2000
 
 // paste scales an image to fit a tile and centres it. Small images are enlarged by an integer factor without smoothing,
 // to show the exact pixels that a model gets.

@@ -14,7 +14,9 @@ import (
 type shownSlice struct {
 	Name     string
 	Pictures []inlineImage
-	// Missing explains why Pictures is empty, if it is.
+	// Texts are the excerpts of samples without an image.
+	Texts []inlineText
+	// Missing explains why Pictures and Texts are empty, if they are.
 	Missing string
 	// Sentence and Examples are set for slices that appear unlearnable.
 	Sentence string
@@ -29,10 +31,18 @@ type inlineImage struct {
 	Small bool
 }
 
+// inlineText is an excerpt embedded in the page.
+type inlineText struct {
+	Title string
+	Turns []api.PreviewTurn
+}
+
 // Limits on images. Sample contents are untrusted.
 const (
 	maxImageSlices    = 8
 	imagesPerSlice    = 8
+	textsPerSlice     = 3
+	excerptBytes      = 600
 	thumbnailSide     = 104      // thumbnail side in pixels
 	pixelatedSide     = 48       // images up to this side are enlarged without smoothing
 	maxSampleBytes    = 16 << 20 // samples larger than this are not fetched
@@ -53,7 +63,7 @@ func (q *queries) thumbnails(ctx context.Context, n *Numbers) error {
 		}
 		n.pictures = append(n.pictures, shownSlice{Name: s.Name})
 		each = append(each, fmt.Sprintf(`(SELECT %d, digest, round, worker FROM %s
-WHERE campaign = %s AND split = 'train' AND length <= %d AND %s ORDER BY committed_at DESC, component DESC, "index" DESC LIMIT %d)`,
+WHERE campaign = %s AND split = 'train' AND _length <= %d AND %s ORDER BY committed_at DESC, component DESC, "index" DESC LIMIT %d)`,
 			i, q.arm.table("samples"), api.SQLText(q.arm.Name), maxSampleBytes, api.InSlice(q.arm.space, s.in), imagesPerSlice))
 	}
 	budget := maxThumbnailBytes
@@ -107,7 +117,7 @@ func (q *queries) fetch(ctx context.Context, slice *shownSlice, wanted []imageRe
 	if len(digests) == 0 || *budget <= 0 {
 		return nil
 	}
-	slice.Missing = "its samples contain no image"
+	slice.Missing = "its samples contain no image and no text"
 	i := 0
 	for sample, err := range q.client.Samples(ctx, digests) {
 		if err != nil {
@@ -117,6 +127,10 @@ func (q *queries) fetch(ctx context.Context, slice *shownSlice, wanted []imageRe
 		small, width, height, err := Thumbnail(sample.Members, thumbnailSide)
 		if err != nil {
 			slice.Missing = "its newest image cannot be shown: " + err.Error()
+		} else if small == nil && len(slice.Texts) < textsPerSlice {
+			if turns := Excerpt(sample.Members, excerptBytes); turns != nil {
+				slice.Texts = append(slice.Texts, inlineText{titles[i], turns})
+			}
 		}
 		if *budget -= len(small); len(small) > 0 && *budget >= 0 {
 			slice.Pictures = append(slice.Pictures, inlineImage{Source: pngDataURI(small), Title: titles[i], Small: max(width, height) <= pixelatedSide})

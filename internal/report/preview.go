@@ -61,6 +61,9 @@ func isText(content []byte) bool { return bytes.IndexByte(content, 0) < 0 && utf
 
 // addText adds at most room bytes of a member's text to its preview.
 func addText(file *api.PreviewFile, m loop.Member, room int) {
+	if file.Turns, file.Truncated = turnsOf(m, room); file.Turns != nil {
+		return
+	}
 	file.Text, file.Truncated = clipText(string(m.Bytes[:min(len(m.Bytes), room+1)]), room)
 }
 

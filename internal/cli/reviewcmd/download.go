@@ -102,9 +102,12 @@ func contactOf(item *api.ReviewItem, members []loop.Member) report.Contact {
 	} else if item.RejectedBy != "" {
 		contact.Problem = strings.Join(item.Why, "; ")
 	}
+	if err == nil && contact.Picture == nil {
+		contact.Text = report.Excerpt(members, report.ShownText)
+	}
 	for _, m := range members {
 		contact.Files = append(contact.Files, m.Ext+" "+humanize.Size(int64(len(m.Bytes))))
-		if text := slices.Contains([]string{".json", ".txt", ".cls"}, filepath.Ext("."+m.Ext)); text && len(m.Bytes) <= maxShownLabel {
+		if text := slices.Contains([]string{".json", ".txt", ".cls"}, filepath.Ext("."+m.Ext)); text && len(m.Bytes) <= maxShownLabel && contact.Text == nil {
 			contact.Facts = append(contact.Facts, report.Fact{Name: m.Ext, Value: humanize.Printable(strings.TrimSpace(string(m.Bytes)))})
 		}
 	}

@@ -173,6 +173,8 @@ func contactOf(space *loop.Space, scenario loop.Scenario, members []loop.Member)
 	var err error
 	if sample.Picture, sample.Width, sample.Height, err = report.Thumbnail(members, thumbnailSize); err != nil {
 		sample.Problem = err.Error()
+	} else if sample.Picture == nil {
+		sample.Text = report.Excerpt(members, report.ShownText)
 	}
 	if _, _, err := loop.AppendSample(nil, "preview", members); err != nil {
 		sample.Problem = err.Error() // a worker could not deliver this sample
