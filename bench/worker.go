@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,17 +27,23 @@ const painterBatch = 32
 func workerCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "worker",
-		Usage: "measure a batched PyTorch generator under a worker against itself without Hone",
+		Usage: "measure generators under a worker against themselves without Hone",
 		Description: `A server, a worker and the generator run on this machine as they ship. The same function
 is then called without Hone, in a process of its own; the two take turns. A rate is that of the
 function's calls, from the start of the first to the end of the last, so it shows only the
 time lost between calls. All generated samples must reach the dataset.
 
-Images are generated on an NVIDIA GPU if there is one. Otherwise each call takes --step, as a
-GPU might, and leaves the CPUs idle.`,
+The part pictures runs a batched PyTorch generator, on an NVIDIA GPU if there is one. Otherwise
+each call takes --step, as a GPU might, and leaves the CPUs idle.
+
+The part api runs an async generator, and then also an async gate, each with a concurrency of 64.
+They use the package openai against a mock on this machine, which answers after 0.5 to 2 s, and
+3 % of the requests with 429.`,
 		UsageText: "bench worker --python ./venv/bin/python --turns 10 --output json",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "python", Usage: "the `FILE` of a Python that has PyTorch", Value: "python3"},
+			&cli.StringFlag{Name: "python", Usage: "the `FILE` of a Python that has PyTorch and openai", Value: "python3"},
+			&cli.StringSliceFlag{Name: "part", Usage: "pictures or api; repeatable", Value: cli.NewStringSlice("pictures", "api")},
+			&cli.IntFlag{Name: "samples", Usage: "samples per run of the part api", Value: 2000},
 			&cli.IntFlag{Name: "turns", Usage: "number of alternating runs", Value: 5},
 			&cli.IntFlag{Name: "batches", Usage: "batches of 32 images per run", Value: 20},
 			&cli.DurationFlag{Name: "step", Usage: "the `TIME` per batch without a GPU, such as 500ms", Value: 500 * time.Millisecond},
@@ -55,15 +62,28 @@ GPU might, and leaves the CPUs idle.`,
 				return err
 			}
 			defer os.RemoveAll(dir)
-			s := &workerBench{dir: dir, python: c.String("python"), batches: c.Int("batches"), step: c.Duration("step")}
 			binary := dispatchOptions{log: os.Stderr, dir: dir, hone: c.String("hone")}
-			if err := errors.Join(s.ready(c.Context), binary.build(c.Context)); err != nil {
+			if err := binary.build(c.Context); err != nil {
 				return err
 			}
-			s.hone = binary.hone
-			measures, err := s.measure(c.Context, c.Int("turns"))
-			if err != nil {
-				return err
+			var measures []measure
+			for i, part := range c.StringSlice("part") {
+				s := &workerBench{dir: filepath.Join(dir, fmt.Sprint(i)), python: c.String("python"), hone: binary.hone,
+					batches: c.Int("batches"), step: c.Duration("step"), samples: c.Int("samples")}
+				run, packages := s.measurePictures, "torch, numpy"
+				if part == "api" {
+					run, packages = s.measureAPI, "openai"
+				} else if part != "pictures" {
+					return fmt.Errorf("--part %q: pictures or api", part)
+				}
+				if err := s.ready(c.Context, packages); err != nil {
+					return err
+				}
+				rows, err := run(c.Context, c.Int("turns"))
+				if err != nil {
+					return err
+				}
+				measures = append(measures, rows...)
 			}
 			if c.String("output") == "json" {
 				return writeLines(os.Stdout, measures)
@@ -74,37 +94,43 @@ GPU might, and leaves the CPUs idle.`,
 	}
 }
 
-// workerBench runs the painter with and without Hone.
+// workerBench runs the painter or the caller with and without Hone.
 type workerBench struct {
 	dir, python, hone string
 	// source is the directory of the Python package.
 	source  string
 	batches int
 	step    time.Duration
+	samples int
+	// environment has further variables for the programs.
+	environment []string
 }
 
-// ready checks the Python dependencies and writes the painter and its space.
-func (s *workerBench) ready(ctx context.Context) (err error) {
+// ready checks the Python dependencies and writes the programs and their space.
+func (s *workerBench) ready(ctx context.Context, packages string) (err error) {
 	if s.source, err = filepath.Abs("python/src"); err != nil {
 		return err
 	}
-	if out, err := exec.CommandContext(ctx, s.python, "-c", "import torch, numpy").CombinedOutput(); err != nil {
-		return fmt.Errorf("bench worker needs PyTorch and numpy; name a Python that has them by --python: %w\n%s", err, out)
+	if out, err := exec.CommandContext(ctx, s.python, "-c", "import "+packages).CombinedOutput(); err != nil {
+		return fmt.Errorf("bench worker needs %s; name a Python that has them by --python: %w\n%s", packages, err, out)
 	}
 	space := "name: noise\nfactors:\n  - name: light\n    levels: {low: 0.5, day: 0.5}\ntasks:\n  - name: detect\n"
-	return errors.Join(os.WriteFile(filepath.Join(s.dir, "painter.py"), painter, 0o600),
+	return errors.Join(os.Mkdir(s.dir, 0o700), os.WriteFile(filepath.Join(s.dir, "painter.py"), painter, 0o600), os.WriteFile(filepath.Join(s.dir, "caller.py"), caller, 0o600),
 		os.WriteFile(filepath.Join(s.dir, "space.yaml"), []byte(space), 0o600))
 }
 
-// measure alternates between the painter under Hone and the bare function.
-func (s *workerBench) measure(ctx context.Context, turns int) (_ []measure, err error) {
+// runHone runs a command of the CLI against the benchmark's server.
+type runHone func(args ...string) error
+
+// serving calls measure while a server with these flags, and a worker with this --generator-cmd, are running.
+func (s *workerBench) serving(ctx context.Context, generator string, flags []string, measure func(context.Context, runHone) error) (err error) {
 	address, _, err := freePorts()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	log, err := os.Create(filepath.Join(s.dir, "log"))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer log.Close()
 	defer func() {
@@ -114,10 +140,10 @@ func (s *workerBench) measure(ctx context.Context, turns int) (_ []measure, err 
 		}
 	}()
 	server := &node{name: "the server", url: "http://" + address, log: log,
-		command: []string{s.hone, "serve", "--data", filepath.Join(s.dir, "data"), "--listen", address}}
+		command: slices.Concat([]string{"env", "PYTHONPATH=" + s.source}, s.environment, []string{s.hone, "serve", "--data", filepath.Join(s.dir, "data"), "--listen", address}, flags)}
 	defer (&cluster{nodes: []*node{server}}).stop()
 	if err := server.start(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	run := func(args ...string) error {
 		out, err := s.command(ctx, "hone", s.hone, append(args, "--server", server.url)...).CombinedOutput()
@@ -127,13 +153,13 @@ func (s *workerBench) measure(ctx context.Context, turns int) (_ []measure, err 
 		return nil
 	}
 	if err := run("space", "put", filepath.Join(s.dir, "space.yaml")); err != nil {
-		return nil, err
+		return err
 	}
 	worker := s.command(ctx, "hone", s.hone, "work", "--server", server.url, "--name", "studio", "--data", filepath.Join(s.dir, "shelf"),
-		"--generator-cmd", "painter="+s.python+" "+filepath.Join(s.dir, "painter.py"))
+		"--generator-cmd", generator)
 	worker.Stdout, worker.Stderr = log, log
 	if err := worker.Start(); err != nil {
-		return nil, err
+		return err
 	}
 	ctx, fail := context.WithCancelCause(ctx) // stop waiting for samples if the worker exits
 	gone := make(chan struct{})
@@ -145,8 +171,21 @@ func (s *workerBench) measure(ctx context.Context, turns int) (_ []measure, err 
 		_ = worker.Process.Signal(os.Interrupt) // it may have exited already
 		<-gone
 	}()
+	return measure(ctx, run)
+}
+
+// measurePictures alternates between the painter under Hone and the bare function.
+func (s *workerBench) measurePictures(ctx context.Context, turns int) (all []measure, err error) {
+	err = s.serving(ctx, "painter="+s.python+" "+filepath.Join(s.dir, "painter.py"), nil, func(ctx context.Context, run runHone) (err error) {
+		all, err = s.alternatePainters(ctx, run, turns)
+		return err
+	})
+	return all, err
+}
+
+func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns int) ([]measure, error) {
 	alone := s.command(ctx, "alone", s.python, filepath.Join(s.dir, "painter.py"), "alone")
-	alone.Stderr = log
+	alone.Stderr = os.Stderr
 	asks, err := alone.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -204,6 +243,7 @@ func (s *workerBench) command(ctx context.Context, calls, program string, args .
 	c := exec.CommandContext(ctx, program, args...)
 	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) }
 	c.Env = append(os.Environ(), "PAINTER_CALLS="+filepath.Join(s.dir, calls+".calls"), fmt.Sprintf("PAINTER_STEP=%g", s.step.Seconds()), "PYTHONPATH="+s.source)
+	c.Env = append(c.Env, s.environment...)
 	return c
 }
 

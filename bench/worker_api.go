@@ -1,0 +1,131 @@
+package main
+
+import (
+	"context"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"gonum.org/v1/gonum/stat"
+)
+
+//go:embed caller.py
+var caller []byte
+
+// mockAPI imitates a chat API. It answers after 0.5 to 2 s, or in 3 % of the requests at once with 429 and a
+// Retry-After of 1 s.
+type mockAPI struct {
+	mu sync.Mutex
+	traffic
+}
+
+// traffic is what the mock has seen since it was last asked.
+type traffic struct {
+	// first is when the first request arrived, and last when the last one was answered.
+	first, last time.Time
+	// answered counts the successful requests. inFlight and most are those in progress, by model.
+	answered       int
+	inFlight, most map[string]int
+}
+
+func (m *mockAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var asked struct{ Model string }
+	if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	if rand.Float64() < .03 {
+		w.Header().Set("Retry-After", "1")
+		w.WriteHeader(http.StatusTooManyRequests)
+		fmt.Fprint(w, `{"error":{"message":"Rate limit reached"}}`)
+		return
+	}
+	m.mu.Lock()
+	if m.first.IsZero() {
+		m.traffic = traffic{first: time.Now(), inFlight: map[string]int{}, most: map[string]int{}}
+	}
+	inFlight := m.inFlight
+	inFlight[asked.Model]++
+	m.most[asked.Model] = max(m.most[asked.Model], inFlight[asked.Model])
+	m.mu.Unlock()
+	time.Sleep(500*time.Millisecond + rand.N(1500*time.Millisecond))
+	m.mu.Lock()
+	inFlight[asked.Model]--
+	m.answered, m.last = m.answered+1, time.Now()
+	m.mu.Unlock()
+	fmt.Fprintf(w, `{"choices":[{"finish_reason":"stop","message":{"role":"assistant","content":"%d%s"}}],"usage":{"completion_tokens":200}}`,
+		rand.Uint64(), strings.Repeat(" word", 200))
+}
+
+// take returns the traffic, and forgets it.
+func (m *mockAPI) take() traffic {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	seen := m.traffic
+	m.traffic = traffic{}
+	return seen
+}
+
+// measureAPI alternates between the caller under Hone and the bare client, first without a gate and then with one.
+func (s *workerBench) measureAPI(ctx context.Context, turns int) (all []measure, err error) {
+	mock := new(mockAPI)
+	endpoint := httptest.NewServer(mock)
+	defer endpoint.Close()
+	s.environment = []string{"OPENAI_BASE_URL=" + endpoint.URL, "OPENAI_API_KEY=none"}
+	script := filepath.Join(s.dir, "caller.py")
+	program := s.python + " " + script
+	err = s.serving(ctx, "caller="+program+" write", []string{"--gate-cmd", "judge=" + program + " judge"}, func(ctx context.Context, run runHone) error {
+		for _, part := range []struct {
+			name        string
+			calls       int // for each sample
+			flags, bare []string
+		}{{"worker/api", 1, nil, nil}, {"worker/api+judge", 2, []string{"--gates", "judge"}, []string{"judge"}}} {
+			var ratios, with, without []float64
+			most := 0
+			// rate returns the samples a second of the last run, which must not have paid for any call twice.
+			rate := func(under string) (float64, error) {
+				seen := mock.take()
+				if under == "hone" {
+					most = max(most, seen.most["writer"], seen.most["judge"])
+				}
+				if want := part.calls * s.samples; seen.answered != want {
+					return 0, fmt.Errorf("%s: %d calls were answered, not %d", under, seen.answered, want)
+				}
+				return float64(s.samples) / seen.last.Sub(seen.first).Seconds(), nil
+			}
+			for turn := range turns {
+				name := fmt.Sprint("calls", part.calls, "-", turn)
+				if err := run(append([]string{"make", "--space", "noise", "--generator", "caller", "--yes", "--name", name, "-n", fmt.Sprint(s.samples)}, part.flags...)...); err != nil {
+					return err
+				}
+				ours, err := rate("hone")
+				if err != nil {
+					return err
+				}
+				if out, err := s.command(ctx, "alone", s.python, append([]string{script, "alone", fmt.Sprint(s.samples)}, part.bare...)...).CombinedOutput(); err != nil {
+					return fmt.Errorf("the client alone: %w\n%s", err, out)
+				}
+				theirs, err := rate("alone")
+				if err != nil {
+					return err
+				}
+				ratios, with, without = append(ratios, ours/theirs), append(with, ours), append(without, theirs)
+			}
+			ratio, lower, upper := interval(ratios)
+			row := measure{Name: part.name, Value: stat.Mean(with, nil), Unit: "a second",
+				Note: fmt.Sprintf("the baseline is the same client without Hone; up to %d requests in flight from one process", most)}.against(stat.Mean(without, nil)).within(lower, upper)
+			row.Ratio = &ratio
+			all = append(all, row.goal(ratio >= .9, "at least 90 %%"))
+		}
+		return nil
+	})
+	return all, err
+}
