@@ -421,7 +421,7 @@ func TestEvidenceFails(t *testing.T) {
 		loop.Outcome{Example: "e", Scenario: []loop.Code{0, 0, 0, 0}, Origin: loop.Real, Source: loop.SourceTarget}))
 	v := w.run(t.TempDir()).latest(w)
 	db := v.follower.store.db
-	if _, err := db.Exec("ALTER TABLE shapes.outcomes RENAME TO kept; CREATE VIEW shapes.outcomes AS SELECT * REPLACE (error(source::VARCHAR) AS source) FROM shapes.kept"); err != nil {
+	if _, err := db.Exec("ALTER TABLE shapes.outcomes RENAME TO kept; CREATE VIEW shapes.outcomes AS SELECT * REPLACE (error(_source::VARCHAR) AS _source) FROM shapes.kept"); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := v.Evidence(t.Context(), loop.EvidenceQuery{Space: "shapes", Models: []loop.EvidenceModel{{ModelLine: "m", Version: "1"}}}); err == nil {
