@@ -69,7 +69,7 @@ var law = map[string]struct {
 	"coordinator":                     {hone: []string{"coordinator/budget", "loop", "spec", "api", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest", "internal/quality/membership"}, tests: []string{"gate", "internal/quality/fingerprint"}, modules: []string{"*"}},
 	"coordinator/coordinatortest":     {hone: []string{"loop", "api", "coordinator", "coordinator/httpapi", "coordinator/state", "coordinator/schedule", "coordinator/replica"}},
 
-	"coordinator/httpapi":                 {hone: []string{"coordinator/httpapi/attention", "coordinator/httpapi/budgets", "api", "coordinator", "coordinator/coordinatortest", "coordinator/httpapi/apidocs", "coordinator/httpapi/browse", "coordinator/httpapi/campaigns", "coordinator/httpapi/cluster", "coordinator/httpapi/datasets", "coordinator/httpapi/models", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/httpapi/spaces", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/schedule", "coordinator/state", "internal/fault", "loop", "spec"}, tests: []string{"coordinator/leader"}, modules: []string{"*"}},
+	"coordinator/httpapi":                 {hone: []string{"coordinator/httpapi/attention", "coordinator/httpapi/budgets", "api", "coordinator", "coordinator/coordinatortest", "coordinator/httpapi/apidocs", "coordinator/httpapi/browse", "coordinator/httpapi/campaigns", "coordinator/httpapi/cluster", "coordinator/httpapi/datasets", "coordinator/httpapi/deletions", "coordinator/httpapi/models", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/httpapi/spaces", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/schedule", "coordinator/state", "internal/fault", "loop", "spec"}, tests: []string{"coordinator/leader"}, modules: []string{"*"}},
 	"coordinator/httpapi/route":           {hone: []string{"coordinator/webhook", "api", "coordinator", "coordinator/replica", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/route/routetest": {hone: []string{"api"}},
 	"coordinator/httpapi/apidocs":         {hone: []string{"api", "coordinator/httpapi/route"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
@@ -79,6 +79,7 @@ var law = map[string]struct {
 	"coordinator/httpapi/attention":       {hone: []string{"api", "coordinator", "coordinator/budget", "coordinator/httpapi/campaigns", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/leader", "coordinator/state", "coordinator/webhook", "internal/humanize", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/models":          {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/httpapi/route/routetest", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/reviews":         {hone: []string{"api", "coordinator/httpapi/route", "coordinator/leader", "coordinator/replica", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"coordinator/httpapi/deletions":       {hone: []string{"api", "coordinator/httpapi/route", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/browse":          {hone: []string{"api", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/state", "internal/report", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/datasets":        {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/operations", "coordinator/replica", "coordinator/state", "loop", "loop/statistics", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/cluster":         {hone: []string{"coordinator/budget", "api", "coordinator", "coordinator/httpapi/campaigns", "coordinator/httpapi/route", "coordinator/leader", "coordinator/schedule", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2", "github.com/prometheus/"}},
@@ -142,6 +143,7 @@ var law = map[string]struct {
 	"internal/cli/servercmd":   {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
 	"internal/cli/spacecmd":    {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
 	"internal/cli/reviewcmd":   {hone: []string{"*"}, modules: []string{"*"}},
+	"internal/cli/deletecmd":   {hone: []string{"*"}, modules: []string{"*"}},
 	"internal/cli/sqlcmd":      {hone: []string{"*"}, modules: []string{"*"}},
 
 	"internal/buildinfo":      {hone: []string{""}},

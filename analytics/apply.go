@@ -48,12 +48,12 @@ func (s *store) apply(ctx context.Context, parts Parts, changes []loop.Change) e
 		if err := b.flush(ctx); err != nil {
 			return err
 		}
-		return b.exec(ctx, `UPDATE _view SET sequence = ?, whole = ?`, sequence, whole)
+		return b.exec(ctx, `UPDATE _view SET sequence = ?, whole = ?, purged = ?`, sequence, whole, changes[0].Purged)
 	})
 	if err != nil {
 		return fmt.Errorf("apply: %w", err)
 	}
-	s.sequence, s.whole = sequence, whole
+	s.sequence, s.whole, s.purged = sequence, whole, changes[0].Purged
 	// Readers use the map of layouts without a lock of its own. They are excluded only while a space changes, so the
 	// map must not be replaced at any other time.
 	if !maps.Equal(spaces, s.spaces) {
@@ -99,6 +99,8 @@ func (b *batch) change(ctx context.Context, c *loop.Change) error {
 		return b.void(ctx, c.Void)
 	case c.Replace != nil:
 		return b.replace(ctx, c)
+	case c.Deleted != nil:
+		return b.deleted(ctx, c.Deleted)
 	default:
 		return errors.New("unknown kind of change")
 	}
@@ -181,6 +183,9 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 	return nil
 }
 
+// roundTables have rows for each round of a campaign.
+var roundTables = []string{"rounds", "components", "requested", "tilts", "evidence_models"}
+
 func (b *batch) round(ctx context.Context, c *loop.Change) error {
 	r := &c.Round.Round
 	l, err := b.layout(c.Round.Space)
@@ -191,7 +196,7 @@ func (b *batch) round(ctx context.Context, c *loop.Change) error {
 	if space == nil {
 		return fmt.Errorf("round %d of %q: version %d of space %q has not been added", r.Number, r.Campaign, r.SpaceVersion, l.space)
 	}
-	for _, table := range []string{"rounds", "components", "requested", "tilts", "evidence_models"} {
+	for _, table := range roundTables {
 		if err := b.exec(ctx, "DELETE FROM "+table+" WHERE campaign = ? AND round = ?", r.Campaign, r.Number); err != nil {
 			return err
 		}
@@ -340,4 +345,29 @@ func (b *batch) void(ctx context.Context, v *loop.Void) error {
 		return err
 	}
 	return b.exec(ctx, `DELETE FROM `+l.table(kind)+` WHERE _reference = ? AND _row IN (SELECT unnest(?::UINTEGER[]))`, v.Reference, v.Rows)
+}
+
+// deleted removes what a deletion has taken out of the catalogue, if it is present (C35).
+func (b *batch) deleted(ctx context.Context, d *loop.Deleted) (err error) {
+	exec := func(statement string, args ...any) {
+		if err == nil {
+			err = b.exec(ctx, statement, args...)
+		}
+	}
+	if d.Campaign != "" {
+		for _, table := range append([]string{"learned_from"}, roundTables...) {
+			exec("DELETE FROM "+table+" WHERE campaign = ?", d.Campaign)
+		}
+	}
+	for _, l := range sorted(b.spaces) {
+		if d.Space == l.space {
+			exec(`DELETE FROM parts WHERE kind = ? AND space = ? AND _first BETWEEN ? AND ?`, string(d.Kind), d.Space, d.First, d.Last)
+			exec(`DELETE FROM `+l.table(string(d.Kind))+` WHERE `+sequenceColumn+` BETWEEN ? AND ?`, d.First, d.Last)
+		}
+		if d.Outcomes {
+			exec(`DELETE FROM evaluated_on e WHERE space = ? AND NOT EXISTS (FROM `+l.table(string(loop.OutcomeParts))+` o
+				WHERE o.model_line = e.model_line AND o.model_version = e.model_version AND coalesce(o.eval_set, '') = e.eval_set)`, l.space)
+		}
+	}
+	return err
 }

@@ -68,6 +68,9 @@
 // not help, the view stalls: it retries with exponential backoff, logs each failure,
 // and includes the last one in the errors of reads that time out.
 //
+// After a purge, the view deletes all its files and rebuilds itself, because they
+// keep the bytes of deleted rows (C35).
+//
 // Invalid SQL yields a [loop.Error] with DuckDB's own message. A query that exceeds
 // a limit or crashes its process also yields a [loop.Error]. After [View.Run] has
 // returned, no DuckDB call or child process is running, and every method returns

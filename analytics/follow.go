@@ -42,6 +42,8 @@ type follower struct {
 	batch     int
 	logger    *slog.Logger
 	threads   *threads
+	// purging, if set, is called before the file follows a purge.
+	purging func(context.Context) error
 	// The WAL is checkpointed when it has at least much bytes and no change arrives for the duration quiet.
 	much  int64
 	quiet time.Duration
@@ -99,6 +101,10 @@ func (f *follower) behind() bool {
 // may have been merged and deleted since its change was read; the next attempt finds its replacement.
 const attempts = 3
 
+// errPurged is the reason for a rebuild after a purge. DuckDB only marks rows as deleted, and keeps their bytes in the
+// file (C35).
+var errPurged = errors.New("deleted rows were purged from the lake")
+
 // advance waits for the next changes and applies them, or rebuilds the file if necessary. After an error the caller
 // backs off and calls it again.
 func (f *follower) advance(ctx context.Context) error {
@@ -121,6 +127,16 @@ func (f *follower) advance(ctx context.Context) error {
 			return f.rebuild(ctx, err)
 		}
 		return fmt.Errorf("changes after %d: %w", after, err)
+	}
+	if len(changes) > 0 && changes[0].Purged != f.store.purged {
+		if f.purging != nil {
+			if err := f.purging(ctx); err != nil {
+				return err
+			}
+		}
+		if after > 0 {
+			return f.rebuild(ctx, errPurged)
+		}
 	}
 	changes = limitRows(changes)
 	f.rows = rowsIn(changes)

@@ -96,3 +96,17 @@ func detach(ctx context.Context, path string, drained <-chan struct{}) error {
 	}
 	return os.Rename(next, path)
 }
+
+// discard deletes both copies. Running queries keep their files until they end, and the next query builds a new copy.
+func (a *analyst) discard(ctx context.Context) error {
+	select {
+	case a.turn <- struct{}{}:
+		defer func() { <-a.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	a.mu.Lock()
+	a.current, a.replicas = nil, [2]*replica{}
+	a.mu.Unlock()
+	return errors.Join(a.followers[0].forget(), a.followers[1].forget())
+}

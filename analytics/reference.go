@@ -202,6 +202,7 @@ var viewTable = sqlTable{name: "_view", comment: "Internal: this file's position
 	{name: "cluster", kind: "VARCHAR", comment: "Internal: the cluster whose catalogue the file follows."},
 	{name: "sequence", kind: "UBIGINT", comment: "Internal: the last applied change."},
 	{name: "whole", kind: "UBIGINT", comment: "Internal: the sequence from which the file is complete."},
+	{name: "purged", kind: "UBIGINT", comment: "Internal: the last purge of deleted data before the file was begun."},
 }}
 
 // sharedTables belong to no space.

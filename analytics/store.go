@@ -28,6 +28,8 @@ type store struct {
 	// whole is the sequence from which the file is complete. It is set if the file fell so far behind that the
 	// catalogue compacted changes that the file had not applied.
 	whole uint64
+	// purged is the catalogue's last purge before the file was begun (C35).
+	purged uint64
 	// bulk is set while the merging of row groups is disabled.
 	bulk bool
 }
@@ -115,7 +117,7 @@ func (s *store) create(ctx context.Context, cluster string) error {
 				return err
 			}
 		}
-		_, err := conn.ExecContext(ctx, `INSERT INTO _view VALUES (?, ?, 0, 0)`, format, cluster)
+		_, err := conn.ExecContext(ctx, `INSERT INTO _view VALUES (?, ?, 0, 0, 0)`, format, cluster)
 		return err
 	})
 }
@@ -123,7 +125,7 @@ func (s *store) create(ctx context.Context, cluster string) error {
 func (s *store) load(ctx context.Context, cluster string) error {
 	var gotFormat int32
 	var gotCluster string
-	if err := s.db.QueryRowContext(ctx, `SELECT format, cluster, sequence, whole FROM _view`).Scan(&gotFormat, &gotCluster, &s.sequence, &s.whole); err != nil {
+	if err := s.db.QueryRowContext(ctx, `SELECT format, cluster, sequence, whole, purged FROM _view`).Scan(&gotFormat, &gotCluster, &s.sequence, &s.whole, &s.purged); err != nil {
 		return err
 	}
 	if gotFormat != format || gotCluster != cluster {

@@ -137,6 +137,7 @@ func New(o Options) (*View, error) {
 	v.life, v.end = context.WithCancelCause(context.Background())
 	v.follower = v.newFollower("_view.duckdb", o.Memory, o.Threads)
 	v.analyst = newAnalyst(v)
+	v.follower.purging = v.analyst.discard
 	return v, nil
 }
 

@@ -26,6 +26,7 @@ type Dataset struct {
 	Revised   string      `json:"revised,omitempty" example:"loop.revised@1" doc:"The version in which its withdrawn samples are replaced"`
 	Protected bool        `json:"protected,omitempty" doc:"Whether it was imported as protected"`
 	Audit     *loop.Audit `json:"audit,omitempty" doc:"The membership-inference audit, if its campaign has the gate privacy"`
+	Erased    *Erased     `json:"erased,omitempty" doc:"The samples whose bytes were erased. They still count in samples"`
 }
 
 // Mixture lists the sources of a mixed dataset version.

@@ -19,6 +19,7 @@ type Collected struct {
 	Versioned   bool            `json:"versioned,omitempty" doc:"Whether the lake is a versioned bucket, which keeps deleted objects until a lifecycle rule expires them"`
 	Staged      CollectedStaged `json:"staged"`
 	PinnedBytes int64           `json:"pinned_bytes,omitempty" doc:"The part of the kept bytes that only snapshots in the lake reference"`
+	Deletions   int             `json:"deletions,omitempty" doc:"The deletions that this collection purged. A dry run does not count the parts and packs that purging them would rewrite"`
 }
 
 // CollectedStaged counts the units that had staged files.

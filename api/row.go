@@ -37,6 +37,7 @@ type Row struct {
 	Seed    uint64 `json:"seed"`
 	Example string `json:"example,omitempty" doc:"The example name of an imported sample"`
 	From    string `json:"from,omitempty" example:"loop@12/r3-t2-i17-a0" doc:"In a mixed version: the source version and the sample's name in it"`
+	Erased  bool   `json:"erased,omitempty" doc:"Whether the sample was erased: it has no bytes and no scenario"`
 	MadeBy
 	Described
 }

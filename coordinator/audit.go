@@ -58,11 +58,16 @@ func (c *conductor) audit(ctx context.Context, wanted loop.Selection) (*audited,
 	var gates []string
 	var gating *loop.Gating
 	o.Node.View(func(s *state.State) {
-		campaign, _ = s.Campaign(c.name)
+		if campaign, _ = s.Campaign(c.name); campaign.Campaign == nil {
+			return
+		}
 		space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 		gates, _ = s.Gates(c.name)
 		gating, wanted.AtLeast = s.Gating(c.name), s.Sequence()
 	})
+	if campaign.Campaign == nil {
+		return nil, loop.NotFound("campaign", "campaign %q was deleted", c.name)
+	}
 	p, inputs := c.audits[wanted.Domain], auditInputsOf(&campaign)
 	delete(c.audits, wanted.Domain) // it is invalid after an error
 	if p == nil || p.inputs != inputs || p.first != wanted.FirstRound || p.last > wanted.LastRound {

@@ -52,6 +52,13 @@ func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (
 	defer t.c.o.Maintained()
 	out.DryRun, out.Epoch, out.Versioned = dryRun, t.c.node.Epoch(), t.c.o.Collection.Versioned(ctx)
 	last := out.Epoch
+	// Read the deletions before the epoch closes, so that all objects with their data are of closed epochs.
+	var deletions []state.Deletion
+	t.c.node.View(func(s *state.State) {
+		all, purged := s.Deletions()
+		deletions, out.Deletions = all[purged:], len(all)-purged
+	})
+	purges := len(deletions) > 0 && !dryRun
 	staged, err := t.everStaged(ctx)
 	if err != nil {
 		return out, fmt.Errorf("collect: %w", err)
@@ -67,6 +74,11 @@ func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (
 		last = out.Epoch - 1
 		if fault.Planted("delete a key of the open epoch") {
 			last = out.Epoch
+		}
+	}
+	if purges {
+		if err := t.purge(ctx, deletions); err != nil {
+			return out, fmt.Errorf("collect: %w", err)
 		}
 	}
 	if out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, dryRun); err != nil {
@@ -108,6 +120,11 @@ func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (
 			t.c.log.Info("collected garbage", "kind", kind, "objects", of.Objects, "bytes", of.Bytes, "before_epoch", out.Epoch)
 		}
 		out.Kinds = append(out.Kinds, of)
+	}
+	if purges {
+		if _, err := t.c.node.Propose(ctx, state.Command{Purge: &state.Purge{Through: deletions[len(deletions)-1].Number}}); err != nil {
+			return out, fmt.Errorf("collect: record the purge: %w", err)
+		}
 	}
 	return out, nil
 }
@@ -203,9 +220,11 @@ func (t *term) referenced(ctx context.Context, view func(func(*state.State)), ca
 				return nil, 0, err
 			}
 			cache[list] = packs
-			for _, pack := range packs {
-				kept[pack] = true
-			}
+			view(func(s *state.State) { // a replaced pack is garbage for ever, so a later state will do
+				for _, pack := range packs {
+					kept[s.Forwarded(pack)] = true
+				}
+			})
 		}
 		if gone == "" {
 			return kept, sequence, nil

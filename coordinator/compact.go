@@ -81,6 +81,11 @@ type compaction struct {
 
 // step performs the next compaction, and reports whether there was one.
 func (c *compaction) step(ctx context.Context) (merged bool, err error) {
+	unlock, err := c.t.lockParts(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer unlock()
 	var run []loop.Added
 	c.t.c.node.View(func(s *state.State) {
 		if s.Version() < 2 || s.Sequence() == c.looked {
@@ -103,24 +108,7 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 	if len(run) == 0 {
 		return false, nil
 	}
-	taken := 0
-	event, err := c.t.c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
-		var command state.Compact
-		if command.Part, taken, err = c.t.c.o.Merger.Merge(ctx, epoch, run); err != nil {
-			return state.Command{}, err
-		}
-		if command.Part.Key == "" {
-			return state.Command{}, errIncompatible
-		}
-		for i := range run[:taken] {
-			void := make([]uint64, len(run[i].Part.Void))
-			for j, row := range run[i].Part.Void {
-				void[j] = uint64(row)
-			}
-			command.Inputs = append(command.Inputs, state.Compacting{Reference: run[i].Reference, Void: state.IndicesOf(void...)})
-		}
-		return state.Command{Compact: &command}, nil
-	})
+	event, taken, err := c.t.merge(ctx, run, false)
 	if errors.Is(err, errIncompatible) {
 		for i := range run[:max(1, taken)] { // incompatible, or without live rows
 			c.apart[run[i].Reference] = true
@@ -135,6 +123,39 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 	}
 	c.t.c.log.Info("parts compacted", "kind", run[0].Part.Kind, "space", run[0].Part.Space, "parts", taken, "sequence", event.(state.Compacted).Sequence)
 	return true, nil
+}
+
+// merge replaces the longest compatible prefix of run by one part, and returns its length. forwards allows rewriting a
+// single part that has no void rows.
+func (t *term) merge(ctx context.Context, run []loop.Added, forwards bool) (event state.Event, taken int, err error) {
+	event, err = t.c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
+		command := state.Compact{Forwards: forwards}
+		if command.Part, taken, err = t.c.o.Merger.Merge(ctx, epoch, run); err != nil {
+			return state.Command{}, err
+		}
+		if command.Part.Key == "" {
+			return state.Command{}, errIncompatible
+		}
+		for i := range run[:taken] {
+			void := make([]uint64, len(run[i].Part.Void))
+			for j, row := range run[i].Part.Void {
+				void[j] = uint64(row)
+			}
+			command.Inputs = append(command.Inputs, state.Compacting{Reference: run[i].Reference, Void: state.IndicesOf(void...)})
+		}
+		return state.Command{Compact: &command}, nil
+	})
+	return event, taken, err
+}
+
+// lockParts stops others from replacing parts, which would move their rows, until unlock is called.
+func (t *term) lockParts(ctx context.Context) (unlock func(), err error) {
+	select {
+	case t.replacing <- struct{}{}:
+		return func() { <-t.replacing }, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
 }
 
 // skipDamaged excludes a missing or damaged part from compaction, and logs the consequences.

@@ -108,7 +108,9 @@ type importing struct {
 // run makes two passes over the rows: it validates all of them, then packs their bytes.
 func (i *importing) run(ctx context.Context) (out state.DatasetVersion, created bool, err error) {
 	var latest state.DatasetVersion
+	var last int
 	i.t.c.node.View(func(s *state.State) {
+		last = s.LastVersion(i.name)
 		space, _ := s.Space(i.body.Space, 0)
 		i.space = space.Space
 		latest, _ = s.Dataset(i.name, 0)
@@ -135,7 +137,7 @@ func (i *importing) run(ctx context.Context) (out state.DatasetVersion, created 
 	if err != nil {
 		return out, false, err
 	}
-	command := state.Import{Name: i.name, ExpectedLatest: latest.Version, Space: i.space.Name, Domain: i.domain, Origin: loop.Origin(i.body.Origin), Content: content,
+	command := state.Import{Name: i.name, ExpectedLatest: last, Space: i.space.Name, Domain: i.domain, Origin: loop.Origin(i.body.Origin), Content: content,
 		Protected: i.body.Protected}
 	if err := i.pack(ctx, int64(samples), &command); err != nil {
 		return out, false, err

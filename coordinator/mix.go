@@ -32,9 +32,9 @@ func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish,
 	var epoch uint64
 	t.c.node.View(func(s *state.State) {
 		v, _ = s.Dataset(command.Name, 0)
-		epoch = s.Epoch()
+		epoch, command.ExpectedLatest = s.Epoch(), s.LastVersion(command.Name)
 	})
-	command.ExpectedLatest, command.Version = v.Version, v.Version+1
+	command.Version = command.ExpectedLatest + 1
 	rows := uint64(0)
 	for _, source := range command.Sources {
 		for _, x := range source.Selection {

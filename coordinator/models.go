@@ -16,13 +16,17 @@ type Judges interface {
 	Judged(ctx context.Context, c *loop.Campaign, sealed map[string][]string, atLeast uint64) ([]loop.JudgedModel, error)
 }
 
-// Models returns the model versions that count for a campaign. Sealed versions are immutable, so the result is cached
-// until another is sealed.
+// Models returns the model versions that count for a campaign. The result is cached until another version is sealed,
+// or something is deleted.
 func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, error) {
 	var campaign *loop.Campaign
 	var atLeast uint64
+	var deletions []state.Deletion
 	sealed, count := map[string][]string{}, map[string]int{}
 	c.node.View(func(s *state.State) {
+		if deletions, _ = s.Deletions(); len(deletions) > 0 {
+			atLeast = deletions[len(deletions)-1].Sequence
+		}
 		for _, from := range s.LearnFrom(name) {
 			line, _ := s.ModelLine(from.ModelLine)
 			if count[line.Line] > 0 || len(line.Sealed) == 0 {
@@ -42,14 +46,14 @@ func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, e
 	if c.o.Judges == nil || len(sealed) == 0 {
 		return leader.Models{}, nil
 	}
-	if k := c.KnownModels(name); k.Known && maps.Equal(k.Looked, count) {
+	if k := c.KnownModels(name); k.Known && maps.Equal(k.Looked, count) && k.Deletions == len(deletions) {
 		return k, nil
 	}
 	judged, err := c.o.Judges.Judged(ctx, campaign, sealed, atLeast)
 	if err != nil {
 		return leader.Models{}, err
 	}
-	k := leader.Models{Known: true, EvalSets: make(map[string][]string, len(judged)), Looked: count}
+	k := leader.Models{Known: true, EvalSets: make(map[string][]string, len(judged)), Looked: count, Deletions: len(deletions)}
 	for _, j := range judged {
 		k.EvalSets[j.ModelLine+"@"+j.Version] = j.EvalSets
 	}

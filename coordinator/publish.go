@@ -46,9 +46,7 @@ func (c *conductor) publish(ctx context.Context, campaign *state.Campaign, domai
 		if err != nil {
 			return state.Command{}, err
 		}
-		if latest, ok := frozen.Dataset(command.Name, 0); ok {
-			command.ExpectedLatest = latest.Version
-		}
+		command.ExpectedLatest = frozen.LastVersion(command.Name)
 		if revises != 0 {
 			command.Version = command.ExpectedLatest + 1
 		}

@@ -98,7 +98,8 @@ func (p *republication) publish(ctx context.Context) (latest state.DatasetVersio
 	committed := frozen.Select(p.From.Campaign, wanted.Domain, wanted.FirstRound, wanted.LastRound)
 	command.Sequence, p.epoch = frozen.Sequence(), frozen.Epoch()
 	p.sequence, p.latest = command.Sequence, latest.Version
-	command.ExpectedLatest, command.Version = latest.Version, latest.Version+1
+	command.ExpectedLatest = frozen.LastVersion(p.Name)
+	command.Version = command.ExpectedLatest + 1
 	if command.Selection, revoked, err = p.selection(&from); err != nil {
 		return latest, false, 0, err
 	}

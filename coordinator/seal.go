@@ -163,7 +163,7 @@ func (c *Coordinator) sizes(sets []loop.PostedSet) []int64 {
 			d, ok := s.Dataset(name, version)
 			unseen := sets[i].Mixture && d.Campaign == name // only a training set's newest samples can be unseen
 			if ok && err == nil && version > 0 && !unseen {
-				sizes[i] = int64(d.Samples)
+				sizes[i] = int64(d.Samples - d.Erased())
 			}
 		}
 	})
@@ -187,7 +187,7 @@ func (c *Coordinator) allScored(v *state.ModelVersion, scores int64) bool {
 	c.node.View(func(s *state.State) {
 		for _, name := range v.TrainedOn {
 			d, _ := s.Dataset(name.Name, name.Version)
-			trained = max(trained, d.Samples)
+			trained = max(trained, d.Samples-d.Erased())
 		}
 	})
 	return scores == 0 || trained > 0 && uint64(scores) >= trained

@@ -35,6 +35,8 @@ type term struct {
 	// misjudged is signalled when samples that a held gate machine passed may have to be withdrawn, and
 	// withdrawing is a semaphore that allows one withdrawal at a time.
 	misjudged, withdrawing chan struct{}
+	// replacing is the semaphore of lockParts.
+	replacing chan struct{}
 	// plans holds the newest unsolved planning problem.
 	plans chan *schedule.Problem
 	// operations are the term's long-running operations.
@@ -68,7 +70,7 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 		inbox: newInbox(), lanes: lanes, judged: make(chan []*delivery),
 		reserveNeeded: make(chan struct{}, 1), armed: make(chan struct{}, 1), offered: make(chan struct{}, 1), holds: make(chan struct{}, 1),
 		plans: make(chan *schedule.Problem, 1), operations: operations.New(ctx),
-		misjudged: make(chan struct{}, 1), withdrawing: make(chan struct{}, 1),
+		misjudged: make(chan struct{}, 1), withdrawing: make(chan struct{}, 1), replacing: make(chan struct{}, 1),
 		leader: leader.New(leader.Options{Schedule: c.o.Schedule, ReconnectWindow: c.o.ReconnectWindow, StagingLimit: c.o.StagingLimit,
 			Run: rand.Text()[:13], Members: members, Gates: load}),
 		senders: make(map[string]func([]loop.Lease)),

@@ -20,7 +20,8 @@ import (
 // ServerReferences implements [References] over the HTTP API. It holds one batch of rows and one sample at a time.
 type ServerReferences struct{ Client *api.Client }
 
-// Samples streams a dataset version. Retiring the version or withdrawing samples does not change the result (I8).
+// Samples streams a dataset version. Retiring the version or withdrawing samples does not change the result (I8);
+// erased samples are skipped (C35).
 func (s ServerReferences) Samples(ctx context.Context, r loop.Reference, space *loop.Space, keep func(loop.Digest) bool) iter.Seq2[*Sample, error] {
 	return func(yield func(*Sample, error) bool) {
 		if err := s.stream(ctx, r, space, keep, yield); err != nil && !errors.Is(err, errStopped) {
@@ -71,7 +72,7 @@ func (s ServerReferences) stream(ctx context.Context, r loop.Reference, space *l
 		if err != nil {
 			return err
 		}
-		if position++; !keep(row.Digest) {
+		if position++; row.Erased || !keep(row.Digest) {
 			continue
 		}
 		domain, _ := loop.ParseDomain(row.Split)

@@ -17,7 +17,7 @@ const (
 // Change is one entry of the replicated catalogue. A view applies all of them in order,
 // each exactly once. Exactly one of Space, Round, Part, Void and Replace is set.
 type Change struct {
-	// Sequence numbers the changes from 1, with gaps only where a Replace removed changes. A part is
+	// Sequence numbers the changes from 1, with gaps only where a Replace or Deleted removed changes. A part is
 	// identified by the sequence of the change that added it, never by its digest (C20).
 	Sequence uint64 `json:"sequence"`
 	// Whole is set if changes immediately before this one were removed by compaction. A view that has not
@@ -36,6 +36,24 @@ type Change struct {
 	Void  *Void        `json:"void,omitempty"`
 	// Replace substitutes one compacted part for several parts.
 	Replace *Replace `json:"replace,omitempty"`
+	// Deleted follows the removal of earlier changes by a deletion.
+	Deleted *Deleted `json:"deleted,omitempty"`
+	// Purged is the sequence of the catalogue's last purge, or 0, as of the time when the change is read. A view that
+	// was begun under another value may hold deleted rows in unused blocks, and must start again (C35).
+	Purged uint64 `json:"purged,omitempty"`
+}
+
+// Deleted tells a view what to remove (C35). Any of its fields may be unset.
+type Deleted struct {
+	// Campaign is a campaign whose rounds are gone.
+	Campaign string `json:"campaign,omitempty"`
+	// Kind and Space name the table that loses all rows added by the changes First to Last.
+	Kind  PartKind `json:"kind,omitempty"`
+	Space string   `json:"space,omitempty"`
+	First uint64   `json:"first,omitempty"`
+	Last  uint64   `json:"last,omitempty"`
+	// Outcomes means that a model version may have lost its last outcome on an evaluation set.
+	Outcomes bool `json:"outcomes,omitempty"`
 }
 
 // Part refers to a part of the catalogue: a file in the lake with rows of one kind.

@@ -477,6 +477,22 @@ func TestContract(t *testing.T) {
 		{"POST /v1/spaces/{name}/retarget", "/v1/spaces/shapes/retarget", jsonType, `{"source":"night","author":"ann"}`, 200},
 		{"POST /v1/samples/withdraw", "/v1/samples/withdraw", jsonType, `{"digests":["` + digest.String() + `"],"reason":"its label is mirrored"}`, 200},
 		{"POST /v1/samples/withdraw", "/v1/samples/withdraw", jsonType, `{"digests":[]}`, 422},
+		{"POST /v1/samples/erase", "/v1/samples/erase", jsonType, `{"digests":["` + digest.String() + `"],"dry_run":true}`, 200},
+		{"POST /v1/samples/erase", "/v1/samples/erase", jsonType, `{"reason":"nothing is selected"}`, 422},
+		{"POST /v1/outcomes/delete", "/v1/outcomes/delete", jsonType, `{"space":"shapes","where":"true","dry_run":true}`, 200},
+		{"POST /v1/outcomes/delete", "/v1/outcomes/delete", jsonType, `{"space":"shapes","where":"true","reason":"miscounted","expect":1}`, 409},
+		{"POST /v1/outcomes/delete", "/v1/outcomes/delete", jsonType, `{"space":"shapes","where":"true"}`, 422},
+		{"POST /v1/outcomes/delete", "/v1/outcomes/delete", jsonType, `{"space":"shapes","where":"true); DROP TABLE spaces; --","reason":"a typo"}`, 422},
+		{"POST /v1/outcomes/delete", "/v1/outcomes/delete", jsonType, `{"space":"shapes","where":"false","reason":"no rows"}`, 404},
+		{"POST /v1/campaigns/{name}/delete", "/v1/campaigns/c/delete", jsonType, `{"only_rejected":true,"reason":"reviewed"}`, 200},
+		{"POST /v1/campaigns/{name}/delete", "/v1/campaigns/none/delete", jsonType, `{"reason":"a typo"}`, 404},
+		{"POST /v1/datasets/{name}/delete", "/v1/datasets/photos/delete", jsonType, `{"reason":"it is in a mixture"}`, 409},
+		{"POST /v1/datasets/{name}/delete", "/v1/datasets/half/delete", jsonType, `{"reason":"retired","id":"once"}`, 200},
+		{"POST /v1/datasets/{name}/delete", "/v1/datasets/half/delete", jsonType, `{"reason":"retired","id":"once"}`, 200},
+		{"GET /v1/datasets/{name}/{version}", "/v1/datasets/half/1", "", "", 410},
+		{"POST /v1/models/{line}/{version}/unseal", "/v1/models/other/9/unseal", jsonType, `{"reason":"too early"}`, 200},
+		{"POST /v1/models/{line}/{version}/unseal", "/v1/models/other/9/unseal", jsonType, `{"reason":"again"}`, 409},
+		{"GET /v1/deletions", "/v1/deletions", "", "", 200},
 		{"GET /v1/node", "/v1/node", "", "", 200},
 		{"GET /healthz", "/healthz", "", "", 200},
 		{"GET /readyz", "/readyz?leader", "", "", 200},
@@ -568,7 +584,7 @@ func TestContract(t *testing.T) {
 	held.succeeded["POST /v1/cluster/ca"] = true // only on a secure cluster: see TestSecureClusterC34
 
 	// These take nothing that could be wrong.
-	refusesNothing := []string{"GET /v1/spaces", "GET /v1/policies", "GET /v1/campaigns", "GET /v1/gates", "GET /v1/datasets", "GET /v1/models", "GET /v1/status",
+	refusesNothing := []string{"GET /v1/deletions", "GET /v1/spaces", "GET /v1/policies", "GET /v1/campaigns", "GET /v1/gates", "GET /v1/datasets", "GET /v1/models", "GET /v1/status",
 		"GET /v1/budgets", "DELETE /v1/budgets", "GET /v1/attention", "GET /v1/webhooks", "GET /v1/disk",
 		"GET /v1/operations", "GET /v1/node", "GET /healthz", "GET /metrics", "GET /v1/cluster", "GET /v1/cluster/snapshot", "POST /v1/cluster/verify", "POST /v1/cluster/clock"}
 	for path, methods := range held.paths {

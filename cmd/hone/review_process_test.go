@@ -110,4 +110,11 @@ make: [{where: {light: low}, count: 100}, {where: {light: day}, count: 100}], ga
 	s.expect("review d --verdict accept --author ann "+rejected[0], 0)
 	s.expect("sample why "+items[0].Digest.String(), 0, "rejected by artifacts", "accept by ann")
 	s.holds("calibrates AND queues = ['rejected'] FROM reviews WHERE rejected_by = 'artifacts'")
+
+	// C35: the kept rejected samples can be deleted.
+	s.expect("campaign delete d --only-rejected --reason reviewed --yes", 0, fmt.Sprintf("samples %d,", len(rejected)))
+	s.expect("lake gc", 0)
+	if _, left := s.queued("rejected"); len(left) > 0 || len(filesWith(t, rejected[0], filepath.Join(s.data("server"), "lake", "packs"))) > 0 {
+		t.Errorf("%q are still queued, or %s is still in the lake", left, rejected[0])
+	}
 }

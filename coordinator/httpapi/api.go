@@ -18,6 +18,7 @@ import (
 	"hone/coordinator/httpapi/campaigns"
 	"hone/coordinator/httpapi/cluster"
 	"hone/coordinator/httpapi/datasets"
+	"hone/coordinator/httpapi/deletions"
 	"hone/coordinator/httpapi/models"
 	"hone/coordinator/httpapi/reviews"
 	"hone/coordinator/httpapi/route"
@@ -70,6 +71,7 @@ var tags = []*huma.Tag{
 	{Name: "Attention", Description: "What needs a person, and the webhooks that announce it."},
 	{Name: "Queries", Description: "Read-only SQL over samples, outcomes and campaigns."},
 	{Name: "Lake", Description: "The object store that holds all bulk data."},
+	{Name: "Deletions", Description: "Delete datasets, campaigns and rows, and erase samples. Garbage collection then frees the bytes."},
 	{Name: "Operations", Description: "Long-running operations, which continue after the client disconnects."},
 	{Name: "Workers", Description: "Endpoints for workers and autoscalers."},
 	{Name: "Cluster", Description: "Raft membership and leadership."},
@@ -130,6 +132,7 @@ func Register(to huma.API, o Options) {
 	models.Register(to, s)
 	datasets.Register(to, s)
 	reviews.Register(to, s)
+	deletions.Register(to, s)
 	browse.Register(to, s)
 	budgets.Register(to, s)
 	attention.Register(to, s)

@@ -89,7 +89,10 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 	if !exists || c.round > 0 && !round.Terminal && steered.To != state.Closed && !spent && unchecked.Partial == 0 {
 		return Step{}
 	}
-	campaign, _ := s.Campaign(c.name)
+	campaign, exists := s.Campaign(c.name)
+	if !exists { // it was deleted
+		return Step{}
+	}
 	step := Step{Campaign: campaign}
 	if c.round > 0 {
 		step.Round = &round

@@ -50,6 +50,9 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 			}
 		}
 	}
+	if deletions, _ := s.Deletions(); len(deletions) > 0 { // older evidence may count deleted rows (C35)
+		q.AtLeast = deletions[len(deletions)-1].Sequence
+	}
 	for from, l := range c.LearnFrom {
 		sealed := models.Sealed(s, l.ModelLine)
 		for age := 0; age < len(sealed) && age < policy.Window && age <= math.MaxUint8; age++ {

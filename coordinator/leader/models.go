@@ -18,6 +18,8 @@ type Models struct {
 	EvalSets map[string][]string
 	// Looked is the number of sealed versions of each line at the time of the lookup.
 	Looked map[string]int
+	// Deletions is the number of deletions at the time of the lookup.
+	Deletions int
 }
 
 // Sealed returns the versions of a line that count, in sealing order.

@@ -260,3 +260,6 @@ func (l *Leader) KeepRoom(s *state.State, campaign string) int64 {
 	}
 	return max(0, limit.Bytes-kept.Bytes)
 }
+
+// RecountKept forgets the count of a campaign's kept rejected samples, some of which were deleted.
+func (l *Leader) RecountKept(campaign string) { delete(l.kept, campaign) }

@@ -72,6 +72,11 @@ func (t *Touched) command(c *state.Command, event state.Event) {
 		t.campaign(c.Deduplicate.Campaign, len(c.Deduplicate.Samples) > 0)
 	case state.ReviewsRecorded:
 		t.campaign(e.Campaign, len(e.Revoked.Reopened) > 0)
+	case state.Deleted: // a pending proposal may be void
+		t.All = true
+		for i := range c.Delete.Withdraw.Samples {
+			t.campaign(c.Delete.Withdraw.Samples[i].Campaign, true)
+		}
 	case state.ModelSealed:
 		t.All = true
 	case state.PolicyPut:

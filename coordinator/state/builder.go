@@ -87,6 +87,10 @@ func (b *builder) add(r *record) error {
 			b.s.auditLog.append(e)
 		}
 		return nil
+	case r.Deletion != nil:
+		return b.addDeletion(r.Deletion)
+	case r.Retention != nil:
+		return b.addRetention(r.Retention)
 	case r.Node != nil:
 		return b.addNode(r.Node)
 	case r.Budgeting != nil:
@@ -302,6 +306,8 @@ func (b *builder) addChange(r *changeRecord) error {
 			return fmt.Errorf("change %d voids rows of an unknown part", c.Sequence)
 		}
 		c.Void = &loop.Void{Reference: r.Void.Reference, Rows: r.Void.Rows}
+	case r.Deleted != nil:
+		c.Deleted = r.Deleted
 	default:
 		return fmt.Errorf("change %d is empty", c.Sequence)
 	}
@@ -353,7 +359,7 @@ func (b *builder) addDataset(r *datasetRecord) error {
 	v := &DatasetVersion{Name: r.Name, Version: r.Version, Campaign: r.Campaign, Split: splitOf(r.Selection),
 		Samples: uint64(r.Manifest.Rows), Manifest: loop.Object(r.Manifest), Addresses: loop.Object(r.Addresses),
 		Sequence: r.Sequence, At: r.At, Selection: r.Selection, Advisory: r.Advisory,
-		Owner: r.Owner, Reason: r.Reason, Withdrawn: r.Withdrawn, Retired: r.Retired, Revise: r.Revise, Revised: r.Revised, Audit: r.Audit, Base: r.Base}
+		Owner: r.Owner, Reason: r.Reason, Withdrawn: r.Withdrawn, Retired: r.Retired, Revise: r.Revise, Revised: r.Revised, Audit: r.Audit, Base: r.Base, Erasures: r.Erasures}
 	for _, x := range r.Sources {
 		v.Sources = append(v.Sources, Mixed{x.Source, x.Advisory})
 		v.Split = splitOf(x.Source.Selection)

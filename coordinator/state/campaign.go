@@ -29,6 +29,8 @@ type campaign struct {
 	proposals []Proposal
 	meters    meters
 	review    reviewing
+	// deleted is set for what remains of a deleted campaign (C35).
+	deleted bool
 }
 
 // version starts at 1 and grows with each amendment. A round names the version that it was decided for (C15).
@@ -43,7 +45,9 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 	if err != nil {
 		return *refused(Invalid, "", "the campaign cannot be encoded: %v", err)
 	}
-	if old := s.campaigns[campaignName]; old != nil {
+	if old := s.campaigns[campaignName]; old != nil && old.deleted {
+		return *refused(Conflict, "name", "campaign %q was deleted, and names are not used twice", campaignName).remedy("choose another name")
+	} else if old != nil {
 		// The command is a duplicate if it matches the original or the amended definition.
 		if !bytes.Equal(must(encoding.Marshal(old.first)), content) && !bytes.Equal(must(encoding.Marshal(old.loop)), content) {
 			return *refused(Conflict, "name", "there is another campaign %q", campaignName).remedy("choose another name")
@@ -69,6 +73,9 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 		}
 	}
 	for _, set := range [...]string{campaignName, loop.EvaluationSet(campaignName)} {
+		if len(s.datasets[set]) == 0 && s.LastVersion(set) > 0 {
+			return *refused(Conflict, "name", "dataset %q was deleted, and version numbers are not used twice", set).remedy("choose another name")
+		}
 		if len(s.datasets[set]) > 0 {
 			return *refused(Conflict, "name", "there is a dataset %q already", set).remedy("choose another name")
 		}
@@ -140,7 +147,7 @@ func (c *campaign) wanted() loop.Extent {
 
 // LearnFrom returns the model lines that a campaign learns from. The slice is shared and must not be modified.
 func (s *State) LearnFrom(campaign string) []loop.LearnFrom {
-	if c := s.campaigns[campaign]; c != nil {
+	if c := s.campaigns[campaign]; c != nil && !c.deleted {
 		return c.loop.LearnFrom
 	}
 	return nil
@@ -149,7 +156,7 @@ func (s *State) LearnFrom(campaign string) []loop.LearnFrom {
 // Campaign returns the current state of a campaign.
 func (s *State) Campaign(name string) (Campaign, bool) {
 	c := s.campaigns[name]
-	if c == nil {
+	if c == nil || c.deleted {
 		return Campaign{}, false
 	}
 	view := Campaign{
@@ -190,8 +197,9 @@ func (s *State) Asked(name string) (*loop.Campaign, bool) {
 func (s *State) Campaigns() []Campaign {
 	all := make([]Campaign, 0, len(s.campaigns))
 	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
-		view, _ := s.Campaign(name)
-		all = append(all, view)
+		if view, ok := s.Campaign(name); ok {
+			all = append(all, view)
+		}
 	}
 	return all
 }

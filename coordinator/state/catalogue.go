@@ -46,7 +46,23 @@ func (s *State) derive(c *loop.Change) {
 	case c.Replace != nil:
 		s.reference(c.Replace.Part.Object.Key)
 		s.lastCompaction = c.Sequence
+	case c.Deleted != nil:
+		s.lastCompaction = c.Sequence
 	}
+}
+
+// removeChanges removes changes from the catalogue. The same command must add a Replace or a Deleted, from which on a
+// view that has missed them is complete.
+func (s *State) removeChanges(gone func(*loop.Change) bool) {
+	kept := list[loop.Change]{} // a snapshot may share the old list
+	for piece := range s.changes.pieces(0) {
+		for i := range piece {
+			if !gone(&piece[i]) {
+				kept.append(piece[i])
+			}
+		}
+	}
+	s.changes = kept
 }
 
 // Sequence returns the sequence of the last change, or 0 if there is none.
@@ -91,7 +107,7 @@ func (s *State) Changes(after uint64, limit int) []loop.Change {
 		if changes[i].Sequence != after+1 {
 			changes[i].Whole = s.lastCompaction
 		}
-		after = changes[i].Sequence
+		after, changes[i].Purged = changes[i].Sequence, s.retention.rebuilt
 	}
 	return changes
 }
@@ -106,11 +122,17 @@ func partOf(c *loop.Change) *loop.Part {
 
 // Part returns the part added by the change with sequence reference, with its current void rows.
 func (s *State) Part(reference uint64) (loop.Part, bool) {
+	added, ok := s.Added(reference)
+	return added.Part, ok
+}
+
+// Added is like Part, and also says when the rows arrived.
+func (s *State) Added(reference uint64) (loop.Added, bool) {
 	change, ok := s.find(reference)
 	if !ok || partOf(change) == nil {
-		return loop.Part{}, false
+		return loop.Added{}, false
 	}
-	return s.added(change).Part, true
+	return s.added(change), true
 }
 
 // added describes the part that c adds, with its current void rows.

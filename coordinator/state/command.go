@@ -49,6 +49,8 @@ type Command struct {
 	SetBudget         *SetBudget         `cbor:"65,keyasint,omitempty"`
 	PutWebhook        *PutWebhook        `cbor:"66,keyasint,omitempty"`
 	Announce          *Announce          `cbor:"67,keyasint,omitempty"`
+	Delete            *Delete            `cbor:"60,keyasint,omitempty"`
+	Purge             *Purge             `cbor:"61,keyasint,omitempty"`
 	Deduplicate       *Deduplicate       `cbor:"40,keyasint,omitempty"`
 	RecordReviews     *RecordReviews     `cbor:"45,keyasint,omitempty"`
 }
@@ -500,6 +502,8 @@ type Import struct {
 type Compact struct {
 	Inputs []Compacting `cbor:"1,keyasint"`
 	Part   loop.Object  `cbor:"2,keyasint"`
+	// Forwards allows a single input without void rows: Part names the successors of its rewritten packs (C35).
+	Forwards bool `cbor:"60,keyasint,omitempty"`
 }
 
 // Compacting is one input of a compaction: the sequence of the part's change, and its void rows when it was read.

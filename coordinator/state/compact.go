@@ -25,16 +25,7 @@ func (s *State) compact(c *Compact) Event {
 		delete(s.void, inputs[i].Reference)
 		s.unreference(inputs[i].Part.Object.Key)
 	}
-	// A snapshot may share the list, so build a new one.
-	kept := list[loop.Change]{}
-	for piece := range s.changes.pieces(0) {
-		for i := range piece {
-			if !gone[piece[i].Sequence] && (piece[i].Void == nil || !gone[piece[i].Void.Reference]) {
-				kept.append(piece[i])
-			}
-		}
-	}
-	s.changes = kept
+	s.removeChanges(func(c *loop.Change) bool { return gone[c.Sequence] || c.Void != nil && gone[c.Void.Reference] })
 	first, last := &inputs[0], &inputs[len(inputs)-1]
 	event.Sequence = s.add(loop.Change{Replace: &loop.Replace{First: first.First, Last: last.Last,
 		Part: loop.Part{Kind: first.Part.Kind, Space: first.Part.Space, Object: c.Part}}})
@@ -71,7 +62,7 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 		inputs = append(inputs, added)
 		rows += added.Part.Object.Rows - int64(len(added.Part.Void))
 	}
-	if len(inputs) == 1 && len(inputs[0].Part.Void) == 0 {
+	if len(inputs) == 1 && len(inputs[0].Part.Void) == 0 && !c.Forwards {
 		return nil, event, refused(Invalid, "inputs", "one part alone, of which no row is void")
 	}
 	at := slices.IndexFunc(all, func(a *loop.Change) bool { return a.Sequence == inputs[0].Reference })

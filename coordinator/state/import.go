@@ -14,9 +14,8 @@ func (s *State) importDataset(c *Import) Event {
 	if r := s.checkOwner(c.Name, owner{imported: true}); r != nil {
 		return *r
 	}
-	latest := 0
+	latest := s.LastVersion(c.Name)
 	for i, v := range versions {
-		latest = v.Version
 		// A retry may arrive after later versions. Otherwise only the latest version counts as a duplicate.
 		if v.Import.Content == c.Content && (i == len(versions)-1 || v.Version == c.ExpectedLatest+1) {
 			return Published{Name: c.Name, Version: v.Version, Samples: v.Samples, Sequence: v.Sequence, Duplicate: true}

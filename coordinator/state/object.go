@@ -3,9 +3,9 @@ package state
 import (
 	"encoding/hex"
 	"iter"
-	"maps"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"hone/internal/fault"
@@ -23,16 +23,25 @@ func (s *State) Epoch() uint64 { return s.epoch }
 // epoch.
 func (s *State) References(key string) bool {
 	_, ok := s.referenced[key]
-	return ok
+	return ok && !s.retention.releases(key)
 }
 
 // Referenced returns the object keys that the state references directly, in no particular order. Most packs are
 // referenced indirectly, through PackLists.
-func (s *State) Referenced() iter.Seq[string] { return maps.Keys(s.referenced) }
+func (s *State) Referenced() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for key := range s.referenced {
+			if !s.retention.evidence[key] && !yield(s.Forwarded(key)) {
+				return
+			}
+		}
+	}
+}
 
 // PackLists returns the keys of the objects that reference packs on the state's behalf: the catalogue's sample parts,
 // and the address objects of dataset versions with revoked samples. The sample parts cover all other samples of a
-// version.
+// version. It includes the deltas whose base version is deleted, which reference that version's objects. A listed pack
+// may have been rewritten: see [State.Forwarded].
 func (s *State) PackLists() []string {
 	var keys []string
 	for piece := range s.changes.pieces(0) {
@@ -43,8 +52,10 @@ func (s *State) PackLists() []string {
 		}
 	}
 	for _, versions := range s.datasets {
-		for _, v := range versions {
-			if v.Revoked() > 0 && len(v.Packs) == 0 {
+		for i, v := range versions {
+			if v.Base != 0 && !slices.ContainsFunc(versions[:i], func(base *DatasetVersion) bool { return base.Version == v.Base }) {
+				keys = append(keys, v.Manifest.Key, v.Addresses.Key)
+			} else if v.Revoked() > 0 && len(v.Packs) == 0 {
 				keys = append(keys, v.Addresses.Key)
 			}
 		}

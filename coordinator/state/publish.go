@@ -17,10 +17,8 @@ const mixed = "mixed"
 // to detect an index that was revoked and committed again after the selection was evaluated.
 func (s *State) publish(c *Publish) Event {
 	versions := s.datasets[c.Name]
-	latest := 0
 	for _, v := range versions {
 		if v.Version != c.Version {
-			latest = v.Version
 			continue
 		}
 		if v.Manifest.Digest == c.Manifest.Digest && v.Campaign == c.Campaign {
@@ -28,7 +26,7 @@ func (s *State) publish(c *Publish) Event {
 		}
 		return *refused(Conflict, "version", "%s@%d is published with other content", c.Name, c.Version)
 	}
-	if r := s.checkPublish(c, latest); r != nil {
+	if r := s.checkPublish(c, s.LastVersion(c.Name)); r != nil {
 		return *r
 	}
 	share(c.Selection, versions)
@@ -109,8 +107,8 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	revoked := uint64(0) // sequence of the latest revoke
 	for _, name := range campaigns {
 		campaign := s.campaigns[name]
-		if campaign == nil {
-			return refused(NotFound, "campaign", "there is no campaign %q", name)
+		if campaign == nil || campaign.deleted {
+			return s.NoCampaign(name)
 		}
 		revoked = max(revoked, campaign.lastRevoke)
 	}

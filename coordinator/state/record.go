@@ -31,6 +31,9 @@ type record struct {
 	Hold      *Hold            `cbor:"17,keyasint,omitempty"`
 	// Classes holds all classes of one space. These records follow the generators.
 	Classes *RegisterClasses `cbor:"18,keyasint,omitempty"`
+	// Deletion records follow the datasets, and Retention follows them.
+	Deletion  *Deletion        `cbor:"60,keyasint,omitempty"`
+	Retention *retentionRecord `cbor:"61,keyasint,omitempty"`
 	// Review belongs to the preceding campaign, and follows its proposals.
 	Review *reviewRecord `cbor:"24,keyasint,omitempty"`
 }
@@ -228,6 +231,8 @@ type changeRecord struct {
 	// First and Last are set for a part that replaced others.
 	First uint64 `cbor:"9,keyasint,omitempty"`
 	Last  uint64 `cbor:"10,keyasint,omitempty"`
+	// Deleted is stored as it is.
+	Deleted *loop.Deleted `cbor:"60,keyasint,omitempty"`
 }
 
 type partRecord struct {
@@ -278,6 +283,7 @@ type datasetRecord struct {
 	Revised   int            `cbor:"18,keyasint,omitempty"`
 	Audit     *loop.Audit    `cbor:"19,keyasint,omitempty"`
 	Base      int            `cbor:"60,keyasint,omitempty"`
+	Erasures  []Erasure      `cbor:"61,keyasint,omitempty"`
 }
 
 type sourceRecord struct {

@@ -113,6 +113,9 @@ func (s *State) checkOpening(c *campaign, o *OpenRound) *Refused {
 	if r := c.checkBudget(o); r != nil {
 		return r
 	}
+	if r := s.checkEvidence(o); r != nil {
+		return r
+	}
 	if o.EvidenceKey != "" {
 		return s.admitKey("evidence_key", o.EvidenceKey)
 	}

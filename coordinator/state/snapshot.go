@@ -33,6 +33,7 @@ func (s *State) Snapshot() *Frozen {
 	f.state.models = maps.Clone(s.models)
 	f.state.datasets = maps.Clone(s.datasets)
 	f.state.access = s.access.frozen()
+	f.state.retention = s.retention.frozen()
 	f.state.nodes = maps.Clone(s.nodes)
 	f.state.workers = maps.Clone(s.workers)
 	f.state.referenced, f.state.void = nil, nil
@@ -143,6 +144,7 @@ func (s *State) records(emit func(*record) error) error {
 		e.keys(&s.keys.current.uses, false)
 	}
 	e.datasets(s.datasets)
+	e.retention(&s.retention)
 	for _, n := range s.Nodes() {
 		e.put(&record{Node: &n})
 	}
@@ -230,7 +232,7 @@ func (e *emitter) model(name string, l *modelLine) {
 func (e *emitter) changes(changes []loop.Change) {
 	records := make([]changeRecord, len(changes))
 	for i, c := range changes {
-		r := changeRecord{At: c.At}
+		r := changeRecord{At: c.At, Deleted: c.Deleted}
 		if c.Sequence != e.sequence+1 {
 			r.Sequence = c.Sequence
 		}
@@ -299,7 +301,7 @@ func (e *emitter) datasets(datasets map[string][]*DatasetVersion) {
 				packs[i] = at[key]
 			}
 			r := &datasetRecord{v.Name, v.Version, v.Campaign, objectRecord(v.Manifest), objectRecord(v.Addresses),
-				v.Sequence, v.At, v.Selection, v.Advisory, IndicesOf(packs...), nil, nil, v.Owner, v.Reason, v.Withdrawn, v.Retired, v.Revise, v.Revised, v.Audit, v.Base}
+				v.Sequence, v.At, v.Selection, v.Advisory, IndicesOf(packs...), nil, nil, v.Owner, v.Reason, v.Withdrawn, v.Retired, v.Revise, v.Revised, v.Audit, v.Base, v.Erasures}
 			for _, source := range v.Sources {
 				r.Sources = append(r.Sources, sourceRecord{source.Source, source.Advisory})
 			}

@@ -31,6 +31,8 @@ type State struct {
 	keys     keys
 	access   access
 	auditLog auditLog
+	// retention holds the deletions.
+	retention retention
 	// nodes are the members of the cluster.
 	nodes map[string]Node
 	// forgotten holds the instance IDs of removed nodes, oldest first.
@@ -49,7 +51,7 @@ type State struct {
 
 	// The remaining fields are derived, and not stored in snapshots.
 
-	// sequence is the sequence of the last change, and lastCompaction that of the last compaction. A view that missed
+	// sequence is the sequence of the last change, and lastCompaction that of the last compaction or deletion. A view that missed
 	// the compacted changes is complete again from lastCompaction on.
 	sequence, lastCompaction uint64
 	// referenced holds the reference counts of object keys (C18).
@@ -73,6 +75,7 @@ func newSized(clusterID string, remembered int) *State {
 		access: newAccess(),
 		models: map[string]*modelLine{}, datasets: map[string][]*DatasetVersion{},
 		keys: newKeys(remembered), nodes: map[string]Node{}, workers: map[string]SteeredWorker{},
+		retention:  newRetention(),
 		referenced: map[string]referenced{}, void: map[uint64]*roaring.Bitmap{},
 	}
 }
@@ -168,6 +171,10 @@ func (s *State) apply(c *Command) Event {
 		return s.forgetNode(c.ForgetNode)
 	case c.Account != nil:
 		return s.account(c.Account)
+	case c.Delete != nil:
+		return s.delete(c.Delete)
+	case c.Purge != nil:
+		return s.purge(c.Purge)
 	case c.Compact != nil:
 		return s.compact(c.Compact)
 	case c.VoidOutcomes != nil:

@@ -49,6 +49,8 @@ const (
 	GatePool = 5
 	// Deltas adds dataset versions that are stored as their difference from an earlier one.
 	Deltas = 5
+	// Deleting adds deletions, erasures and their purging.
+	Deleting = 5
 	// Auditing adds protected datasets, the audits of dataset versions, and the withholding of versions.
 	Auditing      = 5
 	LatestVersion = 5
@@ -81,6 +83,8 @@ func checkVersion(what string, version byte, known int) error {
 // is active.
 func (c *Command) Needs() int {
 	switch {
+	case c.Delete != nil, c.Purge != nil, c.Compact != nil && c.Compact.Forwards:
+		return Deleting
 	case c.Publish != nil && c.Publish.Base != 0:
 		return Deltas
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.Gating() != nil, c.ChangeGates != nil && (len(c.ChangeGates.Setups) > 0 || c.ChangeGates.FalseRejections != 0):

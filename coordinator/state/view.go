@@ -250,6 +250,8 @@ type DatasetVersion struct {
 	Audit *loop.Audit
 	// Base is the version that Manifest and Addresses are deltas of, or 0: see [Publish].
 	Base int
+	// Erasures lists the samples whose bytes are gone (C35). The slice is shared and must not be modified.
+	Erasures []Erasure
 }
 
 // Mixed is a source of a mixed version, with the source's samples that were revoked after publishing.

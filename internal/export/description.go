@@ -81,6 +81,8 @@ type Head struct {
 	ShardSamples int         `json:"shard_samples"`
 	ShardBytes   int64       `json:"shard_bytes"`
 	ShardBy      string      `json:"shard_by,omitempty"`
+	// Erased counts the rows of the manifest that are left out, because their samples were erased.
+	Erased int64 `json:"erased,omitempty"`
 }
 
 func (h *Head) ordered() string {

@@ -98,6 +98,8 @@ type Export struct {
 	target   *target
 	header   api.RowsHeader
 	progress Progress
+	// erased is the set of manifest rows that have no bytes, and are left out (C35).
+	erased map[int64]bool
 	// absent is the set of factors that some samples lack.
 	absent map[string]bool
 	// notText lists, sorted, the members that a table stores as binary although their names declare text.
@@ -126,13 +128,17 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 	if o.Remote != nil {
 		open = func(head Head) (*target, error) { return openRemote(ctx, o, head) }
 	}
-	target, err := open(Head{Hone: headFormat, Dataset: fmt.Sprintf("%s@%d", d.Name, d.Version), Manifest: d.Manifest,
+	erased := d.Erased.Rows()
+	target, err := open(Head{Hone: headFormat, Erased: int64(len(erased)), Dataset: fmt.Sprintf("%s@%d", d.Name, d.Version), Manifest: d.Manifest,
 		Format: o.Format, Order: o.Order, OrderSeed: o.OrderSeed, ShardSamples: o.ShardSamples, ShardBytes: o.ShardBytes, ShardBy: o.ShardBy})
 	if err != nil {
 		return nil, fmt.Errorf("export %s@%d: %w", d.Name, d.Version, err)
 	}
-	return &Export{client: client, dataset: d, o: o, target: target}, nil
+	return &Export{client: client, dataset: d, o: o, target: target, erased: erased}, nil
 }
+
+// samples returns the number of samples to export.
+func (e *Export) samples() int64 { return e.dataset.Samples - int64(len(e.erased)) }
 
 // Close unlocks the directory.
 func (e *Export) Close() { _ = e.target.close() }
@@ -268,7 +274,7 @@ func (e *Export) fetchShards(ctx context.Context, bad []int) error {
 	}
 	w.number, w.rewriting = len(e.target.shards), false
 	w.first, _ = e.written()
-	if err := e.fetch(ctx, rows, w, e.dataset.Samples); err != nil {
+	if err := e.fetch(ctx, rows, w, e.samples()); err != nil {
 		return err
 	}
 	for i, s := range e.target.shards {
@@ -375,8 +381,8 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 	}
 	lineage.Made, lineage.GateSetups = made.Made, made.GateSetups
 	samples, bytes := e.written()
-	if samples != d.Samples {
-		return nil, fmt.Errorf("the shards hold %d samples of %d", samples, d.Samples)
+	if samples != e.samples() {
+		return nil, fmt.Errorf("the shards hold %d samples of %d", samples, e.samples())
 	}
 	shards := e.target.shards
 	if shards == nil {

@@ -66,12 +66,17 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 		if !ok || row.ManifestRow != line || row.Key != keyOf(&line) {
 			return nil, fmt.Errorf("row %d from the server does not match the manifest", n)
 		}
-		for _, f := range header.Factors {
-			if _, there := row.Scenario[f.Name]; !there {
-				e.absent[f.Name] = true
-			}
+		if row.Erased != e.erased[n] {
+			return nil, fmt.Errorf("row %d was erased after the export began: delete the export, and start again", n)
 		}
-		seen.note(n, &row)
+		if !row.Erased {
+			for _, f := range header.Factors {
+				if _, there := row.Scenario[f.Name]; !there {
+					e.absent[f.Name] = true
+				}
+			}
+			seen.note(n, &row)
+		}
 		if e.o.ShardBy != "" {
 			sets.note(e.setOf(&row))
 		}
@@ -95,7 +100,21 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 	if e.o.ShardBy != "" {
 		l.order = sets.sort(l.order)
 	}
+	if len(e.erased) > 0 {
+		l.skip(e.erased)
+	}
 	return l, write()
+}
+
+// skip removes rows from the export order.
+func (l *listing) skip(rows map[int64]bool) {
+	order := make([]int64, 0, len(l.offsets))
+	for place := range int64(len(l.offsets) - 1) {
+		if number := l.number(place); !rows[number] {
+			order = append(order, number)
+		}
+	}
+	l.order = order
 }
 
 // number returns the manifest row number of the sample at an export position.

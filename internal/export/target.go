@@ -154,6 +154,8 @@ func (t *target) matches(there Head) error {
 	case there.Dataset != t.head.Dataset || there.Manifest != t.head.Manifest:
 		return loop.Conflict("--to", "%s holds %s, manifest %s, as %s says; specify that version to resume the export, or choose another directory for %s",
 			t.displayName, there.Dataset, there.Manifest, t.about, t.head.Dataset)
+	case there.Erased != t.head.Erased:
+		return loop.Conflict("--to", "%s may hold samples of %s that were erased since; delete it and %s, and export again", t.displayName, there.Dataset, t.about)
 	case there.Hone == olderFormat:
 		return loop.Conflict("--to", "%s holds an unfinished export by an older hone with a different shard layout; remove it, or choose another directory", t.displayName)
 	default:
@@ -175,7 +177,7 @@ func (t *target) readDescription() error {
 		return loop.Conflict("--to", "%s in %s was not written by hone export; choose another directory", descriptionFile, t.displayName)
 	}
 	t.done, t.shards = true, there.Shards
-	if there.Hone == olderFormat && there.Dataset == t.head.Dataset && there.Manifest == t.head.Manifest && there.Format == t.head.Format {
+	if there.Hone == olderFormat && there.Dataset == t.head.Dataset && there.Manifest == t.head.Manifest && there.Format == t.head.Format && t.head.Erased == 0 {
 		there.Dir, there.About = t.displayName, t.about
 		t.old = &there
 		return nil

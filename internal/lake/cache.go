@@ -40,6 +40,8 @@ type cacheEntry struct {
 	turn chan struct{}
 	// verified is set once this process has written the file or checked its digest.
 	verified bool
+	// doomed entries are evicted as soon as they are unused.
+	doomed bool
 }
 
 // newCache indexes the files that an earlier process cached. They were synced before being renamed, but the disk may
@@ -94,7 +96,7 @@ func (c *cache) pin(key string) *cacheEntry {
 func (c *cache) unpin(h *cacheEntry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if h.users--; h.users == 0 && h.size == 0 {
+	if h.users--; h.users == 0 && (h.size == 0 || h.doomed) {
 		c.drop(h)
 	}
 	c.shrink()
@@ -181,6 +183,17 @@ func (c *cache) forget(key string) {
 	defer c.mu.Unlock()
 	if h := c.known[key]; h != nil && h.users == 0 {
 		c.drop(h)
+	}
+}
+
+// clear evicts all entries, those in use when their users are done.
+func (c *cache) clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, h := range c.known {
+		if h.doomed = true; h.users == 0 {
+			c.drop(h)
+		}
 	}
 }
 

@@ -49,6 +49,8 @@ type Lake struct {
 	// drafts numbers this process's drafts; session distinguishes them from those of other processes.
 	drafts  atomic.Uint64
 	session string
+	// forwarded returns the current key of a pack: see Forward.
+	forwarded func(key string) string
 }
 
 // staleDraft is the age at which a draft is presumed left by a dead process. It only has to exceed the time needed to
@@ -84,7 +86,7 @@ func open(o Options, on func(*os.Root) disk) (_ *Lake, err error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Lake{dir: dir, limit: o.StageLimit, root: root, disk: on(root)}
+	l := &Lake{dir: dir, limit: o.StageLimit, root: root, disk: on(root), forwarded: func(key string) string { return key }}
 	l.at, l.store = dir, directory{l}
 	l.dirs = &directories{disk: l.disk, ready: map[string]bool{}, turns: map[string]*turn{}}
 	l.session = strconv.FormatInt(int64(os.Getpid()), 36) + "-" + strconv.FormatInt(time.Now().UnixNano(), 36)

@@ -65,7 +65,7 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 		return object, taken, nil
 	}
 	fields = append(fields, field{name: loop.SequenceColumn, kind: arrow.PrimitiveTypes.Uint64}, int64s(loop.AtColumn))
-	m := &mergeWriter{schema: schemaOf(fields)}
+	m := &mergeWriter{schema: schemaOf(fields), forwarded: l.forwarded}
 	object, err = l.Put(ctx, Part, epoch, rows, func(w io.Writer) error {
 		if m.out, err = newPartWriter(w, m.schema, fields); err != nil {
 			return err
@@ -172,6 +172,8 @@ type mergeWriter struct {
 	schema *arrow.Schema
 	out    *pqarrow.FileWriter
 	rows   int64
+	// forwarded returns the current key of a pack.
+	forwarded func(string) string
 }
 
 // open opens a part and adds its rows.
@@ -227,6 +229,8 @@ func (m *mergeWriter) write(batch arrow.RecordBatch, from, to int64, part *loop.
 	for i, f := range m.schema.Fields() {
 		at := run.Schema().FieldIndices(f.Name)
 		switch {
+		case len(at) > 0 && f.Name == "pack" && part.Part.Kind == loop.SampleParts:
+			columns[i] = forwardPacks(run.Column(at[0]).(*array.String), m.forwarded)
 		case len(at) > 0:
 			columns[i] = run.Column(at[0])
 			columns[i].Retain()

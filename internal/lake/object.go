@@ -103,7 +103,7 @@ func (l *Lake) ReadRange(ctx context.Context, key string, offset, length int64) 
 	if _, err := ParseKey(key); err != nil {
 		return nil, fmt.Errorf("lake: read range: %w", err)
 	}
-	b, err := l.store.read(ctx, key, offset, length)
+	b, err := l.store.read(ctx, l.forwarded(key), offset, length)
 	if err != nil {
 		return nil, fmt.Errorf("lake: read range of %s: %w", key, err)
 	}

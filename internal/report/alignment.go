@@ -108,7 +108,7 @@ func (q *queries) referenceImages(ctx context.Context, r loop.Reference) ([]neig
 			return nil, err
 		}
 		at, _ := slices.BinarySearchFunc(digests, row.Digest, func(a, b loop.Digest) int { return bytes.Compare(a[:], b[:]) })
-		if n := min(len(digests)+1, comparedReference); at < n {
+		if n := min(len(digests)+1, comparedReference); at < n && !row.Erased {
 			digests, positions, weights = slices.Insert(digests, at, row.Digest)[:n], slices.Insert(positions, at, position)[:n], slices.Insert(weights, at, row.Weight)[:n]
 		}
 		position++

@@ -160,6 +160,7 @@ func Run(ctx context.Context, o Options) (err error) {
 			err = errors.Join(err, os.RemoveAll(RaftDir(o.Dir)))
 		}
 	}()
+	forwardPacks(store, node)
 	owns := store.Confirm
 	if node.Founds() {
 		owns = store.Claim
@@ -237,6 +238,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		},
 		func(ctx context.Context) error { return store.Keep(ctx, node.Cluster()) },
 		func(ctx context.Context) error { return describeLake(ctx, coord, store, o.Logger) },
+		func(ctx context.Context) error { return purgeCache(ctx, node, store, o.Logger) },
 		func(ctx context.Context) error { return secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
 		announcer.Run,
 		coordinator.PaceGarbage,

@@ -9,6 +9,7 @@ import os
 import pickle
 import random
 import threading
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -230,3 +231,22 @@ def test_every_cut_of_a_manifest_is_torn() -> None:
     for cut in range(len(text)):
         with pytest.raises(Torn):
             read_manifest(io.BytesIO(text[:cut]))
+
+
+def test_erased_samples_are_left_out(server: Server, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    for name in ("first", "second", "third"):
+        (tmp_path / f"{name}.txt").write_text(f"the {name} note")
+    server.hone("import", str(tmp_path), "--space", "shapes", "--name", "notes")
+    before = hone.dataset("notes@1", server=server.url)
+    server.hone("sample", "erase", before.rows[1].digest, "--reason", "request 7", "--yes")
+    with pytest.raises(hone.HoneError, match="row 1 of notes@1 was erased: request 7"):
+        list(before)
+    data = hone.dataset("notes", server=server.url)
+    assert "1 of its samples was erased: request 7" in caplog.text
+    assert (len(data), data.erased, before.erased) == (2, 1, 0)
+    for copy in (data, pickle.loads(pickle.dumps(data))):
+        assert [sample.members["txt"] for sample in copy] == [b"the first note", b"the third note"]
+        assert copy[1].digest == before.rows[2].digest
+    server.hone("dataset", "delete", "notes", "--reason", "request 8", "--yes")
+    with pytest.raises(hone.HoneError, match=r"notes@1 was deleted.*request 8"):
+        hone.dataset("notes@1", server=server.url)

@@ -101,7 +101,11 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 			return loop.Address{}, err
 		}
 		for i := range rows {
-			if rows[i].Digest == digest {
+			kept := rows[i].Digest == digest
+			if kept { // unless it was deleted (C35)
+				c.Node.View(func(s *state.State) { kept = s.References(rows[i].Address.Key) })
+			}
+			if kept {
 				return rows[i].Address, nil
 			}
 		}

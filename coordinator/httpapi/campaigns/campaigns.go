@@ -181,7 +181,7 @@ func (c *routes) showCampaign(_ context.Context, in *route.Named) (out api.Campa
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		campaign, ok := s.Campaign(in.Name)
 		if !ok {
-			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
+			err = *s.NoCampaign(in.Name)
 			return
 		}
 		out = api.Campaign{

@@ -79,11 +79,19 @@ func (a *arguments) decide(e *loop.Evidence) (loop.Round, error) {
 // errAltered means that an evidence object does not match the digest in its round.
 var errAltered = errors.New("the evidence object is altered")
 
+// errEvidenceDeleted means that a deletion has released an evidence object (C35).
+var errEvidenceDeleted = loop.Conflict("round", "its evidence was deleted with outcomes that it counted; see hone lake deletions")
+
 // evidence reads the evidence of a decided round, nil if it has none. The error wraps
 // errAltered, or fs.ErrNotExist if the lake has lost the object.
 func (c *routes) evidence(ctx context.Context, decided *loop.DecidedRound) (*loop.Evidence, error) {
 	if decided.EvidenceKey == "" {
 		return nil, nil
+	}
+	var deleted bool
+	c.Node.View(func(s *state.State) { deleted = s.EvidenceDeleted(decided.EvidenceKey) })
+	if deleted {
+		return nil, errEvidenceDeleted
 	}
 	object, _, err := c.Objects.OpenObject(ctx, decided.EvidenceKey)
 	if err != nil {
@@ -132,7 +140,7 @@ func (c *routes) replayRound(ctx context.Context, in *roundOf) (api.Replay, erro
 	case errors.Is(err, errAltered):
 		out.Evidence, out.Problem = api.EvidenceAltered, err.Error()
 		return out, nil
-	case errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, errEvidenceDeleted):
 		out.Evidence, out.Problem = api.EvidenceMissing, err.Error()
 		return out, nil
 	case err != nil && ctx.Err() != nil:

@@ -3,10 +3,12 @@ package datasets
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
 
+	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
 	"hone/loop"
@@ -56,6 +58,9 @@ func (a *addresses) of(ctx context.Context, d *state.DatasetVersion, rows []int6
 		if row < 0 || uint64(row) >= d.Samples {
 			return nil, &loop.Error{Field: "rows", Problem: fmt.Sprintf("%s@%d has no row %d", d.Name, d.Version, row),
 				Remedy: fmt.Sprintf("it has %d, counted from 0", d.Samples)}
+		}
+		if e := d.ErasureOf(uint64(row)); e != nil {
+			return nil, api.NewProblem(http.StatusGone, fmt.Sprintf("row %d of %s@%d was erased: %s (open the version again to skip its erased rows, with a client of this release)", row, d.Name, d.Version, e.Reason))
 		}
 	}
 	v := a.keep(d)

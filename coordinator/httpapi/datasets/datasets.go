@@ -64,6 +64,16 @@ func dataset(d *state.DatasetVersion) api.Dataset {
 		out.Mixture.Sources = append(out.Mixture.Sources, api.Source{Dataset: fmt.Sprintf("%s@%d", source.Dataset, source.Version), Samples: int64(samples)})
 	}
 	out.Owner, out.Reason, out.Retired = d.Owner, d.Reason, d.Retired != nil
+	if len(d.Erasures) > 0 {
+		out.Erased = &api.Erased{}
+	}
+	for _, e := range d.Erasures {
+		erasure := api.Erasure{Deletion: e.Deletion, Reason: e.Reason}
+		for row := range e.Rows.All() {
+			erasure.Rows = append(erasure.Rows, int64(row))
+		}
+		out.Erased.Erasures = append(out.Erased.Erasures, erasure)
+	}
 	if out.Advisory = advisory(d); d.Revised != 0 && !d.Revise {
 		out.Revised = fmt.Sprintf("%s@%d", state.RevisedSet(d.Name), d.Revised)
 		out.Advisory += "; " + out.Revised + " has their replacements"
@@ -71,18 +81,23 @@ func dataset(d *state.DatasetVersion) api.Dataset {
 	return out
 }
 
-// advisory describes the withdrawals and the retirement that followed a version's publication.
+// advisory describes the withdrawals, erasures and retirement that followed a version's publication.
 func advisory(d *state.DatasetVersion) string {
 	var all []string
-	if revoked := d.Revoked(); revoked > 0 {
-		were := "were"
-		if revoked == 1 {
-			were = "was"
+	were := func(n uint64) string {
+		if n == 1 {
+			return "1 of its samples was"
 		}
-		all = append(all, fmt.Sprintf("%d of its samples %s withdrawn after it was published", revoked, were))
+		return fmt.Sprintf("%d of its samples were", n)
+	}
+	if revoked := d.Revoked(); revoked > d.Erased() {
+		all = append(all, were(revoked-d.Erased())+" withdrawn after it was published")
 		if len(d.Withdrawn) > 0 {
 			all[0] += ": " + strings.Join(d.Withdrawn, "; ")
 		}
+	}
+	for _, e := range d.Erasures {
+		all = append(all, were(e.Rows.Count())+" erased: "+e.Reason)
 	}
 	if r := d.Retired; r != nil {
 		text := "it is retired"

@@ -159,7 +159,7 @@ func (c *routes) tallied(ctx context.Context, d *state.DatasetVersion) (*tally, 
 			of.known[""] += m.Samples
 		}
 	}
-	counted := map[*expansion]*codes{}
+	counted, n := map[*expansion]*codes{}, uint64(0)
 	for row, err := range api.DecodeManifest(manifest) {
 		if err != nil {
 			return nil, err
@@ -169,6 +169,9 @@ func (c *routes) tallied(ctx context.Context, d *state.DatasetVersion) (*tally, 
 			if from, own, err = x.origins.of(&row); err != nil {
 				return nil, err
 			}
+		}
+		if n++; d.ErasureOf(n-1) != nil {
+			continue
 		}
 		scenario, err := from.shown(ctx, &own)
 		if err != nil {

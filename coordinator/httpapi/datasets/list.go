@@ -9,7 +9,6 @@ import (
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
-	"hone/loop"
 )
 
 // listing describes the query of a route that lists dataset versions.
@@ -62,14 +61,13 @@ type versionsQuery struct {
 }
 
 func (c *routes) listVersions(_ context.Context, in *versionsQuery) (api.DatasetList, error) {
-	exists := false
+	var missing error
 	out, err := c.list(in.ListQuery, func(s *state.State) []state.DatasetVersion {
 		versions := s.DatasetVersions(in.Name)
-		exists = len(versions) > 0
+		if len(versions) == 0 {
+			missing = route.NoDataset(s, in.Name, 0)
+		}
 		return versions
 	})
-	if err == nil && !exists {
-		err = loop.NotFound("dataset", "there is no dataset %q", in.Name)
-	}
-	return out, err
+	return out, cmp.Or(err, missing)
 }

@@ -2,6 +2,7 @@ package datasets
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -26,7 +27,7 @@ type rowsOf struct {
 
 // rows streams the samples of a version with their scenarios. Scenarios are not stored: a sample's name determines
 // its scenario (I4), so it is recomputed, even for a revoked sample. Only the scenarios of imported samples come
-// from the view, which keeps all of them.
+// from the view, which keeps all that are not erased.
 func (c *routes) rows(ctx context.Context, in *rowsOf) (*huma.StreamResponse, error) {
 	d, err := c.DatasetVersion(in.Name, in.Version)
 	if err != nil {
@@ -180,10 +181,10 @@ func (x *expansion) imported(ctx context.Context, row *api.ManifestRow) (*loop.I
 			return nil, err
 		}
 	}
-	if len(x.page) > 0 && row.Index-x.page[0].Index < uint64(len(x.page)) {
-		if s := &x.page[row.Index-x.page[0].Index]; s.Index == row.Index && s.Digest == row.Digest {
-			return s, nil
-		}
+	// Erased samples leave gaps.
+	i, ok := slices.BinarySearchFunc(x.page, row.Index, func(s loop.ImportedSample, index uint64) int { return cmp.Compare(s.Index, index) })
+	if ok && x.page[i].Digest == row.Digest {
+		return &x.page[i], nil
 	}
 	return nil, fmt.Errorf("the view lacks sample %d of %s@%d", row.Index, x.version.Name, x.version.Version)
 }
@@ -228,6 +229,16 @@ func (x *expansion) write(ctx context.Context, to io.Writer, manifest io.Reader,
 			}
 		}
 		if n++; n <= first {
+			continue
+		}
+		if x.version.ErasureOf(uint64(n-1)) != nil {
+			name, err := nameOf(&row)
+			if err == nil {
+				err = lines.Encode(api.Row{ManifestRow: row, Key: name.Key(), Erased: true, Described: api.Described{Scenario: map[string]any{}}})
+			}
+			if err != nil {
+				return err
+			}
 			continue
 		}
 		described, err := from.describe(ctx, &own)

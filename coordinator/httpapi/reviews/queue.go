@@ -148,7 +148,11 @@ func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.Revie
 	if !ok {
 		return nil, fmt.Errorf("the view does not support review: %w", loop.ErrUnavailable)
 	}
-	return view.ReviewRows(ctx, query)
+	rows, err := view.ReviewRows(ctx, query)
+	c.Node.View(func(s *state.State) { // kept rejected samples may have been deleted (C35)
+		rows = slices.DeleteFunc(rows, func(r loop.ReviewRow) bool { return r.RejectedBy != "" && !s.References(r.Address.Key) })
+	})
+	return rows, err
 }
 
 func (q *queue) entry(name loop.Name) *entry {

@@ -20,6 +20,9 @@ func Operation(method, path, id, summary, tag string, role api.Role, alternative
 	if strings.Contains(path, "{") {
 		o.Errors = append(o.Errors, http.StatusNotFound)
 	}
+	if strings.HasPrefix(path, "/v1/datasets") || path == "/v1/samples" { // deleted or erased (C35)
+		o.Errors = append(o.Errors, http.StatusGone)
+	}
 	if method != http.MethodGet {
 		o.Errors = append(o.Errors, http.StatusBadRequest, http.StatusNotFound, http.StatusConflict,
 			http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType)

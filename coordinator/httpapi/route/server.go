@@ -1,9 +1,8 @@
 package route
 
 import (
-	"fmt"
 	"log/slog"
-	"strings"
+	"net/http"
 	"time"
 
 	"hone/api"
@@ -11,7 +10,6 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/coordinator/webhook"
-	"hone/loop"
 )
 
 // Options holds the dependencies of the routes.
@@ -57,8 +55,18 @@ func (c *Server) DatasetVersion(name string, version int) (d state.DatasetVersio
 	c.Node.View(func(s *state.State) {
 		var ok bool
 		if d, ok = s.Dataset(name, version); !ok {
-			err = loop.NotFound("dataset", "there is no dataset %s", strings.TrimSuffix(fmt.Sprintf("%s@%d", name, version), "@0"))
+			err = NoDataset(s, name, version)
 		}
 	})
 	return d, err
+}
+
+// NoDataset returns the error for a missing dataset version. That of a deleted one has the status 410, because clients
+// wait for a version that is not found. A dataset without versions is not found, since it may get new ones.
+func NoDataset(s *state.State, name string, version int) error {
+	missing := s.NoDataset(name, version)
+	if version != 0 && s.DeletionOf(name, version) != nil {
+		return api.NewProblem(http.StatusGone, missing.Err.Problem)
+	}
+	return *missing
 }

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/deletecmd"
 	"hone/internal/humanize"
 	"hone/loop"
 )
@@ -89,6 +90,7 @@ func CampaignCommand() *cli.Command {
 			adoptCommand(),
 			adoptSpaceCommand(),
 			watchCampaignCommand(),
+			deletecmd.CampaignCommand(),
 		},
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -102,7 +103,7 @@ func ExitCode(ctx context.Context, err error, stderr io.Writer) int {
 		return ExitUsage
 	}
 	switch {
-	case errors.Is(err, loop.ErrNotFound):
+	case errors.Is(err, loop.ErrNotFound), isGone(err):
 		return ExitNotFound
 	case errors.Is(err, loop.ErrConflict):
 		return ExitConflict
@@ -113,4 +114,10 @@ func ExitCode(ctx context.Context, err error, stderr io.Writer) int {
 		return ExitUsage
 	}
 	return ExitFailure
+}
+
+// isGone reports whether the server has answered that something was deleted.
+func isGone(err error) bool {
+	problem, ok := errors.AsType[*api.Problem](err)
+	return ok && problem.Status == http.StatusGone
 }

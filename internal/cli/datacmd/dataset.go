@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/deletecmd"
 	"hone/internal/humanize"
 )
 
@@ -89,6 +90,7 @@ func DatasetCommand() *cli.Command {
 			datasetDiffCommand(),
 			datasetImpactCommand(),
 			retireDatasetCommand(),
+			deletecmd.DatasetCommand(),
 		},
 	}
 }

@@ -112,7 +112,7 @@ func exportDataset(ctx context.Context, client *api.Client, d api.Dataset, o exp
 		return nil, err
 	}
 	defer e.Close()
-	bar := cmdutil.NewProgressBar(stderr, "samples exported", d.Samples)
+	bar := cmdutil.NewProgressBar(stderr, "samples exported", d.Samples-int64(len(d.Erased.Rows())))
 	defer bar.Close()
 	return e.Run(ctx, export.Progress{At: bar.Set, Note: bar.Note})
 }

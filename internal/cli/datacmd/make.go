@@ -1,12 +1,10 @@
 package datacmd
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -151,7 +149,7 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 	}
 	m.out.Estimate = &e
 	m.say("%s\n%s", e.Time(m.request.Campaign.Generator), e.Cost(c.Float64("price-per-hour")))
-	if again || c.Bool("yes") || !cmdutil.IsTerminal(m.stderr) || !terminalInput(c.App.Reader) {
+	if again || c.Bool("yes") || !cmdutil.Interactive(c) {
 		return true, nil
 	}
 	return Confirmed(c.App.Reader, m.stderr)
@@ -176,24 +174,13 @@ func (m *makeRun) updateExisting(c *cli.Context, there *api.Campaign) error {
 	return nil
 }
 
-func terminalInput(r io.Reader) bool {
-	file, ok := r.(*os.File)
-	return ok && cmdutil.IsTerminal(file)
-}
-
 // Confirmed prompts the user and treats anything but yes as no.
 func Confirmed(in io.Reader, out io.Writer) (bool, error) {
-	fmt.Fprint(out, "Make them? [y/N] ")
-	line, err := bufio.NewReader(in).ReadString('\n')
-	if err != nil && !errors.Is(err, io.EOF) {
-		return false, err
+	yes, err := cmdutil.Confirm(in, out, "Make them?")
+	if !yes && err == nil {
+		fmt.Fprintln(out, "Nothing was started.")
 	}
-	switch strings.ToLower(strings.TrimSpace(line)) {
-	case "y", "yes":
-		return true, nil
-	}
-	fmt.Fprintln(out, "Nothing was started.")
-	return false, nil
+	return yes, err
 }
 
 func (m *makeRun) run(c *cli.Context, options export.Options) error {

@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/deletecmd"
 )
 
 // ModelCommand returns `hone model`.
@@ -51,7 +52,7 @@ func ModelCommand() *cli.Command {
 					}
 				})
 			},
-		}, {
+		}, deletecmd.UnsealCommand(), {
 			Name:      "trained-on",
 			Usage:     "record the datasets that a model version was trained on",
 			ArgsUsage: "LINE@VERSION DATASET[@VERSION]...",

@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/internal/cli/deletecmd"
 	"hone/internal/cli/tableinput"
 	"hone/loop"
 )
@@ -14,7 +15,7 @@ import (
 func OutcomesCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "outcomes",
-		Usage: "post and summarize per-example evaluation results",
+		Usage: "post, summarize and delete per-example evaluation results",
 		Subcommands: []*cli.Command{{
 			Name:      "push",
 			Usage:     "post outcomes or sample scores from a table",
@@ -60,6 +61,6 @@ func OutcomesCommand() *cli.Command {
 				"factor is unknown means that missing values hide failures.\n\n" +
 				"Example:\n   hone outcomes show detector@7 --space shapes --eval-set field",
 			Action: showOutcomes,
-		}},
+		}, deletecmd.OutcomesCommand()},
 	}
 }

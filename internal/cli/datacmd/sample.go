@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/deletecmd"
 	"hone/internal/humanize"
 	"hone/loop"
 )
@@ -18,7 +19,7 @@ import (
 func SampleCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "sample",
-		Usage: "trace a sample's lineage, or withdraw samples",
+		Usage: "trace a sample's lineage, or withdraw or erase samples",
 		Subcommands: []*cli.Command{
 			{
 				Name:      "why",
@@ -86,6 +87,7 @@ func SampleCommand() *cli.Command {
 					})
 				},
 			},
+			deletecmd.EraseCommand(),
 		},
 	}
 }

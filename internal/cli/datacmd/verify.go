@@ -20,7 +20,9 @@ type VerifyResult struct {
 	Manifest loop.Digest `json:"manifest_sha256"`
 	Rows     int64       `json:"rows"`
 	Samples  int64       `json:"samples_verified"`
-	Bytes    int64       `json:"bytes"`
+	// Erased counts the rows whose bytes were erased on purpose, which is not a fault.
+	Erased int64 `json:"samples_erased,omitempty"`
+	Bytes  int64 `json:"bytes"`
 	// DuplicateIndices counts rows that repeat a (round, component, index). DuplicateDigests counts rows that
 	// repeat content, which is not a fault.
 	DuplicateIndices int64    `json:"duplicate_indices"`
@@ -37,7 +39,7 @@ func verifyCommand() *cli.Command {
 		ArgsUsage: "NAME[@VERSION]",
 		Description: "Checks that the manifest matches the version's digest, that every sample matches its digest in the\n" +
 			"manifest, and that no index occurs twice. Exits with 1 on any fault. Samples whose content is in\n" +
-			"both the training and evaluation splits are reported, but are not a fault.\n\n" +
+			"both the training and evaluation splits, and erased samples, are reported but are not a fault.\n\n" +
 			"Example:\n   hone dataset verify loop@12",
 		Action: func(c *cli.Context) error {
 			d, err := namedDataset(c)
@@ -78,6 +80,8 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 	hash := sha256.New()
 	bytes := io.TeeReader(body, hash)
 	var digests []loop.Digest
+	var rows []int64
+	erased := d.Erased.Rows()
 	indices := map[[3]uint64]struct{}{}
 	seen := map[loop.Digest]struct{}{}
 	for row, err := range api.DecodeManifest(bytes) {
@@ -97,12 +101,17 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 		if row.Split != d.Split {
 			fault("round %d, component %d, index %d is of split %s, not %s", row.Round, row.Component, row.Index, row.Split, d.Split)
 		}
-		digests = append(digests, row.Digest)
+		if erased[v.Rows] {
+			v.Erased++
+		} else {
+			rows, digests = append(rows, v.Rows), append(digests, row.Digest)
+		}
+		v.Rows++
 	}
 	if _, err := io.Copy(io.Discard, bytes); err != nil {
 		return nil, fmt.Errorf("manifest of %s@%d: %w", d.Name, d.Version, err)
 	}
-	v.Manifest, v.Rows = loop.Digest(hash.Sum(nil)), int64(len(digests))
+	v.Manifest = loop.Digest(hash.Sum(nil))
 	if v.Manifest != d.Manifest {
 		fault("the manifest hashes to %s, expected %s", v.Manifest, d.Manifest)
 	}
@@ -110,7 +119,7 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 		fault("the manifest has %d rows, but should have %d", v.Rows, d.Samples)
 	}
 	// The client hashes every sample again and stops at the first that differs.
-	for s, err := range client.DatasetSamples(c.Context, fmt.Sprintf("%s@%d", d.Name, d.Version), 0, digests) {
+	for s, err := range client.DatasetRows(c.Context, fmt.Sprintf("%s@%d", d.Name, d.Version), rows, digests) {
 		if c.Context.Err() != nil {
 			return nil, c.Context.Err()
 		}
@@ -134,10 +143,15 @@ func writeVerified(w io.Writer, v *VerifyResult) {
 	if len(v.Faults) > 0 {
 		verdict = fmt.Sprintf("%d faults", len(v.Faults))
 	}
+	erased := ""
+	if v.Erased > 0 {
+		erased = cmdutil.Counted(v.Erased, "sample") + "; hone dataset show says why"
+	}
 	cmdutil.WriteFields(w,
 		"dataset", fmt.Sprintf("%s@%d", v.Name, v.Version),
 		"manifest", v.Manifest.String(),
 		"samples", fmt.Sprintf("%d of %d hashed again, %d bytes", v.Samples, v.Rows, v.Bytes),
+		"erased", erased,
 		"duplicate indices", cmdutil.Digits(v.DuplicateIndices),
 		"duplicate digests", cmdutil.Digits(v.DuplicateDigests),
 		"verdict", verdict,

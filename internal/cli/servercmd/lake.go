@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/deletecmd"
 )
 
 // LakeCommand returns `hone lake`.
@@ -24,7 +25,7 @@ func LakeCommand() *cli.Command {
 				&cli.BoolFlag{Name: "dry-run", Usage: "delete nothing; report what would be deleted if no writes were in progress"},
 				&cli.BoolFlag{Name: "replace-snapshots", Usage: "first replace all snapshots in the lake with a new one, so that they keep no deleted data"},
 			},
-			Description: `Revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
+			Description: `Deleted or revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
 they are garbage-collected. It is safe to run this at any time, even while workers deliver: writes
 in progress are retried. Published versions keep all their data, including samples that were
 withdrawn later. Snapshots in the lake keep the objects that they reference; a snapshot file
@@ -45,7 +46,7 @@ Examples:
 				}
 				return cmdutil.Show(c, out, func(w io.Writer) { writeCollected(w, &out) })
 			},
-		}},
+		}, deletecmd.ListCommand()},
 	}
 }
 
@@ -61,6 +62,11 @@ func writeCollected(w io.Writer, out *api.Collected) {
 	cmdutil.WriteTable(w, []string{"KIND", verb, "BYTES", "KEPT", "BYTES KEPT"}, rows)
 	if s := out.Staged; s.Units+s.Kept > 0 {
 		fmt.Fprintf(w, "staged: %s units that are settled (%s), %s that are open (kept)\n", cmdutil.Digits(s.Units), strings.ToLower(verb), cmdutil.Digits(s.Kept))
+	}
+	if out.Deletions > 0 && out.DryRun {
+		fmt.Fprintf(w, "%s to purge; the parts and packs that this rewrites are counted as kept\n", cmdutil.Counted(out.Deletions, "deletion"))
+	} else if out.Deletions > 0 {
+		fmt.Fprintf(w, "%s purged\n", cmdutil.Counted(out.Deletions, "deletion"))
 	}
 	if out.PinnedBytes > 0 {
 		fmt.Fprintf(w, "%s bytes are kept only for snapshots in the lake; --replace-snapshots frees them\n", cmdutil.Digits(out.PinnedBytes))

@@ -84,6 +84,11 @@ class Dataset:
             log.warning("dataset %s@%d: %s", self.name, self.version, self.advisory)
         self.rows: Rows = _manifest(client, f"{path}/{self.version}/manifest", found["manifest_sha256"])
         """The manifest: a row per sample, in the order of iteration."""
+        erased = {row for erasure in found.get("erased", {}).get("erasures", ()) for row in erasure["rows"]}
+        self.erased: int = len(erased)
+        """The number of samples whose bytes were erased. They are left out, and :attr:`advisory` says why."""
+        if erased:
+            self.rows = self.rows.picked(row for row in range(len(self.rows)) if row not in erased)
         self._client = client
         self._shown = _ScenarioCache(client, f"{path}/{self.version}/rows", found["manifest_sha256"], not self.campaign)
         self._trains = found["split"] != "evaluation"

@@ -1,0 +1,141 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"time"
+
+	"hone/loop"
+)
+
+// Delete holds what all requests to delete have in common.
+type Delete struct {
+	Steer
+	DryRun bool   `json:"dry_run,omitempty" doc:"Change nothing, and report what would be deleted. Only a dry run may omit the reason"`
+	Expect *int64 `json:"expect,omitempty" doc:"The count that a dry run reported. If the count is different now, nothing is deleted"`
+	ID     string `json:"id,omitempty" maxLength:"128" doc:"An idempotency key: a request with the id of an earlier deletion returns that deletion"`
+}
+
+// DeleteDataset is the body of POST /v1/datasets/NAME/delete.
+type DeleteDataset struct {
+	Version int `json:"version,omitempty" minimum:"1" doc:"The version to delete. Default: all versions"`
+	Delete
+}
+
+// DeleteCampaign is the body of POST /v1/campaigns/NAME/delete.
+type DeleteCampaign struct {
+	OnlyRejected bool `json:"only_rejected,omitempty" doc:"Keep the campaign, and delete only the bytes of the rejected samples that it keeps for review"`
+	Delete
+}
+
+// DeleteRows is the body of POST /v1/outcomes/delete.
+type DeleteRows struct {
+	Space string `json:"space" example:"shapes"`
+	Table string `json:"table,omitempty" enum:"outcomes,scores,observations" doc:"Default: outcomes"`
+	Where string `json:"where" minLength:"1" example:"example = 'a17'" doc:"A SQL condition on the table's columns. It is not stored"`
+	Delete
+}
+
+// Erase is the body of POST /v1/samples/erase. It selects samples either by digest, or by a condition.
+type Erase struct {
+	Digests []loop.Digest `json:"digests,omitempty" maxItems:"10000"`
+	Space   string        `json:"space,omitempty" doc:"The space whose table samples the condition refers to"`
+	Where   string        `json:"where,omitempty" example:"example LIKE 'patient-17/%'" doc:"A SQL condition that selects digests. It is not stored"`
+	Delete
+}
+
+// MaxErased is the maximum number of samples that one request erases.
+const MaxErased = 10_000
+
+// Deletion is the record of a deletion, or the result of a dry run.
+type Deletion struct {
+	Number int       `json:"number,omitempty" doc:"Deletions are numbered from 1. Omitted in a dry run"`
+	DryRun bool      `json:"dry_run,omitempty"`
+	Kind   string    `json:"kind" enum:"dataset,campaign,rejected,rows,samples,seal"`
+	Name   string    `json:"name,omitempty" doc:"The dataset, campaign or model version; for rows, the space"`
+	Author string    `json:"author,omitempty"`
+	Reason string    `json:"reason,omitempty"`
+	At     time.Time `json:"deleted_at,omitzero"`
+
+	Datasets []string `json:"datasets,omitempty" example:"loop@3" doc:"The deleted dataset versions; for samples, the versions that lose samples"`
+	Samples  int64    `json:"samples" doc:"The samples whose bytes are deleted"`
+	Bytes    int64    `json:"bytes" doc:"Their size. Bytes that another version shares are not freed"`
+	Rows     int64    `json:"rows" doc:"The deleted outcomes, scores and observations"`
+	Models   []string `json:"models,omitempty" example:"detector@7" doc:"The model versions that lose rows, or their seal"`
+	Evidence int      `json:"evidence,omitempty" doc:"The evidence objects that counted those model versions and are deleted too. Their rounds cannot be replayed"`
+	Count    int64    `json:"count" doc:"The sum of dataset versions, samples and rows; see expect"`
+	Purged   bool     `json:"purged" doc:"Whether a garbage collection has completed since. Older snapshots may still keep the data"`
+}
+
+// DeletionList is the response to GET /v1/deletions.
+type DeletionList struct {
+	Deletions []Deletion `json:"deletions" doc:"All deletions, oldest first"`
+}
+
+// Erased lists the samples of a dataset version whose bytes are gone. The manifest still has their rows.
+type Erased struct {
+	Erasures []Erasure `json:"erasures"`
+}
+
+// Erasure is what one deletion erased from a dataset version.
+type Erasure struct {
+	Deletion int     `json:"deletion" doc:"The number of the deletion"`
+	Reason   string  `json:"reason"`
+	Rows     []int64 `json:"rows" doc:"Rows of the manifest, counted from 0"`
+}
+
+// Rows returns the set of erased manifest rows. e may be nil.
+func (e *Erased) Rows() map[int64]bool {
+	if e == nil {
+		return nil
+	}
+	rows := map[int64]bool{}
+	for _, erasure := range e.Erasures {
+		for _, row := range erasure.Rows {
+			rows[row] = true
+		}
+	}
+	return rows
+}
+
+// identified gives a request an ID, so that the client's retries are recognised.
+func (d Delete) identified() Delete {
+	d.ID = cmp.Or(d.ID, rand.Text())
+	return d
+}
+
+// DeleteDataset deletes one or all versions of a dataset.
+func (c *Client) DeleteDataset(ctx context.Context, name string, d DeleteDataset) (Deletion, error) {
+	d.Delete = d.identified()
+	return postJSON[Deletion](ctx, c, segments("v1", "datasets", name, "delete"), d)
+}
+
+// DeleteCampaign deletes a finished campaign with its samples and datasets.
+func (c *Client) DeleteCampaign(ctx context.Context, name string, d DeleteCampaign) (Deletion, error) {
+	d.Delete = d.identified()
+	return postJSON[Deletion](ctx, c, segments("v1", "campaigns", name, "delete"), d)
+}
+
+// DeleteRows deletes the outcomes, scores or observations that match a condition.
+func (c *Client) DeleteRows(ctx context.Context, d DeleteRows) (Deletion, error) {
+	d.Delete = d.identified()
+	return postJSON[Deletion](ctx, c, "/v1/outcomes/delete", d)
+}
+
+// Erase erases samples from every dataset version, with the outcomes and scores that name them.
+func (c *Client) Erase(ctx context.Context, e Erase) (Deletion, error) {
+	e.Delete = e.identified()
+	return postJSON[Deletion](ctx, c, "/v1/samples/erase", e)
+}
+
+// UnsealModel takes back the seal of a model version that no round has used.
+func (c *Client) UnsealModel(ctx context.Context, line, version string, d Delete) (Deletion, error) {
+	return postJSON[Deletion](ctx, c, segments("v1", "models", line, version, "unseal"), d.identified())
+}
+
+// Deletions lists all deletions, oldest first.
+func (c *Client) Deletions(ctx context.Context) ([]Deletion, error) {
+	list, err := get[DeletionList](ctx, c, "/v1/deletions", nil)
+	return list.Deletions, err
+}

@@ -1,0 +1,9 @@
+// Package deletions serves the routes that delete datasets, campaigns and rows, erase samples, and take back seals
+// (C35).
+//
+// A handler only finds what a request means: rows of parts through the view, and rows of manifests through the lake.
+// Package state decides whether the deletion is allowed and applies it atomically, and garbage collection removes the
+// bytes later. A dry run takes the same path, without the log entry.
+//
+// A user's condition runs in the SQL sandbox, like any query. It may name a person, so it is never stored.
+package deletions

@@ -1,0 +1,115 @@
+package deletions
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/bits"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// query runs a query on the current rows of one of a space's tables. format has a verb for the table, and one for the
+// condition.
+func (c *routes) query(ctx context.Context, space string, table loop.PartKind, format, where string) ([][]any, error) {
+	var exists bool
+	c.Node.View(func(s *state.State) { _, exists = s.Space(space, 0) })
+	if !exists {
+		return nil, loop.NotFound("space", "there is no space %q", space)
+	}
+	sequence := c.Node.Sequence()
+	schema, err := c.schemaOf(ctx, space, sequence)
+	if err != nil {
+		return nil, err
+	}
+	// The line break ends a comment in the condition.
+	answer, err := c.Queries.Query(ctx, fmt.Sprintf(format, api.SQLName(schema)+"."+api.SQLName(string(table)), "("+where+"\n)"), sequence)
+	if invalid, ok := errors.AsType[*loop.Error](err); ok && invalid.Field == "query" {
+		problem, _, _ := strings.Cut(invalid.Problem, "\n\nLINE") // it would quote the whole query
+		return nil, &loop.Error{Field: "where", Problem: problem, Remedy: invalid.Remedy}
+	}
+	if err == nil && answer.Truncated {
+		err = &loop.Error{Field: "where", Problem: "it selects too much for one request", Remedy: "narrow the condition, and repeat the request for the rest"}
+	}
+	return answer.Rows, err
+}
+
+// schemaOf returns the SQL schema of a space. It never changes, and each query starts a process.
+func (c *routes) schemaOf(ctx context.Context, space string, sequence uint64) (string, error) {
+	if schema, ok := c.schemas.Load(space); ok {
+		return schema.(string), nil
+	}
+	schema, err := api.Schema(ctx, c.Queries.Query, space, sequence)
+	if err == nil {
+		c.schemas.Store(space, schema)
+	}
+	return schema, err
+}
+
+// checkCondition rejects a blank condition, rather than take it for all rows.
+func checkCondition(where string) error {
+	if strings.TrimSpace(where) == "" {
+		return &loop.Error{Field: "where", Problem: "it is empty", Remedy: "write a SQL condition, such as example = 'a17'"}
+	}
+	return nil
+}
+
+// Rows travel from the view as bitmaps, in words of wordRows rows. One query returns the words of about batchRows rows.
+const (
+	wordRows  = 32
+	batchRows = 1 << 20
+)
+
+// addRows adds the rows of a table that match a condition to a command.
+func (c *routes) addRows(ctx context.Context, command *state.Delete, space string, table loop.PartKind, where string) error {
+	parts, err := c.query(ctx, space, table, "SELECT _reference, count(*) FROM %s WHERE %s GROUP BY ALL ORDER BY ALL", where)
+	model := "'' AS _line, '' AS _version"
+	if table == loop.OutcomeParts || table == loop.ScoreParts {
+		model = "model_line AS _line, model_version AS _version"
+	}
+	for err == nil && len(parts) > 0 {
+		first, last := number(parts[0][0]), uint64(0)
+		for rows := uint64(0); len(parts) > 0 && rows < batchRows; parts = parts[1:] {
+			last, rows = number(parts[0][0]), rows+number(parts[0][1])
+		}
+		var found [][]any
+		found, err = c.query(ctx, space, table, fmt.Sprintf(`SELECT _reference, _line, _version, list([_word, _bits] ORDER BY _word) FROM (
+			SELECT _reference, %s, (_row // %d)::BIGINT AS _word, bit_or(1::BIGINT << (_row & %d)::BIGINT) AS _bits
+			FROM (FROM %%s WHERE %%s) WHERE _reference BETWEEN %d AND %d GROUP BY ALL) GROUP BY ALL ORDER BY 1, 2, 3`, model, wordRows, wordRows-1, first, last), where)
+		for _, row := range found {
+			command.Rows = append(command.Rows, state.DeletedRows{Reference: number(row[0]), Model: state.ModelName{Line: text(row[1]), Version: text(row[2])}, Rows: rowsOf(row[3])})
+		}
+	}
+	return err
+}
+
+// rowsOf decodes a list of pairs: the number of a word, and its bits.
+func rowsOf(cell any) state.Indices {
+	var rows []uint64
+	words, _ := cell.([]any)
+	for _, word := range words {
+		if pair, _ := word.([]any); len(pair) == 2 {
+			for set := number(pair[1]); set != 0; set &= set - 1 {
+				rows = append(rows, number(pair[0])*wordRows+uint64(bits.TrailingZeros64(set)))
+			}
+		}
+	}
+	return state.IndicesOf(rows...)
+}
+
+// number and text decode the cells of a query's result.
+func number(cell any) uint64 {
+	digits, _ := cell.(json.Number)
+	n, _ := strconv.ParseUint(string(digits), 10, 64)
+	return n
+}
+
+func text(cell any) string {
+	s, _ := cell.(string)
+	return s
+}

@@ -1,0 +1,401 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/loop"
+)
+
+// DeletionKind says what a deletion removes.
+type DeletionKind string
+
+// The kinds of deletion.
+const (
+	// DeleteDataset deletes one version of the dataset Name, or all.
+	DeleteDataset DeletionKind = "dataset"
+	// DeleteCampaign deletes the campaign Name with its rounds, samples and datasets.
+	DeleteCampaign DeletionKind = "campaign"
+	// DeleteRejected deletes the bytes of the rejected samples that the campaign Name keeps for review.
+	DeleteRejected DeletionKind = "rejected"
+	// DeleteRows deletes outcomes, scores or observations of the space Name.
+	DeleteRows DeletionKind = "rows"
+	// DeleteSamples erases samples from all dataset versions.
+	DeleteSamples DeletionKind = "samples"
+	// DeleteSeal reopens a model version; Name is LINE@VERSION.
+	DeleteSeal DeletionKind = "seal"
+)
+
+// Delete removes data from the state and from all views, and closes the lake's epoch (C35). The bytes stay in the lake
+// until a garbage collection has purged them. The command holds positions, never the deleted values or a user's
+// condition, because the log outlives it. Result: Deleted.
+type Delete struct {
+	// ID identifies the request, so that a retry is a duplicate (C10).
+	ID     string       `cbor:"1,keyasint"`
+	Kind   DeletionKind `cbor:"2,keyasint"`
+	Name   string       `cbor:"3,keyasint,omitempty"`
+	Author string       `cbor:"4,keyasint,omitempty"`
+	Reason string       `cbor:"5,keyasint"`
+	// Version is the dataset version to delete; 0 deletes all.
+	Version int `cbor:"6,keyasint,omitempty"`
+	// Rows are the rows that go with what is deleted. The proposer has looked them up in the view.
+	Rows []DeletedRows `cbor:"7,keyasint,omitempty"`
+	// Samples and Bytes are the number and size of the samples whose bytes go, as the proposer counted them.
+	Samples uint64 `cbor:"8,keyasint,omitempty"`
+	Bytes   uint64 `cbor:"9,keyasint,omitempty"`
+	// Published is [State.PublishedVersions] at the lookup. A later version may hold what the lookup missed.
+	Published int `cbor:"10,keyasint,omitempty"`
+	// Withdraw, Erased, Addresses and Kept describe erased samples: their names, their rows in manifests, their bytes,
+	// and the packs of rejected samples that hold one of them.
+	Withdraw  Revoke         `cbor:"11,keyasint,omitzero"`
+	Erased    []ErasedRows   `cbor:"12,keyasint,omitempty"`
+	Addresses []loop.Address `cbor:"13,keyasint,omitempty"`
+	Kept      []string       `cbor:"14,keyasint,omitempty"`
+}
+
+// DeletedRows are rows of the part that the change Reference added. Outcomes and scores are listed by model version.
+type DeletedRows struct {
+	Reference uint64    `cbor:"1,keyasint"`
+	Rows      Indices   `cbor:"2,keyasint"`
+	Model     ModelName `cbor:"3,keyasint,omitzero"`
+}
+
+// ModelName names a model version.
+type ModelName struct {
+	Line    string `cbor:"1,keyasint"`
+	Version string `cbor:"2,keyasint"`
+}
+
+func (m ModelName) String() string { return m.Line + "@" + m.Version }
+
+// ErasedRows are rows of a version's manifest, counted from 0.
+type ErasedRows struct {
+	Dataset DatasetName `cbor:"1,keyasint"`
+	Rows    Indices     `cbor:"2,keyasint"`
+}
+
+// Deletion is the permanent record of a Delete. Its slices are shared and must not be modified.
+type Deletion struct {
+	// Number counts the deletions from 1. Sequence identifies the catalogue change that ends this one.
+	Number   int          `cbor:"1,keyasint"`
+	Sequence uint64       `cbor:"2,keyasint"`
+	At       int64        `cbor:"3,keyasint"`
+	ID       string       `cbor:"4,keyasint"`
+	Kind     DeletionKind `cbor:"5,keyasint"`
+	Name     string       `cbor:"6,keyasint,omitempty"`
+	Author   string       `cbor:"7,keyasint,omitempty"`
+	Reason   string       `cbor:"8,keyasint"`
+	// Datasets are the versions that were deleted or, for DeleteSamples, that lost samples.
+	Datasets []DatasetName `cbor:"9,keyasint,omitempty"`
+	// Models lost rows or their seal. Evidence lists the keys of the evidence objects that counted those rows.
+	Models   []ModelName `cbor:"10,keyasint,omitempty"`
+	Evidence []string    `cbor:"11,keyasint,omitempty"`
+	Samples  uint64      `cbor:"12,keyasint,omitempty"`
+	Bytes    uint64      `cbor:"13,keyasint,omitempty"`
+	// Rows counts the deleted outcomes, scores and observations.
+	Rows uint64 `cbor:"14,keyasint,omitempty"`
+	// External is set if the data came from outside Hone and may be personal, so that no node may keep a copy.
+	External bool `cbor:"15,keyasint,omitempty"`
+}
+
+// Deleted is the result of Delete.
+type Deleted struct {
+	Deletion
+	Duplicate bool
+}
+
+func (Deleted) event() {}
+
+// Erasure records which samples of a dataset version are gone, and why (C35).
+type Erasure struct {
+	// Deletion is the number of the deletion.
+	Deletion int    `cbor:"1,keyasint"`
+	Reason   string `cbor:"2,keyasint"`
+	// Rows are rows of the manifest, counted from 0.
+	Rows Indices `cbor:"3,keyasint"`
+}
+
+// ErasureOf returns the erasure that removed a row of the manifest, or nil.
+func (v *DatasetVersion) ErasureOf(row uint64) *Erasure {
+	for i := range v.Erasures {
+		if v.Erasures[i].Rows.Contains(row) {
+			return &v.Erasures[i]
+		}
+	}
+	return nil
+}
+
+// Erased returns the number of the version's samples that are erased. They also count as revoked.
+func (v *DatasetVersion) Erased() (n uint64) {
+	for i := range v.Erasures {
+		n += v.Erasures[i].Rows.Count()
+	}
+	return n
+}
+
+func (s *State) delete(c *Delete) Event {
+	if d, ok := s.DeletionByID(c.ID); ok {
+		return Deleted{Deletion: d, Duplicate: true}
+	}
+	d, r := s.CheckDelete(c)
+	if r != nil {
+		return *r
+	}
+	if c.Kind == DeleteSamples { // the last step that can fail
+		withdraw := Revoke{Samples: c.Withdraw.Samples, Imported: c.Withdraw.Imported, Revise: true}
+		if r, refused := s.revoke(&withdraw).(Refused); refused {
+			return r
+		}
+	}
+	s.voidRows(c.Rows)
+	change := loop.Deleted{Outcomes: len(d.Models) > 0}
+	switch c.Kind {
+	case DeleteDataset:
+		s.removeVersions(d.Datasets)
+	case DeleteCampaign:
+		s.removeVersions(d.Datasets)
+		s.removeCampaign(c.Name)
+		change.Campaign = c.Name
+	case DeleteRejected:
+		s.dropKept(c.Name, func(string) bool { return true })
+	case DeleteSamples:
+		s.erase(c, &d)
+	case DeleteSeal:
+		s.unseal(d.Models[0])
+	case DeleteRows:
+	}
+	// Equal bytes that are put from now on get other keys, which this deletion does not affect.
+	s.epoch++
+	d.Sequence = s.add(loop.Change{Deleted: &change})
+	s.retention.record(d)
+	return Deleted{Deletion: d}
+}
+
+// CheckDelete validates a command without applying it, and returns the record that it would leave.
+func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
+	d = Deletion{Number: len(s.retention.deletions) + 1, At: s.last, ID: c.ID, Kind: c.Kind, Name: c.Name, Author: c.Author, Reason: c.Reason, Samples: c.Samples, Bytes: c.Bytes}
+	switch r := checkAuthorAndReason(c.Author, c.Reason); {
+	case r != nil:
+		return d, r
+	case c.ID == "" || len(c.ID) > maxVersionLength:
+		return d, refused(Invalid, "id", "%d bytes; 1 to %d are allowed", len(c.ID), maxVersionLength)
+	case strings.TrimSpace(c.Reason) == "":
+		return d, refused(Invalid, "reason", "a deletion needs a reason").remedy("say why, without naming a person: the reason is kept")
+	}
+	samples, r := s.checkRows(c.Rows, &d)
+	if r != nil {
+		return d, r
+	}
+	switch c.Kind {
+	case DeleteDataset:
+		r = s.checkDeleteDataset(c, &d)
+	case DeleteCampaign:
+		if r = s.checkDeleteCampaign(c.Name, &d); r != nil {
+			return d, r
+		}
+		if campaign, _ := s.Campaign(c.Name); samples != campaign.Total.Committed {
+			r = refused(Stale, "rows", "%d rows, but campaign %q has %d samples", samples, c.Name, campaign.Total.Committed)
+		}
+	case DeleteRejected:
+		if _, ok := s.Campaign(c.Name); !ok {
+			return d, s.NoCampaign(c.Name)
+		}
+		kept := s.campaigns[c.Name].review.keptTotal()
+		d.Samples, d.Bytes = uint64(kept.Samples), uint64(kept.Bytes)
+	case DeleteRows:
+		d.External = true
+	case DeleteSamples:
+		r = s.checkErase(c, &d)
+	case DeleteSeal:
+		r = s.checkUnseal(c.Name, &d)
+	default:
+		r = refused(Invalid, "kind", "%q is not a kind of deletion", c.Kind)
+	}
+	return d, r
+}
+
+// checkRows counts the rows to delete into d, and returns how many of them are samples.
+func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Refused) {
+	type counter struct {
+		ModelName
+		scores bool
+	}
+	counts, seen := map[counter]uint64{}, map[uint64]*set{}
+	for i := range all {
+		x, field := &all[i], "rows["+strconv.Itoa(i)+"]"
+		change, ok := s.find(x.Reference)
+		if !ok || partOf(change) == nil {
+			return 0, refused(Stale, field, "change %d is not a part of the catalogue", x.Reference)
+		}
+		if seen[x.Reference] == nil {
+			seen[x.Reference] = new(set)
+		}
+		part, n := partOf(change), x.Rows.Count()
+		if n == 0 || x.Rows.set.end() > uint64(part.Object.Rows) || seen[x.Reference].common(&x.Rows.set) > 0 {
+			return 0, refused(Invalid, field, "the rows are missing, repeated, or not in the part")
+		}
+		seen[x.Reference].merge(&x.Rows.set)
+		if void := s.void[x.Reference]; void != nil && void.Intersects(x.Rows.set.bitmap()) {
+			return 0, refused(Stale, field, "some of the rows are void by now")
+		}
+		switch part.Kind {
+		case loop.SampleParts:
+			samples += n
+		case loop.ObservationParts:
+			d.Rows += n
+		case loop.OutcomeParts, loop.ScoreParts:
+			of := counter{x.Model, part.Kind == loop.ScoreParts}
+			v, _ := s.Model(x.Model.Line, x.Model.Version)
+			if counts[of] += n; counts[of] > *v.count(of.scores) {
+				return 0, refused(Invalid, field, "%s has only %d %s", x.Model, *v.count(of.scores), part.Kind)
+			}
+			if d.Rows += n; !slices.Contains(d.Models, x.Model) {
+				d.Models = append(d.Models, x.Model)
+			}
+		default: // verdicts
+		}
+	}
+	slices.SortFunc(d.Models, func(a, b ModelName) int { return cmp.Compare(a.String(), b.String()) })
+	d.Evidence = s.evidenceOf(d.Models)
+	return samples, nil
+}
+
+// evidenceOf returns the keys of the evidence objects that count outcomes of the model versions, sorted.
+func (s *State) evidenceOf(models []ModelName) (keys []string) {
+	note := func(key string, counted []loop.EvidenceModel) {
+		if key != "" && s.References(key) && countsAny(counted, models) {
+			keys = append(keys, key)
+		}
+	}
+	for _, c := range s.campaigns {
+		for _, r := range c.rounds {
+			note(r.decided.EvidenceKey, r.decided.Models)
+		}
+		for i := range c.proposals {
+			note(c.proposals[i].EvidenceKey, c.proposals[i].Models)
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+func countsAny(counted []loop.EvidenceModel, models []ModelName) bool {
+	return slices.ContainsFunc(counted, func(m loop.EvidenceModel) bool { return slices.Contains(models, ModelName{m.ModelLine, m.Version}) })
+}
+
+// voidRows voids rows that checkRows has accepted.
+func (s *State) voidRows(all []DeletedRows) {
+	byPart := map[uint64]*set{}
+	for i := range all {
+		x := &all[i]
+		change, _ := s.find(x.Reference)
+		if kind := partOf(change).Kind; kind == loop.OutcomeParts || kind == loop.ScoreParts {
+			*s.ownVersion(x.Model.Line, x.Model.Version).count(kind == loop.ScoreParts) -= x.Rows.Count()
+		}
+		if byPart[x.Reference] == nil {
+			byPart[x.Reference] = new(set)
+		}
+		byPart[x.Reference].merge(&x.Rows.set)
+	}
+	var emptied []uint64
+	for _, reference := range slices.Sorted(maps.Keys(byPart)) {
+		rows := byPart[reference].bitmap()
+		if change, _ := s.find(reference); rows.GetCardinality() >= s.liveRows(change) {
+			emptied = append(emptied, reference) // a list of its rows might be huge
+		} else {
+			s.add(loop.Change{Void: &loop.Void{Reference: reference, Rows: rows.ToArray()}})
+		}
+	}
+	s.dropParts(emptied)
+}
+
+func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
+	if c.Published != s.PublishedVersions() {
+		return refused(Stale, "published", "a dataset version was published meanwhile")
+	}
+	for i, x := range c.Erased {
+		v, ok := s.Dataset(x.Dataset.Name, x.Dataset.Version)
+		if !ok || slices.ContainsFunc(v.Erasures, func(e Erasure) bool { return e.Rows.set.common(&x.Rows.set) > 0 }) {
+			return refused(Stale, "erased", "%s was deleted or erased meanwhile", x.Dataset)
+		}
+		if v.Version != x.Dataset.Version || x.Rows.Count() == 0 || x.Rows.set.end() > v.Samples || i > 0 && compareDatasets(c.Erased[i-1].Dataset, x.Dataset) >= 0 {
+			return refused(Invalid, "erased", "%s is out of order, or has no such rows", x.Dataset)
+		}
+		d.Datasets = append(d.Datasets, x.Dataset)
+	}
+	for _, a := range c.Addresses {
+		if _, r := s.finalKey("addresses", a.Key); r != nil {
+			return r
+		}
+	}
+	d.External = true
+	return nil
+}
+
+// erase records erased samples in their versions, and schedules their packs for rewriting.
+func (s *State) erase(c *Delete, d *Deletion) {
+	for _, x := range c.Erased {
+		versions := slices.Clone(s.datasets[x.Dataset.Name]) // copy-on-write, as in advise
+		i := slices.IndexFunc(versions, func(v *DatasetVersion) bool { return v.Version == x.Dataset.Version })
+		own := *versions[i]
+		own.Erasures = append(slices.Clip(own.Erasures), Erasure{d.Number, c.Reason, x.Rows})
+		versions[i], s.datasets[x.Dataset.Name] = &own, versions
+	}
+	for _, a := range c.Addresses {
+		a.Key = s.Forwarded(a.Key)
+		if pending := s.retention.erasing[a.Key]; !slices.Contains(pending, a) {
+			s.retention.erasing[a.Key] = append(slices.Clip(pending), a)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
+		s.dropKept(name, func(key string) bool { return slices.Contains(c.Kept, key) })
+	}
+}
+
+func (s *State) checkUnseal(name string, d *Deletion) *Refused {
+	line, version, _ := strings.Cut(name, "@")
+	switch v, ok := s.Model(line, version); {
+	case !ok:
+		return refused(NotFound, "model", "there is no model version %s", name)
+	case !v.Sealed:
+		return refused(Conflict, "model", "%s is not sealed", name)
+	}
+	d.Models = []ModelName{{line, version}}
+	for _, campaign := range slices.Sorted(maps.Keys(s.campaigns)) {
+		for n, r := range s.campaigns[campaign].rounds {
+			if countsAny(r.decided.Models, d.Models) {
+				return refused(Conflict, "model", "round %d of campaign %q was decided from %s", n+1, campaign, name).
+					remedy("post the outcomes as another version, and seal that")
+			}
+		}
+	}
+	return nil
+}
+
+func (s *State) unseal(m ModelName) {
+	v := s.ownVersion(m.Line, m.Version)
+	v.Sealed, v.At, v.Sequence, v.Partial = false, 0, 0, nil
+	line := s.models[m.Line]
+	line.sealed = slices.DeleteFunc(line.sealed, func(i int) bool { return i == line.at[m.Version] })
+}
+
+// checkEvidence rejects a round whose evidence was read before one of its model versions lost rows or its seal.
+func (s *State) checkEvidence(o *OpenRound) *Refused {
+	for i := range s.retention.deletions {
+		d := &s.retention.deletions[i]
+		if !countsAny(o.Models, d.Models) {
+			continue
+		}
+		v, _ := s.Model(d.Models[0].Line, d.Models[0].Version)
+		if d.Kind == DeleteSeal && (!v.Sealed || o.Sequence < max(d.Sequence, v.Sequence)) {
+			return refused(Stale, "models", "the seal of %s was taken back", d.Name)
+		}
+		if o.Sequence < d.Sequence {
+			return refused(Stale, "sequence", "outcomes in its evidence were deleted")
+		}
+	}
+	return nil
+}

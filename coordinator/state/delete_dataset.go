@@ -1,0 +1,179 @@
+package state
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"hone/loop"
+)
+
+func (s *State) checkDeleteDataset(c *Delete, d *Deletion) *Refused {
+	var doomed []*DatasetVersion
+	for _, v := range s.datasets[c.Name] {
+		if c.Version == 0 || v.Version == c.Version {
+			doomed, d.External = append(doomed, v), v.Import != nil
+		}
+	}
+	if len(doomed) == 0 {
+		return s.NoDataset(c.Name, c.Version)
+	}
+	if c.Version != 0 {
+		d.Name = DatasetName{c.Name, c.Version}.String()
+	}
+	if r := s.checkUnused(doomed, "", d); r != nil {
+		return r
+	}
+	// The leader would publish the last round's version again.
+	last := doomed[len(doomed)-1]
+	if of := s.campaigns[last.Campaign]; of != nil && isRoundSet(last) && last.Version == len(of.rounds) {
+		return refused(Conflict, "dataset", "%s@%d is the last version of campaign %q, whose samples it holds", last.Name, last.Version, last.Campaign).
+			remedy("delete the campaign with all its samples: hone campaign delete " + last.Campaign)
+	}
+	if c.Version == 0 && c.Published != s.PublishedVersions() {
+		return refused(Stale, "published", "a dataset version was published meanwhile")
+	}
+	return nil
+}
+
+// isRoundSet reports whether a round of the version's campaign published it.
+func isRoundSet(v *DatasetVersion) bool {
+	return v.Campaign != "" && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign))
+}
+
+// finished reports whether the leader has no samples left to generate or check for the campaign.
+func (c *campaign) finished() bool {
+	if now := c.state(); now == Running || now == Paused || c.deduplication.Due() {
+		return false
+	}
+	return !slices.ContainsFunc(c.rounds, func(r *round) bool {
+		return slices.ContainsFunc(r.components, func(k *component) bool { return !k.terminal() })
+	})
+}
+
+func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
+	c := s.campaigns[name]
+	switch {
+	case c == nil || c.deleted:
+		return s.NoCampaign(name)
+	case c.state() == Closed && !c.finished():
+		return refused(Conflict, "campaign", "campaign %q is closed, but workers may still deliver its samples", name).remedy("try again in a moment")
+	case !c.finished():
+		return refused(Conflict, "campaign", "campaign %q is %s", name, c.state()).remedy("close it first: hone campaign close " + name)
+	}
+	var own []*DatasetVersion
+	var subsets []string
+	for _, set := range s.Datasets() {
+		switch versions := s.datasets[set]; {
+		case versions[0].Campaign != name:
+		case slices.Contains([]string{name, RevisedSet(name), loop.EvaluationSet(name), RevisedSet(loop.EvaluationSet(name))}, set):
+			own = append(own, versions...)
+		default:
+			subsets = append(subsets, set)
+		}
+	}
+	if len(subsets) > 0 {
+		return refused(Conflict, "campaign", "the samples of campaign %q are also in dataset %s", name, strings.Join(subsets, ", ")).
+			remedy("delete that first: hone dataset delete " + subsets[0])
+	}
+	return s.checkUnused(own, name, d)
+}
+
+// checkUnused lists the versions in d, and rejects their deletion if anything but the campaign except uses one.
+func (s *State) checkUnused(versions []*DatasetVersion, except string, d *Deletion) *Refused {
+	var uses []string
+	named := map[string]bool{}
+	for _, v := range slices.Backward(versions) {
+		d.Datasets = append(d.Datasets, DatasetName{v.Name, v.Version})
+		for _, user := range s.usersOf(v, except) {
+			if !named[user] {
+				named[user], uses = true, append(uses, fmt.Sprintf("%s@%d is used by %s", v.Name, v.Version, user))
+			}
+		}
+	}
+	slices.Reverse(d.Datasets)
+	if len(uses) > 0 {
+		return refused(Conflict, "dataset", "%s", strings.Join(uses, "; ")).remedy("first close such a campaign, or delete such a mixture")
+	}
+	return nil
+}
+
+// usersOf describes the mixtures and the unfinished campaigns that need a version.
+func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
+	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
+		c := s.campaigns[name]
+		use := func(how string) {
+			if name != except && !c.finished() {
+				users = append(users, fmt.Sprintf("the %s campaign %s (%s)", c.state(), name, how))
+			}
+		}
+		if v.Campaign == name && isRoundSet(v) {
+			use("it publishes the dataset")
+		}
+		for _, gate := range slices.Sorted(maps.Keys(c.loop.GateSetups)) {
+			if slices.ContainsFunc(slices.Collect(maps.Values(c.loop.GateSetups[gate].References)), func(r loop.Reference) bool { return r.Dataset == v.Name && r.Version == v.Version }) {
+				use("a reference of its gate " + gate)
+			}
+		}
+		if latest, _ := s.Dataset(v.Name, 0); latest.Version == v.Version && slices.ContainsFunc(c.loop.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet == v.Name }) {
+			use("its evaluation set")
+		}
+	}
+	for _, name := range s.Datasets() {
+		for _, mixture := range s.datasets[name] {
+			if slices.ContainsFunc(mixture.Sources, func(m Mixed) bool { return m.Dataset == v.Name && m.Version == v.Version }) {
+				users = append(users, fmt.Sprintf("the mixture %s@%d", name, mixture.Version))
+			}
+		}
+	}
+	return users
+}
+
+func (s *State) removeVersions(names []DatasetName) {
+	for _, name := range names {
+		versions := s.datasets[name.Name]
+		i := slices.IndexFunc(versions, func(v *DatasetVersion) bool { return v.Version == name.Version })
+		for _, key := range append([]string{versions[i].Manifest.Key, versions[i].Addresses.Key}, versions[i].Packs...) {
+			s.unreference(key)
+		}
+		if s.datasets[name.Name] = slices.Delete(slices.Clone(versions), i, i+1); len(versions) == 1 {
+			delete(s.datasets, name.Name)
+		}
+	}
+}
+
+// removeCampaign leaves a closed campaign without rounds, which no list shows. It keeps the name taken, makes late
+// deliveries count as closed, and still meters their cost (C14).
+func (s *State) removeCampaign(name string) {
+	s.dropKept(name, func(string) bool { return true })
+	c := s.ownCampaign(name)
+	for i := range c.proposals {
+		if key := c.proposals[i].EvidenceKey; key != "" {
+			s.unreference(key)
+		}
+	}
+	s.removeChanges(func(change *loop.Change) bool {
+		own := change.Round != nil && change.Round.Round.Campaign == name
+		if own && change.Round.EvidenceKey != "" {
+			s.unreference(change.Round.EvidenceKey)
+		}
+		return own
+	})
+	c.rounds, c.proposals, c.review, c.streak, c.deduplication = nil, nil, reviewing{}, rejectionStreak{}, Deduplication{}
+	c.steered, c.deleted = Steered{To: Closed, At: s.last, Answers: c.steered.Answers + 1}, true
+}
+
+// dropKept releases some of a campaign's packs of rejected samples.
+func (s *State) dropKept(campaign string, drop func(key string) bool) {
+	if !slices.ContainsFunc(s.campaigns[campaign].review.kept, func(pack loop.Object) bool { return drop(pack.Key) }) {
+		return
+	}
+	review := &s.ownCampaign(campaign).review
+	review.kept = slices.DeleteFunc(slices.Clone(review.kept), func(pack loop.Object) bool {
+		if drop(pack.Key) {
+			s.unreference(pack.Key)
+		}
+		return drop(pack.Key)
+	})
+}

@@ -1,0 +1,311 @@
+package state
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"hone/loop"
+)
+
+// retention holds the deletions, and what garbage collection has done or must still do for them (C35).
+type retention struct {
+	// deletions only grows, so snapshots share it. The first purged of them have left the lake.
+	deletions []Deletion
+	purged    int
+	// rebuilt is the sequence of the last purge of external data. Views and caches that are older hold copies of it.
+	rebuilt uint64
+	// erasing holds, by pack, the samples that must still be overwritten. forwarded maps the key of a rewritten pack to
+	// that of its successor, in which the other samples have the same offsets.
+	erasing   map[string][]loop.Address
+	forwarded map[string]string
+	// evidence is derived: the keys of the evidence objects that deletions have released.
+	evidence map[string]bool
+}
+
+func newRetention() retention {
+	return retention{erasing: map[string][]loop.Address{}, forwarded: map[string]string{}, evidence: map[string]bool{}}
+}
+
+func (r *retention) frozen() retention {
+	return retention{r.deletions, r.purged, r.rebuilt, maps.Clone(r.erasing), maps.Clone(r.forwarded), nil}
+}
+
+func (r *retention) record(d Deletion) {
+	r.deletions = append(r.deletions, d)
+	for _, key := range d.Evidence {
+		r.evidence[key] = true
+	}
+}
+
+// releases reports whether a deletion has doomed an object, although rounds or versions may still name its key.
+func (r *retention) releases(key string) bool {
+	return r.evidence[key] || r.forwarded[key] != "" || r.erasing[key] != nil
+}
+
+// Purge records a step in removing deleted data from the lake (C35). Without Pack, it drops the parts that have no
+// live row. The command is idempotent. Result: Purged.
+type Purge struct {
+	// Pack was rewritten as Rewritten, with the first Erased of its erased samples overwritten. Rewritten is empty if
+	// the pack no longer exists.
+	Pack      string `cbor:"1,keyasint,omitempty"`
+	Rewritten string `cbor:"2,keyasint,omitempty"`
+	Erased    int    `cbor:"3,keyasint,omitempty"`
+	// Through, if not 0, states that the lake holds nothing more of the deletions up to that number.
+	Through int `cbor:"4,keyasint,omitempty"`
+}
+
+// Purged is the result of Purge.
+type Purged struct{}
+
+func (Purged) event() {}
+
+func (s *State) purge(c *Purge) Event {
+	r := &s.retention
+	if c.Pack != "" {
+		return s.forward(c)
+	}
+	if c.Through > len(r.deletions) {
+		return *refused(Invalid, "through", "there is no deletion %d", c.Through)
+	}
+	var empty []uint64
+	for _, reference := range slices.Sorted(maps.Keys(s.void)) {
+		if change, ok := s.find(reference); ok && s.liveRows(change) == 0 {
+			empty = append(empty, reference)
+		}
+	}
+	s.dropParts(empty)
+	if c.Through <= r.purged {
+		return Purged{}
+	}
+	if slices.ContainsFunc(r.deletions[r.purged:c.Through], func(d Deletion) bool { return d.External }) {
+		// Every view now starts again from the first change, and so needs no notice of what is gone.
+		s.removeChanges(func(change *loop.Change) bool { return change.Deleted != nil })
+		r.rebuilt = s.add(loop.Change{Deleted: &loop.Deleted{}})
+	}
+	r.purged = c.Through
+	return Purged{}
+}
+
+// forward replaces a pack that has erased samples.
+func (s *State) forward(c *Purge) Event {
+	r := &s.retention
+	switch pending := r.erasing[c.Pack]; {
+	case pending == nil:
+		return Purged{}
+	case len(pending) != c.Erased:
+		return *refused(Stale, "erased", "%d samples of %s are erased by now, not %d", len(pending), c.Pack, c.Erased)
+	}
+	if c.Rewritten != "" {
+		// A pack with erased samples belongs to a closed epoch, so forwarding has no cycles.
+		if epoch, refusal := s.finalKey("rewritten", c.Rewritten); refusal != nil {
+			return *refusal
+		} else if epoch < s.epoch {
+			return *refused(EpochClosed, "rewritten", "%q is of epoch %d, which is closed", c.Rewritten, epoch)
+		}
+		r.forwarded[c.Pack] = c.Rewritten
+	}
+	delete(r.erasing, c.Pack)
+	return Purged{}
+}
+
+// liveRows returns the number of rows that count in the part of a change.
+func (s *State) liveRows(c *loop.Change) uint64 {
+	rows := uint64(partOf(c).Object.Rows)
+	if void := s.void[c.Sequence]; void != nil {
+		rows -= void.GetCardinality()
+	}
+	return rows
+}
+
+// dropParts removes parts from the catalogue, and tells the views that have loaded them.
+func (s *State) dropParts(references []uint64) {
+	gone := make(map[uint64]bool, len(references))
+	for _, reference := range references {
+		change, _ := s.find(reference)
+		delete(s.void, reference)
+		part := s.added(change)
+		gone[reference] = true
+		s.unreference(part.Part.Object.Key)
+		s.add(loop.Change{Deleted: &loop.Deleted{Kind: part.Part.Kind, Space: part.Part.Space, First: part.First, Last: part.Last}})
+	}
+	if len(gone) > 0 {
+		s.removeChanges(func(c *loop.Change) bool { return gone[c.Sequence] || c.Void != nil && gone[c.Void.Reference] })
+	}
+}
+
+// Deletions returns all deletions, oldest first, and how many of them are purged from the lake. The slice must not be
+// modified.
+func (s *State) Deletions() (all []Deletion, purged int) {
+	return slices.Clip(s.retention.deletions), s.retention.purged
+}
+
+// DeletionByID returns the deletion that a request has made.
+func (s *State) DeletionByID(id string) (Deletion, bool) {
+	for i := range s.retention.deletions {
+		if d := &s.retention.deletions[i]; d.ID == id {
+			return *d, true
+		}
+	}
+	return Deletion{}, false
+}
+
+// LastPurge returns the sequence of the last purge of external data, or 0. A node must discard the views and caches
+// that it built before.
+func (s *State) LastPurge() uint64 { return s.retention.rebuilt }
+
+// Erasing returns, for each pack that must be rewritten, its erased samples. The slices must not be modified.
+func (s *State) Erasing() map[string][]loop.Address { return maps.Clone(s.retention.erasing) }
+
+// Forwarded returns the key under which a pack's samples are stored now. Any other key is returned unchanged.
+func (s *State) Forwarded(key string) string {
+	for s.retention.forwarded[key] != "" {
+		key = s.retention.forwarded[key]
+	}
+	return key
+}
+
+// EvidenceDeleted reports whether an evidence object was released because it counted deleted rows.
+func (s *State) EvidenceDeleted(key string) bool { return s.retention.evidence[key] }
+
+// deletedVersions calls each with every deleted dataset version, oldest deletion first.
+func (s *State) deletedVersions(each func(DatasetName, *Deletion)) {
+	for i := range s.retention.deletions {
+		if d := &s.retention.deletions[i]; d.Kind != DeleteSamples {
+			for _, name := range d.Datasets {
+				each(name, d)
+			}
+		}
+	}
+}
+
+// PublishedVersions counts the versions of all datasets, including deleted ones.
+func (s *State) PublishedVersions() (n int) {
+	for _, versions := range s.datasets {
+		n += len(versions)
+	}
+	s.deletedVersions(func(DatasetName, *Deletion) { n++ })
+	return n
+}
+
+// LastVersion returns a dataset's highest version number, or 0. It includes deleted versions, whose numbers are never
+// used again (I8).
+func (s *State) LastVersion(name string) int {
+	latest, _ := s.Dataset(name, 0)
+	last := latest.Version
+	s.deletedVersions(func(v DatasetName, _ *Deletion) {
+		if v.Name == name {
+			last = max(last, v.Version)
+		}
+	})
+	return last
+}
+
+// LastVersion is like [State.LastVersion].
+func (f *Frozen) LastVersion(name string) int { return f.state.LastVersion(name) }
+
+// DeletionOf returns the deletion that removed a dataset version or, for version 0, any version of the dataset. It
+// returns nil if there is none.
+func (s *State) DeletionOf(name string, version int) (found *Deletion) {
+	s.deletedVersions(func(v DatasetName, d *Deletion) {
+		if v.Name == name && (version == 0 || v.Version == version) {
+			found = d
+		}
+	})
+	return found
+}
+
+// NoDataset returns the error for a dataset version that is missing or deleted.
+func (s *State) NoDataset(name string, version int) *Refused {
+	what := name
+	if version != 0 {
+		what = DatasetName{name, version}.String()
+	}
+	if d := s.DeletionOf(name, version); d != nil {
+		return refused(NotFound, "dataset", "dataset %s was deleted%s", what, d.why())
+	}
+	return refused(NotFound, "dataset", "there is no dataset %s", what)
+}
+
+// NoCampaign returns the error for a campaign that is missing or deleted.
+func (s *State) NoCampaign(name string) *Refused {
+	for i := range s.retention.deletions {
+		if d := &s.retention.deletions[i]; d.Kind == DeleteCampaign && d.Name == name {
+			return refused(NotFound, "campaign", "campaign %q was deleted%s", name, d.why())
+		}
+	}
+	return refused(NotFound, "campaign", "there is no campaign %q", name)
+}
+
+func (d *Deletion) why() string {
+	if d.Author == "" {
+		return ": " + d.Reason
+	}
+	return " by " + d.Author + ": " + d.Reason
+}
+
+// retentionRecord is the stored form of retention. It follows the records of the deletions.
+type retentionRecord struct {
+	Purged    int               `cbor:"1,keyasint,omitempty"`
+	Rebuilt   uint64            `cbor:"2,keyasint,omitempty"`
+	Erasing   []loop.Address    `cbor:"3,keyasint,omitempty"`
+	Forwarded []forwardedRecord `cbor:"4,keyasint,omitempty"`
+}
+
+type forwardedRecord struct {
+	From string `cbor:"1,keyasint"`
+	To   string `cbor:"2,keyasint"`
+}
+
+func (e *emitter) retention(r *retention) {
+	if len(r.deletions) == 0 {
+		return
+	}
+	for i := range r.deletions {
+		e.put(&record{Deletion: &r.deletions[i]})
+	}
+	stored := &retentionRecord{Purged: r.purged, Rebuilt: r.rebuilt}
+	for _, pack := range slices.Sorted(maps.Keys(r.erasing)) {
+		stored.Erasing = append(stored.Erasing, r.erasing[pack]...)
+	}
+	for _, pack := range slices.Sorted(maps.Keys(r.forwarded)) {
+		stored.Forwarded = append(stored.Forwarded, forwardedRecord{pack, r.forwarded[pack]})
+	}
+	e.put(&record{Retention: stored})
+}
+
+func (b *builder) addDeletion(d *Deletion) error {
+	if d.Number != len(b.s.retention.deletions)+1 {
+		return errOrder
+	}
+	if c := b.s.campaigns[d.Name]; d.Kind == DeleteCampaign {
+		if c == nil || len(c.rounds) > 0 {
+			return fmt.Errorf("the deleted campaign %q is missing, or has rounds", d.Name)
+		}
+		c.deleted = true
+	}
+	b.s.retention.record(*d)
+	return nil
+}
+
+func (b *builder) addRetention(stored *retentionRecord) error {
+	r := &b.s.retention
+	if stored.Purged < 0 || stored.Purged > len(r.deletions) {
+		return errOrder
+	}
+	r.purged, r.rebuilt = stored.Purged, stored.Rebuilt
+	for _, a := range stored.Erasing {
+		r.erasing[a.Key] = append(r.erasing[a.Key], a)
+	}
+	for _, f := range stored.Forwarded {
+		from, badFrom := b.s.finalKey("from", f.From)
+		to, badTo := b.s.finalKey("to", f.To)
+		if cmp.Or(badFrom, badTo) != nil || to <= from {
+			return errors.New("a pack is not forwarded to a later epoch")
+		}
+		r.forwarded[f.From] = f.To
+	}
+	return nil
+}

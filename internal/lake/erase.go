@@ -1,0 +1,92 @@
+package lake
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strconv"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"hone/loop"
+)
+
+// tarBlock is the size of a tar header.
+const tarBlock = 512
+
+// Erase stores a copy of a pack without some of its samples (C35). Each is replaced by a file of zeros, named
+// erased-OFFSET.zeros, of the same size, so that the copy is a valid tar and the other samples keep their offsets.
+func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error) {
+	from, err := l.verified(ctx, pack)
+	if err != nil {
+		return loop.Object{}, fmt.Errorf("lake: erase from %s: %w", pack, err)
+	}
+	defer from.Close()
+	samples = slices.SortedFunc(slices.Values(samples), func(a, b loop.Address) int { return cmp.Compare(a.Offset, b.Offset) })
+	return l.Put(ctx, Pack, epoch, 0, func(to io.Writer) error {
+		at := int64(0)
+		for _, s := range samples {
+			if s.Offset < at || s.Length < tarBlock || s.Length > loop.MaxSampleBytes || s.Offset%tarBlock != 0 || s.Length%tarBlock != 0 {
+				return fmt.Errorf("bytes %d+%d of %s are not a sample", s.Offset, s.Length, pack)
+			}
+			if _, err := io.CopyN(to, from, s.Offset-at); err != nil {
+				return err
+			}
+			if _, err := io.CopyN(io.Discard, from, s.Length); err != nil {
+				return err
+			}
+			entry := tar.NewWriter(to) // not closed, which would end the archive
+			if err := entry.WriteHeader(&tar.Header{Name: fmt.Sprintf("erased-%d.zeros", s.Offset), Size: s.Length - tarBlock, Mode: 0o644, Format: tar.FormatUSTAR}); err != nil {
+				return err
+			}
+			if _, err := entry.Write(make([]byte, s.Length-tarBlock)); err != nil {
+				return err
+			}
+			at = s.Offset + s.Length
+		}
+		_, err := io.Copy(to, from)
+		return err
+	})
+}
+
+// Forward sets the function that returns the current key of a pack that Erase may have replaced. ReadRange follows it,
+// and Merge writes it into the rows of samples. Call Forward before the lake is used concurrently.
+func (l *Lake) Forward(current func(key string) string) { l.forwarded = current }
+
+// forwardPacks returns a column of pack keys with each replaced by the current one.
+func forwardPacks(keys *array.String, forwarded func(string) string) arrow.Array {
+	b := array.NewStringBuilder(memory.DefaultAllocator)
+	defer b.Release()
+	var last, current string
+	for i := range keys.Len() {
+		if key := keys.Value(i); key != last {
+			last, current = key, forwarded(key)
+		}
+		b.Append(current)
+	}
+	return b.NewArray()
+}
+
+// purgedPath is the file in which a bucket's cache records the last purge that it has followed.
+const purgedPath = "purged"
+
+// PurgeCache empties the local cache of a bucket, unless it has done so for this purge before (C35).
+func (l *Lake) PurgeCache(purge uint64) error {
+	b, ok := l.store.(*bucket)
+	if !ok || purge == 0 {
+		return nil
+	}
+	text := strconv.FormatUint(purge, 10)
+	last, err := l.root.ReadFile(purgedPath)
+	if err = ignoring(err, fs.ErrNotExist); err != nil || string(last) == text {
+		return err
+	}
+	b.cache.clear()
+	return l.root.WriteFile(purgedPath, []byte(text), 0o644)
+}
