@@ -82,7 +82,11 @@ async function post(form, submitter) {
 
 // showError explains in a form why it was not accepted.
 export function showError(form, text) {
-  const error = Object.assign(document.createElement("p"), { id: `error-${Date.now()}`, className: "notice bad error lines", role: "alert" });
+  const error = Object.assign(document.createElement("p"), {
+    id: `error-${Date.now()}`,
+    className: "notice bad error lines",
+    role: "alert",
+  });
   error.dataset.client = "";
   error.textContent = text[0].toUpperCase() + text.slice(1);
   form.append(error);

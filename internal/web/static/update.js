@@ -69,7 +69,14 @@ function isEdited(node) {
   if (!node.matches?.("textarea, select, input:not([type=hidden])")) return false;
   if (node.matches("[type=checkbox], [type=radio]")) return node.checked !== node.defaultChecked;
   if (node === document.activeElement) return true;
-  if (node.matches("select")) return node.selectedIndex !== Math.max(0, [...node.options].findIndex((o) => o.defaultSelected));
+  if (node.matches("select"))
+    return (
+      node.selectedIndex !==
+      Math.max(
+        0,
+        [...node.options].findIndex((o) => o.defaultSelected),
+      )
+    );
   return node.value !== node.defaultValue;
 }
 

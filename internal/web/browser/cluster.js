@@ -1,0 +1,138 @@
+// Real hone processes for the browser tests, on loopback, in a temporary directory.
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+
+export const fixtures = fileURLToPath(new URL("fixtures", import.meta.url));
+
+// patience bounds every wait, in milliseconds. It is generous, because CI machines are busy.
+export const patience = 60_000;
+
+// until returns the first truthy result of check, and treats an exception as "not yet".
+export async function until(what, check) {
+  let failure;
+  for (const end = Date.now() + patience; Date.now() < end; await setTimeout(100)) {
+    try {
+      const result = await check();
+      if (result) return result;
+    } catch (error) {
+      failure = error;
+    }
+  }
+  throw new Error(`timed out waiting until ${what}`, { cause: failure });
+}
+
+async function freeAddress() {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address();
+  await promisify(server.close.bind(server))();
+  return `127.0.0.1:${port}`;
+}
+
+export class Cluster {
+  dir = mkdtempSync(join(tmpdir(), "hone-browser-"));
+  // nodes are { name, url, process }.
+  nodes = [];
+  // environment is that of every process, without the user's own settings.
+  environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("HONE_")));
+  #children = [];
+
+  // start starts servers with the given flags, and waits until all are voters.
+  static async start({ nodes = 1, flags = [] } = {}) {
+    const cluster = new Cluster();
+    process.on("exit", () => cluster.#kill());
+    for (let i = 1; i <= nodes; i++) await cluster.#serve(`n${i}`, nodes > 1, flags);
+    cluster.environment.HONE_SERVER = cluster.nodes.map((node) => node.url).join();
+    if (flags.includes("--secure")) cluster.environment.HONE_TOKEN = readFileSync(join(cluster.dir, "n1", "operator.token"), "utf8").trim();
+    for (const node of cluster.nodes.slice(1)) await until(`${node.name} votes`, () => cluster.hone("cluster", "add", node.name));
+    return cluster;
+  }
+
+  async #serve(name, clustered, flags) {
+    const args = ["serve", "--data", name, "--lake", "lake", "--listen", await freeAddress(), ...flags];
+    if (clustered) args.push("--node", name, "--peer-listen", await freeAddress());
+    if (this.nodes.length) args.push("--join", new URL(this.url).host);
+    const process = this.spawn(args);
+    const [, url] = await process.prints(/hone serves (http[^,\s]+)/);
+    this.nodes.push({ name, url, process });
+  }
+
+  get url() {
+    return this.nodes[0].url;
+  }
+
+  // spawn starts a command that runs until the cluster stops. prints waits for its output to match a pattern.
+  spawn(args, environment = {}) {
+    const child = spawn(process.env.HONE_BINARY, args, { cwd: this.dir, env: { ...this.environment, ...environment }, detached: true });
+    let output = "";
+    for (const stream of [child.stdout, child.stderr]) stream.on("data", (data) => (output = (output + data).slice(-100_000)));
+    child.prints = (pattern) =>
+      until(`hone ${args[0]} prints ${pattern}`, () => output.match(pattern) ?? Promise.reject(new Error(output)));
+    this.#children.push(child);
+    return child;
+  }
+
+  // hone runs a command, and returns its standard output.
+  async hone(...args) {
+    return (await promisify(execFile)(process.env.HONE_BINARY, args, { cwd: this.dir, env: this.environment, timeout: patience })).stdout;
+  }
+
+  // put stores a document, given as an object or as YAML. kind is space, policy or campaign.
+  put(kind, document) {
+    const file = join(this.dir, `${crypto.randomUUID()}.yaml`);
+    writeFileSync(file, typeof document === "string" ? document : JSON.stringify(document));
+    return this.hone(kind, kind === "campaign" ? "create" : "put", file);
+  }
+
+  // get returns an API route's JSON. It needs a server without TLS.
+  async get(path, node = this.nodes[0]) {
+    const response = await fetch(node.url + path);
+    if (!response.ok) throw new Error(`GET ${path}: ${await response.text()}`);
+    return response.json();
+  }
+
+  // work starts a worker with fixtures/generator.js as the generator "render", and fixtures/nvidia-smi for its GPUs.
+  // environment has the settings of these two programs.
+  work(name, { gpus = 0, flags = [], environment = {} } = {}) {
+    const args = ["work", "--name", name, "--generator-cmd", `render="${process.execPath}" "${join(fixtures, "generator.js")}"`, ...flags];
+    if (gpus) args.push("--gpus", "all");
+    return this.spawn(args, { PATH: `${fixtures}:${process.env.PATH}`, GPUS: gpus, ...environment });
+  }
+
+  // run starts a campaign in the space of fixtures/space.yaml that lasts longer than any test. settings override its keys.
+  async run(name, settings = {}) {
+    this.defined ??= Promise.all([
+      this.put("space", readFileSync(join(fixtures, "space.yaml"), "utf8")),
+      this.put("policy", { name: "steady" }),
+    ]);
+    await this.defined;
+    const campaign = { name, space: "parts", policy: "steady", generator: "render", seed: 1, samples: 100_000, rounds: 1, unit_size: 5 };
+    await this.put("campaign", { ...campaign, gates: ["format", "blank"], ...settings });
+  }
+
+  #kill() {
+    for (const child of this.#children) {
+      try {
+        if (child.exitCode === null && child.signalCode === null) process.kill(-child.pid, "SIGKILL");
+      } catch {
+        // It has just exited.
+      }
+    }
+  }
+
+  async stop() {
+    const exits = this.#children
+      .filter((child) => child.exitCode === null && child.signalCode === null)
+      .map((child) => once(child, "exit"));
+    this.#kill();
+    await Promise.all(exits);
+    rmSync(this.dir, { recursive: true, force: true, maxRetries: 5 });
+  }
+}
