@@ -80,7 +80,7 @@ var law = map[string]struct {
 	"coordinator/httpapi/models":          {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/httpapi/route/routetest", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/reviews":         {hone: []string{"api", "coordinator/httpapi/route", "coordinator/leader", "coordinator/replica", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/deletions":       {hone: []string{"api", "coordinator/httpapi/route", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
-	"coordinator/httpapi/browse":          {hone: []string{"api", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/state", "internal/report", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"coordinator/httpapi/browse":          {hone: []string{"api", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/state", "internal/report", "internal/resultcache", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/datasets":        {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/operations", "coordinator/replica", "coordinator/state", "loop", "loop/statistics", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/cluster":         {hone: []string{"coordinator/budget", "api", "coordinator", "coordinator/httpapi/campaigns", "coordinator/httpapi/route", "coordinator/leader", "coordinator/schedule", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2", "github.com/prometheus/"}},
 
@@ -129,7 +129,9 @@ var law = map[string]struct {
 	"internal/report":            {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/chat", "internal/quality/neighbours", "internal/report/reporttest"}, modules: []string{"*"}},
 	"internal/report/reporttest": {modules: []string{"golang.org/x/net/html"}},
 
-	"internal/web": {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/report"}, modules: []string{"golang.org/x/net/html"}},
+	"internal/resultcache": {hone: []string{"loop"}},
+
+	"internal/web": {hone: []string{"internal/resultcache", "loop", "spec", "api", "internal/humanize", "internal/report"}, modules: []string{"golang.org/x/net/html"}},
 
 	// Wiring and commands may import any package. Those without cgo stay cheap to test.
 	"internal/server":          {hone: []string{"*"}, modules: []string{"*"}, cgo: true},

@@ -55,6 +55,18 @@ func (c *Client) CampaignPage(ctx context.Context, state string, q ListQuery) (C
 	return get[CampaignList](ctx, c, "/v1/campaigns", q.values("state", state, "progress", "true"))
 }
 
+// CampaignProgress returns one campaign's current throughput and cost.
+func (c *Client) CampaignProgress(ctx context.Context, name string) (CampaignProgress, error) {
+	list, err := get[CampaignList](ctx, c, "/v1/campaigns", url.Values{"name": {name}, "progress": {"true"}})
+	if err != nil {
+		return CampaignProgress{}, err
+	}
+	if len(list.Campaigns) != 1 || list.Campaigns[0].Progress == nil {
+		return CampaignProgress{}, loop.NotFound("campaign", "the server has no progress of campaign %q", name)
+	}
+	return *list.Campaigns[0].Progress, nil
+}
+
 // The subsets of the fleet that can be selected.
 const (
 	WorkersUnhealthy = "unhealthy"

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"hone/loop"
 )
@@ -23,7 +24,7 @@ func ParseSlice(space *loop.Space, typed string) (loop.Slice, error) {
 // space or a length limit.
 func ParsePredicates(typed string) (map[string]string, error) {
 	names := make(map[string]string, loop.MaxOrder)
-	for part := range strings.SplitSeq(strings.ReplaceAll(typed, "∧", "&"), "&") {
+	for _, part := range splitPredicates(typed) {
 		factor, level, ok := strings.Cut(part, "=")
 		if !ok {
 			return nil, &loop.Error{Field: "slice", Problem: "\"" + strings.TrimSpace(part) + "\" is not factor=level",
@@ -36,6 +37,27 @@ func ParsePredicates(typed string) (map[string]string, error) {
 		names[factor] = strings.TrimSpace(level)
 	}
 	return names, nil
+}
+
+// splitPredicates splits a slice at each & or ∧, except where no = follows: the sign is then part of a level, as in
+// team=R&D.
+func splitPredicates(typed string) (parts []string) {
+	for sign := ""; ; {
+		end := strings.IndexAny(typed, "&∧")
+		if end < 0 {
+			end = len(typed)
+		}
+		if part := typed[:end]; len(parts) > 0 && !strings.Contains(part, "=") && strings.TrimSpace(part) != "" {
+			parts[len(parts)-1] += sign + part
+		} else {
+			parts = append(parts, part)
+		}
+		if end == len(typed) {
+			return parts
+		}
+		_, size := utf8.DecodeRuneInString(typed[end:])
+		sign, typed = typed[end:end+size], typed[end+size:]
+	}
 }
 
 // SliceOf converts a mapping from factor to level, or range of levels, into a slice. It is the inverse of

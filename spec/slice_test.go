@@ -41,6 +41,13 @@ func TestParseSlice(t *testing.T) {
 	}
 }
 
+func TestALevelMayContainAnAmpersand(t *testing.T) {
+	got, err := spec.ParsePredicates("team=R&D & film=black & white ∧ light=low")
+	if err != nil || len(got) != 3 || got["team"] != "R&D" || got["film"] != "black & white" || got["light"] != "low" {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
 // Names and SliceOf are inverse, and what loop writes ParseSlice reads.
 func TestSlicesRoundTrip(t *testing.T) {
 	s := exampleSpace(t)

@@ -64,9 +64,9 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 			most = max(most, p.Samples)
 		}
 	}
-	x := func(samples int64) float64 { return c.Left + (c.Right-c.Left)*float64(samples)/float64(most) }
+	x := func(samples int64) float64 { return tenths(c.Left + (c.Right-c.Left)*float64(samples)/float64(most)) }
 	y := func(accuracy float64) float64 {
-		return c.Bottom - (c.Bottom-c.Top)*(min(max(accuracy, low), high)-low)/(high-low)
+		return tenths(c.Bottom - (c.Bottom-c.Top)*(min(max(accuracy, low), high)-low)/(high-low))
 	}
 	draw := func(points []AccuracyPoint) (band, line string, dots []chartDot) {
 		var over, under []string
@@ -103,6 +103,9 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 	}
 	return c
 }
+
+// tenths rounds a coordinate, which keeps the SVG short.
+func tenths(x float64) float64 { return math.Round(10*x) / 10 }
 
 func xy(x, y float64) string {
 	return strconv.FormatFloat(x, 'f', 1, 64) + "," + strconv.FormatFloat(y, 'f', 1, 64)

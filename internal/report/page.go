@@ -32,7 +32,7 @@ var pageLayout = template.Must(template.New("report").Funcs(template.FuncMap{
 	"plural":    func(n any, one string) string { return thousandsOf(n) + " " + one + plurality(n) },
 	"duration":  durationText,
 	"money":     moneyText,
-	"heat":      heatClass,
+	"heat":      HeatClass,
 	"times":     ratioText,
 	"outlook":   outlookClass,
 	"link":      webLink,
@@ -222,8 +222,8 @@ func (n *Numbers) worstControl() (accuracy float64, ok bool) {
 	return accuracy, ok
 }
 
-// heatClass returns the CSS class of a heat map cell, by how under- or over-represented it is relative to the target.
-func heatClass(c CoverageCell) string {
+// HeatClass returns the CSS class of a heat map cell, by how under- or over-represented it is relative to the target.
+func HeatClass(c CoverageCell) string {
 	switch {
 	case c.Target == 0 && c.Samples == 0:
 		return "none"

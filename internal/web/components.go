@@ -44,6 +44,15 @@ type form struct {
 	// Reason adds a field for the reason; see [request.steer].
 	Reason bool
 	Hidden map[string]string
+	// Fields precede the reason, and Key opens the dialog.
+	Fields []field
+	Key    string
+}
+
+// field is a text field of a [form]. Its value is added to the command as the flag --Name.
+type field struct {
+	Name, Label, Value, Example string
+	Optional                    bool
 }
 
 // pager is the position in a list that the server pages, for the component "pager".

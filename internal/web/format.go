@@ -45,6 +45,10 @@ var functions = template.FuncMap{
 	"join":      strings.Join,
 	"badge":     func(text, tone string) badge { return badge{text, tone} },
 	"empty":     func(title, text, command string) empty { return empty{title, text, command} },
+	"shift":     shift,
+	"interval":  interval,
+	"tick":      numeric(func(x float64) string { return strings.TrimSuffix(rate(x), ".0") }),
+	"few":       few,
 }
 
 // missing stands for a number that is unknown or undefined.
@@ -154,6 +158,14 @@ func plural(n float64, noun string) string {
 		noun += "s"
 	}
 	return count(n) + " " + noun
+}
+
+// few joins a list. Of a long one it keeps the first two entries and the last.
+func few(names []string) string {
+	if len(names) <= 6 {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s, %s, … %s (%d in all)", names[0], names[1], names[len(names)-1], len(names))
 }
 
 // when formats a time.Time or an RFC 3339 string in UTC. The script converts it to the visitor's time zone.

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"hone/api"
+	"hone/internal/resultcache"
 )
 
 // policy lets pages load only this server's files, and forbids inline scripts and styles.
@@ -24,9 +25,10 @@ type Options struct {
 // Handler serves the UI, and passes all other requests to the API.
 type Handler struct {
 	Options
-	mux    *http.ServeMux
-	client *api.Client
-	ticks  ticks
+	mux     *http.ServeMux
+	client  *api.Client
+	ticks   ticks
+	results resultcache.Cache
 }
 
 // New returns the UI in front of an API.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/resultcache"
 	"hone/loop"
 )
 
@@ -24,6 +25,7 @@ type request struct {
 	Caller api.Caller
 
 	transport *transport
+	results   *resultcache.Cache
 	node      api.Node
 }
 
@@ -36,7 +38,7 @@ func (h *Handler) newRequest(r *http.Request, t *tick) (*request, context.Cancel
 	tr := &transport{api: h.API, visitor: r, tick: t, audience: credentials(r)}
 	client := *h.client
 	client.HTTP, client.Patience, client.Election = &http.Client{Transport: tr}, 0, 0
-	return &request{Request: r.WithContext(ctx), API: &client, transport: tr}, cancel
+	return &request{Request: r.WithContext(ctx), API: &client, transport: tr, results: &h.results}, cancel
 }
 
 // credentials returns a key that is equal for requests that the API cannot tell apart.

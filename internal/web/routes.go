@@ -12,6 +12,13 @@ var views = []view{
 	{pattern: "/datasets/{name}", template: "datasets", section: "Datasets", load: loadDatasets},
 	{pattern: "/budgets", template: "budgets", section: "Budgets", load: loadBudgets},
 	{pattern: "/cluster", template: "cluster", section: "Cluster", load: loadCluster, local: true},
+	{pattern: "/campaigns/{name}", template: "campaign", section: "Overview", load: loadCampaign},
+	{pattern: "/campaigns/{name}/slice", template: "slice", section: "Overview", load: loadSlice},
+	{pattern: "/campaigns/{name}/samples", template: "samples", section: "Overview", load: loadSamples},
+	{pattern: "/campaigns/{name}/samples/{sample}", template: "sample", section: "Overview", load: loadSample},
+	{pattern: "/campaigns/{name}/decisions", template: "decisions", section: "Overview", load: loadDecisions},
+	{pattern: "/campaigns/{name}/review", template: "review", section: "Review", load: loadReview},
+	{pattern: "/review", template: "reviews", section: "Review", load: loadReviews},
 }
 
 // actions are the targets of its forms.
@@ -23,6 +30,18 @@ var actions = []action{
 	{"/fleet/{name}/release", steerWorker((*api.Client).ReleaseWorker, "released")},
 	{"/datasets/{name}/{version}/retire", retireDataset},
 	{"/cluster/transfer", transferLeadership},
+	{"/campaigns/{name}/pause", pauseCampaign},
+	{"/campaigns/{name}/resume", resumeCampaign},
+	{"/campaigns/{name}/propose", proposeRound},
+	{"/campaigns/{name}/rounds/{round}/approve", approveRound},
+	{"/campaigns/{name}/rounds/{round}/reject", rejectRound},
+	{"/campaigns/{name}/rounds/{round}/amend", amendRound},
+	{"/campaigns/{name}/overrides/{verb}", changeOverride},
+	{"/campaigns/{name}/policy", adoptPolicy},
+	{"/campaigns/{name}/retarget", retargetSpace},
+	{"/campaigns/{name}/space", adoptSpace},
+	{"/campaigns/{name}/samples/{sample}/withdraw", withdrawSample},
+	{"/campaigns/{name}/review", recordVerdict},
 }
 
 // sections are the entries of the navigation bar.

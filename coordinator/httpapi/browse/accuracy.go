@@ -49,7 +49,7 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 			mismatch := report.Mismatch{Campaign: in.Name, Space: k.Space.Name, Control: out.Control, ControlSpace: control.Space.Name}
 			return api.Accuracy{}, &loop.Error{Field: "control", Problem: mismatch.Error()}
 		}
-		now.inputs += " " + control.outcomes.inputs
+		now.Inputs += " " + control.outcomes.Inputs
 	}
 	result, err := summary(ctx, c, k, now, in.AtLeast, []any{slice, out.Control, in.Exam}, func(ctx context.Context) (api.Accuracy, error) {
 		return c.curves(ctx, k, control, slice, in.Exam, out)

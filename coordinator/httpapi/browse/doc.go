@@ -4,10 +4,8 @@
 //
 // # Caching
 //
-// Every SQL query starts a process, so results are shared between clients. A result is computed again only if the
-// replicated state says that it may have changed, and at most every ten seconds. A client that polls gets the previous
-// result meanwhile, and does not wait. A computation outlives the request that started it, so a page can be sent
-// without the result and ask again. Each result has its sequence, and at_least waits for a later one.
+// Every SQL query starts a process, so clients share results through package resultcache: a result is computed again
+// only if the replicated state says that it may have changed. Each has its sequence, and at_least waits for a later one.
 //
 // Thumbnails and previews are cached by digest, in bounded memory. Every request still looks the sample up, so the cache
 // never serves a sample that is gone.

@@ -14,6 +14,7 @@ import (
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
 	"hone/internal/report"
+	"hone/internal/resultcache"
 	"hone/loop"
 	"hone/spec"
 )
@@ -21,7 +22,7 @@ import (
 // routes is the receiver of the package's handlers.
 type routes struct {
 	*route.Server
-	results  results
+	results  resultcache.Cache
 	pictures *pictures
 	// schemas maps a space's name to its SQL schema, which never changes.
 	schemas sync.Map
@@ -53,7 +54,7 @@ type campaign struct {
 	// latest is the latest round, or nil.
 	latest *loop.Round
 	// samples and outcomes change whenever the rows of the campaign's samples and verdicts, or of its outcomes, do.
-	samples, outcomes revision
+	samples, outcomes resultcache.Revision
 }
 
 // find reads a campaign from the state.
@@ -67,15 +68,15 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 	if round, ok := s.Round(name, found.Round); ok {
 		k.latest = &round.Decided.Round
 	}
-	k.samples = revision{fmt.Sprint(found.Version, found.SpaceVersion, found.Round, found.Total), k.Sequence}
-	k.outcomes = revision{fmt.Sprint(found.SpaceVersion, found.Round), k.Sequence}
+	k.samples = resultcache.Revision{Inputs: fmt.Sprint(found.Version, found.SpaceVersion, found.Round, found.Total), Sequence: k.Sequence}
+	k.outcomes = resultcache.Revision{Inputs: fmt.Sprint(found.SpaceVersion, found.Round), Sequence: k.Sequence}
 	if from := found.Campaign.LearnFrom; len(from) > 0 {
 		line, _ := s.ModelLine(from[0].ModelLine)
 		var rows uint64
 		for _, version := range slices.Concat(line.Sealed, line.Open) {
 			rows += version.Rows
 		}
-		k.outcomes.inputs += fmt.Sprint(" ", len(line.Sealed), rows)
+		k.outcomes.Inputs += fmt.Sprint(" ", len(line.Sealed), rows)
 	}
 	return k, nil
 }
@@ -130,10 +131,10 @@ func (k *campaign) from(table string, in loop.Slice) string {
 
 // summary returns a cached result about a campaign. parameters are all that distinguishes it from other results of its
 // type. compute may use k.Schema.
-func summary[T any](ctx context.Context, c *routes, k *campaign, now revision, atLeast uint64, parameters []any, compute func(context.Context) (T, error)) (T, error) {
+func summary[T any](ctx context.Context, c *routes, k *campaign, now resultcache.Revision, atLeast uint64, parameters []any, compute func(context.Context) (T, error)) (T, error) {
 	var none T
 	key := fmt.Sprintf("%T %q %d %d %#v", none, k.Campaign.Name, k.created, k.Space.Version, parameters)
-	return cached(ctx, &c.results, key, now, atLeast, func(ctx context.Context) (T, error) {
+	return resultcache.Get(ctx, &c.results, key, now, atLeast, func(ctx context.Context) (T, error) {
 		schema, known := c.schemas.Load(k.Space.Name)
 		if !known {
 			name, err := api.Schema(ctx, k.Query, k.Space.Name, k.Sequence)

@@ -15,6 +15,7 @@ import (
 type listQuery struct {
 	api.ListQuery
 	State    string `query:"state" enum:"running,paused,ended" doc:"Only campaigns in this state. ended is done, done_short or closed"`
+	Name     string `query:"name" doc:"Only the campaign with this name"`
 	Progress bool   `query:"progress" doc:"Add each campaign's progress, and the totals"`
 }
 
@@ -77,7 +78,7 @@ func (c *routes) listCampaigns(_ context.Context, in *listQuery) (api.CampaignLi
 			group, place := e.group()
 			*[...]*int{&totals.Running, &totals.Paused, &totals.Ended}[place]++
 			totals.Committed, totals.Rejected, totals.Rate = totals.Committed+e.committed, totals.Rejected+e.rejected, totals.Rate+e.rate
-			if (in.State == "" || in.State == group) && page.Matches(asked.Name, asked.Space, asked.Generator, asked.Owner) {
+			if (in.Name == "" || in.Name == asked.Name) && (in.State == "" || in.State == group) && page.Matches(asked.Name, asked.Space, asked.Generator, asked.Owner) {
 				page.Add(e)
 			}
 		}

@@ -1,7 +1,8 @@
-package browse
+package resultcache
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -12,7 +13,7 @@ import (
 const (
 	// refreshAfter is the least age at which a result is computed again, if its inputs have changed.
 	refreshAfter = 10 * time.Second
-	// recheckAfter is that age if only the sequence has changed. It covers changes that inputs miss, such as an erasure.
+	// recheckAfter is that age if only the sequence has changed. It covers changes that Inputs miss, such as an erasure.
 	recheckAfter = 5 * time.Minute
 	// maxStale is how long a result is served after it was last known to be current.
 	maxStale = 30 * time.Second
@@ -22,16 +23,16 @@ const (
 	maxComputing   = 32
 )
 
-// revision is the state that a result is computed from.
-type revision struct {
-	// inputs summarizes the part of the state that the result depends on.
-	inputs   string
-	sequence uint64
+// Revision is the state that a result is computed from.
+type Revision struct {
+	// Inputs summarizes the part of the state that the result depends on.
+	Inputs   string
+	Sequence uint64
 }
 
 // computation is a result, or will be one when done is closed.
 type computation struct {
-	revision
+	Revision
 	done  chan struct{}
 	value any
 	err   error
@@ -45,16 +46,16 @@ type slot struct {
 	finished, current, used time.Time
 }
 
-// results caches the results of queries. Its zero value is empty.
-type results struct {
+// Cache holds results by key. Its zero value is empty.
+type Cache struct {
 	mu        sync.Mutex
 	slots     map[string]*slot
 	computing int
 }
 
-// cached returns the result for a key, which reflects at least the sequence atLeast. compute must read the state of
-// now; it runs at most once at a time per key.
-func cached[T any](ctx context.Context, r *results, key string, now revision, atLeast uint64, compute func(context.Context) (T, error)) (out T, _ error) {
+// Get returns the result for a key, which reflects at least the sequence atLeast, which must not exceed now's. compute
+// must read the state of now; it runs at most once at a time per key.
+func Get[T any](ctx context.Context, r *Cache, key string, now Revision, atLeast uint64, compute func(context.Context) (T, error)) (out T, _ error) {
 	for {
 		c, err := r.choose(ctx, key, now, atLeast, func(ctx context.Context) (any, error) { return compute(ctx) })
 		if err != nil {
@@ -65,7 +66,7 @@ func cached[T any](ctx context.Context, r *results, key string, now revision, at
 		case <-ctx.Done():
 			return out, fmt.Errorf("the result is still being computed: %w", loop.ErrUnavailable)
 		}
-		if c.sequence >= atLeast {
+		if c.Sequence >= atLeast || c.err != nil {
 			out, _ = c.value.(T)
 			return out, c.err
 		}
@@ -73,14 +74,14 @@ func cached[T any](ctx context.Context, r *results, key string, now revision, at
 }
 
 // choose returns the computation that answers a request, and starts one if it is due.
-func (r *results) choose(ctx context.Context, key string, now revision, atLeast uint64, compute func(context.Context) (any, error)) (*computation, error) {
+func (r *Cache) choose(ctx context.Context, key string, now Revision, atLeast uint64, compute func(context.Context) (any, error)) (*computation, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.slot(key)
 	usable, due := false, true
-	if old := s.latest; old != nil && old.sequence >= atLeast {
+	if old := s.latest; old != nil && old.Sequence >= atLeast {
 		age := time.Since(s.finished)
-		changed := old.inputs != now.inputs || old.err != nil || old.sequence != now.sequence && age >= recheckAfter
+		changed := old.Inputs != now.Inputs || old.err != nil || old.Sequence != now.Sequence && age >= recheckAfter
 		if !changed {
 			s.current = time.Now()
 		}
@@ -88,7 +89,7 @@ func (r *results) choose(ctx context.Context, key string, now revision, atLeast 
 	}
 	if due && s.next == nil && r.computing < maxComputing {
 		r.computing++
-		s.next = &computation{revision: now, done: make(chan struct{})}
+		s.next = &computation{Revision: now, done: make(chan struct{})}
 		go r.run(context.WithoutCancel(ctx), s, s.next, compute)
 	}
 	switch {
@@ -101,7 +102,7 @@ func (r *results) choose(ctx context.Context, key string, now revision, atLeast 
 }
 
 // slot returns a key's slot. To make room for a new one, it drops the least recently used.
-func (r *results) slot(key string) *slot {
+func (r *Cache) slot(key string) *slot {
 	s := r.slots[key]
 	if s == nil {
 		if r.slots == nil {
@@ -123,7 +124,7 @@ func (r *results) slot(key string) *slot {
 	return s
 }
 
-func (r *results) run(ctx context.Context, s *slot, c *computation, compute func(context.Context) (any, error)) {
+func (r *Cache) run(ctx context.Context, s *slot, c *computation, compute func(context.Context) (any, error)) {
 	ctx, cancel := context.WithTimeout(ctx, computeTimeout)
 	defer cancel()
 	defer func() {
@@ -133,7 +134,9 @@ func (r *results) run(ctx context.Context, s *slot, c *computation, compute func
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.computing--
-		s.latest, s.next, s.finished, s.current = c, nil, time.Now(), time.Now()
+		if s.next = nil; !errors.Is(c.err, loop.ErrUnavailable) {
+			s.latest, s.finished, s.current = c, time.Now(), time.Now()
+		}
 		close(c.done)
 	}()
 	c.value, c.err = compute(ctx)

@@ -1,4 +1,4 @@
-package browse
+package resultcache
 
 import (
 	"context"
@@ -10,27 +10,26 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hone/internal/report"
 	"hone/loop"
 )
 
 // slowQuery is a query that takes a second, and whose result is the sequence that it read.
 type slowQuery struct {
-	results results
+	results Cache
 	runs    atomic.Int64
 	err     error
 }
 
-func (q *slowQuery) ask(ctx context.Context, key string, now revision, atLeast uint64) (uint64, error) {
-	return cached(ctx, &q.results, key, now, atLeast, func(ctx context.Context) (uint64, error) {
+func (q *slowQuery) ask(ctx context.Context, key string, now Revision, atLeast uint64) (uint64, error) {
+	return Get(ctx, &q.results, key, now, atLeast, func(ctx context.Context) (uint64, error) {
 		q.runs.Add(1)
 		time.Sleep(time.Second)
-		return now.sequence, errors.Join(q.err, ctx.Err())
+		return now.Sequence, errors.Join(q.err, ctx.Err())
 	})
 }
 
 // poll asks once a second, and fails if an answer is not immediate. It returns the last.
-func (q *slowQuery) poll(t *testing.T, seconds int, at func(second int) revision) (last uint64) {
+func (q *slowQuery) poll(t *testing.T, seconds int, at func(second int) Revision) (last uint64) {
 	t.Helper()
 	for second := range seconds {
 		began := time.Now()
@@ -49,18 +48,18 @@ func TestNoQueryRunsWhileNothingChanges(t *testing.T) {
 		var pages sync.WaitGroup
 		for range 20 {
 			pages.Go(func() {
-				if got, err := q.ask(t.Context(), "k", revision{"a", 1}, 0); got != 1 || err != nil {
+				if got, err := q.ask(t.Context(), "k", Revision{"a", 1}, 0); got != 1 || err != nil {
 					t.Errorf("%d, %v", got, err)
 				}
 			})
 		}
 		pages.Wait()
-		q.poll(t, 3600, func(int) revision { return revision{"a", 1} })
+		q.poll(t, 3600, func(int) Revision { return Revision{"a", 1} })
 		if q.runs.Load() != 1 {
 			t.Errorf("%d queries", q.runs.Load())
 		}
 		// Changes elsewhere cause one query per recheckAfter.
-		if q.poll(t, 200, func(s int) revision { return revision{"a", uint64(2 + s)} }); q.runs.Load() != 2 {
+		if q.poll(t, 200, func(s int) Revision { return Revision{"a", uint64(2 + s)} }); q.runs.Load() != 2 {
 			t.Errorf("%d queries", q.runs.Load())
 		}
 	})
@@ -69,16 +68,16 @@ func TestNoQueryRunsWhileNothingChanges(t *testing.T) {
 func TestAChangingResultIsRefreshedWithoutWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var q slowQuery
-		_, _ = q.ask(t.Context(), "k", revision{}, 0)
-		last := q.poll(t, 110, func(s int) revision { return revision{fmt.Sprint(s), uint64(s)} })
+		_, _ = q.ask(t.Context(), "k", Revision{}, 0)
+		last := q.poll(t, 110, func(s int) Revision { return Revision{fmt.Sprint(s), uint64(s)} })
 		if runs := q.runs.Load(); runs < 9 || runs > 12 || last < 110-15 {
 			t.Errorf("%d queries, the last at second %d", runs, last)
 		}
-		if got, _ := q.ask(t.Context(), "k", revision{"x", 500}, 500); got != 500 {
+		if got, _ := q.ask(t.Context(), "k", Revision{"x", 500}, 500); got != 500 {
 			t.Errorf("at_least 500 got sequence %d", got)
 		}
 		time.Sleep(time.Minute)
-		if got, _ := q.ask(t.Context(), "k", revision{"y", 600}, 0); got != 600 {
+		if got, _ := q.ask(t.Context(), "k", Revision{"y", 600}, 0); got != 600 {
 			t.Errorf("after a minute without requests, got sequence %d", got)
 		}
 	})
@@ -90,16 +89,16 @@ func TestAComputationOutlivesItsRequest(t *testing.T) {
 		gone, cancel := context.WithCancel(t.Context())
 		cancel()
 		for i := range maxComputing + 5 {
-			if _, err := q.ask(gone, fmt.Sprint(i), revision{"a", 1}, 0); !errors.Is(err, loop.ErrUnavailable) {
+			if _, err := q.ask(gone, fmt.Sprint(i), Revision{"a", 1}, 0); !errors.Is(err, loop.ErrUnavailable) {
 				t.Fatal(err)
 			}
 		}
 		time.Sleep(2 * time.Second)
-		if got, err := q.ask(t.Context(), "0", revision{"a", 1}, 0); got != 1 || err != nil || q.runs.Load() != maxComputing {
+		if got, err := q.ask(t.Context(), "0", Revision{"a", 1}, 0); got != 1 || err != nil || q.runs.Load() != maxComputing {
 			t.Errorf("%d, %v, after %d queries", got, err, q.runs.Load())
 		}
 		for i := range 2 * maxResults {
-			_, _ = q.ask(t.Context(), fmt.Sprint(i), revision{"a", 1}, 0)
+			_, _ = q.ask(t.Context(), fmt.Sprint(i), Revision{"a", 1}, 0)
 		}
 		if len(q.results.slots) != maxResults {
 			t.Errorf("%d results are kept", len(q.results.slots))
@@ -111,28 +110,26 @@ func TestAFailedQueryIsRetriedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := slowQuery{err: errors.New("timeout")}
 		for range 3 {
-			if _, err := q.ask(t.Context(), "k", revision{"a", 1}, 0); err == nil || q.runs.Load() != 1 {
+			if _, err := q.ask(t.Context(), "k", Revision{"a", 1}, 0); err == nil || q.runs.Load() != 1 {
 				t.Fatalf("%v after %d queries", err, q.runs.Load())
 			}
 		}
 		q.err = nil
 		time.Sleep(maxStale)
-		if _, err := q.ask(t.Context(), "k", revision{"a", 1}, 0); err != nil {
+		if _, err := q.ask(t.Context(), "k", Revision{"a", 1}, 0); err != nil {
 			t.Error(err)
 		}
 	})
 }
 
-func TestThumbnailsStayWithinTheirMemory(t *testing.T) {
-	p, megabyte := newPictures(), &picture{encoded: make([]byte, 1<<20)}
-	key := func(i int) pictureKey { return pictureKey{drawing: report.Drawing{Size: i}} }
-	for i := range 200 {
-		p.put(key(i), megabyte)
-		if p.get(key(0)) == nil {
-			t.Fatalf("the thumbnail in use was dropped after %d others", i)
+func TestAResultOutlastsAnElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var q slowQuery
+		_, _ = q.ask(t.Context(), "k", Revision{"a", 1}, 0)
+		q.err = loop.ErrUnavailable
+		if last := q.poll(t, 20, func(int) Revision { return Revision{"b", 2} }); last != 1 {
+			t.Errorf("sequence %d", last)
 		}
-	}
-	if kept := len(p.young) + len(p.old); kept > 2*generationBytes>>20 || p.get(key(1)) != nil {
-		t.Errorf("%d MiB are kept", kept)
-	}
+		time.Sleep(2 * time.Second) // for the last attempt to end
+	})
 }

@@ -1,0 +1,11 @@
+// Package resultcache shares expensive results, such as those of SQL queries, between the clients that poll for them.
+//
+// Callers describe the current state as a [Revision]. A result is computed again only if its revision has changed, and
+// at most every ten seconds. A client that polls gets the previous result meanwhile, and does not wait. A computation
+// outlives the request that started it, by at most a minute, so a page can be sent without the result and ask again.
+//
+// # Failures
+//
+// An error is cached like a result, except loop.ErrUnavailable, which leaves the previous result in place. [Get] also
+// returns that error if its context ends first, or if too many results are being computed.
+package resultcache

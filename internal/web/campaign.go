@@ -1,0 +1,119 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// campaignView is a campaign's progress.
+type campaignView struct {
+	*campaignFrame
+	Progress   api.CampaignProgress
+	Throughput deferred[throughput]
+	Gates      deferred[api.PassRates]
+	Coverage   deferred[coverageMap]
+	Accuracy   deferred[accuracyCharts]
+	Mixture    *mixture
+	// Filters has the choices of each panel, once its defaults are known.
+	Filters map[string]filters
+}
+
+// limit says what holds a campaign back, and where to deal with it.
+type limit struct{ Icon, Tone, Text, Link, URL string }
+
+func loadCampaign(r *request) (page, error) {
+	f, err := r.openCampaign()
+	if err != nil {
+		return page{}, err
+	}
+	space, err := f.space()
+	if err != nil {
+		return page{}, err
+	}
+	v := campaignView{campaignFrame: f}
+	if v.Progress, err = r.API.CampaignProgress(r.Context(), f.Name); err != nil {
+		return page{}, err
+	}
+	if v.Mixture, err = f.mixture(); err != nil {
+		return page{}, err
+	}
+	slow := f.slowParts()
+	v.Throughput.load(slow, func(ctx context.Context) (throughput, error) {
+		rates, err := r.API.Rates(ctx, f.Name, api.RatesOptions{By: r.query("by"), Window: r.query("window")})
+		return newThroughput(&rates), err
+	})
+	v.Gates.load(slow, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, api.Selection{}) })
+	v.Coverage.load(slow, func(ctx context.Context) (coverageMap, error) {
+		coverage, err := r.API.Coverage(ctx, f.Name, api.CoverageOptions{Rows: r.query("rows"), Columns: r.query("columns")})
+		return f.coverageMap(&coverage), err
+	})
+	v.Accuracy.load(slow, f.accuracy)
+	slow.wait()
+	v.addFilters(space)
+	return f.page("Progress", page{JSON: f.Route, Command: command("campaign", "show", f.Name), Data: v}), nil
+}
+
+func (v *campaignView) addFilters(space *loop.Space) {
+	factors := make([]string, len(space.Factors))
+	for i := range factors {
+		factors[i] = space.Factors[i].Name
+	}
+	v.Filters = map[string]filters{}
+	if t := v.Throughput.Value; t != nil {
+		v.Filters["throughput"] = v.r.filters("throughput", newChoice("by", "By", t.By, factors), newChoice("window", "Last", v.r.query("window"), nil,
+			option{Text: "15 minutes"}, option{Value: "1h", Text: "hour"}, option{Value: "24h", Text: "day"}, option{Value: "8760h", Text: "year"}))
+	}
+	if c := v.Coverage.Value; c != nil {
+		v.Filters["coverage"] = v.r.filters("coverage", newChoice("rows", "Rows", c.Rows, factors), newChoice("columns", "Columns", c.Columns, factors))
+	}
+}
+
+// Headline returns the overall accuracy, or nil if it is not known.
+func (v campaignView) Headline() *accuracyChart {
+	if a := v.Accuracy.Value; a != nil && a.Main.Now != nil {
+		return &a.Main
+	}
+	return nil
+}
+
+// Limit says what the campaign waits for, or what limits its throughput.
+func (f *campaignFrame) Limit() limit {
+	switch steered := f.Steered; {
+	case f.Proposed() && f.State == api.CampaignRunning:
+		return limit{"decision", "info", fmt.Sprintf("Round %d waits for approval.", f.Proposal.Round), "See the proposal", f.URL + "/decisions"}
+	case steered != nil && steered.Halt:
+		return limit{Icon: "alert", Tone: "bad", Text: sentence("Hone paused it: " + steered.Reason)}
+	case f.State == api.CampaignPaused && steered != nil:
+		return limit{Icon: "pause", Tone: "warn", Text: sentence(strings.TrimSuffix("Paused by "+cmp.Or(steered.Author, "a user")+": "+steered.Reason, ": "))}
+	case strings.HasPrefix(f.Waiting, api.WaitsForWorker):
+		return limit{"alert", "warn", sentence("Waiting for " + f.Waiting), "See the fleet", "/fleet"}
+	case strings.Contains(f.Waiting, "sign-off"):
+		return limit{"eye", "info", sentence("Waiting for " + f.Waiting), "Review the samples", f.URL + "/review?queue=" + api.QueueSlice}
+	case f.Waiting != "":
+		return limit{Icon: "clock", Text: sentence("Waiting for " + f.Waiting)}
+	case f.State == api.CampaignDone:
+		return limit{Icon: "check", Tone: "good", Text: "Done: every requested sample is committed."}
+	case f.State == api.CampaignDoneShort:
+		return limit{Icon: "alert", Tone: "warn", Text: "Done, with " + plural(float64(f.Abandoned), "sample") + " abandoned. " + sentence(strings.Join(first(f.Reasons, 2), "; "))}
+	case f.State == api.CampaignClosed:
+		return limit{Icon: "info", Text: "Closed, with " + plural(float64(f.GivenUp), "sample") + " given up."}
+	case f.Completion != nil && f.Completion.Limit != "":
+		return limit{"gpu", "", sentence("Generating; limited by " + limitText(f.Completion.Limit)), "See the fleet", "/fleet"}
+	}
+	return limit{Icon: "gpu", Text: "Generating."}
+}
+
+func pauseCampaign(r *request) (result, error) {
+	c, err := r.API.PauseCampaign(r.Context(), r.PathValue("name"), r.steer())
+	return result{Message: "Campaign " + c.Name + " is paused.", Next: campaignURL(c.Name)}, err
+}
+
+func resumeCampaign(r *request) (result, error) {
+	c, err := r.API.ResumeCampaign(r.Context(), r.PathValue("name"), r.steer())
+	return result{Message: "Campaign " + c.Name + " is resumed.", Next: campaignURL(c.Name)}, err
+}

@@ -1,0 +1,87 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"hone/api"
+)
+
+// Bounds of what is shown of a drift: the factors that drifted most, and their levels that moved most.
+const (
+	maxDriftFactors = 6
+	maxDriftLevels  = 10
+)
+
+// drift compares deployment with the latest target of a campaign's space.
+type drift struct {
+	api.Drift
+	// Shown are the factors that have drifted, and Steady names the other observed ones.
+	Shown  []api.FactorDrift
+	Steady []string
+	// Retarget makes the next version of the space. Adopt switches the campaign to the latest, if it is Behind.
+	Retarget, Adopt *form
+	Behind          bool
+}
+
+func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
+	r := f.r
+	name, used := splitVersion(f.Space)
+	latest, err := r.API.ShowSpace(ctx, name, 0)
+	if err != nil {
+		return drift{}, err
+	}
+	var d drift
+	if d.Drift, err = remember(ctx, r, asOf(f.Sequence), []any{name, latest.Version}, func(ctx context.Context) (api.Drift, error) {
+		return r.API.Drift(ctx, name, api.DriftOptions{Version: latest.Version})
+	}); err != nil {
+		return d, err
+	}
+	fits := len(d.Pairs) > 0
+	for _, factor := range d.Factors {
+		if !factor.Drifted {
+			d.Steady = append(d.Steady, factor.Factor)
+			continue
+		}
+		if len(factor.Levels) > maxDriftLevels {
+			factor.Levels = first(slices.SortedStableFunc(slices.Values(factor.Levels), func(a, b api.LevelDrift) int {
+				return cmp.Compare(math.Abs(b.Observed-b.Target), math.Abs(a.Observed-a.Target))
+			}), maxDriftLevels)
+		}
+		factor.New = first(factor.New, maxDriftLevels)
+		d.Shown, fits = append(d.Shown, factor), fits || !factor.OnlyNew
+	}
+	slices.SortStableFunc(d.Shown, func(a, b api.FactorDrift) int { return cmp.Compare(b.Effect, a.Effect) })
+	d.Shown, d.Pairs = first(d.Shown, maxDriftFactors), first(d.Pairs, maxDriftFactors)
+	if fits && r.can(api.RoleTuner) && r.Caller.Owns(latest.Owner) {
+		d.Retarget = &form{ID: "retarget", Label: "Retarget", Title: "Fit the target of " + name + " to the observations", Reason: true,
+			Text: fmt.Sprintf("This creates space %s@%d, in which the drifted factors have their new targets. A campaign uses it once it is switched to that version, or if it follows the target.", name, latest.Version+1),
+			URL:  f.URL + "/retarget", Hidden: map[string]string{"space": name, "expected": strconv.Itoa(latest.Version)}, Command: command("space", "retarget", name, "--approve")}
+	}
+	if d.Behind = used < latest.Version && !f.Ended(); d.Behind {
+		d.Adopt = f.adoption("space", name, latest.Version)
+	}
+	return d, nil
+}
+
+func retargetSpace(r *request) (result, error) {
+	why, err := r.because()
+	if err != nil {
+		return result{}, err
+	}
+	done, err := r.API.Retarget(r.Context(), r.PostFormValue("space"), api.Retarget{Approve: true, Because: why})
+	return result{Message: fmt.Sprintf("Space %s is now at version %d. %s", done.Name, done.Version, sentence(done.Unfitted)), Next: decisionsURL(r) + "#drift"}, err
+}
+
+func adoptSpace(r *request) (result, error) {
+	version, err := postedNumber("version", r.PostFormValue("version"))
+	if err != nil {
+		return result{}, err
+	}
+	c, err := r.API.AdoptSpace(r.Context(), r.PathValue("name"), api.AdoptSpace{Version: version, Steer: r.steer()})
+	return result{Message: "Campaign " + c.Name + " now uses " + c.Space + ".", Next: decisionsURL(r)}, err
+}

@@ -1,0 +1,165 @@
+package web
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// Bounds of a decision's lists.
+const (
+	maxParts       = 24
+	maxLevelShifts = 8
+	maxNotes       = 8
+)
+
+// mixture is a round's training mixture with its reasons.
+type mixture struct {
+	*api.Decision
+	Round int
+	// Previous and Next are the URLs of the neighbouring rounds, if any.
+	Previous, Next  string
+	Parts           []part
+	Omitted         int
+	Floored, Tilted []levelShift
+	Remarks         []string
+}
+
+// part is the components of a mixture that have the same slice. quota_by and canaries make several.
+type part struct {
+	Name, URL, Why string
+	Slice          map[string]string
+	Share          float64
+	Samples        uint64
+}
+
+// levelShift is a level whose share differs between two distributions.
+type levelShift struct {
+	Name, URL string
+	From, To  float64
+	// Rank is the mean percentile of its samples' scores, for a tilt.
+	Rank float64
+}
+
+// mixture returns that of the round in the request's URL, or of the latest. It is nil before the first round.
+func (f *campaignFrame) mixture() (*mixture, error) {
+	round, err := f.r.number("round")
+	if err != nil {
+		return nil, err
+	}
+	m := &mixture{Round: cmp.Or(round, f.Round)}
+	if m.Decision, err = f.decision(m.Round); m.Decision == nil {
+		return nil, err
+	}
+	if m.Round > 1 {
+		m.Previous = f.r.with("round", strconv.Itoa(m.Round-1)) + "#mixture"
+	}
+	if m.Round < f.Round {
+		m.Next = f.r.with("round", strconv.Itoa(m.Round+1)) + "#mixture"
+	}
+	parts := f.parts(m.Decision)
+	m.Parts, m.Omitted, m.Remarks = first(parts, maxParts), max(0, len(parts)-maxParts), remarks(m.Decision)
+	m.addLevels(f)
+	return m, nil
+}
+
+// parts lists a decision's training components by slice: the base, and then by descending share.
+func (f *campaignFrame) parts(d *api.Decision) (parts []part) {
+	at := map[string]int{}
+	for i := range d.Components {
+		c := &d.Components[i]
+		if c.Domain != loop.Train.String() {
+			continue
+		}
+		name := c.Name
+		if len(c.By) > 0 {
+			name = sliceName(c.Slice)
+		}
+		if _, listed := at[name]; !listed {
+			at[name], parts = len(parts), append(parts, part{Name: name, URL: f.SliceURL(c.Slice), Slice: c.Slice, Why: f.why(c)})
+		}
+		parts[at[name]].Share += c.Share
+		parts[at[name]].Samples += c.Quota
+	}
+	slices.SortStableFunc(parts, func(a, b part) int {
+		return cmp.Or(cmp.Compare(min(len(a.Slice), 1), min(len(b.Slice), 1)), cmp.Compare(b.Share, a.Share))
+	})
+	return parts
+}
+
+// why says in a sentence why a round has a component.
+func (f *campaignFrame) why(c *api.Component) string {
+	switch {
+	case c.Reason != nil:
+		return aboutSlice(c.Name, c.Reason.Sentence)
+	case f.Policy == "":
+		return "Requested in the campaign's document."
+	case c.Replay:
+		return "Scenarios near the real examples on which the model failed."
+	case c.Rows > 0:
+		return "One sample for each of " + plural(float64(c.Rows), "combination") + " of levels."
+	case len(c.Slice) == 0:
+		return "The base: drawn from the whole space."
+	}
+	return ""
+}
+
+// aboutSlice shortens a sentence that starts with the name of the slice next to which it is shown.
+func aboutSlice(name, text string) string {
+	if rest, ok := strings.CutPrefix(text, name+" "); ok {
+		return sentence(rest)
+	}
+	return text
+}
+
+// sliceName formats a slice.
+func sliceName(slice map[string]string) string {
+	return cmp.Or(strings.Join(api.Where(slice), " ∧ "), "everything")
+}
+
+// remarks returns what a decision did not boost, or damped, and why.
+func remarks(d *api.Decision) (out []string) {
+	out = slices.Clone(d.Notes)
+	for _, m := range d.Memory {
+		if m.Sentence != "" && !slices.ContainsFunc(out, func(note string) bool { return strings.Contains(note, m.Sentence) }) {
+			out = append(out, m.Sentence)
+		}
+	}
+	return first(out, maxNotes)
+}
+
+// addLevels lists the levels that the base boosts: the policy's floor evens out the target, and sample scores tilt the
+// result.
+func (m *mixture) addLevels(f *campaignFrame) {
+	for _, marginal := range m.Base {
+		for _, l := range marginal.Levels {
+			if l.Share > l.Target {
+				m.Floored = append(m.Floored, f.levelShift(marginal.Factor, l.Level, l.Target, l.Share))
+			}
+		}
+	}
+	if m.Tilt != nil {
+		for _, l := range m.Tilt.Levels {
+			shift := f.levelShift(l.Factor, l.Level, l.From, l.To)
+			shift.Rank = 100 * l.Rank
+			m.Tilted = append(m.Tilted, shift)
+		}
+	}
+	m.Floored, m.Tilted = largestShifts(m.Floored), largestShifts(m.Tilted)
+}
+
+func (f *campaignFrame) levelShift(factor, level string, from, to float64) levelShift {
+	return levelShift{Name: factor + "=" + level, URL: f.SliceURL(map[string]string{factor: level}), From: from, To: to}
+}
+
+// largestShifts returns the shifts that change most, and by at least half a percentage point.
+func largestShifts(shifts []levelShift) []levelShift {
+	size := func(s levelShift) float64 { return max(s.To-s.From, s.From-s.To) }
+	shifts = slices.DeleteFunc(shifts, func(s levelShift) bool { return size(s) < 0.005 })
+	slices.SortStableFunc(shifts, func(a, b levelShift) int { return cmp.Compare(size(b), size(a)) })
+	return first(shifts, maxLevelShifts)
+}

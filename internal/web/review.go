@@ -1,0 +1,216 @@
+package web
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// reviewPage is the number of queued samples that the page shows next to the current one.
+const reviewPage = 12
+
+// reviewView is a campaign's review queue, open at one sample.
+type reviewView struct {
+	*campaignFrame
+	Queue  api.ReviewQueue
+	Queues []link
+	// Sample is nil if the queue is empty.
+	Sample *shownSample
+	Coming deferred[gallery]
+	// Previous and Next are the URLs of its neighbours, and Last that of the sample whose verdict led here.
+	Previous, Next, Last string
+	// Accept is posted without a dialog. Verdicts are the others.
+	Accept   *form
+	Verdicts []form
+}
+
+// queueNames are the queues of a review, as shown.
+var queueNames = []link{
+	{Text: "New slices", URL: api.QueueSlice}, {Text: "Uncalibrated", URL: api.QueueUncalibrated},
+	{Text: "Suspected labels", URL: api.QueueSuspectedLabel}, {Text: "Rejected", URL: api.QueueRejected},
+}
+
+// reviewTotals returns the totals of a campaign's review queue.
+func (r *request) reviewTotals(ctx context.Context, campaign string, sequence uint64) (api.ReviewQueue, error) {
+	return remember(ctx, r, asOf(sequence), []any{campaign}, func(ctx context.Context) (api.ReviewQueue, error) {
+		return r.API.ReviewQueue(ctx, campaign, api.ReviewFilter{Limit: 1})
+	})
+}
+
+func loadReview(r *request) (page, error) {
+	f, err := r.openCampaign()
+	if err != nil {
+		return page{}, err
+	}
+	v, filter := reviewView{campaignFrame: f}, api.ReviewFilter{Queue: r.query("queue"), After: r.query("after"), Limit: reviewPage}
+	// The queue needs no SQL process, and must reflect the reviewer's last verdict, so it is not cached.
+	if v.Queue, err = r.API.ReviewQueue(r.Context(), f.Name, filter); err == nil && len(v.Queue.Items) == 0 && filter.After != "" {
+		filter.After = "" // start again with those that were skipped
+		v.Queue, err = r.API.ReviewQueue(r.Context(), f.Name, filter)
+	}
+	if err != nil {
+		return page{}, err
+	}
+	f.Queued.Value = &v.Queue.Pending
+	for _, queue := range append([]link{{Text: "All"}}, queueNames...) {
+		if queue.Count, queue.Current = v.Queue.Queues[queue.URL], queue.URL == filter.Queue; queue.URL == "" || queue.Count > 0 || queue.Current {
+			queue.URL = r.with("queue", queue.URL, "after", "", "sample", "", "last", "")
+			v.Queues = append(v.Queues, queue)
+		}
+	}
+	if last := r.query("last"); last != "" {
+		v.Last = v.at(filter.After, last)
+	}
+	if err := v.open(filter.After); err != nil {
+		return page{}, err
+	}
+	line := []string{"review", f.Name}
+	if filter.Queue != "" {
+		line = append(line, "--queue", filter.Queue)
+	}
+	return f.page("Review", page{Title: "Review", JSON: r.forward(f.Route+"/review", "queue", "after"), Command: command(line...), Data: v}), nil
+}
+
+// SignOffs returns the latest slices that need a sign-off.
+func (v reviewView) SignOffs() []api.SliceReview {
+	needed := slices.DeleteFunc(slices.Clone(v.Queue.Slices), func(s api.SliceReview) bool { return s.SignOff == "not_required" })
+	slices.Reverse(needed)
+	return first(needed, maxParts)
+}
+
+// at returns the URL of a sample on the page of the queue that follows after. Without a sample, it is the first.
+func (v *reviewView) at(after, sample string) string {
+	return v.r.with("after", after, "sample", sample, "last", "")
+}
+
+// open shows the sample that the URL names, which may have left the queue, or else the first of the page.
+func (v *reviewView) open(after string) error {
+	items, named := v.Queue.Items, v.r.query("sample")
+	at := slices.IndexFunc(items, func(item api.ReviewItem) bool { return named == "" || item.Sample == named })
+	if at < 0 && named == "" {
+		return nil
+	}
+	var item api.ReviewItem
+	var err error
+	if at >= 0 {
+		item = items[at]
+	} else if item, err = v.r.API.ReviewItem(v.r.Context(), v.Name, named); err != nil {
+		return err
+	}
+	if at > 0 {
+		v.Previous = v.at(after, items[at-1].Sample)
+	} else if after != "" {
+		v.Previous = v.at("", "")
+	}
+	// The next sample, as the values of the parameters after and sample.
+	next := [2]string{item.Sample, ""}
+	if at+1 < len(items) {
+		next = [2]string{after, items[at+1].Sample}
+	}
+	if at+1 < len(items) || v.Queue.Next != "" {
+		v.Next = v.at(next[0], next[1])
+	}
+	slow := v.r.slowParts()
+	v.Coming.load(slow, func(ctx context.Context) (gallery, error) { return v.coming(ctx, after, item.Sample) })
+	if v.Sample, err = v.show(&item, slow); err != nil {
+		return err
+	}
+	if v.Sample.Display.Kept != nil {
+		v.Sample.Display.Kept["sample"] = []string{item.Sample} // moving a slider must not open another sample
+	}
+	if v.CanReview {
+		_, query, _ := strings.Cut(v.r.with("after", next[0], "sample", next[1], "last", item.Sample), "?")
+		v.addVerdicts(&item, v.URL+"/review?"+query)
+	}
+	return nil
+}
+
+// coming returns the page of the queue as tiles.
+func (v *reviewView) coming(ctx context.Context, after, current string) (gallery, error) {
+	digests := make([]loop.Digest, len(v.Queue.Items))
+	for i := range digests {
+		digests[i] = v.Queue.Items[i].Digest
+	}
+	how, _ := v.r.thumbnailOptions() // show reports the error
+	g, err := v.tiles(ctx, digests, how)
+	for i := range g.Tiles {
+		key := v.Queue.Items[i].Sample
+		g.Tiles[i].Sample, g.Tiles[i].Caption, g.Tiles[i].URL, g.Tiles[i].Current = key, key, v.at(after, key), key == current
+	}
+	return g, err
+}
+
+// addVerdicts offers the verdicts that a sample can still get. The forms are posted to the page that follows them.
+func (v *reviewView) addVerdicts(item *api.ReviewItem, target string) {
+	accepted := item.Review != nil && item.Review.Verdict == "accept"
+	if item.Review != nil && !accepted {
+		return
+	}
+	verdict := func(name, label, key, text string) form {
+		f := form{ID: name + "-" + item.Sample, Label: label, Key: key, Title: label + ": " + item.Sample, Text: text, URL: target,
+			Hidden: map[string]string{"sample": item.Sample, "verdict": name}, Command: command("review", v.Name, item.Sample, "--verdict", name)}
+		if accepted {
+			f.Hidden["overrule"], f.Command = "true", f.Command+" --overrule"
+		}
+		return f
+	}
+	if !accepted {
+		v.Accept = new(verdict("accept", "Accept", "a", ""))
+	}
+	effect := "The sample is withdrawn and generated again. This is final."
+	if item.RejectedBy != "" {
+		effect = "This confirms the gate's rejection, and is final."
+	}
+	v.Verdicts = []form{verdict("reject", "Reject", "r", effect), verdict("wrong_label", "Wrong label", "l", effect)}
+	for i := range v.Verdicts {
+		v.Verdicts[i].Tone, v.Verdicts[i].Fields = "danger", []field{requiredReason}
+	}
+}
+
+func recordVerdict(r *request) (result, error) {
+	why, campaign := r.steer(), r.PathValue("name")
+	_, err := r.API.RecordVerdicts(r.Context(), campaign, api.Verdicts{Samples: []string{r.PostFormValue("sample")},
+		Verdict: loop.ReviewVerdict(r.PostFormValue("verdict")), Author: why.Author, Reason: why.Reason, Overrule: r.PostFormValue("overrule") != ""})
+	return result{Next: campaignURL(campaign) + "/review?" + r.URL.Query().Encode(), Leave: true}, err
+}
+
+// reviewsView lists the review queues of campaigns.
+type reviewsView struct {
+	Rows  []*reviewsRow
+	Pager pager
+}
+
+type reviewsRow struct {
+	Name, URL string
+	Queue     deferred[api.ReviewQueue]
+}
+
+func loadReviews(r *request) (page, error) {
+	list, err := r.API.CampaignPage(r.Context(), "", r.listQuery("state"))
+	if err != nil {
+		return page{}, err
+	}
+	v, slow := reviewsView{Pager: r.pager(pageSize, list.Total)}, r.slowParts()
+	for _, c := range list.Campaigns {
+		row := &reviewsRow{Name: c.Name, URL: campaignURL(c.Name) + "/review"}
+		row.Queue.load(slow, func(ctx context.Context) (api.ReviewQueue, error) {
+			return r.reviewTotals(ctx, c.Name, r.node.Sequence)
+		})
+		v.Rows = append(v.Rows, row)
+	}
+	slow.wait()
+	return page{Title: "Review", Data: v}, nil
+}
+
+// AwaitedSlices counts the slices whose sign-off the campaign's next round waits for.
+func (row *reviewsRow) AwaitedSlices() (n int) {
+	for _, slice := range row.Queue.Value.Slices {
+		if slice.SignOff == "waiting" {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,161 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// pictureSize is the size of the image of a single sample.
+const pictureSize = 1600
+
+// shownSample is one sample, for the components "sample-contents" and "sample-facts".
+type shownSample struct {
+	api.ReviewItem
+	Preview api.SamplePreview
+	// Picture is the URL of its image.
+	Picture string
+	Small   bool
+	Display display
+	// Facts are its scenario and derived labels, and Scored the gates' scores.
+	Facts, Scored []sampleFact
+	Status        badge
+}
+
+type sampleFact struct{ Name, Value, URL string }
+
+// item returns a sample by its name.
+func (f *campaignFrame) item(key string) (api.ReviewItem, error) {
+	return remember(f.r.Context(), f.r, asOf(f.Sequence), []any{f.Name, key}, func(ctx context.Context) (api.ReviewItem, error) {
+		return f.r.API.ReviewItem(ctx, f.Name, key)
+	})
+}
+
+// show prepares a sample for display, and waits for the page's slow parts.
+func (f *campaignFrame) show(item *api.ReviewItem, slow *slowParts) (*shownSample, error) {
+	s := &shownSample{ReviewItem: *item, Status: sampleBadge(item)}
+	if !item.Withdrawn { // even a first paint waits for it: it needs no SQL, and a reviewer must see what gets a verdict
+		slow.group.Go(func() {
+			var err error
+			if s.Preview, err = f.preview(f.r.Context(), item.Digest); err != nil {
+				s.Preview.Problem = api.ProblemFrom(err).Error()
+			}
+		})
+	}
+	slow.wait()
+	space, err := f.space()
+	if err != nil {
+		return nil, err
+	}
+	how, err := f.r.thumbnailOptions()
+	if err != nil {
+		return nil, err
+	}
+	if preview := &s.Preview; preview.Image != nil {
+		how.Size = pictureSize
+		s.Picture, s.Small, s.Display = f.thumbnailURL(item.Digest, how), isSmall(preview.Image), f.r.display(preview.Image, len(preview.Objects) > 0, how)
+	}
+	for i := range space.Factors {
+		name := space.Factors[i].Name
+		fact := sampleFact{Name: name, Value: fmt.Sprint(item.Scenario[name])}
+		level, numeric := item.Levels[name]
+		if !numeric {
+			level = fact.Value
+		} else if x, err := strconv.ParseFloat(fact.Value, 64); err == nil {
+			fact.Value = significant(x)
+		}
+		if item.Scenario[name] != nil && level != loop.AbsentName {
+			fact.URL = withWhere(f.URL+"/samples", []string{name + "=" + level})
+			s.Facts = append(s.Facts, fact)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(item.Labels)) {
+		s.Facts = append(s.Facts, sampleFact{Name: name, Value: item.Labels[name]})
+	}
+	for _, name := range slices.Sorted(maps.Keys(item.Scores)) {
+		s.Scored = append(s.Scored, sampleFact{Name: name, Value: significant(item.Scores[name])})
+	}
+	return s, nil
+}
+
+// significant formats a number with five significant digits.
+func significant(x float64) string { return strconv.FormatFloat(x, 'g', 5, 64) }
+
+func sampleBadge(item *api.ReviewItem) badge {
+	switch {
+	case item.Withdrawn:
+		return badge{"withdrawn", "bad"}
+	case item.RejectedBy != "":
+		return badge{"rejected by " + item.RejectedBy, "warn"}
+	}
+	return badge{"committed", "good"}
+}
+
+// sampleView is a sample with its lineage.
+type sampleView struct {
+	*campaignFrame
+	Sample   *shownSample
+	Lineage  deferred[lineage]
+	Withdraw *form
+}
+
+// lineage is why a sample was generated, and what used it. Made is nil if it was never committed.
+type lineage struct {
+	Made   *api.Made
+	Why    string
+	Scores []api.SampleScore
+	// Copies counts the other samples with the same bytes.
+	Copies int
+}
+
+func loadSample(r *request) (page, error) {
+	f, err := r.openCampaign()
+	if err != nil {
+		return page{}, err
+	}
+	item, err := f.item(r.PathValue("sample"))
+	if err != nil {
+		return page{}, err
+	}
+	v, name, slow := sampleView{campaignFrame: f}, f.Name+"/"+item.Sample, f.slowParts()
+	v.Lineage.load(slow, func(ctx context.Context) (lineage, error) {
+		return remember(ctx, r, asOf(f.Sequence), []any{name}, func(ctx context.Context) (lineage, error) {
+			why, err := r.API.Why(ctx, item.Digest)
+			if i := slices.IndexFunc(why.Made, func(m api.Made) bool { return m.Sample == name }); i >= 0 {
+				made := &why.Made[i]
+				return lineage{made, aboutSlice(made.Slice, made.Sentence), why.Scores, len(why.Made) - 1}, nil
+			}
+			if errors.Is(err, loop.ErrNotFound) {
+				err = nil
+			}
+			return lineage{}, err
+		})
+	})
+	if v.Sample, err = f.show(&item, slow); err != nil {
+		return page{}, err
+	}
+	if f.CanTune && !item.Withdrawn && item.RejectedBy == "" {
+		v.Withdraw = &form{ID: "withdraw", Label: "Withdraw", Title: "Withdraw " + item.Sample, Tone: "danger", Fields: []field{requiredReason},
+			Text: "The campaign generates a replacement. Published versions keep the sample, and get an advisory.",
+			URL:  f.SampleURL(item.Sample) + "/withdraw", Hidden: map[string]string{"digest": item.Digest.String()},
+			Command: command("sample", "withdraw", item.Digest.String(), "--only", name)}
+	}
+	return f.page("Samples", page{Title: item.Sample, JSON: f.Route + "/review/" + item.Sample, Command: command("sample", "why", item.Digest.String()), Data: v}), nil
+}
+
+func withdrawSample(r *request) (result, error) {
+	digest, err := loop.ParseDigest(r.PostFormValue("digest"))
+	if err != nil {
+		return result{}, err
+	}
+	campaign := r.PathValue("name")
+	_, err = r.API.Withdraw(r.Context(), api.Withdraw{Digests: []loop.Digest{digest}, Only: []string{campaign + "/" + r.PathValue("sample")}, Steer: r.steer()})
+	return result{Next: campaignURL(campaign) + "/samples?withdrawn=" + url.QueryEscape(r.PathValue("sample")), Leave: true}, err
+}
