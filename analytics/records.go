@@ -74,6 +74,18 @@ var (
 		{name: "document", kind: "VARCHAR", comment: "The policy's document."},
 		{name: "put_at", kind: "TIMESTAMPTZ", comment: "When the version was submitted."},
 	}}
+	auditTable = sqlTable{name: "audit", comment: "The changes that clients made, oldest first: at least the latest 100,000. Posts of rows have one entry per token, model line or space, and hour.", columns: []sqlColumn{
+		{name: "changed_at", kind: "TIMESTAMPTZ", comment: "When the change was committed."},
+		{name: "author", kind: "VARCHAR", source: "nullif(p.author, '')", comment: "The token's name. If role is NULL, it is only what the client stated."},
+		{name: "token_id", kind: "VARCHAR", source: "nullif(p.token_id, '')", comment: "The token's ID; NULL without a token, and for the nodes' own requests."},
+		{name: "role", kind: "VARCHAR", source: "nullif(p.role, '')", comment: "The token's role; NULL without a token."},
+		{name: "operation", kind: "VARCHAR", comment: "The route's ID in /openapi.json, such as pause-campaign."},
+		{name: "kind", kind: "VARCHAR", source: "nullif(p.kind, '')", comment: "The kind of resource, such as campaign, space, policy, model, dataset or token; NULL if only the path names it."},
+		{name: "name", kind: "VARCHAR", source: "nullif(p.name, '')", comment: "The resource's name."},
+		{name: "reason", kind: "VARCHAR", source: "nullif(p.reason, '')", comment: "The reason given for the change."},
+		{name: "path", kind: "VARCHAR", comment: "The request's path."},
+		{name: "command", kind: "VARCHAR", comment: "The command in the Raft log. A request that takes several has a row for each."},
+	}}
 	spendingView = sqlTable{name: "spending", view: true, comment: "The cost of each slice: the campaign's cost, apportioned by the generation time of its samples. It includes rejected attempts.", columns: []sqlColumn{
 		{name: "campaign", comment: "The campaign."},
 		{name: "owner", comment: "The campaign's owner."},
@@ -96,7 +108,7 @@ var (
 	}}
 )
 
-var recordTables = []*sqlTable{&campaignsTable, &datasetsTable, &contentsTable, &modelsTable, &policiesTable, &reviewsTable, &spendingView, &gatesView}
+var recordTables = []*sqlTable{&campaignsTable, &datasetsTable, &contentsTable, &modelsTable, &policiesTable, &reviewsTable, &auditTable, &spendingView, &gatesView}
 
 // liveTables lists the tables and views that are created per query instead of being stored, in dependency order.
 var liveTables = append(append([]*sqlTable{}, machineTables...), recordTables...)
@@ -151,6 +163,13 @@ func (v *View) records(names func(...*sqlTable) bool, tell func(*sqlTable, any))
 	var r loop.Records
 	if v.o.Records != nil {
 		r = v.o.Records.Records()
+	}
+	if names(&auditTable) {
+		var changes []loop.AuditLogRecord
+		if r.AuditLog != nil {
+			changes = r.AuditLog()
+		}
+		tell(&auditTable, all(changes))
 	}
 	for _, t := range []struct {
 		table *sqlTable

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"iter"
 	"time"
 
 	"hone/coordinator/leader"
@@ -12,6 +13,7 @@ import (
 // Records returns the status of campaigns, datasets, models and policies, for SQL queries.
 func (c *Coordinator) Records() (r loop.Records) {
 	c.node.View(func(s *state.State) {
+		r.AuditLog = auditLogRecords(s.AuditLog())
 		for _, campaign := range s.Campaigns() {
 			r.Campaigns = append(r.Campaigns, campaignRecord(s, &campaign))
 			r.Reviews = appendReviews(r.Reviews, campaign.Campaign.Name, s.Reviews(campaign.Campaign.Name))
@@ -48,6 +50,17 @@ func (c *Coordinator) Records() (r loop.Records) {
 		}
 	})
 	return r
+}
+
+func auditLogRecords(entries iter.Seq[state.AuditEntry]) func() []loop.AuditLogRecord {
+	return func() (records []loop.AuditLogRecord) {
+		for e := range entries {
+			by := &e.Request
+			records = append(records, loop.AuditLogRecord{At: moment(e.At), Author: by.Author, TokenID: by.TokenID, Role: by.Role,
+				Operation: by.Operation, Kind: by.Kind, Name: by.Name, Reason: by.Reason, Path: by.Path, Command: by.Command})
+		}
+		return records
+	}
 }
 
 func moment(micros int64) time.Time { return time.UnixMicro(micros).UTC() }

@@ -28,6 +28,8 @@ type HubOptions struct {
 	Receiver   Receiver
 	// Uploads, if set, lets workers upload bundles directly into the lake.
 	Uploads Uploads
+	// Names, if set, decides which names a connection may use.
+	Names Names
 	// Logger defaults to one that discards.
 	Logger *slog.Logger
 	// Small is the maximum size in bytes of a bundle that workers send inline in the delivery. This avoids
@@ -44,6 +46,12 @@ type HubOptions struct {
 	// BeatEvery is the interval of the one-way heartbeat to workers. A worker that misses heartbeats checks
 	// whether the leader has changed. Default 1 s.
 	BeatEvery time.Duration
+}
+
+// Names authorises the names of workers (C33).
+type Names interface {
+	// Authorise returns an error unless the request with this context may use a name. A *loop.Error is final.
+	Authorise(ctx context.Context, name string) error
 }
 
 // ErrStopping is why connections end when the hub stops.
@@ -297,5 +305,5 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		socket: newSocket(conn, timingOf(cmp.Or(h.o.BeatEvery, defaultHeartbeat), h.o.PingEvery, h.o.PongWithin, h.o.WriteWithin), h.goroutinePool.do),
 		left:   make(chan struct{}),
 	}
-	s.open()
+	s.open(r.Context())
 }

@@ -45,13 +45,13 @@ type session struct {
 }
 
 // open admits or rejects the worker, and returns. One goroutine then reads from an admitted connection.
-func (s *session) open() {
+func (s *session) open(request context.Context) {
 	if !s.hub.enter(s) {
 		s.socket.post(wire.Frame{Error: &wire.Fault{Problem: "no room for a worker now"}})
 		s.socket.end(ErrStopping)
 		return
 	}
-	if err := s.greet(); err != nil {
+	if err := s.greet(request); err != nil {
 		final := isRefusal(err)
 		s.log().Warn("refused a worker", "error", err)
 		s.socket.post(wire.Frame{Error: wire.FaultOf(err, final)})
@@ -98,7 +98,7 @@ func isRefusal(err error) bool {
 }
 
 // greet reads the hello and has the dispatcher admit the worker.
-func (s *session) greet() error {
+func (s *session) greet(request context.Context) error {
 	f, err := s.socket.read(wire.MaxHello)
 	if err != nil {
 		return err
@@ -108,6 +108,11 @@ func (s *session) greet() error {
 	}
 	if s.worker, err = f.Hello.Parse(); err != nil {
 		return err
+	}
+	if names := s.hub.o.Names; names != nil {
+		if err := names.Authorise(request, s.worker.Name); err != nil {
+			return err
+		}
 	}
 	s.instance = f.Hello.Instance
 	if err := s.hub.admit(s.hub.feed, s); err != nil {

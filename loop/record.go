@@ -10,6 +10,8 @@ type Records struct {
 	Models    []ModelRecord
 	Policies  []PolicyRecord
 	Reviews   []ReviewRecord
+	// AuditLog is a function, because the log is long and few queries read it. It may be nil.
+	AuditLog func() []AuditLogRecord
 }
 
 // CampaignRecord is the status of a campaign. Names are NAME@VERSION.
@@ -83,4 +85,18 @@ type PolicyRecord struct {
 	Reason   string    `json:"reason"`
 	Document string    `json:"document"`
 	At       time.Time `json:"put_at"`
+}
+
+// AuditLogRecord is a change that a client made.
+type AuditLogRecord struct {
+	At        time.Time `json:"changed_at"`
+	Author    string    `json:"author"`
+	TokenID   string    `json:"token_id"`
+	Role      string    `json:"role"`
+	Operation string    `json:"operation"`
+	Kind      string    `json:"kind"`
+	Name      string    `json:"name"`
+	Reason    string    `json:"reason"`
+	Path      string    `json:"path"`
+	Command   string    `json:"command"`
 }

@@ -68,7 +68,7 @@ func (h *house) lead() {
 	routes := httpapi.NewAPI(mux, "test")
 	httpapi.Register(routes, httpapi.Options{Coordinator: coord, Gates: judges, Staging: h.store, Objects: h.store, Samples: blank{node: node},
 		Queries: blank{node: node}, Logger: log, Version: "test", Started: time.Now()})
-	server.RegisterWorkers(mux, routes, hub)
+	server.RegisterWorkers(routes, hub)
 	ctx, cancel := context.WithCancel(context.Background())
 	server := &http.Server{Handler: httpapi.Front(coord, mux)}
 	var wg sync.WaitGroup

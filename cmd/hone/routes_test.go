@@ -11,6 +11,7 @@ import (
 
 	"hone/coordinator"
 	"hone/coordinator/httpapi"
+	"hone/coordinator/httpapi/access"
 	"hone/ingest"
 	honecli "hone/internal/cli"
 	"hone/internal/server"
@@ -23,6 +24,15 @@ var commandRoutes = map[string][]string{
 	"space show":            {"GET /v1/spaces/{name}"},
 	"space list":            {"GET /v1/spaces"},
 	"space diff":            {"GET /v1/spaces/{name}", "GET /v1/campaigns", "GET /v1/campaigns/{name}", "GET /v1/campaigns/{name}/rounds/{number}"},
+	"token create":          {"GET /v1/cluster", "POST /v1/tokens"},
+	"token recover":         {"GET /v1/cluster", "POST /v1/tokens"},
+	"token apply":           {"POST /v1/tokens"},
+	"token list":            {"GET /v1/tokens"},
+	"token revoke":          {"POST /v1/tokens/{token}/revoke"},
+	"token show":            {"GET /v1/whoami"},
+	"owner list":            {"GET /v1/owners"},
+	"owner set":             {"POST /v1/owners"},
+	"open":                  {"GET /v1/whoami", "POST /v1/session/code", "POST /v1/session", "DELETE /v1/session"},
 	"gaps":                  {"GET /v1/campaigns/{name}/gaps"},
 	"space drift":           {"GET /v1/spaces/{name}", "GET /v1/spaces/{name}/drift", "GET /v1/campaigns", "GET /v1/campaigns/{name}", "GET /v1/campaigns/{name}/rounds/{number}"},
 	"space retarget":        {"POST /v1/spaces/{name}/retarget"},
@@ -145,9 +155,10 @@ func openAPI(t *testing.T) []byte {
 	mux := http.NewServeMux()
 	routes := httpapi.NewAPI(mux, "test")
 	httpapi.Register(routes, httpapi.Options{Coordinator: coordinator.New(coordinator.Options{})})
+	access.New(access.Options{Coordinator: coordinator.New(coordinator.Options{})}).Register(routes)
 	ingest.New(ingest.Options{}).Register(routes)
-	server.RegisterWorkers(mux, routes, http.NotFoundHandler())
-	server.RegisterGateMachines(mux, routes, http.NotFoundHandler())
+	server.RegisterWorkers(routes, http.NotFoundHandler())
+	server.RegisterGateMachines(routes, http.NotFoundHandler())
 	answer := httptest.NewRecorder()
 	mux.ServeHTTP(answer, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/openapi.json", nil))
 	return answer.Body.Bytes()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"strings"
 	"sync"
 
@@ -32,28 +33,43 @@ func NewAPI(mux *http.ServeMux, version string) huma.API {
 	return NewAPIWithin(mux, version, BodyMemory{Shared: 512 << 20, Single: 1 << 30})
 }
 
-// NewAPIWithin is like [NewAPI], with the given memory budget for the request bodies of all routes.
-func NewAPIWithin(mux *http.ServeMux, version string, memory BodyMemory) huma.API {
+// NewAPIWithin is like [NewAPI], with the given memory budget for the request bodies of all routes. The
+// middleware in first runs before a body is read.
+func NewAPIWithin(mux *http.ServeMux, version string, memory BodyMemory, first ...func(huma.Context, func(huma.Context))) huma.API {
 	config := huma.DefaultConfig("Hone", version)
 	config.Info.Description = "Active learning for synthetic data: Hone decides which samples a model needs next, then generates, validates and versions them."
 	config.DocsPath = ""
 	config.SchemasPath = ""
 	config.CreateHooks = nil // omit $schema from responses
 	config.Tags = tags
+	config.Components.SecuritySchemes = map[string]*huma.SecurityScheme{"token": {Type: "http", Scheme: "bearer", Description: "A token from hone token create"}}
+	config.Security = []map[string][]string{{"token": {}}, {}} // a server may have no tokens
 	config.OnAddOperation = append(config.OnAddOperation, requireRole)
 	describeProblems()
 	to := humago.New(mux, config)
+	to.UseMiddleware(first...)
 	to.UseMiddleware(withIdleTimeout, newBodies(memory).limit)
 	apidocs.Register(mux, to)
 	mux.Handle("/", unknown(mux))
 	return to
 }
 
-// requireRole stops the start of a server that has a route without a role (C33).
-func requireRole(_ *huma.OpenAPI, o *huma.Operation) {
-	if len(route.Roles(o)) == 0 {
+// requireRole stops the start of a server that has a route without a role (C33). It describes the route's refusals.
+func requireRole(document *huma.OpenAPI, o *huma.Operation) {
+	roles := route.Roles(o)
+	if len(roles) == 0 {
 		panic(fmt.Sprintf("httpapi: %s %s declares no role: describe it with route.Operation", o.Method, o.Path))
 	}
+	if roles[0] == api.RoleAnyone {
+		return
+	}
+	problem := map[string]*huma.MediaType{api.ProblemType: {Schema: document.Components.Schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")}}
+	needs := "Forbidden: it needs the role " + string(roles[0])
+	for _, role := range roles[1:] {
+		needs += " or " + string(role)
+	}
+	o.Responses["401"] = &huma.Response{Description: http.StatusText(http.StatusUnauthorized), Content: problem}
+	o.Responses["403"] = &huma.Response{Description: needs, Content: problem}
 }
 
 // tags are the resources of the API, in the order in which a new user needs them.
@@ -74,6 +90,7 @@ var tags = []*huma.Tag{
 	{Name: "Deletions", Description: "Delete datasets, campaigns and rows, and erase samples. Garbage collection then frees the bytes."},
 	{Name: "Operations", Description: "Long-running operations, which continue after the client disconnects."},
 	{Name: "Workers", Description: "Endpoints for workers and autoscalers."},
+	{Name: "Access", Description: "Tokens, owners and browser sessions. Each operation lists the roles that may use it as x-hone-roles."},
 	{Name: "Cluster", Description: "Raft membership and leadership."},
 	{Name: "Status", Description: "Server status, health checks, metrics and worker management."},
 }

@@ -22,7 +22,9 @@
 // the leader serves a read, it confirms its leadership with a quorum. Any node serves stale reads on request, and
 // labels them.
 //
-// [Door] checks the Host and origin of every request first. There is no authentication, and a browser sends a simple
+// Package access has the middleware for tokens and roles, which internal/server puts on both sides of Front.
+//
+// [Door] checks the Host and origin of every request first. A server may have no tokens, and a browser sends a simple
 // POST for any web page without a CORS preflight (CSRF). A page whose host name resolves to 127.0.0.1 could even
 // read the responses (DNS rebinding). So Door accepts only requests whose Host is one of this server's names or an
 // IP address, and rejects cross-origin requests.

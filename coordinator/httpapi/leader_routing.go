@@ -61,6 +61,13 @@ func (f *front) serve(w http.ResponseWriter, r *http.Request) {
 		f.next.ServeHTTP(w, r)
 		return
 	}
+	// Without a leader, an operator can still sign in to see what is wrong.
+	if r.URL.Path == "/v1/session" {
+		if _, ok := f.coordinator.Elsewhere(); !ok {
+			f.next.ServeHTTP(w, r)
+			return
+		}
+	}
 	patience := time.NewTimer(startTimeout)
 	defer patience.Stop()
 	select {
@@ -83,7 +90,7 @@ func (f *front) serve(w http.ResponseWriter, r *http.Request) {
 
 // local reports whether a path is about the node itself, or the same on every node.
 func local(path string) bool {
-	return path == "/" || path == "/v1/node" || path == "/healthz" || path == "/readyz" || path == "/metrics" || path == "/openapi.json" || path == "/openapi.yaml" || path == "/docs" || strings.HasPrefix(path, "/docs/")
+	return path == "/" || path == "/v1/node" || path == "/v1/whoami" || path == "/healthz" || path == "/readyz" || path == "/metrics" || path == "/openapi.json" || path == "/openapi.yaml" || path == "/docs" || strings.HasPrefix(path, "/docs/")
 }
 
 // isRead reports whether a request is read-only. A worker's websocket upgrade is a GET too, but is not read-only.

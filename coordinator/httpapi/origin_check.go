@@ -12,7 +12,7 @@ import (
 	"hone/loop"
 )
 
-// Door protects against cross-site request forgery (CSRF) and DNS rebinding. The server has no authentication, and
+// Door protects against cross-site request forgery (CSRF) and DNS rebinding. The server may have no tokens, and
 // a browser sends requests on behalf of any web page. Door detects a foreign page by its origin or, if the page's
 // own host name resolves to this machine, by the Host header.
 type Door struct {

@@ -18,9 +18,14 @@ func WithRequestOf(ctx, request context.Context) context.Context {
 	return context.WithValue(ctx, requestKey{}, request.Value(requestKey{}))
 }
 
-// attribute adds the context's request to a command, unless some nodes could not read it (C25).
+// Audits reports whether a context has a request, and all nodes can read the audit log (C25).
+func (n *Node) Audits(ctx context.Context) bool {
+	return ctx.Value(requestKey{}) != nil && n.EncodingVersion() >= state.Authenticating
+}
+
+// attribute adds the context's request to a command. A checkpoint changes nothing.
 func (n *Node) attribute(ctx context.Context, c *state.Command) {
-	if describe, ok := ctx.Value(requestKey{}).(func() state.Request); ok && n.EncodingVersion() >= state.Authenticating {
-		c.Attribute(describe())
+	if c.Checkpoint == nil && n.Audits(ctx) {
+		c.Attribute(ctx.Value(requestKey{}).(func() state.Request)())
 	}
 }

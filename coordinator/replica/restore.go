@@ -8,6 +8,7 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -48,42 +49,49 @@ type UnusableSnapshot struct{ error }
 
 func (u UnusableSnapshot) Unwrap() error { return u.error }
 
+// Restored describes a restored snapshot.
+type Restored struct {
+	api.Snapshot
+	// Tokens are those that the new cluster accepts. Some may have been revoked after the snapshot was taken.
+	Tokens []state.Token
+}
+
 // RestoreSnapshot creates, in an empty directory, the single node of a new cluster that starts from a snapshot and
 // takes over the original cluster's lake. The original may still be alive, or come back, with a diverged history, so
 // the new cluster gets a new ID and only one of them owns the lake. The restore is rejected if a node of the lake's
 // current owner is known to be running, if the lake belongs to an unrelated cluster or lacks objects that the snapshot
 // references, or if dir is not empty.
-func RestoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake Lake) (api.Snapshot, error) {
+func RestoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake Lake) (Restored, error) {
 	return restoreSnapshot(ctx, dir, name, r, lake, overHTTP{})
 }
 
-func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake Lake, others Others) (_ api.Snapshot, err error) {
+func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake Lake, others Others) (_ Restored, err error) {
 	if !loop.ValidName(name) {
-		return api.Snapshot{}, &loop.Error{Field: "node", Problem: fmt.Sprintf("%q is not a node's name", name)}
+		return Restored{}, &loop.Error{Field: "node", Problem: fmt.Sprintf("%q is not a node's name", name)}
 	}
 	s, err := state.Restore(r)
 	if _, newer := errors.AsType[*state.VersionError](err); newer {
-		return api.Snapshot{}, fmt.Errorf("restore: %w", err)
+		return Restored{}, fmt.Errorf("restore: %w", err)
 	} else if err != nil {
-		return api.Snapshot{}, UnusableSnapshot{fmt.Errorf("restore: %w", err)}
+		return Restored{}, UnusableSnapshot{fmt.Errorf("restore: %w", err)}
 	}
 	if there, err := os.ReadDir(dir); err == nil && len(there) > 0 {
-		return api.Snapshot{}, loop.Conflict("data", "there is a node in %s already: start it, or choose an empty --data", dir)
+		return Restored{}, loop.Conflict("data", "there is a node in %s already: start it, or choose an empty --data", dir)
 	} else if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return api.Snapshot{}, err
+		return Restored{}, err
 	}
 	owner, err := lake.Owner(ctx)
 	if err != nil {
-		return api.Snapshot{}, fmt.Errorf("restore: %w", err)
+		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	if originalID(owner) != originalID(s.Cluster()) {
-		return api.Snapshot{}, loop.Conflict("lake", "the snapshot is from cluster %s, but the lake %s: pass the snapshot's lake as --lake", s.Cluster(), whose(owner))
+		return Restored{}, loop.Conflict("lake", "the snapshot is from cluster %s, but the lake %s: pass the snapshot's lake as --lake", s.Cluster(), whose(owner))
 	}
 	if err := checkStopped(ctx, s.Nodes(), owner, others); err != nil {
-		return api.Snapshot{}, err
+		return Restored{}, err
 	}
 	if err := checkLakeComplete(ctx, s, lake); err != nil {
-		return api.Snapshot{}, err
+		return Restored{}, err
 	}
 	// Garbage collection runs less than once a second, so Unix time exceeds every earlier epoch, including those of
 	// previously restored clusters.
@@ -92,42 +100,43 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	whole := dir
 	dir += ".restoring"
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
-		return api.Snapshot{}, err
+		return Restored{}, err
 	}
 	defer os.RemoveAll(dir)
 	snapshots, err := openSnapshots(dir, 2, hclog.NewNullLogger())
 	if err != nil {
-		return api.Snapshot{}, fmt.Errorf("restore: %w", err)
+		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	_, alone := raft.NewInmemTransport(raft.ServerAddress(name))
 	voters := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(name), Address: raft.ServerAddress(name)}}}
 	sink, err := snapshots.Create(raft.SnapshotVersionMax, 1, 1, voters, 1, alone)
 	if err != nil {
-		return api.Snapshot{}, fmt.Errorf("restore: %w", err)
+		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	if err := s.Snapshot().Encode(sink); err != nil {
-		return api.Snapshot{}, errors.Join(fmt.Errorf("restore: %w", err), sink.Cancel())
+		return Restored{}, errors.Join(fmt.Errorf("restore: %w", err), sink.Cancel())
 	}
 	if err := sink.Close(); err != nil {
-		return api.Snapshot{}, fmt.Errorf("restore: %w", err)
+		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	if err := pinName(filepath.Join(dir, "name"), name); err != nil {
-		return api.Snapshot{}, fmt.Errorf("restore: %w", err)
+		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	if err := replaceFile(filepath.Join(dir, "cluster"), []byte(s.Cluster()+"\n")); err != nil {
-		return api.Snapshot{}, fmt.Errorf("restore: %w", err)
+		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	// Transfer the lake first: a node directory without the lake could neither start nor be restored again.
 	if err := lake.Pass(ctx, s.Cluster()); err != nil {
-		return api.Snapshot{}, fmt.Errorf("restore: %w", err)
+		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	if err := os.Rename(dir, whole); err != nil {
-		return api.Snapshot{}, fmt.Errorf("restore: %w", err)
+		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	if err := syncDir(filepath.Dir(whole)); err != nil {
-		return api.Snapshot{}, fmt.Errorf("restore: %w", err)
+		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
-	return inspect(s), nil
+	now := time.Now().UnixMicro()
+	return Restored{inspect(s), slices.DeleteFunc(s.Tokens(), func(t state.Token) bool { return !t.Active(now) || t.Holder != "" })}, nil
 }
 
 // checkLakeComplete rejects a state that references objects missing from the lake. An old snapshot may reference parts

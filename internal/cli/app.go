@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/cli/accesscmd"
 	"hone/internal/cli/analysiscmd"
 	"hone/internal/cli/budgetcmd"
 	"hone/internal/cli/campaigncmd"
@@ -56,6 +57,7 @@ func CommandGroups() []CommandGroup {
 			campaigncmd.ExperimentCommand(),
 			datacmd.MakeCommand(),
 			fleetcmd.WatchCommand(),
+			accesscmd.OpenCommand(),
 		}},
 		{"Data", []*cli.Command{
 			datacmd.OutcomesCommand(),
@@ -76,6 +78,8 @@ func CommandGroups() []CommandGroup {
 			budgetcmd.WebhookCommand(),
 			fleetcmd.FleetCommand(),
 			servercmd.ClusterCommand(),
+			accesscmd.TokenCommand(),
+			accesscmd.OwnerCommand(),
 			servercmd.LakeCommand(),
 			servercmd.OperationCommand(),
 			completionCommand(),

@@ -62,7 +62,7 @@ func (e *Export) indexClasses(ctx context.Context) (*classIndex, error) {
 	var err error
 	c.classes, err = e.client.RegisterClasses(ctx, space, own)
 	if _, refused := errors.AsType[*api.Problem](err); refused && !errors.Is(err, loop.ErrUnavailable) {
-		e.progress.note("Warning: the server did not number the classes (%v), so another export may number them differently. Upgrade all servers, and export again.", err)
+		e.progress.note("Warning: the server did not number the classes (%v), so another export may number them differently. Use a trainer's token or upgrade all servers, and export again.", err)
 		c.classes = own
 	} else if err != nil {
 		return nil, err

@@ -17,6 +17,6 @@
 // client reads nothing for [Options].Patience, its query is canceled to make way for waiting ones, and its next read
 // fails.
 //
-// There is no authentication, as with HTTP. Any user name and password are accepted, so that tools that require
-// credentials work; a proxy in front may check them.
+// On a secure server every call needs a token, as a bearer or as the password (C33). Otherwise any user name and
+// password are accepted, so that tools that require credentials work.
 package flight

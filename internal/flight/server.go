@@ -16,7 +16,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"hone/api"
@@ -34,6 +33,8 @@ type Queries interface {
 // Options configure a server.
 type Options struct {
 	Queries Queries
+	// Admit authenticates calls. Without it, all are served.
+	Admit Admit
 	// Catalog is the SQL name of the database that holds all tables.
 	Catalog string
 	// Version is the program's version.
@@ -49,8 +50,9 @@ const maxMessage = 4 << 20
 
 // Serve serves requests until ctx ends, then gives calls in progress shutdownGrace to finish.
 func Serve(ctx context.Context, listener net.Listener, o Options) error {
-	server := grpc.NewServer(grpc.MaxRecvMsgSize(maxMessage), grpc.MaxHeaderListSize(64<<10), grpc.MaxConcurrentStreams(64), grpc.ConnectionTimeout(10*time.Second))
-	flight.RegisterFlightServiceServer(server, acceptAnyLogin{flightsql.NewFlightServer(newServer(o))})
+	server := grpc.NewServer(append(o.Admit.interceptors(),
+		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxHeaderListSize(64<<10), grpc.MaxConcurrentStreams(64), grpc.ConnectionTimeout(10*time.Second))...)
+	flight.RegisterFlightServiceServer(server, passwordLogin{flightsql.NewFlightServer(newServer(o))})
 	stopped := make(chan struct{})
 	end := context.AfterFunc(ctx, func() {
 		defer close(stopped)
@@ -69,13 +71,6 @@ func Serve(ctx context.Context, listener net.Listener, o Options) error {
 
 // shutdownGrace is how long calls may continue after shutdown begins.
 const shutdownGrace = 5 * time.Second
-
-// acceptAnyLogin accepts any user name and password.
-type acceptAnyLogin struct{ flight.FlightServer }
-
-func (acceptAnyLogin) Handshake(stream flight.FlightService_HandshakeServer) error {
-	return stream.SendHeader(metadata.Pairs("authorization", "Bearer anybody"))
-}
 
 // server implements the Flight SQL calls.
 type server struct {

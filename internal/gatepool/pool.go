@@ -46,7 +46,9 @@ type Options struct {
 	// Patience is the least time for which a machine may work on a batch before a second judge gets it too. Default
 	// 30 s.
 	Patience time.Duration
-	Logger   *slog.Logger
+	// Authorise, if set, returns an error unless the request with this context may use a machine's name (C33).
+	Authorise func(ctx context.Context, name string) error
+	Logger    *slog.Logger
 }
 
 // Pool judges deliveries on gate machines or on the server's stage. Methods that it does not override, such as Import,

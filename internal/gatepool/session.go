@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"hone/loop"
 )
 
 // session is the connection of a machine, as the pool sees it. The pool's lock guards the fields below since.
@@ -72,7 +74,9 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil || f.Hello == nil {
 		return
 	}
-	if err := p.join(s, f.Hello); err != nil {
+	if err := p.join(r.Context(), s, f.Hello); errors.Is(err, loop.ErrUnavailable) {
+		return // this node no longer leads
+	} else if err != nil {
 		_ = s.socket.send(&frame{Refusal: err.Error()}) // the connection closes anyway
 		return
 	}
@@ -80,9 +84,14 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // join adds a machine to the pool. A process that reconnects replaces its previous session.
-func (p *Pool) join(s *session, h *hello) error {
+func (p *Pool) join(request context.Context, s *session, h *hello) error {
 	if err := h.validate(); err != nil {
 		return err
+	}
+	if p.o.Authorise != nil {
+		if err := p.o.Authorise(request, h.Name); err != nil {
+			return err
+		}
 	}
 	standing, reason := p.o.Leader.GateMachineStanding(h.Name, h.Process)
 	p.mu.Lock()

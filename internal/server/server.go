@@ -180,7 +180,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	current := currentView{view, node, store}
 	stage := gate.New(gate.Options{Lake: store, Gates: allGates, References: gate.ServerReferences{Client: self}, LoadWait: loadWait})
 	defer stage.Close()
-	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Cluster: node.Cluster(), Logger: o.Logger})
+	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Authorise: boundNames{}.Authorise, Cluster: node.Cluster(), Logger: o.Logger})
 	disk := &diskMeter{ctx: ctx, dir: o.Dir, lake: store, logger: o.Logger}
 	coord := coordinator.New(coordinator.Options{
 		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Logger: o.Logger, Build: buildinfo.Version(),
@@ -192,23 +192,25 @@ func Run(ctx context.Context, o Options) (err error) {
 	if !o.NoDirectUploads {
 		uploads = coord
 	}
-	hub := gpuworker.NewHub(gpuworker.HubOptions{Uploads: uploads, Cluster: node.Cluster(), Dispatcher: coord, Receiver: coord, Small: smallBundle, Logger: o.Logger})
+	hub := gpuworker.NewHub(gpuworker.HubOptions{Uploads: uploads, Cluster: node.Cluster(), Dispatcher: coord, Receiver: coord, Names: boundNames{}, Small: smallBundle, Logger: o.Logger})
 	taking := ingest.Options{Spaces: coord, Samples: current, Parts: outcomeParts{store, coord}, Log: coord, Logger: o.Logger}
 	memory.posts(&taking)
 	intake := ingest.New(taking)
 
 	mux, requests := http.NewServeMux(), httpapi.NewRequestLog(o.Logger)
-	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies())
+	guard, first := newGuard(coord, secure, o.Logger), newFirstToken(secure, coord, o.Dir, url, o.Logger)
+	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies(), guard.Authorise)
 	waiting := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Logger: o.Logger}))
 	announcer := webhook.New(webhook.Options{Leader: coord, Log: node, Items: waiting.List, Logger: o.Logger})
 	httpapi.Register(routes, httpapi.Options{
 		Webhooks:    announcer,
 		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{view},
-		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: secure.caFile(), Responses: requests.Responses, Disk: disk.Usage,
+		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage,
 	})
+	guard.Register(routes)
 	intake.Register(routes)
-	RegisterWorkers(mux, routes, hub)
-	RegisterGateMachines(mux, routes, pool)
+	RegisterWorkers(routes, hub)
+	RegisterGateMachines(routes, pool)
 	ui := web.New(web.Options{API: httpapi.FrontWithTLS(coord, secure.clientConfig(), mux), Logger: o.Logger})
 
 	begin()
@@ -219,11 +221,12 @@ func Run(ctx context.Context, o Options) (err error) {
 			return nil
 		},
 		func(ctx context.Context) error {
-			return RunHTTP(ctx, secure.httpListener(listener), requests.Wrap(httpapi.Drain(secure.guard(hostCheck.Guard(ui)))), func() {
+			return RunHTTP(ctx, secure.httpListener(listener), requests.Wrap(httpapi.Drain(secure.guard(hostCheck.Guard(guard.Filter(ui))))), func() {
 				noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(leaderless(node)) })
 				defer noLeader.Stop()
 				select {
 				case <-coord.Ready():
+					first.wait(ctx)
 					o.Ready(url)
 				case <-ctx.Done():
 				}
@@ -234,12 +237,14 @@ func Run(ctx context.Context, o Options) (err error) {
 				<-ctx.Done()
 				return ctx.Err()
 			}
-			return flight.Serve(ctx, secure.flightListener(flightListener), flight.Options{Queries: flightQueries{view, coord}, Catalog: analytics.Catalog, Version: buildinfo.Version(), Logger: o.Logger})
+			return flight.Serve(ctx, secure.flightListener(flightListener), flight.Options{Queries: flightQueries{view, coord}, Admit: guard.AdmitReader, Catalog: analytics.Catalog, Version: buildinfo.Version(), Logger: o.Logger})
 		},
 		func(ctx context.Context) error { return store.Keep(ctx, node.Cluster()) },
 		func(ctx context.Context) error { return describeLake(ctx, coord, store, o.Logger) },
 		func(ctx context.Context) error { return purgeCache(ctx, node, store, o.Logger) },
 		func(ctx context.Context) error { return secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
+		first.run,
+		guard.Run,
 		announcer.Run,
 		coordinator.PaceGarbage,
 		intake.Run,

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -97,7 +96,7 @@ func (s *nodeTLS) keepOperatorToken(ctx context.Context, dir string, node *repli
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	path := filepath.Join(dir, "operator.token")
+	path := OperatorTokenPath(dir)
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for warned := false; ; {

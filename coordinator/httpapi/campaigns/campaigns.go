@@ -43,6 +43,17 @@ func (c *routes) campaigns(to huma.API) {
 	c.steer(to)
 }
 
+// authoriseCampaign checks that the caller may create a campaign, whose owner defaults to the caller's first.
+func authoriseCampaign(ctx context.Context, campaign *loop.Campaign, force bool) error {
+	if owners := route.Caller(ctx).Owners; campaign.Owner == "" && len(owners) > 0 {
+		campaign.Owner = owners[0]
+	}
+	if err := authoriseTerms(ctx, campaign.Priority, force); err != nil {
+		return err
+	}
+	return route.AccessOf(ctx).Own(ctx, route.Campaign, campaign.Name, campaign.Owner)
+}
+
 // createCampaign creates a campaign that uses the latest versions of its space and policy.
 func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.Put, error) {
 	command := state.CreateCampaign{Document: string(in.RawBody)}
@@ -59,6 +70,9 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		})
 		return space, err
 	})
+	if err == nil {
+		err = authoriseCampaign(ctx, &campaign, in.Force)
+	}
 	if err != nil {
 		return api.Put{}, err
 	}

@@ -84,6 +84,9 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 	if err != nil {
 		return api.PolicyPut{}, err
 	}
+	if err := route.AccessOf(ctx).Own(ctx, route.Policy, policy.Name, policy.Owner); err != nil {
+		return api.PolicyPut{}, err
+	}
 	return c.newPolicy(ctx, policy.Name, why, func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error) {
 		return &state.PutPolicy{Policy: policy, Document: string(in.RawBody), Canary: share}, nil
 	})

@@ -32,6 +32,9 @@ func (c *routes) terms(to huma.API) {
 		"generates."
 	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *priorityRequest) (api.Campaign, error) {
 		priority, err := loop.ParsePriority(in.Body.Priority)
+		if err == nil {
+			err = authoriseTerms(ctx, priority, false)
+		}
 		if err != nil {
 			return api.Campaign{}, err
 		}
@@ -43,7 +46,18 @@ func (c *routes) terms(to huma.API) {
 	huma.Register(to, o, route.Handler(c, c.setDeadline))
 }
 
+// authoriseTerms reserves for operators the terms that take workers from others' campaigns.
+func authoriseTerms(ctx context.Context, priority loop.Priority, force bool) error {
+	if priority != loop.PriorityHigh && !force {
+		return nil
+	}
+	return route.AccessOf(ctx).Require(api.RoleOperator, "set the priority high or force a deadline, which takes workers from other campaigns")
+}
+
 func (c *routes) setDeadline(ctx context.Context, in *deadlineRequest) (api.Campaign, error) {
+	if err := authoriseTerms(ctx, loop.PriorityNormal, in.Body.Force); err != nil {
+		return api.Campaign{}, err
+	}
 	command := &state.ChangeTerms{Campaign: in.Name, Version: in.Body.Version, Deadline: new(int64), Author: in.Body.Author, Reason: in.Body.Reason}
 	if in.Body.Deadline != "none" {
 		deadline, err := loop.ParseDeadline(in.Body.Deadline)

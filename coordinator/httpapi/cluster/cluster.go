@@ -52,6 +52,9 @@ func (c *routes) showCluster(context.Context, *struct{}) (api.Cluster, error) {
 
 func (c *routes) join(ctx context.Context, in *joinRequest) (api.Cluster, error) {
 	who := in.Body.Node
+	if err := route.AccessOf(ctx).Redeem(ctx, who.Instance); err != nil {
+		return api.Cluster{}, err
+	}
 	err := c.Node.Admit(ctx, in.Body.Cluster, state.Node{Name: who.Name, Instance: who.Instance, URL: who.URL,
 		Address: who.Address, Version: who.Version, Build: who.Build})
 	if err != nil {
@@ -78,6 +81,7 @@ func (c *routes) promote(ctx context.Context, in *memberPath) (api.Cluster, erro
 	if err := c.Node.Promote(ctx, in.Name); err != nil {
 		return api.Cluster{}, err
 	}
+	route.Note(ctx, c.Node, c.Logger)
 	return c.Node.Members()
 }
 
@@ -88,8 +92,9 @@ func (c *routes) remove(ctx context.Context, in *removeRequest) (api.Cluster, er
 	return c.Node.Members()
 }
 
-func (c *routes) transfer(_ context.Context, in *transferRequest) (api.Cluster, error) {
+func (c *routes) transfer(ctx context.Context, in *transferRequest) (api.Cluster, error) {
 	if from := in.From; from == "" || from == c.Node.Name() {
+		route.Note(ctx, c.Node, c.Logger) // afterwards this node cannot propose
 		if err := c.Node.Transfer(in.Body.To); err != nil {
 			return api.Cluster{}, err
 		}
@@ -103,6 +108,7 @@ func (c *routes) verify(ctx context.Context, _ *struct{}) (api.Verification, err
 
 func (c *routes) confirmClock(ctx context.Context, _ *struct{}) (api.Cluster, error) {
 	c.Node.ConfirmClock()
+	route.Note(ctx, c.Node, c.Logger)
 	return c.Node.Members()
 }
 

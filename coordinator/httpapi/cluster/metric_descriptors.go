@@ -28,6 +28,8 @@ var (
 		"Number of nodes that may fail now without loss of the quorum.")
 	jobFailingMetric = newMetric("hone_maintenance_failing", prometheus.GaugeValue, leaderOnly,
 		"1 if the last run of a scheduled task failed, otherwise 0, by task: snapshot or gc.", "task")
+	refusalsMetric = newMetric("hone_access_refusals_total", prometheus.CounterValue, everyNode,
+		"Total number of requests that were refused for their token, role or owner, or would be without --log-only, by reason.", "reason")
 	campaignsMetric = newMetric("hone_campaigns", prometheus.GaugeValue, leaderOnly,
 		"Number of campaigns, by state: running, paused, done, done_short or closed.", "state")
 	campaignsHaltedMetric = newMetric("hone_campaigns_halted", prometheus.GaugeValue, leaderOnly,

@@ -62,6 +62,11 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 		}
 	}
 	g.collectDisk(to, leads)
+	if g.Refusals != nil {
+		for reason, count := range g.Refusals() {
+			refusalsMetric.emit(to, float64(count), reason)
+		}
+	}
 	if !leads {
 		return
 	}

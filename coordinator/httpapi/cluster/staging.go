@@ -77,6 +77,9 @@ func (c *routes) downloadStaged(ctx context.Context, in *stagedAs) (*huma.Stream
 }
 
 func (c *routes) showStaged(ctx context.Context, in *stagedAs) (out api.Staged, err error) {
+	if err := route.AccessOf(ctx).Own(ctx, route.Worker, in.Worker, ""); err != nil {
+		return out, err
+	}
 	file, size, err := c.Staging.OpenStaged(ctx, in.Worker, in.Unit, in.Name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return out, loop.NotFound("name", "%s of unit %s is not staged", in.Name, in.Unit)
@@ -93,6 +96,9 @@ func (c *routes) showStaged(ctx context.Context, in *stagedAs) (out api.Staged, 
 }
 
 func (c *routes) stage(ctx context.Context, in *staged) (stagedBytes, error) {
+	if err := route.AccessOf(ctx).Own(ctx, route.Worker, in.Worker, ""); err != nil {
+		return stagedBytes{}, err
+	}
 	unit, err := loop.ParseUnit(in.Unit)
 	if err != nil {
 		return stagedBytes{}, err

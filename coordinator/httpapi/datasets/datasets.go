@@ -133,7 +133,7 @@ func (c *routes) retireDataset(ctx context.Context, in *retireRequest) (out api.
 
 // manifest sends the bytes that hash to the version's digest.
 func (c *routes) manifest(ctx context.Context, in *datasetOf) (*huma.StreamResponse, error) {
-	d, err := c.DatasetVersion(in.Name, in.Version)
+	d, err := c.ReadableVersion(ctx, in.Name, in.Version)
 	if err != nil {
 		return nil, c.Problem(ctx, err)
 	}

@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/operations"
+	"hone/coordinator/replica"
 	"hone/loop"
 )
 
@@ -36,7 +37,7 @@ func (c *routes) operations(to huma.API) {
 }
 
 func (c *routes) operate(ctx context.Context, in *operate) (api.Operation, error) {
-	o, err := c.begin(&in.Body)
+	o, err := c.begin(ctx, &in.Body)
 	if err != nil {
 		return api.Operation{}, err
 	}
@@ -82,7 +83,7 @@ func awaited(ctx context.Context, o *operations.Operation, wait string) (api.Ope
 
 // runOperation runs an operation, waits for it for as long as the client does, and returns its result.
 func runOperation[T any](ctx context.Context, c *routes, what api.Operate, of func(*api.OperationResult) *T) (out T, err error) {
-	o, err := c.begin(&what)
+	o, err := c.begin(ctx, &what)
 	if err != nil {
 		return out, err
 	}
@@ -94,13 +95,16 @@ func runOperation[T any](ctx context.Context, c *routes, what api.Operate, of fu
 }
 
 // begin starts the requested operation, or joins an identical running one.
-func (c *routes) begin(what *api.Operate) (*operations.Operation, error) {
+func (c *routes) begin(request context.Context, what *api.Operate) (*operations.Operation, error) {
 	book, err := c.Coordinator.Operations()
 	if err != nil {
 		return nil, err
 	}
 	as, work, err := c.work(what)
 	if err != nil {
+		return nil, err
+	}
+	if err := authoriseOperation(request, what); err != nil {
 		return nil, err
 	}
 	text, err := json.Marshal(what)
@@ -110,12 +114,24 @@ func (c *routes) begin(what *api.Operate) (*operations.Operation, error) {
 	sum := sha256.Sum256(text)
 	as.ID = hex.EncodeToString(sum[:8])
 	return book.Begin(as, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
-		result, err := work(ctx, at)
+		result, err := work(replica.WithRequestOf(ctx, request), at)
 		if err != nil {
 			return api.OperationResult{}, c.Problem(ctx, err)
 		}
 		return result, nil
 	}), nil
+}
+
+// authoriseOperation checks what depends on the kind of operation. A kind that it does not know needs an operator.
+func authoriseOperation(ctx context.Context, what *api.Operate) error {
+	access := route.AccessOf(ctx)
+	switch {
+	case what.Publish != nil:
+		return access.Own(ctx, route.Dataset, what.Publish.Name, what.Publish.Owner)
+	case what.Import != nil:
+		return access.Own(ctx, route.Dataset, what.Import.Name, "")
+	}
+	return access.Require(api.RoleOperator, "collect garbage")
 }
 
 // work returns the function that performs the request. It resolves a source without a version to the latest.

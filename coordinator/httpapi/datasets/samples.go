@@ -70,7 +70,7 @@ func (c *routes) wanted(ctx context.Context, w *api.Wanted) ([]loop.Address, err
 	if version == 0 {
 		return nil, &loop.Error{Field: "dataset", Problem: fmt.Sprintf("%q has no version, which rows requires", w.Dataset), Remedy: "write NAME@VERSION"}
 	}
-	d, err := c.DatasetVersion(name, version)
+	d, err := c.ReadableVersion(ctx, name, version)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"hone/api"
+	"hone/coordinator/httpapi/route"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
@@ -76,6 +77,10 @@ func (c *routes) find(ctx context.Context, asked *api.Withdraw, command *state.R
 	for _, k := range kept {
 		if len(asked.Only) > 0 && !slices.ContainsFunc(asked.Only, func(only string) bool { return named(k, only) }) {
 			continue
+		}
+		// A campaign's dataset belongs to the campaign's owner.
+		if err := route.AccessOf(ctx).Own(ctx, route.Dataset, k.Campaign, ""); err != nil {
+			return err
 		}
 		if k.Imported {
 			command.Imported = append(command.Imported, state.ImportedSample{Dataset: k.Campaign, Name: k.Name})

@@ -31,6 +31,8 @@ type Access interface {
 	// Own returns an error unless the caller may change the resource. If the resource does not exist yet, it becomes
 	// the caller's. declared is the owner that the request gives the resource, or "".
 	Own(ctx context.Context, kind Kind, name, declared string) error
+	// ReadProtected returns an error unless the caller may read the records of a protected dataset (C31).
+	ReadProtected(dataset string) error
 	// Redeem uses up the caller's token if it is a one-time token, and returns an error if another holder has done
 	// so. holder identifies the joining node, so that it can retry.
 	Redeem(ctx context.Context, holder string) error
@@ -64,4 +66,5 @@ type unrestricted struct{}
 func (unrestricted) Caller() api.Caller                              { return api.Caller{Role: api.RoleOperator} }
 func (unrestricted) Require(api.Role, string) error                  { return nil }
 func (unrestricted) Own(context.Context, Kind, string, string) error { return nil }
+func (unrestricted) ReadProtected(string) error                      { return nil }
 func (unrestricted) Redeem(context.Context, string) error            { return nil }

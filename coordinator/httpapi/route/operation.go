@@ -3,6 +3,7 @@ package route
 import (
 	"context"
 	"net/http"
+	"reflect"
 	"strings"
 	"time"
 
@@ -71,11 +72,14 @@ const (
 type Body[T any] struct{ Body T }
 
 // Handler adapts a function to a huma handler, and converts its error to a problem document. c is a [Server], or
-// a type that embeds one.
+// a type that embeds one. The caller's token replaces the author that the input states.
 func Handler[I, O any](c interface {
 	Problem(context.Context, error) error
 }, f func(context.Context, *I) (O, error)) func(context.Context, *I) (*Body[O], error) {
 	return func(ctx context.Context, in *I) (*Body[O], error) {
+		if name := Caller(ctx).Name; name != "" {
+			setAuthor(reflect.ValueOf(in), name)
+		}
 		out, err := f(ctx, in)
 		if err != nil {
 			return nil, c.Problem(ctx, err)

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"context"
 	"log/slog"
 	"net/http"
 	"time"
@@ -23,6 +24,8 @@ type Options struct {
 	Logger      *slog.Logger
 	// Responses returns the number of HTTP responses by status. It may be nil.
 	Responses func() map[int]uint64
+	// Refusals returns the number of refused requests by reason. It may be nil.
+	Refusals func() map[string]uint64
 	// Disk returns the cached disk usage, or nil. It may be nil.
 	Disk func() *api.Disk
 	// Webhooks sends the announcements. If it is nil, webhooks can be stored, but nothing is sent.
@@ -69,4 +72,13 @@ func NoDataset(s *state.State, name string, version int) error {
 		return api.NewProblem(http.StatusGone, missing.Err.Problem)
 	}
 	return *missing
+}
+
+// ReadableVersion is like [Server.DatasetVersion], for a request that reads the version's records (C31).
+func (c *Server) ReadableVersion(ctx context.Context, name string, version int) (state.DatasetVersion, error) {
+	d, err := c.DatasetVersion(name, version)
+	if err == nil && d.Protected() {
+		err = AccessOf(ctx).ReadProtected(name)
+	}
+	return d, err
 }

@@ -26,7 +26,7 @@ func (c *routes) spaces(to huma.API) {
 	route.DescribeDocumentBody(to, "/v1/spaces", "space", spaceExample)
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/spaces", "list-spaces", "List spaces", "Spaces", api.RoleViewer), route.Handler(c, c.listSpaces))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/spaces/{name}", "show-space", "Get a space's document", "Spaces", api.RoleViewer), route.Handler(c, c.showSpace))
-	classes := route.Operation(http.MethodPost, "/v1/spaces/{name}/classes", "register-classes", "Assign numbers to object classes", "Spaces", api.RoleTrainer)
+	classes := route.Operation(http.MethodPost, "/v1/spaces/{name}/classes", "register-classes", "Assign numbers to object classes", "Spaces", api.RoleViewer)
 	classes.Description = "Appends the classes and keypoints that are new to the space. Numbers never change, so all COCO and YOLO " +
 		"exports of a space agree. Send an empty list to read the classes."
 	huma.Register(to, classes, route.Handler(c, c.registerClasses))
@@ -44,6 +44,9 @@ func (c *routes) registerClasses(ctx context.Context, in *classesOf) (out api.Cl
 	changed := false
 	c.Node.View(func(s *state.State) { out.Classes, changed = loop.WithClasses(s.Classes(in.Name), in.Body.Classes) })
 	if changed {
+		if err := route.AccessOf(ctx).Require(api.RoleTrainer, "number new classes"); err != nil {
+			return out, err
+		}
 		event, err := c.Node.Propose(ctx, state.Command{RegisterClasses: &state.RegisterClasses{Space: in.Name, Classes: in.Body.Classes}})
 		if err != nil {
 			return out, err
@@ -57,6 +60,9 @@ func (c *routes) registerClasses(ctx context.Context, in *classesOf) (out api.Cl
 func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, error) {
 	space, err := spec.ParseSpace(in.RawBody)
 	if err != nil {
+		return api.Put{}, err
+	}
+	if err := route.AccessOf(ctx).Own(ctx, route.Space, space.Name, space.Owner); err != nil {
 		return api.Put{}, err
 	}
 	event, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {

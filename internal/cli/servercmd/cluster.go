@@ -11,7 +11,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/coordinator/httpapi/access"
 	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/internal/cli/accesscmd"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/server"
 	"hone/loop"
@@ -278,7 +281,9 @@ Examples:
 			}
 			defer store.Close()
 			restore := func(snapshot io.Reader) (api.Snapshot, error) {
-				return replica.RestoreSnapshot(c.Context, server.RaftDir(c.String("data")), c.String("node"), snapshot, store)
+				restored, err := replica.RestoreSnapshot(c.Context, server.RaftDir(c.String("data")), c.String("node"), snapshot, store)
+				warnOfTokens(c.App.ErrWriter, restored.Tokens)
+				return restored.Snapshot, err
 			}
 			var about api.Snapshot
 			if file != nil {
@@ -292,6 +297,20 @@ Examples:
 			return showSnapshot(c, about, "created node "+c.String("node")+" in "+c.String("data"))
 		},
 	}
+}
+
+// warnOfTokens lists the tokens of a restored snapshot, which cannot know of later revocations.
+func warnOfTokens(w io.Writer, tokens []state.Token) {
+	if len(tokens) == 0 {
+		return
+	}
+	described := make([]api.TokenInfo, len(tokens))
+	for i := range tokens {
+		described[i] = access.Describe(&tokens[i])
+	}
+	fmt.Fprintln(w, "Warning: these tokens are valid again, even if they were revoked after the snapshot. Revoke those again with hone token revoke:")
+	accesscmd.WriteTokens(w, described)
+	fmt.Fprintln(w, "Start the node with --ca and the old cluster's ca.key. With --secure alone, run hone token recover; with neither, it requires no tokens.")
 }
 
 func showSnapshot(c *cli.Context, about api.Snapshot, what string) error {

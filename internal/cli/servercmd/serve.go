@@ -115,6 +115,10 @@ Examples:
 				TLS: secure, PassEnv: c.StringSlice("pass-env"),
 				Ready: func(url string) {
 					fmt.Fprintf(c.App.ErrWriter, "hone serves %s, data in %s\n", url, c.String("data"))
+					path := server.OperatorTokenPath(c.String("data"))
+					if _, err := os.Stat(path); err == nil {
+						fmt.Fprintf(c.App.ErrWriter, "the operator's token is in %s\n", path)
+					}
 				},
 			})
 		},
@@ -143,6 +147,7 @@ func tlsFlags() []cli.Flag {
 		&cli.StringFlag{Name: "ca", Usage: "use the CA in `FILE`, from hone cluster ca --create or another node's ca.key; --join then needs no token", DefaultText: "ca.key in --data"},
 		&cli.StringFlag{Name: "tls-cert", Usage: "present the certificate chain in this PEM `FILE` to browsers and drivers that ask for one of its hosts; reloaded when it changes"},
 		&cli.StringFlag{Name: "tls-key", Usage: "the private key of --tls-cert, as a PEM `FILE`"},
+		&cli.BoolFlag{Name: "log-only", Usage: "migrate to --secure: accept clients without TLS or a token, and only log what would be refused"},
 		&cli.BoolFlag{Name: "allow-http", Usage: "require tokens, but also accept clients without TLS, such as a proxy that terminates it"},
 	}
 }

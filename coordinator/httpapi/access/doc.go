@@ -1,0 +1,26 @@
+// Package access authenticates and authorises requests, and has the routes for tokens, owners and browser sessions.
+// docs/security.md describes the model.
+//
+// # Structure
+//
+//	request ─▶ Door ─▶ Guard.Filter ─▶ Front ─▶ Guard.Authorise ─▶ body limits ─▶ handler
+//
+// [Guard.Authorise] makes the decision. It runs at the route, so it also covers requests that are made in process, and
+// it reads the state only after Front has waited for the node to be current. It checks the credential, the route's role
+// and the owner of a resource that the URL names, and attributes the request's commands for the audit log. A handler
+// checks what depends on the body through [route.Access].
+//
+// [Guard.Filter] rejects early what is certain to fail, so that a wrong token costs one hash and one lookup, and no
+// quorum check. Nothing is rate-limited, since a whole fleet may share one address. Filter also registers open
+// requests and sockets, which [Guard.Run] ends when their token does.
+//
+// # Failure modes
+//
+// A follower may not have applied a new token yet, so it sends a request with an unknown token to the leader. It may
+// also have missed a revocation, so after a minute without a leader it serves stale reads only to operators. Sign-in
+// codes are the leader's soft state: a failover invalidates them, but not the sessions, which are signed cookies.
+//
+// # Rules
+//
+// C33.
+package access

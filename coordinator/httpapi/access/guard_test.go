@@ -1,0 +1,197 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/coordinatortest"
+	"hone/coordinator/httpapi"
+	"hone/coordinator/state"
+	"hone/internal/ca"
+)
+
+// fixture is a guarded API on a real log, in virtual time. The tests in cmd/hone cover roles and owners.
+type fixture struct {
+	*coordinatortest.World
+	guard   *Guard
+	handler http.Handler
+
+	mu  sync.Mutex
+	log strings.Builder
+}
+
+func guardedTest(t *testing.T, logOnly bool, test func(*testing.T, *fixture)) {
+	coordinatortest.In(t, coordinator.Options{}, func(t *testing.T, w *coordinatortest.World) {
+		authority, err := ca.New()
+		if err != nil {
+			t.Fatal(err)
+		}
+		f, mux := &fixture{World: w}, http.NewServeMux()
+		f.guard = New(Options{Coordinator: w.Coord, Authority: authority, LogOnly: logOnly, Logger: slog.New(slog.NewTextHandler(f, nil))})
+		routes := httpapi.NewAPIWithin(mux, "test", httpapi.BodyMemory{Shared: 1 << 28, Single: 1 << 28}, f.guard.Authorise)
+		httpapi.Register(routes, httpapi.Options{Coordinator: w.Coord, Gates: w.Gates, Queries: w.View})
+		f.guard.Register(routes)
+		f.handler = f.guard.Filter(httpapi.Front(w.Coord, mux))
+		go func() { _ = f.guard.Run(t.Context()) }()
+		test(t, f)
+	})
+}
+
+func (f *fixture) Write(p []byte) (int, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.log.Write(p)
+}
+
+func (f *fixture) logged() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.log.String()
+}
+
+func (f *fixture) token(role api.Role, lifetime time.Duration) api.Token {
+	t := api.GenerateToken()
+	f.Propose(state.Command{CreateTokens: &state.CreateTokens{Tokens: []state.Token{{ID: t.ID, Name: string(role), Role: string(role),
+		Hash: t.Hash(), ReadOnlyHash: t.ReadOnly().Hash(), Expires: time.Now().Add(lifetime).UnixMicro()}}}})
+	return t
+}
+
+// wants sends a request, given as "METHOD PATH", with a token or a cookie, and checks its status.
+func (f *fixture) wants(status int, credential, request, body string) string {
+	f.T.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	r, w := httptest.NewRequestWithContext(f.T.Context(), method, path, strings.NewReader(body)), httptest.NewRecorder()
+	r.Header.Set("Content-Type", "application/json")
+	if api.IsToken(credential) {
+		r.Header.Set("Authorization", "Bearer "+credential)
+	} else if credential != "" {
+		r.AddCookie(&http.Cookie{Name: f.guard.cookie, Value: credential})
+	}
+	if f.handler.ServeHTTP(w, r); w.Code != status {
+		f.T.Fatalf("%s: %d %s, want %d", request, w.Code, w.Body, status)
+	}
+	return w.Body.String()
+}
+
+func TestExpiryEndsATokenAndItsStreamsC33(t *testing.T) {
+	guardedTest(t, false, func(t *testing.T, f *fixture) {
+		token := f.token(api.RoleViewer, time.Minute)
+		cookie := f.guard.newCookie(&principal{Caller: api.Caller{TokenID: token.ID}}).Value
+		stream, done, err := f.guard.AdmitReader(context.Background(), "Bearer "+token.ReadOnly().Encode(), "client")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer done()
+		for _, step := range []struct {
+			wait   time.Duration
+			status int
+		}{{59 * time.Second, 200}, {time.Second + sweepInterval, 401}} {
+			time.Sleep(step.wait)
+			synctest.Wait()
+			for _, credential := range []string{token.Encode(), token.ReadOnly().Encode(), cookie} {
+				f.wants(step.status, credential, "GET /v1/spaces", "")
+			}
+			if ended := stream.Err() != nil; ended != (step.status == 401) {
+				t.Errorf("the stream has ended: %v, while requests get %d", ended, step.status)
+			}
+		}
+	})
+}
+
+func TestCodesAndSessionsExpire(t *testing.T) {
+	guardedTest(t, false, func(t *testing.T, f *fixture) {
+		token := f.token(api.RoleViewer, time.Hour)
+		session := f.guard.signed(fmt.Sprintf("%s.false.%d", token.ID, time.Now().Add(codeLifetime).Unix()))
+		_, code, _ := strings.Cut(f.wants(200, token.Encode(), "POST /v1/session/code", ""), `"code":"`)
+		code, _, _ = strings.Cut(code, `"`)
+		f.wants(200, session, "GET /v1/spaces", "")
+		time.Sleep(codeLifetime + time.Second)
+		f.wants(401, "", "POST /v1/session", `{"code":"`+code+`"}`)
+		f.wants(401, session, "GET /v1/spaces", "")
+	})
+}
+
+func TestTheRightIDWithAWrongSecretIsRefusedC33(t *testing.T) {
+	guardedTest(t, false, func(_ *testing.T, f *fixture) {
+		for _, id := range []string{f.token(api.RoleOperator, time.Hour).ID, ca.NodeToken, RecoveryToken, ""} {
+			f.wants(401, api.Token{ID: id}.Encode(), "GET /v1/spaces", "")
+		}
+		f.wants(403, f.guard.o.Authority.Token(RecoveryToken).Encode(), "GET /v1/cluster/snapshot", "")
+	})
+}
+
+func TestRefusalsAreSummedAndStayOutOfRaftC33(t *testing.T) {
+	guardedTest(t, false, func(t *testing.T, f *fixture) {
+		valid, wrong := f.token(api.RoleViewer, time.Hour).Encode(), api.GenerateToken().Encode()
+		applied := f.Node.Changed()
+		for range 1000 {
+			f.wants(401, wrong, "POST /v1/spaces", "{}")
+		}
+		f.wants(200, valid, "GET /v1/spaces", "")
+		select {
+		case <-applied:
+			t.Error("a refusal entered the Raft log")
+		default:
+		}
+		time.Sleep(time.Minute + time.Second)
+		log := f.logged()
+		if strings.Count(log, "\n") != 2 || !strings.Contains(log, "reason=unknown_token requests=999 client=192.0.2.1\n") || f.guard.Refusals()["unknown_token"] != 1000 {
+			t.Errorf("counted %v, and logged:\n%s", f.guard.Refusals(), log)
+		}
+	})
+}
+
+func TestManyClientsCannotFillTheLog(t *testing.T) {
+	var log strings.Builder
+	l := refusals{log: slog.New(slog.NewTextHandler(&log, nil))}
+	for i := range 10 * maxDistinct {
+		l.add(refusal{reason: noToken, client: fmt.Sprint("client", i)})
+	}
+	l.flush()
+	if lines := strings.Count(log.String(), "\n"); lines != maxDistinct+1 || !strings.Contains(log.String(), "requests=900 client=others") {
+		t.Errorf("%d lines", lines)
+	}
+}
+
+func TestLogOnlyAllowsAllButGrantingAccessC33(t *testing.T) {
+	guardedTest(t, true, func(t *testing.T, f *fixture) {
+		viewer := f.token(api.RoleViewer, time.Hour).Encode()
+		for credential, refusal := range map[string]int{"": 401, viewer: 403} {
+			f.wants(200, credential, "POST /v1/policies", `{"name":"flat","strategy":"uniform"}`)
+			for _, request := range []string{"POST /v1/tokens", "POST /v1/tokens/viewer/revoke", "POST /v1/owners", "POST " + api.RedeemPath} {
+				f.wants(refusal, credential, request, "{}")
+			}
+		}
+		for _, want := range []string{"reason=no_token requests=1 client=192.0.2.1 operation=put-policy", "reason=role requests=1 client=192.0.2.1 token=viewer operation=put-policy"} {
+			if !strings.Contains(f.logged(), `"access would be refused" `+want) {
+				t.Errorf("the log lacks %q:\n%s", want, f.logged())
+			}
+		}
+	})
+}
+
+func TestANodeWithoutALeaderServesOnlyOperatorsC33(t *testing.T) {
+	guardedTest(t, false, func(t *testing.T, f *fixture) {
+		viewer, operator := f.token(api.RoleViewer, time.Hour).Encode(), f.token(api.RoleOperator, time.Hour).Encode()
+		const stale = "GET /v1/spaces?consistency=stale"
+		time.Sleep(2 * leaderlessLimit)
+		if err := f.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		f.wants(200, viewer, stale, "")
+		time.Sleep(leaderlessLimit)
+		f.wants(503, viewer, stale, "")
+		f.wants(200, operator, stale, "")
+		f.wants(200, viewer, "GET /metrics", "")
+	})
+}

@@ -1,0 +1,107 @@
+package access
+
+import (
+	"log/slog"
+	"net"
+	"sync"
+)
+
+// reason is why a request was refused: a label of the metric, and a value in the log.
+type reason string
+
+const (
+	noToken        reason = "no_token"
+	unknownToken   reason = "unknown_token"
+	invalidToken   reason = "invalid_token"
+	expiredToken   reason = "expired_token"
+	revokedToken   reason = "revoked_token"
+	usedToken      reason = "used_token"
+	expiredSession reason = "expired_session"
+	tokenInURL     reason = "token_in_url"
+	wrongRole      reason = "role"
+	wrongOwner     reason = "owner"
+	protectedData  reason = "protected"
+)
+
+var reasons = []reason{noToken, unknownToken, invalidToken, expiredToken, revokedToken, usedToken, expiredSession, tokenInURL, wrongRole, wrongOwner, protectedData}
+
+// refusal describes a refused request. It has no text that the client chose.
+type refusal struct {
+	reason reason
+	client string
+	// token is the token's name and operation the route's ID, where they are known.
+	token, operation string
+	// allowed is set if the request was served, because refusals are only logged.
+	allowed bool
+}
+
+// maxDistinct bounds the distinct refusals that are logged per minute, so that clients cannot fill the log.
+const maxDistinct = 100
+
+// refusals counts refusals. It logs the first of each kind at once, and the sum of the others at the next flush. They
+// never enter the Raft log.
+type refusals struct {
+	log *slog.Logger
+
+	mu       sync.Mutex
+	total    map[reason]uint64
+	repeated map[refusal]uint64
+}
+
+func (l *refusals) add(r refusal) {
+	if host, _, err := net.SplitHostPort(r.client); err == nil {
+		r.client = host
+	}
+	l.mu.Lock()
+	if l.total == nil {
+		l.total, l.repeated = map[reason]uint64{}, map[refusal]uint64{}
+	}
+	l.total[r.reason]++
+	_, seen := l.repeated[r]
+	switch {
+	case seen:
+		l.repeated[r]++
+	case len(l.repeated) >= maxDistinct:
+		l.repeated[refusal{reason: r.reason, client: "others", allowed: r.allowed}]++
+	default:
+		l.repeated[r] = 0
+		defer l.write(r, 1)
+	}
+	l.mu.Unlock()
+}
+
+func (l *refusals) flush() {
+	l.mu.Lock()
+	repeated := l.repeated
+	l.repeated = map[refusal]uint64{}
+	l.mu.Unlock()
+	for r, count := range repeated {
+		if count > 0 {
+			l.write(r, count)
+		}
+	}
+}
+
+func (l *refusals) write(r refusal, count uint64) {
+	message, attributes := "access refused", []any{"reason", r.reason, "requests", count, "client", r.client}
+	if r.allowed {
+		message = "access would be refused"
+	}
+	if r.token != "" {
+		attributes = append(attributes, "token", r.token)
+	}
+	if r.operation != "" {
+		attributes = append(attributes, "operation", r.operation)
+	}
+	l.log.Warn(message, attributes...)
+}
+
+func (l *refusals) totals() map[string]uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	totals := make(map[string]uint64, len(reasons))
+	for _, r := range reasons {
+		totals[string(r)] = l.total[r]
+	}
+	return totals
+}
