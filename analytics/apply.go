@@ -209,8 +209,12 @@ func (b *batch) round(ctx context.Context, c *loop.Change) error {
 	if err != nil {
 		return err
 	}
-	if err := b.exec(ctx, `INSERT INTO rounds VALUES (?, ?, ?, ?, ?, ?, ?, coalesce(?::JSON::MAP(VARCHAR, VARCHAR), MAP {}), ?, nullif(?, ''), ?, ?, ?::UBIGINT, ?, ?, ?, make_timestamptz(?::BIGINT))`,
-		r.Campaign, r.Number, c.Round.Space, r.SpaceVersion, c.Round.Policy, r.PolicyVersion, r.Strategy, string(settings), evidence, c.Round.EvidenceKey,
+	rules, err := settingsRules(c.Round.SettingsFor, space)
+	if err != nil {
+		return err
+	}
+	if err := b.exec(ctx, `INSERT INTO rounds VALUES (?, ?, ?, ?, ?, ?, ?, coalesce(?::JSON::MAP(VARCHAR, VARCHAR), MAP {}), ?::JSON::`+settingsRulesType+`, ?, nullif(?, ''), ?, ?, ?::UBIGINT, ?, ?, ?, make_timestamptz(?::BIGINT))`,
+		r.Campaign, r.Number, c.Round.Space, r.SpaceVersion, c.Round.Policy, r.PolicyVersion, r.Strategy, string(settings), string(rules), evidence, c.Round.EvidenceKey,
 		c.Round.Sequence, r.EvidenceRows, strconv.FormatUint(r.Seed, 10), r.Step, r.KL, r.FailureRate, c.At); err != nil {
 		return err
 	}

@@ -5,9 +5,11 @@ package analytics
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 
 	"hone/loop"
 )
@@ -88,4 +90,37 @@ UNION SELECT round, component, "index", name FROM own JOIN (SELECT DISTINCT name
 		return fmt.Errorf("shared content: %w", err)
 	}
 	return nil
+}
+
+// settingsRulesType is the SQL type of a campaign's settings_for. A NULL split means both, and levels is as in the table
+// components.
+const settingsRulesType = "STRUCT(split VARCHAR, levels MAP(VARCHAR, VARCHAR[]), settings MAP(VARCHAR, VARCHAR))[]"
+
+// settingsRules returns the rules as JSON that can be cast to settingsRulesType.
+func settingsRules(rules loop.SettingsRules, space *loop.Space) ([]byte, error) {
+	rows := make([]map[string]any, len(rules))
+	for i, r := range rules {
+		levels := map[string][]string{}
+		for _, p := range r.Slice {
+			f := &space.Factors[p.Factor]
+			for _, l := range f.Levels[p.Level : p.Last()+1] {
+				levels[f.Name] = append(levels[f.Name], l.Name)
+			}
+		}
+		if rows[i] = map[string]any{"split": nil, "levels": levels, "settings": r.Settings}; r.Split != "" {
+			rows[i]["split"] = r.Split
+		}
+	}
+	return json.Marshal(rows)
+}
+
+// sampleSettings is the SQL equivalent of [loop.SettingsRules.Of], for a sample s of a round r.
+func (l *layout) sampleSettings() string {
+	var applies strings.Builder
+	for _, c := range l.columns {
+		fmt.Fprintf(&applies, " AND (_rule.levels[%[1]s] IS NULL OR list_contains(_rule.levels[%[1]s], s.%[2]s::VARCHAR))", literal(c.name), ident(c.labels()))
+	}
+	return `CASE WHEN len(r.settings_for) = 0 THEN r.settings ELSE list_reduce(list_prepend(r.settings, list_transform(
+	list_filter(r.settings_for, lambda _rule: (_rule.split IS NULL OR (_rule.split = 'train') = (s.split = 'train'))` + applies.String() + `),
+	lambda _rule: _rule.settings)), lambda _before, _next: map_concat(_before, _next)) END`
 }

@@ -230,6 +230,7 @@ var sharedTables = []sqlTable{
 		{name: "policy_version", kind: "INTEGER", comment: "Its version."},
 		{name: "strategy", kind: "VARCHAR", comment: "The strategy that the policy names."},
 		{name: "settings", kind: "MAP(VARCHAR, VARCHAR)", comment: "The campaign's generator settings: settings['fidelity']."},
+		{name: "settings_for", kind: settingsRulesType, comment: "The campaign's other settings for some splits and slices, in order. The view lineage applies them to each sample."},
 		{name: "evidence", kind: "VARCHAR", comment: "The digest of the evidence, NULL for a round without any."},
 		{name: "evidence_key", kind: "VARCHAR", comment: "The object of the lake that holds the evidence."},
 		{name: "evidence_sequence", kind: "UBIGINT", comment: "The catalogue sequence up to which outcomes were counted."},

@@ -69,7 +69,7 @@ func TestLineage(t *testing.T) {
 		"p|4|<nil>|0|everything|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>"})
 	equalLines(t, "back", v.table(`SELECT DISTINCT digest FROM shapes.lineage WHERE example = 'in' AND sentence IS NOT NULL`), []string{boosted.Digest.String()})
 
-	equalLines(t, "rounds", v.table(`SELECT * EXCLUDE (decided_at) REPLACE (settings::VARCHAR AS settings) FROM rounds WHERE campaign = 'c'`), []string{
+	equalLines(t, "rounds", v.table(`SELECT * EXCLUDE (decided_at, settings_for) REPLACE (settings::VARCHAR AS settings) FROM rounds WHERE campaign = 'c'`), []string{
 		fmt.Sprintf("c|1|shapes|1|p|4|hone|{fidelity=draft}|%s|evidence/1/ab/abc|3|3|18446744073709551615|0.5|0.125|0.25", digestOf(77))})
 	equalLines(t, "components", v.table(`SELECT * EXCLUDE (campaign, round, fixed, levels), fixed::VARCHAR, levels::VARCHAR FROM components WHERE campaign = 'c' ORDER BY ALL`), []string{
 		"evaluation|0|everything|0.5|5|target|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|{}|{}",

@@ -186,6 +186,8 @@ func (l *layout) lineageColumns() []sqlColumn {
 	}
 	take("s", samplesTable.columns, "digest", "campaign", "round", "split", "component", "index", "attempt", "committed_at")
 	take("r", shared("rounds"), "space_version", "policy", "policy_version", "strategy", "settings", "evidence", "evidence_key", "evidence_sequence", "decided_at")
+	settings := &columns[slices.IndexFunc(columns, func(c sqlColumn) bool { return c.name == "settings" })]
+	settings.source, settings.comment = l.sampleSettings(), "The sample's generator settings: settings['fidelity']."
 	take("c", shared("components"), "slice", "share", "sentence")
 	for _, c := range outcomesTable.columns {
 		if c.name == "sample" || c.name == "importance_weight" || strings.HasPrefix(c.name, "_") { // the first two would be mistaken for the sample's own columns

@@ -2,7 +2,8 @@ package api
 
 import "hone/loop"
 
-// Experiment is the response to GET /v1/experiments/NAME. It compares campaigns that differ only in their policy.
+// Experiment is the response to GET /v1/experiments/NAME. It compares campaigns that differ only in their policy, in the
+// generator settings of their training samples, or in the factors that these hold fixed.
 type Experiment struct {
 	Experiment string          `json:"experiment" example:"shapes-first"`
 	Arms       []ExperimentArm `json:"arms" doc:"The arms, control first"`
@@ -14,6 +15,9 @@ type ExperimentArm struct {
 	Arm       string            `json:"arm" example:"control"`
 	Campaign  string            `json:"campaign" example:"shapes-first.control"`
 	Policy    string            `json:"policy" doc:"NAME@VERSION"`
+	Differs   []string          `json:"differs,omitempty" doc:"The settings and held factors that the arm has and the control lacks" example:"[\"fidelity=final for train\"]"`
+	Cost      Cost              `json:"cost" doc:"All that the arm has spent, including evaluation samples, loading and lost work"`
+	Training  Cost              `json:"training_cost" doc:"The part of cost that went into training samples, including rejected attempts"`
 	State     string            `json:"state" enum:"running,paused,done,done_short,closed"`
 	Round     int               `json:"round" doc:"The latest round"`
 	Requested uint64            `json:"requested"`
@@ -30,6 +34,7 @@ type ExperimentModel struct {
 	Metric     string         `json:"metric,omitempty" doc:"The metric whose threshold defines a failure. If omitted, the posted correct column does"`
 	Rows       int64          `json:"rows" doc:"The number of outcomes that fails is computed from"`
 	Fails      *loop.Interval `json:"fails,omitempty" doc:"The failure rate on examples drawn from the target distribution"`
+	Accuracy   *loop.Interval `json:"accuracy,omitempty" doc:"1 minus fails"`
 	Difference *loop.Interval `json:"difference,omitempty" doc:"The model's failure rate minus that of the control's model"`
 	Paired     int64          `json:"paired,omitempty" doc:"The number of outcomes paired by example for the difference; 0 if the models were evaluated on different examples"`
 	Yield      *loop.Interval `json:"yield,omitempty" doc:"The failure rate on examples that were drawn from the arm's own mixture"`

@@ -12,7 +12,7 @@ import (
 // versions are no longer known.
 type MadeBy struct {
 	Generator string `json:"generator,omitempty" example:"shapes@2" doc:"NAME@VERSION"`
-	Settings  string `json:"settings,omitempty" example:"fidelity=draft" doc:"The generator settings from the campaign"`
+	Settings  string `json:"settings,omitempty" example:"fidelity=draft" doc:"The generator settings that the campaign gave these samples"`
 	Gates     string `json:"gates,omitempty" example:"format@1,sharp@3" doc:"The gates that it passed, with their versions"`
 }
 

@@ -15,6 +15,8 @@ space: shapes           # pinned to its latest version when the campaign is crea
 policy: careful
 generator: shapes       # workers announce their generators
 # settings: {fidelity: draft}   # generator settings; omitted ones have their defaults
+# settings_for: [{split: evaluation, settings: {fidelity: final}}]   # other settings for a split or a slice
+# hold: {light: low}            # factors that do not vary in the training samples
 
 # All randomness derives from the seed and the sample's name, so the same document generates the
 # same samples. The default seed is derived from the campaign's name by SHA-256.

@@ -203,7 +203,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 
 // hello builds the agent's hello frame. The caller holds the lock, or has exclusive access to the agent.
 func (a *Agent) hello(instance string) *wire.Hello {
-	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, Tilts: true}
+	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, SettingsFor: true, Tilts: true}
 	if a.o.Pool != (loop.Pool{}) {
 		of := wire.Pool(a.o.Pool)
 		h.Pool = &of

@@ -46,7 +46,8 @@ type Work struct {
 	Seed uint64
 	// Settings are the campaign's values for the settings that the generator declares.
 	Settings loop.Settings
-	// Samples are the unit's samples in the order of their indices.
+	// Samples are the unit's samples in the order of their indices. If their settings differ, Make is called once for
+	// each group of samples with equal settings.
 	Samples []Sample
 
 	begun func(loading time.Duration)

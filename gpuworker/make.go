@@ -54,7 +54,7 @@ func (a *Agent) serve(t task) {
 	took, loading := spent.end()
 	a.mu.Lock()
 	a.busy[t.unit].phase, a.lasted = spooling, took
-	a.paces.Add(t.generator.Describe().Name, t.expander.definition.Settings, t.unit.Count, took.Milliseconds(), loading.Milliseconds())
+	a.paces.Add(t.generator.Describe().Name, t.expander.paceSettings(t.unit), t.unit.Count, took.Milliseconds(), loading.Milliseconds())
 	a.cooldowns[t.generator.Describe().Name].pause.reset()
 	used := a.usageOf(t.unit)
 	a.mu.Unlock()
@@ -234,8 +234,12 @@ func (a *Agent) guarded(ctx context.Context, t task, d *draft, spent *unitTimer)
 	w.wait = func(reason string) { spent.renew(); a.rateLimited(t.unit, reason) }
 	record := &t.expander.record
 	w.fail = func(index uint64, cause error) error { return d.fail(index, cause, record.failed(t.unit.Attempt > 0)) }
-	return t.generator.Make(ctx, w, func(index uint64, members []loop.Member) error {
+	emit := func(index uint64, members []loop.Member) error {
 		record.made()
 		return d.emit(index, members)
-	})
+	}
+	if rules := t.expander.definition.SettingsFor; len(rules) > 0 {
+		return makeParts(ctx, t.generator, bySettings(&w, rules), spent, emit)
+	}
+	return t.generator.Make(ctx, w, emit)
 }

@@ -23,7 +23,11 @@ type Campaign struct {
 	GeneratorVersion string `json:"generator_version,omitempty"`
 	// Settings go to the generator with every unit.
 	Settings Settings `json:"settings,omitempty"`
-	Seed     uint64   `json:"seed"`
+	// SettingsFor changes Settings for some splits and slices.
+	SettingsFor SettingsRules `json:"settings_for,omitempty"`
+	// Hold fixes factors at one level each in the training samples. Evaluation samples still follow the target.
+	Hold Slice  `json:"hold,omitempty"`
+	Seed uint64 `json:"seed"`
 	// Samples is the number of training samples over all rounds, and Rounds the number of rounds. Rounds are
 	// of equal size unless FirstSamples sets the size of the first; then they grow geometrically.
 	Samples      uint64 `json:"samples"`
@@ -150,6 +154,12 @@ func (c *Campaign) Validate(s *Space) error {
 	if err := c.Settings.validate(); err != nil {
 		return err
 	}
+	if err := c.SettingsFor.validate(s, c.Settings); err != nil {
+		return err
+	}
+	if err := space.ValidateHold(s, c.Hold); err != nil {
+		return err
+	}
 	if c.QuotaBy != "" {
 		if err := space.ValidateQuotaBy(s, c.QuotaBy); err != nil {
 			return err
@@ -235,6 +245,8 @@ func (c *Campaign) validateMake(s *Space) error {
 		return nil
 	case c.Policy != "":
 		return invalid.Errorf("policy", "a campaign with a make list cannot have a policy").WithRemedy("remove policy, or make")
+	case len(c.Hold) > 0:
+		return invalid.Errorf("hold", "a campaign with a make list fixes levels in its entries").WithRemedy("move them to where")
 	case c.Rounds != 1:
 		return invalid.Errorf("rounds", "%d rounds, but a campaign with a make list has exactly one", c.Rounds).WithRemedy("remove rounds, or make")
 	case len(c.LearnFrom) > 0:

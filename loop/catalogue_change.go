@@ -108,6 +108,8 @@ type DecidedRound struct {
 	Policy string `json:"policy"`
 	// Settings are the campaign's generator settings for the round's samples.
 	Settings Settings `json:"settings,omitempty"`
+	// SettingsFor changes them for some samples.
+	SettingsFor SettingsRules `json:"settings_for,omitempty"`
 	// Sequence is the catalogue sequence at which the evidence was read.
 	Sequence uint64 `json:"sequence"`
 	// EvidenceKey is the key of the evidence object in the lake; empty without one.

@@ -35,6 +35,8 @@ type Worker struct {
 	Settings map[string]Choices `json:"settings,omitempty"`
 	// Tilts is set if the worker's build can draw tilted rounds (see Round.Tilted).
 	Tilts bool `json:"tilts,omitempty"`
+	// SettingsFor is set if the worker's build applies [SettingsRules].
+	SettingsFor bool `json:"settings_for,omitempty"`
 	// Paces is the worker's recently measured throughput.
 	Paces Paces `json:"paces,omitempty"`
 	// Holds lists the units that the worker is generating, or has finished without getting a final response. The
@@ -103,6 +105,8 @@ type Definition struct {
 	Settings  Settings `json:"settings,omitempty"`
 	Space     Space    `json:"space"`
 	Round     Round    `json:"round"`
+	// SettingsFor changes Settings for some samples.
+	SettingsFor SettingsRules `json:"settings_for,omitempty"`
 	// Gating is set only for the gates, and may be nil. Workers never receive it.
 	Gating *Gating `json:"gating,omitempty"`
 }

@@ -2,6 +2,8 @@ package spec
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml"
@@ -12,6 +14,53 @@ import (
 // Arm holds the settings in which one experiment arm's campaign differs from the base document.
 type Arm struct {
 	Experiment, Name, Policy string
+}
+
+// Variation is how an arm's training samples differ from the base document's, besides the policy. Its evaluation samples
+// do not differ, so all arms are measured on the same examples.
+type Variation struct {
+	// Settings are generator settings for the training samples or, if Where is set, for those in that slice.
+	Settings map[string]string
+	// Where and Hold map factors to levels. Hold adds to the base document's.
+	Where, Hold map[string]string
+}
+
+// Apply returns an arm's document with the variation.
+func (v *Variation) Apply(doc []byte) ([]byte, error) {
+	if len(v.Settings)+len(v.Hold) == 0 {
+		return doc, nil
+	}
+	var root yaml.MapSlice
+	if err := yaml.UnmarshalWithOptions(doc, &root, yaml.UseOrderedMap()); err != nil {
+		return nil, fmt.Errorf("read the arm's document: %w", err)
+	}
+	if len(v.Settings) > 0 {
+		rule := yaml.MapSlice{{Key: "split", Value: loop.Train.String()}}
+		if len(v.Where) > 0 {
+			rule = put(rule, "slice", v.Where)
+		}
+		rules, _ := valueOf(root, "settings_for").([]any)
+		root = put(root, "settings_for", append(rules, put(rule, "settings", v.Settings)))
+	}
+	for _, factor := range slices.Sorted(maps.Keys(v.Hold)) {
+		hold, _ := valueOf(root, "hold").(yaml.MapSlice)
+		root = put(root, "hold", put(hold, factor, v.Hold[factor]))
+	}
+	text, err := yaml.Marshal(root)
+	if err != nil {
+		return nil, fmt.Errorf("encode the arm's document: %w", err)
+	}
+	heading, _, _ := strings.Cut(string(doc), "\n") // the comment that Document wrote
+	return append([]byte(heading+"\n"), text...), nil
+}
+
+func valueOf(m yaml.MapSlice, key string) any {
+	for _, item := range m {
+		if item.Key == key {
+			return item.Value
+		}
+	}
+	return nil
 }
 
 // Campaign is the name of the arm's campaign.
@@ -47,10 +96,8 @@ func (a Arm) Document(doc []byte, base *loop.Campaign) ([]byte, error) {
 // evaluation set becomes one to the arm's.
 func (a Arm) learn(root yaml.MapSlice, i int, l *loop.LearnFrom, base string) yaml.MapSlice {
 	var entry yaml.MapSlice
-	for _, item := range root {
-		if list, ok := item.Value.([]any); ok && item.Key == "learn_from" && i < len(list) {
-			entry, _ = list[i].(yaml.MapSlice)
-		}
+	if list, _ := valueOf(root, "learn_from").([]any); i < len(list) {
+		entry, _ = list[i].(yaml.MapSlice)
 	}
 	entry = put(entry, "model_line", l.ModelLine+"."+a.Name)
 	if own := loop.EvaluationSet(base); l.EvalSet == own || strings.HasPrefix(l.EvalSet, own+"@") {

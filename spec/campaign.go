@@ -28,7 +28,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	}
 	c := loop.Campaign{Rounds: 1, UnitSize: loop.DefaultUnitSize, MaxAttempts: loop.DefaultMaxAttempts,
 		Advance: loop.AdvanceSealed, Decide: loop.DecideAuto}
-	root, ok := d.object(d.root, "", "name", "owner", "space", "policy", "generator", "settings", "seed", "samples", "rounds", "first_samples",
+	root, ok := d.object(d.root, "", "name", "owner", "space", "policy", "generator", "settings", "settings_for", "hold", "seed", "samples", "rounds", "first_samples",
 		"make", "evaluation", "learn_from", "gates", "false_rejections", "unit_size", "max_attempts", "quota_by", "price", "money", "until", "advance", "decide", "canaries", "priority", "deadline", "follow_target")
 	if !ok {
 		return loop.Campaign{}, d.err()
@@ -107,6 +107,12 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 			c.Samples = loop.Requested(c.Make)
 		}
 	}
+	for i, n := range root.list("settings_for") {
+		c.SettingsFor = append(c.SettingsFor, d.readSettingsRule(space, n, at("settings_for", i)))
+	}
+	if n := root.get("hold"); n != nil && space != nil {
+		c.Hold = d.readPredicates(space, n, "hold")
+	}
 	if root.get("until") != nil {
 		c.Until = d.readUntil(space, root)
 	}
@@ -168,6 +174,22 @@ func (d *document) readMake(space *loop.Space, root object) []loop.Request {
 		requests = append(requests, r)
 	}
 	return requests
+}
+
+// readSettingsRule reads an entry of settings_for. If space is nil, its slice is skipped.
+func (d *document) readSettingsRule(space *loop.Space, n *node, field string) (r loop.SettingsRule) {
+	o, ok := d.object(n, field, "split", "slice", "settings")
+	if !ok {
+		return r
+	}
+	o.text("split", &r.Split)
+	if slice := o.get("slice"); slice != nil && space != nil {
+		r.Slice = d.readSlice(space, slice, o.path("slice"))
+	}
+	if settings := o.need("settings"); settings != nil {
+		r.Settings = d.readTexts(settings, o.path("settings"), "for example {fidelity: final}", "setting to value", "a value")
+	}
+	return r
 }
 
 // readEvaluation reads the evaluation plan. If space is nil, its slices are skipped.

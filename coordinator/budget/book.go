@@ -129,7 +129,9 @@ const leastHistory = 7 * 24 * time.Hour
 // leastSamples is how many samples must have been generated before their cost predicts that of others.
 const leastSamples = 20
 
-func paceKey(c *loop.Campaign) string { return c.Generator + " " + c.Settings.String() }
+func paceKey(c *loop.Campaign) string {
+	return c.Generator + " " + c.SettingsFor.Overall(c.Settings).String()
+}
 
 // made counts the samples that a campaign has paid for, without rejected attempts.
 func (b *Book) made(c *state.Campaign) uint64 { return c.Total.Committed + b.queued(c.Campaign.Name) }

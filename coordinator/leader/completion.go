@@ -160,7 +160,7 @@ func (l *Leader) demand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d d
 	if by.Rate == 0 {
 		return d, false
 	}
-	rate := by.Rate / l.schedule.Slower(c.Generator, c.Settings)
+	rate := by.Rate / l.schedule.Slower(c.Generator, c.SettingsFor.Overall(c.Settings))
 	each := float64(by.Slots) / rate
 	waiting := samples - min(samples, l.schedule.Flying(c.Name))
 	d = demand{campaign: c.Name, team: by.Team, share: float64(by.Slots) / float64(by.Of), fresh: by.New, planned: l.schedule.Planned(c.Name).Sub(o.at).Seconds(), priority: terms.Priority, due: math.Inf(1),

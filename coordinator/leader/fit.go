@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,7 +26,7 @@ func (l *Leader) Misfit(asked *loop.Campaign) *loop.Error {
 // checkSettings returns an error if no worker with the campaign's generator supports its settings. The error is that
 // of the worker with the most settings, regardless of map order.
 func (l *Leader) checkSettings(asked *loop.Campaign) (refusal *loop.Error) {
-	if len(asked.Settings) == 0 {
+	if len(asked.Settings)+len(asked.SettingsFor) == 0 {
 		return nil
 	}
 	has := 0
@@ -34,7 +35,10 @@ func (l *Leader) checkSettings(asked *loop.Campaign) (refusal *loop.Error) {
 			continue
 		}
 		choices := s.worker.Settings[asked.Generator]
-		err := choices.Allow(asked.Generator, asked.Settings)
+		err := cmp.Or(choices.Allow(asked.Generator, asked.Settings), asked.SettingsFor.AllowedBy(choices, asked.Generator))
+		if err == nil && len(asked.SettingsFor) > 0 && !s.worker.SettingsFor {
+			err = &loop.Error{Field: "settings_for", Problem: "the workers with generator " + asked.Generator + " run a release that cannot vary settings", Remedy: "upgrade them"}
+		}
 		if err == nil {
 			return nil
 		}
@@ -49,7 +53,7 @@ func (l *Leader) checkSettings(asked *loop.Campaign) (refusal *loop.Error) {
 // its free GPU memory has changed.
 func (l *Leader) review(s *state.State, w *loop.Worker) {
 	for name, known := range l.campaignInfos {
-		asks := len(known.campaign.Settings) > 0 || w.Needs[known.campaign.Generator].Memory > 0
+		asks := len(known.campaign.Settings)+len(known.campaign.SettingsFor) > 0 || w.Needs[known.campaign.Generator].Memory > 0
 		if asks && len(known.open) > 0 && slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == known.campaign.Generator }) {
 			l.updateLeasing(s, name)
 		}

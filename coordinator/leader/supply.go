@@ -45,7 +45,10 @@ type place struct {
 	tilted    bool
 	unitSize  int
 	quota     uint64
-	reserved  uint64
+	// rules are the campaign's, and own the settings that they give the component.
+	rules    loop.SettingsRules
+	own      loop.Settings
+	reserved uint64
 	// offered is the index up to which open runs have been offered to the schedule.
 	offered uint64
 	// inherited is the reservation at the start of the term. Open indices below it may be held by the previous
@@ -160,6 +163,7 @@ func (l *Leader) scanPlace(s *state.State, at schedule.Place, campaign *loop.Cam
 		p = &place{generator: campaign.Generator, version: campaign.GeneratorVersion, settings: campaign.Settings, unitSize: campaign.UnitSize}
 		round, _ := s.Round(at.Campaign, at.Round)
 		p.tilted = round.Decided.Round.Tilted()
+		p.rules, p.own = campaign.SettingsFor, campaign.SettingsFor.Within(campaign.Settings, round.Decided.Round.Find(at.Domain, at.Component))
 		if inherit && !fault.Planted("lease below reserved too early") {
 			p.offered, p.inherited = progress.Reserved, progress.Reserved
 		}
@@ -210,7 +214,7 @@ func (l *Leader) offer(s *state.State, at schedule.Place, p *place, first, end u
 				return
 			}
 			count := min(uint64(u.Count), end-u.First)
-			l.schedule.Offer(schedule.Run{Place: at, Attempt: u.Attempt, First: u.First, Count: count,
+			l.schedule.Offer(schedule.Run{Place: at, Attempt: u.Attempt, First: u.First, Count: count, Rules: p.rules, Own: p.own,
 				Generator: p.generator, Version: p.version, Settings: p.settings, Tilted: p.tilted, UnitSize: p.unitSize, Avoid: avoid}, now)
 			first = u.First + count
 		}

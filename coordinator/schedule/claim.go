@@ -27,6 +27,7 @@ type claim struct {
 	by       *generator // same as in its tracks
 	making   string
 	settings loop.Settings
+	rules    loop.SettingsRules
 	terms    Terms
 	// held suspends leasing, as does an exhausted budget.
 	held       bool

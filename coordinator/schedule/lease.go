@@ -16,8 +16,10 @@ type worker struct {
 	generators []string
 	needs      map[string]loop.Need    // by generator
 	settings   map[string]loop.Choices // likewise
-	versions   []loop.Generator        // its generators with their versions
-	tilts      bool                    // it supports tilted rounds
+	// settingsFor means that it applies a campaign's rules for settings.
+	settingsFor bool
+	versions    []loop.Generator // its generators with their versions
+	tilts       bool             // it supports tilted rounds
 	holdings
 	// can is the set of generators for which it is eligible.
 	can set
@@ -85,6 +87,9 @@ type lease struct {
 // has reports whether the worker supports the track's generator settings, pinned version and tilt.
 func (w *worker) has(t *track) bool {
 	if t.version != "" && !slices.ContainsFunc(w.versions, func(g loop.Generator) bool { return g.Name == t.by.name && g.Version == t.version }) {
+		return false
+	}
+	if rules := t.claim.rules; len(rules) > 0 && (!w.settingsFor || rules.AllowedBy(w.settings[t.by.name], t.by.name) != nil) {
 		return false
 	}
 	return (w.tilts || !t.tilted) && (len(t.claim.settings) == 0 || w.settings[t.by.name].Have(t.claim.settings))

@@ -105,6 +105,9 @@ func (s *Schedule) learn(w *worker, t *track, count int, millis int64) {
 		workers = p.has
 	}
 	s.rates.observe(w.kind, t.making, count, millis, workers)
+	if t.claim.making != t.making { // the campaign's components differ in their settings
+		s.rates.observe(w.kind, t.claim.making, count, millis, workers)
+	}
 	if t.making != t.by.name { // for lookups without settings
 		s.rates.observe(w.kind, t.by.name, count, millis, workers)
 	}

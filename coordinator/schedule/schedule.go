@@ -52,6 +52,10 @@ type Run struct {
 	Version string
 	// Settings are the campaign's generator settings: only workers that support them are leased the run.
 	Settings loop.Settings
+	// Rules change Settings for some samples, and must be supported too. If there are any, Own summarises the settings of
+	// the run's component, whose throughput is estimated separately.
+	Rules loop.SettingsRules
+	Own   loop.Settings
 	// Tilted means that the round has a tilt: only workers that support tilts are leased the run.
 	Tilted bool
 	// UnitSize is the campaign's, 1..loop.MaxUnit.
@@ -141,8 +145,11 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 		return
 	}
 	t := s.track(r.Place, r.Attempt)
-	by, with := s.generator(r.Generator), making(r.Generator, r.Settings)
+	by, with := s.generator(r.Generator), making(r.Generator, r.Rules.Overall(r.Settings))
 	t.claim.by, t.claim.making, t.claim.settings = by, with, r.Settings
+	if t.claim.rules = r.Rules; len(r.Rules) > 0 {
+		with = making(r.Generator, r.Own)
+	}
 	end := r.First + r.Count
 	for _, old := range s.places[r.Place] {
 		old.by, old.making, old.tilted, old.size = by, with, r.Tilted, uint64(min(max(r.UnitSize, 1), loop.MaxUnit))

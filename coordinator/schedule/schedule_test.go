@@ -118,6 +118,35 @@ func TestSettingsHaveTheirOwnSpeed(t *testing.T) {
 	wantIDs(t, s.Next("a", 1, at(0)), "final.1-t0-0-50-5") // and not the 50 of a draft's speed
 }
 
+// The components of a campaign whose settings differ by split have their own speeds. A worker of an earlier release would
+// ignore the rules (C25).
+func TestSettingsBySplitHaveTheirOwnSpeed(t *testing.T) {
+	s := New(Options{UnitTime: 50 * time.Second, Unhurried: true})
+	for name, fidelities := range map[string][]string{"a": {"draft", "final"}, "old": {"draft", "final"}, "drafts": {"draft"}} {
+		w := maker(name, "H100", "g")
+		w.Settings, w.SettingsFor = map[string]loop.Choices{"g": {"fidelity": fidelities}}, name != "old"
+		s.Join(w, at(0))
+	}
+	for _, domain := range []loop.Domain{loop.Train, loop.Evaluation} {
+		r := run("c", 1, 0, 100)
+		r.Domain, r.Settings, r.Rules = domain, loop.Settings{"fidelity": "draft"}, loop.SettingsRules{{Split: "evaluation", Settings: loop.Settings{"fidelity": "final"}}}
+		r.Own = r.Rules.Within(r.Settings, &loop.Component{Domain: domain})
+		s.Offer(r, at(0))
+	}
+	wantIDs(t, s.Next("old", 9, at(0)))
+	wantIDs(t, s.Next("drafts", 9, at(0)))
+	for _, l := range s.Next("a", 2, at(0)) {
+		s.Staged(l.Unit, "a", map[loop.Domain]int64{loop.Train: 100, loop.Evaluation: 10_000}[l.Unit.Domain]*int64(l.Unit.Count), at(0))
+	}
+	sizes := map[loop.Domain]int{}
+	for _, l := range s.Next("a", 2, at(0)) {
+		sizes[l.Unit.Domain] = l.Unit.Count
+	}
+	if sizes[loop.Train] != 50 || sizes[loop.Evaluation] != 5 {
+		t.Errorf("unit sizes %v, want 50 drafts and 5 final samples", sizes)
+	}
+}
+
 // C25: a worker of an earlier release would ignore a tilt, and make other scenarios under the same names.
 func TestTiltedRoundsGoToWorkersThatDrawTilts(t *testing.T) {
 	s := New(Options{})

@@ -135,7 +135,7 @@ func (s *State) open(name string, o *OpenRound) uint64 {
 	}
 	opened := &round{
 		generation: s.generation,
-		decided: &loop.DecidedRound{Round: o.Round, Space: c.loop.Space, Policy: c.loop.Policy, Settings: c.loop.Settings,
+		decided: &loop.DecidedRound{Round: o.Round, Space: c.loop.Space, Policy: c.loop.Policy, Settings: c.loop.Settings, SettingsFor: c.loop.SettingsFor,
 			Sequence: o.Sequence, EvidenceKey: o.EvidenceKey, Models: o.Models,
 			Budget: o.Budget, Build: o.Build, Architecture: o.Architecture},
 		at: s.last,
@@ -293,7 +293,7 @@ func (s *State) Definition(campaign string, n int) (loop.Definition, bool) {
 	}
 	space, ok := s.Space(c.loop.Space, c.round(n).decided.Round.SpaceVersion) // the campaign may have adopted another version
 	invariant(ok, "campaign %q is of a space that is not there", campaign)
-	return loop.Definition{Campaign: campaign, Seed: c.loop.Seed, Generator: c.loop.Generator, Settings: c.loop.Settings,
+	return loop.Definition{Campaign: campaign, Seed: c.loop.Seed, Generator: c.loop.Generator, Settings: c.loop.Settings, SettingsFor: c.loop.SettingsFor,
 		Space: *space.Space, Round: c.round(n).decided.Round}, true
 }
 

@@ -41,6 +41,8 @@ const (
 	Authenticating = 5
 	// Usage adds the usage that generators and gates report, and its prices.
 	Usage = 5
+	// Varying adds settings by split and slice, and factors that a campaign holds fixed.
+	Varying = 5
 	// Budgeting adds budgets, the ledger of monthly spending, and webhooks.
 	Budgeting = 5
 	// SharingNames adds factors and derived labels with the name of a built-in column.
@@ -107,6 +109,8 @@ func (c *Command) Needs() int {
 		return Deduplicating
 	case c.Revoke != nil && c.Revoke.Revise, c.Publish != nil && c.Publish.Revises != 0, c.RegisterClasses != nil, c.CreateCampaign != nil && c.CreateCampaign.Campaign.GeneratorVersion != "":
 		return Revising
+	case c.CreateCampaign != nil && len(c.CreateCampaign.Campaign.SettingsFor)+len(c.CreateCampaign.Campaign.Hold) > 0:
+		return Varying
 	case c.SetBudget != nil, c.PutWebhook != nil, c.Announce != nil:
 		return Budgeting
 	case c.HoldWorker != nil && c.HoldWorker.Gate != "":
@@ -131,7 +135,7 @@ func (c *Command) Needs() int {
 // isRevised reports whether a round was decided by a later revision of the decision procedure, or uses a feature of
 // one.
 func (o *OpenRound) isRevised() bool {
-	return o != nil && (o.Budget != nil && o.Budget.Revision > 0 || o.Round.Revised())
+	return o != nil && (o.Budget != nil && (o.Budget.Revision > 0 || len(o.Budget.Hold) > 0) || o.Round.Revised())
 }
 
 // Revision is the latest revision of the decision procedure whose rounds all nodes can read.

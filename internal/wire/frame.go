@@ -80,6 +80,8 @@ type Hello struct {
 	Memory int64 `cbor:"10,keyasint,omitempty"`
 	// Paces is the worker's past throughput.
 	Paces loop.Paces `cbor:"11,keyasint,omitempty"`
+	// SettingsFor says that the worker varies settings by split and slice. Older builds would ignore the rules.
+	SettingsFor bool `cbor:"85,keyasint,omitempty"`
 	// Tilts says that the worker draws tilted rounds. Older builds would ignore the tilt.
 	Tilts bool `cbor:"12,keyasint,omitempty"`
 }

@@ -63,6 +63,8 @@ func decideTraining(each evidence.Executor, s *space.Space, p *Policy, previous 
 	if err := space.ValidateBudget(&b, s); err != nil {
 		return nil, err
 	}
+	free := s
+	s = space.Holding(free, b.Hold)
 	r := space.Round{
 		Campaign: b.Campaign, Number: b.Number, Seed: seed,
 		SpaceVersion: s.Version, PolicyVersion: p.Version, Strategy: p.Strategy,
@@ -74,7 +76,7 @@ func decideTraining(each evidence.Executor, s *space.Space, p *Policy, previous 
 		r.Memory = cloneMemory(&previous.Memory)
 		forgetSlices(&r.Memory, s)
 	}
-	d := &decision{each: each, space: s, policy: p, previous: previous, evidence: evidence.Reachable(e, s), budget: b, round: &r,
+	d := &decision{each: each, space: s, free: free, policy: p, previous: previous, evidence: evidence.Reachable(e, s), budget: b, round: &r,
 		feasibility: space.NewFeasibility(s)}
 	return d, d.train()
 }
@@ -107,6 +109,9 @@ type decision struct {
 	evidence *evidence.Evidence
 	budget   space.Budget
 	round    *space.Round
+
+	// free is the space without the budget's hold.
+	free *space.Space
 
 	feasibility *space.Feasibility
 	// base is the round's base with its tilt, if it has one.
@@ -160,6 +165,11 @@ func (d *decision) train() error {
 
 // complete adds the evaluation components, and checks that every component can be drawn.
 func (d *decision) complete() (space.Round, error) {
+	if hold := d.budget.Hold; len(hold) > 0 {
+		// Evaluation samples and importance weights refer to the whole target.
+		d.space, d.round.Target = d.free, space.TargetMarginals(d.free)
+		d.note("The campaign holds %s in all training samples.", d.space.Describe(hold))
+	}
 	d.evaluation()
 	sampler, err := space.NewSampler(d.space, d.round) // rejects components that cannot be drawn
 	if err != nil {

@@ -1,5 +1,7 @@
 package space
 
+import "hone/loop/internal/invalid"
+
 // PinnedLevels lists every pinned factor with its level.
 func PinnedLevels(s *Space) Slice {
 	var pins Slice
@@ -29,4 +31,36 @@ func (s *Space) unpinned() *Space {
 		free.Factors[f].Pin = nil
 	}
 	return &free
+}
+
+// Holding returns the space with the factors of a valid hold pinned.
+func Holding(s *Space, hold Slice) *Space {
+	if len(hold) == 0 {
+		return s
+	}
+	held := *s
+	held.Factors = append([]Factor(nil), s.Factors...)
+	for _, p := range hold {
+		held.Factors[p.Factor].Pin = new(p.Level)
+	}
+	return &held
+}
+
+// ValidateHold rejects a hold that names a run of levels, or with which no sample can be generated.
+func ValidateHold(s *Space, hold Slice) error {
+	if err := ValidatePredicates(s, "hold", hold); err != nil || len(hold) == 0 {
+		return err
+	}
+	for _, p := range hold {
+		if p.Run > 0 {
+			return invalid.Errorf("hold", "%s is a range", s.Describe(Slice{p})).WithRemedy("hold the factor at one level")
+		}
+	}
+	if pin := ContradictedPin(s, hold); pin != nil {
+		return invalid.Errorf("hold", "the space pins %s", s.Describe(Slice{*pin})).WithRemedy("remove one of the two")
+	}
+	if Holding(s, hold).checkAcceptance() != nil {
+		return invalid.Errorf("hold", "with %s, the constraints exclude almost every scenario", s.Describe(hold)).WithRemedy("hold another level")
+	}
+	return nil
 }

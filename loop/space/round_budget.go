@@ -20,6 +20,8 @@ type Budget struct {
 	Day int `json:"day,omitempty"`
 	// QuotaBy is the factor by whose levels training components are split.
 	QuotaBy string `json:"quota_by,omitempty"`
+	// Hold fixes factors at one level each in the training components, as if the space pinned them.
+	Hold Slice `json:"hold,omitempty"`
 	// Make lists the training samples explicitly. Such a round needs no policy or evidence, and ignores
 	// Train.
 	Make []Request `json:"make,omitempty"`
@@ -172,6 +174,9 @@ func ValidateBudget(b *Budget, s *Space) error {
 		if err := ValidateQuotaBy(s, b.QuotaBy); err != nil {
 			return err
 		}
+	}
+	if err := ValidateHold(s, b.Hold); err != nil {
+		return err
 	}
 	if err := ValidateRequests(s, b.Make); err != nil {
 		return err

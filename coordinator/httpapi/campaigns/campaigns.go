@@ -206,6 +206,11 @@ func (c *routes) showCampaign(_ context.Context, in *route.Named) (out api.Campa
 			Spent: float64(campaign.Spent.Millis) / 1000, Loading: float64(campaign.Spent.Loading) / 1000, Usage: usageOf(&campaign),
 			Priority: campaign.Campaign.Priority.String(), Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, in.Name)),
 		}
+		if space, ok := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); ok {
+			if out.SettingsFor = campaign.Campaign.SettingsFor.Describe(space.Space); len(campaign.Campaign.Hold) > 0 {
+				out.Hold = space.Space.Describe(campaign.Campaign.Hold)
+			}
+		}
 		if names := l.Endangers(s, &campaign); len(names) > 0 {
 			out.Completion = cmp.Or(out.Completion, new(api.Completion))
 			out.Completion.Endangers = strings.Join(names, ",")

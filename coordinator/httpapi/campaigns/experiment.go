@@ -25,7 +25,7 @@ type experimentOf struct {
 }
 
 func (c *routes) experiments(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/experiments/{name}", "show-experiment", "Compare campaigns that differ only in their policy", "Campaigns", api.RoleViewer),
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/experiments/{name}", "show-experiment", "Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer),
 		route.Handler(c, c.showExperiment))
 }
 
@@ -51,6 +51,7 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentOf) (api.Expe
 		}
 		e.Arms, outcomes = append(e.Arms, arm), append(outcomes, of)
 	}
+	c.Node.View(func(s *state.State) { describeArms(s, &e) })
 	compareArms(&e)
 	for i := 1; i < len(e.Arms); i++ {
 		for j := range e.Arms[i].Models {
@@ -71,11 +72,13 @@ type armOutcomes struct {
 }
 
 // pairModels computes a paired difference between a model and the control's, if they share at least 90% of their
-// examples. Its confidence interval is much narrower than the unpaired one.
+// examples. Its confidence interval is much narrower than the unpaired one. Generated samples are paired by their place:
+// the arms share a seed, so these have the same scenario, even if the generator does not reproduce their bytes.
 func pairModels(ctx context.Context, queries route.Queries, m, control *api.ExperimentModel, own, other armOutcomes) error {
 	side := func(of armOutcomes) string {
-		return fmt.Sprintf(`SELECT coalesce(sample, eval_set, '') AS of_set, example, any_value("group") AS "group", count(*) AS n, avg(failed::INT) AS failed
-	FROM (%s) WHERE _source = 'target' AND coalesce(_task, '') = %s GROUP BY ALL`, of.query, api.SQLText(m.Task))
+		return fmt.Sprintf(`SELECT if(_place IS NULL, coalesce(sample, eval_set, ''), '') AS of_set, coalesce(_place, example) AS example,
+	any_value("group") AS "group", count(*) AS n, avg(failed::INT) AS failed
+	FROM (%s) WHERE _source = 'target' AND coalesce(_task, '') = %s GROUP BY 1, 2`, of.query, api.SQLText(m.Task))
 	}
 	table, err := queries.Query(ctx, `SELECT count(*), coalesce(sum(n), 0)::DOUBLE, coalesce(sum(d), 0), coalesce(sum(n*n), 0)::DOUBLE, coalesce(sum(n*d), 0), coalesce(sum(d*d), 0) FROM (
 SELECT sum(a.n) AS n, sum(a.n * (a.failed - b.failed)) AS d FROM (`+side(own)+`) a JOIN (`+side(other)+`) b USING (of_set, example, n) GROUP BY a."group")`, max(own.sequence, other.sequence))
@@ -151,6 +154,9 @@ func (c *routes) arm(ctx context.Context, experiment, name string) (api.Experime
 	if err != nil {
 		return a, nil, err
 	}
+	if a.Cost, a.Training, err = c.armCost(ctx, shown.Name); err != nil {
+		return a, nil, err
+	}
 	var outcomes []armOutcomes // by model
 	for entry, from := range campaign.LearnFrom {
 		if len(sealed[from.ModelLine]) == 0 {
@@ -166,7 +172,7 @@ func (c *routes) arm(ctx context.Context, experiment, name string) (api.Experime
 }
 
 // newestModel returns the performance, by task, of the newest sealed version that counts for one learn_from entry.
-// sealed holds SQL string literals. It also returns the query for that version's outcomes.
+// sealed holds SQL string literals. It also returns the query for that version's outcomes, with their places.
 func newestModel(ctx context.Context, queries route.Queries, campaign *loop.Campaign, entry int, sealed []string, sequence uint64) ([]api.ExperimentModel, string, error) {
 	schema, err := api.Schema(ctx, queries.Query, campaign.Space, sequence)
 	if err != nil {
@@ -200,9 +206,14 @@ GROUP BY ALL ORDER BY _of, _source`, judged.Query()), sequence)
 		rate := loop.Grouped{Groups: sums[0], N: sums[1], K: sums[2], NN: sums[3], NK: sums[4], KK: sums[5]}.Rate()
 		if loop.Source(source) == loop.SourceTarget {
 			m.Fails, m.Rows = &rate, int64(sums[1])
+			m.Accuracy = &loop.Interval{Expected: 1 - rate.Expected, Lower: 1 - rate.Upper, Upper: 1 - rate.Lower}
 		} else {
 			m.Yield = &rate
 		}
 	}
-	return out, judged.Query(), nil
+	// _place is set for an outcome that names one of the campaign's evaluation samples by its place or its digest.
+	return out, fmt.Sprintf(`SELECT o.*, k._place FROM (%s) o LEFT JOIN (
+	WITH own AS (SELECT digest AS _sample, %s AS _place FROM %s.samples s WHERE campaign = %s AND split = 'evaluation')
+	SELECT _sample, _place AS _name, _place FROM own UNION ALL SELECT _sample, _sample, min(_place) FROM own GROUP BY _sample
+) k ON o.sample = k._sample AND o.example = k._name`, judged.Query(), api.PlaceOf("s"), api.SQLName(schema), api.SQLText(campaign.Name)), nil
 }

@@ -71,7 +71,7 @@ func trial(s *state.State, campaign *state.Campaign, arms loop.Arms, that string
 	if round, ok := s.Round(c.Name, campaign.Round); ok {
 		last = &round.Decided.Round
 	}
-	next := loop.Budget{Campaign: c.Name, Number: campaign.Round + 1, Train: min(2, c.Samples), Day: leader.Day(time.Now()), Evaluation: c.Evaluation, QuotaBy: c.QuotaBy}
+	next := loop.Budget{Campaign: c.Name, Number: campaign.Round + 1, Train: min(2, c.Samples), Day: leader.Day(time.Now()), Evaluation: c.Evaluation, QuotaBy: c.QuotaBy, Hold: c.Hold}
 	return func() error {
 		_, err := arms.Decide(space.Space, last, nil, next, c.Seed)
 		if refused, ok := errors.AsType[*loop.Error](err); ok {

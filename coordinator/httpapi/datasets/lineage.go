@@ -161,7 +161,7 @@ func (c *routes) made(ctx context.Context, k *loop.KeptSample) (out api.Made, er
 		}
 		campaign, _ := s.Campaign(k.Campaign)
 		decided := round.Decided
-		out.Generator, out.Settings = campaign.Campaign.Generator, campaign.Campaign.Settings.String()
+		out.Generator, out.Settings = campaign.Campaign.Generator, decided.SettingsFor.Of(decided.Settings, k.Name.Domain, shown.Codes).String()
 		_, out.GeneratorVersion, _ = strings.Cut(k.Generator, "@")
 		out.Gates, out.GateSetups = k.Gates, addSetups(nil, s, k.Campaign, k.Gates)
 		out.Policy = fmt.Sprintf("%s@%d", decided.Policy, decided.Round.PolicyVersion)

@@ -58,10 +58,17 @@ type provenanceIndex struct {
 	holdings
 	settings string
 	runs     []loop.MadeRun
+	// scenarios derives the samples' scenarios, if their settings depend on them.
+	scenarios *expansion
 }
 
 func (c *routes) provenanceIndex(ctx context.Context, p holdings) (m *provenanceIndex, err error) {
 	m = &provenanceIndex{holdings: p, settings: p.campaign.Settings.String()}
+	if len(p.campaign.SettingsFor) > 0 {
+		if m.scenarios, err = c.newExpansion(ctx, &state.DatasetVersion{Name: p.campaign.Name, Campaign: p.campaign.Name}); err != nil {
+			return nil, err
+		}
+	}
 	if view, ok := c.Samples.(Provenances); ok {
 		m.runs, err = view.MadeRuns(ctx, p.of)
 	}
@@ -73,8 +80,15 @@ func (m *provenanceIndex) uniform() bool { return len(m.runs) == 1 && m.runs[0].
 
 // of returns a sample's provenance. For a withdrawn sample the versions are unknown: its row is gone, and another
 // attempt has its index.
-func (m *provenanceIndex) of(name loop.Name) api.MadeBy {
-	i := 0
+func (m *provenanceIndex) of(name loop.Name) (api.MadeBy, error) {
+	i, settings := 0, m.settings
+	if m.scenarios != nil {
+		scenario, err := m.scenarios.scenario(name)
+		if err != nil {
+			return api.MadeBy{}, err
+		}
+		settings = m.campaign.SettingsFor.Of(m.campaign.Settings, name.Domain, scenario.Codes).String()
+	}
 	if !m.uniform() {
 		i = sort.Search(len(m.runs), func(i int) bool {
 			r := &m.runs[i]
@@ -82,22 +96,28 @@ func (m *provenanceIndex) of(name loop.Name) api.MadeBy {
 		})
 	}
 	if i == len(m.runs) || contains(m.advisory, name) || !m.uniform() && (m.runs[i].Round != name.Round || m.runs[i].Component != name.Component || m.runs[i].First > name.Index) {
-		return api.MadeBy{Generator: m.campaign.Generator, Settings: m.settings}
+		return api.MadeBy{Generator: m.campaign.Generator, Settings: settings}, nil
 	}
-	return api.MadeBy{Generator: m.runs[i].Generator, Settings: m.settings, Gates: m.runs[i].Gates}
+	return api.MadeBy{Generator: m.runs[i].Generator, Settings: settings, Gates: m.runs[i].Gates}, nil
 }
 
 // count adds the samples to counts.
-func (m *provenanceIndex) count(counts map[api.MadeBy]int64) {
-	if m.uniform() && len(m.advisory) == 0 {
+func (m *provenanceIndex) count(counts map[api.MadeBy]int64) error {
+	if m.uniform() && len(m.advisory) == 0 && m.scenarios == nil {
+		by, err := m.of(loop.Name{})
 		for _, x := range m.selected {
-			counts[m.of(loop.Name{})] += int64(x.Indices.Count())
+			counts[by] += int64(x.Indices.Count())
 		}
-		return
+		return err
 	}
 	for name := range samplesOf(m.selected) {
-		counts[m.of(name)]++
+		by, err := m.of(name)
+		if err != nil {
+			return err
+		}
+		counts[by]++
 	}
+	return nil
 }
 
 // madeCounts counts the generated samples of a version by provenance.
@@ -111,7 +131,9 @@ func (c *routes) madeCounts(ctx context.Context, d *state.DatasetVersion) ([]api
 		if err != nil {
 			return nil, err
 		}
-		m.count(counts)
+		if err := m.count(counts); err != nil {
+			return nil, err
+		}
 	}
 	all := []api.MadeCount{}
 	for by, n := range counts {

@@ -275,8 +275,8 @@ func (x *expansion) describe(ctx context.Context, row *api.ManifestRow) (out api
 	}
 	scenario, err := x.scenario(name)
 	out = api.Row{ManifestRow: *row, Key: name.Key(), Seed: loop.SampleSeed(x.seed, name), Described: api.Describe(x.space, scenario)}
-	if x.provenanceIndex != nil {
-		out.MadeBy = x.provenanceIndex.of(name)
+	if x.provenanceIndex != nil && err == nil {
+		out.MadeBy, err = x.provenanceIndex.of(name)
 	}
 	return out, err
 }

@@ -121,6 +121,8 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		"canary", canaryOf(c),
 		"generator", strings.TrimSuffix(c.Generator+"@"+c.GeneratorVersion, "@"),
 		"settings", loop.Settings(c.Settings).String(),
+		"other settings", strings.Join(c.SettingsFor, "; "),
+		"holds", c.Hold,
 		"gates", strings.Join(c.Gates, ", "),
 	}
 	lines = slices.Concat(lines, cmdutil.SetupFields(c.GateSetups), cmdutil.CalibrationFields(c.GateStatus))

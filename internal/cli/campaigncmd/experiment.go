@@ -23,32 +23,37 @@ const controlArm = "control"
 func ExperimentCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "experiment",
-		Usage: "compare policies in campaigns that are otherwise identical",
+		Usage: "compare policies, generator settings or held factors in otherwise identical campaigns",
 		Subcommands: []*cli.Command{
 			{
 				Name:      "create",
-				Usage:     "create one campaign per arm: the control from FILE, the others with a different policy",
+				Usage:     "create one campaign per arm: the control from FILE, the others with a change",
 				ArgsUsage: "FILE|-",
 				Flags: []cli.Flag{
 					&cli.StringSliceFlag{Name: "arm", Usage: "add an arm as `ARM=POLICY`, where POLICY is a policy name or a file to submit; repeatable"},
+					&cli.StringSliceFlag{Name: "set", Usage: "give an arm's training samples a generator setting, as `ARM:NAME=VALUE`; repeatable"},
+					&cli.StringSliceFlag{Name: "where", Usage: "limit an arm's --set to a slice, as `ARM:SLICE`; repeatable"},
+					&cli.StringSliceFlag{Name: "hold", Usage: "keep a factor at one level in an arm's training samples, as `ARM:FACTOR=LEVEL`; repeatable"},
 					&cli.StringFlag{Name: "name", Usage: "the experiment's `NAME`, instead of the campaign name in FILE"},
 				},
 				Description: `FILE is a campaign document. Each arm becomes the campaign NAME.ARM, with its own dataset NAME.ARM,
 evaluation set NAME.ARM.eval and model lines (line L in FILE becomes L.ARM). All arms share the
-budget, rounds, seed and evaluation settings, so any difference is due to the policies. No arm tries
-a canary. Repeating the command has no effect.
+budget, rounds, seed and evaluation settings, so any difference is due to the arm's change. An arm
+that only --set or --hold names keeps the control's policy. No arm tries a canary. Repeating the
+command has no effect.
 
-Example:
-   hone experiment create campaign.yaml --arm hone=hone --arm bolder=bolder.yaml`,
+Examples:
+   hone experiment create campaign.yaml --arm hone=hone --arm bolder=bolder.yaml
+   hone experiment create campaign.yaml --set final:fidelity=final --hold day:light=day`,
 				Action: createExperiment,
 			},
 			{
 				Name:      "show",
-				Usage:     "compare the arms' samples and model results",
+				Usage:     "compare the arms' samples, cost and accuracy",
 				ArgsUsage: "NAME",
 				Description: `Compares each arm's newest sealed model version on the evaluation samples drawn from the target
 distribution. The 95% confidence intervals account for correlation within groups. Differences are
-relative to the control.
+relative to the control, and paired by example if the models were evaluated on the same ones.
 
 Example:
    hone experiment show shapes-first`,
@@ -71,6 +76,7 @@ Example:
 // plannedArm is an arm before it is created.
 type plannedArm struct {
 	spec.Arm
+	spec.Variation
 	policy   []byte // the document to submit; nil if the policy is given by name
 	document []byte
 }
@@ -80,8 +86,8 @@ func createExperiment(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := cmdutil.RequireFlags(c, "arm"); err != nil {
-		return err
+	if !c.IsSet("arm") && !c.IsSet("set") && !c.IsSet("hold") {
+		return cmdutil.UsageError("%s needs --arm, --set or --hold (see %[1]s --help)", c.Command.HelpName)
 	}
 	text, err := cmdutil.ReadDocument(c, args[0])
 	if err != nil {
@@ -107,9 +113,15 @@ func createExperiment(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if arms, err = varyArms(c, arms); err != nil {
+		return err
+	}
 	// Validate every arm before creating any.
 	for i := range arms {
 		if arms[i].document, err = arms[i].Document(text, &base); err != nil {
+			return err
+		}
+		if arms[i].document, err = arms[i].Apply(arms[i].document); err != nil {
 			return err
 		}
 		if _, err := spec.ParseCampaign(arms[i].document, lookup); err != nil {
@@ -121,8 +133,10 @@ func createExperiment(c *cli.Context) error {
 			}
 		}
 	}
-	var made []api.Put
-	for _, arm := range arms {
+	// Only the server knows which settings the workers offer. The arms that it may refuse go first, so that no control
+	// runs alone.
+	made := make([]api.Put, len(arms))
+	for i, arm := range slices.Backward(arms) {
 		if arm.policy != nil {
 			if _, err := client.PutPolicy(c.Context, arm.policy, api.Because{}); err != nil {
 				return fmt.Errorf("arm %s: %w", arm.Name, err)
@@ -132,7 +146,7 @@ func createExperiment(c *cli.Context) error {
 		if err != nil {
 			return fmt.Errorf("arm %s: %w", arm.Name, err)
 		}
-		made = append(made, put)
+		made[i] = put
 	}
 	return cmdutil.Show(c, made, func(w io.Writer) {
 		for i, put := range made {
@@ -183,12 +197,56 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 	return arms, nil
 }
 
+// varyArms reads --set, --hold and --where, and adds the arms that only they name.
+func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
+	for _, flag := range []string{"set", "hold", "where"} {
+		for _, value := range c.StringSlice(flag) {
+			name, text, _ := strings.Cut(value, ":")
+			key, setting, ok := strings.Cut(text, "=")
+			if !ok || !loop.ValidName(name) || strings.Contains(name, ".") || name == "eval" || name == controlArm {
+				return nil, cmdutil.UsageError("--%s %q is not ARM:NAME=VALUE, with an ARM of letters, digits, '_' and '-' other than eval and %s", flag, value, controlArm)
+			}
+			at := slices.IndexFunc(arms, func(a plannedArm) bool { return a.Name == name })
+			if at < 0 {
+				at, arms = len(arms), append(arms, plannedArm{Arm: spec.Arm{Experiment: arms[0].Experiment, Name: name, Policy: arms[0].Policy}})
+			}
+			to, pairs := &arms[at].Settings, map[string]string{key: setting}
+			if flag != "set" {
+				var err error
+				if pairs, err = spec.ParsePredicates(text); err != nil {
+					return nil, cmdutil.UsageError("--%s %q: %v", flag, value, err)
+				}
+				to = map[string]*map[string]string{"hold": &arms[at].Hold, "where": &arms[at].Where}[flag]
+			}
+			if flag == "where" && len(arms[at].Settings) == 0 {
+				return nil, cmdutil.UsageError("--where %q limits a setting, but arm %s has no --set", value, name)
+			}
+			for key, value := range *to {
+				if _, twice := pairs[key]; twice {
+					return nil, cmdutil.UsageError("--%s gives arm %s two values for %s", flag, name, key)
+				}
+				pairs[key] = value
+			}
+			*to = pairs
+		}
+	}
+	return arms, nil
+}
+
 func writeExperiment(w io.Writer, e *api.Experiment) {
 	rows := [][]string{}
 	for _, a := range e.Arms {
-		rows = append(rows, []string{a.Arm, a.Policy, a.State, cmdutil.Digits(a.Round), humanize.Thousands(a.Committed), humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted)})
+		rows = append(rows, []string{a.Arm, a.Policy, a.State, cmdutil.Digits(a.Round), humanize.Thousands(a.Committed), humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted),
+			costText(&a.Training), costText(&a.Cost)})
 	}
-	cmdutil.WriteTable(w, []string{"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES"}, rows)
+	cmdutil.WriteTable(w, []string{"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES", "TRAINING COST", "TOTAL COST"}, rows)
+	separator := "\n"
+	for _, a := range e.Arms {
+		if len(a.Differs) > 0 {
+			fmt.Fprintf(w, "%s%s: %s\n", separator, a.Arm, humanize.Printable(strings.Join(a.Differs, "; ")))
+			separator = ""
+		}
+	}
 	rows = [][]string{}
 	for _, a := range e.Arms {
 		for _, m := range a.Models {
@@ -204,16 +262,28 @@ func writeExperiment(w io.Writer, e *api.Experiment) {
 					row[4] += ", paired"
 				}
 			}
-			rows = append(rows, row)
+			accuracy := ""
+			if m.Accuracy != nil {
+				accuracy = humanize.Percent(m.Accuracy.Expected)
+			}
+			rows = append(rows, slices.Insert(row, 3, accuracy))
 		}
 	}
 	if len(rows) == 0 {
 		fmt.Fprint(w, "\nNo arm has a sealed model version yet.\n")
 	} else {
 		fmt.Fprint(w, "\nFailure rates of the newest models (YIELD: on the evaluation samples drawn from the arm's own mixture):\n\n")
-		cmdutil.WriteTable(w, []string{"ARM", "MODEL", "ROWS", "FAILS IN DEPLOYMENT", "TO THE CONTROL", "YIELD"}, rows)
+		cmdutil.WriteTable(w, []string{"ARM", "MODEL", "ROWS", "ACCURACY", "FAILS IN DEPLOYMENT", "TO THE CONTROL", "YIELD"}, rows)
 	}
 	for _, u := range e.Uneven {
 		fmt.Fprintf(w, "\nNot directly comparable: %s.\n", humanize.Printable(u))
 	}
+}
+
+// costText formats a cost as money or, without a price, as generator time.
+func costText(c *api.Cost) string {
+	if c.Money == nil {
+		return cmdutil.Seconds(c.GPUSeconds)
+	}
+	return c.Text()
 }

@@ -92,7 +92,7 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 
 // sameSettingsQuery returns SQL that selects the campaigns with exactly these generator settings.
 func sameSettingsQuery(settings loop.Settings) string {
-	same := fmt.Sprintf("SELECT campaign FROM main.rounds WHERE cardinality(settings) = %d", len(settings))
+	same := fmt.Sprintf("SELECT campaign FROM main.rounds WHERE len(settings_for) = 0 AND cardinality(settings) = %d", len(settings))
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		same += " AND settings[" + api.SQLText(name) + "] = " + api.SQLText(settings[name])
 	}

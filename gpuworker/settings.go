@@ -1,0 +1,57 @@
+package gpuworker
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"hone/loop"
+)
+
+// paceSettings returns the settings under which the leader keeps the throughput of a unit's component.
+func (e *expander) paceSettings(u loop.Unit) loop.Settings {
+	return e.definition.SettingsFor.Within(e.definition.Settings, e.definition.Round.Find(u.Domain, u.Component))
+}
+
+// bySettings splits work into parts whose samples have equal settings.
+func bySettings(w *Work, rules loop.SettingsRules) (parts []Work) {
+	for _, s := range w.Samples {
+		settings := rules.Of(w.Settings, s.Name.Domain, s.Scenario.Codes)
+		at := slices.IndexFunc(parts, func(part Work) bool { return maps.Equal(part.Settings, settings) })
+		if at < 0 {
+			at, parts = len(parts), append(parts, *w)
+			parts[at].Settings, parts[at].Samples = settings, nil
+		}
+		parts[at].Samples = append(parts[at].Samples, s)
+	}
+	return parts
+}
+
+// makeParts has the generator make the parts of a unit in turn, so that it never sees mixed settings. The unit is
+// charged the sum of their working times, without the waits between them.
+func makeParts(ctx context.Context, g Generator, parts []Work, spent *unitTimer, emit func(index uint64, members []loop.Member) error) error {
+	var worked time.Duration
+	for i, part := range parts {
+		var began atomic.Pointer[time.Time]
+		var told atomic.Int64
+		began.Store(new(time.Now()))
+		part.begun = func(loading time.Duration) { began.Store(new(time.Now())); spent.begin(loading) }
+		part.took = func(took time.Duration) { told.Store(int64(max(1, took))) }
+		if _, ahead := g.(Ahead); ahead && i > 0 {
+			part.taken = nil
+			spent.suspend() // it may wait behind the next unit
+		}
+		if err := g.Make(ctx, part, emit); err != nil {
+			return err
+		}
+		took := time.Duration(told.Load())
+		if took == 0 {
+			took = time.Since(*began.Load())
+		}
+		worked += took
+	}
+	spent.tell(worked)
+	return nil
+}

@@ -1,0 +1,138 @@
+package loop
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/space"
+)
+
+// SettingsRule changes generator settings for the samples of a split, of a slice, or of both.
+type SettingsRule struct {
+	// Split is "train", "evaluation", or empty for both.
+	Split string `json:"split,omitempty"`
+	// Slice selects samples by their scenario, whichever component they belong to. It is empty for all.
+	Slice    Slice    `json:"slice,omitempty"`
+	Settings Settings `json:"settings"`
+}
+
+// SettingsRules are applied in order to a campaign's settings, so that a later rule overrides an earlier one. A sample's
+// settings therefore follow from its name, like its scenario.
+type SettingsRules []SettingsRule
+
+const maxSettingsRules = 32
+
+func (r *SettingsRule) appliesTo(domain Domain) bool {
+	return r.Split == "" || (r.Split == Train.String()) == (domain == Train)
+}
+
+// Of returns the settings of a sample with the given scenario. The result may be base itself.
+func (rules SettingsRules) Of(base Settings, domain Domain, codes []Code) Settings {
+	for i := range rules {
+		if r := &rules[i]; r.appliesTo(domain) && r.Slice.Matches(codes) {
+			next := make(Settings, len(base)+len(r.Settings))
+			maps.Copy(next, base)
+			maps.Copy(next, r.Settings)
+			base = next
+		}
+	}
+	return base
+}
+
+// Within summarises the settings of a component's samples, to tell apart components of different speed. A setting that
+// varies among them has all its values, as in "draft|final"; the generator's default is "".
+func (rules SettingsRules) Within(base Settings, c *Component) Settings {
+	if len(rules) == 0 || c == nil {
+		return base
+	}
+	fixed := c.Fixed()
+	return rules.summarise(base, func(r *SettingsRule) (some, all bool) {
+		disjoint := slices.ContainsFunc(r.Slice, func(p Predicate) bool {
+			q := fixed.Of(p.Factor)
+			return q != nil && (q.Last() < p.Level || p.Last() < q.Level)
+		})
+		return r.appliesTo(c.Domain) && !disjoint, fixed.Within(r.Slice)
+	})
+}
+
+// Overall is like Within, for all of a campaign's samples.
+func (rules SettingsRules) Overall(base Settings) Settings {
+	if len(rules) == 0 {
+		return base
+	}
+	return rules.summarise(base, func(*SettingsRule) (some, all bool) { return true, false })
+}
+
+// summarise applies the rules that cover all samples, and adds the values of those that cover only some.
+func (rules SettingsRules) summarise(base Settings, covers func(*SettingsRule) (some, all bool)) Settings {
+	out := Settings{}
+	maps.Copy(out, base)
+	for i := range rules {
+		some, all := covers(&rules[i])
+		for name, value := range rules[i].Settings {
+			if some && all {
+				out[name] = value
+			} else if some && !slices.Contains(strings.Split(out[name], "|"), value) {
+				out[name] += "|" + value
+			}
+		}
+	}
+	return out
+}
+
+// Describe formats each rule as "fidelity=final for train where belt=wet".
+func (rules SettingsRules) Describe(s *Space) (texts []string) {
+	for _, r := range rules {
+		text := r.Settings.String()
+		if r.Split != "" {
+			text += " for " + r.Split
+		}
+		if len(r.Slice) > 0 {
+			text += " where " + s.Describe(r.Slice)
+		}
+		texts = append(texts, text)
+	}
+	return texts
+}
+
+func (rules SettingsRules) validate(s *Space, base Settings) error {
+	if len(rules) > maxSettingsRules {
+		return invalid.Errorf("settings_for", "%d entries; at most %d are allowed", len(rules), maxSettingsRules)
+	}
+	for i, r := range rules {
+		switch field := invalid.Index("settings_for", i); {
+		case r.Split != "" && r.Split != Train.String() && r.Split != Evaluation.String():
+			return invalid.Errorf(field+".split", "%q is not a split", r.Split).WithRemedy("train or evaluation")
+		case r.Split == "" && len(r.Slice) == 0:
+			return invalid.Errorf(field, "it has neither a split nor a slice").WithRemedy("add one, or move these settings to the key settings")
+		case len(r.Settings) == 0:
+			return invalid.Errorf(field+".settings", "it changes no setting").WithRemedy("for example {fidelity: final}")
+		default:
+			if err := space.ValidatePredicates(s, field+".slice", r.Slice); err != nil {
+				return err
+			}
+			for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
+				if err := checkSetting(field+".settings."+name, name, r.Settings[name]); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	if n := len(rules.Overall(base)); n > maxSettings {
+		return invalid.Errorf("settings_for", "%d settings in all; at most %d are allowed", n, maxSettings)
+	}
+	return nil
+}
+
+// AllowedBy is like [Choices.Allow], for the settings of all rules.
+func (rules SettingsRules) AllowedBy(c Choices, generator string) *Error {
+	for i := range rules {
+		if err := c.Allow(generator, rules[i].Settings); err != nil {
+			err.Field = invalid.Index("settings_for", i) + "." + err.Field
+			return err
+		}
+	}
+	return nil
+}
