@@ -109,3 +109,33 @@ func runtimeRows(t *testing.T) (rows []string) {
 	}
 	return rows
 }
+
+// TestMonitoringFiles checks that the alert rules and the dashboard use only metrics that exist, and that every alert has
+// a test. .ci/deploy runs those tests with promtool.
+func TestMonitoringFiles(t *testing.T) {
+	read := func(name string) string {
+		text, err := os.ReadFile("../../../deploy/monitoring/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	alerts, tests := read("alerts.yaml"), read("alerts_test.yaml")
+	for _, selector := range regexp.MustCompile(`(hone_\w+)\{([^}]*)`).FindAllStringSubmatch(alerts+tests+read("dashboard.json"), -1) {
+		i := slices.IndexFunc(allMetrics, func(m metric) bool { return m.name == selector[1] })
+		if i < 0 {
+			t.Errorf("there is no metric %s", selector[1])
+			continue
+		}
+		for _, label := range regexp.MustCompile(`(\w+)=`).FindAllStringSubmatch(selector[2], -1) {
+			if !slices.Contains(append([]string{"job", "instance"}, allMetrics[i].labels...), label[1]) {
+				t.Errorf("%s has no label %s", selector[1], label[1])
+			}
+		}
+	}
+	for _, alert := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(alerts, -1) {
+		if !strings.Contains(tests, "- alertname: "+alert[1]+"\n") {
+			t.Errorf("alerts_test.yaml never makes %s fire", alert[1])
+		}
+	}
+}
