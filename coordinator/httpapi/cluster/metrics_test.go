@@ -42,7 +42,7 @@ func metricsPage(t *testing.T) string {
 
 Every server exposes these Prometheus metrics at /metrics. Workers have no metrics endpoint: the leader reports on them.
 Because only the leader reports on campaigns and workers, a sum over all nodes counts nothing twice.
-See [Metrics and alerts](operations.md#metrics-and-alerts) for a scrape configuration and suggested alerts.
+See [Metrics and alerts](operations.md#metrics-and-alerts) for a scrape configuration, alert rules and a dashboard.
 `
 	table := func(title string, rows []string) {
 		page += "\n## " + title + "\n\n| name | type | labels | help |\n| --- | --- | --- | --- |\n" + strings.Join(rows, "")

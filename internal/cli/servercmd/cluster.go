@@ -294,6 +294,7 @@ Examples:
 			if err != nil {
 				return err
 			}
+			fmt.Fprintf(c.App.ErrWriter, "Changes after %s are lost. Repeat any later deletion or erasure.\n", about.At.Format(time.RFC3339))
 			return showSnapshot(c, about, "created node "+c.String("node")+" in "+c.String("data"))
 		},
 	}
