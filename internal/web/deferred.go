@@ -19,11 +19,13 @@ const (
 	updatePatience     = 3 * time.Second
 )
 
-// deferred is a part of a page that may need SQL, for the component "pending". While it is being computed, neither
-// field is set.
+// deferred is a part of a page that may need SQL, for the component "pending". While it is being computed, it has
+// neither a Value nor a Problem.
 type deferred[T any] struct {
 	Value   *T
 	Problem string
+	// Retry is the URL of the page that waits for it, for browsers without scripts.
+	Retry string
 }
 
 // slowParts loads the deferred parts of a page concurrently.
@@ -31,9 +33,10 @@ type slowParts struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	group  sync.WaitGroup
+	retry  string
 }
 
-// slowParts starts the time that the page may wait. The parameter wait is for browsers without scripts.
+// slowParts starts the time that the page may wait.
 func (r *request) slowParts() *slowParts {
 	patience := firstPaintPatience
 	if r.query("wait") != "" {
@@ -41,7 +44,7 @@ func (r *request) slowParts() *slowParts {
 	} else if r.Live {
 		patience = updatePatience
 	}
-	s := &slowParts{}
+	s := &slowParts{retry: r.with("wait", "1")}
 	s.ctx, s.cancel = context.WithTimeout(r.Context(), patience)
 	return s
 }
@@ -54,6 +57,7 @@ func (s *slowParts) wait() {
 
 // load fills a part in. get must call a route that caches its result, or [remember].
 func (d *deferred[T]) load(s *slowParts, get func(context.Context) (T, error)) {
+	d.Retry = s.retry
 	s.group.Go(func() {
 		switch value, err := get(s.ctx); {
 		case err == nil:

@@ -6,7 +6,7 @@
 //	browser ─▶ Handler ─┬─▶ a view or an action ─▶ api.Client, in process ─┐
 //	                    └─▶ any other request ─────────────────────────────┴─▶ the HTTP API ─▶ the leader
 //
-// The UI has no state and no privileges. It calls the public API with the visitor's credentials, so roles apply as they
+// The UI has no privileges, and only caches. It calls the public API with the visitor's credentials, so roles apply as they
 // do to any client. A follower renders pages itself and relays the API calls, so an open page outlives a leader.
 //
 // # Views
@@ -38,6 +38,11 @@
 //   - data-client: the element belongs to a script, and is never updated.
 //
 // The document receives the event "hone:update" after each update. Links and forms also work without the script.
+//
+// # Slow data
+//
+// A part of a page that needs SQL is [deferred]: the first paint waits for it only briefly, and an update fills it in.
+// Its route caches the result, or the view does with [remember], so no SQL runs while nothing changes.
 //
 // # Failures
 //

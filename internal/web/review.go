@@ -33,13 +33,6 @@ var queueNames = []link{
 	{Text: "Suspected labels", URL: api.QueueSuspectedLabel}, {Text: "Rejected", URL: api.QueueRejected},
 }
 
-// reviewTotals returns the totals of a campaign's review queue.
-func (r *request) reviewTotals(ctx context.Context, campaign string, sequence uint64) (api.ReviewQueue, error) {
-	return remember(ctx, r, asOf(sequence), []any{campaign}, func(ctx context.Context) (api.ReviewQueue, error) {
-		return r.API.ReviewQueue(ctx, campaign, api.ReviewFilter{Limit: 1})
-	})
-}
-
 func loadReview(r *request) (page, error) {
 	f, err := r.openCampaign()
 	if err != nil {
@@ -175,42 +168,4 @@ func recordVerdict(r *request) (result, error) {
 	_, err := r.API.RecordVerdicts(r.Context(), campaign, api.Verdicts{Samples: []string{r.PostFormValue("sample")},
 		Verdict: loop.ReviewVerdict(r.PostFormValue("verdict")), Author: why.Author, Reason: why.Reason, Overrule: r.PostFormValue("overrule") != ""})
 	return result{Next: campaignURL(campaign) + "/review?" + r.URL.Query().Encode(), Leave: true}, err
-}
-
-// reviewsView lists the review queues of campaigns.
-type reviewsView struct {
-	Rows  []*reviewsRow
-	Pager pager
-}
-
-type reviewsRow struct {
-	Name, URL string
-	Queue     deferred[api.ReviewQueue]
-}
-
-func loadReviews(r *request) (page, error) {
-	list, err := r.API.CampaignPage(r.Context(), "", r.listQuery("state"))
-	if err != nil {
-		return page{}, err
-	}
-	v, slow := reviewsView{Pager: r.pager(pageSize, list.Total)}, r.slowParts()
-	for _, c := range list.Campaigns {
-		row := &reviewsRow{Name: c.Name, URL: campaignURL(c.Name) + "/review"}
-		row.Queue.load(slow, func(ctx context.Context) (api.ReviewQueue, error) {
-			return r.reviewTotals(ctx, c.Name, r.node.Sequence)
-		})
-		v.Rows = append(v.Rows, row)
-	}
-	slow.wait()
-	return page{Title: "Review", Data: v}, nil
-}
-
-// AwaitedSlices counts the slices whose sign-off the campaign's next round waits for.
-func (row *reviewsRow) AwaitedSlices() (n int) {
-	for _, slice := range row.Queue.Value.Slices {
-		if slice.SignOff == "waiting" {
-			n++
-		}
-	}
-	return n
 }

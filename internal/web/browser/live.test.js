@@ -131,7 +131,11 @@ describe("live updates", { concurrency: true }, () => {
     // The page faults of the server's children that have exited: it grows with every query.
     const faults = () => readFileSync(`/proc/${cluster.nodes[0].process.pid}/stat`, "utf8").split(") ")[1].split(" ")[8];
     const pages = [];
-    for (const path of ["/", "/fleet", "/budgets", "/datasets"]) pages.push(await open(t, browser, cluster.url + path));
+    const ofCampaign = ["", "/slice?where=light=day", "/samples", "/samples/r1-t0-i0-a0", "/decisions", "/review"];
+    for (const path of ["/", "/fleet", "/budgets", "/datasets", "/review", ...ofCampaign.map((path) => `/campaigns/small${path}`)]) {
+      pages.push(await open(t, browser, cluster.url + path));
+      await pages.at(-1).locator(".pending").first().waitFor({ state: "detached" });
+    }
     await pages[0].waitForTimeout(4000); // for the first results
     const before = faults();
     await pages[0].waitForTimeout(12_000); // longer than any result is cached for while it changes

@@ -1,0 +1,193 @@
+package web
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// newCampaignUI returns the UI of a campaign c of the owner vision, whose second round waits for approval. Each of its
+// lists has n entries.
+func newCampaignUI(n int) (*Handler, *fakeAPI) {
+	var (
+		levels    []string
+		decision  = &api.Decision{Tilt: &api.Tilt{}}
+		preview   = api.Preview{Round: 2, Digest: loop.Digest{1}, Decision: decision}
+		curve     []api.AccuracyPoint
+		accuracy  = api.Accuracy{Control: "control"}
+		proposals api.ProposalList
+		queue     = api.ReviewQueue{Pending: n}
+		samples   api.SampleList
+		overrides []string
+	)
+	for i := range n {
+		level := fmt.Sprintf("level-%d", i)
+		slice, name := map[string]string{"part": level}, "part="+level
+		levels = append(levels, fmt.Sprintf("%s: %g", level, 1/float64(n)))
+		decision.Components = append(decision.Components, api.Component{Domain: "train", Name: name, Slice: slice, Share: 0.1, Reason: &loop.Reason{Sentence: strings.Repeat("why ", 60)}})
+		decision.Tilt.Levels = append(decision.Tilt.Levels, api.TiltedLevel{Factor: "part", Level: level, From: 0.1, To: 0.2, Rank: 0.71})
+		preview.Slices = append(preview.Slices, api.ShareChange{Name: name, Slice: slice, To: 0.1})
+		curve = append(curve, api.AccuracyPoint{ModelVersion: fmt.Sprint(i), Round: i + 1, Samples: int64(1000 * i), Accuracy: float64(i+1) / float64(n+1), Upper: 1})
+		proposals.Proposals = append(proposals.Proposals, api.Proposal{Round: 1, State: api.ProposalRejected, Ruling: &api.Ruling{}})
+		if key := fmt.Sprintf("r1-t0-i%d-a0", i); i < galleryPage {
+			samples.Samples = append(samples.Samples, api.ListedSample{Sample: key, Levels: slice})
+			queue.Items = first(append(queue.Items, api.ReviewItem{Sample: key}), reviewPage)
+			overrides = append(overrides, fmt.Sprintf("{slice: {part: %s}, author: ann, reason: broken}", level))
+		}
+	}
+	for i := range min(n, 13) {
+		rate := &api.FailureRate{Rows: 10, Rate: 0.5, Upper: 1}
+		accuracy.Slices = append(accuracy.Slices, api.SliceCurves{Name: preview.Slices[i].Name, Slice: preview.Slices[i].Slice, Campaign: curve, Control: curve, Real: rate, Synthetic: rate})
+	}
+	coverage := api.Coverage{Rows: "part", Columns: "light"}
+	for i := range min(n, 12) {
+		coverage.RowLevels, coverage.ColumnLevels = append(coverage.RowLevels, fmt.Sprint("level-", i)), append(coverage.ColumnLevels, fmt.Sprint("light-", i))
+		row := make([]api.Covered, min(n, 12))
+		for j := range row {
+			row[j] = api.Covered{Target: 2000, Made: 1000, Remaining: 1000, Ratio: 1}
+		}
+		coverage.Cells = append(coverage.Cells, row)
+	}
+	const route = "GET /v1/campaigns/c"
+	return newUI(map[string]any{
+		route: api.Campaign{Name: "c", State: api.CampaignRunning, Owner: "vision", Space: "s@1", Policy: "p@1", Round: 1, Rounds: 3, Sequence: 7,
+			Proposal: &api.Proposal{Round: 2, Serial: 2, State: api.ProposalWaiting, Digest: preview.Digest}},
+		"GET /v1/campaigns":           api.CampaignList{Campaigns: []api.CampaignSummary{{Name: "c", Progress: &api.CampaignProgress{}}}},
+		"GET /v1/spaces/s":            api.Definition{Name: "s", Version: 1, Owner: "vision", Document: "name: s\nfactors: [{name: part, levels: {" + strings.Join(levels, ", ") + "}}]"},
+		"GET /v1/spaces/s/drift":      api.Drift{Space: "s", Factors: []api.FactorDrift{{Factor: "part", Drifted: true, Levels: make([]api.LevelDrift, n)}}},
+		"GET /v1/policies/p":          api.Definition{Name: "p", Version: 1, Owner: "vision", Document: "name: p\nbans: [" + strings.Join(overrides, ", ") + "]"},
+		route + "/rounds/1":           api.Round{Decision: decision},
+		route + "/rounds/2/preview":   preview,
+		route + "/proposals":          proposals,
+		route + "/rates":              api.Rates{By: "part", Step: 10, Series: []api.RateSeries{{Level: "level-0", Samples: []int64{10, 50}}}, Rejected: []int64{0, 4}},
+		route + "/pass-rates":         api.PassRates{},
+		route + "/coverage":           coverage,
+		route + "/accuracy":           accuracy,
+		route + "/samples":            samples,
+		route + "/review":             queue,
+		route + "/review/r1-t0-i0-a0": queue.Items[0],
+		"GET /v1/samples/" + loop.Digest{}.String() + "/preview": api.SamplePreview{Image: &api.PreviewImage{Width: 640, Height: 480, Bits: 8}},
+	})
+}
+
+// campaignViews are the paths of a campaign's views, each with the actions that it offers a tuner.
+var campaignViews = map[string][]string{
+	"":                          {"/pause"},
+	"/slice?where=part=level-1": {"/overrides/pin", "/overrides/ban"},
+	"/samples":                  {"/pause"},
+	"/samples/r1-t0-i0-a0":      {"/withdraw"},
+	"/decisions":                {"/approve", "/reject", "/amend", "/overrides/unban", "/retarget"},
+	"/review":                   {`name="verdict"`},
+}
+
+// complete requests a view of campaign c with all of its deferred parts.
+func complete(h *Handler, path string) string {
+	path, query, _ := strings.Cut(path, "?")
+	return visit(h, "/campaigns/c"+path+"?wait=1&"+query, nil).Body.String()
+}
+
+func TestRolesAndOwnersDecideACampaignsActions(t *testing.T) {
+	for _, c := range []struct {
+		caller        api.Caller
+		tunes, judges bool
+	}{
+		{api.Caller{Role: api.RoleViewer}, false, false},
+		{api.Caller{Role: api.RoleReviewer}, false, true},
+		{api.Caller{Role: api.RoleTuner, Owners: []string{"speech"}}, false, false},
+		{api.Caller{Role: api.RoleTuner, Owners: []string{"vision"}}, true, true},
+	} {
+		h, f := newCampaignUI(2)
+		f.set("GET /v1/whoami", api.Identity{Caller: c.caller})
+		for path, offered := range campaignViews {
+			body, want := complete(h, path), c.tunes || c.judges && path == "/review"
+			for _, action := range offered {
+				if strings.Contains(body, action) != want || !strings.Contains(body, `id="tabs"`) {
+					t.Errorf("%+v is offered %s on %q: %t\n%s", c.caller, action, path, !want, body)
+				}
+			}
+		}
+	}
+}
+
+func TestACampaignsViewsStaySmall(t *testing.T) {
+	h, _ := newCampaignUI(1000)
+	for path := range campaignViews {
+		if body := complete(h, path); len(body) > 100_000 || !strings.Contains(body, `id="tabs"`) || strings.Contains(body, "notice warn\">") {
+			t.Errorf("%q has %d bytes:\n%.3000s", path, len(body), body[strings.Index(body, "<main"):])
+		}
+	}
+}
+
+func TestTheFirstPaintDoesNotWaitForSQL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, f := newCampaignUI(2)
+		for _, route := range []string{"campaigns/c/rates", "campaigns/c/pass-rates", "campaigns/c/coverage", "campaigns/c/accuracy", "campaigns/c/samples",
+			"campaigns/c/rounds/2/preview", "spaces/s/drift", "samples/" + loop.Digest{}.String() + "/why"} {
+			result := f.responses["GET /v1/"+route]
+			f.set("GET /v1/"+route, func(_ http.ResponseWriter, r *http.Request) any {
+				select {
+				case <-time.After(time.Second):
+					return result
+				case <-r.Context().Done():
+					return api.NewProblem(http.StatusServiceUnavailable, "still computing")
+				}
+			})
+		}
+		for path := range campaignViews {
+			began := time.Now()
+			w := visit(h, "/campaigns/c"+path, nil)
+			if waited := time.Since(began); waited > firstPaintPatience {
+				t.Errorf("%q took %s", path, waited)
+			}
+			if path != "/review" {
+				expect(t, w, http.StatusOK, "Loading…", "!still computing", "!/approve")
+			}
+		}
+		time.Sleep(time.Minute)
+		for range 3 {
+			expect(t, visit(h, "/campaigns/c/decisions", nil), http.StatusOK, "!Loading…", "/approve")
+		}
+		if n := len(f.calls("/v1/spaces/s/drift")); n != 1 {
+			t.Errorf("the drift was computed %d times, although nothing changed", n)
+		}
+	})
+}
+
+func TestAFormCarriesTheDigestOfWhatItShows(t *testing.T) {
+	h, _ := newCampaignUI(2)
+	expect(t, visit(h, "/campaigns/c/decisions?wait=1", nil), http.StatusOK, `name="digest" value="`+loop.Digest{1}.String(), "hone round approve c 2 --digest &#39;sha256:010000000000&#39;")
+
+	// The proposal changes between the page's two reads.
+	h, f := newCampaignUI(2)
+	f.set("GET /v1/campaigns/c/rounds/2/preview", api.Preview{Round: 2, Digest: loop.Digest{2}, Decision: &api.Decision{}})
+	expect(t, visit(h, "/campaigns/c/decisions?wait=1", nil), http.StatusOK, "!/approve")
+
+	expect(t, visit(h, "/campaigns/c/rounds/2/approve", url.Values{}), http.StatusUnprocessableEntity)
+	expect(t, visit(h, "/campaigns/c/retarget", url.Values{"space": {"s"}}), http.StatusUnprocessableEntity, "reload the page")
+	if sent := len(f.calls("/v1/campaigns/c/rounds/2/approve")) + len(f.calls("/v1/spaces/s/retarget")); sent > 0 {
+		t.Errorf("%d forms that do not say what was shown reached the API", sent)
+	}
+}
+
+func TestTheControlIsComparedAtTheSameRound(t *testing.T) {
+	h, f := newCampaignUI(2)
+	f.set("GET /v1/campaigns/c/accuracy", api.Accuracy{Control: "ahead", Slices: []api.SliceCurves{{
+		Campaign: []api.AccuracyPoint{{Round: 1, Accuracy: 0.6}},
+		Control:  []api.AccuracyPoint{{Round: 1, Accuracy: 0.5}, {Round: 2, Accuracy: 0.9}},
+	}}})
+	expect(t, visit(h, "/campaigns/c?wait=1", nil), http.StatusOK, "ahead 50%, after round 1", "level-0 <b>3.0</b>", "rejected <b>0.20</b>", `<td class="n">71</td>`)
+}
+
+func TestABadAddressSaysWhatIsWrong(t *testing.T) {
+	h, _ := newCampaignUI(2)
+	expect(t, visit(h, "/campaigns/c/slice", nil), http.StatusUnprocessableEntity, "names no slice")
+	expect(t, visit(h, "/campaigns/c/slice?where=part=none", nil), http.StatusUnprocessableEntity, "its levels are")
+	expect(t, visit(h, "/campaigns/c/samples?round=last", nil), http.StatusUnprocessableEntity, "is not a whole number")
+}

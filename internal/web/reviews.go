@@ -1,0 +1,58 @@
+package web
+
+import (
+	"context"
+	"errors"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// reviewsView lists the review queues of a page of campaigns.
+type reviewsView struct {
+	Rows  deferred[[]reviewsRow]
+	Pager pager
+}
+
+type reviewsRow struct {
+	api.ReviewQueue
+	// Awaited counts the slices whose sign-off the campaign's next round waits for.
+	Awaited int
+}
+
+func loadReviews(r *request) (page, error) {
+	list, err := r.API.CampaignPage(r.Context(), "", r.listQuery("state"))
+	if err != nil {
+		return page{}, err
+	}
+	names := make([]string, len(list.Campaigns))
+	for i := range names {
+		names[i] = list.Campaigns[i].Name
+	}
+	v, slow := reviewsView{Pager: r.pager(pageSize, list.Total)}, r.slowParts()
+	v.Rows.load(slow, func(ctx context.Context) ([]reviewsRow, error) {
+		return remember(ctx, r, asOf(r.node.Sequence), []any{names}, func(ctx context.Context) ([]reviewsRow, error) { return r.reviewRows(ctx, names) })
+	})
+	slow.wait()
+	return page{Title: "Review", Data: v}, nil
+}
+
+// reviewRows reads one queue at a time, because the leader derives each from its view.
+func (r *request) reviewRows(ctx context.Context, campaigns []string) (rows []reviewsRow, _ error) {
+	for _, name := range campaigns {
+		queue, err := r.API.ReviewQueue(ctx, name, api.ReviewFilter{Limit: 1})
+		if errors.Is(err, loop.ErrNotFound) { // it has just been deleted
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		row := reviewsRow{ReviewQueue: queue}
+		for _, slice := range queue.Slices {
+			if slice.SignOff == "waiting" {
+				row.Awaited++
+			}
+		}
+		rows = append(rows, row)
+	}
+	return rows, nil
+}
