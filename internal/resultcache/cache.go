@@ -11,12 +11,14 @@ import (
 )
 
 const (
-	// refreshAfter is the least age at which a result is computed again, if its inputs have changed.
+	// A result whose inputs have changed is computed again at the age refreshAfter or, if that is later, at costFactor
+	// times the time that it took.
 	refreshAfter = 10 * time.Second
+	costFactor   = 10
 	// recheckAfter is that age if only the sequence has changed. It covers changes that Inputs miss, such as an erasure.
 	recheckAfter = 5 * time.Minute
-	// maxStale is how long a result is served after it was last known to be current.
-	maxStale = 30 * time.Second
+	// grace is how much longer than that age a result is served after it was last known to be current.
+	grace = 20 * time.Second
 
 	computeTimeout = time.Minute
 	maxResults     = 512
@@ -34,6 +36,7 @@ type Revision struct {
 type computation struct {
 	Revision
 	done  chan struct{}
+	took  time.Duration
 	value any
 	err   error
 }
@@ -85,7 +88,8 @@ func (r *Cache) choose(ctx context.Context, key string, now Revision, atLeast ui
 		if !changed {
 			s.current = time.Now()
 		}
-		usable, due = time.Since(s.current) < maxStale, changed && age >= refreshAfter
+		interval := max(refreshAfter, costFactor*old.took)
+		usable, due = time.Since(s.current) < interval+old.took+grace, changed && age >= interval
 	}
 	if due && s.next == nil && r.computing < maxComputing {
 		r.computing++
@@ -127,6 +131,7 @@ func (r *Cache) slot(key string) *slot {
 func (r *Cache) run(ctx context.Context, s *slot, c *computation, compute func(context.Context) (any, error)) {
 	ctx, cancel := context.WithTimeout(ctx, computeTimeout)
 	defer cancel()
+	began := time.Now()
 	defer func() {
 		if cause := recover(); cause != nil { // as net/http would, had the handler panicked
 			c.err = fmt.Errorf("compute a result: panic: %v", cause)
@@ -134,6 +139,9 @@ func (r *Cache) run(ctx context.Context, s *slot, c *computation, compute func(c
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.computing--
+		if c.err == nil { // a timeout must not delay the next attempt
+			c.took = time.Since(began)
+		}
 		if s.next = nil; !errors.Is(c.err, loop.ErrUnavailable) {
 			s.latest, s.finished, s.current = c, time.Now(), time.Now()
 		}

@@ -13,17 +13,18 @@ import (
 	"hone/loop"
 )
 
-// slowQuery is a query that takes a second, and whose result is the sequence that it read.
+// slowQuery is a query that takes at least a second, and whose result is the sequence that it read.
 type slowQuery struct {
 	results Cache
 	runs    atomic.Int64
 	err     error
+	longer  time.Duration
 }
 
 func (q *slowQuery) ask(ctx context.Context, key string, now Revision, atLeast uint64) (uint64, error) {
 	return Get(ctx, &q.results, key, now, atLeast, func(ctx context.Context) (uint64, error) {
 		q.runs.Add(1)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second + q.longer)
 		return now.Sequence, errors.Join(q.err, ctx.Err())
 	})
 }
@@ -83,6 +84,16 @@ func TestAChangingResultIsRefreshedWithoutWaiting(t *testing.T) {
 	})
 }
 
+func TestAnExpensiveResultIsRefreshedLessOften(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := slowQuery{longer: 9 * time.Second}
+		_, _ = q.ask(t.Context(), "k", Revision{}, 0)
+		if q.poll(t, 1050, func(s int) Revision { return Revision{fmt.Sprint(s), uint64(s)} }); q.runs.Load() != 10 {
+			t.Errorf("%d queries of 10 s in 1,050 s", q.runs.Load())
+		}
+	})
+}
+
 func TestAComputationOutlivesItsRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var q slowQuery
@@ -115,7 +126,7 @@ func TestAFailedQueryIsRetriedLater(t *testing.T) {
 			}
 		}
 		q.err = nil
-		time.Sleep(maxStale)
+		time.Sleep(refreshAfter + grace)
 		if _, err := q.ask(t.Context(), "k", Revision{"a", 1}, 0); err != nil {
 			t.Error(err)
 		}
