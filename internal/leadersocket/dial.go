@@ -70,6 +70,7 @@ func (o *Socket) Release() {
 // of workers polling every node at once would keep the nodes from electing a leader.
 func (d *Dialer) Dial(ctx context.Context) (o *Socket, err error) {
 	asked := make(map[string]bool)
+	var rejection error // the most telling failure: a refusal, or else the first
 	refused, untrusted := false, true
 	for _, server := range d.Client.Servers.Turn() {
 		for hops := 0; server != "" && !asked[server]; hops++ {
@@ -81,8 +82,11 @@ func (d *Dialer) Dial(ctx context.Context) (o *Socket, err error) {
 			}
 			d.Client.Servers.Failed(server)
 			_, distrusts := errors.AsType[*api.TrustError](trouble)
-			refused, untrusted = refused || refusesToken(trouble), untrusted && distrusts
 			trouble = fmt.Errorf("%s: %w", server, trouble)
+			if rejection == nil || refusesToken(trouble) {
+				rejection = trouble
+			}
+			refused, untrusted = refusesToken(rejection), untrusted && distrusts
 			if err != nil {
 				trouble = fmt.Errorf("%w; %w", err, trouble)
 			}
@@ -93,7 +97,7 @@ func (d *Dialer) Dial(ctx context.Context) (o *Socket, err error) {
 		}
 	}
 	if (refused || untrusted) && api.IsToken(d.Client.Token) {
-		return nil, fmt.Errorf("%w: %w", ErrRejected, err)
+		return nil, fmt.Errorf("%w: %w", ErrRejected, rejection)
 	}
 	return nil, err
 }
