@@ -6,7 +6,7 @@ import pathlib
 import sys
 
 import kubernetes_validate
-from cloudcoil.models.keda.v1alpha1 import ScaledObject
+from cloudcoil.models.keda.v1alpha1 import ScaledObject, TriggerAuthentication
 
 
 def close(schema: object) -> None:
@@ -30,6 +30,7 @@ for file in source.glob("*.json"):
     described.pop("$id", None)
     (folder / file.name).write_text(json.dumps(described))
 
-scaled = ScaledObject.model_json_schema(by_alias=True)
-close(scaled)
-(folder / "scaledobject-keda-v1alpha1.json").write_text(json.dumps(scaled))
+for model in (ScaledObject, TriggerAuthentication):
+    keda = model.model_json_schema(by_alias=True)
+    close(keda)
+    (folder / f"{model.__name__.lower()}-keda-v1alpha1.json").write_text(json.dumps(keda))

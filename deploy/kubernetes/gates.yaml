@@ -1,5 +1,8 @@
 # Gate machines, scaled by KEDA. Before you apply it, replace "hone" by an image with your gate programs.
-# They use the secret "hone-lake" of servers.yaml.
+# They use the secret "hone-lake" of servers.yaml, and KEDA the authentication "hone-keda" of scaling.yaml.
+#
+#     hone token create gates --role gate > token
+#     kubectl create secret generic hone-gates --from-file=token
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -27,7 +30,9 @@ spec:
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: HONE_SERVER
-              value: http://hone.$(NAMESPACE).svc:7070
+              value: https://hone.$(NAMESPACE).svc:7070
+            - name: HONE_TOKEN
+              valueFrom: {secretKeyRef: {name: hone-gates, key: token}}
           envFrom:
             - secretRef: {name: hone-lake}
           command: [hone]
@@ -65,7 +70,9 @@ spec:
     - type: metrics-api
       metadata:
         # Replace "default" by the servers' namespace.
-        url: http://hone.default.svc:7070/v1/gates
+        url: https://hone.default.svc:7070/v1/gates
         valueLocation: pool.wanted_slots
         # The same as --slots.
         targetValue: "8"
+        authMode: bearer
+      authenticationRef: {name: hone-keda}

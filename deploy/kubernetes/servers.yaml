@@ -4,6 +4,11 @@
 #
 #     kubectl create secret generic hone-lake --from-literal=LAKE=s3://bucket/prefix \
 #       --from-literal=AWS_REGION=... --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
+#
+# The secret "hone-ca" has the cluster's CA. The first operator's token is /data/operator.token in hone-0.
+#
+#     hone cluster ca --create ca.key > ca.pem
+#     kubectl create secret generic hone-ca --from-file=ca.key
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -49,11 +54,14 @@ spec:
             - -c
             - |
               at=hone-nodes.$NAMESPACE.svc
-              if [ "$NODE" != hone-0 ] || timeout 5 hone cluster status --server "hone-1.$at:7070,hone-2.$at:7070" >/dev/null 2>&1; then
+              ready() {
+                timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/7070" && printf "GET /readyz HTTP/1.0\r\n\r\n" >&3 && head -n 1 <&3' "$1.$at" 2>/dev/null | grep -q ' 200 '
+              }
+              if [ "$NODE" != hone-0 ] || ready hone-1 || ready hone-2; then
                 set -- --join "hone-0.$at:7070" --join "hone-1.$at:7070" --join "hone-2.$at:7070"
               fi
               exec hone serve --node "$NODE" --data /data --lake "$LAKE" \
-                --listen 0.0.0.0:7070 --insecure-listen --host "hone.$NAMESPACE.svc" \
+                --listen 0.0.0.0:7070 --ca /ca/ca.key --host "hone.$NAMESPACE.svc" \
                 --advertise "$NODE.$at" "$@"
             - hone
           ports:
@@ -73,6 +81,10 @@ spec:
             limits: {memory: 6Gi}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: ca, mountPath: /ca, readOnly: true}
+      volumes:
+        - name: ca
+          secret: {secretName: hone-ca, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -115,7 +127,7 @@ spec:
   selector:
     matchLabels: {app: hone}
 ---
-# There is no authentication, so only this namespace and KEDA may reach the servers.
+# In addition to tokens, only this namespace and KEDA may reach the servers.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,5 +1,8 @@
 # Workers with one GPU each. Before you apply this, replace the image "hone" with one that has your
 # generator, and the generator "shapes" (built in, needs no GPU) with yours.
+#
+#     hone token create gpus --role worker > token
+#     kubectl create secret generic hone-worker --from-file=token
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -29,7 +32,9 @@ spec:
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: HONE_SERVER
-              value: http://hone.$(NAMESPACE).svc:7070
+              value: https://hone.$(NAMESPACE).svc:7070
+            - name: HONE_TOKEN
+              valueFrom: {secretKeyRef: {name: hone-worker, key: token}}
             # The image may have no user 1000. PyTorch and vLLM need a name, and a home for their caches.
             - {name: USER, value: hone}
             - {name: HOME, value: /cache}

@@ -1,8 +1,9 @@
 """Workers of Hone on a Ray cluster: Ray decides where, and starts them again when a machine is lost.
 
-    python workers.py --workers 8 --gpus 1 -- --server http://n1:7070 --generator-cmd 'parts=python3 generator.py'
+    export HONE_TOKEN_FILE=/etc/hone/gpus.token
+    python workers.py --workers 8 --gpus 1 -- --generator-cmd 'parts=python3 generator.py'
 
-What stands behind "--" goes to "hone work", which every machine of the cluster has. The script runs
+What stands behind "--" goes to "hone work". Every machine has that program and the file. The script runs
 until Ctrl-C or SIGTERM; the workers then finish what they can and give the rest back. "ray job stop"
 kills them after 3 seconds, unless the job's RAY_JOB_STOP_WAIT_TIME_S is longer than their --grace.
 """
@@ -22,9 +23,10 @@ import ray
 class Worker:
     """One "hone work" process, with the GPUs that Ray assigns to this actor."""
 
-    def __init__(self, name: str, program: str, arguments: list[str]) -> None:
+    def __init__(self, name: str, program: str, arguments: list[str], token_file: str) -> None:
         data = os.path.join(tempfile.gettempdir(), "hone-workers", name)
-        self.process = subprocess.Popen([program, "work", "--name", name, "--data", data, *arguments])
+        environment = {**os.environ, "HONE_TOKEN_FILE": token_file} if token_file else None
+        self.process = subprocess.Popen([program, "work", "--name", name, "--data", data, *arguments], env=environment)
 
     def wait(self) -> int:
         """Return the exit status when the process has ended."""
@@ -50,7 +52,8 @@ def main() -> None:
     ray.init()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # in place of Ray's, which aborts
     place = Worker.options(num_cpus=options.cpus, num_gpus=options.gpus)  # type: ignore[attr-defined]  # Ray adds it
-    workers = [place.remote(f"{options.name}-{n}", options.program, arguments) for n in range(options.workers)]
+    file = os.environ.get("HONE_TOKEN_FILE", "")  # only its name passes through Ray
+    workers = [place.remote(f"{options.name}-{n}", options.program, arguments, file) for n in range(options.workers)]
     try:
         ended, _ = ray.wait([worker.wait.remote() for worker in workers])
         raise SystemExit(f"a worker exited with status {ray.get(ended[0])}: see its log")

@@ -1,7 +1,7 @@
 #!/bin/bash
 # An array of gate machines, without GPUs:
 #
-#     export HONE_SERVER=http://n1:7070,http://n2:7070
+#     export HONE_TOKEN_FILE=$HOME/gates.token   # from hone token create gates --role gate
 #     sbatch deploy/slurm/gates.sbatch --lake /shared/lake --gate-cmd sharp="python3 gate.py"
 #
 # Options for sbatch, such as --array=0-15, go before the script's name; those after it go to

@@ -1,7 +1,7 @@
 #!/bin/bash
 # An array of workers, each with one GPU:
 #
-#     export HONE_SERVER=http://n1:7070,http://n2:7070
+#     export HONE_TOKEN_FILE=$HOME/gpus.token   # from hone token create gpus --role worker
 #     sbatch deploy/slurm/workers.sbatch --generator-cmd parts="python3 generator.py"
 #
 # Two minutes before its time limit, a worker stops accepting units, finishes those that it can, and returns the rest.
