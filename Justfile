@@ -45,6 +45,10 @@ kill times="20":
 torture time="60m":
     HONE_TORTURE={{time}} go test -tags {{tags}} -timeout 3h -run 'TestTorture$' -v ./cmd/hone
 
+# Do the first task on a secure cluster in network namespaces, which need root, with the leader killed; move a running cluster to TLS and to a new CA.
+secure:
+    HONE_SECURE=1 go test -tags {{tags}} -timeout 30m -run 'TestFirstTaskOnASecureCluster|TestMigrationToTLS' -v ./cmd/hone
+
 # Run the deterministic cluster simulation with fault injection, seed after seed; a failing seed prints how to reproduce it.
 simulate time="10m":
     HONE_SIMULATION={{time}} go test -timeout 0 -run 'TestSimulation$' -v ./internal/testing/simulation
