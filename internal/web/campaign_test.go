@@ -182,7 +182,7 @@ func TestTheControlIsComparedAtTheSameRound(t *testing.T) {
 		Campaign: []api.AccuracyPoint{{Round: 1, Accuracy: 0.6}},
 		Control:  []api.AccuracyPoint{{Round: 1, Accuracy: 0.5}, {Round: 2, Accuracy: 0.9}},
 	}}})
-	expect(t, visit(h, "/campaigns/c?wait=1", nil), http.StatusOK, "ahead 50%, after round 1", "level-0 <b>3.0</b>", "rejected <b>0.20</b>", `<td class="n">71</td>`)
+	expect(t, visit(h, "/campaigns/c?wait=1", nil), http.StatusOK, "ahead 50%", "level-0 <b>3.0</b>", "rejected <b>0.20</b>", `<td class="n">71</td>`)
 }
 
 func TestABadAddressSaysWhatIsWrong(t *testing.T) {

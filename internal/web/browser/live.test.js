@@ -136,9 +136,10 @@ describe("live updates", { concurrency: true }, () => {
     const ofCampaign = ["", "/slice?where=light=day", "/samples", "/samples/r1-t0-i0-a0", "/decisions", "/review"];
     for (const path of ["/review", ...ofCampaign.map((path) => `/campaigns/small${path}`)]) {
       const stream = await fetch(cluster.url + path, { headers: { Accept: "text/event-stream" } });
-      let text = "";
-      stream.body.pipeTo(new WritableStream({ write: (chunk) => void (text += Buffer.from(chunk)) })).catch(() => {}); // ends with the server
-      await until(`${path} is complete`, () => /^(?!.*Loading…).*<\/footer>/s.test(text.split("event: page").at(-1)));
+      const chunks = [];
+      stream.body.pipeTo(new WritableStream({ write: (chunk) => chunks.push(chunk) })).catch(() => {}); // it ends with the server
+      const latest = () => Buffer.concat(chunks).toString().split("event: page").at(-1);
+      await until(`${path} is complete`, () => latest().includes("</footer>") && !latest().includes("Loading…"));
     }
     await pages[0].waitForTimeout(4000); // for the first results
     const before = faults();
