@@ -61,6 +61,9 @@ func TestSignOffC32(t *testing.T) {
 				if c := w.Show("c"); c.Round != 2 || c.Waiting != fmt.Sprintf("sign-off (slices: 1, samples to review: %d): hone review c --queue slice", 4-i) {
 					t.Fatalf("round %d waits for %q", c.Round, c.Waiting)
 				}
+				if got := w.attention(); !slices.Equal(got, []string{fmt.Sprintf("Campaign c waits for the sign-off of new slices (samples to review: %d).", 4-i)}) {
+					t.Fatalf("needs attention: %q", got)
+				}
 				if i >= rejected {
 					w.review(name, loop.ReviewAccept)
 					continue

@@ -17,6 +17,7 @@ import (
 
 // Facts is everything that the list depends on.
 type Facts struct {
+	Now       time.Time
 	Budgets   []budget.Status
 	Campaigns []Campaign
 	Held      []Held
@@ -58,7 +59,7 @@ func List(f *Facts) []api.Attention {
 		}
 	}
 	for i := range f.Campaigns {
-		items = append(items, f.Campaigns[i].items()...)
+		items = append(items, f.Campaigns[i].items(f.Now)...)
 	}
 	for _, h := range f.Held {
 		items = append(items, api.Attention{Kind: api.AttentionWorker, ID: id(api.AttentionWorker, h.Name), Worker: h.Name, Since: route.RFC3339(h.At),
@@ -73,7 +74,7 @@ func List(f *Facts) []api.Attention {
 	return slices.CompactFunc(items, func(a, b api.Attention) bool { return a.ID == b.ID }) // a worker may be held for several generators
 }
 
-func (c *Campaign) items() (items []api.Attention) {
+func (c *Campaign) items(now time.Time) (items []api.Attention) {
 	name := c.Campaign.Campaign.Name
 	add := func(kind, command, summary string, episode ...any) *api.Attention {
 		items = append(items, api.Attention{Kind: kind, ID: id(append([]any{kind, name}, episode...)...), Campaign: name, Owner: c.Campaign.Campaign.Owner,
@@ -86,9 +87,12 @@ func (c *Campaign) items() (items []api.Attention) {
 	if c.State == state.Running && c.Stalled != "" {
 		add(api.AttentionStalled, "campaign show", "is stalled: "+c.Stalled)
 	}
-	if keeps := c.Completion.Deadline; c.State == state.Running && (keeps == leader.AtRisk || keeps == leader.Missed) {
-		verb := map[leader.Keeping]string{leader.AtRisk: "may miss", leader.Missed: "is expected to miss"}[keeps]
-		add(api.AttentionDeadline, "campaign show", fmt.Sprintf("%s its deadline of %s: it is expected to end at %s", verb, minute(time.UnixMicro(c.Deadline)), minute(c.Completion.Expected)), c.Deadline)
+	if verb := c.lateness(now); verb != "" {
+		summary := verb + " its deadline of " + minute(time.UnixMicro(c.Deadline))
+		if !c.Completion.Expected.IsZero() {
+			summary += ": it is expected to end at " + minute(c.Completion.Expected)
+		}
+		add(api.AttentionDeadline, "campaign show", summary, c.Deadline)
 	}
 	if p := c.Proposal; p != nil && c.State == state.Running {
 		item := add(api.AttentionProposal, "round preview", fmt.Sprintf("waits for the approval of round %d", p.Number), p.Number, c.Rejections)
@@ -101,6 +105,17 @@ func (c *Campaign) items() (items []api.Attention) {
 		add(api.AttentionReview, "review", fmt.Sprintf("has samples that its gates could not decide (samples to review: %d)", c.Flagged), "gates", c.Round).Round = c.Round
 	}
 	return items
+}
+
+// lateness says how a running campaign fails its deadline, or returns "". Without workers it has no forecast.
+func (c *Campaign) lateness(now time.Time) string {
+	switch {
+	case c.State != state.Running || c.Deadline == 0:
+		return ""
+	case now.UnixMicro() > c.Deadline:
+		return "has missed"
+	}
+	return map[leader.Keeping]string{leader.AtRisk: "may miss", leader.Missed: "is expected to miss"}[c.Completion.Deadline]
 }
 
 func id(parts ...any) string {

@@ -36,8 +36,8 @@ const (
 
 // List returns what needs a person now.
 func (o *Source) List(ctx context.Context) []api.Attention {
-	var f Facts
-	verdicts, now := map[string]int{}, time.Now()
+	now := time.Now()
+	f, verdicts := Facts{Now: now}, map[string]int{}
 	o.server.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		f.Budgets, f.Held = budget.Read(s, now, l.Queued).Statuses, held(s, l, now)
 		for _, c := range s.Campaigns() {

@@ -129,8 +129,10 @@ func (c *routes) arm(ctx context.Context, experiment, name string) (api.Experime
 	var campaign *loop.Campaign
 	sealed := make(map[string][]string)
 	c.Node.View(func(s *state.State) {
-		if there, ok := s.Campaign(shown.Name); ok {
-			campaign = there.Campaign
+		var ok bool
+		if campaign, ok = s.Asked(shown.Name); !ok {
+			err = loop.NotFound("campaign", "campaign %q was deleted", shown.Name)
+			return
 		}
 		for _, from := range campaign.LearnFrom {
 			line, _ := s.ModelLine(from.ModelLine)
