@@ -198,5 +198,9 @@ func TestExperimentOnFidelity(t *testing.T) {
 		t.Errorf("final samples in the lineage: %s, %v; want %s", got, err, want)
 	}
 	c.expect("round replay x.bright", cmdutil.ExitOK)
+
+	// C36: deleting a campaign refunds nothing.
+	c.expect("campaign delete x.bright --reason trial --yes", cmdutil.ExitOK)
+	c.expect("budget report --period all --by campaign,cause", cmdutil.ExitOK, "x.bright deleted 170.000 170.000000 EUR", "600.000 600.000000 EUR")
 	c.check()
 }

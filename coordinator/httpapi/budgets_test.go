@@ -123,22 +123,6 @@ func TestBudgetPausesWhatTurnsOutTooExpensiveC36(t *testing.T) {
 	})
 }
 
-func TestDeletingACampaignRefundsNothingC36(t *testing.T) {
-	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-		w.setBudget("ann", 30)
-		w.Must("POST", "/v1/campaigns", priced("c", 20, ""))
-		w.generate(w.Join("gpu"), 20)
-		w.Pass(time.Second)
-		w.Must("POST", "/v1/campaigns/c/delete", `{"reason":"a trial"}`)
-		w.Refused(404, "campaign", "GET", "/v1/campaigns/c", "")
-		w.Restart()
-		w.Refused(409, "has 10.00 USD left", "POST", "/v1/campaigns", priced("d", 100, learning+"money: 11"))
-		if r := asked[api.CostReport](w, "GET", "/v1/costs?by=campaign,cause", ""); !slices.Equal(r.Rows, []api.CostRow{{Campaign: "c", Cause: api.CauseDeleted, Millis: 20_000, Cost: 20e6, Currency: "USD"}}) {
-			t.Errorf("%+v", r)
-		}
-	})
-}
-
 func TestLoweredBudgetKeepsUrgentAndOlderCampaigns(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.setBudget("", 100)

@@ -99,7 +99,7 @@ func accountsOf(s *state.State, months period, q *api.CostQuery) map[state.Charg
 		if q.Owner != "" && of.Owner != q.Owner || q.Campaign != "" && of.Campaign != q.Campaign {
 			continue
 		}
-		if of.Month = 0; of.Currency == "" || strings.EqualFold(of.Currency, currency) {
+		if of.Month = 0; of.Currency == "" && charge.Spent.Micros > 0 || strings.EqualFold(of.Currency, currency) {
 			of.Currency = currency
 		}
 		a, seen := accounts[of]

@@ -49,7 +49,11 @@ func writeReport(w io.Writer, r *api.CostReport) {
 	}
 	var rows [][]string
 	add := func(labels []string, of *api.CostRow) {
-		rows = append(rows, append(labels, fmt.Sprintf("%d.%03d", of.Millis/1000, of.Millis%1000), fmt.Sprintf("%d.%06d", of.Cost/1e6, of.Cost%1e6), of.Currency))
+		cost := fmt.Sprintf("%d.%06d", of.Cost/1e6, of.Cost%1e6)
+		if of.Cost == 0 && of.Currency == "" {
+			cost = "" // it has no price
+		}
+		rows = append(rows, append(labels, fmt.Sprintf("%d.%03d", of.Millis/1000, of.Millis%1000), cost, of.Currency))
 	}
 	for i := range r.Rows {
 		row := &r.Rows[i]
