@@ -5,13 +5,13 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/cookiejar"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -71,15 +71,18 @@ func TestTeamsOnOneServerC33(t *testing.T) {
 	}
 }
 
+var anyDigest = regexp.MustCompile(`sha256:[0-9a-f]{64}`)
+
 const ownedCampaign = `{"name":%q,"space":"shapes","policy":"flat","generator":%q,"samples":20,"rounds":1%s}`
 
 func ownersLimitChanges(g *guarded, ann, bob string) {
 	if _, err := api.NewWithToken("", ann).PutSpace(g.ctx, shapes.SpaceDocument); err != nil {
 		g.t.Fatal(err)
 	}
-	if _, err := api.NewWithToken("", bob).PutSpace(g.ctx, shapes.SpaceDocument); err == nil || !strings.Contains(err.Error(), "space shapes belongs to vision") {
-		g.t.Errorf("bob puts ann's space: %v", err)
-	}
+	const space = `{"name":%q,"factors":{"light":{"levels":{"low":0.5,"high":0.5}}}}`
+	g.wants(403, bob, "POST /v1/spaces", fmt.Sprintf(space, "shapes"), "space shapes belongs to vision")
+	g.wants(200, bob, "POST /v1/spaces", fmt.Sprintf(space, "rooms"))
+	g.wants(403, ann, "POST /v1/spaces", fmt.Sprintf(space, "rooms"), "space rooms belongs to speech")
 	const flat = `{"name":"flat","strategy":"uniform"}`
 	g.wants(200, g.client.Token, "POST /v1/policies", flat)
 	g.wants(403, ann, "POST /v1/policies", flat, "hone owner set policy flat")
@@ -139,9 +142,8 @@ func workerNamesAreBound(g *guarded, ann, bob string) {
 	g.wants(403, gpus, "PUT /v1/staging/"+api.ImportWorker+file, "bytes", "only the role tuner")
 
 	// What a campaign publishes is its owner's, too.
-	var row struct{ Digest string }
-	_ = json.NewDecoder(strings.NewReader(g.wants(200, bob, "GET /v1/datasets/c/1/manifest", ""))).Decode(&row)
-	g.wants(403, bob, "POST /v1/samples/withdraw", `{"digests":["`+row.Digest+`"],"reason":"mine"}`, "belongs to vision")
+	digest := anyDigest.FindString(g.wants(200, bob, "GET /v1/datasets/c/1/manifest", ""))
+	g.wants(403, bob, "POST /v1/samples/withdraw", `{"digests":["`+digest+`"],"reason":"mine"}`, "belongs to vision")
 	g.wants(403, bob, "POST /v1/datasets/c/1/retire", "{}", "belongs to vision")
 	g.wants(200, bob, "POST /v1/datasets", `{"name":"borrowed","from":"c@1"}`)
 	g.wants(403, ann, "POST /v1/operations", `{"publish":{"name":"borrowed","from":"c@1"}}`, "dataset borrowed belongs to speech")
@@ -157,18 +159,18 @@ func protectedRecordsAreForGates(g *guarded, ann, _ string) {
 	for token, status := range map[string]int{ann: 403, readOnlyForm(g.client.Token): 403, judges: 200, readOnlyForm(judges): 200, g.client.Token: 200} {
 		g.wants(status, token, "GET /v1/datasets/patients/1/manifest", "")
 		g.wants(status, token, "GET /v1/datasets/patients/1/rows", "")
+		g.wants(status, token, "GET /v1/datasets/c/1/diff?with=patients@1", "")
 		g.wants(status, token, "POST /v1/samples", `{"dataset":"patients@1","rows":[0]}`)
 	}
-	var row struct{ Digest string }
-	_ = json.NewDecoder(strings.NewReader(g.wants(200, judges, "GET /v1/datasets/patients/1/manifest", ""))).Decode(&row)
+	digest := anyDigest.FindString(g.wants(200, judges, "GET /v1/datasets/patients/1/manifest", ""))
 	for _, path := range []string{"", "/why", "/preview", "/thumbnail"} {
-		g.wants(404, ann, "GET /v1/samples/"+row.Digest+path, "")
+		g.wants(404, ann, "GET /v1/samples/"+digest+path, "")
 	}
 }
 
 func auditLogHasTheTokensName(g *guarded, ann, _ string) {
 	got := g.output(readOnlyForm(ann), "sql", "SELECT string_agg(concat_ws(' ', author, operation, kind, name, reason), '; ') FROM audit WHERE command <> 'AssignOwner' AND kind <> 'token'")
-	want := "ann put-space space shapes; operator put-policy policy flat; ann create-campaign campaign c; ann create-campaign campaign idle; " +
+	want := "ann put-space space shapes; bob put-space space rooms; operator put-policy policy flat; ann create-campaign campaign c; ann create-campaign campaign idle; " +
 		"ann pause-campaign campaign idle too dark; ann resume-campaign campaign idle; bob post-outcomes model asr; ann prioritise-campaign campaign idle; " +
 		"bob publish-dataset dataset borrowed; ann operate dataset patients"
 	if !strings.Contains(got, want) {
@@ -257,9 +259,9 @@ func tokensAreAppliedAndRecovered(g *guarded, _, _ string) {
 	g.wants(401, managed, "GET /v1/campaigns", "", "revoked")
 
 	node := g.token("n2", api.RoleNode)
-	g.wants(200, node, "POST "+api.RedeemPath, `{"holder":"n2"}`)
-	g.wants(200, node, "POST "+api.RedeemPath, `{"holder":"n2"}`)
-	g.wants(401, node, "POST "+api.RedeemPath, `{"holder":"another"}`, "works once")
+	g.wants(200, node, "POST "+api.RedeemPath, `{"holder":"n2/its-first-start"}`)
+	g.wants(200, node, "POST "+api.RedeemPath, `{"holder":"n2/its-first-start"}`)
+	g.wants(401, node, "POST "+api.RedeemPath, `{"holder":"n2/another-machine"}`, "works once")
 	g.wants(401, node, "GET /v1/campaigns", "", "works once")
 }
 

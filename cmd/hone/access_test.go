@@ -220,8 +220,8 @@ func holdAccessRoutes(t *testing.T, held *contract) {
 		{"", "POST /v1/session", `{"code":"` + viewer + `"}`, 200},
 		{"", "POST /v1/session", `{"code":"guessed"}`, 401},
 		{"", "DELETE /v1/session", "", 200},
-		{g.token("n2", api.RoleNode), "POST " + api.RedeemPath, `{"holder":"n2"}`, 200},
-		{viewer, "POST " + api.RedeemPath, `{"holder":"n2"}`, 403},
+		{g.token("n2", api.RoleNode), "POST " + api.RedeemPath, `{"holder":"n2/its-first-start"}`, 200},
+		{viewer, "POST " + api.RedeemPath, `{"holder":"n2/its-first-start"}`, 403},
 		{operator, "POST /v1/tokens/{token}/revoke", "", 200},
 		{viewer, "POST /v1/tokens/{token}/revoke", "", 401},
 	} {

@@ -111,7 +111,7 @@ func (r *request) admit(failed reason, roles []api.Role, stale bool) *api.Proble
 		return r.refuse(wrongRole, r.who.Name, route.Forbidden("the recovery token can only create tokens"))
 	case stale && r.who.Role != api.RoleOperator && !r.who.derived && !r.logOnly && g.isolated():
 		return api.NewProblem(http.StatusServiceUnavailable,
-			"this node has had no leader for over a minute and may have missed a revocation, so it serves only operators")
+			"this node has no leader and may have missed a revocation, so it serves only operators")
 	}
 	return nil
 }

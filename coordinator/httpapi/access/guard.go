@@ -55,7 +55,7 @@ type Guard struct {
 func New(o Options) *Guard {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	g := &Guard{o: o, cookie: cookieName(""), node: o.Coordinator.Node(), refusals: refusals{log: o.Logger}}
-	g.leaderSeen.Store(new(time.Now()))
+	g.leaderSeen.Store(new(time.Time))
 	if o.Authority != nil {
 		g.cookie = cookieName(g.node.Cluster())
 		g.derived, g.cookieKey = derivedTokens(o.Authority), o.Authority.Key("session cookies")
@@ -168,7 +168,7 @@ func (g *Guard) leads() bool {
 	return leads
 }
 
-// isolated reports whether this node may have missed a revocation long ago.
+// isolated reports whether this node may have missed a revocation long ago, or while it was stopped.
 func (g *Guard) isolated() bool {
 	if time.Since(*g.leaderSeen.Load()) < leaderlessLimit {
 		return false

@@ -50,13 +50,13 @@ func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 		_, o.exists = s.ModelLine(name)
 	case route.Dataset:
 		campaign := cmp.Or(loop.EvaluatedCampaign(name), name)
-		if of := ownershipOf(s, route.Campaign, campaign); of.exists {
+		latest, exists := s.Dataset(name, 0)
+		// Creating the campaign x must not take over a dataset x.eval that was imported earlier.
+		if of := ownershipOf(s, route.Campaign, campaign); of.exists && (!exists || latest.Campaign == campaign) {
 			of.campaign = campaign
 			return of
 		}
-		if v, ok := s.Dataset(name, 0); ok {
-			o.exists, o.declared = true, v.Owner
-		}
+		o.exists, o.declared = exists, latest.Owner
 	}
 	return o
 }

@@ -37,7 +37,7 @@ func (c *routes) difference(ctx context.Context, in *differenceOf) (out api.Data
 	var both [2]*tally
 	var setups []api.GateSetup
 	for i, of := range []*datasetOf{{in.Name, in.Version}, {name, version}} {
-		d, err := c.DatasetVersion(of.Name, of.Version)
+		d, err := c.ReadableVersion(ctx, of.Name, of.Version)
 		if err != nil {
 			return out, err
 		}
