@@ -79,7 +79,7 @@ func ownersLimitChanges(g *guarded, ann, bob string) {
 	if _, err := api.NewWithToken("", ann).PutSpace(g.ctx, shapes.SpaceDocument); err != nil {
 		g.t.Fatal(err)
 	}
-	const space = `{"name":%q,"factors":{"light":{"levels":{"low":0.5,"high":0.5}}}}`
+	const space = `{"name":%q,"factors":[{"name":"light","levels":{"low":0.5,"high":0.5}}]}`
 	g.wants(403, bob, "POST /v1/spaces", fmt.Sprintf(space, "shapes"), "space shapes belongs to vision")
 	g.wants(200, bob, "POST /v1/spaces", fmt.Sprintf(space, "rooms"))
 	g.wants(403, ann, "POST /v1/spaces", fmt.Sprintf(space, "rooms"), "space rooms belongs to speech")
