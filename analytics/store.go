@@ -125,11 +125,14 @@ func (s *store) create(ctx context.Context, cluster string) error {
 func (s *store) load(ctx context.Context, cluster string) error {
 	var gotFormat int32
 	var gotCluster string
-	if err := s.db.QueryRowContext(ctx, `SELECT format, cluster, sequence, whole, purged FROM _view`).Scan(&gotFormat, &gotCluster, &s.sequence, &s.whole, &s.purged); err != nil {
+	if err := s.db.QueryRowContext(ctx, `SELECT format, cluster FROM _view`).Scan(&gotFormat, &gotCluster); err != nil {
 		return err
 	}
 	if gotFormat != format || gotCluster != cluster {
 		return fmt.Errorf("%w: format %d of cluster %q", errDamaged, gotFormat, gotCluster)
+	}
+	if err := s.db.QueryRowContext(ctx, `SELECT sequence, whole, purged FROM _view`).Scan(&s.sequence, &s.whole, &s.purged); err != nil {
+		return err
 	}
 	rows, err := s.db.QueryContext(ctx, `SELECT schema, document::VARCHAR FROM spaces ORDER BY sequence`)
 	if err != nil {

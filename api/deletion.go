@@ -58,14 +58,15 @@ type Deletion struct {
 	Reason string    `json:"reason,omitempty"`
 	At     time.Time `json:"deleted_at,omitzero"`
 
-	Datasets []string `json:"datasets,omitempty" example:"loop@3" doc:"The deleted dataset versions; for samples, the versions that lose samples"`
-	Samples  int64    `json:"samples" doc:"The samples whose bytes are deleted"`
-	Bytes    int64    `json:"bytes" doc:"Their size. Bytes that another version shares are not freed"`
-	Rows     int64    `json:"rows" doc:"The deleted outcomes, scores and observations"`
-	Models   []string `json:"models,omitempty" example:"detector@7" doc:"The model versions that lose rows, or their seal"`
-	Evidence int      `json:"evidence,omitempty" doc:"The evidence objects that counted those model versions and are deleted too. Their rounds cannot be replayed"`
-	Count    int64    `json:"count" doc:"The sum of dataset versions, samples and rows; see expect"`
-	Purged   bool     `json:"purged" doc:"Whether a garbage collection has completed since. Older snapshots may still keep the data"`
+	Datasets    []string `json:"datasets,omitempty" example:"loop@3" doc:"The deleted dataset versions; for samples, the versions that lose samples"`
+	Samples     int64    `json:"samples" doc:"The samples whose bytes are deleted"`
+	Bytes       int64    `json:"bytes" doc:"Their size. Bytes that another version shares are not freed"`
+	Rows        int64    `json:"rows" doc:"The deleted outcomes, scores and observations"`
+	Models      []string `json:"models,omitempty" example:"detector@7" doc:"The model versions that lose rows, or their seal"`
+	Evidence    int      `json:"evidence,omitempty" doc:"The evidence objects that counted those model versions and are deleted too. Their rounds cannot be replayed"`
+	Count       int64    `json:"count" doc:"The sum of dataset versions, samples and rows; see expect"`
+	Purged      bool     `json:"purged" doc:"Whether a garbage collection has completed since"`
+	InSnapshots bool     `json:"in_snapshots,omitempty" doc:"In the list of deletions: whether a snapshot in the lake is older than the purge, and so may keep the data"`
 }
 
 // DeletionList is the response to GET /v1/deletions.

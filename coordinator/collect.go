@@ -58,7 +58,6 @@ func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (
 		all, purged := s.Deletions()
 		deletions, out.Deletions = all[purged:], len(all)-purged
 	})
-	purges := len(deletions) > 0 && !dryRun
 	staged, err := t.everStaged(ctx)
 	if err != nil {
 		return out, fmt.Errorf("collect: %w", err)
@@ -76,10 +75,14 @@ func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (
 			last = out.Epoch
 		}
 	}
-	if purges {
+	var purged *state.Purge
+	if len(deletions) > 0 && !dryRun {
 		if err := t.purge(ctx, deletions); err != nil {
 			return out, fmt.Errorf("collect: %w", err)
 		}
+		t.c.node.View(func(s *state.State) {
+			purged = &state.Purge{Through: deletions[len(deletions)-1].Number, Since: s.Time()}
+		})
 	}
 	if out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, dryRun); err != nil {
 		return out, fmt.Errorf("collect: %w", err)
@@ -121,8 +124,8 @@ func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (
 		}
 		out.Kinds = append(out.Kinds, of)
 	}
-	if purges {
-		if _, err := t.c.node.Propose(ctx, state.Command{Purge: &state.Purge{Through: deletions[len(deletions)-1].Number}}); err != nil {
+	if purged != nil {
+		if _, err := t.c.node.Propose(ctx, state.Command{Purge: purged}); err != nil {
 			return out, fmt.Errorf("collect: record the purge: %w", err)
 		}
 	}

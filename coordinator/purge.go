@@ -70,11 +70,6 @@ func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*sta
 // purge replaces every pack and part that holds data of the deletions, so that collection can delete it (C35). Each
 // replacement is one log entry, and the state records what remains, so the next collection continues after a failure.
 func (t *term) purge(ctx context.Context, deletions []state.Deletion) error {
-	unlock, err := t.lockParts(ctx)
-	if err != nil {
-		return err
-	}
-	defer unlock()
 	for _, step := range []func() error{
 		func() error { return t.erasePacks(ctx) },
 		func() error { return t.rewriteParts(ctx, deletions) },
@@ -121,35 +116,69 @@ func (t *term) rewriteParts(ctx context.Context, deletions []state.Deletion) err
 	if _, err := t.c.node.Propose(ctx, state.Command{Purge: &state.Purge{}}); err != nil {
 		return err
 	}
-	var references []uint64
-	t.c.node.View(func(s *state.State) {
-		for _, shelf := range s.Shelves() {
-			for _, part := range shelf.Parts {
-				references = append(references, part.Reference)
-			}
-		}
-	})
+	// A compaction in progress may name a replaced pack. Any later one leaves nothing to rewrite.
+	unlock, err := t.lockParts(ctx)
+	if err != nil {
+		return err
+	}
+	var shelves []state.Shelf
+	t.c.node.View(func(s *state.State) { shelves = s.Shelves() })
+	unlock()
 	erased := slices.ContainsFunc(deletions, func(d state.Deletion) bool { return d.Kind == state.DeleteSamples })
-	for _, reference := range references {
-		var part loop.Added
-		var ok bool
-		t.c.node.View(func(s *state.State) { part, ok = s.Added(reference) })
-		rewrite := len(part.Part.Void) > 0 && reference <= deletions[len(deletions)-1].Sequence
-		if ok && !rewrite && erased && part.Part.Kind == loop.SampleParts {
-			packs, err := t.c.o.Collection.Packs(ctx, part.Part.Object.Key)
-			if err != nil {
+	for _, shelf := range shelves {
+		for _, part := range shelf.Parts {
+			forwards := erased && shelf.Kind == loop.SampleParts
+			if old := part.Reference <= deletions[len(deletions)-1].Sequence; !old && !forwards {
+				continue
+			}
+			if err := t.rewritePart(ctx, part.Reference, forwards); err != nil {
 				return err
 			}
-			t.c.node.View(func(s *state.State) {
-				rewrite = slices.ContainsFunc(packs, func(pack string) bool { return s.Forwarded(pack) != pack })
-			})
-		}
-		if !rewrite {
-			continue
-		}
-		if _, _, err := t.merge(ctx, []loop.Added{part}, true); err != nil {
-			return err
 		}
 	}
 	return nil
+}
+
+// rewritePart rewrites a part if it still exists, and has void rows or, with forwards, names a replaced pack.
+func (t *term) rewritePart(ctx context.Context, reference uint64, forwards bool) error {
+	var part loop.Added
+	var exists bool
+	read := func(s *state.State) { part, exists = s.Added(reference) }
+	if t.c.node.View(read); !exists || len(part.Part.Void) == 0 && !forwards {
+		return nil
+	}
+	unlock, err := t.lockParts(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if t.c.node.View(read); !exists {
+		return nil
+	}
+	rewrite := len(part.Part.Void) > 0
+	if !rewrite {
+		packs, err := t.c.o.Collection.Packs(ctx, part.Part.Object.Key)
+		if err != nil {
+			return err
+		}
+		t.c.node.View(func(s *state.State) {
+			rewrite = slices.ContainsFunc(packs, func(pack string) bool { return s.Forwarded(pack) != pack })
+		})
+	}
+	if rewrite {
+		_, _, err = t.merge(ctx, []loop.Added{part}, true)
+	}
+	return err
+}
+
+// OldestSnapshot returns the time of the oldest snapshot in the lake, or the zero time if there is none.
+func (c *Coordinator) OldestSnapshot(ctx context.Context) (time.Time, error) {
+	if c.o.Snapshots == nil {
+		return time.Time{}, nil
+	}
+	stored, err := c.o.Snapshots.Snapshots(ctx)
+	if len(stored) == 0 {
+		return time.Time{}, err
+	}
+	return stored[len(stored)-1], err
 }

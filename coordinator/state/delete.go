@@ -99,6 +99,8 @@ type Deletion struct {
 	Rows uint64 `cbor:"14,keyasint,omitempty"`
 	// External is set if the data came from outside Hone and may be personal, so that no node may keep a copy.
 	External bool `cbor:"15,keyasint,omitempty"`
+	// Rewritten is 0 until the deletion is purged. A snapshot from before that time may reference the deleted data.
+	Rewritten int64 `cbor:"16,keyasint,omitempty"`
 }
 
 // Deleted is the result of Delete.
@@ -312,6 +314,9 @@ func (s *State) voidRows(all []DeletedRows) {
 	s.dropParts(emptied)
 }
 
+// tarBlock is the alignment of samples in a pack.
+const tarBlock = 512
+
 func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
 	if c.Published != s.PublishedVersions() {
 		return refused(Stale, "published", "a dataset version was published meanwhile")
@@ -329,6 +334,10 @@ func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
 	for _, a := range c.Addresses {
 		if _, r := s.finalKey("addresses", a.Key); r != nil {
 			return r
+		}
+		// Garbage collection would fail on such an address for ever.
+		if a.Offset < 0 || a.Length <= 0 || a.Length > loop.MaxSampleBytes || (a.Offset|a.Length)%tarBlock != 0 {
+			return refused(Invalid, "addresses", "bytes %d+%d of %s are not a sample", a.Offset, a.Length, a.Key)
 		}
 	}
 	d.External = true

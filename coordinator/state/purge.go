@@ -12,7 +12,7 @@ import (
 
 // retention holds the deletions, and what garbage collection has done or must still do for them (C35).
 type retention struct {
-	// deletions only grows, so snapshots share it. The first purged of them have left the lake.
+	// deletions only grows or is replaced, so snapshots share it. The first purged of them have left the lake.
 	deletions []Deletion
 	purged    int
 	// rebuilt is the sequence of the last purge of external data. Views and caches that are older hold copies of it.
@@ -55,6 +55,8 @@ type Purge struct {
 	Erased    int    `cbor:"3,keyasint,omitempty"`
 	// Through, if not 0, states that the lake holds nothing more of the deletions up to that number.
 	Through int `cbor:"4,keyasint,omitempty"`
+	// Since is the time of a state that no longer referenced any of their data.
+	Since int64 `cbor:"5,keyasint,omitempty"`
 }
 
 // Purged is the result of Purge.
@@ -85,7 +87,10 @@ func (s *State) purge(c *Purge) Event {
 		s.removeChanges(func(change *loop.Change) bool { return change.Deleted != nil })
 		r.rebuilt = s.add(loop.Change{Deleted: &loop.Deleted{}})
 	}
-	r.purged = c.Through
+	r.deletions = slices.Clone(r.deletions)
+	for ; r.purged < c.Through; r.purged++ {
+		r.deletions[r.purged].Rewritten = c.Since
+	}
 	return Purged{}
 }
 

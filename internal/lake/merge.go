@@ -1,6 +1,7 @@
 package lake
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/compute"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 
@@ -201,30 +203,46 @@ func (m *mergeWriter) add(ctx context.Context, reader *pqarrow.FileReader, part 
 		if err != nil {
 			return err
 		}
-		// Copy the runs of rows between void rows.
-		from, n := int64(0), batch.NumRows()
-		for from < n {
-			to := n
-			if len(void) > 0 && int64(void[0]) < first+n {
-				to, void = int64(void[0])-first, void[1:]
-			}
-			if err := m.write(batch, from, to, part); err != nil {
-				return err
-			}
-			from = to + 1
+		n := batch.NumRows()
+		own, _ := slices.BinarySearchFunc(void, first+n, func(row uint32, end int64) int { return cmp.Compare(int64(row), end) })
+		live, err := withoutRows(ctx, batch, first, void[:own])
+		if err != nil {
+			return err
 		}
+		err = m.write(live, part)
+		if live.Release(); err != nil {
+			return err
+		}
+		void = void[own:]
 		first += n
 	}
 }
 
-// write writes a run of a batch's rows.
-func (m *mergeWriter) write(batch arrow.RecordBatch, from, to int64, part *loop.Added) error {
-	if from == to {
+// withoutRows returns a batch without some rows, which are numbered from first. The caller releases it. A deletion may
+// void every other row, so the batch is filtered as a whole rather than cut into runs.
+func withoutRows(ctx context.Context, batch arrow.RecordBatch, first int64, void []uint32) (arrow.RecordBatch, error) {
+	if len(void) == 0 {
+		batch.Retain()
+		return batch, nil
+	}
+	keep := slices.Repeat([]bool{true}, int(batch.NumRows()))
+	for _, row := range void {
+		keep[int64(row)-first] = false
+	}
+	b := array.NewBooleanBuilder(memory.DefaultAllocator)
+	defer b.Release()
+	b.AppendValues(keep, nil)
+	filter := b.NewArray()
+	defer filter.Release()
+	return compute.FilterRecordBatch(ctx, batch, filter, compute.DefaultFilterOptions())
+}
+
+// write writes the rows of a batch.
+func (m *mergeWriter) write(run arrow.RecordBatch, part *loop.Added) error {
+	n := int(run.NumRows())
+	if n == 0 {
 		return nil
 	}
-	run := batch.NewSlice(from, to)
-	defer run.Release()
-	n := int(to - from)
 	columns := make([]arrow.Array, m.schema.NumFields())
 	for i, f := range m.schema.Fields() {
 		at := run.Schema().FieldIndices(f.Name)
@@ -243,9 +261,9 @@ func (m *mergeWriter) write(batch arrow.RecordBatch, from, to int64, part *loop.
 		}
 		defer columns[i].Release()
 	}
-	record := array.NewRecordBatch(m.schema, columns, to-from)
+	record := array.NewRecordBatch(m.schema, columns, int64(n))
 	defer record.Release()
-	m.rows += to - from
+	m.rows += int64(n)
 	return m.out.WriteBuffered(record)
 }
 

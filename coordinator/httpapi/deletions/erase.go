@@ -162,7 +162,7 @@ func (s *search) complete(ctx context.Context, command *state.Delete) error {
 // inTables adds the traces in a space's tables.
 func (s *search) inTables(ctx context.Context, space string, t *traces) error {
 	for _, table := range []loop.PartKind{loop.SampleParts, loop.VerdictParts} {
-		rows, err := s.query(ctx, space, table, `SELECT DISTINCT digest, pack, "offset", length FROM %s WHERE %s ORDER BY ALL`, "digest IN "+s.list)
+		rows, err := s.query(ctx, space, table, `SELECT DISTINCT digest, pack, "offset", _length FROM %s WHERE %s ORDER BY ALL`, "digest IN "+s.list)
 		if err != nil {
 			return err
 		}

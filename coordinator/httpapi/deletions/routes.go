@@ -63,6 +63,12 @@ func (c *routes) delete(ctx context.Context, asked *api.Delete, kind state.Delet
 	if asked.DryRun {
 		reason = cmp.Or(reason, "dry run")
 	}
+	if kind != state.DeleteSeal && kind != state.DeleteRejected {
+		// Let the view catch up before compaction pauses.
+		if _, err := c.Queries.Query(ctx, "SELECT 1", c.Node.Sequence()); err != nil {
+			return api.Deletion{}, err
+		}
+	}
 	d, err := c.Coordinator.Delete(ctx, asked.DryRun, func() (*state.Delete, error) {
 		command := &state.Delete{ID: id, Kind: kind, Name: name, Author: asked.Author, Reason: reason}
 		c.Node.View(func(s *state.State) { command.Published = s.PublishedVersions() })
@@ -101,12 +107,18 @@ func deletion(d *state.Deletion, purged int) api.Deletion {
 	return out
 }
 
-func (c *routes) list(context.Context, *struct{}) (out api.DeletionList, _ error) {
+func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _ error) {
+	oldest, err := c.Coordinator.OldestSnapshot(ctx)
+	if err != nil {
+		return out, err
+	}
 	out.Deletions = []api.Deletion{}
 	c.Node.View(func(s *state.State) {
 		all, purged := s.Deletions()
 		for i := range all {
-			out.Deletions = append(out.Deletions, deletion(&all[i], purged))
+			d := deletion(&all[i], purged)
+			d.InSnapshots = !oldest.IsZero() && all[i].Kind != state.DeleteSeal && (!d.Purged || oldest.UnixMicro() < all[i].Rewritten)
+			out.Deletions = append(out.Deletions, d)
 		}
 	})
 	return out, nil
@@ -169,7 +181,7 @@ func (c *routes) deleteCampaign(ctx context.Context, in *campaignRequest) (api.D
 			return *refusal
 		}
 		space, own := campaign.Campaign.Space, "campaign = "+api.SQLText(in.Name)
-		sums, err := c.query(ctx, space, loop.SampleParts, "SELECT count(*), coalesce(sum(length), 0)::BIGINT FROM %s WHERE %s", own)
+		sums, err := c.query(ctx, space, loop.SampleParts, "SELECT count(*), coalesce(sum(_length), 0)::BIGINT FROM %s WHERE %s", own)
 		if err != nil {
 			return err
 		}

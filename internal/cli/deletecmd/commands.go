@@ -155,8 +155,8 @@ func ListCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "deletions",
 		Usage: "list what was deleted or erased, and why",
-		Description: "PURGED says whether a garbage collection has completed since. Snapshots from before may still keep\n" +
-			"the data: see hone lake gc --replace-snapshots.\n\n" +
+		Description: "PURGED says whether a garbage collection has completed since, and whether older snapshots in the\n" +
+			"lake still keep the data, which hone lake gc --replace-snapshots frees.\n\n" +
 			"Example:\n   hone lake deletions",
 		Action: func(c *cli.Context) error {
 			if _, err := cmdutil.Arguments(c); err != nil {
@@ -170,6 +170,9 @@ func ListCommand() *cli.Command {
 				rows := make([][]string, len(all))
 				for i, d := range all {
 					purged := map[bool]string{false: "no", true: "yes"}[d.Purged]
+					if d.Purged && d.InSnapshots {
+						purged = "except from snapshots"
+					}
 					rows[i] = []string{cmdutil.Digits(d.Number), cmdutil.UTC(d.At.Format(time.RFC3339)), d.Kind, d.Name, cmdutil.Digits(d.Samples), cmdutil.Digits(d.Rows), purged, d.Author, d.Reason}
 				}
 				cmdutil.WriteTable(w, []string{"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON"}, rows)
