@@ -157,6 +157,7 @@ func (c *Client) SetTransport(t *http.Transport) {
 	if config := c.TLSConfig(); config != nil {
 		t = t.Clone()
 		t.TLSClientConfig, t.ForceAttemptHTTP2, t.TLSNextProto = config, false, nil
+		t.MaxIdleConnsPerHost = cmp.Or(t.MaxIdleConnsPerHost, 64) // with the default of 2, concurrent requests would repeat handshakes
 		c.pinned = t
 	}
 	c.HTTP = &http.Client{Transport: t}

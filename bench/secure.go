@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/server"
 )
 
 // maxSecureCost is the share of throughput that TLS and tokens may cost.
@@ -19,7 +20,7 @@ const maxSecureCost = .05
 // operatorToken waits for the token that a secure server writes into its data directory at its first start.
 func operatorToken(ctx context.Context, data string) (token string, err error) {
 	err = until(ctx, startWithin, "the server writes its operator's token", func() bool {
-		text, _ := os.ReadFile(filepath.Join(data, "operator.token")) // missing until then
+		text, _ := os.ReadFile(server.OperatorTokenPath(data)) // missing until then
 		token = strings.TrimSpace(string(text))
 		return token != ""
 	})

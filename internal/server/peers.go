@@ -105,13 +105,21 @@ func (o *PeerOptions) clusterToJoin(ctx context.Context, data string, secure *no
 	client := secure.client(o.Join...)
 	client.Patience = joinTimeout
 	node, err := client.Node(ctx)
-	if p, ok := errors.AsType[*api.Problem](err); ok && p.Unreached {
-		return "", fmt.Errorf("%w: no node answered at %s for %v; --join takes a node's HTTP address (its --listen)", loop.ErrUnavailable, strings.Join(o.Join, ", "), joinTimeout)
-	}
 	if err != nil {
-		return "", fmt.Errorf("--join: %w", err)
+		return "", o.joinError(err)
 	}
 	return node.Cluster, nil
+}
+
+// joinError explains why a request to the --join nodes failed.
+func (o *PeerOptions) joinError(err error) error {
+	if p, ok := errors.AsType[*api.Problem](err); ok && p.Unreached {
+		return fmt.Errorf("%w: no node answered at %s for %v; --join takes a node's HTTP address (its --listen): %s", loop.ErrUnavailable, strings.Join(o.Join, ", "), joinTimeout, p.Detail)
+	}
+	if _, untrusted := errors.AsType[*api.TrustError](err); untrusted {
+		return fmt.Errorf("--join: %w; the token, --ca or ca.key in --data must be from the cluster to join", err)
+	}
+	return fmt.Errorf("--join: %w", err)
 }
 
 // urls converts addresses to URLs.

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net"
 	"net/http"
@@ -135,7 +134,7 @@ func (o *Options) redeemJoinToken(ctx context.Context) (*ca.Authority, error) {
 	client.Patience = joinTimeout
 	file, err := client.RedeemNodeToken(ctx, o.Peers.Node+"/"+rand.Text())
 	if err != nil {
-		return nil, fmt.Errorf("--join: %w", err)
+		return nil, o.Peers.joinError(err)
 	}
 	return ca.Parse(file)
 }
