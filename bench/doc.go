@@ -29,6 +29,8 @@
 //
 // gates measures the speed and the accuracy of the quality gates; see GATES.md.
 //
+// web measures the web UI's first paint and size in Chromium, and the leader's CPU time for open pages.
+//
 // lineage measures the latency of tracing one of ten million samples to its causes.
 //
 // schedule compares the scheduler's makespan and cost with a lower bound and with baseline schedulers. Fleets are

@@ -17,7 +17,7 @@ func main() {
 	app := &cli.App{
 		Name:     "bench",
 		Usage:    "run Hone's benchmarks",
-		Commands: []*cli.Command{decisionCommand(), acceptCommand(), scheduleCommand(), dispatchCommand(), workerCommand(), loaderCommand(), analyticsCommand(), lineageCommand(), realCommand(), gates.Command(writeGates), coreNodeCommand()},
+		Commands: []*cli.Command{decisionCommand(), acceptCommand(), scheduleCommand(), dispatchCommand(), workerCommand(), loaderCommand(), analyticsCommand(), lineageCommand(), realCommand(), gates.Command(writeGates), webCommand(), coreNodeCommand()},
 	}
 	if err := app.RunContext(ctx, os.Args); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)

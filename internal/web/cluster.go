@@ -42,7 +42,7 @@ func loadCluster(r *request) (page, error) {
 		newest = max(newest, m.LastIndex)
 	}
 	for _, m := range cluster.Members {
-		row := nodeRow{Member: m, Status: badge{"healthy", "good"}, Lag: newest - m.LastIndex,
+		row := nodeRow{Member: m, Status: healthy, Lag: newest - m.LastIndex,
 			Contact: time.Duration(max(m.ContactMillis, m.SilentMillis)) * time.Millisecond}
 		switch {
 		case r.API.Stale: // only the leader checks health

@@ -27,7 +27,7 @@ func (r *request) segments(parameter string, choices ...link) []link {
 // badge is a short status, for the component "badge".
 type badge struct {
 	Text string
-	// Tone is good, warn, bad, info, or empty for neutral.
+	// Tone is good, warn, bad, info, quiet for the usual good state of many rows, or empty for neutral.
 	Tone string
 }
 

@@ -147,21 +147,23 @@ func newWorkerRow(w api.FleetWorker) workerRow {
 		} else if c.Celsius >= warmCelsius {
 			tile.HeatTone = "warn"
 		}
-		if tile.Problem != "" && row.Status.Tone == "good" {
+		if tile.Problem != "" && row.Status == healthy {
 			row.Status, row.Note = badge{"GPU problem", "bad"}, tile.Problem
 		}
 		row.GPUs = append(row.GPUs, tile)
 	}
-	if row.Status.Tone == "good" && w.Busy == 0 {
+	if row.Status == healthy && w.Busy == 0 {
 		row.Status, row.Note = badge{Text: "idle"}, w.Idle
 	}
 	return row
 }
 
+var healthy = badge{"healthy", "quiet"}
+
 func standingBadge(standing string) badge {
 	switch standing {
 	case "":
-		return badge{"healthy", "good"}
+		return healthy
 	case "held", "failing":
 		return badge{standing, "bad"}
 	case "draining":

@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/url"
 	"reflect"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -35,6 +36,7 @@ var functions = template.FuncMap{
 	"fraction":  numeric(func(x float64) string { return strconv.FormatFloat(x, 'f', 2, 64) }),
 	"capital":   capital,
 	"plural":    func(n any, noun string) string { return plural(number(n), noun) },
+	"message":   message,
 	"when":      when,
 	"bar":       func(fraction any, tone string) template.HTML { return bar(number(fraction), tone) },
 	"icon":      icon,
@@ -180,13 +182,28 @@ func when(value any) template.HTML {
 	return template.HTML(`<time datetime="` + t.UTC().Format(time.RFC3339) + `">` + t.UTC().Format("2 Jan 15:04 UTC") + `</time>`)
 }
 
+// timestamp matches the times in the API's messages.
+var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\d(T\d\d:\d\d:\d\d(\.\d+)?Z| \d\d:\d\d UTC)`)
+
+// message formats a message of the API as text, with its times as in [when].
+func message(text string) template.HTML {
+	return template.HTML(timestamp.ReplaceAllStringFunc(template.HTMLEscapeString(text), func(found string) string {
+		for _, layout := range []string{time.RFC3339, "2006-01-02 15:04 UTC"} {
+			if t, err := time.Parse(layout, found); err == nil && !t.IsZero() {
+				return string(when(t))
+			}
+		}
+		return found
+	}))
+}
+
 // bar draws a fraction as a horizontal bar. It is decorative: show the number next to it.
 func bar(fraction float64, tone string) template.HTML {
 	if math.IsNaN(fraction) {
 		fraction = 0
 	}
 	return template.HTML(`<svg class="bar ` + template.HTMLEscapeString(tone) + `" aria-hidden="true"><rect width="` +
-		strconv.Itoa(int(math.Round(100*min(max(fraction, 0), 1)))) + `%" height="100%"/></svg>`)
+		strconv.FormatFloat(100*min(max(fraction, 0), 1), 'f', 1, 64) + `%" height="100%"/></svg>`)
 }
 
 // icon draws a symbol of static/icons.svg.

@@ -82,6 +82,9 @@ func newCampaignRow(c api.CampaignSummary) campaignRow {
 	default:
 		row.Note = "space " + c.Space
 	}
+	if row.Status != campaignBadge(api.CampaignRunning) { // an estimate excludes waiting
+		row.Completion = &api.Completion{Deadline: row.Completion.Deadline}
+	}
 	row.ETATone = map[string]string{api.DeadlineAtRisk: "warn", api.DeadlineMissed: "bad"}[row.Completion.Deadline]
 	return row
 }

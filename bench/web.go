@@ -1,0 +1,240 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/sync/errgroup"
+
+	"hone/internal/wire"
+	"hone/loop"
+)
+
+// webViews are the measured pages, by name.
+var webViews = [][2]string{
+	{"overview", "/"}, {"campaign", "/campaigns/bench"}, {"fleet", "/fleet"}, {"worker", "/fleet/w0"},
+	{"datasets", "/datasets"}, {"budgets", "/budgets"}, {"cluster", "/cluster"},
+}
+
+const (
+	// webUnitsPerSecond is the work that keeps the pages changing.
+	webUnitsPerSecond = 10
+	// webWarmUp lets the interval between updates settle.
+	webWarmUp = 8 * time.Second
+)
+
+func webCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "web",
+		Usage: "measure the web UI: first paint, bytes per view, and the leader's CPU time for open pages",
+		Description: `Three local servers form a cluster. Simulated workers report eight GPUs each, and
+commit ten units a second in all. Every campaign is running. Chromium loads each view
+from the leader with an empty cache. Then the leader's CPU time is measured in
+alternating periods with and without open pages, each of which has its own cookie.`,
+		UsageText: "bench web\nbench web --workers 100 --campaigns 10",
+		Flags: []cli.Flag{
+			&cli.IntFlag{Name: "workers", Usage: "connected workers", Value: 10_000},
+			&cli.IntFlag{Name: "campaigns", Usage: "running campaigns", Value: 1000},
+			&cli.IntFlag{Name: "pages", Usage: "open pages, spread over the views", Value: 20},
+			&cli.IntFlag{Name: "repeat", Usage: "loads of each view, and pairs of periods", Value: 5},
+			&cli.DurationFlag{Name: "seconds", Usage: "the `TIME` of one period", Value: 30 * time.Second},
+			&cli.StringFlag{Name: "chromium", Usage: "the browser's `COMMAND`", Value: "chromium", EnvVars: []string{"CHROMIUM"}},
+			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
+			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
+		},
+		Action: func(c *cli.Context) error {
+			for _, name := range []string{"workers", "campaigns", "pages", "repeat"} {
+				if c.Int(name) < 1 {
+					return fmt.Errorf("--%s must be at least 1", name)
+				}
+			}
+			measures, err := measureWeb(c)
+			if c.String("output") == "json" {
+				return errors.Join(err, writeLines(os.Stdout, measures))
+			}
+			if len(measures) > 0 {
+				writeTable(os.Stdout, measures)
+			}
+			return err
+		},
+	}
+}
+
+func measureWeb(c *cli.Context) (measures []measure, err error) {
+	ctx, o := c.Context, &dispatchOptions{log: os.Stderr, hone: c.String("hone"), payload: 300, repeat: c.Int("repeat"), seconds: c.Duration("seconds")}
+	if o.dir, err = os.MkdirTemp("", "hone-web-"); err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(o.dir)
+	if err := o.build(ctx); err != nil {
+		return nil, err
+	}
+	cluster, err := o.start(ctx, product)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, cluster.stop()) }()
+	if err := cluster.campaigns(ctx, c.Int("campaigns")); err != nil {
+		return nil, err
+	}
+	load, err := o.gather(ctx, cluster, c.Int("workers"), 8, false)
+	if err != nil {
+		return nil, err
+	}
+	defer load.leave()
+	load.reportGPUs()
+	load.running.Go(func() {
+		for i := 0; load.pass(time.Second/webUnitsPerSecond) == nil; i++ {
+			load.workers[i%min(len(load.workers), 20)].ask(1)
+		}
+	})
+	leader, err := cluster.leader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := load.pass(webWarmUp); err != nil {
+		return nil, err
+	}
+	if measures, err = o.paints(ctx, c.String("chromium"), leader.url); err != nil {
+		return measures, err
+	}
+	open, err := o.openPages(load, leader, c.Int("pages"))
+	return append(measures, open...), err
+}
+
+// campaigns creates the campaign bench, and further ones like it until there are n.
+func (c *cluster) campaigns(ctx context.Context, n int) error {
+	if err := c.work(ctx, 1); err != nil {
+		return err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(8)
+	for i := 1; i < n; i++ {
+		document := strings.Replace(fmt.Sprintf(dispatchCampaign, 1<<30, 1), "bench", fmt.Sprintf("campaign-%d", i), 1)
+		group.Go(func() error {
+			_, err := c.client.CreateCampaign(ctx, []byte(document))
+			return err
+		})
+	}
+	return group.Wait()
+}
+
+// reportGPUs sends one reading of eight GPUs for each worker.
+func (c *loadGenerator) reportGPUs() {
+	for _, w := range c.workers {
+		cards := make([]loop.Card, 8)
+		for i := range cards {
+			cards[i] = loop.Card{ID: fmt.Sprintf("GPU-%s-%d", w.name, i), Name: "H100", Memory: 81_559, Used: 60_000, Busy: 90 + i, Celsius: 70, Watts: 600}
+		}
+		w.mu.Lock()
+		_ = w.send(wire.Frame{Cards: cards}) // the reader reports connection errors
+		w.mu.Unlock()
+		w.flush()
+	}
+}
+
+// paints measures each view's first paint and size.
+func (o *dispatchOptions) paints(ctx context.Context, chromium, server string) (measures []measure, err error) {
+	b, err := startBrowser(ctx, chromium, o.dir)
+	if err != nil {
+		return nil, err
+	}
+	defer b.stop()
+	if _, err := b.load(server + "/login"); err != nil { // a new browser first starts its renderer and loads its fonts
+		return nil, err
+	}
+	for _, view := range webViews {
+		var paints []float64
+		var last pageLoad
+		for range o.repeat {
+			if last, err = b.load(server + view[1]); err != nil {
+				return measures, err
+			}
+			paints = append(paints, last.Paint)
+		}
+		slices.Sort(paints)
+		median, name := paints[len(paints)/2], "web/"+view[0]
+		measures = append(measures,
+			measure{Name: name + "/first paint", Value: median, Unit: "ms", Note: "the median first contentful paint, with an empty cache"}.goal(median < 300, "< 300"),
+			measure{Name: name + "/transferred", Value: last.Transferred / 1000, Unit: "kB", Note: "the page with its styles, scripts and icons, compressed"}.goal(last.Transferred < 100_000, "< 100"),
+			measure{Name: name + "/uncompressed", Value: last.Decoded / 1000, Unit: "kB"})
+	}
+	return measures, nil
+}
+
+// openPages measures the CPU time that open pages add to the leader's.
+func (o *dispatchOptions) openPages(load *loadGenerator, leader *node, pages int) ([]measure, error) {
+	var events atomic.Int64
+	period := func() (percent, perPage float64, err error) {
+		if err := load.pass(webWarmUp); err != nil {
+			return 0, 0, err
+		}
+		before, err := leader.used()
+		events.Store(0)
+		err = errors.Join(err, load.pass(o.seconds))
+		after, again := leader.used()
+		return 100 * (after.cpu - before.cpu).Seconds() / o.seconds.Seconds(), float64(events.Load()) / float64(pages), errors.Join(err, again)
+	}
+	var without, added []float64
+	var updates float64
+	for range o.repeat {
+		closed, _, err := period()
+		if err != nil {
+			return nil, err
+		}
+		ctx, closePages := context.WithCancel(load.ctx)
+		var streams errgroup.Group
+		for i := range pages {
+			streams.Go(func() error { return readUpdates(ctx, leader.url+webViews[i%len(webViews)][1], i, &events) })
+		}
+		open, perPage, err := period()
+		closePages()
+		if err := errors.Join(err, streams.Wait()); err != nil {
+			return nil, err
+		}
+		without, added, updates = append(without, closed), append(added, open-closed), updates+perPage
+	}
+	base, _, _ := interval(without)
+	mean, lower, upper := interval(added)
+	return []measure{
+		{Name: "web/leader/without pages", Value: base, Unit: "% of a core"},
+		measure{Name: "web/leader/added by pages", Value: mean, Unit: "% of a core", Note: fmt.Sprintf("%d open pages", pages)}.within(lower, upper).goal(mean < 2, "< 2"),
+		{Name: "web/leader/update interval", Value: o.seconds.Seconds() * float64(o.repeat) / max(updates, 1), Unit: "s"},
+	}, nil
+}
+
+// readUpdates counts a page's updates until ctx ends. An event that reports a problem is an error.
+func readUpdates(ctx context.Context, url string, visitor int, events *atomic.Int64) error {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	r.Header.Set("Accept", "text/event-stream")
+	r.Header.Set("Cookie", fmt.Sprintf("visitor=%d", visitor))
+	answer, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	lines := bufio.NewScanner(answer.Body)
+	for lines.Buffer(nil, 1<<20); lines.Scan(); {
+		if kind, ok := strings.CutPrefix(lines.Text(), "event: "); ok && kind == "problem" && lines.Scan() {
+			return fmt.Errorf("%s: %s", url, lines.Text())
+		} else if ok {
+			events.Add(1)
+		}
+	}
+	if ctx.Err() == nil {
+		return errors.Join(fmt.Errorf("%s: the stream ended (%s)", url, answer.Status), lines.Err())
+	}
+	return nil
+}
