@@ -27,6 +27,14 @@ lint *args:
 python *args:
     .ci/python {{args}}
 
+# Check the web UI with Biome, and in Chromium with axe, e.g. `just web live.test.js`; needs Node.js.
+web *args:
+    .ci/web {{args}}
+
+# Take the screenshots of the docs again or, given a directory, of every view in both themes and at 400 px; five minutes.
+screenshots *directory:
+    .ci/web --screenshots {{directory}}
+
 # Test exports, launchers and encoders against the latest training libraries; installs several gigabytes.
 clients *args:
     python3 -m venv "${XDG_CACHE_HOME:-$HOME/.cache}/hone-ci/clients"

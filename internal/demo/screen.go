@@ -50,6 +50,7 @@ func newScreen(stdout, stderr io.Writer, asData bool, size Size) *screen {
 // started prints the introduction and creates the bars.
 func (s *screen) started(d *demo) {
 	fmt.Fprintf(s.out, "Hone runs on %s with %d workers; its data is in %s.\n", d.url, d.workers, d.dir)
+	fmt.Fprintf(s.out, "Watch the loop in a browser: %s/campaigns/%s\n\n", d.url, ArmLoop)
 	fmt.Fprintf(s.out, "Two models learn to name a part's shape from %s images each, in %d rounds. Both train alike;\n"+
 		"only their training data differs: %q targets the failures, %q does not.\n\n",
 		humanize.Thousands(s.size.Rounds*s.size.Samples), s.size.Rounds, ArmLoop, ArmUniform)

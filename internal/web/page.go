@@ -61,7 +61,7 @@ func (p *page) Caller() api.Caller { return p.request.Caller }
 func (p *page) Node() api.Node { return p.request.node }
 
 // Stale reports whether the page shows the node's own state, because there is no leader.
-func (p *page) Stale() bool { return p.request.API.Stale && !p.static }
+func (p *page) Stale() bool { return !p.static && p.request.API.Stale }
 
 // Age returns the time since the node last heard from a leader, or 0 if it never has.
 func (p *page) Age() time.Duration {

@@ -152,6 +152,7 @@ func TestAVisitorWithoutATokenSignsInAndKeepsTheLink(t *testing.T) {
 		},
 	})
 	expect(t, visit(h, "/cluster?x=1", nil), http.StatusUnauthorized, "Sign in", `name="next" value="/cluster?x=1"`)
+	expect(t, visit(h, "/login?next=/fleet", nil), http.StatusOK, `name="next" value="/fleet"`, "!Overview")
 	expect(t, visit(h, "/", nil), http.StatusOK, "Sign in") // for load balancers
 	expect(t, visit(h, "/login", url.Values{"code": {"wrong"}}), http.StatusUnauthorized, "The token is unknown.", "!wrong")
 	for next, want := range map[string]string{"/cluster?x=1": "./cluster?x=1", "": "./", "//example.com/a": "./a", `/\example.com`: "./%5Cexample.com", "javascript:x": "./"} {

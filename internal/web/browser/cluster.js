@@ -15,9 +15,9 @@ export const fixtures = fileURLToPath(new URL("fixtures", import.meta.url));
 export const patience = 60_000;
 
 // until returns the first truthy result of check, and treats an exception as "not yet".
-export async function until(what, check) {
+export async function until(what, check, limit = patience) {
   let failure;
-  for (const end = Date.now() + patience; Date.now() < end; await setTimeout(100)) {
+  for (const end = Date.now() + limit; Date.now() < end; await setTimeout(100)) {
     try {
       const result = await check();
       if (result) return result;
@@ -36,6 +36,9 @@ async function freeAddress() {
   return `127.0.0.1:${port}`;
 }
 
+// Processes have groups of their own, so that their children can be killed. Ctrl-C therefore does not reach them.
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
+
 export class Cluster {
   dir = mkdtempSync(join(tmpdir(), "hone-browser-"));
   // nodes are { name, url, process }.
@@ -44,10 +47,13 @@ export class Cluster {
   environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("HONE_")));
   #children = [];
 
+  constructor() {
+    process.on("exit", () => this.#kill());
+  }
+
   // start starts servers with the given flags, and waits until all are voters.
   static async start({ nodes = 1, flags = [] } = {}) {
     const cluster = new Cluster();
-    process.on("exit", () => cluster.#kill());
     for (let i = 1; i <= nodes; i++) await cluster.#serve(`n${i}`, nodes > 1, flags);
     cluster.environment.HONE_SERVER = cluster.nodes.map((node) => node.url).join();
     if (flags.includes("--secure")) cluster.environment.HONE_TOKEN = readFileSync(join(cluster.dir, "n1", "operator.token"), "utf8").trim();

@@ -40,6 +40,7 @@ describe("views", { concurrency: 3 }, () => {
       "/datasets/done": "Retire",
       "/budgets?by=owner": markup,
       "/cluster": "Failures tolerated",
+      "/login": "paste a token",
       "/fleet/nobody": 'No worker "nobody" is connected',
     })) {
       await page.goto(cluster.url + path);

@@ -4,6 +4,14 @@ import { start } from "./live.js";
 import { localiseTimes } from "./update.js";
 
 localiseTimes(document);
+
+// A view's own script may also arrive with an update, if the page began as an error.
+function loadScript() {
+  const link = document.getElementById("script");
+  if (link) import(link.href);
+}
+loadScript();
+document.addEventListener("hone:update", loadScript);
 if ("live" in document.body.dataset) start();
 
 const theme = document.getElementById("theme");
