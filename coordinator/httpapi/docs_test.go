@@ -16,9 +16,6 @@ import (
 // may run nothing.
 func TestDocs(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-		if root := w.Request("GET", "/", ""); root.Code != 200 { // where balancers look
-			t.Errorf("/ answers %d", root.Code)
-		}
 		answer := w.Request("GET", "/docs", "")
 		page := answer.Body.String()
 		if kind := answer.Header().Get("Content-Type"); answer.Code != 200 || kind != "text/html; charset=utf-8" {
@@ -30,7 +27,7 @@ func TestDocs(t *testing.T) {
 		}
 		// What a browser would load or run.
 		for _, m := range regexp.MustCompile(`(?i)(?:src|srcset|action)="?|<link[^>]*href="([^"]*)"|<script|style="|\son[a-z]+="|url\(`).FindAllStringSubmatch(page, -1) {
-			if m[1] != "/docs/style.css" {
+			if m[1] != "docs/style.css" {
 				t.Errorf("the page has %s", m[0])
 			}
 		}

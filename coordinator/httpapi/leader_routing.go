@@ -90,7 +90,7 @@ func (f *front) serve(w http.ResponseWriter, r *http.Request) {
 
 // local reports whether a path is about the node itself, or the same on every node.
 func local(path string) bool {
-	return path == "/" || path == "/v1/node" || path == "/v1/whoami" || path == "/healthz" || path == "/readyz" || path == "/metrics" || path == "/openapi.json" || path == "/openapi.yaml" || path == "/docs" || strings.HasPrefix(path, "/docs/")
+	return path == "/v1/node" || path == "/v1/whoami" || path == "/healthz" || path == "/readyz" || path == "/metrics" || path == "/openapi.json" || path == "/openapi.yaml" || path == "/docs" || strings.HasPrefix(path, "/docs/")
 }
 
 // isRead reports whether a request is read-only. A worker's websocket upgrade is a GET too, but is not read-only.

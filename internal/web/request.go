@@ -2,7 +2,6 @@ package web
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -11,7 +10,6 @@ import (
 
 	"hone/api"
 	"hone/internal/resultcache"
-	"hone/loop"
 )
 
 // request is a visitor's request for a view or an action.
@@ -52,18 +50,21 @@ func credentials(r *http.Request) string {
 
 // identify finds out who the visitor is, and whether the node knows a leader. If it does not, the client makes stale
 // reads.
-func (r *request) identify() (err error) {
-	if r.node, err = r.API.Node(r.Context()); err != nil {
+func (r *request) identify() error {
+	identity, err := r.API.Whoami(r.Context())
+	if err != nil {
 		return err
 	}
-	r.API.Stale = r.node.Leader == ""
-	identity, err := r.API.Whoami(r.Context())
-	if errors.Is(err, loop.ErrNotFound) {
-		identity.Role, err = api.RoleOperator, nil
+	switch r.Caller = identity.Caller; {
+	case identity.Role == api.RoleAnyone && identity.Authentication == api.AuthenticationLogged:
+		r.Caller.Role = api.RoleOperator // the server logs what it would refuse, and allows it
+	case identity.Role == api.RoleAnyone:
+		return api.NewProblem(http.StatusUnauthorized, "sign in first")
 	}
-	r.Caller = identity.Caller
 	// The visitor's own credentials have just been accepted, and what the API shows depends only on the role.
-	r.transport.audience = fmt.Sprintf("%s %q", identity.Role, identity.Owners)
+	r.transport.audience = fmt.Sprintf("%s %q", r.Caller.Role, r.Caller.Owners)
+	r.node, err = r.API.Node(r.Context())
+	r.API.Stale = err == nil && r.node.Leader == ""
 	return err
 }
 

@@ -122,7 +122,7 @@ func TestAStreamSendsChangesAndProblems(t *testing.T) {
 			{"a dataset is published", "GET /v1/datasets", api.DatasetList{Datasets: []api.Dataset{{Name: "a"}}}, "page"},
 			{"the leader is lost", "GET /v1/node", api.Node{Name: "n2"}, "problem"},
 			{"there is a new leader", "GET /v1/node", api.Node{Name: "n2", Leader: "n3"}, "page"},
-			{"the token is revoked", "GET /v1/node", api.NewProblem(http.StatusUnauthorized, "revoked"), "reload end"},
+			{"the token is revoked", "GET /v1/whoami", api.NewProblem(http.StatusUnauthorized, "revoked"), "reload end"},
 		} {
 			f.set(step.route, step.response)
 			time.Sleep(time.Second)

@@ -129,6 +129,8 @@ func TestRolesDecideWhichActionsAreShown(t *testing.T) {
 	expect(t, visit(h, "/cluster", nil), http.StatusOK, "Make leader", "!Sign out")
 	f.set("GET /v1/whoami", api.Identity{Caller: api.Caller{Name: "ann", Role: api.RoleTuner}})
 	expect(t, visit(h, "/cluster", nil), http.StatusOK, "!Make leader", "Sign out")
+	f.set("GET /v1/whoami", api.Identity{Caller: api.Caller{Role: api.RoleAnyone}, Authentication: api.AuthenticationLogged})
+	expect(t, visit(h, "/cluster", nil), http.StatusOK, "Make leader", "!Sign out")
 }
 
 func TestWithoutALeaderAPageShowsStaleStateAndItsAge(t *testing.T) {
@@ -141,7 +143,7 @@ func TestWithoutALeaderAPageShowsStaleStateAndItsAge(t *testing.T) {
 
 func TestAVisitorWithoutATokenSignsInAndKeepsTheLink(t *testing.T) {
 	h, _ := newUI(map[string]any{
-		"GET /v1/node": api.NewProblem(http.StatusUnauthorized, "no token"),
+		"GET /v1/whoami": api.Identity{Caller: api.Caller{Role: api.RoleAnyone}, Authentication: api.AuthenticationEnforced},
 		"POST /v1/session": func(w http.ResponseWriter, r *http.Request) any {
 			var in api.SignIn
 			if json.NewDecoder(r.Body).Decode(&in) != nil || in.Code != "right" {

@@ -18,7 +18,7 @@ import (
 	"hone/coordinator/httpapi/route"
 )
 
-// The page at /docs and at / is an HTML rendering of /openapi.json. It is rendered on the server, so it needs no
+// The page at /docs is an HTML rendering of /openapi.json. It is rendered on the server, so it needs no
 // script and loads nothing from other hosts.
 var (
 	//go:embed docs.html
@@ -51,7 +51,6 @@ func Register(mux *http.ServeMux, to huma.API) {
 		send(w, "text/html; charset=utf-8", page.Bytes())
 	}
 	mux.HandleFunc("GET /docs", page)
-	mux.HandleFunc("GET /{$}", page) // the default health check path of load balancers
 	mux.HandleFunc("GET /docs/style.css", func(w http.ResponseWriter, _ *http.Request) {
 		send(w, "text/css; charset=utf-8", docsCSS)
 	})

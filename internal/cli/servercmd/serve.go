@@ -3,6 +3,7 @@ package servercmd
 import (
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -115,6 +116,11 @@ Examples:
 				TLS: secure, PassEnv: c.StringSlice("pass-env"),
 				Ready: func(url string) {
 					fmt.Fprintf(c.App.ErrWriter, "hone serves %s, data in %s\n", url, c.String("data"))
+					if strings.HasPrefix(url, "https:") {
+						fmt.Fprintf(c.App.ErrWriter, "web UI: %s/ (hone open signs you in)\n", url)
+					} else {
+						fmt.Fprintf(c.App.ErrWriter, "web UI: %s/\n", url)
+					}
 					path := server.OperatorTokenPath(c.String("data"))
 					if _, err := os.Stat(path); err == nil {
 						fmt.Fprintf(c.App.ErrWriter, "the operator's token is in %s\n", path)

@@ -1,0 +1,53 @@
+// Signing in to a secure server, and what roles see.
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { launch, open } from "./browser.js";
+import { Cluster, until } from "./cluster.js";
+
+describe("a secure server", { concurrency: true }, () => {
+  let cluster, browser;
+  const token = async (name, role) => (await cluster.hone("token", "create", name, "--role", role)).match(/hone1_\S+/)[0];
+  before(async () => {
+    [cluster, browser] = await Promise.all([Cluster.start({ flags: ["--secure"] }), launch()]);
+    cluster.work("gpu-1", { environment: { HONE_TOKEN: await token("gpus", "worker") } });
+    await until("the worker is connected", () => cluster.hone("worker", "show", "gpu-1"));
+  });
+  after(() => Promise.all([browser?.close(), cluster?.stop()]));
+
+  test("hone open signs an operator in, once, and the token's name is the author", async (t) => {
+    const forwarder = cluster.spawn(["open", "--no-browser", "fleet/gpu-1"], { HONE_TOKEN: await token("ops", "operator") });
+    const [url] = await forwarder.prints(/http:\S+#\S+/);
+    const page = await open(t, browser, url);
+    await page.getByRole("button", { name: "Hold" }).click();
+    await page.keyboard.type("checking");
+    await page.keyboard.press("Enter");
+    await page.locator("#standing", { hasText: "ops: checking" }).waitFor();
+
+    const second = await open(t, browser, url);
+    await second.getByRole("alert").waitFor();
+    assert.equal(new URL(second.url()).hash, "");
+
+    await page.getByRole("button", { name: "Sign out" }).click();
+    await page.waitForURL(/login$/);
+    await page.goto(new URL("/fleet", url).href);
+    await page.getByRole("heading", { name: "Sign in" }).waitFor();
+  });
+
+  test("a viewer pastes a token, keeps the link, gets no actions, and is signed out by a revocation", async (t) => {
+    const page = await open(t, browser, `${cluster.url}/fleet/gpu-1`, { ignoreHTTPSErrors: true }); // the browser lacks the cluster's CA
+    const signIn = async (text) => {
+      await page.getByLabel("paste a token").fill(text);
+      await page.keyboard.press("Enter");
+    };
+    await signIn("not a token");
+    await page.getByRole("alert").waitFor();
+    await signIn(await token("guest", "viewer"));
+    await page.getByRole("heading", { name: "gpu-1", exact: true }).waitFor();
+    assert.equal(await page.locator("main form").count(), 0);
+    const status = await page.evaluate(async () => (await fetch("gpu-1/drain", { method: "POST" })).status);
+    assert.equal(status, 403);
+
+    await cluster.hone("token", "revoke", "guest");
+    await page.getByRole("heading", { name: "Sign in" }).waitFor();
+  });
+});
