@@ -214,8 +214,9 @@ func (c *cluster) stop() error {
 // usage is a process's CPU time and current memory.
 type usage struct {
 	cpu      time.Duration
-	resident int64 // bytes
-	parent   int   // parent process ID
+	children time.Duration // the CPU time of those that have exited
+	resident int64         // bytes
+	parent   int           // parent process ID
 }
 
 func (n *node) used() (usage, error) {
@@ -246,16 +247,16 @@ func usageOf(process *os.Process) (u usage, err error) {
 	}
 	// The name of the program, in parentheses, may hold spaces.
 	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-	const parent, user, system, pages = 1, 11, 12, 21
+	const parent, user, system, childrenUser, childrenSystem, pages = 1, 11, 12, 13, 14, 21
 	if u.parent, err = strconv.Atoi(fields[parent]); err != nil {
 		return u, err
 	}
-	for _, at := range []int{user, system} {
+	for at, sum := range map[int]*time.Duration{user: &u.cpu, system: &u.cpu, childrenUser: &u.children, childrenSystem: &u.children} {
 		ticks, err := strconv.ParseInt(fields[at], 10, 64)
 		if err != nil {
 			return u, err
 		}
-		u.cpu += time.Duration(ticks) * (time.Second / 100)
+		*sum += time.Duration(ticks) * (time.Second / 100)
 	}
 	resident, err := strconv.ParseInt(fields[pages], 10, 64)
 	u.resident = resident * int64(os.Getpagesize())

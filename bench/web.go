@@ -171,44 +171,55 @@ func (o *dispatchOptions) paints(ctx context.Context, chromium, server string) (
 	return measures, nil
 }
 
+// webPeriod is what was measured in one period: the CPU time of the leader and of its SQL processes, in percent of a
+// core, and the number of updates.
+type webPeriod struct{ leader, queries, updates float64 }
+
+// period keeps some pages open, and measures after a warm-up.
+func (o *dispatchOptions) period(load *loadGenerator, leader *node, pages int) (webPeriod, error) {
+	ctx, closePages := context.WithCancel(load.ctx)
+	var events atomic.Int64
+	var streams errgroup.Group
+	for i := range pages {
+		streams.Go(func() error { return readUpdates(ctx, leader.url+webViews[i%len(webViews)][1], i, &events) })
+	}
+	warmed := load.pass(webWarmUp)
+	before, first := leader.used()
+	events.Store(0)
+	passed := load.pass(o.seconds)
+	after, second := leader.used()
+	closePages()
+	percent := func(d time.Duration) float64 { return 100 * d.Seconds() / o.seconds.Seconds() }
+	return webPeriod{percent(after.cpu - before.cpu), percent(after.children - before.children), float64(events.Load())},
+		errors.Join(warmed, first, passed, second, streams.Wait())
+}
+
 // openPages measures the CPU time that open pages add to the leader's.
 func (o *dispatchOptions) openPages(load *loadGenerator, leader *node, pages int) ([]measure, error) {
-	var events atomic.Int64
-	period := func() (percent, perPage float64, err error) {
-		if err := load.pass(webWarmUp); err != nil {
-			return 0, 0, err
-		}
-		before, err := leader.used()
-		events.Store(0)
-		err = errors.Join(err, load.pass(o.seconds))
-		after, again := leader.used()
-		return 100 * (after.cpu - before.cpu).Seconds() / o.seconds.Seconds(), float64(events.Load()) / float64(pages), errors.Join(err, again)
-	}
-	var without, added []float64
+	var without, added, queries []float64
 	var updates float64
 	for range o.repeat {
-		closed, _, err := period()
+		closed, err := o.period(load, leader, 0)
 		if err != nil {
 			return nil, err
 		}
-		ctx, closePages := context.WithCancel(load.ctx)
-		var streams errgroup.Group
-		for i := range pages {
-			streams.Go(func() error { return readUpdates(ctx, leader.url+webViews[i%len(webViews)][1], i, &events) })
-		}
-		open, perPage, err := period()
-		closePages()
-		if err := errors.Join(err, streams.Wait()); err != nil {
+		open, err := o.period(load, leader, pages)
+		if err != nil {
 			return nil, err
 		}
-		without, added, updates = append(without, closed), append(added, open-closed), updates+perPage
+		without, added, queries = append(without, closed.leader), append(added, open.leader-closed.leader), append(queries, open.queries-closed.queries)
+		updates += open.updates
 	}
-	base, _, _ := interval(without)
-	mean, lower, upper := interval(added)
+	cpu := func(name string, values []float64, note string) measure {
+		mean, lower, upper := interval(values)
+		return measure{Name: "web/leader/" + name, Value: mean, Unit: "% of a core", Note: note}.within(lower, upper)
+	}
+	byPages := cpu("added by pages", added, fmt.Sprintf("%d open pages", pages))
 	return []measure{
-		{Name: "web/leader/without pages", Value: base, Unit: "% of a core"},
-		measure{Name: "web/leader/added by pages", Value: mean, Unit: "% of a core", Note: fmt.Sprintf("%d open pages", pages)}.within(lower, upper).goal(mean < 2, "< 2"),
-		{Name: "web/leader/update interval", Value: o.seconds.Seconds() * float64(o.repeat) / max(updates, 1), Unit: "s"},
+		cpu("without pages", without, ""),
+		byPages.goal(byPages.Value < 2, "< 2"),
+		cpu("added by queries", queries, "the SQL processes of the one open campaign, which keeps changing"),
+		{Name: "web/leader/update interval", Value: o.seconds.Seconds() * float64(o.repeat*pages) / max(updates, 1), Unit: "s"},
 	}, nil
 }
 

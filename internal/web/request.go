@@ -19,7 +19,8 @@ type request struct {
 	API *api.Client
 	// Live is false for a page's first paint, which should not wait for slow data, and true for its updates.
 	Live bool
-	// Caller is the visitor. It is set for views; an action leaves authorisation to the API.
+	// Caller is the visitor. Updates have only the role and the owners, because visitors share them. Actions have nothing,
+	// and leave authorisation to the API.
 	Caller api.Caller
 
 	transport *transport

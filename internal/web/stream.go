@@ -38,7 +38,7 @@ const (
 func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
 	setHeaders(w, eventStream, "no-store")
 	w.Header().Set("X-Accel-Buffering", "no") // for nginx
-	control, key := http.NewResponseController(w), credentials(r)+r.URL.RequestURI()
+	control := http.NewResponseController(w)
 	// The first event is not shared: the current tick may predate a change that the visitor has just made.
 	next, last := h.update(r, v, nil), event{}
 	for t := h.ticks.current(); ; {
@@ -56,20 +56,30 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
 			return
 		}
 		t, last = h.ticks.current(), next
-		next, _ = t.events.do(key, func() (event, bool, error) {
-			defer t.measure()()
-			e := h.update(r, v, t)
-			return e, r.Context().Err() == nil, nil
-		})
+		next = h.update(r, v, t)
 	}
 }
 
-// update renders a view as an event. t is the tick whose API responses it shares, or nil.
+// update renders a view as an event. t is the tick within which it is shared, or nil.
 func (h *Handler) update(visitor *http.Request, v *view, t *tick) event {
 	r, cancel := h.newRequest(visitor, t)
 	defer cancel()
-	r.Live = true
-	content, err := r.content(v)
+	if r.Live = true; t != nil {
+		defer t.measure()()
+	}
+	var content []byte
+	err := r.identify()
+	r.Caller = api.Caller{Role: r.Caller.Role, Owners: r.Caller.Owners} // all that the audience has in common
+	switch {
+	case err != nil:
+	case t == nil:
+		content, err = r.content(v)
+	default:
+		content, err = t.pages.do(r.transport.audience+r.URL.RequestURI(), func() ([]byte, bool, error) {
+			content, err := r.content(v)
+			return content, err == nil && r.Context().Err() == nil, err
+		})
+	}
 	if err == nil {
 		return event{eventPage, content}
 	}
@@ -82,9 +92,6 @@ func (h *Handler) update(visitor *http.Request, v *view, t *tick) event {
 
 // content renders the part of a page that updates replace.
 func (r *request) content(v *view) ([]byte, error) {
-	if err := r.identify(); err != nil {
-		return nil, err
-	}
 	// Only the leader knows workers, rates and estimates. Replacing them during an election would move the whole page.
 	if r.API.Stale && !v.local {
 		return nil, api.NewProblem(http.StatusServiceUnavailable, fmt.Sprintf("node %s knows of no leader at the moment", r.node.Name))

@@ -18,7 +18,7 @@ const (
 type tick struct {
 	end       time.Time
 	responses memo[*response]
-	events    memo[event]
+	pages     memo[[]byte]
 
 	mu sync.Mutex
 	// active counts the renderings in progress, since start. busy is the time during which there were any.

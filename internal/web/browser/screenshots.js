@@ -55,7 +55,7 @@ async function fleet() {
   await cluster.run("gloves", { samples: 4000, owner: "safety", decide: "propose", ...rounds(4) });
   await cluster.run("gears-glare", { samples: 1800, owner: "inspection", ...rounds(3) });
   await committed("gears-glare", 600);
-  await cluster.run("belt-low-light", { samples: 6000, owner: "perception", money: 5, price });
+  await cluster.run("belt-low-light", { samples: 6000, owner: "perception", price });
   await committed("belt-low-light", 2000);
   await cluster.hone("worker", "hold", "gpu-06", "--reason", "driver upgrade", "--author", "ops");
   return cluster;
