@@ -69,23 +69,23 @@ var law = map[string]struct {
 	"coordinator":                     {hone: []string{"coordinator/budget", "loop", "spec", "api", "internal/fault", "coordinator/state", "coordinator/schedule", "coordinator/leader", "coordinator/operations", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/coordinatortest", "internal/quality/membership"}, tests: []string{"gate", "internal/quality/fingerprint"}, modules: []string{"*"}},
 	"coordinator/coordinatortest":     {hone: []string{"loop", "api", "coordinator", "coordinator/httpapi", "coordinator/state", "coordinator/schedule", "coordinator/replica"}},
 
-	"coordinator/httpapi":                 {hone: []string{"coordinator/httpapi/attention", "coordinator/httpapi/budgets", "api", "coordinator", "coordinator/coordinatortest", "coordinator/httpapi/apidocs", "coordinator/httpapi/browse", "coordinator/httpapi/campaigns", "coordinator/httpapi/cluster", "coordinator/httpapi/datasets", "coordinator/httpapi/deletions", "coordinator/httpapi/models", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/httpapi/spaces", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/schedule", "coordinator/state", "internal/fault", "loop", "spec"}, tests: []string{"coordinator/leader"}, modules: []string{"*"}},
+	"coordinator/httpapi":                 {hone: []string{"coordinator/httpapi/assets", "coordinator/httpapi/attention", "coordinator/httpapi/budgets", "api", "coordinator", "coordinator/coordinatortest", "coordinator/httpapi/apidocs", "coordinator/httpapi/browse", "coordinator/httpapi/campaigns", "coordinator/httpapi/cluster", "coordinator/httpapi/datasets", "coordinator/httpapi/deletions", "coordinator/httpapi/models", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/httpapi/spaces", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/schedule", "coordinator/state", "internal/fault", "loop", "spec"}, tests: []string{"coordinator/leader"}, modules: []string{"*"}},
 	"coordinator/httpapi/route":           {hone: []string{"coordinator/webhook", "api", "coordinator", "coordinator/replica", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/route/routetest": {hone: []string{"api"}},
 	"coordinator/httpapi/access":          {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/replica", "coordinator/state", "internal/ca", "loop"}, tests: []string{"coordinator/coordinatortest", "coordinator/httpapi"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/apidocs":         {hone: []string{"api", "coordinator/httpapi/route"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
-	"coordinator/httpapi/spaces":          {hone: []string{"api", "coordinator/httpapi/route", "coordinator/replica", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
-	"coordinator/httpapi/campaigns":       {hone: []string{"coordinator/budget", "api", "coordinator", "coordinator/httpapi/route", "coordinator/httpapi/route/routetest", "coordinator/httpapi/spaces", "coordinator/leader", "coordinator/replica", "coordinator/state", "internal/humanize", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"coordinator/httpapi/spaces":          {hone: []string{"coordinator/httpapi/assets", "api", "coordinator/httpapi/route", "coordinator/replica", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"coordinator/httpapi/campaigns":       {hone: []string{"coordinator/httpapi/assets", "coordinator/budget", "api", "coordinator", "coordinator/httpapi/route", "coordinator/httpapi/route/routetest", "coordinator/httpapi/spaces", "coordinator/leader", "coordinator/replica", "coordinator/state", "internal/humanize", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/budgets":         {hone: []string{"api", "coordinator", "coordinator/budget", "coordinator/httpapi/route", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/attention":       {hone: []string{"api", "coordinator", "coordinator/budget", "coordinator/httpapi/campaigns", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/leader", "coordinator/state", "coordinator/webhook", "internal/humanize", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/models":          {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/httpapi/route/routetest", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/reviews":         {hone: []string{"api", "coordinator/httpapi/route", "coordinator/leader", "coordinator/replica", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/deletions":       {hone: []string{"api", "coordinator/httpapi/route", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/browse":          {hone: []string{"api", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/state", "internal/report", "internal/resultcache", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
-	"coordinator/httpapi/datasets":        {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/operations", "coordinator/replica", "coordinator/state", "loop", "loop/statistics", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"coordinator/httpapi/datasets":        {hone: []string{"coordinator/httpapi/assets", "internal/asset/license", "api", "coordinator", "coordinator/httpapi/route", "coordinator/operations", "coordinator/replica", "coordinator/state", "loop", "loop/statistics", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/cluster":         {hone: []string{"coordinator/budget", "api", "coordinator", "coordinator/httpapi/campaigns", "coordinator/httpapi/route", "coordinator/leader", "coordinator/schedule", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2", "github.com/prometheus/"}},
 
-	"gpuworker":               {hone: []string{"loop", "spec", "api", "internal/fault", "internal/filelock", "internal/wire", "internal/leadersocket"}, modules: []string{"*"}},
+	"gpuworker":               {hone: []string{"internal/asset/cache", "loop", "spec", "api", "internal/fault", "internal/filelock", "internal/wire", "internal/leadersocket"}, modules: []string{"*"}},
 	"internal/gatepool":       {hone: []string{"loop", "api", "gate", "internal/fault", "internal/lake", "internal/leadersocket", "internal/gatepool/audit"}, modules: []string{"*"}},
 	"internal/gatepool/audit": {hone: []string{"loop", "internal/fault"}, pure: true},
 	"internal/leadersocket":   {hone: []string{"loop", "api"}, modules: []string{"github.com/gorilla/websocket"}},
@@ -107,6 +107,14 @@ var law = map[string]struct {
 	"internal/quality/membership": {modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 
 	"program": {hone: []string{"loop", "internal/annotation", "internal/filelock"}, modules: []string{"*"}},
+
+	"coordinator/httpapi/assets": {hone: []string{"api", "coordinator/httpapi/route", "coordinator/state", "internal/asset/license", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"internal/asset/license":     {hone: []string{"loop"}, modules: []string{"github.com/github/go-spdx/v2/"}},
+	"internal/asset/inspect":     {hone: []string{"loop", "internal/quality/fingerprint"}, modules: []string{"golang.org/x/image/", "github.com/mewkiz/flac"}},
+	"internal/asset/source":      {hone: []string{"loop", "internal/humanize", "internal/asset/inspect"}},
+	"internal/asset/importer":    {hone: []string{"loop", "api", "internal/asset/inspect", "internal/asset/license", "internal/asset/source", "internal/quality/fingerprint"}, modules: []string{"golang.org/x/sync/"}},
+	"internal/asset/cache":       {hone: []string{"loop", "internal/humanize"}, modules: []string{"golang.org/x/sync/"}},
+	"internal/cli/assetcmd":      {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
 
 	"internal/filelock": {},
 

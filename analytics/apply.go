@@ -95,6 +95,8 @@ func (b *batch) change(ctx context.Context, c *loop.Change) error {
 		return b.round(ctx, c)
 	case c.Part != nil:
 		return b.part(ctx, c, c.Part, c.Sequence)
+	case c.Assets != nil:
+		return b.assets(ctx, c)
 	case c.Void != nil:
 		return b.void(ctx, c.Void)
 	case c.Replace != nil:
@@ -131,6 +133,9 @@ func (b *batch) space(ctx context.Context, c *loop.Change) error {
 		return fmt.Errorf("space %q: %w", c.Space.Name, err)
 	}
 	b.spaces[c.Space.Name] = next
+	if err := b.spaceAssets(ctx, c.Space); err != nil {
+		return fmt.Errorf("space %q: %w", c.Space.Name, err)
+	}
 	if err := b.targets(ctx, c.Space); err != nil {
 		return fmt.Errorf("space %q: %w", c.Space.Name, err)
 	}
@@ -152,7 +157,7 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 		if err := b.exec(ctx, "DROP MACRO TABLE "+old.table("lineage_of")); err != nil {
 			return err
 		}
-		for _, view := range []string{"gaps", "_things", "drift", "observed", "lineage", "judged", "examined"} {
+		for _, view := range []string{"gaps", "_things", "drift", "observed", "lineage", "sample_assets", "judged", "examined"} {
 			if err := b.exec(ctx, "DROP VIEW "+old.table(view)); err != nil {
 				return err
 			}
@@ -175,7 +180,7 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 			}
 		}
 	}
-	for _, view := range []string{next.examined(), next.judged(), next.lineage(), next.lineageOf(), next.observed(), next.drift(), next.things(), next.gaps()} {
+	for _, view := range []string{next.examined(), next.judged(), next.lineage(), next.lineageOf(), next.sampleAssets(), next.observed(), next.drift(), next.things(), next.gaps()} {
 		if err := b.exec(ctx, view); err != nil {
 			return err
 		}

@@ -25,7 +25,7 @@ func (s *statement) wantsComments() bool {
 
 // comment writes the comments of all tables, views and columns, unless the file already has the current ones.
 func (s *store) comment(ctx context.Context) error {
-	tables := append([]sqlTable{viewTable, campaignModelsView}, sharedTables...)
+	tables := append([]sqlTable{viewTable, campaignModelsView, assetsView}, sharedTables...)
 	for _, name := range slices.Sorted(maps.Keys(s.spaces)) {
 		tables = append(tables, s.spaces[name].described()...)
 	}
@@ -79,7 +79,7 @@ func (l *layout) described() []sqlTable {
 	lineage.columns = l.lineageColumns()
 	things := thingsView
 	things.columns = slices.Concat(l.all(loop.ObservationParts), thingsView.columns)
-	all = append(all, examined, judged, lineage, observedView, driftView, things, gapsView)
+	all = append(all, examined, judged, lineage, sampleAssetsView, observedView, driftView, things, gapsView)
 	for i := range all {
 		all[i].name = l.table(all[i].name)
 	}

@@ -111,6 +111,7 @@ var (
 		judgeColumn,
 		{name: "_content", kind: "VARCHAR", optional: true, comment: "Internal: the digest of an imported sample's input, without its labels."},
 		{name: "_fingerprint", kind: "BLOB", optional: true, comment: "Internal: what the gate duplicates compares; NULL without that gate."},
+		{name: "_assets", kind: "INTEGER[]", source: "string_split(p._assets, ',')::INTEGER[]", optional: true, comment: "Internal: the positions of its assets in its space's list."},
 		digestPrefix("digest"), lengthCopy,
 	}}
 	verdictsTable = sqlTable{name: string(loop.VerdictParts), comment: "Gate rejections: one row per rejected attempt. The index was retried with a new seed.", columns: []sqlColumn{
@@ -206,7 +207,7 @@ var viewTable = sqlTable{name: "_view", comment: "Internal: this file's position
 }}
 
 // sharedTables belong to no space.
-var sharedTables = []sqlTable{
+var sharedTables = append([]sqlTable{
 	{name: "spaces", comment: "Every version of every space, and the schema that has its tables.", columns: []sqlColumn{
 		{name: "space", kind: "VARCHAR", comment: "The space's name."},
 		{name: "version", kind: "INTEGER", comment: "The version, from 1."},
@@ -310,7 +311,7 @@ var sharedTables = []sqlTable{
 		{name: "added_at", kind: "TIMESTAMPTZ", comment: "When it was added."},
 		{name: "_first", kind: "UBIGINT", comment: "Internal: the sequence of the first change whose rows it contains."},
 	}},
-}
+}, assetTables...)
 
 // campaignModelsView documents the view campaign_models; see campaignModels.
 var campaignModelsView = sqlTable{name: "campaign_models", view: true, comment: "The model versions and evaluation sets that each campaign is judged by. The views judged and examined are built on it.", columns: []sqlColumn{

@@ -111,8 +111,9 @@ func tablesOfPage(types map[string]string) string {
 	list(&driftView, "")
 	list(&gapsView, "")
 	list(&lineage, "")
+	list(&sampleAssetsView, "")
 	out.WriteString("## Tables of all spaces\n\n")
-	for _, t := range slices.Concat(sharedTables, []sqlTable{campaignModelsView}) {
+	for _, t := range slices.Concat(sharedTables, []sqlTable{assetsView, campaignModelsView}) {
 		list(&t, "")
 	}
 	out.WriteString("## Campaigns, datasets, models, policies\n\n")

@@ -26,7 +26,7 @@ func fingerprint(edition int) int32 {
 	l := &layout{space: "space", schema: "space", fixed: map[string]string{}}
 	factor := loop.Factor{Name: "factor"}
 	withFactor := &layout{space: "space", schema: "space", fixed: map[string]string{}, current: &loop.Space{Factors: []loop.Factor{factor}}, columns: []column{{name: "factor", base: "factor"}}}
-	fmt.Fprintln(h, edition, viewTable.create(), campaignModelsView.name, campaignModels("main.learned_from", "main.evaluated_on"), l.examined(), l.judged(), l.lineage(), l.lineageOf(), withFactor.observed(), withFactor.drift(), l.things(), withFactor.gaps())
+	fmt.Fprintln(h, edition, viewTable.create(), campaignModelsView.name, campaignModels("main.learned_from", "main.evaluated_on"), l.examined(), l.judged(), l.lineage(), l.lineageOf(), l.sampleAssets(), createAssetsView, withFactor.observed(), withFactor.drift(), l.things(), withFactor.gaps())
 	for i := range sharedTables {
 		fmt.Fprintln(h, sharedTables[i].create())
 	}

@@ -111,7 +111,7 @@ func (s *store) create(ctx context.Context, cluster string) error {
 		for i := range sharedTables {
 			statements = append(statements, sharedTables[i].create())
 		}
-		statements = append(statements, "CREATE VIEW "+campaignModelsView.name+" AS "+campaignModels("main.learned_from", "main.evaluated_on"))
+		statements = append(statements, "CREATE VIEW "+campaignModelsView.name+" AS "+campaignModels("main.learned_from", "main.evaluated_on"), createAssetsView)
 		for _, statement := range statements {
 			if _, err := conn.ExecContext(ctx, statement); err != nil {
 				return err
@@ -225,6 +225,32 @@ func checkDir(dir string) error {
 	if dir == "" || strings.ContainsAny(dir, "?#%\x00") {
 		return &loop.Error{Field: "dir", Problem: fmt.Sprintf("%q cannot hold a view", dir),
 			Remedy: "name a directory without '?', '#' and '%'"}
+	}
+	return nil
+}
+
+// rowGroup is DuckDB's row group size. A transaction with at least that many rows writes its own row groups. Smaller
+// ones go to the WAL first, and into a row group at the next checkpoint.
+const rowGroup = 122_880
+
+// maxVacuumTasks limits the merges of adjacent row groups per checkpoint. Small transactions leave small groups, which
+// are slow to read; each checkpoint adds one, so one merge is enough. Rewriting two full groups takes about a third of
+// a second, during which readers of the latest rows may have to wait.
+const maxVacuumTasks = 1
+
+// setVacuum lets checkpoints merge partly filled row groups, except during bulk loads. Each bulk transaction leaves
+// full groups and a remainder. To merge the remainders DuckDB would write nearly all rows twice, which takes two fifths
+// of the time to apply batches of 160,000 rows.
+func (s *store) setVacuum(ctx context.Context, changes []loop.Change) error {
+	if bulk := rowsIn(changes) >= rowGroup; bulk != s.bulk {
+		most := maxVacuumTasks
+		if bulk {
+			most = 0
+		}
+		if _, err := s.db.ExecContext(ctx, fmt.Sprintf("SET GLOBAL max_vacuum_tasks = %d", most)); err != nil {
+			return err
+		}
+		s.bulk = bulk
 	}
 	return nil
 }

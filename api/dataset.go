@@ -207,6 +207,8 @@ type Made struct {
 	Models      []string `json:"models,omitempty" doc:"The model versions trained on one of those datasets, as reported by their training jobs"`
 	NamedAfter  []string `json:"named_after,omitempty" doc:"Model versions with no recorded training data whose name refers to one of those datasets, as detector@loop.3 does to loop@3"`
 
+	Assets []string `json:"assets,omitempty" example:"item=bottles/green" doc:"The asset that each factor drew"`
+
 	Review     *Review `json:"review,omitempty" doc:"A reviewer's verdict on it"`
 	RejectedBy string  `json:"rejected_by,omitempty" doc:"For a reviewed attempt that was never committed: the gate that rejected it"`
 

@@ -22,6 +22,7 @@ type RowsHeader struct {
 	// Older servers do not send Levels.
 	Levels     map[string][]string `json:"levels,omitempty" doc:"The levels of each factor and derived label, in the space's order. The levels of a numeric factor are its bins"`
 	Provenance bool                `json:"provenance,omitempty" doc:"Whether rows of generated samples include generator, settings and gates"`
+	Assets     bool                `json:"assets,omitempty" doc:"Whether samples may contain assets"`
 }
 
 // RowFactor is one factor of the rows' space.
@@ -33,11 +34,12 @@ type RowFactor struct {
 // Row is one sample of a dataset version: its manifest line and its scenario.
 type Row struct {
 	ManifestRow
-	Key     string `json:"key" example:"r3-t2-i17-a0" doc:"The sample's WebDataset key"`
-	Seed    uint64 `json:"seed"`
-	Example string `json:"example,omitempty" doc:"The example name of an imported sample"`
-	From    string `json:"from,omitempty" example:"loop@12/r3-t2-i17-a0" doc:"In a mixed version: the source version and the sample's name in it"`
-	Erased  bool   `json:"erased,omitempty" doc:"Whether the sample was erased: it has no bytes and no scenario"`
+	Key     string            `json:"key" example:"r3-t2-i17-a0" doc:"The sample's WebDataset key"`
+	Seed    uint64            `json:"seed"`
+	Example string            `json:"example,omitempty" doc:"The example name of an imported sample"`
+	From    string            `json:"from,omitempty" example:"loop@12/r3-t2-i17-a0" doc:"In a mixed version: the source version and the sample's name in it"`
+	Erased  bool              `json:"erased,omitempty" doc:"Whether the sample was erased: it has no bytes and no scenario"`
+	Assets  map[string]string `json:"assets,omitempty" doc:"The name of the asset that each factor drew"`
 	MadeBy
 	Described
 }

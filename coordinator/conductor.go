@@ -136,6 +136,9 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 	case leader.Deduplicate:
 		return step.Action, c.deduplicate(ctx, step.Pass)
 	case leader.Publish:
+		if found, err := c.revokeLate(ctx, &step.Campaign); found || err != nil {
+			return step.Action, err
+		}
 		return step.Action, c.publish(ctx, &step.Campaign, step.Domain, step.Revises)
 	case leader.Open:
 		if moved, err := c.t.follow(ctx, &step.Campaign); moved || err != nil {

@@ -95,6 +95,8 @@ type Options struct {
 	Packs   Packs
 	// Outcomes may be nil: then rows count as they were posted.
 	Outcomes Outcomes
+	// Assets is needed only for spaces that draw assets.
+	Assets AssetSamples
 	// Judges may be nil: then a campaign is judged by all versions of its model lines.
 	Judges Judges
 	Logger *slog.Logger

@@ -42,6 +42,8 @@ type AgentOptions struct {
 	// It is created if missing, and belongs to one agent at a time.
 	Dir        string
 	Generators []Generator
+	// AssetCache bounds the assets that are kept in Dir, in bytes. Default DefaultAssetCache, or less on a small disk.
+	AssetCache int64
 	// Stage uploads a unit's bundle. Default: directly into the lake if that is possible, and otherwise with a PUT to
 	// the leader's /v1/staging/WORKER/UNIT/samples.tar.
 	Stage Stage
@@ -90,6 +92,7 @@ type Agent struct {
 	// process distinguishes this run of the agent from the next.
 	process string
 	spool   *spool
+	assets  assetSupply
 	tasks   chan task
 	// uploads is a semaphore that limits concurrent bundle uploads.
 	uploads chan struct{}
@@ -140,6 +143,7 @@ var errDone = errors.New("the worker has stopped")
 // NewAgent checks the options; it starts nothing and touches no file.
 func NewAgent(o AgentOptions) (*Agent, error) {
 	o.Slots = cmp.Or(o.Slots, 1)
+	o.AssetCache = cmp.Or(o.AssetCache, DefaultAssetCache)
 	o.Type = cmp.Or(o.Type, "cpu")
 	o.UnitTimeout = cmp.Or(o.UnitTimeout, 10*time.Minute)
 	o.Grace = cmp.Or(o.Grace, 10*time.Second)
@@ -187,6 +191,9 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		cooldowns:   make(map[string]*cooldown),
 		news:        make(chan struct{}),
 	}
+	patient := *client
+	patient.Patience = time.Minute
+	a.assets.client = &patient
 	for _, g := range o.Generators {
 		if name := g.Describe().Name; a.generators[name] != nil {
 			return nil, &loop.Error{Field: "generators", Problem: fmt.Sprintf("generator %q is there twice", name)}
@@ -203,7 +210,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 
 // hello builds the agent's hello frame. The caller holds the lock, or has exclusive access to the agent.
 func (a *Agent) hello(instance string) *wire.Hello {
-	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, SettingsFor: true, Tilts: true}
+	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, SettingsFor: true, Tilts: true, Assets: true}
 	if a.o.Pool != (loop.Pool{}) {
 		of := wire.Pool(a.o.Pool)
 		h.Pool = &of

@@ -47,7 +47,8 @@ type Work struct {
 	// Settings are the campaign's values for the settings that the generator declares.
 	Settings loop.Settings
 	// Samples are the unit's samples in the order of their indices. If their settings differ, Make is called once for
-	// each group of samples with equal settings.
+	// each group of samples with equal settings, and likewise if their assets do not fit on the disk together. Samples
+	// with a withdrawn asset are left out.
 	Samples []Sample
 
 	begun func(loading time.Duration)
@@ -120,4 +121,6 @@ type Sample struct {
 	Scenario loop.Scenario
 	// Seed is the sample's own (C5): everything random in it derives from this.
 	Seed uint64
+	// Assets holds the asset that each factor has drawn, by the factor's name. The files stay until Make returns.
+	Assets map[string]loop.LocalAsset
 }

@@ -238,8 +238,12 @@ func (a *Agent) guarded(ctx context.Context, t task, d *draft, spent *unitTimer)
 		record.made()
 		return d.emit(index, members)
 	}
-	if rules := t.expander.definition.SettingsFor; len(rules) > 0 {
-		return makeParts(ctx, t.generator, bySettings(&w, rules), spent, emit)
+	rules := t.expander.definition.SettingsFor
+	if w.Space.Assets != nil {
+		return a.makeWithAssets(ctx, t, bySettings(&w, rules), d, spent, emit)
+	}
+	if len(rules) > 0 {
+		return makeParts(ctx, t.generator, bySettings(&w, rules), nil, spent, emit)
 	}
 	return t.generator.Make(ctx, w, emit)
 }

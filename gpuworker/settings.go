@@ -30,8 +30,9 @@ func bySettings(w *Work, rules loop.SettingsRules) (parts []Work) {
 }
 
 // makeParts has the generator make the parts of a unit in turn, so that it never sees mixed settings. The unit is
-// charged the sum of their working times, without the waits between them.
-func makeParts(ctx context.Context, g Generator, parts []Work, spent *unitTimer, emit func(index uint64, members []loop.Member) error) error {
+// charged the sum of their working times, without the waits between them. acquire, unless nil, provides the assets of
+// each part.
+func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i int) (release func(), err error), spent *unitTimer, emit func(index uint64, members []loop.Member) error) error {
 	var worked time.Duration
 	for i, part := range parts {
 		var began atomic.Pointer[time.Time]
@@ -43,7 +44,20 @@ func makeParts(ctx context.Context, g Generator, parts []Work, spent *unitTimer,
 			part.taken = nil
 			spent.suspend() // it may wait behind the next unit
 		}
-		if err := g.Make(ctx, part, emit); err != nil {
+		err := func() error {
+			if acquire != nil {
+				release, err := acquire(i)
+				if err != nil {
+					return err
+				}
+				defer release()
+				if _, ahead := g.(Ahead); !ahead { // a generator that pipelines units has not waited
+					part.Begin(time.Since(*began.Load()))
+				}
+			}
+			return g.Make(ctx, part, emit)
+		}()
+		if err != nil {
 			return err
 		}
 		took := time.Duration(told.Load())

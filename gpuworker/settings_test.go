@@ -43,7 +43,7 @@ func TestUnitWithMixedSettingsIsMadeInParts(t *testing.T) {
 		g, spent := &renderer{}, &unitTimer{began: time.Now()}
 		spent.limit(30*time.Second, func() { t.Error("the time in the queue counts towards the timeout") })
 		spent.suspend()
-		if err := makeParts(t.Context(), g, bySettings(&w, rules), spent, nil); err != nil {
+		if err := makeParts(t.Context(), g, bySettings(&w, rules), nil, spent, nil); err != nil {
 			t.Fatal(err)
 		}
 		if want := []string{"fidelity=draft, size=96 0 2 4", "fidelity=final, size=96 1 3"}; !slices.Equal(g.calls, want) {

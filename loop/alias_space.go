@@ -251,3 +251,24 @@ func SharedColumn(name string) bool { return space.SharedColumn(name) }
 
 // PartColumn calls [space.PartColumn].
 func PartColumn(factor string) string { return space.PartColumn(factor) }
+
+// AssetQuery is an alias of [space.AssetQuery].
+type AssetQuery = space.AssetQuery
+
+// AssetMatch is an alias of [space.AssetMatch].
+type AssetMatch = space.AssetMatch
+
+// AssetList is an alias of [space.AssetList].
+type AssetList = space.AssetList
+
+// AssetSlot is an alias of [space.AssetSlot].
+type AssetSlot = space.AssetSlot
+
+// The levels and limits of asset factors in package space.
+const (
+	AnyAsset    = space.AnyAsset
+	OtherAssets = space.OtherAssets
+	MaxMatches  = space.MaxMatches
+	MaxCells    = space.MaxCells
+	MaxListed   = space.MaxListed
+)

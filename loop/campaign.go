@@ -44,6 +44,9 @@ type Campaign struct {
 	// stratum that the calibrated gates may reject together; 0 means DefaultFalseRejections (C30).
 	GateSetups      GateSetups `json:"gate_setups,omitempty"`
 	FalseRejections float64    `json:"false_rejections,omitempty"`
+	// ForbidLicenses lists SPDX identifiers, in which * matches any text. No asset of the campaign's samples may
+	// need one of them.
+	ForbidLicenses []string `json:"forbid_licenses,omitempty"`
 	// UnitSize is the number of samples per unit, 1..MaxUnit.
 	UnitSize int `json:"unit_size"`
 	// MaxAttempts is the number of gate rejections after which an index is abandoned (C4).

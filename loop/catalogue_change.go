@@ -15,7 +15,7 @@ const (
 )
 
 // Change is one entry of the replicated catalogue. A view applies all of them in order,
-// each exactly once. Exactly one of Space, Round, Part, Void and Replace is set.
+// each exactly once. Exactly one of Space, Round, Part, Void, Replace, Assets and Deleted is set.
 type Change struct {
 	// Sequence numbers the changes from 1, with gaps only where a Replace or Deleted removed changes. A part is
 	// identified by the sequence of the change that added it, never by its digest (C20).
@@ -36,6 +36,8 @@ type Change struct {
 	Void  *Void        `json:"void,omitempty"`
 	// Replace substitutes one compacted part for several parts.
 	Replace *Replace `json:"replace,omitempty"`
+	// Assets imports or withdraws assets.
+	Assets *AssetChange `json:"assets,omitempty"`
 	// Deleted follows the removal of earlier changes by a deletion.
 	Deleted *Deleted `json:"deleted,omitempty"`
 	// Purged is the sequence of the catalogue's last purge, or 0, as of the time when the change is read. A view that

@@ -35,6 +35,8 @@ type Worker struct {
 	Settings map[string]Choices `json:"settings,omitempty"`
 	// Tilts is set if the worker's build can draw tilted rounds (see Round.Tilted).
 	Tilts bool `json:"tilts,omitempty"`
+	// Assets is set if the worker's build fetches assets.
+	Assets bool `json:"assets,omitempty"`
 	// SettingsFor is set if the worker's build applies [SettingsRules].
 	SettingsFor bool `json:"settings_for,omitempty"`
 	// Paces is the worker's recently measured throughput.

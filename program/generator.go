@@ -49,6 +49,14 @@ type Sample struct {
 	Scenario loop.Scenario
 	// Seed is the source of all randomness in the sample.
 	Seed uint64
+	// Assets holds the asset that each factor has drawn.
+	Assets map[string]loop.LocalAsset
+}
+
+// AssetSource supplies assets to a generator that runs without a worker.
+type AssetSource interface {
+	// Assets returns the assets of a scenario, by factor.
+	Assets(ctx context.Context, scenario loop.Scenario) (map[string]loop.LocalAsset, error)
 }
 
 // OpenGenerator starts the program's first process and waits for its description. The caller must close the
@@ -102,6 +110,15 @@ func (g *Generator) DownUntil() time.Time {
 // It may be called concurrently, and blocks while all processes are busy. An error from emit is final; a
 // *ProtocolViolation describes the program's protocol violation.
 func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
+	if source := g.pool.o.Assets; source != nil {
+		u.Samples = slices.Clone(u.Samples)
+		for i := range u.Samples {
+			var err error
+			if u.Samples[i].Assets, err = source.Assets(ctx, u.Samples[i].Scenario); err != nil {
+				return fmt.Errorf("generator %s: %w", g.pool.o.Name, err)
+			}
+		}
+	}
 	err := g.pool.use(ctx, request{id: u.ID, samples: len(u.Samples), taken: u.Taken, used: u.Used, waits: u.Waits,
 		encode: func(dir string) ([]byte, error) { return encode(dir, &u) },
 		receive: func(ctx context.Context, from *exchange, dir string) error {
@@ -122,7 +139,7 @@ func encode(dir string, u *Unit) ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("sample %d: %w", s.Index, err)
 		}
-		message.Samples = append(message.Samples, wanted{s.Index, seedText(s.Seed), c})
+		message.Samples = append(message.Samples, wanted{s.Index, seedText(s.Seed), c, s.Assets})
 	}
 	return line(message)
 }

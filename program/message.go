@@ -49,6 +49,7 @@ type (
 		Index uint64 `json:"index"`
 		Seed  string `json:"seed"`
 		conditions
+		Assets map[string]loop.LocalAsset `json:"assets,omitempty"`
 	}
 
 	judge struct {

@@ -27,6 +27,8 @@ type Options struct {
 	// Processes is the maximum size of the process pool. A process is started when there is work and none is idle,
 	// and is then kept. Default 1.
 	Processes int
+	// Assets, if set, supplies the assets of a generator's samples, for trials without a worker.
+	Assets AssetSource
 	// Places can assign each process its own GPU.
 	Places Places
 	// Room, if set, is memory shared with other programs, so processes may be evicted.

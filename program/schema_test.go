@@ -123,7 +123,7 @@ func TestHoneKeepsToTheSchemas(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	message.Samples = []wanted{{u.Samples[0].Index, seedText(u.Samples[0].Seed), given}}
+	message.Samples = []wanted{{u.Samples[0].Index, seedText(u.Samples[0].Seed), given, map[string]loop.LocalAsset{"item": {Name: "bolt", Path: "/assets/bolt.glb", Attributes: map[string]string{}}}}}
 	l, err := line(message)
 	if err != nil {
 		t.Fatal(err)

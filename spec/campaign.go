@@ -29,7 +29,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	c := loop.Campaign{Rounds: 1, UnitSize: loop.DefaultUnitSize, MaxAttempts: loop.DefaultMaxAttempts,
 		Advance: loop.AdvanceSealed, Decide: loop.DecideAuto}
 	root, ok := d.object(d.root, "", "name", "owner", "space", "policy", "generator", "settings", "settings_for", "hold", "seed", "samples", "rounds", "first_samples",
-		"make", "evaluation", "learn_from", "gates", "false_rejections", "unit_size", "max_attempts", "quota_by", "price", "money", "until", "advance", "decide", "canaries", "priority", "deadline", "follow_target")
+		"make", "evaluation", "learn_from", "gates", "false_rejections", "forbid_licenses", "unit_size", "max_attempts", "quota_by", "price", "money", "until", "advance", "decide", "canaries", "priority", "deadline", "follow_target")
 	if !ok {
 		return loop.Campaign{}, d.err()
 	}
@@ -71,6 +71,12 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 		root.positive("money", "an amount above 0; leave it out for no bound", &c.Money)
 		if c.ByMoney = root.get("samples") == nil && root.get("make") == nil; c.ByMoney {
 			c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, loop.MaxQuota))
+		}
+	}
+	for i, n := range root.some("forbid_licenses", 256) {
+		var id string
+		if d.readText(n, at("forbid_licenses", i), &id) {
+			c.ForbidLicenses = append(c.ForbidLicenses, id)
 		}
 	}
 	root.small("unit_size", &c.UnitSize)

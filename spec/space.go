@@ -79,7 +79,7 @@ func (d *document) readWeightedSlice(s *loop.Space, n *node, field, key string, 
 // readFactor reads a factor. s holds the preceding factors, which its condition may refer to.
 func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor {
 	f := loop.Factor{Kind: loop.Categorical}
-	o, ok := d.object(n, field, "name", "kind", "levels", "edges", "target", "when", "given", "scale", "pin", "sticky", "was", "retired")
+	o, ok := d.object(n, field, "name", "kind", "levels", "edges", "target", "when", "given", "scale", "pin", "sticky", "was", "retired", "assets")
 	if !ok {
 		return f
 	}
@@ -109,8 +109,13 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 			d.reject(target, o.path("target"), "give each level its share", "a list of shares goes with edges")
 		}
 		f.Levels = d.readLevels(o, levels)
+	case o.get("assets") != nil:
+		f.Levels = []loop.Level{{Name: loop.AnyAsset, Target: 1}}
 	default:
 		d.reject(n, o.path("levels"), "name levels, or give edges", "the factor has no levels")
+	}
+	if assets := o.get("assets"); assets != nil {
+		f.Assets = d.readAssets(s, assets, o.path("assets"))
 	}
 	if pin := o.get("pin"); pin != nil {
 		if l := d.levelOf(&f, pin, o.path("pin")); l >= 0 {

@@ -51,7 +51,7 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	edited := applyChanges(doc, changes)
 	if ok {
 		got, err := ParseSpace(edited)
-		want := *next
+		want := *next.Unfrozen()
 		got.Version, want.Version = 0, 0
 		ok = err == nil && reflect.DeepEqual(got, want)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/httpapi/apidocs"
+	"hone/coordinator/httpapi/assets"
 	"hone/coordinator/httpapi/attention"
 	"hone/coordinator/httpapi/browse"
 	"hone/coordinator/httpapi/budgets"
@@ -75,6 +76,7 @@ func requireRole(document *huma.OpenAPI, o *huma.Operation) {
 // tags are the resources of the API, in the order in which a new user needs them.
 var tags = []*huma.Tag{
 	{Name: "Spaces", Description: "The factors that vary between samples, and their distribution in deployment."},
+	{Name: "Assets", Description: "The models, images and documents that generators build samples from, with their licences."},
 	{Name: "Policies", Description: "Versioned settings that turn evidence into a sampling mixture."},
 	{Name: "Campaigns", Description: "Requests for samples: what to generate, how many, and which models to learn from."},
 	{Name: "Rounds", Description: "The decisions of a campaign, each with its reasons."},
@@ -145,6 +147,7 @@ type Options = route.Options
 func Register(to huma.API, o Options) {
 	s := route.NewServer(o)
 	spaces.Register(to, s)
+	assets.Register(to, s)
 	campaigns.Register(to, s)
 	models.Register(to, s)
 	datasets.Register(to, s)

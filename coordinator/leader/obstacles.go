@@ -47,8 +47,11 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	if l.breakerOpen(name) {
 		o.Unjudged = f.problem
 	}
-	if o.Unfit == "" && o.Maker && l.outdated(campaign) {
+	if o.Unfit == "" && o.Maker && l.outdated(campaign, func(w *loop.Worker) bool { return w.Tilts }, func(p *place) bool { return p.tilted }) {
 		o.Unfit = "its round is tilted by sample scores, and all workers that have its generator run a release that cannot draw tilts (upgrade them)"
+	}
+	if o.Unfit == "" && o.Maker && l.outdated(campaign, func(w *loop.Worker) bool { return w.Assets }, func(p *place) bool { return p.assets }) {
+		o.Unfit = "its samples contain assets, and all workers that have its generator run a release that cannot fetch them (upgrade them)"
 	}
 	if others := l.otherVersions(campaign); o.Unfit == "" && len(others) > 0 {
 		o.Unfit = fmt.Sprintf("it pins generator %s, and the connected workers have version %s", campaign.PinnedGenerator(), strings.Join(others, ", "))
@@ -74,16 +77,15 @@ func (l *Leader) otherVersions(campaign *loop.Campaign) (versions []string) {
 	return versions
 }
 
-// outdated reports whether a campaign has a tilted round open that no worker of its generator
-// can draw.
-func (l *Leader) outdated(campaign *loop.Campaign) bool {
+// outdated reports whether a campaign has a round open that needs a feature which no worker of its generator has.
+func (l *Leader) outdated(campaign *loop.Campaign, has func(*loop.Worker) bool, needs func(*place) bool) bool {
 	for _, s := range l.sessions {
-		if s.worker.Tilts && slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == campaign.Generator }) {
+		if has(&s.worker) && slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == campaign.Generator }) {
 			return false
 		}
 	}
 	for at, p := range l.places {
-		if p.tilted && at.Campaign == campaign.Name {
+		if needs(p) && at.Campaign == campaign.Name {
 			return true
 		}
 	}

@@ -58,6 +58,8 @@ type Run struct {
 	Own   loop.Settings
 	// Tilted means that the round has a tilt: only workers that support tilts are leased the run.
 	Tilted bool
+	// Assets means that the samples contain assets: only workers that fetch them are leased the run.
+	Assets bool
 	// UnitSize is the campaign's, 1..loop.MaxUnit.
 	UnitSize int
 	// Avoid names the worker whose attempt was rejected, if any.
@@ -152,7 +154,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 	}
 	end := r.First + r.Count
 	for _, old := range s.places[r.Place] {
-		old.by, old.making, old.tilted, old.size = by, with, r.Tilted, uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
+		old.by, old.making, old.tilted, old.assets, old.size = by, with, r.Tilted, r.Assets, uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
 		old.version = r.Version
 		if old.attempt < r.Attempt {
 			old.clear(r.First, end)

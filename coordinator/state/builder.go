@@ -301,6 +301,8 @@ func (b *builder) addChange(r *changeRecord) error {
 			Part: loop.Part{Kind: loop.PartKind(r.Part.Kind), Space: r.Part.Space, Object: loop.Object(r.Part.Object)}}
 	case r.Part != nil:
 		c.Part = &loop.Part{Kind: loop.PartKind(r.Part.Kind), Space: r.Part.Space, Object: loop.Object(r.Part.Object), Void: r.Part.Void}
+	case r.Assets != nil:
+		c.Assets = r.Assets
 	case r.Void != nil:
 		if _, ok := b.s.Part(r.Void.Reference); !ok {
 			return fmt.Errorf("change %d voids rows of an unknown part", c.Sequence)

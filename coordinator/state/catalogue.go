@@ -27,6 +27,10 @@ func (s *State) keep(c *loop.Change) {
 // derive updates the referenced keys and void rows for a change.
 func (s *State) derive(c *loop.Change) {
 	switch {
+	case c.Assets != nil:
+		s.deriveAssets(c.Assets)
+	case c.Space != nil && c.Space.Assets != nil:
+		s.reference(c.Space.Assets.Key)
 	case c.Part != nil:
 		s.reference(c.Part.Object.Key)
 		if len(c.Part.Void) > 0 {

@@ -53,6 +53,7 @@ type Command struct {
 	Purge             *Purge             `cbor:"61,keyasint,omitempty"`
 	Deduplicate       *Deduplicate       `cbor:"40,keyasint,omitempty"`
 	RecordReviews     *RecordReviews     `cbor:"45,keyasint,omitempty"`
+	ChangeAssets      *loop.AssetChange  `cbor:"70,keyasint,omitempty"`
 }
 
 // PutSpace stores the next version of a space. If the content equals the latest version's, ignoring version number and

@@ -39,6 +39,9 @@ func (s *State) putSpace(c *PutSpace) Event {
 			}
 		}
 	}
+	if r := s.admitAssets(&space); r != nil {
+		return *r
+	}
 	space.Version = len(versions) + 1
 	if c.Next != 0 && c.Next != space.Version {
 		return *refused(Stale, "version", "the next version of space %q is %d, not %d", space.Name, space.Version, c.Next)

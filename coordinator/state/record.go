@@ -233,6 +233,8 @@ type changeRecord struct {
 	Last  uint64 `cbor:"10,keyasint,omitempty"`
 	// Deleted is stored as it is.
 	Deleted *loop.Deleted `cbor:"60,keyasint,omitempty"`
+	// Assets is set for an import or a withdrawal of assets.
+	Assets *loop.AssetChange `cbor:"70,keyasint,omitempty"`
 }
 
 type partRecord struct {

@@ -37,6 +37,7 @@ func (s *State) Snapshot() *Frozen {
 	f.state.nodes = maps.Clone(s.nodes)
 	f.state.workers = maps.Clone(s.workers)
 	f.state.referenced, f.state.void = nil, nil
+	f.state.assets = assetIndex{}
 	f.state.keys.current.at, f.state.keys.previous.at = nil, nil
 	s.generation++
 	return f
@@ -232,7 +233,7 @@ func (e *emitter) model(name string, l *modelLine) {
 func (e *emitter) changes(changes []loop.Change) {
 	records := make([]changeRecord, len(changes))
 	for i, c := range changes {
-		r := changeRecord{At: c.At, Deleted: c.Deleted}
+		r := changeRecord{At: c.At, Deleted: c.Deleted, Assets: c.Assets}
 		if c.Sequence != e.sequence+1 {
 			r.Sequence = c.Sequence
 		}

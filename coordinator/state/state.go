@@ -58,6 +58,8 @@ type State struct {
 	referenced map[string]referenced
 	// void holds the rows that do not count, by part reference (C11, C13).
 	void map[uint64]*roaring.Bitmap
+	// assets indexes the changes that import and withdraw assets (C37).
+	assets assetIndex
 }
 
 // RememberedKeys is the size of a generation of idempotency keys: a key is kept until at least that many newer keys
@@ -105,6 +107,8 @@ func (s *State) apply(c *Command) Event {
 		return s.putPolicy(c.PutPolicy)
 	case c.CreateCampaign != nil:
 		return s.createCampaign(c.CreateCampaign)
+	case c.ChangeAssets != nil:
+		return s.changeAssets(c.ChangeAssets)
 	case c.RegisterClasses != nil:
 		return s.registerClasses(c.RegisterClasses)
 	case c.RegisterGenerator != nil:

@@ -47,6 +47,8 @@ const (
 	Budgeting = 5
 	// SharingNames adds factors and derived labels with the name of a built-in column.
 	SharingNames = 5
+	// AssetCatalogue adds assets, factors that draw them, and the licences that a campaign forbids.
+	AssetCatalogue = 5
 	// GatePool adds gate machines: their holds, and their names in rows.
 	GatePool = 5
 	// Deltas adds dataset versions that are stored as their difference from an earlier one.
@@ -113,6 +115,8 @@ func (c *Command) Needs() int {
 		return Varying
 	case c.SetBudget != nil, c.PutWebhook != nil, c.Announce != nil:
 		return Budgeting
+	case c.ChangeAssets != nil, c.PutSpace != nil && (c.PutSpace.Space.Assets != nil || c.PutSpace.Space.DrawsAssets()), c.CreateCampaign != nil && len(c.CreateCampaign.Campaign.ForbidLicenses) > 0:
+		return AssetCatalogue
 	case c.HoldWorker != nil && c.HoldWorker.Gate != "":
 		return GatePool
 	case c.VoidOutcomes != nil, c.FinishRank != nil, c.SealModel != nil && len(c.SealModel.Partial) > 0:

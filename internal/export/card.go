@@ -63,6 +63,7 @@ func (e *Export) writeCard(d *Description) error {
 		fmt.Fprintf(&card, "| %s |\n", cell(setup.String()))
 	}
 	card.WriteString("\n`importance_weight` is how much a sample counts for deployment: use it to estimate deployment. As a weight of the training loss it undoes what the campaign boosted.\n")
+	card.WriteString(e.licences())
 	if d.Audit != nil {
 		fmt.Fprintf(&card, "\nMembership-inference audit: %s. It measures specific attacks on the images, and is no privacy guarantee.\n", cell(d.Audit.Describe(uint64(d.Samples))))
 	}

@@ -104,10 +104,12 @@ type Export struct {
 	absent map[string]bool
 	// notText lists, sorted, the members that a table stores as binary although their names declare text.
 	notText []string
+	// assets are those in the samples.
+	assets []api.UsedAsset
 }
 
 // Open creates and locks the directory and reads the state of any earlier attempt. It asks the server only about
-// ShardBy. If the directory contains anything else, or another export has locked it, Open returns loop.ErrConflict and leaves it
+// ShardBy and the licences of assets. If the directory contains anything else, or another export has locked it, Open returns loop.ErrConflict and leaves it
 // unchanged.
 func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*Export, error) {
 	if err := o.Validate(); err != nil {
@@ -117,6 +119,10 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 		if err := checkShardBy(ctx, client, &d, o.ShardBy); err != nil {
 			return nil, err
 		}
+	}
+	assets, err := usedAssets(ctx, client, &d)
+	if err != nil {
+		return nil, err
 	}
 	if o.ShardSamples == 0 {
 		o.ShardSamples = shardSamples(d.Samples)
@@ -134,7 +140,7 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 	if err != nil {
 		return nil, fmt.Errorf("export %s@%d: %w", d.Name, d.Version, err)
 	}
-	return &Export{client: client, dataset: d, o: o, target: target, erased: erased}, nil
+	return &Export{client: client, dataset: d, o: o, target: target, erased: erased, assets: assets}, nil
 }
 
 // samples returns the number of samples to export.
@@ -197,6 +203,9 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 			return nil, err
 		}
 	}
+	if err := e.writeAttribution(); err != nil {
+		return nil, err
+	}
 	if e.target.done {
 		return out, nil
 	}
@@ -206,7 +215,7 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 	if err := e.target.finish(out); err != nil {
 		return nil, err
 	}
-	return out, e.target.publish(ctx, e.cardPath())
+	return out, e.target.publish(ctx, e.cardPath(), len(e.assets) > 0)
 }
 
 // fetchManifest copies the manifest unchanged into the metadata directory and verifies it against the version's digest.

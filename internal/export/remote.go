@@ -109,11 +109,15 @@ func (t *target) digest(ctx context.Context, s Shard) (loop.Digest, error) {
 }
 
 // publish uploads the metadata files, the description last, and then removes the remote journal.
-func (t *target) publish(ctx context.Context, card string) error {
+func (t *target) publish(ctx context.Context, card string, credits bool) error {
 	if t.remote == nil {
 		return nil
 	}
-	for _, path := range []string{t.aboutPath(manifestFile), t.aboutPath(croissantFile), card, t.aboutPath(descriptionFile)} {
+	paths := []string{t.aboutPath(manifestFile), t.aboutPath(croissantFile), card}
+	if credits {
+		paths = append(paths, t.aboutPath(attributionFile), t.aboutPath(assetsFile))
+	}
+	for _, path := range append(paths, t.aboutPath(descriptionFile)) {
 		if err := t.upload(ctx, path); err != nil {
 			return err
 		}

@@ -6,9 +6,9 @@
 //
 // A [Lake] is a directory, which several processes may share:
 //
-//	packs/E/hh/DIGEST.tar            samples, in the layout of loop.AppendSample
+//	packs/E/hh/DIGEST.tar            samples, in the layout of loop.AppendSample; or assets
 //	parts/E/hh/DIGEST.parquet        rows of samples, verdicts or outcomes
-//	manifests/E/hh/DIGEST.ndjson     the rows of a dataset version
+//	manifests/E/hh/DIGEST.ndjson     the rows of a dataset version; or a list of assets
 //	manifests/E/hh/DIGEST.addresses  where the samples of a manifest lie
 //	manifests/E/hh/DIGEST.delta      either of the two (.addresses.delta), as its difference from an earlier version's
 //	evidence/E/hh/DIGEST.bin         the input of a round's decision

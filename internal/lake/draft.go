@@ -110,6 +110,11 @@ func (l *Lake) PutPack(ctx context.Context, epoch uint64, samples int64, write f
 	return l.Put(ctx, Pack, epoch, samples, write)
 }
 
+// PutList puts a list of assets, as lines of JSON.
+func (l *Lake) PutList(ctx context.Context, epoch uint64, lines int64, write func(io.Writer) error) (loop.Object, error) {
+	return l.Put(ctx, Manifest, epoch, lines, write)
+}
+
 // PutEvidence stores the encoded evidence from which a round is decided. The round records the object's digest (I4).
 func (l *Lake) PutEvidence(ctx context.Context, epoch uint64, lines int64, encoded []byte) (loop.Object, error) {
 	return l.Put(ctx, Evidence, epoch, lines, func(w io.Writer) error {

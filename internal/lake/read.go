@@ -48,6 +48,9 @@ func (l *Lake) ReadSamples(ctx context.Context, key string, space *loop.Space) (
 		if has(fingerprintColumn) {
 			r.Fingerprint = append(r.Fingerprint, v.take().(*array.Binary).Value(v.row)...) // nil for NULL
 		}
+		if has(assetsColumn) {
+			v.take() // the sample's name determines them
+		}
 		r.Scenario, r.Judge = v.scenario(space, levels), v.judge()
 		rows = append(rows, r)
 	})

@@ -38,6 +38,9 @@ func sampleFields(space *loop.Space, imported, extended, fingerprinted bool) ([]
 	if fingerprinted {
 		fields = append(fields, field{name: fingerprintColumn, kind: arrow.BinaryTypes.Binary, nullable: true, noStats: true})
 	}
+	if !imported && space.Assets != nil {
+		fields = append(fields, orNull(digest(assetsColumn)))
+	}
 	return withFactors(fields, space)
 }
 
@@ -115,7 +118,7 @@ func (c *columns) posted(list []loop.OutcomeColumn, p *loop.Post, o *loop.Outcom
 // WriteSamples stores a part of committed samples, in the order given. Columns: digest (text), campaign, round,
 // component, domain, index, attempt, seed (unsigned), importance_weight, worker, generator, millis, pack, offset,
 // length, scores (a JSON object, or null), example and origin for imported samples, _gates or _content and _fingerprint
-// if any row has them, then the factors. Either all samples of a part are imported or none is.
+// if any row has them, _assets if the space has any, then the factors. Either all samples of a part are imported or none is.
 func (l *Lake) WriteSamples(ctx context.Context, epoch uint64, space *loop.Space, rows []loop.SampleRow) (loop.Object, error) {
 	imported := len(rows) > 0 && rows[0].Example != ""
 	extended := slices.ContainsFunc(rows, func(r loop.SampleRow) bool { return r.Gates != "" || !r.Content.IsZero() })
@@ -168,6 +171,9 @@ func (l *Lake) WriteSamples(ctx context.Context, epoch uint64, space *loop.Space
 		if fingerprinted {
 			c.bytesOrNull(r.Fingerprint)
 		}
+		if !imported && space.Assets != nil {
+			c.assets(space.AssetSlots(r.Scenario, r.Name.Attempt))
+		}
 		return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) {
 			if f < len(r.Values) {
 				return r.Values[f], true
@@ -179,6 +185,21 @@ func (l *Lake) WriteSamples(ctx context.Context, epoch uint64, space *loop.Space
 		return loop.Object{}, fmt.Errorf("lake: write samples: %w", err)
 	}
 	return object, nil
+}
+
+// assetsColumn holds a sample's slots in its space's list of assets, joined by commas (C37).
+const assetsColumn = "_assets"
+
+func (c *columns) assets(slots []loop.AssetSlot) {
+	if len(slots) == 0 {
+		c.null()
+		return
+	}
+	var b []byte
+	for _, s := range slots {
+		b = strconv.AppendInt(append(b, ','), int64(s.Slot), 10)
+	}
+	c.text(string(b[1:]))
 }
 
 // judgeColumn names the gate machine of each sample or verdict. It is the last column, and only in parts that need it.

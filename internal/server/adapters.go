@@ -85,6 +85,12 @@ func (v currentView) Locate(ctx context.Context, digests []loop.Digest) (map[loo
 	return v.View.Locate(ctx, digests)
 }
 
+// assetStore finds assets in the view, and stores them in the lake.
+type assetStore struct {
+	*analytics.View
+	*lake.Lake
+}
+
 // workerSource gives the view access to worker data. It is late-bound, because the view is created before the
 // coordinator, which depends on it.
 type workerSource struct{ *coordinator.Coordinator }

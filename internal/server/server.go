@@ -183,7 +183,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Authorise: boundNames{}.Authorise, Cluster: node.Cluster(), Logger: o.Logger})
 	disk := &diskMeter{ctx: ctx, dir: o.Dir, lake: store, logger: o.Logger}
 	coord := coordinator.New(coordinator.Options{
-		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Logger: o.Logger, Build: buildinfo.Version(),
+		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Assets: view, Logger: o.Logger, Build: buildinfo.Version(),
 		Auditor: stage, Packs: store,
 		Snapshots: store, Maintenance: o.Maintenance, Maintained: disk.Invalidate,
 	})
@@ -204,7 +204,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	announcer := webhook.New(webhook.Options{Leader: coord, Log: node, Items: waiting.List, Logger: o.Logger})
 	httpapi.Register(routes, httpapi.Options{
 		Webhooks:    announcer,
-		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{view},
+		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{view}, Assets: assetStore{view, store},
 		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage,
 	})
 	guard.Register(routes)

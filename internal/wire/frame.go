@@ -84,6 +84,8 @@ type Hello struct {
 	SettingsFor bool `cbor:"85,keyasint,omitempty"`
 	// Tilts says that the worker draws tilted rounds. Older builds would ignore the tilt.
 	Tilts bool `cbor:"12,keyasint,omitempty"`
+	// Assets says that the worker fetches assets. Older builds would run the generator without them.
+	Assets bool `cbor:"70,keyasint,omitempty"`
 }
 
 // Pool is a worker's [loop.Pool].

@@ -48,6 +48,9 @@ type Space struct {
 	// Approve is ApproveRequired if each target estimated from observations needs manual approval, and empty
 	// otherwise.
 	Approve string `json:"approve,omitempty"`
+	// Assets lists the assets that the factors draw from. It is nil without such factors, and until a server has
+	// frozen their queries.
+	Assets *AssetList `json:"assets,omitempty"`
 }
 
 // ApproveRequired is the value of Space.Approve that requires manual approval of new targets.
@@ -76,6 +79,9 @@ type Factor struct {
 	// Was is the factor's name in earlier versions, so that their outcomes still count for it. It is empty if
 	// the factor was not renamed.
 	Was string `json:"was,omitempty"`
+	// Assets makes the factor draw an asset for each sample. Its levels are then names of assets, [OtherAssets] or
+	// [AnyAsset].
+	Assets *AssetQuery `json:"assets,omitempty"`
 
 	// dottedEdges selects the earlier spelling of runs of bins: see SpelledAs.
 	dottedEdges bool

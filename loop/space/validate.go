@@ -154,6 +154,9 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 			return err
 		}
 	}
+	if err := s.validateAssets(i, field); err != nil {
+		return err
+	}
 	return s.validateGiven(i, field)
 }
 

@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/budget"
+	"hone/coordinator/httpapi/assets"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
 	"hone/coordinator/replica"
@@ -92,6 +93,9 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	})
 	if err == nil {
 		err = c.pinGates(ctx, space, &campaign, c.firstReferences(campaign.Name))
+	}
+	if err == nil {
+		err = assets.CheckLicenses(ctx, c.Server, space, campaign.ForbidLicenses)
 	}
 	if err == nil {
 		err = c.checkEndDate(&campaign)

@@ -34,6 +34,7 @@ func (c *routes) datasets(to huma.API) {
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}", "show-dataset", "Get a dataset version", "Datasets", api.RoleViewer), route.Handler(c, c.showDataset))
 	huma.Register(to, route.Operation(http.MethodPost, "/v1/datasets/{name}/{version}/retire", "retire-dataset", "Retire (deprecate) a dataset version", "Datasets", api.RoleTuner), route.Handler(c, c.retireDataset))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/diff", "diff-datasets", "Compare the scenarios and provenance of two dataset versions", "Datasets", api.RoleViewer), route.Handler(c, c.difference))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/assets", "dataset-assets", "List the assets in a dataset version, with their licences", "Datasets", api.RoleViewer), route.Handler(c, c.usedAssets))
 	impact := route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/impact", "dataset-impact", "Compare the models trained on two dataset versions", "Datasets", api.RoleViewer)
 	impact.Description = "Uses the sealed models that are known to be trained on exactly one of the two versions. If all were " +
 		"evaluated on the same examples, the comparison is paired. The notes list caveats, for example that only one " +

@@ -154,6 +154,14 @@ func (c *routes) made(ctx context.Context, k *loop.KeptSample) (out api.Made, er
 		}
 	}
 	out.Shows = strings.Join(all, " ∧ ")
+	drawn, err := x.assetsOf(ctx, shown, k.Name)
+	if err != nil {
+		return out, err
+	}
+	for factor, id := range drawn {
+		out.Assets = append(out.Assets, factor+"="+id.name)
+	}
+	slices.Sort(out.Assets)
 	c.Node.View(func(s *state.State) {
 		round, ok := s.Round(k.Campaign, k.Name.Round)
 		if !ok {

@@ -84,6 +84,9 @@ type expansion struct {
 	origins *origins
 	// provenanceIndex is set by addProvenance, for a version of a campaign.
 	provenanceIndex *provenanceIndex
+	// assets is the space's list of assets by slot, once it has been read from objects.
+	objects route.Objects
+	assets  []assetID
 }
 
 // addProvenance adds provenance to the rows of an expansion.
@@ -103,7 +106,7 @@ func (c *routes) addProvenance(ctx context.Context, x *expansion) (err error) {
 }
 
 func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*expansion, error) {
-	x := &expansion{node: c.Node, version: d, view: c.Samples}
+	x := &expansion{node: c.Node, version: d, view: c.Samples, objects: c.Objects}
 	if d.Protected() {
 		c.Node.View(func(s *state.State) {
 			space, _ := s.Space(d.Import.Space, 0)
@@ -194,6 +197,7 @@ func (x *expansion) header() api.RowsHeader {
 	h := api.RowsHeader{Hone: api.RowsFormat, Dataset: fmt.Sprintf("%s@%d", d.Name, d.Version), Manifest: d.Manifest.Digest,
 		Samples: int64(d.Samples), Campaign: d.Campaign, Space: fmt.Sprintf("%s@%d", x.space.Name, x.space.Version),
 		Levels: make(map[string][]string, len(x.space.Factors))}
+	h.Assets = x.drawsAssets()
 	h.Provenance = x.provenanceIndex != nil || x.origins != nil && slices.ContainsFunc(x.origins.sources, func(source *expansion) bool { return source.provenanceIndex != nil })
 	for i := range x.space.Factors {
 		f := &x.space.Factors[i]
@@ -277,6 +281,16 @@ func (x *expansion) describe(ctx context.Context, row *api.ManifestRow) (out api
 	out = api.Row{ManifestRow: *row, Key: name.Key(), Seed: loop.SampleSeed(x.seed, name), Described: api.Describe(x.space, scenario)}
 	if x.provenanceIndex != nil && err == nil {
 		out.MadeBy, err = x.provenanceIndex.of(name)
+	}
+	if err != nil {
+		return out, err
+	}
+	drawn, err := x.assetsOf(ctx, scenario, name)
+	if len(drawn) > 0 {
+		out.Assets = make(map[string]string, len(drawn))
+	}
+	for factor, id := range drawn {
+		out.Assets[factor] = id.name
 	}
 	return out, err
 }

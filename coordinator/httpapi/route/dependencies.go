@@ -62,6 +62,20 @@ type Samples interface {
 	Imported(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (*loop.Space, []loop.ImportedSample, error)
 }
 
+// Assets stores and finds assets. The lake and the view implement it together.
+type Assets interface {
+	PutPack(ctx context.Context, epoch uint64, rows int64, write func(io.Writer) error) (loop.Object, error)
+	PutList(ctx context.Context, epoch uint64, rows int64, write func(io.Writer) error) (loop.Object, error)
+	// Assets returns the licences and addresses of the assets with these digests. It omits unknown digests.
+	Assets(ctx context.Context, digests []loop.Digest, atLeast uint64) ([]loop.StoredAsset, error)
+	// AssetPage returns a page of the catalogue.
+	AssetPage(ctx context.Context, q api.ListQuery, atLeast uint64) (api.AssetPage, error)
+	// Containing returns the first limit samples that contain any of the assets, and the number of all.
+	Containing(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) ([]loop.KeptSample, int64, error)
+	// Stream runs a user's query in a sandbox, and writes all rows.
+	Stream(ctx context.Context, query string, atLeast uint64, format string, to io.Writer) error
+}
+
 // Queries runs users' SQL. Package analytics implements it with a sandboxed instance.
 type Queries interface {
 	// Query runs SQL on data that reflects at least the given sequence.

@@ -21,6 +21,7 @@ type Options struct {
 	Objects     Objects
 	Samples     Samples
 	Queries     Queries
+	Assets      Assets
 	Logger      *slog.Logger
 	// Responses returns the number of HTTP responses by status. It may be nil.
 	Responses func() map[int]uint64

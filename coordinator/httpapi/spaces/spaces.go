@@ -2,11 +2,13 @@ package spaces
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/coordinator/httpapi/assets"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
 	"hone/loop"
@@ -65,18 +67,28 @@ func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, err
 	if err := route.AccessOf(ctx).Own(ctx, route.Space, space.Name, space.Owner); err != nil {
 		return api.Put{}, err
 	}
+	frozen, err := assets.Freeze(ctx, c.Server, space, in.RawBody)
+	if err != nil {
+		return api.Put{}, err
+	}
+	if err := frozen.Put(ctx, c.Server, c.Node.Epoch()); err != nil {
+		return api.Put{}, err
+	}
 	event, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
 		next := 1
 		if v, ok := s.Space(space.Name, 0); ok {
 			next += v.Space.Version
 		}
-		return state.Command{PutSpace: &state.PutSpace{Space: space, Document: string(in.RawBody), Next: next}}, nil
+		return state.Command{PutSpace: &state.PutSpace{Space: frozen.Space, Document: string(frozen.Document), Next: next}}, nil
 	})
+	if errors.Is(err, loop.ErrEpochClosed) { // the lake was collected meanwhile (C18)
+		return c.putSpace(ctx, in)
+	}
 	if err != nil {
 		return api.Put{}, err
 	}
 	put := event.(state.SpacePut)
-	return api.Put{Name: put.Name, Version: put.Version, Created: put.Created}, nil
+	return api.Put{Name: put.Name, Version: put.Version, Created: put.Created, Assets: frozen.Note}, nil
 }
 
 func (c *routes) listSpaces(context.Context, *struct{}) (out api.SpaceList, _ error) {

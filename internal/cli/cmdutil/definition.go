@@ -51,7 +51,7 @@ func WritePut(w io.Writer, what string, made *api.Put) {
 	if !made.Created {
 		change = "unchanged"
 	}
-	fmt.Fprintf(w, "%s %s@%d %s\n", what, made.Name, made.Version, change)
+	fmt.Fprintf(w, "%s %s@%d %s\n%s", what, made.Name, made.Version, change, made.Assets)
 }
 
 // ShowCommand returns the show subcommand for what, which is "space" or "policy".

@@ -109,6 +109,7 @@ func writeWhy(w io.Writer, x *api.Why) {
 		cmdutil.WriteFields(w, slices.Concat([]string{
 			"sample", m.Sample,
 			"shows", m.Shows,
+			"assets", strings.Join(m.Assets, ", "),
 			"requested by", m.AskedFor,
 			"because", m.Sentence,
 			"evidence", outcomesOf(m),

@@ -169,6 +169,15 @@ func generatedSource(c *cli.Context, o program.Options) (*trialSource, error) {
 	if err != nil {
 		return nil, err
 	}
+	if path := c.String("space"); space.DrawsAssets() {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return nil, cmdutil.UsageError("a space that draws assets must be a file here: hone space show %s > space.yaml", path)
+		}
+		if space, o.Assets, err = spaceWithAssets(c, path, text, o.Dir); err != nil {
+			return nil, err
+		}
+	}
 	samples, err := testSamples(c, o, space)
 	if err != nil {
 		return nil, err

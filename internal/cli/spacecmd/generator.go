@@ -17,7 +17,6 @@ import (
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/program"
-	"hone/spec"
 )
 
 // GeneratorCommand returns `hone generator`.
@@ -97,14 +96,11 @@ func checkOptions(c *cli.Context, shaped bool) (*loop.Space, program.Options, er
 	} else if shaped {
 		text, path = shapes.SpaceDocument, shapes.GeneratorName
 	}
-	if text != nil {
-		read, err := spec.ParseSpace(text)
-		if err != nil {
-			return nil, o, cmdutil.InFile(path, err)
+	if o.Dir, err = os.MkdirTemp("", "hone-check-"); err == nil && text != nil {
+		if space, o.Assets, err = spaceWithAssets(c, path, text, o.Dir); err != nil {
+			_ = os.RemoveAll(o.Dir)
 		}
-		space = &read
 	}
-	o.Dir, err = os.MkdirTemp("", "hone-check-")
 	return space, o, err
 }
 

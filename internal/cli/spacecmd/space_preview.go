@@ -61,11 +61,20 @@ Examples:
 			if n < 1 || n > loop.MaxUnit {
 				return cmdutil.UsageError("--samples %d: 1 to %d", n, loop.MaxUnit)
 			}
-			space, err := cmdutil.ReadSpace(c, args[0])
+			text, err := cmdutil.ReadDocument(c, args[0])
 			if err != nil {
 				return err
 			}
-			scenarios, err := drawScenarios(c, &space, n)
+			dir, err := os.MkdirTemp("", "hone-preview-")
+			if err != nil {
+				return err
+			}
+			defer os.RemoveAll(dir)
+			space, assets, err := spaceWithAssets(c, args[0], text, dir)
+			if err != nil {
+				return err
+			}
+			scenarios, err := drawScenarios(c, space, n)
 			if err != nil {
 				return err
 			}
@@ -79,12 +88,12 @@ Examples:
 				return fmt.Errorf("write %s: %w", to, err)
 			}
 			defer file.Cleanup()
-			generator, stop, err := previewGenerator(c)
+			generator, stop, err := previewGenerator(c, dir, assets)
 			if err != nil {
 				return err
 			}
 			defer stop()
-			made, err := makePreview(c.Context, generator, &space, scenarios, c.Uint64("seed"))
+			made, err := makePreview(c.Context, generator, space, scenarios, c.Uint64("seed"))
 			if err != nil {
 				return err
 			}
@@ -93,7 +102,7 @@ Examples:
 				n, whereOf(c), described.Name, described.Version, c.Uint64("seed"))}
 			out := PreviewResult{File: to, Generator: described.Name + "@" + described.Version, Samples: n}
 			for i, scenario := range scenarios {
-				sample := contactOf(&space, scenario, made[i])
+				sample := contactOf(space, scenario, made[i])
 				if sample.Picture != nil {
 					out.Pictures++
 				}
@@ -183,7 +192,7 @@ func contactOf(space *loop.Space, scenario loop.Scenario, members []loop.Member)
 }
 
 // previewGenerator opens the generator selected by the flags, and returns a function that stops it.
-func previewGenerator(c *cli.Context) (gpuworker.Generator, func(), error) {
+func previewGenerator(c *cli.Context, dir string, assets program.AssetSource) (gpuworker.Generator, func(), error) {
 	command, name := c.String("generator-cmd"), c.String("generator")
 	if (command == "") == (name == "") {
 		return nil, nil, cmdutil.UsageError("%s needs one of --generator-cmd and --generator (see %s --help)", c.Command.HelpName, c.Command.HelpName)
@@ -197,16 +206,10 @@ func previewGenerator(c *cli.Context) (gpuworker.Generator, func(), error) {
 	if err := cmdutil.RejectNamePrefix("--generator-cmd", command); err != nil {
 		return nil, nil, err
 	}
-	dir, err := os.MkdirTemp("", "hone-preview-")
-	if err != nil {
-		return nil, nil, err
-	}
-	remove := func() { _ = os.RemoveAll(dir) }
-	opened, err := program.OpenGenerator(c.Context, program.Options{Name: "preview", Command: command, Dir: dir,
+	opened, err := program.OpenGenerator(c.Context, program.Options{Name: "preview", Command: command, Dir: dir, Assets: assets,
 		StartTimeout: c.Duration("start-timeout"), Logger: worker.Logger(c)})
 	if err != nil {
-		remove()
 		return nil, nil, err
 	}
-	return worker.Program{Generator: opened}, func() { _ = opened.Close(); remove() }, nil
+	return worker.Program{Generator: opened}, func() { _ = opened.Close() }, nil
 }

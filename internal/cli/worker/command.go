@@ -49,6 +49,7 @@ Examples:
 			&cli.StringFlag{Name: "type", Value: "cpu", Usage: "the hardware's `TYPE`; rates are learned per type"},
 			&cli.StringFlag{Name: "data", Usage: "spool uncommitted units in `DIR`", DefaultText: "./hone-worker-NAME"},
 			&cli.StringFlag{Name: "lake", Usage: "upload directly to the cluster's lake directory, mounted here at `DIR`", DefaultText: "the leader's path, if it is the same lake"},
+			&cli.Float64Flag{Name: "asset-cache", Value: gpuworker.DefaultAssetCache >> 30, Usage: "keep at most `GIB` of assets in --data, and less if the disk has no room"},
 			&cli.StringSliceFlag{Name: "generator-cmd", Usage: "run a program as a generator: `NAME=\"CMD ...\"`, repeatable"},
 			PassEnvFlag(),
 			StartTimeoutFlag(),
@@ -63,6 +64,9 @@ Examples:
 			}
 			if c.Duration("start-timeout") <= 0 || c.Duration("unit-timeout") <= 0 || c.Duration("grace") <= 0 {
 				return misuse("--start-timeout, --unit-timeout and --grace must be more than 0s")
+			}
+			if size := c.Float64("asset-cache"); !(size >= 0.001 && size <= 1<<30) {
+				return misuse("--asset-cache is in GiB, from 0.001 to %d", 1<<30)
 			}
 			if strings.HasPrefix(c.String("lake"), "s3://") {
 				return misuse("--lake is only for a directory: for a bucket, the leader sends presigned URLs, so omit it")
@@ -117,6 +121,7 @@ Examples:
 			}
 			o := gpuworker.AgentOptions{
 				Server: Servers(c), Token: client.Token, Name: c.String("name"), Type: on.kind, Memory: on.largest(), Pool: pool, Slots: on.slots, Dir: dir, Lake: c.String("lake"), Logger: log,
+				AssetCache: int64(c.Float64("asset-cache") * (1 << 30)),
 				Generators: append(generators, shapes.Generator{}), UnitTimeout: c.Duration("unit-timeout"), Cards: on.read(), Grace: c.Duration("grace") - c.Duration("grace")/10, // the rest is for the programs
 			}
 			if len(generators) > 0 {

@@ -27,7 +27,7 @@ func (g Program) Make(ctx context.Context, work gpuworker.Work, emit func(index 
 	u := program.Unit{ID: work.Unit.ID(), Campaign: work.Unit.Campaign, CampaignSeed: work.Seed, Settings: work.Settings, Space: work.Space, Taken: work.Take, Begun: work.Begin, Took: work.Took, Failed: work.Fail,
 		Used: work.Use, Waits: work.Wait}
 	for _, s := range work.Samples {
-		u.Samples = append(u.Samples, program.Sample{Index: s.Name.Index, Scenario: s.Scenario, Seed: s.Seed})
+		u.Samples = append(u.Samples, program.Sample{Index: s.Name.Index, Scenario: s.Scenario, Seed: s.Seed, Assets: s.Assets})
 	}
 	return g.Generator.Make(ctx, u, emit)
 }

@@ -29,6 +29,7 @@ Make samples; this module is then a generator, run by ``hone work --generator-cm
 The package needs only the standard library, plus numpy for scores. It logs to the logger ``hone``.
 """
 
+from .asset import Asset
 from .client import Client, Round
 from .collate import collate
 from .dataset import Dataset, Sample, dataset
@@ -44,6 +45,7 @@ from .scores import ScoreCheck, check_scores, usefulness
 __version__ = "0.1.0"
 
 __all__ = [
+    "Asset",
     "Candidate",
     "Check",
     "Client",

@@ -16,6 +16,7 @@ from threading import Lock
 from typing import IO, Any, cast
 
 from . import notices
+from .asset import Asset, assets_of
 from .blame import Blamed, Misshapen, blaming, explained
 from .bundle import MAX_MEMBERS, MEMBER_NAME
 from .concurrency import Concurrent, Request
@@ -61,6 +62,8 @@ class Draft:
     """The name of the sample's campaign."""
     settings: Mapping[str, str] = field(default_factory=dict)
     """The generator's ``settings``: the campaign's values, and defaults for the rest."""
+    assets: Mapping[str, Asset] = field(default_factory=dict)
+    """The asset that each factor has drawn, by the factor's name."""
     _request: str = field(default="", repr=False, compare=False)
 
     def report_usage(self, **amounts: int) -> None:
@@ -666,6 +669,7 @@ def _draft(asked: dict[str, Any], unit: dict[str, Any], settings: Mapping[str, s
         labels=asked.get("labels") or {},
         campaign=unit.get("campaign", ""),
         settings=settings,
+        assets=assets_of(asked),
         _request=unit.get("id", ""),
     )
 

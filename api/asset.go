@@ -1,0 +1,183 @@
+package api
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"net/url"
+
+	"hone/loop"
+)
+
+// A batch of assets is a tar. Its first entry, AssetBatchList, is a JSON list of [loop.Asset]. For each asset follow
+// its content, named by its position in the list, and optionally a JPEG named by its position and ThumbnailSuffix.
+const (
+	AssetBatchList  = "assets.json"
+	ThumbnailSuffix = ".jpg"
+	MaxAssetBatch   = 1000
+)
+
+// AssetsImported is the response to POST /v1/assets.
+type AssetsImported struct {
+	Assets   int    `json:"assets"`
+	Sequence uint64 `json:"sequence" doc:"Queries at this sequence have the assets"`
+}
+
+// WithdrawAssets is the body of POST /v1/assets/withdraw.
+type WithdrawAssets struct {
+	Digests []loop.Digest `json:"digests" minItems:"1" maxItems:"10000"`
+	Samples bool          `json:"samples,omitempty" doc:"Also withdraw every sample that contains one of the assets"`
+	DryRun  bool          `json:"dry_run,omitempty" doc:"Only name the samples"`
+	Steer
+}
+
+// AssetsWithdrawn is the response to POST /v1/assets/withdraw.
+type AssetsWithdrawn struct {
+	Samples  int64         `json:"samples" doc:"The committed samples that contain one of the assets, excluding those withdrawn earlier"`
+	Named    []AssetSample `json:"named" doc:"The first 100,000 of them"`
+	Versions []string      `json:"versions" example:"loop@3" doc:"The dataset versions that now carry an advisory"`
+}
+
+// AssetSample is a sample that contains an asset.
+type AssetSample struct {
+	Name   string      `json:"name" example:"loop/r3-t0-i17-a0"`
+	Digest loop.Digest `json:"digest"`
+}
+
+// AssetWithdrawals is the response to GET /v1/assets/withdrawals.
+type AssetWithdrawals struct {
+	Withdrawals []*loop.AssetWithdrawal `json:"withdrawals" doc:"Oldest first, without those that the request skips"`
+}
+
+// DatasetAssets is the response to GET /v1/datasets/NAME/VERSION/assets.
+type DatasetAssets struct {
+	Assets []UsedAsset `json:"assets" doc:"By name"`
+}
+
+// UsedAsset is an asset in the samples of a dataset version, with its current licence.
+type UsedAsset struct {
+	Name        string      `json:"name"`
+	Digest      loop.Digest `json:"digest"`
+	Samples     int64       `json:"samples"`
+	License     string      `json:"license" example:"CC-BY-4.0"`
+	Attribution string      `json:"attribution,omitempty"`
+	Source      string      `json:"source,omitempty"`
+	Withdrawn   bool        `json:"withdrawn,omitempty"`
+	ForbiddenBy string      `json:"forbidden_by,omitempty" doc:"A campaign of these samples that forbids the licence"`
+}
+
+// CatalogueAsset is a row of the SQL view assets.
+type CatalogueAsset struct {
+	loop.Asset
+	Thumbnail bool `json:"thumbnail" doc:"Whether it has a thumbnail"`
+	Withdrawn bool `json:"withdrawn"`
+}
+
+// AssetPage is the response to GET /v1/assets.
+type AssetPage struct {
+	Assets []CatalogueAsset `json:"assets" doc:"By name"`
+	Total  int              `json:"total" doc:"The number of assets that match"`
+}
+
+// AssetPage returns a page of the catalogue. It ignores q.Sort.
+func (c *Client) AssetPage(ctx context.Context, q ListQuery) (AssetPage, error) {
+	return get[AssetPage](ctx, c, "/v1/assets", q.values())
+}
+
+// ImportAssets adds a batch of assets to the catalogue. Repeating it changes nothing.
+func (c *Client) ImportAssets(ctx context.Context, batch io.ReadSeeker) (out AssetsImported, err error) {
+	open, size, err := reopen(batch)
+	if err != nil {
+		return out, err
+	}
+	err = c.call(ctx, request{method: http.MethodPost, path: "/v1/assets", header: http.Header{"Content-Type": {"application/x-tar"}}, body: open, size: size}, &out)
+	return out, err
+}
+
+// WithdrawAssets withdraws assets, and names the samples that contain them.
+func (c *Client) WithdrawAssets(ctx context.Context, w WithdrawAssets) (AssetsWithdrawn, error) {
+	return postJSON[AssetsWithdrawn](ctx, c, "/v1/assets/withdraw", w)
+}
+
+// AssetWithdrawals returns the withdrawals of assets, except the first skip.
+func (c *Client) AssetWithdrawals(ctx context.Context, skip int) (AssetWithdrawals, error) {
+	return get[AssetWithdrawals](ctx, c, "/v1/assets/withdrawals", url.Values{"skip": {number(skip)}})
+}
+
+// DatasetAssets returns the assets in the samples of a dataset version.
+func (c *Client) DatasetAssets(ctx context.Context, name string, version int) (DatasetAssets, error) {
+	return get[DatasetAssets](ctx, c, segments("v1", "datasets", name, number(version), "assets"), nil)
+}
+
+// AssetContent writes the content of an asset, and verifies its size and digest. An interrupted download is resumed.
+// After an error, discard what was written.
+func (c *Client) AssetContent(ctx context.Context, digest loop.Digest, size int64, to io.Writer) error {
+	return c.downloadVerified(ctx, segments("v1", "assets", digest.String(), "content"), digest, size, to)
+}
+
+// SpaceAssets writes the list of assets of a space's version, like AssetContent.
+func (c *Client) SpaceAssets(ctx context.Context, space *loop.Space, to io.Writer) error {
+	return c.downloadVerified(ctx, segments("v1", "spaces", space.Name, number(space.Version), "assets"), space.Assets.Digest, space.Assets.Bytes, to)
+}
+
+func (c *Client) downloadVerified(ctx context.Context, path string, digest loop.Digest, size int64, to io.Writer) error {
+	sum, written := sha256.New(), int64(0)
+	err := c.readResuming(ctx, func() (progressed bool, err error) {
+		answer, err := c.tryServers(ctx, request{method: http.MethodGet, path: path, query: url.Values{"from": {fmt.Sprint(written)}}})
+		if err != nil {
+			return false, err
+		}
+		defer answer.Body.Close()
+		body := &recordingReader{Reader: answer.Body}
+		n, err := io.CopyN(io.MultiWriter(to, sum), body, size-written)
+		written += n
+		if err != nil && (body.err != nil || errors.Is(err, io.EOF)) {
+			err = &truncatedError{err}
+		}
+		return n > 0, err
+	})
+	if got := loop.Digest(sum.Sum(nil)); err == nil && got != digest {
+		return fmt.Errorf("GET %s: the bytes have the digest %s: the lake or the network has damaged them", path, got)
+	}
+	return err
+}
+
+// Assets yields the rows of the view assets that an SQL condition selects, by name, as of a sequence. A limit of 0
+// means all.
+func (c *Client) Assets(ctx context.Context, where string, limit int, atLeast uint64) iter.Seq2[CatalogueAsset, error] {
+	query := "SELECT * EXCLUDE (_fingerprint), to_base64(_fingerprint) AS fingerprint FROM main.assets WHERE (\n" + where + "\n) ORDER BY name"
+	if limit > 0 {
+		query += " LIMIT " + number(limit)
+	}
+	return QueryRows[CatalogueAsset](ctx, c, query, atLeast)
+}
+
+// QueryRows yields all rows of a query, each decoded from a JSON object of its columns. An error is yielded last.
+func QueryRows[T any](ctx context.Context, c *Client, query string, atLeast uint64) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		body, err := c.SQLRows(ctx, query, atLeast, NDJSON)
+		if err != nil {
+			yield(*new(T), err)
+			return
+		}
+		defer body.Close()
+		DecodeLines[T](body)(yield)
+	}
+}
+
+// DecodeLines yields the values of NDJSON. An error is yielded last.
+func DecodeLines[T any](r io.Reader) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		for lines := json.NewDecoder(r); ; {
+			var value T
+			if err := lines.Decode(&value); errors.Is(err, io.EOF) || !yield(value, err) || err != nil {
+				return
+			}
+		}
+	}
+}

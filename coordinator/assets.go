@@ -1,0 +1,85 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// AssetSamples finds the samples of assets. Package analytics implements it.
+type AssetSamples interface {
+	// Containing returns the first limit committed samples that contain any of the assets, and the number of all.
+	// An empty campaign stands for all campaigns.
+	Containing(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) ([]loop.KeptSample, int64, error)
+}
+
+// revokedAtOnce bounds the samples of one command.
+const revokedAtOnce = 4096
+
+// RevokeContaining revokes the committed samples that contain a withdrawal's assets, of one campaign or, if that is
+// empty, of all (C37). It calls each with the samples of every command and its result.
+func (c *Coordinator) RevokeContaining(ctx context.Context, w *loop.AssetWithdrawal, campaign string, each func([]loop.KeptSample, state.Revoked)) error {
+	for stale := 0; ; {
+		kept, _, err := c.o.Assets.Containing(ctx, w.Digests, campaign, revokedAtOnce, c.node.Sequence())
+		if err != nil || len(kept) == 0 {
+			return err
+		}
+		command := state.Revoke{Author: w.Author, Reason: w.Reason, Revise: true}
+		if command.Reason == "" {
+			command.Reason = "it contains a withdrawn asset"
+		}
+		for _, k := range kept {
+			command.Samples = append(command.Samples, state.RevokedSample{Campaign: k.Campaign, Name: k.Name, Reference: k.Reference, Row: k.Row})
+		}
+		event, err := c.node.Propose(ctx, state.Command{Revoke: &command})
+		revoked, _ := event.(state.Revoked)
+		switch {
+		case err == nil && len(revoked.Reopened) > 0:
+			stale = 0
+			each(kept, revoked)
+		case err != nil && !errors.Is(err, replica.ErrStale):
+			return err
+		case stale == 3:
+			return fmt.Errorf("the samples of the assets keep changing: %w", errors.Join(loop.ErrUnavailable, err))
+		default: // parts were merged, or another request revoked the samples
+			stale++
+		}
+	}
+}
+
+// revokeLate revokes a campaign's samples that were committed after their asset was withdrawn together with its
+// samples, or that a failed leader left. It reports whether there were any. No version is published before it finds
+// none (C37).
+func (c *conductor) revokeLate(ctx context.Context, campaign *state.Campaign) (found bool, err error) {
+	var withdrawals []*loop.AssetWithdrawal
+	var digests []loop.Digest
+	c.t.c.node.View(func(s *state.State) {
+		if v, ok := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); !ok || v.Space.Assets == nil {
+			return
+		}
+		for _, w := range s.AssetWithdrawals() {
+			if w.Samples {
+				withdrawals, digests = append(withdrawals, w), append(digests, w.Digests...)
+			}
+		}
+	})
+	if len(digests) == 0 {
+		return false, nil
+	}
+	if _, n, err := c.t.c.o.Assets.Containing(ctx, digests, c.name, 0, c.t.c.node.Sequence()); err != nil || n == 0 {
+		return false, err
+	}
+	for _, w := range withdrawals {
+		err := c.t.c.RevokeContaining(ctx, w, c.name, func(kept []loop.KeptSample, _ state.Revoked) {
+			c.t.c.log.Info("withdrew samples that contain a withdrawn asset", "campaign", c.name, "samples", len(kept))
+		})
+		if err != nil {
+			return true, fmt.Errorf("withdraw the samples of withdrawn assets: %w", err)
+		}
+	}
+	return true, nil
+}

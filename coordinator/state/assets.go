@@ -1,0 +1,94 @@
+package state
+
+import (
+	"slices"
+
+	"hone/loop"
+)
+
+// AssetsChanged is the result of Command.ChangeAssets. A repeated withdrawal, or a repeat of the last import, adds
+// no change, and has the sequence of the latest one.
+type AssetsChanged struct{ Sequence uint64 }
+
+func (AssetsChanged) event() {}
+
+// assetIndex is derived from the catalogue's asset changes.
+type assetIndex struct {
+	// lastList is the key of the last import's list.
+	lastList string
+	// withdrawals lists the withdrawals in order, and withdrawn tells for each of their assets whether its samples
+	// are withdrawn too.
+	withdrawals []*loop.AssetWithdrawal
+	withdrawn   map[loop.Digest]bool
+}
+
+// changeAssets adds a batch of assets to the catalogue, or withdraws assets (C37). The state holds references to a
+// batch, never its assets.
+func (s *State) changeAssets(c *loop.AssetChange) Event {
+	switch in, out := c.Import, c.Withdrawal; {
+	case (in == nil) == (out == nil):
+		return *refused(Invalid, "assets", "a change either imports or withdraws assets")
+	case in != nil:
+		if r := s.admit("list", &in.List); r != nil {
+			return *r
+		}
+		if r := s.admit("pack", &in.Pack); r != nil {
+			return *r
+		}
+		if in.List.Key != s.assets.lastList {
+			s.add(loop.Change{Assets: c})
+		}
+	case len(out.Digests) == 0 || len(out.Digests) > loop.MaxWithdrawnAssets:
+		return *refused(Invalid, "assets", "%d assets; 1 to %d can be withdrawn at once", len(out.Digests), loop.MaxWithdrawnAssets)
+	default:
+		if r := checkAuthorAndReason(out.Author, out.Reason); r != nil {
+			return *r
+		}
+		news := *out
+		news.Digests = slices.DeleteFunc(slices.Clone(out.Digests), func(d loop.Digest) bool {
+			samples, already := s.assets.withdrawn[d]
+			return already && (samples || !out.Samples)
+		})
+		if len(news.Digests) > 0 {
+			s.add(loop.Change{Assets: &loop.AssetChange{Withdrawal: &news}})
+		}
+	}
+	return AssetsChanged{s.sequence}
+}
+
+// deriveAssets updates the referenced keys and the index for a change.
+func (s *State) deriveAssets(c *loop.AssetChange) {
+	if in := c.Import; in != nil {
+		s.reference(in.Pack.Key)
+		s.assets.lastList = s.reference(in.List.Key)
+	}
+	if out := c.Withdrawal; out != nil {
+		if s.assets.withdrawn == nil {
+			s.assets.withdrawn = map[loop.Digest]bool{}
+		}
+		for _, d := range out.Digests {
+			s.assets.withdrawn[d] = out.Samples
+		}
+		s.assets.withdrawals = append(s.assets.withdrawals, out)
+	}
+}
+
+// admitAssets rejects a space whose asset queries are not frozen, or whose list may be collected (C18).
+func (s *State) admitAssets(space *loop.Space) *Refused {
+	if slices.ContainsFunc(space.Factors, func(f loop.Factor) bool { return f.Assets != nil && (f.Assets.Cells == nil || space.Assets == nil) }) {
+		return refused(Invalid, "assets", "the asset queries of space %q are not frozen", space.Name)
+	}
+	if space.Assets == nil {
+		return nil
+	}
+	return s.admit("assets", (*loop.Object)(space.Assets))
+}
+
+// AssetWithdrawals returns all withdrawals of assets, oldest first. They are shared and must not be modified.
+func (s *State) AssetWithdrawals() []*loop.AssetWithdrawal { return slices.Clip(s.assets.withdrawals) }
+
+// AssetWithdrawn reports whether the asset with a digest is withdrawn.
+func (s *State) AssetWithdrawn(d loop.Digest) bool {
+	_, ok := s.assets.withdrawn[d]
+	return ok
+}

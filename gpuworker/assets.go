@@ -1,0 +1,145 @@
+package gpuworker
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"hone/api"
+	"hone/internal/asset/cache"
+	"hone/loop"
+)
+
+// DefaultAssetCache is the default of AgentOptions.AssetCache.
+const DefaultAssetCache = 20 << 30
+
+// keptLists is how many spaces' lists of assets a worker keeps in memory.
+const keptLists = 4
+
+// withdrawalsTimeout bounds the wait for news of withdrawn assets, so that a unit can begin during a failover.
+const withdrawalsTimeout = 2 * time.Second
+
+// assetSupply provides the assets of units (C37).
+type assetSupply struct {
+	// client retries, so that a failover does not fail a unit.
+	client *api.Client
+
+	mu    sync.Mutex
+	cache *cache.Cache // opened at the first use
+	lists []assetList  // most recently fetched last
+	// withdrawn holds the assets of the first withdrawals of a cluster.
+	withdrawn   map[loop.Digest]bool
+	withdrawals int
+	cluster     string
+}
+
+type assetList struct {
+	digest loop.Digest
+	cache.List
+}
+
+// drawnSamples are the samples of a unit that can be made, with their assets.
+type drawnSamples struct {
+	samples []Sample
+	assets  [][]loop.ListedAsset
+}
+
+// draw determines the assets of a unit's samples. It calls skip for each sample with a withdrawn asset.
+func (a *Agent) draw(ctx context.Context, t task, w *Work, skip func(index uint64, cause error) error) (out drawnSamples, err error) {
+	s := &a.assets
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.cache == nil {
+		if s.cache, err = cache.Open(filepath.Join(a.o.Dir, "assets"), a.o.AssetCache, s.client.AssetContent); err != nil {
+			s.cache = nil
+			return out, err
+		}
+	}
+	list, err := s.list(ctx, w.Space)
+	if err != nil {
+		return out, err
+	}
+	if err := s.refresh(ctx, t.cluster); err != nil {
+		a.o.Logger.Info("cannot learn of withdrawn assets; using the last known", "error", err)
+	}
+	for _, sample := range w.Samples {
+		assets, err := list.Drawn(w.Space, sample.Scenario, sample.Name.Attempt)
+		if err != nil {
+			return out, err
+		}
+		i := slices.IndexFunc(assets, func(a loop.ListedAsset) bool { return s.withdrawn[a.Digest] })
+		if i < 0 {
+			out.samples, out.assets = append(out.samples, sample), append(out.assets, assets)
+		} else if err := skip(sample.Name.Index, fmt.Errorf("asset %s is withdrawn", assets[i].Name)); err != nil {
+			return out, err
+		}
+	}
+	return out, nil
+}
+
+// list returns the list of assets of a space. The caller holds the lock.
+func (s *assetSupply) list(ctx context.Context, space *loop.Space) (cache.List, error) {
+	if i := slices.IndexFunc(s.lists, func(l assetList) bool { return l.digest == space.Assets.Digest }); i >= 0 {
+		return s.lists[i].List, nil
+	}
+	var lines bytes.Buffer
+	if err := s.client.SpaceAssets(ctx, space, &lines); err != nil {
+		return nil, fmt.Errorf("fetch the list of assets: %w", err)
+	}
+	list := cache.ParseList(lines.Bytes())
+	s.lists = append(slices.Delete(s.lists, 0, max(0, len(s.lists)+1-keptLists)), assetList{space.Assets.Digest, list})
+	return list, nil
+}
+
+// refresh fetches new withdrawals. The caller holds the lock.
+func (s *assetSupply) refresh(ctx context.Context, cluster string) error {
+	if s.withdrawn == nil || s.cluster != cluster {
+		s.withdrawn, s.withdrawals, s.cluster = map[loop.Digest]bool{}, 0, cluster
+	}
+	ctx, cancel := context.WithTimeout(ctx, withdrawalsTimeout)
+	defer cancel()
+	news, err := s.client.AssetWithdrawals(ctx, s.withdrawals)
+	if err != nil {
+		return err
+	}
+	for _, w := range news.Withdrawals {
+		for _, digest := range w.Digests {
+			s.withdrawn[digest] = true
+		}
+	}
+	s.withdrawals += len(news.Withdrawals)
+	return nil
+}
+
+// makeWithAssets has the generator make the parts of a unit whose samples contain assets. It splits the parts further,
+// so that the assets of each fit in the cache.
+func (a *Agent) makeWithAssets(ctx context.Context, t task, parts []Work, d *draft, spent *unitTimer, emit func(index uint64, members []loop.Member) error) error {
+	var fitting []Work
+	var assets [][][]loop.ListedAsset // by part and sample
+	for _, part := range parts {
+		left, err := a.draw(ctx, t, &part, func(index uint64, cause error) error { return d.fail(index, cause, true) })
+		if err != nil {
+			return err
+		}
+		for len(left.samples) > 0 {
+			n, err := a.assets.cache.Fit(left.assets)
+			if err != nil {
+				return err
+			}
+			part.Samples = left.samples[:n:n]
+			fitting, assets = append(fitting, part), append(assets, left.assets[:n])
+			left = drawnSamples{left.samples[n:], left.assets[n:]}
+		}
+	}
+	return makeParts(ctx, t.generator, fitting, func(i int) (func(), error) {
+		local, release, err := a.assets.cache.Acquire(ctx, assets[i])
+		for k := range local {
+			fitting[i].Samples[k].Assets = local[k]
+		}
+		return release, err
+	}, spent, emit)
+}

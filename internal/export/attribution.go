@@ -1,0 +1,78 @@
+package export
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// The files in the metadata directory that credit the assets of the samples.
+const (
+	attributionFile = "ATTRIBUTION.md"
+	assetsFile      = "assets.json"
+)
+
+// usedAssets returns the assets in a version's samples, or an error if a campaign forbids the licence of one (C37).
+func usedAssets(ctx context.Context, client *api.Client, d *api.Dataset) ([]api.UsedAsset, error) {
+	used, err := client.DatasetAssets(ctx, d.Name, d.Version)
+	if err != nil && !errors.Is(err, loop.ErrNotFound) { // older servers lack this endpoint
+		return nil, err
+	}
+	forbidden := slices.DeleteFunc(slices.Clone(used.Assets), func(a api.UsedAsset) bool { return a.ForbiddenBy == "" })
+	if len(forbidden) == 0 {
+		return used.Assets, nil
+	}
+	a := &forbidden[0]
+	return nil, loop.Conflict("", "%s@%d cannot be exported: campaign %s forbids the licence of %d of its assets, such as %q (%s), which is in %d samples; "+
+		"hone asset withdraw --samples replaces such samples in a revised version", d.Name, d.Version, a.ForbiddenBy, len(forbidden), a.Name, a.License, a.Samples)
+}
+
+// writeAttribution lists the assets by licence, for readers and for programs. A repeated export updates both files.
+func (e *Export) writeAttribution() error {
+	if len(e.assets) == 0 {
+		return nil
+	}
+	var page strings.Builder
+	fmt.Fprintf(&page, "# Assets in %s\n\nThe samples were generated from these assets, and may show them in modified form.\n", e.target.head.Dataset)
+	last, withdrawn := "", 0
+	for _, a := range slices.SortedStableFunc(slices.Values(e.assets), func(a, b api.UsedAsset) int { return cmp.Compare(a.License, b.License) }) {
+		if a.License != last {
+			fmt.Fprintf(&page, "\n## %s\n\n| asset | attribution | source | samples |\n| --- | --- | --- | --- |\n", cell(a.License))
+		}
+		if last = a.License; a.Withdrawn {
+			a.Name += " (withdrawn)"
+			withdrawn++
+		}
+		fmt.Fprintf(&page, "| %s | %s | %s | %s |\n", cell(a.Name), cell(a.Attribution), cell(a.Source), humanize.Thousands(a.Samples))
+	}
+	if withdrawn > 0 {
+		e.progress.note("Warning: the samples contain withdrawn assets (%d); %s marks them.", withdrawn, attributionFile)
+	}
+	list, err := json.MarshalIndent(api.DatasetAssets{Assets: e.assets}, "", "  ")
+	if err != nil {
+		return err
+	}
+	return errors.Join(writeAtomic(e.target.aboutPath(attributionFile), []byte(page.String())), writeAtomic(e.target.aboutPath(assetsFile), append(list, '\n')))
+}
+
+// licences returns the card's paragraph about the licences of the assets, or "".
+func (e *Export) licences() string {
+	var all []string
+	for i := range e.assets {
+		all = append(all, e.assets[i].License)
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	slices.Sort(all)
+	return fmt.Sprintf("\nThe samples contain assets under these licences: %s. `%s`, beside `dataset.json`, credits them: distribute it with the samples.\n",
+		cell(strings.Join(slices.Compact(all), ", ")), attributionFile)
+}

@@ -1,0 +1,188 @@
+package space
+
+import (
+	"slices"
+
+	"hone/loop/internal/invalid"
+	"hone/loop/sample"
+)
+
+// The levels of an asset factor that stand for all assets without a level of their own. AnyAsset is the only level
+// of a factor that names none.
+const (
+	AnyAsset    = "any"
+	OtherAssets = "other"
+)
+
+// Limits of an asset factor.
+const (
+	MaxMatches = 5         // factors that an asset must agree with
+	MaxCells   = 10_000    // combinations of their levels and the factor's own
+	MaxListed  = 1_000_000 // assets of all factors of a space
+)
+
+// AssetQuery makes a categorical factor draw one asset for each sample.
+//
+// The assets are divided into cells, one for each combination of the factor's level and the levels of the matched
+// factors. A scenario selects the cell, and its fraction an asset in the cell, as it selects a value in a numeric bin.
+// Decisions see only levels, so their cost does not depend on the number of assets.
+type AssetQuery struct {
+	// Where is an SQL condition on the table assets.
+	Where string       `json:"where"`
+	Match []AssetMatch `json:"match,omitempty"`
+	// Cells holds the first slot of each cell in the space's [AssetList], and then the end of the last cell. It is
+	// nil until a server has frozen the query.
+	Cells []uint32 `json:"cells,omitempty"`
+}
+
+// AssetMatch requires the asset of a sample to agree with one of its factors.
+type AssetMatch struct {
+	Factor int `json:"factor"`
+	// Level is an SQL expression over the table assets that gives an asset's level of that factor.
+	Level string `json:"level"`
+}
+
+// AssetList refers to the object in the lake that lists the assets of a space's version, one line per slot.
+type AssetList struct {
+	Key    string        `json:"key"`
+	Digest sample.Digest `json:"digest"`
+	Bytes  int64         `json:"bytes"`
+	Rows   int64         `json:"rows"`
+}
+
+// AssetSlot is the asset that a factor has drawn, as a position in the space's [AssetList].
+type AssetSlot struct{ Factor, Slot int }
+
+// DrawsAssets reports whether any factor draws assets.
+func (s *Space) DrawsAssets() bool {
+	return slices.ContainsFunc(s.Factors, func(f Factor) bool { return f.Assets != nil })
+}
+
+// AssetSlots returns the assets of one attempt at a scenario, in the order of their factors. It is empty for a space
+// that is not frozen. Each attempt takes the next asset of the cell, so that an asset that is withdrawn, or that
+// breaks the generator, is replaced by one with the same levels (C37).
+func (s *Space) AssetSlots(x Scenario, attempt int) (slots []AssetSlot) {
+	for f := range s.Factors {
+		q := s.Factors[f].Assets
+		if q == nil || q.Cells == nil {
+			continue
+		}
+		cell := s.AssetCell(f, x.Codes)
+		if cell < 0 || q.Cells[cell] == q.Cells[cell+1] {
+			continue
+		}
+		n := uint64(q.Cells[cell+1] - q.Cells[cell])
+		within := (uint64(x.Fractions[f])*n>>32 + uint64(attempt)) % n
+		slots = append(slots, AssetSlot{f, int(q.Cells[cell]) + int(within)})
+	}
+	return slots
+}
+
+// AssetCell returns the cell of asset factor f that has these codes, or -1 if one that it needs is no level.
+func (s *Space) AssetCell(f int, codes []Code) int {
+	if !codes[f].IsLevel() {
+		return -1
+	}
+	cell := int(codes[f])
+	for _, m := range s.Factors[f].Assets.Match {
+		if !codes[m.Factor].IsLevel() {
+			return -1
+		}
+		cell = cell*len(s.Factors[m.Factor].Levels) + int(codes[m.Factor])
+	}
+	return cell
+}
+
+// AssetCells returns the number of cells of asset factor f, or MaxCells+1 if there are more.
+func (s *Space) AssetCells(f int) int {
+	n := len(s.Factors[f].Levels)
+	for _, m := range s.Factors[f].Assets.Match {
+		n = min(n*len(s.Factors[m.Factor].Levels), MaxCells+1)
+	}
+	return n
+}
+
+// EmptyAssetCell returns a combination of levels that a round could draw, although frozen factor f has no asset for
+// it. It returns nil if there is none.
+func (s *Space) EmptyAssetCell(f int) (Slice, error) {
+	// The policy's floor gives every level a share, whatever its target.
+	uniform := make([]Marginal, NumNodes(s))
+	for node := range uniform {
+		uniform[node] = Quantise(slices.Repeat([]float64{1}, NumLevels(s, node)))
+		if node < len(s.Factors) && s.Factors[node].Pin != nil {
+			uniform[node] = fixed(NumLevels(s, node), *s.Factors[node].Pin)
+		}
+	}
+	x, q := NewFeasibility(s), s.Factors[f].Assets
+	for cell := range s.AssetCells(f) {
+		if q.Cells[cell] < q.Cells[cell+1] {
+			continue
+		}
+		var slice Slice
+		rest := cell
+		for _, m := range slices.Backward(q.Match) {
+			levels := len(s.Factors[m.Factor].Levels)
+			slice, rest = slice.With(Predicate{Factor: m.Factor, Level: rest % levels}), rest/levels
+		}
+		slice = slice.With(Predicate{Factor: f, Level: rest})
+		if mass, err := x.Mass(uniform, slice); err != nil || mass > 0 {
+			return slice, err
+		}
+	}
+	return nil, nil
+}
+
+// Unfrozen returns a copy of the space without the results of its asset queries, as its document describes it.
+func (s *Space) Unfrozen() *Space {
+	out := *s
+	out.Assets, out.Factors = nil, slices.Clone(s.Factors)
+	for f := range out.Factors {
+		if q := out.Factors[f].Assets; q != nil {
+			out.Factors[f].Assets = &AssetQuery{Where: q.Where, Match: q.Match}
+		}
+	}
+	return &out
+}
+
+// validateAssets checks the query of factor i. Earlier factors must already be validated.
+func (s *Space) validateAssets(i int, field string) error {
+	f := &s.Factors[i]
+	q := f.Assets
+	if q == nil {
+		return nil
+	}
+	field += ".assets"
+	switch {
+	case f.Kind != Categorical:
+		return invalid.Errorf(field, "factor %q is %s; only a categorical factor draws assets", f.Name, f.Kind)
+	case q.Where == "":
+		return invalid.Errorf(field+".where", "factor %q has no query", f.Name).WithRemedy("for example kind = 'model'")
+	case f.Level(AnyAsset) >= 0 && len(f.Levels) > 1:
+		return invalid.Errorf(field, "the level %q stands alone", AnyAsset).WithRemedy("name the remaining assets %q", OtherAssets)
+	case len(q.Match) > MaxMatches:
+		return invalid.Errorf(field+".match", "%d factors; at most %d are allowed", len(q.Match), MaxMatches)
+	}
+	for k, m := range q.Match {
+		if m.Factor < 0 || m.Factor >= i {
+			return invalid.Errorf(field+".match", "factor %q matches a factor that is not declared before it", f.Name).WithRemedy("move the other factor up")
+		}
+		switch other := &s.Factors[m.Factor]; {
+		case other.Kind == Numeric:
+			return invalid.Errorf(field+".match", "factor %q is numeric, so its value is drawn, and would not be the asset's", other.Name).
+				WithRemedy("give it ordinal levels, and an expression that maps each asset to one")
+		case !PresentWith(s, m.Factor, f):
+			return invalid.Errorf(field+".match", "factor %q may be absent where factor %q is present", other.Name, f.Name).
+				WithRemedy("give factor %q the same condition", f.Name)
+		case slices.ContainsFunc(q.Match[:k], func(earlier AssetMatch) bool { return earlier.Factor == m.Factor }):
+			return invalid.Errorf(field+".match", "factor %q is named twice", other.Name)
+		}
+	}
+	cells := s.AssetCells(i)
+	if cells > MaxCells {
+		return invalid.Errorf(field+".match", "the levels of factor %q and those it matches have more than %d combinations", f.Name, MaxCells)
+	}
+	if q.Cells != nil && (len(q.Cells) != cells+1 || !slices.IsSorted(q.Cells) || s.Assets == nil || int64(q.Cells[cells]) > s.Assets.Rows) {
+		return invalid.Errorf(field, "the cells of factor %q do not fit the list of assets", f.Name)
+	}
+	return nil
+}

@@ -1,0 +1,80 @@
+package spec
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"hone/loop"
+)
+
+// readAssets reads a factor's query: a condition, or a mapping with one. s holds the preceding factors.
+func (d *document) readAssets(s *loop.Space, n *node, field string) *loop.AssetQuery {
+	q := &loop.AssetQuery{}
+	if n.scalar() {
+		q.Where = n.text
+		return q
+	}
+	o, ok := d.object(n, field, "where", "match")
+	if !ok {
+		return q
+	}
+	o.need("where")
+	o.text("where", &q.Where)
+	match := o.get("match")
+	if match == nil {
+		return q
+	}
+	if match.kind != sequence && match.kind != mapping {
+		d.reject(match, o.path("match"), "for example [material]", "a list of factors is expected, or a mapping from factor to SQL expression")
+		return q
+	}
+	for i, item := range match.items {
+		var m loop.AssetMatch
+		if match.kind == mapping {
+			m.Factor = d.factor(s, match.keys[i], o.path("match"))
+			d.readText(item, o.path("match"), &m.Level)
+		} else {
+			m.Factor, m.Level = d.factor(s, item, o.path("match")), "attributes['"+item.text+"']" // a factor's name needs no escaping
+		}
+		if m.Factor >= 0 {
+			q.Match = append(q.Match, m)
+		}
+	}
+	return q
+}
+
+// setAssetLevels returns a valid space document with these levels inserted into an asset factor, keeping comments
+// and layout. ok is false if the factor names levels already, or the document's form does not allow the edit.
+func setAssetLevels(doc []byte, factor int, names []string) (edited []byte, ok bool) {
+	root, err := parse(doc)
+	if err != nil {
+		return nil, false
+	}
+	n := child(root, "factors").items[factor]
+	i := slices.IndexFunc(n.keys, func(key *node) bool { return key.text == "assets" })
+	lines := strings.SplitAfter(string(doc), "\n")
+	if i < 0 || child(n, "levels") != nil || n.keys[i].line > len(lines) {
+		return nil, false
+	}
+	key := n.keys[i]
+	line := []rune(lines[key.line-1])
+	if key.column > len(line) {
+		return nil, false
+	}
+	quoted := make([]string, len(names))
+	for l, name := range names {
+		b, _ := json.Marshal(name) // cannot fail
+		quoted[l] = string(b)
+	}
+	list := "[" + strings.Join(quoted, ", ") + "]"
+	// The factor is a block mapping or a flow mapping; only one form parses.
+	for _, entry := range []string{"levels: " + list + "\n" + strings.Repeat(" ", key.column-1), `"levels": ` + list + ", "} {
+		lines[key.line-1] = string(line[:key.column-1]) + entry + string(line[key.column-1:])
+		edited = []byte(strings.Join(lines, ""))
+		if s, err := ParseSpace(edited); err == nil && slices.Equal(levelNames(&s.Factors[factor]), names) {
+			return edited, true
+		}
+	}
+	return nil, false
+}
