@@ -49,6 +49,10 @@ race *args:
 kill times="20":
     HONE_KILLS={{times}} go test -tags {{tags}} -timeout 60m -run TestKilled -v ./cmd/hone
 
+# Import assets, generate a campaign from them on two workers, withdraw one, and compare the named samples with their bytes.
+assets count="10000":
+    HONE_ASSETS={{count}} go test -tags {{tags}} -timeout 30m -run TestAssetsC37 -v ./cmd/hone
+
 # Chaos test: three servers, ten workers and clients as real processes, with an independent checker; network partitions and power loss need root.
 torture time="60m":
     HONE_TORTURE={{time}} go test -tags {{tags}} -timeout 3h -run 'TestTorture$' -v ./cmd/hone

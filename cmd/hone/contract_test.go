@@ -211,6 +211,8 @@ func TestContract(t *testing.T) {
 		exam += fmt.Sprintf(`{"example":"e%d","scenario":{"light":"low"},"correct":%v}`+"\n", i, i%3 > 0)
 	}
 	photo := stagedPhoto(t)
+	asset, batch := assetBatch(t, "a seed document")
+	assetPath := "/v1/assets/" + asset.Digest.String()
 	node, err := c.client.Node(c.ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -399,6 +401,27 @@ func TestContract(t *testing.T) {
 		{"GET /v1/datasets/{name}/{version}", "/v1/datasets/c/9", "", "", 404},
 		{"GET /v1/datasets/{name}/{version}/provenance", "/v1/datasets/c/1/provenance?shared=true", "", "", 200},
 		{"GET /v1/datasets/{name}/{version}/provenance", "/v1/datasets/c/9/provenance", "", "", 404},
+		{"POST /v1/assets", "/v1/assets", "application/x-tar", batch, 200},
+		{"POST /v1/assets", "/v1/assets", "application/x-tar", strings.Replace(batch, "a seed", "A seed", 1), 422},
+		{"POST /v1/assets", "/v1/assets", "application/x-tar", strings.Replace(batch, "CC0-1.0", "unknown", 1), 422},
+		{"POST /v1/assets", "/v1/assets", "application/x-tar", strings.Replace(batch, "seed.txt", "../s.txt", 1), 422},
+		{"POST /v1/assets", "/v1/assets", "application/x-tar", batch[:1540], 422},
+		{"GET /v1/assets", "/v1/assets?q=SEED+text", "", "", 200},
+		{"GET /v1/assets", "/v1/assets?limit=1001", "", "", 422},
+		{"GET /v1/assets/{digest}/content", assetPath + "/content", "", "", 200},
+		{"GET /v1/assets/{digest}/content", "/v1/assets/" + digest.String() + "/content", "", "", 404},
+		{"GET /v1/assets/{digest}/thumbnail", assetPath + "/thumbnail", "", "", 200},
+		{"GET /v1/assets/{digest}/thumbnail", "/v1/assets/" + digest.String() + "/thumbnail", "", "", 404},
+		{"POST /v1/spaces", "/v1/spaces", yamlType, `{name: seeded, factors: [{name: topic, assets: "kind = 'text'"}]}`, 200},
+		{"GET /v1/spaces/{name}/{version}/assets", "/v1/spaces/seeded/1/assets", "", "", 200},
+		{"GET /v1/spaces/{name}/{version}/assets", "/v1/spaces/shapes/1/assets", "", "", 404},
+		{"GET /v1/datasets/{name}/{version}/assets", "/v1/datasets/c/1/assets", "", "", 200},
+		{"GET /v1/datasets/{name}/{version}/assets", "/v1/datasets/c/9/assets", "", "", 404},
+		{"POST /v1/assets/withdraw", "/v1/assets/withdraw", jsonType, `{"digests":["` + asset.Digest.String() + `"],"samples":true}`, 200},
+		{"POST /v1/assets/withdraw", "/v1/assets/withdraw", jsonType, `{"digests":["` + digest.String() + `"]}`, 404},
+		{"POST /v1/assets", "/v1/assets", "application/x-tar", batch, 409},
+		{"GET /v1/assets/withdrawals", "/v1/assets/withdrawals", "", "", 200},
+		{"GET /v1/assets/withdrawals", "/v1/assets/withdrawals?skip=-1", "", "", 422},
 		{"POST /v1/spaces/{name}/classes", "/v1/spaces/shapes/classes", jsonType, `{"classes":[{"name":"cone"}]}`, 200},
 		{"POST /v1/spaces/{name}/classes", "/v1/spaces/none/classes", jsonType, `{"classes":[{"name":"cone"}]}`, 404},
 		{"POST /v1/datasets", "/v1/datasets", jsonType, `{"name":"half","sources":["c@1","photos@1"]}`, 422},

@@ -21,6 +21,10 @@ import (
 // server has none.
 var commandRoutes = map[string][]string{
 	"space put":             {"POST /v1/spaces"},
+	"asset import":          {"POST /v1/assets", "GET /v1/assets/withdrawals", "POST /v1/sql"},
+	"asset list":            {"POST /v1/sql"},
+	"asset rank":            {"GET /v1/campaigns/{name}", "POST /v1/sql"},
+	"asset withdraw":        {"POST /v1/assets/withdraw", "POST /v1/sql"},
 	"space show":            {"GET /v1/spaces/{name}"},
 	"space list":            {"GET /v1/spaces"},
 	"space diff":            {"GET /v1/spaces/{name}", "GET /v1/campaigns", "GET /v1/campaigns/{name}", "GET /v1/campaigns/{name}/rounds/{number}"},
@@ -94,7 +98,7 @@ var commandRoutes = map[string][]string{
 	"dataset list":          {"GET /v1/datasets"},
 	"dataset show":          {"GET /v1/datasets/{name}", "GET /v1/datasets/{name}/{version}", "GET /v1/datasets/{name}/{version}/provenance"},
 	"dataset verify":        {"GET /v1/datasets/{name}/{version}/manifest", "POST /v1/samples"},
-	"dataset export":        {"GET /v1/datasets/{name}/{version}/rows", "POST /v1/samples", "GET /v1/datasets/{name}/{version}/provenance", "POST /v1/spaces/{name}/classes"},
+	"dataset export":        {"GET /v1/datasets/{name}/{version}/rows", "POST /v1/samples", "GET /v1/datasets/{name}/{version}/provenance", "POST /v1/spaces/{name}/classes", "GET /v1/datasets/{name}/{version}/assets"},
 	"dataset publish":       {"POST /v1/operations", "GET /v1/operations/{id}"},
 	"sample why":            {"GET /v1/samples/{digest}/why"},
 	"sample withdraw":       {"POST /v1/samples/withdraw"},
@@ -145,6 +149,7 @@ var commandRoutes = map[string][]string{
 
 // programRoutes are for programs, and no command's.
 var programRoutes = []string{
+	"GET /v1/assets", "GET /v1/assets/{digest}/thumbnail", "GET /v1/assets/{digest}/content", "GET /v1/spaces/{name}/{version}/assets",
 	"GET /v1/fleet", "GET /v1/workers/{name}", "GET /v1/disk",
 	"GET /v1/campaigns/{name}/rates", "GET /v1/campaigns/{name}/pass-rates", "GET /v1/campaigns/{name}/coverage", "GET /v1/campaigns/{name}/accuracy",
 	"GET /v1/campaigns/{name}/samples", "GET /v1/samples/{digest}/preview", "GET /v1/samples/{digest}/thumbnail",
@@ -176,7 +181,7 @@ func TestEveryBodyMayBeJSON(t *testing.T) {
 	}
 	for path, methods := range document.Paths {
 		for method, o := range methods {
-			if o.RequestBody != nil && o.RequestBody.Content["application/json"] == nil && !strings.HasPrefix(path, "/v1/staging/") {
+			if o.RequestBody != nil && o.RequestBody.Content["application/json"] == nil && !strings.HasPrefix(path, "/v1/staging/") && path != "/v1/assets" {
 				t.Errorf("%s %s takes no JSON", method, path)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/internal/cli/accesscmd"
 	"hone/internal/cli/analysiscmd"
+	"hone/internal/cli/assetcmd"
 	"hone/internal/cli/budgetcmd"
 	"hone/internal/cli/campaigncmd"
 	"hone/internal/cli/cmdutil"
@@ -46,6 +47,7 @@ func CommandGroups() []CommandGroup {
 		}},
 		{"Define", []*cli.Command{
 			spacecmd.SpaceCommand(),
+			assetcmd.Command(),
 			campaigncmd.PolicyCommand(),
 			spacecmd.GeneratorCommand(),
 			spacecmd.GateCommand(servercmd.GateWorkCommand()),

@@ -1,0 +1,204 @@
+package inspect
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"image"
+	"image/color"
+	_ "image/gif" // registers the format
+	"image/jpeg"
+	_ "image/png" // registers the format
+	"io"
+	"math"
+	"strings"
+
+	_ "golang.org/x/image/bmp" // registers the format
+	"golang.org/x/image/draw"
+	"golang.org/x/image/font"
+	"golang.org/x/image/font/opentype"
+	"golang.org/x/image/font/sfnt"
+	"golang.org/x/image/math/fixed"
+	_ "golang.org/x/image/tiff" // registers the format
+	_ "golang.org/x/image/webp" // registers the format
+
+	"hone/internal/quality/fingerprint"
+)
+
+const (
+	// maxPixels admits a 16K texture.
+	maxPixels = 1 << 28
+	// thumbnailSide is the longer side of a thumbnail.
+	thumbnailSide = 128
+	// nearDistance is the most bits in which the hashes of near duplicates differ, as for the gate duplicates.
+	nearDistance = 20
+)
+
+// background shows behind models and transparent images.
+var background = color.Gray{Y: 236}
+
+func (f *file) dimensions(width, height int) error {
+	if width < 1 || height < 1 || width > maxPixels/height {
+		return fmt.Errorf("it has %d × %d pixels; 1 to %d are allowed", width, height, maxPixels)
+	}
+	f.count("width", int64(width))
+	f.count("height", int64(height))
+	return nil
+}
+
+func openImage(f *file) error {
+	b, err := readAll(f.in)
+	if err != nil {
+		return err
+	}
+	config, _, err := image.DecodeConfig(bytes.NewReader(b))
+	if err == nil {
+		err = f.dimensions(config.Width, config.Height)
+	}
+	if err == nil {
+		f.picture, _, err = image.Decode(bytes.NewReader(b))
+	}
+	if err != nil {
+		return err
+	}
+	pixels := sha256.New()
+	if err := fingerprint.WritePixels(pixels, f.picture); err != nil {
+		return err
+	}
+	f.Fingerprint = &fingerprint.Fingerprint{Digest: fingerprint.Digest(pixels.Sum(nil)), Distance: nearDistance}
+	if spectrum, ok := fingerprint.SpectrumOf(f.picture); ok {
+		f.Fingerprint.Hash, f.Fingerprint.Tone, f.Fingerprint.Near = spectrum.Hash()
+	}
+	return nil
+}
+
+// blank returns an image with the proportions of another, at most as large as a thumbnail.
+func blank(width, height int) *image.RGBA {
+	longer := max(width, height, thumbnailSide)
+	out := image.NewRGBA(image.Rect(0, 0, max(1, width*thumbnailSide/longer), max(1, height*thumbnailSide/longer)))
+	draw.Draw(out, out.Rect, image.NewUniform(background), image.Point{}, draw.Src)
+	return out
+}
+
+func thumbnail(picture image.Image) ([]byte, error) {
+	size := picture.Bounds().Size()
+	small := blank(size.X, size.Y)
+	if size == small.Rect.Size() {
+		draw.Draw(small, small.Rect, picture, picture.Bounds().Min, draw.Over)
+	} else {
+		draw.BiLinear.Scale(small, small.Rect, picture, picture.Bounds(), draw.Over, nil)
+	}
+	var out bytes.Buffer
+	err := jpeg.Encode(&out, small, &jpeg.Options{Quality: 80})
+	return out.Bytes(), err
+}
+
+// openRadiance decodes a Radiance RGBE picture, one row at a time.
+func openRadiance(f *file) error {
+	in := bufio.NewReader(f.in)
+	line, err := in.ReadSlice('\n')
+	if !bytes.HasPrefix(line, []byte("#?")) {
+		return errors.New("it lacks the format's signature")
+	}
+	for err == nil && strings.TrimSpace(string(line)) != "" {
+		line, err = in.ReadSlice('\n')
+	}
+	if err == nil {
+		line, err = in.ReadSlice('\n')
+	}
+	var rows, columns string
+	var width, height int
+	if _, unreadable := fmt.Sscan(string(line), &rows, &height, &columns, &width); err != nil || unreadable != nil || width > 1<<16 {
+		return errors.New("its header gives no usable size")
+	}
+	if err := f.dimensions(width, height); err != nil {
+		return err
+	}
+	small, row, total := blank(width, height), make([]byte, 4*width), 0.0
+	for y := range height {
+		if err := readScanline(in, row); err != nil {
+			return fmt.Errorf("row %d: %w", y, err)
+		}
+		for x := range width {
+			p, scale := row[4*x:], math.Ldexp(1, int(row[4*x+3])-136)
+			total += scale * (0.2126*float64(p[0]) + 0.7152*float64(p[1]) + 0.0722*float64(p[2]))
+		}
+		for x := range small.Rect.Dx() {
+			p := row[4*(x*width/small.Rect.Dx()):]
+			mapped := func(channel int) uint8 { // Reinhard's operator, then gamma 2
+				v := math.Ldexp(float64(p[channel]), int(p[3])-136)
+				return uint8(255 * math.Sqrt(v/(1+v)))
+			}
+			small.SetRGBA(x, y*small.Rect.Dy()/height, color.RGBA{mapped(0), mapped(1), mapped(2), 255})
+		}
+	}
+	f.picture = small
+	f.measure("luminance", total/float64(width*height))
+	return nil
+}
+
+// readScanline reads a row that is stored plainly, or run-length encoded by channel.
+func readScanline(in *bufio.Reader, row []byte) error {
+	width := len(row) / 4
+	if _, err := io.ReadFull(in, row[:4]); err != nil {
+		return io.ErrUnexpectedEOF
+	}
+	if width < 8 || row[0] != 2 || row[1] != 2 || int(row[2])<<8|int(row[3]) != width {
+		_, err := io.ReadFull(in, row[4:])
+		return err
+	}
+	var values [128]byte
+	for channel := range 4 {
+		for x := 0; x < width; {
+			code, err := in.ReadByte()
+			n, stored := int(code), int(code)
+			if code > 128 {
+				n, stored = n-128, 1
+			}
+			if err == nil {
+				_, err = io.ReadFull(in, values[:stored])
+			}
+			if err != nil || n == 0 || x+n > width {
+				return errors.New("its run-length encoding is cut short or damaged")
+			}
+			for i := range n {
+				row[4*(x+i)+channel] = values[i%stored]
+			}
+			x += n
+		}
+	}
+	return nil
+}
+
+func openFont(f *file) error {
+	b, err := readAll(f.in)
+	if err != nil {
+		return err
+	}
+	collection, err := opentype.ParseCollection(b)
+	if err != nil {
+		return err
+	}
+	first, err := collection.Font(0)
+	if err != nil {
+		return err
+	}
+	f.count("glyphs", int64(first.NumGlyphs()))
+	for attribute, id := range map[string]sfnt.NameID{"family": sfnt.NameIDFamily, "style": sfnt.NameIDSubfamily} {
+		if name, err := first.Name(nil, id); err == nil && len(name) <= 128 {
+			f.Attributes[attribute] = name
+		}
+	}
+	face, err := opentype.NewFace(first, &opentype.FaceOptions{Size: 44, DPI: 72})
+	if err != nil {
+		return err
+	}
+	page := blank(thumbnailSide, thumbnailSide)
+	for i, text := range []string{"AaGg", "0123"} {
+		(&font.Drawer{Dst: page, Src: image.Black, Face: face, Dot: fixed.P(8, 54+50*i)}).DrawString(text)
+	}
+	f.picture = page
+	return face.Close()
+}

@@ -1,0 +1,220 @@
+package source
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"path"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// Downloader fetches the files of items that have a URL.
+type Downloader struct {
+	Client *http.Client
+	// Dir keeps downloads between runs, so that they resume.
+	Dir string
+	// MaxBytes and Timeout bound one file. Stall bounds the wait for its next bytes.
+	MaxBytes       int64
+	Timeout, Stall time.Duration
+	// Pause is the backoff after the first failed attempt.
+	Pause time.Duration
+	// Received, if set, is called with the size of each piece.
+	Received func(bytes int64)
+}
+
+// maxAttempts bounds the consecutive attempts at a download that get no further.
+const maxAttempts = 4
+
+// describeURL returns a URL without the parts that may hold credentials, and the name of its file.
+func describeURL(text string) (public, name string, err error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+		return "", "", errors.New("its URL does not begin with http:// or https://")
+	}
+	u.User, u.RawQuery, u.Fragment = nil, "", ""
+	return u.String(), path.Base(u.Path), nil
+}
+
+// temporaryError is a failure that another attempt may not have.
+type temporaryError struct {
+	error
+	after time.Duration
+}
+
+// Fetch downloads an item's file, and sets its Root, which the caller removes once the asset is imported. It continues
+// an earlier download if the server or the checksum can confirm that the file is the same.
+func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
+	if !loop.ValidAssetPath(item.Path) {
+		return errors.New("its URL names no file: add a column file, with a name such as chair.glb")
+	}
+	root := filepath.Join(d.Dir, fmt.Sprintf("%x", sha256.Sum256([]byte(item.URL+"\n"+item.Told.Name+"\n"+item.Told.Digest.String())))[:32])
+	whole, partial := filepath.Join(root, item.Path), filepath.Join(root, ".partial")
+	if _, err := os.Stat(whole); err == nil {
+		item.Root = root
+		return nil
+	}
+	if err := os.MkdirAll(root, 0o700); err != nil {
+		return err
+	}
+	limited, cancel := context.WithTimeoutCause(ctx, d.Timeout, fmt.Errorf("the download takes more than %v (--timeout); the same command continues it", d.Timeout))
+	defer cancel()
+	for failed, furthest := 0, int64(0); ; {
+		size, err := d.attempt(limited, item, partial)
+		if err == nil {
+			break
+		}
+		temporary, ok := errors.AsType[temporaryError](err)
+		if failed++; size > furthest {
+			failed, furthest = 1, size
+		}
+		switch {
+		case limited.Err() != nil:
+			return context.Cause(limited)
+		case !ok:
+			return errors.Join(err, os.RemoveAll(root))
+		case failed == maxAttempts:
+			return err
+		}
+		select {
+		case <-time.After(max(temporary.after, d.Pause<<(failed-1))):
+		case <-limited.Done():
+		}
+	}
+	if err := verify(partial, item.Told.Digest); err != nil {
+		return errors.Join(err, os.RemoveAll(root))
+	}
+	item.Root = root
+	return os.Rename(partial, whole)
+}
+
+func verify(name string, want loop.Digest) error {
+	file, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return Verify(file, want)
+}
+
+// Verify compares content with a checksum, unless that is zero.
+func Verify(content io.Reader, want loop.Digest) error {
+	if want.IsZero() {
+		return nil
+	}
+	sum := sha256.New()
+	if _, err := io.Copy(sum, content); err != nil {
+		return err
+	}
+	if got := loop.Digest(sum.Sum(nil)); got != want {
+		return fmt.Errorf("its checksum is %s, not the table's %s", got, want)
+	}
+	return nil
+}
+
+// attempt appends the rest of a download to partial, and returns that file's size.
+func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (size int64, err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stalled := time.AfterFunc(d.Stall, func() { cancel(fmt.Errorf("the server sent nothing for %v", d.Stall)) })
+	defer stalled.Stop()
+	broken := func(err error) error {
+		if request, ok := errors.AsType[*url.Error](err); ok {
+			err = request.Err // without the URL, which may hold credentials
+		}
+		return temporaryError{error: fmt.Errorf("the download failed: %w", cmp.Or(context.Cause(ctx), err))}
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, item.URL, nil)
+	if err != nil {
+		return 0, err
+	}
+	request.Header.Set("Accept-Encoding", "identity")   // ranges count the stored bytes
+	validator, _ := os.ReadFile(partial + "-validator") // empty if there is none
+	if info, err := os.Stat(partial); err == nil && info.Size() > 0 && (len(validator) > 0 || !item.Told.Digest.IsZero()) {
+		size = info.Size()
+		if request.Header.Set("Range", fmt.Sprintf("bytes=%d-", size)); len(validator) > 0 {
+			request.Header.Set("If-Range", string(validator))
+		}
+	}
+	answer, err := d.Client.Do(request)
+	if err != nil {
+		return size, broken(err)
+	}
+	defer answer.Body.Close()
+	flags := os.O_WRONLY | os.O_CREATE | os.O_APPEND
+	switch status := answer.StatusCode; {
+	case status == http.StatusOK:
+		size, flags = 0, flags|os.O_TRUNC
+	case status == http.StatusPartialContent && strings.HasPrefix(answer.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", size)):
+	case status == http.StatusRequestedRangeNotSatisfiable && size > 0:
+		return 0, temporaryError{error: errors.Join(errors.New("the file has changed on the server"), os.Remove(partial))}
+	case status == http.StatusTooManyRequests || status >= http.StatusInternalServerError:
+		seconds, _ := strconv.ParseUint(answer.Header.Get("Retry-After"), 10, 16) // 0 for a date
+		return size, temporaryError{fmt.Errorf("the server answers %s", answer.Status), time.Duration(seconds) * time.Second}
+	default:
+		return size, fmt.Errorf("the server answers %s", answer.Status)
+	}
+	tooLarge := fmt.Errorf("the download has more than %s (--max-size), or never ends", humanize.Size(d.MaxBytes))
+	if size+answer.ContentLength > d.MaxBytes {
+		return size, tooLarge
+	}
+	body := bufio.NewReader(answer.Body)
+	if head, _ := body.Peek(512); size == 0 && isPage(item.Path, answer.Header.Get("Content-Type"), head) {
+		return 0, errors.New("its URL answers with a web page, perhaps to sign in: give the URL of the file itself")
+	}
+	file, err := os.OpenFile(partial, flags, 0o600)
+	if err != nil {
+		return size, err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	if size == 0 {
+		if validator = []byte(answer.Header.Get("ETag")); len(validator) == 0 || validator[0] == 'W' { // a weak tag confirms no range
+			validator = []byte(answer.Header.Get("Last-Modified"))
+		}
+		if err := os.WriteFile(partial+"-validator", validator, 0o600); err != nil {
+			return 0, err
+		}
+	}
+	for piece := make([]byte, 64<<10); ; {
+		n, unread := body.Read(piece)
+		stalled.Reset(d.Stall)
+		if size += int64(n); size > d.MaxBytes {
+			return size, tooLarge
+		}
+		if _, err := file.Write(piece[:n]); err != nil {
+			return size, err
+		}
+		if d.Received != nil {
+			d.Received(int64(n))
+		}
+		if errors.Is(unread, io.EOF) {
+			return size, nil
+		}
+		if unread != nil {
+			return size, broken(unread)
+		}
+	}
+}
+
+// isPage reports whether a response is a web page, although the file is none. Markdown may begin with a tag, so the
+// content alone does not decide.
+func isPage(name, contentType string, head []byte) bool {
+	if ext := strings.ToLower(path.Ext(name)); ext == ".html" || ext == ".htm" {
+		return false
+	}
+	start := strings.ToLower(strings.TrimSpace(string(head)))
+	return strings.HasPrefix(start, "<!doctype html") || strings.HasPrefix(start, "<html") ||
+		strings.HasPrefix(contentType, "text/html") && strings.HasPrefix(start, "<")
+}

@@ -1,0 +1,2 @@
+// Package assetcmd implements `hone asset`.
+package assetcmd
