@@ -10,6 +10,7 @@ var views = []view{
 	{pattern: "/fleet/{name}", template: "worker", section: "Fleet", load: loadWorker},
 	{pattern: "/datasets", template: "datasets", section: "Datasets", load: loadDatasets},
 	{pattern: "/datasets/{name}", template: "datasets", section: "Datasets", load: loadDatasets},
+	{pattern: "/assets", template: "assets", section: "Assets", load: loadAssets},
 	{pattern: "/budgets", template: "budgets", section: "Budgets", load: loadBudgets},
 	{pattern: "/cluster", template: "cluster", section: "Cluster", load: loadCluster, local: true},
 	{pattern: "/campaigns/{name}", template: "campaign", section: "Overview", load: loadCampaign},
@@ -29,6 +30,7 @@ var actions = []action{
 	{"/fleet/{name}/drain", steerWorker((*api.Client).DrainWorker, "draining")},
 	{"/fleet/{name}/release", steerWorker((*api.Client).ReleaseWorker, "released")},
 	{"/datasets/{name}/{version}/retire", retireDataset},
+	{"/assets/{digest}/withdraw", withdrawAsset},
 	{"/cluster/transfer", transferLeadership},
 	{"/campaigns/{name}/pause", pauseCampaign},
 	{"/campaigns/{name}/resume", resumeCampaign},
@@ -50,6 +52,7 @@ var sections = []link{
 	{Text: "Fleet", URL: "/fleet"},
 	{Text: "Review", URL: "/review"},
 	{Text: "Datasets", URL: "/datasets"},
+	{Text: "Assets", URL: "/assets"},
 	{Text: "Budgets", URL: "/budgets"},
 	{Text: "Cluster", URL: "/cluster"},
 }
