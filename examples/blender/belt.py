@@ -5,8 +5,11 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass
+from pathlib import Path
 from random import Random
 from typing import Any
+
+import hone
 
 Colour = tuple[float, float, float]
 
@@ -32,6 +35,8 @@ class Thing:
     colour: Colour
     roll: float = 0.0
     size: tuple[float, float, float] = (1, 1, 1)
+    model: Path | None = None
+    """The GLB file of its shape; without one it has the usual shape of its kind."""
 
 
 @dataclass(frozen=True)
@@ -51,10 +56,12 @@ class Belt:
     """The visible section of the belt, which determines its dust and puddles."""
 
 
-def lay(scenario: Mapping[str, Any], random: Random) -> Belt:
+def lay(scenario: Mapping[str, Any], random: Random, model: hone.Asset | None = None) -> Belt:
     """Places objects on the belt according to the scenario; everything else is random."""
     kind, distance, light = scenario["item"], float(scenario["distance"]), scenario["light"]
     width, length = SIZES[kind]
+    if model:
+        width, length = float(model.attributes["width"]), float(model.attributes["length"])
     reach = 0.23 * distance - 0.45 * length  # keeps nearly all of the item in the image
     across = min(reach, HALF - length / 2)
     item = Thing(
@@ -63,6 +70,7 @@ def lay(scenario: Mapping[str, Any], random: Random) -> Belt:
         turn=random.uniform(0, math.tau),
         roll=0 if kind == "carton" else random.uniform(0, math.tau),
         colour=random.choice(PLASTIC if kind == "bottle" else PRINT) if scenario["print"] == "coloured" else PLAIN,
+        model=model.path if model else None,
     )
     scraps = [scrap(0.25 * distance, 0.004 * n, random) for n in range(random.randint(0, 8))]
     clear = 0.5 * length + 0.05

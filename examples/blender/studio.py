@@ -64,15 +64,16 @@ class Studio:
         self._outputs()
         self._hall()
         self.things = {kind: [self._thing(kind) for _ in range(MOST_SCRAPS[kind])] for kind in THINGS}
+        self.models: dict[Path, Any] = {}
 
     def shoot(self, belt: Belt, seed: int) -> Shot:
         """Renders a belt. The same belt and seed give the same image on the same machine."""
         left = {kind: list(things) for kind, things in self.things.items()}
-        for number, thing in enumerate((belt.item, *belt.scraps), start=1):
-            place(left[thing.kind].pop(), thing, number)
-        for things in left.values():
+        for things in (*left.values(), self.models.values()):
             for thing in things:
                 thing.hide_render = True
+        for number, thing in enumerate((belt.item, *belt.scraps), start=1):
+            place(self._model(thing.model) if thing.model else left[thing.kind].pop(), thing, number)
         self.camera.location = (0, -belt.distance * math.sin(TILT), belt.distance * math.cos(TILT))
         self.ring.location = (0.05, self.camera.location.y + 0.05, self.camera.location.z)
         self.sky.default_value = 0.35 * belt.daylight
@@ -152,6 +153,17 @@ class Studio:
 
     def _middle(self) -> Any:
         return self.scene.objects.get("middle") or self._add("middle", None)
+
+    def _model(self, path: Path) -> Any:
+        """Loads a GLB file on first use, and gives it the studio's materials. A path always has the same content."""
+        if path not in self.models:
+            bpy.ops.import_scene.gltf(filepath=str(path))
+            [model] = bpy.context.selected_objects
+            model.rotation_mode = "XYZ"
+            for slot in model.material_slots:
+                slot.material = material(slot.material.name.partition(".")[0])  # Blender numbers a name that is taken
+            self.models[path] = model
+        return self.models[path]
 
     def _thing(self, kind: str) -> Any:
         shape, made_of = THINGS[kind]

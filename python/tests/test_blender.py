@@ -16,14 +16,19 @@ from servers import ROOT
 EXAMPLE = ROOT / "examples" / "blender"
 
 RENDER = """
-import json, random, sys
+import json, pathlib, sys, tempfile
 import hone
+from assets import export
 from generator import make
 
+folder = tempfile.TemporaryDirectory()
+model = hone.Asset("slim", pathlib.Path(folder.name, "slim.glb"), attributes={"width": "0.057", "length": "0.253"})
+export("bottle", 0.8, 1.1, model.path)
 scenario = {"item": "bottle", "print": "plain", "light": "night", "belt": "wet", "distance": 0.8}
 shown = []
 for seed in (1, 2, 1):
-    sample = make(hone.Draft(index=0, seed=seed, scenario=scenario, settings={"fidelity": "draft"}))
+    draft = hone.Draft(index=0, seed=seed, scenario=scenario, settings={"fidelity": "draft"}, assets={"model": model})
+    sample = make(draft)
     image, things, depth = sample["image.png"], sample["mask.png"], sample["depth.png"]
     item = things == 1
     shown.append({
