@@ -16,7 +16,7 @@ import (
 // it again at most every ten seconds unless AtLeast requires it.
 type Selection struct {
 	Where   []string `query:"where,explode" maxItems:"64" example:"light=low" doc:"Only this slice: FACTOR=LEVEL, once per factor. A level may be a range, FIRST..LAST"`
-	AtLeast uint64   `query:"at_least" doc:"Wait until the result reflects this sequence. Otherwise it may be 30 seconds old, or older if its query takes over a second"`
+	AtLeast uint64   `query:"at_least" doc:"Wait until the result reflects this sequence. Otherwise it may be 40 seconds old, or older if its query takes over a second"`
 }
 
 // Where converts a slice, given as the level of each factor, to the form of [Selection].Where.
@@ -94,7 +94,7 @@ func (c *Client) PassRates(ctx context.Context, campaign string, s Selection) (P
 type CoverageOptions struct {
 	Rows    string `query:"rows" example:"light" doc:"The factor of the rows. Default: a factor of the most boosted slice"`
 	Columns string `query:"columns" example:"background" doc:"The factor of the columns"`
-	AtLeast uint64 `query:"at_least" doc:"Wait until the result reflects this sequence. Otherwise it may be 30 seconds old, or older if its query takes over a second"`
+	AtLeast uint64 `query:"at_least" doc:"Wait until the result reflects this sequence. Otherwise it may be 40 seconds old, or older if its query takes over a second"`
 }
 
 // Coverage compares a campaign's training samples with its target, for each pair of levels of two factors.

@@ -30,6 +30,14 @@ type Revision struct {
 	// Inputs summarizes the part of the state that the result depends on.
 	Inputs   string
 	Sequence uint64
+	slowly   bool
+}
+
+// Slowly returns the revision for a result that changes little from one refresh to the next, such as a running total.
+// It is refreshed half as often.
+func (r Revision) Slowly() Revision {
+	r.slowly = true
+	return r
 }
 
 // computation is a result, or will be one when done is closed.
@@ -89,6 +97,9 @@ func (r *Cache) choose(ctx context.Context, key string, now Revision, atLeast ui
 			s.current = time.Now()
 		}
 		interval := max(refreshAfter, costFactor*old.took)
+		if now.slowly {
+			interval *= 2
+		}
 		usable, due = time.Since(s.current) < interval+old.took+grace, changed && age >= interval
 	}
 	if due && s.next == nil && r.computing < maxComputing {

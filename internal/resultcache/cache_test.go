@@ -49,18 +49,18 @@ func TestNoQueryRunsWhileNothingChanges(t *testing.T) {
 		var pages sync.WaitGroup
 		for range 20 {
 			pages.Go(func() {
-				if got, err := q.ask(t.Context(), "k", Revision{"a", 1}, 0); got != 1 || err != nil {
+				if got, err := q.ask(t.Context(), "k", Revision{Inputs: "a", Sequence: 1}, 0); got != 1 || err != nil {
 					t.Errorf("%d, %v", got, err)
 				}
 			})
 		}
 		pages.Wait()
-		q.poll(t, 3600, func(int) Revision { return Revision{"a", 1} })
+		q.poll(t, 3600, func(int) Revision { return Revision{Inputs: "a", Sequence: 1} })
 		if q.runs.Load() != 1 {
 			t.Errorf("%d queries", q.runs.Load())
 		}
 		// Changes elsewhere cause one query per recheckAfter.
-		if q.poll(t, 200, func(s int) Revision { return Revision{"a", uint64(2 + s)} }); q.runs.Load() != 2 {
+		if q.poll(t, 200, func(s int) Revision { return Revision{Inputs: "a", Sequence: uint64(2 + s)} }); q.runs.Load() != 2 {
 			t.Errorf("%d queries", q.runs.Load())
 		}
 	})
@@ -70,15 +70,15 @@ func TestAChangingResultIsRefreshedWithoutWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var q slowQuery
 		_, _ = q.ask(t.Context(), "k", Revision{}, 0)
-		last := q.poll(t, 110, func(s int) Revision { return Revision{fmt.Sprint(s), uint64(s)} })
+		last := q.poll(t, 110, func(s int) Revision { return Revision{Inputs: fmt.Sprint(s), Sequence: uint64(s)} })
 		if runs := q.runs.Load(); runs < 9 || runs > 12 || last < 110-15 {
 			t.Errorf("%d queries, the last at second %d", runs, last)
 		}
-		if got, _ := q.ask(t.Context(), "k", Revision{"x", 500}, 500); got != 500 {
+		if got, _ := q.ask(t.Context(), "k", Revision{Inputs: "x", Sequence: 500}, 500); got != 500 {
 			t.Errorf("at_least 500 got sequence %d", got)
 		}
 		time.Sleep(time.Minute)
-		if got, _ := q.ask(t.Context(), "k", Revision{"y", 600}, 0); got != 600 {
+		if got, _ := q.ask(t.Context(), "k", Revision{Inputs: "y", Sequence: 600}, 0); got != 600 {
 			t.Errorf("after a minute without requests, got sequence %d", got)
 		}
 	})
@@ -88,8 +88,11 @@ func TestAnExpensiveResultIsRefreshedLessOften(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := slowQuery{longer: 9 * time.Second}
 		_, _ = q.ask(t.Context(), "k", Revision{}, 0)
-		if q.poll(t, 1050, func(s int) Revision { return Revision{fmt.Sprint(s), uint64(s)} }); q.runs.Load() != 10 {
+		if q.poll(t, 1050, func(s int) Revision { return Revision{Inputs: fmt.Sprint(s), Sequence: uint64(s)} }); q.runs.Load() != 10 {
 			t.Errorf("%d queries of 10 s in 1,050 s", q.runs.Load())
+		}
+		if q.poll(t, 1050, func(s int) Revision { return Revision{Inputs: fmt.Sprint(-s), Sequence: 2000}.Slowly() }); q.runs.Load() != 15 {
+			t.Errorf("%d queries after as long again, slowly", q.runs.Load())
 		}
 	})
 }
@@ -100,16 +103,16 @@ func TestAComputationOutlivesItsRequest(t *testing.T) {
 		gone, cancel := context.WithCancel(t.Context())
 		cancel()
 		for i := range maxComputing + 5 {
-			if _, err := q.ask(gone, fmt.Sprint(i), Revision{"a", 1}, 0); !errors.Is(err, loop.ErrUnavailable) {
+			if _, err := q.ask(gone, fmt.Sprint(i), Revision{Inputs: "a", Sequence: 1}, 0); !errors.Is(err, loop.ErrUnavailable) {
 				t.Fatal(err)
 			}
 		}
 		time.Sleep(2 * time.Second)
-		if got, err := q.ask(t.Context(), "0", Revision{"a", 1}, 0); got != 1 || err != nil || q.runs.Load() != maxComputing {
+		if got, err := q.ask(t.Context(), "0", Revision{Inputs: "a", Sequence: 1}, 0); got != 1 || err != nil || q.runs.Load() != maxComputing {
 			t.Errorf("%d, %v, after %d queries", got, err, q.runs.Load())
 		}
 		for i := range 2 * maxResults {
-			_, _ = q.ask(t.Context(), fmt.Sprint(i), Revision{"a", 1}, 0)
+			_, _ = q.ask(t.Context(), fmt.Sprint(i), Revision{Inputs: "a", Sequence: 1}, 0)
 		}
 		if len(q.results.slots) != maxResults {
 			t.Errorf("%d results are kept", len(q.results.slots))
@@ -121,13 +124,13 @@ func TestAFailedQueryIsRetriedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := slowQuery{err: errors.New("timeout")}
 		for range 3 {
-			if _, err := q.ask(t.Context(), "k", Revision{"a", 1}, 0); err == nil || q.runs.Load() != 1 {
+			if _, err := q.ask(t.Context(), "k", Revision{Inputs: "a", Sequence: 1}, 0); err == nil || q.runs.Load() != 1 {
 				t.Fatalf("%v after %d queries", err, q.runs.Load())
 			}
 		}
 		q.err = nil
 		time.Sleep(refreshAfter + grace)
-		if _, err := q.ask(t.Context(), "k", Revision{"a", 1}, 0); err != nil {
+		if _, err := q.ask(t.Context(), "k", Revision{Inputs: "a", Sequence: 1}, 0); err != nil {
 			t.Error(err)
 		}
 	})
@@ -136,9 +139,9 @@ func TestAFailedQueryIsRetriedLater(t *testing.T) {
 func TestAResultOutlastsAnElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var q slowQuery
-		_, _ = q.ask(t.Context(), "k", Revision{"a", 1}, 0)
+		_, _ = q.ask(t.Context(), "k", Revision{Inputs: "a", Sequence: 1}, 0)
 		q.err = loop.ErrUnavailable
-		if last := q.poll(t, 20, func(int) Revision { return Revision{"b", 2} }); last != 1 {
+		if last := q.poll(t, 20, func(int) Revision { return Revision{Inputs: "b", Sequence: 2} }); last != 1 {
 			t.Errorf("sequence %d", last)
 		}
 		time.Sleep(2 * time.Second) // for the last attempt to end

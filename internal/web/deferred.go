@@ -71,8 +71,22 @@ func (d *deferred[T]) load(s *slowParts, get func(context.Context) (T, error)) {
 // remember shares the result of an expensive API call between visitors with the same role. key identifies the call. The
 // result is used until now changes, and for up to ten seconds more. It must not be modified.
 func remember[T any](ctx context.Context, r *request, now resultcache.Revision, key []any, get func(context.Context) (T, error)) (T, error) {
+	return resultcache.Get(ctx, r.results, resultKey[T](r, key), now, 0, get)
+}
+
+// upToDate is like [remember], for a result that needs no SQL and that a visitor may just have changed: a first paint
+// gets it as of the given sequence, and only updates may lag.
+func upToDate[T any](r *request, sequence uint64, key []any, get func(context.Context) (T, error)) (T, error) {
+	atLeast := sequence
+	if r.Live {
+		atLeast = 0
+	}
+	return resultcache.Get(r.Context(), r.results, resultKey[T](r, key), asOf(sequence), atLeast, get)
+}
+
+func resultKey[T any](r *request, key []any) string {
 	var none T
-	return resultcache.Get(ctx, r.results, fmt.Sprintf("%s %T %#v", r.transport.audience, none, key), now, 0, get)
+	return fmt.Sprintf("%s %T %#v", r.transport.audience, none, key)
 }
 
 // immutable is the revision of a result that its key determines.

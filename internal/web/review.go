@@ -39,10 +39,9 @@ func loadReview(r *request) (page, error) {
 		return page{}, err
 	}
 	v, filter := reviewView{campaignFrame: f}, api.ReviewFilter{Queue: r.query("queue"), After: r.query("after"), Limit: reviewPage}
-	// The queue needs no SQL process, and must reflect the reviewer's last verdict, so it is not cached.
-	if v.Queue, err = r.API.ReviewQueue(r.Context(), f.Name, filter); err == nil && len(v.Queue.Items) == 0 && filter.After != "" {
+	if v.Queue, err = f.queue(filter); err == nil && len(v.Queue.Items) == 0 && filter.After != "" {
 		filter.After = "" // start again with those that were skipped
-		v.Queue, err = r.API.ReviewQueue(r.Context(), f.Name, filter)
+		v.Queue, err = f.queue(filter)
 	}
 	if err != nil {
 		return page{}, err
@@ -65,6 +64,13 @@ func loadReview(r *request) (page, error) {
 		line = append(line, "--queue", filter.Queue)
 	}
 	return f.page("Review", page{Title: "Review", JSON: r.forward(f.Route+"/review", "queue", "after"), Command: command(line...), Data: v}), nil
+}
+
+// queue returns a page of the campaign's review queue.
+func (f *campaignFrame) queue(filter api.ReviewFilter) (api.ReviewQueue, error) {
+	return upToDate(f.r, f.Sequence, []any{f.Name, filter}, func(ctx context.Context) (api.ReviewQueue, error) {
+		return f.r.API.ReviewQueue(ctx, f.Name, filter)
+	})
 }
 
 // SignOffs returns the latest slices that need a sign-off.
@@ -90,7 +96,7 @@ func (v *reviewView) open(after string) error {
 	var err error
 	if at >= 0 {
 		item = items[at]
-	} else if item, err = v.r.API.ReviewItem(v.r.Context(), v.Name, named); err != nil {
+	} else if item, err = v.item(named); err != nil {
 		return err
 	}
 	if at > 0 {

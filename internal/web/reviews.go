@@ -31,7 +31,7 @@ func loadReviews(r *request) (page, error) {
 	}
 	v, slow := reviewsView{Pager: r.pager(pageSize, list.Total)}, r.slowParts()
 	v.Rows.load(slow, func(ctx context.Context) ([]reviewsRow, error) {
-		return remember(ctx, r, asOf(r.node.Sequence), []any{names}, func(ctx context.Context) ([]reviewsRow, error) { return r.reviewRows(ctx, names) })
+		return remember(ctx, r, asOf(r.node.Sequence).Slowly(), []any{names}, func(ctx context.Context) ([]reviewsRow, error) { return r.reviewRows(ctx, names) })
 	})
 	slow.wait()
 	return page{Title: "Review", Data: v}, nil

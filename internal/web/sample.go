@@ -33,7 +33,7 @@ type sampleFact struct{ Name, Value, URL string }
 
 // item returns a sample by its name.
 func (f *campaignFrame) item(key string) (api.ReviewItem, error) {
-	return remember(f.r.Context(), f.r, asOf(f.Sequence), []any{f.Name, key}, func(ctx context.Context) (api.ReviewItem, error) {
+	return upToDate(f.r, f.Sequence, []any{f.Name, key}, func(ctx context.Context) (api.ReviewItem, error) {
 		return f.r.API.ReviewItem(ctx, f.Name, key)
 	})
 }

@@ -30,7 +30,7 @@ func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverag
 			return api.Coverage{}, err
 		}
 	}
-	return summary(ctx, c, k, k.samples, in.AtLeast, []any{pair}, func(ctx context.Context) (api.Coverage, error) {
+	return summary(ctx, c, k, k.samples.Slowly(), in.AtLeast, []any{pair}, func(ctx context.Context) (api.Coverage, error) {
 		basis, target, err := k.target()
 		if err != nil {
 			return api.Coverage{}, err

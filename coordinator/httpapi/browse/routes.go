@@ -158,7 +158,7 @@ func (c *routes) passRates(ctx context.Context, in *passRatesRequest) (api.PassR
 	if err != nil {
 		return api.PassRates{}, err
 	}
-	return summary(ctx, c, k, k.samples, in.AtLeast, []any{slice}, func(ctx context.Context) (api.PassRates, error) {
+	return summary(ctx, c, k, k.samples.Slowly(), in.AtLeast, []any{slice}, func(ctx context.Context) (api.PassRates, error) {
 		gates, err := k.PassRates(ctx, slice)
 		return api.PassRates{Gates: gates, Sequence: k.Sequence}, err
 	})
