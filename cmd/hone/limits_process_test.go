@@ -31,12 +31,12 @@ import (
 // bodyRoute is an operation that takes a body, with one of its content types.
 type bodyRoute struct {
 	method, target, contentType string
-	// kind is "rows" for the routes of package ingest, "file" for staging, "assets" for their import, else "document".
+	// kind is "rows" for the routes of package ingest, "file" for staging, "assets" for their import, "sign-in", else "document".
 	kind string
 }
 
 // statedLimits are those of docs/http.md.
-var statedLimits = map[string]int64{"document": 4 << 20, "rows": 256 << 20, "file": 1 << 30, "assets": 33 << 30}
+var statedLimits = map[string]int64{"document": 4 << 20, "rows": 256 << 20, "file": 1 << 30, "assets": 33 << 30, "sign-in": 8 << 10}
 
 // bodyRoutes lists what the OpenAPI document says takes a body.
 func bodyRoutes(t *testing.T) (routes []bodyRoute) {
@@ -75,6 +75,8 @@ func bodyRoutes(t *testing.T) (routes []bodyRoute) {
 				kind = "file"
 			} else if path == "/v1/assets" {
 				kind = "assets"
+			} else if path == "/v1/session" {
+				kind = "sign-in"
 			}
 			for contentType := range o.RequestBody.Content {
 				routes = append(routes, bodyRoute{strings.ToUpper(method), target + "?" + query.Encode(), contentType, kind})
@@ -129,10 +131,11 @@ func costlyBodies(t *testing.T) map[string][]costlyBody {
 			{name: "four million tokens", content: []byte("a: [" + strings.Repeat("1,", 2_000_000) + "1]"), times: 8, says: "tokens"},
 			{name: "a long key above a list", content: []byte(strings.Repeat("k", 100_000) + ": [" + strings.Repeat("1,", 20_000) + "1]"), says: "keys are too long"},
 		},
-		"rows " + api.CSV:    {bomb("a header", "", "a,", longRow), bomb("a header in quotes", `"`, "a\n", longRow)},
-		"rows " + api.NDJSON: {bomb("a line", `{"example":"`, "a", longRow)},
-		"rows " + api.JSON:   {bomb("a row", `[{"example":"`, "a", longRow), bomb("spaces", "[", " ", "does not end")},
-		"rows " + api.Arrow:  {bomb("metadata", "\xff\xff\xff\xff\xff\xff\xff\x0f", "\x00", "bytes of metadata")},
+		"sign-in application/json": {{name: "no length", content: make([]byte, 8<<10+1), chunked: true, says: "limit is 8 KiB"}},
+		"rows " + api.CSV:          {bomb("a header", "", "a,", longRow), bomb("a header in quotes", `"`, "a\n", longRow)},
+		"rows " + api.NDJSON:       {bomb("a line", `{"example":"`, "a", longRow)},
+		"rows " + api.JSON:         {bomb("a row", `[{"example":"`, "a", longRow), bomb("spaces", "[", " ", "does not end")},
+		"rows " + api.Arrow:        {bomb("metadata", "\xff\xff\xff\xff\xff\xff\xff\x0f", "\x00", "bytes of metadata")},
 
 		"rows " + api.Parquet:           {bomb("a file", "PAR1", "\x00", tooMuch)},
 		"assets application/x-tar":      {{name: "no list", content: make([]byte, 100_000), chunked: true, says: "does not begin with"}},

@@ -105,7 +105,11 @@ func readBody(c huma.Context, most int64) ([]byte, *api.Problem) {
 }
 
 func tooLarge(op *huma.Operation) *api.Problem {
-	return api.NewProblem(http.StatusRequestEntityTooLarge, "the body is too large: the limit is "+strconv.FormatInt(op.MaxBodyBytes>>20, 10)+" MiB")
+	limit := strconv.FormatInt(op.MaxBodyBytes>>20, 10) + " MiB"
+	if op.MaxBodyBytes < 1<<20 {
+		limit = strconv.FormatInt(op.MaxBodyBytes>>10, 10) + " KiB"
+	}
+	return api.NewProblem(http.StatusRequestEntityTooLarge, "the body is too large: the limit is "+limit)
 }
 
 func busy(w http.ResponseWriter) {

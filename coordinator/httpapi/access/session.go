@@ -27,7 +27,9 @@ const (
 	codeLifetime    = time.Minute
 	// maxCodes bounds a token's unused sign-in codes.
 	maxCodes = 32
-	codePath = "/v1/session/code"
+	// maxSignIn is small, because anybody may send this body, and memory is reserved for it.
+	maxSignIn = 8 << 10
+	codePath  = "/v1/session/code"
 )
 
 // cookieName includes the cluster, because all ports of a host share their cookies.
@@ -132,7 +134,7 @@ func (c *routes) sessions(to huma.API) {
 	o.Errors = append(o.Errors, http.StatusTooManyRequests)
 	huma.Register(to, o, route.Handler(c, c.createCode))
 	o = route.Operation(http.MethodPost, "/v1/session", "sign-in", "Exchange a sign-in code or a token for a cookie", tag, api.RoleAnyone)
-	o.Description, o.MaxBodyBytes = "The cookie lasts 12 hours, or until its token ends. Every node accepts it.", 8<<10
+	o.Description, o.MaxBodyBytes = "The cookie lasts 12 hours, or until its token ends. Every node accepts it.", maxSignIn
 	o.Errors = append(o.Errors, http.StatusUnauthorized)
 	huma.Register(to, o, c.signIn)
 	huma.Register(to, route.Operation(http.MethodDelete, "/v1/session", "sign-out", "Delete the cookie", tag, api.RoleAnyone),
