@@ -146,6 +146,7 @@ type Accuracy struct {
 type SliceCurves struct {
 	Name      string            `json:"name" example:"light=low ∧ glove=yes"`
 	Slice     map[string]string `json:"slice"`
+	Pinned    bool              `json:"pinned,omitempty" doc:"Whether the exam has samples drawn from this slice in particular"`
 	Campaign  []AccuracyPoint   `json:"campaign" doc:"One point per model version, in the order of their first outcomes"`
 	Control   []AccuracyPoint   `json:"control,omitempty"`
 	Real      *FailureRate      `json:"real,omitempty" doc:"The failures on real examples, of all evaluation sets"`

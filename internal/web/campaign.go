@@ -81,6 +81,9 @@ func (v campaignView) Headline() *accuracyChart {
 	return nil
 }
 
+// Finished reports whether the campaign has ended, and has samples.
+func (f *campaignFrame) Finished() bool { return f.Ended() && f.Committed > 0 }
+
 // Limit says what the campaign waits for, or what limits its throughput.
 func (f *campaignFrame) Limit() limit {
 	switch steered := f.Steered; {

@@ -34,7 +34,7 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 		decision.Components = append(decision.Components, api.Component{Domain: "train", Name: name, Slice: slice, Share: 0.1, Reason: &loop.Reason{Sentence: strings.Repeat("why ", 60)}})
 		decision.Tilt.Levels = append(decision.Tilt.Levels, api.TiltedLevel{Factor: "part", Level: level, From: 0.1, To: 0.2, Rank: 0.71})
 		preview.Slices = append(preview.Slices, api.ShareChange{Name: name, Slice: slice, To: 0.1})
-		curve = append(curve, api.AccuracyPoint{ModelVersion: fmt.Sprint(i), Round: i + 1, Samples: int64(1000 * i), Accuracy: float64(i+1) / float64(n+1), Upper: 1})
+		curve = append(curve, api.AccuracyPoint{ModelVersion: fmt.Sprint(i), Round: i + 1, Samples: int64(1000 * i), Rows: 100, Accuracy: float64(i+1) / float64(n+1), Upper: 1})
 		proposals.Proposals = append(proposals.Proposals, api.Proposal{Round: 1, State: api.ProposalRejected, Ruling: &api.Ruling{}})
 		if key := fmt.Sprintf("r1-t0-i%d-a0", i); i < galleryPage {
 			samples.Samples = append(samples.Samples, api.ListedSample{Sample: key, Levels: slice})
@@ -183,6 +183,19 @@ func TestTheControlIsComparedAtTheSameRound(t *testing.T) {
 		Control:  []api.AccuracyPoint{{Round: 1, Accuracy: 0.5}, {Round: 2, Accuracy: 0.9}},
 	}}})
 	expect(t, visit(h, "/campaigns/c?wait=1", nil), http.StatusOK, "ahead 50%", "level-0 <b>3.0</b>", "rejected <b>0.20</b>", `<td class="n">71</td>`)
+}
+
+func TestTheWorstSliceIsOneThatTheExamPins(t *testing.T) {
+	slice := func(pinned bool, rows int64, accuracy float64) api.SliceCurves {
+		return api.SliceCurves{Pinned: pinned, Campaign: []api.AccuracyPoint{{Rows: 100}, {Rows: rows, Accuracy: accuracy}}}
+	}
+	unlearnable, rare := slice(false, 100, 0.1), slice(false, 3, 0)
+	if got := worstSlice([]api.SliceCurves{unlearnable, slice(true, 100, 0.9), slice(true, 100, 0.7)}); got != 2 {
+		t.Errorf("with pinned slices, the worst is number %d", got)
+	}
+	if got := worstSlice([]api.SliceCurves{rare, slice(false, 100, 0.7), unlearnable}); got != 2 {
+		t.Errorf("without, the worst is number %d", got)
+	}
 }
 
 func TestABadAddressSaysWhatIsWrong(t *testing.T) {

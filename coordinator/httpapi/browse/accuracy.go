@@ -71,9 +71,10 @@ func (c *routes) curves(ctx context.Context, k, control *campaign, slice loop.Sl
 	} else if exam != "" {
 		out.Exam = exam
 	}
-	charted := []loop.Slice{slice}
+	charted, pinned := []loop.Slice{slice}, 0
 	if len(slice) == 0 {
 		charted = c.pinned(k, out.Exam)
+		pinned = len(charted)
 		for _, boosted := range k.boosted() {
 			charted = withSlice(charted, boosted)
 		}
@@ -84,6 +85,9 @@ func (c *routes) curves(ctx context.Context, k, control *campaign, slice loop.Sl
 	}
 	if out.Slices, err = k.Accuracy(ctx, charted, other, out.Exam); err == nil && learns {
 		out.Model, err = k.AddOrigins(ctx, charted, out.Slices)
+	}
+	for i := range out.Slices {
+		out.Slices[i].Pinned = i > 0 && i <= pinned
 	}
 	return out, err
 }

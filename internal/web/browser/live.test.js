@@ -107,8 +107,21 @@ describe("live updates", { concurrency: true }, () => {
     await page.getByRole("button", { name: "Hold" }).click();
     await page.keyboard.type("typed before");
 
+    const samples = await open(t, browser, `${follower.url}/campaigns/steady/samples`);
+    const thumbnail = () =>
+      samples
+        .locator("#tiles img")
+        .first()
+        .evaluate((image) => image.naturalWidth > 0);
+    await until("a follower serves a thumbnail", thumbnail);
+
     leader.process.kill("SIGKILL");
     await page.getByText(/leader n[23]/).waitFor();
+    await samples.getByLabel("part").selectOption("gear");
+    await until("the new leader lists samples", async () =>
+      (await samples.locator("#tiles .clip").allInnerTexts()).every((text) => text.startsWith("gear")),
+    );
+    await until("it draws them", thumbnail);
     await updates(page, 2);
     await page.keyboard.type(" and after");
     await page.keyboard.press("Enter");

@@ -33,6 +33,24 @@ describe("a secure server", { concurrency: true }, () => {
     await page.getByRole("heading", { name: "Sign in" }).waitFor();
   });
 
+  test("a reviewer sees thumbnails and gives verdicts under the token's name, but cannot approve a round", async (t) => {
+    const listed = { policy: undefined, samples: undefined, rounds: undefined, make: [{ where: { light: "low" }, count: 2 }] };
+    cluster.work("gpu-2", { environment: { HONE_TOKEN: await token("more-gpus", "worker") } });
+    await cluster.run("listed", listed);
+    await cluster.run("asks", { decide: "propose" });
+    const page = await open(t, browser, `${cluster.url}/campaigns/listed/review`, { ignoreHTTPSErrors: true });
+    await page.getByLabel("paste a token").fill(await token("labels", "reviewer"));
+    await page.keyboard.press("Enter");
+    await until("the image has loaded", () => page.locator("#picture").evaluate((image) => image.naturalWidth === 32));
+    await page.getByRole("button", { name: "Accept" }).click();
+    await page.getByRole("link", { name: "Look again" }).click();
+    await page.getByText("Accept by labels").waitFor();
+
+    await page.goto(`${cluster.url}/campaigns/asks/decisions`);
+    await page.getByRole("rowheader", { name: "everything" }).waitFor();
+    assert.equal(await page.locator("main form").count(), 0);
+  });
+
   test("a viewer pastes a token, keeps the link, gets no actions, and is signed out by a revocation", async (t) => {
     const page = await open(t, browser, `${cluster.url}/fleet/gpu-1`, { ignoreHTTPSErrors: true }); // the browser lacks the cluster's CA
     const signIn = async (text) => {
