@@ -39,6 +39,7 @@ type accuracyCharts struct {
 
 type accuracyChart struct {
 	Name, URL, Control string
+	Pinned             bool
 	SVG                template.HTML
 	// Now and Other are the latest point of the campaign, and the control's of the same round, if any.
 	Now, Other *api.AccuracyPoint
@@ -131,7 +132,7 @@ func worstSlice(curves []api.SliceCurves) int {
 type chartSize struct{ width, height, points int }
 
 func (f *campaignFrame) accuracyChart(s *api.SliceCurves, control string, size chartSize, zoom bool) (c accuracyChart, err error) {
-	c = accuracyChart{Name: s.Name, Control: control, URL: f.SliceURL(s.Slice)}
+	c = accuracyChart{Name: s.Name, Pinned: s.Pinned, Control: control, URL: f.SliceURL(s.Slice)}
 	if len(s.Campaign) == 0 {
 		return c, nil
 	}
