@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"syscall"
 
@@ -45,6 +46,9 @@ func openScratch(base string) (*scratch, error) {
 		return nil, fmt.Errorf("open %s: %w", base, err)
 	}
 	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), "units-") { // not a pool's
+			continue
+		}
 		dir := filepath.Join(base, e.Name())
 		if lock, err := lockDir(dir, filelock.TryLock); e.IsDir() && err == nil {
 			err = removeAll(dir)
