@@ -15,6 +15,7 @@ type twin struct {
 
 	nodes     twinNodes
 	budgets   twinBudgets
+	assets    []*loop.AssetChange
 	workers   map[string]SteeredWorker
 	held      map[string]bool // by Hone
 	campaigns map[string]*twinCampaign
@@ -217,6 +218,8 @@ func (w *twin) apply(c Command) (event Event, refused bool) {
 		return w.holdWorker(c.HoldWorker), false
 	case c.SetBudget != nil, c.PutWebhook != nil, c.Announce != nil:
 		return w.budgets.apply(c)
+	case c.ChangeAssets != nil:
+		return w.changeAssets(c.ChangeAssets)
 	case c.GiveUp != nil:
 		return w.giveUp(c.GiveUp)
 	case c.Import != nil:
