@@ -145,10 +145,14 @@ func (b *batch) readList(ctx context.Context, list *loop.Object, insert func(pat
 // Assets returns the name, licence, attribution, source and addresses of the assets with these digests, including
 // replaced ones. Unknown digests are omitted.
 func (v *View) Assets(ctx context.Context, digests []loop.Digest, atLeast uint64) (found []loop.StoredAsset, err error) {
+	where, arg := "IN (SELECT unnest(?::VARCHAR[]))", any(texts(digests))
+	if len(digests) == 1 { // each download asks, and a scan applies this filter without a join
+		where, arg = "= ?", digests[0].String()
+	}
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
 		found = nil
 		rows, err := conn.QueryContext(ctx, `SELECT name, digest, license, coalesce(attribution, ''), coalesce(source, ''), _content.key, _content."offset", _content.length,
-			coalesce(_thumbnail."offset", 0), coalesce(_thumbnail.length, 0) FROM asset_versions WHERE digest IN (SELECT unnest(?::VARCHAR[])) ORDER BY name, digest`, texts(digests))
+			coalesce(_thumbnail."offset", 0), coalesce(_thumbnail.length, 0) FROM asset_versions WHERE digest `+where+` ORDER BY name, digest`, arg)
 		if err != nil {
 			return err
 		}

@@ -175,8 +175,10 @@ func (z *FrozenSpace) add(f int, rows []queried) error {
 		return &loop.Error{Problem: fmt.Sprintf("none of the %d assets that the query matches has %s", matched, s.Describe(empty)),
 			Remedy: "import one, remove the level, or forbid the combination under constraints"}
 	}
-	z.Note += fmt.Sprintf("factor %s draws from %d assets", factor.Name, len(rows))
-	if factor.Level(loop.AnyAsset) < 0 && len(rows) == len(factor.Levels) {
+	if z.Note += fmt.Sprintf("factor %s draws from %d asset", factor.Name, len(rows)); len(rows) > 1 {
+		z.Note += "s"
+	}
+	if len(rows) > 1 && len(rows) == len(factor.Levels) {
 		z.Note += ", each a level of its own"
 	}
 	if left := matched - len(rows); left > 0 {

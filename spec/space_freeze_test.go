@@ -9,7 +9,9 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"hone/loop"
 )
@@ -114,6 +116,12 @@ func TestScenariosWithoutAssetsAreRejected(t *testing.T) {
 	}
 }
 
+func cpuTime() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only for invalid arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
 // BenchmarkDecideAssets decides a round from 20,000 outcomes over eight factors of six levels, without assets and with
 // a ninth factor that draws them. It also reports what the replicated state holds of the space and the round.
 func BenchmarkDecideAssets(b *testing.B) {
@@ -150,11 +158,13 @@ func BenchmarkDecideAssets(b *testing.B) {
 			evidence.Sort()
 			policy.Name = "p"
 			var round loop.Round
+			began := cpuTime()
 			for b.Loop() {
 				if round, err = loop.Decide(space, &policy, nil, evidence, loop.Budget{Campaign: "c", Number: 1, Train: 100_000, Revision: loop.MainEffects}, 1); err != nil || len(round.Components) < 2 {
 					b.Fatal(err, round.Components)
 				}
 			}
+			b.ReportMetric((cpuTime()-began).Seconds()*1000/float64(b.N), "CPU-ms/op")
 			stored, _ := json.Marshal(space)
 			b.ReportMetric(float64(len(stored)), "B/space")
 			b.ReportMetric(float64(len(round.Canonical())), "B/round")

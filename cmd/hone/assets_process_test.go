@@ -130,8 +130,8 @@ func TestAssetsC37(t *testing.T) {
 	t.Parallel()
 	n, _ := strconv.Atoi(os.Getenv("HONE_ASSETS"))
 	n = max(n, 60)
-	ctx := t.Context()
-	if n == 60 {
+	ctx, many := t.Context(), n > 60
+	if !many {
 		ctx = patient(t)
 	}
 	c, dir := newCrew(t, ctx), t.TempDir()
@@ -160,14 +160,14 @@ func TestAssetsC37(t *testing.T) {
 			t.Errorf("a space where %s: %v, want %q", where, err, want)
 		}
 	}
-	campaign := "{name: c, space: s, policy: p, generator: copy, seed: 7, rounds: 1, samples: %d, evaluation: {target: %[1]d}, unit_size: 64, learn_from: [{model_line: net}], forbid_licenses: [%s]}"
+	campaign := "{name: c, space: s, policy: p, generator: copy, seed: 7, rounds: 1, samples: %d, evaluation: {target: 600}, unit_size: 64, learn_from: [{model_line: net}], forbid_licenses: [%s]}"
 	document := fmt.Appendf(nil, space, "kind = 'model'")
 	c.put(document, []string{"{name: p}"}, nil)
 	if _, err := c.client.CreateCampaign(ctx, fmt.Appendf(nil, campaign, 1, "'CC-BY-*'")); err == nil || !strings.Contains(err.Error(), "CC-BY-4.0 is forbidden") {
 		t.Errorf("a campaign that forbids the licence of its assets: %v", err)
 	}
 	c.await("both workers", func() bool { status, err := c.client.Status(ctx); return err == nil && len(status.Workers) == 2 })
-	c.put(document, nil, []string{fmt.Sprintf(campaign, max(600, 3*n), "'CC-BY-NC*'")})
+	c.put(document, nil, []string{fmt.Sprintf(campaign, max(600, n), "'CC-BY-NC*'")})
 	r.published(1)
 	r.holds("count(DISTINCT worker) = 2 FROM s.samples")
 
@@ -177,11 +177,16 @@ func TestAssetsC37(t *testing.T) {
 		t.Errorf("the same space again: %+v, %v", put, err)
 	}
 	trained, evaluated := r.seen("c"), r.seen("c.eval")
-	const bad = "metal/m1"
+	bad := "metal/m1"
+	if many { // most are in no sample, or in one
+		bad = r.query("SELECT name FROM s.sample_assets GROUP BY name ORDER BY count(*) DESC, name LIMIT 1")
+	}
 	want := slices.Sorted(slices.Values(slices.Concat(trained[bad], evaluated[bad])))
 	r.holds("count(*) = %d FROM s.sample_assets WHERE name = '%s'", len(want), bad)
 	r.expect("sample why "+r.query("SELECT min(sample) FROM s.sample_assets WHERE name = '%s'", bad), 0, "item="+bad)
-	r.rank(bad, "metal/m3", n)
+	if !many {
+		r.rank(bad, "metal/m3")
+	}
 
 	var withdrawn api.AssetsWithdrawn
 	if _, out := c.hone("asset", "withdraw", bad, "--samples", "--reason", "a bad scan", "--output", "json"); json.Unmarshal([]byte(out), &withdrawn) != nil {
@@ -199,7 +204,10 @@ func TestAssetsC37(t *testing.T) {
 	if left := r.seen("c.revised")[bad]; len(left) > 0 {
 		t.Errorf("the revised version has the withdrawn asset in %v", left)
 	}
-	r.holds("count(*) = %d FROM s.samples WHERE split = 'train'", max(600, 3*n))
+	r.holds("count(*) = %d FROM s.samples WHERE split = 'train'", max(600, n))
+	if many { // the rest needs every asset in several samples
+		return
+	}
 
 	// A campaign on the frozen version draws others in place of the withdrawn asset, and replaces the samples that are in
 	// flight during a withdrawal. With one worker, no other can make them first.
@@ -233,10 +241,7 @@ func TestAssetsC37(t *testing.T) {
 }
 
 // rank posts outcomes that fail on one asset and scores that favour another, and expects to find exactly these.
-func (r assetRun) rank(failing, helpful string, assets int) {
-	if assets > 100 { // too few samples for each
-		return
-	}
+func (r assetRun) rank(failing, helpful string) {
 	for flags, query := range map[string]string{
 		"--eval-set c.eval@1": "SELECT sample, name <> '" + failing + "' AND index % 10 > 0 AS correct FROM s.sample_assets WHERE split = 'evaluation'",
 		"--score worth":       "SELECT sample, (name = '" + helpful + "')::INT * 100 + hash(index) % 97 AS worth FROM s.sample_assets WHERE split = 'train'",

@@ -97,6 +97,14 @@ func openGLTF(f *file) error {
 			return err
 		}
 	}
+	if m := &g.mesh; m.triangles > 0 && int64(len(m.drawn)) == m.triangles {
+		m.points = 0 // a rotated bounding box is larger than its vertices need
+		for _, t := range m.drawn {
+			m.include(t[0])
+			m.include(t[1])
+			m.include(t[2])
+		}
+	}
 	return g.mesh.report(f)
 }
 

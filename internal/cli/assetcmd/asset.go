@@ -102,7 +102,7 @@ Examples:
    hone asset withdraw bottles/green --dry-run
    hone asset withdraw --where "license = 'CC-BY-NC-4.0'" --samples --reason "not for commercial use"`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "where", Usage: whereUsage},
+			&cli.StringFlag{Name: "where", Usage: whereUsage + ", including replaced ones"},
 			&cli.BoolFlag{Name: "samples", Usage: "also withdraw every sample that contains one of the assets"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only name the samples"},
 		}, cmdutil.AuditFlags()...),
@@ -140,7 +140,7 @@ func chosen(c *cli.Context, client *api.Client) (digests []loop.Digest, err erro
 	if len(texts) > 0 {
 		where = fmt.Sprintf("name IN (%s) OR digest IN (%[1]s)", strings.Join(texts, ", "))
 	}
-	for a, err := range api.QueryRows[loop.Asset](c.Context, client, "SELECT name, digest FROM main.asset_versions assets WHERE "+where+" ORDER BY digest", status.Sequence) {
+	for a, err := range api.QueryRows[loop.Asset](c.Context, client, "SELECT name, digest FROM (SELECT *, digest IN (SELECT digest FROM main.asset_withdrawals) AS withdrawn FROM main.asset_versions) assets WHERE "+where+" ORDER BY digest", status.Sequence) {
 		if err != nil {
 			return nil, err
 		}

@@ -144,7 +144,7 @@ describe("live updates", { concurrency: true }, () => {
     // The page faults of the server's children that have exited: it grows with every query.
     const faults = () => readFileSync(`/proc/${cluster.nodes[0].process.pid}/stat`, "utf8").split(") ")[1].split(" ")[8];
     const pages = [];
-    for (const path of ["/", "/fleet", "/budgets", "/datasets"]) pages.push(await open(t, browser, cluster.url + path));
+    for (const path of ["/", "/fleet", "/budgets", "/datasets", "/assets"]) pages.push(await open(t, browser, cluster.url + path));
     // For the views that need SQL, an event stream stands in for a tab. It has its first results once nothing is pending.
     const ofCampaign = ["", "/slice?where=light=day", "/samples", "/samples/r1-t0-i0-a0", "/decisions", "/review"];
     for (const path of ["/review", ...ofCampaign.map((path) => `/campaigns/small${path}`)]) {
