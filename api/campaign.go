@@ -73,6 +73,7 @@ type Campaign struct {
 	Amendments        []Amendment       `json:"amendments,omitempty" doc:"Changes to the campaign, from version 2 on"`
 	Document          string            `json:"document,omitempty" doc:"The campaign's source text"`
 	Sequence          uint64            `json:"sequence,omitempty" doc:"The sequence up to which the counts are current"`
+	Verdicts          int               `json:"verdicts,omitempty" doc:"The number of verdicts that reviewers have recorded. An acceptance does not advance the sequence"`
 	Partial           string            `json:"partial,omitempty" doc:"The newest model versions that the campaign learns from and that were evaluated on only part of their evaluation set"`
 }
 

@@ -12,9 +12,10 @@ import (
 
 const (
 	// A result whose inputs have changed is computed again at the age refreshAfter or, if that is later, at costFactor
-	// times the time that it took.
+	// times the time that it took. maxInterval bounds that age, because on a busy machine most of the time is waiting.
 	refreshAfter = 10 * time.Second
 	costFactor   = 10
+	maxInterval  = 40 * time.Second
 	// recheckAfter is that age if only the sequence has changed. It covers changes that Inputs miss, such as an erasure.
 	recheckAfter = 5 * time.Minute
 	// grace is how much longer than that age a result is served after it was last known to be current.
@@ -96,7 +97,7 @@ func (r *Cache) choose(ctx context.Context, key string, now Revision, atLeast ui
 		if !changed {
 			s.current = time.Now()
 		}
-		interval := max(refreshAfter, costFactor*old.took)
+		interval := min(max(refreshAfter, costFactor*old.took), maxInterval)
 		if now.slowly {
 			interval *= 2
 		}

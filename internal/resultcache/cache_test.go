@@ -88,12 +88,13 @@ func TestAnExpensiveResultIsRefreshedLessOften(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := slowQuery{longer: 9 * time.Second}
 		_, _ = q.ask(t.Context(), "k", Revision{}, 0)
-		if q.poll(t, 1050, func(s int) Revision { return Revision{Inputs: fmt.Sprint(s), Sequence: uint64(s)} }); q.runs.Load() != 10 {
+		if q.poll(t, 1050, func(s int) Revision { return Revision{Inputs: fmt.Sprint(s), Sequence: uint64(s)} }); q.runs.Load() < 21 || q.runs.Load() > 22 {
 			t.Errorf("%d queries of 10 s in 1,050 s", q.runs.Load())
 		}
-		if q.poll(t, 1050, func(s int) Revision { return Revision{Inputs: fmt.Sprint(-s), Sequence: 2000}.Slowly() }); q.runs.Load() != 15 {
+		if q.poll(t, 1050, func(s int) Revision { return Revision{Inputs: fmt.Sprint(-s), Sequence: 2000}.Slowly() }); q.runs.Load() < 32 || q.runs.Load() > 34 {
 			t.Errorf("%d queries after as long again, slowly", q.runs.Load())
 		}
+		time.Sleep(computeTimeout) // for the last query to end
 	})
 }
 

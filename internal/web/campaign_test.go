@@ -198,6 +198,16 @@ func TestTheWorstSliceIsOneThatTheExamPins(t *testing.T) {
 	}
 }
 
+func TestAnAcceptedSampleLeavesTheQueueAtOnce(t *testing.T) {
+	h, f := newCampaignUI(2)
+	expect(t, visit(h, "/campaigns/c/review", nil), http.StatusOK, "r1-t0-i0-a0")
+	accepted := f.responses["GET /v1/campaigns/c"].(api.Campaign)
+	accepted.Verdicts++ // its sequence stays the same
+	f.set("GET /v1/campaigns/c", accepted)
+	f.set("GET /v1/campaigns/c/review", api.ReviewQueue{Reviewed: 1})
+	expect(t, visit(h, "/campaigns/c/review", nil), http.StatusOK, "Nothing to review")
+}
+
 func TestABadAddressSaysWhatIsWrong(t *testing.T) {
 	h, _ := newCampaignUI(2)
 	expect(t, visit(h, "/campaigns/c/slice", nil), http.StatusUnprocessableEntity, "names no slice")

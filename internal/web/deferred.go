@@ -92,7 +92,7 @@ func resultKey[T any](r *request, key []any) string {
 // immutable is the revision of a result that its key determines.
 var immutable resultcache.Revision
 
-// asOf returns the revision of a result that any change of the replicated state may affect.
+// asOf returns the revision of a result that any later sequence may change.
 func asOf(sequence uint64) resultcache.Revision {
 	return resultcache.Revision{Inputs: strconv.FormatUint(sequence, 10), Sequence: sequence}
 }

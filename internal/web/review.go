@@ -68,7 +68,7 @@ func loadReview(r *request) (page, error) {
 
 // queue returns a page of the campaign's review queue.
 func (f *campaignFrame) queue(filter api.ReviewFilter) (api.ReviewQueue, error) {
-	return upToDate(f.r, f.Sequence, []any{f.Name, filter}, func(ctx context.Context) (api.ReviewQueue, error) {
+	return upToDate(f.r, f.Sequence, []any{f.Name, f.Verdicts, filter}, func(ctx context.Context) (api.ReviewQueue, error) {
 		return f.r.API.ReviewQueue(ctx, f.Name, filter)
 	})
 }

@@ -31,7 +31,8 @@ func loadReviews(r *request) (page, error) {
 	}
 	v, slow := reviewsView{Pager: r.pager(pageSize, list.Total)}, r.slowParts()
 	v.Rows.load(slow, func(ctx context.Context) ([]reviewsRow, error) {
-		return remember(ctx, r, asOf(r.node.Sequence).Slowly(), []any{names}, func(ctx context.Context) ([]reviewsRow, error) { return r.reviewRows(ctx, names) })
+		// An acceptance advances the log, but not the sequence.
+		return remember(ctx, r, asOf(r.node.Applied).Slowly(), []any{names}, func(ctx context.Context) ([]reviewsRow, error) { return r.reviewRows(ctx, names) })
 	})
 	slow.wait()
 	return page{Title: "Review", Data: v}, nil

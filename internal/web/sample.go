@@ -33,7 +33,7 @@ type sampleFact struct{ Name, Value, URL string }
 
 // item returns a sample by its name.
 func (f *campaignFrame) item(key string) (api.ReviewItem, error) {
-	return upToDate(f.r, f.Sequence, []any{f.Name, key}, func(ctx context.Context) (api.ReviewItem, error) {
+	return upToDate(f.r, f.Sequence, []any{f.Name, f.Verdicts, key}, func(ctx context.Context) (api.ReviewItem, error) {
 		return f.r.API.ReviewItem(ctx, f.Name, key)
 	})
 }
@@ -126,7 +126,7 @@ func loadSample(r *request) (page, error) {
 	}
 	v, name, slow := sampleView{campaignFrame: f}, f.Name+"/"+item.Sample, f.slowParts()
 	v.Lineage.load(slow, func(ctx context.Context) (lineage, error) {
-		return remember(ctx, r, asOf(f.Sequence), []any{name}, func(ctx context.Context) (lineage, error) {
+		return remember(ctx, r, asOf(f.Sequence), []any{name, f.Verdicts}, func(ctx context.Context) (lineage, error) {
 			why, err := r.API.Why(ctx, item.Digest)
 			if i := slices.IndexFunc(why.Made, func(m api.Made) bool { return m.Sample == name }); i >= 0 {
 				made := &why.Made[i]

@@ -251,7 +251,7 @@ func (c *routes) showCampaign(_ context.Context, in *route.Named) (out api.Campa
 				out.Canary = &api.Canary{Policy: fmt.Sprintf("%s@%d", arms.Canary.Name, arms.Canary.Version), Share: micro(arms.Share)}
 			}
 		}
-		out.Proposal = latestProposal(s, in.Name)
+		out.Proposal, out.Verdicts = latestProposal(s, in.Name), len(s.Reviews(in.Name))
 		out.Partial = judgedInPart(s, campaign.Campaign, c.Coordinator.KnownModels(campaign.Campaign.Name))
 		var flight [3]uint64
 		if by := l.Obstacles(s, campaign.Campaign); by != nil {

@@ -44,7 +44,8 @@ describe("a secure server", { concurrency: true }, () => {
     await until("the image has loaded", () => page.locator("#picture").evaluate((image) => image.naturalWidth === 32));
     await page.getByRole("button", { name: "Accept" }).click();
     await page.getByRole("link", { name: "Look again" }).click();
-    await page.getByText("Accept by labels").waitFor();
+    await page.waitForURL((url) => !url.searchParams.has("last"));
+    assert.match(await page.locator("#verdict").innerText(), /Accept by labels/);
 
     await page.goto(`${cluster.url}/campaigns/asks/decisions`);
     await page.getByRole("rowheader", { name: "everything" }).waitFor();
