@@ -1,0 +1,11 @@
+name: chats
+space: support
+generator: writer
+settings: {model: default} # a hosted API needs a model's name, here and for the judge
+make: [{count: 12}] # to follow a model's failures instead, give policy, samples, rounds and learn_from
+gates:
+  - judge: {model: default, least: 3}
+  - duplicates
+price: # use your provider's prices
+  currency: USD
+  per_million: {input_tokens: 0.15, output_tokens: 0.60}

@@ -1,0 +1,163 @@
+"""examples/text against a mock of a chat API, which at first answers only 429."""
+
+from __future__ import annotations
+
+import csv
+import json
+import os
+import random
+import shlex
+import sys
+import threading
+from collections import Counter
+from collections.abc import Iterator
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import hone
+from servers import ROOT, Server
+
+os.environ["HF_HUB_OFFLINE"] = os.environ["HF_DATASETS_OFFLINE"] = "1"  # before they are imported
+PYTHON = shlex.quote(sys.executable)
+
+
+class Endpoint(ThreadingHTTPServer):
+    """Limits the first requests of the generator and of the judge, cuts off some answers, and rates some low."""
+
+    request_queue_size = 256
+
+    def __init__(self) -> None:
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.lock, self.seen, self.billed = threading.Lock(), Counter[str](), Counter[str]()
+
+    def answer(self, request: dict[str, Any]) -> dict[str, Any] | None:
+        who = "judge." if "response_format" in request else ""
+        with self.lock:
+            self.seen[who] += 1
+            if self.seen[who] <= 10:
+                return None
+            text = " ".join(f"{random.getrandbits(20):x}" for _ in range(12)) + " Grüße <b>"
+            if who:
+                text = json.dumps({"rating": 1 if self.seen[who] in (11, 12) else 5})
+            self.billed.update({who + "calls": 1, who + "input_tokens": 100, who + "output_tokens": 10})
+            finish = "length" if not who and self.seen[who] == 15 else "stop"
+        return {
+            "choices": [{"finish_reason": finish, "message": {"role": "assistant", "content": text}}],
+            "usage": {"prompt_tokens": 100, "completion_tokens": 10},
+        }
+
+
+class Handler(BaseHTTPRequestHandler):
+    server: Endpoint
+
+    def do_POST(self) -> None:
+        answer = self.server.answer(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+        self.send_response(200 if answer else 429)
+        self.send_header("Content-Type", "application/json")
+        self.end_headers()
+        self.wfile.write(json.dumps(answer or {"error": {"message": "Rate limit reached"}}).encode())
+
+    def log_message(self, *_: Any) -> None:
+        pass
+
+
+@pytest.fixture(scope="module")
+def endpoint() -> Iterator[Endpoint]:
+    with Endpoint() as mock:
+        threading.Thread(target=mock.serve_forever).start()
+        yield mock
+        mock.shutdown()
+
+
+@pytest.fixture(scope="module")
+def served(binary: str, endpoint: Endpoint, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+    """A server on which the example's campaign has ended."""
+    with pytest.MonkeyPatch.context() as environment:
+        environment.setenv("PYTHONPATH", str(ROOT / "python" / "src"))
+        environment.setenv("OPENAI_BASE_URL", f"http://127.0.0.1:{endpoint.server_port}")
+        environment.setenv("OPENAI_API_KEY", "none")
+        server = Server(binary, tmp_path_factory.mktemp("text"), "--gate-cmd", f"judge={PYTHON} examples/text/judge.py")
+        try:
+            server.start()
+            server.hone("asset", "import", "examples/text/seeds/seeds.csv")
+            server.hone("space", "put", "examples/text/space.yaml")
+            server.work("--generator-cmd", f"writer={PYTHON} examples/text/generator.py")
+            server.hone("campaign", "create", "examples/text/campaign.yaml")
+            server.client.wait_for_round("chats", 1, timeout=120)
+            yield server
+        finally:
+            server.stop()
+
+
+def test_only_bad_answers_cost_attempts(served: Server) -> None:
+    state = served.client.campaign("chats")
+    assert (state["committed"], state["abandoned"]) == (12, 0)
+    rows = served.client.sql("select reason from support.verdicts", at_least=served.client.status()["sequence"])
+    reasons = sorted(row["reason"].partition(" (")[0] for row in rows)
+    assert reasons == ["the generator failed: ValueError: the answer is cut off", *2 * ["the judge rated it 1"]]
+
+
+def test_usage_is_what_the_endpoint_billed(served: Server, endpoint: Endpoint) -> None:
+    usage = served.client.campaign("chats")["usage"]
+    assert {used["name"]: used["amount"] for used in usage} == endpoint.billed
+    calls = endpoint.billed["calls"] + endpoint.billed["judge.calls"]
+    assert sum(used.get("money", 0) for used in usage) == pytest.approx(calls * (100 * 0.15 + 10 * 0.60) / 1e6)
+    assert f"{endpoint.billed['calls']} calls (no price)" in served.hone("campaign", "show", "chats")
+
+
+def test_the_report_shows_conversations_and_usage(served: Server, tmp_path: Path) -> None:
+    served.hone("report", "chats", "--to", str(tmp_path / "report.html"))
+    page = (tmp_path / "report.html").read_text()
+    assert "Grüße &lt;b&gt;" in page
+    assert "judge.input_tokens" in page
+
+
+def test_factors_have_the_names_of_built_in_columns(served: Server) -> None:
+    """The factors are called domain, task, length and source, and outcomes still have a task of their own."""
+    samples = list(hone.dataset("chats@1", server=served.url))
+    with hone.Run(space="support", model="assistant@1", task="answer", server=served.url) as run:
+        for sample in samples:
+            run.log({"sample": sample, "correct": sample.scenario["task"] != "complaint"})
+    rows = served.client.sql(
+        "select task, task_2, count(*) as n, bool_and(correct) as ok from support.outcomes group by all",
+        at_least=served.client.status()["sequence"],
+    )
+    tasks = Counter(sample.scenario["task"] for sample in samples)
+    assert {tuple(row.values()) for row in rows} == {(t, "answer", n, t != "complaint") for t, n in tasks.items()}
+    rows = served.client.sql("select domain, length, length_2 > 0 as has_bytes from support.samples")
+    made = Counter((sample.scenario["domain"], sample.scenario["length"], True) for sample in samples)
+    assert Counter(tuple(row.values()) for row in rows) == made
+
+
+def test_each_conversation_has_a_seed_document_of_its_domain(served: Server) -> None:
+    seeds = ROOT / "examples" / "text" / "seeds"
+    with open(seeds / "seeds.csv") as table:
+        domains = {(seeds / row["path"]).read_text().strip(): row["domain"] for row in csv.DictReader(table)}
+    for sample in hone.dataset("chats@1", server=served.url):
+        system = json.loads(sample.members["messages.json"])[0]["content"]
+        assert [domain for facts, domain in domains.items() if facts in system] == [sample.scenario["domain"]]
+
+
+def export(server: Server, to: Path, form: str) -> str:
+    server.hone("dataset", "export", "chats", "--format", form, "--to", str(to / form))
+    return str(to / form)
+
+
+@pytest.mark.parametrize("tool", ["pandas", "polars"])
+def test_parquet_has_text(served: Server, tmp_path: Path, tool: str) -> None:
+    chats = pytest.importorskip(tool).read_parquet(export(served, tmp_path, "parquet"))["messages_json"].to_list()
+    assert all(isinstance(chat, str) and json.loads(chat)[-1]["role"] == "assistant" for chat in chats)
+
+
+def test_datasets_and_trl_read_messages(served: Server, tmp_path: Path) -> None:
+    datasets, trl = pytest.importorskip("datasets"), pytest.importorskip("trl")
+    chats, options = export(served, tmp_path, "jsonl"), {"split": "train", "cache_dir": str(tmp_path / "cache")}
+    with_card = datasets.load_dataset(chats, **options)
+    without = datasets.load_dataset("json", data_files=f"{chats}/*.jsonl", **options)
+    assert list(with_card["messages"]) == list(without["messages"])
+    assert [message["role"] for message in with_card[11]["messages"]] == ["system", "user", "assistant"]
+    assert with_card.features["hone"]["scenario"]["length"].names == ["short", "long"]
+    assert trl.is_conversational(with_card[0])
