@@ -19,6 +19,10 @@ demo *args:
 test *args:
     go test -tags {{tags}} {{args}} ./...
 
+# Run the integration tests that the README's command leaves out: the manual's pages, the demo, crashes and a short chaos test.
+long *args:
+    CI=1 HONE_LONG=1 go test -count 1 -timeout 20m -tags {{tags}} {{args}} ./cmd/hone
+
 # Run the pinned linter, which is installed on first use.
 lint *args:
     .ci/lint {{args}}

@@ -1,0 +1,28 @@
+package main
+
+import (
+	"flag"
+	"os"
+	"strings"
+)
+
+// longTests take the most CPU time. `just long` and CI run them, and so does a -run that names them. A plain go test
+// leaves them out, to stay under six minutes on two cores.
+var longTests = []string{
+	"TestAlignmentReport", "TestBadMachine", "TestDemoQuick", "TestExperiment", "TestHoneworker", "TestImportKilled",
+	"TestKilledAtAnyMoment", "TestMakeKilled", "TestNextRoundFollowsDeployment", "TestPages", "TestPrivacyC31",
+	"TestReportOfAServer", "TestScoresTiltTheNextRound", "TestTorture", "TestViewsAfterCompaction",
+}
+
+// selectByLength runs only the long tests if HONE_LONG is set, and otherwise only the others, unless the command line
+// selects tests.
+func selectByLength() error {
+	if flag.Lookup("test.run").Value.String() != "" || flag.Lookup("test.skip").Value.String() != "" {
+		return nil
+	}
+	pattern := "^(" + strings.Join(longTests, "|") + ")$"
+	if os.Getenv("HONE_LONG") != "" {
+		return flag.Set("test.run", pattern)
+	}
+	return flag.Set("test.skip", pattern)
+}
