@@ -148,6 +148,9 @@ func TestSecureClusterC34(t *testing.T) {
 		driver.Close()
 	}
 
+	c.printedBy(operator, "cluster", "snapshot", "--to", c.data("saved"))
+	mustFail(t, withToken("", binary, "cluster", "restore", c.data("saved"), "--data", c.data("restored"), "--lake", c.data("lake")), "a secure server still responds")
+
 	wrongPin, _ := api.ParseToken(viewer)
 	wrongPin.Pins = []api.CAPin{{1}}
 	mustFail(t, withToken(wrongPin.Encode(), binary, "status"), "not from the CA that the token pins")

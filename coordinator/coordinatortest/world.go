@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/httpapi"
 	"hone/coordinator/replica"
@@ -86,7 +87,12 @@ func (w *World) Start() {
 	w.Coord = coordinator.New(o)
 	w.Mux = http.NewServeMux()
 	httpapi.Register(httpapi.NewAPI(w.Mux, "test"), httpapi.Options{Coordinator: w.Coord, Gates: w.Gates, Staging: w.Lake,
-		Objects: w.Lake, Samples: w.View, Queries: w.View, Logger: o.Logger, Version: "test", Started: time.Now()})
+		Objects: w.Lake, Samples: w.View, Queries: w.View, Logger: o.Logger, Version: "test", Started: time.Now(),
+		Responses: httpapi.NewRequestLog(o.Logger).Responses,
+		Refusals:  func() map[string]uint64 { return map[string]uint64{"role": 0} },
+		Disk: func() *api.Disk {
+			return &api.Disk{Lake: []api.DiskUse{{Kind: "packs"}}, Node: []api.DiskUse{{Kind: "raft"}}, Capacity: 1}
+		}})
 	ctx, cancel := context.WithCancel(w.T.Context())
 	done := make(chan error, 1)
 	go func() { done <- w.Coord.Run(ctx) }()

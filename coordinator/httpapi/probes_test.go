@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"hone/api"
 	"hone/coordinator"
@@ -124,8 +125,10 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+	inWorld(t, coordinator.Options{Maintenance: coordinator.Maintenance{CollectEvery: time.Hour}}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.ThreeRounds)
+		w.Must("POST", "/v1/budgets", `{"limit_micros":1000000,"currency":"USD","per":"month"}`)
+		w.Must("POST", "/v1/webhooks/chat", `{"url":"http://127.0.0.1:1/","secret":"whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="}`)
 		scraped := w.Must("GET", "/metrics", "")
 		for _, m := range regexp.MustCompile(`(?m)^# TYPE (\w+) (\w+)$`).FindAllStringSubmatch(scraped, -1) {
 			if !strings.Contains(string(page), "| `"+m[1]+"` | "+m[2]+" |") {

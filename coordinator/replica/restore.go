@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -175,21 +176,24 @@ func whose(owner string) string {
 // checkStopped rejects the restore if a node of the lake's owner is running, because it may be writing or deleting
 // objects. An unreachable node may be running too; it finds out from the lake's owner ID.
 func checkStopped(ctx context.Context, nodes []state.Node, owner string, others Others) error {
-	said := make([]api.Node, len(nodes))
+	said, failed := make([]api.Node, len(nodes)), make([]error, len(nodes))
 	var asked sync.WaitGroup
 	for i, who := range nodes {
 		asked.Go(func() {
 			ctx, done := context.WithTimeout(ctx, askTimeout)
 			defer done()
-			if about, err := others.Node(ctx, who.URL); err == nil {
-				said[i] = about
-			}
+			said[i], failed[i] = others.Node(ctx, who.URL)
 		})
 	}
 	asked.Wait()
 	for i, about := range said {
+		// A node of a secure cluster tells a client without a token nothing, so any such server counts as running.
+		_, untrusted := errors.AsType[*api.TrustError](failed[i])
+		refusal, responded := errors.AsType[*api.Problem](failed[i])
 		switch {
-		case about.Cluster != owner:
+		case untrusted, responded && refusal.Status == http.StatusUnauthorized:
+			return loop.Conflict("node", "a secure server still responds at %s, the address of node %s: if cluster %s is still running, start new nodes with --join instead; otherwise stop that server first", nodes[i].URL, nodes[i].Name, owner)
+		case failed[i] != nil, about.Cluster != owner:
 		case about.Leader != "":
 			return loop.Conflict("node", "cluster %s is still running, according to its node %s at %s: start new nodes with --join %[3]s, or stop it first", owner, nodes[i].Name, nodes[i].URL)
 		default:
