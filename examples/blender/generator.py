@@ -14,6 +14,7 @@ from studio import Film, Studio
 
 FIDELITY = {
     "draft": Film(pixels=96, rays=8, denoise=False),
+    "rough": Film(pixels=96, rays=1, denoise=False),
     "final": Film(pixels=384, rays=64, denoise=True),
 }
 """The render settings for a campaign's ``settings: {fidelity: ...}``."""
