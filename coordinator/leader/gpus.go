@@ -55,6 +55,9 @@ func (l *Leader) Cards(s *state.State, id string, cards []loop.Card, now time.Ti
 		l.remember(from.worker.Name, cards, now)
 	}
 	before := from.freeMemory()
+	if changed {
+		l.releaseGPUs(from, cards)
+	}
 	from.cards = cards
 	if from.freeMemory() != before {
 		l.updateBars(from)
@@ -65,10 +68,18 @@ func (l *Leader) Cards(s *state.State, id string, cards []loop.Card, now time.Ti
 
 // warnSharedGPU logs a warning if another worker uses the same GPU: each would assume that it has all the memory.
 func (l *Leader) warnSharedGPU(from *session, card string) {
-	for _, other := range l.workers {
-		if other != from && slices.ContainsFunc(other.cards, func(c loop.Card) bool { return c.ID == card }) {
-			l.note("two workers share a GPU: stop one of them, or give each its own GPUs with --gpus", "card", card, "worker", from.worker.Name, "other", other.worker.Name)
-			return
+	if other := l.gpuUsers[card]; other != nil && other != from {
+		l.note("two workers share a GPU: stop one of them, or give each its own GPUs with --gpus", "card", card, "worker", from.worker.Name, "other", other.worker.Name)
+		return
+	}
+	l.gpuUsers[card] = from
+}
+
+// releaseGPUs removes a session's GPUs from Leader.gpuUsers, except those that it keeps.
+func (l *Leader) releaseGPUs(from *session, kept []loop.Card) {
+	for _, c := range from.cards {
+		if l.gpuUsers[c.ID] == from && !slices.ContainsFunc(kept, func(k loop.Card) bool { return k.ID == c.ID }) {
+			delete(l.gpuUsers, c.ID)
 		}
 	}
 }

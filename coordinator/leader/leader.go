@@ -44,6 +44,8 @@ type Leader struct {
 	sessions map[string]*session
 	workers  map[string]*session
 	slots    int
+	// gpuUsers maps the ID of each GPU to the first session that reported it.
+	gpuUsers map[string]*session
 	// away lists the workers that disconnected while holding leases, oldest first. absent has the reconnect deadline
 	// of those that have not returned.
 	away   []absence
@@ -104,7 +106,7 @@ func New(o Options) *Leader {
 	o.Patience = o.Patience.OrDefault()
 	return &Leader{
 		o: o, schedule: schedule.New(o.Schedule),
-		sessions: make(map[string]*session), workers: make(map[string]*session), absent: make(map[string]time.Time),
+		sessions: make(map[string]*session), workers: make(map[string]*session), gpuUsers: make(map[string]*session), absent: make(map[string]time.Time),
 		campaignInfos: make(map[string]*campaignInfo), places: make(map[schedule.Place]*place), wanting: make(map[string]bool),
 		stagingFull: make(map[string]bool), meters: newMeters(), breakers: make(map[string]*breaker), failures: make(map[string]failure), troubles: make(map[string]string),
 		kept:    make(map[string]state.Kept),

@@ -110,6 +110,7 @@ func (l *Leader) end(s *state.State, from *session, now time.Time) {
 	l.machines.Left(from.worker.Name)
 	delete(l.sessions, from.id)
 	delete(l.workers, from.worker.Name)
+	l.releaseGPUs(from, nil)
 	l.slots -= from.worker.Slots
 	l.countOutputs(s, &from.worker, -1)
 	l.review(s, &from.worker)

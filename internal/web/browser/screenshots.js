@@ -32,7 +32,7 @@ const scenes = [
       slice: "/campaigns/loop/slice?where=background=metal&where=light=low",
       samples: "/campaigns/loop/samples",
     },
-    published: { campaign: "light" },
+    published: { campaign: "light", slice: "light" },
   },
 ];
 
