@@ -47,10 +47,10 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	if l.breakerOpen(name) {
 		o.Unjudged = f.problem
 	}
-	if o.Unfit == "" && o.Maker && l.outdated(campaign, func(w *loop.Worker) bool { return w.Tilts }, func(p *place) bool { return p.tilted }) {
+	if o.Unfit == "" && o.Maker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Tilts }, func(p *place) bool { return p.tilted }) {
 		o.Unfit = "its round is tilted by sample scores, and all workers that have its generator run a release that cannot draw tilts (upgrade them)"
 	}
-	if o.Unfit == "" && o.Maker && l.outdated(campaign, func(w *loop.Worker) bool { return w.Assets }, func(p *place) bool { return p.assets }) {
+	if o.Unfit == "" && o.Maker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Assets }, func(p *place) bool { return p.assets }) {
 		o.Unfit = "its samples contain assets, and all workers that have its generator run a release that cannot fetch them (upgrade them)"
 	}
 	if others := l.otherVersions(campaign); o.Unfit == "" && len(others) > 0 {
@@ -61,32 +61,50 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 
 // otherVersions lists the workers' versions of a pinned generator, if none of them is the pinned one.
 func (l *Leader) otherVersions(campaign *loop.Campaign) (versions []string) {
-	if campaign.GeneratorVersion == "" {
+	if campaign.GeneratorVersion == "" || len(l.outputs[campaign.Generator]) == 0 {
 		return nil
 	}
 	for _, s := range l.sessions {
 		for _, g := range s.worker.Generators {
-			if g.Name == campaign.Generator && !slices.Contains(versions, g.Version) {
-				versions = append(versions, g.Version)
+			if g.Name != campaign.Generator || slices.Contains(versions, g.Version) {
+				continue
 			}
+			if g.Version == campaign.GeneratorVersion {
+				return nil
+			}
+			versions = append(versions, g.Version)
 		}
 	}
-	if slices.Sort(versions); slices.Contains(versions, campaign.GeneratorVersion) {
-		return nil
-	}
+	slices.Sort(versions)
 	return versions
 }
 
 // outdated reports whether a campaign has a round open that needs a feature which no worker of its generator has.
-func (l *Leader) outdated(campaign *loop.Campaign, has func(*loop.Worker) bool, needs func(*place) bool) bool {
-	for _, s := range l.sessions {
-		if has(&s.worker) && slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == campaign.Generator }) {
+func (l *Leader) outdated(s *state.State, campaign *loop.Campaign, has func(*loop.Worker) bool, needs func(*place) bool) bool {
+	if !l.anyPlace(s, campaign.Name, needs) { // first, because lists call this for every campaign, and there may be many workers
+		return false
+	}
+	for _, from := range l.sessions {
+		if has(&from.worker) && slices.ContainsFunc(from.worker.Generators, func(g loop.Generator) bool { return g.Name == campaign.Generator }) {
 			return false
 		}
 	}
-	for at, p := range l.places {
-		if needs(p) && at.Campaign == campaign.Name {
-			return true
+	return true
+}
+
+// anyPlace reports whether a component of a campaign's open rounds matches.
+func (l *Leader) anyPlace(s *state.State, campaign string, matches func(*place) bool) bool {
+	known := l.campaignInfos[campaign]
+	if known == nil {
+		return false
+	}
+	for _, number := range known.open {
+		round, _ := s.Round(campaign, number)
+		for i := range round.Components {
+			c := &round.Components[i]
+			if p := l.places[schedule.Place{Campaign: campaign, Round: number, Domain: c.Domain, Component: c.Component}]; p != nil && matches(p) {
+				return true
+			}
 		}
 	}
 	return false

@@ -291,6 +291,9 @@ func (s *session) describe(w *Worker) {
 
 // has reports whether a worker that is connected, and not held, has the generator.
 func (l *Leader) has(generator string) bool {
+	if len(l.outputs[generator]) == 0 { // no session has it
+		return false
+	}
 	for _, s := range l.sessions {
 		if !s.steered.Bars(s.worker.Process) && l.schedule.Serves(s.worker.Name, generator) && slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == generator }) {
 			return true
