@@ -101,18 +101,21 @@ func (o *dispatchOptions) gather(ctx context.Context, c *cluster, connections, s
 	for i := range connections {
 		w := &worker{name: fmt.Sprintf("w%d", i), load: load, delivered: make(map[string]time.Time)}
 		load.workers = append(load.workers, w)
-		group.Go(func() error { return w.connect(load.ctx, leader.url, slots) })
+		group.Go(func() error {
+			if err := w.connect(load.ctx, leader.url, slots); err != nil {
+				return err
+			}
+			load.running.Go(func() { // at once: the leader drops a worker that ignores its heartbeats
+				if err := w.work(load.ctx); err != nil {
+					load.fail(err)
+				}
+			})
+			return nil
+		})
 	}
 	if err := group.Wait(); err != nil {
 		load.leave()
 		return nil, err
-	}
-	for _, w := range load.workers {
-		load.running.Go(func() {
-			if err := w.work(load.ctx); err != nil {
-				load.fail(err)
-			}
-		})
 	}
 	return load, nil
 }

@@ -81,3 +81,21 @@ func TestTheFleetIsListedWorstFirstInPages(t *testing.T) {
 		w.Refused(422, "use one of health, name", "GET", "/v1/fleet?sort=colour", "")
 	})
 }
+
+func TestACampaignSaysWhichWorkerItLacks(t *testing.T) {
+	for version, want := range map[string]string{"1": "", "2": "a suitable worker: it pins generator shapes@2, and the connected workers have version 1"} {
+		inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+			w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
+			w.Must("POST", "/v1/policies", coordinatortest.PolicyDocument)
+			w.Must("POST", "/v1/campaigns", coordinatortest.OneRound+"space: lab\npolicy: plain\ngenerator: shapes@"+version)
+			w.Pass(time.Second)
+			if got := w.Show("c").Waiting; got != api.WaitsForWorker+"shapes" {
+				t.Errorf("without workers it waits for %q", got)
+			}
+			w.Join("ann")
+			if got := w.Show("c").Waiting; got != want {
+				t.Errorf("pinned to version %s, it waits for %q", version, got)
+			}
+		})
+	}
+}

@@ -32,7 +32,7 @@ const scenes = [
       slice: "/campaigns/loop/slice?where=background=metal&where=light=low",
       samples: "/campaigns/loop/samples",
     },
-    published: { campaign: "light", slice: "light" },
+    published: { campaign: "light" },
   },
 ];
 
@@ -49,14 +49,14 @@ async function fleet() {
   const price = { gpu_hour: 2.5, currency: "USD" };
   const rounds = (rounds) => ({ rounds, price, learn_from: [{ model_line: "detector" }] });
   const committed = (name, least) =>
-    until(`${name} has ${least} samples`, async () => (await cluster.get(`/v1/campaigns/${name}`)).committed >= least);
+    until(`${name} has ${least} samples`, async () => (await cluster.get(`/v1/campaigns/${name}`)).committed >= least, 600_000);
   await cluster.run("belt-baseline", { samples: 600, owner: "perception", price });
   await committed("belt-baseline", 600);
   await cluster.run("gloves", { samples: 4000, owner: "safety", decide: "propose", ...rounds(4) });
   await cluster.run("gears-glare", { samples: 1800, owner: "inspection", ...rounds(3) });
   await committed("gears-glare", 600);
-  await cluster.run("belt-low-light", { samples: 6000, owner: "perception", price });
-  await committed("belt-low-light", 2000);
+  await cluster.run("belt-low-light", { samples: 15_000, owner: "perception", price });
+  await committed("belt-low-light", 4000);
   await cluster.hone("worker", "hold", "gpu-06", "--reason", "driver upgrade", "--author", "ops");
   return cluster;
 }
@@ -85,7 +85,8 @@ async function shoot(url, path, colorScheme, width, fullPage) {
 
 const [directory] = process.argv.slice(2);
 const browser = await launch();
-for (const { start, views, published } of scenes) {
+
+async function record({ start, views, published }) {
   const cluster = await start();
   for (const [name, path] of Object.entries(views)) {
     const url = cluster.url + path;
@@ -102,4 +103,6 @@ for (const { start, views, published } of scenes) {
   }
   await cluster.stop();
 }
+
+await Promise.all(scenes.map(record));
 await browser.close();
