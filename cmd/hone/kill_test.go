@@ -174,8 +174,8 @@ func killed(t *testing.T, random *rand.Rand, expected course) {
 	judge.tidy(dirs...)
 	for _, c := range []course{one, three} {
 		for version, digest := range c.manifests {
-			if key := judge.history.published[version].Manifest.Key; !strings.Contains(key, strings.TrimPrefix(digest, "sha256:")) {
-				t.Errorf("%s: the server told of %s, the log has %s", version, digest, key)
+			if logged := judge.history.published[version].Manifest.Digest.String(); logged != digest {
+				t.Errorf("%s: the server told of %s, the log has %s", version, digest, logged)
 			}
 		}
 	}

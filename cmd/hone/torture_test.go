@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -211,8 +210,8 @@ func tortured(t *testing.T, random *rand.Rand, length time.Duration, choose func
 	judge.views(views)
 	judge.told(verdicts(t, r.data("records")))
 	for version, digest := range w.seen {
-		if key := history.published[version].Manifest.Key; !strings.Contains(key, strings.TrimPrefix(digest, "sha256:")) {
-			t.Errorf("%s: somebody was told of %s, the log has %q (I8)", version, digest, key)
+		if logged := history.published[version].Manifest.Digest.String(); logged != digest {
+			t.Errorf("%s: somebody was told of %s, the log has %q (I8)", version, digest, logged)
 			judge.lost++
 		}
 	}
