@@ -33,7 +33,7 @@ def pipeline(checkpoint: str) -> Any:
         gc.collect()
         torch.cuda.empty_cache()
         precision = torch.float16 if DEVICE == "cuda" else torch.float32
-        loaded[checkpoint] = diffusers.DiffusionPipeline.from_pretrained(checkpoint, torch_dtype=precision).to(DEVICE)
+        loaded[checkpoint] = diffusers.DiffusionPipeline.from_pretrained(checkpoint, dtype=precision).to(DEVICE)
         loaded[checkpoint].set_progress_bar_config(disable=True)
     return loaded[checkpoint]
 

@@ -51,7 +51,7 @@ def test_the_campaign_runs_with_the_prompts(binary: str, tmp_path: Path, monkeyp
 @pytest.mark.skipif(find_spec("diffusers") is None, reason="needs diffusers; see examples/diffusion/requirements.txt")
 def test_the_pipeline_follows_seed_and_settings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     numpy = pytest.importorskip("numpy")
-    subprocess.run([sys.executable, EXAMPLE / "tiny.py", "--to", tmp_path, "--steps", "4"], check=True)
+    subprocess.run([sys.executable, EXAMPLE / "tiny.py", "--to", tmp_path, "--steps", "80"], check=True)
     monkeypatch.syspath_prepend(str(EXAMPLE))
     paint = runpy.run_path(str(EXAMPLE / "generator.py"))["paint"]
 
