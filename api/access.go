@@ -39,8 +39,9 @@ func (r Role) Includes(other Role) bool {
 		return r != RoleAnyone && r != ""
 	case RoleReviewer, RoleTrainer:
 		return r == RoleTuner || r == RoleOperator
+	default:
+		return r == RoleOperator
 	}
-	return r == RoleOperator
 }
 
 // Caller is who sent a request. On a server without tokens it is an operator without a name.

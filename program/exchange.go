@@ -197,7 +197,7 @@ func misplacedNotice(line []byte) error {
 		Type string `json:"type"`
 	}
 	if json.Unmarshal(line, &head) != nil || head.Type != "usage" && head.Type != "waiting" {
-		return nil
+		return nil //nolint:nilerr // a line that is not JSON is no notice
 	}
 	if _, err := new(notice).parse(line); err != nil {
 		return err

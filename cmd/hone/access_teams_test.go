@@ -204,7 +204,7 @@ func browserSignsIn(g *guarded, ann, _ string) {
 	browser.wants(401, "", "GET /v1/campaigns", "")
 
 	response, _ := g.send("", "POST /v1/session", `{"code":"`+readOnlyForm(ann)+`"}`)
-	cookie := response.Cookies()[0]
+	cookie := response.Cookies[0]
 	if !strings.HasPrefix(cookie.Name, "__Host-") || !cookie.Secure || !cookie.HttpOnly || cookie.SameSite != http.SameSiteLaxMode {
 		g.t.Errorf("the cookie is %s", cookie)
 	}

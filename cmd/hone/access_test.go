@@ -79,8 +79,15 @@ func readOnlyForm(text string) string {
 	return token.ReadOnly().Encode()
 }
 
+// responseHead is a response without its body.
+type responseHead struct {
+	StatusCode int
+	Header     http.Header
+	Cookies    []*http.Cookie
+}
+
 // send makes a request, given as "METHOD PATH", with a token or a cookie.
-func (g *guarded) send(credential, request, body string) (*http.Response, string) {
+func (g *guarded) send(credential, request, body string) (responseHead, string) {
 	g.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(g.ctx, method, g.server+path, strings.NewReader(body))
@@ -102,7 +109,7 @@ func (g *guarded) send(credential, request, body string) (*http.Response, string
 	if err != nil {
 		g.t.Fatal(err)
 	}
-	return response, string(text)
+	return responseHead{response.StatusCode, response.Header, response.Cookies()}, string(text)
 }
 
 // wants sends a request, and checks the response's status and that its body has some texts.

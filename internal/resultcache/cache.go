@@ -28,7 +28,7 @@ const (
 
 // Revision is the state that a result is computed from.
 type Revision struct {
-	// Inputs summarizes the part of the state that the result depends on.
+	// Inputs summarises the part of the state that the result depends on.
 	Inputs   string
 	Sequence uint64
 	slowly   bool

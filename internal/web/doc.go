@@ -24,7 +24,7 @@
 //
 // A page requests its own URL as an event stream while its tab is visible. On each [tick] the view is rendered again,
 // and sent if it has changed. Visitors of one role share renderings and API responses within a tick, and ticks slow
-// down when they get expensive. The script patches the document in place, and keeps focus, selection, typed text and open dialogs.
+// down when they get expensive. The script patches the document in place, and keeps focus, selection, typed text and open forms.
 // Templates control it with attributes:
 //
 //   - id: identifies an element across updates. Give one to each panel, row, form and field.

@@ -144,7 +144,7 @@ func (g *Guard) ended(c credential) bool {
 // exists.
 func unauthenticated(why reason) *api.Problem {
 	const ask = "; an operator creates one with hone token create"
-	detail := "the token is not valid on this cluster" + ask
+	var detail string
 	switch why {
 	case noToken:
 		detail = "this server requires a token: set HONE_TOKEN or HONE_TOKEN_FILE" + ask
@@ -156,6 +156,8 @@ func unauthenticated(why reason) *api.Problem {
 		detail = "the token works once, and a node has joined with it" + ask
 	case expiredSession:
 		detail = "the session has expired; sign in again with hone open"
+	default:
+		detail = "the token is not valid on this cluster" + ask
 	}
 	return api.NewProblem(http.StatusUnauthorized, detail)
 }
