@@ -134,7 +134,7 @@ func TestAStreamSendsChangesAndProblems(t *testing.T) {
 }
 
 func TestExpensiveUpdatesBecomeLessFrequent(t *testing.T) {
-	for cost, want := range map[time.Duration]int{time.Millisecond: 70, 100 * time.Millisecond: 10, 900 * time.Millisecond: 7} {
+	for cost, want := range map[time.Duration]int{time.Millisecond: 70, 70 * time.Millisecond: 10, 900 * time.Millisecond: 7} {
 		synctest.Test(t, func(t *testing.T) {
 			h, _ := newUI(map[string]any{"GET /v1/datasets": func(http.ResponseWriter, *http.Request) any {
 				time.Sleep(cost)

@@ -7,11 +7,11 @@ import (
 )
 
 // The interval between ticks is costFactor times the time that a tick's renderings take, within these bounds. Open
-// pages thus use at most 1/costFactor of a core, until the interval reaches its maximum.
+// pages thus keep the node busy for 1/costFactor of the time, until the interval reaches its maximum.
 const (
 	minInterval = time.Second
 	maxInterval = 10 * time.Second
-	costFactor  = 70
+	costFactor  = 100
 )
 
 // tick is the period for which streams share API responses and rendered pages.

@@ -43,7 +43,7 @@ export async function updates(page, n) {
         setTimeout(() => reject(new Error(`only ${window.updateCount} of ${target} updates`)), limit);
         check();
       }),
-    [target, patience + 2000 * n],
+    [target, patience + 10_000 * n],
   );
 }
 
