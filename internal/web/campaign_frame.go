@@ -37,7 +37,7 @@ func (r *request) openCampaign() (*campaignFrame, error) {
 	if err != nil {
 		return nil, err
 	}
-	owns := r.Caller.Owns(c.Owner)
+	owns := r.owns("campaign", c.Name, c.Owner)
 	f := &campaignFrame{Campaign: c, URL: campaignURL(c.Name), Route: "/v1" + campaignURL(c.Name), Status: campaignBadge(c.State), r: r,
 		CanTune: owns && r.can(api.RoleTuner), CanReview: owns && r.can(api.RoleReviewer)}
 	switch {

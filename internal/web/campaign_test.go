@@ -116,6 +116,29 @@ func TestRolesAndOwnersDecideACampaignsActions(t *testing.T) {
 	}
 }
 
+func TestAnAssignedOwnerIsOfferedTheActions(t *testing.T) {
+	for owner, want := range map[string]bool{"vision": true, "speech": false} {
+		h, f := newCampaignUI(2)
+		f.set("GET /v1/whoami", api.Identity{Caller: api.Caller{Role: api.RoleTuner, Owners: []string{owner}}})
+		campaign := f.responses["GET /v1/campaigns/c"].(api.Campaign)
+		campaign.Owner = ""
+		f.set("GET /v1/campaigns/c", campaign)
+		for _, route := range []string{"GET /v1/spaces/s", "GET /v1/policies/p"} {
+			definition := f.responses[route].(api.Definition)
+			definition.Owner = ""
+			f.set(route, definition)
+		}
+		f.set("GET /v1/owners", api.OwnershipList{Owners: []api.Ownership{
+			{Kind: "campaign", Name: "c", Owner: "vision"}, {Kind: "model", Name: "p", Owner: "speech"}, {Kind: "policy", Name: "p", Owner: "vision"}, {Kind: "space", Name: "s", Owner: "vision"}}})
+		body := complete(h, "/decisions")
+		for _, action := range campaignViews["/decisions"] {
+			if strings.Contains(body, action) != want {
+				t.Errorf("%s is offered %s: %t", owner, action, !want)
+			}
+		}
+	}
+}
+
 func TestACampaignsViewsStaySmall(t *testing.T) {
 	h, _ := newCampaignUI(1000)
 	for path := range campaignViews {

@@ -57,7 +57,7 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 	}
 	slices.SortStableFunc(d.Shown, func(a, b api.FactorDrift) int { return cmp.Compare(b.Effect, a.Effect) })
 	d.Shown, d.Pairs = first(d.Shown, maxDriftFactors), first(d.Pairs, maxDriftFactors)
-	if fits && r.can(api.RoleTuner) && r.Caller.Owns(latest.Owner) {
+	if fits && r.can(api.RoleTuner) && r.owns("space", name, latest.Owner) {
 		d.Retarget = &form{ID: "retarget", Label: "Retarget", Title: "Fit the target of " + name + " to the observations", Reason: true,
 			Text: fmt.Sprintf("This creates space %s@%d, in which the drifted factors have their new targets. A campaign uses it once it is switched to that version, or if it follows the target.", name, latest.Version+1),
 			URL:  f.URL + "/retarget", Hidden: map[string]string{"space": name, "expected": strconv.Itoa(latest.Version)}, Command: command("space", "retarget", name, "--approve")}

@@ -49,7 +49,7 @@ func (f *campaignFrame) policy() (*overrides, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &overrides{Definition: latest, CanEdit: r.can(api.RoleTuner) && r.Caller.Owns(latest.Owner)}
+	o := &overrides{Definition: latest, CanEdit: r.can(api.RoleTuner) && r.owns("policy", name, latest.Owner)}
 	add := func(list []loop.Override, kind badge, undo string) {
 		o.Omitted += max(0, len(list)-maxRowForms)
 		for _, override := range first(list, maxRowForms) {

@@ -94,6 +94,24 @@ func (r *request) with(pairs ...string) string {
 // can reports whether the visitor may do what a role may.
 func (r *request) can(role api.Role) bool { return r.Caller.Has(role) }
 
+// owns reports whether the visitor's owners allow changes of a resource. declared is the owner that the resource's
+// document names. Without one, the resource may have been assigned to an owner.
+func (r *request) owns(kind, name, declared string) bool {
+	if owned := r.Caller.Owns(declared); owned || declared != "" {
+		return owned
+	}
+	assigned, err := remember(r.Context(), r, asOf(r.node.Applied), []any{"owns", kind, name}, func(ctx context.Context) (string, error) {
+		all, err := r.API.Owners(ctx)
+		for _, o := range all {
+			if o.Kind == kind && o.Name == name {
+				return o.Owner, nil
+			}
+		}
+		return "", err
+	})
+	return err == nil && r.Caller.Owns(assigned)
+}
+
 // steer returns the author and reason of a posted form. A server with tokens replaces the author with the token's name.
 func (r *request) steer() api.Steer {
 	return api.Steer{Author: "web", Reason: strings.TrimSpace(r.PostFormValue("reason"))}
