@@ -63,6 +63,9 @@ func (c *Command) Attribute(r Request) {
 		if value.IsNil() {
 			continue
 		}
+		if c.ChangeAssets != nil && c.ChangeAssets.Withdrawal != nil {
+			value = reflect.ValueOf(c.ChangeAssets.Withdrawal)
+		}
 		text := func(name string) string {
 			if v := value.Elem().FieldByName(name); v.Kind() == reflect.String {
 				return v.String()
@@ -73,6 +76,9 @@ func (c *Command) Attribute(r Request) {
 		if r.Author == "" {
 			r.Author = text("Author")
 		}
+	}
+	if c.SetBudget != nil { // its path does not say whose budget it is
+		r.Kind, r.Name = "budget", c.SetBudget.Budget.Owner
 	}
 	c.By = &r
 }

@@ -18,9 +18,10 @@ import (
 	"hone/coordinator/httpapi"
 	"hone/coordinator/state"
 	"hone/internal/ca"
+	"hone/loop"
 )
 
-// fixture is a guarded API on a real log, in virtual time. The tests in cmd/hone cover roles and owners.
+// fixture is a guarded API on a real log, in virtual time. The tests in cmd/hone cover most of roles and owners.
 type fixture struct {
 	*coordinatortest.World
 	guard   *Guard
@@ -39,7 +40,7 @@ func guardedTest(t *testing.T, logOnly bool, test func(*testing.T, *fixture)) {
 		f, mux := &fixture{World: w}, http.NewServeMux()
 		f.guard = New(Options{Coordinator: w.Coord, Authority: authority, LogOnly: logOnly, Logger: slog.New(slog.NewTextHandler(f, nil))})
 		routes := httpapi.NewAPIWithin(mux, "test", httpapi.BodyMemory{Shared: 1 << 28, Single: 1 << 28}, f.guard.Authorise)
-		httpapi.Register(routes, httpapi.Options{Coordinator: w.Coord, Gates: w.Gates, Queries: w.View})
+		httpapi.Register(routes, httpapi.Options{Coordinator: w.Coord, Gates: w.Gates, Queries: w.View, Staging: w.Lake})
 		f.guard.Register(routes)
 		f.handler = f.guard.Filter(httpapi.Front(w.Coord, mux))
 		go func() { _ = f.guard.Run(t.Context()) }()
@@ -59,9 +60,9 @@ func (f *fixture) logged() string {
 	return f.log.String()
 }
 
-func (f *fixture) token(role api.Role, lifetime time.Duration) api.Token {
+func (f *fixture) token(role api.Role, lifetime time.Duration, owners ...string) api.Token {
 	t := api.GenerateToken()
-	f.Propose(state.Command{CreateTokens: &state.CreateTokens{Tokens: []state.Token{{ID: t.ID, Name: string(role), Role: string(role),
+	f.Propose(state.Command{CreateTokens: &state.CreateTokens{Tokens: []state.Token{{ID: t.ID, Name: strings.Join(append(owners, string(role)), "-"), Role: string(role), Owners: owners,
 		Hash: t.Hash(), ReadOnlyHash: t.ReadOnly().Hash(), Expires: time.Now().Add(lifetime).UnixMicro()}}}})
 	return t
 }
@@ -194,4 +195,51 @@ func TestANodeWithoutALeaderServesOnlyOperatorsC33(t *testing.T) {
 		f.wants(200, operator, stale, "")
 		f.wants(200, viewer, "GET /metrics", "")
 	})
+}
+
+func TestOnlyADatasetsOwnerStagesItsImportC33(t *testing.T) {
+	guardedTest(t, false, func(_ *testing.T, f *fixture) {
+		put := "PUT /v1/staging/" + api.ImportWorker + "/" + api.ImportedUnit("photos", loop.Train, 0, 1).ID() + "/" + api.ImportRows
+		f.wants(200, f.token(api.RoleTuner, time.Hour, "vision").Encode(), put, "rows")
+		f.wants(403, f.token(api.RoleTuner, time.Hour, "speech").Encode(), put, "other rows")
+	})
+}
+
+func TestARevisedDatasetBelongsToItsCampaignsOwnerC33(t *testing.T) {
+	guardedTest(t, false, func(_ *testing.T, f *fixture) {
+		f.Campaign("name: c\nowner: vision\nsamples: 10\nrounds: 1\n")
+		f.Work(f.Join("w"), "w")
+		f.Pass(time.Minute)
+		f.Must("POST", "/v1/datasets", `{"name":"c.revised","from":"c@1"}`)
+		const retire = "POST /v1/datasets/c.revised/1/retire"
+		f.wants(403, f.token(api.RoleTuner, time.Hour, "speech").Encode(), retire, `{"reason":"old"}`)
+		f.wants(200, f.token(api.RoleTuner, time.Hour, "vision").Encode(), retire, `{"reason":"old"}`)
+	})
+}
+
+func TestADeletionsIDDoesNotConfirmAnotherDeletion(t *testing.T) {
+	guardedTest(t, false, func(_ *testing.T, f *fixture) {
+		f.Campaign("name: c\nsamples: 10\nrounds: 1\n")
+		f.Work(f.Join("w"), "w")
+		f.Pass(time.Minute)
+		for _, name := range []string{"a", "b"} {
+			f.Must("POST", "/v1/datasets", `{"name":"`+name+`","from":"c@1"}`)
+		}
+		f.Propose(state.Command{Delete: &state.Delete{ID: "once", Kind: state.DeleteDataset, Name: "a", Version: 1, Reason: "old"}})
+		tuner := f.token(api.RoleTuner, time.Hour).Encode()
+		const body = `{"id":"once","version":1,"reason":"old"}`
+		f.wants(200, tuner, "POST /v1/datasets/a/delete", body)
+		f.wants(422, tuner, "POST /v1/datasets/b/delete", body)
+	})
+}
+
+func TestAnAuditRowNamesTheBudgetAndTheWithdrawalsReasonC33(t *testing.T) {
+	budget := state.Command{SetBudget: &state.SetBudget{Budget: state.Budget{Owner: "vision"}}}
+	if budget.Attribute(state.Request{}); budget.By.Kind != "budget" || budget.By.Name != "vision" {
+		t.Errorf("a budget: %+v", budget.By)
+	}
+	withdrawal := state.Command{ChangeAssets: &loop.AssetChange{Withdrawal: &loop.AssetWithdrawal{Author: "ann", Reason: "licence"}}}
+	if withdrawal.Attribute(state.Request{}); withdrawal.By.Author != "ann" || withdrawal.By.Reason != "licence" {
+		t.Errorf("a withdrawal: %+v", withdrawal.By)
+	}
 }

@@ -51,6 +51,9 @@ func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 	case route.Dataset:
 		campaign := cmp.Or(loop.EvaluatedCampaign(name), name)
 		latest, exists := s.Dataset(name, 0)
+		if of := latest.Campaign; name == state.RevisedSet(of) || name == state.RevisedSet(loop.EvaluationSet(of)) {
+			campaign = of
+		}
 		// Creating the campaign x must not take over a dataset x.eval that was imported earlier.
 		if of := ownershipOf(s, route.Campaign, campaign); of.exists && (!exists || latest.Campaign == campaign) {
 			of.campaign = campaign

@@ -106,6 +106,8 @@ func (c *routes) stage(ctx context.Context, in *staged) (stagedBytes, error) {
 	known := in.Worker == api.ImportWorker // its dataset does not exist yet
 	if !known {
 		c.Node.View(func(s *state.State) { _, known = s.Round(unit.Campaign, unit.Round) })
+	} else if err := route.AccessOf(ctx).Own(ctx, route.Dataset, unit.Campaign, ""); err != nil {
+		return stagedBytes{}, err
 	}
 	if !known { // 422, since workers retry after 404
 		return stagedBytes{}, &loop.Error{Field: "unit", Problem: fmt.Sprintf("%s is not a unit of this cluster: there is no round %d of campaign %q", in.Unit, unit.Round, unit.Campaign)}

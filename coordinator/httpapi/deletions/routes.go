@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -54,7 +55,8 @@ func (c *routes) delete(ctx context.Context, asked *api.Delete, kind state.Delet
 		earlier, repeated = s.DeletionByID(asked.ID)
 		_, purged = s.Deletions()
 	})
-	if repeated && earlier.Kind != kind {
+	// The record of a dataset version's deletion has the name NAME@VERSION.
+	if repeated && (earlier.Kind != kind || earlier.Name != name && !strings.HasPrefix(earlier.Name, name+"@")) {
 		return api.Deletion{}, &loop.Error{Field: "id", Problem: fmt.Sprintf("deletion %d has this id", earlier.Number), Remedy: "give each request an id of its own"}
 	} else if repeated {
 		return deletion(&earlier, purged), nil
