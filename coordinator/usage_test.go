@@ -66,6 +66,22 @@ func TestUsageIsAHardStop(t *testing.T) {
 	})
 }
 
+// C25: a worker of an older release drops the usage, so the campaign would spend beyond its money unnoticed.
+func TestPricedUsageNeedsWorkersThatReportIt(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.paidByToken(2550)
+		if units := w.Next(w.join(loop.Worker{Name: "old"}), 1); len(units) > 0 {
+			t.Errorf("the older worker is leased %v", units)
+		}
+		if c := w.Show("c"); !strings.Contains(c.Waiting, "a release that cannot report it") {
+			t.Errorf("%s, waits for %q", c.State, c.Waiting)
+		}
+		if units := w.Next(w.Join("ann"), 1); len(units) != 1 {
+			t.Errorf("the current worker is leased %v", units)
+		}
+	})
+}
+
 // C14: usage counts once however often its unit is delivered, and also if the unit fails.
 func TestUsageCountsOnce(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {

@@ -210,7 +210,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 
 // hello builds the agent's hello frame. The caller holds the lock, or has exclusive access to the agent.
 func (a *Agent) hello(instance string) *wire.Hello {
-	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, SettingsFor: true, Tilts: true, Assets: true}
+	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, SettingsFor: true, Tilts: true, Assets: true, Usage: true}
 	if a.o.Pool != (loop.Pool{}) {
 		of := wire.Pool(a.o.Pool)
 		h.Pool = &of

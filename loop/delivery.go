@@ -39,6 +39,8 @@ type Worker struct {
 	Assets bool `json:"assets,omitempty"`
 	// SettingsFor is set if the worker's build applies [SettingsRules].
 	SettingsFor bool `json:"settings_for,omitempty"`
+	// Usage is set if the worker's build passes on the [Usage] that its generators report.
+	Usage bool `json:"usage,omitempty"`
 	// Paces is the worker's recently measured throughput.
 	Paces Paces `json:"paces,omitempty"`
 	// Holds lists the units that the worker is generating, or has finished without getting a final response. The

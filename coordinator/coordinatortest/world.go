@@ -246,7 +246,7 @@ func (w *World) Join(name string, holds ...loop.Unit) string {
 	var id string
 	err := patiently(func() (err error) {
 		leased := make(chan loop.Lease, 1<<12)
-		id, _, err = w.Coord.Join(w.T.Context(), loop.Worker{Name: name, Process: fmt.Sprint("process ", joins.Add(1)), Slots: 2, Type: "cpu", Generators: []loop.Generator{Shapes}, Holds: holds}, Into(leased))
+		id, _, err = w.Coord.Join(w.T.Context(), loop.Worker{Name: name, Process: fmt.Sprint("process ", joins.Add(1)), Slots: 2, Type: "cpu", Usage: true, Generators: []loop.Generator{Shapes}, Holds: holds}, Into(leased))
 		w.Leased.Store(id, leased)
 		return err
 	})

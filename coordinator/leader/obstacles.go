@@ -53,6 +53,9 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	if o.Unfit == "" && o.Maker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Assets }, func(p *place) bool { return p.assets }) {
 		o.Unfit = "its samples contain assets, and all workers that have its generator run a release that cannot fetch them (upgrade them)"
 	}
+	if o.Unfit == "" && o.Maker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Usage }, func(p *place) bool { return p.usage }) {
+		o.Unfit = "it prices usage, and all workers that have its generator run a release that cannot report it (upgrade them)"
+	}
 	if others := l.otherVersions(campaign); o.Unfit == "" && len(others) > 0 {
 		o.Unfit = fmt.Sprintf("it pins generator %s, and the connected workers have version %s", campaign.PinnedGenerator(), strings.Join(others, ", "))
 	}

@@ -44,6 +44,7 @@ type place struct {
 	settings  loop.Settings
 	tilted    bool
 	assets    bool
+	usage     bool
 	unitSize  int
 	quota     uint64
 	// rules are the campaign's, and own the settings that they give the component.
@@ -163,7 +164,7 @@ func (l *Leader) scanPlace(s *state.State, at schedule.Place, campaign *loop.Cam
 	if p == nil {
 		p = &place{generator: campaign.Generator, version: campaign.GeneratorVersion, settings: campaign.Settings, unitSize: campaign.UnitSize}
 		round, _ := s.Round(at.Campaign, at.Round)
-		p.tilted = round.Decided.Round.Tilted()
+		p.tilted, p.usage = round.Decided.Round.Tilted(), campaign.Price.PerMillion != nil
 		if v, ok := s.Space(campaign.Space, round.Decided.Round.SpaceVersion); ok {
 			p.assets = v.Space.Assets != nil
 		}
@@ -219,7 +220,7 @@ func (l *Leader) offer(s *state.State, at schedule.Place, p *place, first, end u
 			}
 			count := min(uint64(u.Count), end-u.First)
 			l.schedule.Offer(schedule.Run{Place: at, Attempt: u.Attempt, First: u.First, Count: count, Rules: p.rules, Own: p.own,
-				Generator: p.generator, Version: p.version, Settings: p.settings, Tilted: p.tilted, Assets: p.assets, UnitSize: p.unitSize, Avoid: avoid}, now)
+				Generator: p.generator, Version: p.version, Settings: p.settings, Tilted: p.tilted, Assets: p.assets, Usage: p.usage, UnitSize: p.unitSize, Avoid: avoid}, now)
 			first = u.First + count
 		}
 		if len(units) < offerLimit {

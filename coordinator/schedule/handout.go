@@ -14,7 +14,7 @@ import (
 // are in flight elsewhere. The caller omits units that state knows to be settled.
 func (s *Schedule) Join(w loop.Worker, now time.Time) {
 	s.Leave(w.Name, now)
-	joined := &worker{name: w.Name, kind: w.Type, slots: max(w.Slots, 1), needs: w.Needs, memory: w.Memory, settings: w.Settings, settingsFor: w.SettingsFor, versions: w.Generators, tilts: w.Tilts, assets: w.Assets, pace: 1, at: len(s.joined)}
+	joined := &worker{name: w.Name, kind: w.Type, slots: max(w.Slots, 1), needs: w.Needs, memory: w.Memory, settings: w.Settings, settingsFor: w.SettingsFor, versions: w.Generators, tilts: w.Tilts, assets: w.Assets, usage: w.Usage, pace: 1, at: len(s.joined)}
 	joined.assignments = s.assignments[w.Type]
 	if joined.assignments == nil {
 		joined.assignments = make(map[string]*assignment)

@@ -21,6 +21,7 @@ type worker struct {
 	versions    []loop.Generator // its generators with their versions
 	tilts       bool             // it supports tilted rounds
 	assets      bool             // it fetches assets
+	usage       bool             // it reports usage
 	holdings
 	// can is the set of generators for which it is eligible.
 	can set
@@ -93,7 +94,7 @@ func (w *worker) has(t *track) bool {
 	if rules := t.claim.rules; len(rules) > 0 && (!w.settingsFor || rules.AllowedBy(w.settings[t.by.name], t.by.name) != nil) {
 		return false
 	}
-	return (w.tilts || !t.tilted) && (w.assets || !t.assets) && (len(t.claim.settings) == 0 || w.settings[t.by.name].Have(t.claim.settings))
+	return (w.tilts || !t.tilted) && (w.assets || !t.assets) && (w.usage || !t.usage) && (len(t.claim.settings) == 0 || w.settings[t.by.name].Have(t.claim.settings))
 }
 
 // makes reports whether a worker may be leased units of a generator.

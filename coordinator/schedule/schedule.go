@@ -60,6 +60,8 @@ type Run struct {
 	Tilted bool
 	// Assets means that the samples contain assets: only workers that fetch them are leased the run.
 	Assets bool
+	// Usage means that the campaign prices usage: only workers that report it are leased the run.
+	Usage bool
 	// UnitSize is the campaign's, 1..loop.MaxUnit.
 	UnitSize int
 	// Avoid names the worker whose attempt was rejected, if any.
@@ -155,7 +157,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 	end := r.First + r.Count
 	for _, old := range s.places[r.Place] {
 		old.by, old.making, old.tilted, old.assets, old.size = by, with, r.Tilted, r.Assets, uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
-		old.version = r.Version
+		old.version, old.usage = r.Version, r.Usage
 		if old.attempt < r.Attempt {
 			old.clear(r.First, end)
 		}

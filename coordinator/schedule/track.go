@@ -39,6 +39,7 @@ type track struct {
 	version string
 	tilted  bool // requires a worker that supports tilts
 	assets  bool // requires a worker that fetches assets
+	usage   bool // requires a worker that reports usage
 	size    uint64
 	// pending, paused and flying are disjoint. Every pending index lies in a span
 	// of some queue, every paused one in a timer's, every flying one in a lease.

@@ -86,6 +86,8 @@ type Hello struct {
 	Tilts bool `cbor:"12,keyasint,omitempty"`
 	// Assets says that the worker fetches assets. Older builds would run the generator without them.
 	Assets bool `cbor:"70,keyasint,omitempty"`
+	// Usage says that the worker reports its generators' usage. With older builds it would seem to cost nothing.
+	Usage bool `cbor:"75,keyasint,omitempty"`
 }
 
 // Pool is a worker's [loop.Pool].

@@ -30,7 +30,7 @@ func checkGenerator(g loop.Generator) error {
 
 // Parse validates a hello and converts it.
 func (h *Hello) Parse() (loop.Worker, error) {
-	w := loop.Worker{Name: h.Name, Process: h.Process, Slots: h.Slots, Type: h.Type, Memory: max(0, h.Memory), SettingsFor: h.SettingsFor, Tilts: h.Tilts, Assets: h.Assets}
+	w := loop.Worker{Name: h.Name, Process: h.Process, Slots: h.Slots, Type: h.Type, Memory: max(0, h.Memory), SettingsFor: h.SettingsFor, Tilts: h.Tilts, Assets: h.Assets, Usage: h.Usage}
 	switch {
 	case !loop.ValidName(h.Name):
 		return w, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a worker's name", Clip(h.Name)),
