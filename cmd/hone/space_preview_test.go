@@ -86,7 +86,7 @@ func TestSpacePreviewOfAProgram(t *testing.T) {
 	}
 	html, err := os.ReadFile(page)
 	if err != nil || bytes.Contains(html, []byte("<script>")) || !bytes.Contains(html, []byte("&lt;script&gt;")) ||
-		bytes.Count(html, []byte("no image")) != 20 || !bytes.Contains(html, []byte("note.txt 7 bytes")) {
+		bytes.Count(html, []byte(`<div class="text">`)) != 20 || !bytes.Contains(html, []byte("note.txt 7 bytes")) {
 		t.Errorf("%v: the sheet is\n%.2000s", err, html)
 	}
 	before, _ := filepath.Glob(filepath.Join(os.TempDir(), "hone-preview-*"))
