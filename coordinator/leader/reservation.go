@@ -26,17 +26,21 @@ func placeOf(e *state.Extension) schedule.Place {
 	return schedule.Place{Campaign: e.Campaign, Round: e.Round, Domain: e.Domain, Component: e.Component}
 }
 
+// fullBlocks bounds the reservations of all places together, in blocks. The schedule tracks every reserved index, so a
+// full block for each of 1,000 campaigns would occupy the leader of 10,000 workers for minutes.
+const fullBlocks = 16
+
 // extends returns the new end of a place's reservation, or 0 if enough is reserved.
 //
-// A block is several units for every slot of the fleet. The next block is reserved when less than half a block is
-// pending, or when a worker with the generator got fewer leases than it requested: the pending units may be in backoff
-// or avoid that worker.
+// A block is several units for every slot of the fleet, or a share of that if there are many places. The next block is
+// reserved when less than half a block is pending, or when a worker with the generator got fewer leases than it
+// requested: the pending units may be in backoff or avoid that worker.
 func (l *Leader) extends(at schedule.Place) uint64 {
 	p := l.places[at]
 	if p == nil || p.reserved >= p.quota {
 		return 0
 	}
-	block := uint64(p.unitSize * max(8, 4*l.slots))
+	block := uint64(p.unitSize * max(8, 4*l.slots*fullBlocks/max(fullBlocks, len(l.places))))
 	if _, waits := l.schedule.InFlight(at); waits >= block/2 && (!l.wanting[p.generator] || l.schedule.Rests(at.Campaign)) {
 		return 0
 	}
