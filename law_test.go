@@ -138,7 +138,7 @@ var law = map[string]struct {
 	"internal/report":            {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/chat", "internal/quality/neighbours", "internal/report/reporttest"}, modules: []string{"*"}},
 	"internal/report/reporttest": {modules: []string{"golang.org/x/net/html"}},
 
-	"internal/resultcache": {hone: []string{"loop"}},
+	"internal/resultcache": {hone: []string{"loop", "api"}},
 
 	"internal/web": {hone: []string{"internal/resultcache", "loop", "spec", "api", "internal/humanize", "internal/report"}, modules: []string{"golang.org/x/net/html"}},
 

@@ -5,7 +5,7 @@
 // long before it expires, so renewal needs neither a leader nor a disk. Secrets that all nodes must share, such as the
 // key of browser sessions, are derived from the CA's key.
 //
-// Whoever has the file is a node. There is no revocation: replace the CA if a node is compromised.
+// The holder of the file can act as a node. There is no revocation: replace the CA if a node is compromised.
 //
 // Failure modes: a clock that is wrong by more than a day makes certificates look invalid, and the error says so. A
 // public certificate whose files become unreadable stays in use until they can be read again.

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync"
 	"time"
 
+	"hone/api"
 	"hone/loop"
 )
 
@@ -140,6 +142,13 @@ func (r *Cache) slot(key string) *slot {
 	return s
 }
 
+// unauthenticated reports whether the credentials of the caller that started a computation were rejected. Such a result
+// says nothing about later callers.
+func unauthenticated(err error) bool {
+	refusal, ok := errors.AsType[*api.Problem](err)
+	return ok && refusal.Status == http.StatusUnauthorized
+}
+
 func (r *Cache) run(ctx context.Context, s *slot, c *computation, compute func(context.Context) (any, error)) {
 	ctx, cancel := context.WithTimeout(ctx, computeTimeout)
 	defer cancel()
@@ -154,7 +163,7 @@ func (r *Cache) run(ctx context.Context, s *slot, c *computation, compute func(c
 		if c.err == nil { // a timeout must not delay the next attempt
 			c.took = time.Since(began)
 		}
-		if s.next = nil; !errors.Is(c.err, loop.ErrUnavailable) {
+		if s.next = nil; !errors.Is(c.err, loop.ErrUnavailable) && !unauthenticated(c.err) {
 			s.latest, s.finished, s.current = c, time.Now(), time.Now()
 		}
 		close(c.done)

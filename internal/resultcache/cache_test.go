@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"hone/api"
 	"hone/loop"
 )
 
@@ -146,5 +148,19 @@ func TestAResultOutlastsAnElection(t *testing.T) {
 			t.Errorf("sequence %d", last)
 		}
 		time.Sleep(2 * time.Second) // for the last attempt to end
+	})
+}
+
+// A token that is revoked during a computation must not sign out the other visitors who share its results.
+func TestRejectedCredentialsAreNotCached(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := &slowQuery{err: api.NewProblem(http.StatusUnauthorized, "the token was revoked")}
+		if _, err := q.ask(t.Context(), "k", Revision{}, 0); err == nil {
+			t.Fatal("the first caller got no error")
+		}
+		q.err = nil
+		if _, err := q.ask(t.Context(), "k", Revision{}, 0); err != nil {
+			t.Errorf("the next caller: %v", err)
+		}
 	})
 }
