@@ -494,7 +494,9 @@ func TestStagedGoesWithOthers(t *testing.T) {
 			t.Errorf("alone: after %v", took)
 		}
 		began = time.Now()
-		r.say(delivered("w", u[1]), wire.Frame{Credit: &wire.Credit{Free: 1}})
+		r.say(delivered("w", u[1]))
+		synctest.Wait() // the delivery is staged in the background, and its response must precede the lease
+		r.say(wire.Frame{Credit: &wire.Credit{Free: 1}})
 		r.want("staged", staged)
 		r.want("a lease", func(f wire.Frame) bool { return f.Lease != nil })
 		if took := time.Since(began); took != 0 {
