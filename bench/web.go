@@ -101,6 +101,14 @@ func measureWeb(c *cli.Context) (measures []measure, err error) {
 	if err != nil {
 		return nil, err
 	}
+	// A server's first query makes its view catch up with the new campaigns, which takes seconds of CPU time, once.
+	status, err := cluster.client.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := cluster.client.SQL(ctx, "SELECT count(*) FROM bench.samples", status.Sequence); err != nil {
+		return nil, err
+	}
 	if err := load.pass(webWarmUp); err != nil {
 		return nil, err
 	}
