@@ -9,9 +9,13 @@ import (
 // longTests take the most CPU time. `just long` and CI run them, and so does a -run that names them. A plain go test
 // leaves them out, to stay under six minutes on two cores.
 var longTests = []string{
-	"TestAlignmentReport", "TestBadMachine", "TestDemoQuick", "TestExperiment", "TestHoneworker", "TestImportKilled",
-	"TestKilledAtAnyMoment", "TestMakeKilled", "TestNextRoundFollowsDeployment", "TestPages", "TestPrivacyC31",
-	"TestReportOfAServer", "TestScoresTiltTheNextRound", "TestTorture", "TestViewsAfterCompaction",
+	"TestAlignmentReport", "TestAssetsC37", "TestBadMachine", "TestCanaryByCommands",
+	"TestDeleteDatasetsAndCampaignsC35", "TestDemoQuick", "TestErasedPersonIsInNoFileC35", "TestEveryBodyIsLimited",
+	"TestExperiment", "TestExperimentOnFidelity", "TestGateWithReference", "TestHoneworker", "TestHostileTables",
+	"TestImportKilled", "TestKilledAtAnyMoment", "TestMakeKilled", "TestNextRoundFollowsDeployment",
+	"TestOutcomesOfTables", "TestPages", "TestPrivacyC31", "TestProposedRounds", "TestReportOfAServer",
+	"TestRetargetFollowsDependence", "TestScoresTiltTheNextRound", "TestTheSeedDecidesEverything", "TestTorture",
+	"TestViewsAfterCompaction",
 }
 
 // selectByLength runs only the long tests if HONE_LONG is set, and otherwise only the others, unless the command line

@@ -15,7 +15,7 @@ import (
 func TestAddedRowsAreCounted(t *testing.T) {
 	t.Parallel()
 	quick := 0
-	rapid.Check(t, func(t *rapid.T) {
+	property := func(t *rapid.T) {
 		r := drawRows(t)
 		if rapid.Bool().Draw(t, "plain") {
 			r.Group = nil
@@ -70,10 +70,13 @@ func TestAddedRowsAreCounted(t *testing.T) {
 		if got := counted.Survey(); err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%v: %+v, want %+v", err, got, want)
 		}
-	})
-	if quick == 0 && !testing.Short() {
-		t.Error("all rows were counted again each time")
 	}
+	for range 10 { // one check may draw no rows that can be added incrementally
+		if rapid.Check(t, property); quick > 0 {
+			return
+		}
+	}
+	t.Error("all rows were counted again each time")
 }
 
 // That also holds for rows with the first unknown value, after a survey that removed large slices and cached their
