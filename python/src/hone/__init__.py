@@ -33,6 +33,7 @@ from .asset import Asset
 from .client import Client, Round
 from .collate import collate
 from .dataset import Dataset, Sample, dataset
+from .detection import Matches, match_boxes, match_keypoints
 from .errors import HoneError, Mistake, Unavailable
 from .findings import Finding, Findings, slices
 from .manifest import Row
@@ -56,6 +57,7 @@ __all__ = [
     "Gate",
     "Generator",
     "HoneError",
+    "Matches",
     "Mistake",
     "Outcome",
     "RateLimited",
@@ -72,6 +74,8 @@ __all__ = [
     "dataset",
     "gate",
     "generator",
+    "match_boxes",
+    "match_keypoints",
     "serve",
     "slices",
     "usefulness",

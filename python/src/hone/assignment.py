@@ -1,0 +1,123 @@
+"""Assigns detections to true objects by the rules of COCO's evaluation, and makes outcomes of them. Needs numpy."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import numpy as np
+
+from .arrays import Floats, Indices, array
+from .objects import Images, Objects
+from .sample import Sample
+
+__all__ = ["box_overlaps", "keypoint_overlaps", "outcomes", "uncertainty"]
+
+Overlaps = Callable[[Objects, Objects], Floats]  # a row per detection, a column per true object
+
+COCO_SIGMAS = np.array([26, 25, 25, 35, 35, 79, 79, 72, 72, 62, 62, 107, 107, 87, 87, 89, 89]) / 1000
+SIGMA = 0.05
+
+
+def box_overlaps(detections: Objects, objects: Objects) -> Floats:
+    """The intersection over the union; for a crowd, over the detection's area."""
+    ours, theirs = detections.boxes[:, None], objects.boxes[None]
+    sides = np.minimum(ours[..., 2:], theirs[..., 2:]) - np.maximum(ours[..., :2], theirs[..., :2])
+    shared = sides.clip(0).prod(axis=2)
+    whole = detections.areas[:, None] + np.where(objects.crowd, 0, objects.areas - shared)
+    overlaps: Floats = shared / np.where(whole > 0, whole, 1)
+    return overlaps
+
+
+def keypoint_overlaps(sigmas: Any, count: int) -> Overlaps:
+    """The object keypoint similarity with these tolerances, for objects of ``count`` keypoints."""
+    default = COCO_SIGMAS if count == len(COCO_SIGMAS) else SIGMA
+    tolerances = array(default if sigmas is None else sigmas).astype(np.float64)
+    if tolerances.shape not in ((), (count,)) or not (np.isfinite(tolerances) & (tolerances > 0)).all():
+        raise ValueError(f"sigmas must be one positive number, or one for each of the {count} keypoints")
+
+    def overlaps(detections: Objects, objects: Objects) -> Floats:
+        result = np.zeros((len(detections.labels), len(objects.labels)))
+        for at, (points, box, area) in enumerate(zip(objects.points, objects.boxes, objects.areas)):
+            counted = ~np.isnan(points[:, 0])
+            if not counted.any():  # COCO measures the distance to the box, extended by its size on every side
+                points = detections.points.clip(2 * box[:2] - box[2:], 2 * box[2:] - box[:2])  # noqa: PLW2901
+                counted = ~counted
+            errors = ((detections.points - points) ** 2).sum(axis=2) / (8 * tolerances**2 * (area + np.spacing(1)))
+            result[:, at] = np.exp(-errors[:, counted]).mean(axis=1)
+        return np.nan_to_num(result)  # an object with neither keypoints nor a box matches nothing
+
+    return overlaps
+
+
+def outcomes(
+    images: Images,
+    detections: list[Objects] | None,
+    objects: list[Objects | None],
+    classes: list[str],
+    *,
+    overlaps: Overlaps,
+    least: float,
+    threshold: float,
+) -> list[dict[str, Any]]:
+    """The outcome rows of all labelled images."""
+    rows: list[dict[str, Any]] = []
+    least = min(least, 1 - 1e-10)  # rounding must not keep equal boxes apart
+    for example, scenario, found, true in zip(images.examples, images.scenarios, detections or (), objects):
+        if true is None:
+            continue
+        overlap = np.where(found.labels[:, None] == true.labels, overlaps(found, true), 0)
+        counted = np.flatnonzero(~true.ignored)
+        false: list[int] = []
+        if found.single and len(counted) == 1:
+            matched = overlap[0]
+        else:
+            matched, false = _assign(overlap, _order(found, threshold), true, least)
+        # The name of a true object does not depend on the model, so that the outcomes of two models can be paired.
+        results = [(f"true:{classes[true.labels[at]]}:{at}", float(matched[at])) for at in counted]
+        results += [(f"false:{classes[found.labels[at]]}:{at}", 0.0) for at in sorted(false)]
+        image = {"sample" if isinstance(example, Sample) else "example": example}
+        if scenario is not None:
+            image["scenario"] = scenario
+        for name, value in results:
+            rows.append({**image, "object": name, "correct": value >= least, "loss": max(0.0, 1 - value)})
+        if not results:
+            rows.append({**image, "correct": True, "loss": 0.0})
+    return rows
+
+
+def uncertainty(detections: list[Objects] | None, threshold: float) -> Floats | None:
+    """For each image, the sum over its scores of a function that is 1 at the threshold, and 0 at 0 and 1."""
+    if detections is None or all(found.scores is None for found in detections):
+        return None
+    if any(found.scores is None and len(found.labels) and not found.single for found in detections):
+        return None  # only images without detections have scores
+    sums = np.zeros(len(detections))
+    for at, found in enumerate(detections):
+        if found.scores is not None:
+            sums[at] = np.interp(found.scores, (0, threshold, 1), (0, 1, 0)).sum()
+    return sums
+
+
+def _order(detections: Objects, threshold: float) -> Indices:
+    """The detections that count, by descending score; equal scores keep their order."""
+    if detections.scores is None or detections.single:
+        return np.arange(len(detections.labels))
+    order = np.argsort(-detections.scores, kind="stable")
+    # In single precision, a score of 0.7 would otherwise be below a threshold of 0.7.
+    return order[detections.scores[order].astype(np.float32) >= np.float32(threshold)]
+
+
+def _assign(overlap: Floats, order: Indices, objects: Objects, least: float) -> tuple[Floats, list[int]]:
+    """The overlap of each true object with its detection, 0 without one, and the detections without an object."""
+    matched, false = np.zeros(len(objects.labels)), []
+    for detection in order:
+        candidates = (overlap[detection] >= least) & ((matched == 0) | objects.crowd)
+        if (candidates & ~objects.ignored).any():
+            candidates &= ~objects.ignored
+        if candidates.any():
+            best = np.flatnonzero(candidates & (overlap[detection] == overlap[detection, candidates].max()))[-1]
+            matched[best] = overlap[detection, best]
+        else:
+            false.append(int(detection))
+    return matched, false

@@ -1,0 +1,53 @@
+"""Describes the true objects of each image by a row of numbers. Needs numpy."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from .arrays import Floats
+from .objects import Objects
+
+__all__ = ["box_targets", "keypoint_targets"]
+
+TYPICAL_SIZE = 0.2  # of the image's width and height; used only if no image has a box
+
+
+def box_targets(images: list[Objects | None], sizes: Floats, classes: list[str]) -> tuple[Floats, list[str]]:
+    """For each class, the logarithms of its count and of its boxes' relative width and height; and the column names."""
+    counts = _counts(images, len(classes))
+    logs = np.zeros((len(images), len(classes), 2))
+    for at, objects in enumerate(images):
+        if objects is not None:
+            boxes = objects.boxes[~objects.ignored]
+            np.add.at(logs[at], objects.labels[~objects.ignored], np.log((boxes[:, 2:] - boxes[:, :2]) / sizes[at]))
+    present = counts > 0
+    logs /= np.maximum(counts, 1)[..., None]  # NaN for unlabelled images
+    # Any constant would be an extreme size for some class, and the count already says that the class is absent.
+    overall = np.median(logs[present], axis=0) if present.any() else np.log(TYPICAL_SIZE)
+    for number in range(len(classes)):
+        seen = logs[present[:, number], number]
+        logs[counts[:, number] == 0, number] = np.median(seen, axis=0) if len(seen) else overall
+    columns = [f"{name} {what}" for name in classes for what in ("log(1 + count)", "log(width)", "log(height)")]
+    return np.dstack([np.log1p(counts), logs]).reshape(len(images), -1), columns
+
+
+def keypoint_targets(
+    images: list[Objects | None], sizes: Floats, classes: list[str], keypoints: list[str]
+) -> tuple[Floats, list[str]]:
+    """The relative coordinates of the largest object and the logarithm of each class's count; and the column names."""
+    coordinates = np.full((len(images), 2 * len(keypoints)), np.nan)
+    for at, objects in enumerate(images):
+        if objects is not None and not objects.ignored.all():
+            largest = np.where(objects.ignored, -1, objects.areas).argmax()
+            coordinates[at] = (objects.points[largest] / sizes[at]).ravel()
+    columns = [f"{name} {axis}" for name in keypoints for axis in "xy"] + [f"{c} log(1 + count)" for c in classes]
+    return np.hstack([coordinates, np.log1p(_counts(images, len(classes)))]), columns
+
+
+def _counts(images: list[Objects | None], classes: int) -> Floats:
+    """A row per image and a column per class; NaN for unlabelled images."""
+    counts = np.full((len(images), classes), np.nan)
+    for at, objects in enumerate(images):
+        if objects is not None:
+            counts[at] = np.bincount(objects.labels[~objects.ignored], minlength=classes)
+    return counts
