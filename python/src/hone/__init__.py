@@ -42,6 +42,7 @@ from .ratelimit import RateLimited
 from .rows import Outcome
 from .run import Run
 from .scores import ScoreCheck, check_scores, usefulness
+from .target_comparison import TargetComparison, compare_targets
 
 __version__ = "0.1.0"
 
@@ -67,10 +68,12 @@ __all__ = [
     "Run",
     "Sample",
     "ScoreCheck",
+    "TargetComparison",
     "Unavailable",
     "Verdict",
     "check_scores",
     "collate",
+    "compare_targets",
     "dataset",
     "gate",
     "generator",

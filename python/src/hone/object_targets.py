@@ -7,8 +7,9 @@ import numpy as np
 from .arrays import Floats
 from .objects import Objects
 
-__all__ = ["box_targets", "keypoint_targets"]
+__all__ = ["box_targets", "drop_filled_sizes", "keypoint_targets"]
 
+COUNT, WIDTH, HEIGHT = "log(1 + count)", "log(width)", "log(height)"
 TYPICAL_SIZE = 0.2  # of the image's width and height; used only if no image has a box
 
 
@@ -27,8 +28,16 @@ def box_targets(images: list[Objects | None], sizes: Floats, classes: list[str])
     for number in range(len(classes)):
         seen = logs[present[:, number], number]
         logs[counts[:, number] == 0, number] = np.median(seen, axis=0) if len(seen) else overall
-    columns = [f"{name} {what}" for name in classes for what in ("log(1 + count)", "log(width)", "log(height)")]
+    columns = [f"{name} {what}" for name in classes for what in (COUNT, WIDTH, HEIGHT)]
     return np.dstack([np.log1p(counts), logs]).reshape(len(images), -1), columns
+
+
+def drop_filled_sizes(targets: Floats, columns: list[str]) -> None:
+    """Replaces with NaN the sizes that :func:`box_targets` filled in for absent classes; leaves other columns."""
+    for at, column in enumerate(columns):
+        name = column.removesuffix(COUNT)
+        if columns[at : at + 3] == [name + COUNT, name + WIDTH, name + HEIGHT]:
+            targets[targets[:, at] == 0, at + 1 : at + 3] = np.nan
 
 
 def keypoint_targets(
@@ -40,7 +49,7 @@ def keypoint_targets(
         if objects is not None and not objects.ignored.all():
             largest = np.where(objects.ignored, -1, objects.areas).argmax()
             coordinates[at] = (objects.points[largest] / sizes[at]).ravel()
-    columns = [f"{name} {axis}" for name in keypoints for axis in "xy"] + [f"{c} log(1 + count)" for c in classes]
+    columns = [f"{name} {axis}" for name in keypoints for axis in "xy"] + [f"{c} {COUNT}" for c in classes]
     return np.hstack([coordinates, np.log1p(_counts(images, len(classes)))]), columns
 
 

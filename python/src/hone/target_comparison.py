@@ -1,0 +1,185 @@
+"""Compares the distribution of the generated labels with that of the real ones. Needs numpy."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Any
+
+from .rows import plain
+
+__all__ = ["TargetComparison", "compare_targets"]
+
+SHOWN = 12  # rows of the printed table
+OUTSIDE = 0.05  # the share of real values outside the generated range from which a column is not covered
+ALPHA = 0.05  # the chance that any column of two equal distributions is reported
+
+
+@dataclass(frozen=True)
+class TargetComparison:
+    """The result of :func:`compare_targets`; print it."""
+
+    table: list[dict[str, Any]]
+    """A row per column or class, the uncovered and most different first: ``name``; ``generated`` and ``real``, each
+    (lowest, median, highest) or a class's share; ``difference``, the generated mean minus the real mean in pooled
+    standard deviations; and ``outside``, the share of the real values that are outside the generated range."""
+    uncovered: list[str]
+    """The columns or classes whose real values the generator does not cover."""
+
+    def __str__(self) -> str:
+        def spread(values: Any) -> str:
+            if isinstance(values, float):
+                return f"{100 * values:.1f} %"
+            return "none" if math.isnan(values[0]) else "{1:.3g} ({0:.3g} to {2:.3g})".format(*values)
+
+        lines = [["", "generated", "real", "difference", "outside"]]
+        for row in self.table[:SHOWN]:
+            difference = "" if math.isnan(row["difference"]) else f"{row['difference']:+.2f}"
+            outside = f"{100 * row['outside']:.0f} %"
+            lines.append([row["name"], spread(row["generated"]), spread(row["real"]), difference, outside])
+        widths = [max(map(len, cells)) for cells in zip(*lines)]
+        text = ["  ".join([line[0].ljust(widths[0]), *map(str.rjust, line[1:], widths[1:])]) for line in lines]
+        if len(self.table) > SHOWN:
+            text.append(f"and {len(self.table) - SHOWN} more")
+        if not self.uncovered:
+            return "\n".join([*text, "These labels show no real values that the generator does not cover."])
+        names = ", ".join(self.uncovered[:SHOWN]) + (" and others" if len(self.uncovered) > SHOWN else "")
+        return "\n".join([*text, f"The generator does not cover: {names}. Widen its ranges, or add what it lacks."])
+
+    __repr__ = __str__
+
+
+def compare_targets(targets: Any, real_targets: Any, names: Iterable[Any] | None = None) -> TargetComparison:
+    """Shows where the generated labels differ from the real ones, and which real values are never generated.
+
+    >>> print(hone.compare_targets(["bolt", "bolt", "bolt", "nut"], ["bolt", "nut", "nut", "washer", None]))
+            generated    real  difference  outside
+    washer      0.0 %  25.0 %       -0.82     25 %
+    bolt       75.0 %  25.0 %       +1.15      0 %
+    nut        25.0 %  50.0 %       -0.53      0 %
+    The generator does not cover: washer. Widen its ranges, or add what it lacks.
+
+    The arguments are matrices with a row per example, such as the ``targets`` of :func:`match_boxes` with its
+    ``columns`` as ``names``. NaN is a missing value. Vectors of names or whole numbers are class labels, where None,
+    NaN and negative numbers are unlabelled, and ``names`` names the class numbers; pass a whole-numbered quantity as a
+    matrix of one column.
+
+    A column is not covered if at least 5 % of its real values are outside the generated range and chance does not
+    explain that, or if the generator makes only one value and the real examples have another.
+    """
+    import numpy as np
+
+    from .arrays import array
+
+    given = None if names is None else [str(name) for name in names]
+    # As objects, so that numpy does not turn the NaN or the numbers in a list with strings into strings.
+    sides = [np.array(side, object) if _has_text(side) else array(side) for side in (targets, real_targets)]
+    if all(side.ndim == 1 for side in sides):
+        labels = [[plain(label) for label in side.tolist()] for side in sides]
+        if not any(isinstance(label, float) and not label.is_integer() for side in labels for label in side):
+            return _ordered(_classes(labels, given))
+    return _ordered(_columns([side[:, None] if side.ndim == 1 else side for side in sides], given))
+
+
+def _has_text(values: Any) -> bool:
+    return isinstance(values, (list, tuple)) and any(isinstance(value, str) for value in values)
+
+
+def _ordered(rows: list[tuple[bool, dict[str, Any]]]) -> TargetComparison:
+    def order(row: tuple[bool, dict[str, Any]]) -> tuple[bool, float]:
+        difference = row[1]["difference"]
+        return not row[0], 0 if math.isnan(difference) else -abs(difference)
+
+    rows.sort(key=order)
+    return TargetComparison([row for _, row in rows], [row["name"] for uncovered, row in rows if uncovered])
+
+
+def _classes(sides: list[list[Any]], names: list[str] | None) -> list[tuple[bool, dict[str, Any]]]:
+    def name(label: Any) -> str:
+        if isinstance(label, str) or names is None:
+            return label if isinstance(label, str) else str(int(label))
+        if label >= len(names):
+            raise ValueError(f"the label {label} has no name: names has {len(names)} entries")
+        return names[int(label)]
+
+    sides = [
+        [label for label in side if isinstance(label, str) or (label is not None and label >= 0)] for side in sides
+    ]
+    _check_labelled(map(len, sides))
+    if names is None and len({isinstance(label, str) for side in sides for label in side}) > 1:
+        raise ValueError("some labels are names and some are numbers: pass the numbers' names as names=")
+    made, real = (Counter(map(name, side)) for side in sides)
+    rows = []
+    for label in sorted({*made, *real}):
+        p, q = made[label] / made.total(), real[label] / real.total()
+        row = {"name": label, "generated": p, "real": q, "difference": _standardised(p - q, p - p * p, q - q * q)}
+        rows.append((not p, {**row, "outside": 0.0 if p else q}))
+    return rows
+
+
+def _columns(sides: list[Any], names: list[str] | None) -> list[tuple[bool, dict[str, Any]]]:
+    import numpy as np
+
+    from .object_targets import drop_filled_sizes
+
+    if any(side.ndim != 2 for side in sides) or sides[0].shape[1] != sides[1].shape[1]:
+        raise ValueError(
+            f"targets has the shape {sides[0].shape} and real_targets {sides[1].shape}: pass matrices with a row per "
+            "example and the same columns, or a class label per example"
+        )
+    width = sides[0].shape[1]
+    names = [f"column {number}" for number in range(width)] if names is None else names
+    if len(names) != width:
+        raise ValueError(f"names has {len(names)} entries, but the targets have {width} columns")
+    sides = [side.astype(np.float64) for side in sides]
+    if any(np.isinf(side).any() for side in sides):
+        raise ValueError("a target is infinite: pass NaN for a missing value")
+    _check_labelled(int((~np.isnan(side)).sum()) for side in sides)
+    for side in sides:
+        drop_filled_sizes(side, names)
+    rows = []
+    for at, name in enumerate(names):
+        made, real = (side[~np.isnan(side[:, at]), at] for side in sides)
+        spreads = [tuple(np.quantile(v, (0, 0.5, 1)).tolist()) if len(v) else (math.nan,) * 3 for v in (made, real)]
+        low, _, high = spreads[0]
+        rounding = 1e-6 * max(abs(low), abs(high))  # one side may have been in single precision
+        outside = len(real) - int(((real >= low - rounding) & (real <= high + rounding)).sum())
+        difference = math.nan
+        if len(made) and len(real):
+            gap = float(made.mean() - real.mean())
+            difference = _standardised(gap if abs(gap) > rounding else 0, made.var(), real.var())
+        share = outside / max(1, len(real))
+        uncovered = outside > 0 and (
+            not len(made)
+            or low == high
+            or (share >= OUTSIDE and _chance_outside(outside, len(real), len(made)) < ALPHA / width)
+        )
+        row = {"name": name, "generated": spreads[0], "real": spreads[1], "difference": difference, "outside": share}
+        rows.append((uncovered, row))
+    return rows
+
+
+def _check_labelled(counts: Iterable[int]) -> None:
+    for name, count in zip(("targets", "real_targets"), counts):
+        if not count:
+            raise ValueError(f"{name} has no labelled example: label some, so that there is something to compare")
+
+
+def _standardised(difference: float, variance: float, other: float) -> float:
+    deviation = math.sqrt((variance + other) / 2)
+    return difference / deviation if deviation else math.copysign(math.inf, difference) if difference else 0.0
+
+
+def _chance_outside(outside: int, real: int, made: int) -> float:
+    """The chance that this many real values or more are outside the generated range, if the distributions are equal.
+
+    All orders of the values are then equally likely, so the count has a beta-binomial distribution.
+    """
+
+    def log_choose(n: int, k: int) -> float:
+        return math.lgamma(n + 1) - math.lgamma(k + 1) - math.lgamma(n - k + 1)
+
+    orders = log_choose(real + made, real)
+    return sum((k + 1) * math.exp(log_choose(real - k + made - 2, made - 2) - orders) for k in range(outside, real + 1))
