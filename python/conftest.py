@@ -14,6 +14,7 @@ import pytest
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # matrices are small, and other tests run in parallel
 
 import hone
+from hone.training import lessons
 from servers import ROOT, Server
 
 # Libraries that are too large for CI (`just clients` runs their tests; bpy is for examples/blender), and docstring
@@ -35,6 +36,12 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
 @pytest.fixture(autouse=True)
 def _names_in_docstrings(doctest_namespace: dict[str, Any]) -> None:
     doctest_namespace["hone"] = hone
+
+
+@pytest.fixture(autouse=True)
+def _forget_training_data() -> None:
+    """A test's runs do not record the datasets that other tests read."""
+    lessons.__init__()
 
 
 @pytest.fixture(scope="session")

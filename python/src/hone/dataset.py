@@ -9,6 +9,7 @@ import logging
 import operator
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Generator, Iterator, Sequence
 from typing import Any, SupportsIndex, overload
 from urllib.parse import quote
@@ -23,7 +24,7 @@ from .patience import patiently, pauses
 from .sample import Sample
 from .training import lessons
 
-__all__ = ["Dataset", "Sample", "dataset"]
+__all__ = ["Dataset", "Sample", "dataset", "versions_of"]
 
 log = logging.getLogger("hone")
 
@@ -40,6 +41,12 @@ def dataset(name: str, *, server: str | None = None, client: Client | None = Non
     ...     learn(sample.members["image.png"])
     """
     return Dataset(client or Client(server), name)
+
+
+def versions_of(samples: object) -> list[str]:
+    """The training versions that a Dataset or a list of samples is from; none for anything else."""
+    parts = samples if isinstance(samples, (list, tuple)) else [samples]
+    return lessons.held_by(part._shown for part in parts if isinstance(part, (Dataset, Sample)))
 
 
 class Dataset:
@@ -93,7 +100,11 @@ class Dataset:
         self._shown = _ScenarioCache(client, f"{path}/{self.version}/rows", found["manifest_sha256"], not self.campaign)
         self._trains = found["split"] != "evaluation"
         if self._trains:
-            lessons.opened(f"{self.name}@{self.version}", self._shown)
+            lessons.opened(f"{self.name}@{self.version}", self._shown, real=found.get("origin") == "real")
+
+    def __getstate__(self) -> dict[str, Any]:
+        self._note_read()  # by the process that it is sent to
+        return self.__dict__
 
     def __len__(self) -> int:
         return len(self.rows)
@@ -132,6 +143,37 @@ class Dataset:
         ...     for sample in data.shuffle(epoch): ...
         """
         return self._with(self.rows.shuffled(seed))
+
+    def since(self, previous: Dataset | None) -> Dataset:
+        """The samples that ``previous`` lacks, in their order, without fetching any; all of them for None.
+
+        A round's dataset includes the earlier rounds. This selects its new samples, and the replacements of withdrawn
+        ones. Keep what you compute from them by digest, because a version is not always the previous one followed by
+        its new samples; if it is not, a warning says so.
+
+        >>> embedded.update((s.digest, embed(s)) for s in data.since(previous))     # doctest: +SKIP
+        >>> embeddings = [embedded[row.digest] for row in data.rows]                # doctest: +SKIP
+        """
+        if previous is None:
+            return self
+        if not isinstance(previous, Dataset):
+            raise TypeError(f"since({previous!r}): pass the previous round's hone.Dataset, or None in the first round")
+        old, new = ([row.digest for row in data.rows] for data in (previous, self))
+        if new[: len(old)] == old:
+            return self[len(old) :]
+        log.warning(
+            "%r does not start with the samples of %r, because some were withdrawn, erased, mixed or reordered: do not "
+            "append results for the new samples to the earlier ones, but look them up by the digests in data.rows",
+            self,
+            previous,
+        )
+        left = Counter(old)  # several samples may have the same digest
+        places = []
+        for place, digest in enumerate(new):
+            left[digest] -= 1
+            if left[digest] < 0:
+                places.append(place)
+        return self._with(self.rows.picked(places))
 
     def shard(self, number: int, of: int, *, even: bool = False) -> Dataset:
         """One of ``of`` disjoint shards, for one rank of a distributed job or one loader process.
@@ -175,13 +217,16 @@ class Dataset:
         other.__dict__.update(self.__dict__, rows=rows)
         return other
 
+    def _note_read(self) -> None:
+        if self._trains:
+            lessons.read(f"{self.name}@{self.version}")
+
     def __iter__(self) -> Iterator[Sample]:
         return ahead(self._fetch(), items=BATCH, size=_size, most=AHEAD)
 
     def _fetch(self) -> Generator[Sample, None, None]:
         """Yields the samples in order, resuming an interrupted download."""
-        if self._trains:
-            lessons.read(f"{self.name}@{self.version}")
+        self._note_read()
         if self._shown.imported:
             self._shown.load()  # load the example names now, not in the middle of training
         for start in range(0, len(self.rows), BATCH):

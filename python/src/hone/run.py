@@ -15,6 +15,7 @@ from typing import Any
 from urllib.parse import quote
 
 from .client import Client
+from .dataset import versions_of
 from .errors import HoneError, Mistake, Unavailable
 from .frame import lines
 from .posting import Batch, Posting
@@ -74,8 +75,9 @@ class Run(Posting):
     without ranks find each other if they share a parent.
 
     **It records what the model was trained on**: the training data that this process has read through :func:`dataset`
-    since its last model. If that is wrong, as in a process that only evaluates, pass ``trained_on``: ``"loop@3"``, a
-    :class:`Dataset`, several of them, or ``()`` for no Hone dataset.
+    since its last model. Of several synthetic datasets, it records those given to :meth:`log_scores`, or else warns and
+    records none. Then, or in a process that only evaluates, pass ``trained_on``: ``"loop@3"``, a :class:`Dataset`,
+    several of them, or ``()`` for no Hone dataset.
 
     **Real examples can describe deployment.** If they are a representative sample of it, and not selected for being
     hard, ``observed_by="field-test"`` also counts them as observations: once, however many models are evaluated on
@@ -121,6 +123,8 @@ class Run(Posting):
         """How many sample scores the server has acknowledged."""
         self._task, self._eval_set = task or "", eval_set or ""
         self._trained_on = None if trained_on is None else named(trained_on)
+        self._scored_data: list[str] = []
+        self._recorded = False
         self._size, self._queue_limit, self._block = batch, queue, block
         self._open: dict[tuple[str, str], Batch] = {}  # by task and evaluation set, the oldest first
         self._thread: threading.Thread | None = None
@@ -216,6 +220,7 @@ class Run(Posting):
                 self.scores += 1
                 self._refuse(1, HoneError(f"log_scores: {detail}"), scores=True)
             return
+        self._scored_data += versions_of(samples)
         if constant:
             log.warning("all %d scores of %s are equal: they will tilt nothing", len(encoded), self.model)
         with self._changed:
@@ -315,8 +320,8 @@ class Run(Posting):
 
     def _record_training_data(self, patience: float) -> None:
         """Records what the model was trained on. A failure is logged, and does not prevent sealing."""
-        said, self._trained_on = self._trained_on, []
-        data = lessons.of(self.model, self._eval_set) if said is None else said
+        recorded, self._recorded = self._recorded, True
+        data = [] if recorded else lessons.of(self.model, self._eval_set, self._scored_data, self._trained_on)
         if not data:
             return
         try:
