@@ -1,0 +1,215 @@
+"""The model: a frozen ResNet-18, and a small head that finds the centres and sizes of objects in its feature maps."""
+
+from __future__ import annotations
+
+import contextlib
+import io
+from collections.abc import Sequence
+from functools import cache
+from typing import Any
+
+import numpy as np
+import timm
+import torch
+from numpy.typing import NDArray
+from pycocotools.coco import COCO
+from pycocotools.cocoeval import COCOeval
+from torch.nn import functional
+from torchvision.ops import batched_nms, box_iou
+
+import hone
+from images import Boxes, Pixels
+
+Maps = NDArray[np.float16]  # images, 128 channels, height / STRIDE, width / STRIDE
+Examples = tuple[Maps, Sequence[Boxes]]
+
+ENCODER = "resnet18.a1_in1k"
+STRIDE = 8
+# The head is a perceptron that reads one cell of a feature map, and the cell's context: eight neighbours at each
+# distance, averaged over a window and reduced to their principal components. So it trains on a sample of the cells.
+RINGS = ((1, 1), (3, 3), (7, 5))  # distance and window, in cells
+COMPONENTS = 24
+HIDDEN = 96
+STEPS, IMAGES, CELLS = 250, 16, 24  # a step has IMAGES images, and CELLS cells of each
+
+
+@cache
+def _encoder() -> Any:
+    network = timm.create_model(ENCODER, pretrained=True, features_only=True, out_indices=(2,))
+    return network.eval().to(memory_format=torch.channels_last)
+
+
+def encode(images: Pixels) -> Maps:
+    """The feature maps of images of one size, after the encoder's second stage."""
+    mean, deviation = (255 * torch.tensor(_encoder().pretrained_cfg[key]) for key in ("mean", "std"))
+    maps = np.empty((len(images), 128, images.shape[1] // STRIDE, images.shape[2] // STRIDE), np.float16)
+    with torch.no_grad():
+        for at in range(0, len(images), 4):
+            batch = (torch.tensor(images[at : at + 4]) - mean) / deviation
+            maps[at : at + 4] = _encoder()(batch.permute(0, 3, 1, 2))[0].half().numpy()
+    return maps
+
+
+class Detector:
+    """Trained from scratch. Real examples get `real_share` of each batch; either side may be None or empty."""
+
+    def __init__(self, synthetic: Examples | None, real: Examples | None, seed: int, real_share: float = 0.5) -> None:
+        sides = [side for side in (synthetic, real) if side is not None and len(side[0])]
+        maps = np.concatenate([side[0] for side in sides])
+        boxes = [objects for side in sides for objects in side[1]]
+        count = 0 if synthetic is None else len(synthetic[0])
+        batches = hone.mixed_batches(count, len(maps) - count, IMAGES, STEPS, real_share=real_share, seed=seed)
+        torch.manual_seed(seed)
+        self._shape = maps.shape[2], maps.shape[3]
+        self._classes = 1 + max(int(objects["labels"].max(initial=0)) for objects in boxes)
+        targets = torch.from_numpy(np.stack([_targets(objects, *self._shape) for objects in boxes]))
+
+        # Two fifths of the cells are drawn near centres, equally for each class of an image, and the rest anywhere.
+        heat, labels = targets[..., 0], targets[..., 1].long()
+        near = heat / (torch.zeros(len(heat), self._classes).scatter_add_(1, labels, heat).gather(1, labels) + 1)
+        chances = 0.4 * near / near.sum(1, keepdim=True).clamp(min=1e-6) + 0.6 / heat.shape[1]
+        rows = torch.tensor(list(batches))
+        cells = torch.multinomial(chances[rows.ravel()], CELLS, replacement=True).view(STEPS, -1)
+        rows = rows.repeat_interleave(CELLS, dim=1)
+
+        flat = torch.from_numpy(maps).flatten(2)
+        drawn = flat[rows.ravel()[::11], :, cells.ravel()[::11]].float()
+        self._mean, self._deviation = drawn.mean(0), drawn.std(0) + 0.1 * drawn.std(0).mean() + 1e-6
+        variances, axes = torch.linalg.eigh(((drawn - self._mean) / self._deviation).T.cov())
+        self._axes = axes[:, -COMPONENTS:] / (variances[-COMPONENTS:] + 1e-3).sqrt()
+        tables = self._tables(maps)
+
+        self._head = torch.nn.Sequential(
+            torch.nn.Linear(128 + 8 * len(RINGS) * COMPONENTS, HIDDEN),
+            torch.nn.ReLU(),
+            torch.nn.Linear(HIDDEN, HIDDEN),
+            torch.nn.ReLU(),
+            torch.nn.Linear(HIDDEN, self._classes + 4),
+        )
+        typical = (targets[..., 2:] * heat[..., None]).sum((0, 1)) / heat.sum().clamp(min=1e-6)
+        self._bias = torch.cat([torch.full((self._classes,), -2.0), typical])
+        optimiser = torch.optim.AdamW(self._head.parameters(), weight_decay=1.0, fused=True)
+        for step, (row, cell) in enumerate(zip(rows, cells)):
+            optimiser.param_groups[0]["lr"] = 0.006 * min((step + 1) / 20, 1 - step / STEPS)
+            optimiser.zero_grad()
+            _loss(self._outputs(tables, row, cell), targets[row, cell]).backward()
+            optimiser.step()
+        self._head.eval()
+
+    def __call__(self, maps: Maps) -> list[Boxes]:
+        """Up to 100 boxes for each image, with labels and scores."""
+        height, width = self._shape
+        cells = torch.arange(height * width)
+        centres = torch.stack([cells % width, cells // width], dim=1) + 0.5
+        predicted = []
+        for at in range(len(maps)):
+            with torch.no_grad():
+                outputs = self._outputs(self._tables(maps[at : at + 1]), torch.zeros_like(cells), cells)
+            scores, labels = outputs[:, :-4].sigmoid().max(dim=1)
+            sizes = outputs[:, -2:].clamp(-2, 6).exp()
+            middles = centres + outputs[:, -4:-2] * sizes / 4
+            corners = torch.cat([middles - sizes / 2, middles + sizes / 2], dim=1)
+            corners = STRIDE * corners.clamp(min=0).minimum(torch.tensor([width, height] * 2))
+            found = (scores > 0.05) & (corners[:, 2:] > corners[:, :2]).all(dim=1)
+            predicted.append(_suppress(corners[found], labels[found], scores[found]))
+        return predicted
+
+    def _tables(self, maps: Maps) -> tuple[Any, Any]:
+        """Each cell's features, and the context maps: image, ring, row and column with a margin, component."""
+        features, margin = torch.from_numpy(np.ascontiguousarray(maps)), RINGS[-1][0]
+        weights = self._axes / self._deviation[:, None]
+        context = torch.zeros(len(maps), len(RINGS), *(side + 2 * margin for side in self._shape), COMPONENTS)
+        for at in range(0, len(maps), 8):
+            reduced = features[at : at + 8].float().permute(0, 2, 3, 1) @ weights - self._mean @ weights
+            for ring, (_, window) in enumerate(RINGS):
+                pooled = functional.avg_pool2d(reduced.permute(0, 3, 1, 2), window, 1, window // 2)
+                context[at : at + 8, ring, margin:-margin, margin:-margin] = pooled.permute(0, 2, 3, 1)
+        return features.flatten(2), context
+
+    def _outputs(self, tables: tuple[Any, Any], rows: Any, cells: Any) -> Any:
+        """For each cell of an image: a logit per class, the offset of the object's centre, and its log size."""
+        features, context = tables
+        _, rings, height, width, _ = context.shape
+        margin = RINGS[-1][0]
+        places = (rows * rings * height + cells // self._shape[1] + margin) * width + cells % self._shape[1] + margin
+        around = context.view(-1, COMPONENTS).index_select(0, (places[:, None] + _offsets(height, width)).ravel())
+        own = (features[rows, :, cells].float() - self._mean) / self._deviation
+        if self._head.training:  # noise, and dropout of whole neighbours, reduce the variance between seeds
+            own += 0.5 * torch.randn_like(own)
+            around *= functional.dropout(torch.ones(len(around), 1), 0.25)
+        return self._head(torch.cat([own, around.view(len(cells), -1)], dim=1)) + self._bias
+
+
+@cache
+def _offsets(height: int, width: int) -> Any:
+    """The positions of a cell's neighbours in the flattened context maps, relative to the cell."""
+    steps = [y * width + x for y in (-1, 0, 1) for x in (-1, 0, 1) if x or y]
+    return torch.tensor([i * height * width + ring[0] * step for i, ring in enumerate(RINGS) for step in steps])
+
+
+def _targets(objects: Boxes, height: int, width: int) -> NDArray[np.float32]:
+    """For each cell, of the nearest object: heat (1 at its centre), label, offset of the centre, and log size."""
+    targets = np.zeros((height * width, 6), np.float32)
+    if len(objects["boxes"]):
+        corners = objects["boxes"] / STRIDE
+        sizes = (corners[:, 2:] - corners[:, :2]).clip(0.25)
+        middles = (corners[:, :2] + corners[:, 2:]) / 2
+        across, down = middles[:, :1] - np.arange(width) - 0.5, middles[:, 1:] - np.arange(height) - 0.5
+        spread = (sizes / 7).clip(0.4)
+        distance = ((across / spread[:, :1])[:, None] ** 2 + (down / spread[:, 1:])[..., None] ** 2).reshape(
+            len(sizes), -1
+        )
+        heat = np.exp((distance.min(axis=1, keepdims=True) - distance) / 2)
+        nearest, cells = heat.argmax(axis=0), np.arange(height * width)
+        offsets = np.column_stack([across[nearest, cells % width], down[nearest, cells // width]]) / sizes[nearest]
+        targets[:] = np.column_stack(
+            [heat.max(axis=0), objects["labels"][nearest], 4 * offsets, np.log(sizes)[nearest]]
+        )
+    return targets
+
+
+def _loss(outputs: Any, targets: Any) -> Any:
+    heat, logits = targets[:, :1], outputs[:, :-4]
+    wanted = torch.zeros_like(logits).scatter_(1, targets[:, 1:2].long(), heat)
+    centres = functional.binary_cross_entropy_with_logits(logits, wanted, reduction="sum")
+    return (centres + 0.5 * (heat * (outputs[:, -4:] - targets[:, 2:]).abs()).sum()) / len(targets)
+
+
+def _suppress(corners: Any, labels: Any, scores: Any) -> Boxes:
+    """Non-maximum suppression. A kept box becomes the weighted mean of the boxes that agree with it."""
+    kept = batched_nms(corners, scores, labels, 0.4)[:100]
+    votes = (box_iou(corners[kept], corners) > 0.5) * (labels[kept, None] == labels) * scores**2
+    boxes = votes @ corners / votes.sum(dim=1, keepdim=True)
+    return {"boxes": boxes.numpy(), "labels": labels[kept].numpy(), "scores": scores[kept].numpy()}
+
+
+def mean_average_precision(predicted: Sequence[Boxes], true: Sequence[Boxes]) -> float:
+    """mAP at an IoU of 0.5, from 0 to 1, over the classes that have true boxes, as pycocotools computes it."""
+    labels = sorted({int(label) for objects in true for label in objects["labels"]})
+    if not labels:
+        raise ValueError("mAP is undefined: the images have no true boxes")
+    with contextlib.redirect_stdout(io.StringIO()):
+        evaluation = COCOeval(_coco(true, labels), _coco(predicted, labels), "bbox")
+        evaluation.params.iouThrs, evaluation.params.maxDets = np.array([0.5]), [100]
+        evaluation.params.areaRng, evaluation.params.areaRngLbl = [[0, np.inf]], ["all"]
+        evaluation.evaluate()
+        evaluation.accumulate()
+    return float(evaluation.eval["precision"].mean())
+
+
+def _coco(images: Sequence[Boxes], labels: list[int]) -> Any:
+    annotations: list[dict[str, Any]] = []
+    for image, objects in enumerate(images):
+        scores = objects.get("scores", np.ones(len(objects["labels"])))
+        for (left, top, right, bottom), label, score in zip(objects["boxes"].tolist(), objects["labels"], scores):
+            entry = {"id": len(annotations) + 1, "image_id": image, "category_id": int(label), "score": float(score)}
+            width, height = right - left, bottom - top
+            annotations.append(entry | {"bbox": [left, top, width, height], "area": width * height, "iscrowd": 0})
+    index = COCO()
+    index.dataset = {
+        "images": [{"id": image} for image in range(len(images))],
+        "categories": [{"id": label} for label in labels],
+        "annotations": annotations,
+    }
+    index.createIndex()
+    return index

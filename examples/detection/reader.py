@@ -1,0 +1,219 @@
+"""Reads a folder of images with VOC, COCO or YOLO labels, in any layout."""
+
+from __future__ import annotations
+
+import os
+import re
+import unicodedata
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from pathlib import Path, PurePosixPath
+
+import formats
+from formats import Annotation, Names, Unreadable
+
+IMAGES = {".jpg", ".jpeg", ".jfif", ".png", ".bmp", ".tif", ".tiff", ".webp", ".gif", ".ppm", ".pgm", ".avif"}
+NAME_FILES = re.compile(r".*\.(ya?ml|names|labels)|_?(classes|labels|names)\.txt", re.IGNORECASE)
+IMAGE_FOLDERS = {"images", "image", "imgs", "img", "jpegimages", "pngimages"}
+TOLERATED = 0.1  # the share of files that may be unreadable: above it, the cause is probably systematic
+
+
+class Notes:
+    """What was left out or changed while reading, counted by kind."""
+
+    def __init__(self) -> None:
+        self._cases: dict[str, list[str]] = defaultdict(list)
+
+    def add(self, kind: str, case: object) -> None:
+        self._cases[kind].append(str(case))
+
+    def unreadable(self, problems: list[str], total: int, what: str) -> None:
+        """Records files that cannot be used, or raises Unreadable if they are too many of the total."""
+        if len(problems) > TOLERATED * total:
+            raise Unreadable("\n  ".join([f"{len(problems)} of {total} {what} cannot be used:", *problems[:5]]))
+        for problem in problems:
+            self.add(f"{what} that cannot be used are left out", problem)
+
+    def __iter__(self) -> Iterator[str]:
+        for kind, cases in self._cases.items():
+            yield f"{kind} ({len(cases)}): {cases[0]}{', ...' if cases[1:] else ''}"
+
+
+def read(folder: Path, notes: Notes) -> tuple[str, dict[Path, Annotation]]:
+    """The name of the labels' format, and each labelled image's annotation, sorted by path. No image is opened."""
+    if not folder.is_dir():
+        raise Unreadable(f"{folder} is not a folder: name one with images and labels, and unpack an archive first")
+    files = sorted(_files(folder))
+    images = _Images(folder, [path for path in files if path.suffix.lower() in IMAGES])
+    if not images.paths:
+        raise Unreadable(f"{folder} has no images ({' '.join(sorted(IMAGES))}): name the folder with images and labels")
+    found = {name: _Labels(images, name, files) for name in ("VOC", "COCO", "YOLO")}
+    best = max(found.values(), key=lambda labels: (labels.with_objects, len(labels.problems), len(labels.orphans)))
+    for other in found.values():
+        if other is not best and other.with_objects:
+            notes.add(f"only the {best.format} labels are read, and other formats are ignored", other.format)
+    notes.unreadable(best.problems, best.files, f"{best.format} files")
+    if not best.with_objects:
+        if best.orphans:
+            raise Unreadable(f"the images of the {best.format} labels are not in {folder}, such as {best.orphans[0]}")
+        raise Unreadable(
+            f"{folder} has no boxes: expected VOC (.xml) or YOLO (.txt) files named like the images, or COCO (.json)"
+        )
+    for orphan in best.orphans:
+        notes.add("labels without an image are left out", orphan)
+    annotations = {image: _merge(image, claims, notes) for image, claims in best.claims.items()}
+    labelled = Counter(image.parent for image in annotations)
+    present = Counter(image.parent for image in images.paths)
+    for image in images.paths:
+        if image in annotations or image in best.failed:
+            continue
+        if best.format == "YOLO" and 2 * labelled[image.parent] >= present[image.parent]:
+            notes.add("images without a label file have no objects, as YOLO defines", image)
+            annotations[image] = Annotation(image, relative=True)
+        else:
+            notes.add("images without labels are left out", image)
+    return best.format, dict(sorted(annotations.items()))
+
+
+def _files(folder: Path) -> Iterator[Path]:
+    """All files but hidden ones and those that macOS adds to archives. Links are followed, once."""
+    seen: set[str] = set()
+    for parent, folders, names in os.walk(folder, followlinks=True):
+        if (real := os.path.realpath(parent)) in seen:
+            folders.clear()
+            continue
+        seen.add(real)
+        folders[:] = sorted(name for name in folders if name[0] != "." and name != "__MACOSX")
+        yield from (Path(parent, name) for name in names if name[0] != ".")
+
+
+def _key(name: str) -> str:
+    """A file's name without an image's extension, case, or macOS's decomposed accents."""
+    stem, extension = os.path.splitext(name)
+    return unicodedata.normalize("NFC", stem if extension.lower() in IMAGES else name).casefold()
+
+
+def _words(*parts: str) -> set[str]:
+    return set(re.findall(r"[^\W_]+", " ".join(parts).casefold()))
+
+
+class _Images:
+    """Finds the image that a label belongs to. Names may repeat, as in train/1.jpg and val/1.jpg."""
+
+    def __init__(self, folder: Path, paths: list[Path]) -> None:
+        self.paths, self._depth = paths, len(folder.parts)
+        self._named: dict[str, list[Path]] = defaultdict(list)
+        for path in paths:
+            self._named[_key(path.name)].append(path)
+
+    def find(self, label: Path, stated: str, shared: bool) -> tuple[list[Path], tuple[int, ...]]:
+        """The images of the right name whose paths agree best with the label's, and a rank of that agreement.
+
+        A shared label file, as in COCO, has many images. Any other is named like its image, which is more reliable
+        than the name that it states, because files get renamed.
+        """
+        name = PurePosixPath(stated.replace("\\", "/"))
+        own = [] if shared else self._named.get(_key(label.stem), [])
+        words = _words(*label.parts[self._depth : -1], *((label.stem, *name.parts[:-1]) if shared else ()))
+
+        def rank(image: Path) -> tuple[int, ...]:
+            folders = _words(*image.parts[self._depth : -1])
+            whole_path = shared and len(name.parts) > 1 and image.parts[-len(name.parts) :] == name.parts
+            unrelated = folders - words - IMAGE_FOLDERS
+            beside = image.parent == label.parent
+            return bool(own), whole_path, len(folders & words), image.name == name.name, -len(unrelated), beside
+
+        ranks = {image: rank(image) for image in own or self._named.get(_key(name.name), [])}
+        best = max(ranks.values(), default=())
+        return [image for image in ranks if ranks[image] == best], best
+
+
+class _Labels:
+    """The label files of one format, matched with their images."""
+
+    def __init__(self, images: _Images, format: str, files: list[Path]) -> None:
+        self.format, self.files = format, 0
+        self.claims: dict[Path, list[Annotation]] = {}  # the annotations that agree best with each image's path
+        self.failed: set[Path] = set()  # images whose labels cannot be used
+        self.problems: list[str] = []
+        self.orphans: list[str] = []
+        self._images = images
+        self._ranks: dict[Path, tuple[int, ...]] = {}
+        if format == "YOLO":
+            texts = [path for path in _with(files, ".txt") if not NAME_FILES.fullmatch(path.name)]
+            matched = dict.fromkeys(path for path in texts if images.find(path, "", False)[0])
+            self.orphans = [str(path) for path in texts if path not in matched and "labels" in path.parts]
+            names = _names(files) if matched else []
+            self._parse(matched, lambda path: formats.yolo(path, _nearest(names, path)))
+        else:
+            extension, parse = (".xml", formats.voc) if format == "VOC" else (".json", formats.coco)
+            self._parse(_with(files, extension), parse)
+        for image, claims in list(self.claims.items()):
+            if format != "COCO" and any(claim.boxes != claims[0].boxes for claim in claims):
+                self.problems.append(f"{claims[0].source} and {claims[1].source} both label {image}: remove one")
+                self.failed.add(image)
+            if image in self.failed:
+                del self.claims[image]
+        self.with_objects = sum(any(claim.boxes for claim in claims) for claims in self.claims.values())
+
+    def _parse(self, paths: Iterable[Path], parse: Callable[[Path], list[Annotation]]) -> None:
+        shared = self.format == "COCO"
+        for path in paths:
+            try:
+                annotations = parse(path)
+                self.files += bool(annotations)
+                for annotation in annotations:
+                    self._claim(annotation, *self._images.find(path, annotation.image, shared))
+            except Unreadable as error:
+                self.files += 1
+                self.problems.append(f"{path}: {error}")
+                self.failed.update(self._images.find(path, "", shared)[0])
+
+    def _claim(self, annotation: Annotation, images: list[Path], rank: tuple[int, ...]) -> None:
+        if not images:
+            self.orphans.append(f"{annotation.image} in {annotation.source}")
+        elif images[1:]:
+            raise Unreadable(f"it may label {images[0]} or {images[1]}: put it beside its image, or rename one")
+        elif rank == self._ranks.get(images[0]):
+            self.claims[images[0]].append(annotation)
+        elif rank > self._ranks.get(images[0], ()):
+            self.orphans += [f"{worse.image} in {worse.source}" for worse in self.claims.get(images[0], [])]
+            self.claims[images[0]], self._ranks[images[0]] = [annotation], rank
+        else:
+            self.orphans.append(f"{annotation.image} in {annotation.source}")
+
+
+def _with(files: list[Path], extension: str) -> list[Path]:
+    return [path for path in files if path.suffix.lower() == extension]
+
+
+def _names(files: list[Path]) -> list[Names]:
+    found = []
+    for path in files:
+        try:
+            if NAME_FILES.fullmatch(path.name) and (names := formats.class_names(path)):
+                found.append(names)
+        except Unreadable as error:
+            raise Unreadable(f"{path}: {error}") from None
+    return found
+
+
+def _nearest(names: list[Names], label: Path) -> Names | None:
+    """The class names that share the longest path with a label file; YAML is preferred to text."""
+
+    def rank(candidate: Names) -> tuple[int, bool]:
+        return len(set(candidate.source.parents) & set(label.parents)), "y" in candidate.source.suffix
+
+    return max(names, key=rank, default=None)
+
+
+def _merge(image: Path, claims: list[Annotation], notes: Notes) -> Annotation:
+    """Several COCO files may list one image, as instances and person_keypoints do."""
+    merged, *others = sorted(claims, key=lambda claim: -len(claim.boxes))
+    for other in others:
+        if other.boxes != merged.boxes:
+            notes.add("where files differ on an image, each class comes from the file with the most boxes", image)
+        known = {box[0] for box in merged.boxes}
+        merged = replace(merged, boxes=merged.boxes + [box for box in other.boxes if box[0] not in known])
+    return merged
