@@ -30,12 +30,14 @@ The package needs only the standard library, plus numpy for scores. It logs to t
 """
 
 from .asset import Asset
+from .batches import mixed_batches
 from .client import Client, Round
 from .collate import collate
 from .dataset import Dataset, Sample, dataset
 from .detection import Matches, match_boxes, match_keypoints
 from .errors import HoneError, Mistake, Unavailable
 from .findings import Finding, Findings, slices
+from .labelling import to_label
 from .manifest import Row
 from .program import Candidate, Check, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
 from .ratelimit import RateLimited
@@ -79,7 +81,9 @@ __all__ = [
     "generator",
     "match_boxes",
     "match_keypoints",
+    "mixed_batches",
     "serve",
     "slices",
+    "to_label",
     "usefulness",
 ]

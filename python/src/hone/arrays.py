@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import Any
 
 import numpy as np
@@ -9,7 +10,7 @@ from numpy.typing import NDArray
 
 from .rows import plain
 
-__all__ = ["CHUNK", "Floats", "Indices", "Matrix", "array", "by_class", "classes", "percentiles"]
+__all__ = ["CHUNK", "Floats", "Indices", "Matrix", "array", "by_class", "classes", "percentiles", "unit"]
 
 Floats = NDArray[np.floating[Any]]
 Indices = NDArray[np.intp]
@@ -28,23 +29,59 @@ def array(value: Any) -> NDArray[Any]:
 class Matrix:
     """A matrix with one row per example, read in chunks: a memory map or a GPU tensor is never copied whole."""
 
-    def __init__(self, name: str, value: Any, rows: int | None = None) -> None:
+    def __init__(self, name: str, value: Any, rows: int | None = None, *, maps: bool = False) -> None:
+        """With ``maps``, an example may be a feature map or a sequence of tokens; it is averaged over positions."""
         self.name = name
-        self._value = value if hasattr(value, "detach") or hasattr(value, "tocsr") else np.asarray(value)
+        if isinstance(value, (list, tuple)) and value and hasattr(value[0], "shape"):  # they may differ in size
+            value = [_pooled(array(one)[None])[0] if maps else array(one) for one in value]
+        try:
+            self._value = value if hasattr(value, "detach") else _indexable(value)
+        except ValueError:
+            raise ValueError(f"the rows of {name} differ in length: pass a matrix with one row per example") from None
         shape = tuple(self._value.shape)
-        if len(shape) != 2 or 0 in shape:
+        if len(shape) < 2 or 0 in shape or (len(shape) > 2 and not maps):
             raise ValueError(f"{name} has the shape {shape}: pass a matrix with one row per example")
         if rows is not None and shape[0] != rows:
             raise ValueError(f"{name} has {shape[0]} rows, but the embeddings have {rows}")
         self.rows: int = shape[0]
-        self.width: int = shape[1]
+        self.width: int = shape[_channel_axis(shape)]
+        self.size: int = math.prod(shape[1:])
+        """The values of one example, before averaging."""
 
     def __getitem__(self, at: Indices) -> Floats:
-        rows: Floats = array(self._value[at]).astype(np.float32, copy=False)
+        step = max(1, CHUNK // self.size)
+        if len(at) > step:
+            return np.concatenate([self[at[start : start + step]] for start in range(0, len(at), step)])
+        try:
+            rows = _pooled(array(self._value[at]))
+        except (ValueError, TypeError):
+            raise ValueError(f"{self.name} has values that are not numbers") from None
         finite = np.isfinite(rows).all(axis=1)
         if not finite.all():
             raise ValueError(f"row {at[finite.argmin()]} of {self.name} has NaN or infinity")
         return rows
+
+
+def _indexable(value: Any) -> Any:
+    return value.tocsr() if hasattr(value, "tocsr") else np.asarray(value)
+
+
+def _channel_axis(shape: tuple[int, ...]) -> int:
+    """Tokens have their channels last. Maps have them first, as in PyTorch, unless they are square with them last."""
+    last = len(shape) == 3 or (len(shape) == 4 and shape[1] == shape[2] != shape[3])
+    return len(shape) - 1 if last else 1
+
+
+def _pooled(values: NDArray[Any]) -> Floats:
+    floats: Floats = values.astype(np.float32, copy=False)
+    positions = tuple(axis for axis in range(1, floats.ndim) if axis != _channel_axis(floats.shape))
+    return floats.mean(axis=positions) if positions else floats
+
+
+def unit(rows: Floats) -> Floats:
+    """The rows with length 1; zero rows stay zero."""
+    scaled: Floats = rows / np.maximum(np.linalg.norm(rows, axis=1, keepdims=True), 1e-30)
+    return scaled
 
 
 def classes(name: str, labels: Any, rows: int, known: dict[Any, int]) -> Indices:
@@ -61,7 +98,7 @@ def classes(name: str, labels: Any, rows: int, known: dict[Any, int]) -> Indices
         if label is None or (isinstance(label, (int, float)) and label < 0):
             return -1
         if isinstance(label, float) and not label.is_integer():
-            raise ValueError(f"{name} has the value {label}, not a class: for regression, pass only embeddings")
+            raise ValueError(f"{name} has the value {label}, not a class: for regression, pass targets=")
         return known.setdefault(label, len(known))
 
     return np.array([number(plain(label)) for label in values.tolist()], dtype=np.intp)

@@ -20,6 +20,8 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
     real_probabilities: Any = None,
     real_labels: Any = None,
     *,
+    targets: Any = None,
+    real_targets: Any = None,
     subsample: int = 1_500,
 ) -> Any:
     """Scores each training sample between 0 and 1 by how useful it is for the real examples.
@@ -44,14 +46,15 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
     Inputs are read in chunks, and likeness is fitted to at most ``subsample`` synthetic and as many real examples of a
     class, so time grows linearly and memory is bounded. Raises :class:`ValueError` for inputs that do not fit together.
     """
-    from .scoring import Examples, score
+    from .examples import Examples
+    from .scoring import score
 
     if real_embeddings is None:
         raise ValueError("real_embeddings is required, as in hone.usefulness(embeddings, real_embeddings=...)")
     if subsample < 2:
         raise ValueError(f"subsample={subsample}: at least 2 examples are needed")
     made, real = Examples("", embeddings, probabilities), Examples("real_", real_embeddings, real_probabilities)
-    return score(made, real, labels, real_labels, subsample)
+    return score(made, real, labels, real_labels, subsample, targets, real_targets)
 
 
 @dataclass(frozen=True)

@@ -3,72 +3,26 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator
 from typing import Any
 
 import numpy as np
 
-from .arrays import CHUNK, Floats, Indices, Matrix, array, by_class, classes, percentiles
+from .arrays import Floats, Indices, by_class, classes, percentiles, unit
+from .examples import Examples
+from .matching import read_targets, witness
 
-__all__ = ["Examples", "score"]
+__all__ = ["score"]
 
 log = logging.getLogger("hone")
 
 DAMPING = 0.1  # of the embeddings' second moments, relative to their mean eigenvalue
 RIDGE = 0.3  # of the kernel regression
 GAP, ENOUGH = 2, 100  # no domain gap: below GAP standard deviations, with at least ENOUGH real examples
-WIDEST = 2048  # wider embeddings are projected at random, which bounds the d x d matrix of influence
 
 
-class Examples:
-    """Synthetic or real examples: embeddings, and the model's probabilities and the labels where known."""
-
-    def __init__(self, prefix: str, embeddings: Any, probabilities: Any) -> None:
-        self._embeddings = Matrix(prefix + "embeddings", embeddings)
-        self.rows, self.width = self._embeddings.rows, self._embeddings.width
-        self.projection: Floats | None = None
-        if probabilities is not None and np.ndim(probabilities) == 1:  # of the positive class
-            probabilities = np.column_stack([1 - array(probabilities), array(probabilities)])
-        self.probabilities = (
-            None if probabilities is None else Matrix(prefix + "probabilities", probabilities, self.rows)
-        )
-        self.labels: Indices = np.full(self.rows, -1, dtype=np.intp)
-
-    def chunks(self, rows: Indices, width: int = 0) -> Iterator[Indices]:
-        """Splits rows so that their embeddings, probabilities and ``width`` more columns take bounded memory."""
-        size = max(1, CHUNK // max(self.width, width, self.probabilities.width if self.probabilities else 0))
-        return (rows[start : start + size] for start in range(0, len(rows), size))
-
-    def embeddings(self, rows: Indices) -> Floats:
-        """The embeddings of some rows."""
-        return self._embeddings[rows] if self.projection is None else self._embeddings[rows] @ self.projection
-
-    def directions(self, rows: Indices) -> Floats:
-        """Their embeddings with length 1."""
-        h = self.embeddings(rows)
-        unit: Floats = h / np.maximum(np.linalg.norm(h, axis=1, keepdims=True), 1e-30)
-        return unit
-
-    def predicted(self, rows: Indices) -> Floats:
-        """Their probabilities."""
-        assert self.probabilities is not None
-        p = self.probabilities[rows]
-        if p.min() < 0 or np.abs(p.sum(axis=1) - 1).max() > 0.05:
-            raise ValueError(
-                f"the rows of {self.probabilities.name} do not sum to 1: apply softmax to logits; "
-                "for a multi-label task, pass embeddings alone"
-            )
-        return p
-
-    def residuals(self, rows: Indices) -> Floats:
-        """onehot(label) - probabilities: the negative gradient of the cross entropy by the logits."""
-        r, own = -self.predicted(rows), (np.arange(len(rows)), self.labels[rows])
-        r[own] = 0
-        r[own] = -r.sum(axis=1)  # 1 - p would round to 0 for a confident model
-        return r
-
-
-def score(made: Examples, real: Examples, labels: Any, real_labels: Any, subsample: int) -> Floats:
+def score(
+    made: Examples, real: Examples, labels: Any, real_labels: Any, subsample: int, targets: Any, real_targets: Any
+) -> Floats:
     """See :func:`hone.usefulness`."""
     if made.width != real.width:
         raise ValueError(
@@ -76,9 +30,13 @@ def score(made: Examples, real: Examples, labels: Any, real_labels: Any, subsamp
             "compute both with the same layer of the same model"
         )
     random = np.random.default_rng(0)
-    if made.width > WIDEST:
-        made.projection = real.projection = random.standard_normal((made.width, WIDEST), np.float32) / WIDEST**0.5
     names = _label(made, real, labels, real_labels)
+    if targets is not None:
+        (a, own), (b, others) = read_targets("targets", targets, made.rows), read_targets("real_targets", real_targets, real.rows)
+        ranks = percentiles(witness(made.embeddings, np.arange(made.rows), np.arange(made.rows), real.embeddings(np.arange(real.rows))))
+        if len(others):
+            ranks[own] += percentiles(witness(a.__getitem__, own, np.arange(len(own)), b[others])) - 0.5
+        return percentiles(ranks)
     labelled = np.flatnonzero(real.labels >= 0)
     influence = (
         _influence(made, real, labelled) if made.probabilities and real.probabilities and len(labelled) else None
@@ -144,7 +102,7 @@ def _guess(made: Examples, real: Examples, count: int) -> None:
     centroids = np.zeros((count, made.embeddings(missing[:0]).shape[1]), np.float32)
     for rows in made.chunks(np.arange(made.rows)):
         np.add.at(centroids, made.labels[rows], made.directions(rows))
-    centroids /= np.maximum(np.linalg.norm(centroids, axis=1, keepdims=True), 1e-30)
+    centroids = unit(centroids)
     for rows in real.chunks(missing, count):
         real.labels[rows] = (real.directions(rows) @ centroids.T).argmax(axis=1)
 

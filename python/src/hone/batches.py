@@ -1,0 +1,75 @@
+"""Batches that give a few real examples a fixed share beside many generated samples."""
+
+from __future__ import annotations
+
+import operator
+import random
+from array import array
+from collections.abc import Iterable, Iterator, Sized
+from dataclasses import dataclass
+from itertools import islice
+
+__all__ = ["mixed_batches"]
+
+
+def mixed_batches(
+    synthetic: int | Sized, real: int | Sized, batch_size: int, steps: int, *, real_share: float = 0.5, seed: int = 0
+) -> Iterable[list[int]]:
+    """Positions for ``steps`` training batches, of which real examples fill ``real_share``.
+
+    ``synthetic`` and ``real`` are the two training sets, or their sizes. Positions refer to their concatenation, with
+    the synthetic samples first. Each set is shuffled, and repeated when it is used up. If one is empty, the other fills
+    the batches.
+
+    >>> [sum(at >= 2000 for at in batch) for batch in mixed_batches(2000, 30, batch_size=64, steps=3)]
+    [32, 32, 32]
+
+    Iterating again gives new batches, so the result serves as a PyTorch batch sampler of ``steps`` batches an
+    epoch. Give each rank of a distributed job its own ``seed``.
+
+    >>> batches = hone.mixed_batches(data, labelled, batch_size=64, steps=500)          # doctest: +SKIP
+    >>> DataLoader(ConcatDataset([data, labelled]), batch_sampler=batches)              # doctest: +SKIP
+    """
+    sizes = [len(data) if isinstance(data, Sized) else operator.index(data) for data in (synthetic, real)]
+    if min(sizes) < 0 or not sum(sizes):
+        raise ValueError(f"there are {sizes[0]} synthetic and {sizes[1]} real examples: at least one is needed")
+    if batch_size < 1 or steps < 1:
+        raise ValueError(f"batch_size={batch_size} and steps={steps}: both must be at least 1")
+    if not 0 <= real_share <= 1:
+        raise ValueError(f"real_share={real_share}: pass a fraction from 0 to 1")
+    share = real_share if all(sizes) else float(sizes[1] > 0)
+    return _Batches(sizes[0], sizes[1], batch_size, steps, share, operator.index(seed))
+
+
+@dataclass
+class _Batches:
+    """An iterable with a length, which PyTorch needs of a batch sampler."""
+
+    synthetic: int
+    real: int
+    size: int
+    steps: int
+    share: float
+    seed: int
+    epoch: int = 0
+
+    def __len__(self) -> int:
+        return self.steps
+
+    def __iter__(self) -> Iterator[list[int]]:
+        self.epoch += 1
+        chance = random.Random(f"{self.seed}/{self.epoch}")
+        samples = _shuffled(range(self.synthetic), chance)
+        examples = _shuffled(range(self.synthetic, self.synthetic + self.real), chance)
+        for step in range(self.steps):
+            # Rounding the running total keeps the share exact, even with batches of one.
+            real = round(self.share * self.size * (step + 1)) - round(self.share * self.size * step)
+            yield [*islice(samples, self.size - real), *islice(examples, real)]
+
+
+def _shuffled(positions: range, chance: random.Random) -> Iterator[int]:
+    """Repeats the positions without end, in a new order each time."""
+    order = array("q", positions)
+    while order:
+        chance.shuffle(order)
+        yield from order

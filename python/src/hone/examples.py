@@ -1,0 +1,94 @@
+"""A set of examples as a model sees them: embeddings, probabilities and labels. Needs numpy."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+from typing import Any
+
+import numpy as np
+
+from .arrays import CHUNK, Floats, Indices, Matrix, array, unit
+
+__all__ = ["Examples"]
+
+log = logging.getLogger("hone")
+
+WIDEST = 2048  # wider embeddings are projected at random, which bounds the d x d matrix of influence
+
+
+class Examples:
+    """Synthetic or real examples: embeddings, and the model's probabilities and the labels where known."""
+
+    def __init__(self, prefix: str, embeddings: Any, probabilities: Any) -> None:
+        self._embeddings = Matrix(prefix + "embeddings", embeddings, maps=True)
+        self.rows, self.width = self._embeddings.rows, self._embeddings.width
+        self._projection: Floats | None = None
+        if self.width > WIDEST:
+            self._projection = np.random.default_rng(0).standard_normal((self.width, WIDEST), np.float32) / WIDEST**0.5
+        self.probabilities: Matrix | None = None
+        if probabilities is not None:
+            if len(getattr(probabilities, "shape", ())) == 1 or np.shape(array(probabilities[:1])) in ((1,), (1, 1)):
+                positive = array(probabilities).astype(np.float64)  # the probability of class 1 of two
+                probabilities = np.column_stack([1 - positive, positive])
+            self.probabilities = Matrix(prefix + "probabilities", probabilities, self.rows)
+        self.labels: Indices = np.full(self.rows, -1, dtype=np.intp)
+
+    def chunks(self, rows: Indices, width: int = 0) -> Iterator[Indices]:
+        """Splits rows so that their embeddings, probabilities and ``width`` more columns take bounded memory."""
+        size = max(1, CHUNK // max(self.width, width, self.probabilities.width if self.probabilities else 0))
+        return (rows[start : start + size] for start in range(0, len(rows), size))
+
+    def embeddings(self, rows: Indices) -> Floats:
+        """The embeddings of some rows."""
+        return self._embeddings[rows] if self._projection is None else self._embeddings[rows] @ self._projection
+
+    def directions(self, rows: Indices) -> Floats:
+        """Their embeddings with length 1."""
+        return unit(self.embeddings(rows))
+
+    def centre(self) -> Floats:
+        """The mean embedding. Reads every row, and raises if there are several and all are the same."""
+        first, total, varies = self._embeddings[np.arange(1)], np.zeros(self.width), self.rows == 1
+        for rows in self.chunks(np.arange(self.rows)):
+            h = self._embeddings[rows]
+            total += h.sum(axis=0, dtype=np.float64)
+            varies = varies or bool((h != first).any())
+        if not varies:
+            raise ValueError(
+                f"all {self.rows} rows of {self._embeddings.name} are identical, so they tell no example from another: "
+                "check the model's inputs, or use an earlier layer or a pretrained encoder"
+            )
+        mean: Floats = (total / self.rows).astype(np.float32)
+        return mean if self._projection is None else mean @ self._projection
+
+    def predicted(self, rows: Indices) -> Floats:
+        """Their probabilities."""
+        assert self.probabilities is not None
+        p = self.probabilities[rows]
+        if p.min() < 0 or np.abs(p.sum(axis=1) - 1).max() > 0.05:
+            raise ValueError(
+                f"the rows of {self.probabilities.name} do not sum to 1 or have negative values: apply softmax to "
+                "logits; for regression, detection and multi-label tasks, pass None instead, with targets= for "
+                "usefulness or uncertainty= for to_label"
+            )
+        return p
+
+    def warn_of_one_class(self, predicted: Indices) -> None:
+        """Warns if the model gives many examples all the same class."""
+        assert self.probabilities is not None
+        if len(predicted) >= 10 and (predicted == predicted[0]).all():
+            log.warning(
+                "the model predicts the one class %d for all %d rows of %s, so they say little: unless the other "
+                "classes are that rare, check the model and its inputs, or pass None instead",
+                predicted[0],
+                len(predicted),
+                self.probabilities.name,
+            )
+
+    def residuals(self, rows: Indices) -> Floats:
+        """onehot(label) - probabilities: the negative gradient of the cross entropy by the logits."""
+        r, own = -self.predicted(rows), (np.arange(len(rows)), self.labels[rows])
+        r[own] = 0
+        r[own] = -r.sum(axis=1)  # 1 - p would round to 0 for a confident model
+        return r

@@ -1,0 +1,37 @@
+"""Chooses the real examples to label. The function needs numpy."""
+
+from __future__ import annotations
+
+from typing import Any
+
+__all__ = ["to_label"]
+
+
+def to_label(
+    embeddings: Any, probabilities: Any, n: int, *, labelled: Any = None, uncertainty: Any = None
+) -> list[int]:
+    """Returns the rows of the ``n`` unlabelled real examples that are most worth labelling, the best first.
+
+    >>> hone.to_label([[1, 0], [0.9, 0.1], [0.8, 0.2], [0, 1]], None, 1, labelled=[3])
+    [1]
+
+    ``embeddings`` and ``probabilities`` are as for :func:`usefulness`, with a row for each real example, labelled or
+    not. ``labelled`` has the rows that are labelled already, or a boolean for each row. Label in about three batches,
+    and retrain between them:
+
+    >>> labelled += hone.to_label(*model(real), 30, labelled=labelled)                  # doctest: +SKIP
+
+    Each choice is the example that is most similar to uncertain examples that no labelled or chosen example represents
+    yet. An example's uncertainty is 1 minus the difference of its two highest probabilities. For detection and
+    regression, pass None as ``probabilities``, and optionally your own non-negative ``uncertainty`` for each example;
+    if both are given, they are multiplied. With neither, the choice covers all examples evenly.
+
+    The chosen examples are not a random sample, so do not measure accuracy on them.
+
+    The result is deterministic. Inputs are read in chunks, and the choice is made among 5,000 candidates, or 16 times
+    ``n`` if that is more, drawn in proportion to their uncertainty. Raises :class:`ValueError` for inputs that do not
+    fit together, and warns on the logger ``hone`` if the model predicts a single class or duplicates had to be chosen.
+    """
+    from .selection import select
+
+    return select(embeddings, probabilities, n, labelled, uncertainty)

@@ -1,0 +1,191 @@
+"""Greedy coverage of the uncertain real examples. Needs numpy; :mod:`hone.labelling` has the public function.
+
+The objective is weighted facility location: the sum, over examples, of the uncertainty times the kernel similarity to
+the nearest labelled example. It is submodular, so an example's gain only falls as others are chosen.
+"""
+
+from __future__ import annotations
+
+import heapq
+import logging
+import operator
+from collections.abc import Callable, Iterator, Sized
+from typing import Any
+
+import numpy as np
+
+from .arrays import Floats, Indices, array, unit
+from .examples import Examples
+
+__all__ = ["select"]
+
+log = logging.getLogger("hone")
+
+BLOCK = 5000  # candidates whose kernel matrix is in memory at once
+CANDIDATES = 16  # for each example that is chosen, if that makes more than one block
+BANDWIDTH = 0.5  # of the kernel, relative to the mean cosine distance
+FLOOR = 1e-3  # added to every weight, relative to their mean: certain examples are still covered, last
+SKETCH = 24  # dimensions of the random projection by which candidates are split into blocks
+REFRESHED = 32  # gains that are recomputed at a time
+SAME = 1e-5  # the cosine distance of duplicates, allowing for rounding errors
+
+
+def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertainty: Any) -> list[int]:
+    """See :func:`hone.to_label`."""
+    pool = Examples("", embeddings, probabilities)
+    known = _labelled_rows(labelled, pool.rows)
+    unlabelled = np.setdiff1d(np.arange(pool.rows), known, assume_unique=True)
+    if not hasattr(n, "__index__") or isinstance(n, bool) or n < 0:
+        raise ValueError(f"n={n!r}: pass how many examples to choose, as a whole number")
+    if (n := operator.index(n)) > len(unlabelled):
+        raise ValueError(f"n={n}, but only {len(unlabelled)} of the {pool.rows} examples are unlabelled")
+    weights, centre = _weights(pool, uncertainty, unlabelled), pool.centre()
+    if not n:
+        return []
+
+    def directions(rows: Indices) -> Floats:
+        return unit(pool.embeddings(rows) - centre)
+
+    random = np.random.default_rng(len(known))
+    candidates = _sample(unlabelled, weights, max(BLOCK, CANDIDATES * n), random)
+    spread = directions(np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))).mean(axis=0)
+    bandwidth = BANDWIDTH * max(1 - float(spread @ spread), 1e-3)
+    best: list[tuple[float, int, int]] = []  # a heap of the highest gains so far
+    for block, near in _blocks(pool, directions, candidates, known, random):
+        x = directions(block)
+        nearest = np.full(len(block), -np.inf, np.float32)
+        for rows in pool.chunks(near, len(block)):
+            nearest = np.maximum(nearest, (x @ directions(rows).T).max(axis=1))
+        gains = _greedy(_kernel(x @ x.T, bandwidth), _kernel(nearest, bandwidth), weights[block].astype(np.float32))
+        for place, (gain, at) in enumerate(gains):
+            entry = (gain, -place, int(block[at]))
+            if len(best) < n:
+                heapq.heappush(best, entry)
+            elif heapq.heappushpop(best, entry) is entry:
+                break
+    if duplicates := sum(gain <= 0 for gain, _, _ in best):
+        log.warning(
+            "%d of the %d chosen examples have the same embedding as a labelled or chosen one: ask for fewer, or use "
+            "a layer that tells them apart",
+            duplicates,
+            n,
+        )
+    return [row for _, _, row in sorted(best, reverse=True)]
+
+
+def _labelled_rows(labelled: Any, rows: int) -> Indices:
+    """The sorted rows that ``labelled`` names."""
+    if labelled is None:
+        return np.arange(0)
+    if isinstance(labelled, (set, frozenset, dict)) or not isinstance(labelled, Sized):
+        labelled = list(labelled) if hasattr(labelled, "__iter__") else [labelled]
+    values = array(labelled)
+    if values.dtype == bool and values.shape == (rows,):
+        return np.flatnonzero(values)
+    whole = values.dtype.kind in "iu" or (values.dtype.kind == "f" and (values == values.round()).all())
+    if values.size and (values.ndim != 1 or not whole):
+        raise ValueError(f"labelled must be a list of row numbers, or a boolean for each of the {rows} examples")
+    if len(outside := values[(values < 0) | (values >= rows)]):
+        raise ValueError(
+            f"labelled has the row {outside[0]}, but the embeddings have the rows 0 to {rows - 1}: pass the embeddings "
+            "of all real examples, labelled or not"
+        )
+    unique, counts = np.unique(values.astype(np.intp), return_counts=True)
+    if len(repeated := unique[counts > 1]):
+        raise ValueError(f"labelled has the row {repeated[0]} more than once: pass row numbers, not labels, each once")
+    return unique
+
+
+def _weights(pool: Examples, uncertainty: Any, unlabelled: Indices) -> Floats:
+    """Each example's uncertainty, scaled to a mean of about 1 among the unlabelled ones."""
+    weights: Floats = np.ones(pool.rows)
+    if uncertainty is not None:
+        weights = array(uncertainty).astype(np.float64)
+        if weights.shape not in ((pool.rows,), (pool.rows, 1)):
+            raise ValueError(f"uncertainty has the shape {weights.shape}: pass a number for each of {pool.rows} rows")
+        weights = weights.ravel()
+        if (wrong := ~(np.isfinite(weights) & (weights >= 0))).any():
+            at = wrong.argmax()
+            raise ValueError(f"uncertainty[{at}] is {weights[at]}: pass finite numbers from 0, which means certain")
+    if pool.probabilities:
+        predicted = np.empty(pool.rows, np.intp)
+        for rows in pool.chunks(np.arange(pool.rows)):
+            p = pool.predicted(rows)
+            top = np.partition(p, -2, axis=1)
+            weights[rows] *= np.maximum(1 - top[:, -1], 0) + top[:, -2]
+            predicted[rows] = p.argmax(axis=1)
+        pool.warn_of_one_class(predicted)
+    if not len(unlabelled):
+        return weights
+    if not (mean := weights[unlabelled].mean()):
+        log.warning("no unlabelled example is uncertain, so they are chosen by their embeddings alone")
+    return weights / (mean or 1) + FLOOR
+
+
+def _sample(rows: Indices, weights: Floats, count: int, random: np.random.Generator) -> Indices:
+    """Priority sampling of ``count`` rows. Raises the weights so that the sample's sums estimate those of all rows."""
+    if len(rows) <= count:
+        return rows
+    priorities = weights[rows] / (1 - random.random(len(rows)))
+    order = np.argsort(-priorities, kind="stable")
+    np.maximum(weights, priorities[order[count]], out=weights)
+    return np.sort(rows[order[:count]])
+
+
+def _blocks(
+    pool: Examples,
+    directions: Callable[[Indices], Floats],
+    candidates: Indices,
+    known: Indices,
+    random: np.random.Generator,
+) -> Iterator[tuple[Indices, Indices]]:
+    """Splits the candidates into regions of at most BLOCK; yields each with the labelled rows of its region."""
+    if len(candidates) <= BLOCK:
+        yield candidates, known
+        return
+    rows = np.concatenate([candidates, known])
+    projection = random.standard_normal((directions(rows[:1]).shape[1], SKETCH), np.float32)
+    sketch = np.concatenate([directions(part) @ projection for part in pool.chunks(rows)])
+    regions = [np.arange(len(rows))]
+    while regions:
+        region = regions.pop()
+        count = int(np.searchsorted(region, len(candidates)))
+        if count <= BLOCK:
+            yield rows[region[:count]], rows[region[count:]]
+            continue
+        along = sketch[region] @ np.linalg.eigh(np.cov(sketch[region[: count : 1 + count // BLOCK]].T))[1][:, -1]
+        low = along < np.median(along[:count])
+        if not low[:count].any():  # most candidates are duplicates
+            low = np.arange(len(region)) % 2 == 0
+        regions += [region[low], region[~low]]
+
+
+def _kernel(cosines: Floats, bandwidth: float) -> Floats:
+    """Converts cosines to similarities in place. Duplicates get exactly 1, so that they have no gain."""
+    cosines -= 1 - SAME
+    np.minimum(cosines, 0, out=cosines)
+    cosines /= bandwidth
+    np.exp(cosines, out=cosines)
+    return cosines
+
+
+def _greedy(kernel: Floats, covered: Floats, weights: Floats) -> Iterator[tuple[float, int]]:
+    """Yields the gain and position of each candidate, in the order of lazy greedy selection."""
+
+    def gains(at: Indices) -> Floats:
+        return np.maximum(kernel[at] - covered, 0) @ weights
+
+    np.fill_diagonal(kernel, 1)  # also for an example at the centre, which has no direction
+    everything = np.arange(len(kernel))
+    bounds = np.concatenate([gains(at) for at in np.array_split(everything, 1 + len(kernel) // REFRESHED)])
+    fresh = np.ones(len(kernel), bool)
+    for _ in everything:
+        while not fresh[best := int(bounds.argmax())]:
+            stale = np.argsort(np.where(fresh, 1, -bounds), kind="stable")[:REFRESHED]
+            stale = stale[~fresh[stale]]
+            bounds[stale], fresh[stale] = gains(stale), True
+        # A duplicate's remaining gain is rounding errors.
+        yield (float(bounds[best]) if covered[best] < 1 else 0.0), best
+        covered, bounds[best] = np.maximum(covered, kernel[best]), -1
+        bounds[(covered >= 1) & (bounds > 0)] = 0
+        fresh = bounds <= 0
