@@ -53,7 +53,10 @@ func write(dir string) error {
 	facades := facadesOf(packages)
 	for _, pkg := range packages {
 		name := pkg.Name()
-		source := newUses(pkg, facades).source()
+		source, err := newUses(pkg, facades).source()
+		if err != nil {
+			return err
+		}
 		text, err := format.Source(source)
 		if err != nil {
 			return fmt.Errorf("%s: %w\n%s", name, err, source)

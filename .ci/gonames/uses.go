@@ -25,22 +25,28 @@ func newUses(pkg *types.Package, facades map[string]*types.Package) *uses {
 	return &uses{pkg: pkg, facades: facades, imports: map[string]string{pkg.Name(): pkg.Path()}}
 }
 
-func (u *uses) source() []byte {
+func (u *uses) source() ([]byte, error) {
 	for _, name := range u.pkg.Scope().Names() {
 		object := u.pkg.Scope().Lookup(name)
 		if !object.Exported() {
 			continue
 		}
-		name = u.pkg.Name() + "." + name
+		of, err := u.instantiate(object)
+		if err != nil {
+			return nil, err
+		}
 		switch object := object.(type) {
 		case *types.Const:
-			u.constant(name, object)
+			u.constant(of.name, object)
 		case *types.Var:
-			u.has("*"+u.text(object.Type()), "&"+name)
+			u.has("*"+u.text(of.kind), "&"+of.name)
 		case *types.Func:
-			u.has(u.text(object.Type()), name)
+			u.within(of, func() { u.has(u.text(of.kind), of.name) })
 		case *types.TypeName:
-			u.typeName(name, object.Type())
+			u.typeName(of)
+			if alias, ok := of.kind.(*types.Alias); ok {
+				u.identical(of, alias)
+			}
 		}
 	}
 	var out bytes.Buffer
@@ -58,7 +64,7 @@ import (
 	}
 	out.WriteString(")\n\n")
 	out.Write(u.body.Bytes())
-	return out.Bytes()
+	return out.Bytes(), nil
 }
 
 func (u *uses) line(form string, args ...any) { fmt.Fprintf(&u.body, form+"\n", args...) }
@@ -103,15 +109,17 @@ func hidden(t types.Type, seen map[types.Type]bool) bool {
 		return slices.ContainsFunc(parts, func(t types.Type) bool { return hidden(t, seen) })
 	}
 	switch t := t.(type) {
-	case *types.Alias:
-		return !t.Obj().Exported() && t.Obj().Pkg() != nil
-	case *types.Named:
-		for a := range t.TypeArgs().Types() {
-			if some(a) {
+	case interface { // named types and aliases
+		Obj() *types.TypeName
+		TypeArgs() *types.TypeList
+	}:
+		return !t.Obj().Exported() && t.Obj().Pkg() != nil || some(slices.Collect(t.TypeArgs().Types())...)
+	case *types.Union:
+		for term := range t.Terms() {
+			if some(term.Type()) {
 				return true
 			}
 		}
-		return !t.Obj().Exported() && t.Obj().Pkg() != nil
 	case *types.Map:
 		return some(t.Key(), t.Elem())
 	case interface{ Elem() types.Type }: // pointers, slices, arrays, channels
@@ -136,6 +144,7 @@ func hidden(t types.Type, seen map[types.Type]bool) bool {
 				return true
 			}
 		}
+		return some(slices.Collect(t.EmbeddedTypes())...)
 	}
 	return false
 }
@@ -151,13 +160,26 @@ func (u *uses) constant(name string, c *types.Const) {
 	}
 }
 
-func (u *uses) typeName(name string, t types.Type) {
+func (u *uses) typeName(of instance) {
+	name, t := of.name, of.kind
 	switch under := t.Underlying().(type) {
 	case *types.Interface:
 		// Callers must still find every method, and existing implementations must still satisfy the interface.
-		if kind := u.text(under); kind != unnameable {
-			u.line("var _ %s = %s(nil)", kind, name)
-			u.line("var _ %s = (%s)(nil)", name, kind)
+		switch kind := u.text(expanded(under)); {
+		case kind == unnameable:
+		case under.IsMethodSet():
+			u.within(of, func() {
+				u.line("var _ %s = %s(nil)", kind, name)
+				u.line("var _ %s = (%s)(nil)", name, kind)
+			})
+			return
+		default: // a constraint has no values
+			u.implies(of, kind, name)
+			u.implies(of, name, kind)
+			return
+		}
+		if !under.IsMethodSet() { // only its name can be used
+			u.implies(of, name, "any")
 			return
 		}
 	case *types.Struct:
@@ -174,15 +196,39 @@ func (u *uses) typeName(name string, t types.Type) {
 			}
 		}
 		if len(fields) > 0 {
-			u.line("func _(x %s) {\n%s\n}", name, strings.Join(fields, "\n"))
+			u.line("func _%s(x %s) {\n%s\n}", bracketed(of.parameters), name, strings.Join(fields, "\n"))
 		}
 	default:
 		if kind := u.text(under); kind != unnameable {
-			u.kinds++
-			is := fmt.Sprintf("%sKind%d", u.pkg.Name(), u.kinds)
-			u.line("type %s[T interface{ ~%s }] struct{}\nvar _ %s[%s]", is, kind, is, name)
+			satisfies := u.requirement(of, "interface{ ~"+kind+" }", name)
+			u.within(of, func() { u.line("%s", satisfies) })
 		}
 	}
+	u.within(of, func() {
+		if len(of.parameters) > 0 { // the type's constraints, even if it has neither fields nor methods
+			u.line("var _ %s", name)
+		}
+		u.methods(name, t)
+	})
+}
+
+// identical emits an assertion that an alias and the promised type that it names stay the same type. A program may mix
+// the two, such as the old and the new name of a renamed type.
+func (u *uses) identical(of instance, alias *types.Alias) {
+	target, ok := alias.Rhs().(interface{ Obj() *types.TypeName })
+	if !ok || target.Obj().Pkg() == nil {
+		return
+	}
+	from := target.Obj().Pkg()
+	constraint, _ := alias.Underlying().(*types.Interface)
+	if constraint != nil && !constraint.IsMethodSet() || from != u.pkg && !slices.Contains(promised, strings.TrimPrefix(from.Path(), "hone/")) {
+		return
+	}
+	u.within(of, func() { u.has("*"+u.text(alias.Rhs()), "(*"+of.name+")(nil)") })
+}
+
+// methods emits assertions of a type's methods, and that it is still comparable.
+func (u *uses) methods(name string, t types.Type) {
 	if types.Comparable(t) {
 		u.line("var _ map[%s]bool", name)
 	}

@@ -1,0 +1,107 @@
+package main
+
+import (
+	"fmt"
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// instance is an exported name as the program uses it. A generic name is instantiated with the type parameters of a
+// function that repeats its constraints, so that the function compiles only while every type argument is still accepted.
+type instance struct {
+	name string // such as api.QueryRows[T]
+	kind types.Type
+	// parameters are the declarations, such as "T any", and arguments their names. Both are empty if it is not generic.
+	parameters, arguments []string
+}
+
+func (u *uses) instantiate(object types.Object) (of instance, err error) {
+	of = instance{name: u.pkg.Name() + "." + object.Name(), kind: object.Type()}
+	switch object.(type) {
+	case *types.Const, *types.Var: // the type may be an instance, which reports the parameters of its origin
+		return of, nil
+	}
+	generic, ok := of.kind.(interface{ TypeParams() *types.TypeParamList })
+	if !ok || generic.TypeParams().Len() == 0 {
+		return of, nil
+	}
+	var arguments []types.Type
+	for p := range generic.TypeParams().TypeParams() {
+		constraint := u.text(expanded(p.Constraint()))
+		if constraint == unnameable {
+			return of, fmt.Errorf("%s: other packages cannot write the constraint %s, so it cannot be recorded: export it", of.name, p.Constraint())
+		}
+		if p.Obj().Name() == "_" {
+			p = types.NewTypeParam(types.NewTypeName(0, nil, fmt.Sprint("Blank", p.Index()), nil), p.Constraint())
+		}
+		arguments = append(arguments, p)
+		of.parameters, of.arguments = append(of.parameters, p.Obj().Name()+" "+constraint), append(of.arguments, p.Obj().Name())
+	}
+	of.name += bracketed(of.arguments)
+	of.kind, err = types.Instantiate(nil, of.kind, arguments, false)
+	return of, err
+}
+
+// expanded replaces the unexported interfaces in an interface or a constraint by their definitions.
+func expanded(t types.Type) types.Type {
+	if !hidden(t, map[types.Type]bool{}) {
+		return t
+	}
+	switch under := t.Underlying().(type) {
+	case *types.Interface:
+		var embedded []types.Type
+		for e := range under.EmbeddedTypes() {
+			embedded = append(embedded, expanded(e))
+		}
+		return types.NewInterfaceType(slices.Collect(under.ExplicitMethods()), embedded)
+	case *types.Union:
+		var terms []*types.Term
+		for term := range under.Terms() {
+			terms = append(terms, types.NewTerm(term.Tilde(), expanded(term.Type())))
+		}
+		return types.NewUnion(terms)
+	}
+	return t
+}
+
+// bracketed returns a list of type parameters or arguments, or nothing for an empty one.
+func bracketed(list []string) string {
+	if len(list) == 0 {
+		return ""
+	}
+	return "[" + strings.Join(list, ", ") + "]"
+}
+
+// within calls emit where the instance's type parameters are in scope.
+func (u *uses) within(of instance, emit func()) {
+	if len(of.parameters) > 0 {
+		u.line("func _%s() {", bracketed(of.parameters))
+		defer u.line("}")
+	}
+	emit()
+}
+
+// unused returns a name for one more type parameter.
+func (of instance) unused() string {
+	name := "T"
+	for slices.Contains(of.arguments, name) {
+		name += "_"
+	}
+	return name
+}
+
+// requirement emits a type with a constrained parameter. It returns a declaration that compiles only if argument
+// satisfies the constraint.
+func (u *uses) requirement(of instance, constraint, argument string) string {
+	u.kinds++
+	is := fmt.Sprintf("%sKind%d", u.pkg.Name(), u.kinds)
+	u.line("type %s%s struct{}", is, bracketed(slices.Concat(of.parameters, []string{of.unused() + " " + constraint})))
+	return "var _ " + is + bracketed(slices.Concat(of.arguments, []string{argument}))
+}
+
+// implies emits an assertion that every type that satisfies one constraint also satisfies the other.
+func (u *uses) implies(of instance, one, other string) {
+	satisfies := u.requirement(of, other, of.unused())
+	u.line("func _%s() { %s }", bracketed(slices.Concat(of.parameters, []string{of.unused() + " " + one})), satisfies)
+}
