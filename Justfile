@@ -140,11 +140,7 @@ fmt:
 
 # Record this commit's public interfaces as the compatibility baseline, which the tests then enforce.
 release:
-    go test -tags {{tags}} -count 1 -run TestReleased ./cmd/hone -release
-    go run -tags {{tags}} ./.ci/gonames internal/testing/released
-    git archive --format zip -9 --output internal/testing/released/testdata/python.zip HEAD:python/src hone
-    git rev-parse HEAD >internal/testing/released/testdata/commit
-    go test -tags {{tags}} -run TestReleased ./cmd/hone
+    .ci/release
 
 # Run everything that CI runs.
 ci:

@@ -31,14 +31,16 @@ func kindOf(f cli.Flag) string {
 		return "bool"
 	case *cli.StringSliceFlag:
 		return "strings"
-	case *cli.IntFlag, *cli.Int64Flag, *cli.Uint64Flag:
+	case *cli.IntFlag, *cli.Int64Flag, *cli.UintFlag, *cli.Uint64Flag:
 		return "int"
 	case *cli.Float64Flag:
 		return "float"
 	case *cli.DurationFlag:
 		return "duration"
+	case *cli.StringFlag:
+		return "string"
 	}
-	return "string"
+	panic(fmt.Sprintf("--%s is a %T: add that type to kindOf and values", f.Names()[0], f))
 }
 
 // offered are the commands and flags of this build, as lines of flags.tsv: a command, its

@@ -74,7 +74,12 @@ func TestReleasedHistory(t *testing.T) {
 	if err := os.Rename(c.data("server"), c.data("data")); err != nil {
 		t.Fatal(err)
 	}
-	archive := filepath.Join(promises, "stored", fmt.Sprintf("%d.tar.zst", state.LatestVersion))
+	// The commit is part of the name, so that an earlier release with the same encoding version keeps its archive.
+	commit, err := exec.CommandContext(t.Context(), "git", "rev-parse", "HEAD").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	archive := filepath.Join(promises, "stored", fmt.Sprintf("%d.%.8s.tar.zst", state.LatestVersion, commit))
 	if err := pack(archive, c.dir, "answers.ndjson", "snapshot", "data"); err != nil {
 		t.Fatal(err)
 	}

@@ -36,10 +36,10 @@ func TestReleasedData(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	latest := fmt.Sprintf("%d.tar.zst", state.LatestVersion)
-	if !*release && !slices.ContainsFunc(archives, func(a os.DirEntry) bool { return a.Name() == latest }) {
-		t.Errorf("nobody will notice when data of encoding version %d can no longer be opened: `just release` writes some into internal/testing/released/testdata/stored/%s",
-			state.LatestVersion, latest)
+	latest := fmt.Sprintf("%d.", state.LatestVersion)
+	if !*release && !slices.ContainsFunc(archives, func(a os.DirEntry) bool { return strings.HasPrefix(a.Name(), latest) }) {
+		t.Errorf("nobody will notice when data of encoding version %d can no longer be opened: `just release` writes some into internal/testing/released/testdata/stored",
+			state.LatestVersion)
 	}
 	for _, a := range archives {
 		t.Run(a.Name(), func(t *testing.T) {
@@ -118,7 +118,7 @@ func exactly(text []byte, to any) error {
 
 // free are the fields that each server has of its own, and those of a round that is
 // decided once more: a later build may decide otherwise.
-var free = []string{"uptime_seconds", "build", "version", "url", "sequence", "view_sequence", "replayed_by", "replayed", "identical"}
+var free = []string{"uptime_seconds", "build", "version", "url", "disk", "sequence", "view_sequence", "replayed_by", "replayed", "identical"}
 
 // differences are what is gone of an old answer, or differs. New fields are no difference.
 func differences(old, new any, at string) (out []string) {

@@ -20,13 +20,14 @@ with hone.Run(space="shapes", model="released@1") as run:
         run.log({"sample": sample, "correct": bool(sample.members)})
 assert len(data) == run.posted > 0, (len(data), run.posted)
 """
+RECORDED = ROOT / "internal" / "testing" / "released" / "testdata"
 
 
-@pytest.fixture(scope="module")
-def released(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The package as it was released."""
+@pytest.fixture(scope="module", params=["python.zip", *sorted(path.name for path in RECORDED.glob("python.*.zip"))])
+def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The package of each release."""
     folder = tmp_path_factory.mktemp("released")
-    with ZipFile(ROOT / "internal" / "testing" / "released" / "testdata" / "python.zip") as archive:
+    with ZipFile(RECORDED / request.param) as archive:
         archive.extractall(folder)
     return folder
 

@@ -7,13 +7,43 @@ package released
 
 import (
 	context "context"
+	tls "crypto/tls"
+	x509 "crypto/x509"
 	api "hone/api"
 	loop "hone/loop"
 	io "io"
 	iter "iter"
 	http "net/http"
+	url "net/url"
 	time "time"
 )
+
+func _(x api.Accuracy) {
+	var _ *string = &x.Control
+	var _ *string = &x.Exam
+	var _ *[]string = &x.Controls
+	var _ *[]string = &x.Exams
+	var _ *[]api.SliceCurves = &x.Slices
+	var _ *string = &x.Model
+	var _ *uint64 = &x.Sequence
+}
+func _(x api.AccuracyOptions) {
+	var _ *api.Selection = &x.Selection
+	var _ *string = &x.Control
+	var _ *string = &x.Exam
+}
+func _(x api.AccuracyPoint) {
+	var _ *string = &x.ModelVersion
+	var _ *int = &x.Round
+	var _ *int64 = &x.Samples
+	var _ *int64 = &x.Rows
+	var _ *int64 = &x.Groups
+	var _ *float64 = &x.Accuracy
+	var _ *float64 = &x.Lower
+	var _ *float64 = &x.Upper
+}
+
+var _ map[api.AccuracyPoint]bool
 
 func _(x api.Adopt) {
 	var _ *string = &x.Policy
@@ -61,6 +91,63 @@ func _(x api.Amendment) {
 
 var _ map[api.Amendment]bool
 var _ = map[bool]int{false: 0, api.Arrow == "application/vnd.apache.arrow.stream": 1}
+var _ = map[bool]int{false: 0, api.AssetBatchList == "assets.json": 1}
+
+func _(x api.AssetPage) {
+	var _ *[]api.CatalogueAsset = &x.Assets
+	var _ *int = &x.Total
+}
+func _(x api.AssetSample) {
+	var _ *string = &x.Name
+	var _ *loop.Digest = &x.Digest
+}
+
+var _ map[api.AssetSample]bool
+
+func _(x api.AssetWithdrawals) {
+	var _ *[]*loop.AssetWithdrawal = &x.Withdrawals
+}
+func _(x api.AssetsImported) {
+	var _ *int = &x.Assets
+	var _ *uint64 = &x.Sequence
+}
+
+var _ map[api.AssetsImported]bool
+
+func _(x api.AssetsWithdrawn) {
+	var _ *int64 = &x.Samples
+	var _ *[]api.AssetSample = &x.Named
+	var _ *[]string = &x.Versions
+}
+func _(x api.Attention) {
+	var _ *string = &x.ID
+	var _ *string = &x.Kind
+	var _ *string = &x.Summary
+	var _ *string = &x.Command
+	var _ *string = &x.Campaign
+	var _ *int = &x.Round
+	var _ *string = &x.Worker
+	var _ *string = &x.Owner
+	var _ *string = &x.Since
+}
+
+var _ map[api.Attention]bool
+var _ = map[bool]int{false: 0, api.AttentionBudget == "budget": 1}
+var _ = map[bool]int{false: 0, api.AttentionDeadline == "deadline": 1}
+
+func _(x api.AttentionList) {
+	var _ *[]api.Attention = &x.Items
+	var _ *int = &x.Total
+}
+
+var _ = map[bool]int{false: 0, api.AttentionPaused == "paused": 1}
+var _ = map[bool]int{false: 0, api.AttentionProposal == "proposal": 1}
+var _ = map[bool]int{false: 0, api.AttentionReview == "review": 1}
+var _ = map[bool]int{false: 0, api.AttentionStalled == "stalled": 1}
+var _ = map[bool]int{false: 0, api.AttentionWorker == "worker": 1}
+var _ = map[bool]int{false: 0, api.AuthenticationEnforced == "enforce": 1}
+var _ = map[bool]int{false: 0, api.AuthenticationLogged == "log": 1}
+var _ = map[bool]int{false: 0, api.AuthenticationOff == "off": 1}
 
 func _(x api.Ban) {
 	var _ *map[string]string = &x.Slice
@@ -87,13 +174,57 @@ func _(x api.BreakingSlice) {
 	var _ *string = &x.Of
 	var _ *string = &x.Sentence
 }
+func _(x api.Budget) {
+	var _ *api.BudgetTerms = &x.BudgetTerms
+	var _ *string = &x.Period
+	var _ *api.Micros = &x.Spent
+	var _ *api.Micros = &x.Reserved
+	var _ *api.Micros = &x.Available
+	var _ *api.Micros = &x.Forecast
+	var _ *[]string = &x.Uncounted
+}
+func _(x api.BudgetList) {
+	var _ *[]api.Budget = &x.Budgets
+}
+func _(x api.BudgetTerms) {
+	var _ *string = &x.Owner
+	var _ *api.Micros = &x.Limit
+	var _ *string = &x.Currency
+	var _ *string = &x.Per
+	var _ *float64 = &x.GPUHour
+}
+
+var _ map[api.BudgetTerms]bool
+
 func _(x api.Build) {
 	var _ *string = &x.Version
 	var _ *string = &x.Architecture
 }
 
 var _ map[api.Build]bool
+var _ = map[bool]int{false: 0, api.ByCampaign == "campaign": 1}
+var _ = map[bool]int{false: 0, api.ByCause == "cause": 1}
+var _ = map[bool]int{false: 0, api.ByOwner == "owner": 1}
+var _ = map[bool]int{false: 0, api.BySlice == "slice": 1}
+var _ = map[bool]int{false: 0, api.CAPath == "/ca.pem": 1}
+
+type apiKind1[T interface{ ~[32]byte }] struct{}
+
+var _ apiKind1[api.CAPin]
+var _ map[api.CAPin]bool
+var _ func(api.CAPin) string = api.CAPin.String
 var _ = map[bool]int{false: 0, api.CSV == "text/csv": 1}
+
+func _(x api.Caller) {
+	var _ *string = &x.Name
+	var _ *string = &x.TokenID
+	var _ *api.Role = &x.Role
+	var _ *[]string = &x.Owners
+	var _ *string = &x.Expires
+}
+
+var _ func(api.Caller, api.Role) bool = api.Caller.Has
+var _ func(api.Caller, string) bool = api.Caller.Owns
 
 func _(x api.Campaign) {
 	var _ *string = &x.Name
@@ -107,13 +238,22 @@ func _(x api.Campaign) {
 	var _ *string = &x.Policy
 	var _ **api.Canary = &x.Canary
 	var _ *string = &x.Generator
+	var _ *string = &x.GeneratorVersion
 	var _ *map[string]string = &x.Settings
+	var _ *[]string = &x.SettingsFor
+	var _ *string = &x.Hold
 	var _ *[]string = &x.Gates
+	var _ *[]api.GateSetup = &x.GateSetups
+	var _ *float64 = &x.FalseRejections
+	var _ *[]api.GateStatus = &x.GateStatus
+	var _ *[]string = &x.RetiredReferences
 	var _ *string = &x.Owner
 	var _ *uint64 = &x.Seed
 	var _ *float64 = &x.Spent
 	var _ *float64 = &x.Loading
+	var _ *[]api.Usage = &x.Usage
 	var _ *string = &x.Waiting
+	var _ **api.Staging = &x.Staging
 	var _ *[]string = &x.Reasons
 	var _ **api.Proposal = &x.Proposal
 	var _ **api.Steered = &x.Steered
@@ -126,6 +266,7 @@ func _(x api.Campaign) {
 	var _ *[]api.Amendment = &x.Amendments
 	var _ *string = &x.Document
 	var _ *uint64 = &x.Sequence
+	var _ *int = &x.Verdicts
 	var _ *string = &x.Partial
 }
 
@@ -133,12 +274,26 @@ var _ func(*api.Campaign) bool = (*api.Campaign).Ended
 var _ = map[bool]int{false: 0, api.CampaignClosed == "closed": 1}
 var _ = map[bool]int{false: 0, api.CampaignDone == "done": 1}
 var _ = map[bool]int{false: 0, api.CampaignDoneShort == "done_short": 1}
+var _ = map[bool]int{false: 0, api.CampaignEnded == "ended": 1}
 
 func _(x api.CampaignList) {
 	var _ *[]api.CampaignSummary = &x.Campaigns
+	var _ *int = &x.Total
+	var _ **api.CampaignTotals = &x.Totals
 }
 
 var _ = map[bool]int{false: 0, api.CampaignPaused == "paused": 1}
+
+func _(x api.CampaignProgress) {
+	var _ *string = &x.Owner
+	var _ *uint64 = &x.Rejected
+	var _ *float64 = &x.Rate
+	var _ *api.Cost = &x.Cost
+	var _ *float64 = &x.Money
+	var _ *string = &x.Waiting
+}
+
+var _ map[api.CampaignProgress]bool
 var _ = map[bool]int{false: 0, api.CampaignRunning == "running": 1}
 
 func _(x api.CampaignSummary) {
@@ -154,9 +309,21 @@ func _(x api.CampaignSummary) {
 	var _ **api.Completion = &x.Completion
 	var _ *string = &x.Partial
 	var _ *string = &x.Halt
+	var _ **api.CampaignProgress = &x.Progress
 }
 
 var _ map[api.CampaignSummary]bool
+
+func _(x api.CampaignTotals) {
+	var _ *int = &x.Running
+	var _ *int = &x.Paused
+	var _ *int = &x.Ended
+	var _ *uint64 = &x.Committed
+	var _ *uint64 = &x.Rejected
+	var _ *float64 = &x.Rate
+}
+
+var _ map[api.CampaignTotals]bool
 
 func _(x api.Canary) {
 	var _ *string = &x.Policy
@@ -172,6 +339,7 @@ func _(x api.CanaryArm) {
 	var _ *uint64 = &x.Quota
 	var _ *float64 = &x.Step
 	var _ *float64 = &x.KL
+	var _ **api.Tilt = &x.Tilt
 	var _ *[]api.Memory = &x.Memory
 	var _ *[]string = &x.Notes
 }
@@ -219,9 +387,26 @@ func _(x api.CanaryYield) {
 
 var _ map[api.CanaryYield]bool
 
+func _(x api.CatalogueAsset) {
+	var _ *loop.Asset = &x.Asset
+	var _ *bool = &x.Thumbnail
+	var _ *bool = &x.Withdrawn
+}
+
+var _ func(*api.CatalogueAsset) error = (*api.CatalogueAsset).Validate
+var _ = map[bool]int{false: 0, api.CauseDeleted == "deleted": 1}
+var _ = map[bool]int{false: 0, api.CauseEvaluation == "evaluation": 1}
+var _ = map[bool]int{false: 0, api.CauseLoading == "loading": 1}
+var _ = map[bool]int{false: 0, api.CauseLost == "lost": 1}
+var _ = map[bool]int{false: 0, api.CauseRejected == "rejected": 1}
+var _ = map[bool]int{false: 0, api.CauseTraining == "training": 1}
+var _ = map[bool]int{false: 0, api.CauseUsage == "usage": 1}
+
 func _(x api.ChangeGates) {
 	var _ *[]string = &x.Gates
 	var _ *int = &x.Version
+	var _ *map[string]map[string]any = &x.Parameters
+	var _ *float64 = &x.FalseRejections
 	var _ *api.Steer = &x.Steer
 }
 func _(x api.Checkpoint) {
@@ -232,6 +417,9 @@ func _(x api.Checkpoint) {
 
 var _ map[api.Checkpoint]bool
 
+func _(x api.Classes) {
+	var _ *[]loop.ObjectClass = &x.Classes
+}
 func _(x api.Client) {
 	var _ **api.Servers = &x.Servers
 	var _ *string = &x.Token
@@ -245,12 +433,23 @@ func _(x api.Client) {
 	var _ *func(now api.Operation) = &x.Working
 }
 
+var _ func(*api.Client, context.Context, string, api.AccuracyOptions) (api.Accuracy, error) = (*api.Client).Accuracy
 var _ func(*api.Client, context.Context, string, api.Adopt) (api.Campaign, error) = (*api.Client).AdoptPolicy
 var _ func(*api.Client, context.Context, string, api.AdoptSpace) (api.Campaign, error) = (*api.Client).AdoptSpace
 var _ func(*api.Client, context.Context, string, int, api.Amend) (api.Proposal, error) = (*api.Client).AmendRound
 var _ func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error) = (*api.Client).ApproveRound
+var _ func(*api.Client, context.Context, loop.Digest, int64, io.Writer) error = (*api.Client).AssetContent
+var _ func(*api.Client, context.Context, api.ListQuery) (api.AssetPage, error) = (*api.Client).AssetPage
+var _ func(*api.Client, context.Context, int) (api.AssetWithdrawals, error) = (*api.Client).AssetWithdrawals
+var _ func(*api.Client, context.Context, string, int, uint64) iter.Seq2[api.CatalogueAsset, error] = (*api.Client).Assets
+var _ func(*api.Client, context.Context) (api.AttentionList, error) = (*api.Client).Attention
+var _ func(*api.Client, context.Context, int, int) (api.AttentionList, error) = (*api.Client).AttentionPage
 var _ func(*api.Client, context.Context, string, api.Ban) (api.PolicyEdited, error) = (*api.Client).BanSlice
+var _ func(*api.Client, context.Context) (api.BudgetList, error) = (*api.Client).Budgets
+var _ func(*api.Client, context.Context) ([]byte, error) = (*api.Client).CA
 var _ func(*api.Client, context.Context, string) (api.Campaign, error) = (*api.Client).Campaign
+var _ func(*api.Client, context.Context, string, api.ListQuery) (api.CampaignList, error) = (*api.Client).CampaignPage
+var _ func(*api.Client, context.Context, string) (api.CampaignProgress, error) = (*api.Client).CampaignProgress
 var _ func(*api.Client, context.Context) ([]api.CampaignSummary, error) = (*api.Client).Campaigns
 var _ func(*api.Client, context.Context, string, int) ([]byte, error) = (*api.Client).CanonicalRound
 var _ func(*api.Client, context.Context, string, api.ChangeGates) (api.Campaign, error) = (*api.Client).ChangeGates
@@ -258,27 +457,46 @@ var _ func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error
 var _ func(*api.Client, context.Context) (api.Cluster, error) = (*api.Client).Cluster
 var _ func(*api.Client, context.Context, api.Collect) (api.Collected, error) = (*api.Client).CollectLake
 var _ func(*api.Client, context.Context) (api.Cluster, error) = (*api.Client).ConfirmClock
+var _ func(*api.Client, context.Context, api.CostQuery) (api.CostReport, error) = (*api.Client).Costs
+var _ func(*api.Client, context.Context, string, api.CoverageOptions) (api.Coverage, error) = (*api.Client).Coverage
 var _ func(*api.Client, context.Context, []byte) (api.Put, error) = (*api.Client).CreateCampaign
+var _ func(*api.Client, context.Context, ...api.NewToken) ([]api.TokenInfo, error) = (*api.Client).CreateTokens
 var _ func(*api.Client, string) string = (*api.Client).Credentials
 var _ func(*api.Client, context.Context, string, int) (api.Dataset, error) = (*api.Client).Dataset
+var _ func(*api.Client, context.Context, string, int) (api.DatasetAssets, error) = (*api.Client).DatasetAssets
 var _ func(*api.Client, context.Context, string, int, string, string) (api.DatasetImpact, error) = (*api.Client).DatasetImpact
+var _ func(*api.Client, context.Context, string, api.ListQuery) (api.DatasetList, error) = (*api.Client).DatasetPage
 var _ func(*api.Client, context.Context, string, []int64, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).DatasetRows
 var _ func(*api.Client, context.Context, string, int64, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).DatasetSamples
 var _ func(*api.Client, context.Context, string) ([]api.Dataset, error) = (*api.Client).DatasetVersions
 var _ func(*api.Client, context.Context) ([]api.Dataset, error) = (*api.Client).Datasets
+var _ func(*api.Client, context.Context, string) (out api.BudgetList, err error) = (*api.Client).DeleteBudget
+var _ func(*api.Client, context.Context, string, api.DeleteCampaign) (api.Deletion, error) = (*api.Client).DeleteCampaign
+var _ func(*api.Client, context.Context, string, api.DeleteDataset) (api.Deletion, error) = (*api.Client).DeleteDataset
+var _ func(*api.Client, context.Context, api.DeleteRows) (api.Deletion, error) = (*api.Client).DeleteRows
+var _ func(*api.Client, context.Context, string) (out api.WebhookList, err error) = (*api.Client).DeleteWebhook
+var _ func(*api.Client, context.Context) ([]api.Deletion, error) = (*api.Client).Deletions
 var _ func(*api.Client, context.Context, string, int, string) (api.DatasetDiff, error) = (*api.Client).DiffDatasets
+var _ func(*api.Client, context.Context) (api.Disk, error) = (*api.Client).Disk
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Worker, error) = (*api.Client).DrainWorker
 var _ func(*api.Client, context.Context, string, api.DriftOptions) (api.Drift, error) = (*api.Client).Drift
+var _ func(*api.Client, context.Context, api.Erase) (api.Deletion, error) = (*api.Client).Erase
+var _ func(*api.Client) error = (*api.Client).Err
 var _ func(*api.Client, context.Context, string) (api.Experiment, error) = (*api.Client).Experiment
 var _ func(*api.Client, context.Context, string, api.Extend) (api.Campaign, error) = (*api.Client).ExtendCampaign
+var _ func(*api.Client, context.Context, string, api.ListQuery) (api.Fleet, error) = (*api.Client).Fleet
 var _ func(*api.Client, context.Context, []byte) (api.Put, error) = (*api.Client).ForceCampaign
 var _ func(*api.Client, context.Context, string, api.Ahead) (api.Forecast, error) = (*api.Client).Forecast
 var _ func(*api.Client, context.Context, string) (api.Gaps, error) = (*api.Client).Gaps
+var _ func(*api.Client, context.Context) (api.GateList, error) = (*api.Client).GateList
 var _ func(*api.Client, context.Context) ([]api.Gate, error) = (*api.Client).Gates
+var _ func(*api.Client, context.Context) (api.Token, error) = (*api.Client).GenerateToken
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Worker, error) = (*api.Client).HoldWorker
+var _ func(*api.Client, context.Context, io.ReadSeeker) (out api.AssetsImported, err error) = (*api.Client).ImportAssets
 var _ func(*api.Client, context.Context, string, api.Import) (api.Imported, error) = (*api.Client).ImportDataset
 var _ func(*api.Client, context.Context, api.Join) (api.Cluster, error) = (*api.Client).Join
 var _ func(*api.Client, context.Context) ([]api.Defined, error) = (*api.Client).ListPolicies
+var _ func(*api.Client, context.Context, string, api.SampleFilter) (api.SampleList, error) = (*api.Client).ListSamples
 var _ func(*api.Client, context.Context) ([]api.Defined, error) = (*api.Client).ListSpaces
 var _ func(*api.Client, context.Context, []api.Rentable, time.Duration) (api.Machines, error) = (*api.Client).Machines
 var _ func(*api.Client, context.Context, string, int) iter.Seq2[api.ManifestRow, error] = (*api.Client).Manifest
@@ -286,10 +504,13 @@ var _ func(*api.Client, context.Context) ([]api.Model, error) = (*api.Client).Mo
 var _ func(*api.Client, context.Context) (api.Node, error) = (*api.Client).Node
 var _ func(*api.Client, context.Context, string, string, ...string) (api.Training, error) = (*api.Client).NoteTraining
 var _ func(*api.Client, context.Context, string, int) (io.ReadCloser, error) = (*api.Client).OpenManifest
+var _ func(*api.Client, context.Context, string, string, string) (io.ReadCloser, int64, error) = (*api.Client).OpenStaged
 var _ func(*api.Client, context.Context, api.Operate) (api.OperationResult, error) = (*api.Client).Operate
 var _ func(*api.Client, context.Context) ([]api.Operation, error) = (*api.Client).Operations
 var _ func(*api.Client, context.Context, string, string, string, string, string) (api.OutcomeSummary, error) = (*api.Client).OutcomeSummary
 var _ func(*api.Client, context.Context, string, uint64) (api.Table, error) = (*api.Client).OwnSQL
+var _ func(*api.Client, context.Context) ([]api.Ownership, error) = (*api.Client).Owners
+var _ func(*api.Client, context.Context, string, api.Selection) (api.PassRates, error) = (*api.Client).PassRates
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error) = (*api.Client).PauseCampaign
 var _ func(*api.Client, context.Context, string, api.Pin) (api.PolicyEdited, error) = (*api.Client).PinSlice
 var _ func(*api.Client, context.Context, string, int, string) (api.CanaryComparison, error) = (*api.Client).PolicyCanary
@@ -297,16 +518,24 @@ var _ func(*api.Client, context.Context, string, int, int) (api.PolicyDiff, erro
 var _ func(*api.Client, context.Context, string) (api.PolicyHistory, error) = (*api.Client).PolicyHistory
 var _ func(*api.Client, context.Context, api.ObservationsOptions, io.Reader) (api.Posted, error) = (*api.Client).PostObservations
 var _ func(*api.Client, context.Context, api.OutcomesOptions, io.Reader) (api.Posted, error) = (*api.Client).PostOutcomes
+var _ func(*api.Client, context.Context, api.OutcomesOptions, io.Reader) (api.Posted, error) = (*api.Client).PostScores
 var _ func(*api.Client, context.Context, string, int) (api.Preview, error) = (*api.Client).PreviewRound
+var _ func(*api.Client, context.Context, loop.Digest, string) (api.SamplePreview, error) = (*api.Client).PreviewSample
 var _ func(*api.Client, context.Context, string, api.Prioritise) (api.Campaign, error) = (*api.Client).PrioritiseCampaign
 var _ func(*api.Client, context.Context, string) (api.Cluster, error) = (*api.Client).Promote
 var _ func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error) = (*api.Client).PromotePolicy
 var _ func(*api.Client, context.Context, string) ([]api.Proposal, error) = (*api.Client).Proposals
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Proposal, error) = (*api.Client).ProposeRound
+var _ func(*api.Client, context.Context, string, int, bool) (api.Provenance, error) = (*api.Client).Provenance
 var _ func(*api.Client, context.Context, api.Publish) (api.Published, error) = (*api.Client).PublishDataset
 var _ func(*api.Client, context.Context, []byte, float64, api.Because) (api.PolicyPut, error) = (*api.Client).PutCanary
 var _ func(*api.Client, context.Context, []byte, api.Because) (api.PolicyPut, error) = (*api.Client).PutPolicy
 var _ func(*api.Client, context.Context, []byte) (api.Put, error) = (*api.Client).PutSpace
+var _ func(*api.Client, context.Context, string, api.PutWebhook) (api.Webhook, error) = (*api.Client).PutWebhook
+var _ func(*api.Client, context.Context, string, api.RatesOptions) (api.Rates, error) = (*api.Client).Rates
+var _ func(*api.Client, context.Context, string, api.Verdicts) (api.VerdictsRecorded, error) = (*api.Client).RecordVerdicts
+var _ func(*api.Client, context.Context, string) ([]byte, error) = (*api.Client).RedeemNodeToken
+var _ func(*api.Client, context.Context, string, []loop.ObjectClass) ([]loop.ObjectClass, error) = (*api.Client).RegisterClasses
 var _ func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error) = (*api.Client).RejectRound
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Worker, error) = (*api.Client).ReleaseWorker
 var _ func(*api.Client, context.Context, string) (api.Cluster, error) = (*api.Client).RemoveMember
@@ -314,6 +543,10 @@ var _ func(*api.Client, context.Context, string, int) (api.Replay, error) = (*ap
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error) = (*api.Client).ResumeCampaign
 var _ func(*api.Client, context.Context, string, api.Retarget) (api.Retargeted, error) = (*api.Client).Retarget
 var _ func(*api.Client, context.Context, string, int, api.Steer) (api.Dataset, error) = (*api.Client).RetireDataset
+var _ func(*api.Client, context.Context, string, *api.ReviewItem) ([]loop.Member, error) = (*api.Client).ReviewFiles
+var _ func(*api.Client, context.Context, string, string) (api.ReviewItem, error) = (*api.Client).ReviewItem
+var _ func(*api.Client, context.Context, string, api.ReviewFilter) (api.ReviewQueue, error) = (*api.Client).ReviewQueue
+var _ func(*api.Client, context.Context, string, api.Steer) ([]api.TokenInfo, error) = (*api.Client).RevokeToken
 var _ func(*api.Client, context.Context, string, api.Rollback) (api.PolicyEdited, error) = (*api.Client).RollbackPolicy
 var _ func(*api.Client, context.Context, string, int, time.Duration) (api.Round, error) = (*api.Client).Round
 var _ func(*api.Client, context.Context, string) ([]api.Round, error) = (*api.Client).Rounds
@@ -322,24 +555,38 @@ var _ func(*api.Client, context.Context, string, uint64) (api.Table, error) = (*
 var _ func(*api.Client, context.Context, string, uint64, string) (io.ReadCloser, error) = (*api.Client).SQLRows
 var _ func(*api.Client, context.Context, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).Samples
 var _ func(*api.Client, context.Context, string, string, int64) (api.Model, error) = (*api.Client).SealModel
+var _ func(*api.Client, context.Context, api.SetBudget) (api.BudgetList, error) = (*api.Client).SetBudget
 var _ func(*api.Client, context.Context, string, api.SetDeadline) (api.Campaign, error) = (*api.Client).SetDeadline
+var _ func(*api.Client, context.Context, api.Ownership) error = (*api.Client).SetOwner
+var _ func(*api.Client, *http.Transport) = (*api.Client).SetTransport
 var _ func(*api.Client, context.Context, string, int) (api.Definition, error) = (*api.Client).ShowPolicy
 var _ func(*api.Client, context.Context, string, int) (api.Definition, error) = (*api.Client).ShowSpace
+var _ func(*api.Client, context.Context) (api.SignInCode, error) = (*api.Client).SignInCode
 var _ func(*api.Client, context.Context, string, api.Simulate) (api.Simulation, error) = (*api.Client).Simulate
 var _ func(*api.Client, context.Context) (io.ReadCloser, error) = (*api.Client).Snapshot
+var _ func(*api.Client, context.Context, *loop.Space, io.Writer) error = (*api.Client).SpaceAssets
 var _ func(*api.Client, context.Context, string, loop.Unit, string, io.ReadSeeker) error = (*api.Client).Stage
 var _ func(*api.Client, context.Context, string, loop.Unit, string) (api.Staged, error) = (*api.Client).Staged
 var _ func(*api.Client, context.Context) (api.Status, error) = (*api.Client).Status
 var _ func(*api.Client, context.Context, string, int, int, string) (api.Suspects, error) = (*api.Client).Suspects
+var _ func(*api.Client) *tls.Config = (*api.Client).TLSConfig
+var _ func(*api.Client, context.Context, string) (api.Webhook, error) = (*api.Client).TestWebhook
+var _ func(*api.Client, context.Context, loop.Digest, api.ThumbnailOptions) (picture []byte, mediaType string, err error) = (*api.Client).Thumbnail
+var _ func(*api.Client, context.Context) ([]api.TokenInfo, error) = (*api.Client).Tokens
 var _ func(*api.Client, context.Context, string) (api.Cluster, error) = (*api.Client).Transfer
 var _ func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited, error) = (*api.Client).UnbanSlice
 var _ func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited, error) = (*api.Client).UnpinSlice
+var _ func(*api.Client, context.Context, string, string, api.Delete) (api.Deletion, error) = (*api.Client).UnsealModel
 var _ func(*api.Client, context.Context) (api.Verification, error) = (*api.Client).Verify
-var _ func(*api.Client, string, time.Duration, func(leader string)) *api.Vigil = (*api.Client).Vigil
+var _ func(*api.Client, string, time.Duration, func(leader string)) *api.LeaderWatch = (*api.Client).Vigil
 var _ func(*api.Client, context.Context, string) iter.Seq2[api.Campaign, error] = (*api.Client).WatchCampaign
+var _ func(*api.Client, context.Context) (api.WebhookList, error) = (*api.Client).Webhooks
+var _ func(*api.Client, context.Context) (api.Identity, error) = (*api.Client).Whoami
 var _ func(*api.Client, context.Context, loop.Digest) (api.Why, error) = (*api.Client).Why
 var _ func(*api.Client, context.Context, api.Withdraw) (api.Withdrawn, error) = (*api.Client).Withdraw
+var _ func(*api.Client, context.Context, api.WithdrawAssets) (api.AssetsWithdrawn, error) = (*api.Client).WithdrawAssets
 var _ func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error) = (*api.Client).WithdrawPolicy
+var _ func(*api.Client, context.Context, string) (api.FleetWorker, error) = (*api.Client).Worker
 
 func _(x api.Cluster) {
 	var _ *string = &x.ID
@@ -350,8 +597,15 @@ func _(x api.Cluster) {
 	var _ *int = &x.Tolerate
 	var _ *[]api.Member = &x.Members
 }
+func _(x api.ClusterCA) {
+	var _ *string = &x.PEM
+}
+
+var _ map[api.ClusterCA]bool
+
 func _(x api.Collect) {
 	var _ *bool = &x.DryRun
+	var _ *bool = &x.ReplaceSnapshots
 }
 
 var _ map[api.Collect]bool
@@ -363,6 +617,8 @@ func _(x api.Collected) {
 	var _ *[]api.CollectedKind = &x.Kinds
 	var _ *bool = &x.Versioned
 	var _ *api.CollectedStaged = &x.Staged
+	var _ *int64 = &x.PinnedBytes
+	var _ *int = &x.Deletions
 }
 func _(x api.CollectedKind) {
 	var _ *string = &x.Kind
@@ -388,6 +644,7 @@ func _(x api.Completion) {
 	var _ *string = &x.Limit
 	var _ *string = &x.Deadline
 	var _ *string = &x.Possible
+	var _ *string = &x.Endangers
 }
 
 var _ map[api.Completion]bool
@@ -402,6 +659,7 @@ func _(x api.Component) {
 	var _ *float64 = &x.Share
 	var _ *uint64 = &x.Quota
 	var _ *int = &x.Rows
+	var _ *bool = &x.Replay
 	var _ *string = &x.Source
 	var _ *bool = &x.Canary
 	var _ *float64 = &x.Accepted
@@ -415,6 +673,33 @@ func _(x api.Cost) {
 
 var _ map[api.Cost]bool
 var _ func(*api.Cost) string = (*api.Cost).Text
+
+func _(x api.CostQuery) {
+	var _ *string = &x.Period
+	var _ *string = &x.By
+	var _ *string = &x.Owner
+	var _ *string = &x.Campaign
+}
+
+var _ map[api.CostQuery]bool
+
+func _(x api.CostReport) {
+	var _ *string = &x.Period
+	var _ *[]string = &x.By
+	var _ *[]api.CostRow = &x.Rows
+	var _ *[]api.CostRow = &x.Totals
+}
+func _(x api.CostRow) {
+	var _ *string = &x.Owner
+	var _ *string = &x.Campaign
+	var _ *string = &x.Slice
+	var _ *string = &x.Cause
+	var _ *uint64 = &x.Millis
+	var _ *api.Micros = &x.Cost
+	var _ *string = &x.Currency
+}
+
+var _ map[api.CostRow]bool
 
 func _(x api.CostlySlice) {
 	var _ *string = &x.Name
@@ -438,6 +723,32 @@ func _(x api.Counts) {
 
 var _ map[api.Counts]bool
 
+func _(x api.Coverage) {
+	var _ *string = &x.Rows
+	var _ *string = &x.Columns
+	var _ *[]string = &x.RowLevels
+	var _ *[]string = &x.ColumnLevels
+	var _ *[][]api.Covered = &x.Cells
+	var _ *string = &x.Basis
+	var _ *uint64 = &x.Sequence
+}
+func _(x api.CoverageOptions) {
+	var _ *string = &x.Rows
+	var _ *string = &x.Columns
+	var _ *uint64 = &x.AtLeast
+}
+
+var _ map[api.CoverageOptions]bool
+
+func _(x api.Covered) {
+	var _ *int64 = &x.Target
+	var _ *int64 = &x.Made
+	var _ *int64 = &x.Remaining
+	var _ *float64 = &x.Ratio
+}
+
+var _ map[api.Covered]bool
+
 func _(x api.Dataset) {
 	var _ *string = &x.Name
 	var _ *int = &x.Version
@@ -452,10 +763,17 @@ func _(x api.Dataset) {
 	var _ *string = &x.Owner
 	var _ *string = &x.Reason
 	var _ *bool = &x.Retired
+	var _ *string = &x.Revised
+	var _ *bool = &x.Protected
+	var _ **loop.Audit = &x.Audit
+	var _ **api.Erased = &x.Erased
 }
 
 var _ map[api.Dataset]bool
 
+func _(x api.DatasetAssets) {
+	var _ *[]api.UsedAsset = &x.Assets
+}
 func _(x api.DatasetDiff) {
 	var _ *string = &x.A
 	var _ *string = &x.B
@@ -463,6 +781,12 @@ func _(x api.DatasetDiff) {
 	var _ *[]api.ShareDiff = &x.Factors
 	var _ *[]api.ShareDiff = &x.Slices
 	var _ *[]api.ShareDiff = &x.Generators
+	var _ *[]api.ShareDiff = &x.Versions
+	var _ *[]api.ShareDiff = &x.Settings
+	var _ *[]api.ShareDiff = &x.Gates
+	var _ *[]api.GateSetup = &x.GateSetups
+	var _ *int64 = &x.Shared
+	var _ *[2]string = &x.Splits
 	var _ *[]api.ShareDiff = &x.Policies
 }
 func _(x api.DatasetImpact) {
@@ -476,6 +800,7 @@ func _(x api.DatasetImpact) {
 }
 func _(x api.DatasetList) {
 	var _ *[]api.Dataset = &x.Datasets
+	var _ *int = &x.Total
 }
 
 var _ = map[bool]int{false: 0, api.DeadlineAtRisk == "at_risk": 1}
@@ -494,10 +819,15 @@ func _(x api.Decision) {
 	var _ *float64 = &x.Effective
 	var _ *[]api.Component = &x.Components
 	var _ *[]api.Marginal = &x.Base
+	var _ **api.Tilt = &x.Tilt
+	var _ *[]api.Twin = &x.Twins
 	var _ *[]api.Memory = &x.Memory
 	var _ *[]string = &x.Notes
 	var _ *[]api.TargetMove = &x.Moved
 	var _ **api.CanaryArm = &x.Canary
+}
+func _[T any]() {
+	var _ func(r io.Reader) iter.Seq2[T, error] = api.DecodeLines[T]
 }
 
 var _ func(r io.Reader) iter.Seq2[api.ManifestRow, error] = api.DecodeManifest
@@ -523,6 +853,59 @@ func _(x api.Definition) {
 
 var _ map[api.Definition]bool
 
+func _(x api.Delete) {
+	var _ *api.Steer = &x.Steer
+	var _ *bool = &x.DryRun
+	var _ **int64 = &x.Expect
+	var _ *string = &x.ID
+}
+
+var _ map[api.Delete]bool
+
+func _(x api.DeleteCampaign) {
+	var _ *bool = &x.OnlyRejected
+	var _ *api.Delete = &x.Delete
+}
+
+var _ map[api.DeleteCampaign]bool
+
+func _(x api.DeleteDataset) {
+	var _ *int = &x.Version
+	var _ *api.Delete = &x.Delete
+}
+
+var _ map[api.DeleteDataset]bool
+
+func _(x api.DeleteRows) {
+	var _ *string = &x.Space
+	var _ *string = &x.Table
+	var _ *string = &x.Where
+	var _ *api.Delete = &x.Delete
+}
+
+var _ map[api.DeleteRows]bool
+
+func _(x api.Deletion) {
+	var _ *int = &x.Number
+	var _ *bool = &x.DryRun
+	var _ *string = &x.Kind
+	var _ *string = &x.Name
+	var _ *string = &x.Author
+	var _ *string = &x.Reason
+	var _ *time.Time = &x.At
+	var _ *[]string = &x.Datasets
+	var _ *int64 = &x.Samples
+	var _ *int64 = &x.Bytes
+	var _ *int64 = &x.Rows
+	var _ *[]string = &x.Models
+	var _ *int = &x.Evidence
+	var _ *int64 = &x.Count
+	var _ *bool = &x.Purged
+	var _ *bool = &x.InSnapshots
+}
+func _(x api.DeletionList) {
+	var _ *[]api.Deletion = &x.Deletions
+}
 func _(x api.Demand) {
 	var _ *uint64 = &x.Samples
 }
@@ -536,6 +919,22 @@ func _(x api.Described) {
 	var _ *map[string]string = &x.Levels
 	var _ *map[string]string = &x.Labels
 }
+func _(x api.Disk) {
+	var _ *[]api.DiskUse = &x.Lake
+	var _ *[]api.DiskUse = &x.Node
+	var _ *int64 = &x.Free
+	var _ *int64 = &x.Capacity
+	var _ *time.Time = &x.Snapshot
+	var _ *time.Time = &x.MeasuredAt
+}
+func _(x api.DiskUse) {
+	var _ *string = &x.Kind
+	var _ *int64 = &x.Files
+	var _ *int64 = &x.Bytes
+}
+
+var _ map[api.DiskUse]bool
+
 func _(x api.Drift) {
 	var _ *string = &x.Space
 	var _ *int = &x.Version
@@ -544,6 +943,7 @@ func _(x api.Drift) {
 	var _ *string = &x.Until
 	var _ *[]string = &x.Drifted
 	var _ *[]api.FactorDrift = &x.Factors
+	var _ *[]string = &x.Unobserved
 	var _ *[]api.PairDrift = &x.Pairs
 	var _ *[]api.SliceDrift = &x.Slices
 }
@@ -559,6 +959,26 @@ func _(x api.DriftOptions) {
 }
 
 var _ map[api.DriftOptions]bool
+var _ func() (string, error) = api.EnvToken
+
+func _(x api.Erase) {
+	var _ *[]loop.Digest = &x.Digests
+	var _ *string = &x.Space
+	var _ *string = &x.Where
+	var _ *api.Delete = &x.Delete
+}
+func _(x api.Erased) {
+	var _ *[]api.Erasure = &x.Erasures
+}
+
+var _ func(*api.Erased) map[int64]bool = (*api.Erased).Rows
+
+func _(x api.Erasure) {
+	var _ *int = &x.Deletion
+	var _ *string = &x.Reason
+	var _ *[]int64 = &x.Rows
+}
+
 var _ = map[bool]int{false: 0, api.EvidenceAltered == "altered": 1}
 var _ = map[bool]int{false: 0, api.EvidenceIntact == "intact": 1}
 var _ = map[bool]int{false: 0, api.EvidenceMissing == "missing": 1}
@@ -573,6 +993,9 @@ func _(x api.ExperimentArm) {
 	var _ *string = &x.Arm
 	var _ *string = &x.Campaign
 	var _ *string = &x.Policy
+	var _ *[]string = &x.Differs
+	var _ *api.Cost = &x.Cost
+	var _ *api.Cost = &x.Training
 	var _ *string = &x.State
 	var _ *int = &x.Round
 	var _ *uint64 = &x.Requested
@@ -587,7 +1010,9 @@ func _(x api.ExperimentModel) {
 	var _ *string = &x.Metric
 	var _ *int64 = &x.Rows
 	var _ **loop.Interval = &x.Fails
+	var _ **loop.Interval = &x.Accuracy
 	var _ **loop.Interval = &x.Difference
+	var _ *int64 = &x.Paired
 	var _ **loop.Interval = &x.Yield
 }
 
@@ -610,6 +1035,7 @@ func _(x api.FactorChange) {
 func _(x api.FactorDrift) {
 	var _ *string = &x.Factor
 	var _ *bool = &x.Drifted
+	var _ *bool = &x.OnlyNew
 	var _ *float64 = &x.Things
 	var _ *float64 = &x.Effect
 	var _ *float64 = &x.Evidence
@@ -623,6 +1049,10 @@ func _(x api.FactorSummary) {
 	var _ *int64 = &x.Unknown
 	var _ **float64 = &x.KnownRate
 	var _ **float64 = &x.UnknownRate
+	var _ *int64 = &x.Below
+	var _ *int64 = &x.Above
+	var _ **float64 = &x.BelowRate
+	var _ **float64 = &x.AboveRate
 }
 
 var _ map[api.FactorSummary]bool
@@ -640,6 +1070,15 @@ func _(x api.Failure) {
 
 var _ map[api.Failure]bool
 
+func _(x api.FailureRate) {
+	var _ *int64 = &x.Rows
+	var _ *float64 = &x.Rate
+	var _ *float64 = &x.Lower
+	var _ *float64 = &x.Upper
+}
+
+var _ map[api.FailureRate]bool
+
 func _(x api.FlatSlice) {
 	var _ *string = &x.Name
 	var _ *map[string]string = &x.Slice
@@ -651,6 +1090,30 @@ func _(x api.FlatSlice) {
 	var _ *int = &x.MostRound
 	var _ *uint64 = &x.Latest
 	var _ *api.Cost = &x.Saved
+}
+func _(x api.Fleet) {
+	var _ *[]api.FleetWorker = &x.Workers
+	var _ *int = &x.Total
+	var _ *api.FleetTotals = &x.Totals
+}
+func _(x api.FleetTotals) {
+	var _ *int = &x.Workers
+	var _ *int = &x.Unhealthy
+	var _ *int = &x.Idle
+	var _ *int = &x.Slots
+	var _ *int = &x.Busy
+	var _ *int = &x.GPUs
+	var _ **float64 = &x.Utilisation
+	var _ *float64 = &x.Rate
+}
+
+var _ map[api.FleetTotals]bool
+
+func _(x api.FleetWorker) {
+	var _ *api.Worker = &x.Worker
+	var _ *string = &x.Connected
+	var _ *float64 = &x.Recent
+	var _ *[]string = &x.Loaded
 }
 func _(x api.Forecast) {
 	var _ *string = &x.Campaign
@@ -670,6 +1133,8 @@ func _(x api.ForecastPoint) {
 }
 
 var _ map[api.ForecastPoint]bool
+var _ func(servers string) *api.Client = api.FromEnv
+var _ func(c *loop.Card) string = api.GPUProblem
 
 func _(x api.Gaps) {
 	var _ *string = &x.Campaign
@@ -688,10 +1153,67 @@ func _(x api.Gaps) {
 func _(x api.Gate) {
 	var _ *string = &x.Name
 	var _ *[]string = &x.Members
+	var _ *[]loop.GateParameter = &x.Parameters
+	var _ *bool = &x.Server
+	var _ *int = &x.Machines
+	var _ *int = &x.Slots
+	var _ *int = &x.Wanted
 }
+
+var _ = map[bool]int{false: 0, api.GateFailed == "failed": 1}
+
 func _(x api.GateList) {
 	var _ *[]api.Gate = &x.Gates
+	var _ *api.GatePool = &x.Pool
 }
+
+var _ = map[bool]int{false: 0, api.GateLoading == "loading": 1}
+
+func _(x api.GateMachine) {
+	var _ *string = &x.Name
+	var _ *string = &x.Build
+	var _ *string = &x.Since
+	var _ *int = &x.Slots
+	var _ *int = &x.Busy
+	var _ *map[string]string = &x.Gates
+	var _ *uint64 = &x.Judged
+	var _ *uint64 = &x.Rejected
+	var _ *string = &x.Standing
+	var _ *string = &x.Why
+}
+func _(x api.GatePool) {
+	var _ *[]api.GateMachine = &x.Machines
+	var _ *int = &x.Slots
+	var _ *int = &x.Busy
+	var _ *int = &x.Wanted
+	var _ *int = &x.Queued
+	var _ *uint64 = &x.Checked
+	var _ *uint64 = &x.Disputes
+}
+
+var _ = map[bool]int{false: 0, api.GateReady == "ready": 1}
+
+func _(x api.GateSetup) {
+	var _ *string = &x.Gate
+	var _ *string = &x.ID
+	var _ *map[string]any = &x.Parameters
+	var _ *map[string]loop.Reference = &x.References
+}
+
+var _ func(api.GateSetup) string = api.GateSetup.String
+
+func _(x api.GateStatus) {
+	var _ *string = &x.Gate
+	var _ *string = &x.State
+	var _ *string = &x.Problem
+	var _ *int64 = &x.Strata
+	var _ *int64 = &x.Calibrated
+	var _ *[]api.Uncalibrated = &x.Uncalibrated
+}
+
+var _ = map[bool]int{false: 0, api.GateUnloaded == "unloaded": 1}
+var _ func() api.Token = api.GenerateToken
+
 func _(x api.Guards) {
 	var _ *float64 = &x.Floor
 	var _ *int = &x.MinimumRows
@@ -713,6 +1235,15 @@ func _(x api.Held) {
 
 var _ map[api.Held]bool
 
+func _(x api.Identity) {
+	var _ *api.Caller = &x.Caller
+	var _ *string = &x.Authentication
+	var _ *[]string = &x.Operations
+}
+
+var _ func(api.Identity, api.Role) bool = api.Identity.Has
+var _ func(api.Identity, string) bool = api.Identity.Owns
+
 func _(x api.ImpactSlice) {
 	var _ *string = &x.Name
 	var _ *int64 = &x.Examples
@@ -729,6 +1260,7 @@ func _(x api.Import) {
 	var _ *string = &x.Split
 	var _ *string = &x.Origin
 	var _ *[]api.ImportUnit = &x.Units
+	var _ *bool = &x.Protected
 }
 func _(x api.ImportInto) {
 	var _ *string = &x.Name
@@ -759,6 +1291,7 @@ func _(x api.Imported) {
 var _ map[api.Imported]bool
 var _ func(name string, domain loop.Domain, first uint64, samples int) loop.Unit = api.ImportedUnit
 var _ func(space *loop.Space, slice loop.Slice) string = api.InSlice
+var _ func(text string) bool = api.IsToken
 var _ = map[bool]int{false: 0, api.JSON == "application/json": 1}
 
 func _(x api.Join) {
@@ -773,6 +1306,7 @@ func _(x api.JudgedBy) {
 	var _ **loop.Campaign = &x.Campaign
 	var _ *int = &x.Entry
 	var _ *string = &x.Exam
+	var _ *bool = &x.AnySet
 	var _ *string = &x.Where
 }
 
@@ -780,6 +1314,9 @@ var _ map[api.JudgedBy]bool
 var _ func(*api.JudgedBy) string = (*api.JudgedBy).Learned
 var _ func(*api.JudgedBy) string = (*api.JudgedBy).Query
 var _ func(*api.JudgedBy) string = (*api.JudgedBy).Versions
+var _ func(*api.LeaderWatch) = (*api.LeaderWatch).End
+var _ func(*api.LeaderWatch) = (*api.LeaderWatch).Heard
+var _ func(*api.LeaderWatch) = (*api.LeaderWatch).Rest
 
 func _(x api.LevelChange) {
 	var _ *string = &x.Level
@@ -808,6 +1345,24 @@ var _ = map[bool]int{false: 0, api.LimitNoWorker == "no_worker": 1}
 var _ = map[bool]int{false: 0, api.LimitOthers == "others": 1}
 var _ = map[bool]int{false: 0, api.LimitWorkers == "workers": 1}
 
+func _(x api.ListQuery) {
+	var _ *string = &x.Search
+	var _ *string = &x.Sort
+	var _ *int = &x.Offset
+	var _ *int = &x.Limit
+}
+
+var _ map[api.ListQuery]bool
+
+func _(x api.ListedSample) {
+	var _ *string = &x.Sample
+	var _ *loop.Digest = &x.Digest
+	var _ *int = &x.Round
+	var _ *string = &x.Split
+	var _ *map[string]string = &x.Levels
+	var _ *string = &x.Worker
+	var _ *string = &x.Committed
+}
 func _(x api.Machines) {
 	var _ *map[string]int = &x.Wanted
 	var _ *map[string]int = &x.There
@@ -826,13 +1381,36 @@ func _(x api.Made) {
 	var _ *string = &x.Sentence
 	var _ *int64 = &x.Rows
 	var _ *[]string = &x.LearnedFrom
+	var _ *[]string = &x.TiltedBy
 	var _ *string = &x.Policy
 	var _ *string = &x.Generator
 	var _ *string = &x.Withdrawn
 	var _ *[]string = &x.Datasets
 	var _ *[]string = &x.Models
 	var _ *[]string = &x.NamedAfter
+	var _ *[]string = &x.Assets
+	var _ **api.Review = &x.Review
+	var _ *string = &x.RejectedBy
+	var _ *string = &x.GeneratorVersion
+	var _ *string = &x.Settings
+	var _ *string = &x.Gates
+	var _ *[]api.GateSetup = &x.GateSetups
 }
+func _(x api.MadeBy) {
+	var _ *string = &x.Generator
+	var _ *string = &x.Settings
+	var _ *string = &x.Gates
+}
+
+var _ map[api.MadeBy]bool
+
+func _(x api.MadeCount) {
+	var _ *api.MadeBy = &x.MadeBy
+	var _ *int64 = &x.Samples
+}
+
+var _ map[api.MadeCount]bool
+
 func _(x api.ManifestRow) {
 	var _ *int = &x.Round
 	var _ *int = &x.Component
@@ -856,6 +1434,8 @@ func _(x api.MarginalLevel) {
 }
 
 var _ map[api.MarginalLevel]bool
+var _ = map[bool]int{false: 0, api.MaxAssetBatch == 1000: 1}
+var _ = map[bool]int{false: 0, api.MaxErased == 10000: 1}
 var _ = map[bool]int{false: 0, api.MaxSimulated == 20: 1}
 var _ = map[bool]int{false: 0, api.MaxWanted == 512: 1}
 
@@ -894,6 +1474,12 @@ func _(x api.MetricSummary) {
 
 var _ map[api.MetricSummary]bool
 
+type apiKind2[T interface{ ~uint64 }] struct{}
+
+var _ apiKind2[api.Micros]
+var _ map[api.Micros]bool
+var _ func(api.Micros, string) string = api.Micros.In
+
 func _(x api.Mistake) {
 	var _ *string = &x.Location
 	var _ *string = &x.Message
@@ -910,6 +1496,7 @@ func _(x api.Model) {
 	var _ *string = &x.ModelLine
 	var _ *string = &x.Version
 	var _ *int64 = &x.Rows
+	var _ *int64 = &x.Scores
 	var _ *bool = &x.Sealed
 	var _ *uint64 = &x.Sequence
 	var _ *string = &x.Partial
@@ -931,16 +1518,30 @@ var _ map[api.Move]bool
 var _ = map[bool]int{false: 0, api.NDJSON == "application/x-ndjson": 1}
 var _ func(servers string) *api.Client = api.New
 var _ func(space *loop.Space, round *loop.Round) *api.Decision = api.NewDecision
+var _ func(setups loop.GateSetups) (all []api.GateSetup) = api.NewGateSetups
 var _ func(status int, detail string, mistakes ...api.Mistake) *api.Problem = api.NewProblem
 var _ func(list string) (*api.Servers, error) = api.NewServers
 var _ func(space *loop.Space, price loop.Price, m *loop.Simulation, learned []loop.Learned, last *loop.Round) (api.Simulation, error) = api.NewSimulation
 
+func _(x api.NewToken) {
+	var _ *string = &x.ID
+	var _ *string = &x.Name
+	var _ *api.Role = &x.Role
+	var _ *[]string = &x.Owners
+	var _ *string = &x.Expires
+	var _ *string = &x.Hash
+	var _ *string = &x.ReadOnlyHash
+}
+func _(x api.NewTokens) {
+	var _ *[]api.NewToken = &x.Tokens
+}
 func _(x api.NewValue) {
 	var _ *string = &x.Value
 	var _ *float64 = &x.Things
 }
 
 var _ map[api.NewValue]bool
+var _ func(servers string, token string) *api.Client = api.NewWithToken
 
 func _(x api.Node) {
 	var _ *string = &x.Name
@@ -971,6 +1572,15 @@ func _(x api.NodeDigest) {
 }
 
 var _ map[api.NodeDigest]bool
+var _ = map[bool]int{false: 0, api.None == "-": 1}
+
+func _(x api.ObjectCount) {
+	var _ *string = &x.Class
+	var _ *int = &x.Count
+	var _ *string = &x.Colour
+}
+
+var _ map[api.ObjectCount]bool
 
 func _(x api.ObservationRow) {
 	var _ *string = &x.Example
@@ -992,6 +1602,7 @@ func _(x api.ObservationsOptions) {
 }
 
 var _ map[api.ObservationsOptions]bool
+var _ func(outcomes string, samples string) string = api.OfSample
 var _ func(column string, set string) string = api.OnEvalSet
 
 func _(x api.Operate) {
@@ -1039,6 +1650,7 @@ func _(x api.OutcomeRow) {
 	var _ *map[string]any = &x.Scenario
 	var _ **bool = &x.Correct
 	var _ *map[string]float64 = &x.Metrics
+	var _ *bool = &x.Unseen
 	var _ **float64 = &x.Loss
 	var _ *string = &x.Origin
 	var _ *string = &x.URI
@@ -1071,6 +1683,17 @@ func _(x api.OutcomesOptions) {
 
 var _ map[api.OutcomesOptions]bool
 
+func _(x api.Ownership) {
+	var _ *string = &x.Kind
+	var _ *string = &x.Name
+	var _ *string = &x.Owner
+}
+
+var _ map[api.Ownership]bool
+
+func _(x api.OwnershipList) {
+	var _ *[]api.Ownership = &x.Owners
+}
 func _(x api.PairDrift) {
 	var _ *[]string = &x.Factors
 	var _ *float64 = &x.Things
@@ -1086,6 +1709,25 @@ func _(x api.PairLevel) {
 
 var _ map[api.PairLevel]bool
 var _ = map[bool]int{false: 0, api.Parquet == "application/vnd.apache.parquet": 1}
+var _ func(text string) (api.Token, error) = api.ParseToken
+
+func _(x api.PassRate) {
+	var _ *string = &x.Name
+	var _ *int64 = &x.Attempts
+	var _ *int64 = &x.Rejected
+	var _ *float64 = &x.Rate
+	var _ *string = &x.Reason
+}
+
+var _ map[api.PassRate]bool
+
+func _(x api.PassRates) {
+	var _ *[]api.PassRate = &x.Gates
+	var _ *uint64 = &x.Sequence
+}
+
+var _ = map[bool]int{false: 0, api.PerMonth == "month": 1}
+var _ = map[bool]int{false: 0, api.PerYear == "year": 1}
 
 func _(x api.Pin) {
 	var _ *map[string]string = &x.Slice
@@ -1093,6 +1735,11 @@ func _(x api.Pin) {
 	var _ *string = &x.Expires
 	var _ *api.Because = &x.Because
 }
+
+var _ func(ca *x509.Certificate) api.CAPin = api.PinOf
+var _ = map[bool]int{false: 0, api.PinnedProtocol == "hone-pinned": 1}
+var _ func(samples string) string = api.PlaceOf
+
 func _(x api.PolicyDiff) {
 	var _ *string = &x.Name
 	var _ *int = &x.From
@@ -1138,6 +1785,7 @@ func _(x api.Posted) {
 	var _ *uint64 = &x.Sequence
 	var _ *uint64 = &x.DuplicateOf
 	var _ *bool = &x.Sealed
+	var _ *string = &x.Warning
 }
 
 var _ map[api.Posted]bool
@@ -1156,6 +1804,31 @@ func _(x api.Preview) {
 	var _ **api.Guards = &x.Guards
 	var _ **api.Decision = &x.Decision
 }
+func _(x api.PreviewFile) {
+	var _ *string = &x.Member
+	var _ *int = &x.Bytes
+	var _ *string = &x.Text
+	var _ *[]api.PreviewTurn = &x.Turns
+	var _ *bool = &x.Truncated
+}
+func _(x api.PreviewImage) {
+	var _ *string = &x.Member
+	var _ *int = &x.Width
+	var _ *int = &x.Height
+	var _ *int = &x.Bits
+	var _ *int = &x.Low
+	var _ *int = &x.High
+}
+
+var _ map[api.PreviewImage]bool
+
+func _(x api.PreviewTurn) {
+	var _ *string = &x.Role
+	var _ *string = &x.Text
+}
+
+var _ map[api.PreviewTurn]bool
+
 func _(x api.Price) {
 	var _ *uint64 = &x.Training
 	var _ *uint64 = &x.Evaluation
@@ -1218,6 +1891,11 @@ var _ = map[bool]int{false: 0, api.ProposalReplaced == "replaced": 1}
 var _ = map[bool]int{false: 0, api.ProposalVoid == "void": 1}
 var _ = map[bool]int{false: 0, api.ProposalWaiting == "waiting": 1}
 
+func _(x api.Provenance) {
+	var _ *[]api.MadeCount = &x.Made
+	var _ *[]api.GateSetup = &x.GateSetups
+	var _ *[]api.Source = &x.Shared
+}
 func _(x api.Publish) {
 	var _ *string = &x.Name
 	var _ *string = &x.From
@@ -1239,9 +1917,19 @@ func _(x api.Put) {
 	var _ *string = &x.Name
 	var _ *int = &x.Version
 	var _ *bool = &x.Created
+	var _ *string = &x.Assets
 }
 
 var _ map[api.Put]bool
+
+func _(x api.PutWebhook) {
+	var _ *string = &x.URL
+	var _ *string = &x.Secret
+	var _ *string = &x.Format
+	var _ *string = &x.Owner
+}
+
+var _ map[api.PutWebhook]bool
 
 func _(x api.Query) {
 	var _ *string = &x.Query
@@ -1249,9 +1937,44 @@ func _(x api.Query) {
 }
 
 var _ map[api.Query]bool
+
+func _[T any]() {
+	var _ func(ctx context.Context, c *api.Client, query string, atLeast uint64) iter.Seq2[T, error] = api.QueryRows[T]
+}
+
+var _ = map[bool]int{false: 0, api.QueueRejected == "rejected": 1}
+var _ = map[bool]int{false: 0, api.QueueSlice == "slice": 1}
+var _ = map[bool]int{false: 0, api.QueueSuspectedLabel == "suspected_label": 1}
+var _ = map[bool]int{false: 0, api.QueueUncalibrated == "uncalibrated": 1}
+
+func _(x api.RateSeries) {
+	var _ *string = &x.Level
+	var _ *[]int64 = &x.Samples
+}
+func _(x api.Rates) {
+	var _ *string = &x.By
+	var _ *string = &x.Start
+	var _ *int64 = &x.Step
+	var _ *[]api.RateSeries = &x.Series
+	var _ *[]int64 = &x.Rejected
+	var _ *uint64 = &x.Sequence
+}
+func _(x api.RatesOptions) {
+	var _ *api.Selection = &x.Selection
+	var _ *string = &x.By
+	var _ *string = &x.Window
+}
+
 var _ func(factor *loop.Factor, value any) (code loop.Code, fraction uint32, ok bool) = api.ReadLevel
 var _ func(answer *http.Response) *api.Problem = api.ReadProblem
 var _ func(space *loop.Space, described map[string]any) (s loop.Scenario, refusals []*loop.Error) = api.ReadScenario
+var _ = map[bool]int{false: 0, api.RedeemPath == "/v1/cluster/ca": 1}
+
+func _(x api.Redemption) {
+	var _ *string = &x.Holder
+}
+
+var _ map[api.Redemption]bool
 var _ func(answer *http.Response, server string, target string) (to string, err error) = api.Redirected
 
 func _(x api.Release) {
@@ -1285,6 +2008,9 @@ func _(x api.Replay) {
 func _(x api.ReplayList) {
 	var _ *[]api.Replay = &x.Replays
 }
+
+var _ = map[bool]int{false: 0, api.ReplayName == "replay of real failures": 1}
+
 func _(x api.Retarget) {
 	var _ *string = &x.Since
 	var _ *string = &x.Source
@@ -1299,9 +2025,93 @@ func _(x api.Retargeted) {
 	var _ *bool = &x.Waits
 	var _ *string = &x.Document
 	var _ *string = &x.Diff
+	var _ *string = &x.Unfitted
+	var _ *string = &x.Note
 }
 
 var _ map[api.Retargeted]bool
+
+func _(x api.Review) {
+	var _ *loop.ReviewVerdict = &x.Verdict
+	var _ *string = &x.Author
+	var _ *string = &x.Reason
+	var _ *string = &x.At
+	var _ *bool = &x.Calibrates
+}
+
+var _ map[api.Review]bool
+var _ func(*api.Review) string = (*api.Review).String
+var _ = map[bool]int{false: 0, api.ReviewAll == "all": 1}
+
+func _(x api.ReviewFile) {
+	var _ *string = &x.Member
+	var _ *int = &x.Bytes
+}
+
+var _ map[api.ReviewFile]bool
+
+func _(x api.ReviewFilter) {
+	var _ *string = &x.Status
+	var _ *string = &x.Queue
+	var _ *string = &x.After
+	var _ *int = &x.Limit
+}
+
+var _ map[api.ReviewFilter]bool
+
+func _(x api.ReviewItem) {
+	var _ *string = &x.Sample
+	var _ *loop.Digest = &x.Digest
+	var _ *[]string = &x.Queues
+	var _ *[]string = &x.Why
+	var _ *api.Described = &x.Described
+	var _ *map[string]float64 = &x.Scores
+	var _ *string = &x.RejectedBy
+	var _ *bool = &x.Withdrawn
+	var _ **api.Review = &x.Review
+	var _ *[]api.ReviewFile = &x.Files
+}
+
+var _ = map[bool]int{false: 0, api.ReviewPending == "pending": 1}
+
+func _(x api.ReviewQueue) {
+	var _ *string = &x.Campaign
+	var _ *int = &x.Pending
+	var _ *map[string]int = &x.Queues
+	var _ *int = &x.Reviewed
+	var _ *[]api.SliceReview = &x.Slices
+	var _ *int = &x.Matching
+	var _ *[]api.ReviewItem = &x.Items
+	var _ *string = &x.Next
+}
+
+var _ = map[bool]int{false: 0, api.ReviewReviewed == "reviewed": 1}
+
+type apiKind3[T interface{ ~string }] struct{}
+
+var _ apiKind3[api.Role]
+var _ map[api.Role]bool
+var _ func(api.Role, api.Role) bool = api.Role.Includes
+var _ api.Role = api.RoleAnyone
+var _ = map[bool]int{false: 0, api.RoleAnyone == "anyone": 1}
+var _ api.Role = api.RoleGate
+var _ = map[bool]int{false: 0, api.RoleGate == "gate": 1}
+var _ api.Role = api.RoleNode
+var _ = map[bool]int{false: 0, api.RoleNode == "node": 1}
+var _ api.Role = api.RoleOperator
+var _ = map[bool]int{false: 0, api.RoleOperator == "operator": 1}
+var _ api.Role = api.RoleReviewer
+var _ = map[bool]int{false: 0, api.RoleReviewer == "reviewer": 1}
+var _ api.Role = api.RoleTrainer
+var _ = map[bool]int{false: 0, api.RoleTrainer == "trainer": 1}
+var _ api.Role = api.RoleTuner
+var _ = map[bool]int{false: 0, api.RoleTuner == "tuner": 1}
+var _ api.Role = api.RoleViewer
+var _ = map[bool]int{false: 0, api.RoleViewer == "viewer": 1}
+var _ api.Role = api.RoleWorker
+var _ = map[bool]int{false: 0, api.RoleWorker == "worker": 1}
+var _ func() []api.Role = api.Roles
+var _ = map[bool]int{false: 0, api.RolesExtension == "x-hone-roles": 1}
 
 func _(x api.Rollback) {
 	var _ *int = &x.Version
@@ -1336,6 +2146,9 @@ func _(x api.Row) {
 	var _ *uint64 = &x.Seed
 	var _ *string = &x.Example
 	var _ *string = &x.From
+	var _ *bool = &x.Erased
+	var _ *map[string]string = &x.Assets
+	var _ *api.MadeBy = &x.MadeBy
 	var _ *api.Described = &x.Described
 }
 func _(x api.RowFactor) {
@@ -1356,6 +2169,8 @@ func _(x api.RowsHeader) {
 	var _ *[]api.RowFactor = &x.Factors
 	var _ *[]string = &x.Labels
 	var _ *map[string][]string = &x.Levels
+	var _ *bool = &x.Provenance
+	var _ *bool = &x.Assets
 }
 func _(x api.Rule) {
 	var _ *loop.Digest = &x.Digest
@@ -1381,20 +2196,71 @@ func _(x api.Sample) {
 }
 
 var _ func(*api.Sample, string) []byte = (*api.Sample).Member
+
+func _(x api.SampleFilter) {
+	var _ *api.Selection = &x.Selection
+	var _ *string = &x.Split
+	var _ *int = &x.Round
+	var _ *string = &x.After
+	var _ *int = &x.Limit
+}
+func _(x api.SampleList) {
+	var _ *[]api.ListedSample = &x.Samples
+	var _ *int64 = &x.Matching
+	var _ *string = &x.Next
+	var _ *uint64 = &x.Sequence
+}
+func _(x api.SamplePreview) {
+	var _ **api.PreviewImage = &x.Image
+	var _ *string = &x.Class
+	var _ *[]api.ObjectCount = &x.Objects
+	var _ *[]api.PreviewFile = &x.Files
+	var _ *string = &x.Problem
+}
+func _(x api.SampleScore) {
+	var _ *string = &x.Model
+	var _ *float64 = &x.Score
+}
+
+var _ map[api.SampleScore]bool
+var _ func(schema string, where string) string = api.SamplesByPlace
 var _ func(ctx context.Context, ask func(ctx context.Context, query string, atLeast uint64) (api.Table, error), space string, atLeast uint64) (string, error) = api.Schema
+
+func _(x api.ScoreRow) {
+	var _ *string = &x.Sample
+	var _ *string = &x.Example
+	var _ *float64 = &x.Score
+}
+
+var _ map[api.ScoreRow]bool
 
 func _(x api.Seal) {
 	var _ *int64 = &x.Rows
 	var _ *int = &x.Ranks
 	var _ *int = &x.Rank
 	var _ *string = &x.Job
+	var _ *int64 = &x.StartedMillis
+	var _ *int64 = &x.FinishedMillis
 }
 
 var _ map[api.Seal]bool
+
+func _(x api.Selection) {
+	var _ *[]string = &x.Where
+	var _ *uint64 = &x.AtLeast
+}
+
 var _ func(*api.Servers, string) = (*api.Servers).Answered
 var _ func(*api.Servers, string) = (*api.Servers).Failed
 var _ func(*api.Servers) string = (*api.Servers).String
 var _ func(*api.Servers) []string = (*api.Servers).Turn
+
+func _(x api.SetBudget) {
+	var _ *api.BudgetTerms = &x.BudgetTerms
+	var _ *api.Steer = &x.Steer
+}
+
+var _ map[api.SetBudget]bool
 
 func _(x api.SetDeadline) {
 	var _ *string = &x.Deadline
@@ -1429,6 +2295,19 @@ func _(x api.ShareDiff) {
 }
 
 var _ map[api.ShareDiff]bool
+
+func _(x api.SignIn) {
+	var _ *string = &x.Code
+}
+
+var _ map[api.SignIn]bool
+
+func _(x api.SignInCode) {
+	var _ *string = &x.Code
+	var _ *string = &x.Expires
+}
+
+var _ map[api.SignInCode]bool
 
 func _(x api.Simulate) {
 	var _ *string = &x.Policy
@@ -1521,6 +2400,15 @@ func _(x api.Simulation) {
 	var _ *[]string = &x.Decision
 	var _ *[]string = &x.Unpredicted
 }
+func _(x api.SliceCurves) {
+	var _ *string = &x.Name
+	var _ *map[string]string = &x.Slice
+	var _ *bool = &x.Pinned
+	var _ *[]api.AccuracyPoint = &x.Campaign
+	var _ *[]api.AccuracyPoint = &x.Control
+	var _ **api.FailureRate = &x.Real
+	var _ **api.FailureRate = &x.Synthetic
+}
 func _(x api.SliceDrift) {
 	var _ *string = &x.Name
 	var _ *bool = &x.Drifted
@@ -1552,6 +2440,17 @@ func _(x api.SliceForecast) {
 }
 
 var _ func(*api.SliceForecast) string = (*api.SliceForecast).Learned
+
+func _(x api.SliceReview) {
+	var _ *string = &x.Slice
+	var _ *int = &x.Round
+	var _ *int = &x.Queued
+	var _ *int = &x.Reviewed
+	var _ *int = &x.Accepted
+	var _ *string = &x.SignOff
+}
+
+var _ map[api.SliceReview]bool
 
 func _(x api.SliceYield) {
 	var _ *string = &x.Name
@@ -1600,6 +2499,14 @@ func _(x api.Staged) {
 }
 
 var _ map[api.Staged]bool
+
+func _(x api.Staging) {
+	var _ *int64 = &x.Staged
+	var _ *int64 = &x.Leased
+	var _ *int64 = &x.Limit
+}
+
+var _ map[api.Staging]bool
 var _ func(space *loop.Space, slice loop.Slice, quotaBy string) string = api.StandsFor
 
 func _(x api.Status) {
@@ -1612,6 +2519,7 @@ func _(x api.Status) {
 	var _ *uint64 = &x.ViewSequence
 	var _ *[]api.CampaignSummary = &x.Campaigns
 	var _ *[]api.Worker = &x.Workers
+	var _ **api.Disk = &x.Disk
 }
 func _(x api.Steer) {
 	var _ *string = &x.Author
@@ -1626,6 +2534,7 @@ func _(x api.Steered) {
 	var _ *string = &x.Author
 	var _ *string = &x.Reason
 	var _ *bool = &x.Halt
+	var _ *bool = &x.Withheld
 }
 
 var _ map[api.Steered]bool
@@ -1669,6 +2578,69 @@ func _(x api.TargetMove) {
 
 var _ map[api.TargetMove]bool
 
+func _(x api.ThumbnailOptions) {
+	var _ *string = &x.Campaign
+	var _ *int = &x.Size
+	var _ *string = &x.Labels
+	var _ *int = &x.Window
+	var _ *int = &x.Level
+}
+
+var _ map[api.ThumbnailOptions]bool
+var _ func(api.ThumbnailOptions) url.Values = api.ThumbnailOptions.Values
+var _ = map[bool]int{false: 0, api.ThumbnailSuffix == ".jpg": 1}
+
+func _(x api.Tilt) {
+	var _ *[]string = &x.Models
+	var _ *int = &x.Scores
+	var _ *string = &x.By
+	var _ *float64 = &x.Explained
+	var _ *string = &x.Sentence
+	var _ *[]api.TiltedLevel = &x.Levels
+	var _ *[]api.TiltedLevel = &x.Within
+}
+
+var _ func(*api.Tilt, int) []api.TiltedLevel = (*api.Tilt).Extremes
+
+func _(x api.TiltedLevel) {
+	var _ *string = &x.Factor
+	var _ *string = &x.Level
+	var _ *string = &x.Stratum
+	var _ *float64 = &x.From
+	var _ *float64 = &x.To
+	var _ *float64 = &x.Rank
+}
+
+var _ map[api.TiltedLevel]bool
+
+func _(x api.Token) {
+	var _ *[]string = &x.Servers
+	var _ *[]api.CAPin = &x.Pins
+	var _ *string = &x.ID
+	var _ *[32]byte = &x.Secret
+}
+
+var _ func(api.Token) string = api.Token.Encode
+var _ func(api.Token) [32]byte = api.Token.Hash
+var _ func(api.Token) api.Token = api.Token.ReadOnly
+var _ func(api.Token) string = api.Token.String
+
+func _(x api.TokenInfo) {
+	var _ *string = &x.ID
+	var _ *string = &x.Name
+	var _ *api.Role = &x.Role
+	var _ *[]string = &x.Owners
+	var _ *string = &x.State
+	var _ *string = &x.Created
+	var _ *string = &x.Expires
+	var _ *string = &x.Revoked
+}
+func _(x api.TokenList) {
+	var _ *[]api.TokenInfo = &x.Tokens
+}
+
+var _ = map[bool]int{false: 0, api.TokenPrefix == "hone1_": 1}
+
 func _(x api.Training) {
 	var _ *[]string = &x.Datasets
 }
@@ -1678,6 +2650,31 @@ func _(x api.Transfer) {
 
 var _ map[api.Transfer]bool
 
+func _(x api.TrustError) {
+	var _ *string = &x.Reason
+}
+
+var _ map[api.TrustError]bool
+var _ func(*api.TrustError) string = (*api.TrustError).Error
+
+func _(x api.Twin) {
+	var _ *string = &x.Name
+	var _ *string = &x.Of
+	var _ *float64 = &x.RealRows
+	var _ *float64 = &x.RealRate
+	var _ *float64 = &x.SyntheticRows
+	var _ *float64 = &x.SyntheticRate
+	var _ *string = &x.Verdict
+}
+
+var _ map[api.Twin]bool
+
+func _(x api.Uncalibrated) {
+	var _ *string = &x.Stratum
+	var _ *[]string = &x.Checks
+	var _ *int = &x.References
+	var _ *int = &x.Needed
+}
 func _(x api.Underrepresented) {
 	var _ *string = &x.Name
 	var _ *map[string]string = &x.Slice
@@ -1685,6 +2682,29 @@ func _(x api.Underrepresented) {
 	var _ **float64 = &x.Made
 	var _ **float64 = &x.Evaluated
 }
+func _(x api.Usage) {
+	var _ *string = &x.Name
+	var _ *uint64 = &x.Amount
+	var _ **float64 = &x.Money
+	var _ *string = &x.Currency
+}
+
+var _ map[api.Usage]bool
+var _ func(*api.Usage) string = (*api.Usage).CostText
+
+func _(x api.UsedAsset) {
+	var _ *string = &x.Name
+	var _ *loop.Digest = &x.Digest
+	var _ *int64 = &x.Samples
+	var _ *string = &x.License
+	var _ *string = &x.Attribution
+	var _ *string = &x.Source
+	var _ *bool = &x.Withdrawn
+	var _ *string = &x.ForbiddenBy
+}
+
+var _ map[api.UsedAsset]bool
+
 func _(x api.Uses) {
 	var _ **float64 = &x.Requested
 	var _ **float64 = &x.Made
@@ -1694,6 +2714,19 @@ func _(x api.Uses) {
 var _ map[api.Uses]bool
 var _ func(name string) bool = api.ValidExample
 
+func _(x api.Verdicts) {
+	var _ *[]string = &x.Samples
+	var _ *loop.ReviewVerdict = &x.Verdict
+	var _ *string = &x.Author
+	var _ *string = &x.Reason
+	var _ *bool = &x.Overrule
+}
+func _(x api.VerdictsRecorded) {
+	var _ *int = &x.Recorded
+	var _ *int = &x.Duplicates
+	var _ *int = &x.Withdrawn
+	var _ *[]string = &x.Versions
+}
 func _(x api.Verification) {
 	var _ *uint64 = &x.Index
 	var _ *uint64 = &x.Sequence
@@ -1702,9 +2735,11 @@ func _(x api.Verification) {
 	var _ *[]api.NodeDigest = &x.Nodes
 }
 
+var _ func(chain []*x509.Certificate, pins []api.CAPin, now time.Time) error = api.VerifyPinned
 var _ func(*api.Vigil) = (*api.Vigil).End
 var _ func(*api.Vigil) = (*api.Vigil).Heard
 var _ func(*api.Vigil) = (*api.Vigil).Rest
+var _ *api.LeaderWatch = (*api.Vigil)(nil)
 var _ = map[bool]int{false: 0, api.WaitsForAnother == "another try of unit ": 1}
 var _ = map[bool]int{false: 0, api.WaitsForWorker == "a worker with generator ": 1}
 
@@ -1713,16 +2748,47 @@ func _(x api.Wanted) {
 	var _ *string = &x.Dataset
 	var _ *[]int64 = &x.Rows
 }
+func _(x api.Webhook) {
+	var _ *string = &x.Name
+	var _ *string = &x.Format
+	var _ *string = &x.Owner
+	var _ *string = &x.Delivered
+	var _ *int = &x.Pending
+	var _ *string = &x.Problem
+}
+
+var _ map[api.Webhook]bool
+var _ = map[bool]int{false: 0, api.WebhookDiscord == "discord": 1}
+var _ = map[bool]int{false: 0, api.WebhookGoogleChat == "google-chat": 1}
+var _ = map[bool]int{false: 0, api.WebhookJSON == "json": 1}
+
+func _(x api.WebhookList) {
+	var _ *[]api.Webhook = &x.Webhooks
+}
+
+var _ = map[bool]int{false: 0, api.WebhookSlack == "slack": 1}
+var _ = map[bool]int{false: 0, api.WebhookTeams == "teams": 1}
+var _ func(slice map[string]string) (where []string) = api.Where
+
 func _(x api.Why) {
 	var _ *[]api.Made = &x.Made
+	var _ *[]api.SampleScore = &x.Scores
 }
 func _(x api.Withdraw) {
 	var _ *[]loop.Digest = &x.Digests
+	var _ *[]string = &x.Only
+	var _ *api.Steer = &x.Steer
+}
+func _(x api.WithdrawAssets) {
+	var _ *[]loop.Digest = &x.Digests
+	var _ *bool = &x.Samples
+	var _ *bool = &x.DryRun
 	var _ *api.Steer = &x.Steer
 }
 func _(x api.Withdrawn) {
 	var _ *int = &x.Samples
 	var _ *[]string = &x.Versions
+	var _ *[]string = &x.Names
 }
 func _(x api.Worker) {
 	var _ *string = &x.Name
@@ -1742,6 +2808,10 @@ func _(x api.Worker) {
 	var _ *[]loop.Card = &x.Cards
 	var _ *float64 = &x.Loading
 }
+
+var _ = map[bool]int{false: 0, api.WorkersIdle == "idle": 1}
+var _ = map[bool]int{false: 0, api.WorkersUnhealthy == "unhealthy": 1}
+
 func _(x api.Yield) {
 	var _ *loop.Interval = &x.Interval
 	var _ *float64 = &x.Effective

@@ -7,7 +7,8 @@
 //	testdata/openapi.json.gz   the HTTP routes, to programs               TestReleasedRoutes
 //	api.go, loop.go ...        exported Go names, to programs in Go       the compiler
 //	testdata/python.zip        the Python package, to trainings           python/tests/test_released.py
-//	testdata/stored/N.tar.zst  a server's directory and a snapshot, with  TestReleasedData
+//	testdata/python.COMMIT.zip the same, of each earlier release          python/tests/test_released.py
+//	testdata/stored/N.*        a server's directory and a snapshot, with  TestReleasedData
 //	                           encoding version N of entries and
 //	                           snapshots in force, to operators
 //
@@ -24,8 +25,10 @@
 //
 // # Releasing
 //
-// `just release` adds the current build's interfaces to this package, records stored data for its encoding version,
-// and writes the baseline of `just compare` to testdata/commit. It never removes anything.
+// `just release`, which is the script .ci/release, adds the current commit's interfaces to this package, records stored
+// data for its encoding version, and writes the baseline of `just compare` to testdata/commit. It removes no guarantee:
+// flags, Python packages and stored data accumulate, and it replaces the routes and Go names only if the commit is
+// compatible with the recorded ones.
 package released
 
 import "embed"
@@ -41,7 +44,7 @@ var Flags string
 //go:embed testdata/openapi.json.gz
 var Routes []byte
 
-// Stored has an archive for each encoding version that a release had in force, with
+// Stored has the releases' archives, whose names start with their encoding version. Each has
 //
 //	data/           the directory of a server, stopped
 //	snapshot        what `hone cluster snapshot` saved of it

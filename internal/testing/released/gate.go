@@ -7,18 +7,116 @@ package released
 
 import (
 	context "context"
+	json "encoding/json"
+	api "hone/api"
 	gate "hone/gate"
 	loop "hone/loop"
 	image "image"
 	io "io"
+	iter "iter"
+	time "time"
 )
 
+func _(x gate.Alignment) {
+	var _ *gate.Unconfigured = &x.Unconfigured
+}
+
+var _ map[gate.Alignment]bool
+var _ func(gate.Alignment, *loop.Space, json.RawMessage) (gate.Plan, error) = gate.Alignment.Configure
+var _ func(gate.Alignment, context.Context, *gate.Sample) (bool, string, []loop.Score, error) = gate.Alignment.Judge
+var _ func(gate.Alignment) []string = gate.Alignment.Members
+var _ func(gate.Alignment) string = gate.Alignment.Name
+var _ func(gate.Alignment) []loop.GateParameter = gate.Alignment.Parameters
+var _ func(gate.Alignment) string = gate.Alignment.Version
+
+func _(x gate.Artifacts) {
+	var _ *gate.Unconfigured = &x.Unconfigured
+}
+
+var _ map[gate.Artifacts]bool
+var _ func(gate.Artifacts, *loop.Space, json.RawMessage) (gate.Plan, error) = gate.Artifacts.Configure
+var _ func(gate.Artifacts, context.Context, *gate.Sample) (bool, string, []loop.Score, error) = gate.Artifacts.Judge
+var _ func(gate.Artifacts) []string = gate.Artifacts.Members
+var _ func(gate.Artifacts) string = gate.Artifacts.Name
+var _ func(gate.Artifacts) []loop.GateParameter = gate.Artifacts.Parameters
+var _ func(gate.Artifacts) string = gate.Artifacts.Version
+var _ interface {
+	Batch() int
+	JudgeBatch(ctx context.Context, samples []*gate.Sample) ([]loop.Verdict, error)
+	gate.Slotted
+} = gate.Batched(nil)
+var _ gate.Batched = (interface {
+	Batch() int
+	JudgeBatch(ctx context.Context, samples []*gate.Sample) ([]loop.Verdict, error)
+	gate.Slotted
+})(nil)
 var _ map[gate.Blank]bool
 var _ func(gate.Blank, context.Context, *gate.Sample) (bool, string, []loop.Score, error) = gate.Blank.Judge
 var _ func(gate.Blank) []string = gate.Blank.Members
 var _ func(gate.Blank) string = gate.Blank.Name
 var _ func() []gate.Gate = gate.BuiltIn
+var _ func(*gate.Calibrated) []gate.Check = (*gate.Calibrated).Checks
+var _ func(*gate.Calibrated, context.Context, *gate.Sample) (ok bool, reason string, scores []loop.Score, err error) = (*gate.Calibrated).Judge
+var _ func(*gate.Calibrated) string = (*gate.Calibrated).Name
+var _ func(*gate.Calibrated) bool = (*gate.Calibrated).Private
+var _ func(*gate.Calibrated, *gate.Sample) string = (*gate.Calibrated).Stratum
+var _ func(*gate.Calibrated, string) []gate.Threshold = (*gate.Calibrated).Thresholds
+var _ func() []loop.GateParameter = gate.CalibrationParameters
+
+func _(x gate.Check) {
+	var _ *string = &x.Name
+	var _ *string = &x.Problem
+	var _ **float64 = &x.Floor
+	var _ **float64 = &x.Default
+	var _ *string = &x.Flag
+}
+
+var _ map[gate.Check]bool
+var _ func(space *loop.Space) int = gate.ClassFactor
+var _ interface {
+	Configure(space *loop.Space, parameters json.RawMessage) (gate.Plan, error)
+	Parameters() []loop.GateParameter
+	gate.Gate
+} = gate.Configurable(nil)
+var _ gate.Configurable = (interface {
+	Configure(space *loop.Space, parameters json.RawMessage) (gate.Plan, error)
+	Parameters() []loop.GateParameter
+	gate.Gate
+})(nil)
+
+func _(x gate.Data) {
+	var _ **loop.Space = &x.Space
+	var _ *loop.GateSetup = &x.Setup
+}
+
+var _ func(*gate.Data, string) bool = (*gate.Data).Has
+var _ func(*gate.Data, context.Context, string) iter.Seq2[*gate.Sample, error] = (*gate.Data).Samples
+
+func _(x gate.Declaration) {
+	var _ *string = &x.Version
+	var _ *[]string = &x.Members
+	var _ *[]loop.GateParameter = &x.Parameters
+	var _ *int = &x.Batch
+}
+
 var _ = map[bool]int{false: 0, gate.DefaultPackBytes == 134217728: 1}
+
+func _(x gate.Duplicates) {
+	var _ *gate.Unconfigured = &x.Unconfigured
+}
+
+var _ map[gate.Duplicates]bool
+var _ func(gate.Duplicates, *loop.Space, json.RawMessage) (gate.Plan, error) = gate.Duplicates.Configure
+var _ func(gate.Duplicates, context.Context, *gate.Sample) (bool, string, []loop.Score, error) = gate.Duplicates.Judge
+var _ func(gate.Duplicates) string = gate.Duplicates.Name
+var _ func(gate.Duplicates) []loop.GateParameter = gate.Duplicates.Parameters
+var _ func(gate.Duplicates) string = gate.Duplicates.Version
+
+func _(x gate.Excerpt) {
+	var _ *loop.Delivery = &x.Delivery
+	var _ *[]int = &x.Offsets
+}
+
 var _ map[gate.Format]bool
 var _ func(gate.Format, context.Context, *gate.Sample) (bool, string, []loop.Score, error) = gate.Format.Judge
 var _ func(gate.Format) []string = gate.Format.Members
@@ -32,8 +130,11 @@ var _ gate.Gate = (interface {
 	Name() string
 })(nil)
 var _ map[gate.Labels]bool
+var _ func(gate.Labels, *loop.Space, json.RawMessage) (gate.Plan, error) = gate.Labels.Configure
 var _ func(gate.Labels, context.Context, *gate.Sample) (bool, string, []loop.Score, error) = gate.Labels.Judge
 var _ func(gate.Labels) string = gate.Labels.Name
+var _ func(gate.Labels) []loop.GateParameter = gate.Labels.Parameters
+var _ func(gate.Labels) string = gate.Labels.Version
 var _ interface {
 	OpenStaged(ctx context.Context, worker string, unitID string, name string) (io.ReadCloser, int64, error)
 	PutPack(ctx context.Context, epoch uint64, samples int64, write func(io.Writer) error) (loop.Object, error)
@@ -43,11 +144,21 @@ var _ gate.Lake = (interface {
 	PutPack(ctx context.Context, epoch uint64, samples int64, write func(io.Writer) error) (loop.Object, error)
 })(nil)
 
+func _(x gate.Loaded) {
+	var _ *[]gate.Gate = &x.Gates
+	var _ *string = &x.Versions
+}
+
 type gateKind1[T interface {
 	~func(campaign string, round int) (*loop.Definition, []string, error)
 }] struct{}
 
 var _ gateKind1[gate.Lookup]
+
+type gateKind2[T interface{ ~map[string][]*gate.Sample }] struct{}
+
+var _ gateKind2[gate.MemoryReferences]
+var _ func(gate.MemoryReferences, context.Context, loop.Reference, *loop.Space, func(loop.Digest) bool) iter.Seq2[*gate.Sample, error] = gate.MemoryReferences.Samples
 var _ func(o gate.Options) *gate.Stage = gate.New
 
 func _(x gate.Options) {
@@ -55,17 +166,105 @@ func _(x gate.Options) {
 	var _ *[]gate.Gate = &x.Gates
 	var _ *int = &x.Workers
 	var _ *int64 = &x.PackBytes
+	var _ *gate.References = &x.References
+	var _ *time.Duration = &x.LoadWait
 }
+func _(x gate.Plan) {
+	var _ *func(ctx context.Context, data *gate.Data) (gate.Gate, error) = &x.Load
+	var _ *[]gate.Check = &x.Checks
+	var _ *func(ctx context.Context, data *gate.Data) (gate.Scorer, error) = &x.Fit
+	var _ *string = &x.CalibrateOn
+	var _ *float64 = &x.FitShare
+	var _ *bool = &x.Private
+	var _ *func(references map[string]loop.Reference) error = &x.CheckReferences
+}
+func _(x gate.Privacy) {
+	var _ *gate.Unconfigured = &x.Unconfigured
+}
+
+var _ map[gate.Privacy]bool
+var _ func(gate.Privacy, *loop.Space, json.RawMessage) (gate.Plan, error) = gate.Privacy.Configure
+var _ func(gate.Privacy, context.Context, *gate.Sample) (bool, string, []loop.Score, error) = gate.Privacy.Judge
+var _ func(gate.Privacy) []string = gate.Privacy.Members
+var _ func(gate.Privacy) string = gate.Privacy.Name
+var _ func(gate.Privacy) []loop.GateParameter = gate.Privacy.Parameters
+var _ func(gate.Privacy) string = gate.Privacy.Version
+var _ interface {
+	Samples(ctx context.Context, r loop.Reference, space *loop.Space, keep func(loop.Digest) bool) iter.Seq2[*gate.Sample, error]
+} = gate.References(nil)
+var _ gate.References = (interface {
+	Samples(ctx context.Context, r loop.Reference, space *loop.Space, keep func(loop.Digest) bool) iter.Seq2[*gate.Sample, error]
+})(nil)
+
 func _(x gate.Sample) {
 	var _ **loop.Space = &x.Space
 	var _ *loop.Name = &x.Name
 	var _ *loop.Scenario = &x.Scenario
 	var _ *[]loop.Member = &x.Members
+	var _ *loop.Digest = &x.Digest
 }
 
+var _ func(*gate.Sample) []byte = (*gate.Sample).Fingerprint
 var _ func(*gate.Sample, string) ([]byte, bool) = (*gate.Sample).Member
 var _ func(*gate.Sample, string) (image.Image, error) = (*gate.Sample).Picture
+var _ func(*gate.Sample, string, loop.Usage) = (*gate.Sample).Use
+var _ = map[bool]int{false: 0, gate.ScoreReview == "review": 1}
+var _ = map[bool]int{false: 0, gate.ScoreSuspectedLabel == "suspected_label": 1}
+
+func _(x gate.Scored) {
+	var _ *[]float64 = &x.Values
+	var _ *string = &x.Reject
+	var _ *bool = &x.Review
+}
+
+type gateKind3[T interface {
+	~func(ctx context.Context, s *gate.Sample) (gate.Scored, error)
+}] struct{}
+
+var _ gateKind3[gate.Scorer]
+
+func _(x gate.ServerReferences) {
+	var _ **api.Client = &x.Client
+}
+
+var _ map[gate.ServerReferences]bool
+var _ func(gate.ServerReferences, context.Context, loop.Reference, *loop.Space, func(loop.Digest) bool) iter.Seq2[*gate.Sample, error] = gate.ServerReferences.Samples
+var _ interface {
+	Slots() int
+	gate.Gate
+} = gate.Slotted(nil)
+var _ gate.Slotted = (interface {
+	Slots() int
+	gate.Gate
+})(nil)
+var _ func(text string) (name string, version int, err error) = gate.SplitDataset
 var _ func(*gate.Stage, []string) error = (*gate.Stage).CheckGates
+var _ func(*gate.Stage) = (*gate.Stage).Close
+var _ func(*gate.Stage) map[string]gate.Declaration = (*gate.Stage).Declarations
 var _ func(*gate.Stage, context.Context, uint64, loop.Delivery) (loop.Judged, error) = (*gate.Stage).Import
+var _ func(*gate.Stage, map[string]gate.Declaration) *gate.Stage = (*gate.Stage).Including
+var _ func(*gate.Stage, string, string) time.Duration = (*gate.Stage).Interval
 var _ func(*gate.Stage, context.Context, gate.Lookup, uint64, []loop.Delivery) ([]loop.Judged, error) = (*gate.Stage).Judge
+var _ func(*gate.Stage, context.Context, *loop.Space, []string, *loop.Gating) (*gate.Loaded, error) = (*gate.Stage).Load
 var _ func(*gate.Stage) map[string][]string = (*gate.Stage).Members
+var _ func(*gate.Stage, context.Context, *loop.Space, []string, *loop.Gating) (loop.Auditing, error) = (*gate.Stage).NewAudit
+var _ func(*gate.Stage) map[string][]loop.GateParameter = (*gate.Stage).Parameters
+var _ func(*gate.Stage, context.Context, *loop.Space, []string, loop.GateSetups, func(dataset string, version int) (loop.Reference, error)) (loop.GateSetups, error) = (*gate.Stage).Pin
+var _ func(*gate.Stage, context.Context, gate.Lookup, []gate.Excerpt) ([]loop.Verdict, error) = (*gate.Stage).Recheck
+var _ func(*gate.Stage, context.Context, uint64, []loop.Judged) ([]loop.Judged, error) = (*gate.Stage).Repack
+var _ func(*gate.Stage) map[string]int = (*gate.Stage).Slots
+var _ func(*gate.Stage, *loop.Space, []string, *loop.Gating, bool) (report []api.GateStatus) = (*gate.Stage).Status
+var _ func(*gate.Stage, *loop.Space, []string, *loop.Gating) map[string]loop.GateStrata = (*gate.Stage).Strata
+var _ func(*gate.Stage, *loop.Definition, []string, *loop.Judged) error = (*gate.Stage).Verify
+
+func _(x gate.Threshold) {
+	var _ *float64 = &x.Value
+	var _ *bool = &x.Set
+	var _ *bool = &x.Explicit
+	var _ *int = &x.References
+	var _ *int = &x.Needed
+}
+
+var _ map[gate.Threshold]bool
+var _ map[gate.Unconfigured]bool
+var _ func(gate.Unconfigured, context.Context, *gate.Sample) (bool, string, []loop.Score, error) = gate.Unconfigured.Judge

@@ -27,7 +27,9 @@ func _(x gpuworker.AgentOptions) {
 	var _ *loop.Pool = &x.Pool
 	var _ *string = &x.Dir
 	var _ *[]gpuworker.Generator = &x.Generators
+	var _ *int64 = &x.AssetCache
 	var _ *gpuworker.Stage = &x.Stage
+	var _ *string = &x.Lake
 	var _ **http.Transport = &x.Transport
 	var _ **slog.Logger = &x.Logger
 	var _ *time.Duration = &x.UnitTimeout
@@ -58,6 +60,7 @@ var _ gpuworker.CardWatcher = (interface {
 	Cards(session string, cards []loop.Card)
 })(nil)
 var _ func(dir string) error = gpuworker.CheckDir
+var _ = map[bool]int{false: 0, gpuworker.DefaultAssetCache == 21474836480: 1}
 var _ interface {
 	Ask(session string, free int) error
 	Definition(ctx context.Context, campaign string, round int) (loop.Definition, error)
@@ -86,6 +89,8 @@ func _(x gpuworker.HubOptions) {
 	var _ *string = &x.Cluster
 	var _ *gpuworker.Dispatcher = &x.Dispatcher
 	var _ *gpuworker.Receiver = &x.Receiver
+	var _ *gpuworker.Uploads = &x.Uploads
+	var _ *gpuworker.Names = &x.Names
 	var _ **slog.Logger = &x.Logger
 	var _ *int = &x.Small
 	var _ *int = &x.MaxWorkers
@@ -97,6 +102,12 @@ func _(x gpuworker.HubOptions) {
 }
 
 var _ map[gpuworker.HubOptions]bool
+var _ interface {
+	Authorise(ctx context.Context, name string) error
+} = gpuworker.Names(nil)
+var _ gpuworker.Names = (interface {
+	Authorise(ctx context.Context, name string) error
+})(nil)
 var _ func(o gpuworker.AgentOptions) (*gpuworker.Agent, error) = gpuworker.NewAgent
 var _ func(o gpuworker.HubOptions) *gpuworker.Hub = gpuworker.NewHub
 var _ interface {
@@ -112,6 +123,7 @@ func _(x gpuworker.Sample) {
 	var _ *loop.Name = &x.Name
 	var _ *loop.Scenario = &x.Scenario
 	var _ *uint64 = &x.Seed
+	var _ *map[string]loop.LocalAsset = &x.Assets
 }
 
 type gpuworkerKind1[T interface {
@@ -126,6 +138,22 @@ var _ interface {
 var _ gpuworker.Timekeeper = (interface {
 	Unfinished(session string, unit loop.Unit)
 })(nil)
+var _ interface {
+	Brings(worker string)
+	UploadTarget(ctx context.Context, worker string, unit loop.Unit, size int64) (loop.UploadTarget, error)
+} = gpuworker.Uploads(nil)
+var _ gpuworker.Uploads = (interface {
+	Brings(worker string)
+	UploadTarget(ctx context.Context, worker string, unit loop.Unit, size int64) (loop.UploadTarget, error)
+})(nil)
+var _ interface {
+	RateLimited(session string, unit loop.Unit, reason string)
+	Used(session string, unit loop.Unit, used loop.Usage)
+} = gpuworker.UsageKeeper(nil)
+var _ gpuworker.UsageKeeper = (interface {
+	RateLimited(session string, unit loop.Unit, reason string)
+	Used(session string, unit loop.Unit, used loop.Usage)
+})(nil)
 
 func _(x gpuworker.Work) {
 	var _ *loop.Unit = &x.Unit
@@ -136,5 +164,8 @@ func _(x gpuworker.Work) {
 }
 
 var _ func(*gpuworker.Work, time.Duration) = (*gpuworker.Work).Begin
+var _ func(*gpuworker.Work, uint64, error) error = (*gpuworker.Work).Fail
 var _ func(*gpuworker.Work) = (*gpuworker.Work).Take
 var _ func(*gpuworker.Work, time.Duration) = (*gpuworker.Work).Took
+var _ func(*gpuworker.Work, loop.Usage) = (*gpuworker.Work).Use
+var _ func(*gpuworker.Work, string) = (*gpuworker.Work).Wait

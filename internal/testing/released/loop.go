@@ -6,7 +6,10 @@
 package released
 
 import (
+	context "context"
+	json "encoding/json"
 	loop "hone/loop"
+	iter "iter"
 	time "time"
 )
 
@@ -29,6 +32,7 @@ func _(x loop.Address) {
 
 var _ map[loop.Address]bool
 var _ = map[bool]int{false: 0, loop.AdvanceSealed == "sealed": 1}
+var _ = map[bool]int{false: 0, loop.AlignmentGate == "alignment": 1}
 
 func _(x loop.Answer) {
 	var _ *loop.Standing = &x.Standing
@@ -36,6 +40,8 @@ func _(x loop.Answer) {
 }
 
 var _ map[loop.Answer]bool
+var _ = map[bool]int{false: 0, loop.AnyAsset == "any": 1}
+var _ = map[bool]int{false: 0, loop.AnyTrainingSet == "*": 1}
 var _ func(dst []byte) []byte = loop.AppendEnd
 var _ func(dst []byte, key string, members []loop.Member) ([]byte, loop.Digest, error) = loop.AppendSample
 var _ = map[bool]int{false: 0, loop.ApproveRequired == "required": 1}
@@ -51,6 +57,73 @@ var _ func(loop.Arms, *loop.Space, *loop.Round, *loop.Evidence, loop.Budget, uin
 var _ func(loop.Arms, loop.Executor, *loop.Space, *loop.Round, *loop.Evidence, loop.Budget, uint64) (loop.Round, error) = loop.Arms.DecideBy
 var _ func(loop.Arms, loop.Executor, *loop.Space, *loop.Round, *loop.Evidence, loop.Digest, loop.Budget, uint64) (loop.Round, error) = loop.Arms.DecideEncoded
 
+func _(x loop.Asset) {
+	var _ *string = &x.Name
+	var _ *loop.Digest = &x.Digest
+	var _ *int64 = &x.Bytes
+	var _ *string = &x.Kind
+	var _ *string = &x.Format
+	var _ *string = &x.File
+	var _ *int = &x.Files
+	var _ *[]string = &x.Tags
+	var _ *map[string]string = &x.Attributes
+	var _ *string = &x.Source
+	var _ *string = &x.License
+	var _ *string = &x.Attribution
+	var _ *[]byte = &x.Fingerprint
+}
+
+var _ func(*loop.Asset) error = (*loop.Asset).Validate
+
+func _(x loop.AssetChange) {
+	var _ **loop.AssetImport = &x.Import
+	var _ **loop.AssetWithdrawal = &x.Withdrawal
+}
+
+var _ map[loop.AssetChange]bool
+
+func _(x loop.AssetImport) {
+	var _ *loop.Object = &x.List
+	var _ *loop.Object = &x.Pack
+}
+
+var _ map[loop.AssetImport]bool
+var _ *[]string = &loop.AssetKinds
+
+func _(x loop.AssetList) {
+	var _ *string = &x.Key
+	var _ *loop.Digest = &x.Digest
+	var _ *int64 = &x.Bytes
+	var _ *int64 = &x.Rows
+}
+
+var _ map[loop.AssetList]bool
+
+func _(x loop.AssetMatch) {
+	var _ *int = &x.Factor
+	var _ *string = &x.Level
+}
+
+var _ map[loop.AssetMatch]bool
+
+func _(x loop.AssetQuery) {
+	var _ *string = &x.Where
+	var _ *[]loop.AssetMatch = &x.Match
+	var _ *[]uint32 = &x.Cells
+}
+func _(x loop.AssetSlot) {
+	var _ *int = &x.Factor
+	var _ *int = &x.Slot
+}
+
+var _ map[loop.AssetSlot]bool
+
+func _(x loop.AssetWithdrawal) {
+	var _ *[]loop.Digest = &x.Digests
+	var _ *bool = &x.Samples
+	var _ *string = &x.Author
+	var _ *string = &x.Reason
+}
 func _(x loop.Association) {
 	var _ *int = &x.A
 	var _ *int = &x.B
@@ -60,6 +133,48 @@ func _(x loop.Association) {
 var _ map[loop.Association]bool
 var _ = map[bool]int{false: 0, loop.AtColumn == "_at": 1}
 var _ = map[bool]int{false: 0, loop.AtPowerLimit == "its power limit": 1}
+
+func _(x loop.Audit) {
+	var _ *string = &x.Protected
+	var _ *string = &x.Holdout
+	var _ *int = &x.Members
+	var _ *int = &x.NonMembers
+	var _ *uint64 = &x.Samples
+	var _ *string = &x.Attack
+	var _ *float64 = &x.TPR
+	var _ *float64 = &x.Lower
+	var _ *float64 = &x.Upper
+	var _ *float64 = &x.Bound
+}
+
+var _ map[loop.Audit]bool
+var _ func(*loop.Audit, uint64) string = (*loop.Audit).Describe
+var _ func(*loop.Audit) bool = (*loop.Audit).Exceeded
+
+func _(x loop.AuditLogRecord) {
+	var _ *time.Time = &x.At
+	var _ *string = &x.Author
+	var _ *string = &x.TokenID
+	var _ *string = &x.Role
+	var _ *string = &x.Operation
+	var _ *string = &x.Kind
+	var _ *string = &x.Name
+	var _ *string = &x.Reason
+	var _ *string = &x.Path
+	var _ *string = &x.Command
+}
+
+var _ map[loop.AuditLogRecord]bool
+var _ interface {
+	Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
+	Limit() uint64
+	Result() loop.Audit
+} = loop.Auditing(nil)
+var _ loop.Auditing = (interface {
+	Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
+	Limit() uint64
+	Result() loop.Audit
+})(nil)
 var _ = map[bool]int{false: 0, loop.BestSamples == 1000: 1}
 
 func _(x loop.Budget) {
@@ -69,9 +184,11 @@ func _(x loop.Budget) {
 	var _ *loop.EvaluationPlan = &x.Evaluation
 	var _ *int = &x.Day
 	var _ *string = &x.QuotaBy
+	var _ *loop.Slice = &x.Hold
 	var _ *[]loop.Request = &x.Make
 	var _ *[]loop.Override = &x.Pins
 	var _ *[]loop.Override = &x.Bans
+	var _ *int = &x.Revision
 }
 
 var _ func(*loop.Budget) bool = (*loop.Budget).Amended
@@ -83,7 +200,10 @@ func _(x loop.Campaign) {
 	var _ *string = &x.Space
 	var _ *string = &x.Policy
 	var _ *string = &x.Generator
+	var _ *string = &x.GeneratorVersion
 	var _ *loop.Settings = &x.Settings
+	var _ *loop.SettingsRules = &x.SettingsFor
+	var _ *loop.Slice = &x.Hold
 	var _ *uint64 = &x.Seed
 	var _ *uint64 = &x.Samples
 	var _ *int = &x.Rounds
@@ -92,6 +212,9 @@ func _(x loop.Campaign) {
 	var _ *loop.EvaluationPlan = &x.Evaluation
 	var _ *[]loop.LearnFrom = &x.LearnFrom
 	var _ *[]string = &x.Gates
+	var _ *loop.GateSetups = &x.GateSetups
+	var _ *float64 = &x.FalseRejections
+	var _ *[]string = &x.ForbidLicenses
 	var _ *int = &x.UnitSize
 	var _ *int = &x.MaxAttempts
 	var _ *string = &x.QuotaBy
@@ -108,8 +231,10 @@ func _(x loop.Campaign) {
 }
 
 var _ func(*loop.Campaign, *loop.Progress, loop.Extent) (samples uint64, rounds int, why string) = (*loop.Campaign).Afford
+var _ func(*loop.Campaign) *loop.Gating = (*loop.Campaign).Gating
 var _ func(*loop.Campaign, int, uint64) uint64 = (*loop.Campaign).NextSamples
 var _ func(*loop.Campaign, *loop.Progress) (samples uint64, ok bool) = (*loop.Campaign).Pays
+var _ func(*loop.Campaign) string = (*loop.Campaign).PinnedGenerator
 var _ func(*loop.Campaign, *loop.Space, loop.Progress) (int, string) = (*loop.Campaign).Reached
 var _ func(*loop.Campaign, int) uint64 = (*loop.Campaign).RoundSamples
 var _ func(*loop.Campaign) bool = (*loop.Campaign).TriesCanaries
@@ -146,11 +271,15 @@ func _(x loop.CanaryArm) {
 	var _ *uint32 = &x.Share
 	var _ *[]loop.Marginal = &x.Base
 	var _ *[]loop.Marginal = &x.Curriculum
+	var _ **loop.Tilt = &x.Tilt
 	var _ *float64 = &x.Step
 	var _ *float64 = &x.KL
 	var _ *loop.Memory = &x.Memory
 	var _ *[]string = &x.Notes
 }
+
+var _ func(parameters map[string]any) (json.RawMessage, error) = loop.CanonicalParameters
+
 func _(x loop.Card) {
 	var _ *string = &x.ID
 	var _ *string = &x.Name
@@ -195,6 +324,9 @@ func _(x loop.Change) {
 	var _ **loop.Part = &x.Part
 	var _ **loop.Void = &x.Void
 	var _ **loop.Replace = &x.Replace
+	var _ **loop.AssetChange = &x.Assets
+	var _ **loop.Deleted = &x.Deleted
+	var _ *uint64 = &x.Purged
 }
 
 var _ map[loop.Change]bool
@@ -235,12 +367,19 @@ func _(x loop.CommittedSample) {
 
 var _ map[loop.CommittedSample]bool
 
+func _(x loop.Comparison) {
+	var _ *loop.Paired = &x.Paired
+	var _ *float64 = &x.P
+	var _ *[]loop.Regression = &x.Regressions
+	var _ *loop.Survey = &x.Survey
+}
 func _(x loop.Component) {
 	var _ *loop.Domain = &x.Domain
 	var _ *int = &x.Number
 	var _ *loop.Over = &x.Over
 	var _ *loop.Slice = &x.Slice
 	var _ *[]loop.Slice = &x.Cover
+	var _ *bool = &x.Replay
 	var _ **loop.Predicate = &x.By
 	var _ *uint64 = &x.Share
 	var _ *uint64 = &x.Quota
@@ -256,6 +395,9 @@ func _(x loop.Constraint) {
 	var _ *[]loop.LevelSet = &x.When
 	var _ *[]loop.LevelSet = &x.Then
 }
+
+var _ func(members []loop.Member) loop.Digest = loop.ContentDigest
+
 func _(x loop.ContentRecord) {
 	var _ *string = &x.Dataset
 	var _ *int = &x.Version
@@ -362,6 +504,7 @@ func _(x loop.DecidedRound) {
 	var _ *string = &x.Space
 	var _ *string = &x.Policy
 	var _ *loop.Settings = &x.Settings
+	var _ *loop.SettingsRules = &x.SettingsFor
 	var _ *uint64 = &x.Sequence
 	var _ *string = &x.EvidenceKey
 	var _ *[]loop.EvidenceModel = &x.Models
@@ -375,6 +518,7 @@ var _ func(b []byte) (loop.Evidence, error) = loop.DecodeEvidence
 var _ = map[bool]int{false: 0, loop.DefaultMaxAttempts == 3: 1}
 var _ func() loop.Policy = loop.DefaultPolicy
 var _ func() loop.Search = loop.DefaultSearch
+var _ func() loop.SignOff = loop.DefaultSignOff
 var _ = map[bool]int{false: 0, loop.DefaultUnitSize == 50: 1}
 
 func _(x loop.Definition) {
@@ -384,7 +528,20 @@ func _(x loop.Definition) {
 	var _ *loop.Settings = &x.Settings
 	var _ *loop.Space = &x.Space
 	var _ *loop.Round = &x.Round
+	var _ *loop.SettingsRules = &x.SettingsFor
+	var _ **loop.Gating = &x.Gating
 }
+func _(x loop.Deleted) {
+	var _ *string = &x.Campaign
+	var _ *loop.PartKind = &x.Kind
+	var _ *string = &x.Space
+	var _ *uint64 = &x.First
+	var _ *uint64 = &x.Last
+	var _ *bool = &x.Outcomes
+}
+
+var _ map[loop.Deleted]bool
+
 func _(x loop.Delivery) {
 	var _ *string = &x.Worker
 	var _ *loop.Unit = &x.Unit
@@ -392,8 +549,11 @@ func _(x loop.Delivery) {
 	var _ *[]loop.Staged = &x.Samples
 	var _ *int64 = &x.Millis
 	var _ *int64 = &x.Loading
+	var _ *loop.Usage = &x.Usage
 	var _ *string = &x.Cluster
 	var _ *[]byte = &x.Bytes
+	var _ *int = &x.Priority
+	var _ *bool = &x.Direct
 }
 
 var _ func(*loop.Delivery) error = (*loop.Delivery).Validate
@@ -463,10 +623,13 @@ func _(x loop.Drift) {
 	var _ *[]loop.FactorDrift = &x.Factors
 }
 
+var _ = map[bool]int{false: 0, loop.DuplicatesGate == "duplicates": 1}
 var _ *error = &loop.ErrConflict
 var _ *error = &loop.ErrEpochClosed
+var _ *error = &loop.ErrGateLoading
 var _ *error = &loop.ErrNotFound
 var _ *error = &loop.ErrNotLeader
+var _ *error = &loop.ErrRerouted
 var _ *error = &loop.ErrStagingGone
 var _ *error = &loop.ErrStopped
 var _ *error = &loop.ErrUnavailable
@@ -479,6 +642,7 @@ func _(x loop.Error) {
 
 var _ map[loop.Error]bool
 var _ func(*loop.Error) string = (*loop.Error).Error
+var _ func(*loop.Error, string, ...any) *loop.Error = (*loop.Error).WithRemedy
 var _ func(evalSet string) string = loop.EvaluatedCampaign
 var _ loop.Domain = loop.Evaluation
 var _ = map[bool]int{false: 0, loop.Evaluation == 2: 1}
@@ -496,6 +660,7 @@ var _ func(campaign string) string = loop.EvaluationSet
 func _(x loop.Evidence) {
 	var _ *[]loop.Learned = &x.Learned
 	var _ *[]loop.Made = &x.Made
+	var _ *[]loop.SampleScores = &x.Scores
 	var _ *[][]loop.Code = &x.Codes
 	var _ *[]uint8 = &x.From
 	var _ *[]uint8 = &x.Age
@@ -515,6 +680,7 @@ var _ func(*loop.Evidence, loop.Line) = (*loop.Evidence).Append
 var _ func(*loop.Evidence, *loop.Space, uint8) (loop.Survey, error) = (*loop.Evidence).Breaking
 var _ func(*loop.Evidence, *loop.Space, uint8, []loop.Slice, []float64) (each []loop.Cost, all loop.Cost) = (*loop.Evidence).Costs
 var _ func(*loop.Evidence) loop.Digest = (*loop.Evidence).Digest
+var _ func(*loop.Evidence) bool = (*loop.Evidence).Empty
 var _ func(*loop.Evidence) []byte = (*loop.Evidence).Encode
 var _ func(*loop.Evidence) bool = (*loop.Evidence).Graded
 var _ func(*loop.Evidence, loop.Slice, uint8, uint8) loop.Proportion = (*loop.Evidence).InDeployment
@@ -548,6 +714,7 @@ func _(x loop.EvidenceQuery) {
 	var _ *int = &x.LastRound
 	var _ *[]loop.Sliced = &x.Sliced
 	var _ *bool = &x.Timed
+	var _ *bool = &x.Scores
 }
 func _(x loop.EvidenceRows) {
 	var _ *[][]uint64 = &x.Codes
@@ -587,8 +754,10 @@ func _(x loop.Factor) {
 	var _ **int = &x.Pin
 	var _ *int = &x.Sticky
 	var _ *string = &x.Was
+	var _ **loop.AssetQuery = &x.Assets
 }
 
+var _ func(*loop.Factor, float64) string = (*loop.Factor).Beyond
 var _ func(*loop.Factor, float64) (code loop.Code, ok bool) = (*loop.Factor).Code
 var _ func(*loop.Factor, loop.Code, float64) uint32 = (*loop.Factor).Fraction
 var _ func(*loop.Factor, string) int = (*loop.Factor).Held
@@ -603,6 +772,7 @@ func _(x loop.FactorDrift) {
 	var _ *float64 = &x.Evidence
 	var _ *float64 = &x.Effect
 	var _ *bool = &x.Drifted
+	var _ *bool = &x.OnlyNew
 	var _ *[]loop.LevelDrift = &x.Levels
 	var _ *[]loop.NewValue = &x.New
 }
@@ -623,6 +793,20 @@ func _(x loop.Finding) {
 	var _ *float64 = &x.Repeated
 	var _ *string = &x.Sentence
 }
+func _(x loop.FingerprintQuery) {
+	var _ *string = &x.Space
+	var _ *string = &x.Campaign
+	var _ *uint64 = &x.After
+	var _ *uint64 = &x.Through
+	var _ *uint64 = &x.AtLeast
+}
+
+var _ map[loop.FingerprintQuery]bool
+
+func _(x loop.Fingerprinted) {
+	var _ *loop.Name = &x.Name
+	var _ *[]byte = &x.Fingerprint
+}
 func _(x loop.Forecast) {
 	var _ *loop.Outlook = &x.Outlook
 	var _ *loop.Interval = &x.Now
@@ -640,6 +824,59 @@ func _(x loop.Gap) {
 	var _ *loop.Slice = &x.Slice
 	var _ *float64 = &x.Expected
 }
+func _(x loop.GateCapacity) {
+	var _ *int = &x.Machines
+	var _ *int = &x.Slots
+	var _ *string = &x.Team
+	var _ *time.Duration = &x.Interval
+	var _ *string = &x.Missing
+}
+
+var _ map[loop.GateCapacity]bool
+var _ func(loop.GateCapacity) bool = loop.GateCapacity.Pooled
+
+func _(x loop.GateParameter) {
+	var _ *string = &x.Name
+	var _ *loop.ParameterType = &x.Type
+	var _ *bool = &x.Required
+	var _ *string = &x.Doc
+}
+
+var _ map[loop.GateParameter]bool
+
+func _(x loop.GateQueue) {
+	var _ *[]string = &x.Gates
+	var _ *string = &x.Generator
+	var _ *int = &x.Samples
+}
+func _(x loop.GateSetup) {
+	var _ *json.RawMessage = &x.Parameters
+	var _ *map[string]loop.Reference = &x.References
+}
+
+var _ func(loop.GateSetup) string = loop.GateSetup.ID
+var _ func(loop.GateSetup) string = loop.GateSetup.Key
+
+type loopKind7[T interface{ ~map[string]loop.GateSetup }] struct{}
+
+var _ loopKind7[loop.GateSetups]
+var _ func(loop.GateSetups, loop.GateSetups) bool = loop.GateSetups.Equal
+
+func _(x loop.GateStrata) {
+	var _ *string = &x.Label
+	var _ *[]string = &x.By
+	var _ *int = &x.Needed
+	var _ *func(levels map[string]string) int = &x.Missing
+}
+func _(x loop.Gating) {
+	var _ *loop.GateSetups = &x.Setups
+	var _ *float64 = &x.FalseRejections
+	var _ *[]loop.Reviewed = &x.Reviewed
+	var _ *int64 = &x.KeepBytes
+}
+
+var _ func(*loop.Gating, []string) error = (*loop.Gating).Validate
+
 func _(x loop.Generator) {
 	var _ *string = &x.Name
 	var _ *string = &x.Version
@@ -672,6 +909,7 @@ func _(x loop.Grouped) {
 }
 
 var _ map[loop.Grouped]bool
+var _ func(loop.Grouped) loop.Interval = loop.Grouped.PairedDifference
 var _ func(loop.Grouped) loop.Interval = loop.Grouped.Rate
 var _ = map[bool]int{false: 0, loop.Hidden == -1: 1}
 var _ loop.Direction = loop.Higher
@@ -680,6 +918,7 @@ var _ = map[bool]int{false: 0, loop.Higher == "higher": 1}
 func _(x loop.Hold) {
 	var _ *string = &x.Worker
 	var _ *string = &x.Generator
+	var _ *string = &x.Gate
 	var _ *string = &x.Author
 	var _ *string = &x.Reason
 	var _ **time.Time = &x.Clean
@@ -695,7 +934,11 @@ func _(x loop.ImportedSample) {
 	var _ *string = &x.Example
 	var _ *loop.Scenario = &x.Scenario
 	var _ *[]float64 = &x.Values
+	var _ *loop.Digest = &x.Content
 }
+
+var _ func(members []loop.Member) (inputs []loop.Member) = loop.InputMembers
+
 func _(x loop.Interval) {
 	var _ *float64 = &x.Lower
 	var _ *float64 = &x.Expected
@@ -711,6 +954,7 @@ func _(x loop.Judged) {
 	var _ *[]loop.SampleRow = &x.Samples
 	var _ *[]loop.VerdictRow = &x.Rejected
 	var _ *[]loop.Object = &x.Packs
+	var _ *loop.Usage = &x.Usage
 	var _ *error = &x.Err
 }
 func _(x loop.JudgedModel) {
@@ -725,13 +969,17 @@ func _(x loop.KeptSample) {
 	var _ *uint64 = &x.Reference
 	var _ *uint32 = &x.Row
 	var _ *bool = &x.Imported
+	var _ *string = &x.Generator
+	var _ *string = &x.Gates
+	var _ *string = &x.Worker
+	var _ *float64 = &x.Millis
 }
 
 var _ map[loop.KeptSample]bool
 
-type loopKind7[T interface{ ~string }] struct{}
+type loopKind8[T interface{ ~string }] struct{}
 
-var _ loopKind7[loop.Kind]
+var _ loopKind8[loop.Kind]
 var _ map[loop.Kind]bool
 var _ func(from uint8, age uint8, source uint8, origin uint8, weight int64) uint64 = loop.KindOf
 
@@ -748,7 +996,12 @@ func _(x loop.Known) {
 }
 
 var _ map[loop.Known]bool
+var _ = map[bool]int{false: 0, loop.LatestRevision == 2: 1}
 
+func _(x loop.Leak) {
+	var _ *[]int = &x.Factors
+	var _ *float64 = &x.Explained
+}
 func _(x loop.LearnFrom) {
 	var _ *string = &x.ModelLine
 	var _ *string = &x.EvalSet
@@ -828,6 +1081,22 @@ func _(x loop.Line) {
 
 var _ loop.Scale = loop.Linear
 var _ = map[bool]int{false: 0, loop.Linear == "linear": 1}
+
+func _(x loop.ListedAsset) {
+	var _ *int = &x.Slot
+	var _ *string = &x.Factor
+	var _ *loop.Asset = &x.Asset
+}
+
+var _ func(*loop.ListedAsset) error = (*loop.ListedAsset).Validate
+
+func _(x loop.LocalAsset) {
+	var _ *string = &x.Name
+	var _ *loop.Digest = &x.Digest
+	var _ *string = &x.Path
+	var _ *map[string]string = &x.Attributes
+}
+
 var _ loop.Scale = loop.Log
 var _ = map[bool]int{false: 0, loop.Log == "log": 1}
 
@@ -849,6 +1118,18 @@ func _(x loop.Made) {
 	var _ *int64 = &x.Abandoned
 	var _ *int64 = &x.Millis
 }
+func _(x loop.MadeRun) {
+	var _ *int = &x.Round
+	var _ *int = &x.Component
+	var _ *uint64 = &x.First
+	var _ *uint64 = &x.Last
+	var _ *string = &x.Generator
+	var _ *string = &x.Gates
+}
+
+var _ map[loop.MadeRun]bool
+var _ = map[bool]int{false: 0, loop.MainEffects == 2: 1}
+
 func _(x loop.ManifestRow) {
 	var _ *loop.Name = &x.Name
 	var _ *loop.Digest = &x.Digest
@@ -858,20 +1139,30 @@ func _(x loop.ManifestRow) {
 
 var _ map[loop.ManifestRow]bool
 
-type loopKind8[T interface{ ~[]uint64 }] struct{}
+type loopKind9[T interface{ ~[]uint64 }] struct{}
 
-var _ loopKind8[loop.Marginal]
+var _ loopKind9[loop.Marginal]
+var _ = map[bool]int{false: 0, loop.MaxAssetBytes == 34359738368: 1}
+var _ = map[bool]int{false: 0, loop.MaxAssetFiles == 1000: 1}
+var _ = map[bool]int{false: 0, loop.MaxAssetText == 16384: 1}
+var _ = map[bool]int{false: 0, loop.MaxAssetThumbnail == 65536: 1}
 var _ = map[bool]int{false: 0, loop.MaxAttempt == 65536: 1}
+var _ = map[bool]int{false: 0, loop.MaxCells == 10000: 1}
 var _ = map[bool]int{false: 0, loop.MaxClasses == 10000: 1}
 var _ = map[bool]int{false: 0, loop.MaxConstraints == 1000: 1}
 var _ = map[bool]int{false: 0, loop.MaxCount == 1000000000000: 1}
 var _ = map[bool]int{false: 0, loop.MaxDerived == 64: 1}
 var _ = map[bool]int{false: 0, loop.MaxExt == 32: 1}
 var _ = map[bool]int{false: 0, loop.MaxFactors == 256: 1}
+var _ = map[bool]int{false: 0, loop.MaxGateParameters == 16384: 1}
+var _ = map[bool]int{false: 0, loop.MaxKeypoints == 1024: 1}
 var _ = map[bool]int{false: 0, loop.MaxLearned == 64: 1}
 var _ = map[bool]int{false: 0, loop.MaxLevels == 10000: 1}
+var _ = map[bool]int{false: 0, loop.MaxListed == 1000000: 1}
+var _ = map[bool]int{false: 0, loop.MaxMatches == 5: 1}
 var _ = map[bool]int{false: 0, loop.MaxMembers == 64: 1}
 var _ = map[bool]int{false: 0, loop.MaxMetrics == 64: 1}
+var _ = map[bool]int{false: 0, loop.MaxObjectClasses == 65536: 1}
 var _ = map[bool]int{false: 0, loop.MaxOrder == 6: 1}
 var _ = map[bool]int{false: 0, loop.MaxOutcomeName == 1024: 1}
 var _ = map[bool]int{false: 0, loop.MaxOverrides == 100: 1}
@@ -885,6 +1176,8 @@ var _ = map[bool]int{false: 0, loop.MaxRisks == 1000: 1}
 var _ = map[bool]int{false: 0, loop.MaxRounds == 10000: 1}
 var _ = map[bool]int{false: 0, loop.MaxRules == 1000: 1}
 var _ = map[bool]int{false: 0, loop.MaxSampleBytes == 67108864: 1}
+var _ = map[bool]int{false: 0, loop.MaxSampleError == 200: 1}
+var _ func(factors int) int = loop.MaxScored
 var _ = map[bool]int{false: 0, loop.MaxSets == 64: 1}
 var _ = map[bool]int{false: 0, loop.MaxSticky == 65536: 1}
 var _ = map[bool]int{false: 0, loop.MaxTables == 131072: 1}
@@ -892,6 +1185,9 @@ var _ = map[bool]int{false: 0, loop.MaxTasks == 32: 1}
 var _ = map[bool]int{false: 0, loop.MaxURI == 2048: 1}
 var _ = map[bool]int{false: 0, loop.MaxUnit == 512: 1}
 var _ = map[bool]int{false: 0, loop.MaxUntil == 32: 1}
+var _ = map[bool]int{false: 0, loop.MaxUsageAmount == 1125899906842624: 1}
+var _ = map[bool]int{false: 0, loop.MaxUsageNames == 64: 1}
+var _ = map[bool]int{false: 0, loop.MaxWithdrawnAssets == 10000: 1}
 var _ time.Duration = loop.MaxWithin
 var _ = map[bool]int{false: 0, loop.MaxWithin == 315360000000000000: 1}
 
@@ -904,6 +1200,7 @@ func _(x loop.Memory) {
 	var _ **loop.Covered = &x.Covered
 	var _ *[]loop.Probed = &x.Probed
 	var _ *[]loop.Scored = &x.Scores
+	var _ *bool = &x.Tilted
 }
 func _(x loop.Metric) {
 	var _ *string = &x.Name
@@ -974,6 +1271,15 @@ func _(x loop.Object) {
 
 var _ map[loop.Object]bool
 
+func _(x loop.ObjectClass) {
+	var _ *string = &x.Name
+	var _ *[]string = &x.Keypoints
+	var _ *[][2]string = &x.Skeleton
+	var _ *[][2]string = &x.Mirror
+}
+
+var _ func(*loop.ObjectClass) error = (*loop.ObjectClass).Validate
+
 func _(x loop.Objective) {
 	var _ *float64 = &x.Alpha
 	var _ *int = &x.Support
@@ -1004,10 +1310,11 @@ var _ func(*loop.OffPolicy, int, *loop.Sampler, ...*loop.Sampler) (*loop.Yield, 
 var _ loop.Kind = loop.Ordinal
 var _ = map[bool]int{false: 0, loop.Ordinal == "ordinal": 1}
 
-type loopKind9[T interface{ ~string }] struct{}
+type loopKind10[T interface{ ~string }] struct{}
 
-var _ loopKind9[loop.Origin]
+var _ loopKind10[loop.Origin]
 var _ map[loop.Origin]bool
+var _ = map[bool]int{false: 0, loop.OtherAssets == "other": 1}
 
 func _(x loop.Outcome) {
 	var _ *string = &x.Example
@@ -1017,6 +1324,9 @@ func _(x loop.Outcome) {
 	var _ *[]loop.Code = &x.Scenario
 	var _ *[]float64 = &x.Values
 	var _ *bool = &x.Correct
+	var _ *bool = &x.Unseen
+	var _ *bool = &x.Scored
+	var _ *float64 = &x.Score
 	var _ *int64 = &x.Loss
 	var _ *bool = &x.HasLoss
 	var _ *[]float64 = &x.Metrics
@@ -1026,6 +1336,9 @@ func _(x loop.Outcome) {
 	var _ *string = &x.URI
 	var _ **loop.Observation = &x.Observed
 }
+
+var _ func(*loop.Outcome) loop.PartKind = (*loop.Outcome).Kind
+
 func _(x loop.OutcomeColumn) {
 	var _ *string = &x.Name
 	var _ *string = &x.Doc
@@ -1058,9 +1371,9 @@ var _ = map[bool]int{false: 0, loop.OutcomeTime == "time": 1}
 var _ loop.OutcomeType = loop.OutcomeTruth
 var _ = map[bool]int{false: 0, loop.OutcomeTruth == "truth": 1}
 
-type loopKind10[T interface{ ~string }] struct{}
+type loopKind11[T interface{ ~string }] struct{}
 
-var _ loopKind10[loop.OutcomeType]
+var _ loopKind11[loop.OutcomeType]
 var _ map[loop.OutcomeType]bool
 
 func _(x loop.OutcomeValue) {
@@ -1074,14 +1387,14 @@ var _ map[loop.OutcomeValue]bool
 var _ loop.OutcomeType = loop.OutcomeWhole
 var _ = map[bool]int{false: 0, loop.OutcomeWhole == "whole": 1}
 
-type loopKind11[T interface{ ~string }] struct{}
-
-var _ loopKind11[loop.Outlook]
-var _ map[loop.Outlook]bool
-
 type loopKind12[T interface{ ~string }] struct{}
 
-var _ loopKind12[loop.Over]
+var _ loopKind12[loop.Outlook]
+var _ map[loop.Outlook]bool
+
+type loopKind13[T interface{ ~string }] struct{}
+
+var _ loopKind13[loop.Over]
 var _ map[loop.Over]bool
 var _ loop.Over = loop.OverBase
 var _ = map[bool]int{false: 0, loop.OverBase == "base": 1}
@@ -1115,9 +1428,9 @@ func _(x loop.Pace) {
 var _ func(*loop.Pace) float64 = (*loop.Pace).Each
 var _ func(*loop.Pace) error = (*loop.Pace).Validate
 
-type loopKind13[T interface{ ~[]loop.Pace }] struct{}
+type loopKind14[T interface{ ~[]loop.Pace }] struct{}
 
-var _ loopKind13[loop.Paces]
+var _ loopKind14[loop.Paces]
 var _ func(*loop.Paces, string, loop.Settings, int, int64, int64) = (*loop.Paces).Add
 var _ func(loop.Paces, string) time.Duration = loop.Paces.Latest
 
@@ -1144,6 +1457,16 @@ func _(x loop.PairSighting) {
 }
 
 var _ map[loop.PairSighting]bool
+
+func _(x loop.Paired) {
+	var _ *int = &x.Rows
+	var _ *float64 = &x.Error
+	var _ *float64 = &x.Baseline
+	var _ *int = &x.Worse
+	var _ *int = &x.Better
+}
+
+var _ map[loop.Paired]bool
 var _ = map[bool]int{false: 0, loop.PairedLevels == 50: 1}
 
 func _(x loop.Pairs) {
@@ -1153,9 +1476,30 @@ func _(x loop.Pairs) {
 }
 
 var _ map[loop.Pairs]bool
+var _ loop.ParameterType = loop.ParameterBoolean
+var _ = map[bool]int{false: 0, loop.ParameterBoolean == "boolean": 1}
+var _ loop.ParameterType = loop.ParameterDataset
+var _ = map[bool]int{false: 0, loop.ParameterDataset == "dataset": 1}
+var _ loop.ParameterType = loop.ParameterInteger
+var _ = map[bool]int{false: 0, loop.ParameterInteger == "integer": 1}
+var _ loop.ParameterType = loop.ParameterList
+var _ = map[bool]int{false: 0, loop.ParameterList == "list": 1}
+var _ loop.ParameterType = loop.ParameterNumber
+var _ = map[bool]int{false: 0, loop.ParameterNumber == "number": 1}
+var _ loop.ParameterType = loop.ParameterObject
+var _ = map[bool]int{false: 0, loop.ParameterObject == "object": 1}
+var _ loop.ParameterType = loop.ParameterString
+var _ = map[bool]int{false: 0, loop.ParameterString == "string": 1}
+
+type loopKind15[T interface{ ~string }] struct{}
+
+var _ loopKind15[loop.ParameterType]
+var _ map[loop.ParameterType]bool
 var _ func(text string) (loop.Deadline, error) = loop.ParseDeadline
 var _ func(s string) (loop.Digest, error) = loop.ParseDigest
 var _ func(s string) (loop.Domain, bool) = loop.ParseDomain
+var _ func(key string) (loop.Name, error) = loop.ParseKey
+var _ func(example string) (p loop.Place, ok bool) = loop.ParsePlace
 var _ func(name string) (loop.Priority, error) = loop.ParsePriority
 var _ func(text string) (time.Duration, error) = loop.ParseSpan
 var _ func(id string) (loop.Unit, error) = loop.ParseUnit
@@ -1167,9 +1511,11 @@ func _(x loop.Part) {
 	var _ *[]uint32 = &x.Void
 }
 
-type loopKind14[T interface{ ~string }] struct{}
+var _ func(factor string) string = loop.PartColumn
 
-var _ loopKind14[loop.PartKind]
+type loopKind16[T interface{ ~string }] struct{}
+
+var _ loopKind16[loop.PartKind]
 var _ map[loop.PartKind]bool
 var _ loop.Outlook = loop.Pays
 var _ = map[bool]int{false: 0, loop.Pays == "pays": 1}
@@ -1179,8 +1525,22 @@ func _(x loop.Pinned) {
 	var _ *loop.Slice = &x.Slice
 	var _ *uint64 = &x.Count
 }
+func _(x loop.Place) {
+	var _ *int = &x.Round
+	var _ *int = &x.Component
+	var _ *uint64 = &x.Index
+}
 
+var _ map[loop.Place]bool
+var _ func(loop.Place) string = loop.Place.String
 var _ func(numbers []int) (places []loop.CodePlace, words int) = loop.PlaceCodes
+
+func _(x loop.PlacedSample) {
+	var _ *loop.Digest = &x.Digest
+	var _ *loop.Place = &x.Place
+}
+
+var _ map[loop.PlacedSample]bool
 
 func _(x loop.Policy) {
 	var _ *string = &x.Name
@@ -1198,6 +1558,7 @@ func _(x loop.Policy) {
 	var _ *loop.Coverage = &x.Coverage
 	var _ *loop.Probes = &x.Probes
 	var _ *loop.CurriculumSettings = &x.Curriculum
+	var _ *loop.SignOff = &x.SignOff
 	var _ *[]loop.Override = &x.Pins
 	var _ *[]loop.Override = &x.Bans
 }
@@ -1260,7 +1621,12 @@ var _ func(*loop.PostRows) loop.PartKind = (*loop.PostRows).Kind
 func _(x loop.Posted) {
 	var _ *[]loop.PostedSet = &x.Sets
 	var _ *[]loop.Void = &x.Repeated
+	var _ *int64 = &x.Scores
+	var _ *[]loop.Void = &x.RepeatedScores
 }
+
+var _ func(kind loop.PartKind) []loop.OutcomeColumn = loop.PostedColumns
+
 func _(x loop.PostedSet) {
 	var _ *string = &x.Space
 	var _ *string = &x.Task
@@ -1269,6 +1635,7 @@ func _(x loop.PostedSet) {
 	var _ *int64 = &x.Examples
 	var _ *int64 = &x.Objects
 	var _ *bool = &x.Unnamed
+	var _ *bool = &x.Mixture
 }
 
 var _ map[loop.PostedSet]bool
@@ -1295,18 +1662,22 @@ var _ func(count float64, told float64, untold float64, absent float64) loop.Pre
 func _(x loop.Price) {
 	var _ *float64 = &x.GPUHour
 	var _ *string = &x.Currency
+	var _ **loop.UsagePrices = &x.PerMillion
 }
 
 var _ map[loop.Price]bool
 var _ func(*loop.Price, float64) string = (*loop.Price).Amount
 var _ func(*loop.Price, float64) float64 = (*loop.Price).Buys
+var _ func(*loop.Price, float64, float64) loop.Price = (*loop.Price).Including
 var _ func(*loop.Price) bool = (*loop.Price).Known
 var _ func(*loop.Price, float64) float64 = (*loop.Price).Of
+var _ func(*loop.Price, string, uint64) (money float64, ok bool) = (*loop.Price).OfAmount
+var _ func(*loop.Price, loop.Usage) (money float64) = (*loop.Price).OfUsage
 var _ *[]string = &loop.Priorities
 
-type loopKind15[T interface{ ~int }] struct{}
+type loopKind17[T interface{ ~int }] struct{}
 
-var _ loopKind15[loop.Priority]
+var _ loopKind17[loop.Priority]
 var _ map[loop.Priority]bool
 var _ func(loop.Priority) string = loop.Priority.String
 var _ func(loop.Priority) bool = loop.Priority.Valid
@@ -1322,6 +1693,7 @@ var _ = map[bool]int{false: 0, loop.Probe == 1: 1}
 func _(x loop.Probed) {
 	var _ *loop.Slice = &x.Slice
 	var _ *string = &x.Of
+	var _ *bool = &x.Twin
 }
 func _(x loop.Probes) {
 	var _ *int = &x.Slices
@@ -1399,6 +1771,7 @@ func _(x loop.Reading) {
 var _ map[loop.Reading]bool
 var _ loop.Origin = loop.Real
 var _ = map[bool]int{false: 0, loop.Real == "real": 1}
+var _ = map[bool]int{false: 0, loop.RealExamples == 1: 1}
 
 func _(x loop.Reason) {
 	var _ *int64 = &x.Rows
@@ -1447,6 +1820,25 @@ func _(x loop.Records) {
 	var _ *[]loop.ContentRecord = &x.Contents
 	var _ *[]loop.ModelRecord = &x.Models
 	var _ *[]loop.PolicyRecord = &x.Policies
+	var _ *[]loop.ReviewRecord = &x.Reviews
+	var _ *func() []loop.AuditLogRecord = &x.AuditLog
+}
+func _(x loop.Reference) {
+	var _ *string = &x.Dataset
+	var _ *int = &x.Version
+	var _ *loop.Digest = &x.Manifest
+	var _ *uint64 = &x.Samples
+	var _ *bool = &x.Protected
+}
+
+var _ map[loop.Reference]bool
+var _ func(loop.Reference) string = loop.Reference.String
+
+func _(x loop.Regression) {
+	var _ *loop.Slice = &x.Slice
+	var _ *loop.Paired = &x.Paired
+	var _ *float64 = &x.Effective
+	var _ *float64 = &x.Q
 }
 func _(x loop.Remembered) {
 	var _ *loop.Slice = &x.Slice
@@ -1498,6 +1890,77 @@ func _(x loop.Resolved) {
 	var _ *string = &x.Example
 	var _ *loop.Origin = &x.Origin
 	var _ *[]float64 = &x.Values
+	var _ *bool = &x.Withdrawn
+	var _ *loop.Place = &x.Place
+	var _ *bool = &x.Ambiguous
+}
+
+var _ loop.ReviewVerdict = loop.ReviewAccept
+var _ = map[bool]int{false: 0, loop.ReviewAccept == "accept": 1}
+
+func _(x loop.ReviewFlag) {
+	var _ *string = &x.Score
+	var _ *string = &x.Gate
+	var _ *[]string = &x.By
+	var _ *int = &x.PerStratum
+	var _ *int = &x.Total
+}
+func _(x loop.ReviewQuery) {
+	var _ *string = &x.Space
+	var _ *string = &x.Campaign
+	var _ *uint64 = &x.AtLeast
+	var _ *[]loop.Name = &x.Places
+	var _ *[]loop.ReviewFlag = &x.Flags
+	var _ *bool = &x.Rejected
+}
+func _(x loop.ReviewRecord) {
+	var _ *string = &x.Campaign
+	var _ *string = &x.Sample
+	var _ *string = &x.Digest
+	var _ *int = &x.Round
+	var _ *string = &x.Split
+	var _ *int = &x.Component
+	var _ *uint64 = &x.Index
+	var _ *int = &x.Attempt
+	var _ *string = &x.Verdict
+	var _ *string = &x.Author
+	var _ *string = &x.Reason
+	var _ *[]string = &x.Queues
+	var _ *string = &x.RejectedBy
+	var _ *bool = &x.Calibrates
+	var _ *bool = &x.Overruled
+	var _ *time.Time = &x.At
+}
+
+var _ loop.ReviewVerdict = loop.ReviewReject
+var _ = map[bool]int{false: 0, loop.ReviewReject == "reject": 1}
+
+func _(x loop.ReviewRow) {
+	var _ *loop.Name = &x.Name
+	var _ *loop.Digest = &x.Digest
+	var _ *loop.Address = &x.Address
+	var _ *[]loop.Score = &x.Scores
+	var _ *string = &x.Gates
+	var _ *uint64 = &x.Reference
+	var _ *uint32 = &x.Row
+	var _ *string = &x.RejectedBy
+	var _ *string = &x.Reason
+	var _ *int = &x.Flag
+}
+
+type loopKind18[T interface{ ~string }] struct{}
+
+var _ loopKind18[loop.ReviewVerdict]
+var _ map[loop.ReviewVerdict]bool
+var _ func(loop.ReviewVerdict) error = loop.ReviewVerdict.Validate
+var _ loop.ReviewVerdict = loop.ReviewWrongLabel
+var _ = map[bool]int{false: 0, loop.ReviewWrongLabel == "wrong_label": 1}
+
+func _(x loop.Reviewed) {
+	var _ *map[string]string = &x.Levels
+	var _ *[]loop.Score = &x.Scores
+	var _ *string = &x.Gates
+	var _ *string = &x.RejectedBy
 }
 func _(x loop.Risk) {
 	var _ *loop.Slice = &x.Slice
@@ -1517,11 +1980,13 @@ func _(x loop.Round) {
 	var _ *[]loop.Marginal = &x.Base
 	var _ *[]loop.Marginal = &x.Target
 	var _ *[]loop.Marginal = &x.Curriculum
+	var _ **loop.Tilt = &x.Tilt
 	var _ *[]loop.Component = &x.Components
 	var _ *float64 = &x.Step
 	var _ *float64 = &x.KL
 	var _ *float64 = &x.Effective
 	var _ *loop.Memory = &x.Memory
+	var _ *[]loop.Twin = &x.Twins
 	var _ *[]string = &x.Notes
 	var _ **loop.CanaryArm = &x.Canary
 }
@@ -1533,8 +1998,11 @@ var _ func(*loop.Round) loop.Digest = (*loop.Round).Digest
 var _ func(*loop.Round, loop.Domain, int) *loop.Component = (*loop.Round).Find
 var _ func(*loop.Round, *loop.Space, uint64) ([][]float64, error) = (*loop.Round).Levels
 var _ func(*loop.Round, loop.Domain) uint64 = (*loop.Round).Quota
+var _ func(*loop.Round) bool = (*loop.Round).Revised
 var _ func(*loop.Round, *loop.Round) float64 = (*loop.Round).ShareDistance
 var _ func(*loop.Round, *loop.Round) []loop.ShareChange = (*loop.Round).Shift
+var _ func(*loop.Round, *loop.Component) *loop.Tilt = (*loop.Round).TiltOf
+var _ func(*loop.Round) bool = (*loop.Round).Tilted
 
 func _(x loop.Rows) {
 	var _ **loop.Space = &x.Space
@@ -1543,15 +2011,19 @@ func _(x loop.Rows) {
 	var _ *[]uint32 = &x.Group
 	var _ **loop.Rows = &x.Told
 	var _ *loop.Executor = &x.Each
+	var _ *int = &x.Listed
 }
 
 var _ func(*loop.Rows, loop.Objective) ([]loop.ScoredSlice, error) = (*loop.Rows).Best
+var _ func(*loop.Rows, []float64, loop.Search) (loop.Comparison, error) = (*loop.Rows).Compare
 var _ func(*loop.Rows, loop.Search) (*loop.CountedRows, error) = (*loop.Rows).Count
 var _ func(*loop.Rows) loop.Draft = (*loop.Rows).Draft
+var _ func(*loop.Rows) (unfit map[int]string, leaks []loop.Leak) = (*loop.Rows).Screen
 var _ func(*loop.Rows, int) []float64 = (*loop.Rows).Shares
 var _ func(*loop.Rows, loop.Search) (loop.Survey, error) = (*loop.Rows).Survey
 var _ func(*loop.Rows, *loop.Draft) (tree []*loop.Dependence, order []int) = (*loop.Rows).Tree
 var _ func(*loop.Rows) map[int]string = (*loop.Rows).Unfit
+var _ func(*loop.Rows, []bool) *loop.Rows = (*loop.Rows).Where
 var _ func(*loop.Rows, map[int]string) *loop.Rows = (*loop.Rows).Without
 var _ func(members []loop.Member) (loop.Digest, error) = loop.SampleDigest
 var _ loop.PartKind = loop.SampleParts
@@ -1567,13 +2039,27 @@ func _(x loop.SampleRow) {
 	var _ *loop.Address = &x.Address
 	var _ *string = &x.Worker
 	var _ *string = &x.Generator
+	var _ *string = &x.Gates
 	var _ *float64 = &x.Millis
 	var _ *[]loop.Score = &x.Scores
+	var _ *[]byte = &x.Fingerprint
+	var _ *string = &x.Judge
+	var _ *loop.Digest = &x.Content
 	var _ *string = &x.Example
 	var _ *loop.Origin = &x.Origin
 	var _ *[]float64 = &x.Values
 }
+func _(x loop.SampleScores) {
+	var _ *string = &x.Model
+	var _ *uint8 = &x.Age
+	var _ *int64 = &x.Scored
+	var _ *int64 = &x.Unscored
+	var _ *int64 = &x.Withdrawn
+	var _ *[][]loop.Code = &x.Codes
+	var _ *[]float64 = &x.Values
+}
 
+var _ func(*loop.SampleScores) = (*loop.SampleScores).Sort
 var _ func(campaignSeed uint64, name loop.Name) uint64 = loop.SampleSeed
 var _ func(*loop.Sampler, loop.Domain, int) float64 = (*loop.Sampler).Accepted
 var _ func(*loop.Sampler, []loop.Code) float64 = (*loop.Sampler).Density
@@ -1583,9 +2069,9 @@ var _ func(*loop.Sampler, loop.Domain, int, uint64) (loop.Scenario, error) = (*l
 var _ func(*loop.Sampler, []loop.Code) float64 = (*loop.Sampler).Target
 var _ func(*loop.Sampler, loop.Domain, int, []loop.Code) float64 = (*loop.Sampler).Weight
 
-type loopKind16[T interface{ ~string }] struct{}
+type loopKind19[T interface{ ~string }] struct{}
 
-var _ loopKind16[loop.Scale]
+var _ loopKind19[loop.Scale]
 var _ map[loop.Scale]bool
 
 func _(x loop.Scenario) {
@@ -1604,6 +2090,9 @@ func _(x loop.Score) {
 }
 
 var _ map[loop.Score]bool
+var _ *[]loop.OutcomeColumn = &loop.ScoreColumns
+var _ loop.PartKind = loop.ScoreParts
+var _ = map[bool]int{false: 0, loop.ScoreParts == "scores": 1}
 
 func _(x loop.Scored) {
 	var _ *loop.Slice = &x.Slice
@@ -1641,17 +2130,44 @@ func _(x loop.Selection) {
 var _ map[loop.Selection]bool
 var _ = map[bool]int{false: 0, loop.SequenceColumn == "_sequence": 1}
 
-type loopKind17[T interface{ ~map[string]string }] struct{}
+type loopKind20[T interface{ ~map[string]string }] struct{}
 
-var _ loopKind17[loop.Settings]
+var _ loopKind20[loop.Settings]
 var _ func(loop.Settings) string = loop.Settings.String
+
+func _(x loop.SettingsRule) {
+	var _ *string = &x.Split
+	var _ *loop.Slice = &x.Slice
+	var _ *loop.Settings = &x.Settings
+}
+
+type loopKind21[T interface{ ~[]loop.SettingsRule }] struct{}
+
+var _ loopKind21[loop.SettingsRules]
+var _ func(loop.SettingsRules, loop.Choices, string) *loop.Error = loop.SettingsRules.AllowedBy
+var _ func(loop.SettingsRules, *loop.Space) (texts []string) = loop.SettingsRules.Describe
+var _ func(loop.SettingsRules, loop.Settings, loop.Domain, []loop.Code) loop.Settings = loop.SettingsRules.Of
+var _ func(loop.SettingsRules, loop.Settings) loop.Settings = loop.SettingsRules.Overall
+var _ func(loop.SettingsRules, loop.Settings, *loop.Component) loop.Settings = loop.SettingsRules.Within
 
 func _(x loop.ShareChange) {
 	var _ *loop.Over = &x.Over
 	var _ *loop.Slice = &x.Slice
+	var _ *bool = &x.Replay
 	var _ *uint64 = &x.From
 	var _ *uint64 = &x.To
 }
+
+var _ func(*loop.ShareChange, *loop.Component) bool = (*loop.ShareChange).Of
+var _ func(name string) bool = loop.SharedColumn
+
+func _(x loop.SharedSample) {
+	var _ *loop.Place = &x.Place
+	var _ *string = &x.With
+}
+
+var _ map[loop.SharedSample]bool
+
 func _(x loop.Shares) {
 	var _ *float64 = &x.Boosted
 	var _ *float64 = &x.Cap
@@ -1670,6 +2186,13 @@ func _(x loop.Sighting) {
 }
 
 var _ map[loop.Sighting]bool
+
+func _(x loop.SignOff) {
+	var _ *int = &x.Samples
+	var _ *float64 = &x.Accepted
+}
+
+var _ map[loop.SignOff]bool
 
 func _(x loop.SimulatedRound) {
 	var _ *int = &x.Number
@@ -1700,9 +2223,9 @@ var _ func(*loop.Simulation) (candidate loop.Pairs, current loop.Pairs, ok bool,
 var _ func(*loop.Simulation, func(*loop.SimulatedRound) *loop.Profile) loop.Profile = (*loop.Simulation).Total
 var _ func(*loop.Simulation, bool) []string = (*loop.Simulation).Unpredicted
 
-type loopKind18[T interface{ ~[]loop.Predicate }] struct{}
+type loopKind22[T interface{ ~[]loop.Predicate }] struct{}
 
-var _ loopKind18[loop.Slice]
+var _ loopKind22[loop.Slice]
 var _ func(loop.Slice, loop.Slice) bool = loop.Slice.Equal
 var _ func(loop.Slice, int) int = loop.Slice.Level
 var _ func(loop.Slice, []loop.Code) bool = loop.Slice.Matches
@@ -1726,6 +2249,7 @@ func _(x loop.SliceYield) {
 	var _ *loop.Slice = &x.Slice
 	var _ *loop.Over = &x.Over
 	var _ *bool = &x.Cover
+	var _ *bool = &x.Replay
 	var _ *float64 = &x.Share
 	var _ **loop.Interval = &x.Rate
 	var _ *float64 = &x.Effective
@@ -1737,9 +2261,9 @@ func _(x loop.Sliced) {
 	var _ *loop.Slice = &x.Slice
 }
 
-type loopKind19[T interface{ ~string }] struct{}
+type loopKind23[T interface{ ~string }] struct{}
 
-var _ loopKind19[loop.Source]
+var _ loopKind23[loop.Source]
 var _ map[loop.Source]bool
 var _ loop.Source = loop.SourceMixture
 var _ = map[bool]int{false: 0, loop.SourceMixture == "mixture": 1}
@@ -1763,17 +2287,23 @@ func _(x loop.Space) {
 	var _ *[]loop.Derived = &x.Derived
 	var _ *[]loop.Task = &x.Tasks
 	var _ *string = &x.Approve
+	var _ **loop.AssetList = &x.Assets
 }
 
+var _ func(*loop.Space, int, []loop.Code) int = (*loop.Space).AssetCell
+var _ func(*loop.Space, int) int = (*loop.Space).AssetCells
+var _ func(*loop.Space, loop.Scenario, int) (slots []loop.AssetSlot) = (*loop.Space).AssetSlots
 var _ func(*loop.Space) (loop.Census, error) = (*loop.Space).Census
 var _ func(*loop.Space) []loop.Column = (*loop.Space).Columns
 var _ func(*loop.Space, []loop.Code) []loop.Code = (*loop.Space).Derive
 var _ func(*loop.Space, loop.Slice) string = (*loop.Space).Describe
 var _ func(*loop.Space, loop.Slice, int, uint64) ([]loop.Scenario, error) = (*loop.Space).Draw
+var _ func(*loop.Space) bool = (*loop.Space).DrawsAssets
 var _ func(*loop.Space, []loop.Sighting) (loop.Drift, error) = (*loop.Space).Drift
 var _ func(*loop.Space, []loop.PairSighting) ([]loop.PairDrift, error) = (*loop.Space).DriftOfPairs
 var _ func(*loop.Space, []loop.SliceSighting) ([]loop.SliceDrift, error) = (*loop.Space).DriftOfSlices
 var _ func(*loop.Space) (all []loop.Slice) = (*loop.Space).EachLevel
+var _ func(*loop.Space, int) (loop.Slice, error) = (*loop.Space).EmptyAssetCell
 var _ func(*loop.Space, string) int = (*loop.Space).Factor
 var _ func(*loop.Space, string) bool = (*loop.Space).HasColumn
 var _ func(*loop.Space, loop.Slice) (float64, error) = (*loop.Space).Mass
@@ -1781,6 +2311,8 @@ var _ func(*loop.Space) []loop.Metric = (*loop.Space).Metrics
 var _ func(*loop.Space, loop.Slice) map[string]string = (*loop.Space).Names
 var _ func(*loop.Space, string, int, string) (loop.Predicate, error) = (*loop.Space).Predicate
 var _ func(*loop.Space, *loop.Drift) (*loop.Space, error) = (*loop.Space).Retarget
+var _ func(*loop.Space, *loop.Drift, []loop.PairDrift) (next *loop.Space, left []loop.PairDrift, err error) = (*loop.Space).RetargetPairs
+var _ func(*loop.Space, *loop.Space) bool = (*loop.Space).SameButDependence
 var _ func(*loop.Space, *loop.Space) bool = (*loop.Space).SameButTarget
 var _ func(*loop.Space, []loop.Marginal) [][]float64 = (*loop.Space).Shares
 var _ func(*loop.Space) float64 = (*loop.Space).Size
@@ -1790,6 +2322,7 @@ var _ func(*loop.Space, string) *loop.Task = (*loop.Space).Task
 var _ func(*loop.Space, int, loop.Code) string = (*loop.Space).Text
 var _ func(*loop.Space, *loop.Space, loop.Slice) (out loop.Slice, ok bool) = (*loop.Space).Translate
 var _ func(*loop.Space, []loop.Represented, float64) ([]loop.Represented, error) = (*loop.Space).Underrepresented
+var _ func(*loop.Space) *loop.Space = (*loop.Space).Unfrozen
 var _ func(*loop.Space) error = (*loop.Space).Validate
 var _ func(*loop.Space, string, loop.Slice) error = (*loop.Space).ValidateSlice
 var _ func(*loop.Space, int, loop.Scenario) (float64, bool) = (*loop.Space).Value
@@ -1800,6 +2333,7 @@ func _(x loop.Staged) {
 	var _ *loop.Digest = &x.Digest
 	var _ *int64 = &x.Offset
 	var _ *int64 = &x.Length
+	var _ *string = &x.Error
 }
 
 var _ map[loop.Staged]bool
@@ -1814,6 +2348,14 @@ func _(x loop.Standing) {
 }
 
 var _ map[loop.Standing]bool
+
+func _(x loop.StoredAsset) {
+	var _ *loop.Asset = &x.Asset
+	var _ *loop.Address = &x.Content
+	var _ *loop.Address = &x.Thumbnail
+}
+
+var _ func(*loop.StoredAsset) error = (*loop.StoredAsset).Validate
 var _ func() []string = loop.Strategies
 var _ = map[bool]int{false: 0, loop.StrategyDoReMi == "doremi": 1}
 var _ = map[bool]int{false: 0, loop.StrategyFailure == "failure": 1}
@@ -1848,9 +2390,55 @@ func _(x loop.Task) {
 	var _ *string = &x.Description
 	var _ *[]loop.Metric = &x.Metrics
 }
+func _(x loop.Tilt) {
+	var _ **int = &x.By
+	var _ *float64 = &x.Floor
+	var _ *[]loop.TiltedFactor = &x.Factors
+	var _ *[]string = &x.Models
+	var _ *int = &x.Scores
+	var _ *float64 = &x.Explained
+}
 
+var _ func(*loop.Tilt, *loop.Space, []loop.Marginal) []loop.TiltedLevel = (*loop.Tilt).Levels
+
+func _(x loop.TiltedFactor) {
+	var _ *int = &x.Factor
+	var _ *[][]float64 = &x.Odds
+	var _ *[]float64 = &x.Ranks
+}
+func _(x loop.TiltedLevel) {
+	var _ *int = &x.Factor
+	var _ *int = &x.Level
+	var _ *int = &x.Stratum
+	var _ *float64 = &x.From
+	var _ *float64 = &x.To
+}
+
+var _ map[loop.TiltedLevel]bool
 var _ loop.Domain = loop.Train
 var _ = map[bool]int{false: 0, loop.Train == 0: 1}
+
+func _(x loop.Twin) {
+	var _ *loop.Slice = &x.Slice
+	var _ *string = &x.Of
+	var _ *float64 = &x.RealRows
+	var _ *float64 = &x.RealRate
+	var _ *float64 = &x.SyntheticRows
+	var _ *float64 = &x.SyntheticRate
+	var _ *loop.TwinVerdict = &x.Verdict
+}
+
+var _ loop.TwinVerdict = loop.TwinNotReproduced
+var _ = map[bool]int{false: 0, loop.TwinNotReproduced == "not reproduced": 1}
+var _ loop.TwinVerdict = loop.TwinReproduced
+var _ = map[bool]int{false: 0, loop.TwinReproduced == "reproduced": 1}
+var _ loop.TwinVerdict = loop.TwinUntested
+var _ = map[bool]int{false: 0, loop.TwinUntested == "untested": 1}
+
+type loopKind24[T interface{ ~string }] struct{}
+
+var _ loopKind24[loop.TwinVerdict]
+var _ map[loop.TwinVerdict]bool
 var _ loop.Outlook = loop.Unclear
 var _ = map[bool]int{false: 0, loop.Unclear == "too little evidence": 1}
 
@@ -1911,7 +2499,28 @@ func _(x loop.UntilSpend) {
 }
 
 var _ map[loop.UntilSpend]bool
+var _ = map[bool]int{false: 0, loop.UploadDraftPrefix == ".upload-": 1}
+
+func _(x loop.UploadTarget) {
+	var _ *string = &x.URL
+	var _ *string = &x.Dir
+	var _ *string = &x.Draft
+}
+
+var _ map[loop.UploadTarget]bool
+
+type loopKind25[T interface{ ~map[string]uint64 }] struct{}
+
+var _ loopKind25[loop.Usage]
+var _ func(loop.Usage, loop.Usage) loop.Usage = loop.Usage.Plus
+var _ func(loop.Usage) error = loop.Usage.Validate
+
+type loopKind26[T interface{ ~map[string]float64 }] struct{}
+
+var _ loopKind26[loop.UsagePrices]
+var _ func(path string) bool = loop.ValidAssetPath
 var _ func(name string) bool = loop.ValidName
+var _ func(name string) error = loop.ValidateAssetName
 var _ func(share uint32) error = loop.ValidateCanary
 
 func _(x loop.Value) {
@@ -1941,7 +2550,11 @@ func _(x loop.VerdictRow) {
 	var _ *string = &x.Reason
 	var _ *loop.Scenario = &x.Scenario
 	var _ *[]loop.Score = &x.Scores
+	var _ *string = &x.Judge
 	var _ *float64 = &x.Millis
+	var _ *loop.Digest = &x.Digest
+	var _ *loop.Address = &x.Address
+	var _ *string = &x.Gates
 }
 func _(x loop.VersionProgress) {
 	var _ *loop.Proportion = &x.Proportion
@@ -1954,6 +2567,9 @@ func _(x loop.Void) {
 	var _ *uint64 = &x.Reference
 	var _ *[]uint32 = &x.Rows
 }
+
+var _ func(list []loop.ObjectClass, more []loop.ObjectClass) (all []loop.ObjectClass, changed bool) = loop.WithClasses
+
 func _(x loop.Worker) {
 	var _ *string = &x.Name
 	var _ *string = &x.Process
@@ -1965,6 +2581,10 @@ func _(x loop.Worker) {
 	var _ *map[string][]string = &x.Outputs
 	var _ *map[string]loop.Need = &x.Needs
 	var _ *map[string]loop.Choices = &x.Settings
+	var _ *bool = &x.Tilts
+	var _ *bool = &x.Assets
+	var _ *bool = &x.SettingsFor
+	var _ *bool = &x.Usage
 	var _ *loop.Paces = &x.Paces
 	var _ *[]loop.Unit = &x.Holds
 }

@@ -9,9 +9,17 @@ import (
 	context "context"
 	loop "hone/loop"
 	program "hone/program"
+	iter "iter"
 	slog "log/slog"
 	time "time"
 )
+
+var _ interface {
+	Assets(ctx context.Context, scenario loop.Scenario) (map[string]loop.LocalAsset, error)
+} = program.AssetSource(nil)
+var _ program.AssetSource = (interface {
+	Assets(ctx context.Context, scenario loop.Scenario) (map[string]loop.LocalAsset, error)
+})(nil)
 
 func _(x program.Breach) {
 	var _ *program.Rule = &x.Rule
@@ -23,12 +31,27 @@ func _(x program.Breach) {
 
 var _ map[program.Breach]bool
 var _ func(*program.Breach) string = (*program.Breach).Error
-var _ func(ctx context.Context, o program.Options, samples []program.Specimen) ([]program.Finding, error) = program.CheckGate
+var _ *program.ProtocolViolation = (*program.Breach)(nil)
+
+func _(x program.Check) {
+	var _ *string = &x.Name
+	var _ *string = &x.Problem
+	var _ **float64 = &x.Floor
+	var _ *string = &x.Flag
+}
+
+var _ map[program.Check]bool
+var _ func(ctx context.Context, o program.Options, samples []program.TestSample) ([]program.Finding, error) = program.CheckGate
 var _ func(ctx context.Context, o program.Options, space *loop.Space) ([]program.Finding, error) = program.CheckGenerator
 var _ func(ctx context.Context, m program.Maker, space *loop.Space) ([]program.Finding, error) = program.CheckMaker
 var _ func() *loop.Space = program.CheckSpace
 var _ func(findings []program.Finding) bool = program.Complete
 
+func _(x program.Credentials) {
+	var _ *string = &x.Server
+	var _ *string = &x.Token
+	var _ *[]string = &x.Inherit
+}
 func _(x program.Finding) {
 	var _ *string = &x.Check
 	var _ *bool = &x.OK
@@ -48,14 +71,23 @@ var _ program.FleetingPlaces = (interface {
 	program.Places
 })(nil)
 var _ map[program.Gate]bool
+var _ func(*program.Gate) int = (*program.Gate).Batch
+var _ func(*program.Gate) (checks []program.Check, fitShare float64) = (*program.Gate).Checks
 var _ func(*program.Gate) error = (*program.Gate).Close
-var _ func(*program.Gate, context.Context, program.Specimen) (accepted bool, reason string, scores []loop.Score, err error) = (*program.Gate).Judge
+var _ func(*program.Gate) int = (*program.Gate).Concurrency
+var _ func(*program.Gate, context.Context, program.TestSample) (accepted bool, reason string, scores []loop.Score, err error) = (*program.Gate).Judge
+var _ func(*program.Gate, context.Context, []program.TestSample) (verdicts []loop.Verdict, err error) = (*program.Gate).JudgeBatch
 var _ func(*program.Gate) string = (*program.Gate).Name
+var _ func(*program.Gate) []loop.GateParameter = (*program.Gate).Parameters
+var _ func(*program.Gate) int = (*program.Gate).Slots
 var _ func(*program.Gate) string = (*program.Gate).Version
+var _ func(*program.Gate, *loop.Space, loop.GateSetup, func(parameter string) iter.Seq2[program.TestSample, error]) (*program.Gate, error) = (*program.Gate).With
 var _ func() []byte = program.GateSchema
 var _ map[program.Generator]bool
 var _ func(*program.Generator) error = (*program.Generator).Close
+var _ func(*program.Generator) int = (*program.Generator).Concurrency
 var _ func(*program.Generator) loop.Generator = (*program.Generator).Describe
+var _ func(*program.Generator) time.Time = (*program.Generator).DownUntil
 var _ func(*program.Generator, context.Context, program.Unit, func(index uint64, members []loop.Member) error) error = (*program.Generator).Make
 var _ func(*program.Generator) loop.Need = (*program.Generator).Need
 var _ func(*program.Generator) []string = (*program.Generator).Outputs
@@ -87,11 +119,14 @@ func _(x program.Options) {
 	var _ *string = &x.Command
 	var _ *string = &x.Dir
 	var _ *int = &x.Processes
+	var _ *program.AssetSource = &x.Assets
 	var _ *program.Places = &x.Places
 	var _ **program.Room = &x.Room
 	var _ *bool = &x.AtOnce
 	var _ *time.Duration = &x.StartTimeout
 	var _ *time.Duration = &x.UnitTimeout
+	var _ *time.Duration = &x.StopWithin
+	var _ **program.Credentials = &x.Credentials
 	var _ **slog.Logger = &x.Logger
 }
 
@@ -99,6 +134,18 @@ var _ map[program.Options]bool
 var _ interface{ Environment(process int) []string } = program.Places(nil)
 var _ program.Places = (interface{ Environment(process int) []string })(nil)
 var _ = map[bool]int{false: 0, program.Protocol == 1: 1}
+
+func _(x program.ProtocolViolation) {
+	var _ *program.Rule = &x.Rule
+	var _ *string = &x.Expected
+	var _ *string = &x.Got
+	var _ *string = &x.Remedy
+	var _ *string = &x.Last
+}
+
+var _ map[program.ProtocolViolation]bool
+var _ func(*program.ProtocolViolation) string = (*program.ProtocolViolation).Error
+var _ = map[bool]int{false: 0, program.ReferenceIndex == "samples.ndjson": 1}
 
 type programKind1[T interface{ ~string }] struct{}
 
@@ -125,19 +172,29 @@ func _(x program.Sample) {
 	var _ *uint64 = &x.Index
 	var _ *loop.Scenario = &x.Scenario
 	var _ *uint64 = &x.Seed
+	var _ *map[string]loop.LocalAsset = &x.Assets
 }
 func _(x program.Specimen) {
 	var _ **loop.Space = &x.Space
 	var _ *uint64 = &x.Index
 	var _ *loop.Scenario = &x.Scenario
 	var _ *[]loop.Member = &x.Members
+	var _ *func(loop.Usage) = &x.Used
 }
 
-var _ func(ctx context.Context, m program.Maker, space *loop.Space) ([]program.Specimen, error) = program.Specimens
+var _ *program.TestSample = (*program.Specimen)(nil)
+var _ func(ctx context.Context, m program.Maker, space *loop.Space) ([]program.TestSample, error) = program.Specimens
 
 func _(x program.Taken) {
 	var _ *[]int64 = &x.Cards
 	var _ *map[int]int64 = &x.Processes
+}
+func _(x program.TestSample) {
+	var _ **loop.Space = &x.Space
+	var _ *uint64 = &x.Index
+	var _ *loop.Scenario = &x.Scenario
+	var _ *[]loop.Member = &x.Members
+	var _ *func(loop.Usage) = &x.Used
 }
 func _(x program.Unit) {
 	var _ *string = &x.ID
@@ -149,4 +206,7 @@ func _(x program.Unit) {
 	var _ *func() = &x.Taken
 	var _ *func(loading time.Duration) = &x.Begun
 	var _ *func(time.Duration) = &x.Took
+	var _ *func(index uint64, cause error) error = &x.Failed
+	var _ *func(loop.Usage) = &x.Used
+	var _ *func(reason string) = &x.Waits
 }

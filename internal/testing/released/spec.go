@@ -96,13 +96,25 @@ var _ map[spec.FleetPool]bool
 var _ func(*spec.FleetPool) error = (*spec.FleetPool).Validate
 var _ func() []byte = spec.FleetSchema
 var _ func(word string) string = spec.Fold
+var _ func(doc []byte, run func(query string) ([]byte, error)) (*spec.FrozenSpace, error) = spec.FreezeAssets
+
+func _(x spec.FrozenSpace) {
+	var _ *loop.Space = &x.Space
+	var _ *[]byte = &x.Document
+	var _ *[]byte = &x.List
+	var _ *string = &x.Note
+}
+
 var _ func(factor *loop.Factor) []string = spec.LevelNames
 var _ func(text string, names []string) (name string, ok bool) = spec.LevelOf
 var _ func(doc []byte, err error) error = spec.Locate
+var _ = map[bool]int{false: 0, spec.MaxAssetLevels == 256: 1}
 var _ = map[bool]int{false: 0, spec.MaxBytes == 4194304: 1}
+var _ func(doc []byte) int64 = spec.Memory
 var _ *[]string = &spec.NoWords
 var _ func(doc []byte, lookup func(space string) (*loop.Space, error)) (loop.Campaign, error) = spec.ParseCampaign
 var _ func(doc []byte) (spec.Fleet, error) = spec.ParseFleet
+var _ func(list string) (names []string, setups loop.GateSetups, err error) = spec.ParseGates
 var _ func(doc []byte) (loop.Policy, error) = spec.ParsePolicy
 var _ func(text string) (spec.FleetPool, error) = spec.ParsePool
 var _ func(doc []byte) ([]spec.FleetPool, error) = spec.ParsePools
@@ -122,4 +134,13 @@ var _ func() []byte = spec.SpaceSchema
 var _ func(got string, known []string) string = spec.Suggest
 var _ func(word string) (yes bool, ok bool) = spec.Truth
 var _ func(nameA string, nameB string, a string, b string) string = spec.Unified
+
+func _(x spec.Variation) {
+	var _ *map[string]string = &x.Settings
+	var _ *map[string]string = &x.Where
+	var _ *map[string]string = &x.Hold
+}
+
+var _ func(*spec.Variation, []byte) ([]byte, error) = (*spec.Variation).Apply
+var _ func(size int) int64 = spec.YAMLMemory
 var _ *[]string = &spec.YesWords

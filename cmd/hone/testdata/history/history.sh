@@ -63,11 +63,12 @@ hone outcomes push again.ndjson --space shapes --model real@1 --eval-set real-ev
 hone model seal real@1 --rows 2
 
 hone campaign create second.yaml
+await '"state": *"done"' hone campaign show second
+hone campaign extend second --samples +20 --rounds +1 --reason "a few more"
+# The new round waits for first@3, so the campaign cannot end before it is paused.
 hone campaign pause second --reason "the GPUs are needed elsewhere"
 hone campaign gates second --gates format --reason "flat pictures are fine"
 hone campaign resume second
-await '"state": *"done"' hone campaign show second
-hone campaign extend second --samples +20 --rounds +1 --reason "a few more"
 printf '{"example":"x","object":"box-%d","scenario":{"light":"low"},"correct":false,"loss":2.5,"origin":"real","uri":"file:///x.png"}\n' 1 2 >real.ndjson
 hone outcomes push real.ndjson --space shapes --model first@3 --run late
 hone model seal first@3 --rows 2
