@@ -2,6 +2,7 @@ package annotation
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"image"
 	"image/color"
@@ -53,7 +54,7 @@ func TestRead(t *testing.T) {
 			members = append(members, loop.Member{Ext: files[i], Bytes: content})
 		}
 		p, err := Read(members)
-		if err != nil {
+		if err = cmp.Or(err, CheckAll(members)); err != nil {
 			return Problem(err)
 		}
 		out := p.Class
@@ -78,6 +79,7 @@ func TestRead(t *testing.T) {
 		{[]string{"boxes.json", `[{"class":"nut","box":[-0.5,0,5,1]}]`}, "nut{0 0 4 1}[]"}, // within a pixel
 
 		{[]string{"boxes.json", `[{"class":"nut","box":[2,0,4,1]}]`}, "boxes.json: the box of object 1, nut, is outside the image of 4 x 3 pixels"},
+		{[]string{"boxes.json", `[{"class":"nut","box":[4.2,0,0.5,1]}]`}, "boxes.json: the box of object 1, nut, is outside the image of 4 x 3 pixels"},
 		{[]string{"boxes.json", `[{"class":"nut","box":[2,0,0,1]}]`}, "boxes.json: the box of object 1, nut, has a size of 0 x 1"},
 		{[]string{"boxes.json", `[{"class":"nut","box":[2,0,1]}]`}, "boxes.json: a box is [x, y, width, height] in pixels, not [2,0,1]"},
 		{[]string{"boxes.json", `[{"box":[2,0,1,1]}]`}, "boxes.json: object 1 has no class or no box"},

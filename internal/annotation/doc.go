@@ -19,5 +19,6 @@
 // # Failures
 //
 // [Check] validates one file, and [Validator.Check] a whole sample, optionally with the [Geometry] of its objects. An
-// invalid file causes a *loop.Error that names the file, the object and the expected format.
+// invalid file causes a *loop.Error that names the file, the object and the expected format. A box or keypoint outside
+// the image fails validation, but [Read] clips it, so that samples that no gate checked can be exported.
 package annotation

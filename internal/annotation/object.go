@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -222,37 +221,6 @@ func readClass(name string, content []byte) (string, error) {
 		return "", fileError(name, "it is not the name of a class", classForm)
 	}
 	return class, nil
-}
-
-// clipBox clips the box to an image of w by h pixels. It reports false if the box lies outside the image, or extends
-// beyond it by more than the one pixel that rounding can explain.
-func (o *Object) clipBox(w, h float64) bool {
-	b := o.Box
-	if b == (Box{}) {
-		return true
-	}
-	right, below := b.X+b.Width, b.Y+b.Height
-	if !(b.X >= -1 && b.Y >= -1 && right <= w+1 && below <= h+1) {
-		return false
-	}
-	o.Box.X, o.Box.Y = max(0, b.X), max(0, b.Y)
-	o.Box.Width, o.Box.Height = min(w, right)-o.Box.X, min(h, below)-o.Box.Y
-	return o.Box.Width > 0 && o.Box.Height > 0
-}
-
-// clipPoints is clipBox for the keypoints. If ok is false, outside names the first keypoint that is too far out.
-func (o *Object) clipPoints(w, h float64) (outside string, ok bool) {
-	for _, name := range slices.Sorted(maps.Keys(o.Points)) {
-		p := o.Points[name]
-		if p == nil {
-			continue
-		}
-		if !(p.X >= -1 && p.Y >= -1 && p.X <= w+1 && p.Y <= h+1) {
-			return name, false
-		}
-		p.X, p.Y = min(max(0, p.X), w), min(max(0, p.Y), h)
-	}
-	return "", true
 }
 
 // Seen reports whether the object's box has a positive area. A listed object may have no mask pixels and fewer than two

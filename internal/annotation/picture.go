@@ -19,9 +19,11 @@ type Picture struct {
 	Objects []Object
 	// Declares lists the kinds of the sample's files, sorted.
 	Declares []Kind
+	// Outside counts the labels that Read clipped.
+	Outside Outside
 }
 
-// Read parses and merges a sample's files. It returns nil for a sample without an image.
+// Read parses and merges a sample's files, and clips its objects to the image. It returns nil for a sample without an image.
 func Read(members []loop.Member) (*Picture, error) {
 	p, files, err := readLists(members)
 	if p == nil {
@@ -38,11 +40,12 @@ func Read(members []loop.Member) (*Picture, error) {
 	}
 	for i := range p.Objects {
 		p.Objects[i].deriveBox(p.Height)
+		p.Outside.Add(p.Objects[i].Clip(p.Width, p.Height))
 	}
 	return p, nil
 }
 
-// readLists is Read without the mask and without derived boxes. It also returns the first file of each kind.
+// readLists is Read without the mask, derived boxes and clipping. It also returns the first file of each kind.
 func readLists(members []loop.Member) (*Picture, map[Kind]loop.Member, error) {
 	p := &Picture{}
 	files := make(map[Kind]loop.Member)
@@ -74,19 +77,6 @@ func readLists(members []loop.Member) (*Picture, map[Kind]loop.Member, error) {
 	if m, ok := files[Keypoints]; ok {
 		if err := p.addKeypoints(m, files[Boxes].Ext); err != nil {
 			return nil, nil, err
-		}
-	}
-	for i := range p.Objects {
-		const remedy = "give it in pixels, from the top left corner"
-		o := &p.Objects[i]
-		beyond := func(file Kind, what string) error {
-			return fileError(files[file].Ext, fmt.Sprintf("%s of object %d, %s, is outside the image of %d x %d pixels", what, i+1, o.Class, p.Width, p.Height), remedy)
-		}
-		if !o.clipBox(float64(p.Width), float64(p.Height)) {
-			return nil, nil, beyond(Boxes, "the box")
-		}
-		if name, ok := o.clipPoints(float64(p.Width), float64(p.Height)); !ok {
-			return nil, nil, beyond(Keypoints, "the point "+name)
 		}
 	}
 	return p, files, nil

@@ -19,8 +19,8 @@ type Validator struct {
 // CheckAll is [Validator.Check] with the defaults.
 func CheckAll(members []loop.Member) error { return Validator{}.Check(members) }
 
-// Check returns an error if any file is invalid for its kind, or if the files are inconsistent with each other. It
-// decodes the PNG files of known kinds.
+// Check returns an error if any file is invalid for its kind, if the files are inconsistent with each other, or if a
+// label lies outside the image. It decodes the PNG files of known kinds.
 func (v Validator) Check(members []loop.Member) error {
 	for _, m := range members {
 		if err := Check(m.Ext, m.Bytes); err != nil {
@@ -28,6 +28,9 @@ func (v Validator) Check(members []loop.Member) error {
 		}
 	}
 	p, files, err := readLists(members)
+	if p != nil {
+		err = p.requireInside(files)
+	}
 	if err != nil {
 		return err
 	}

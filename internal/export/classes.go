@@ -27,17 +27,23 @@ type classIndex struct {
 	segmented, crowds, empty int
 	// Counts of images that have an EXIF orientation, that have no labels, and that are GIFs.
 	rotated, unlabelled, gifs int
+	outside                   annotation.Outside
 }
 
 // indexClasses scans the export's images and registers their classes with the server. Class numbers belong to the
-// space, so all versions, splits and subsets agree on them, whichever classes they lack.
-func (e *Export) indexClasses(ctx context.Context) (*classIndex, error) {
+// space, so all versions, splits and subsets agree on them, whichever classes they lack. clip says that the format needs
+// imported labels within the image too.
+func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, error) {
 	c, found, images := &classIndex{polygons: true}, make(map[string]*loop.ObjectClass), 0
 	for line, err := range e.target.imageRecords(e.target.shards...) {
 		if err != nil {
 			return nil, err
 		}
+		if clip {
+			line.clip()
+		}
 		images++
+		c.outside.Add(line.Outside)
 		c.rotated += boolToInt(line.Rotated)
 		c.unlabelled += boolToInt(line.Unlabelled)
 		c.gifs += boolToInt(strings.HasSuffix(line.File, ".gif"))
@@ -73,6 +79,12 @@ func (e *Export) indexClasses(ctx context.Context) (*classIndex, error) {
 	}
 	if c.unlabelled > 0 {
 		e.progress.note("%d images have no labels, and are exported as images without objects.", c.unlabelled)
+	}
+	if c.outside.Boxes > 0 {
+		e.progress.note("%d boxes cross the border of their image, and are clipped to it.", c.outside.Boxes)
+	}
+	if c.outside.Keypoints > 0 {
+		e.progress.note("%d keypoints lie outside their image, and are exported as not labelled (visibility 0).", c.outside.Keypoints)
 	}
 	if c.empty > 0 {
 		e.progress.note("%d objects have no extent in their image, and are left out.", c.empty)

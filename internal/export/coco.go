@@ -57,7 +57,7 @@ type (
 // finishCOCO writes the annotations of all images as one JSON document. It streams them, because the annotations of a
 // million images do not fit in memory.
 func finishCOCO(ctx context.Context, e *Export) error {
-	known, err := e.indexClasses(ctx)
+	known, err := e.indexClasses(ctx, false)
 	if err != nil {
 		return err
 	}

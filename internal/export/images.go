@@ -38,6 +38,16 @@ type imageRecord struct {
 	Unlabelled bool   `json:"unlabelled,omitempty"`
 	// Rotated is set if the image has an EXIF orientation.
 	Rotated bool `json:"rotated,omitempty"`
+	// Outside counts the labels that were clipped to the image.
+	Outside annotation.Outside `json:"outside,omitzero"`
+}
+
+// clip restricts the objects to the image. It affects only labels that were imported from COCO or YOLO: all others were
+// clipped when they were read.
+func (r *imageRecord) clip() {
+	for i := range r.Objects {
+		r.Outside.Add(r.Objects[i].Clip(r.Width, r.Height))
+	}
 }
 
 // imageWriter writes each sample's image to its own file, and a shard that lists the images with their annotations.
@@ -75,7 +85,7 @@ func (p *imageWriter) write(group []entry, _ []string) error {
 		_, ending, _ := strings.Cut(read.Name, ".")
 		line := imageRecord{File: x.row.Key + "." + ending, SHA256: sha256.Sum256(read.Content), Width: read.Width, Height: read.Height,
 			Sample: x.row.Digest, Weight: jsonFloat(x.row.Weight), Objects: read.Objects,
-			MadeBy: x.row.MadeBy, Example: x.row.Example, Unlabelled: !labelled, Rotated: read.Orientation != 1}
+			MadeBy: x.row.MadeBy, Example: x.row.Example, Unlabelled: !labelled, Rotated: read.Orientation != 1, Outside: read.Outside}
 		// Images are not synced individually: a rerun detects a file lost in a power failure by its digest.
 		if err := writeAtomic(filepath.Join(p.e.target.dir, imagesDir, line.File), read.Content); err != nil {
 			return err

@@ -10,9 +10,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"hone/api"
 	"hone/loop"
 )
 
@@ -126,8 +128,8 @@ func TestImagesAreRepaired(t *testing.T) {
 // A label that is none names its sample and what belongs there, and leaves no annotations.
 func TestBadLabels(t *testing.T) {
 	for want, members := range map[string][]loop.Member{
-		"r1-t0-i2-a0: boxes.json: the box of object 1, nut, is outside the image": {{Ext: "boxes.json", Bytes: []byte(`[{"class":"nut","box":[7,1,20,2]}]`)}, {Ext: "image.png"}},
-		"r1-t0-i2-a0: a sample for --format yolo has an image and boxes.json":     {{Ext: "image.png"}, {Ext: "label.json", Bytes: []byte("{}")}},
+		"r1-t0-i2-a0: boxes.json: the box of object 1, nut, has a size of 0 x 2": {{Ext: "boxes.json", Bytes: []byte(`[{"class":"nut","box":[7,1,0,2]}]`)}, {Ext: "image.png"}},
+		"r1-t0-i2-a0: a sample for --format yolo has an image and boxes.json":    {{Ext: "image.png"}, {Ext: "label.json", Bytes: []byte("{}")}},
 	} {
 		s := newAlbum(t, 4)
 		for i := range members {
@@ -149,5 +151,61 @@ func TestBadLabels(t *testing.T) {
 		if there := tree(t, dir); there["/"+dataFile] != "" || there[aboutSuffix+"/"+descriptionFile] != "" {
 			t.Error("there is a whole export")
 		}
+	}
+}
+
+// Labels outside the image do not stop an export: boxes are clipped, keypoints become unlabelled, objects that are
+// wholly outside are left out, and the export counts each. Only imported COCO labels stay as they are in COCO.
+func TestLabelsOutsideTheImage(t *testing.T) {
+	const clipped, unlabelled, omitted = "1 boxes cross the border", "1 keypoints lie outside", "1 objects have no extent"
+	generated := []loop.Member{
+		{Ext: "boxes.json", Bytes: []byte(`[{"class":"nut","box":[4,-3,20,6]},{"class":"nut","box":[-9,-9,2,2]}]`)},
+		{Ext: "keypoints.json", Bytes: []byte(`[{"class":"nut","points":{"top":[6,-3],"hole":[6,3]}},{"class":"nut","points":{"top":[-8,-8]}}]`)},
+	}
+	boxless := []loop.Member{{Ext: "keypoints.json", Bytes: []byte(`[{"class":"nut","points":{"top":[4,-3],"hole":[8,3]}}]`)}}
+	imported := []loop.Member{{Ext: "label.json", Bytes: []byte(`{"annotations":[{"category":"nut","bbox":[4,-3,20,6],"keypoints":[6,-3,2,6,3,2],"keypoint_names":["top","hole"]}]}`)}}
+	for name, c := range map[string]struct {
+		format string
+		labels []loop.Member
+		want   string
+		notes  []string
+	}{
+		"coco":          {"coco", generated, `"bbox":[4,0,4,3],"area":12,"iscrowd":0,"keypoints":[0,0,0,6,3,2],"num_keypoints":1}` + "\n]", []string{clipped, unlabelled, omitted}},
+		"yolo":          {"yolo", generated, " 0.75 0.25 0.5 0.5 0 0 0 0.75 0.5 2\n", []string{clipped, unlabelled, omitted}},
+		"no box":        {"coco", boxless, `"bbox":[4,0,4,3],"area":12,"iscrowd":0,"keypoints":[0,0,0,8,3,2]`, []string{clipped, unlabelled}},
+		"imported yolo": {"yolo", imported, " 0.75 0.25 0.5 0.5 0 0 0 0.75 0.5 2\n", []string{clipped, unlabelled}},
+		"imported coco": {"coco", imported, `"bbox":[4,-3,20,6],"area":120,"iscrowd":0,"keypoints":[6,-3,2,6,3,2]`, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, dir := newAlbum(t, 1), t.TempDir()
+			var picture bytes.Buffer
+			if err := png.Encode(&picture, image.NewGray(image.Rect(0, 0, 8, 6))); err != nil {
+				t.Fatal(err)
+			}
+			members := append([]loop.Member{{Ext: "image.png", Bytes: picture.Bytes()}}, c.labels...)
+			slices.SortFunc(members, func(a, b loop.Member) int { return strings.Compare(a.Ext, b.Ext) })
+			if strings.HasPrefix(name, "imported") {
+				s.rows[0].Example, s.rows[0].Generator = "photo", ""
+			}
+			s.replace(t, &s.rows[0], members)
+			s.list()
+			e, err := Open(t.Context(), api.New(s.URL), s.dataset(), Options{Dir: dir, Format: c.format, ShardBytes: 1 << 20})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer e.Close()
+			var notes []string
+			if _, err := e.Run(t.Context(), Progress{Note: func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }}); err != nil {
+				t.Fatal(err)
+			}
+			there := tree(t, dir)
+			if got := there["/"+annotationsFile] + there["/labels/"+s.rows[0].Key+".txt"]; !strings.Contains(got, c.want) {
+				t.Errorf("%s\nwant %s", got, c.want)
+			}
+			notes = slices.DeleteFunc(notes, func(note string) bool { return !strings.HasPrefix(note, "1 ") })
+			if !slices.EqualFunc(notes, c.notes, strings.HasPrefix) {
+				t.Errorf("notes %q, want %q", notes, c.notes)
+			}
+		})
 	}
 }

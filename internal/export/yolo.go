@@ -21,7 +21,7 @@ const (
 // finishYOLO writes a label file for each image, and data.yaml with the class names. If any object has keypoints, every
 // line has the keypoints of all classes.
 func finishYOLO(ctx context.Context, e *Export) error {
-	known, err := e.indexClasses(ctx)
+	known, err := e.indexClasses(ctx, true)
 	if err != nil {
 		return err
 	}
@@ -42,12 +42,11 @@ func finishYOLO(ctx context.Context, e *Export) error {
 		if err != nil {
 			return err
 		}
+		p.clip()
 		var lines bytes.Buffer
 		for i := range p.Objects {
 			if o := &p.Objects[i]; o.Seen() && !o.Crowd {
-				if line := known.relative(o, points, float64(p.Width), float64(p.Height)); line != "" {
-					fmt.Fprintf(&lines, "%d%s\n", known.number[o.Class], line)
-				}
+				fmt.Fprintf(&lines, "%d%s\n", known.number[o.Class], known.relative(o, points, float64(p.Width), float64(p.Height)))
 			}
 		}
 		name, _, _ := strings.Cut(p.File, ".")
@@ -96,7 +95,7 @@ func (c *classIndex) dataYAML(dataset string, points []string) []byte {
 }
 
 // relative formats an object in normalised coordinates, clipped to the image: either its polygon, or its box's centre
-// and size followed by its keypoints. It returns "" for a box outside the image.
+// and size followed by its keypoints.
 func (c *classIndex) relative(o *annotation.Object, points []string, width, height float64) string {
 	var line strings.Builder
 	clip := func(x, size float64) float64 { return min(max(x, 0), size) / size }
@@ -107,9 +106,6 @@ func (c *classIndex) relative(o *annotation.Object, points []string, width, heig
 		return line.String()
 	}
 	left, right, top, bottom := clip(o.Box.X, width), clip(o.Box.X+o.Box.Width, width), clip(o.Box.Y, height), clip(o.Box.Y+o.Box.Height, height)
-	if left == right || top == bottom {
-		return ""
-	}
 	fmt.Fprintf(&line, " %.6g %.6g %.6g %.6g", (left+right)/2, (top+bottom)/2, right-left, bottom-top)
 	for _, name := range points {
 		if p := o.Points[name]; p != nil {

@@ -1,0 +1,91 @@
+package annotation
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"hone/loop"
+)
+
+// rounding is the distance in pixels by which rounding alone can put a label outside its image.
+const rounding = 1
+
+// Outside counts labels that lay outside their image by more than rounding explains.
+type Outside struct {
+	// Boxes were clipped, and Keypoints were made unlabelled.
+	Boxes     int `json:"boxes,omitempty"`
+	Keypoints int `json:"keypoints,omitempty"`
+}
+
+// Add adds other counts to these.
+func (n *Outside) Add(other Outside) {
+	n.Boxes, n.Keypoints = n.Boxes+other.Boxes, n.Keypoints+other.Keypoints
+}
+
+// Clip restricts an object to an image of that size, as in COCO: the box is clipped, and a keypoint outside the image
+// becomes unlabelled. An object whose box lies wholly outside is no longer [Object.Seen], and is not counted.
+func (o *Object) Clip(width, height int) (n Outside) {
+	w, h := float64(width), float64(height)
+	for name, p := range o.Points {
+		switch {
+		case p == nil:
+		case p.within(w, h):
+			p.X, p.Y = min(max(0, p.X), w), min(max(0, p.Y), h)
+		default:
+			o.Points[name] = nil
+			n.Keypoints++
+		}
+	}
+	crosses := !o.Box.within(w, h)
+	o.Box.X, o.Box.Width = clipSpan(o.Box.X, o.Box.Width, w)
+	o.Box.Y, o.Box.Height = clipSpan(o.Box.Y, o.Box.Height, h)
+	if !o.Seen() {
+		return Outside{}
+	}
+	if crosses {
+		n.Boxes++
+	}
+	return n
+}
+
+// clipSpan clips an interval to that from 0 to size.
+func clipSpan(from, length, size float64) (float64, float64) {
+	if from >= 0 && from+length <= size {
+		return from, length
+	}
+	start := min(max(0, from), size)
+	return start, max(0, min(size, from+length)-start)
+}
+
+func (p Point) within(w, h float64) bool {
+	return p.X >= -rounding && p.Y >= -rounding && p.X <= w+rounding && p.Y <= h+rounding
+}
+
+func (b Box) within(w, h float64) bool {
+	return Point{X: b.X, Y: b.Y}.within(w, h) && Point{X: b.X + b.Width, Y: b.Y + b.Height}.within(w, h)
+}
+
+// requireInside returns an error for the first box or keypoint that lies outside the image, and removes the effects of
+// rounding from the others.
+func (p *Picture) requireInside(files map[Kind]loop.Member) error {
+	w, h := float64(p.Width), float64(p.Height)
+	for i := range p.Objects {
+		o := &p.Objects[i]
+		outside := func(file Kind, what, remedy string) error {
+			return fileError(files[file].Ext, fmt.Sprintf("%s of object %d, %s, is outside the image of %d x %d pixels", what, i+1, o.Class, p.Width, p.Height),
+				"give it in pixels, from the top left corner; "+remedy)
+		}
+		clipped := Object{Box: o.Box}
+		if clipped.Clip(p.Width, p.Height); !o.Box.within(w, h) || o.Seen() && !clipped.Seen() {
+			return outside(Boxes, "the box", "clip a box that crosses the border")
+		}
+		for _, name := range slices.Sorted(maps.Keys(o.Points)) {
+			if point := o.Points[name]; point != nil && !point.within(w, h) {
+				return outside(Keypoints, "the point "+name, "write null for a point beyond the border")
+			}
+		}
+		o.Clip(p.Width, p.Height)
+	}
+	return nil
+}
