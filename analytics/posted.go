@@ -26,11 +26,9 @@ func (v *View) Posted(ctx context.Context, line, version string, atLeast uint64)
 		posted = loop.Posted{}
 		voids, scoreVoids := map[uint64]*loop.Void{}, map[uint64]*loop.Void{}
 		for _, l := range sorted(spaces) {
-			scores, err := l.postedScores(ctx, conn, line, version, scoreVoids)
-			if err != nil {
+			if err := l.postedScores(ctx, conn, line, version, &posted, scoreVoids); err != nil {
 				return err
 			}
-			posted.Scores += scores
 			sets, err := l.posted(ctx, conn, line, version)
 			if err != nil {
 				return err
@@ -86,15 +84,22 @@ func (l *layout) posted(ctx context.Context, conn *sql.Conn, line, version strin
 	for _, column := range l.keys()[1:] {
 		several += " OR " + ident(column) + " IS NOT NULL"
 	}
+	known := "false"
+	for i := range l.columns {
+		c := &l.columns[i]
+		if known += " OR " + ident(c.labels()) + " IS NOT NULL"; c.valued {
+			known += " OR " + ident(c.values()) + " IS NOT NULL"
+		}
+	}
 	rows, err := conn.QueryContext(ctx, `SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(DISTINCT hash(`+l.key(ident)+`)), coalesce(bool_or(example = sample), false),
-		coalesce(bool_or(_source = 'mixture'), false), bool_or(`+several+`) FROM `+l.table("outcomes")+` WHERE `+ofVersion+` GROUP BY ALL ORDER BY ALL`, line, version)
+		coalesce(bool_or(_source = 'mixture'), false), bool_or(`+several+`), NOT bool_or(`+known+`) FROM `+l.table("outcomes")+` WHERE `+ofVersion+` GROUP BY ALL ORDER BY ALL`, line, version)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
 	for rows.Next() {
 		set := postedSet{PostedSet: loop.PostedSet{Space: l.space}}
-		if err := rows.Scan(&set.Task, &set.EvalSet, &set.Rows, &set.distinct, &set.Unnamed, &set.Mixture, &set.several); err != nil {
+		if err := rows.Scan(&set.Task, &set.EvalSet, &set.Rows, &set.distinct, &set.Unnamed, &set.Mixture, &set.several, &set.Factorless); err != nil {
 			return nil, err
 		}
 		sets = append(sets, set)

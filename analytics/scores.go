@@ -97,15 +97,22 @@ SELECT * FROM (
 	return err
 }
 
-// postedScores counts the distinct scores of a model version, and adds the rows that a later
+// postedScores adds the counts of a model version's scores to posted, and to voids the rows that a later
 // score of the same sample replaces.
-func (l *layout) postedScores(ctx context.Context, conn *sql.Conn, line, version string, voids map[uint64]*loop.Void) (distinct int64, err error) {
+func (l *layout) postedScores(ctx context.Context, conn *sql.Conn, line, version string, posted *loop.Posted, voids map[uint64]*loop.Void) error {
 	from, args := " FROM "+l.table("scores")+" WHERE "+ofVersion, []any{line, version}
-	var rows int64
-	if err := conn.QueryRowContext(ctx, "SELECT count(*), count(DISTINCT hash(_digest, example))"+from, args...).Scan(&rows, &distinct); err != nil || rows == distinct {
-		return distinct, err
+	var rows, distinct, digests, rescored int64
+	err := conn.QueryRowContext(ctx, "SELECT count(*), count(DISTINCT hash(_digest, example)), count(DISTINCT _digest)"+from, args...).Scan(&rows, &distinct, &digests)
+	if posted.Scores += distinct; err != nil || rows == digests {
+		return err
 	}
-	return distinct, replaced(ctx, conn, from, "_digest, md5_number(example)", args, voids)
+	// Rows that each name another place are of distinct samples with equal bytes.
+	err = conn.QueryRowContext(ctx, fmt.Sprintf(`SELECT count(*) FROM (SELECT _digest%s GROUP BY _digest HAVING min(%[2]s) < max(%[2]s)
+	AND count(DISTINCT example) FILTER (regexp_full_match(example, 'r\d+-c\d+-i\d+')) < count(*))`, from, ident(l.named("score"))), args...).Scan(&rescored)
+	if posted.Rescored += rescored; err != nil || rows == distinct {
+		return err
+	}
+	return replaced(ctx, conn, from, "_digest, md5_number(example)", args, voids)
 }
 
 // unscored is how many samples of a post have no score of its model version.

@@ -30,6 +30,7 @@ type Model struct {
 	Partial   string `json:"partial,omitempty" doc:"Evaluation sets on which it was only partly evaluated, with example counts"`
 	WaitsFor  string `json:"waits_for,omitempty" doc:"The ranks that have not finished posting"`
 	TrainedOn string `json:"trained_on,omitempty" example:"loop@3, real-train@1" doc:"The dataset versions that it is recorded to be trained on"`
+	Warning   string `json:"warning,omitempty" doc:"Only in the response that seals the version: results that may not be intended, one per line"`
 }
 
 // ModelList is the response to GET /v1/models, by line, in the order of first posts.

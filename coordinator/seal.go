@@ -20,17 +20,24 @@ type Sealing struct {
 	api.Seal
 }
 
+// Sealed is the state of a model version after a request to seal it.
+type Sealed struct {
+	state.ModelVersion
+	// Warnings describe results that the user may not have intended. Only the request that seals the version has any.
+	Warnings []string
+}
+
 // Seal closes a model version if all its outcomes were posted. A restarted job may have posted some examples twice,
 // perhaps with different outcomes; then the last one counts (C22). The request states the number of rows. If that
 // equals the number of all posted rows, duplicates are kept.
-func (c *Coordinator) Seal(ctx context.Context, in *Sealing) (state.ModelVersion, error) {
+func (c *Coordinator) Seal(ctx context.Context, in *Sealing) (Sealed, error) {
 	version := func() (v state.ModelVersion) {
 		c.node.View(func(s *state.State) { v, _ = s.Model(in.Line, in.Version) })
 		return v
 	}
 	ranks := in.Ranks > 1
 	if v := version(); v.Sealed && ranks {
-		return v, nil // by another rank
+		return Sealed{ModelVersion: v}, nil // by another rank
 	}
 	sealed, err := c.trySeal(ctx, in, version)
 	for tries := 1; errors.Is(err, replica.ErrStale) && tries < 5 && ctx.Err() == nil; tries++ {
@@ -38,16 +45,16 @@ func (c *Coordinator) Seal(ctx context.Context, in *Sealing) (state.ModelVersion
 	}
 	if errors.Is(err, loop.ErrConflict) && ranks {
 		if v := version(); v.Sealed { // two ranks finished concurrently
-			return v, nil
+			return Sealed{ModelVersion: v}, nil
 		}
 	}
 	return sealed, err
 }
 
-func (c *Coordinator) trySeal(ctx context.Context, in *Sealing, version func() state.ModelVersion) (state.ModelVersion, error) {
+func (c *Coordinator) trySeal(ctx context.Context, in *Sealing, version func() state.ModelVersion) (Sealed, error) {
 	if in.Ranks > 1 {
 		if err := c.finishRank(ctx, in, version); err != nil {
-			return state.ModelVersion{}, err
+			return Sealed{}, err
 		}
 	}
 	v, rows := version(), uint64(in.Rows)
@@ -55,7 +62,7 @@ func (c *Coordinator) trySeal(ctx context.Context, in *Sealing, version func() s
 	if c.o.Outcomes != nil && !v.Sealed {
 		var err error
 		if posted, err = c.o.Outcomes.Posted(ctx, in.Line, in.Version, c.node.Sequence()); err != nil {
-			return state.ModelVersion{}, fmt.Errorf("seal %s@%s: %w", in.Line, in.Version, err)
+			return Sealed{}, fmt.Errorf("seal %s@%s: %w", in.Line, in.Version, err)
 		}
 	}
 	sizes := c.sizes(posted.Sets)
@@ -63,19 +70,19 @@ func (c *Coordinator) trySeal(ctx context.Context, in *Sealing, version func() s
 	if in.Ranks > 1 {
 		var err error
 		if rows, err = rowsOfRanks(&v, v.Rows-repeated, objects(posted.Sets), complete(&posted, sizes) && c.allScored(&v, posted.Scores)); err != nil || rows == waits {
-			return v, err
+			return Sealed{ModelVersion: v}, err
 		}
 	}
 	seal := &state.SealModel{Line: in.Line, Version: in.Version, Rows: rows}
 	again := repeated > 0 && rows != v.Rows && rows == v.Rows-repeated
 	if again {
 		if err := c.void(ctx, in, posted.Repeated, false); err != nil {
-			return state.ModelVersion{}, err
+			return Sealed{}, err
 		}
 	}
 	if len(posted.RepeatedScores) > 0 {
 		if err := c.void(ctx, in, posted.RepeatedScores, true); err != nil {
-			return state.ModelVersion{}, err
+			return Sealed{}, err
 		}
 	}
 	c.node.View(func(s *state.State) {
@@ -85,15 +92,39 @@ func (c *Coordinator) trySeal(ctx context.Context, in *Sealing, version func() s
 	})
 	event, err := c.node.Propose(ctx, state.Command{SealModel: seal})
 	if refusal, ok := errors.AsType[*loop.Error](err); ok && repeated > 0 && refusal.Field == "rows" {
-		return state.ModelVersion{}, loop.Conflict("rows", "%d rows, but %d were posted for %s@%s, of which %d are of examples that were posted again: "+
+		return Sealed{}, loop.Conflict("rows", "%d rows, but %d were posted for %s@%s, of which %d are of examples that were posted again: "+
 			"seal with %d to count each example once, as it was posted last, or with %d to count all",
 			rows, v.Rows, in.Line, in.Version, repeated, v.Rows-repeated, v.Rows)
 	}
 	if err != nil {
-		return state.ModelVersion{}, err
+		return Sealed{}, err
 	}
 	_ = event.(state.ModelSealed)
-	return version(), nil
+	return Sealed{version(), c.sealWarnings(in.Line, &posted)}, nil
+}
+
+// sealWarnings warns of scores that were replaced, and of a version from which a campaign can learn nothing. Outcomes
+// without factors are normal next to scores, which they verify, and for a model that no campaign adapts to.
+func (c *Coordinator) sealWarnings(line string, posted *loop.Posted) (warnings []string) {
+	if posted.Rescored > 0 {
+		warnings = append(warnings, fmt.Sprintf("%d samples were scored differently in several posts, and only the last post counts. "+
+			"That is expected of a restarted job. Scores of a sample's objects or crops are averaged only within one post.", posted.Rescored))
+	}
+	if posted.Scores > 0 || len(posted.Sets) == 0 || slices.ContainsFunc(posted.Sets, func(s loop.PostedSet) bool { return !s.Factorless }) {
+		return warnings
+	}
+	c.node.View(func(s *state.State) {
+		for _, k := range s.Campaigns() {
+			policy, ok := s.Policy(k.Campaign.Policy, k.PolicyVersion)
+			if ok && policy.Policy.Strategy != loop.StrategyUniform && k.State != state.Closed && k.Round < k.Campaign.Rounds &&
+				slices.ContainsFunc(k.Campaign.LearnFrom, func(l loop.LearnFrom) bool { return l.ModelLine == line }) {
+				warnings = append(warnings, fmt.Sprintf("The version has no sample scores, and no outcome has a value for any factor of space %q, so campaign %q learns nothing from it. "+
+					"Post scores, or give each row a scenario or a sample; in a table, name the columns after the factors.", k.Campaign.Space, k.Campaign.Name))
+				return
+			}
+		}
+	})
+	return warnings
 }
 
 // repeated counts the rows whose examples were posted again later.

@@ -385,13 +385,13 @@ func TestSpaceMovesOn(t *testing.T) {
 	}
 }
 
-// A post is counted, with a warning, when a value lies beyond the edges or no row has any factor.
+// A post is counted, with a warning, when a value lies beyond the edges. Rows without factors are normal.
 func TestWarnings(t *testing.T) {
 	for name, c := range map[string]struct{ scenario, want string }{
 		"within the edges": {`{"size":3}`, ""},
 		"above":            {`{"size":20.5}`, "above"},
 		"below":            {`{"size":-1,"light":"low"}`, "below"},
-		"no factor":        {`{}`, "No row has a value for any factor"},
+		"no factor":        {`{}`, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server, _ := serve(t, newWorld(), Options{})

@@ -101,6 +101,8 @@ type builder struct {
 	digests map[loop.Digest]struct{} // of all samples referred to
 	// ambiguous counts the rows whose digest matches several samples and that give no position.
 	ambiguous int
+	// averaged counts the samples that have several different scores.
+	averaged int
 	// seen, measured and told hold, for each factor, metric and field, the number of the last row that set it. They
 	// detect duplicate keys within a row.
 	seen, measured, told []int

@@ -104,6 +104,9 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 	if p := b.mistakes.problem(); p != nil {
 		return p
 	}
+	if b.scored {
+		b.averageScores(known)
+	}
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"math"
 	"net/http"
 	"reflect"
+	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -39,7 +40,8 @@ func (in *Ingest) registerScores(server huma.API, parameter func(name, descripti
 		Summary:     "Post sample scores",
 		Description: "Stores how useful each training sample is for a model version, and responds when the rows are durable. " +
 			"Once the version is sealed, campaigns that learn from its line tilt their next round towards samples that scored high. " +
-			"Scores are posted, retried and sealed like outcomes: a post counts whole or not at all, and of a sample that is scored again the last row counts. " +
+			"Scores are posted, retried and sealed like outcomes: a post counts whole or not at all, and of a sample that is scored again the last post counts. " +
+			"Several rows of one sample within a post each get their mean, with a warning. " +
 			"Scores of unknown and evaluation samples are rejected; those of withdrawn samples are stored and ignored.",
 		Tags: []string{"Outcomes"},
 		Parameters: []*huma.Param{
@@ -102,4 +104,35 @@ func (b *builder) applyScoredSample(out *loop.Outcome, r *loop.Resolved) {
 	example := out.Example
 	b.applySample(out, r)
 	out.Example = example
+}
+
+// averageScores gives the rows that share a digest the mean of their scores, since a decision reads one score for each
+// digest. It counts the samples whose rows differed, except where the rows may be of distinct samples with equal bytes.
+func (b *builder) averageScores(known map[loop.Digest]loop.Resolved) {
+	if len(b.digests) == len(b.outcomes) {
+		return
+	}
+	rows := make(map[loop.Digest][]*loop.Outcome, len(b.digests))
+	for i := range b.outcomes {
+		out := &b.outcomes[i]
+		rows[out.Sample] = append(rows[out.Sample], out)
+	}
+	for digest, same := range rows {
+		if !slices.ContainsFunc(same, func(o *loop.Outcome) bool { return o.Score != same[0].Score }) {
+			continue
+		}
+		mean, places := 0.0, map[loop.Place]bool{}
+		for _, o := range same {
+			mean += o.Score / float64(len(same))
+			if place, ok := loop.ParsePlace(o.Example); ok {
+				places[place] = true
+			}
+		}
+		for _, o := range same {
+			o.Score = max(-math.MaxFloat64, min(mean, math.MaxFloat64)) // rounding may overflow
+		}
+		if distinct := len(places) == len(same) || len(places) == 0 && known[digest].Ambiguous; !distinct {
+			b.averaged++
+		}
+	}
 }

@@ -10,17 +10,21 @@ import (
 	"hone/loop"
 )
 
-// warnings returns, one per line, the caveats that limit the use of the accepted outcomes.
+// warnings returns, one per line, the caveats that limit the use of the accepted outcomes or scores.
 func (b *builder) warnings() string {
+	if b.averaged > 0 {
+		return fmt.Sprintf("%d of %d samples have several different scores, and get their mean. Hone uses one score for each sample: "+
+			"to combine the scores of its objects or crops in another way, do so before you post them.", b.averaged, len(b.digests))
+	}
 	if b.observed != nil || b.scored || len(b.outcomes) == 0 {
 		return ""
 	}
 	var lines []string
-	known, beyond := false, map[string]int{}
+	beyond := map[string]int{}
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
 		for f, code := range out.Scenario {
-			if known = known || code != loop.Unknown; code == loop.Unknown && !math.IsNaN(out.Values[f]) {
+			if code == loop.Unknown && !math.IsNaN(out.Values[f]) {
 				beyond[b.names[f]+" "+b.space.Factors[f].Beyond(out.Values[f])]++
 			}
 		}
@@ -30,9 +34,6 @@ func (b *builder) warnings() string {
 	}
 	if b.ambiguous > 0 {
 		lines = append(lines, fmt.Sprintf("%d rows have a digest that several samples share, so the factors in which these differ are unknown. Name the sample in example, too, as r1-c0-i17 (hone.Sample.example).", b.ambiguous))
-	} else if !known && len(beyond) == 0 && len(b.space.Factors) > 0 {
-		lines = append(lines, fmt.Sprintf("No row has a value for any factor of space %q (%s), so these outcomes cannot show a failing slice. Give each row a scenario or a sample; in a table, name the columns after the factors.",
-			b.space.Name, strings.Join(b.names[:min(len(b.space.Factors), 10)], ", ")))
 	}
 	return strings.Join(lines, "\n")
 }

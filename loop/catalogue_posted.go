@@ -9,6 +9,8 @@ type Posted struct {
 	// Scores counts the distinct sample scores. RepeatedScores lists the superseded score rows.
 	Scores         int64
 	RepeatedScores []Void
+	// Rescored counts the samples whose score a later post changed.
+	Rescored int64
 }
 
 // PostedSet summarises the outcomes posted for one task and evaluation set.
@@ -23,6 +25,8 @@ type PostedSet struct {
 	Unnamed bool
 	// Mixture says that some outcomes have the source mixture.
 	Mixture bool
+	// Factorless says that no outcome has a value for any factor.
+	Factorless bool
 }
 
 // Kind returns the kind of part that stores the rows.

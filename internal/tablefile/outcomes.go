@@ -137,6 +137,7 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 		}
 	}
 	var unknown []*FileColumn
+	var ignored []string
 	for i := range f.Columns {
 		c := &f.Columns[i]
 		m, ok := o.member(c)
@@ -158,8 +159,11 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 			members = append(members, m)
 		case !named[c.Name] && !o.Rest:
 			unknown = append(unknown, c)
+		case !named[c.Name]:
+			ignored = append(ignored, c.Name)
 		}
 	}
+	o.noteMisspelled(f, ignored, members)
 	has := func(names ...string) bool {
 		return slices.ContainsFunc(members, func(m Member) bool { return m.In == "" && slices.Contains(names, m.Name) })
 	}
@@ -334,6 +338,21 @@ func (f *TableFile) WriteOutcomes(ctx context.Context, to string, o OutcomeNames
 		return members, nil
 	}
 	return members, f.noteRepeated(ctx, members)
+}
+
+// noteMisspelled adds a note for each ignored column whose name resembles a factor that the table lacks.
+func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, members []Member) {
+	var lacking []string
+	for i := range o.Space.Factors {
+		if name := o.Space.Factors[i].Name; !slices.ContainsFunc(members, func(m Member) bool { return m.Name == name }) {
+			lacking = append(lacking, name)
+		}
+	}
+	for _, column := range ignored {
+		if s := spec.Suggest(column, lacking); strings.HasPrefix(s, "did") {
+			f.notes = append(f.notes, fmt.Sprintf("%s: the column is ignored, but resembles a factor (%s); --rename %s uses it.", column, s, humanize.ShellWord(column+"=FACTOR")))
+		}
+	}
 }
 
 // noteRepeated adds a note if rows repeat the example of an earlier row.

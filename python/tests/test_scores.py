@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -38,6 +39,35 @@ def test_a_job_that_starts_again_replaces_its_scores(server: Server) -> None:
     with hone.Run(server.url, space="shapes", model="rescored@1") as run:
         run.log_scores(rows[::-1], range(50))
     assert stored(server, "rescored") == list(range(50))
+
+
+def test_scores_of_a_samples_objects_are_averaged(server: Server, caplog: pytest.LogCaptureFixture) -> None:
+    a, b = list(made(server).rows)[:2]
+    with hone.Run(server.url, space="shapes", model="objects@1") as run:
+        run.log_scores([a, b, a], [1, 7, 4])
+    assert stored(server, "objects") == [2.5, 7]
+    assert "scores of objects@1: 1 of 2 samples have several different scores" in caplog.text
+    assert "several posts" not in caplog.text
+
+
+def test_a_later_call_replaces_a_score_with_a_warning(server: Server, caplog: pytest.LogCaptureFixture) -> None:
+    a, b = list(made(server).rows)[:2]
+    with hone.Run(server.url, space="shapes", model="later@1") as run:
+        run.log_scores([a, b], [1, 7])
+        run.log_scores([a, b], [4, 7])
+    assert stored(server, "later") == [4, 7]
+    assert "later@1: 1 samples were scored differently in several posts" in caplog.text
+
+
+def test_samples_with_equal_bytes_cause_no_warning(server: Server, caplog: pytest.LogCaptureFixture) -> None:
+    row = next(iter(made(server).rows))
+    same = [replace(row, index=index) for index in range(3)]
+    with hone.Run(server.url, space="shapes", model="equal@1") as run:
+        run.log_scores(same[:2], [1, 2])
+        run.log_scores(same[2:], [5])
+    assert stored(server, "equal") == [1.5, 1.5, 5]
+    assert "scored differently" not in caplog.text
+    assert "different scores" not in caplog.text
 
 
 def test_ranks_post_their_shares(server: Server) -> None:

@@ -46,7 +46,9 @@ func (c *routes) sealModel(ctx context.Context, in *sealRequest) (api.Model, err
 	if err != nil {
 		return api.Model{}, err
 	}
-	return model(in.Line, &v), nil
+	out := model(in.Line, &v.ModelVersion)
+	out.Warning = strings.Join(v.Warnings, "\n")
+	return out, nil
 }
 
 func (c *routes) noteTraining(ctx context.Context, in *training) (out api.Training, err error) {

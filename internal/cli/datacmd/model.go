@@ -45,6 +45,7 @@ func ModelCommand() *cli.Command {
 				if err != nil {
 					return err
 				}
+				printWarnings(c, sealed.Warning)
 				return cmdutil.Show(c, sealed, func(w io.Writer) {
 					fmt.Fprintf(w, "%s@%s sealed with %d rows at sequence %d\n", sealed.ModelLine, sealed.Version, sealed.Rows, sealed.Sequence)
 					if sealed.Partial != "" {

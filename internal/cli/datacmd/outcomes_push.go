@@ -66,10 +66,15 @@ func pushOutcomes(c *cli.Context) error {
 	return showPosted(c, posted)
 }
 
-func showPosted(c *cli.Context, posted api.Posted) error {
-	for line := range strings.Lines(posted.Warning) {
+// printWarnings prints a server's warnings, which it sends one per line.
+func printWarnings(c *cli.Context, warnings string) {
+	for line := range strings.Lines(warnings) {
 		fmt.Fprintln(c.App.ErrWriter, "Warning: "+humanize.Printable(strings.TrimSpace(line)))
 	}
+}
+
+func showPosted(c *cli.Context, posted api.Posted) error {
+	printWarnings(c, posted.Warning)
 	return cmdutil.Show(c, posted, func(w io.Writer) {
 		if posted.DuplicateOf != 0 {
 			fmt.Fprintf(w, "duplicate: these rows were already accepted at sequence %d\n", posted.DuplicateOf)

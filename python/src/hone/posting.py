@@ -117,7 +117,7 @@ class Posting:
         for pause in pauses():
             try:
                 with self._client.stream("POST", path, query=query, body=body, headers=headers, patience=0) as answer:
-                    self._read(answer)
+                    self._read(answer, "scores" if batch.scores else "outcomes")
                 self._last = None
                 return None
             except HoneError as error:
@@ -135,7 +135,7 @@ class Posting:
                     return _UNDONE
         raise AssertionError("the backoff sequence is infinite")
 
-    def _read(self, answer: IO[bytes]) -> None:
+    def _read(self, answer: IO[bytes], what: str) -> None:
         """Reads the warnings in a response. The status alone acknowledges the rows, since the body may be lost."""
         try:
             posted = dict(json.loads(answer.read(1 << 16)))
@@ -145,7 +145,7 @@ class Posting:
         for line in str(posted.get("warning", "")).splitlines():
             if (kind := re.sub(r"^[\d of]+", "", line)) not in self._warned:  # once, whatever the counts
                 self._warned.add(kind)
-                log.warning("outcomes of %s: %s", self.model, line)
+                log.warning("%s of %s: %s", what, self.model, line)
 
     def _key(self, batch: Batch, body: bytes) -> str:
         """The idempotency key: unique to this process, except in a named run, where equal rows get equal keys.

@@ -206,6 +206,9 @@ class Run(Posting):
         anew for each version, or a random part of them; ranks may each log their share, if their scores are comparable.
         Like :meth:`log` it raises nothing: rejected scores, such as NaN, come up in :meth:`seal`.
 
+        A sample that is listed several times in one call, as for each of its objects, gets the mean of its scores. A
+        later call replaces a sample's score. Both log a warning.
+
         >>> run.log_scores(data, hone.usefulness(embeddings, real_embeddings=real))  # doctest: +SKIP
         """
         if os.getpid() != self._pid:
@@ -359,6 +362,8 @@ class Run(Posting):
             )
         if part := sealed.get("partial"):
             log.warning("%s was evaluated on only part of its evaluation set: %s", self.model, part)
+        for line in sealed.get("warning", "").splitlines():
+            log.warning("%s: %s", self.model, line)
 
     def __enter__(self) -> Run:
         return self
