@@ -42,6 +42,7 @@ type Decision struct {
 	Components    []Component  `json:"components"`
 	Base          []Marginal   `json:"base,omitempty" doc:"The base's marginal distribution of each factor, before any tilt"`
 	Tilt          *Tilt        `json:"tilt,omitempty" doc:"How sample scores reweight the base; if scores were posted and this is missing, the notes say why"`
+	Advice        *Advice      `json:"advice,omitempty" doc:"Changes to the space that the sample scores suggest. They affect no decision"`
 	Twins         []Twin       `json:"twins,omitempty" doc:"Slices that fail on real examples, compared with synthetic samples of the same slices"`
 	Memory        []Memory     `json:"memory,omitempty" doc:"The damping state of previously boosted slices"`
 	Notes         []string     `json:"notes,omitempty" doc:"What was not boosted, and why"`
@@ -155,6 +156,7 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 	}
 	d.Memory = memory(space, round.Memory.Slices)
 	d.Tilt, d.Twins = newTilt(space, round), newTwins(space, round.Twins)
+	d.Advice = newAdvice(space, round)
 	if k := round.Canary; k != nil {
 		d.Canary = &CanaryArm{PolicyVersion: k.PolicyVersion, Strategy: k.Strategy, Share: float64(k.Share) / loop.MicroUnits,
 			Quota: round.Arm(true).Quota(loop.Train), Step: k.Step, KL: k.KL, Memory: memory(space, k.Memory.Slices), Notes: k.Notes,

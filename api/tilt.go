@@ -31,6 +31,12 @@ type TiltedLevel struct {
 	Rank    float64 `json:"rank,omitempty" doc:"The mean percentile of the scores of the level's samples, 0 to 1; only in the whole base"`
 }
 
+// Advice lists changes to the space that the sample scores suggest.
+type Advice struct {
+	Narrow []loop.NarrowRange `json:"narrow" doc:"The numeric factors whose range looks too narrow"`
+	Apply  string             `json:"apply" doc:"How to apply the edits"`
+}
+
 // Twin compares a slice that fails on real examples with synthetic samples of the same slice.
 type Twin struct {
 	Name          string  `json:"name" example:"digit=2 ∧ width=wide"`
@@ -91,6 +97,19 @@ func (t *Tilt) Extremes(n int) []TiltedLevel {
 		return t.Levels
 	}
 	return slices.Concat(t.Levels[:n], t.Levels[len(t.Levels)-n:])
+}
+
+// newAdvice derives the advice from the round's tilt, or from its canary's if only that arm is tilted.
+func newAdvice(space *loop.Space, round *loop.Round) *Advice {
+	if round.Tilt == nil && round.Canary != nil {
+		round = round.Arm(true)
+	}
+	narrow := loop.NarrowRanges(space, round)
+	if len(narrow) == 0 {
+		return nil
+	}
+	return &Advice{Narrow: narrow, Apply: fmt.Sprintf("Edit the document of space %s@%d, store it with hone space put FILE, and create a new campaign: "+
+		"a campaign keeps the levels that it started with.", space.Name, round.SpaceVersion)}
 }
 
 func newTwins(space *loop.Space, twins []loop.Twin) (out []Twin) {

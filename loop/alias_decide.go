@@ -17,6 +17,9 @@ type CurriculumSettings = decide.CurriculumSettings
 // Damping is an alias of [decide.Damping].
 type Damping = decide.Damping
 
+// NarrowRange is an alias of [decide.NarrowRange].
+type NarrowRange = decide.NarrowRange
+
 // OffPolicy is an alias of [decide.OffPolicy].
 type OffPolicy = decide.OffPolicy
 
@@ -46,6 +49,9 @@ type SimulatedRound = decide.SimulatedRound
 
 // SimulatedYield is an alias of [decide.SimulatedYield].
 type SimulatedYield = decide.SimulatedYield
+
+// SpaceEdit is an alias of [decide.SpaceEdit].
+type SpaceEdit = decide.SpaceEdit
 
 // Simulation is an alias of [decide.Simulation].
 type Simulation = decide.Simulation
@@ -94,6 +100,9 @@ func DefaultPolicy() Policy { return decide.DefaultPolicy() }
 
 // DefaultSignOff calls [decide.DefaultSignOff].
 func DefaultSignOff() SignOff { return decide.DefaultSignOff() }
+
+// NarrowRanges calls [decide.NarrowRanges].
+func NarrowRanges(s *Space, r *Round) []NarrowRange { return decide.NarrowRanges(s, r) }
 
 // NewOffPolicy calls [decide.NewOffPolicy].
 func NewOffPolicy(s *Space, e *Evidence, past []*Sampler) (*OffPolicy, error) {

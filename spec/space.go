@@ -257,7 +257,7 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 	bins := &node{kind: sequence, line: n.line, column: n.column, items: n.items[:len(levels)]}
 	shares := make([]*node, len(levels))
 	for i := range levels {
-		levels[i] = loop.Level{Name: "[" + edge(edges[i]) + "," + edge(edges[i+1]) + ")", Low: edges[i], High: edges[i+1]}
+		levels[i] = loop.Level{Name: binName(edges[i], edges[i+1]), Low: edges[i], High: edges[i+1]}
 		d.places[at(o.path("levels"), i)] = n.items[i]
 	}
 	if target := o.get("target"); target != nil {
@@ -276,6 +276,9 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 	d.completeShares(bins, o.path("target"), levels, shares)
 	return levels
 }
+
+// binName is the name of a bin that is given by its edges.
+func binName(low, high float64) string { return "[" + edge(low) + "," + edge(high) + ")" }
 
 // edge formats a bin edge, avoiding exponents such as 1e+06 except for extreme values.
 func edge(v float64) string {

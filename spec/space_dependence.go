@@ -91,7 +91,7 @@ func shareList(shares []float64) string {
 	for l, share := range shares {
 		texts[l] = strconv.FormatFloat(share, 'f', -1, 64)
 	}
-	return "[" + strings.Join(texts, ", ") + "]"
+	return flowList(texts)
 }
 
 // add appends an entry to a mapping. In block style, the entry may have several lines.

@@ -2,14 +2,18 @@ package main
 
 import (
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/cli"
 	"hone/internal/cli/cmdutil"
 )
 
@@ -17,6 +21,10 @@ import (
 type signals struct{ *crew }
 
 func newSignals(t *testing.T, policy, campaign string) signals {
+	return newSignalsOn(t, string(shapes.SpaceDocument), policy, campaign)
+}
+
+func newSignalsOn(t *testing.T, space, policy, campaign string) signals {
 	if testing.Short() {
 		t.Skip("starts a server and a worker")
 	}
@@ -24,7 +32,7 @@ func newSignals(t *testing.T, policy, campaign string) signals {
 	c := newCrew(t, patient(t))
 	c.worker("w1", 2)
 	c.start("server", "w1")
-	c.put(shapes.SpaceDocument, []string{"{name: p" + policy + "}"},
+	c.put([]byte(space), []string{"{name: p" + policy + "}"},
 		[]string{"{name: c, space: shapes, policy: p, generator: shapes, seed: 7, learn_from: [{model_line: net}], " + campaign + "}"})
 	t.Cleanup(c.check)
 	return signals{c}
@@ -83,6 +91,18 @@ func (s signals) score(version int, expression, where string) {
 	s.t.Helper()
 	rows := s.query("SELECT digest, %s, 'ignored' FROM shapes.samples WHERE split = 'train' AND %s", expression, where)
 	s.push(version, "sample,worth,remark", rows, "--score worth", 0)
+}
+
+// printed runs a command that must succeed and print the given texts. It returns stdout and stderr, on one line.
+func (s signals) printed(command string, want ...string) string {
+	s.t.Helper()
+	var out strings.Builder
+	code := cli.Run(s.ctx, strings.Fields("hone "+command+" --server "+s.server), strings.NewReader(""), &out, &out)
+	text := strings.Join(strings.Fields(out.String()), " ")
+	if code != 0 || slices.ContainsFunc(want, func(part string) bool { return !strings.Contains(text, part) }) {
+		s.t.Errorf("hone %s: exit code %d and\n%s\nwant %q", command, code, text, want)
+	}
+	return text
 }
 
 func (s signals) seal(version, rows int) {
@@ -145,6 +165,50 @@ func TestScoresTiltTheNextRound(t *testing.T) {
 	s.expect("round replay c", 0)
 }
 
+// A detection team posts a score for each object, and real outcomes without factors.
+func TestScoresOfObjectsAndOutcomesWithoutFactors(t *testing.T) {
+	s := newSignals(t, "", "samples: 1200, rounds: 4")
+	push := func(version int, table, flags string, want ...string) string {
+		t.Helper()
+		file := filepath.Join(t.TempDir(), "table.csv")
+		if err := os.WriteFile(file, []byte(table+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return s.printed(fmt.Sprintf("outcomes push %s --space shapes --model net@%d %s", file, version, flags), want...)
+	}
+	quiet := func(printed string) {
+		t.Helper()
+		if strings.Contains(printed, "Warning") || strings.Contains(printed, "fewer than") {
+			t.Errorf("a warning:\n%s", printed)
+		}
+	}
+	field := s.query("SELECT i, i %% 4 > 0 FROM range(50) t(i)")
+	s.published(1)
+	objects := s.query("SELECT DISTINCT digest, i, (background = 'metal')::INT + 10 * i FROM shapes.samples, range(3) t(i) ORDER BY i")
+	push(1, "sample,example,worth\n"+objects, "--score worth", "samples have several different scores, and get their mean")
+	quiet(push(1, "example,correct\n"+field, "--eval-set field"))
+	quiet(s.printed("model seal net@1 --rows 50"))
+	s.published(2)
+	s.holds("max(abs(score - 10 - (background = 'metal')::INT)) < 1e-9 FROM shapes.scores")
+	const reworded = "need no more outcomes than the 50 of the newest model"
+	quiet(s.printed("round explain c 2", "background=metal", reworded))
+	report := filepath.Join(s.dir, "report.html")
+	s.expect("report c --to "+report, 0)
+	if page, err := os.ReadFile(report); err != nil || !strings.Contains(string(page), reworded) {
+		t.Errorf("the report lacks the note: %v", err)
+	}
+
+	first := s.query("SELECT digest FROM shapes.samples ORDER BY 1 LIMIT 1")
+	quiet(push(2, "sample,example,worth\n"+first+",a,1", "--score worth"))
+	quiet(push(2, "sample,example,worth\n"+first+",b,2", "--score worth"))
+	s.printed("model seal net@2 --rows 0", "Warning: 1 samples were scored differently in several posts")
+
+	s.published(3)
+	push(3, "example,correct,lihgt\n"+strings.ReplaceAll(field, "\n", ",low\n")+",low", "--eval-set field --ignore *", `lihgt: the column is ignored`, `did you mean "light"?`)
+	s.printed("model seal net@3 --rows 50", `campaign "c" learns nothing from it`)
+	s.expect("round replay c", 0)
+}
+
 // Real examples fail in low light and with glare. The generator reproduces only the first.
 func TestTwinTestByUnseenTrainingSamples(t *testing.T) {
 	s := newSignals(t, ", minimum_rows: 500", "samples: 1600, rounds: 2")
@@ -156,6 +220,45 @@ func TestTwinTestByUnseenTrainingSamples(t *testing.T) {
 	s.published(2)
 	s.expect("round explain c 2", 0, "Twin test", "light=low: ", "light=glare fails 6", "the generator does not reproduce this failure")
 	s.holds(`avg((light = 'low')::INT) > .22 AND avg((light = 'glare')::INT) < .2 FROM shapes.samples WHERE round = 2`)
+	s.replays("c", 2)
+}
+
+// Scores that rise with a numeric factor yield advice, with a line that hone space put accepts.
+func TestAdviceOnANarrowRange(t *testing.T) {
+	space := strings.Replace(string(shapes.SpaceDocument), "\nfactors:\n", "\nfactors:\n  - name: depth\n    edges: [-0.1, 0.1, 0.35]\n    target: [0.6, 0.4]\n", 1)
+	s := newSignalsOn(t, space, "", "samples: 1200, rounds: 2")
+	s.published(1)
+	s.score(1, "depth", "true")
+	s.seal(1, 0)
+	s.published(2)
+	round, err := s.client.Round(s.ctx, "c", 2, 0)
+	if err != nil || round.Decision.Advice == nil || len(round.Decision.Advice.Narrow) != 1 || len(round.Decision.Advice.Narrow[0].Edits) == 0 {
+		t.Fatalf("%+v, %v", round.Decision, err)
+	}
+	narrow, lines := round.Decision.Advice.Narrow[0], strings.Split(space, "\n")
+	for _, e := range narrow.Edits {
+		key, _, _ := strings.Cut(e.Text, ":")
+		indent, _, _ := strings.Cut(lines[e.Line-1], key+":")
+		lines[e.Line-1] = indent + e.Text
+	}
+	edited, report := filepath.Join(s.dir, "space.yaml"), filepath.Join(s.dir, "report.html")
+	if err := os.WriteFile(edited, []byte(strings.Join(lines, "\n")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.expect("space put "+edited, 0, "shapes@2")
+	s.expect("round explain c 2", 0, "The range of depth may be too narrow", "edges: [-0.1, 0.1, 0.35, 0.8]", "target: [0.6, 0.2, 0.2]", "hone space put")
+	s.expect("report c --to "+report, 0)
+	if page, err := os.ReadFile(report); err != nil || !strings.Contains(string(page), narrow.Edits[0].Text) {
+		t.Errorf("the report lacks the edit: %v", err)
+	}
+	response, err := http.Get(s.server + "/campaigns/c")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if page, err := io.ReadAll(response.Body); err != nil || !strings.Contains(string(page), narrow.Edits[0].Text) {
+		t.Errorf("the campaign's page lacks the edit: %v", err)
+	}
 	s.replays("c", 2)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -47,8 +48,9 @@ type Numbers struct {
 	Budget   []RoundBudget   `json:"budget"`   // the latest rounds, ascending
 	Damped   []api.Memory    `json:"damped"`
 	Notes    []string        `json:"notes"` // from the latest round
-	// Tilt and Twins come from the latest round.
+	// Tilt, Advice and Twins come from the latest round.
 	Tilt     *api.Tilt      `json:"tilt,omitempty"`
+	Advice   *api.Advice    `json:"advice,omitempty"`
 	Twins    []api.Twin     `json:"twins,omitempty"`
 	Forecast api.Forecast   `json:"forecast"`
 	Coverage []PairCoverage `json:"coverage"`
@@ -191,7 +193,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 			}
 		}
 		n.Notes = append(n.Notes, n.latest.Notes...)
-		n.Tilt, n.Twins = n.latest.Tilt, n.latest.Twins
+		n.Tilt, n.Advice, n.Twins = n.latest.Tilt, n.latest.Advice, n.latest.Twins
 	}
 	if n.Forecast, err = client.Forecast(ctx, o.Campaign, api.Ahead{}); err != nil {
 		return nil, err
@@ -312,3 +314,6 @@ func last(points []AccuracyPoint) (p AccuracyPoint, ok bool) {
 	}
 	return points[len(points)-1], true
 }
+
+// ShownNotes returns the latest round's notes as the page shows them.
+func (n *Numbers) ShownNotes() []string { return humanize.Notes(n.Notes, n.Tilt != nil) }

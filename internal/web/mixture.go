@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -123,7 +124,7 @@ func sliceName(slice map[string]string) string {
 
 // remarks returns what a decision did not boost, or damped, and why.
 func remarks(d *api.Decision) (out []string) {
-	out = slices.Clone(d.Notes)
+	out = humanize.Notes(d.Notes, d.Tilt != nil)
 	for _, m := range d.Memory {
 		if m.Sentence != "" && !slices.ContainsFunc(out, func(note string) bool { return strings.Contains(note, m.Sentence) }) {
 			out = append(out, m.Sentence)

@@ -6,6 +6,7 @@
 //   - policy*.go: policies, their overrides and their differences
 //   - strategy*.go: one file per strategy
 //   - simulation*.go: what-if analysis of a policy's mixture, and off-policy estimates of its failure rate
+//   - narrow_range.go: advice on the space, derived from a decided round
 //   - all other files: the steps of Decide, starting in decide.go
 //
 // The package is pure. Programs use it through the aliases of package loop.

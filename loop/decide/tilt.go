@@ -219,7 +219,7 @@ func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 			}
 		}
 	}
-	scale := tiltStrength / max(fullEffect, math.Sqrt(variance))
+	scale := tiltScale(variance)
 	target := d.space.Shares(d.round.Target)
 	t.Factors = slices.DeleteFunc(t.Factors, func(f space.TiltedFactor) bool {
 		moves := false
@@ -242,6 +242,9 @@ func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 		return !moves
 	})
 }
+
+// tiltScale returns the factor that converts fitted ranks of the given variance to log odds.
+func tiltScale(variance float64) float64 { return tiltStrength / max(fullEffect, math.Sqrt(variance)) }
 
 // capBannedOdds lowers the odds of the levels named in a ban, so that the tilt does not raise their shares.
 func capBannedOdds(odds, shares []float64, named func(level int) bool) {

@@ -57,6 +57,7 @@ func (c *routes) previewRound(ctx context.Context, in *roundOf) (api.Preview, er
 		}
 	}
 	out.Digest, out.Sequence, out.Decision = open.Round.Digest(), open.Sequence, api.NewDecision(space.Space, &open.Round)
+	addEdits(out.Decision, space.Document)
 	var before loop.Round
 	if previous != nil {
 		before = previous.Decided.Round

@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/spec"
 )
 
 type roundOf struct {
@@ -59,12 +60,14 @@ func (c *routes) showRound(ctx context.Context, in *roundWait) (api.Round, error
 	for done := wait == 0; ; {
 		changed := c.Node.Changed()
 		var out api.Round
+		var space state.SpaceVersion
 		var ready bool
 		var err error
 		c.Node.View(func(s *state.State) {
 			round, ok := s.Round(in.Name, in.Number)
 			if ok {
 				ready = leader.Published(s, in.Name, &round) || leader.Barren(s, in.Name, &round)
+				space, _ = s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion)
 			}
 			if ready || done {
 				out, err = decidedRound(s, in)
@@ -73,6 +76,7 @@ func (c *routes) showRound(ctx context.Context, in *roundWait) (api.Round, error
 			}
 		})
 		if ready || done || err != nil {
+			addEdits(out.Decision, space.Document)
 			return out, err
 		}
 		select {
@@ -114,6 +118,18 @@ func decidedRound(s *state.State, in *roundWait) (api.Round, error) {
 		out.Decision.Notes = append(partsJudged(s, round.Decided.Models), out.Decision.Notes...)
 	}
 	return out, nil
+}
+
+// addEdits completes a decision's advice with the edits of the space's document. Call it outside a view of the state:
+// it parses the document.
+func addEdits(d *api.Decision, document string) {
+	if d == nil || d.Advice == nil {
+		return
+	}
+	for i := range d.Advice.Narrow {
+		n := &d.Advice.Narrow[i]
+		n.Edits = spec.Widen([]byte(document), n.Factor, n.Low, n.High)
+	}
 }
 
 // roundAnswer converts a round to its API form, without its decision.

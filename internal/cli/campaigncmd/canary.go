@@ -196,7 +196,7 @@ func writeCanaryArm(w io.Writer, k *api.CanaryArm) {
 	}
 	writeTilt(w, "Tilt of the canary's arm", k.Tilt)
 	writeMemory(w, "Damped or quarantined in the canary's arm", k.Memory)
-	writeNotes(w, "Notes on the canary's arm", k.Notes)
+	writeNotes(w, "Notes on the canary's arm", humanize.Notes(k.Notes, k.Tilt != nil))
 }
 
 func writeNotes(w io.Writer, heading string, notes []string) {

@@ -75,9 +75,10 @@ func explain(w io.Writer, r *api.Round) {
 	}
 	writeRest(w, d)
 	writeTilt(w, "Tilt", d.Tilt)
+	writeAdvice(w, d.Advice)
 	writeTwins(w, d.Twins)
 	writeMemory(w, "Damped or quarantined", d.Memory)
-	writeNotes(w, "Notes", d.Notes)
+	writeNotes(w, "Notes", humanize.Notes(d.Notes, d.Tilt != nil))
 	writeCanaryArm(w, d.Canary)
 }
 

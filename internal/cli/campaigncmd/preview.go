@@ -93,9 +93,10 @@ func writePreview(w io.Writer, p *api.Preview) {
 		writeGuards(w, p.Round, p.Guards)
 	}
 	writeTilt(w, "Tilt", p.Decision.Tilt)
+	writeAdvice(w, p.Decision.Advice)
 	writeTwins(w, p.Decision.Twins)
 	writeMemory(w, "Damped or quarantined", p.Decision.Memory)
-	writeNotes(w, "Notes", p.Decision.Notes)
+	writeNotes(w, "Notes", humanize.Notes(p.Decision.Notes, p.Decision.Tilt != nil))
 	writeCanaryArm(w, p.Decision.Canary)
 	if p.Standing == "proposed" {
 		fmt.Fprintf(w, "\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Digest.String()[7:19])

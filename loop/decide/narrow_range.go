@@ -1,0 +1,238 @@
+package decide
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/loop/internal/display"
+	"hone/loop/space"
+)
+
+// NarrowRange is the advice to extend a numeric factor, because the sample scores rise towards an end of its range.
+type NarrowRange struct {
+	Factor   string      `json:"factor"`
+	Low      float64     `json:"low" doc:"The suggested lower edge of the range; the present one if that end needs no change"`
+	High     float64     `json:"high" doc:"The suggested upper edge, likewise"`
+	Sentence string      `json:"sentence" doc:"The finding and the suggestion"`
+	Edits    []SpaceEdit `json:"edits,omitempty" doc:"The entries to replace in the document of the round's space version. Omitted if they are too many or too long"`
+}
+
+// SpaceEdit replaces one entry of a space document.
+type SpaceEdit struct {
+	Line int    `json:"line" doc:"The line of the entry's key, from 1"`
+	Text string `json:"text" example:"edges: [-0.1, 0.1, 0.35, 0.8]" doc:"The key with its new value"`
+}
+
+// The standard errors by which an end level must exceed its neighbour: over all strata, or within a single one. The
+// second is higher, because each stratum is another test.
+const (
+	pooledErrors  = 3
+	stratumErrors = 4
+)
+
+// NarrowRanges lists the numeric factors whose range looks too narrow in a round of the space: an end level has a
+// greater effect on the scores than every interior level, and a significantly greater one than its neighbour. It reads
+// only the round's tilt and affects no decision. Edits are left empty, since they need the space's document.
+func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
+	if r.Tilt == nil {
+		return nil
+	}
+	x := space.NewFeasibility(s)
+	tilted, err := x.Distribution(r.Base, r.Tilt)
+	if err != nil {
+		return nil
+	}
+	plain := *r.Tilt
+	plain.Factors = nil
+	untilted, err := x.Distribution(r.Base, &plain)
+	if err != nil {
+		return nil
+	}
+	target := s.Shares(r.Target)
+	for _, t := range r.Tilt.Factors {
+		f := &s.Factors[t.Factor]
+		if f.Kind != space.Numeric || f.Scale == space.Circular || len(f.Levels) < 2 {
+			continue
+		}
+		e := &levelEffects{TiltedFactor: t, space: s, round: r, feasibility: x, untilted: untilted, tilted: tilted, counts: map[int][]float64{}}
+		for stratum := range max(1, len(tilted.Shares)) {
+			if !capped(e.row(stratum), target[t.Factor]) {
+				e.strata = append(e.strata, stratum)
+			}
+		}
+		if advice, ok := e.advise(); ok {
+			out = append(out, advice)
+		}
+	}
+	return out
+}
+
+// capped reports whether capBannedOdds may have lowered one of the odds, which then equals their mean. Such odds do not
+// show the effects of the levels.
+func capped(odds, shares []float64) bool {
+	mean := dot(shares, odds)
+	return slices.ContainsFunc(odds, func(x float64) bool { return math.Abs(x-mean) < 2e-4 })
+}
+
+// levelEffects recovers from a tilt the effects of one factor's levels on the ranks of the scores, and estimates their
+// standard errors. A round stores neither.
+type levelEffects struct {
+	space.TiltedFactor
+	space            *space.Space
+	round            *space.Round
+	feasibility      *space.Feasibility
+	untilted, tilted *space.Distribution
+	// strata are those whose odds show the effects.
+	strata []int
+	// counts caches the results of scored.
+	counts map[int][]float64
+}
+
+func (e *levelEffects) row(stratum int) []float64 { return e.Odds[min(stratum, len(e.Odds)-1)] }
+
+// advise tests both ends of the range.
+func (e *levelEffects) advise() (NarrowRange, bool) {
+	f := &e.space.Factors[e.Factor]
+	last := len(f.Levels) - 1
+	advice := NarrowRange{Factor: f.Name, Low: f.Levels[0].Low, High: f.Levels[last].High}
+	low, high := widerRange(f)
+	var ends, edges []string
+	for _, end := range []struct {
+		name             string
+		level, neighbour int
+		edge             *float64
+		wider            float64
+	}{{"lowest", 0, 1, &advice.Low, low}, {"highest", last, last - 1, &advice.High, high}} {
+		if end.wider == *end.edge {
+			continue
+		}
+		if where, ok := e.favoured(end.level, end.neighbour); ok {
+			*end.edge = end.wider
+			ends = append(ends, fmt.Sprintf("its %s level, %s%s", end.name, f.Levels[end.level].Name, where))
+			edges = append(edges, strconv.FormatFloat(end.wider, 'g', -1, 64))
+		}
+	}
+	advice.Sentence = fmt.Sprintf("The range of %s may be too narrow: the scores rise towards %s. Extend it to %s, if the generator supports such values.",
+		f.Name, strings.Join(ends, ", and towards "), display.Join(edges))
+	return advice, len(ends) > 0
+}
+
+// favoured reports whether the scores favour an end level. If they do so only in some strata, where names them.
+func (e *levelEffects) favoured(end, neighbour int) (where string, ok bool) {
+	if e.peaks(end, neighbour, e.strata, pooledErrors) {
+		return "", true
+	}
+	var names []string
+	for _, stratum := range e.strata {
+		if len(e.Odds) > 1 && e.peaks(end, neighbour, []int{stratum}, stratumErrors) {
+			names = append(names, e.space.Factors[e.tilted.By].Levels[stratum].Name)
+		}
+	}
+	if len(names) == 0 {
+		return "", false
+	}
+	return fmt.Sprintf(", for %s=%s", e.space.Factors[e.tilted.By].Name, display.List(len(names), func(i int) string { return names[i] })), true
+}
+
+// peaks reports whether, over the given strata, an end level exceeds its neighbour by that many standard errors, no
+// interior level exceeds the end level, and the other end does not do so significantly.
+func (e *levelEffects) peaks(end, neighbour int, strata []int, errors float64) bool {
+	exceeds := func(a, b int, errors float64) bool {
+		// Counting scores under the constraints is costly, so look at the odds first.
+		return slices.ContainsFunc(strata, func(s int) bool { return e.row(s)[a] > e.row(s)[b] }) && e.difference(a, b, strata) > errors
+	}
+	last := len(e.Odds[0]) - 1
+	if !exceeds(end, neighbour, errors) || exceeds(last-end, end, pooledErrors) {
+		return false
+	}
+	for l := 1; l < last; l++ {
+		if exceeds(l, end, 0) {
+			return false
+		}
+	}
+	return true
+}
+
+// difference returns the effect of level a minus that of level b, in standard errors. It is the inverse-variance
+// weighted mean over the strata in which the constraints allow both levels, and 0 if there are none.
+func (e *levelEffects) difference(a, b int, strata []int) float64 {
+	var sum, weights float64
+	for _, s := range strata {
+		if m, n := e.scored(a)[s], e.scored(b)[s]; m > 0 && n > 0 {
+			weight := m * n / (m + n)
+			sum, weights = sum+weight*math.Log(e.row(s)[a]/e.row(s)[b]), weights+weight
+		}
+	}
+	if weights == 0 {
+		return 0
+	}
+	// The ranks have variance 1. The explained variance stands in for the one that exponentiate scaled the effects by.
+	explained := e.round.Tilt.Explained
+	return sum / tiltScale(explained) / math.Sqrt(weights*max(.01, 1-explained))
+}
+
+// scored estimates the number of independently scored samples of a level in each stratum, and errs on the low side. Of
+// the earlier rounds, the first was not tilted; the others are assumed to have had the lower of the level's untilted
+// and tilted share. Several models score the same samples, and a sticky factor is drawn once for many samples.
+func (e *levelEffects) scored(level int) []float64 {
+	if counts, ok := e.counts[level]; ok {
+		return counts
+	}
+	shares := func(d *space.Distribution) []float64 {
+		out := make([]float64, max(1, len(d.Shares)))
+		parts, _ := d.Within(e.feasibility, space.Slice{{Factor: e.Factor, Level: level}}) // after an error, no level has scores
+		for _, p := range parts {
+			out[p.Stratum] = p.Mass
+		}
+		return out
+	}
+	t := e.round.Tilt
+	total := float64(t.Scores) / float64(max(1, len(t.Models))*space.Stickiness(e.space, e.Factor))
+	first := 1 / float64(max(1, e.round.Number-1))
+	counts, tilted := shares(e.untilted), shares(e.tilted)
+	for s, share := range counts {
+		counts[s] = total * (first*share + (1-first)*min(share, tilted[s]))
+	}
+	e.counts[level] = counts
+	return counts
+}
+
+// widerRange returns the range of a numeric factor with one more level at each end, as wide on the factor's scale as
+// the present range. It keeps natural bounds: an edge at 0 stays, a positive range stays positive, a range within
+// [0, 1] stays within it, and integer edges stay integers.
+func widerRange(f *space.Factor) (low, high float64) {
+	from, to := f.Levels[0].Low, f.Levels[len(f.Levels)-1].High
+	// Rounding at the width's twelfth digit removes the noise of the subtraction, as in 0.35 - -0.1.
+	unit := math.Pow(10, 11-math.Floor(math.Log10(to-from)))
+	low, high = math.Round((2*from-to)*unit)/unit, math.Round((2*to-from)*unit)/unit
+	switch {
+	case f.Scale == space.Log:
+		low, high = significant(from*from/to), significant(to*to/from)
+	case from >= 0:
+		low = max(low, significant(from/4))
+	case to == 0:
+		high = 0
+	}
+	if from >= 0 && to <= 1 {
+		high = min(high, 1)
+	}
+	if !slices.ContainsFunc(f.Levels, func(l space.Level) bool { return l.Low != math.Trunc(l.Low) || l.High != math.Trunc(l.High) }) {
+		low, high = math.Ceil(low), math.Floor(high)
+	}
+	if !(low < from) || math.IsInf(low, 0) {
+		low = from
+	}
+	if !(high > to) || math.IsInf(high, 0) {
+		high = to
+	}
+	return low, high
+}
+
+// significant rounds to three significant digits.
+func significant(x float64) float64 {
+	x, _ = strconv.ParseFloat(display.Number(x), 64) // a formatted number always parses
+	return x
+}

@@ -1,0 +1,239 @@
+package spec
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/loop"
+)
+
+// Limits of the edits that a user can be asked to make.
+const (
+	maxEdits     = 24
+	maxEditBytes = 4096
+)
+
+// Widen returns the edits of a space document that extend a numeric factor's range to low and high, by one level at
+// each end that moves. A new level is treated as the end level beside it: every constraint, condition and rule that
+// names the end level names it too. Where the document gives shares, it gets half of the end level's share.
+//
+// The edited document is valid. Widen returns nil if it would not be, or if the edits are too many or too long to make
+// by hand.
+func Widen(doc []byte, factor string, low, high float64) []loop.SpaceEdit {
+	edits, edited := widen(doc, factor, low, high)
+	if len(edits) > maxEdits || slices.ContainsFunc(edits, func(e loop.SpaceEdit) bool { return len(e.Text) > maxEditBytes }) {
+		return nil
+	}
+	if _, err := ParseSpace(edited); err != nil {
+		return nil
+	}
+	return edits
+}
+
+// widen returns the edits in the document's order, and the edited document.
+func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []byte) {
+	s, err := ParseSpace(doc)
+	f := s.Factor(factor)
+	if err != nil || f < 0 || s.Factors[f].Kind != loop.Numeric {
+		return nil, nil
+	}
+	e, err := newEditor(doc)
+	if err != nil {
+		return nil, nil
+	}
+	w := &widening{editor: e, space: &s, factor: &s.Factors[f]}
+	w.addLevels(low, high)
+	for i, n := range items(e.root, "factors") {
+		if i == f {
+			w.bins(n)
+		}
+		if g := s.Factors[i].Given; g != nil && g.Factor != loop.Hidden && (i == f || g.Factor == f) {
+			w.table(n, &s.Factors[i])
+		}
+		w.sets(n, "when")
+	}
+	for _, constraint := range items(e.root, "constraints") {
+		w.sets(constraint, "forbid", "require", "when")
+	}
+	for _, label := range items(e.root, "derived") {
+		for _, rule := range items(label, "rules") {
+			w.sets(rule, "when")
+		}
+	}
+	if g := w.factor.Given; g != nil && g.Factor == loop.Hidden {
+		w.hiddenClasses(child(e.root, "target"))
+	}
+	slices.SortFunc(w.changes, func(a, b targetChange) int { return cmp.Compare(a.from, b.from) })
+	var edits []loop.SpaceEdit
+	for i, c := range w.changes {
+		if c.to < c.from || i > 0 && c.from < w.changes[i-1].to { // YAML aliases share nodes
+			return nil, nil
+		}
+		edits = append(edits, loop.SpaceEdit{Line: e.line(c.from) + 1, Text: c.text})
+	}
+	return edits, applyChanges(doc, w.changes)
+}
+
+// items returns the items of the list under a key, which may be missing.
+func items(mapping *node, key string) []*node {
+	if n := child(mapping, key); n != nil {
+		return n.items
+	}
+	return nil
+}
+
+// widening collects the changes that add levels to a numeric factor.
+type widening struct {
+	*editor
+	space  *loop.Space
+	factor *loop.Factor
+	// levels are the factor's levels with the new ones. origin holds, for each, the present level that it is or extends.
+	levels  []loop.Level
+	origin  []int
+	changes []targetChange
+}
+
+func (w *widening) addLevels(low, high float64) {
+	add := func(origin int, low, high float64) {
+		if low < high {
+			w.levels, w.origin = append(w.levels, loop.Level{Name: binName(low, high), Low: low, High: high}), append(w.origin, origin)
+		}
+	}
+	present := w.factor.Levels
+	add(0, low, present[0].Low)
+	for l := range present {
+		w.levels, w.origin = append(w.levels, present[l]), append(w.origin, l)
+	}
+	add(len(present)-1, present[len(present)-1].High, high)
+}
+
+// set replaces the value of a mapping's key.
+func (w *widening) set(mapping *node, key, value string) {
+	i := slices.IndexFunc(mapping.keys, func(k *node) bool { return k.text == key })
+	w.changes = append(w.changes, targetChange{w.offset(mapping.keys[i]), w.after(mapping.items[i]), w.quote(key) + ": " + value})
+}
+
+// heirs returns the quoted names of a present level and of the levels that extend it.
+func (w *widening) heirs(name string) (names []string) {
+	for l, origin := range w.origin {
+		if w.factor.Levels[origin].Name == name {
+			names = append(names, w.quote(w.levels[l].Name))
+		}
+	}
+	return names
+}
+
+// split divides the share of each present level equally among its heirs.
+func (w *widening) split(shares []float64) []float64 {
+	heirs, out := make([]float64, len(shares)), make([]float64, len(w.origin))
+	for _, origin := range w.origin {
+		heirs[origin]++
+	}
+	for l, origin := range w.origin {
+		out[l] = shares[origin] / heirs[origin]
+	}
+	return out
+}
+
+// bins rewrites the factor's edges and target, or its list of levels.
+func (w *widening) bins(factor *node) {
+	var shares []float64
+	for _, l := range w.factor.Levels {
+		shares = append(shares, l.Target)
+	}
+	shares = w.split(shares)
+	if child(factor, "edges") != nil {
+		edges := []string{edge(w.levels[0].Low)}
+		for _, l := range w.levels {
+			edges = append(edges, edge(l.High))
+		}
+		w.set(factor, "edges", flowList(edges))
+		if child(factor, "target") != nil {
+			w.set(factor, "target", shareList(shares))
+		}
+		return
+	}
+	var levels []string
+	for i, l := range w.levels {
+		entries := []string{w.quote("name") + ": " + w.quote(l.Name), w.quote("low") + ": " + edge(l.Low), w.quote("high") + ": " + edge(l.High)}
+		if child(items(factor, "levels")[0], "target") != nil {
+			entries = append(entries, w.quote("target")+": "+strconv.FormatFloat(shares[i], 'f', -1, 64))
+		}
+		if l.Was != "" {
+			entries = append(entries, w.quote("was")+": "+w.quote(l.Was))
+		}
+		levels = append(levels, flowMapping(entries...))
+	}
+	w.set(factor, "levels", flowList(levels))
+}
+
+// table rewrites the conditional shares of a factor: the widened one, or one that depends on it.
+func (w *widening) table(n *node, f *loop.Factor) {
+	parent := &w.space.Factors[f.Given.Factor]
+	var rows []string
+	for l, r := range f.Given.Of {
+		switch name := parent.Levels[l].Name; {
+		case r == loop.None:
+		case f == w.factor:
+			rows = append(rows, w.quote(name)+": "+shareList(w.split(f.Given.Rows[r])))
+		default:
+			for _, heir := range w.heirs(name) {
+				rows = append(rows, heir+": "+shareList(f.Given.Rows[r]))
+			}
+		}
+	}
+	w.set(n, "given", flowMapping(w.quote(parent.Name)+": "+flowMapping(rows...)))
+}
+
+// sets adds the new levels to the level sets under the given keys that name an end level.
+func (w *widening) sets(mapping *node, keys ...string) {
+	for _, key := range keys {
+		sets := child(mapping, key)
+		if sets == nil || child(sets, w.factor.Name) == nil {
+			continue
+		}
+		named := []*node{child(sets, w.factor.Name)}
+		if named[0].kind == sequence {
+			named = named[0].items
+		}
+		var names []string
+		for _, level := range named {
+			names = append(names, w.heirs(level.text)...)
+		}
+		if len(names) > len(named) {
+			w.set(sets, w.factor.Name, flowList(names))
+		}
+	}
+}
+
+// hiddenClasses rewrites the factor's shares in each class of a mixture, or the rows of a joint table.
+func (w *widening) hiddenClasses(target *node) {
+	g := w.factor.Given
+	for k, class := range items(target, "mixture") {
+		w.set(child(class, "levels"), w.factor.Name, shareList(w.split(g.Rows[g.Of[k]])))
+	}
+	joint := child(target, "joint")
+	if joint == nil {
+		return
+	}
+	column := slices.IndexFunc(items(joint, "factors"), func(n *node) bool { return n.text == w.factor.Name })
+	var rows []string
+	for k, row := range items(joint, "rows") {
+		cells := make([]string, len(row.items))
+		for i, cell := range row.items {
+			cells[i] = w.quote(cell.text)
+		}
+		heirs := w.heirs(row.items[column].text)
+		cells[len(cells)-1] = strconv.FormatFloat(w.space.Classes[k]/float64(len(heirs)), 'f', -1, 64)
+		for _, cells[column] = range heirs {
+			rows = append(rows, flowList(cells))
+		}
+	}
+	w.set(joint, "rows", flowList(rows))
+}
+
+func flowList(items []string) string { return "[" + strings.Join(items, ", ") + "]" }
+
+func flowMapping(entries ...string) string { return "{" + strings.Join(entries, ", ") + "}" }
