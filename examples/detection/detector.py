@@ -18,6 +18,7 @@ from torch.nn import functional
 from torchvision.ops import batched_nms, box_iou
 
 import hone
+from formats import Unreadable
 from images import Boxes, Pixels
 
 Maps = NDArray[np.float16]  # images, 128 channels, height / STRIDE, width / STRIDE
@@ -35,7 +36,10 @@ STEPS, IMAGES, CELLS = 250, 16, 24  # a step has IMAGES images, and CELLS cells 
 
 @cache
 def _encoder() -> Any:
-    network = timm.create_model(ENCODER, pretrained=True, features_only=True, out_indices=(2,))
+    try:
+        network = timm.create_model(ENCODER, pretrained=True, features_only=True, out_indices=(2,))
+    except OSError as error:
+        raise Unreadable(f"timm/{ENCODER} could not be downloaded from Hugging Face: {error}") from None
     return network.eval().to(memory_format=torch.channels_last)
 
 
