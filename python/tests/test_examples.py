@@ -15,6 +15,7 @@ import gate
 import generator
 import hone
 import picture
+import train
 from servers import ROOT, Server
 
 PYTHON = shlex.quote(sys.executable)
@@ -83,6 +84,20 @@ def test_the_loop_closes(served: Server) -> None:
     assert third.communicate(timeout=60)[0] == ""
 
 
+def test_real_examples_get_half_of_the_steps(served: Server, tmp_path, monkeypatch) -> None:
+    for number, part in enumerate(picture.PARTS):
+        (tmp_path / part).mkdir()
+        (tmp_path / part / f"{number}.png").write_bytes(picture.to_png([number / 2] * picture.SIZE**2))
+    options = ("--space", "parts", "--name", "real", "--split", "train", "--as", "png=image.png")
+    served.hone("import", str(tmp_path), *options)
+    uniform = []  # only the real images are
+    monkeypatch.setattr(train.Model, "learn", lambda _, image, *__: uniform.append(len(set(image)) == 1))
+    monkeypatch.setattr(hone.Client, "rounds", lambda client, name: [client.wait_for_round(name, 1, timeout=60)])
+    monkeypatch.setenv("HONE_SERVER", served.url)
+    train.follow("parts-first", "with-real", "real")
+    assert sum(uniform) / len(uniform) == pytest.approx(0.5, abs=0.01)
+
+
 def test_the_programs_keep_to_the_protocol(served: Server) -> None:
     made = f"{PYTHON} examples/python/generator.py"
     space = ("--space", "examples/python/space.yaml")
@@ -99,7 +114,8 @@ def test_equal_seeds_give_equal_bytes(served: Server) -> None:
     seeds = {
         (row["component"], row["index"]): row["seed"]
         for row in served.client.sql(
-            "select component, \"index\", seed from parts.samples where split = 'train' and round = 1",
+            'select component, "index", seed from parts.samples '
+            "where campaign = 'parts-first' and split = 'train' and round = 1",
             at_least=served.client.status()["sequence"],
         )
     }

@@ -1,4 +1,4 @@
-"""hone.usefulness and hone.check_scores, on classes whose real examples lie at one end of a known direction."""
+"""Scores, weights and their check, on classes whose real examples lie at one end of a known direction."""
 
 from __future__ import annotations
 
@@ -145,7 +145,8 @@ def test_a_subsample_ranks_nearly_alike() -> None:
 
 
 def test_a_memory_map_is_never_read_whole(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hone.scoring.CHUNK", 1 << 15)
+    for module in ("examples", "matching"):
+        monkeypatch.setattr(f"hone.{module}.CHUNK", 1 << 15)
     large = np.lib.format.open_memmap(tmp_path / "embeddings.npy", "w+", np.float16, (30_000, 512))
     large[:, :WIDTH] = np.tile(MADE.embeddings, (50, 1))
     tracemalloc.start()
@@ -170,7 +171,10 @@ def with_nan(values: Any) -> Any:
         (MADE, replace(REAL, embeddings=REAL.embeddings[:, 1:]), "16 columns and real_embeddings 15"),
         (MADE, replace(REAL, embeddings=None), "real_embeddings is required"),
         (MADE, replace(REAL, embeddings=REAL.embeddings[:0]), r"real_embeddings has the shape \(0, 16\)"),
-        (replace(MADE, embeddings=MADE.embeddings.reshape(600, 4, 4)), REAL, "one row per example"),
+        (replace(MADE, embeddings=MADE.embeddings[:, 0]), REAL, "one row per example"),
+        (replace(MADE, embeddings=np.ones((600, WIDTH))), REAL, "all 600 rows of embeddings are identical"),
+        (Side(MADE.embeddings, MADE.embeddings[:, :4], None), Side(REAL.embeddings, None, None), "for regression"),
+        (Side(MADE.embeddings, None, None), Side(REAL.embeddings, REAL.style, None), "for regression"),
         (replace(MADE, embeddings=with_nan(MADE.embeddings)), REAL, "row 17 of embeddings has NaN"),
         (MADE, replace(REAL, probabilities=with_nan(REAL.probabilities)), "row 17 of real_probabilities has NaN"),
         (replace(MADE, probabilities=np.log(MADE.probabilities)), REAL, "apply softmax"),
@@ -178,7 +182,7 @@ def with_nan(values: Any) -> Any:
         (replace(MADE, probabilities=MADE.probabilities[:, :2]), REAL, "different numbers of classes"),
         (replace(MADE, labels=MADE.labels + 1), REAL, "the label 3 is not a column"),
         (replace(MADE, labels=MADE.labels - 1), REAL, r"labels\[0\] is missing"),
-        (replace(MADE, labels=MADE.style**2), REAL, "for regression, pass only embeddings"),
+        (replace(MADE, labels=MADE.style**2), REAL, "for regression, pass targets="),
         (replace(MADE, labels=None), REAL, "real_labels need labels"),
         (Side(MADE.embeddings, None, MADE.labels), Side(REAL.embeddings, None, ["0"] * 120), "no class in common"),
     ],
@@ -186,6 +190,127 @@ def with_nan(values: Any) -> Any:
 def test_inputs_that_do_not_fit_are_rejected(made: Side, real: Side, says: str) -> None:
     with pytest.raises(ValueError, match=says):
         scores(made, real)
+
+
+def test_a_model_that_predicts_one_class_is_reported(caplog: pytest.LogCaptureFixture) -> None:
+    scores(real=Side(REAL.embeddings, np.tile([0.1, 0.8, 0.1], (120, 1)), None))
+    assert "predicts the one class 1 for all 120 rows of real_probabilities" in caplog.text
+
+
+def test_probabilities_without_labels_are_reported(caplog: pytest.LogCaptureFixture) -> None:
+    scores(replace(MADE, labels=None), replace(REAL, labels=None))
+    assert "probabilities are not used" in caplog.text
+
+
+@pytest.mark.parametrize(
+    "spread",
+    [
+        pytest.param(lambda h: h[:, :, None, None] + np.array([[-1, 1, 0], [2, -2, 0]]), id="channels first"),
+        pytest.param(lambda h: h[:, None, None] + np.array([[-1, 1], [2, -2]])[..., None], id="square, channels last"),
+        pytest.param(lambda h: h[:, None] + np.array([[-1], [1]]), id="tokens"),
+        pytest.param(lambda h: [np.tile(row[:, None, None], (1, 2, 2 + i % 3)) for i, row in enumerate(h)], id="sizes"),
+        pytest.param(lambda h: Tensor(np.tile(h[:, :, None, None], (1, 1, 2, 3))), id="tensor"),
+    ],
+)
+def test_feature_maps_score_like_their_means(spread: Any) -> None:
+    found = hone.usefulness(spread(MADE.embeddings), real_embeddings=spread(REAL.embeddings))
+    assert correlation(found, hone.usefulness(MADE.embeddings, real_embeddings=REAL.embeddings)) > 0.999
+
+
+# The embeddings have no domain gap, but the real examples' first target is near 2. The last column is constant.
+NOISE, REAL_NOISE = np.random.default_rng(5).normal(size=(2, 600, WIDTH))
+TARGETS, REAL_TARGETS = (np.column_stack([s.style, s.embeddings[:, 5], np.ones(len(s.style))]) for s in (MADE, REAL))
+
+
+def matched(real_targets: Any = REAL_TARGETS, targets: Any = TARGETS) -> Any:
+    return hone.usefulness(NOISE, real_embeddings=REAL_NOISE[:120], targets=targets, real_targets=real_targets)
+
+
+@pytest.mark.parametrize(
+    "missing",
+    [np.s_[:0], np.s_[10:], np.s_[::2, 1], np.s_[:, 1]],
+    ids=["all labelled", "ten labelled", "single values", "a whole column"],
+)
+def test_samples_with_targets_like_the_real_ones_score_high(missing: Any) -> None:
+    real = REAL_TARGETS.copy()
+    real[missing] = np.nan
+    assert best_style(matched(real)) > 1
+
+
+def test_targets_may_have_any_unit_and_shape() -> None:
+    assert correlation(matched(1e6 + 640 * REAL_TARGETS, 1e6 + 640 * TARGETS), matched()) > 0.999
+    assert (matched(Tensor(REAL_TARGETS[:, None]), TARGETS[:, None].tolist()) == matched()).all()
+    assert best_style(matched(REAL.style, MADE.style)) > 1
+
+
+def test_without_labelled_targets_the_embeddings_decide(caplog: pytest.LogCaptureFixture) -> None:
+    arrays = {"embeddings": MADE.embeddings, "real_embeddings": REAL.embeddings}
+    found = hone.usefulness(**arrays, targets=TARGETS, real_targets=REAL_TARGETS * np.nan)
+    assert (found == hone.usefulness(**arrays)).all()
+    assert "only the embeddings are matched" in caplog.text
+
+
+def test_without_a_gap_in_embeddings_or_targets_all_samples_are_neutral() -> None:
+    assert (matched(np.random.default_rng(6).permutation(TARGETS)[:120]) == 0.5).all()
+
+
+def test_images_without_objects_score_high_if_real_images_have_none() -> None:
+    empty = np.arange(600) % 5 == 0
+    found = matched(np.zeros((120, 3)), np.where(empty[:, None], 0, 1 + np.abs(TARGETS)))
+    assert found[empty].mean() > 0.7
+
+
+@pytest.mark.parametrize(
+    ("real_targets", "says"),
+    [
+        (REAL_TARGETS[:, :2], "targets have 3 columns and real_targets 2"),
+        (REAL_TARGETS[:10], "a row for each of the 120 embeddings"),
+        ([[1, 2, 3], [1, 2]] * 60, "rows of equal width"),
+        (["cat"] * 120, "must be numbers"),
+        (np.where(np.arange(120)[:, None] == 7, -np.inf, REAL_TARGETS), "row 7 of real_targets has infinity"),
+        (None, "go together"),
+    ],
+)
+def test_targets_that_do_not_fit_are_rejected(real_targets: Any, says: str) -> None:
+    with pytest.raises(ValueError, match=says):
+        matched(real_targets)
+
+
+def weights(made: Side = MADE, real: Side = REAL) -> Any:
+    return hone.sample_weights(*vars(made).values(), *vars(real).values())
+
+
+@pytest.mark.parametrize("labels", [REAL.labels, None, [0, 1, 2] * 2 + [-1] * 114], ids=["all", "none", "six"])
+def test_weights_move_the_samples_towards_the_real_examples(labels: Any) -> None:
+    found = weights(real=replace(REAL, labels=labels))
+    assert found.min() > 0
+    assert [found[MADE.labels == c].mean() for c in range(CLASSES)] == pytest.approx([1] * CLASSES)
+    assert np.average(MADE.style, weights=found) > 0.5  # without weights, 0 ± 0.07
+
+
+def test_real_labels_lower_the_weights_of_mislabelled_samples() -> None:
+    wrong = np.arange(600) % 7 == 0
+    found = weights(replace(MADE, labels=(MADE.labels + wrong) % CLASSES))
+    assert found[wrong].mean() < 0.3 * found[~wrong].mean()
+
+
+def test_weights_stop_early_without_a_domain_gap() -> None:
+    def effective_share(found: Any) -> float:
+        return float(1 / np.mean(found**2))
+
+    assert effective_share(weights(real=replace(side(120, 10, real=False), labels=None))) > 0.8
+    assert effective_share(weights(real=replace(REAL, labels=None))) < 0.6
+
+
+def test_blocks_of_samples_are_weighted_alike(monkeypatch: pytest.MonkeyPatch) -> None:
+    whole = weights(real=replace(REAL, labels=None))
+    monkeypatch.setattr("hone.weighting.BLOCK", 200)
+    assert 0.8 < correlation(weights(real=replace(REAL, labels=None)), whole) < 1
+
+
+def test_weights_need_classes() -> None:
+    with pytest.raises(ValueError, match="serves only classification"):
+        hone.sample_weights(MADE.embeddings, real_embeddings=REAL.embeddings)
 
 
 FACTORS = [{"style": round(style), "other": i % 7} for i, style in enumerate(MADE.style)]

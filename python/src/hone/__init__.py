@@ -9,6 +9,10 @@ Score the training samples by how useful they are for real data; the next round 
 
 >>> run.log_scores(samples, hone.usefulness(embeddings, real_embeddings=real))  # doctest: +SKIP
 
+Choose the real examples that are most worth labelling:
+
+>>> labelled += hone.to_label(real, probabilities, 30, labelled=labelled)       # doctest: +SKIP
+
 Find where a model fails in a table of evaluations, without a server:
 
 >>> hone.slices(evals, error="not correct").plot()                              # doctest: +SKIP
@@ -26,7 +30,7 @@ Make samples; this module is then a generator, run by ``hone work --generator-cm
 >>> if __name__ == "__main__":                                                  # doctest: +SKIP
 ...     hone.serve(make)
 
-The package needs only the standard library, plus numpy for scores. It logs to the logger ``hone``.
+The package needs only the standard library, plus numpy for functions on arrays. It logs to the logger ``hone``.
 """
 
 from .asset import Asset
@@ -43,7 +47,7 @@ from .program import Candidate, Check, Draft, Gate, Generator, Reference, Verdic
 from .ratelimit import RateLimited
 from .rows import Outcome
 from .run import Run
-from .scores import ScoreCheck, check_scores, usefulness
+from .scores import ScoreCheck, check_scores, sample_weights, usefulness
 from .target_comparison import TargetComparison, compare_targets
 
 __version__ = "0.1.0"
@@ -82,6 +86,7 @@ __all__ = [
     "match_boxes",
     "match_keypoints",
     "mixed_batches",
+    "sample_weights",
     "serve",
     "slices",
     "to_label",

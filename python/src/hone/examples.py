@@ -8,9 +8,9 @@ from typing import Any
 
 import numpy as np
 
-from .arrays import CHUNK, Floats, Indices, Matrix, array, unit
+from .arrays import CHUNK, Floats, Indices, Matrix, array, classes, unit
 
-__all__ = ["Examples"]
+__all__ = ["Examples", "guess_classes", "number_classes"]
 
 log = logging.getLogger("hone")
 
@@ -76,8 +76,7 @@ class Examples:
 
     def warn_of_one_class(self, predicted: Indices) -> None:
         """Warns if the model gives many examples all the same class."""
-        assert self.probabilities is not None
-        if len(predicted) >= 10 and (predicted == predicted[0]).all():
+        if self.probabilities and len(predicted) >= 10 and (predicted == predicted[0]).all():
             log.warning(
                 "the model predicts the one class %d for all %d rows of %s, so they say little: unless the other "
                 "classes are that rare, check the model and its inputs, or pass None instead",
@@ -92,3 +91,55 @@ class Examples:
         r[own] = 0
         r[own] = -r.sum(axis=1)  # 1 - p would round to 0 for a confident model
         return r
+
+
+def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any) -> list[Any]:
+    """Checks that both sets fit together, numbers their classes, and returns the names of the classes."""
+    if made.width != real.width:
+        raise ValueError(
+            f"embeddings have {made.width} columns and real_embeddings {real.width}: "
+            "compute both with the same layer of the same model"
+        )
+    widths = {p.width for p in (made.probabilities, real.probabilities) if p}
+    if len(widths) > 1:
+        raise ValueError(f"probabilities and real_probabilities have different numbers of classes: {sorted(widths)}")
+    for side in (made, real):
+        for rows in side.chunks(np.arange(side.rows)) if side.probabilities else ():
+            side.predicted(rows)  # raises for logits and regression outputs
+    if labels is None:
+        if real_labels is not None:
+            raise ValueError("real_labels need labels of the training samples, too")
+        if made.probabilities or real.probabilities:
+            log.warning("probabilities are not used without the samples' labels: pass labels too, or None for both")
+        made.labels[:], real.labels[:], made.probabilities = 0, 0, None
+        return ["all"]
+    columns = max(widths, default=0)
+    known: dict[Any, int] = {c: c for c in range(columns)}
+    made.labels = classes("labels", labels, made.rows, known)
+    if made.labels.min() < 0:
+        raise ValueError(f"labels[{made.labels.argmin()}] is missing: every training sample needs its class")
+    if real_labels is not None:
+        real.labels = classes("real_labels", real_labels, real.rows, known)
+    if columns and len(known) > columns:
+        raise ValueError(
+            f"the label {list(known)[columns]!r} is not a column of the probabilities: use 0 to {columns - 1}"
+        )
+    if real.labels.max() >= 0 and not np.isin(real.labels, made.labels).any():
+        raise ValueError("labels and real_labels have no class in common: use the same class names")
+    return list(known)
+
+
+def guess_classes(made: Examples, real: Examples, count: int) -> None:
+    """Gives unlabelled real examples the model's prediction or, without one, the class with the nearest centroid."""
+    missing = np.flatnonzero(real.labels < 0)
+    if real.probabilities or not len(missing):
+        for rows in real.chunks(missing):
+            real.labels[rows] = real.predicted(rows).argmax(axis=1)
+        real.warn_of_one_class(real.labels[missing])
+        return
+    centroids: Floats = np.zeros((count, made.embeddings(missing[:0]).shape[1]), np.float32)
+    for rows in made.chunks(np.arange(made.rows)):
+        np.add.at(centroids, made.labels[rows], made.directions(rows))
+    centroids = unit(centroids)
+    for rows in real.chunks(missing, count):
+        real.labels[rows] = (real.directions(rows) @ centroids.T).argmax(axis=1)

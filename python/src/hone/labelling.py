@@ -12,8 +12,8 @@ def to_label(
 ) -> list[int]:
     """Returns the rows of the ``n`` unlabelled real examples that are most worth labelling, the best first.
 
-    >>> hone.to_label([[1, 0], [0.9, 0.1], [0.8, 0.2], [0, 1]], None, 1, labelled=[3])
-    [1]
+    >>> hone.to_label([[1, 0], [1, 0], [0, 1], [0, 1]], None, 1, labelled=[0])
+    [2]
 
     ``embeddings`` and ``probabilities`` are as for :func:`usefulness`, with a row for each real example, labelled or
     not. ``labelled`` has the rows that are labelled already, or a boolean for each row. Label in about three batches,

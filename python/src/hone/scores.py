@@ -1,4 +1,4 @@
-"""Scores of training samples: how useful each is for real data. These functions need numpy."""
+"""Scores and weights of training samples: how useful each is for real data. These functions need numpy."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 
 from .sample import Sample
 
-__all__ = ["ScoreCheck", "check_scores", "usefulness"]
+__all__ = ["ScoreCheck", "check_scores", "sample_weights", "usefulness"]
 
 
 def usefulness(  # noqa: PLR0917 - three arrays for each side
@@ -30,31 +30,76 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
     ...                                         real_embeddings, real_probabilities, real_labels))
 
     Arguments are numpy arrays or tensors with one row per training sample, or per real example. ``embeddings`` are the
-    inputs of the model's last layer, ``probabilities`` its softmax outputs, and ``labels`` their column numbers.
+    inputs of the model's last layer, ``probabilities`` its softmax outputs, and ``labels`` their column numbers. Pass
+    all real examples: entries of ``real_labels`` may be missing (None, NaN or negative), or all of it, and the model's
+    prediction is then the class.
 
-    The score is a percentile within the sample's class, of the sum of two ranks: *influence*, by how much training on
-    the sample lowers the loss on the labelled real examples, and *likeness*, how real the sample looks. Entries of
-    ``real_labels`` may be missing (None, NaN or negative), or all of it; the model's prediction is then the class.
-    Without real labels or probabilities, the score is likeness alone. With embeddings alone, all samples are one class,
-    which serves detection, segmentation and regression:
+    For detection, keypoints and regression, pass ``targets`` and ``real_targets``: numeric matrices that describe each
+    example's labels, such as those of :func:`match_boxes`. A row of NaN is an unlabelled example, and a single NaN
+    counts as its column's mean. Without any labels, pass the embeddings alone.
 
-    >>> hone.usefulness(embeddings, real_embeddings=real_embeddings)                    # doctest: +SKIP
+    >>> hone.usefulness(maps, real_embeddings=real, targets=targets, real_targets=real_targets)  # doctest: +SKIP
+
+    Embeddings may be feature maps (examples, channels, height, width) or tokens (examples, tokens, channels), or a
+    list of them in different sizes; they are averaged over positions. Maps may have their channels last only if they
+    are square.
+
+    The score is a percentile within the sample's class, of a sum of ranks: *likeness*, how real the sample looks;
+    *matching*, how much denser real examples are than samples around its embedding, and around its targets; and
+    *influence*, by how much training on it lowers the loss on the labelled real examples, which needs probabilities.
 
     The samples of a class without real examples all score 0.5, with a warning. So do all samples if a two-sample test
     finds no difference between them and at least 100 real examples.
 
-    Inputs are read in chunks, and likeness is fitted to at most ``subsample`` synthetic and as many real examples of a
+    Inputs are read in chunks, and kernels are fitted to at most ``subsample`` synthetic and as many real examples of a
     class, so time grows linearly and memory is bounded. Raises :class:`ValueError` for inputs that do not fit together.
     """
-    from .examples import Examples
+    from .examples import Examples, number_classes
     from .scoring import score
+    from .targets import read_targets
 
     if real_embeddings is None:
         raise ValueError("real_embeddings is required, as in hone.usefulness(embeddings, real_embeddings=...)")
     if subsample < 2:
         raise ValueError(f"subsample={subsample}: at least 2 examples are needed")
     made, real = Examples("", embeddings, probabilities), Examples("real_", real_embeddings, real_probabilities)
-    return score(made, real, labels, real_labels, subsample, targets, real_targets)
+    names = number_classes(made, real, labels, real_labels)
+    return score(made, real, names, read_targets(targets, made.rows, real_targets, real.rows), subsample)
+
+
+def sample_weights(  # noqa: PLR0917 - the arguments of usefulness
+    embeddings: Any,
+    probabilities: Any = None,
+    labels: Any = None,
+    real_embeddings: Any = None,
+    real_probabilities: Any = None,
+    real_labels: Any = None,
+) -> Any:
+    """Weights for the training loss of a classifier, if the real examples are unlabelled or may not be trained on.
+
+    >>> weights = hone.sample_weights(*model(inputs), labels, *model(real), real_labels)  # doctest: +SKIP
+    >>> model = train(inputs, labels, sample_weight=weights)                            # doctest: +SKIP
+
+    The arguments are those of :func:`usefulness`, from a model that was trained on the samples without weights;
+    ``labels`` and ``real_embeddings`` are required. The result has a positive weight for each sample, with mean 1 in
+    each class. **If you may train on the labelled real examples, do that instead**, with :func:`mixed_batches`: it
+    gains more, and the weights then add nothing.
+
+    The weights first match each class's embeddings to the real ones. With real labels, they then lower the real loss of
+    a kernel regression that stands in for your model. Both stages take small steps, with a stopping rule: each half of
+    the real examples fits weights, and the other half decides when to stop. If no step helps, all weights are 1, with
+    a warning.
+
+    Samples are weighted in random blocks of a few thousand, so time grows linearly and memory is bounded. Raises
+    :class:`ValueError` for inputs that do not fit together.
+    """
+    from .examples import Examples, number_classes
+    from .weighting import weigh
+
+    if labels is None or real_embeddings is None:
+        raise ValueError("labels and real_embeddings are required: sample_weights serves only classification")
+    made, real = Examples("", embeddings, probabilities), Examples("real_", real_embeddings, real_probabilities)
+    return weigh(made, real, len(number_classes(made, real, labels, real_labels)))
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Influence and likeness of training samples. Needs numpy; :mod:`hone.scores` has the public functions."""
+"""The scores of training samples: likeness, matching and influence. Needs numpy; see :mod:`hone.scores`."""
 
 from __future__ import annotations
 
@@ -7,9 +7,10 @@ from typing import Any
 
 import numpy as np
 
-from .arrays import Floats, Indices, by_class, classes, percentiles, unit
-from .examples import Examples
-from .matching import read_targets, witness
+from .arrays import Floats, Indices, by_class, percentiles, unit
+from .examples import Examples, guess_classes
+from .matching import Kernel, witness
+from .targets import Targets
 
 __all__ = ["score"]
 
@@ -17,41 +18,37 @@ log = logging.getLogger("hone")
 
 DAMPING = 0.1  # of the embeddings' second moments, relative to their mean eigenvalue
 RIDGE = 0.3  # of the kernel regression
+TARGETS = 2  # the weight of the targets' rank, beside the two ranks of the embeddings
 GAP, ENOUGH = 2, 100  # no domain gap: below GAP standard deviations, with at least ENOUGH real examples
 
 
-def score(
-    made: Examples, real: Examples, labels: Any, real_labels: Any, subsample: int, targets: Any, real_targets: Any
-) -> Floats:
-    """See :func:`hone.usefulness`."""
-    if made.width != real.width:
-        raise ValueError(
-            f"embeddings have {made.width} columns and real_embeddings {real.width}: "
-            "compute both with the same layer of the same model"
-        )
+def score(made: Examples, real: Examples, names: list[Any], targets: Targets | None, subsample: int) -> Floats:
+    """See :func:`hone.usefulness`. ``names`` are those of the classes."""
+    made.centre()  # raises if all embeddings are identical
     random = np.random.default_rng(0)
-    names = _label(made, real, labels, real_labels)
-    if targets is not None:
-        (a, own), (b, others) = read_targets("targets", targets, made.rows), read_targets("real_targets", real_targets, real.rows)
-        ranks = percentiles(witness(made.embeddings, np.arange(made.rows), np.arange(made.rows), real.embeddings(np.arange(real.rows))))
-        if len(others):
-            ranks[own] += percentiles(witness(a.__getitem__, own, np.arange(len(own)), b[others])) - 0.5
-        return percentiles(ranks)
     labelled = np.flatnonzero(real.labels >= 0)
     influence = (
         _influence(made, real, labelled) if made.probabilities and real.probabilities and len(labelled) else None
     )
-    weight = (len(labelled) / real.rows) ** 0.5
-    _guess(made, real, len(names))
+    weight = 2 * (len(labelled) / real.rows) ** 0.5
+    guess_classes(made, real, len(names))
     scores, alone, gaps = np.full(made.rows, 0.5), [], []
     for name, own, others in zip(names, by_class(made.labels, len(names)), by_class(real.labels, len(names))):
         if len(own) and not len(others):
             alone.append(str(name))
         elif len(own):
-            likeness, gap = _likeness(made, own, real, others, subsample=subsample, random=random)
+            fitted = np.sort(random.permutation(len(own))[:subsample])
+            examples = real.embeddings(np.sort(random.permutation(others)[:subsample]))
+            likeness, gap = _likeness(made, own, fitted, unit(examples))
             gaps += [gap] if len(others) > 1 else []
-            ranks = percentiles(likeness)
-            scores[own] = percentiles(ranks if influence is None else ranks + weight * percentiles(influence[own]))
+            ranks = percentiles(likeness) + percentiles(witness(made.embeddings, own, fitted, examples))
+            if influence is not None:
+                ranks += weight * percentiles(influence[own])
+            if targets:
+                matched, gap = _match_targets(targets, own, others, subsample, random)
+                gaps.append(gap)
+                ranks += TARGETS * matched
+            scores[own] = percentiles(ranks)
     # Both tests, as one class with a gap must not drown among many without.
     if real.rows >= ENOUGH and gaps and sum(gaps) < GAP * len(gaps) ** 0.5 and max(gaps) < 3 * GAP:
         log.warning("the training samples are distributed like the real examples, so all score 0.5: a tilt would harm")
@@ -64,47 +61,6 @@ def score(
             ", ".join(alone[:10]) + (" ..." if len(alone) > 10 else ""),
         )
     return scores
-
-
-def _label(made: Examples, real: Examples, labels: Any, real_labels: Any) -> list[Any]:
-    """Numbers the classes of both sets, and returns their names."""
-    if labels is None:
-        if real_labels is not None:
-            raise ValueError("real_labels need labels of the training samples, too")
-        made.labels[:], real.labels[:], made.probabilities = 0, 0, None
-        return ["all"]
-    widths = {p.width for p in (made.probabilities, real.probabilities) if p}
-    if len(widths) > 1:
-        raise ValueError(f"probabilities and real_probabilities have different numbers of classes: {sorted(widths)}")
-    columns = max(widths, default=0)
-    known: dict[Any, int] = {c: c for c in range(columns)}
-    made.labels = classes("labels", labels, made.rows, known)
-    if made.labels.min() < 0:
-        raise ValueError(f"labels[{made.labels.argmin()}] is missing: every training sample needs its class")
-    if real_labels is not None:
-        real.labels = classes("real_labels", real_labels, real.rows, known)
-    if columns and len(known) > columns:
-        raise ValueError(
-            f"the label {list(known)[columns]!r} is not a column of the probabilities: use 0 to {columns - 1}"
-        )
-    if real.labels.max() >= 0 and not np.isin(real.labels, made.labels).any():
-        raise ValueError("labels and real_labels have no class in common: use the same class names")
-    return list(known)
-
-
-def _guess(made: Examples, real: Examples, count: int) -> None:
-    """Gives unlabelled real examples the model's prediction or, without one, the class with the nearest centroid."""
-    missing = np.flatnonzero(real.labels < 0)
-    if real.probabilities or not len(missing):
-        for rows in real.chunks(missing):
-            real.labels[rows] = real.predicted(rows).argmax(axis=1)
-        return
-    centroids = np.zeros((count, made.embeddings(missing[:0]).shape[1]), np.float32)
-    for rows in made.chunks(np.arange(made.rows)):
-        np.add.at(centroids, made.labels[rows], made.directions(rows))
-    centroids = unit(centroids)
-    for rows in real.chunks(missing, count):
-        real.labels[rows] = (real.directions(rows) @ centroids.T).argmax(axis=1)
 
 
 def _influence(made: Examples, real: Examples, labelled: Indices) -> Floats:
@@ -129,16 +85,27 @@ def _influence(made: Examples, real: Examples, labelled: Indices) -> Floats:
     return influence
 
 
-def _likeness(
-    made: Examples, own: Indices, real: Examples, others: Indices, *, subsample: int, random: np.random.Generator
+def _match_targets(
+    targets: Targets, own: Indices, others: Indices, subsample: int, random: np.random.Generator
 ) -> tuple[Floats, float]:
+    """Ranks the samples by the witness function of their targets, 0.5 if unlabelled. Also returns the targets' gap."""
+    ranks, known, others = np.full(len(own), 0.5), targets.made_known[own], others[targets.real_known[others]]
+    if known.sum() < 2 or not len(others):
+        return ranks, 0
+    fitted = np.sort(random.permutation(known.sum())[:subsample])
+    real = targets.real[np.sort(random.permutation(others)[:subsample])]
+    ranks[known] = percentiles(witness(targets.made.__getitem__, own[known], fitted, real))
+    kernel = Kernel(targets.made[own[known][fitted]], real)
+    return ranks, _gap(kernel.gram(), np.repeat([-1.0, 1.0], [len(fitted), len(real)]))
+
+
+def _likeness(made: Examples, own: Indices, fitted: Indices, real: Floats) -> tuple[Floats, float]:
     """How real each sample of a class looks to a kernel ridge regression of real (+1) against synthetic (-1).
 
-    The regression is fitted to a subsample of each side. Samples in it get their leave-one-out prediction.
-    Also returns the class's domain gap.
+    The regression is fitted to the directions ``real`` and to the positions ``fitted`` in ``own``, which get their
+    leave-one-out prediction. Also returns the class's domain gap.
     """
-    fitted = np.sort(random.permutation(len(own))[:subsample])
-    x = np.concatenate([made.directions(own[fitted]), real.directions(np.sort(random.permutation(others)[:subsample]))])
+    x = np.concatenate([made.directions(own[fitted]), real])
     distances = np.maximum(1 - (x @ x.T).astype(np.float64), 0)
     bandwidth = max(float(distances.mean()), 1e-6)
     gram = np.exp(distances / -bandwidth)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import heapq
 import logging
 import operator
-from collections.abc import Callable, Iterator, Sized
+from collections.abc import Callable, Iterator, Mapping, Set
 from typing import Any
 
 import numpy as np
@@ -23,7 +23,7 @@ log = logging.getLogger("hone")
 
 BLOCK = 5000  # candidates whose kernel matrix is in memory at once
 CANDIDATES = 16  # for each example that is chosen, if that makes more than one block
-BANDWIDTH = 0.5  # of the kernel, relative to the mean cosine distance
+BANDWIDTH = 0.5  # of the kernel, relative to the mean cosine distance; halved where embeddings are half of a vector
 FLOOR = 1e-3  # added to every weight, relative to their mean: certain examples are still covered, last
 SKETCH = 24  # dimensions of the random projection by which candidates are split into blocks
 REFRESHED = 32  # gains that are recomputed at a time
@@ -44,12 +44,14 @@ def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertain
         return []
 
     def directions(rows: Indices) -> Floats:
-        return unit(pool.embeddings(rows) - centre)
+        """Unit vectors. With probabilities, examples are similar only if the model also gives them similar classes."""
+        x = unit(pool.embeddings(rows) - centre)
+        return unit(np.hstack([x, np.sqrt(pool.predicted(rows))])) if pool.probabilities else x
 
     random = np.random.default_rng(len(known))
     candidates = _sample(unlabelled, weights, max(BLOCK, CANDIDATES * n), random)
     spread = directions(np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))).mean(axis=0)
-    bandwidth = BANDWIDTH * max(1 - float(spread @ spread), 1e-3)
+    bandwidth = BANDWIDTH / (2 if pool.probabilities else 1) * max(1 - float(spread @ spread), 1e-3)
     best: list[tuple[float, int, int]] = []  # a heap of the highest gains so far
     for block, near in _blocks(pool, directions, candidates, known, random):
         x = directions(block)
@@ -77,8 +79,8 @@ def _labelled_rows(labelled: Any, rows: int) -> Indices:
     """The sorted rows that ``labelled`` names."""
     if labelled is None:
         return np.arange(0)
-    if isinstance(labelled, (set, frozenset, dict)) or not isinstance(labelled, Sized):
-        labelled = list(labelled) if hasattr(labelled, "__iter__") else [labelled]
+    if isinstance(labelled, (Set, Mapping, Iterator)):
+        labelled = list(labelled)
     values = array(labelled)
     if values.dtype == bool and values.shape == (rows,):
         return np.flatnonzero(values)
@@ -188,4 +190,4 @@ def _greedy(kernel: Floats, covered: Floats, weights: Floats) -> Iterator[tuple[
         yield (float(bounds[best]) if covered[best] < 1 else 0.0), best
         covered, bounds[best] = np.maximum(covered, kernel[best]), -1
         bounds[(covered >= 1) & (bounds > 0)] = 0
-        fresh = bounds <= 0
+        fresh[:] = bounds <= 0
