@@ -57,12 +57,14 @@ def encode(images: Pixels) -> Maps:
 class Detector:
     """Trained from scratch. Real examples get `real_share` of each batch; either side may be None or empty."""
 
-    def __init__(self, synthetic: Examples | None, real: Examples | None, seed: int, real_share: float = 0.5) -> None:
+    def __init__(
+        self, synthetic: Examples | None, real: Examples | None, seed: int, real_share: float = 0.5, steps: int = STEPS
+    ) -> None:
         sides = [side for side in (synthetic, real) if side is not None and len(side[0])]
         maps = np.concatenate([side[0] for side in sides])
         boxes = [objects for side in sides for objects in side[1]]
         count = 0 if synthetic is None else len(synthetic[0])
-        batches = hone.mixed_batches(count, len(maps) - count, IMAGES, STEPS, real_share=real_share, seed=seed)
+        batches = hone.mixed_batches(count, len(maps) - count, IMAGES, steps, real_share=real_share, seed=seed)
         torch.manual_seed(seed)
         self._shape = maps.shape[2], maps.shape[3]
         self._classes = 1 + max(int(objects["labels"].max(initial=0)) for objects in boxes)
@@ -73,7 +75,7 @@ class Detector:
         near = heat / (torch.zeros(len(heat), self._classes).scatter_add_(1, labels, heat).gather(1, labels) + 1)
         chances = 0.4 * near / near.sum(1, keepdim=True).clamp(min=1e-6) + 0.6 / heat.shape[1]
         rows = torch.tensor(list(batches))
-        cells = torch.multinomial(chances[rows.ravel()], CELLS, replacement=True).view(STEPS, -1)
+        cells = torch.multinomial(chances[rows.ravel()], CELLS, replacement=True).view(steps, -1)
         rows = rows.repeat_interleave(CELLS, dim=1)
 
         flat = torch.from_numpy(maps).flatten(2)
@@ -94,7 +96,7 @@ class Detector:
         self._bias = torch.cat([torch.full((self._classes,), -2.0), typical])
         optimiser = torch.optim.AdamW(self._head.parameters(), weight_decay=1.0, fused=True)
         for step, (row, cell) in enumerate(zip(rows, cells)):
-            optimiser.param_groups[0]["lr"] = 0.006 * min((step + 1) / 20, 1 - step / STEPS)
+            optimiser.param_groups[0]["lr"] = 0.006 * min((step + 1) / 20, 1 - step / steps)
             optimiser.zero_grad()
             _loss(self._outputs(tables, row, cell), targets[row, cell]).backward()
             optimiser.step()

@@ -4,19 +4,22 @@ from __future__ import annotations
 
 import io
 import json
-import warnings
 from collections.abc import Iterable
 
 import numpy as np
 from PIL import Image
-from sklearn.exceptions import ConvergenceWarning
 from sklearn.neural_network import MLPClassifier
 
 import hone
 from digits import Floats, Labels, features
 
+Data = tuple[Floats, Labels]
 
-def read(samples: Iterable[hone.Sample]) -> tuple[Floats, Labels]:
+BATCH, STEPS = 100, 600
+REAL_SHARE = 0.8  # of each batch: see docs/signals.md
+
+
+def read(samples: Iterable[hone.Sample]) -> Data:
     """The features and classes of samples."""
     files = [sample.members for sample in samples]
     images = np.array([np.asarray(Image.open(io.BytesIO(members["image.png"]))) for members in files])
@@ -24,15 +27,16 @@ def read(samples: Iterable[hone.Sample]) -> tuple[Floats, Labels]:
 
 
 class Model:
-    """Trained from scratch, for 30 epochs."""
+    """Trained from scratch, on synthetic samples and labelled real examples."""
 
-    def __init__(self, inputs: Floats, labels: Labels, seed: int, weights: Floats | None = None) -> None:
+    def __init__(self, synthetic: Data, real: Data, seed: int) -> None:
+        inputs, labels = (np.concatenate(parts) for parts in zip(synthetic, real))
+        batches = hone.mixed_batches(synthetic[1], real[1], BATCH, STEPS, real_share=REAL_SHARE, seed=seed)
+        rows = np.concatenate(list(batches))
         self._network = MLPClassifier(
-            (128,), batch_size=100, max_iter=30, learning_rate_init=0.003, alpha=0.01, random_state=seed
+            (128,), batch_size=BATCH, learning_rate_init=0.003, alpha=0.01, shuffle=False, random_state=seed
         )
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore", ConvergenceWarning)  # the number of epochs is fixed
-            self._network.fit(inputs, labels, sample_weight=weights)
+        self._network.partial_fit(inputs[rows], labels[rows], classes=range(10))
 
     def __call__(self, inputs: Floats) -> tuple[Floats, Floats]:
         """The embeddings, which are the activations of the hidden layer, and the probabilities of the classes."""

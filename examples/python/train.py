@@ -13,9 +13,7 @@ it was logged last.
 from __future__ import annotations
 
 import argparse
-import json
 import math
-import random
 from operator import mul
 
 import hone
@@ -24,13 +22,15 @@ from picture import PARTS, SIZE, Picture, from_png
 CHUNKS = 5  # of a round: each is tested, then trained on
 PASSES = 8  # over all samples so far, after each chunk
 RATE = 0.15
+REAL_SHARE = 0.5  # of the steps, if there are real examples
 TEMPER = 0.25  # the power of the importance weights: 1 would undo the boosts, 0 costs some mean accuracy
 
 
 class Model:
     """One linear score per part, over the pixels and a constant."""
 
-    def __init__(self) -> None:
+    def __init__(self, real: list[tuple[Picture, int, float]]) -> None:
+        self.real = real
         self.weights = [[0.0] * (SIZE * SIZE + 1) for _ in PARTS]
         self.seen: list[tuple[Picture, int, float]] = []
 
@@ -52,16 +52,17 @@ def read(sample: hone.Sample) -> tuple[Picture, int]:
     """Returns a sample's mean-centred image and its class."""
     picture = from_png(sample.members["image.png"])
     mean = sum(picture) / len(picture)
-    return [p - mean for p in picture], PARTS.index(json.loads(sample.members["label.json"])["part"])
+    return [p - mean for p in picture], PARTS.index(sample.scenario["part"])
 
 
 def train(model: Model, samples: list[hone.Sample]) -> None:
-    """Adds samples to those that the model has seen, and goes on training on all of them."""
+    """Adds samples to those that the model has seen, and goes on training on all of them and the real examples."""
     model.seen += [(*read(sample), min(sample.importance_weight, 5.0) ** TEMPER) for sample in samples]
-    order = random.Random(len(model.seen))
+    both = model.seen + model.real
+    batches = hone.mixed_batches(model.seen, model.real, 1, len(both), real_share=REAL_SHARE, seed=len(both))
     for number in range(PASSES):
-        order.shuffle(model.seen)
-        for picture, part, weight in model.seen:
+        for (at,) in batches:
+            picture, part, weight = both[at]
             model.learn(picture, part, RATE * weight * (1 - number / PASSES))
 
 
@@ -79,7 +80,7 @@ def evaluate(model: Model, samples: list[hone.Sample]) -> list[dict[str, object]
 def test_then_train(model: Model, samples: list[hone.Sample]) -> list[dict[str, object]]:
     """Trains on new samples, chunk by chunk, and returns the outcomes from before the model had seen each."""
     outcomes: list[dict[str, object]] = []
-    for chunk in range(CHUNKS):
+    for chunk in range(min(CHUNKS, len(samples))):
         if model.seen:
             outcomes += [{**outcome, "unseen": True} for outcome in evaluate(model, samples[chunk::CHUNKS])]
         train(model, samples[chunk::CHUNKS])
@@ -90,29 +91,32 @@ def main() -> None:
     arguments = argparse.ArgumentParser(description="Trains on a campaign's rounds until it ends.")
     arguments.add_argument("campaign")
     arguments.add_argument("--line", default="parts-classifier", help="the model line that the campaign learns from")
+    arguments.add_argument("--real", metavar="DATASET", help="imported real examples, to train on as well")
     given = arguments.parse_args()
     try:
-        follow(given.campaign, given.line)
+        follow(given.campaign, given.line, given.real)
     except hone.HoneError as error:  # the message is enough, as for an unknown campaign or an unreachable server
         raise SystemExit(f"train.py: {error}") from None
     except KeyboardInterrupt:  # an unsealed version is trained again after a restart
         raise SystemExit(130) from None
 
 
-def follow(campaign: str, line: str) -> None:
+def follow(campaign: str, line: str, real_name: str | None) -> None:
     """Trains on each round of the campaign as it is published."""
     client = hone.Client()  # connects to HONE_SERVER
     space = client.campaign(campaign)["space"].partition("@")[0]
-    model = Model()
+    real = [hone.dataset(real_name, client=client)] if real_name else []
+    model = Model([(*read(example), 1.0) for examples in real for example in examples])
+    previous = None
     for round in client.rounds(campaign):
         data = hone.dataset(round.dataset, client=client)  # it holds the earlier rounds, too
-        unseen = test_then_train(model, [sample for sample in data if sample.round == round.number])
+        unseen, previous = test_then_train(model, list(data.since(previous))), data
         version = f"{line}@{campaign}.{round.number}"  # another campaign may train the same line
         if client.sealed(version):
             continue
         exam = evaluate(model, list(hone.dataset(round.eval_dataset, client=client)) if round.eval_dataset else [])
         # Leaving the block seals the version, and the next round is decided.
-        with hone.Run(space=space, model=version, trained_on=data, client=client) as run:
+        with hone.Run(space=space, model=version, trained_on=[data, *real], client=client) as run:
             run.log(unseen, eval_set=round.dataset)
             run.log(exam, eval_set=round.eval_dataset)
         correct = [bool(outcome["correct"]) for outcome in unseen + exam]
