@@ -9,8 +9,8 @@
 // Decisions, scenarios, seeds and importance weights come from production code. Storage and transport do not affect
 // them, so the figures also apply to the demo.
 //
-// real measures whether training on generated samples improves accuracy on real data. It runs three tasks, each through
-// a real server; see REAL.md.
+// real measures accuracy on real data against the number of real labels. It runs five tasks, each through a real
+// server; see REAL.md.
 //
 // accept runs the whole demo on fresh seeds and checks the acceptance criteria.
 //

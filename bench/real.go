@@ -20,21 +20,35 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// realTasks are the tasks of bench/real/tasks.py.
-var realTasks = []string{"mnist", "digits", "banking77"}
+// realTask is a task of bench/real/arms.py.
+type realTask struct {
+	name, title string
+	// folder holds its data, within --data. It is empty if a Python package ships them.
+	folder string
+}
+
+var realTasks = []realTask{
+	{"mnist", "MNIST, perceptron", "mnist"},
+	{"mnist-cnn", "MNIST, small CNN", "mnist"},
+	{"digits", "scikit-learn's digits", ""},
+	{"banking77", "Banking77 (text)", "banking77"},
+	{"bccd", "BCCD (detection, mAP)", "bccd"},
+}
 
 func realCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "real",
-		Usage: "measure accuracy on real data, of models that were trained on generated samples",
+		Usage: "measure accuracy on real data against the number of real labels",
 		Description: `Each task and seed gets a server and a worker of its own; bench/real/arms.py is the training job.
-bench/REAL.md describes tasks, regimes and arms. Results are appended to --store, and stored results are
+bench/REAL.md describes tasks and arms. Results are appended to --store, and stored results are
 skipped: delete that file after changing code. Run it in the repository's root.`,
 		UsageText: "bench real --data DIR --python ./venv/bin/python\nbench real --task digits --seeds 2",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "data", Usage: "the `DIR` with mnist/ (the four IDX files, gzipped) and banking77/ (train.csv, test.csv); task digits needs none"},
+			&cli.StringFlag{Name: "data", Usage: "the `DIR` with mnist/ (the four IDX files, gzipped), banking77/ (train.csv, test.csv) and bccd/ (VOC); task digits needs none"},
 			&cli.StringFlag{Name: "python", Usage: "the `FILE` of a Python that has bench/real/requirements.txt", Value: "python3"},
-			&cli.StringSliceFlag{Name: "task", Usage: "a `TASK` to run, repeatable: mnist, digits, banking77 (default: all)"},
+			&cli.StringSliceFlag{Name: "task", Usage: "a `TASK` to run, repeatable: mnist, mnist-cnn, digits, banking77, bccd (default: all)"},
+			&cli.IntSliceFlag{Name: "labels", Usage: "measure only this `NUMBER` of labels, repeatable; use a --store of its own"},
+			&cli.StringFlag{Name: "plot", Usage: "draw the curves into this SVG `FILE`"},
 			&cli.IntFlag{Name: "first", Usage: "the first `SEED`"},
 			&cli.IntFlag{Name: "seeds", Usage: "how many seeds", Value: 10},
 			&cli.IntFlag{Name: "jobs", Usage: "how many servers run at once", Value: 2},
@@ -42,9 +56,11 @@ skipped: delete that file after changing code. Run it in the repository's root.`
 			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
 		},
 		Action: func(c *cli.Context) error {
-			b := &realBench{data: c.String("data"), python: c.String("python"), store: c.String("store"), tasks: c.StringSlice("task")}
+			b := &realBench{data: c.String("data"), python: c.String("python"), store: c.String("store"), tasks: c.StringSlice("task"), labels: c.IntSlice("labels")}
 			if len(b.tasks) == 0 {
-				b.tasks = realTasks
+				for _, task := range realTasks {
+					b.tasks = append(b.tasks, task.name)
+				}
 			}
 			if c.Int("seeds") < 2 || c.Int("first") < 0 || c.Int("jobs") < 1 {
 				return errors.New("--seeds must be at least 2 for a confidence interval, --first at least 0, and --jobs at least 1")
@@ -53,10 +69,11 @@ skipped: delete that file after changing code. Run it in the repository's root.`
 				b.seeds = append(b.seeds, c.Int("first")+i)
 			}
 			for _, task := range b.tasks {
-				if !slices.Contains(realTasks, task) {
-					return fmt.Errorf("--task %q: mnist, digits or banking77", task)
+				at := slices.IndexFunc(realTasks, func(t realTask) bool { return t.name == task })
+				if at < 0 {
+					return fmt.Errorf("--task %q: mnist, mnist-cnn, digits, banking77 or bccd", task)
 				}
-				if _, err := os.Stat(filepath.Join(b.data, task)); err != nil && task != "digits" {
+				if _, err := os.Stat(filepath.Join(b.data, realTasks[at].folder)); err != nil && realTasks[at].folder != "" {
 					return fmt.Errorf("task %s needs its folder in --data: %w", task, err)
 				}
 			}
@@ -74,6 +91,9 @@ skipped: delete that file after changing code. Run it in the repository's root.`
 				return err
 			}
 			writeReal(os.Stdout, results)
+			if to := c.String("plot"); to != "" {
+				return os.WriteFile(to, []byte(plotReal(results)), 0o644)
+			}
 			return nil
 		},
 	}
@@ -82,17 +102,16 @@ skipped: delete that file after changing code. Run it in the repository's root.`
 type realBench struct {
 	data, python, store string
 	tasks               []string
-	seeds               []int
+	seeds, labels       []int
 }
 
-// realResult is a line of arms.py: accuracies on the test split, in percent.
+// realResult is a line of arms.py: accuracy or mAP on the test split, in percent.
 type realResult struct {
-	Task   string  `json:"task"`
-	Seed   int     `json:"seed"`
-	Regime string  `json:"regime"`
-	Arm    string  `json:"arm"`
-	Mean   float64 `json:"mean"`
-	Worst  float64 `json:"worst"`
+	Task     string  `json:"task"`
+	Seed     int     `json:"seed"`
+	Labels   int     `json:"labels"`
+	Arm      string  `json:"arm"`
+	Accuracy float64 `json:"accuracy"`
 }
 
 // run completes the store, and returns its results for the tasks and seeds.
@@ -140,8 +159,11 @@ func (b *realBench) arms(ctx context.Context, hone, task string, seed int) ([]by
 	}
 	c := exec.CommandContext(ctx, b.python, "bench/real/arms.py", "--hone", hone, "--task", task, "--seed", strconv.Itoa(seed),
 		"--data", b.data, "--cache", b.store+".embeddings")
-	c.Env = append(os.Environ(), "OMP_NUM_THREADS=1", "OPENBLAS_NUM_THREADS=1",
-		"PYTHONPATH="+filepath.Join(root, "python/src")+string(os.PathListSeparator)+filepath.Join(root, "examples/handwriting"))
+	for _, labels := range b.labels {
+		c.Args = append(c.Args, "--labels", strconv.Itoa(labels))
+	}
+	path := []string{filepath.Join(root, "python/src"), filepath.Join(root, "examples/handwriting"), filepath.Join(root, "examples/detection")}
+	c.Env = append(os.Environ(), "OMP_NUM_THREADS=1", "OPENBLAS_NUM_THREADS=1", "PYTHONPATH="+strings.Join(path, string(os.PathListSeparator)))
 	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) } // so that it stops its server
 	var stderr bytes.Buffer
 	c.Stderr = &stderr
@@ -168,76 +190,4 @@ func (b *realBench) read() (results []realResult, err error) {
 			results = append(results, r)
 		}
 	}
-}
-
-// The arms of bench/real/arms.py: those that every regime compares with uniform sampling, and
-// the ablations of one regime.
-var (
-	realArms      = []string{"uniform x3", "oversampling", "hard mining", "outcomes", "hone"}
-	realAblations = []string{"scores", "twins", "hone, tempered weights", "hone, full weights", "outcomes, tempered weights", "outcomes, full weights"}
-)
-
-// writeReal prints Markdown tables: for each task the regimes by arm, then the ablations.
-func writeReal(w io.Writer, results []realResult) {
-	var b strings.Builder
-	var ablations [][]string
-	for _, task := range realTasks {
-		var regimes []string
-		for _, r := range results {
-			if r.Task == task && !slices.Contains(regimes, r.Regime) {
-				regimes = append(regimes, r.Regime)
-			}
-		}
-		var rows [][]string
-		for _, regime := range regimes {
-			of := func(arm string) (found []realResult) {
-				for _, r := range results {
-					if r.Task == task && r.Regime == regime && r.Arm == arm {
-						found = append(found, r)
-					}
-				}
-				return found
-			}
-			mean, worst := func(r realResult) float64 { return r.Mean }, func(r realResult) float64 { return r.Worst }
-			uniform := of("uniform")
-			row := []string{regime, paired(uniform, nil, mean)}
-			for _, arm := range realArms {
-				row = append(row, paired(of(arm), uniform, mean))
-			}
-			rows = append(rows, append(row, paired(of("hone"), of("uniform x3"), mean), paired(of("hone"), uniform, worst)))
-			for _, arm := range realAblations {
-				if found := of(arm); len(found) > 0 {
-					ablations = append(ablations, []string{task, regime, arm, paired(found, uniform, mean), paired(found, uniform, worst)})
-				}
-			}
-		}
-		if len(rows) > 0 {
-			fmt.Fprintf(&b, "### %s\n\n", task)
-			writeMarkdown(&b, slices.Concat([]string{"regime", "uniform, %"}, realArms, []string{"hone - uniform x3", "hone, worst class"}), rows)
-		}
-	}
-	b.WriteString("### Ablations\n\n")
-	writeMarkdown(&b, []string{"task", "regime", "arm", "accuracy", "worst class"}, ablations)
-	fmt.Fprint(w, b.String())
-}
-
-// paired is the mean difference from a baseline's result of the same seed, with the half-width of
-// its 95 % confidence interval. Without a baseline it is the mean itself.
-func paired(results, baseline []realResult, value func(realResult) float64) string {
-	var values []float64
-	for _, r := range results {
-		if at := slices.IndexFunc(baseline, func(b realResult) bool { return b.Seed == r.Seed }); at >= 0 {
-			values = append(values, value(r)-value(baseline[at]))
-		} else if baseline == nil {
-			values = append(values, value(r))
-		}
-	}
-	if len(values) == 0 {
-		return ""
-	}
-	mean, _, upper := interval(values)
-	if baseline == nil {
-		return fmt.Sprintf("%.1f ± %.1f", mean, upper-mean)
-	}
-	return fmt.Sprintf("%+.1f ± %.1f", mean, upper-mean)
 }

@@ -1,62 +1,53 @@
-"""Measures hone.usefulness: its time and memory on a million samples, and what subsampling changes."""
+"""Measures the time and memory of hone.to_label, hone.usefulness and hone.sample_weights on a million rows."""
 
 from __future__ import annotations
 
+import argparse
 import tempfile
 import time
 import tracemalloc
+from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
 
 import hone
-from digits import RANGES, features, handwritten, render
-from model import Model
 
-ROWS, WIDTH, CLASSES, REAL = 1_000_000, 768, 10, 1000
-RENDERED = 5000
+WIDTH, CLASSES, REAL = 768, 10, 1000
 
 
-def scale(folder: Path) -> None:
-    """Random embeddings in a memory map: their values do not affect the time."""
+def measure(folder: Path, rows: int) -> None:
+    """The embeddings are in a memory map, and lie in a thousand Gaussian clusters."""
     random = np.random.default_rng(0)
-    embeddings = np.memmap(folder / "embeddings", np.float32, "w+", shape=(ROWS, WIDTH))
-    for start in range(0, ROWS, 10_000):
-        embeddings[start : start + 10_000] = random.random((10_000, WIDTH), np.float32)
-    real = random.random((REAL, WIDTH)) ** 2
-    made_side, real_side = ((random.dirichlet([1] * CLASSES, n), np.arange(n) % CLASSES) for n in (ROWS, REAL))
-    for name, arguments in (
-        ("labels and probabilities", (embeddings, *made_side, real, *real_side)),
-        ("embeddings alone", (embeddings, None, None, real, None, None)),
-    ):
+    centres = random.standard_normal((1000, WIDTH), np.float32)
+    embeddings = np.memmap(folder / "embeddings", np.float32, "w+", shape=(rows, WIDTH))
+    for part in np.array_split(embeddings, 100):
+        part[:] = centres[random.integers(0, len(centres), len(part))] + random.standard_normal(part.shape, np.float32)
+    real = centres[np.arange(REAL) % 500] + random.standard_normal((REAL, WIDTH), np.float32)
+    made_side, real_side = ((random.dirichlet([1] * CLASSES, n), np.arange(n) % CLASSES) for n in (rows, REAL))
+    targets, real_targets = random.random((rows, 20)), random.random((REAL, 20))
+    calls: dict[str, Callable[[], object]] = {
+        f"to_label, n = {n:,}": lambda n=n: hone.to_label(embeddings, made_side[0], n, labelled=range(n))  # type: ignore[misc]
+        for n in (rows // 1000, rows // 20)
+    }
+    calls["usefulness, 10 classes"] = lambda: hone.usefulness(embeddings, *made_side, real, *real_side)
+    calls["usefulness, 20 targets"] = lambda: hone.usefulness(
+        embeddings, real_embeddings=real, targets=targets, real_targets=real_targets
+    )
+    calls["sample_weights, no real labels"] = lambda: hone.sample_weights(embeddings, *made_side, real, real_side[0])
+    for name, call in calls.items():
         tracemalloc.start()
         began = time.process_time()
-        hone.usefulness(*arguments)
+        call()
         seconds, peak = time.process_time() - began, tracemalloc.get_traced_memory()[1]
         tracemalloc.stop()
-        print(f"{ROWS:,} x {WIDTH}, {name}: {seconds:.0f} s of CPU time, {peak / 2**20:.0f} MiB beside the inputs")
-
-
-def subsampling() -> None:
-    """Rendered digits against real ones, as a single class, which is where the subsample is smallest in proportion."""
-    random = np.random.default_rng(0)
-    labels = np.arange(RENDERED) % 10
-    factors = {name: random.uniform(*ends, RENDERED) for name, ends in {**RANGES, "rotation": (-25, 25)}.items()}
-    fixed = {"font": "kalam", "warp": 0.08}
-    scenarios = ({**fixed, "digit": str(d), **{f: v[i] for f, v in factors.items()}} for i, d in enumerate(labels))
-    inputs = features(np.array([render(scenario, i) for i, scenario in enumerate(scenarios)]))
-    model = Model(inputs, labels, 0)
-    embeddings, real = model(inputs)[0], model(features(handwritten()[0][:900]))[0]
-    levels = [np.argsort(np.argsort(values)) * 5 // RENDERED for values in factors.values()]
-    exact, subsampled = (hone.usefulness(embeddings, real_embeddings=real, subsample=n) for n in (RENDERED, 1500))
-    means = [np.concatenate([np.bincount(at, s) / np.bincount(at) for at in levels]) for s in (exact, subsampled)]
-    print(
-        f"1,500 of {RENDERED:,} samples against all: correlation {np.corrcoef(exact, subsampled)[0, 1]:.2f} of scores, "
-        f"{np.corrcoef(means[0], means[1])[0, 1]:.2f} of the levels' mean scores"
-    )
+        print(
+            f"{rows:,} x {WIDTH}, {name}: {seconds:.0f} s of CPU, {peak / 2**20:.0f} MiB beside the inputs", flush=True
+        )
 
 
 if __name__ == "__main__":
-    subsampling()
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--rows", type=int, default=1_000_000)
     with tempfile.TemporaryDirectory() as temporary:
-        scale(Path(temporary))
+        measure(Path(temporary), parser.parse_args().rows)

@@ -1,0 +1,87 @@
+"""The detection task: the generator and the detector of examples/detection, on BCCD."""
+
+from __future__ import annotations
+
+import io
+import json
+import os
+import pickle
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+from PIL import Image
+from task import Data
+
+import detector
+import hone
+import images
+import paste
+import reader
+
+EXAMPLE = Path(detector.__file__).parent
+
+
+class BloodCells:
+    """A task.Task. The pool is the split train, and the generator cuts from four of its images."""
+
+    def __init__(self, data: Path, folder: Path, seed: int) -> None:
+        self.space, self.generator = (EXAMPLE / "space.yaml").read_text(), EXAMPLE / "generator.py"
+        self.campaign: Mapping[str, Any] = {"samples": 320}
+        self.shares: Mapping[int, float] = {10: 0.75, 30: 0.75}
+        self.further: Sequence[int] = (20, 60, 200)
+        annotations = reader.read(data, reader.Notes())[1]
+
+        def split(name: str) -> images.Labelled:
+            stems = (data / "ImageSets" / "Main" / f"{name}.txt").read_text().split()
+            return images.load({path: a for path, a in annotations.items() if path.stem in stems}, reader.Notes())
+
+        pool, test = split("train"), split("test")
+        self.given = paste.choose_library(pool.boxes, seed)
+        os.environ["DETECTION_LIBRARY"] = str(folder / "library.pickle")
+        (folder / "library.pickle").write_bytes(pickle.dumps(pool.take(self.given)))
+        self.pool, self._test = (_data(detector.encode(part.images), part.boxes) for part in (pool, test))
+        self._classes, self._size, self._seed = pool.classes, pool.size, seed
+
+    def read(self, samples: Iterable[hone.Sample]) -> Data:
+        files = [sample.members for sample in samples]
+        boxes = []
+        for objects in (json.loads(members["boxes.json"]) for members in files):
+            corners = [(x, y, x + width, y + height) for x, y, width, height in (item["box"] for item in objects)]
+            boxes.append(images.as_boxes(corners, [self._classes.index(item["class"]) for item in objects]))
+        return _data(detector.encode(np.array([Image.open(io.BytesIO(m["image.png"])) for m in files])), boxes)
+
+    def fit(self, made: Data, real: Data, share: float, effort: float, weights: Any = None) -> Any:
+        assert weights is None
+        steps = round(detector.STEPS * effort)
+        return detector.Detector((made[0], list(made[1])), (real[0], list(real[1])), self._seed, share, steps)
+
+    def measure(self, model: Any) -> float:
+        return 100 * detector.mean_average_precision(model(self._test[0]), list(self._test[1]))
+
+    def choose(self, model: Any, n: int, labelled: list[int]) -> list[int]:
+        uncertainty = self._match(model(self.pool[0]), [None] * len(self.pool[1])).uncertainty
+        return hone.to_label(self.pool[0], None, n, labelled=labelled, uncertainty=uncertainty)
+
+    def score(self, model: Any, made: Data, labelled: list[int]) -> Any:  # noqa: ARG002 - the encoder is frozen
+        known = [boxes if row in labelled else None for row, boxes in enumerate(self.pool[1])]
+        targets, real_targets = (self._match(None, boxes).targets for boxes in (made[1], known))
+        return hone.usefulness(made[0], real_embeddings=self.pool[0], targets=targets, real_targets=real_targets)
+
+    def pseudo_label(self, model: Any, rows: NDArray[Any], part: float) -> Data:
+        """The boxes that score 0.5 or more, in the images with the fewest scores near that."""
+        predicted = model(self.pool[0][rows])
+        kept = np.argsort(self._match(predicted, [None] * len(rows)).uncertainty)[: round(part * len(rows))]
+        boxes = [
+            {key: predicted[at][key][predicted[at]["scores"] >= 0.5] for key in ("boxes", "labels")} for at in kept
+        ]
+        return _data(self.pool[0][rows[kept]], boxes)
+
+    def _match(self, predicted: Any, true: Iterable[Any]) -> hone.Matches:
+        return hone.match_boxes(predicted, true, classes=self._classes, sizes=self._size)
+
+
+def _data(maps: detector.Maps, boxes: Sequence[images.Boxes]) -> Data:
+    return maps, np.array(boxes, dtype=object)
