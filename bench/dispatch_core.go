@@ -86,7 +86,7 @@ func coreNode(c *cli.Context) error {
 		if err != nil {
 			return err
 		}
-		o.Cluster, o.Join = known.Cluster, []string{"http://" + join}
+		o.Cluster, o.Join = known.Cluster, []string{join}
 	}
 	node, err := replica.New(o)
 	if err != nil {
