@@ -27,12 +27,16 @@ func acceptCommand() *cli.Command {
 			&cli.Uint64Flag{Name: "first", Usage: "the first seed", Value: 10},
 			&cli.IntFlag{Name: "seeds", Usage: "number of seeds per world", Value: 10},
 			&cli.StringFlag{Name: "to", Usage: "`FILE` of results, a JSON line each", Value: "bench/accept.jsonl"},
+			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
 		},
 		Action: func(c *cli.Context) error {
-			if c.Int("seeds") < 2 {
+			if c.Int("seeds") < orQuick(2, 1) {
 				return errors.New("--seeds must be at least 2 for a confidence interval")
 			}
-			a := &acceptance{first: c.Uint64("first"), seeds: c.Int("seeds"), to: c.String("to")}
+			if quick && !c.IsSet("to") {
+				return errors.New("--quick needs a file of its own in --to: a full run would resume from its results")
+			}
+			a := &acceptance{first: c.Uint64("first"), seeds: c.Int("seeds"), to: c.String("to"), hone: c.String("hone")}
 			return a.run(c.Context)
 		},
 	}
@@ -43,6 +47,7 @@ type acceptance struct {
 	first uint64
 	seeds int
 	to    string
+	hone  string
 }
 
 // accepted is one line of the results file: the demo's output, with its world and seed.
@@ -82,9 +87,9 @@ func (a *acceptance) run(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	binary := filepath.Join(dir, "hone")
-	if out, err := exec.CommandContext(ctx, "go", "build", "-tags", "duckdb_arrow", "-o", binary, "./cmd/hone").CombinedOutput(); err != nil {
-		return fmt.Errorf("build hone: %w\n%s", err, out)
+	binary, err := builtUnlessGiven(ctx, a.hone, dir)
+	if err != nil {
+		return err
 	}
 	for seed := a.first; seed < a.first+uint64(a.seeds); seed++ {
 		for _, world := range []string{planted, null} {
@@ -110,7 +115,7 @@ func (a *acceptance) run(ctx context.Context) error {
 func demo(ctx context.Context, binary, data, world string, seed uint64) (accepted, error) {
 	line := accepted{World: world, Seed: seed}
 	defer os.RemoveAll(data)
-	command := exec.CommandContext(ctx, binary, "demo", "--output", "json", "--world", world, "--seed", fmt.Sprint(seed), "--data", data)
+	command := exec.CommandContext(ctx, binary, "demo", "--output", "json", "--world", world, "--seed", fmt.Sprint(seed), "--data", data, fmt.Sprint("--quick=", quick))
 	command.Cancel = func() error { return command.Process.Signal(os.Interrupt) }
 	out, err := command.Output()
 	if err != nil {
@@ -195,7 +200,7 @@ func (a *acceptance) judge(w io.Writer, done []accepted) error {
 	say(exact, "every quota exact in every run")
 	say(seconds <= 180, "longest run: %.0f s (<= 180)", seconds)
 	say(memory <= 1536, "most memory: %.0f MiB (<= 1536)", memory)
-	if !kept {
+	if !kept && !quick { // the criteria are those of the full demo
 		return errors.New("an acceptance criterion failed")
 	}
 	return nil

@@ -130,7 +130,7 @@ func builtUnlessGiven(ctx context.Context, binary, dir string) (string, error) {
 		return binary, nil
 	}
 	binary = filepath.Join(dir, "hone")
-	if out, err := goCommand(ctx, "build", "-tags", "duckdb_arrow", "-o", binary, "./cmd/hone").CombinedOutput(); err != nil {
+	if out, err := goCommand(ctx, "build", "-tags", "duckdb_arrow", "-o", binary, "hone/cmd/hone").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build hone: %w\n%s", err, out)
 	}
 	return binary, nil
@@ -200,7 +200,7 @@ func measureAnalytics(ctx context.Context, binary string, each time.Duration, he
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, plain.close()) }()
-	for _, rows := range []int{10_000, 100, 100_000} { // the server merges small parts for a while, which must not disturb a measure that has a goal
+	for _, rows := range []int{10_000, 100, orQuick(100_000, 1000)} { // the server merges small parts for a while, which must not disturb a measure that has a goal
 		measures, err := b.compareIngest(ctx, plain, rows)
 		if err != nil {
 			return all, err
@@ -231,7 +231,7 @@ func measureAnalytics(ctx context.Context, binary string, each time.Duration, he
 	if err != nil {
 		return all, err
 	}
-	took, err := b.reweighed(ctx, 20, 10_000)
+	took, err := b.reweighed(ctx, orQuick(20, 2), 10_000)
 	if err != nil {
 		return all, err
 	}
@@ -248,25 +248,26 @@ func measureAnalytics(ctx context.Context, binary string, each time.Duration, he
 // hold posts until the server stores the given number of rows. It returns the CPU time per row for the first and the
 // last tenth.
 func (b *analystBench) hold(ctx context.Context, rows int) (first, last float64, err error) {
-	tenth := max(rows/10, 100_000)
-	if _, first, err = b.ingest(ctx, 100_000, tenth); err != nil {
+	large := orQuick(100_000, 1000)
+	tenth := max(rows/10, large)
+	if _, first, err = b.ingest(ctx, large, tenth); err != nil {
 		return 0, 0, err
 	}
 	if between := rows - tenth - b.next; between > 0 {
-		if _, _, err = b.ingest(ctx, 100_000, between); err != nil {
+		if _, _, err = b.ingest(ctx, large, between); err != nil {
 			return 0, 0, err
 		}
 	}
-	_, last, err = b.ingest(ctx, 100_000, tenth)
+	_, last, err = b.ingest(ctx, large, tenth)
 	return first, last, err
 }
 
 // compareIngest compares ingest throughput at a batch size with DuckDB's appender. The two alternate, because
 // background load changes from second to second.
 func (b *analystBench) compareIngest(ctx context.Context, plain *plainDuckDB, rows int) ([]measure, error) {
-	const turns = 6
+	turns := orQuick(6.0, 1)
 	var hone, cost, duck, plainCost float64
-	for range turns {
+	for range int(turns) {
 		speed, each, err := b.ingest(ctx, rows, 0)
 		if err != nil {
 			return nil, err
@@ -290,7 +291,7 @@ func (b *analystBench) compareIngest(ctx context.Context, plain *plainDuckDB, ro
 // queries.
 func (b *analystBench) compareSmall(ctx context.Context) (alone, beside float64, err error) {
 	var each [2][]float64 // the p99 of each run; the median is reported, because a disk stall can dominate a run
-	for i := range 10 {
+	for i := range orQuick(10, 2) {
 		asking, stop := context.WithCancel(ctx)
 		var analysts sync.WaitGroup
 		for range 2 * (i % 2) {
@@ -302,7 +303,7 @@ func (b *analystBench) compareSmall(ctx context.Context) (alone, beside float64,
 		}
 		var err error
 		if i%2 > 0 { // a new query counts as interactive and yields less CPU, so wait until both are older
-			err = until(ctx, startWithin, "both queries are under way", func() bool { return b.server.busy(time.Second) == 2 })
+			err = until(ctx, startWithin, "both queries are under way", func() bool { return b.server.busy(orQuick(time.Second, 0)) >= 2 })
 		}
 		var posts []time.Duration
 		if err == nil {

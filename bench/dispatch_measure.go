@@ -22,9 +22,6 @@ func quantiles(name string, taken []time.Duration) []measure {
 	return []measure{line("p50", .5), line("p99", .99), line("max", 1)}
 }
 
-// syncFor is the duration of the fsync measurement.
-const syncFor = 2 * time.Second
-
 // syncs repeatedly appends 4 KiB to a file and syncs it, which bounds the rate of sequential durable writes. The disk
 // speed of a virtual machine changes from minute to minute, so other figures must be read together with this one.
 func (o *dispatchOptions) syncs(name string) (_ []measure, err error) {
@@ -35,6 +32,7 @@ func (o *dispatchOptions) syncs(name string) (_ []measure, err error) {
 	defer func() {
 		err = errors.Join(err, file.Close(), os.Remove(filepath.Join(o.dir, filepath.Base(file.Name()))))
 	}()
+	syncFor := orQuick(2*time.Second, 50*time.Millisecond)
 	var page [4096]byte
 	var taken []time.Duration
 	for began := time.Now(); time.Since(began) < syncFor; {

@@ -41,7 +41,7 @@ func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, of cycle) (_ [
 		return nil, err
 	}
 	defer load.leave()
-	if err := errors.Join(load.paced(o.rate, warmFor), load.pass(lastFor)); err != nil {
+	if err := errors.Join(load.paced(o.rate, orQuick(warmFor, warmFor/30)), load.pass(lastFor)); err != nil {
 		return nil, err
 	}
 	before, err := cluster.used()

@@ -118,7 +118,7 @@ func (u *honeContender) read(ctx context.Context, connections int) (r reading, e
 	for _, w := range load.workers {
 		w.ask(window)
 	}
-	if err := load.pass(settleFor); err != nil {
+	if err := load.pass(orQuick(settleFor, settleFor/20)); err != nil {
 		return r, err
 	}
 	before, err := u.cluster.used()

@@ -36,6 +36,8 @@
 // schedule compares the scheduler's makespan and cost with a lower bound and with baseline schedulers. Fleets are
 // simulated in virtual time, with the leader's scheduler.
 //
+// `bench --quick COMMAND` only checks that a benchmark runs; .ci/bench does that for all of them.
+//
 // The command imports the packages that it measures and enforces no invariant itself. On failure it prints one line to
 // stderr and exits with status 1.
 package main

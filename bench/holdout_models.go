@@ -18,7 +18,7 @@ import (
 // of slices in the same tables.
 func realErrors(ctx context.Context, o *options, codings []coded) ([]measure, error) {
 	fmt.Fprintln(o.log, "holdout: training models")
-	said, err := o.ask(ctx, "bench/peers/adult_errors.py", append([]string{strconv.Itoa(heldSplits)}, adultFiles(o.adult)...)...)
+	said, err := o.ask(ctx, "bench/peers/adult_errors.py", append([]string{strconv.Itoa(orQuick(heldSplits, 1))}, adultFiles(o.adult)...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func realErrors(ctx context.Context, o *options, codings []coded) ([]measure, er
 	}
 	total := heldUp("holdout/models/all", nil, all)
 	total[0] = total[0].goal(total[0].Value >= .95, ">= 0.95")
-	total[0].Note = fmt.Sprintf("two scikit-learn models, %d splits each, on raw columns and on categories", heldSplits)
+	total[0].Note = fmt.Sprintf("two scikit-learn models, %d splits each, on raw columns and on categories", orQuick(heldSplits, 1))
 	return append(total, out...), nil
 }
 

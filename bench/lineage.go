@@ -56,11 +56,8 @@ func measureLineage(ctx context.Context, binary, dir string, samples uint64) (al
 		}
 		defer os.RemoveAll(dir)
 	}
-	if binary == "" {
-		binary = filepath.Join(dir, "hone")
-		if out, err := exec.CommandContext(ctx, "go", "build", "-tags", "duckdb_arrow", "-o", binary, "./cmd/hone").CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("build hone: %w\n%s", err, out)
-		}
+	if binary, err = builtUnlessGiven(ctx, binary, dir); err != nil {
+		return nil, err
 	}
 	data := filepath.Join(dir, "server")
 	if _, err := os.Stat(filepath.Join(dir, "complete")); err != nil {
@@ -313,7 +310,7 @@ func traceSamples(ctx context.Context, binary string, client *api.Client, server
 			return err
 		}
 	}
-	const questions = 50
+	questions := orQuick(50, 1)
 	before, err := usageOf(server)
 	if err != nil {
 		return nil, err
@@ -326,13 +323,13 @@ func traceSamples(ctx context.Context, binary string, client *api.Client, server
 	if err = errors.Join(err, failed); err != nil {
 		return all, err
 	}
-	all = append(all, measure{Name: "lineage/why/cpu", Value: 1000 * (after.cpu - before.cpu).Seconds() / questions, Unit: "ms", Note: "server CPU time per query: the latency on an idle machine"})
+	all = append(all, measure{Name: "lineage/why/cpu", Value: 1000 * (after.cpu - before.cpu).Seconds() / float64(questions), Unit: "ms", Note: "server CPU time per query: the latency on an idle machine"})
 	return all, errors.Join(
-		took("command", 20, 0, func(d loop.Digest) error {
+		took("command", orQuick(20, 1), 0, func(d loop.Digest) error {
 			return command("sample", "why", d.String(), "--server", client.Servers.Turn()[0])
 		}),
-		took("command/version", 20, 0, func(loop.Digest) error { return command("version") }),
-		took("sql/literal", 5, 0, sql("SELECT count(*) FROM %s.lineage_of('%s')")),
-		took("sql/subselect", 5, 0, sql("SELECT count(*) FROM %[1]s.lineage_of((SELECT any_value(digest) FROM %[1]s.samples WHERE component = 0 AND \"index\" = 7 AND '%[2]s' <> ''))")),
+		took("command/version", orQuick(20, 1), 0, func(loop.Digest) error { return command("version") }),
+		took("sql/literal", orQuick(5, 1), 0, sql("SELECT count(*) FROM %s.lineage_of('%s')")),
+		took("sql/subselect", orQuick(5, 1), 0, sql("SELECT count(*) FROM %[1]s.lineage_of((SELECT any_value(digest) FROM %[1]s.samples WHERE component = 0 AND \"index\" = 7 AND '%[2]s' <> ''))")),
 	)
 }

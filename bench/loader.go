@@ -41,8 +41,12 @@ over HTTP and are hashed; webdataset's come from the page cache and are not.`,
 			if out := c.String("output"); out != "table" && out != "json" {
 				return fmt.Errorf("--output %q: table or json", out)
 			}
-			if c.Int("turns") < 2 || c.Int("samples") < 1 || c.Int("workers") < 0 {
+			if c.Int("turns") < orQuick(2, 1) || c.Int("samples") < 1 || c.Int("workers") < 0 {
 				return errors.New("--turns must be at least 2 for a confidence interval, --samples at least 1 and --workers at least 0")
+			}
+			packages := orQuick("torch, webdataset, PIL", "webdataset, PIL")
+			if out, err := exec.CommandContext(c.Context, c.String("python"), "-c", "import "+packages).CombinedOutput(); err != nil {
+				return fmt.Errorf("bench loader needs %s; name a Python that has them by --python: %w\n%s", packages, err, out)
 			}
 			dir, err := os.MkdirTemp("", "hone-loader-")
 			if err != nil {
@@ -154,6 +158,9 @@ func compared(turns []turn) (out []measure) {
 			if t.name == name {
 				ours, theirs, ratios = append(ours, t.ours), append(theirs, t.theirs), append(ratios, t.ours/t.theirs)
 			}
+		}
+		if ratios == nil { // batches need PyTorch, which --quick does not require
+			continue
 		}
 		ratio, lower, upper := interval(ratios)
 		m := measure{Name: "loader/" + name, Value: stat.Mean(ours, nil), Unit: "samples a second",

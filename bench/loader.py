@@ -11,14 +11,18 @@ import json
 import sys
 import time
 from collections.abc import Iterable
+from importlib.util import find_spec
 from typing import Any
 
 import numpy as np
-import torch
 import webdataset
 from PIL import Image
 
 import hone
+
+TORCH = find_spec("torch") is not None  # only `bench --quick` runs without it
+if TORCH:
+    import torch
 
 BATCH = 64
 
@@ -50,6 +54,8 @@ def main(name: str, folder: str, turns: int, workers: int) -> None:
     for turn in range(turns):
         ours, theirs = rate(data.shuffle(turn), 1), rate(tar(turn), 1)
         print(json.dumps(["samples", ours, theirs]), flush=True)
+        if not TORCH:
+            continue
         ours = rate(torch.utils.data.DataLoader(data, BATCH, shuffle=True, num_workers=workers), 0)
         batched = tar(turn).map(decoded).batched(BATCH, collation_fn=torch.utils.data.default_collate)
         theirs = rate(webdataset.WebLoader(batched, batch_size=None, num_workers=workers), 0)

@@ -10,36 +10,50 @@ from __future__ import annotations
 import os
 import sys
 import time
+from importlib.util import find_spec
 from typing import Any
 
-import torch
+import numpy as np
 
 import hone
 
+TORCH = find_spec("torch") is not None  # only `bench --quick` runs without it, and gets plain noise
+if TORCH:
+    import torch
+
 BATCH, SIZE = 32, 128
-GPU = torch.cuda.is_available()
+GPU = TORCH and torch.cuda.is_available()
 STEP = 0.0 if GPU else float(os.environ.get("PAINTER_STEP", "0.5"))
 
-torch.manual_seed(1)
-torch.set_num_threads(1)
-device = torch.device("cuda" if GPU else "cpu")
-net = torch.nn.Sequential(
-    torch.nn.Conv2d(3, 64 if GPU else 4, 5, padding=2),
-    torch.nn.Tanh(),
-    torch.nn.Conv2d(64 if GPU else 4, 3, 5, padding=2),
-    torch.nn.Sigmoid(),
-).to(device)
+if TORCH:
+    torch.manual_seed(1)
+    torch.set_num_threads(1)
+    device = torch.device("cuda" if GPU else "cpu")
+    net = torch.nn.Sequential(
+        torch.nn.Conv2d(3, 64 if GPU else 4, 5, padding=2),
+        torch.nn.Tanh(),
+        torch.nn.Conv2d(64 if GPU else 4, 3, 5, padding=2),
+        torch.nn.Sigmoid(),
+    ).to(device)
+
+
+def smoothed_noise(seeds: list[int]) -> Any:
+    """Returns an image of noise for each seed, smoothed by the network."""
+    if not TORCH:
+        return np.stack([np.random.default_rng(seed).integers(0, 256, (SIZE, SIZE, 3), np.uint8) for seed in seeds])
+    with torch.inference_mode():
+        noise = [torch.randn(3, SIZE // 8, SIZE // 8, generator=torch.Generator().manual_seed(seed)) for seed in seeds]
+        pictures = torch.nn.functional.interpolate(torch.stack(noise).to(device), scale_factor=8)
+        for _ in range(400 if GPU else 1):
+            pictures = net(pictures)
+        return pictures
 
 
 @hone.generator(version="1", outputs=["image.png", "label.json"], batch=BATCH)
-@torch.inference_mode()  # type: ignore[untyped-decorator, unused-ignore]  # torch may not be installed
 def paint(drafts: list[hone.Draft]) -> dict[str, Any]:
-    """Generates images of noise, smoothed by a network."""
+    """Generates a batch, and logs the call."""
     began = time.monotonic()
-    noise = [torch.randn(3, SIZE // 8, SIZE // 8, generator=torch.Generator().manual_seed(d.seed >> 1)) for d in drafts]
-    pictures = torch.nn.functional.interpolate(torch.stack(noise).to(device), scale_factor=8)
-    for _ in range(400 if GPU else 1):
-        pictures = net(pictures)
+    pictures = smoothed_noise([draft.seed >> 1 for draft in drafts])
     if GPU:
         torch.cuda.synchronize()
     else:

@@ -89,12 +89,13 @@ var trials = func() []trial {
 func (recall) run(ctx context.Context, o *options) ([]measure, error) {
 	var out []measure
 	for i := range trials {
-		t := &trials[i]
+		t := new(trials[i])
+		t.rows = orQuick(t.rows, 1000)
 		fmt.Fprintf(o.log, "recall: %d of %d, %s\n", i+1, len(trials), t.name)
 		var recalled, discovered, falseOnes []float64
 		var kinds recalledKinds
 		for _, seed := range o.seedList() {
-			for n := range uint64(tablesPerSeed) {
+			for n := range orQuick[uint64](tablesPerSeed, 1) {
 				if err := ctx.Err(); err != nil {
 					return nil, err
 				}

@@ -149,6 +149,9 @@ func (s *scenario) play(ctx context.Context, playing []string, seed uint64) (map
 	if err != nil {
 		return nil, err
 	}
+	if quick {
+		shrink(f)
+	}
 	f.Stopped = ctx.Err
 	least, err := fleet.Bound(f)
 	if err != nil {

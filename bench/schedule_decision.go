@@ -17,8 +17,9 @@ import (
 func decisions() []measure {
 	small, _ := market(1000, 20, 3)
 	var out []measure
-	for range 5 {
-		same, changed, whole := served(10_000, 200)
+	workers, generators := orQuick(10_000, 1000), orQuick(200, 20)
+	for range orQuick(5, 1) {
+		same, changed, whole := served(workers, generators)
 		few, _, _ := served(1000, 20)
 		run := []measure{timed("same-generator", same, .5), timed("other-generator", changed, 3), timed("unit", whole, 0),
 			timed("same-generator-of-1000-workers", few, 0)}
@@ -31,7 +32,7 @@ func decisions() []measure {
 		}
 	}
 	out = append(out, timed("plan", plansOf(small, 20), 20_000))
-	large, _ := market(10_000, 200, 1)
+	large, _ := market(workers, generators, 1)
 	return append(out, timed("plan-of-200-generators", plansOf(large, 3), 0))
 }
 

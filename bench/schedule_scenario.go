@@ -230,3 +230,15 @@ func week(seed uint64) (*fleet.Fleet, error) {
 func alone(f *fleet.Fleet, c *fleet.Campaign) (time.Duration, error) {
 	return fleet.Bound(&fleet.Fleet{Pools: f.Pools, Generators: f.Generators, Campaigns: []fleet.Campaign{*c}})
 }
+
+// shrink keeps a twentieth of the workers, and a five-hundredth of the samples of at most 60 campaigns.
+func shrink(f *fleet.Fleet) {
+	for i := range f.Pools {
+		f.Pools[i].Count = (f.Pools[i].Count + 19) / 20
+	}
+	f.Campaigns = f.Campaigns[:min(len(f.Campaigns), 60)]
+	for i := range f.Campaigns {
+		c := &f.Campaigns[i]
+		c.Quotas = evenly(c.Samples()/500+uint64(len(c.Quotas)), len(c.Quotas))
+	}
+}

@@ -100,7 +100,8 @@ func searchMany(ctx context.Context, o *options) ([]measure, error) {
 		}
 		space.Factors = append(space.Factors, factor)
 	}
-	rows := manyTable(space, 0, manyRows)
+	size := orQuick(manyRows, manyMore)
+	rows := manyTable(space, 0, size)
 	runtime.GC()
 	var base runtime.MemStats
 	runtime.ReadMemStats(&base)
@@ -121,11 +122,11 @@ func searchMany(ctx context.Context, o *options) ([]measure, error) {
 	fmt.Fprintf(o.log, "search: %d of %d planted slices, %d found, tested %v (%.1f s)\n", found, len(manyPlanted), len(survey.Findings), survey.Tested, nothing.Seconds())
 	// One update is too noisy, so time several.
 	var took []float64
-	for i := range 5 {
+	for i := range orQuick(5, 1) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		more := manyTable(space, manyRows+i*manyMore, manyMore)
+		more := manyTable(space, size+i*manyMore, manyMore)
 		start := time.Now()
 		if err := counted.Add(more); err != nil {
 			return nil, err
@@ -135,7 +136,7 @@ func searchMany(ctx context.Context, o *options) ([]measure, error) {
 	}
 	mean, lower, upper := interval(took)
 	heap := float64(peak()) / (1 << 30)
-	cores := fmt.Sprintf("%d rows, %d factors of %d levels, order 3; %d cores", manyRows, manyFactors, manyLevels, runtime.GOMAXPROCS(0))
+	cores := fmt.Sprintf("%d rows, %d factors of %d levels, order 3; %d cores", size, manyFactors, manyLevels, runtime.GOMAXPROCS(0))
 	out := []measure{
 		measure{Name: "search/many/from nothing", Value: nothing.Seconds(), Unit: "s", Note: cores}.goal(nothing <= 8*time.Second, "<= 8"),
 		measure{Name: "search/many/after more rows", Value: mean, Unit: "ms", Note: fmt.Sprintf("incremental search after %d new rows", manyMore)}.
@@ -190,7 +191,7 @@ func searchAdult(ctx context.Context, o *options) ([]measure, error) {
 	timed := func(goal loop.Objective) ([]loop.ScoredSlice, float64, []float64, error) {
 		var best []loop.ScoredSlice
 		var took []float64
-		for range 20 {
+		for range orQuick(20, 1) {
 			start := time.Now()
 			if best, err = rows.Best(goal); err != nil {
 				return nil, 0, nil, err

@@ -63,9 +63,8 @@ func measureSecureAnalytics(ctx context.Context, binary string, each time.Durati
 	}
 	// compare alternates the servers, and which of them goes first. run returns one figure for each of names.
 	compare := func(names, units []string, run func(b *analystBench) ([]float64, error)) error {
-		const turns = 10
 		figures := make([][2][]float64, len(names))
-		for turn := range turns {
+		for turn := range orQuick(10, 1) {
 			for _, i := range []int{turn % 2, 1 - turn%2} {
 				got, err := run(servers[i])
 				if err != nil {

@@ -109,7 +109,7 @@ func measureWeb(c *cli.Context) (measures []measure, err error) {
 	if _, err := cluster.client.SQL(ctx, "SELECT count(*) FROM bench.samples", status.Sequence); err != nil {
 		return nil, err
 	}
-	if err := load.pass(webWarmUp); err != nil {
+	if err := load.pass(orQuick(webWarmUp, time.Second/2)); err != nil {
 		return nil, err
 	}
 	if measures, err = o.paints(ctx, c.String("chromium"), leader.url); err != nil {
@@ -189,9 +189,14 @@ func (o *dispatchOptions) period(load *loadGenerator, leader *node, pages int) (
 	var events atomic.Int64
 	var streams errgroup.Group
 	for i := range pages {
-		streams.Go(func() error { return readUpdates(ctx, leader.url+webViews[i%len(webViews)][1], i, &events) })
+		page, err := openPage(ctx, leader.url+webViews[i%len(webViews)][1], i) //nolint:bodyclose // readUpdates closes it
+		if err != nil {
+			closePages()
+			return webPeriod{}, errors.Join(err, streams.Wait())
+		}
+		streams.Go(func() error { return readUpdates(ctx, page, &events) })
 	}
-	warmed := load.pass(webWarmUp)
+	warmed := load.pass(orQuick(webWarmUp, time.Second/2))
 	before, first := leader.used()
 	events.Store(0)
 	passed := load.pass(o.seconds)
@@ -231,19 +236,21 @@ func (o *dispatchOptions) openPages(load *loadGenerator, leader *node, pages int
 	}, nil
 }
 
-// readUpdates counts a page's updates until ctx ends. An event that reports a problem is an error.
-func readUpdates(ctx context.Context, url string, visitor int, events *atomic.Int64) error {
+// openPage requests the stream of a page's updates.
+func openPage(ctx context.Context, url string, visitor int) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	r.Header.Set("Accept", "text/event-stream")
 	r.Header.Set("Cookie", fmt.Sprintf("visitor=%d", visitor))
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return err
-	}
+	return http.DefaultClient.Do(r)
+}
+
+// readUpdates counts a page's updates until ctx ends. An event that reports a problem is an error.
+func readUpdates(ctx context.Context, answer *http.Response, events *atomic.Int64) error {
 	defer answer.Body.Close()
+	url := answer.Request.URL
 	lines := bufio.NewScanner(answer.Body)
 	for lines.Buffer(nil, 1<<20); lines.Scan(); {
 		if kind, ok := strings.CutPrefix(lines.Text(), "event: "); ok && kind == "problem" && lines.Scan() {

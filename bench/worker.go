@@ -54,7 +54,7 @@ They use the package openai against a mock on this machine, which answers after 
 			if out := c.String("output"); out != "table" && out != "json" {
 				return fmt.Errorf("--output %q: table or json", out)
 			}
-			if c.Int("turns") < 2 || c.Int("batches") < 2 {
+			if c.Int("turns") < orQuick(2, 1) || c.Int("batches") < 2 {
 				return errors.New("--turns and --batches must be at least 2, for a confidence interval and a gap between calls")
 			}
 			dir, err := os.MkdirTemp("", "hone-worker-")
@@ -70,7 +70,7 @@ They use the package openai against a mock on this machine, which answers after 
 			for i, part := range c.StringSlice("part") {
 				s := &workerBench{dir: filepath.Join(dir, fmt.Sprint(i)), python: c.String("python"), hone: binary.hone,
 					batches: c.Int("batches"), step: c.Duration("step"), samples: c.Int("samples")}
-				run, packages := s.measurePictures, "torch, numpy"
+				run, packages := s.measurePictures, orQuick("torch, numpy", "numpy")
 				if part == "api" {
 					run, packages = s.measureAPI, "openai"
 				} else if part != "pictures" {

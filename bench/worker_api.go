@@ -56,7 +56,7 @@ func (m *mockAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	inFlight[asked.Model]++
 	m.most[asked.Model] = max(m.most[asked.Model], inFlight[asked.Model])
 	m.mu.Unlock()
-	time.Sleep(500*time.Millisecond + rand.N(1500*time.Millisecond))
+	time.Sleep(orQuick(500*time.Millisecond+rand.N(1500*time.Millisecond), 10*time.Millisecond))
 	m.mu.Lock()
 	inFlight[asked.Model]--
 	m.answered, m.last = m.answered+1, time.Now()

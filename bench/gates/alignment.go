@@ -23,7 +23,7 @@ func runAlignment(ctx context.Context, o *options) (measures []Measure, err erro
 		var foreign []card
 		if other := all[(i+1)%len(all)]; other != d {
 			other.shuffle()
-			foreign = other.deal(faultsPerKind)
+			foreign = other.deal(d.scaled(faultsPerKind))
 		}
 		found, err := alignmentRecall(ctx, o, d, foreign)
 		if err = errors.Join(err, d.err); err != nil {
@@ -38,13 +38,13 @@ const faultsPerKind = 400
 
 func alignmentRecall(ctx context.Context, o *options, d *deck, foreign []card) (measures []Measure, err error) {
 	d.shuffle()
-	plain := d.samples(d.dealSlice(6000, 0))
+	plain := d.samples(d.dealSlice(d.scaled(6000), 0))
 	perClass, err := loadGate(ctx, "alignment", gate.MemoryReferences{"reference": plain}, map[string]any{})
 	if err != nil {
 		return nil, err
 	}
 	defer perClass.stage.Close()
-	sliced := slices.Concat(plain, d.samples(d.dealSlice(6000, 1)), d.samples(d.dealSlice(6000, 2)))
+	sliced := slices.Concat(plain, d.samples(d.dealSlice(d.scaled(6000), 1)), d.samples(d.dealSlice(d.scaled(6000), 2)))
 	perSlice, err := loadGate(ctx, "alignment", gate.MemoryReferences{"reference": sliced}, map[string]any{"by": []string{"class", "slice"}})
 	if err != nil {
 		return nil, err
@@ -53,15 +53,15 @@ func alignmentRecall(ctx context.Context, o *options, d *deck, foreign []card) (
 
 	var groups []group
 	for slice, name := range sliceNames {
-		groups = append(groups, group{"valid_" + name, d.samples(d.dealSlice(1000, slice))})
+		groups = append(groups, group{"valid_" + name, d.samples(d.dealSlice(d.scaled(1000), slice))})
 	}
 	if foreign != nil {
 		groups = append(groups, group{"foreign", d.samples(foreign)})
 	}
-	groups = append(groups, group{"wrong_label", d.samples(each(d.deal(faultsPerKind), func(c card) card {
+	groups = append(groups, group{"wrong_label", d.samples(each(d.deal(d.scaled(faultsPerKind)), func(c card) card {
 		c.class = (c.class + 1 + loop.Code(d.random.IntN(9))) % 10
 		return c
-	}))}, group{"halves", d.samples(each(d.deal(faultsPerKind), func(c card) card {
+	}))}, group{"halves", d.samples(each(d.deal(d.scaled(faultsPerKind)), func(c card) card {
 		other := d.deal(1)[0]
 		for other.class == c.class {
 			other = d.deal(1)[0]
@@ -73,7 +73,7 @@ func alignmentRecall(ctx context.Context, o *options, d *deck, foreign []card) (
 			return float64(other.GrayAt(int(x), int(y)).Y)
 		})
 	}))})
-	baselines, err := o.baselines(ctx, "alignment", d.name, append([]group{{"reference", plain[:1800]}, {"calibration", plain[1800:3000]}}, groups...))
+	baselines, err := o.baselines(ctx, "alignment", d.name, append([]group{{"reference", plain[:d.scaled(1800)]}, {"calibration", plain[d.scaled(1800):d.scaled(3000)]}}, groups...))
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +99,8 @@ func alignmentRecall(ctx context.Context, o *options, d *deck, foreign []card) (
 // reportAlarms counts the batches that the report's test finds different from a reference. Each batch has its own
 // reference. One class is boosted to 40 %.
 func reportAlarms(d *deck) (measures []Measure) {
-	const batches, boosted = 40, 0.4
+	const boosted = 0.4
+	batches := d.scaled(40)
 	target := 0.0
 	for _, class := range d.classes {
 		if class == 0 {
@@ -116,10 +117,10 @@ func reportAlarms(d *deck) (measures []Measure) {
 		for range batches {
 			var samples, reference []neighbours.Weighted
 			d.shuffle()
-			for _, x := range d.deal(600) {
+			for _, x := range d.deal(d.scaled(600)) {
 				reference = append(reference, neighbours.Weighted{Vector: neighbours.Pixels(x.Gray), Weight: 1})
 			}
-			for range 300 {
+			for range d.scaled(300) {
 				x, inSlice, weight := d.deal(1)[0], d.random.Float64() < boosted, (1-target)/(1-boosted)
 				for (x.class == 0) != inSlice {
 					x = d.deal(1)[0]

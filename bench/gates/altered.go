@@ -25,6 +25,8 @@ var neighboursScript string
 // deck deals the images of a labelled set in random order, and alters them.
 type deck struct {
 	realSet
+	// divisor shrinks the benchmark; it is 1 without `bench --quick`.
+	divisor int
 	random  *rand.Rand
 	order   []int
 	encoder png.Encoder
@@ -39,11 +41,11 @@ func decks(o *options) (all []*deck, err error) {
 			fmt.Fprintf(o.log, "skipping %s: --%s-images is not given\n", name, name)
 			continue
 		}
-		d := &deck{random: rand.New(rand.NewPCG(o.seed, 31)), encoder: png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)}}
+		d := &deck{divisor: o.orQuick(1, 10), random: rand.New(rand.NewPCG(o.seed, 31)), encoder: png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)}}
 		if d.realSet, err = idxSet(file); err != nil {
 			return nil, fmt.Errorf("--%s-images: %w", name, err)
 		}
-		if d.name = name; d.count < 60_000 {
+		if d.name = name; d.count < d.scaled(60_000) {
 			return nil, fmt.Errorf("--%s-images has %d images: give the training set", name, d.count)
 		}
 		all = append(all, d)
@@ -56,6 +58,9 @@ type card struct {
 	*image.Gray
 	class, slice loop.Code
 }
+
+// scaled returns a number of images or trials at the size of this run.
+func (d *deck) scaled(n int) int { return n / d.divisor }
 
 func (d *deck) shuffle() { d.order = d.random.Perm(d.count) }
 

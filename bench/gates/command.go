@@ -40,6 +40,14 @@ type options struct {
 	seed uint64
 }
 
+// orQuick returns a size of the benchmark, or the small one with `bench --quick`.
+func (o *options) orQuick(full, small int) int {
+	if o.flags.Bool("quick") {
+		return small
+	}
+	return full
+}
+
 // Measure is one figure of the benchmark.
 type Measure struct {
 	// Name says what was measured, from the general to the particular: decode/rgb.

@@ -24,7 +24,7 @@ var decodeScript string
 // decode compares the CPU time of the built-in gates with the time that Pillow takes to decode the same file.
 // Hone and Pillow take turns, and the medians are reported.
 func decode(ctx context.Context, o *options) ([]Measure, error) {
-	const turns, times = 5, 30
+	turns, times := o.orQuick(5, 1), o.orQuick(30, 1)
 	if err := o.python(ctx, decodeScript, nil, "write", o.dir); err != nil {
 		return nil, err
 	}

@@ -36,7 +36,7 @@ func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 	if err != nil {
 		return nil, err
 	}
-	args := []string{o.dir, fmt.Sprint(o.seed)}
+	args := []string{o.dir, fmt.Sprint(o.seed), fmt.Sprint(o.orQuick(9000, 180))}
 	if file := o.flags.String("fashion-images"); file != "" {
 		args = append(args, file)
 	}

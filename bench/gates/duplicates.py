@@ -1,10 +1,10 @@
 """Writes the files of `bench gates --part duplicates`, and runs imagehash and cleanvision on them.
 
-Usage: duplicates.py DIRECTORY SEED [FASHION_MNIST_IMAGES]
+Usage: duplicates.py DIRECTORY SEED MOST [FASHION_MNIST_IMAGES]
 
-Each set of images becomes DIRECTORY/SET/GROUP-N.png. The groups are `kept`, `valid` (other images of the set) and one
-per fault (altered copies of kept images). Prints, by set, method and group, each image's distance to the nearest kept
-one.
+The first MOST images of each set become DIRECTORY/SET/GROUP-N.png. The groups are `kept`, `valid` (other images of the
+set) and one per fault (altered copies of kept images). Prints, by set, method and group, each image's distance to the
+nearest kept one.
 """
 
 import contextlib
@@ -63,8 +63,9 @@ def write(folder: Path, images: list[Image.Image], random: np.random.Generator) 
     images = [images[i] for i in random.permutation(len(images))]
     kept = images[: len(images) * 7 // 9]
     groups = {"kept": kept, "valid": images[len(kept) :]}
+    copies = min(COPIES, len(images) // 9)
     for n, (name, alter) in enumerate(faults(random).items()):
-        groups[name] = [alter(image) for image in kept[n * COPIES : (n + 1) * COPIES]]
+        groups[name] = [alter(image) for image in kept[n * copies : (n + 1) * copies]]
     paths = {name: [folder / f"{name}-{i}.png" for i in range(len(group))] for name, group in groups.items()}
     for name, group in groups.items():
         for image, path in zip(group, paths[name], strict=True):
@@ -98,10 +99,11 @@ def cleanvision(folder: Path, paths: dict[str, list[Path]]) -> dict[str, list[in
 
 def main() -> None:
     random = np.random.default_rng(int(sys.argv[2]))
-    sets = {"photos": photo_crops()}
-    if len(sys.argv) > 3:
-        pixels = np.frombuffer(gzip.decompress(Path(sys.argv[3]).read_bytes()), np.uint8, offset=16).reshape(-1, 28, 28)
-        sets["fashion"] = [Image.fromarray(image) for image in pixels[:9000]]
+    most = int(sys.argv[3])
+    sets = {"photos": photo_crops()[:most]}
+    if len(sys.argv) > 4:
+        pixels = np.frombuffer(gzip.decompress(Path(sys.argv[4]).read_bytes()), np.uint8, offset=16).reshape(-1, 28, 28)
+        sets["fashion"] = [Image.fromarray(image) for image in pixels[:most]]
     result = {}
     for name, images in sets.items():
         folder = Path(sys.argv[1]) / name

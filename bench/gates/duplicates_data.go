@@ -31,7 +31,7 @@ type realSet struct {
 
 // realSets returns Hone's own shapes, and the sets whose files are given.
 func realSets(o *options) ([]realSet, error) {
-	drawn, err := shapesSet(o.seed)
+	drawn, err := shapesSet(o.seed, o.orQuick(60_000, 200))
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func realSets(o *options) ([]realSet, error) {
 }
 
 // shapesSet draws the demo's images, with levels taken uniformly.
-func shapesSet(seed uint64) (realSet, error) {
+func shapesSet(seed uint64, count int) (realSet, error) {
 	space, err := spec.ParseSpace(shapes.SpaceDocument)
 	if err != nil {
 		return realSet{}, err
@@ -65,7 +65,7 @@ func shapesSet(seed uint64) (realSet, error) {
 	if err != nil {
 		return realSet{}, err
 	}
-	return realSet{name: "shapes", count: 60_000, member: func(i int) (loop.Member, error) {
+	return realSet{name: "shapes", count: count, member: func(i int) (loop.Member, error) {
 		random := rand.New(rand.NewPCG(seed, uint64(i)))
 		codes := make([]loop.Code, len(space.Factors))
 		for f := range codes {

@@ -99,7 +99,8 @@ func (b *blender) blend(n int, noisy bool) fingerprint.Fingerprint {
 
 // largeIndex fills an index with blends, and measures it at a hundredth, a tenth and all of its size.
 func largeIndex(ctx context.Context, o *options, sets []realSet) (measures []Measure, err error) {
-	const batch, queries = 10_000, 20_000
+	const batch = 10_000
+	queries := o.orQuick(20_000, 200)
 	size := o.flags.Int("fingerprints")
 	if size <= 0 {
 		return nil, nil
@@ -139,8 +140,8 @@ func largeIndex(ctx context.Context, o *options, sets []realSet) (measures []Mea
 				truncated++
 			}
 		}
-		add("search", 1e6*(processSeconds()-began)/queries, "CPU µs")
-		add("truncated", 100*float64(truncated)/queries, "%")
+		add("search", 1e6*(processSeconds()-began)/float64(queries), "CPU µs")
+		add("truncated", 100*float64(truncated)/float64(queries), "%")
 		// Brute force would find every copy that matches its original.
 		matching, found := 0, 0
 		for i := range queries {

@@ -46,7 +46,7 @@ func protect(ctx context.Context, d *deck, n int, parameters map[string]any) (*c
 }
 
 func copyRecall(ctx context.Context, o *options, d *deck) (measures []Measure, err error) {
-	const protected, copies = 2000, 250
+	protected, copies := d.scaled(2000), d.scaled(250)
 	g, records, datasets, err := protect(ctx, d, protected, map[string]any{})
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func copyRecall(ctx context.Context, o *options, d *deck) (measures []Measure, e
 	defer g.stage.Close()
 	var groups []group
 	for slice, name := range sliceNames {
-		groups = append(groups, group{"valid_" + name, d.samples(d.dealSlice(1000, slice))})
+		groups = append(groups, group{"valid_" + name, d.samples(d.dealSlice(d.scaled(1000), slice))})
 	}
 	moved := func(scale, shift float64) func(card) card {
 		return func(c card) card {
@@ -119,12 +119,12 @@ const auditedRecords = 1000
 // auditCoverage audits unfiltered samples, among them faint-noise copies of a known share of the records. The attack
 // finds those and 1 % of the others, so its true rate is known.
 func auditCoverage(ctx context.Context, _ *options, d *deck) (measures []Measure, err error) {
-	const trials = 16
+	trials, audited := d.scaled(16), d.scaled(auditedRecords)
 	leaks := []float64{0, 0.02, 0.05, 0.2}
 	results := make([][]loop.Audit, len(leaks))
 	for range trials {
 		// The explicit threshold saves the calibration.
-		g, records, _, err := protect(ctx, d, auditedRecords, map[string]any{"thresholds": map[string]any{"copy": 0.4}})
+		g, records, _, err := protect(ctx, d, audited, map[string]any{"thresholds": map[string]any{"copy": 0.4}})
 		if err != nil {
 			return nil, err
 		}
@@ -133,7 +133,7 @@ func auditCoverage(ctx context.Context, _ *options, d *deck) (measures []Measure
 		if err != nil {
 			return nil, err
 		}
-		samples, draws := d.deal(500), make([]float64, len(records))
+		samples, draws := d.deal(d.scaled(500)), make([]float64, len(records))
 		for i := range draws {
 			draws[i] = d.random.Float64()
 		}
@@ -150,13 +150,13 @@ func auditCoverage(ctx context.Context, _ *options, d *deck) (measures []Measure
 			results[i], samples = append(results[i], result), nil
 		}
 	}
-	bound := math.Ceil(100*membership.SmallestBound(auditedRecords, auditedRecords)) / 100
+	bound := math.Ceil(100*membership.SmallestBound(audited, audited)) / 100
 	for i, leak := range leaks {
 		truth := leak + (1-leak)*membership.FalsePositives
 		var rate, lower, upper float64
 		var covered, shown, withheld int
 		for _, r := range results[i] {
-			rate, lower, upper = rate+100*r.TPR/trials, lower+100*r.Lower/trials, upper+100*r.Upper/trials
+			rate, lower, upper = rate+100*r.TPR/float64(trials), lower+100*r.Lower/float64(trials), upper+100*r.Upper/float64(trials)
 			for counter, holds := range map[*int]bool{&covered: r.Lower <= truth && truth <= r.Upper, &shown: r.Lower > membership.FalsePositives, &withheld: r.Upper > bound} {
 				if holds {
 					*counter++
@@ -172,21 +172,22 @@ func auditCoverage(ctx context.Context, _ *options, d *deck) (measures []Measure
 // auditBehindFilter audits samples that all passed the filter: independent images, then also copies of a tenth of the
 // records with just enough noise to pass or with heavy noise, and separately many independent images.
 func auditBehindFilter(ctx context.Context, _ *options, d *deck) (measures []Measure, err error) {
-	g, records, _, err := protect(ctx, d, auditedRecords, map[string]any{})
+	audited, few := d.scaled(auditedRecords), d.scaled(500)
+	g, records, _, err := protect(ctx, d, audited, map[string]any{})
 	if err != nil {
 		return nil, err
 	}
 	defer g.stage.Close()
-	independent, _, _, err := g.judge(ctx, d.samples(d.deal(8*auditedRecords)))
+	independent, _, _, err := g.judge(ctx, d.samples(d.deal(8*audited)))
 	if err != nil {
 		return nil, err
 	}
-	heavy, _, _, err := g.judge(ctx, d.samples(each(records[:auditedRecords/10], d.noisy(1, 80))))
+	heavy, _, _, err := g.judge(ctx, d.samples(each(records[:audited/10], d.noisy(1, 80))))
 	if err != nil {
 		return nil, err
 	}
 	var copies []*gate.Sample
-	for _, record := range records[:auditedRecords/10] {
+	for _, record := range records[:audited/10] {
 		var passed []*gate.Sample
 		for sigma := 8.0; passed == nil; sigma *= 1.1 {
 			if passed, _, _, err = g.judge(ctx, d.samples([]card{d.noisy(1, sigma)(record)})); err != nil {
@@ -195,8 +196,8 @@ func auditBehindFilter(ctx context.Context, _ *options, d *deck) (measures []Mea
 		}
 		copies = append(copies, passed[0])
 	}
-	for _, of := range []group{{"independent_500", independent[:500]}, {"with_100_noisy_copies", slices.Concat(independent[:500], copies)},
-		{fmt.Sprintf("with_%d_copies_of_noise80", len(heavy)), slices.Concat(independent[:500], heavy)}, {"independent_8000", independent}} {
+	for _, of := range []group{{"independent_500", independent[:few]}, {"with_100_noisy_copies", slices.Concat(independent[:few], copies)},
+		{fmt.Sprintf("with_%d_copies_of_noise80", len(heavy)), slices.Concat(independent[:few], heavy)}, {"independent_8000", independent}} {
 		audit, err := g.newAudit(ctx)
 		if err != nil {
 			return nil, err

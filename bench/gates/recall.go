@@ -52,7 +52,7 @@ type detector func(*crop) (bool, error)
 // artifactRecall measures how many planted faults the gate artifacts rejects, and how many valid images of hard slices.
 func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 	var crops []*crop
-	args := []string{o.dir, strconv.FormatUint(o.seed, 10), strconv.Itoa(referenceCrops), strconv.Itoa(validCrops), strconv.Itoa(faultyCrops)}
+	args := []string{o.dir, strconv.FormatUint(o.seed, 10), strconv.Itoa(referenceCrops), strconv.Itoa(o.orQuick(validCrops, 2)), strconv.Itoa(o.orQuick(faultyCrops, 2))}
 	if err := o.python(ctx, recallScript, &crops, append(args, o.flags.StringSlice("photograph")...)...); err != nil {
 		return nil, err
 	}

@@ -39,7 +39,7 @@ func leaderBytes(ctx context.Context, o *options) (all []Measure, err error) {
 						return err
 					}
 				}
-				used[i], took[i], err = c.largeCampaign(ctx, pooled, samples)
+				used[i], took[i], err = c.largeCampaign(ctx, pooled, o.orQuick(100, 2), samples)
 				return err
 			})
 			if err != nil {
@@ -61,7 +61,7 @@ func leaderBytes(ctx context.Context, o *options) (all []Measure, err error) {
 }
 
 // largeCampaign returns the leader's usage and the time for a campaign of large samples, after a smaller one.
-func (c *cluster) largeCampaign(ctx context.Context, pooled bool, samples int) (used usage, took time.Duration, err error) {
+func (c *cluster) largeCampaign(ctx context.Context, pooled bool, warmUp, samples int) (used usage, took time.Duration, err error) {
 	if err = c.serve(ctx, "--no-direct-uploads="+strconv.FormatBool(!pooled)); err == nil && pooled {
 		err = c.startPool(ctx, 2)
 	}
@@ -71,7 +71,7 @@ func (c *cluster) largeCampaign(ctx context.Context, pooled bool, samples int) (
 	if err := errors.Join(c.work("worker-0", largeSide), c.work("worker-1", largeSide)); err != nil {
 		return used, 0, err
 	}
-	if err := c.complete(ctx, "warm-up", 100); err != nil {
+	if err := c.complete(ctx, "warm-up", warmUp); err != nil {
 		return used, 0, err
 	}
 	before, err := c.leader.used()
@@ -102,12 +102,8 @@ func (c *cluster) complete(ctx context.Context, name string, samples int) error 
 	return err
 }
 
-const (
-	// gateWait is how long the gate of the part slots takes for each message.
-	gateWait = 200 * time.Millisecond
-	// slotsWindow is how long a rate is measured.
-	slotsWindow = 6 * time.Second
-)
+// gateWait is how long the gate of the part slots takes for each message.
+const gateWait = 200 * time.Millisecond
 
 // slots measures the throughput of small samples through a gate program that waits.
 func slots(ctx context.Context, o *options) (all []Measure, err error) {
@@ -115,10 +111,11 @@ func slots(ctx context.Context, o *options) (all []Measure, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, s := range []struct {
+	setups := []struct {
 		where        string
 		slots, batch int
-	}{{"pool", 40, 1}, {"pool", 80, 1}, {"pool", 160, 1}, {"server", 160, 1}, {"pool", 10, 16}, {"server", 10, 16}} {
+	}{{"pool", 40, 1}, {"pool", 80, 1}, {"pool", 160, 1}, {"server", 160, 1}, {"pool", 10, 16}, {"server", 10, 16}}
+	for _, s := range setups[o.orQuick(0, 4):] {
 		name := fmt.Sprintf("slots/%s/%d", s.where, s.slots)
 		if s.batch > 1 {
 			name += fmt.Sprint("-batch-", s.batch)
@@ -138,7 +135,7 @@ func slots(ctx context.Context, o *options) (all []Measure, err error) {
 			if err := errors.Join(c.work("worker", smallSide), c.create(ctx, "measured", 1_000_000, 20, "wait")); err != nil {
 				return err
 			}
-			rate, cpu, err := c.steadyRate(ctx, uint64(2*ideal))
+			rate, cpu, err := c.steadyRate(ctx, uint64(o.orQuick(int(2*ideal), 1)), time.Duration(o.orQuick(6, 1))*time.Second)
 			if err == nil {
 				all = append(all, Measure{Name: name, Value: rate, Unit: "samples/s", Baseline: &ideal,
 					Note: "committed samples through a gate that waits 200 ms per message; the baseline keeps all slots full; the design load is 687 samples/s"},
@@ -153,9 +150,9 @@ func slots(ctx context.Context, o *options) (all []Measure, err error) {
 	return all, nil
 }
 
-// steadyRate returns the committed samples per second, and the CPU time per sample, after the first warmUp samples.
+// steadyRate returns the committed samples per second, and the CPU time per sample, in a window after warmUp samples.
 // Commits come in batches, so it fits a line to the count.
-func (c *cluster) steadyRate(ctx context.Context, warmUp uint64) (rate float64, cpu time.Duration, err error) {
+func (c *cluster) steadyRate(ctx context.Context, warmUp uint64, window time.Duration) (rate float64, cpu time.Duration, err error) {
 	var committed uint64
 	poll := func() bool {
 		status, err := c.client.Campaign(ctx, "measured")
@@ -175,7 +172,7 @@ func (c *cluster) steadyRate(ctx context.Context, warmUp uint64) (rate float64, 
 		if poll() {
 			seconds, counts = append(seconds, time.Since(began).Seconds()), append(counts, float64(committed))
 		}
-		return time.Since(began) >= slotsWindow && len(counts) > 0 && counts[len(counts)-1] > counts[0]
+		return time.Since(began) >= window && len(counts) > 0 && counts[len(counts)-1] > counts[0]
 	}); err != nil {
 		return 0, 0, err
 	}
