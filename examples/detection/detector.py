@@ -58,7 +58,7 @@ class Detector:
     """Trained from scratch. Real examples get `real_share` of each batch; either side may be None or empty."""
 
     def __init__(
-        self, synthetic: Examples | None, real: Examples | None, seed: int, real_share: float = 0.5, steps: int = STEPS
+        self, synthetic: Examples | None, real: Examples | None, seed: int, real_share: float = 0.75, steps: int = STEPS
     ) -> None:
         sides = [side for side in (synthetic, real) if side is not None and len(side[0])]
         maps = np.concatenate([side[0] for side in sides])

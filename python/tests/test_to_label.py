@@ -33,6 +33,16 @@ def test_uncertain_clusters_come_first():
     assert clusters(hone.to_label(EMBEDDINGS, PROBABILITIES, 2, uncertainty=CLUSTER > 3)) == [5, 5]
 
 
+def test_an_image_with_many_uncertain_objects_is_preferred_to_similar_ones():
+    assert hone.to_label(EMBEDDINGS, None, 1, uncertainty=1 + 2 * (np.arange(400) == 123)) == [123]
+
+
+def test_feature_maps_are_told_apart_by_small_objects():
+    maps = np.random.default_rng(1).random((400, 8, 10, 12)) * np.random.default_rng(2).uniform(0.5, 1, (400, 8, 1, 1))
+    maps[np.arange(400), CLUSTER, 3, 4] = 5
+    assert clusters(hone.to_label(maps, None, 8)) == list(range(8))
+
+
 def test_a_smaller_choice_is_the_start_of_a_larger_one():
     assert hone.to_label(EMBEDDINGS, PROBABILITIES, 30)[:10] == hone.to_label(EMBEDDINGS, PROBABILITIES, 10)
 
@@ -49,10 +59,10 @@ def test_lazy_selection_equals_the_naive_one(seed):
     from hone.selection import _greedy
 
     random = np.random.default_rng(seed)
-    points, weights = random.normal(size=(150, 4)), random.random(150)
+    points, (weights, own) = random.normal(size=(150, 4)), random.random((2, 150))
     kernel, covered = np.exp(-np.square(points[:, None] - points).sum(axis=2)), 0.3 * random.random(150)
-    for _, (gain, at) in zip(range(40), _greedy(kernel.copy(), covered, weights)):
-        gains = np.maximum(kernel - covered, 0) @ weights
+    for _, (gain, at) in zip(range(40), _greedy(kernel.copy(), covered, weights, own)):
+        gains = np.maximum(kernel - covered, 0) @ weights * own
         assert (at, gain) == (gains.argmax(), pytest.approx(gains.max()))
         covered = np.maximum(covered, kernel[at])
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -10,10 +11,11 @@ from numpy.typing import NDArray
 
 from .rows import plain
 
-__all__ = ["CHUNK", "Floats", "Indices", "Matrix", "array", "by_class", "classes", "percentiles", "unit"]
+__all__ = ["CHUNK", "Floats", "Indices", "Matrix", "Pool", "array", "by_class", "classes", "percentiles", "unit"]
 
 Floats = NDArray[np.floating[Any]]
 Indices = NDArray[np.intp]
+Pool = Callable[[Floats, tuple[int, ...]], Any]  # reduces these axes, as numpy.mean does
 
 CHUNK = 1 << 23  # values that are converted and multiplied at a time
 
@@ -29,31 +31,31 @@ def array(value: Any) -> NDArray[Any]:
 class Matrix:
     """A matrix with one row per example, read in chunks: a memory map or a GPU tensor is never copied whole."""
 
-    def __init__(self, name: str, value: Any, rows: int | None = None, *, maps: bool = False) -> None:
-        """With ``maps``, an example may be a feature map or a sequence of tokens; it is averaged over positions."""
-        self.name = name
+    def __init__(self, name: str, value: Any, rows: int | None = None, *, pool: Pool | None = None) -> None:
+        """With ``pool``, an example may be a feature map, which it reduces, or tokens, which are averaged."""
+        self.name, self._pool = name, pool or np.mean
         if isinstance(value, (list, tuple)) and value and hasattr(value[0], "shape"):  # they may differ in size
-            value = [_pooled(array(one)[None])[0] if maps else array(one) for one in value]
+            value = [_pooled(array(one)[None], pool)[0] if pool else array(one) for one in value]
         try:
             self._value = value if hasattr(value, "detach") else _indexable(value)
         except ValueError:
             raise ValueError(f"the rows of {name} differ in length: pass a matrix with one row per example") from None
         shape = tuple(self._value.shape)
-        if len(shape) < 2 or 0 in shape or (len(shape) > 2 and not maps):
+        if len(shape) < 2 or 0 in shape or (len(shape) > 2 and not pool):
             raise ValueError(f"{name} has the shape {shape}: pass a matrix with one row per example")
         if rows is not None and shape[0] != rows:
             raise ValueError(f"{name} has {shape[0]} rows, but the embeddings have {rows}")
         self.rows: int = shape[0]
         self.width: int = shape[_channel_axis(shape)]
         self.size: int = math.prod(shape[1:])
-        """The values of one example, before averaging."""
+        """The values of one example, before pooling."""
 
     def __getitem__(self, at: Indices) -> Floats:
         step = max(1, CHUNK // self.size)
         if len(at) > step:
             return np.concatenate([self[at[start : start + step]] for start in range(0, len(at), step)])
         try:
-            rows = _pooled(array(self._value[at]))
+            rows = _pooled(array(self._value[at]), self._pool)
         except (ValueError, TypeError):
             raise ValueError(f"{self.name} has values that are not numbers") from None
         finite = np.isfinite(rows).all(axis=1)
@@ -72,10 +74,10 @@ def _channel_axis(shape: tuple[int, ...]) -> int:
     return len(shape) - 1 if last else 1
 
 
-def _pooled(values: NDArray[Any]) -> Floats:
+def _pooled(values: NDArray[Any], pool: Pool) -> Floats:
     floats: Floats = values.astype(np.float32, copy=False)
     positions = tuple(axis for axis in range(1, floats.ndim) if axis != _channel_axis(floats.shape))
-    return floats.mean(axis=positions) if positions else floats
+    return (pool if len(positions) > 1 else np.mean)(floats, positions) if positions else floats
 
 
 def unit(rows: Floats) -> Floats:

@@ -17,6 +17,7 @@ Overlaps = Callable[[Objects, Objects], Floats]  # a row per detection, a column
 
 COCO_SIGMAS = np.array([26, 25, 25, 35, 35, 79, 79, 72, 72, 62, 62, 107, 107, 87, 87, 89, 89]) / 1000
 SIGMA = 0.05
+RARE = 5  # added to each class's total uncertainty, so that one stray detection does not dominate
 
 
 def box_overlaps(detections: Objects, objects: Objects) -> Floats:
@@ -87,16 +88,20 @@ def outcomes(
 
 
 def uncertainty(detections: list[Objects] | None, threshold: float) -> Floats | None:
-    """For each image, the sum over its scores of a function that is 1 at the threshold, and 0 at 0 and 1."""
+    """For each image, a class-balanced sum: a score adds most at the threshold, and nothing at 0 and 1."""
     if detections is None or all(found.scores is None for found in detections):
         return None
     if any(found.scores is None and len(found.labels) and not found.single for found in detections):
         return None  # only images without detections have scores
-    sums = np.zeros(len(detections))
+    sums = np.zeros((len(detections), 1 + max(int(found.labels.max(initial=0)) for found in detections)))
     for at, found in enumerate(detections):
         if found.scores is not None:
-            sums[at] = np.interp(found.scores, (0, threshold, 1), (0, 1, 0)).sum()
-    return sums
+            labels = np.broadcast_to(found.labels, found.scores.shape)  # a single object has a score per keypoint
+            np.add.at(sums[at], labels, np.interp(found.scores, (0, threshold, 1), (0, 1, 0)))
+    # mAP weights classes equally, so a label of a rare class is worth more.
+    balanced: Floats = sums @ (1 / (sums.sum(axis=0) + RARE))
+    balanced *= sums.sum() / (balanced.sum() or 1)
+    return balanced
 
 
 def _order(detections: Objects, threshold: float) -> Indices:

@@ -24,7 +24,7 @@ class Matches:
     """The names of the columns of ``targets``."""
     uncertainty: Any
     """A numpy array with a number per image, or None if the predictions have no scores. A score adds 1 at the
-    threshold, and linearly less towards 0 and 1."""
+    threshold, and linearly less towards 0 and 1. Scores of classes that are rare among the call's images count more."""
 
     def __repr__(self) -> str:
         kinds = [(row.get("object", "").partition(":")[0], row["correct"]) for row in self.outcomes]

@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from .arrays import CHUNK, Floats, Indices, Matrix, array, classes, unit
+from .arrays import CHUNK, Floats, Indices, Matrix, Pool, array, classes, unit
 
 __all__ = ["Examples", "guess_classes", "number_classes"]
 
@@ -20,12 +20,12 @@ WIDEST = 2048  # wider embeddings are projected at random, which bounds the d x 
 class Examples:
     """Synthetic or real examples: embeddings, and the model's probabilities and the labels where known."""
 
-    def __init__(self, prefix: str, embeddings: Any, probabilities: Any) -> None:
-        self._embeddings = Matrix(prefix + "embeddings", embeddings, maps=True)
+    def __init__(self, prefix: str, embeddings: Any, probabilities: Any, pool: Pool = np.mean) -> None:
+        self._embeddings = Matrix(prefix + "embeddings", embeddings, pool=pool)
         self.rows, self.width = self._embeddings.rows, self._embeddings.width
-        self._projection: Floats | None = None
+        self.projection: Floats | None = None
         if self.width > WIDEST:
-            self._projection = np.random.default_rng(0).standard_normal((self.width, WIDEST), np.float32) / WIDEST**0.5
+            self.projection = np.random.default_rng(0).standard_normal((self.width, WIDEST), np.float32) / WIDEST**0.5
         self.probabilities: Matrix | None = None
         if probabilities is not None:
             if len(getattr(probabilities, "shape", ())) == 1 or np.shape(array(probabilities[:1])) in ((1,), (1, 1)):
@@ -41,7 +41,7 @@ class Examples:
 
     def embeddings(self, rows: Indices) -> Floats:
         """The embeddings of some rows."""
-        return self._embeddings[rows] if self._projection is None else self._embeddings[rows] @ self._projection
+        return self._embeddings[rows] if self.projection is None else self._embeddings[rows] @ self.projection
 
     def directions(self, rows: Indices) -> Floats:
         """Their embeddings with length 1."""
@@ -60,7 +60,7 @@ class Examples:
                 "check the model's inputs, or use an earlier layer or a pretrained encoder"
             )
         mean: Floats = (total / self.rows).astype(np.float32)
-        return mean if self._projection is None else mean @ self._projection
+        return mean if self.projection is None else mean @ self.projection
 
     def predicted(self, rows: Indices) -> Floats:
         """Their probabilities."""

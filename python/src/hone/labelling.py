@@ -16,15 +16,16 @@ def to_label(
     [2]
 
     ``embeddings`` and ``probabilities`` are as for :func:`usefulness`, with a row for each real example, labelled or
-    not. ``labelled`` has the rows that are labelled already, or a boolean for each row. Label in about three batches,
-    and retrain between them:
+    not; feature maps are pooled by their maximum. ``labelled`` has the rows that are labelled already, or a boolean for
+    each row. Label in about three batches, and retrain between them:
 
     >>> labelled += hone.to_label(*model(real), 30, labelled=labelled)                  # doctest: +SKIP
 
     Each choice is the example that is most similar to uncertain examples that no labelled or chosen example represents
     yet. An example's uncertainty is 1 minus the difference of its two highest probabilities. For detection and
-    regression, pass None as ``probabilities``, and optionally your own non-negative ``uncertainty`` for each example;
-    if both are given, they are multiplied. With neither, the choice covers all examples evenly.
+    regression, pass None as ``probabilities``, and optionally a non-negative ``uncertainty`` for each example, such as
+    that of :func:`match_boxes`; it also scales the gain of choosing that example. If both are given, they are
+    multiplied. With neither, the choice covers all examples evenly.
 
     The chosen examples are not a random sample, so do not measure accuracy on them.
 

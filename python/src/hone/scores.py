@@ -44,9 +44,9 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
     list of them in different sizes; they are averaged over positions. Maps may have their channels last only if they
     are square.
 
-    The score is a percentile within the sample's class, of a sum of ranks: *likeness*, how real the sample looks;
-    *matching*, how much denser real examples are than samples around its embedding, and around its targets; and
-    *influence*, by how much training on it lowers the loss on the labelled real examples, which needs probabilities.
+    The score is a percentile within the sample's class, of a sum of ranks. *Matching* is how much denser real examples
+    are than samples around the sample's embedding, and around its targets. Without targets, *likeness* is how real it
+    looks. With probabilities, *influence* is how much training on it lowers the loss on the labelled real examples.
 
     The samples of a class without real examples all score 0.5, with a warning. So do all samples if a two-sample test
     finds no difference between them and at least 100 real examples.
@@ -54,8 +54,7 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
     Inputs are read in chunks, and kernels are fitted to at most ``subsample`` synthetic and as many real examples of a
     class, so time grows linearly and memory is bounded. Raises :class:`ValueError` for inputs that do not fit together.
     """
-    from .examples import Examples, number_classes
-    from .scoring import score
+    from .scoring import Examples, score
     from .targets import read_targets
 
     if real_embeddings is None:
@@ -63,8 +62,8 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
     if subsample < 2:
         raise ValueError(f"subsample={subsample}: at least 2 examples are needed")
     made, real = Examples("", embeddings, probabilities), Examples("real_", real_embeddings, real_probabilities)
-    names = number_classes(made, real, labels, real_labels)
-    return score(made, real, names, read_targets(targets, made.rows, real_targets, real.rows), subsample)
+    both = read_targets(targets, made.rows, real_targets, real.rows)
+    return score(made, real, labels, real_labels, subsample, targets=both)
 
 
 def sample_weights(  # noqa: PLR0917 - the arguments of usefulness

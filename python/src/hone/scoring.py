@@ -8,22 +8,24 @@ from typing import Any
 import numpy as np
 
 from .arrays import Floats, Indices, by_class, percentiles, unit
-from .examples import Examples, guess_classes
+from .examples import Examples, guess_classes, number_classes
 from .matching import Kernel, witness
 from .targets import Targets
 
-__all__ = ["score"]
+__all__ = ["Examples", "score"]
 
 log = logging.getLogger("hone")
 
 DAMPING = 0.1  # of the embeddings' second moments, relative to their mean eigenvalue
 RIDGE = 0.3  # of the kernel regression
-TARGETS = 2  # the weight of the targets' rank, beside the two ranks of the embeddings
 GAP, ENOUGH = 2, 100  # no domain gap: below GAP standard deviations, with at least ENOUGH real examples
 
 
-def score(made: Examples, real: Examples, names: list[Any], targets: Targets | None, subsample: int) -> Floats:
-    """See :func:`hone.usefulness`. ``names`` are those of the classes."""
+def score(
+    made: Examples, real: Examples, labels: Any, real_labels: Any, subsample: int, *, targets: Targets | None = None
+) -> Floats:
+    """See :func:`hone.usefulness`."""
+    names = number_classes(made, real, labels, real_labels)
     made.centre()  # raises if all embeddings are identical
     random = np.random.default_rng(0)
     labelled = np.flatnonzero(real.labels >= 0)
@@ -39,15 +41,17 @@ def score(made: Examples, real: Examples, names: list[Any], targets: Targets | N
         elif len(own):
             fitted = np.sort(random.permutation(len(own))[:subsample])
             examples = real.embeddings(np.sort(random.permutation(others)[:subsample]))
-            likeness, gap = _likeness(made, own, fitted, unit(examples))
+            ranks = percentiles(witness(made.embeddings, own, fitted, examples))
+            if targets:  # likeness would favour crowded images, and miss the size of objects
+                matched, target_gap = _match_targets(targets, own, others, subsample, random)
+                ranks += matched
+                gap = max(target_gap, _kernel_gap(made.embeddings(own[fitted]), examples))
+            else:
+                likeness, gap = _likeness(made, own, fitted, unit(examples))
+                ranks += percentiles(likeness)
             gaps += [gap] if len(others) > 1 else []
-            ranks = percentiles(likeness) + percentiles(witness(made.embeddings, own, fitted, examples))
             if influence is not None:
                 ranks += weight * percentiles(influence[own])
-            if targets:
-                matched, gap = _match_targets(targets, own, others, subsample, random)
-                gaps.append(gap)
-                ranks += TARGETS * matched
             scores[own] = percentiles(ranks)
     # Both tests, as one class with a gap must not drown among many without.
     if real.rows >= ENOUGH and gaps and sum(gaps) < GAP * len(gaps) ** 0.5 and max(gaps) < 3 * GAP:
@@ -95,8 +99,7 @@ def _match_targets(
     fitted = np.sort(random.permutation(known.sum())[:subsample])
     real = targets.real[np.sort(random.permutation(others)[:subsample])]
     ranks[known] = percentiles(witness(targets.made.__getitem__, own[known], fitted, real))
-    kernel = Kernel(targets.made[own[known][fitted]], real)
-    return ranks, _gap(kernel.gram(), np.repeat([-1.0, 1.0], [len(fitted), len(real)]))
+    return ranks, _kernel_gap(targets.made[own[known][fitted]], real)
 
 
 def _likeness(made: Examples, own: Indices, fitted: Indices, real: Floats) -> tuple[Floats, float]:
@@ -120,6 +123,10 @@ def _likeness(made: Examples, own: Indices, fitted: Indices, real: Floats) -> tu
         kernel /= bandwidth
         likeness[at] = np.exp(kernel, out=kernel) @ weights.astype(np.float32)
     return likeness.round(6), _gap(gram, sides)  # equal samples tie, whatever the rounding errors
+
+
+def _kernel_gap(made: Floats, real: Floats) -> float:
+    return _gap(Kernel(made, real).gram().astype(np.float64), np.repeat([-1.0, 1.0], [len(made), len(real)]))
 
 
 def _gap(gram: Floats, sides: Floats) -> float:

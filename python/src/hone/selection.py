@@ -32,7 +32,7 @@ SAME = 1e-5  # the cosine distance of duplicates, allowing for rounding errors
 
 def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertainty: Any) -> list[int]:
     """See :func:`hone.to_label`."""
-    pool = Examples("", embeddings, probabilities)
+    pool = Examples("", embeddings, probabilities, np.max)  # a mean would hide small objects
     known = _labelled_rows(labelled, pool.rows)
     unlabelled = np.setdiff1d(np.arange(pool.rows), known, assume_unique=True)
     if not hasattr(n, "__index__") or isinstance(n, bool) or n < 0:
@@ -48,6 +48,8 @@ def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertain
         x = unit(pool.embeddings(rows) - centre)
         return unit(np.hstack([x, np.sqrt(pool.predicted(rows))])) if pool.probabilities else x
 
+    # A label of a detection task teaches in proportion to the uncertain objects in its own image.
+    own = np.ones(pool.rows) if uncertainty is None else weights.copy()
     random = np.random.default_rng(len(known))
     candidates = _sample(unlabelled, weights, max(BLOCK, CANDIDATES * n), random)
     spread = directions(np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))).mean(axis=0)
@@ -58,7 +60,8 @@ def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertain
         nearest = np.full(len(block), -np.inf, np.float32)
         for rows in pool.chunks(near, len(block)):
             nearest = np.maximum(nearest, (x @ directions(rows).T).max(axis=1))
-        gains = _greedy(_kernel(x @ x.T, bandwidth), _kernel(nearest, bandwidth), weights[block].astype(np.float32))
+        kernel, covered = _kernel(x @ x.T, bandwidth), _kernel(nearest, bandwidth)
+        gains = _greedy(kernel, covered, weights[block].astype(np.float32), own[block])
         for place, (gain, at) in enumerate(gains):
             entry = (gain, -place, int(block[at]))
             if len(best) < n:
@@ -171,11 +174,12 @@ def _kernel(cosines: Floats, bandwidth: float) -> Floats:
     return cosines
 
 
-def _greedy(kernel: Floats, covered: Floats, weights: Floats) -> Iterator[tuple[float, int]]:
-    """Yields the gain and position of each candidate, in the order of lazy greedy selection."""
+def _greedy(kernel: Floats, covered: Floats, weights: Floats, own: Floats) -> Iterator[tuple[float, int]]:
+    """Yields the gain and position of each candidate, by lazy greedy selection. ``own`` multiplies the gains."""
 
     def gains(at: Indices) -> Floats:
-        return np.maximum(kernel[at] - covered, 0) @ weights
+        found: Floats = np.maximum(kernel[at] - covered, 0) @ weights * own[at]
+        return found
 
     np.fill_diagonal(kernel, 1)  # also for an example at the centre, which has no direction
     everything = np.arange(len(kernel))

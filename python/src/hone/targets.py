@@ -27,7 +27,7 @@ class Targets:
 
 
 def read_targets(targets: Any, rows: int, real_targets: Any, real_rows: int) -> Targets | None:
-    """None if there is nothing to match. Columns that one side never has are dropped; other NaN become the mean."""
+    """None if neither is given. Columns that one side never has are dropped; other NaN become the mean."""
     if targets is None and real_targets is None:
         return None
     if targets is None or real_targets is None:
@@ -41,7 +41,6 @@ def read_targets(targets: Any, rows: int, real_targets: Any, real_rows: int) -> 
     shared = ~np.isnan(made).all(axis=0) & ~np.isnan(real).all(axis=0)
     if not shared.any():
         log.warning("no column has values in both targets and real_targets, so only the embeddings are matched")
-        return None
     made, real = made[:, shared], real[:, shared]
     return Targets(*_filled(made), *_filled(real))
 
