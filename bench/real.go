@@ -162,6 +162,9 @@ func (b *realBench) arms(ctx context.Context, hone, task string, seed int) ([]by
 	for _, labels := range b.labels {
 		c.Args = append(c.Args, "--labels", strconv.Itoa(labels))
 	}
+	if quick {
+		c.Args = append(c.Args, "--quick")
+	}
 	path := []string{filepath.Join(root, "python/src"), filepath.Join(root, "examples/handwriting"), filepath.Join(root, "examples/detection")}
 	c.Env = append(os.Environ(), "OMP_NUM_THREADS=1", "OPENBLAS_NUM_THREADS=1", "PYTHONPATH="+strings.Join(path, string(os.PathListSeparator)))
 	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) } // so that it stops its server
@@ -179,12 +182,14 @@ func (b *realBench) read() (results []realResult, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	for decoder := json.NewDecoder(bytes.NewReader(lines)); ; {
+	decoder := json.NewDecoder(bytes.NewReader(lines))
+	decoder.DisallowUnknownFields()
+	for {
 		var r realResult
 		if err := decoder.Decode(&r); errors.Is(err, io.EOF) {
 			return results, nil
 		} else if err != nil {
-			return nil, fmt.Errorf("%s: %w", b.store, err)
+			return nil, fmt.Errorf("%s has results of another version, or is damaged; delete it: %w", b.store, err)
 		}
 		if slices.Contains(b.tasks, r.Task) && slices.Contains(b.seeds, r.Seed) {
 			results = append(results, r)

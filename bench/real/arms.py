@@ -146,11 +146,14 @@ def main() -> None:
         parser.add_argument(f"--{name}", required=True)
     parser.add_argument("--seed", type=int, required=True)
     parser.add_argument("--labels", type=int, action="append", default=[])
+    parser.add_argument("--quick", action="store_true", help="a tenth of the samples")
     given = parser.parse_args()
     logging.getLogger("hone").setLevel(logging.ERROR)  # with few real examples, classes without any are expected
     with tempfile.TemporaryDirectory() as temporary:
         folder = Path(temporary)
         task = load(given.task, Path(given.data), Path(given.cache), folder, given.seed)
+        if given.quick:
+            task.campaign = {**task.campaign, "samples": task.campaign["samples"] // 10}
         with service(given.hone, folder, "generator", task.generator) as server:
             (folder / "space.yaml").write_text(task.space)
             space = json.loads(server.run("--output", "json", "space", "put", f"{folder}/space.yaml"))["name"]

@@ -82,7 +82,7 @@ def sample_weights(  # noqa: PLR0917 - the arguments of usefulness
     The arguments are those of :func:`usefulness`, from a model that was trained on the samples without weights;
     ``labels`` and ``real_embeddings`` are required. The result has a positive weight for each sample, with mean 1 in
     each class. **If you may train on the labelled real examples, do that instead**, with :func:`mixed_batches`: it
-    gains more, and the weights then add nothing.
+    gains more.
 
     The weights first match each class's embeddings to the real ones. With real labels, they then lower the real loss of
     a kernel regression that stands in for your model. Both stages take small steps, with a stopping rule: each half of
