@@ -76,7 +76,7 @@ func (c realCurves) labelsFor(accuracy float64) string {
 
 // worth is how many labels the baseline needs to match Hone's mean accuracy, and both ends of its confidence interval.
 func (c realCurves) worth(labels int) string {
-	if len(c.values("chosen labels", "", labels)) == 0 {
+	if labels == 0 {
 		return ""
 	}
 	baseline := stat.Mean(c.values("baseline", "", labels), nil)

@@ -97,20 +97,22 @@ class Bench:
 
     def curve(self, labels: int) -> Iterator[tuple[int, str, Any]]:
         """The model of each arm with this many labels."""
-        random, uniform = self.random[:labels], self.uniform[-1]
+        random, uniform, detailed = self.random[:labels], self.uniform[-1], labels in self.task.detailed
         ours = self.loop(labels, tilt=True, choose=True)
         for arm, data in (("baseline", (uniform, random)), ("hone", ours)):
             yield labels, arm, (model := self.fit(*data))
-            yield labels, f"{arm}, self-trained", self.self_trained(model, *data)
-        yield labels, "samples x3", self.fit(self.tripled, random)
-        if not labels:
+            if detailed:
+                yield labels, f"{arm}, self-trained", self.self_trained(model, *data)
+        if labels:
+            yield labels, "real alone", self.fit(taken(uniform, slice(0)), random)
+        else:
             yield from self.weighted(model, ours[0])
-            return
-        yield labels, "real alone", self.fit(taken(uniform, slice(0)), random)
-        yield labels, "appended", self.fit(uniform, random, share=labels / (labels + self.samples))
-        if labels > len(self.task.given):
+        if detailed:
+            yield labels, "samples x3", self.fit(self.tripled, random)
+        if detailed and labels:
+            yield labels, "appended", self.fit(uniform, random, share=labels / (labels + self.samples))
             yield labels, "chosen labels", self.fit(*self.loop(labels, tilt=False, choose=True))
-        if labels in list(self.task.shares)[:2]:  # with more labels, "hone" minus "chosen labels" shows the tilt
+        if detailed and 0 < labels <= 100:  # with more labels, "hone" minus "chosen labels" shows the tilt
             yield labels, "tilt", self.fit(*self.loop(labels, tilt=True, choose=False))
 
     def weighted(self, model: Any, made: Data) -> Iterator[tuple[int, str, Any]]:

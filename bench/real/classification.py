@@ -45,9 +45,11 @@ class Classification:
     pool: Data
     test: Data
     given: list[int] = field(default_factory=list)
+    detailed: Sequence[int] = field(init=False)
     further: Sequence[int] = field(init=False)
 
     def __post_init__(self) -> None:
+        self.detailed = (30, 100) if self.learner is learners.cnn else (0, *self.shares)
         self.further = [count for count in (200, 400, 600, 900, 2000) if count <= len(self.pool[1])]
 
     def read(self, samples: Iterable[hone.Sample]) -> Data:

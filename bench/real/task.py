@@ -27,6 +27,8 @@ class Task(Protocol):
     """Rows of the pool that every arm has labelled from the start."""
     shares: Mapping[int, float]
     """For each number of labels, the real examples' share of a batch that was best for the baseline in tuning."""
+    detailed: Sequence[int]
+    """The numbers of labels at which all arms run. Slow learners have only the main arms at the others."""
     further: Sequence[int]
     """More numbers of labels for the baseline's curve, which tells what Hone's labels are worth."""
 

@@ -11,16 +11,21 @@ from .arrays import CHUNK, Floats, Indices
 __all__ = ["Kernel", "witness"]
 
 BANDWIDTH = 0.5  # relative to the median squared distance between samples
+OVERLAP = 0.25  # the least similarity to the real examples that the witness needs, relative to that among samples
 FLOOR = 0.1  # added to each column's standard deviation, relative to their mean
 
 
 class Kernel:
     """A Gaussian kernel to some samples followed by some real examples, in columns standardised by the samples."""
 
-    def __init__(self, made: Floats, real: Floats) -> None:
-        self._centre, spread = made.mean(axis=0), np.ptp(made, axis=0).astype(bool) * made.std(axis=0)
-        self._spread = spread + (FLOOR * spread.mean() or 1)
+    def __init__(self, made: Floats, real: Floats, *, same_unit: bool = True) -> None:
+        """Without ``same_unit``, a column with large numbers does not damp the others."""
         self._rows = np.concatenate([made, real])
+        self._centre, spread = made.mean(axis=0), np.ptp(made, axis=0).astype(bool) * made.std(axis=0)
+        floor = FLOOR * spread.mean() or 1
+        if not same_unit:
+            floor = np.where(np.ptp(self._rows, axis=0), np.minimum(floor, self._rows.std(axis=0)), 1)
+        self._spread = spread + floor
         self._points = (self._rows - self._centre) / self._spread
         self._norms = np.square(self._points).sum(axis=1)
         between = self._distances(made[:: 1 + len(made) // 500])[:, : len(made)]
@@ -29,10 +34,15 @@ class Kernel:
 
     def __call__(self, rows: Floats) -> Floats:
         """A row of similarities for each given row."""
-        kernel = self._distances(rows)
-        kernel /= -self._scale
+        kernel = self.log(rows)
         np.exp(np.clip(kernel, -60, 0, out=kernel), out=kernel)  # subnormal numbers are slow
         return kernel
+
+    def log(self, rows: Floats) -> Floats:
+        """Their logarithms."""
+        exponents = self._distances(rows)
+        exponents /= -self._scale
+        return exponents
 
     def gram(self) -> Floats:
         """The similarities among the samples and real examples."""
@@ -47,17 +57,29 @@ class Kernel:
         return squared
 
 
-def witness(read: Callable[[Indices], Floats], rows: Indices, fitted: Indices, real: Floats) -> Floats:
+def witness(
+    read: Callable[[Indices], Floats], rows: Indices, fitted: Indices, real: Floats, *, same_unit: bool = True
+) -> Floats:
     """For each of the rows, its mean kernel to the real examples minus its mean kernel to the other samples.
 
     This is the witness function of the maximum mean discrepancy: high where real examples are denser than samples.
     ``fitted`` are the positions in ``rows`` of the subsample that stands for all samples.
+
+    Far from the real examples, the first term vanishes, and the second would favour every edge of the samples, also the
+    farthest one. The value is then the logarithm of the first term.
     """
-    kernel, count = Kernel(read(rows[fitted]), real), len(fitted)
-    values, own = np.empty(len(rows)), np.isin(np.arange(len(rows)), fitted)
-    step = max(1, CHUNK // max(count + len(real), real.shape[1]))
+    made, count = read(rows[fitted]), len(fitted)
+    kernel, own = Kernel(made, real, same_unit=same_unit), np.isin(np.arange(len(rows)), fitted)
+    probe = kernel(made[:: 1 + count // 500])
+    apart = probe[:, count:].mean() < OVERLAP * (probe[:, :count].sum(axis=1).mean() - 1) / max(count - 1, 1)
+    values, step = np.empty(len(rows)), max(1, CHUNK // max(count + len(real), real.shape[1]))
     for at in (slice(start, start + step) for start in range(0, len(rows), step)):
-        similar = kernel(read(rows[at]))
-        others = (similar[:, :count].sum(axis=1) - own[at]) / np.maximum(count - own[at], 1)
-        values[at] = similar[:, count:].mean(axis=1) - others
+        if apart:
+            logs = kernel.log(read(rows[at]))[:, count:]
+            nearest = logs.max(axis=1)
+            values[at] = nearest + np.log(np.exp(np.maximum(logs - nearest[:, None], -60)).sum(axis=1))
+        else:
+            similar = kernel(read(rows[at]))
+            others = (similar[:, :count].sum(axis=1) - own[at]) / np.maximum(count - own[at], 1)
+            values[at] = similar[:, count:].mean(axis=1) - others
     return values.round(6)  # equal samples tie, whatever the rounding errors

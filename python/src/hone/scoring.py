@@ -98,8 +98,8 @@ def _match_targets(
         return ranks, 0
     fitted = np.sort(random.permutation(known.sum())[:subsample])
     real = targets.real[np.sort(random.permutation(others)[:subsample])]
-    ranks[known] = percentiles(witness(targets.made.__getitem__, own[known], fitted, real))
-    return ranks, _kernel_gap(targets.made[own[known][fitted]], real)
+    ranks[known] = percentiles(witness(targets.made.__getitem__, own[known], fitted, real, same_unit=False))
+    return ranks, _kernel_gap(targets.made[own[known][fitted]], real, same_unit=False)
 
 
 def _likeness(made: Examples, own: Indices, fitted: Indices, real: Floats) -> tuple[Floats, float]:
@@ -125,8 +125,9 @@ def _likeness(made: Examples, own: Indices, fitted: Indices, real: Floats) -> tu
     return likeness.round(6), _gap(gram, sides)  # equal samples tie, whatever the rounding errors
 
 
-def _kernel_gap(made: Floats, real: Floats) -> float:
-    return _gap(Kernel(made, real).gram().astype(np.float64), np.repeat([-1.0, 1.0], [len(made), len(real)]))
+def _kernel_gap(made: Floats, real: Floats, *, same_unit: bool = True) -> float:
+    gram = Kernel(made, real, same_unit=same_unit).gram()
+    return _gap(gram.astype(np.float64), np.repeat([-1.0, 1.0], [len(made), len(real)]))
 
 
 def _gap(gram: Floats, sides: Floats) -> float:
