@@ -57,8 +57,10 @@ def compare(program: str, seed: int, labels: int, samples: int, report: str) -> 
         arms = (follow(s.client, arm, labels, seed, steered=arm == "hone") for arm in ARMS)
         for (count, labelled, ours), (_, _, control) in zip(*arms):
             print(f"{count:7,}  {labelled:6}  {ours:6.1%}  {control:8.1%}", flush=True)
+        print("\nThe held-out digits steer nothing, so the campaign decided from the sample scores alone:")
         print("\n" + s.run("round", "explain", "hone", str(ROUNDS)))
         s.run("report", "hone", "--control", "uniform", "--exam", "held-out", "--to", report)
+    print("One seed is noisy: try others with --seed.")
     print(f"Hone: {ours:.1%}. Baseline: {control:.1%}. The report is {report}")
 
 

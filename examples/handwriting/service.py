@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import shlex
 import socket
 import subprocess
@@ -43,9 +44,13 @@ def service(program: str, folder: Path, name: str, generator: Path) -> Iterator[
     work += ["--generator-cmd", f"{name}={shlex.join([sys.executable, str(generator)])}"]
     with ExitStack() as stack:
         log = stack.enter_context((folder / "log").open("a"))
-        client = hone.Client(address)
+        client, logger = hone.Client(address), logging.getLogger("hone")
         for arguments in (serve, work):
             process = stack.enter_context(subprocess.Popen([program, *arguments], stdout=log, stderr=log))
             stack.callback(process.terminate)
-            client.status()  # waits for the server
+            logger.disabled = True  # retries are expected while the server starts
+            try:
+                client.status()
+            finally:
+                logger.disabled = False
         yield Service(program, client)

@@ -42,7 +42,13 @@ def test_the_order_depends_on_the_seed_and_the_epoch():
 
 @pytest.mark.parametrize(
     ("arguments", "share", "says"),
-    [((0, 0, 8, 1), 0.5, "at least one"), ((9, 1, 0, 1), 0.5, "batch_size=0"), ((9, 1, 8, 1), 60, "a fraction")],
+    [
+        ((0, 0, 8, 1), 0.5, "at least one"),
+        ((9, 1, 0, 1), 0.5, "batch_size=0"),
+        ((9, 1, 8, 1), 60, "a fraction"),
+        ((9, 1, 8, 2.5), 0.5, "whole numbers"),
+        ((("inputs", "labels"), 1, 8, 1), 0.5, "pass the number of examples"),
+    ],
 )
 def test_impossible_batches_are_rejected(arguments, share, says):
     with pytest.raises(ValueError, match=says):

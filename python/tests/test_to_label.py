@@ -90,6 +90,17 @@ def test_duplicates_are_chosen_last_and_reported(caplog):
     assert "5 of the 25 chosen examples have the same embedding" in caplog.text
 
 
+def test_duplicates_do_not_crowd_distinct_examples_out_of_a_large_pool(monkeypatch):
+    monkeypatch.setattr("hone.selection.BLOCK", 200)
+    frames = np.concatenate([np.zeros(20_000, int), np.arange(400), np.arange(400)])
+    assert len(set(frames[hone.to_label(EMBEDDINGS[frames], None, 300)])) == 300
+
+
+def test_a_single_dimension_is_covered_evenly():
+    chosen = sorted(hone.to_label(np.arange(100)[:, None], None, 5))
+    assert np.diff([0, *chosen, 99]).max() < 35
+
+
 @pytest.mark.parametrize("row", [[0.9, 0.1], [1, 0]])
 def test_a_model_that_predicts_one_class_is_reported(row, caplog):
     assert clusters(hone.to_label(EMBEDDINGS, [row] * 400, 8)) == list(range(8))

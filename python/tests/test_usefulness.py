@@ -173,6 +173,7 @@ def with_nan(values: Any) -> Any:
         (MADE, replace(REAL, embeddings=REAL.embeddings[:0]), r"real_embeddings has the shape \(0, 16\)"),
         (replace(MADE, embeddings=MADE.embeddings[:, 0]), REAL, "one row per example"),
         (replace(MADE, embeddings=np.ones((600, WIDTH))), REAL, "all 600 rows of embeddings are identical"),
+        (MADE, replace(REAL, embeddings=0 * REAL.embeddings), "all 120 rows of real_embeddings are identical"),
         (Side(MADE.embeddings, MADE.embeddings[:, :4], None), Side(REAL.embeddings, None, None), "for regression"),
         (Side(MADE.embeddings, None, None), Side(REAL.embeddings, REAL.style, None), "for regression"),
         (replace(MADE, embeddings=with_nan(MADE.embeddings)), REAL, "row 17 of embeddings has NaN"),
@@ -206,7 +207,7 @@ def test_probabilities_without_labels_are_reported(caplog: pytest.LogCaptureFixt
     "spread",
     [
         pytest.param(lambda h: h[:, :, None, None] + np.array([[-1, 1, 0], [2, -2, 0]]), id="channels first"),
-        pytest.param(lambda h: h[:, None, None] + np.array([[-1, 1], [2, -2]])[..., None], id="square, channels last"),
+        pytest.param(lambda h: [np.tile(row[:, None, None], (1, 1, 2, 3)) for row in h], id="batches of one"),
         pytest.param(lambda h: h[:, None] + np.array([[-1], [1]]), id="tokens"),
         pytest.param(lambda h: [np.tile(row[:, None, None], (1, 2, 2 + i % 3)) for i, row in enumerate(h)], id="sizes"),
         pytest.param(lambda h: Tensor(np.tile(h[:, :, None, None], (1, 1, 2, 3))), id="tensor"),
@@ -215,6 +216,25 @@ def test_probabilities_without_labels_are_reported(caplog: pytest.LogCaptureFixt
 def test_feature_maps_score_like_their_means(spread: Any) -> None:
     found = hone.usefulness(spread(MADE.embeddings), real_embeddings=spread(REAL.embeddings))
     assert correlation(found, hone.usefulness(MADE.embeddings, real_embeddings=REAL.embeddings)) > 0.999
+
+
+def test_a_list_of_batches_is_rejected() -> None:
+    with pytest.raises(ValueError, match="concatenate a list of batches"):
+        scores(real=replace(REAL, embeddings=np.split(REAL.embeddings, 10)))
+
+
+@pytest.mark.parametrize("shape", [(7, 7, 64), (4, 6, 32)])
+def test_maps_that_seem_to_have_their_channels_last_are_reported(shape: Any, caplog: pytest.LogCaptureFixture) -> None:
+    maps = np.random.default_rng(0).random((20, *shape))
+    hone.usefulness(maps[:10], real_embeddings=maps[10:])
+    assert "if the last axis has the channels" in caplog.text
+
+
+@pytest.mark.parametrize("missing", [np.nan, -1])
+def test_missing_labels_among_names_are_no_class(missing: Any) -> None:
+    made = Side(MADE.embeddings, None, ["abc"[label] for label in MADE.labels])
+    found, expected = (scores(made, Side(REAL.embeddings, None, [*"abc", *[gap] * 117])) for gap in (missing, None))
+    assert (found == expected).all()
 
 
 # The embeddings have no domain gap, but the real examples' first target is near 2. The last column is constant.
@@ -235,6 +255,24 @@ def test_samples_with_targets_like_the_real_ones_score_high(missing: Any) -> Non
     real = REAL_TARGETS.copy()
     real[missing] = np.nan
     assert best_style(matched(real)) > 1
+
+
+@pytest.mark.parametrize("real", [5, 50, -8])
+def test_real_targets_beyond_the_range_favour_only_its_nearer_end(real: float) -> None:
+    found = matched(REAL.style - 2 + real, MADE.style)
+    fifths = found[np.argsort(MADE.style * real)].reshape(5, -1).mean(axis=1)
+    assert (np.diff(fifths) > 0).all()
+
+
+def test_a_feature_that_only_real_examples_have_does_not_hide_the_others() -> None:
+    made, real = (np.column_stack([s.embeddings, np.full(len(s.style), d)]) for s, d in ((MADE, 0), (REAL, 3)))
+    found = hone.usefulness(made, real_embeddings=real, targets=NOISE[:, 0], real_targets=REAL_NOISE[:120, 0])
+    assert found[MADE.style < -2].mean() < 0.4
+    assert found[MADE.style > 1].mean() > 0.6
+
+
+def test_a_target_in_large_units_does_not_hide_the_others() -> None:
+    assert best_style(matched(REAL_TARGETS * [1, 1e4, 1], TARGETS * [1, 1e4, 1])) > 1
 
 
 def test_targets_may_have_any_unit_and_shape() -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import math
 from collections.abc import Callable
 from typing import Any
@@ -12,6 +13,8 @@ from numpy.typing import NDArray
 from .rows import plain
 
 __all__ = ["CHUNK", "Floats", "Indices", "Matrix", "Pool", "array", "by_class", "classes", "percentiles", "unit"]
+
+log = logging.getLogger("hone")
 
 Floats = NDArray[np.floating[Any]]
 Indices = NDArray[np.intp]
@@ -24,7 +27,10 @@ def array(value: Any) -> NDArray[Any]:
     """A numpy array of an array, a list, a data frame, or a tensor on any device."""
     if hasattr(value, "detach"):
         value = value.detach().cpu()
+        value = value.to_dense() if hasattr(value, "to_dense") else value
         return np.asarray(value.float() if value.is_floating_point() else value)  # numpy has no bfloat16
+    if isinstance(value, (list, tuple)) and value and hasattr(value[0], "detach"):
+        value = [array(one) for one in value]
     return np.asarray(value.toarray() if hasattr(value, "toarray") else value)
 
 
@@ -34,10 +40,10 @@ class Matrix:
     def __init__(self, name: str, value: Any, rows: int | None = None, *, pool: Pool | None = None) -> None:
         """With ``pool``, an example may be a feature map, which it reduces, or tokens, which are averaged."""
         self.name, self._pool = name, pool or np.mean
-        if isinstance(value, (list, tuple)) and value and hasattr(value[0], "shape"):  # they may differ in size
-            value = [_pooled(array(one)[None], pool)[0] if pool else array(one) for one in value]
+        if pool and isinstance(value, (list, tuple)) and value and hasattr(value[0], "shape"):
+            value = [_pooled_example(name, array(one), pool) for one in value]
         try:
-            self._value = value if hasattr(value, "detach") else _indexable(value)
+            self._value = _indexable(value)
         except ValueError:
             raise ValueError(f"the rows of {name} differ in length: pass a matrix with one row per example") from None
         shape = tuple(self._value.shape)
@@ -45,6 +51,13 @@ class Matrix:
             raise ValueError(f"{name} has the shape {shape}: pass a matrix with one row per example")
         if rows is not None and shape[0] != rows:
             raise ValueError(f"{name} has {shape[0]} rows, but the embeddings have {rows}")
+        if len(shape) == 4 and shape[3] > max(shape[1:3]) and (shape[1] == shape[2] or shape[3] >= 2 * max(shape[1:3])):
+            log.warning(
+                "%s has the shape %s, and is read as (examples, channels, height, width): if the last axis has the "
+                "channels, move it to the second place",
+                name,
+                shape,
+            )
         self.rows: int = shape[0]
         self.width: int = shape[_channel_axis(shape)]
         self.size: int = math.prod(shape[1:])
@@ -65,13 +78,27 @@ class Matrix:
 
 
 def _indexable(value: Any) -> Any:
-    return value.tocsr() if hasattr(value, "tocsr") else np.asarray(value)
+    if hasattr(value, "detach") and "sparse" not in str(getattr(value, "layout", "")):
+        return value
+    return value.tocsr() if hasattr(value, "tocsr") else array(value)
 
 
 def _channel_axis(shape: tuple[int, ...]) -> int:
-    """Tokens have their channels last. Maps have them first, as in PyTorch, unless they are square with them last."""
-    last = len(shape) == 3 or (len(shape) == 4 and shape[1] == shape[2] != shape[3])
-    return len(shape) - 1 if last else 1
+    """Tokens have their channels last, and feature maps have them first, as in PyTorch."""
+    return 2 if len(shape) == 3 else 1
+
+
+def _pooled_example(name: str, example: NDArray[Any], pool: Pool) -> Floats:
+    """The embedding of one entry of a list, whose feature maps may differ in size."""
+    if example.ndim in (2, 4) and len(example) == 1:  # a batch of one
+        example = example[0]
+    if example.ndim not in (1, 3):
+        raise ValueError(
+            f"{name} is a list of arrays of the shape {example.shape}: concatenate a list of batches, or give each "
+            "example a vector or a feature map (channels, height, width)"
+        )
+    embedding: Floats = _pooled(example[None], pool)[0]
+    return embedding
 
 
 def _pooled(values: NDArray[Any], pool: Pool) -> Floats:
@@ -88,7 +115,8 @@ def unit(rows: Floats) -> Floats:
 
 def classes(name: str, labels: Any, rows: int, known: dict[Any, int]) -> Indices:
     """Class numbers of labels; -1 for None, NaN and negative numbers. New labels are added to ``known``."""
-    values = array(labels)
+    mixed = isinstance(labels, (list, tuple)) and any(isinstance(label, str) for label in labels)
+    values = np.array(labels, dtype=object) if mixed else array(labels)  # numpy would turn NaN and -1 into strings
     if values.ndim == 2 and values.shape[1] == 1:
         values = values[:, 0]
     elif values.ndim == 2 and values.dtype != object and np.allclose(values.sum(axis=1), 1):  # one-hot

@@ -5,9 +5,10 @@ from __future__ import annotations
 import operator
 import random
 from array import array
-from collections.abc import Iterable, Iterator, Sized
+from collections.abc import Iterable, Iterator, Mapping, Sized
 from dataclasses import dataclass
 from itertools import islice
+from typing import Any
 
 __all__ = ["mixed_batches"]
 
@@ -27,18 +28,27 @@ def mixed_batches(
     Iterating again gives new batches, so the result serves as a PyTorch batch sampler of ``steps`` batches an
     epoch. Give each rank of a distributed job its own ``seed``.
 
-    >>> batches = hone.mixed_batches(data, labelled, batch_size=64, steps=500)          # doctest: +SKIP
-    >>> DataLoader(ConcatDataset([data, labelled]), batch_sampler=batches)              # doctest: +SKIP
+    >>> batches = hone.mixed_batches(data, real_data, batch_size=64, steps=500)         # doctest: +SKIP
+    >>> DataLoader(ConcatDataset([data, real_data]), batch_sampler=batches)             # doctest: +SKIP
     """
-    sizes = [len(data) if isinstance(data, Sized) else operator.index(data) for data in (synthetic, real)]
+    sizes = [_size("synthetic", synthetic), _size("real", real)]
     if min(sizes) < 0 or not sum(sizes):
         raise ValueError(f"there are {sizes[0]} synthetic and {sizes[1]} real examples: at least one is needed")
-    if batch_size < 1 or steps < 1:
-        raise ValueError(f"batch_size={batch_size} and steps={steps}: both must be at least 1")
+    if not all(hasattr(count, "__index__") and count >= 1 for count in (batch_size, steps)):
+        raise ValueError(f"batch_size={batch_size} and steps={steps}: both must be whole numbers from 1")
     if not 0 <= real_share <= 1:
         raise ValueError(f"real_share={real_share}: pass a fraction from 0 to 1")
     share = real_share if all(sizes) else float(sizes[1] > 0)
     return _Batches(sizes[0], sizes[1], batch_size, steps, share, operator.index(seed))
+
+
+def _size(name: str, data: Any) -> int:
+    """The number of examples. Rejects collections whose length is probably something else."""
+    if isinstance(data, (tuple, Mapping)) or str(getattr(data, "dtype", "")).endswith("bool"):
+        raise ValueError(f"{name} is a tuple, a mapping or a mask: pass the number of examples, or the dataset")
+    if shape := getattr(data, "shape", ()):
+        return int(shape[0])
+    return operator.index(data) if hasattr(data, "__index__") else len(data)
 
 
 @dataclass

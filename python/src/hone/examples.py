@@ -10,7 +10,7 @@ import numpy as np
 
 from .arrays import CHUNK, Floats, Indices, Matrix, Pool, array, classes, unit
 
-__all__ = ["Examples", "guess_classes", "number_classes"]
+__all__ = ["WIDEST", "Examples", "guess_classes", "number_classes"]
 
 log = logging.getLogger("hone")
 
@@ -28,7 +28,7 @@ class Examples:
             self.projection = np.random.default_rng(0).standard_normal((self.width, WIDEST), np.float32) / WIDEST**0.5
         self.probabilities: Matrix | None = None
         if probabilities is not None:
-            if len(getattr(probabilities, "shape", ())) == 1 or np.shape(array(probabilities[:1])) in ((1,), (1, 1)):
+            if _one_column(probabilities):
                 positive = array(probabilities).astype(np.float64)  # the probability of class 1 of two
                 probabilities = np.column_stack([1 - positive, positive])
             self.probabilities = Matrix(prefix + "probabilities", probabilities, self.rows)
@@ -93,6 +93,11 @@ class Examples:
         return r
 
 
+def _one_column(value: Any) -> bool:
+    shape = value.shape if hasattr(value, "shape") else array(value[:1]).shape
+    return tuple(shape[1:]) in ((), (1,))
+
+
 def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any) -> list[Any]:
     """Checks that both sets fit together, numbers their classes, and returns the names of the classes."""
     if made.width != real.width:
@@ -104,8 +109,10 @@ def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any
     if len(widths) > 1:
         raise ValueError(f"probabilities and real_probabilities have different numbers of classes: {sorted(widths)}")
     for side in (made, real):
-        for rows in side.chunks(np.arange(side.rows)) if side.probabilities else ():
-            side.predicted(rows)  # raises for logits and regression outputs
+        side.centre()  # raises for identical embeddings
+        if side.probabilities:  # raises for logits and regression outputs
+            predicted = [side.predicted(rows).argmax(axis=1) for rows in side.chunks(np.arange(side.rows))]
+            side.warn_of_one_class(np.concatenate(predicted))
     if labels is None:
         if real_labels is not None:
             raise ValueError("real_labels need labels of the training samples, too")
@@ -135,7 +142,6 @@ def guess_classes(made: Examples, real: Examples, count: int) -> None:
     if real.probabilities or not len(missing):
         for rows in real.chunks(missing):
             real.labels[rows] = real.predicted(rows).argmax(axis=1)
-        real.warn_of_one_class(real.labels[missing])
         return
     centroids: Floats = np.zeros((count, made.embeddings(missing[:0]).shape[1]), np.float32)
     for rows in made.chunks(np.arange(made.rows)):

@@ -40,9 +40,8 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
 
     >>> hone.usefulness(maps, real_embeddings=real, targets=targets, real_targets=real_targets)  # doctest: +SKIP
 
-    Embeddings may be feature maps (examples, channels, height, width) or tokens (examples, tokens, channels), or a
-    list of them in different sizes; they are averaged over positions. Maps may have their channels last only if they
-    are square.
+    Embeddings may be feature maps (examples, channels, height, width), a list of such maps in different sizes,
+    or tokens (examples, tokens, channels); they are averaged over positions.
 
     The score is a percentile within the sample's class, of a sum of ranks. *Matching* is how much denser real examples
     are than samples around the sample's embedding, and around its targets. Without targets, *likeness* is how real it

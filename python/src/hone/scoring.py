@@ -26,7 +26,6 @@ def score(
 ) -> Floats:
     """See :func:`hone.usefulness`."""
     names = number_classes(made, real, labels, real_labels)
-    made.centre()  # raises if all embeddings are identical
     random = np.random.default_rng(0)
     labelled = np.flatnonzero(real.labels >= 0)
     influence = (

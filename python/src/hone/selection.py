@@ -15,7 +15,7 @@ from typing import Any
 import numpy as np
 
 from .arrays import Floats, Indices, array, unit
-from .examples import Examples
+from .examples import WIDEST, Examples
 
 __all__ = ["select"]
 
@@ -27,7 +27,7 @@ BANDWIDTH = 0.5  # of the kernel, relative to the mean cosine distance; halved w
 FLOOR = 1e-3  # added to every weight, relative to their mean: certain examples are still covered, last
 SKETCH = 24  # dimensions of the random projection by which candidates are split into blocks
 REFRESHED = 32  # gains that are recomputed at a time
-SAME = 1e-5  # the cosine distance of duplicates, allowing for rounding errors
+NARROW = 16  # embeddings with fewer dimensions are compared by their length too
 
 
 def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertainty: Any) -> list[int]:
@@ -40,26 +40,46 @@ def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertain
     if (n := operator.index(n)) > len(unlabelled):
         raise ValueError(f"n={n}, but only {len(unlabelled)} of the {pool.rows} examples are unlabelled")
     weights, centre = _weights(pool, uncertainty, unlabelled), pool.centre()
-    if not n:
-        return []
+    # A label of a detection task teaches in proportion to the uncertain objects in its own image.
+    own = np.ones(pool.rows) if uncertainty is None else weights.copy()
+    distinct = _merge_duplicates(pool, known, weights)
+    count = min(n, len(distinct))
+    chosen = _choose(pool, centre, distinct, known, count, weights=weights, own=own) if count else []
+    if count < n:
+        log.warning(
+            "%d of the %d chosen examples have the same embedding as a labelled or chosen one: ask for fewer, or use "
+            "a layer that tells them apart",
+            n - count,
+            n,
+        )
+        chosen += np.setdiff1d(unlabelled, distinct)[: n - count].tolist()
+    return chosen
+
+
+def _choose(
+    pool: Examples, centre: Floats, rows: Indices, known: Indices, n: int, *, weights: Floats, own: Floats
+) -> list[int]:
+    """The ``n`` of the rows with the highest gains."""
+    random = np.random.default_rng(len(known))
+    candidates = _sample(rows, weights, max(BLOCK, CANDIDATES * n), random)
+    some = np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))
+    # In few dimensions the angle alone tells too little. A constant coordinate turns the length into an angle too.
+    lift = float(np.sqrt(np.square(pool.embeddings(some) - centre).sum(axis=1).mean())) if pool.width < NARROW else 0
 
     def directions(rows: Indices) -> Floats:
         """Unit vectors. With probabilities, examples are similar only if the model also gives them similar classes."""
-        x = unit(pool.embeddings(rows) - centre)
+        x: Floats = pool.embeddings(rows) - centre
+        x = unit(np.pad(x, ((0, 0), (0, 1)), constant_values=lift) if lift else x)
         return unit(np.hstack([x, np.sqrt(pool.predicted(rows))])) if pool.probabilities else x
 
-    # A label of a detection task teaches in proportion to the uncertain objects in its own image.
-    own = np.ones(pool.rows) if uncertainty is None else weights.copy()
-    random = np.random.default_rng(len(known))
-    candidates = _sample(unlabelled, weights, max(BLOCK, CANDIDATES * n), random)
-    spread = directions(np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))).mean(axis=0)
+    spread = directions(some).mean(axis=0)
     bandwidth = BANDWIDTH / (2 if pool.probabilities else 1) * max(1 - float(spread @ spread), 1e-3)
     best: list[tuple[float, int, int]] = []  # a heap of the highest gains so far
     for block, near in _blocks(pool, directions, candidates, known, random):
         x = directions(block)
         nearest = np.full(len(block), -np.inf, np.float32)
-        for rows in pool.chunks(near, len(block)):
-            nearest = np.maximum(nearest, (x @ directions(rows).T).max(axis=1))
+        for part in pool.chunks(near, len(block)):
+            nearest = np.maximum(nearest, (x @ directions(part).T).max(axis=1))
         kernel, covered = _kernel(x @ x.T, bandwidth), _kernel(nearest, bandwidth)
         gains = _greedy(kernel, covered, weights[block].astype(np.float32), own[block])
         for place, (gain, at) in enumerate(gains):
@@ -68,13 +88,6 @@ def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertain
                 heapq.heappush(best, entry)
             elif heapq.heappushpop(best, entry) is entry:
                 break
-    if duplicates := sum(gain <= 0 for gain, _, _ in best):
-        log.warning(
-            "%d of the %d chosen examples have the same embedding as a labelled or chosen one: ask for fewer, or use "
-            "a layer that tells them apart",
-            duplicates,
-            n,
-        )
     return [row for _, _, row in sorted(best, reverse=True)]
 
 
@@ -127,6 +140,15 @@ def _weights(pool: Examples, uncertainty: Any, unlabelled: Indices) -> Floats:
     return weights / (mean or 1) + FLOOR
 
 
+def _merge_duplicates(pool: Examples, known: Indices, weights: Floats) -> Indices:
+    """The first row of each embedding that no labelled row has. It gets the sum of the weights of all its rows."""
+    factors = np.random.default_rng(0).integers(0, 1 << 63, min(pool.width, WIDEST), np.uint64) * 2 + 1
+    hashes = [pool.embeddings(rows).view(np.uint32) @ factors for rows in pool.chunks(np.arange(pool.rows))]
+    _, first, group = np.unique(np.concatenate(hashes), return_index=True, return_inverse=True)
+    weights[first] = np.bincount(group, weights)
+    return np.sort(np.delete(first, group[known]))
+
+
 def _sample(rows: Indices, weights: Floats, count: int, random: np.random.Generator) -> Indices:
     """Priority sampling of ``count`` rows. Raises the weights so that the sample's sums estimate those of all rows."""
     if len(rows) <= count:
@@ -160,15 +182,14 @@ def _blocks(
             continue
         along = sketch[region] @ np.linalg.eigh(np.cov(sketch[region[: count : 1 + count // BLOCK]].T))[1][:, -1]
         low = along < np.median(along[:count])
-        if not low[:count].any():  # most candidates are duplicates
+        if not low[:count].any():  # most candidates have the same direction
             low = np.arange(len(region)) % 2 == 0
         regions += [region[low], region[~low]]
 
 
 def _kernel(cosines: Floats, bandwidth: float) -> Floats:
-    """Converts cosines to similarities in place. Duplicates get exactly 1, so that they have no gain."""
-    cosines -= 1 - SAME
-    np.minimum(cosines, 0, out=cosines)
+    """Converts cosines to similarities in place."""
+    cosines -= 1
     cosines /= bandwidth
     np.exp(cosines, out=cosines)
     return cosines
@@ -190,8 +211,6 @@ def _greedy(kernel: Floats, covered: Floats, weights: Floats, own: Floats) -> It
             stale = np.argsort(np.where(fresh, 1, -bounds), kind="stable")[:REFRESHED]
             stale = stale[~fresh[stale]]
             bounds[stale], fresh[stale] = gains(stale), True
-        # A duplicate's remaining gain is rounding errors.
-        yield (float(bounds[best]) if covered[best] < 1 else 0.0), best
+        yield float(bounds[best]), best
         covered, bounds[best] = np.maximum(covered, kernel[best]), -1
-        bounds[(covered >= 1) & (bounds > 0)] = 0
         fresh[:] = bounds <= 0

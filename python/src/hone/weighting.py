@@ -29,7 +29,6 @@ Evaluate = Callable[[Floats, Indices, Indices], tuple[Floats, float]]
 
 def weigh(made: Examples, real: Examples, count: int) -> Floats:
     """See :func:`hone.sample_weights`. ``count`` is the number of classes."""
-    made.centre()  # raises if all embeddings are identical
     if real.rows < 2:
         raise ValueError("the stopping rule needs at least 2 real examples")
     labelled = real.labels >= 0
