@@ -79,7 +79,7 @@ func (c realCurves) panel(b *strings.Builder) {
 		fmt.Fprintf(b, `<text x="%.1f" y="%.0f" text-anchor="middle" class="soft">%d</text>`, x(labels), curveBottom+18, labels)
 	}
 	fmt.Fprintf(b, `<text x="%.0f" y="%.0f" text-anchor="middle" class="soft">real labels</text>`, (curveLeft+curveRight)/2, curveBottom+36)
-	fmt.Fprintf(b, `<svg width="%.0f" height="%.0f">`, curvePanel, curveBottom) // clips the curves at the axis
+	fmt.Fprintf(b, `<svg width="%.0f" height="%.0f">`, curveRight+2, curveBottom) // clips the curves to the axes
 	for _, a := range curveArms {
 		var line, over, under string
 		for _, labels := range c.counts(a.arm) {

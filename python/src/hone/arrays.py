@@ -39,7 +39,8 @@ class Matrix:
 
     def __init__(self, name: str, value: Any, rows: int | None = None, *, pool: Pool | None = None) -> None:
         """With ``pool``, an example may be a feature map, which it reduces, or tokens, which are averaged."""
-        self.name, self._pool = name, pool or np.mean
+        self.name = name
+        self._pool = pool or np.mean
         if pool and isinstance(value, (list, tuple)) and value and hasattr(value[0], "shape"):
             value = [_pooled_example(name, array(one), pool) for one in value]
         try:
