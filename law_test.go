@@ -140,6 +140,8 @@ var law = map[string]struct {
 
 	"internal/resultcache": {hone: []string{"loop", "api"}},
 
+	"internal/comparison": {hone: []string{"loop", "loop/statistics", "spec", "api", "internal/humanize"}, modules: []string{"gonum.org/v1/gonum/"}},
+
 	"internal/web": {hone: []string{"internal/resultcache", "loop", "spec", "api", "internal/humanize", "internal/report"}, modules: []string{"golang.org/x/net/html"}},
 
 	// Wiring and commands may import any package. Those without cgo stay cheap to test.

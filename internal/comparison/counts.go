@@ -1,0 +1,164 @@
+package comparison
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+	"hone/loop/statistics"
+)
+
+// partitionRows is the approximate number of rows per model in one query; more would exceed its memory limit.
+const partitionRows = 1 << 18
+
+// Sums are the counts of the paired examples in a slice. The first side is the control.
+type Sums struct {
+	statistics.Difference
+	// examples counts the examples that are paired, and unpaired those that some model lacks. Only the sums of the
+	// whole space have them.
+	examples, unpaired float64
+}
+
+// Counts holds a slice's sums over the examples drawn from the target, and over all examples.
+type Counts struct{ Target, All Sums }
+
+func (s *Sums) add(other *Sums) {
+	s.Add(&other.Difference)
+	s.examples += other.examples
+	s.unpaired += other.unpaired
+}
+
+// count counts failures on a set, overall and then by slice. Groups are hash-partitioned across several queries, so
+// that each query's time and memory are bounded for any number of examples.
+func (r *Request) count(ctx context.Context, set *Set) ([]Counts, error) {
+	out := make([]Counts, 1+len(r.Slices))
+	partitions := 1 + set.rows/partitionRows
+	if set.Own {
+		partitions = 1 // the two sides' groups have different names
+	}
+	for partition := range partitions {
+		table, err := r.Query(ctx, r.query(set, fmt.Sprintf(`hash("group") %% %d = %d`, partitions, partition)), r.Sequence)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range table.Rows {
+			sums, at := r.sums(row[2:]), &out[int(number(row[0]))]
+			if at.All.add(&sums); number(row[1]) == 1 {
+				at.Target.add(&sums)
+			}
+		}
+	}
+	return out, nil
+}
+
+// sums parses the sums in a row of [Request.query].
+func (r *Request) sums(cells []any) (s Sums) {
+	next := func() float64 {
+		cell := cells[0]
+		cells = cells[1:]
+		return number(cell)
+	}
+	s.examples, s.unpaired = next(), next()
+	for side := range s.N {
+		s.Groups[side], s.N[side], s.K[side] = next(), next(), next()
+	}
+	for i := range s.Products {
+		for j := i; j < len(s.Products); j++ {
+			s.Products[i][j] = next()
+			s.Products[j][i] = s.Products[i][j]
+		}
+	}
+	for side := range r.Sides {
+		for range r.Sides[side] {
+			s.Runs[side] = append(s.Runs[side], statistics.Count{N: next(), K: next()})
+		}
+	}
+	return s
+}
+
+// identified returns the query for a model's outcomes on a set, with the column _example, which identifies an example
+// in every version of the set. A generated sample is identified by its place and its campaign's seed: campaigns with
+// one seed draw the same scenario there, even if the generator does not reproduce the bytes.
+func (r *Request) identified(m Model, set *Set) string {
+	on := fmt.Sprintf("SELECT * FROM (%s) WHERE %s", r.outcomes(m), api.OnEvalSet("eval_set", api.SQLText(set.Of(m))))
+	maker := loop.EvaluatedCampaign(set.Of(m))
+	if maker == "" {
+		return "SELECT *, hash(example) AS _example FROM (" + on + ")"
+	}
+	other := "example"
+	if set.Own {
+		other = "concat(coalesce(sample, eval_set), example)"
+	}
+	return fmt.Sprintf(`SELECT o.*, hash(coalesce((SELECT min(seed) FROM main.rounds WHERE campaign = %[4]s) || _place, %[5]s)) AS _example FROM (%[1]s) o LEFT JOIN (
+	WITH own AS (SELECT digest AS _sample, %[2]s AS _place FROM %[3]s.samples s WHERE campaign = %[4]s AND split = 'evaluation')
+	SELECT _sample, _place AS _name, _place FROM own UNION ALL SELECT _sample, _sample, min(_place) FROM own GROUP BY _sample
+) k ON o.sample = k._sample AND o.example = k._name`, on, api.PlaceOf("s"), api.SQLName(r.Schema), api.SQLText(maker), other)
+}
+
+// query returns the query for one partition of the groups. It yields two rows per slice, for examples drawn from the
+// target and for the others: the slice number, a target flag, and the [Sums].
+func (r *Request) query(set *Set, partition string) string {
+	object := "coalesce(object, '')"
+	if r.Space.HasColumn("object") { // the column belongs to the space, not to the outcome
+		object = "''"
+	}
+	var levels, anyLevels string
+	for f := range r.Space.Factors {
+		if column := api.LevelColumn(&r.Space.Factors[f]); len(r.Slices) > 0 {
+			levels, anyLevels = levels+", "+column, anyLevels+", any_value("+column+") AS "+column
+		}
+	}
+	models, seeds := r.models(), len(r.Sides[0])
+	var rows, failed, has, present, paired, some, complete, counts, runs []string
+	for i := range models {
+		present = append(present, fmt.Sprintf("_has%d", i))
+	}
+	all := strings.Join(present, " AND ")
+	for i, m := range models {
+		rows = append(rows, fmt.Sprintf(`SELECT %d AS _model, _failed, _example, hash(coalesce(_task, '')) AS _task, hash(%s) AS _object, if("group" <> example, hash("group"), NULL) AS _group, _source%s FROM (%s) WHERE %s`,
+			i, object, levels, r.identified(m, set), partition))
+		failed = append(failed, fmt.Sprintf("avg(_failed) FILTER (_model = %d) AS _f%[1]d", i))
+		has = append(has, fmt.Sprintf("count(_f%d) OVER w > 0 AS _has%[1]d", i))
+		with := all
+		if r.BySeed { // each seed may have its own examples
+			with = present[i%seeds] + " AND " + present[seeds+i%seeds]
+		}
+		paired = append(paired, fmt.Sprintf("if(%s, _f%d, NULL) AS _m%[2]d", with, i))
+		some, complete = append(some, with), append(complete, fmt.Sprintf("(%s OR NOT _has%d)", with, i))
+		counts = append(counts, fmt.Sprintf("count(_m%d) AS _n%[1]d, coalesce(sum(_m%[1]d), 0) AS _k%[1]d", i))
+		runs = append(runs, fmt.Sprintf("sum(_n%d)::DOUBLE, sum(_k%[1]d)", i))
+	}
+	var means, products []string
+	of := []string{"_na", "_ka", "_nb", "_kb"} // a group's rows and failures, as the mean over a side's models
+	for i, a := range of {
+		var terms []string
+		for model := range r.Sides[i/2] {
+			terms = append(terms, a[:2]+strconv.Itoa(i/2*seeds+model))
+		}
+		means = append(means, fmt.Sprintf("(%s) / %d AS %s", strings.Join(terms, " + "), len(terms), a))
+		for _, b := range of[i:] {
+			products = append(products, "sum("+a+" * "+b+")")
+		}
+	}
+	numbers, conditions := []string{"0"}, []string{"true"}
+	for i, slice := range r.Slices {
+		numbers, conditions = append(numbers, strconv.Itoa(i+1)), append(conditions, "coalesce("+api.InSlice(r.Space, slice)+", false)")
+	}
+	list := func(items []string) string { return strings.Join(items, ", ") }
+	// e has a row per object, and p keeps the objects of the examples that are paired. Grouping by hash is twice as
+	// fast as by string.
+	return fmt.Sprintf(`WITH o AS (%s),
+e AS (SELECT _example, _task, min(_group) AS _named, coalesce(bool_and(_source = 'target'), false) AS _target, %s%s FROM o GROUP BY _example, _task, _object),
+h AS (SELECT *, coalesce(min(_named) OVER w, _example) AS _group, %s FROM e WINDOW w AS (PARTITION BY _example, _task)),
+p AS (SELECT *, %s, %s AS _complete, %s AS _paired FROM h),
+s AS (SELECT *, unnest(list_where([%s], [%s])) AS _slice FROM p),
+g AS (SELECT _slice, _target, count(DISTINCT _example) FILTER (_slice = 0 AND _paired) AS _examples,
+	count(DISTINCT _example) FILTER (_slice = 0 AND NOT _complete) AS _unpaired, %s FROM s GROUP BY _slice, _target, _group)
+SELECT _slice, _target::INTEGER, sum(_examples)::DOUBLE, sum(_unpaired)::DOUBLE, count(*) FILTER (_na > 0), sum(_na), sum(_ka), count(*) FILTER (_nb > 0), sum(_nb), sum(_kb), %s, %s
+FROM (SELECT *, %s FROM g) GROUP BY _slice, _target`,
+		strings.Join(rows, "\nUNION ALL "), list(failed), anyLevels, list(has), list(paired), strings.Join(complete, " AND "), strings.Join(some, " OR "),
+		list(numbers), list(conditions), list(counts), list(products), list(runs), list(means))
+}

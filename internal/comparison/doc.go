@@ -1,0 +1,21 @@
+// Package comparison compares the accuracy of two sides' models on one evaluation set, paired by example. Every
+// command and page that states such a difference computes it here.
+//
+// # What it owns
+//
+//	Newest ─▶ Model ─▶ Request ─▶ Sets ─▶ Compare ─▶ Result ─▶ Sentence, Scope
+//
+// [Request.Sets] ranks the evaluation sets, held-out sets first. [Request.Compare] counts the outcomes of the examples
+// that both sides were evaluated on. An example counts with all its rows, so a detector's false detections count although
+// the other model has no such rows. [Campaigns] does all of this through the API. The package reads only by SQL, and
+// stores nothing.
+//
+// # Failures
+//
+// Models that cannot be compared cause a [*loop.Error], which names the cause and a remedy. Whatever weakens a
+// comparison without preventing it is listed in [Result].Warnings.
+//
+// # Invariants guarded here
+//
+// No result mixes evaluation sets, or counts an example for only one side. Names are quoted in SQL.
+package comparison
