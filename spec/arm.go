@@ -93,15 +93,15 @@ func (a Arm) Document(doc []byte, base *loop.Campaign) ([]byte, error) {
 }
 
 // learn returns entry i of learn_from, rewritten to the arm's model line. A reference to the base campaign's own
-// evaluation set becomes one to the arm's.
+// dataset or evaluation set becomes one to the arm's.
 func (a Arm) learn(root yaml.MapSlice, i int, l *loop.LearnFrom, base string) yaml.MapSlice {
 	var entry yaml.MapSlice
 	if list, _ := valueOf(root, "learn_from").([]any); i < len(list) {
 		entry, _ = list[i].(yaml.MapSlice)
 	}
 	entry = put(entry, "model_line", l.ModelLine+"."+a.Name)
-	if own := loop.EvaluationSet(base); l.EvalSet == own || strings.HasPrefix(l.EvalSet, own+"@") {
-		entry = put(entry, "eval_set", loop.EvaluationSet(a.Campaign())+strings.TrimPrefix(l.EvalSet, own))
+	if set, _, _ := strings.Cut(l.EvalSet, "@"); set == base || set == loop.EvaluationSet(base) {
+		entry = put(entry, "eval_set", a.Campaign()+strings.TrimPrefix(l.EvalSet, base))
 	}
 	return entry
 }

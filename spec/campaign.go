@@ -11,6 +11,9 @@ import (
 	"hone/loop"
 )
 
+// defaultPolicy is the policy of a campaign that names none. Servers have it built in.
+const defaultPolicy = "hone"
+
 // ParseCampaign parses a campaign document. Slices refer to factors by name, so it calls lookup for the space. For an
 // unknown space, lookup returns a *loop.Error, or nil and no error. Any other error is the caller's failure, and is
 // returned wrapped.
@@ -19,7 +22,7 @@ import (
 //
 // A campaign with money but no samples requests as many samples as the money pays for.
 //
-// Defaults: one round, units of loop.DefaultUnitSize, loop.DefaultMaxAttempts
+// Defaults: the policy "hone", one round, units of loop.DefaultUnitSize, loop.DefaultMaxAttempts
 // attempts, no gates, advance "sealed", decide "auto", and DefaultSeed.
 func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (loop.Campaign, error) {
 	d, err := open(doc)
@@ -34,10 +37,11 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 		return loop.Campaign{}, d.err()
 	}
 	made := root.get("make")
-	for _, key := range []string{"name", "space", "policy", "generator"} {
-		if key != "policy" || made == nil {
-			root.need(key)
-		}
+	for _, key := range []string{"name", "space", "generator"} {
+		root.need(key)
+	}
+	if made == nil {
+		c.Policy = defaultPolicy
 	}
 	root.text("name", &c.Name)
 	root.text("owner", &c.Owner)

@@ -74,6 +74,9 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	if err == nil {
 		err = authoriseCampaign(ctx, &campaign, in.Force)
 	}
+	if err == nil {
+		err = c.storeBuiltInPolicy(ctx, campaign.Policy)
+	}
 	if err != nil {
 		return api.Put{}, err
 	}
