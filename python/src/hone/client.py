@@ -12,17 +12,21 @@ import uuid
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import date, datetime
-from typing import IO, Any, TypeVar
+from typing import IO, TYPE_CHECKING, Any, TypeVar
 from urllib.parse import quote, urlencode
 
 from .answer import Answer, LongAnswer
 from .errors import HoneError, Unavailable
 from .operations import Progress, operate
 from .patience import MAX_PAUSE, jitter, patiently
+from .ranks import here
 from .sending import Elsewhere, Reached, Request, hang_up, send
 from .servers import Servers
 from .tokens import Untrusted, from_environment
 from .training import TrainedOn, named
+
+if TYPE_CHECKING:
+    from .run import Run
 
 __all__ = ["Client", "Round"]
 
@@ -35,6 +39,7 @@ LOOK_TIMEOUT = 2.5  # seconds to wait when asking another node who leads
 SELF_TIMEOUT = 0.4  # seconds within which a server responds unless it is paused
 STATUS = "/v1/status"
 LONG_POLL = 60.0  # seconds; the server's longest long poll
+SEAL_GRACE = 15.0  # seconds within which a job of `hone run` must seal a version, once it asks for the next round
 
 T = TypeVar("T")
 
@@ -54,6 +59,28 @@ class Round:
     """The training version, which holds the rounds up to this one; empty for a campaign that makes none."""
     eval_dataset: str = ""
     """This round's own evaluation version; empty for a campaign that makes none."""
+
+    @property
+    def model(self) -> str:
+        """The model version that :meth:`run` posts: ``CAMPAIGN@NUMBER``."""
+        return f"{self.campaign}@{self.number}"
+
+    def run(self, *, client: Client | None = None, **options: Any) -> Run:
+        """A :class:`Run` for the model that was trained on this round. ``options`` are those of :class:`Run`.
+
+        The campaign must learn from the model line of its own name, as every campaign of ``hone run`` does. If the
+        version is already sealed, as after a restart, the run discards what is logged.
+
+        >>> with round.run() as run:                                            # doctest: +SKIP
+        ...     run.log_scores(data, scores)
+        ...     run.log(outcomes, eval_set="held-out")
+        """
+        from .run import Run, SealedRun
+
+        client = client or Client()
+        space = client.campaign(self.campaign)["space"].partition("@")[0]
+        kind = SealedRun if client.sealed(self.model) else Run
+        return kind(space=space, model=self.model, client=client, **options)
 
 
 class Client:
@@ -283,7 +310,7 @@ class Client:
             raise HoneError(f"round {number} of campaign {campaign} will never be published: {self._end(campaign)}")
         return round
 
-    def rounds(self, campaign: str, *, start: int = 1) -> Iterator[Round]:
+    def rounds(self, campaign: str | None = None, *, start: int = 1) -> Iterator[Round]:
         """Every round of a campaign from ``start`` on, each as soon as it is published, until the campaign ends.
 
         This is the outer loop of a restartable training job:
@@ -291,11 +318,35 @@ class Client:
         >>> for round in client.rounds("parts-first"):                          # doctest: +SKIP
         ...     if not client.sealed(f"detector@{round.number}"):
         ...         model = train(hone.dataset(round.dataset))
+
+        Under ``hone run``, omit ``campaign``: it is taken from ``HONE_CAMPAIGN``. A job that then asks for the next
+        round without having posted this one gets a :class:`HoneError`, because the campaign would wait for ever.
         """
+        name = os.environ.get("HONE_CAMPAIGN", "") if campaign is None else campaign
+        if not name:
+            raise HoneError("no campaign is named: start this job with hone run, or pass a campaign to rounds()")
         number = start
-        while (round := self._round(campaign, number, None)) is not None:
+        while (round := self._round(name, number, None)) is not None:
             yield round
+            if campaign is None and here().of == 1:
+                self._require_seal(round)
             number += 1
+
+    def _require_seal(self, round: Round) -> None:
+        """Raises unless the campaign's model line has a sealed version for the round, or the campaign goes on."""
+        deadline = time.monotonic() + SEAL_GRACE
+        while True:
+            models = self.get("/v1/models")["models"] or []
+            sealed = sum(m["sealed"] and m["model_line"] == round.campaign for m in models)
+            state = self.campaign(round.campaign)
+            if sealed >= round.number or not state["round"] == round.number < state["rounds"]:
+                return
+            if time.monotonic() >= deadline:
+                raise HoneError(
+                    f"round {round.number} of campaign {round.campaign} waits for the model that was trained on it: "
+                    "post its scores and outcomes in a block `with round.run() as run:`"
+                )
+            time.sleep(0.25)
 
     def _round(self, campaign: str, number: int, timeout: float | None) -> Round | None:
         """The published round, or None if it will never be published."""

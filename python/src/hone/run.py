@@ -516,3 +516,17 @@ class Run(Posting):
             self.close(AT_EXIT)
         except HoneError as error:
             log.warning("%s", error)
+
+
+class SealedRun(Run):
+    """The run of a version that was sealed before the job restarted. It posts nothing."""
+
+    def log(self, *arguments: Any, **options: Any) -> None:
+        """Discards the rows."""
+
+    log_frame = log_scores = log
+
+    def seal(self, rows: int | None = None, *, timeout: float = 60.0) -> None:
+        """Closes the run."""
+        lessons.of(self.model, self._eval_set, [], self._trained_on)  # the next model must not inherit these datasets
+        self.close(timeout)
