@@ -155,6 +155,7 @@ var law = map[string]struct {
 	"internal/cli/datacmd":     {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
 	"internal/cli/fleetcmd":    {hone: []string{"*"}, modules: []string{"*"}},
 	"internal/cli/servercmd":   {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
+	"internal/cli/runcmd":      {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
 	"internal/cli/spacecmd":    {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
 	"internal/cli/reviewcmd":   {hone: []string{"*"}, modules: []string{"*"}},
 	"internal/cli/deletecmd":   {hone: []string{"*"}, modules: []string{"*"}},

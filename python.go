@@ -8,11 +8,10 @@ import "embed"
 //go:embed python/src/hone/*.py python/src/hone/py.typed
 var Python embed.FS
 
-// Starter is the starter project, at examples/python: a table, documents, a generator, a gate and a training job,
-// which run unmodified.
+// Examples are the projects that hone init writes, at examples/NAME. The starter is examples/python.
 //
-//go:embed examples/python/*.py examples/python/*.yaml examples/python/*.csv examples/python/*.md
-var Starter embed.FS
+//go:embed examples/*/*.py examples/*/*.md examples/*/requirements.txt examples/*/*.yaml examples/python/*.csv examples/text/seeds
+var Examples embed.FS
 
 // Tagger is the code that hone tag runs on top of Python, at python/src/hone/tag. It needs numpy and other packages,
 // so a starter project does not include it.

@@ -1,4 +1,4 @@
-"""The generator: hone work --generator-cmd digits="python3 examples/handwriting/generator.py"."""
+"""The generator: renders a digit from a font."""
 
 from __future__ import annotations
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import argparse
+import os
 
 import numpy as np
 
@@ -14,30 +15,27 @@ POOL = 900  # real digits that may be labelled; the other 897 only measure
 ROUNDS = 4
 
 
-def follow(
-    client: hone.Client, campaign: str, budget: int, seed: int, steered: bool
-) -> Iterator[tuple[int, int, float]]:
-    """Yields the numbers of samples and of real labels, and the accuracy on the held-out digits, after each round."""
+def follow(budget: int, seed: int, steered: bool) -> None:
+    """Trains a model on each round. The control labels random digits, and its policy ignores scores."""
     images, digits = handwritten()
     pool = features(images[:POOL])
     known = np.full(POOL, -1)  # the labels so far
-    for round in client.rounds(campaign):
-        data = hone.dataset(round.dataset, client=client)
+    for round in hone.Client().rounds():
+        data = hone.dataset(round.dataset)
         inputs, labels = read(data)
         labelled = np.flatnonzero(known >= 0)
         model = Model((inputs, labels), (pool[labelled], known[labelled]), seed)
-        with hone.Run(space="handwriting", model=f"{campaign}@{round.number}", client=client) as run:
+        total = min(budget, budget * round.number // (ROUNDS - 1))
+        with round.run() as run:
             accuracy = evaluate(model, images[POOL:], digits[POOL:], run)
-            if round.number < ROUNDS:
-                total = budget * round.number // (ROUNDS - 1)
-                if steered:
-                    rows = hone.to_label(*model(pool), total - len(labelled), labelled=labelled)
-                else:
-                    rows = np.random.default_rng(seed).permutation(POOL)[:total].tolist()
-                known[rows] = digits[rows]  # here, people would label them
-                if steered:
-                    run.log_scores(data, hone.usefulness(*model(inputs), labels, *model(pool), known))
-        yield len(data), len(labelled), accuracy
+            if steered:
+                rows = hone.to_label(*model(pool), total - len(labelled), labelled=labelled)
+            else:
+                rows = np.random.default_rng(seed).permutation(POOL)[:total].tolist()
+            known[rows] = digits[rows]  # here, people would label them
+            if steered:
+                run.log_scores(data, hone.usefulness(*model(inputs), labels, *model(pool), known))
+        print(f"{len(data):,} samples, {len(labelled)} labels: accuracy {accuracy:.1%}")
 
 
 def evaluate(model: Model, images: Images, labels: Labels, run: hone.Run) -> float:
@@ -46,3 +44,12 @@ def evaluate(model: Model, images: Images, labels: Labels, run: hone.Run) -> flo
     for number, scenario in enumerate(scenarios(images, labels)):
         run.log({"example": number, "scenario": scenario, "correct": correct[number]}, eval_set="held-out")
     return float(np.mean(correct))
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--labels", type=int, default=30, help=f"real labels, 0 to {POOL} (default: %(default)s)")
+    wanted = parser.parse_args().labels
+    if not 0 <= wanted <= POOL:
+        parser.error(f"--labels must be from 0 to {POOL}, the size of the pool")
+    follow(wanted, int(os.environ.get("HONE_SEED", "0")), steered=os.environ.get("HONE_ARM") != "control")

@@ -18,5 +18,5 @@ evaluation: {target: 100} # extra samples per round, from the target; most evide
 learn_from: # each campaign learns from its own versions, even if several train one line
   - model_line: parts-classifier
 
-gates: [format, visible] # hone serve --gate-cmd visible="python3 examples/python/gate.py"
+gates: [format, blank] # built-in checks of every sample; gate.py shows how to write your own
 unit_size: 50

@@ -19,6 +19,7 @@ import (
 	"hone/internal/cli/datacmd"
 	"hone/internal/cli/fleetcmd"
 	"hone/internal/cli/reviewcmd"
+	"hone/internal/cli/runcmd"
 	"hone/internal/cli/servercmd"
 	"hone/internal/cli/spacecmd"
 	"hone/internal/cli/sqlcmd"
@@ -36,8 +37,9 @@ type CommandGroup struct {
 func CommandGroups() []CommandGroup {
 	return []CommandGroup{
 		{"Start", []*cli.Command{
-			demo.Command(),
 			spacecmd.InitCommand(),
+			runcmd.Command(),
+			demo.Command(),
 		}},
 		{"Analyze", []*cli.Command{
 			analysiscmd.SlicesCommand(),
@@ -120,7 +122,7 @@ func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 	app := &cli.App{
 		Name:  "hone",
 		Usage: "generate the synthetic data that a model needs next (active learning)",
-		Description: "Start with `hone demo`. Commands find the server through --server or HONE_SERVER.\n" +
+		Description: "Start with `hone init DIR` and `hone run DIR`.\nOther commands find the server through --server or HONE_SERVER.\n" +
 			"For help on a command, run: hone help COMMAND\n\n" +
 			"Results go to stdout, in the format set by --output; progress and notes go to stderr.\n" +
 			"Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 conflict,\n" +
@@ -174,7 +176,7 @@ func prepare(c *cli.Command, path string) {
 	}
 	for _, f := range CommonFlags() {
 		_, has := LookupFlag(c.Flags, f.Names()[0])
-		serves := c.Name == "serve" || c.Name == "demo" // they are the server
+		serves := c.Name == "serve" || c.Name == "demo" || path == "run" // they are the server
 		if !has && !(serves && f.Names()[0] != "output") {
 			switch f := f.(type) {
 			case *cli.StringFlag:

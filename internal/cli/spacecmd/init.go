@@ -1,6 +1,8 @@
 package spacecmd
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +18,7 @@ import (
 
 	root "hone"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -28,49 +32,79 @@ type initResult struct {
 func InitCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "init",
-		Usage:     "create a starter project: space, policy, campaign, and a Python generator, gate and training job",
+		Usage:     "create a project for hone run: the starter, or an example",
 		ArgsUsage: "DIR",
-		Description: `The project runs as is with Python 3.10 or newer. It includes a copy of the hone package, so nothing
-needs to be installed. Replace its parts with your own, one at a time; README.md in DIR explains how
-to run them. Existing files are never overwritten.
+		Description: `The starter has a space, a campaign, and a Python generator and training job. It runs as is with
+Python 3.10 or newer, and includes a copy of the hone package, so nothing needs to be installed.
+Replace its parts with your own, one at a time. Existing files are never overwritten.
 
-Example:
-   hone init my-task`,
+The examples need the packages in their requirements.txt. With --example, DIR defaults to the
+current folder.
+
+Examples:
+   hone init my-task
+   hone init --example handwriting digits`,
+		Flags: []cli.Flag{&cli.StringFlag{Name: "example", Usage: "write the example `NAME`: " + strings.Join(examples, ", ")}},
 		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "DIR")
+			example, out := c.String("example"), initResult{Dir: "."}
+			if c.IsSet("example") && !slices.Contains(examples, example) {
+				return cmdutil.UsageError("there is no example %q; the examples are %s", example, strings.Join(examples, ", "))
+			}
+			if example == "" || c.NArg() > 0 {
+				args, err := cmdutil.Arguments(c, "DIR")
+				if err != nil {
+					return err
+				}
+				out.Dir = args[0]
+			}
+			files, err := projectFiles(cmp.Or(example, starter))
 			if err != nil {
 				return err
 			}
-			files, err := starter()
-			if err != nil {
-				return err
-			}
-			out := initResult{Dir: args[0]}
 			for _, f := range files {
 				out.Files = append(out.Files, f.name)
 			}
-			if err := writeStarter(args[0], files); err != nil {
+			if err := writeStarter(out.Dir, files); err != nil {
 				return err
 			}
-			return cmdutil.Show(c, out, func(w io.Writer) {
-				fmt.Fprintf(w, "%s has %d files. Start with %s, or run:\n\n", out.Dir, len(out.Files), filepath.Join(out.Dir, "README.md"))
-				fmt.Fprintf(w, "   cd %s\n   hone space check space.yaml\n   hone space preview space.yaml --generator-cmd \"python3 generator.py\"\n", out.Dir)
-			})
+			return cmdutil.Show(c, out, func(w io.Writer) { writeNextSteps(w, &out) })
 		},
 	}
 }
 
-// starterFile is one file of the starter project. Its name is slash-separated.
+func writeNextSteps(w io.Writer, out *initResult) {
+	fmt.Fprintf(w, "Wrote %d files; %s explains them. Next:\n\n", len(out.Files), filepath.Join(out.Dir, "README.md"))
+	if out.Dir != "." {
+		fmt.Fprintf(w, "   cd %s\n", humanize.ShellWord(out.Dir))
+	}
+	if slices.Contains(out.Files, "requirements.txt") {
+		fmt.Fprintln(w, "   pip install -r requirements.txt")
+	} else {
+		fmt.Fprintln(w, "   hone space check space.yaml")
+	}
+	fmt.Fprintln(w, "   hone run")
+}
+
+// starterFile is one file of a new project. Its name is slash-separated.
 type starterFile struct {
 	name string
 	text []byte
 }
 
-// ExamplePath is the examples' directory in the repository. It is stripped from the starter's files.
-const ExamplePath = "examples/python/"
+// examples are the projects of --example, and starter is the default one. Each is a folder of [root.Examples].
+var examples = []string{"handwriting", "detection", "blender", "diffusion", "text"}
 
-// starter returns the files of the starter project: the Python example, the hone package and the schemas.
-func starter() ([]starterFile, error) {
+const starter = "python"
+
+// ExamplePath is the starter's folder in the repository. It is stripped from the starter's files.
+const ExamplePath = "examples/" + starter + "/"
+
+// outsideLink matches a Markdown link to a file that a new project lacks: a picture, or another part of the repository.
+var outsideLink = regexp.MustCompile(`(?m)^!\[.*\n\n|\[([^]]*)\]\(\.\./[^)]*\)`)
+
+// projectFiles returns the files of an example, with the schemas of its documents. The starter also gets the hone
+// package.
+func projectFiles(example string) ([]starterFile, error) {
 	var files []starterFile
 	add := func(from fs.FS, below, to string) error {
 		return fs.WalkDir(from, below, func(name string, entry fs.DirEntry, err error) error {
@@ -83,7 +117,10 @@ func starter() ([]starterFile, error) {
 			}
 			what := strings.TrimSuffix(path.Base(name), ".yaml")
 			if to == "" {
-				text = []byte(strings.ReplaceAll(string(text), ExamplePath, ""))
+				text = bytes.ReplaceAll(text, []byte(below+"/"), nil)
+			}
+			if path.Ext(name) == ".md" {
+				text = outsideLink.ReplaceAll(text, []byte("$1"))
 			}
 			if _, ok := Schemas[what]; ok && path.Ext(name) == ".yaml" {
 				text = append([]byte("# yaml-language-server: $schema=schemas/"+what+".json\n"), text...)
@@ -93,7 +130,10 @@ func starter() ([]starterFile, error) {
 			return nil
 		})
 	}
-	err := errors.Join(add(root.Starter, strings.TrimSuffix(ExamplePath, "/"), ""), add(root.Python, "python/src/hone", "hone"))
+	err := add(root.Examples, "examples/"+example, "")
+	if example == starter {
+		err = errors.Join(err, add(root.Python, "python/src/hone", "hone"))
+	}
 	slices.SortFunc(files, func(a, b starterFile) int { return strings.Compare(a.name, b.name) })
 	return files, err
 }

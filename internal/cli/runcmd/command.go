@@ -1,0 +1,273 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/examples/shapes"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/comparison"
+	"hone/internal/humanize"
+	"hone/internal/report"
+)
+
+const (
+	maxSeeds   = 100
+	reportFile = "report.html"
+)
+
+// errKept ends a run that --keep has held open after its result.
+var errKept = errors.New("the run is complete")
+
+// Command returns `hone run`.
+func Command() *cli.Command {
+	return &cli.Command{
+		Name:      "run",
+		Usage:     "run a project's campaign beside a uniform control, and compare the two models",
+		ArgsUsage: "[DIR]",
+		Description: `A project is a folder with space.yaml, campaign.yaml, generator.py and train.py; hone init creates
+one. DIR defaults to the current folder. An optional hone.yaml gives other commands, with the keys
+generator, train, gates and setup. See docs/projects.md.
+
+The command starts a server and a worker, and runs the training job twice: on uniform samples, and
+on those that Hone chooses. It ends with the gain on held-out examples, and writes report.html into
+DIR. With --server or HONE_SERVER it uses that server, and starts only the worker.
+
+Ctrl-C stops everything, and the same command resumes. After an edit of the project's documents or
+scripts it starts new campaigns. All data are in DIR/.hone.
+
+Examples:
+   hone run my-task
+   hone run --keep
+   hone run --seeds 5 --output json`,
+		Flags: []cli.Flag{
+			&cli.IntFlag{Name: "seeds", Value: 1, Usage: "repeat the comparison with `N` seeds, so that the interval covers their variation"},
+			&cli.BoolFlag{Name: "keep", Usage: "keep the server, its web UI and the worker running after the verdict, until Ctrl-C"},
+			&cli.BoolFlag{Name: "resume", Usage: "continue the last campaigns although the project was edited"},
+			&cli.StringFlag{Name: "listen", Usage: "serve HTTP on `HOST:PORT`", DefaultText: usualAddress + ", or a free port"},
+			&cli.StringFlag{Name: "server", Usage: "use the server at `URL`", DefaultText: "start one", EnvVars: []string{"HONE_SERVER"}},
+		},
+		Action: action,
+	}
+}
+
+// Result is the output of `run --output json`. A project without a training job has no comparison.
+type Result struct {
+	*comparison.Result
+	Campaign        string `json:"campaign"`
+	ControlCampaign string `json:"control_campaign,omitempty"`
+	Dataset         string `json:"dataset"`
+	Report          string `json:"report"`
+	// Warnings includes those of the comparison.
+	Warnings []string `json:"warnings"`
+}
+
+// run is one execution of `hone run`.
+type run struct {
+	*project
+	remote, listen string // remote is empty for the embedded server
+	seeds          int
+	resume         bool
+	stderr         io.Writer
+	logger         *slog.Logger
+	fail           context.CancelCauseFunc
+
+	client          *api.Client
+	defined, worked bool
+	warnings        []string
+}
+
+// syncWriter serialises the writes of the progress report and of child processes.
+type syncWriter struct {
+	mu sync.Mutex
+	to io.Writer
+}
+
+func (w *syncWriter) Write(p []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.to.Write(p)
+}
+
+func (r *run) say(format string, args ...any) { fmt.Fprintf(r.stderr, format+"\n", args...) }
+
+func action(c *cli.Context) (err error) {
+	r := &run{remote: c.String("server"), listen: c.String("listen"), seeds: c.Int("seeds"), resume: c.Bool("resume"), stderr: &syncWriter{to: c.App.ErrWriter}}
+	switch {
+	case c.NArg() > 1:
+		return cmdutil.UsageError("run takes one folder, got %d arguments; quote a path that has spaces", c.NArg())
+	case r.seeds < 1 || r.seeds > maxSeeds:
+		return cmdutil.UsageError("--seeds %d: 1 to %d", r.seeds, maxSeeds)
+	case r.remote != "" && r.listen != "":
+		return cmdutil.UsageError("--listen is for the server that hone run starts, but --server or HONE_SERVER names another")
+	}
+	binary := os.Args[0]
+	if strings.Contains(binary, "/") {
+		binary, _ = filepath.Abs(binary) // before the working directory changes
+	}
+	if r.remote != "" {
+		r.client = cmdutil.NewClient(c)
+		if _, err := r.client.Status(c.Context); err != nil {
+			return err
+		}
+		r.client.Patience, r.remote = time.Minute, r.client.Servers.String() // which has no password
+	}
+	if r.project, err = openProject(c, cmp.Or(c.Args().First(), ".")); err != nil {
+		return err
+	}
+	if r.Generator == "" && r.remote == "" && r.base.Generator != shapes.GeneratorName {
+		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml", r.path("generator.py"))
+	}
+	if r.Train == "" && r.seeds > 1 {
+		return cmdutil.UsageError("--seeds repeats a comparison, but the project has no training job")
+	}
+	lock, err := r.lock()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if err := prepareEnvironment(binary); err != nil {
+		return err
+	}
+	log, err := os.Create(filepath.Join(stateDir, "log"))
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	r.logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+
+	ctx, fail := context.WithCancelCause(c.Context)
+	defer fail(nil)
+	r.fail = fail
+	err = r.run(ctx, func(result *Result) error {
+		return cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, result) })
+	}, c.Bool("keep"))
+	switch {
+	case err == nil, errors.Is(err, errKept) && c.Context.Err() != nil:
+		return nil
+	case c.Context.Err() != nil:
+		r.say("Interrupted. Repeat the command to resume.")
+		return c.Context.Err()
+	}
+	return r.withRemedy(cmp.Or(context.Cause(ctx), err))
+}
+
+// run starts the services, completes the campaigns, and shows the result.
+func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) error {
+	if r.remote == "" {
+		stop, err := r.startServer(ctx)
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
+	if err := os.Setenv("HONE_SERVER", r.client.Servers.String()); err != nil {
+		return err
+	}
+	name, err := r.chooseName(ctx)
+	if err != nil {
+		return err
+	}
+	campaigns := r.campaignsOf(name)
+	page := fmt.Sprintf("%s/campaigns/%s", r.client.Servers.Turn()[0], campaigns[len(campaigns)-1])
+	if err := r.create(ctx, name, 0); err != nil { // before the worker, whose generator may need the setup
+		return err
+	}
+	r.say("Web UI: %s", page)
+	stop, err := r.startWorker(ctx)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	result, err := r.complete(ctx, name)
+	if err == nil {
+		err = show(result)
+	}
+	if err != nil || !keep {
+		return err
+	}
+	r.say("\nThe web UI stays at %s until Ctrl-C.", page)
+	<-ctx.Done()
+	return errKept
+}
+
+// complete runs the campaigns of every seed to their end, and writes the report.
+func (r *run) complete(ctx context.Context, name string) (*Result, error) {
+	result := &Result{Campaign: name, Report: r.path(reportFile)}
+	options := report.Options{Campaign: name, Now: time.Now()}
+	if r.Train == "" {
+		if err := r.watch(ctx, name, true); err != nil {
+			return nil, err
+		}
+	} else {
+		pairs, err := r.trainAll(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		verdict, err := comparison.Campaigns(ctx, r.client, pairs, "")
+		if err != nil {
+			return nil, fmt.Errorf("there is no verdict: %w", err)
+		}
+		r.warnings = append(r.warnings, verdict.Warnings...)
+		result.Result, result.Campaign, result.ControlCampaign = &verdict, pairs[0].Campaign, pairs[0].Control
+		options.Campaign, options.Control, options.Exam = result.Campaign, result.ControlCampaign, verdict.EvalSet
+	}
+	d, err := r.client.Dataset(ctx, result.Campaign, 0)
+	if err != nil {
+		return nil, err
+	}
+	result.Dataset, result.Warnings = fmt.Sprintf("%s@%d", d.Name, d.Version), cmdutil.OrEmpty(r.warnings)
+	numbers, err := report.Gather(ctx, r.client, options)
+	if err != nil {
+		return nil, fmt.Errorf("report: %w", err)
+	}
+	return result, report.Save(reportFile, numbers)
+}
+
+// trainAll runs the training job for both arms of every seed.
+func (r *run) trainAll(ctx context.Context, name string) (pairs []comparison.Pair, err error) {
+	for seed := range r.seeds {
+		if err := r.create(ctx, seedName(name, seed), seed); err != nil {
+			return nil, err
+		}
+		campaigns := r.campaignsOf(seedName(name, seed))
+		for i, arm := range []string{armControl, armHone} {
+			if err := r.train(ctx, campaigns[i], arm, seed); err != nil {
+				return nil, err
+			}
+		}
+		pairs = append(pairs, comparison.Pair{Control: campaigns[0], Campaign: campaigns[1]})
+	}
+	if !r.worked {
+		r.say("The documents and scripts are unchanged, so this is the earlier result. For new data, change the campaign's seed.")
+	}
+	return pairs, nil
+}
+
+// writeResult prints the result, with the verdict as its last line.
+func writeResult(w io.Writer, result *Result) {
+	fmt.Fprintln(w)
+	cmdutil.WriteFields(w, "dataset", result.Dataset, "report", result.Report)
+	fmt.Fprintln(w)
+	for _, warning := range result.Warnings {
+		cmdutil.Paragraph(w, "", "Warning: "+humanize.Printable(warning))
+	}
+	if result.Result == nil {
+		fmt.Fprintln(w, "The project has no training job, so there is no verdict.")
+		return
+	}
+	cmdutil.Paragraph(w, "", humanize.Printable(result.Scope()))
+	fmt.Fprintln(w, result.Sentence("Hone", controlPolicy))
+}
