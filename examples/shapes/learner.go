@@ -17,6 +17,9 @@ type LearnerOptions struct {
 	// Temper is the exponent applied to importance weights. The default, 0, ignores them, so boosts cost some mean
 	// accuracy. At 1 the weights reduce a boosted slice to its prevalence in the target, so it is learned slowly.
 	Temper float64
+	// Average, if above 1, makes the learner predict with an exponential moving average of the network's parameters
+	// over about this many steps, which reduces the noise of the last batches. Training does not use the average.
+	Average int
 	// Seed determines the initial weights and the training order.
 	Seed uint64
 }
@@ -47,6 +50,8 @@ type Learner struct {
 	options LearnerOptions
 	random  *rand.Rand
 	network *network
+	// predictor is the network that Evaluate uses: the moving average, or else the trained network itself.
+	predictor *network
 	// pictures, classes and weights hold all samples added so far.
 	pictures []Picture
 	classes  []uint8
@@ -64,12 +69,15 @@ type Judgement struct {
 // NewLearner returns an untrained learner.
 func NewLearner(options LearnerOptions) *Learner {
 	options = options.withDefaults()
-	random := rand.New(rand.NewPCG(options.Seed, learnerStream))
-	return &Learner{
-		options: options,
-		random:  random,
-		network: newNetwork([]int{Pixels, 128, 128, len(Classes)}, options.Batch, random),
+	widths := []int{Pixels, 128, 128, len(Classes)}
+	stream := func() *rand.Rand { return rand.New(rand.NewPCG(options.Seed, learnerStream)) }
+	l := &Learner{options: options, random: stream()}
+	l.network = newNetwork(widths, options.Batch, l.random)
+	l.predictor = l.network
+	if options.Average > 1 {
+		l.predictor = newNetwork(widths, options.Batch, stream()) // the same initial parameters
 	}
+	return l
 }
 
 // learnerStream separates the learner's stream from other uses of a seed.
@@ -107,9 +115,9 @@ type Tested struct {
 // chunks is the number of chunks into which TestThenTrain divides a round.
 const chunks = 5
 
-// Settings of the demo, which evaluates with TestThenTrain. Temper configures its learner. MinimumRows and
-// MinimumSupport configure its policy: a round yields only as many outcomes as it has training samples, and few of
-// those fall in a rare slice.
+// Settings shared by the demo and the benchmark "unseen", which both evaluate with TestThenTrain. Temper configures the
+// learner. MinimumRows and MinimumSupport configure the policy: a round yields only as many outcomes as it has training
+// samples, and few of those fall in a rare slice.
 const (
 	Temper         = .25
 	MinimumRows    = 1000
@@ -171,6 +179,10 @@ func (l *Learner) train(ctx context.Context, steps int) error {
 		l.network.forward(l.options.Batch)
 		l.network.backward(classes, weights)
 		l.network.adam(l.options.Rate)
+		if l.predictor != l.network {
+			// During the first steps this is their plain mean, so the random initial parameters do not count.
+			l.predictor.moveTowards(l.network, 1/float32(min(l.network.step, l.options.Average)))
+		}
 	}
 	return nil
 }
@@ -186,11 +198,11 @@ func (l *Learner) Evaluate(pictures []Picture, classes []uint8) []Judgement {
 	for len(pictures) > 0 {
 		n := min(len(pictures), l.options.Batch)
 		for row := range n {
-			expand(l.network.input(row), &pictures[row])
+			expand(l.predictor.input(row), &pictures[row])
 		}
-		l.network.forward(n)
+		l.predictor.forward(n)
 		for row := range n {
-			probabilities := l.network.output(row)
+			probabilities := l.predictor.output(row)
 			best := 0
 			for c, p := range probabilities {
 				if p > probabilities[best] {

@@ -154,6 +154,38 @@ func TestWeights(t *testing.T) {
 	}
 }
 
+// TestAverage: a learner with Average trains as one without it, and predicts with the mean of the parameters after the
+// first Average steps, which each later step then updates with weight 1/Average.
+func TestAverage(t *testing.T) {
+	pictures, classes := school(t, 7, 64)
+	plain := NewLearner(LearnerOptions{Seed: 1, Steps: 1, Batch: 16})
+	averaged := NewLearner(LearnerOptions{Seed: 1, Steps: 1, Batch: 16, Average: 2})
+	want := NewLearner(LearnerOptions{Batch: 16})
+	for _, l := range want.network.layers {
+		clear(l.value)
+	}
+	for i := range pictures {
+		plain.Add(&pictures[i], int(classes[i]), 1)
+		averaged.Add(&pictures[i], int(classes[i]), 1)
+	}
+	for _, weight := range []float32{.125, .125, .25, .5} {
+		if err := errors.Join(plain.Train(t.Context()), averaged.Train(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		for k, l := range plain.network.layers {
+			for i, x := range l.value {
+				want.network.layers[k].value[i] += weight * x
+			}
+		}
+	}
+	got := averaged.Evaluate(pictures, classes)
+	for i, j := range want.Evaluate(pictures, classes) {
+		if math.Abs(got[i].Loss-j.Loss) > 1e-4 {
+			t.Fatalf("image %d: loss %.5f, want %.5f", i, got[i].Loss, j.Loss)
+		}
+	}
+}
+
 func TestTrainStops(t *testing.T) {
 	pictures, classes := school(t, 5, 10)
 	l := NewLearner(LearnerOptions{Seed: 1})
@@ -196,7 +228,7 @@ func TestExamScores(t *testing.T) {
 	}
 }
 
-// BenchmarkTrain is one round of the demo's training.
+// BenchmarkTrain is one round of training with the default options.
 func BenchmarkTrain(b *testing.B) {
 	pictures, classes := school(b, 1, 6000)
 	l := NewLearner(LearnerOptions{Seed: 1})

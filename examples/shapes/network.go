@@ -219,3 +219,13 @@ func (n *network) adam(rate float64) {
 		}
 	}
 }
+
+// moveTowards moves every parameter by a fraction of its distance to the same parameter of another network.
+func (n *network) moveTowards(other *network, fraction float32) {
+	for k := range n.layers {
+		value := n.layers[k].value
+		for i, x := range other.layers[k].value {
+			value[i] += fraction * (x - value[i])
+		}
+	}
+}
