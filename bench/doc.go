@@ -7,7 +7,8 @@
 // search times it. holdout checks findings and their confidence intervals on held-out rows. determinism checks that
 // equal inputs give byte-identical rounds, and stability measures how much the mixture changes between rounds.
 // Decisions, scenarios, seeds and importance weights come from production code. Storage and transport do not affect
-// them, so the figures also apply to the demo.
+// them. unseen has the demo's policy, but trains with larger batches and without weight averaging, so its figures
+// differ from the demo's.
 //
 // real measures accuracy on real data against the number of real labels. It runs five tasks, each through a real
 // server; see REAL.md.

@@ -81,10 +81,13 @@ type Size struct {
 }
 
 var (
-	full = Size{Rounds: 12, Samples: 1500, ExamTarget: 4000, Pinned: 400, Learner: shapes.LearnerOptions{Temper: shapes.Temper}}
+	// learner trains both arms; its settings were chosen on seeds 100 to 103. Boosted slices contain images that
+	// contradict the others. With few large steps and no averaging, they cost the quick demo 1.5 points of the mean.
+	learner = shapes.LearnerOptions{Steps: 400, Batch: 64, Rate: .003, Average: 25, Temper: shapes.Temper}
+
+	full = Size{Rounds: 12, Samples: 1500, ExamTarget: 4000, Pinned: 400, Learner: learner}
 	// Quick is the workload of `hone demo --quick`.
-	Quick = Size{Rounds: 4, Samples: 1500, ExamTarget: 1000, Pinned: 200,
-		Learner: shapes.LearnerOptions{Steps: 120, Rate: .003, Temper: shapes.Temper}}
+	Quick = Size{Rounds: 4, Samples: 1500, ExamTarget: 1000, Pinned: 200, Learner: learner}
 )
 
 // The demo's campaigns. Each arm's model line has the name of its campaign.
