@@ -75,14 +75,14 @@ var law = map[string]struct {
 	"coordinator/httpapi/access":          {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/replica", "coordinator/state", "internal/ca", "loop"}, tests: []string{"coordinator/coordinatortest", "coordinator/httpapi"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/apidocs":         {hone: []string{"api", "coordinator/httpapi/route"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/spaces":          {hone: []string{"coordinator/httpapi/assets", "api", "coordinator/httpapi/route", "coordinator/replica", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
-	"coordinator/httpapi/campaigns":       {hone: []string{"coordinator/httpapi/assets", "coordinator/budget", "api", "coordinator", "coordinator/httpapi/route", "coordinator/httpapi/route/routetest", "coordinator/httpapi/spaces", "coordinator/leader", "coordinator/replica", "coordinator/state", "internal/humanize", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"coordinator/httpapi/campaigns":       {hone: []string{"internal/comparison", "coordinator/httpapi/assets", "coordinator/budget", "api", "coordinator", "coordinator/httpapi/route", "coordinator/httpapi/route/routetest", "coordinator/httpapi/spaces", "coordinator/leader", "coordinator/replica", "coordinator/state", "internal/humanize", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/budgets":         {hone: []string{"api", "coordinator", "coordinator/budget", "coordinator/httpapi/route", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/attention":       {hone: []string{"api", "coordinator", "coordinator/budget", "coordinator/httpapi/campaigns", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/leader", "coordinator/state", "coordinator/webhook", "internal/humanize", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/models":          {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/httpapi/route/routetest", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/reviews":         {hone: []string{"api", "coordinator/httpapi/route", "coordinator/leader", "coordinator/replica", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/deletions":       {hone: []string{"api", "coordinator/httpapi/route", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/browse":          {hone: []string{"api", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/state", "internal/report", "internal/resultcache", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
-	"coordinator/httpapi/datasets":        {hone: []string{"coordinator/httpapi/assets", "internal/asset/license", "api", "coordinator", "coordinator/httpapi/route", "coordinator/operations", "coordinator/replica", "coordinator/state", "loop", "loop/statistics", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"coordinator/httpapi/datasets":        {hone: []string{"internal/comparison", "coordinator/httpapi/assets", "internal/asset/license", "api", "coordinator", "coordinator/httpapi/route", "coordinator/operations", "coordinator/replica", "coordinator/state", "loop", "loop/statistics", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/cluster":         {hone: []string{"coordinator/budget", "api", "coordinator", "coordinator/httpapi/campaigns", "coordinator/httpapi/route", "coordinator/leader", "coordinator/schedule", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2", "github.com/prometheus/"}},
 
 	"gpuworker":               {hone: []string{"internal/asset/cache", "loop", "spec", "api", "internal/fault", "internal/filelock", "internal/wire", "internal/leadersocket"}, modules: []string{"*"}},
@@ -135,7 +135,7 @@ var law = map[string]struct {
 
 	"internal/export": {hone: []string{"loop", "api", "internal/humanize", "internal/annotation", "internal/chat", "internal/filelock"}, modules: []string{"*"}},
 
-	"internal/report":            {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/chat", "internal/quality/neighbours", "internal/report/reporttest"}, modules: []string{"*"}},
+	"internal/report":            {hone: []string{"internal/comparison", "loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/chat", "internal/quality/neighbours", "internal/report/reporttest"}, modules: []string{"*"}},
 	"internal/report/reporttest": {modules: []string{"golang.org/x/net/html"}},
 
 	"internal/resultcache": {hone: []string{"loop", "api"}},

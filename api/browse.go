@@ -128,13 +128,15 @@ const None = "-"
 type AccuracyOptions struct {
 	Selection
 	Control string `query:"control" example:"uniform" doc:"A campaign of the same space to compare with, or - for none. Default: the experiment's control, or else the space's only campaign with the strategy uniform"`
-	Exam    string `query:"exam" example:"exam.eval" doc:"The evaluation set, or - for the outcomes that each campaign learns from. Default: the largest set on which both campaigns' models were evaluated, if any"`
+	Exam    string `query:"exam" example:"exam.eval" doc:"The evaluation set, or - for the outcomes that each campaign learns from. Default: a set on which both campaigns' newest models were evaluated, held out if possible"`
 }
 
 // Accuracy has the accuracy of a campaign's model versions, overall and by slice.
 type Accuracy struct {
 	Control  string        `json:"control,omitempty"`
 	Exam     string        `json:"exam,omitempty"`
+	Verdict  string        `json:"verdict,omitempty" doc:"The paired comparison of the newest sealed model versions over the whole space, as a sentence"`
+	Notes    []string      `json:"notes,omitempty" doc:"The evaluation set, what the verdict's interval covers, and caveats"`
 	Controls []string      `json:"controls" doc:"Campaigns that can be the control; at most 50"`
 	Exams    []string      `json:"exams" doc:"Evaluation sets that can be the exam; at most 50"`
 	Slices   []SliceCurves `json:"slices" doc:"Overall first; then the requested slice, or else up to twelve that the exam pins or the campaign has boosted"`
@@ -160,6 +162,7 @@ type AccuracyPoint struct {
 	Samples      int64   `json:"samples" doc:"The training samples by then, an upper bound on its training data"`
 	Rows         int64   `json:"rows" doc:"The number of outcomes"`
 	Groups       int64   `json:"groups" doc:"Their groups. Outcomes within a group are not independent"`
+	Examples     string  `json:"examples_hash,omitempty" doc:"Identifies the examples that the version was evaluated on. Only points with equal hashes show a trend"`
 	Accuracy     float64 `json:"accuracy" doc:"From 0 to 1"`
 	Lower        float64 `json:"lower" doc:"The lower end of the 95% confidence interval"`
 	Upper        float64 `json:"upper"`

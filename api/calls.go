@@ -69,7 +69,12 @@ func (c *Client) ListPolicies(ctx context.Context) ([]Defined, error) {
 
 // Experiment compares the arms of an experiment.
 func (c *Client) Experiment(ctx context.Context, name string) (Experiment, error) {
-	return get[Experiment](ctx, c, segments("v1", "experiments", name), nil)
+	return c.ExperimentOn(ctx, name, "")
+}
+
+// ExperimentOn is like Experiment, on the given evaluation set. If that is "", the server chooses one.
+func (c *Client) ExperimentOn(ctx context.Context, name, evalSet string) (Experiment, error) {
+	return get[Experiment](ctx, c, segments("v1", "experiments", name), Selection{}.query("eval_set", evalSet))
 }
 
 // Campaigns lists the campaigns.
@@ -255,10 +260,12 @@ func (c *Client) DiffDatasets(ctx context.Context, name string, version int, wit
 // DatasetImpact compares the models that were trained on two dataset versions. with is NAME or NAME@VERSION. A
 // non-empty line restricts the comparison to that model line.
 func (c *Client) DatasetImpact(ctx context.Context, name string, version int, with, line string) (DatasetImpact, error) {
-	query := url.Values{"with": {with}}
-	if line != "" {
-		query.Set("model", line)
-	}
+	return c.DatasetImpactOn(ctx, name, version, with, line, "")
+}
+
+// DatasetImpactOn is like DatasetImpact, on the given evaluation set. If that is "", the server chooses one.
+func (c *Client) DatasetImpactOn(ctx context.Context, name string, version int, with, line, evalSet string) (DatasetImpact, error) {
+	query := Selection{}.query("with", with, "model", line, "eval_set", evalSet)
 	return get[DatasetImpact](ctx, c, segments("v1", "datasets", name, strconv.Itoa(version), "impact"), query)
 }
 

@@ -8,6 +8,7 @@ type Experiment struct {
 	Experiment string          `json:"experiment" example:"shapes-first"`
 	Arms       []ExperimentArm `json:"arms" doc:"The arms, control first"`
 	Uneven     []string        `json:"uneven,omitempty" doc:"Other differences between the arms, which confound the comparison"`
+	Notes      []string        `json:"notes,omitempty" doc:"What the intervals cover, the caveats of the comparisons, and why any is missing"`
 }
 
 // ExperimentArm is one campaign of an experiment, with the models that it learns from.
@@ -32,10 +33,13 @@ type ExperimentModel struct {
 	Model      string         `json:"model" doc:"LINE@VERSION" example:"detector.control@7"`
 	Task       string         `json:"task,omitempty"`
 	Metric     string         `json:"metric,omitempty" doc:"The metric whose threshold defines a failure. If omitted, the posted correct column does"`
+	EvalSet    string         `json:"eval_set,omitempty" doc:"The evaluation set of fails, accuracy and difference; - for outcomes without a set"`
+	HeldOut    bool           `json:"held_out,omitempty" doc:"True if the set is not training data, and no decision has used it"`
+	Verdict    string         `json:"verdict,omitempty" doc:"The comparison with the control's model, as a sentence"`
 	Rows       int64          `json:"rows" doc:"The number of outcomes that fails is computed from"`
 	Fails      *loop.Interval `json:"fails,omitempty" doc:"The failure rate on examples drawn from the target distribution"`
 	Accuracy   *loop.Interval `json:"accuracy,omitempty" doc:"1 minus fails"`
-	Difference *loop.Interval `json:"difference,omitempty" doc:"The model's failure rate minus that of the control's model"`
+	Difference *loop.Interval `json:"difference,omitempty" doc:"The model's failure rate minus that of the control's model. Omitted if they were evaluated on different examples"`
 	Paired     int64          `json:"paired,omitempty" doc:"The number of outcomes paired by example for the difference; 0 if the models were evaluated on different examples"`
 	Yield      *loop.Interval `json:"yield,omitempty" doc:"The failure rate on examples that were drawn from the arm's own mixture"`
 }

@@ -8,8 +8,11 @@ type DatasetImpact struct {
 	A string `json:"a" example:"loop@3"`
 	B string `json:"b" example:"loop@4"`
 	// Models lists sealed versions, as LINE@VERSION.
-	Models [2][]string `json:"models" doc:"The models trained on A but not B, and those trained on B but not A"`
-	Paired bool        `json:"paired" doc:"True if the comparison is paired: it uses only examples on which all models were evaluated. Otherwise each model uses its own examples drawn from the target distribution"`
+	Models  [2][]string `json:"models" doc:"The models trained on A but not B, and those trained on B but not A"`
+	EvalSet string      `json:"eval_set" doc:"The evaluation set of the comparison; - for outcomes without a set"`
+	HeldOut bool        `json:"held_out" doc:"True if the set is not training data, and no decision has used it"`
+	Verdict string      `json:"verdict,omitempty" doc:"The overall result as a sentence, if the comparison is paired"`
+	Paired  bool        `json:"paired" doc:"True if the comparison is paired: it uses only examples on which all models were evaluated. Otherwise each model uses its own examples drawn from the target distribution"`
 	// Everything covers the examples drawn from the target distribution, if there are any.
 	Everything ImpactSlice   `json:"everything"`
 	Slices     []ImpactSlice `json:"slices" doc:"Each level and each boosted slice. Significant differences come first, largest first"`

@@ -4,13 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"html"
+	"io"
 	"math"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"hone/api"
 	"hone/gpuworker"
+	"hone/internal/cli/cmdutil"
 	"hone/internal/comparison"
 	"hone/loop"
 )
@@ -88,6 +92,19 @@ func failing(n int, more ...string) func(int) []string {
 func (c *trial) score(model, set string, failed int) {
 	c.t.Helper()
 	c.post(model, "count", set, 0, 100, failing(failed))
+}
+
+// scoreSamples posts the samples of a dataset version, as a set of that name. The given number fail.
+func (c *trial) scoreSamples(model, dataset string, version, failed int, more string) {
+	c.t.Helper()
+	var rows []string
+	for row, err := range c.client.Manifest(c.ctx, dataset, version) {
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		rows = append(rows, fmt.Sprintf(`"sample":%q,"correct":%v%s`, row.Digest, int(row.Index) >= failed, more))
+	}
+	c.post(model, "count", fmt.Sprintf("%s@%d", dataset, version), 0, 1, func(int) []string { return rows })
 }
 
 func (c *trial) seal(models ...string) {
@@ -197,14 +214,7 @@ func TestComparisonPairsExamples(t *testing.T) {
 	for model, failed := range map[string]int{hone: 10, control: 30} {
 		c.score(model, "twice@2", failed)
 		c.post(model, "count", "clips", 0, 100, func(i int) []string { return failing(failed, fmt.Sprintf(`,"group":"g%d"`, i/10))(i) })
-		for row, err := range c.client.Manifest(c.ctx, "x.hone", 1) {
-			if err != nil {
-				t.Fatal(err)
-			}
-			c.post(model, "count", "mixture", 0, 1, func(int) []string {
-				return []string{fmt.Sprintf(`"sample":%q,"unseen":true,"correct":true`, row.Digest)}
-			})
-		}
+		c.scoreSamples(model, "x.hone", 1, 0, `,"unseen":true`)
 		c.score(model, "tasks", failed)
 		c.post(model, "find", "tasks", 0, 100, failing(50))
 		// Both detectors find every object. In 50 images, one has 10 false detections, and the other 30.
@@ -226,7 +236,7 @@ func TestComparisonPairsExamples(t *testing.T) {
 	if grouped.Interval[1]-.2 < 3*(single.Interval[1]-.2) {
 		t.Errorf("the interval of 10 groups is %v, and that of 100 independent examples %v", grouped.Interval, single.Interval)
 	}
-	c.compare(x, "mixture", "mixture", 0, 4, "not all drawn from the target")
+	c.compare(x, "x.hone", "x.hone", 0, 4, "not all drawn from the target")
 	c.compare(x, "tasks", "tasks", .1, 100)
 	c.compare(x, "boxes", "boxes", 50./60-50./80, 50)
 	c.compare(x, "", "tasks", .1, 100) // the largest set with examples in common
@@ -247,24 +257,93 @@ func TestComparisonPairsExamples(t *testing.T) {
 		name := fmt.Sprint("seed", seed)
 		seeds = append(seeds, c.arms(name, "", fmt.Sprintf("seed: %d, evaluation: {target: 40}", seed))...)
 		for arm, failed := range map[string]int{name + ".hone": 20 - 4*seed, name + ".control": 20} {
-			for row, err := range c.client.Manifest(c.ctx, arm+".eval", 1) {
-				if err != nil {
-					t.Fatal(err)
-				}
-				c.post(arm+"@1", "count", arm+".eval@1", 0, 1, func(int) []string {
-					return []string{fmt.Sprintf(`"sample":%q,"correct":%v`, row.Digest, int(row.Index) >= failed)}
-				})
-			}
+			c.scoreSamples(arm+"@1", arm+".eval", 1, failed, "")
 			c.score(arm+"@1", "test", failed)
 			c.seal(arm + "@1")
 			c.round(arm, 2)
 		}
 	}
-	c.compare(seeds[:1], "seed1.hone.eval", "seed1.hone.eval", .1, 40, "not held out")
-	c.compare(seeds, "seed1.hone.eval", "seed3.hone.eval", .2, 120, "not held out")
+	// No decision had used a generated version when the models were evaluated on it.
+	c.compare(seeds[:1], "seed1.hone.eval@1", "seed1.hone.eval@1", .1, 40)
+	c.compare(seeds, "", "seed3.hone.eval", .2, 120)
 	c.refuse([]comparison.Pair{{Campaign: "seed1.hone", Control: "seed2.control"}}, "seed1.hone.eval", "share fewer than")
-	one, three := c.compare(seeds[1:2], "", "test", .08, 100, "not held out"), c.compare(seeds, "", "test", .08, 100, "not held out")
+	one, three := c.compare(seeds[1:2], "test", "test", .08, 100, "not held out"), c.compare(seeds, "test", "test", .08, 100, "not held out")
 	if one.Interval[0] <= 0 || three.Interval[0] >= 0 || !strings.Contains(one.Scope(), "not training seeds") || !strings.Contains(three.Scope(), "3 training seeds") {
 		t.Errorf("%v: %s\n%v: %s", one.Interval, one.Scope(), three.Interval, three.Scope())
 	}
+}
+
+// page checks that the text of a page of the web UI has each of want.
+func (c *trial) page(path string, want ...string) {
+	c.t.Helper()
+	request, _ := http.NewRequestWithContext(c.ctx, http.MethodGet, c.server+path, nil)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body)
+	for _, part := range want {
+		if !strings.Contains(html.UnescapeString(string(body)), part) {
+			c.t.Errorf("%s lacks %q:\n%s", path, part, body)
+		}
+	}
+}
+
+// The experiment, the impact of a dataset, the report and the web UI state one verdict, on the held-out set.
+func TestOneVerdictEverywhere(t *testing.T) {
+	t.Parallel()
+	c := newTrial(t)
+	c.arms("x", "eval_set: pool", "")
+	c.post("x.hone@0", "count", "test", 100, 300, failing(0)) // other examples
+	for version := 1; version <= 2; version++ {
+		for arm, failed := range map[string][2]int{"x.hone": {10, 40}, "x.control": {30, 35}} {
+			model := fmt.Sprint(arm, "@", version)
+			c.round(arm, version)
+			c.post(model, "count", "pool", 0, 200, failing(2*failed[0]))
+			c.score(model, "test", failed[1]-10*version)
+			c.seal(model)
+			if _, err := c.client.NoteTraining(c.ctx, arm, fmt.Sprint(version), model); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	const (
+		loss   = " 85.0 %: -5.0 points (95 % interval -10.1 to 0.1) on 100 held-out examples"
+		gain   = " 70.0 %: +20.0 points (95 % interval 14.2 to 25.8) on 200 examples that are not held out"
+		scope  = `on the evaluation set "test"; the interval covers the sampling of examples, but not training seeds`
+		warned = "The evaluation set is not held out"
+	)
+	c.expect("experiment show x", cmdutil.ExitOK, "x.hone@2 count test 100 80.0%", "-5.0 points (-10.1 to +0.1)", "hone 80.0 %, control"+loss, scope)
+	c.expect("experiment show x --eval-set pool", cmdutil.ExitOK, gain, warned)
+	c.expect("experiment show x --eval-set tset", cmdutil.ExitFailure)
+	if e, err := c.client.Experiment(c.ctx, "x"); err != nil || math.Abs(e.Arms[1].Models[0].Difference.Expected-.05) > 1e-9 || e.Arms[1].Models[0].Paired != 100 {
+		t.Errorf("the difference is not that of the failure rates: %+v, %v", e, err)
+	}
+	c.expect("dataset impact x.control@2 x.hone@2 --all", cmdutil.ExitOK, "evaluation set test", "x.hone@2 80.0 %, x.control@2"+loss, "light=low 50 84.0% 80.0% -4.0 points")
+	c.expect("dataset impact x.control@2 x.hone@2 --eval-set pool", cmdutil.ExitOK, gain, warned)
+	c.expect("dataset impact x.control@2 x.hone@2 --eval-set tset", cmdutil.ExitFailure)
+	c.expect("report x.hone --control x.control --to -", cmdutil.ExitOK, `"headline">x.hone 80.0 %, x.control`+loss+". Accuracy went from 70.0% to 80.0% over 2 model versions.", "evaluated on different examples")
+	c.expect("report x.hone --control x.control --eval-set pool --output json", cmdutil.ExitOK, gain, `"eval_set":"pool"`, `"held_out":false`, warned)
+	c.expect("report x.hone --output json", cmdutil.ExitOK, `"exam":"test"`, "which is held out")
+	c.page("/campaigns/x.hone?wait=1", "x.hone 80.0 %, x.control"+loss, scope)
+	c.page("/campaigns/x.hone?wait=1&exam=pool", gain, warned)
+
+	// Every round's evaluation samples are new, so the arms can be compared only in the same round.
+	own := c.arms("own", "", "seed: 1, evaluation: {target: 40}")
+	for _, arm := range []string{"own.hone", "own.control"} {
+		c.scoreSamples(arm+"@1", arm+".eval", 1, 10, "")
+		c.seal(arm + "@1")
+		c.round(arm, 2)
+	}
+	c.scoreSamples("own.hone@2", "own.hone.eval", 2, 20, "")
+	c.seal("own.hone@2")
+	c.expect("experiment show own", cmdutil.ExitOK, "own.hone@2 count own.hone.eval 40 50.0%", "No comparison: own.hone@2 and own.control@1 share fewer")
+	c.expect("report own.hone --control own.control --to -", cmdutil.ExitOK, `"headline">Accuracy is 50.0% in 40 outcomes.`, "No comparison")
+	// A version that a decision has used is no longer held out.
+	c.scoreSamples("own.control@2", "own.control.eval", 2, 20, "")
+	c.scoreSamples("own.control@2", "own.control.eval", 1, 10, "")
+	c.seal("own.control@2")
+	c.compare(own, "", "own.hone.eval", 0, 40, "not held out", "partly different")
+	c.compare(own, "own.hone.eval@2", "own.hone.eval@2", 0, 40)
 }

@@ -104,7 +104,7 @@ func TestExperiment(t *testing.T) {
 	if m := other.Models[0]; m.Model != "net.bold@1" || m.Difference == nil || m.Difference.Upper >= 0 || m.Fails.Expected != .1 {
 		t.Errorf("the other: %+v, %+v", m, m.Difference)
 	}
-	if code, text := c.hone("experiment", "show", "trial"); code != cmdutil.ExitOK || !strings.Contains(text, "-30.0 points") {
+	if code, text := c.hone("experiment", "show", "trial"); code != cmdutil.ExitOK || !strings.Contains(text, "+30.0 points") {
 		t.Errorf("exit code %d:\n%s", code, text)
 	}
 	c.check()
@@ -190,7 +190,7 @@ func TestExperimentOnFidelity(t *testing.T) {
 	}
 	// 30 samples at 1 EUR and 10 at 10 EUR cost 130 EUR.
 	c.expect("experiment show x", cmdutil.ExitOK, "40.00 EUR 170.00 EUR", "130.00 EUR 260.00 EUR", "dark: fidelity=final for train where light=low", "bright: holds light=high",
-		"net.dark@1 40 70.0%", "-10.0 points", "paired")
+		"net.dark@1 x.dark.eval 40 70.0%", "+10.0 points", "Paired by example")
 	c.expect("budget report --by campaign,cause", cmdutil.ExitOK, "x.dark training 130.000 130.000000 EUR", "x.bright evaluation 130.000 130.000000 EUR", "600.000 600.000000 EUR")
 	c.expect("dataset show x.dark@1", cmdutil.ExitOK, "fidelity=final")
 	table, err := c.client.SQL(c.ctx, `SELECT campaign, split, count(*) FROM lab.lineage WHERE settings['fidelity'] = 'final' GROUP BY ALL ORDER BY ALL`, 0)

@@ -9,7 +9,7 @@ import (
 // longTests take the most CPU time. `just long` and CI run them, and so does a -run that names them. A plain go test
 // leaves them out, to stay under six minutes on two cores.
 var longTests = []string{
-	"TestAlignmentReport", "TestAssetsC37", "TestBadMachine", "TestCanaryByCommands",
+	"TestAlignmentReport", "TestAssetsC37", "TestBadMachine", "TestCanaryByCommands", "TestComparisonPairsExamples",
 	"TestDeleteDatasetsAndCampaignsC35", "TestDemoQuick", "TestErasedPersonIsInNoFileC35", "TestEveryBodyIsLimited",
 	"TestExperiment", "TestExperimentOnFidelity", "TestGateWithReference", "TestHoneworker", "TestHostileTables",
 	"TestImportKilled", "TestKilledAtAnyMoment", "TestMakeKilled", "TestNextRoundFollowsDeployment",

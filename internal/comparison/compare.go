@@ -2,6 +2,7 @@ package comparison
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -30,6 +31,8 @@ type Request struct {
 	Involved []string
 	// Slices are also counted separately. They require models without a campaign.
 	Slices []loop.Slice
+	// Unpaired counts each model on its own examples of the set, which must be drawn from the target.
+	Unpaired bool
 	// MinGroups is the number of paired groups that a set needs; at least 2.
 	MinGroups int
 }
@@ -56,15 +59,19 @@ type Result struct {
 	Counts  []Counts `json:"-"`
 }
 
-// Compare compares the sides on the first of [Request.Sets] that has enough paired examples.
+// Compare compares the sides on the best evaluation set that has enough paired examples.
 func (r *Request) Compare(ctx context.Context) (Result, error) {
 	if err := r.check(); err != nil {
 		return Result{}, err
 	}
-	sets, err := r.Sets(ctx)
+	sets, err := r.sets(ctx)
 	if err != nil {
 		return Result{}, err
 	}
+	return r.compare(ctx, sets)
+}
+
+func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 	enough := float64(max(2, r.MinGroups))
 	var skipped []string
 	for _, set := range sets {
@@ -73,10 +80,10 @@ func (r *Request) Compare(ctx context.Context) (Result, error) {
 			return Result{}, fmt.Errorf("count the outcomes on %s: %w", describe(set.Name), err)
 		}
 		out := Result{Set: set, Counts: counts, Overall: &counts[0].Target, Warnings: []string{}}
-		if out.Overall.Groups[0] < enough {
+		if out.Overall.Groups[0] < enough && !r.Unpaired {
 			out.Overall = &counts[0].All
 		}
-		if out.Overall.Groups[0] >= enough && !slices.ContainsFunc(out.Overall.Runs[0], func(c statistics.Count) bool { return c.N == 0 }) {
+		if d := out.Overall; min(d.Groups[0], d.Groups[1]) >= enough && !slices.ContainsFunc(slices.Concat(d.Runs[0], d.Runs[1]), func(c statistics.Count) bool { return c.N == 0 }) {
 			r.summarize(&out)
 			r.warn(&out)
 			return out, nil
@@ -84,7 +91,7 @@ func (r *Request) Compare(ctx context.Context) (Result, error) {
 		skipped = append(skipped, describe(set.Name))
 	}
 	return Result{}, &loop.Error{Field: "eval_set", Remedy: evaluateAlike,
-		Problem: fmt.Sprintf("the models share fewer than %.0f independent examples of %s", enough, strings.Join(skipped, " or "))}
+		Problem: fmt.Sprintf("%s and %s share fewer than %.0f independent examples of %s", r.Sides[1][0], r.Sides[0][0], enough, strings.Join(skipped, " or "))}
 }
 
 func (r *Request) check() error {
@@ -134,7 +141,7 @@ func gain(d statistics.Difference, bySeed bool) (expected float64, interval [2]f
 func (r *Request) warn(out *Result) {
 	add := func(format string, args ...any) { out.Warnings = append(out.Warnings, fmt.Sprintf(format, args...)) }
 	if !out.HeldOut {
-		add("%s", out.Set.Warning())
+		add(notHeldOut, out.Set.Used)
 	}
 	if n := int64(out.Overall.unpaired); n > 0 {
 		add("The models were evaluated on partly different examples: the comparison omits the %s that one side lacks.", humanize.Thousands(n))
@@ -149,9 +156,22 @@ func (r *Request) warn(out *Result) {
 	}
 }
 
-// Warning is the caveat of a set that is not held out.
-func (s *Set) Warning() string {
-	return fmt.Sprintf("The evaluation set is not held out: %s, so results on it may be too good. Post outcomes on a second set, and name only the first as eval_set in learn_from.", s.Used)
+const notHeldOut = "The evaluation set is not held out: %s, so results on it may be too good. Post outcomes on a second set, and name only the first as eval_set in learn_from."
+
+// Caveats names a set on which accuracy is shown without a comparison, and warns if it is not held out.
+func (s *Set) Caveats() []string {
+	if s.Used == "" {
+		return []string{"Accuracy is measured on " + describe(s.Name) + ", which is held out."}
+	}
+	return []string{"Accuracy is measured on " + describe(s.Name) + ".", fmt.Sprintf(notHeldOut, s.Used)}
+}
+
+// Obstacle returns the sentence that says why models cannot be compared. If err has another cause, it returns err.
+func Obstacle(err error) (string, error) {
+	if e, ok := errors.AsType[*loop.Error](err); ok && e.Remedy != "" {
+		return fmt.Sprintf("No comparison: %s (%s).", e.Problem, e.Remedy), nil
+	}
+	return "", err
 }
 
 // Sentence states the result, given the names of the two sides.

@@ -83,19 +83,15 @@ func (r *Request) sums(cells []any) (s Sums) {
 // in every version of the set. A generated sample is identified by its place and its campaign's seed: campaigns with
 // one seed draw the same scenario there, even if the generator does not reproduce the bytes.
 func (r *Request) identified(m Model, set *Set) string {
-	on := fmt.Sprintf("SELECT * FROM (%s) WHERE %s", r.outcomes(m), api.OnEvalSet("eval_set", api.SQLText(set.Of(m))))
+	on := fmt.Sprintf("SELECT * FROM (%s) WHERE %s", r.Outcomes(m, r.Task), api.OnEvalSet("eval_set", api.SQLText(set.Of(m))))
 	maker := loop.EvaluatedCampaign(set.Of(m))
 	if maker == "" {
 		return "SELECT *, hash(example) AS _example FROM (" + on + ")"
 	}
-	other := "example"
-	if set.Own {
-		other = "concat(coalesce(sample, eval_set), example)"
-	}
-	return fmt.Sprintf(`SELECT o.*, hash(coalesce((SELECT min(seed) FROM main.rounds WHERE campaign = %[4]s) || _place, %[5]s)) AS _example FROM (%[1]s) o LEFT JOIN (
+	return fmt.Sprintf(`SELECT o.*, hash(coalesce((SELECT min(seed) FROM main.rounds WHERE campaign = %[4]s) || _place, concat(coalesce(sample, eval_set), example))) AS _example FROM (%[1]s) o LEFT JOIN (
 	WITH own AS (SELECT digest AS _sample, %[2]s AS _place FROM %[3]s.samples s WHERE campaign = %[4]s AND split = 'evaluation')
 	SELECT _sample, _place AS _name, _place FROM own UNION ALL SELECT _sample, _sample, min(_place) FROM own GROUP BY _sample
-) k ON o.sample = k._sample AND o.example = k._name`, on, api.PlaceOf("s"), api.SQLName(r.Schema), api.SQLText(maker), other)
+) k ON o.sample = k._sample AND o.example = k._name`, on, api.PlaceOf("s"), api.SQLName(r.Schema), api.SQLText(maker))
 }
 
 // query returns the query for one partition of the groups. It yields two rows per slice, for examples drawn from the
@@ -123,7 +119,9 @@ func (r *Request) query(set *Set, partition string) string {
 		failed = append(failed, fmt.Sprintf("avg(_failed) FILTER (_model = %d) AS _f%[1]d", i))
 		has = append(has, fmt.Sprintf("count(_f%d) OVER w > 0 AS _has%[1]d", i))
 		with := all
-		if r.BySeed { // each seed may have its own examples
+		if r.Unpaired {
+			with = present[i]
+		} else if r.BySeed { // each seed may have its own examples
 			with = present[i%seeds] + " AND " + present[seeds+i%seeds]
 		}
 		paired = append(paired, fmt.Sprintf("if(%s, _f%d, NULL) AS _m%[2]d", with, i))

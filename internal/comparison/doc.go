@@ -3,9 +3,9 @@
 //
 // # What it owns
 //
-//	Newest ─▶ Model ─▶ Request ─▶ Sets ─▶ Compare ─▶ Result ─▶ Sentence, Scope
+//	Newest ─▶ Model ─▶ Request ─▶ Compare ─▶ Result ─▶ Sentence, Scope
 //
-// [Request.Sets] ranks the evaluation sets, held-out sets first. [Request.Compare] counts the outcomes of the examples
+// [Request.Compare] ranks the evaluation sets, held-out sets first, and counts the outcomes of the examples
 // that both sides were evaluated on. An example counts with all its rows, so a detector's false detections count although
 // the other model has no such rows. [Campaigns] does all of this through the API. The package reads only by SQL, and
 // stores nothing.
@@ -17,5 +17,5 @@
 //
 // # Invariants guarded here
 //
-// No result mixes evaluation sets, or counts an example for only one side. Names are quoted in SQL.
+// No result mixes evaluation sets, or counts an example for only one side unless asked to. Names are quoted in SQL.
 package comparison

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"hone/api"
 	"hone/loop"
@@ -28,25 +29,30 @@ type Model struct {
 	Entry    int
 	Metric   string
 	// Round is the campaign's round when the version's first outcome was posted.
-	Round int
+	Round  int
+	Sealed bool
 }
 
 func (m Model) String() string { return m.Line + "@" + m.Version }
 
-// Newest returns the newest sealed version with outcomes, of a campaign's learn_from entry.
+// Newest returns the newest version with outcomes of a campaign's learn_from entry: a sealed one, if there is one.
 func (s *Source) Newest(ctx context.Context, campaign string, entry int) (Model, error) {
-	table, err := s.Query(ctx, fmt.Sprintf(`SELECT model_line, model_version, metric, (SELECT count(*) FROM main.rounds WHERE campaign = %[1]s AND decided_at <= began) FROM (
-	SELECT model_line, model_version, metric, sequence, min(first_post) AS began FROM main.campaign_models JOIN main.models USING (model_line, model_version)
-	WHERE campaign = %[1]s AND entry = %[2]d AND sealed GROUP BY ALL) ORDER BY began DESC, sequence DESC LIMIT 1`, api.SQLText(campaign), entry), s.Sequence)
+	table, err := s.Query(ctx, fmt.Sprintf(`SELECT model_line, model_version, metric, (SELECT count(*) FROM main.rounds WHERE campaign = %[1]s AND decided_at <= began), sealed::INTEGER FROM (
+	SELECT model_line, model_version, metric, sealed, sequence, min(first_post) AS began FROM main.campaign_models JOIN main.models USING (model_line, model_version)
+	WHERE campaign = %[1]s AND entry = %[2]d GROUP BY ALL) ORDER BY sealed DESC, began DESC, sequence DESC LIMIT 1`, api.SQLText(campaign), entry), s.Sequence)
 	if err != nil {
 		return Model{}, err
 	}
 	if len(table.Rows) == 0 {
-		return Model{}, &loop.Error{Field: "campaign", Problem: campaign + " has no sealed model version with outcomes",
-			Remedy: "post outcomes for the model line in its learn_from, and seal the version: hone outcomes push, hone model seal"}
+		return Model{}, unsealed(campaign)
 	}
 	row := table.Rows[0]
-	return Model{Line: fmt.Sprint(row[0]), Version: fmt.Sprint(row[1]), Campaign: campaign, Entry: entry, Metric: fmt.Sprint(row[2]), Round: int(number(row[3]))}, nil
+	return Model{Line: fmt.Sprint(row[0]), Version: fmt.Sprint(row[1]), Campaign: campaign, Entry: entry, Metric: fmt.Sprint(row[2]), Round: int(number(row[3])), Sealed: number(row[4]) == 1}, nil
+}
+
+func unsealed(campaign string) error {
+	return &loop.Error{Field: "campaign", Problem: campaign + " has no sealed model version with outcomes",
+		Remedy: "post outcomes for the model line in its learn_from, and seal the version: hone outcomes push, hone model seal"}
 }
 
 // Pair names two campaigns. Each is represented by the newest sealed version of its first learn_from line.
@@ -62,7 +68,7 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 				return Result{}, err
 			}
 			s.Sequence = max(s.Sequence, campaign.Sequence)
-			if of := setName(campaign.Space); s.Space == nil {
+			if of, _, _ := strings.Cut(campaign.Space, "@"); s.Space == nil {
 				if err := s.open(ctx, client, of); err != nil {
 					return Result{}, err
 				}
@@ -96,6 +102,9 @@ func (s *Source) Campaigns(ctx context.Context, pairs []Pair, evalSet string) (R
 			m, err := s.Newest(ctx, name, 0)
 			if err != nil {
 				return Result{}, err
+			}
+			if !m.Sealed {
+				return Result{}, unsealed(name)
 			}
 			r.Sides[side] = append(r.Sides[side], m)
 		}

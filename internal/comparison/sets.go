@@ -23,39 +23,53 @@ type Set struct {
 // Of returns the set's name for one model.
 func (s *Set) Of(m Model) string {
 	if s.Own {
-		return loop.EvaluationSet(m.Campaign)
+		return loop.EvaluationSet(m.Campaign) + versionOf(s.Name)
 	}
 	return s.Name
 }
 
-// setName removes the version from NAME@VERSION.
-func setName(versioned string) string {
-	name, _, _ := strings.Cut(versioned, "@")
-	return name
-}
+// versionOf returns the @VERSION that a set's name ends with, if any.
+func versionOf(set string) string { return set[strings.Index(set+"@", "@"):] }
 
 // nameOfSet is the SQL for the name of a row's evaluation set. All versions of a set have one name.
 const nameOfSet = `coalesce(nullif(split_part(eval_set, '@', 1), ''), '` + loop.NoEvalSet + `')`
 
-// outcomes returns the query for a model's outcomes, with the column _failed.
-func (r *Request) outcomes(m Model) string {
+// Outcomes returns the query for a model's outcomes, with the column _failed. task is as in [Request].
+func (s *Source) Outcomes(m Model, task *string) string {
 	table, failed, where := "outcomes", "NOT correct", ""
 	if m.Campaign != "" {
 		table, failed, where = "examined", "failed", fmt.Sprintf(" AND campaign = %s AND entry = %d", api.SQLText(m.Campaign), m.Entry)
 	}
-	if r.Task != nil {
-		where += " AND coalesce(_task, '') = " + api.SQLText(*r.Task)
+	if task != nil {
+		where += " AND coalesce(_task, '') = " + api.SQLText(*task)
 	}
 	return fmt.Sprintf("SELECT *, (%s)::INTEGER AS _failed FROM %s.%s WHERE _failed IS NOT NULL AND model_line = %s AND model_version = %s%s",
-		failed, api.SQLName(r.Schema), table, api.SQLText(m.Line), api.SQLText(m.Version), where)
+		failed, api.SQLName(s.Schema), table, api.SQLText(m.Line), api.SQLText(m.Version), where)
 }
 
-// Sets returns the sets that match EvalSet and on which all models have outcomes, the best first: held-out sets, then
+// Choose returns the set that [Request.Compare] uses or, if the models cannot be compared, the best set that all have
+// outcomes on.
+func (r *Request) Choose(ctx context.Context) (Set, error) {
+	sets, err := r.sets(ctx)
+	if err != nil {
+		return Set{}, err
+	}
+	if len(sets) > 1 && len(r.Sides[0]) > 0 && len(r.Sides[1]) > 0 {
+		if result, err := r.compare(ctx, sets); err == nil {
+			return result.Set, nil
+		}
+	}
+	return sets[0], nil
+}
+
+// sets returns the sets that match EvalSet and on which all models have outcomes, the best first: held-out sets, then
 // those drawn from the target, then real ones, then the largest. If there is none, it returns a [*loop.Error].
 //
-// A set is not held out if it is training data of a model, or if a campaign that is involved names it in learn_from or
-// had outcomes on it in the evidence of a round. A campaign is involved if it has one of the models or made their data.
-func (r *Request) Sets(ctx context.Context) ([]Set, error) {
+// A set is not held out if it is training data of a model, or if an involved campaign names it in learn_from or had it
+// in the evidence of a round. A campaign is involved if it has one of the models or made their data. The versions of a
+// set share their examples, except in a set that a campaign generates: each of those versions is held out until a
+// decision uses it.
+func (r *Request) sets(ctx context.Context) ([]Set, error) {
 	models := r.models()
 	var each, versions []string
 	campaigns := []string{"''"}
@@ -64,22 +78,25 @@ func (r *Request) Sets(ctx context.Context) ([]Set, error) {
 	}
 	for i, m := range models {
 		each = append(each, fmt.Sprintf(`SELECT %d AS model, %s AS name, name = %s AS own, count(*) AS n, bool_or(_source IS NULL) AS training,
-	coalesce(bool_or(_source = 'target'), false) AS target, bool_and(origin = 'real') AS is_real, bool_or(%s) AS wanted FROM (%s) GROUP BY 2`,
-			i, nameOfSet, api.SQLText(loop.EvaluationSet(m.Campaign)), r.wanted(), r.outcomes(m)))
+	coalesce(bool_or(_source = 'target'), false) AS target, bool_and(origin = 'real') AS is_real, bool_or(%[4]s) AS wanted,
+	list(DISTINCT eval_set) FILTER (ends_with(eval_set, %[6]s)) AS versions, min(posted_at) AS posted FROM (%[5]s) GROUP BY 2`,
+			i, nameOfSet, api.SQLText(loop.EvaluationSet(m.Campaign)), r.wanted(), r.Outcomes(m, r.Task), api.SQLText(versionOf(r.EvalSet))))
 		versions, campaigns = append(versions, api.SQLText(m.String())), append(campaigns, api.SQLText(m.Campaign))
 	}
 	table, err := r.Query(ctx, fmt.Sprintf(`WITH trained AS (SELECT unnest(trained_on) AS data FROM main.models WHERE model_line || '@' || model_version IN (%[1]s)),
 involved AS (SELECT unnest([%[2]s]) AS campaign UNION SELECT campaign FROM main.contents JOIN trained ON data = dataset || '@' || version),
-steering AS (SELECT %[3]s AS name, min(campaign) AS steered FROM (
-	SELECT campaign, eval_set FROM main.learned_from WHERE eval_set <> '' UNION SELECT campaign, eval_set FROM main.evidence_models WHERE eval_set <> ''
-	UNION SELECT campaign, m.eval_set FROM main.campaign_models m JOIN main.evidence_models USING (campaign, model_line, model_version) WHERE counts
-) SEMI JOIN involved USING (campaign) GROUP BY 1),
-s AS (SELECT *, CASE WHEN training OR name IN (SELECT split_part(data, '@', 1) FROM trained) THEN 'it contains training data'
-	ELSE 'campaign ' || steered || ' learns from it' END AS used FROM (%[4]s) LEFT JOIN steering USING (name))
+steering AS (SELECT *, %[3]s AS steers FROM (
+	SELECT campaign, eval_set, NULL AS decided_at FROM (SELECT campaign, eval_set FROM main.learned_from UNION SELECT campaign, eval_set FROM main.evidence_models) WHERE eval_set <> ''
+	UNION SELECT campaign, m.eval_set, decided_at FROM main.campaign_models m JOIN main.evidence_models USING (campaign, model_line, model_version) JOIN main.rounds USING (campaign, round) WHERE counts
+) SEMI JOIN involved USING (campaign)),
+evaluated AS (SELECT *, name IN (SELECT campaign || '%[6]s' FROM main.rounds) AS fresh FROM (%[4]s)),
+s AS (SELECT *, CASE WHEN training OR EXISTS (FROM trained WHERE split_part(data, '@', 1) = name AND (NOT fresh OR list_has_any(versions, [data, name]))) THEN 'it contains training data'
+	ELSE (SELECT 'campaign ' || min(campaign) || ' learns from it' FROM steering WHERE steers = name
+		AND (NOT fresh OR decided_at <= posted AND (eval_set = name OR list_has_any(versions, [eval_set, name])))) END AS used FROM evaluated)
 SELECT arg_max(name, model), joined::INTEGER, coalesce(max(used), ''), max(n), (count(*) = %[5]d AND if(joined, bool_or(wanted), bool_and(wanted)))::INTEGER, string_agg(model::VARCHAR, ' ')
 FROM (SELECT *, false AS joined FROM s UNION ALL SELECT *, true FROM s WHERE own) GROUP BY joined, if(joined, '', name)
 ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, min(n) DESC, 2, 1`,
-		strings.Join(versions, ", "), strings.Join(campaigns, ", "), nameOfSet, strings.Join(each, "\nUNION ALL "), len(models)), r.Sequence)
+		strings.Join(versions, ", "), strings.Join(campaigns, ", "), nameOfSet, strings.Join(each, "\nUNION ALL "), len(models), loop.EvaluationSet("")), r.Sequence)
 	if err != nil {
 		return nil, err
 	}
@@ -93,9 +110,7 @@ ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, m
 			}
 		}
 		if number(row[4]) == 1 {
-			if !set.Own && r.EvalSet != "" {
-				set.Name = r.EvalSet // with its version
-			}
+			set.Name += versionOf(r.EvalSet)
 			sets = append(sets, set)
 		}
 	}

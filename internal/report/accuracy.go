@@ -35,7 +35,7 @@ func accuracy(ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, ex
 	}
 	var each []string
 	ask := func(i int, in string) {
-		each = append(each, fmt.Sprintf(`SELECT %d, model_version, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE NOT failed) FROM o WHERE %s GROUP BY ALL`, i, in))
+		each = append(each, fmt.Sprintf(`SELECT %d, model_version, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE NOT failed), _examples FROM o JOIN h USING (model_version) WHERE %s GROUP BY ALL`, i, in))
 	}
 	// Overall accuracy uses the outcomes drawn from the target. If there are none it uses all outcomes, which are
 	// counted under the index after the last slice.
@@ -47,7 +47,9 @@ func accuracy(ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, ex
 		}
 	}
 	ask(len(wanted), "true")
-	rows, err := q.query(ctx, "WITH o AS ("+judged.Query()+")\n"+strings.Join(each, "\nUNION ALL "))
+	rows, err := q.query(ctx, "WITH o AS ("+judged.Query()+`),
+h AS (SELECT model_version, hex(bit_xor(DISTINCT hash(split_part(eval_set, '@', 1), _task, example, sample))) AS _examples FROM o GROUP BY 1)
+`+strings.Join(each, "\nUNION ALL "))
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +60,7 @@ func accuracy(ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, ex
 			continue // the version's first outcomes arrived between the two queries
 		}
 		slice, p := int(r.integer(0)), order[version]
-		p.Rows, p.Groups = r.integer(2), r.integer(3)
+		p.Rows, p.Groups, p.Examples = r.integer(2), r.integer(3), r.text(5)
 		p.Accuracy = float64(r.integer(4)) / float64(max(1, p.Rows))
 		p.Lower, p.Upper = wilson(p.Accuracy, float64(min(p.Groups, p.Rows)))
 		if counted[slice] == nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"html/template"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,20 +14,22 @@ import (
 
 // lineChart is a chart of accuracy against training samples, in SVG coordinates.
 type lineChart struct {
-	Title, Label         string
-	Width, Height        int
-	Left, Right          float64
-	Top, Bottom          float64
-	Band, ControlBand    string // polygons of the confidence bands
-	Line, ControlLine    string
-	Dots, ControlDots    []chartDot
-	YTicks, XTicks       []chartTick
-	Start, Now, Control  string
-	HasControl, Worse    bool
-	Asked                bool
-	Rows                 int64
-	Points, ControlTable []AccuracyPoint
+	Title, Label              string
+	Width, Height             int
+	Left, Right               float64
+	Top, Bottom               float64
+	Segments, ControlSegments []chartSegment
+	Dots, ControlDots         []chartDot
+	YTicks, XTicks            []chartTick
+	Start, Now, Control       string
+	HasControl, Worse         bool
+	Asked                     bool
+	Rows                      int64
+	Points, ControlTable      []AccuracyPoint
 }
+
+// chartSegment joins consecutive points that are on the same examples. Band is the polygon of their confidence band.
+type chartSegment struct{ Band, Line string }
 
 type chartDot struct {
 	X, Y  float64
@@ -68,23 +71,26 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 	y := func(accuracy float64) float64 {
 		return tenths(c.Bottom - (c.Bottom-c.Top)*(min(max(accuracy, low), high)-low)/(high-low))
 	}
-	draw := func(points []AccuracyPoint) (band, line string, dots []chartDot) {
-		var over, under []string
-		var middle []string
-		for _, p := range points {
-			over = append(over, xy(x(p.Samples), y(p.Upper)))
-			under = append(under, xy(x(p.Samples), y(p.Lower)))
-			middle = append(middle, xy(x(p.Samples), y(p.Accuracy)))
+	draw := func(points []AccuracyPoint) (segments []chartSegment, dots []chartDot) {
+		var band, line []string
+		for i, p := range points {
+			at, ends := []float64{x(p.Samples)}, i+1 == len(points) || points[i+1].Examples != p.Examples
+			if line = append(line, xy(at[0], y(p.Accuracy))); ends && len(line) == 1 {
+				at = []float64{max(c.Left, at[0]-3), min(c.Right, at[0]+3)} // a single point's band is a bar
+			}
+			for _, at := range at {
+				band = slices.Insert(band, len(band)/2, xy(at, y(p.Upper)), xy(at, y(p.Lower)))
+			}
+			if ends {
+				segments, band, line = append(segments, chartSegment{strings.Join(band, " "), strings.Join(line, " ")}), nil, nil
+			}
 			dots = append(dots, chartDot{x(p.Samples), y(p.Accuracy), fmt.Sprintf("version %s, after round %d and %s samples: %s (%s to %s, %s rows)",
 				p.ModelVersion, p.Round, humanize.Thousands(p.Samples), accuracyText(p.Accuracy), accuracyText(p.Lower), accuracyText(p.Upper), humanize.Thousands(p.Rows))})
 		}
-		for i := len(under) - 1; i >= 0; i-- {
-			over = append(over, under[i])
-		}
-		return strings.Join(over, " "), strings.Join(middle, " "), dots
+		return segments, dots
 	}
-	c.Band, c.Line, c.Dots = draw(s.Campaign)
-	c.ControlBand, c.ControlLine, c.ControlDots = draw(s.Control)
+	c.Segments, c.Dots = draw(s.Campaign)
+	c.ControlSegments, c.ControlDots = draw(s.Control)
 	step := tickStep(high - low)
 	for v := math.Ceil(low/step-1e-9) * step; v <= high+1e-9; v += step {
 		c.YTicks = append(c.YTicks, chartTick{y(v), strconv.FormatFloat(math.Abs(100*v), 'f', 0, 64) + "%"})
@@ -92,9 +98,12 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 	c.XTicks = []chartTick{{x(0), "0"}, {x(most), humanize.Thousands(most)}}
 	c.Label = s.Name + ": no model was evaluated on it yet."
 	if now, ok := last(s.Campaign); ok {
-		start := s.Campaign[0]
-		c.Start, c.Now, c.Rows = accuracyText(start.Accuracy), accuracyText(now.Accuracy), now.Rows
-		c.Label = fmt.Sprintf("%s: accuracy from %s to %s after %s samples", s.Name, c.Start, c.Now, humanize.Thousands(now.Samples))
+		if same := trend(s.Campaign); len(same) > 1 {
+			c.Start = accuracyText(same[0].Accuracy)
+		}
+		clause, _ := change(s.Campaign)
+		c.Now, c.Rows = accuracyText(now.Accuracy), now.Rows
+		c.Label = fmt.Sprintf("%s: accuracy %s after %s samples", s.Name, clause, humanize.Thousands(now.Samples))
 		if other, ok := last(s.Control); ok {
 			c.Control, c.Worse = accuracyText(other.Accuracy), other.Accuracy > now.Accuracy
 			c.Label += fmt.Sprintf("; %s reached %s", control, c.Control)

@@ -16,7 +16,7 @@ func TestChartsStayInside(t *testing.T) {
 	for range 300 {
 		s := SliceAccuracy{Name: "s"}
 		for range random.IntN(6) {
-			p := AccuracyPoint{Samples: random.Int64N(1 << random.IntN(50)), Rows: 1 + random.Int64N(100), Accuracy: random.Float64()}
+			p := AccuracyPoint{Samples: random.Int64N(1 << random.IntN(50)), Rows: 1 + random.Int64N(100), Accuracy: random.Float64(), Examples: strconv.Itoa(random.IntN(2))}
 			p.Lower, p.Upper = wilson(p.Accuracy, float64(p.Rows))
 			s.Campaign = append(s.Campaign, p)
 		}
@@ -28,8 +28,8 @@ func TestChartsStayInside(t *testing.T) {
 		if len(c.YTicks) < 2 || len(c.YTicks) > 8 {
 			t.Fatalf("%d ticks from %v to %v", len(c.YTicks), low, high)
 		}
-		for _, line := range []string{c.Line, c.Band, c.ControlLine, c.ControlBand} {
-			for point := range strings.FieldsSeq(line) {
+		for _, segment := range slices.Concat(c.Segments, c.ControlSegments) {
+			for point := range strings.FieldsSeq(segment.Line + " " + segment.Band) {
 				m := pair.FindStringSubmatch(point)
 				if m == nil {
 					t.Fatalf("point %q", point)
@@ -40,6 +40,31 @@ func TestChartsStayInside(t *testing.T) {
 					t.Fatalf("%s lies outside of the chart %+v", point, c)
 				}
 			}
+		}
+	}
+}
+
+// A line, and a statement that accuracy changed, needs the same examples at both ends.
+func TestNoTrendAcrossExamples(t *testing.T) {
+	for examples, want := range map[string]struct {
+		segments int
+		headline string
+	}{
+		"aaa": {1, "Accuracy went from 90.0% to 70.0% over 3 model versions."},
+		"abb": {2, "Accuracy went from 80.0% to 70.0% over 2 model versions."},
+		"aba": {3, "Accuracy went from 90.0% to 70.0% over 2 model versions."},
+		"aab": {2, "Accuracy is 70.0% in 100 outcomes."},
+	} {
+		s := SliceAccuracy{Name: "s"}
+		for i, hash := range examples {
+			s.Campaign = append(s.Campaign, AccuracyPoint{Samples: int64(i), Rows: 100, Accuracy: .9 - .1*float64(i), Examples: string(hash)})
+		}
+		p := newPage(&Numbers{Accuracy: []SliceAccuracy{s, s}})
+		if len(p.Overall.Segments) != want.segments || !strings.HasPrefix(p.Headline, want.headline) {
+			t.Errorf("%s: %d segments, %q; want %+v", examples, len(p.Overall.Segments), p.Headline, want)
+		}
+		if examples == "aab" && strings.Contains(p.Headline+p.Charts[0].Label+p.Charts[0].Start+p.Tiles[0].Note+p.Tiles[1].Note, "90.0") {
+			t.Errorf("the page compares with other examples: %q, %+v", p.Headline, p.Tiles)
 		}
 	}
 }

@@ -17,8 +17,7 @@ type Options struct {
 	Campaign string
 	// Control optionally names a campaign of the same space to compare with.
 	Control string
-	// Exam names an evaluation set on which both campaigns are scored. If it is empty, each is scored on the outcomes
-	// that it learns from.
+	// Exam names the evaluation set on which both campaigns are scored. If it is empty, a held-out set is preferred.
 	Exam string
 	// Price is the cost of one hour of generation, in the reader's currency. If it is 0, the campaign's price is used,
 	// if any.
@@ -40,9 +39,9 @@ func (m *Mismatch) Error() string {
 // Numbers is the data of a report, as collected by [Gather]. It is also the report's JSON form; only the HTML page
 // includes the images.
 type Numbers struct {
-	Campaign api.Campaign    `json:"campaign"`
-	Control  *api.Campaign   `json:"control,omitempty"`
-	Exam     string          `json:"exam,omitempty"`
+	Campaign api.Campaign  `json:"campaign"`
+	Control  *api.Campaign `json:"control,omitempty"`
+	Basis
 	At       string          `json:"at"`       // RFC 3339, UTC
 	Accuracy []SliceAccuracy `json:"accuracy"` // overall first, then by slice
 	Budget   []RoundBudget   `json:"budget"`   // the latest rounds, ascending
@@ -162,7 +161,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 		return nil, err
 	}
 	arms := []*arm{a}
-	n := &Numbers{Campaign: a.Campaign, Exam: o.Exam, At: o.Now.UTC().Format(time.RFC3339), Sequence: a.Sequence,
+	n := &Numbers{Campaign: a.Campaign, At: o.Now.UTC().Format(time.RFC3339), Sequence: a.Sequence,
 		Damped: []api.Memory{}, Notes: []string{}, Datasets: []api.Dataset{}}
 	if o.Control != "" {
 		control, err := openArm(ctx, client, o.Control)
@@ -218,21 +217,14 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	if n.Budget, err = q.budget(ctx); err != nil {
 		return nil, err
 	}
-	if err := n.chooseSlices(ctx, client, a, o.Exam); err != nil {
+	if n.Basis, err = chooseBasis(ctx, client.OwnSQL, arms, o.Exam); err != nil {
 		return nil, err
 	}
-	for i, arm := range arms {
-		points, err := accuracy(ctx, client.OwnSQL, arm, n.Accuracy, o.Exam)
-		if err != nil {
-			return nil, err
-		}
-		for s := range points {
-			if i == 0 {
-				n.Accuracy[s].Campaign = points[s]
-			} else {
-				n.Accuracy[s].Control = points[s]
-			}
-		}
+	if err := n.chooseSlices(ctx, client, a, n.Exam); err != nil {
+		return nil, err
+	}
+	if err := n.addCurves(ctx, client.OwnSQL, arms, n.Accuracy); err != nil {
+		return nil, err
 	}
 	boosts := n.Accuracy[1:]
 	if err := q.gates(ctx, n, boosts); err != nil {

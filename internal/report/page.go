@@ -83,7 +83,6 @@ type page struct {
 	Overall  *lineChart
 	Charts   []lineChart
 	Spent    budgetChart
-	Judged   string
 	Pictures []shownSlice
 	Failures []shownSlice
 	Ahead    []forecastRow
@@ -106,10 +105,6 @@ func newPage(n *Numbers) *page {
 	control := ""
 	if n.Control != nil {
 		control = n.Control.Name
-	}
-	p.Judged = "Each campaign is measured on the evaluation samples that it learns from."
-	if n.Exam != "" {
-		p.Judged = "All are measured on the same evaluation set, " + n.Exam + "."
 	}
 	for i := range n.Accuracy {
 		s := &n.Accuracy[i]
@@ -145,27 +140,32 @@ func (p *page) tiles(control string) {
 	case n.Campaign.Committed < n.Campaign.Requested:
 		note = "of " + humanize.Thousands(n.Campaign.Requested) + " requested"
 	}
+	if n.Verdict != "" {
+		p.Headline = n.Verdict + ". "
+	}
 	if now, ok := last(n.Accuracy[0].Campaign); ok {
-		start := n.Accuracy[0].Campaign[0]
-		compare := "from " + accuracyText(start.Accuracy)
-		p.Headline = fmt.Sprintf("Accuracy went from %s to %s over %s", accuracyText(start.Accuracy), accuracyText(now.Accuracy), plural(len(n.Accuracy[0].Campaign), "model version"))
+		clause, compare := change(n.Accuracy[0].Campaign)
+		if versions := len(trend(n.Accuracy[0].Campaign)); versions > 1 {
+			clause += " over " + plural(versions, "model version")
+		}
 		if other, ok := last(n.Accuracy[0].Control); ok {
 			compare += ", " + control + " " + accuracyText(other.Accuracy)
-			p.Headline += fmt.Sprintf("; the control, %s, reached %s", control, accuracyText(other.Accuracy))
 		}
-		p.Headline += "."
+		p.Headline += "Accuracy " + clause + "."
 		add(accuracyText(now.Accuracy), "accuracy now", compare)
+	} else if n.Exam != "" {
+		p.Headline += "No model version has been evaluated on " + n.Exam + "."
 	} else {
-		p.Headline = "No model version has been evaluated yet."
+		p.Headline += "No model version has been evaluated yet."
 	}
 	if worst, ok := n.worst(); ok {
 		now, _ := last(worst.Campaign)
-		compare := "from " + accuracyText(worst.Campaign[0].Accuracy)
+		clause, compare := change(worst.Campaign)
 		which := "its boosted slices"
 		if worst.Asked {
 			which = "the slices sampled for evaluation"
 		}
-		sentence := fmt.Sprintf(" The worst of %s, %s, went from %s to %s", which, worst.Name, accuracyText(worst.Campaign[0].Accuracy), accuracyText(now.Accuracy))
+		sentence := fmt.Sprintf(" The worst of %s, %s, %s", which, worst.Name, clause)
 		if other, ok := n.worstControl(); ok {
 			compare += ", " + control + "'s worst " + accuracyText(other)
 			sentence += fmt.Sprintf("; the control's worst slice is at %s", accuracyText(other))
@@ -181,6 +181,19 @@ func (p *page) tiles(control string) {
 	} else {
 		add(durationText(n.Cost.Seconds), "of generation", "evaluation samples included")
 	}
+}
+
+// change describes a curve's last point, as a predicate and as a tile's note. It names an earlier accuracy only if that
+// was measured on the same examples.
+func change(points []AccuracyPoint) (predicate, note string) {
+	same := trend(points)
+	start, now := same[0], same[len(same)-1]
+	if len(same) == 1 {
+		note = "in " + plural(now.Rows, "outcome")
+		return "is " + accuracyText(now.Accuracy) + " " + note, note
+	}
+	note = "from " + accuracyText(start.Accuracy)
+	return "went " + note + " to " + accuracyText(now.Accuracy), note
 }
 
 // worstCandidates returns the slices that the headline may name as the worst: the exam's pinned slices if there are

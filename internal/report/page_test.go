@@ -27,7 +27,7 @@ func hostileNumbers() *Numbers {
 			{Example: "b", URI: "https://host/a?b=" + hostile}, {Example: "c", URI: "s3://b/c.png"}}}
 	n := &Numbers{
 		Campaign: api.Campaign{Name: hostile, State: "done", Space: hostile, Policy: hostile, Generator: hostile, Settings: map[string]string{hostile: hostile}, Owner: hostile},
-		Control:  &api.Campaign{Name: hostile, Policy: hostile}, Exam: hostile,
+		Control:  &api.Campaign{Name: hostile, Policy: hostile}, Basis: Basis{Exam: hostile, Verdict: hostile, Caveats: []string{hostile}},
 		Accuracy: []SliceAccuracy{{Name: "everything", Campaign: points, Control: points}, {Name: hostile, Asked: true, Campaign: points, Control: points}, {Name: hostile}},
 		Damped:   []api.Memory{{Name: hostile, Quarantined: true, Sentence: hostile}}, Notes: []string{hostile},
 		Forecast: api.Forecast{Campaign: hostile, More: 1000, Slices: []api.SliceForecast{forecast}},

@@ -74,23 +74,27 @@ func (s *Source) Coverage(ctx context.Context, pair [2]int, boosted []loop.Slice
 	return out, nil
 }
 
-// Accuracy returns the accuracy curves of the whole space and of each slice. control may be nil; exam is as in
-// [Options].
-func (s *Source) Accuracy(ctx context.Context, slices []loop.Slice, control *Source, exam string) ([]api.SliceCurves, error) {
+// arms returns the campaign and its control, which may be nil.
+func (s *Source) arms(control *Source) []*arm {
+	if control == nil {
+		return []*arm{s.queries().arm}
+	}
+	return []*arm{s.queries().arm, control.queries().arm}
+}
+
+// Basis chooses the evaluation set, and compares the campaign with its control, which may be nil. exam is as in [Options].
+func (s *Source) Basis(ctx context.Context, control *Source, exam string) (Basis, error) {
+	return chooseBasis(ctx, s.Query, s.arms(control), exam)
+}
+
+// Accuracy returns the accuracy curves of the whole space and of each slice. It may add to the caveats of on.
+func (s *Source) Accuracy(ctx context.Context, slices []loop.Slice, control *Source, on *Basis) (out []api.SliceCurves, err error) {
 	wanted := s.charted(slices)
-	own, err := accuracy(ctx, s.Query, s.queries().arm, wanted, exam)
-	other := make([][]AccuracyPoint, len(wanted))
-	if err == nil && control != nil {
-		other, err = accuracy(ctx, control.Query, control.queries().arm, wanted, exam)
+	err = on.addCurves(ctx, s.Query, s.arms(control), wanted)
+	for _, w := range wanted {
+		out = append(out, api.SliceCurves{Name: w.Name, Slice: w.Slice, Campaign: append([]AccuracyPoint{}, w.Campaign...), Control: w.Control})
 	}
-	if err != nil {
-		return nil, err
-	}
-	out := make([]api.SliceCurves, len(wanted))
-	for i, w := range wanted {
-		out[i] = api.SliceCurves{Name: w.Name, Slice: w.Slice, Campaign: append([]AccuracyPoint{}, own[i]...), Control: other[i]}
-	}
-	return out, nil
+	return out, err
 }
 
 // AddOrigins adds the failure rates on real and on synthetic examples to the result of [Source.Accuracy]. They are

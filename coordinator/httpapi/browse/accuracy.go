@@ -61,15 +61,22 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 // curves completes a response. control may be nil.
 func (c *routes) curves(ctx context.Context, k, control *campaign, slice loop.Slice, exam string, out api.Accuracy) (_ api.Accuracy, err error) {
 	learns := len(k.Campaign.LearnFrom) > 0
-	if learns {
-		if out.Exams, out.Exam, err = k.exams(ctx, out.Control); err != nil {
-			return out, err
-		}
+	var other *report.Source
+	if control != nil {
+		control.Schema, other = k.Schema, &control.Source
 	}
-	if exam == api.None {
-		out.Exam = ""
-	} else if exam != "" {
-		out.Exam = exam
+	on := report.Basis{Caveats: []string{"Each campaign is measured on the outcomes that it learns from. They are not held out, and may differ between the campaigns."}}
+	if exam != api.None {
+		on, err = k.Basis(ctx, other, exam)
+	}
+	if err == nil && learns {
+		out.Exams, err = k.exams(ctx)
+	}
+	if err != nil {
+		return out, err
+	}
+	if on.Exam != loop.NoEvalSet {
+		out.Exam = on.Exam
 	}
 	charted, pinned := []loop.Slice{slice}, 0
 	if len(slice) == 0 {
@@ -79,13 +86,10 @@ func (c *routes) curves(ctx context.Context, k, control *campaign, slice loop.Sl
 			charted = withSlice(charted, boosted)
 		}
 	}
-	var other *report.Source
-	if control != nil {
-		control.Schema, other = k.Schema, &control.Source
-	}
-	if out.Slices, err = k.Accuracy(ctx, charted, other, out.Exam); err == nil && learns {
+	if out.Slices, err = k.Accuracy(ctx, charted, other, &on); err == nil && learns {
 		out.Model, err = k.AddOrigins(ctx, charted, out.Slices)
 	}
+	out.Verdict, out.Notes = on.Verdict, on.Caveats
 	for i := range out.Slices {
 		out.Slices[i].Pinned = i > 0 && i <= pinned
 	}
@@ -105,7 +109,7 @@ func controls(s *state.State, of *loop.Campaign) (names []string, usual string) 
 		if k.Space != of.Space || k.Samples == 0 || len(k.LearnFrom) == 0 || k.Name == of.Name {
 			continue
 		}
-		if experiment, ok := strings.CutSuffix(k.Name, ".control"); ok && strings.HasPrefix(of.Name, experiment+".") {
+		if dot := strings.LastIndex(of.Name, "."); dot > 0 && k.Name == of.Name[:dot]+".control" {
 			usual = k.Name
 		}
 		// A campaign that trains the same model shows nothing about this one's effect.
@@ -122,18 +126,15 @@ func controls(s *state.State, of *loop.Campaign) (names []string, usual string) 
 	return names, usual
 }
 
-// exams returns the evaluation sets of the campaign's models, and the largest that the control's models share, if any.
-func (k *campaign) exams(ctx context.Context, control string) (names []string, shared string, err error) {
-	table, err := k.Query(ctx, fmt.Sprintf(`SELECT split_part(eval_set, '@', 1) AS name, count(DISTINCT campaign) FROM %s.examined
-WHERE campaign IN (%[2]s, %[3]s) AND entry = 0 AND eval_set <> '' GROUP BY 1 HAVING bool_or(campaign = %[2]s) ORDER BY 2 DESC, count(*) DESC, 1 LIMIT %[4]d`,
-		api.SQLName(k.Schema), api.SQLText(k.Campaign.Name), api.SQLText(control), maxChoices), k.Sequence)
-	names = []string{}
-	for i, row := range table.Rows {
-		if names = append(names, text(row[0])); i == 0 && integer(row[1]) == 2 {
-			shared = names[0]
-		}
+// exams returns the evaluation sets of the campaign's models, the largest first.
+func (k *campaign) exams(ctx context.Context) ([]string, error) {
+	table, err := k.Query(ctx, fmt.Sprintf(`SELECT split_part(eval_set, '@', 1) FROM %s.examined WHERE campaign = %s AND entry = 0 AND eval_set <> '' GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT %d`,
+		api.SQLName(k.Schema), api.SQLText(k.Campaign.Name), maxChoices), k.Sequence)
+	names := []string{}
+	for _, row := range table.Rows {
+		names = append(names, text(row[0]))
 	}
-	return names, shared, err
+	return names, err
 }
 
 // pinned returns the slices from which another campaign drew the samples of an exam.

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
+	"hone/internal/comparison"
 	"hone/loop"
 	"hone/loop/statistics"
 	"hone/spec"
@@ -22,8 +22,6 @@ const (
 	// side. The latest are kept.
 	impactSlices = 256
 	impactModels = 16
-	// impactRows is the approximate number of rows per model in one query; more would exceed its memory limit.
-	impactRows = 1 << 18
 )
 
 type impactOf struct {
@@ -31,6 +29,7 @@ type impactOf struct {
 	Version int    `path:"version" minimum:"1"`
 	With    string `query:"with" required:"true" example:"loop@4" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
 	Line    string `query:"model" example:"detector" doc:"Only models of this line. Required if several lines were trained on both versions"`
+	EvalSet string `query:"eval_set" example:"test" doc:"The evaluation set, NAME or NAME@VERSION. Default: one that all models were evaluated on, held out if possible"`
 }
 
 // impact compares the models that were trained on two versions.
@@ -54,26 +53,36 @@ func (c *routes) impact(ctx context.Context, in *impactOf) (out api.DatasetImpac
 	if err != nil {
 		return out, err
 	}
-	out = api.DatasetImpact{A: x.datasets[0].String(), B: x.datasets[1].String(), Paired: true, Slices: []api.ImpactSlice{}}
-	all, err := x.count(ctx, c.Queries, schema, true)
-	if err == nil && few(&all[0].all) {
-		out.Paired = false
-		all, err = x.count(ctx, c.Queries, schema, false)
+	r := comparison.Request{Source: comparison.Source{Query: c.Queries.Query, Space: x.space, Schema: schema, Sequence: x.sequence},
+		EvalSet: in.EvalSet, Involved: x.campaigns, Slices: x.slices, MinGroups: route.MinEvaluated}
+	for side := range x.models {
+		for _, m := range x.models[side] {
+			r.Sides[side] = append(r.Sides[side], comparison.Model{Line: m.line, Version: m.Version})
+		}
+	}
+	result, err := r.Compare(ctx)
+	if _, other := comparison.Obstacle(err); err != nil && other == nil {
+		r.Unpaired = true
+		result, err = r.Compare(ctx)
 	}
 	if err != nil {
-		return out, fmt.Errorf("compare the models of %s and %s: %w", out.A, out.B, err)
+		return out, err
 	}
-	everything := all[0].representative(true)
-	if few(everything) {
-		return out, &loop.Error{Field: "with", Problem: fmt.Sprintf("%s and %s were not both evaluated on %d examples or more", x.list(0), x.list(1), route.MinEvaluated),
-			Remedy: "evaluate them on one set: hone outcomes push ... --eval-set NAME"}
+	out = api.DatasetImpact{A: x.datasets[0].String(), B: x.datasets[1].String(), EvalSet: result.EvalSet, HeldOut: result.HeldOut, Paired: !r.Unpaired,
+		Everything: compare("everything", &result.Overall.Difference, .05), Slices: []api.ImpactSlice{}}
+	if out.Paired {
+		out.Verdict = result.Sentence(out.B, out.A)
 	}
-	out.Everything = compare("everything", everything, .05)
 	var names []string
 	var enough []statistics.Difference
 	for i, slice := range x.slices {
-		narrow := len(slice) > 1 || everything == &all[0].all
-		if d := all[1+i].representative(narrow); !few(d) {
+		// An evaluation set oversamples narrow slices of interest, and those examples would bias every broad slice that
+		// contains them. So they are used only for a narrow slice that has too few examples drawn from the target.
+		d := &result.Counts[1+i].Target.Difference
+		if few(d) && out.Paired && (len(slice) > 1 || result.Overall == &result.Counts[0].All) {
+			d = &result.Counts[1+i].All.Difference
+		}
+		if !few(d) {
 			names, enough = append(names, x.space.Describe(slice)), append(enough, *d)
 		}
 	}
@@ -93,7 +102,7 @@ func (c *routes) impact(ctx context.Context, in *impactOf) (out api.DatasetImpac
 	for side := range x.models {
 		out.Models[side] = x.names(side)
 	}
-	out.Notes = x.notes(out.Paired)
+	out.Notes = append(x.notes(out.Paired), result.Warnings...)
 	return out, nil
 }
 
@@ -111,7 +120,9 @@ type modelComparison struct {
 	models   [2][]trained
 	space    *loop.Space
 	slices   []loop.Slice
-	sequence uint64
+	// campaigns made the versions.
+	campaigns []string
+	sequence  uint64
 }
 
 // trained is a sealed model version.
@@ -218,6 +229,7 @@ func (x *modelComparison) boosted(s *state.State, both *[2]state.DatasetVersion)
 		known[x.space.Describe(slice)] = true
 	}
 	add := func(campaign string, selection []state.Selected) {
+		x.campaigns = append(x.campaigns, campaign)
 		for _, selected := range selection {
 			round, ok := s.Round(campaign, selected.Round)
 			if !ok {
@@ -254,137 +266,6 @@ func (x *modelComparison) names(side int) (all []string) {
 	return all
 }
 
-func (x *modelComparison) list(side int) string { return strings.Join(x.names(side), ", ") }
-
-// counted holds a slice's sums over the examples drawn from the target, and over all examples.
-type counted struct{ target, all statistics.Difference }
-
-// representative returns the sums that represent the slice. An evaluation set oversamples narrow slices of interest,
-// and those examples would bias every broad slice that contains them. So they are used only for a narrow slice that
-// has too few examples drawn from the target.
-func (k *counted) representative(narrow bool) *statistics.Difference {
-	if few(&k.target) && narrow {
-		return &k.all
-	}
-	return &k.target
-}
-
-// count counts failures, overall and then by slice. If pairs is true it uses only examples that every model was
-// evaluated on, and otherwise only those drawn from the target. Groups are hash-partitioned across several queries,
-// so that each query's time and memory are bounded for any number of examples.
-func (x *modelComparison) count(ctx context.Context, queries route.Queries, schema string, pairs bool) ([]counted, error) {
-	out := make([]counted, 1+len(x.slices))
-	partitions := x.partitions()
-	for partition := range partitions {
-		table, err := queries.Query(ctx, x.query(schema, pairs, partition, partitions), x.sequence)
-		if err != nil {
-			return nil, err
-		}
-		for _, row := range table.Rows {
-			numbers := make([]float64, len(row))
-			for i, cell := range row {
-				if numbers[i], err = strconv.ParseFloat(fmt.Sprint(cell), 64); err != nil {
-					return nil, err
-				}
-			}
-			d := x.sums(numbers[2:])
-			at := &out[int(numbers[0])]
-			if at.all.Add(&d); numbers[1] == 1 {
-				at.target.Add(&d)
-			}
-		}
-	}
-	return out, nil
-}
-
-// partitions returns the number of partitions.
-func (x *modelComparison) partitions() int {
-	rows := uint64(0)
-	for side := range x.models {
-		for i := range x.models[side] {
-			rows = max(rows, x.models[side][i].Rows)
-		}
-	}
-	return int(1 + rows/impactRows)
-}
-
-// sums parses the sums in a row of [modelComparison.query].
-func (x *modelComparison) sums(numbers []float64) (d statistics.Difference) {
-	next := func() float64 {
-		number := numbers[0]
-		numbers = numbers[1:]
-		return number
-	}
-	for side := range d.N {
-		d.Groups[side], d.N[side], d.K[side] = next(), next(), next()
-	}
-	for i := range d.Products {
-		for j := i; j < len(d.Products); j++ {
-			d.Products[i][j] = next()
-			d.Products[j][i] = d.Products[i][j]
-		}
-	}
-	for side := range x.models {
-		for range x.models[side] {
-			d.Runs[side] = append(d.Runs[side], statistics.Count{N: next(), K: next()})
-		}
-	}
-	return d
-}
-
-// query returns the query for one partition of the groups. It yields two rows per slice, for examples drawn from the
-// target and for the others: the slice number, a target flag, and the sums of a [statistics.Difference].
-func (x *modelComparison) query(schema string, pairs bool, partition, partitions int) string {
-	object, factors := "coalesce(object, '')", make([]string, len(x.space.Factors))
-	if x.space.HasColumn("object") { // the column belongs to the space, not to the outcome
-		object = "''"
-	}
-	for f := range x.space.Factors {
-		column := api.LevelColumn(&x.space.Factors[f])
-		factors[f] = "any_value(" + column + ") AS " + column
-	}
-	var who, each, there, single, runs []string
-	var sides [2][]string
-	for side := range x.models {
-		for i := range x.models[side] {
-			m, n := &x.models[side][i], len(who)
-			who = append(who, fmt.Sprintf("(%s, %s, %d)", api.SQLText(m.line), api.SQLText(m.Version), n))
-			each = append(each, fmt.Sprintf("avg(_failed) FILTER (_model = %d) AS _m%d", n, n))
-			there = append(there, fmt.Sprintf("_m%d IS NOT NULL", n))
-			single = append(single, fmt.Sprintf("count(_m%d) AS _n%d, coalesce(sum(_m%d), 0) AS _k%d", n, n, n, n))
-			runs = append(runs, fmt.Sprintf("sum(_n%d)::DOUBLE, sum(_k%d)", n, n))
-			sides[side] = append(sides[side], fmt.Sprintf("_m%d", n))
-		}
-	}
-	having := "_target"
-	if pairs {
-		having = strings.Join(there, " AND ")
-	}
-	numbers, conditions := []string{"0"}, []string{"true"}
-	for i, slice := range x.slices {
-		numbers, conditions = append(numbers, strconv.Itoa(i+1)), append(conditions, "coalesce("+api.InSlice(x.space, slice)+", false)")
-	}
-	var products []string
-	of := []string{"_na", "_ka", "_nb", "_kb"}
-	for i, a := range of {
-		for _, b := range of[i:] {
-			products = append(products, "sum("+a+" * "+b+")")
-		}
-	}
-	// An example is the same in every version of its evaluation set. Grouping by hash is twice as fast as by
-	// string.
-	return fmt.Sprintf(`WITH who(_line, _version, _model) AS (VALUES %s),
-o AS (SELECT o.*, (NOT correct)::INTEGER AS _failed, _model FROM %s.outcomes o JOIN who ON model_line = _line AND model_version = _version WHERE correct IS NOT NULL AND hash("group") %% %d = %d),
-e AS (SELECT any_value(hash("group")) AS _group, coalesce(bool_and(_source = 'target'), false) AS _target, %s, %s
-	FROM o GROUP BY hash(coalesce(_task, ''), split_part(coalesce(eval_set, ''), '@', 1), example, %s) HAVING %s),
-s AS (SELECT *, list_avg([%s]) AS _a, list_avg([%s]) AS _b, unnest(list_where([%s], [%s])) AS _slice FROM e),
-g AS (SELECT _slice, _target, _group, count(_a)::DOUBLE AS _na, coalesce(sum(_a), 0) AS _ka, count(_b)::DOUBLE AS _nb, coalesce(sum(_b), 0) AS _kb, %s FROM s GROUP BY _slice, _target, _group)
-SELECT _slice, _target::INTEGER, count(*) FILTER (_na > 0), sum(_na), sum(_ka), count(*) FILTER (_nb > 0), sum(_nb), sum(_kb), %s, %s FROM g GROUP BY _slice, _target`,
-		strings.Join(who, ", "), api.SQLName(schema), partitions, partition, strings.Join(factors, ", "), strings.Join(each, ", "), object, having,
-		strings.Join(sides[0], ", "), strings.Join(sides[1], ", "), strings.Join(numbers, ", "), strings.Join(conditions, ", "),
-		strings.Join(single, ", "), strings.Join(products, ", "), strings.Join(runs, ", "))
-}
-
 // notes returns the caveats of the comparison.
 func (x *modelComparison) notes(paired bool) []string {
 	notes := []string{}
@@ -399,7 +280,7 @@ func (x *modelComparison) notes(paired bool) []string {
 		notes = append(notes, "The intervals estimate the effect of the data: they include the variance between training runs.")
 	}
 	if !paired {
-		notes = append(notes, "The models were not all evaluated on the same examples. Each is therefore measured on its own examples drawn from the target; a shared set would detect smaller differences.")
+		notes = append(notes, "The comparison is not paired: the models were evaluated on different examples drawn from the target, so a difference within its interval is no trend. Evaluate them on the same examples to detect smaller differences.")
 	}
 	if la, lb := x.models[0][0].line, x.models[1][0].line; la != lb {
 		notes = append(notes, fmt.Sprintf("The models are of different lines, %s and %s: any other difference between the lines confounds the comparison.", la, lb))

@@ -25,13 +25,13 @@ With --output json or yaml, prints the report's data instead, and writes a file 
 given.
 
 Examples:
-   hone report loop --to report.html --control uniform --exam exam.eval
+   hone report loop --to report.html --control uniform --eval-set test
    hone report loop --price-per-hour 2.50
    hone report loop --output json`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Aliases: []string{"file", "o"}, Usage: "write `FILE`; - is stdout", Value: "report.html"},
 			&cli.StringFlag{Name: "control", Usage: "compare with `CAMPAIGN`"},
-			&cli.StringFlag{Name: "exam", Usage: "evaluate both campaigns on `EVALSET` instead of the outcomes that each learns from"},
+			&cli.StringFlag{Name: "exam", Aliases: []string{"eval-set"}, Usage: "measure accuracy on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
 			&cli.Float64Flag{Name: "price-per-hour", Usage: "the price `X` of one hour of generation, for reporting costs", DefaultText: "the campaign's price, if any"},
 			// -o names the output file here, as in compilers.
 			&cli.StringFlag{Name: "output", Usage: "the output `FORMAT`: table, json or yaml", Value: cmdutil.OutputTable},

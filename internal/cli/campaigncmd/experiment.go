@@ -51,9 +51,10 @@ Examples:
 				Name:      "show",
 				Usage:     "compare the arms' samples, cost and accuracy",
 				ArgsUsage: "NAME",
-				Description: `Compares each arm's newest sealed model version on the evaluation samples drawn from the target
-distribution. The 95% confidence intervals account for correlation within groups. Differences are
-relative to the control, and paired by example if the models were evaluated on the same ones.
+				Flags:     []cli.Flag{&cli.StringFlag{Name: "eval-set", Usage: "compare on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"}},
+				Description: `Compares each arm's newest sealed model version with the control's, on the same examples of one
+evaluation set. A positive gain means that the arm's model is more accurate. The 95% confidence
+intervals account for correlation within groups, but not for training seeds.
 
 Example:
    hone experiment show shapes-first`,
@@ -62,7 +63,7 @@ Example:
 					if err != nil {
 						return err
 					}
-					e, err := cmdutil.NewClient(c).Experiment(c.Context, args[0])
+					e, err := cmdutil.NewClient(c).ExperimentOn(c.Context, args[0], c.String("eval-set"))
 					if err != nil {
 						return err
 					}
@@ -248,32 +249,36 @@ func writeExperiment(w io.Writer, e *api.Experiment) {
 		}
 	}
 	rows = [][]string{}
+	var verdicts string
 	for _, a := range e.Arms {
 		for _, m := range a.Models {
-			row := []string{a.Arm, strings.Join(strings.Fields(m.Model+" "+m.Task+" "+m.Metric), " "), humanize.Thousands(m.Rows), "", "", ""}
-			for i, of := range []*loop.Interval{m.Fails, nil, m.Yield} {
+			row := []string{a.Arm, strings.Join(strings.Fields(m.Model+" "+m.Task+" "+m.Metric), " "), m.EvalSet, humanize.Thousands(m.Rows), "", "", ""}
+			for i, of := range []*loop.Interval{m.Accuracy, nil, m.Yield} {
 				if of != nil {
-					row[3+i] = cmdutil.Interval(of.Expected, of.Lower, of.Upper)
+					row[4+i] = cmdutil.Interval(of.Expected, of.Lower, of.Upper)
 				}
 			}
-			if d := m.Difference; d != nil {
-				row[4] = fmt.Sprintf("%s (%+.1f to %+.1f)", cmdutil.Points(d.Expected), 100*d.Lower, 100*d.Upper)
-				if m.Paired > 0 {
-					row[4] += ", paired"
-				}
+			if m.Difference != nil {
+				row[5] = cmdutil.Gain(*m.Difference)
 			}
-			accuracy := ""
-			if m.Accuracy != nil {
-				accuracy = humanize.Percent(m.Accuracy.Expected)
+			if m.Verdict != "" {
+				verdicts += "\n" + strings.TrimPrefix(m.Task+": ", ": ") + m.Verdict
 			}
-			rows = append(rows, slices.Insert(row, 3, accuracy))
+			rows = append(rows, row)
 		}
 	}
 	if len(rows) == 0 {
 		fmt.Fprint(w, "\nNo arm has a sealed model version yet.\n")
 	} else {
-		fmt.Fprint(w, "\nFailure rates of the newest models (YIELD: on the evaluation samples drawn from the arm's own mixture):\n\n")
-		cmdutil.WriteTable(w, []string{"ARM", "MODEL", "ROWS", "ACCURACY", "FAILS IN DEPLOYMENT", "TO THE CONTROL", "YIELD"}, rows)
+		fmt.Fprint(w, "\nThe newest models (YIELD: the failure rate on evaluation samples drawn from the arm's own mixture):\n\n")
+		cmdutil.WriteTable(w, []string{"ARM", "MODEL", "EVALUATION SET", "ROWS", "ACCURACY", "GAIN OVER THE CONTROL", "YIELD"}, rows)
+	}
+	if verdicts != "" {
+		fmt.Fprintln(w, verdicts)
+	}
+	for _, note := range e.Notes {
+		fmt.Fprintln(w)
+		cmdutil.Paragraph(w, "", note)
 	}
 	for _, u := range e.Uneven {
 		fmt.Fprintf(w, "\nNot directly comparable: %s.\n", humanize.Printable(u))

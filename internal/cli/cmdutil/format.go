@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hone/internal/humanize"
+	"hone/loop"
 )
 
 // OrEmpty makes a nil slice encode as [] in JSON.
@@ -73,6 +74,11 @@ func Points(x float64) string {
 		return "0.0 points"
 	}
 	return fmt.Sprintf("%+.1f points", 100*x)
+}
+
+// Gain formats a difference of failure rates as the gain in accuracy, with its interval.
+func Gain(fails loop.Interval) string {
+	return fmt.Sprintf("%s (%+.1f to %+.1f)", Points(-fails.Expected), -100*fails.Upper, -100*fails.Lower)
 }
 
 // Difference formats a difference of two shares, or returns "" if it rounds to zero.

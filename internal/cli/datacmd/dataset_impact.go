@@ -19,6 +19,7 @@ func datasetImpactCommand() *cli.Command {
 		ArgsUsage: "A[@VERSION] B[@VERSION]",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "model", Usage: "include only versions of this model `LINE`"},
+			&cli.StringFlag{Name: "eval-set", Usage: "compare on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
 			&cli.BoolFlag{Name: "all", Usage: "also show slices with no significant difference"},
 		},
 		Description: "Uses the sealed models that are recorded as trained on either version. hone.Run in Python records\n" +
@@ -29,7 +30,7 @@ func datasetImpactCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			d, err := cmdutil.RetryingClient(c).DatasetImpact(c.Context, name, version, with, c.String("model"))
+			d, err := cmdutil.RetryingClient(c).DatasetImpactOn(c.Context, name, version, with, c.String("model"), c.String("eval-set"))
 			if err != nil {
 				return err
 			}
@@ -42,7 +43,10 @@ func datasetImpactCommand() *cli.Command {
 const impactRows = 15
 
 func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
-	cmdutil.WriteFields(w, d.A, "trained "+strings.Join(d.Models[0], ", "), d.B, "trained "+strings.Join(d.Models[1], ", "))
+	cmdutil.WriteFields(w, d.A, "trained "+strings.Join(d.Models[0], ", "), d.B, "trained "+strings.Join(d.Models[1], ", "), "evaluation set", d.EvalSet)
+	if d.Verdict != "" {
+		fmt.Fprintf(w, "\n%s\n", d.Verdict)
+	}
 	fmt.Fprintln(w)
 	same, more := 0, 0
 	var rows [][]string
@@ -56,10 +60,9 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 			more++
 			continue
 		}
-		rows = append(rows, []string{x.Name, humanize.Thousands(x.Examples), humanize.Percent(x.A), humanize.Percent(x.B),
-			fmt.Sprintf("%s (%+.1f to %+.1f)", cmdutil.Points(x.Difference.Expected), 100*x.Difference.Lower, 100*x.Difference.Upper)})
+		rows = append(rows, []string{x.Name, humanize.Thousands(x.Examples), humanize.Percent(1 - x.A), humanize.Percent(1 - x.B), cmdutil.Gain(x.Difference)})
 	}
-	cmdutil.WriteTable(w, []string{"slice", "examples", d.A + " fails", d.B + " fails", "difference"}, rows)
+	cmdutil.WriteTable(w, []string{"slice", "examples", d.A + " accuracy", d.B + " accuracy", "gain"}, rows)
 	if more > 0 {
 		fmt.Fprintf(w, "\n%d more slices differ", more)
 	}
