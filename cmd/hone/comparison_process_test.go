@@ -340,6 +340,12 @@ func TestOneVerdictEverywhere(t *testing.T) {
 	c.seal("own.hone@2")
 	c.expect("experiment show own", cmdutil.ExitOK, "own.hone@2 count own.hone.eval 40 50.0%", "No comparison: own.hone@2 and own.control@1 share fewer")
 	c.expect("report own.hone --control own.control --to -", cmdutil.ExitOK, `"headline">Accuracy is 50.0% in 40 outcomes.`, "No comparison")
+	for _, model := range []string{"own.hone@2", "own.hone@1"} {
+		if _, err := c.client.NoteTraining(c.ctx, "own.hone", model[len(model)-1:], model); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.expect("dataset impact own.hone@1 own.hone@2", cmdutil.ExitOK, "different examples of it: not paired", "everything 40 75.0% 50.0% -25.0 points")
 	// A version that a decision has used is no longer held out.
 	c.scoreSamples("own.control@2", "own.control.eval", 2, 20, "")
 	c.scoreSamples("own.control@2", "own.control.eval", 1, 10, "")

@@ -43,7 +43,11 @@ func datasetImpactCommand() *cli.Command {
 const impactRows = 15
 
 func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
-	cmdutil.WriteFields(w, d.A, "trained "+strings.Join(d.Models[0], ", "), d.B, "trained "+strings.Join(d.Models[1], ", "), "evaluation set", d.EvalSet)
+	set := d.EvalSet
+	if !d.Paired {
+		set += ", but different examples of it: not paired"
+	}
+	cmdutil.WriteFields(w, d.A, "trained "+strings.Join(d.Models[0], ", "), d.B, "trained "+strings.Join(d.Models[1], ", "), "evaluation set", set)
 	if d.Verdict != "" {
 		fmt.Fprintf(w, "\n%s\n", d.Verdict)
 	}
