@@ -223,7 +223,7 @@ func TestRefusals(t *testing.T) {
 		{"factor of emoji", space, "name: s\nfactors:\n- {name: 🙂, levels: [x]}\n", []string{`3:10: factors[0].name: "🙂" cannot be the name of a factor (a letter, then up to 62 letters, digits or '_': it becomes a column)`}},
 
 		{"no such space", campaign, "name: c\nspace: t\npolicy: p\ngenerator: g\nsamples: 10\n", []string{`2:8: space: there is no space "t"`}},
-		{"nothing given", campaign, "owner: me\n", []string{`1:1: name: "name" is missing`, `1:1: space: "space"`, `1:1: policy: "policy"`, `1:1: generator: "generator"`}},
+		{"nothing given", campaign, "owner: me\n", []string{`1:1: name: "name" is missing`, `1:1: space: "space"`, `1:1: generator: "generator"`}},
 		{"asks for nothing", campaign, "name: c\nspace: s\npolicy: p\ngenerator: g\n", []string{"1:1: samples: the campaign requests no samples"}},
 		{"seed", campaign, campaignHead + "seed: -3\n", []string{"6:7: seed: -3 is negative"}},
 		{"seed too large", campaign, campaignHead + "seed: 18446744073709551616\n", []string{"6:7: seed: 18446744073709551616 is not a whole number, or too large"}},

@@ -66,3 +66,21 @@ func filesBelow(dir string) (names []string, err error) {
 	}
 	return names, nil
 }
+
+// TestInitExamples: each example is a whole project, which refers to nothing outside its folder.
+func TestInitExamples(t *testing.T) {
+	for _, example := range []string{"handwriting", "detection", "blender", "diffusion", "text"} {
+		dir := t.TempDir()
+		if code, stdout, stderr := hone(t, "", "init", "--example", example, dir); code != cmdutil.ExitOK || !strings.Contains(stdout, "pip install -r requirements.txt") {
+			t.Fatalf("%s: exit code %d, %s%s", example, code, stdout, stderr)
+		}
+		for _, name := range []string{"space.yaml", "campaign.yaml", "generator.py", "README.md"} {
+			if text, err := os.ReadFile(filepath.Join(dir, name)); err != nil || strings.Contains(string(text), "](../") {
+				t.Errorf("%s: %s is missing, or links to the repository (%v)", example, name, err)
+			}
+		}
+	}
+	if code, _, stderr := hone(t, "", "init", "--example", "nonsuch", t.TempDir()); code != cmdutil.ExitUsage || !strings.Contains(stderr, "handwriting") {
+		t.Errorf("exit code %d, %s", code, stderr)
+	}
+}

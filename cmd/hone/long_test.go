@@ -14,8 +14,8 @@ var longTests = []string{
 	"TestExperiment", "TestExperimentOnFidelity", "TestGateWithReference", "TestHoneworker", "TestHostileTables",
 	"TestImportKilled", "TestKilledAtAnyMoment", "TestMakeKilled", "TestNextRoundFollowsDeployment",
 	"TestOutcomesOfTables", "TestPages", "TestPrivacyC31", "TestProposedRounds", "TestReportOfAServer",
-	"TestRetargetFollowsDependence", "TestScoresTiltTheNextRound", "TestTheSeedDecidesEverything", "TestTorture",
-	"TestViewsAfterCompaction",
+	"TestRetargetFollowsDependence", "TestRunFailures", "TestRunResumesAndRepeats", "TestScoresTiltTheNextRound",
+	"TestTheSeedDecidesEverything", "TestTorture", "TestViewsAfterCompaction",
 }
 
 // selectByLength runs only the long tests if HONE_LONG is set, and otherwise only the others, unless the command line

@@ -265,18 +265,16 @@ func TestOperations(t *testing.T) {
 // TestReadmeCommandsAreRun: CI runs what the README tells people to run. The tests it runs to
 // the letter, since an option more could hide that they fail.
 func TestReadmeCommandsAreRun(t *testing.T) {
-	var commands []string
-	for _, b := range readPage(t, "README.md").blocks {
-		if b.language == "sh" {
-			commands = append(commands, b.commands()...)
-		}
+	first := readPage(t, "README.md").blocks[0].commands()
+	if len(first) != 2 || !strings.HasSuffix(first[0], "hone run examples/handwriting") {
+		t.Errorf("README.md must open with two commands, of which the first ends with a verdict: %q", first)
 	}
 	for command, run := range map[string]struct{ by, as string }{
-		"pip install .":                    {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
-		"hone demo":                        {".ci/install", `(?m)^tries wheel hone$`},
-		"go test -tags duckdb_arrow ./...": {".ci/run", `(?m)^report go test -tags duckdb_arrow \./\.\.\.( \|\| .*)?$`},
+		"pip install . -r examples/handwriting/requirements.txt": {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
+		"hone run examples/handwriting":                          {".ci/install", `(?m)^verdict wheel hone$`},
+		"go test -tags duckdb_arrow ./...":                       {".ci/run", `(?m)^report go test -tags duckdb_arrow \./\.\.\.( \|\| .*)?$`},
 	} {
-		if !slices.ContainsFunc(commands, func(line string) bool { return line == command || strings.HasPrefix(line, command+" ") }) {
+		if !slices.ContainsFunc(first, func(line string) bool { return strings.Contains(line, command) }) {
 			t.Errorf("README.md does not have %q", command)
 		}
 		script, err := os.ReadFile("../../" + run.by)

@@ -129,6 +129,30 @@ def test_waiting_for_rounds(server: Server) -> None:
     assert error.value.status == 404
 
 
+def test_a_job_of_hone_run_names_nothing_and_can_restart(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HONE_SERVER", server.url)
+    monkeypatch.delenv("HONE_CAMPAIGN", raising=False)
+    with pytest.raises(hone.HoneError, match="start this job with hone run"):
+        next(hone.Client().rounds())
+    monkeypatch.setenv("HONE_CAMPAIGN", "own")
+    monkeypatch.setattr("hone.client.SEAL_GRACE", 0)
+    server.campaign("own", line="own", samples=40, rounds=2)
+    with pytest.raises(hone.HoneError, match="round 1 of campaign own waits for the model"):
+        list(hone.Client().rounds())  # this would wait for ever
+
+    for examples in (3, 5):  # the second job finds both versions sealed
+        for round in hone.Client().rounds():
+            data = hone.dataset(round.dataset)
+            with round.run(eval_set="test") as run:
+                run.log_scores(data, range(len(data)))
+                run.log({"example": n, "correct": True} for n in range(examples))
+    models = [m for m in server.client.get("/v1/models")["models"] if m["model_line"] == "own"]
+    assert [(m["version"], m["sealed"], m["rows"], m["scores"], m["trained_on"]) for m in models] == [
+        ("1", True, 3, 20, "own@1"),
+        ("2", True, 3, 40, "own@2"),
+    ]
+
+
 def test_a_closed_campaign_has_no_more_rounds(server: Server) -> None:
     server.campaign("closing", line="closer", samples=200, rounds=2)
     server.hone("campaign", "close", "closing", "--reason", "a test")

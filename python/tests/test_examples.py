@@ -11,11 +11,12 @@ from collections.abc import Iterator
 
 import pytest
 
+import classifier
+import failures
 import gate
 import generator
 import hone
 import picture
-import train
 from servers import ROOT, Server
 
 PYTHON = shlex.quote(sys.executable)
@@ -91,10 +92,10 @@ def test_real_examples_get_half_of_the_steps(served: Server, tmp_path, monkeypat
     options = ("--space", "parts", "--name", "real", "--split", "train", "--as", "png=image.png")
     served.hone("import", str(tmp_path), *options)
     uniform = []  # only the real images are
-    monkeypatch.setattr(train.Model, "learn", lambda _, image, *__: uniform.append(len(set(image)) == 1))
+    monkeypatch.setattr(classifier.Model, "learn", lambda _, image, *__: uniform.append(len(set(image)) == 1))
     monkeypatch.setattr(hone.Client, "rounds", lambda client, name: [client.wait_for_round(name, 1, timeout=60)])
     monkeypatch.setenv("HONE_SERVER", served.url)
-    train.follow("parts-first", "with-real", "real")
+    failures.follow("parts-first", "with-real", "real")
     assert sum(uniform) / len(uniform) == pytest.approx(0.5, abs=0.01)
 
 

@@ -49,12 +49,7 @@ func (p *project) documents(name string, seed int) ([][]byte, error) {
 	base := p.base
 	base.Seed += uint64(seed)
 	if p.Train == "" {
-		var root yaml.MapSlice
-		if err := yaml.UnmarshalWithOptions(p.campaign.text, &root, yaml.UseOrderedMap()); err != nil {
-			return nil, err
-		}
-		root = slices.DeleteFunc(root, func(item yaml.MapItem) bool { return item.Key == "name" || item.Key == "seed" })
-		text, err := yaml.Marshal(append(yaml.MapSlice{{Key: "name", Value: name}, {Key: "seed", Value: base.Seed}}, root...))
+		text, err := withKeys(p.campaign.text, true, yaml.MapItem{Key: "name", Value: name}, yaml.MapItem{Key: "seed", Value: base.Seed})
 		return [][]byte{text}, err
 	}
 	base.LearnFrom = make([]loop.LearnFrom, max(1, len(p.base.LearnFrom)))

@@ -78,6 +78,7 @@ type Result struct {
 type run struct {
 	*project
 	remote, listen string // remote is empty for the embedded server
+	address        string // the server for the worker and child processes; unlike remote, it may have a password
 	seeds          int
 	resume         bool
 	stderr         io.Writer
@@ -104,7 +105,7 @@ func (w *syncWriter) Write(p []byte) (int, error) {
 func (r *run) say(format string, args ...any) { fmt.Fprintf(r.stderr, format+"\n", args...) }
 
 func action(c *cli.Context) (err error) {
-	r := &run{remote: c.String("server"), listen: c.String("listen"), seeds: c.Int("seeds"), resume: c.Bool("resume"), stderr: &syncWriter{to: c.App.ErrWriter}}
+	r := &run{remote: c.String("server"), address: c.String("server"), listen: c.String("listen"), seeds: c.Int("seeds"), resume: c.Bool("resume"), stderr: &syncWriter{to: c.App.ErrWriter}}
 	switch {
 	case c.NArg() > 1:
 		return cmdutil.UsageError("run takes one folder, got %d arguments; quote a path that has spaces", c.NArg())
@@ -173,7 +174,7 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) erro
 		}
 		defer stop()
 	}
-	if err := os.Setenv("HONE_SERVER", r.client.Servers.String()); err != nil {
+	if err := os.Setenv("HONE_SERVER", r.address); err != nil {
 		return err
 	}
 	name, err := r.chooseName(ctx)

@@ -61,13 +61,14 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 		if to.text, err = cmdutil.ReadDocument(c, to.name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
+		to.text = bytes.TrimPrefix(to.text, []byte("\uFEFF"))
 	}
 	for _, required := range []document{p.campaign, p.space} {
 		if required.text == nil {
 			return nil, loop.NotFound("", "there is no %s: a project needs campaign.yaml and space.yaml; hone init DIR creates one", p.path(required.name))
 		}
 	}
-	if err := yaml.UnmarshalWithOptions(bytes.TrimPrefix(settings.text, []byte("\uFEFF")), &p.commands, yaml.Strict()); err != nil {
+	if err := yaml.UnmarshalWithOptions(settings.text, &p.commands, yaml.Strict()); err != nil {
 		return nil, fmt.Errorf("%s: %s; its keys are setup, generator, train and gates", p.path(settings.name), yaml.FormatError(err, false, false))
 	}
 	for script, command := range map[string]*string{"generator.py": &p.Generator, "train.py": &p.Train} {
@@ -98,12 +99,19 @@ func (p *project) parse() error {
 		return cmdutil.InFile(p.path(p.space.name), err)
 	}
 	campaign := p.path(p.campaign.name)
-	p.base, err = spec.ParseCampaign(p.campaign.text, func(name string) (*loop.Space, error) {
+	lookup := func(name string) (*loop.Space, error) {
 		if name != space.Name {
 			return nil, &loop.Error{Problem: fmt.Sprintf("%s defines the space %q, not %q", p.space.name, space.Name, name)}
 		}
 		return &space, nil
-	})
+	}
+	p.base, err = spec.ParseCampaign(p.campaign.text, lookup)
+	if invalid, ok := errors.AsType[*loop.Error](err); ok && invalid.Field == "learn_from" {
+		// Several rounds need a model line, which the run names itself.
+		if text, err2 := withKeys(p.campaign.text, false, yaml.MapItem{Key: "learn_from", Value: []map[string]string{{"model_line": "model"}}}); err2 == nil {
+			p.base, err = spec.ParseCampaign(text, lookup)
+		}
+	}
 	if err != nil {
 		return cmdutil.InFile(campaign, err)
 	}
@@ -121,7 +129,7 @@ func (p *project) parse() error {
 		lines[from.ModelLine] = true
 	}
 	switch {
-	case p.Train == "" && len(p.base.Make) == 0:
+	case p.Train == "" && len(lines) > 0:
 		return fmt.Errorf("there is no training job: write %s, or give its command as train in hone.yaml", p.path("train.py"))
 	case p.Train != "" && len(p.base.Make) > 0:
 		return fmt.Errorf("%s lists its samples under make, so there is nothing to compare: give samples and rounds instead, or remove the training job", campaign)
@@ -129,6 +137,22 @@ func (p *project) parse() error {
 		return fmt.Errorf("%s learns from %d model lines, but hone run trains one: keep one in learn_from", campaign, len(lines))
 	}
 	return nil
+}
+
+// withKeys returns a document with more keys. A key that it has already is changed only if replace is set.
+func withKeys(document []byte, replace bool, items ...yaml.MapItem) ([]byte, error) {
+	var root yaml.MapSlice
+	if err := yaml.UnmarshalWithOptions(document, &root, yaml.UseOrderedMap()); err != nil {
+		return nil, err
+	}
+	for _, item := range items {
+		if at := slices.IndexFunc(root, func(old yaml.MapItem) bool { return old.Key == item.Key }); at < 0 {
+			root = append(root, item)
+		} else if replace {
+			root[at] = item
+		}
+	}
+	return yaml.Marshal(root)
 }
 
 // gateFlags returns the gate programs in the form of --gate-cmd.

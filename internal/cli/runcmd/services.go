@@ -116,7 +116,7 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 		if token, _ := filepath.Abs(server.OperatorTokenPath(data)); exists(token) { // --listen is not on loopback
 			err = os.Setenv("HONE_TOKEN_FILE", token)
 		}
-		r.client = api.FromEnv(url)
+		r.address, r.client = url, api.FromEnv(url)
 		r.client.Patience = time.Minute
 		return stop, err
 	}

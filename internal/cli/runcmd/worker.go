@@ -27,7 +27,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	o := gpuworker.AgentOptions{Server: r.client.Servers.String(), Token: r.client.Token, Name: "local", Type: "cpu", Slots: 1, Dir: dir, Logger: r.logger,
+	o := gpuworker.AgentOptions{Server: r.address, Token: r.client.Token, Name: "local", Type: "cpu", Slots: 1, Dir: dir, Logger: r.logger,
 		Generators:  []gpuworker.Generator{shapes.Generator{}},
 		Grace:       3 * time.Second,  // unfinished units are generated again by the next run
 		UnitTimeout: 16 * time.Minute, // a program has its own, shorter limits for starting and for a unit

@@ -34,6 +34,7 @@ const scenes = [
     },
     published: { campaign: "light" },
   },
+  { start: starter, views: { starter: "/campaigns/parts-first.hone" }, published: { starter: "light" } },
 ];
 
 // fleet has workers and campaigns in various states. The GPUs' readings come from fixtures/nvidia-smi.
@@ -69,6 +70,16 @@ async function demo() {
   for (let round = 1; round <= 12; round++) {
     await until(`round ${round} begins`, async () => (await cluster.get("/v1/campaigns/loop")).round >= round, 600_000);
   }
+  return cluster;
+}
+
+// starter is the tutorial's project after its verdict.
+async function starter() {
+  const cluster = new Cluster();
+  await cluster.hone("init", "task");
+  const process = cluster.spawn(["run", "task", "--keep", "--listen", "127.0.0.1:0"]);
+  const [, url] = await until("the run ends", () => process.prints(/stays at (http:\/\/[^/]+)/), 600_000);
+  cluster.nodes.push({ url, process });
   return cluster;
 }
 

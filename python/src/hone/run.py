@@ -526,7 +526,7 @@ class SealedRun(Run):
 
     log_frame = log_scores = log
 
-    def seal(self, rows: int | None = None, *, timeout: float = 60.0) -> None:
+    def seal(self, rows: int | None = None, *, timeout: float = 60.0) -> None:  # noqa: ARG002
         """Closes the run."""
         lessons.of(self.model, self._eval_set, [], self._trained_on)  # the next model must not inherit these datasets
         self.close(timeout)
