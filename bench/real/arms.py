@@ -15,10 +15,10 @@ from typing import Any
 
 import classification
 import numpy as np
+from service import Service, service
 from task import Data, Task
 
 import hone
-from service import Service, service
 
 ROUNDS = 4
 WITHHELD = (0, 100, 1000)  # labels that may not be trained on
