@@ -44,6 +44,9 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 			read = r.made
 		}
 		err := read(ctx, &q)
+		if err == nil && q.Scores && q.TiltBy != "" && q.TiltBy != loop.LikenessGate {
+			err = r.gateScores(ctx, &q)
+		}
 		evidence = r.evidence
 		return err
 	})

@@ -267,7 +267,7 @@ var sharedTables = append([]sqlTable{
 	}},
 	{name: "tilts", comment: "How sample scores moved the share of each level in the base of each tilted round.", columns: []sqlColumn{
 		campaignColumn, roundColumn,
-		{name: "models", kind: "VARCHAR[]", comment: "The model versions whose scores were used, as LINE@VERSION: their rows are in the table scores."},
+		{name: "models", kind: "VARCHAR[]", comment: "The model versions whose scores were used, as LINE@VERSION: their rows are in the table scores. Also the campaign's tilt_by, if it has one."},
 		{name: "stratum", kind: "VARCHAR", comment: "The stratum that the shares apply to: everything, or one level of the stratifying factor, such as digit=4."},
 		{name: "factor", kind: "VARCHAR", comment: "The factor."},
 		{name: "level", kind: "VARCHAR", comment: "The level."},

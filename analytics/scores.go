@@ -3,6 +3,7 @@
 package analytics
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -60,24 +61,62 @@ func (r *evidenceReader) readScores(ctx context.Context, with string, s *loop.Sa
 	if err != nil {
 		return err
 	}
-	most, greatest := int64(loop.MaxScored(len(r.space.Factors))), uint64(math.MaxUint64)
-	if s.Scored > most {
-		greatest = greatest / uint64(s.Scored) * uint64(most)
-	}
-	var levels strings.Builder
-	for f := range r.space.Factors {
-		fmt.Fprintf(&levels, ", coalesce(enum_code(%s)::INTEGER, -1) AS _%d", r.layout.level(&r.space.Factors[f]), f)
-	}
-	query := fmt.Sprintf(`%[1]s, latest AS (
+	most, greatest := r.subsample(s.Scored)
+	return r.scoreRows(ctx, s, fmt.Sprintf(`%[1]s, latest AS (
 	SELECT _digest, %[2]s AS _value%[3]s FROM scored WHERE _digest <= %[4]d::UBIGINT
 	QUALIFY row_number() OVER (PARTITION BY _digest ORDER BY _sequence DESC, _row DESC) = 1
 ), made AS (SELECT DISTINCT _digest%[3]s FROM own WHERE _digest <= %[4]d::UBIGINT)
 SELECT * FROM (
 	SELECT _digest, _value, made.* EXCLUDE (_digest) FROM made JOIN latest USING (_digest)
 	UNION ALL SELECT * FROM latest ANTI JOIN made USING (_digest) SEMI JOIN %[5]s USING (_digest)
-) ORDER BY ALL LIMIT %[6]d`, with, ident(r.layout.named("score")), levels.String(), greatest, samples, most)
+) ORDER BY ALL LIMIT %[6]d`, with, ident(r.layout.named("score")), r.levelCodes(), greatest, samples, most))
+}
+
+// gateScores adds the scores that the gate of the query's TiltBy gave to the campaign's training samples.
+func (r *evidenceReader) gateScores(ctx context.Context, q *loop.EvidenceQuery) error {
+	s, sign, scores := loop.SampleScores{Model: q.TiltBy}, "", ident(r.layout.named("scores"))
+	name, lowIsBetter := strings.CutPrefix(q.TiltBy, "-")
+	if lowIsBetter {
+		sign = "-"
+	}
+	value := fmt.Sprintf("%s(%s->>%s)::DOUBLE", sign, scores, literal(`$."`+name+`"`))
+	own := fmt.Sprintf(" FROM %s WHERE campaign = %s AND split = 'train' AND round <= %d", r.layout.table("samples"), literal(q.Campaign), q.LastRound)
+	if err := r.conn.QueryRowContext(ctx, "SELECT count("+value+"), count(*) - count("+value+")"+own).Scan(&s.Scored, &s.Unscored); err != nil {
+		return err
+	}
+	if s.Scored == 0 && s.Unscored > 0 { // generating the remaining rounds untilted would hide a mistyped name
+		var known string
+		err := r.conn.QueryRowContext(ctx, "SELECT coalesce(string_agg(DISTINCT name, ', ' ORDER BY name), 'none') FROM (SELECT unnest(json_keys("+scores+")) AS name"+own+")").Scan(&known)
+		return cmp.Or(err, fmt.Errorf("tilt_by: no sample has the score %s (their scores: %s); close the campaign, and create one with another tilt_by", name, known))
+	}
+	most, greatest := r.subsample(s.Scored)
+	err := r.scoreRows(ctx, &s, fmt.Sprintf("SELECT _digest, %s AS _value%s%s AND _value IS NOT NULL AND _digest <= %d::UBIGINT ORDER BY ALL LIMIT %d", value, r.levelCodes(), own, greatest, most))
+	r.evidence.Scores = append(r.evidence.Scores, s)
+	return err
+}
+
+// subsample returns how many scores a decision may read, and the greatest _digest that selects about so many of scored.
+func (r *evidenceReader) subsample(scored int64) (most int64, greatest uint64) {
+	most, greatest = int64(loop.MaxScored(len(r.space.Factors))), math.MaxUint64
+	if scored > most {
+		greatest = greatest / uint64(scored) * uint64(most)
+	}
+	return most, greatest
+}
+
+// levelCodes returns a select list, with a leading comma, of the factors' levels as scoreRows reads them.
+func (r *evidenceReader) levelCodes() string {
+	var levels strings.Builder
+	for f := range r.space.Factors {
+		fmt.Fprintf(&levels, ", coalesce(enum_code(%s)::INTEGER, -1) AS _%d", r.layout.level(&r.space.Factors[f]), f)
+	}
+	return levels.String()
+}
+
+// scoreRows fills s from a query whose columns are a digest, a score and levelCodes.
+func (r *evidenceReader) scoreRows(ctx context.Context, s *loop.SampleScores, query string) error {
 	s.Codes = make([][]loop.Code, len(r.space.Factors))
-	err = duck.ReadArrow(ctx, r.conn, query, nil, func(b arrow.RecordBatch) error {
+	err := duck.ReadArrow(ctx, r.conn, query, nil, func(b arrow.RecordBatch) error {
 		if !into(&s.Values, 0, (*array.Float64).Float64Values)(b.Column(1)) {
 			return fmt.Errorf("columns of unexpected types: %s", b.Schema())
 		}

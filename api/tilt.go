@@ -12,7 +12,7 @@ import (
 
 // Tilt is how sample scores reweight the base of a round.
 type Tilt struct {
-	Models    []string      `json:"models" doc:"The model versions whose scores were used"`
+	Models    []string      `json:"models" doc:"The model versions whose scores were used, and the campaign's tilt_by"`
 	Scores    int           `json:"scores" doc:"The number of scores that the tilt was fitted to"`
 	By        string        `json:"by,omitempty" doc:"The stratifying factor: scores are ranked, and the other factors tilted, within each of its levels. Its own shares do not change"`
 	Explained float64       `json:"explained" doc:"The fraction of the variance of the score ranks that the factors explain"`

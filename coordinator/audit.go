@@ -95,7 +95,7 @@ func (c *conductor) audit(ctx context.Context, wanted loop.Selection) (*audited,
 			return nil, err
 		}
 	}
-	take := func() bool {
+	take := func(loop.Name) bool {
 		seen += limit
 		taken := seen >= samples
 		seen %= max(1, samples)
@@ -131,7 +131,7 @@ func countSelected(selection []state.Selected) (n uint64) {
 
 // readSamples yields the bytes of the selected samples that take accepts. It lists their addresses first, at 32 bytes
 // each, because a long read of the view would delay its writer.
-func (c *Coordinator) readSamples(ctx context.Context, selection loop.Selection, take func() bool) iter.Seq2[[]byte, error] {
+func (c *Coordinator) readSamples(ctx context.Context, selection loop.Selection, take func(loop.Name) bool) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		var addresses []loop.Address
 		for sample, err := range c.o.View.Committed(ctx, selection) {
@@ -139,7 +139,7 @@ func (c *Coordinator) readSamples(ctx context.Context, selection loop.Selection,
 				yield(nil, err)
 				return
 			}
-			if at := sample.Address; take() {
+			if at := sample.Address; take(sample.Row.Name) {
 				if n := len(addresses); n > 0 && addresses[n-1].Key == at.Key {
 					at.Key = addresses[n-1].Key // share the string
 				}

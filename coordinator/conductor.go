@@ -223,13 +223,20 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 	var evidence *loop.Evidence
 	var digest loop.Digest
 	var put errgroup.Group
-	if len(d.Query.Models) > 0 {
+	if len(d.Query.Models) > 0 || d.Query.TiltBy != "" {
 		read, sequence, err := t.c.o.View.Evidence(ctx, d.Query)
 		if err != nil {
 			return nil, err
 		}
 		if err := d.Read(sequence); err != nil {
 			return nil, err
+		}
+		if d.Query.TiltBy == loop.LikenessGate {
+			scores, err := t.c.likeness(ctx, &d.Query)
+			if err != nil {
+				return nil, err
+			}
+			read.Scores = append(read.Scores, scores)
 		}
 		if !read.Empty() {
 			evidence = &read

@@ -92,7 +92,9 @@ type Options struct {
 	GateRows GateRows
 	// Auditor may be nil: then no version is audited. Packs is required with it.
 	Auditor Auditor
-	Packs   Packs
+	// Comparer may be nil: then a campaign that the gate likeness tilts stops after its first round. It needs Packs, too.
+	Comparer Comparer
+	Packs    Packs
 	// Outcomes may be nil: then rows count as they were posted.
 	Outcomes Outcomes
 	// Assets is needed only for spaces that draw assets.

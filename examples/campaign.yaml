@@ -73,6 +73,9 @@ gates: [format, blank]
 # calibrated gates together reject at most the share false_rejections of the valid samples in any stratum.
 # gates: [format, {artifacts: {reference: real-train, by: [light]}}]
 # false_rejections: 0.001
+# A gate's score can tilt the rounds, also without learn_from: GATE.SCORE, -GATE.SCORE, or likeness, which
+# needs {likeness: {reference: real-train}} among the gates.
+# tilt_by: likeness
 max_attempts: 3         # rejections after which a sample is abandoned and reported
 
 # Samples per unit of work, 1 to 512.

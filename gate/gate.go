@@ -39,7 +39,7 @@ func versionsOf(gates []Gate) string {
 
 // BuiltIn returns the gates that every stage has.
 func BuiltIn() []Gate {
-	return []Gate{Format{}, Blank{}, Labels{}, Artifacts{}, Alignment{}, Privacy{}, Duplicates{}}
+	return []Gate{Format{}, Blank{}, Labels{}, Artifacts{}, Alignment{}, Privacy{}, Duplicates{}, likeness{}}
 }
 
 // Sample is one sample as gates see it. Its bytes have been hashed and its scenario derived from its name. Members are

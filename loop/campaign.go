@@ -44,6 +44,9 @@ type Campaign struct {
 	// stratum that the calibrated gates may reject together; 0 means DefaultFalseRejections (C30).
 	GateSetups      GateSetups `json:"gate_setups,omitempty"`
 	FalseRejections float64    `json:"false_rejections,omitempty"`
+	// TiltBy makes a gate score the training samples, as a model version would: GATE.SCORE, -GATE.SCORE if low scores
+	// are better, or LikenessGate. A campaign without LearnFrom then decides each round once the last is published.
+	TiltBy string `json:"tilt_by,omitempty"`
 	// ForbidLicenses lists SPDX identifiers, in which * matches any text. No asset of the campaign's samples may
 	// need one of them.
 	ForbidLicenses []string `json:"forbid_licenses,omitempty"`
@@ -193,9 +196,9 @@ func (c *Campaign) Validate(s *Space) error {
 		return invalid.Errorf("evaluation.mixture", "there is no mixture to draw from: the campaign requests no training samples").
 			WithRemedy("set evaluation.target instead")
 	}
-	if c.Rounds > 1 && len(c.LearnFrom) == 0 {
+	if c.Rounds > 1 && len(c.LearnFrom) == 0 && c.TiltBy == "" {
 		return invalid.Errorf("learn_from", "%d rounds, but no model line to learn from", c.Rounds).
-			WithRemedy("name the model line whose sealed versions advance the campaign, or use one round")
+			WithRemedy("name the model line whose sealed versions advance the campaign, set tilt_by, or use one round")
 	}
 	if c.Evaluation.Probe > 0 && len(c.LearnFrom) == 0 {
 		return invalid.Errorf("evaluation.probe", "probes need evidence, but the campaign has no learn_from").WithRemedy("set evaluation.target instead")
@@ -217,6 +220,9 @@ func (c *Campaign) Validate(s *Space) error {
 		if !ValidName(g) {
 			return invalid.Errorf(invalid.Index("gates", i), "%q is not the name of a gate", g)
 		}
+	}
+	if err := c.validateTiltBy(); err != nil {
+		return err
 	}
 	return c.Gating().Validate(c.Gates)
 }

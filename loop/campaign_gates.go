@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"hone/loop/internal/invalid"
 )
@@ -18,6 +19,32 @@ const DefaultFalseRejections = 0.001
 
 // AlignmentGate names the gate whose parameter reference a campaign's report compares each round with.
 const AlignmentGate = "alignment"
+
+// LikenessGate names the gate that holds real images for [Campaign.TiltBy].
+const LikenessGate = "likeness"
+
+// CanTilt reports whether gates include the one that the campaign's TiltBy needs, if it needs one.
+func (c *Campaign) CanTilt(gates []string) bool {
+	return c.TiltBy == "" || slices.ContainsFunc(gates, func(gate string) bool {
+		score, ok := strings.CutPrefix(strings.TrimPrefix(c.TiltBy, "-"), gate+".")
+		return ok && ValidName(score) || c.TiltBy == LikenessGate && gate == LikenessGate
+	})
+}
+
+func (c *Campaign) validateTiltBy() error {
+	switch {
+	case c.TiltBy == LikenessGate && !c.CanTilt(c.Gates):
+		return invalid.Errorf("tilt_by", "the campaign lacks the gate likeness").WithRemedy("add {likeness: {reference: DATASET}} to its gates")
+	case !c.CanTilt(c.Gates):
+		return invalid.Errorf("tilt_by", "%.80q is not a score of one of the campaign's gates", c.TiltBy).
+			WithRemedy("write likeness, GATE.SCORE, or -GATE.SCORE if low scores are better, and list that gate in gates")
+	case c.TiltBy != "" && c.Rounds == 1:
+		return invalid.Errorf("tilt_by", "the campaign has one round, and the first round is never tilted").WithRemedy("use several rounds, such as 4, and no make list")
+	case c.TiltBy != "" && len(c.LearnFrom) == MaxLearned:
+		return invalid.Errorf("learn_from", "with tilt_by, at most %d entries are allowed", MaxLearned-1)
+	}
+	return nil
+}
 
 // Limits of the false-rejection budget, and of one gate's parameters in bytes.
 const (

@@ -161,6 +161,9 @@ type EvidenceQuery struct {
 	Timed bool
 	// Scores asks for Evidence.Scores too.
 	Scores bool
+	// TiltBy is the campaign's, once it has a round. With Scores, a view adds the gate's scores to Evidence.Scores,
+	// except for LikenessGate, which stores none.
+	TiltBy string
 }
 
 // Sliced says which slice the samples of a round's component belong to.

@@ -32,7 +32,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	c := loop.Campaign{Rounds: 1, UnitSize: loop.DefaultUnitSize, MaxAttempts: loop.DefaultMaxAttempts,
 		Advance: loop.AdvanceSealed, Decide: loop.DecideAuto}
 	root, ok := d.object(d.root, "", "name", "owner", "space", "policy", "generator", "settings", "settings_for", "hold", "seed", "samples", "rounds", "first_samples",
-		"make", "evaluation", "learn_from", "gates", "false_rejections", "forbid_licenses", "unit_size", "max_attempts", "quota_by", "price", "money", "until", "advance", "decide", "canaries", "priority", "deadline", "follow_target")
+		"make", "evaluation", "learn_from", "gates", "tilt_by", "false_rejections", "forbid_licenses", "unit_size", "max_attempts", "quota_by", "price", "money", "until", "advance", "decide", "canaries", "priority", "deadline", "follow_target")
 	if !ok {
 		return loop.Campaign{}, d.err()
 	}
@@ -95,6 +95,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	root.parse("priority", func(text string) (err error) { c.Priority, err = loop.ParsePriority(text); return err })
 	root.parse("deadline", func(text string) (err error) { c.Deadline, err = loop.ParseDeadline(text); return err })
 	c.Gates, c.GateSetups = d.readGates(root)
+	root.text("tilt_by", &c.TiltBy)
 	root.positive("false_rejections", "a share such as 0.001, for 0.1%", &c.FalseRejections)
 	for i, n := range root.list("learn_from") {
 		var l loop.LearnFrom

@@ -10,7 +10,7 @@ import (
 
 // Decision holds the inputs of a round that is being decided, and the command that opens it.
 type Decision struct {
-	// Query selects the evidence; there is none to read if it names no models.
+	// Query selects the evidence; there is none to read if it names neither models nor a gate's score.
 	Query loop.EvidenceQuery
 	// Budget limits the round's quotas.
 	Budget loop.Budget

@@ -36,7 +36,7 @@ func Widest(p, other *loop.Policy) *loop.Policy {
 // the campaign, and the cost of its latest rounds. The policy's window limits both.
 func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy, models *Models) loop.EvidenceQuery {
 	c := campaign.Campaign
-	if len(c.LearnFrom) == 0 {
+	if len(c.LearnFrom) == 0 && c.TiltBy == "" {
 		return loop.EvidenceQuery{Space: c.Space}
 	}
 	q := loop.EvidenceQuery{Space: c.Space, SpaceVersion: campaign.SpaceVersion, Learn: c.LearnFrom,
@@ -52,6 +52,9 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 	}
 	if deletions, _ := s.Deletions(); len(deletions) > 0 { // older evidence may count deleted rows (C35)
 		q.AtLeast = deletions[len(deletions)-1].Sequence
+	}
+	if c.TiltBy != "" && campaign.Round > 0 { // the view must have all of the last round's samples
+		q.TiltBy, q.AtLeast = c.TiltBy, s.Sequence()
 	}
 	for from, l := range c.LearnFrom {
 		sealed := models.Sealed(s, l.ModelLine)

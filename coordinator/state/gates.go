@@ -29,6 +29,9 @@ func (s *State) changeGates(g *ChangeGates) Event {
 	if err := (&loop.Gating{Setups: g.Setups, FalseRejections: g.FalseRejections}).Validate(g.Gates); err != nil {
 		return *refused(Invalid, "gates", "%v", err)
 	}
+	if !c.loop.CanTilt(g.Gates) {
+		return *refused(Invalid, "gates", "campaign %q is tilted by %s", g.Campaign, c.loop.TiltBy).remedy("keep that gate in the list")
+	}
 	if slices.Equal(g.Gates, c.loop.Gates) && g.Setups.Equal(c.loop.GateSetups) && (g.FalseRejections == 0 || g.FalseRejections == c.loop.FalseRejections) {
 		return GatesChanged{Name: g.Campaign, Version: c.version(), Duplicate: true}
 	}

@@ -56,8 +56,10 @@ const (
 	// Deleting adds deletions, erasures and their purging.
 	Deleting = 5
 	// Auditing adds protected datasets, the audits of dataset versions, and the withholding of versions.
-	Auditing      = 5
-	LatestVersion = 5
+	Auditing = 5
+	// TiltingByGates adds campaigns that a gate's scores tilt.
+	TiltingByGates = 6
+	LatestVersion  = 6
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
@@ -87,6 +89,8 @@ func checkVersion(what string, version byte, known int) error {
 // is active.
 func (c *Command) Needs() int {
 	switch {
+	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.TiltBy != "":
+		return TiltingByGates
 	case c.Delete != nil, c.Purge != nil, c.Compact != nil && c.Compact.Forwards:
 		return Deleting
 	case c.Publish != nil && c.Publish.Base != 0:

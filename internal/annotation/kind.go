@@ -56,6 +56,16 @@ func KindOf(name string) Kind {
 	return Kind(kind)
 }
 
+// MainImage returns a sample's file of the kind Image or, as an import names it, the one called png, jpg or the like.
+func MainImage(members []loop.Member) (loop.Member, bool) {
+	for _, prefix := range []string{"", "image."} {
+		if i := slices.IndexFunc(members, func(m loop.Member) bool { return KindOf(prefix+m.Ext) == Image }); i >= 0 {
+			return members[i], true
+		}
+	}
+	return loop.Member{}, false
+}
+
 // Check returns an error if a file's content is not valid for the kind that its name declares.
 func Check(name string, content []byte) error {
 	if kind := KindOf(name); kind != "" {

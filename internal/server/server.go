@@ -184,7 +184,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	disk := &diskMeter{ctx: ctx, dir: o.Dir, lake: store, logger: o.Logger}
 	coord := coordinator.New(coordinator.Options{
 		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Assets: view, Logger: o.Logger, Build: buildinfo.Version(),
-		Auditor: stage, Packs: store,
+		Auditor: stage, Comparer: stage, Packs: store,
 		Snapshots: store, Maintenance: o.Maintenance, Maintained: disk.Invalidate,
 	})
 	workers.Coordinator = coord

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
@@ -114,7 +115,8 @@ func (d *decision) harmful() bool {
 			}
 		}
 	}
-	if !verified {
+	// A gate's scores come without a training job, which could post outcomes or test the scores.
+	if !verified && slices.ContainsFunc(d.evidence.Scores, func(s evidence.SampleScores) bool { return strings.Contains(s.Model, "@") }) {
 		d.note("No outcomes on real examples verify that the scores help, and scores with the wrong sign would harm the model: " +
 			"post such outcomes, or test the scores with hone.check_scores.")
 	}

@@ -13,8 +13,8 @@ import (
 // SampleScores are the scores that one model version gave to training samples; higher
 // means more useful. Rows are in canonical order (see Sort).
 type SampleScores struct {
-	// Model is the model version, LINE@VERSION. Age counts the versions of the line that
-	// were sealed after it.
+	// Model is the model version, LINE@VERSION, or a campaign's tilt_by, which has no @. Age counts the versions of
+	// the line that were sealed after it.
 	Model string
 	Age   uint8
 	// Scored is the number of samples with a score; Values may be a uniform subsample of them. Unscored is

@@ -96,3 +96,10 @@ printf '{"example":"r%d","scenario":{"blur":"soft"},"correct":false}\n' 1 2 3 4 
 hone outcomes push failed.ndjson --space shapes --model scorer@1
 hone model seal scorer@1 --rows 12
 await '"state": *"done"' hone campaign show tilted
+
+# A gate tilts a campaign that has no training job.
+sed '/^learn_from/d; /^gates/d; s/: second/: like/; s/samples: .*/samples: 240/; s/rounds: 1/rounds: 2/' second.yaml >like.yaml
+printf 'gates: [{likeness: {reference: tilted}}]\ntilt_by: likeness\n' >>like.yaml
+await '"manifest_sha256"' hone dataset show tilted@2
+hone campaign create like.yaml
+await '"manifest_sha256"' hone dataset show like@2

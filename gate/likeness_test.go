@@ -1,0 +1,67 @@
+package gate
+
+import (
+	"crypto/sha256"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"hone/internal/quality/neighbours"
+	"hone/loop"
+)
+
+var textOnly = []loop.Member{{Ext: "text.txt", Bytes: []byte("a")}}
+
+func TestLikenessRejectsOnlyWhatHasNoImage(t *testing.T) {
+	c := newClinic(t)
+	_, _, g := c.load("likeness", `{"reference":"others"}`)
+	if ok, reason, _ := judge(t, g, c.sample(func(int, int) float64 { return 1 }, 0)); !ok {
+		t.Errorf("an image unlike the reference: %s", reason)
+	}
+	for says, members := range map[string][]loop.Member{"there is no image.png or image.jpg": textOnly, "cannot be decoded": {{Ext: "image.jpg", Bytes: []byte("a")}}} {
+		if ok, reason, _ := judge(t, g, &Sample{Members: members}); ok || !strings.Contains(reason, says) {
+			t.Errorf("accepted: %v, %q; want %q", ok, reason, says)
+		}
+	}
+}
+
+func TestLikenessRefusesUnfitReferences(t *testing.T) {
+	c := newClinic(t)
+	c.data["few"], c.data["texts"] = c.data["others"][:3], slices.Repeat([]*Sample{{Members: textOnly}}, 30)
+	for dataset, says := range map[string]string{"few": "has 3 images, but at least 20", "texts": "no sample of texts@1 has an image", "patients": "is protected"} {
+		if _, _, err := c.pin("likeness", `{"reference":"`+dataset+`"}`); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("%s: %v; want %s", dataset, err, says)
+		}
+	}
+}
+
+// The report measures the gap on the held-out images, so they must not influence any score.
+func TestLikenessIgnoresHeldOutImages(t *testing.T) {
+	c := newClinic(t)
+	samples := append(c.data["patients"][:20:20], &Sample{Members: textOnly})
+	for i, s := range c.data["others"] {
+		s.Digest = sha256.Sum256(s.Members[0].Bytes)
+		if neighbours.HeldOut(s.Digest) {
+			s = &Sample{Digest: s.Digest, Members: samples[i%3].Members}
+		}
+		c.data["altered"] = append(c.data["altered"], s)
+	}
+	scores := func(reference string) []float64 {
+		stage, gating, _ := c.load("likeness", `{"reference":"`+reference+`"}`)
+		all, err := stage.Likeness(t.Context(), c.space, gating, func(yield func([]byte, error) bool) {
+			for _, s := range samples {
+				if stored, _, err := loop.AppendSample(nil, loop.Name{Domain: loop.Train, Round: 1}.Key(), s.Members); !yield(stored, err) {
+					return
+				}
+			}
+		})
+		if err != nil || len(all) != 21 || !math.IsNaN(all[20]) {
+			t.Fatalf("%v, %v; want 20 scores and NaN", all, err)
+		}
+		return all[:20]
+	}
+	if a, b := scores("others"), scores("altered"); !slices.Equal(a, b) || slices.Min(a) == slices.Max(a) {
+		t.Errorf("%v\n%v", a, b)
+	}
+}

@@ -1,0 +1,148 @@
+package neighbours
+
+import (
+	"image"
+	"math"
+	"slices"
+)
+
+// Limits on the real images that samples are compared with.
+const (
+	MinReal = 20
+	MaxReal = 3000
+)
+
+// HeldOut reports whether a real image is among the quarter that never steers, so that it can measure the result.
+func HeldOut(digest [32]byte) bool { return digest[31]%4 == 0 }
+
+const (
+	appearanceSide = 64
+	layoutLength   = lumaSide * lumaSide
+	// statisticsWeight is the variance of the statistics among real images, relative to that of the layout. More
+	// helps little on photographs, and misleads where real images have a blur that the generator lacks.
+	statisticsWeight = 0.1
+)
+
+// Appearance describes an image that is not empty. The layout comes first: 16 x 16 of luma, centred and scaled to
+// length 1, which suits centred objects and fixed cameras. Statistics that do not depend on positions follow, for
+// varied scenes: the mean and standard deviation of luma and chroma, and the strength of edges at five scales.
+func Appearance(img image.Image) []float32 {
+	t := NewThumbnail(img, appearanceSide)
+	vector := shrink(t.luma, appearanceSide, lumaSide)
+	centre(vector)
+	if !unit(vector) { // the zero vector would be nearer to every image than other images are
+		vector = slices.Repeat([]float32{1.0 / lumaSide}, layoutLength)
+	}
+	for _, plane := range [][]float32{t.luma, t.blue, t.red} {
+		mean, variance := moments(plane)
+		vector = append(vector, float32(mean), float32(math.Sqrt(variance)))
+	}
+	contrast := float64(vector[layoutLength+1])
+	for side, plane := appearanceSide, t.luma; side >= 4; side, plane = side/2, shrink(plane, side, side/2) {
+		var sum float32
+		for i := range side {
+			for j := range side - 1 {
+				across, down := plane[i*side+j+1]-plane[i*side+j], plane[(j+1)*side+i]-plane[j*side+i]
+				sum += across*across + down*down
+			}
+		}
+		vector = append(vector, float32((math.Sqrt(float64(sum)/float64(side*(side-1)))+0.001)/(contrast+0.01)))
+	}
+	return vector
+}
+
+func moments(values []float32) (mean, variance float64) {
+	for _, v := range values {
+		mean += float64(v) / float64(len(values))
+	}
+	for _, v := range values {
+		variance += (float64(v) - mean) * (float64(v) - mean) / float64(len(values))
+	}
+	return mean, variance
+}
+
+// Real holds the appearances of real images, and measures distances in units of their spread. It is safe for concurrent
+// use.
+type Real struct {
+	appearances  [][]float32
+	means, scale []float32
+}
+
+// NewReal retains the results of [Appearance], of which there must be at least one.
+func NewReal(appearances [][]float32) *Real {
+	n := len(appearances[0])
+	r, column, layout := &Real{appearances, make([]float32, n), make([]float32, n)}, make([]float32, len(appearances)), 0.01
+	for i := range n {
+		for j, a := range appearances {
+			column[j] = a[i]
+		}
+		mean, variance := moments(column)
+		if r.means[i] = float32(mean); i < layoutLength {
+			layout += variance
+		} else { // the floor keeps a statistic that is constant in the real images from outweighing all others
+			r.scale[i] = float32(math.Sqrt(statisticsWeight / float64(n-layoutLength) / (variance + 0.02*0.02)))
+		}
+	}
+	for i := range layoutLength {
+		r.scale[i] = float32(1 / math.Sqrt(layout))
+	}
+	return r
+}
+
+// Likeness scores each of at least two samples by how much denser real images are around it than the other samples: its
+// mean squared distance to the nearest samples, minus that to the nearest real images. The second term alone would
+// favour the most typical images, and so lose the variety that real images have.
+func (r *Real) Likeness(samples [][]float32) []float64 {
+	k := func(n int) int { return min(n, max(2, int(math.Round(0.4*math.Sqrt(float64(n)))))) }
+	scores := r.nearest(samples, samples, k(len(samples)-1), true)
+	for i, d := range r.nearest(samples, r.appearances, k(len(r.appearances)), false) {
+		scores[i] = math.Round((scores[i]-d)*1e4) / 1e4 // equal images tie, whatever the rounding errors
+	}
+	return scores
+}
+
+// Distances returns the distance from each image to the nearest of others, which must not be empty.
+func (r *Real) Distances(images, others [][]float32) []float64 {
+	return roots(r.nearest(images, others, 1, false))
+}
+
+// Spacings returns the distance from each real image to the nearest other one. It needs two.
+func (r *Real) Spacings() []float64 { return roots(r.nearest(r.appearances, r.appearances, 1, true)) }
+
+func roots(squares []float64) []float64 {
+	for i, x := range squares {
+		squares[i] = math.Sqrt(x)
+	}
+	return squares
+}
+
+// nearest returns each image's mean squared distance to the k nearest of others. If same is set, both lists are one,
+// and an image is not its own neighbour.
+func (r *Real) nearest(images, others [][]float32, k int, same bool) []float64 {
+	scaled, out := new(class), make([]float64, len(images))
+	for _, other := range others {
+		v := r.scaled(other)
+		scaled.vectors, scaled.squares = append(scaled.vectors, v), append(scaled.squares, dot(v, v))
+	}
+	for i := range images {
+		v, best := r.scaled(images[i]), newShortlist(k)
+		square := dot(v, v)
+		for j, other := range scaled.vectors {
+			if !same || i != j {
+				best.offer(j, square+scaled.squares[j]-2*dot(v, other))
+			}
+		}
+		for _, near := range best.entries {
+			out[i] += float64(max(0, near.cost)) / float64(k)
+		}
+	}
+	return out
+}
+
+func (r *Real) scaled(appearance []float32) []float32 {
+	v := slices.Clone(appearance)
+	for i := range v {
+		v[i] = (v[i] - r.means[i]) * r.scale[i]
+	}
+	return v
+}
