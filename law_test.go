@@ -135,7 +135,7 @@ var law = map[string]struct {
 
 	"internal/export": {hone: []string{"loop", "api", "internal/humanize", "internal/annotation", "internal/chat", "internal/filelock"}, modules: []string{"*"}},
 
-	"internal/report":            {hone: []string{"internal/comparison", "loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/chat", "internal/quality/neighbours", "internal/report/reporttest"}, modules: []string{"*"}},
+	"internal/report":            {hone: []string{"internal/comparison", "loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/chat", "internal/quality/neighbours", "loop/statistics", "internal/report/reporttest"}, modules: []string{"*"}},
 	"internal/report/reporttest": {modules: []string{"golang.org/x/net/html"}},
 
 	"internal/resultcache": {hone: []string{"loop", "api"}},
@@ -171,7 +171,7 @@ var law = map[string]struct {
 	"internal/cli/worker":           {hone: []string{"api", "examples/shapes", "internal/gpu", "gpuworker", "loop", "program"}, modules: []string{"github.com/urfave/cli/v2"}},
 	"cmd/honeworker":                {hone: []string{"api", "internal/cli/worker"}, modules: []string{"github.com/urfave/cli/v2"}},
 	"internal/cli/request":          {hone: []string{"loop", "spec", "api", "internal/humanize"}},
-	"internal/cli/importing":        {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/cli/importing/folder", "internal/annotation"}},
+	"internal/cli/importing":        {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/cli/importing/folder", "internal/annotation", "internal/quality/neighbours"}, modules: []string{"golang.org/x/image/", "golang.org/x/sync/"}},
 	"internal/cli/importing/folder": {hone: []string{"loop", "internal/annotation"}, modules: []string{"github.com/goccy/go-yaml", "golang.org/x/text/"}},
 	"internal/cli/gatetrial":        {hone: []string{"loop", "spec", "gate", "internal/humanize", "internal/cli/cmdutil", "internal/quality/fingerprint"}, modules: []string{"golang.org/x/sync/"}},
 	"internal/cli/findings":         {hone: []string{"loop", "internal/humanize"}},

@@ -12,7 +12,7 @@ var longTests = []string{
 	"TestAlignmentReport", "TestAssetsC37", "TestBadMachine", "TestCanaryByCommands", "TestComparisonPairsExamples",
 	"TestDeleteDatasetsAndCampaignsC35", "TestDemoQuick", "TestErasedPersonIsInNoFileC35", "TestEveryBodyIsLimited",
 	"TestExperiment", "TestExperimentOnFidelity", "TestGateWithReference", "TestHoneworker", "TestHostileTables",
-	"TestImportKilled", "TestKilledAtAnyMoment", "TestMakeKilled", "TestNextRoundFollowsDeployment",
+	"TestImportKilled", "TestKilledAtAnyMoment", "TestMakeKilled", "TestMakeLike", "TestMakeTiltedByAStoredScore", "TestNextRoundFollowsDeployment",
 	"TestOutcomesOfTables", "TestPages", "TestPrivacyC31", "TestProposedRounds", "TestReportOfAServer",
 	"TestRetargetFollowsDependence", "TestRunFailures", "TestRunResumesAndRepeats", "TestScoresTiltTheNextRound",
 	"TestTheSeedDecidesEverything", "TestTorture", "TestViewsAfterCompaction",

@@ -93,27 +93,40 @@ QUALIFY row_number() OVER (PARTITION BY round ORDER BY digest, component, "index
 	return out, nil
 }
 
-// referenceImages returns the images of a reference that have the lowest digests.
+// referenceImages returns a random subset of the images of a reference.
 func (q *queries) referenceImages(ctx context.Context, r loop.Reference) ([]neighbours.Weighted, error) {
-	_, rows, err := q.client.Rows(ctx, r.Dataset, r.Version, 0)
+	rows, samples, err := q.referenceRows(ctx, r, comparedReference)
 	if err != nil {
 		return nil, err
 	}
+	weights := make([]float64, len(rows))
+	for i := range rows {
+		weights[i] = rows[i].Weight
+	}
+	return weightedImages(samples, weights, 2*comparedBytes)
+}
+
+// referenceRows returns the rows of a reference that have the lowest digests, and their samples.
+func (q *queries) referenceRows(ctx context.Context, r loop.Reference, most int) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
+	_, all, err := q.client.Rows(ctx, r.Dataset, r.Version, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	var rows []*api.Row
 	var digests []loop.Digest
 	var positions []int64
-	var weights []float64
 	position := int64(0)
-	for row, err := range rows {
+	for row, err := range all {
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		at, _ := slices.BinarySearchFunc(digests, row.Digest, func(a, b loop.Digest) int { return bytes.Compare(a[:], b[:]) })
-		if n := min(len(digests)+1, comparedReference); at < n && !row.Erased {
-			digests, positions, weights = slices.Insert(digests, at, row.Digest)[:n], slices.Insert(positions, at, position)[:n], slices.Insert(weights, at, row.Weight)[:n]
+		if n := min(len(digests)+1, most); at < n && !row.Erased {
+			digests, positions, rows = slices.Insert(digests, at, row.Digest)[:n], slices.Insert(positions, at, position)[:n], slices.Insert(rows, at, &row)[:n]
 		}
 		position++
 	}
-	return weightedImages(q.client.DatasetRows(ctx, r.String(), positions, digests), weights, 2*comparedBytes)
+	return rows, q.client.DatasetRows(ctx, r.String(), positions, digests), nil
 }
 
 // weightedImages reads samples until budget bytes are used up. It skips those without a readable image.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/annotation"
 	"hone/loop"
 )
 
@@ -21,6 +22,8 @@ type shownSlice struct {
 	// Sentence and Examples are set for slices that appear unlearnable.
 	Sentence string
 	Examples []api.Failure
+	// plain omits the samples' labels.
+	plain bool
 }
 
 // inlineImage is a thumbnail embedded in the page.
@@ -122,6 +125,9 @@ func (q *queries) fetch(ctx context.Context, slice *shownSlice, wanted []imageRe
 	for sample, err := range q.client.Samples(ctx, digests) {
 		if err != nil {
 			return err
+		}
+		if m, ok := annotation.MainImage(sample.Members); ok && slice.plain {
+			sample.Members = []loop.Member{m}
 		}
 		// Skip samples without a decodable image.
 		small, width, height, err := Thumbnail(sample.Members, thumbnailSide)

@@ -63,6 +63,8 @@ type Numbers struct {
 	Slices  []PassRate `json:"slices"`
 	// Alignment is set if the campaign has the gate alignment.
 	Alignment *Alignment `json:"alignment,omitempty"`
+	// GateTilt is set if the campaign has tilt_by.
+	GateTilt *GateTilt `json:"gate_tilt,omitempty"`
 	// Held lists the holds (cordons) placed on the campaign's workers while it ran.
 	Held []HeldWorker `json:"held"`
 	Cost Cost         `json:"cost"`
@@ -231,6 +233,9 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 		return nil, err
 	}
 	if n.Alignment, err = q.alignment(ctx); err != nil {
+		return nil, err
+	}
+	if n.GateTilt, err = q.gateTilt(ctx); err != nil {
 		return nil, err
 	}
 	if n.Held, err = q.held(ctx); err != nil {

@@ -17,6 +17,7 @@ import (
 	"hone/internal/cli/tableinput"
 	"hone/internal/export"
 	"hone/internal/humanize"
+	"hone/internal/report"
 	"hone/loop"
 )
 
@@ -35,16 +36,25 @@ type MakeResult struct {
 	Dir       string            `json:"to,omitempty"`
 	Shards    int               `json:"shards,omitempty"`
 	Bytes     int64             `json:"bytes,omitempty"`
+	// Tilt is set with --like or --tilt-by.
+	Tilt *report.GateTilt `json:"tilt,omitempty"`
 }
 
 // MakeCommand returns `hone make`.
 func MakeCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "make",
-		Usage: "generate a fixed batch of samples, without a feedback loop",
+		Usage: "generate a batch of samples without a training job, optionally like real images",
 		Description: `Runs a campaign of one round, with the same gates, accounting and durability as any other campaign.
 It does not affect other campaigns' mixtures. Factors that --where leaves open are drawn from the
 target distribution.
+
+--like generates in up to 8 growing rounds instead, and tilts each towards the levels whose samples
+resemble real images. It takes a dataset, or a folder with at least 20 JPEG or PNG images of any size,
+of which up to 3,000 are scaled down and imported. They need no labels. Samples need an image.png or
+image.jpg. Pass the class factor as --quota-by, so that the classes keep their shares. At the end it
+says which levels moved, how far the gap to the real images closed, and which of them the generator
+did not reproduce. --tilt-by does the same with the score of any gate in --gates.
 
 --scenarios takes a list (YAML, JSON or NDJSON) or a table of partial scenarios. Each entry has a
 level per factor and a count (default 1). Empty rows are ignored. Supported table formats:
@@ -58,12 +68,15 @@ and its export. To generate another batch, pass a different --seed or --name.
 
 Examples:
    hone make --space shapes --where 'light=low & background=metal' -n 5000 --generator shapes --to ./metal
+   hone make --space shapes --like ./real-photos --quota-by shape -n 10000 --generator shapes --to ./data
    hone make --space shapes --scenarios wanted.csv --generator shapes --gates blank,format --to ./wanted --format parquet`,
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "space", Usage: "the space's `NAME`; its latest version is used"},
 			&cli.StringFlag{Name: "where", Usage: "draw from this `SLICE`, such as 'light=low & glove=yes', with any number of conditions (default: the whole space)"},
 			&cli.Int64Flag{Name: "samples", Aliases: []string{"n"}, Usage: "generate `N` samples", DefaultText: "the counts in --scenarios"},
 			&cli.StringFlag{Name: "scenarios", Usage: "generate the scenarios listed in `FILE`, or - for stdin"},
+			&cli.StringFlag{Name: "like", Usage: "tilt towards the real images in `FOLDER`, or in a dataset"},
+			&cli.StringFlag{Name: "tilt-by", Usage: "tilt towards high values of `GATE.SCORE`, or low values of -GATE.SCORE"},
 			&cli.StringFlag{Name: "generator", Usage: "the generator's `NAME`"},
 			&cli.StringSliceFlag{Name: "set", Usage: "a setting of the generator as `NAME=VALUE`, such as fidelity=final; repeatable"},
 			&cli.StringFlag{Name: "gates", Usage: "the `GATES` that every sample must pass, " + cmdutil.GatesUsage},
@@ -92,11 +105,17 @@ Examples:
 					return err
 				}
 			}
-			r, err := makeRequest(c)
+			m := &makeRun{client: cmdutil.NewClient(c), stderr: c.App.ErrWriter, began: time.Now()}
+			space, err := cmdutil.ShownSpace(c, m.client, c.String("space"), 0)
+			if err == nil && c.IsSet("like") {
+				m.real, err = findReal(c, space)
+			}
+			if err == nil {
+				m.request, err = makeRequest(c, space, m.real)
+			}
 			if err != nil {
 				return err
 			}
-			m := &makeRun{client: cmdutil.NewClient(c), request: r, stderr: c.App.ErrWriter, began: time.Now()}
 			if start, err := m.prepare(c); err != nil || !start {
 				return err
 			}
@@ -110,6 +129,7 @@ Examples:
 type makeRun struct {
 	client  *api.Client
 	request *request.Request
+	real    realImages
 	stderr  io.Writer
 	began   time.Time
 	out     MakeResult
@@ -184,6 +204,9 @@ func Confirmed(in io.Reader, out io.Writer) (bool, error) {
 }
 
 func (m *makeRun) run(c *cli.Context, options export.Options) error {
+	if err := m.importReal(c); err != nil {
+		return err
+	}
 	create := m.client.CreateCampaign
 	if c.Bool("force") {
 		create = m.client.ForceCampaign
@@ -197,7 +220,7 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 	if err := m.follow(c.Context); err != nil {
 		return err
 	}
-	d, err := m.client.Dataset(c.Context, m.request.Campaign.Name, 1)
+	d, err := m.client.Dataset(c.Context, m.request.Campaign.Name, m.request.Campaign.Rounds)
 	if err != nil {
 		return err
 	}
@@ -208,6 +231,11 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 			return err
 		}
 		m.out.Dir, m.out.Shards, m.out.Bytes = e.Dir, len(e.Shards), e.Bytes
+	}
+	if m.request.Campaign.TiltBy != "" {
+		if m.out.Tilt, err = report.GatherGateTilt(c.Context, m.client, m.out.Campaign); err != nil {
+			return err
+		}
 	}
 	m.out.Seconds = time.Since(m.began).Round(100 * time.Millisecond).Seconds()
 	if err := cmdutil.Show(c, &m.out, func(w io.Writer) { writeMade(w, &m.out) }); err != nil {
@@ -261,4 +289,7 @@ func writeMade(w io.Writer, m *MakeResult) {
 	cmdutil.WriteFields(w, "campaign", m.Campaign, "state", m.State, "dataset", m.Dataset, "samples", humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
 		"rejected", humanize.Thousands(m.Rejected), "abandoned", humanize.Thousands(m.Abandoned), "reasons", strings.Join(m.Reasons, "; "),
 		"directory", m.Dir, "shards", shards, "size", size)
+	if m.Tilt != nil {
+		writeGateTilt(w, m.Tilt, m.Campaign)
+	}
 }

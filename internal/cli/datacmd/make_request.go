@@ -4,8 +4,10 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -19,19 +21,32 @@ import (
 )
 
 // makeRequest builds the campaign request from the flags.
-func makeRequest(c *cli.Context) (*request.Request, error) {
-	space, err := cmdutil.ShownSpace(c, cmdutil.NewClient(c), c.String("space"), 0)
-	if err != nil {
-		return nil, err
-	}
+func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.Request, error) {
 	samples, err := wantedSamples(c, space)
 	if err != nil {
 		return nil, err
 	}
 	o := request.Options{Name: c.String("name"), Generator: c.String("generator"), FalseRejections: c.Float64("false-rejections"), QuotaBy: c.String("quota-by"), UnitSize: c.Int("unit-size"),
-		Priority: c.String("priority"), Deadline: c.String("deadline")}
+		Priority: c.String("priority"), Deadline: c.String("deadline"), TiltBy: c.String("tilt-by")}
 	if o.Gates, o.GateSetups, err = spec.ParseGates(c.String("gates")); err != nil {
 		return nil, cmdutil.UsageError("--%v", err)
+	}
+	if real.dataset != "" {
+		if c.IsSet("tilt-by") || slices.Contains(o.Gates, loop.LikenessGate) {
+			return nil, cmdutil.UsageError("--like adds the gate likeness, and tilts by it; omit --tilt-by and that gate, or --like")
+		}
+		setups := loop.GateSetups{loop.LikenessGate: {Parameters: fmt.Appendf(nil, `{"reference":%q}`, real.dataset)}}
+		maps.Copy(setups, o.GateSetups)
+		o.Gates, o.GateSetups, o.TiltBy = append(o.Gates, loop.LikenessGate), setups, loop.LikenessGate
+	}
+	switch {
+	case o.TiltBy == "":
+	case c.IsSet("scenarios"):
+		return nil, cmdutil.UsageError("--like and --tilt-by choose the scenarios; omit --scenarios, and pass -n")
+	case samples[0].Count < request.MinTilted:
+		return nil, cmdutil.UsageError("--like and --tilt-by learn from earlier samples, so -n must be at least %d", request.MinTilted)
+	case slices.ContainsFunc(samples[0].Slice, func(p loop.Predicate) bool { return p.Run > 0 }):
+		return nil, cmdutil.UsageError("with --like or --tilt-by, each condition of --where must name one level, not a range")
 	}
 	for _, set := range c.StringSlice("set") {
 		name, value, found := strings.Cut(set, "=")

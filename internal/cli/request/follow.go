@@ -70,7 +70,7 @@ func (f *Follower) ended(ctx context.Context, c *api.Campaign) (bool, error) {
 	if c.State != api.CampaignDone && c.State != api.CampaignDoneShort {
 		return c.State == api.CampaignClosed || Halted(c), nil
 	}
-	round, err := f.Server.Round(ctx, c.Name, 1, 10*time.Second)
+	round, err := f.Server.Round(ctx, c.Name, max(1, c.Round), 10*time.Second)
 	return err == nil && round.State == api.RoundPublished, err
 }
 
@@ -87,7 +87,8 @@ func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 	case strings.HasPrefix(c.Waiting, api.WaitsForAnother):
 		_, problem, _ := strings.Cut(c.Waiting, ": ")
 		return fmt.Sprintf(unitFailed+" (hone campaign close %s would end that): %s", c.Name, problem)
-	case c.Waiting != "" && c.Waiting != "its first round" && c.Waiting != "round 1 to be published":
+	case c.Waiting != "" && c.Waiting != "its first round" && c.Waiting != fmt.Sprintf("round %d to be published", max(1, c.Round)) &&
+		c.Waiting != fmt.Sprintf("the evidence of round %d", c.Round):
 		return "Waiting for " + c.Waiting + "."
 	}
 	return ""

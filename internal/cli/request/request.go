@@ -15,7 +15,8 @@ import (
 	"hone/spec"
 )
 
-// Request is a single-round campaign that generates the requested samples without a feedback loop.
+// Request is a campaign that generates the requested samples without a training job: in one round, or in several that a
+// gate's scores tilt.
 type Request struct {
 	Space    *loop.Space
 	Campaign loop.Campaign
@@ -39,6 +40,8 @@ type Options struct {
 	FalseRejections float64
 	QuotaBy         string
 	UnitSize        int
+	// TiltBy is as in a campaign document. It needs a single entry of samples, whose slice the campaign holds.
+	TiltBy string
 	// Priority and Deadline are as in a campaign document. They do not affect the derived name.
 	Priority, Deadline string
 }
@@ -50,19 +53,34 @@ type document struct {
 	Generator       string        `json:"generator"`
 	Settings        loop.Settings `json:"settings,omitempty"`
 	Seed            *uint64       `json:"seed,omitempty"`
-	Make            []wanted      `json:"make"`
+	Make            []wanted      `json:"make,omitempty"`
 	Gates           []any         `json:"gates,omitempty"`
 	FalseRejections float64       `json:"false_rejections,omitempty"`
 	QuotaBy         string        `json:"quota_by,omitempty"`
 	UnitSize        int           `json:"unit_size,omitempty"`
 	Priority        string        `json:"priority,omitempty"`
 	Deadline        string        `json:"deadline,omitempty"`
+
+	TiltBy       string            `json:"tilt_by,omitempty"`
+	Hold         map[string]string `json:"hold,omitempty"`
+	Samples      uint64            `json:"samples,omitempty"`
+	Rounds       int               `json:"rounds,omitempty"`
+	FirstSamples uint64            `json:"first_samples,omitempty"`
 }
 
 type wanted struct {
 	Where map[string]string `json:"where,omitempty"`
 	Count uint64            `json:"count"`
 }
+
+// A tilted request has growing rounds, because the first is not tilted, and early scores improve all later rounds. The
+// first has a twentieth of the samples, but enough for the permutation test if the request is large enough.
+const (
+	tiltedRounds    = 8
+	minFirstSamples = 100
+	// MinTilted is the fewest samples of a tilted request.
+	MinTilted = 2 * minFirstSamples
+)
 
 // New builds a request for the given number of samples in each slice. It returns a *loop.Error for anything that the
 // server would reject.
@@ -77,6 +95,11 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 	}
 	for _, s := range samples {
 		d.Make = append(d.Make, wanted{space.Names(s.Slice), s.Count})
+	}
+	if o.TiltBy != "" {
+		d.TiltBy, d.Hold, d.Samples, d.Make = o.TiltBy, d.Make[0].Where, d.Make[0].Count, nil
+		d.FirstSamples = max(minFirstSamples, d.Samples/20)
+		d.Rounds = int(min(tiltedRounds, d.Samples/d.FirstSamples))
 	}
 	var err error
 	if d.Name == "" {
@@ -122,9 +145,14 @@ func nameOf(d *document, space *loop.Space) (string, error) {
 
 // Describe summarises the request for the user.
 func (r *Request) Describe() string {
-	what := r.Space.Describe(r.Campaign.Make[0].Slice)
-	if n := len(r.Campaign.Make); n > 1 {
-		what = humanize.Thousands(n) + " scenarios"
+	var what string
+	switch c := &r.Campaign; len(c.Make) {
+	case 0:
+		what = fmt.Sprintf("%s, in %d rounds that %s tilts", r.Space.Describe(c.Hold), c.Rounds, c.TiltBy)
+	case 1:
+		what = r.Space.Describe(c.Make[0].Slice)
+	default:
+		what = humanize.Thousands(len(c.Make)) + " scenarios"
 	}
 	generator := r.Campaign.PinnedGenerator()
 	if len(r.Campaign.Settings) > 0 {

@@ -1,0 +1,104 @@
+package datacmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"sync"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/gate"
+	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/importing"
+	"hone/internal/humanize"
+	"hone/internal/quality/neighbours"
+	"hone/internal/report"
+	"hone/loop"
+)
+
+// realImages are what --like names.
+type realImages struct {
+	// dataset is NAME@VERSION, or the NAME under which folder is imported.
+	dataset string
+	folder  *importing.Images
+}
+
+// findReal resolves --like, and creates nothing. A folder's dataset is named after its content, so that repeating the
+// command finds both the dataset and the campaign again.
+func findReal(c *cli.Context, space *loop.Space) (realImages, error) {
+	like := c.String("like")
+	info, err := os.Stat(like)
+	switch {
+	case err == nil && info.IsDir():
+		images, err := importing.FindImages(c.Context, like)
+		if err != nil {
+			return realImages{}, err
+		}
+		return realImages{fmt.Sprintf("like-%.40s-%x", space.Name, images.Digest[:5]), images}, nil
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return realImages{}, err
+	}
+	if name, version, err := gate.SplitDataset(like); err == nil {
+		if d, err := cmdutil.NewClient(c).Dataset(c.Context, name, version); !errors.Is(err, loop.ErrNotFound) {
+			return realImages{dataset: fmt.Sprintf("%s@%d", d.Name, d.Version)}, err
+		}
+	}
+	return realImages{}, &loop.Error{Field: "--like", Problem: fmt.Sprintf("%q is neither a folder nor a dataset", like),
+		Remedy: fmt.Sprintf("name a folder with at least %d JPEG or PNG images", neighbours.MinReal)}
+}
+
+// importReal imports the folder of --like, unless an earlier run has.
+func (m *makeRun) importReal(c *cli.Context) error {
+	images := m.real.folder
+	if images == nil {
+		return nil
+	}
+	if _, err := m.client.Dataset(c.Context, m.real.dataset, 0); !errors.Is(err, loop.ErrNotFound) {
+		return err
+	}
+	var mu sync.Mutex
+	bar, done := cmdutil.NewProgressBar(m.stderr, "real images prepared", int64(images.Len())), int64(0)
+	source, err := images.Open(c.Context, func() {
+		mu.Lock()
+		defer mu.Unlock()
+		done++
+		bar.Set(done)
+	})
+	if bar.Close(); err != nil {
+		return err
+	}
+	defer source.Close()
+	if n := len(images.Skipped); n > 0 {
+		m.say("Warning: skipped %s that cannot be read, such as %s.", cmdutil.Counted(n, "image"), humanize.Printable(images.Skipped[0]))
+	}
+	client, working := cmdutil.OperationClient(c)
+	i, err := importing.Begin(c.Context, client, m.real.dataset, api.Import{Space: m.request.Space.Name, Split: loop.Evaluation.String(), Origin: string(loop.Real)})
+	if err != nil {
+		return err
+	}
+	imported, err := runImport(c, i, source, working)
+	if err == nil {
+		m.say("Imported %s real images as %s.", humanize.Thousands(imported.Dataset.Samples), m.real.dataset)
+	}
+	return err
+}
+
+func writeGateTilt(w io.Writer, t *report.GateTilt, campaign string) {
+	sentences := t.Sentences()
+	if t.Advice != nil {
+		for _, narrow := range t.Advice.Narrow {
+			sentences = append(sentences, narrow.Sentence)
+		}
+	}
+	if t.Likeness != nil {
+		sentences = append(sentences, "To see real images beside early and late samples: hone report "+campaign)
+	}
+	for _, sentence := range sentences {
+		fmt.Fprintln(w)
+		cmdutil.Paragraph(w, "", humanize.Printable(sentence))
+	}
+}

@@ -1,0 +1,114 @@
+package importing
+
+import (
+	"bytes"
+	"fmt"
+	"image"
+	"image/color"
+	"image/color/palette"
+	"image/draw"
+	"image/jpeg"
+	"image/png"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"hone/loop"
+)
+
+// halfLit fills the left half of an image with white, and the rest with black, and encodes it.
+func halfLit(t *testing.T, img draw.Image, asJPEG bool) []byte {
+	t.Helper()
+	b := img.Bounds()
+	draw.Draw(img, b, image.Black, image.Point{}, draw.Src)
+	draw.Draw(img, image.Rect(0, 0, b.Dx()/2, b.Dy()), image.White, image.Point{}, draw.Src)
+	var out bytes.Buffer
+	encode := func() error { return png.Encode(&out, img) }
+	if asJPEG {
+		encode = func() error { return jpeg.Encode(&out, img, nil) }
+	}
+	if err := encode(); err != nil {
+		t.Fatal(err)
+	}
+	return out.Bytes()
+}
+
+// imageFolder writes files, and n more small images.
+func imageFolder(t *testing.T, n int, files map[string][]byte) string {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "real photos")
+	for i := range n {
+		files[fmt.Sprintf("more/%d.png", i)] = halfLit(t, image.NewGray(image.Rect(0, 0, 8, 8+i)), false)
+	}
+	for name, content := range files {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func TestImagesOfAnyKindBecomeSmallUprightPNGs(t *testing.T) {
+	large, small := image.Rect(0, 0, 1024, 512), image.Rect(0, 0, 40, 20)
+	photo := halfLit(t, image.NewRGBA(large), true)
+	const turnRight = "\xff\xe1\x00\x22Exif\x00\x00MM\x00*\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01\x00\x06\x00\x00\x00\x00\x00\x00"
+	dir := imageFolder(t, 20, map[string][]byte{
+		"day 1/A.JPG": photo, "turned.jpeg": slices.Concat(photo[:2], []byte(turnRight), photo[2:]), "grey.jpg": halfLit(t, image.NewGray(small), true),
+		"deep.png": halfLit(t, image.NewGray16(large), false), "palette.PNG": halfLit(t, image.NewPaletted(large, palette.Plan9), false),
+		"alpha.png": halfLit(t, image.NewNRGBA(small), false), "cut.jpg": photo[:len(photo)/2], "text.png": []byte("no image"),
+		".DS_Store": {0}, "._A.JPG": {0}, ".cache/b.png": {0}, "notes.txt": {0},
+	})
+	images, err := FindImages(t.Context(), dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, err := images.Open(t.Context(), func() {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer source.Close()
+	if skipped := images.Skipped; len(skipped) != 2 || !strings.HasPrefix(skipped[0], "text.png") || !strings.HasPrefix(skipped[1], "cut.jpg") {
+		t.Errorf("skipped %q", skipped)
+	}
+	want := map[string]image.Point{"day 1/A.JPG": {256, 128}, "turned.jpeg": {128, 256}, "grey.jpg": {40, 20}, "deep.png": {256, 128}, "palette.PNG": {256, 128}, "alpha.png": {40, 20}}
+	for x, err := range source.Examples(&loop.Space{}, func(name string) bool { return !strings.HasPrefix(name, "more/") }) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		img, err := png.Decode(bytes.NewReader(x.Members[0].Bytes))
+		if err != nil || img.Bounds().Size() != want[x.Name] {
+			t.Fatalf("%s is not a PNG of size %v: %v", x.Name, want[x.Name], err)
+		}
+		lit := func(x, y int) bool { return color.GrayModel.Convert(img.At(x, y)).(color.Gray).Y > 200 }
+		if topRight := lit(img.Bounds().Dx()-1, 0); !lit(0, 0) || topRight != (x.Name == "turned.jpeg") {
+			t.Errorf("%s has its bright half elsewhere", x.Name)
+		}
+		delete(want, x.Name)
+	}
+	if len(want) > 0 {
+		t.Errorf("missing: %v", want)
+	}
+}
+
+func TestImagesMustBeEnoughAndDistinct(t *testing.T) {
+	copies := map[string][]byte{}
+	for i := range 30 {
+		copies[fmt.Sprintf("%d.png", i)] = halfLit(t, image.NewGray(image.Rect(0, 0, 4, 4)), false)
+	}
+	for dir, want := range map[string]string{
+		t.TempDir():                                         "at least 20 distinct JPEG or PNG images are needed, but it has 0",
+		imageFolder(t, 3, map[string][]byte{}):              "but it has 3",
+		imageFolder(t, 0, copies):                           "but it has 1",
+		imageFolder(t, 19, map[string][]byte{"a.jpg": {0}}): "but it has 19, and 1 that cannot be read, such as a.jpg",
+	} {
+		if _, err := FindImages(t.Context(), dir); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v\nwant %s", err, want)
+		}
+	}
+}

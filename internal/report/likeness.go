@@ -1,0 +1,309 @@
+package report
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"math"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/annotation"
+	"hone/internal/humanize"
+	"hone/internal/quality/neighbours"
+	"hone/loop"
+	"hone/loop/statistics"
+)
+
+// GateTilt is what the tilt by a gate's scores has done to a campaign.
+type GateTilt struct {
+	By string `json:"by"`
+	// Tilted counts the tilted rounds. If there is none, Notes are those of the latest round, which say why.
+	Tilted int      `json:"tilted_rounds"`
+	Notes  []string `json:"notes,omitempty"`
+	// Moved are the levels whose shares changed by a point or more, the largest change first.
+	Moved []MovedLevel `json:"moved"`
+	// Advice comes from the latest tilted round.
+	Advice *api.Advice `json:"advice,omitempty"`
+	// Likeness is set if the gate likeness tilts the campaign.
+	Likeness *Likeness `json:"likeness,omitempty"`
+}
+
+// MovedLevel is a level's share without a tilt, as in the first round, and in the later rounds; before constraints.
+type MovedLevel struct {
+	Factor string  `json:"factor"`
+	Level  string  `json:"level"`
+	From   float64 `json:"from"`
+	To     float64 `json:"to"`
+}
+
+// Likeness compares a campaign's samples with the real images.
+type Likeness struct {
+	Reference string `json:"reference"`
+	// Real and Samples count the images that were compared, and HeldOut the real ones that never steer.
+	Real    int `json:"real_images"`
+	HeldOut int `json:"held_out"`
+	Samples int `json:"samples"`
+	// Gap is nil if there are too few images to measure it.
+	Gap *Gap `json:"gap,omitempty"`
+	// Far names the real images that no compared sample is near, the farthest first.
+	Far []string `json:"far"`
+
+	strips []shownSlice
+}
+
+// Gap has the mean distance from a held-out real image to the nearest image in equally large sets of the first round's
+// samples, of all samples, and of other real images. A perfect generator would reach Floor.
+type Gap struct {
+	Untilted float64 `json:"untilted"`
+	Dataset  float64 `json:"dataset"`
+	Floor    float64 `json:"floor"`
+	// Closed is the part of the way from Untilted to Floor that Dataset covers, with its 95 % interval over the held-out
+	// images. Both are omitted unless Untilted is significantly above Floor.
+	Closed   *float64  `json:"closed,omitempty"`
+	Interval []float64 `json:"interval,omitempty"`
+}
+
+// Limits on the comparison and on its description.
+const (
+	likenessSamples = 2000
+	likenessBytes   = 512 << 20 // of each set of images
+	minHeldOut      = 4
+	namedLevels     = 8
+	namedImages     = 5
+)
+
+// GatherGateTilt returns nil for a campaign without tilt_by, or without a round.
+func GatherGateTilt(ctx context.Context, client *api.Client, campaign string) (*GateTilt, error) {
+	a, err := openArm(ctx, client, campaign)
+	if err != nil {
+		return nil, err
+	}
+	return (&queries{client: client, ask: client.OwnSQL, arm: a}).gateTilt(ctx)
+}
+
+func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
+	if q.arm.config.TiltBy == "" || q.arm.Round == 0 {
+		return nil, nil //nolint:nilnil // the report has no such section
+	}
+	table, err := q.query(ctx, "SELECT count(DISTINCT round), coalesce(max(round), %d) FROM main.tilts WHERE campaign = %s", q.arm.Round, api.SQLText(q.arm.Name))
+	if err != nil {
+		return nil, err
+	}
+	out := &GateTilt{By: q.arm.config.TiltBy}
+	for r := range rowsOf(&table) {
+		round, err := q.client.Round(ctx, q.arm.Name, int(r.integer(1)), 0)
+		if err != nil {
+			return nil, err
+		}
+		if out.Tilted = int(r.integer(0)); round.Decision != nil && out.Tilted > 0 {
+			out.Advice = round.Decision.Advice
+		} else if round.Decision != nil {
+			out.Notes = round.Decision.Notes
+		}
+	}
+	if out.Moved, err = q.moved(ctx); err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == out.By }); i >= 0 && out.By == loop.LikenessGate {
+		out.Likeness, err = q.likeness(ctx, q.arm.GateSetups[i].References["reference"])
+	}
+	return out, err
+}
+
+// moved averages the tilts of the rounds after the first, by their samples.
+func (q *queries) moved(ctx context.Context) ([]MovedLevel, error) {
+	table, err := q.query(ctx, `WITH later AS (SELECT round, sum(quota) AS n, sum(sum(quota)) OVER () AS total
+FROM main.components WHERE campaign = %[1]s AND split = 'train' AND round > 1 GROUP BY round)
+SELECT factor, level, avg(untilted) AS before, before + sum(n * (tilted - untilted)) / any_value(total) AS after
+FROM main.tilts JOIN later USING (round) WHERE campaign = %[1]s AND stratum = %[2]s GROUP BY factor, level
+HAVING abs(after - before) >= 0.01 ORDER BY round(abs(after - before), 6) DESC, factor, level LIMIT 200`, api.SQLText(q.arm.Name), api.SQLText(q.arm.space.Describe(nil)))
+	moved := []MovedLevel{}
+	for r := range rowsOf(&table) {
+		moved = append(moved, MovedLevel{r.text(0), r.text(1), math.Round(r.number(2)*1e4) / 1e4, math.Round(r.number(3)*1e4) / 1e4})
+	}
+	return moved, err
+}
+
+// imageSet is a list of images in random order.
+type imageSet struct {
+	names       []imageRequest
+	appearances [][]float32
+}
+
+// readSet describes the images of samples until likenessBytes are used up. It skips samples without a readable one.
+func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest) (set imageSet, _ error) {
+	budget := likenessBytes
+	for sample, err := range samples {
+		if err != nil {
+			return set, err
+		}
+		m, _ := annotation.MainImage(sample.Members)
+		if picture := imageOf([]loop.Member{{Ext: "image.", Bytes: m.Bytes}}); picture != nil {
+			set.names = append(set.names, names[0])
+			set.appearances = append(set.appearances, neighbours.Appearance(annotation.Upright(picture, annotation.Orientation(m.Bytes))))
+		}
+		if names, budget = names[1:], budget-len(m.Bytes); budget <= 0 {
+			break
+		}
+	}
+	return set, nil
+}
+
+// sampleSet reads a random subset of the training samples that meet a condition.
+func (q *queries) sampleSet(ctx context.Context, condition string, most int) (imageSet, error) {
+	table, err := q.query(ctx, `SELECT digest, round FROM %s WHERE campaign = %s AND split = 'train' AND %s
+ORDER BY hash(digest, round, component, "index") LIMIT %d`, q.arm.table("samples"), api.SQLText(q.arm.Name), condition, most)
+	if err != nil {
+		return imageSet{}, err
+	}
+	var digests []loop.Digest
+	var names []imageRequest
+	for r := range rowsOf(&table) {
+		digest, err := loop.ParseDigest(r.text(0))
+		if err != nil {
+			return imageSet{}, err
+		}
+		digests, names = append(digests, digest), append(names, imageRequest{r.text(0), "round " + r.text(1)})
+	}
+	return readSet(q.client.Samples(ctx, digests), names)
+}
+
+func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, error) {
+	rows, samples, err := q.referenceRows(ctx, r, neighbours.MaxReal)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", r, err)
+	}
+	names, isHeldOut := make([]imageRequest, len(rows)), map[string]bool{}
+	for i := range rows {
+		names[i] = imageRequest{rows[i].Digest.String(), cmp.Or(rows[i].Example, rows[i].Key)}
+		isHeldOut[names[i].digest] = neighbours.HeldOut(rows[i].Digest)
+	}
+	real, err := readSet(samples, names)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", r, err)
+	}
+	var sets [3]imageSet
+	for i, condition := range []string{"true", "round = 1", fmt.Sprintf("round = %d", q.arm.Round)} {
+		if sets[i], err = q.sampleSet(ctx, condition, []int{likenessSamples, likenessSamples / 2, imagesPerSlice}[i]); err != nil {
+			return nil, err
+		}
+	}
+	all, first, last := sets[0], sets[1], sets[2]
+	var steering, heldOut [][]float32
+	for i, a := range real.appearances {
+		if isHeldOut[real.names[i].digest] {
+			heldOut = append(heldOut, a)
+		} else {
+			steering = append(steering, a)
+		}
+	}
+	out := &Likeness{Reference: r.String(), Real: len(real.names), HeldOut: len(heldOut), Samples: len(all.names), Far: []string{}}
+	if len(steering) < 2 || len(first.names) == 0 || len(all.names) == 0 {
+		return out, nil
+	}
+	if len(heldOut) >= minHeldOut {
+		out.Gap = measureGap(neighbours.NewReal(steering), heldOut, first.appearances, all.appearances, steering)
+	}
+	var far []imageRequest
+	for _, i := range farImages(neighbours.NewReal(real.appearances), real.appearances, all.appearances) {
+		far, out.Far = append(far, real.names[i]), append(out.Far, real.names[i].title)
+	}
+	budget := maxThumbnailBytes
+	titles := []string{"Real images", "Samples of the first round, which is not tilted", fmt.Sprintf("Samples of round %d", q.arm.Round), "The real images farthest from the samples"}
+	for i, shown := range [][]imageRequest{real.names, first.names, last.names, far} {
+		strip := shownSlice{Name: titles[i], plain: true}
+		if err := q.fetch(ctx, &strip, shown[:min(len(shown), imagesPerSlice)], &budget); err != nil {
+			return nil, err
+		}
+		if len(shown) > 0 {
+			out.strips = append(out.strips, strip)
+		}
+	}
+	return out, nil
+}
+
+// measureGap compares three sets by their distance from the held-out images. A larger set has nearer images, so each is
+// cut into parts as large as the smallest, whose distances are averaged.
+func measureGap(units *neighbours.Real, heldOut, untilted, dataset, real [][]float32) *Gap {
+	size, n, g := min(len(untilted), len(dataset), len(real)), float64(len(heldOut)), new(Gap)
+	distances := func(set [][]float32, mean *float64) []float64 {
+		each, parts := make([]float64, len(heldOut)), len(set)/size
+		for part := range slices.Chunk(set[:parts*size], size) {
+			for i, d := range units.Distances(heldOut, part) {
+				each[i], *mean = each[i]+d/float64(parts), *mean+d/float64(parts)/n
+			}
+		}
+		return each
+	}
+	before, after, floor := distances(untilted, &g.Untilted), distances(dataset, &g.Dataset), distances(real, &g.Floor)
+	margin := func(deviation func(i int) float64) (squares float64) {
+		for i := range heldOut {
+			squares += deviation(i) * deviation(i)
+		}
+		return statistics.StudentQuantile(n-1) * math.Sqrt(squares/(n-1)/n)
+	}
+	gap := g.Untilted - g.Floor
+	if gap > max(g.Floor/100, margin(func(i int) float64 { return before[i] - floor[i] - gap })) {
+		closed := (g.Untilted - g.Dataset) / gap
+		half := margin(func(i int) float64 { return before[i] - after[i] - closed*(before[i]-floor[i]) }) / gap // the delta method
+		g.Closed, g.Interval = &closed, []float64{closed - half, closed + half}
+	}
+	return g
+}
+
+// farImages returns the positions of the real images whose distance to the nearest sample would be an outlier, by
+// Tukey's rule, among the real images' distances to each other. The farthest comes first.
+func farImages(units *neighbours.Real, real, samples [][]float32) (far []int) {
+	spacings, distances := slices.Sorted(slices.Values(units.Spacings())), units.Distances(real, samples)
+	lower, upper := spacings[len(spacings)/4], spacings[len(spacings)*3/4]
+	for i, d := range distances {
+		if d > max(0.01, upper+1.5*(upper-lower)) { // less is a rounding error
+			far = append(far, i)
+		}
+	}
+	slices.SortStableFunc(far, func(a, b int) int { return cmp.Compare(distances[b], distances[a]) })
+	return far
+}
+
+// Sentences describes the result, except for the advice.
+func (t *GateTilt) Sentences() (out []string) {
+	var moved []string
+	for _, m := range t.Moved[:min(len(t.Moved), namedLevels)] {
+		moved = append(moved, fmt.Sprintf("%s=%s from %s to %s", m.Factor, m.Level, humanize.Percent(m.From), humanize.Percent(m.To)))
+	}
+	switch {
+	case t.Tilted == 0:
+		out = append(out, strings.Join(append([]string{"No round was tilted."}, t.Notes...), " "))
+	case len(moved) == 0:
+		out = append(out, "No level's overall share changed by as much as a point.")
+	default:
+		out = append(out, "Levels that moved most after the first round: "+strings.Join(moved, "; ")+".")
+	}
+	l := t.Likeness
+	if l == nil {
+		return out
+	}
+	if g := l.Gap; g == nil {
+		out = append(out, fmt.Sprintf("The gap to the real images is not measured: that needs samples, and %d real images that did not steer, which are about a quarter.", minHeldOut))
+	} else {
+		verdict := "The untilted samples show no significant gap to the real images."
+		if g.Closed != nil {
+			verdict = fmt.Sprintf("The gap to the real images closed by %.0f%% (95%% interval over those images: %.0f%% to %.0f%%).", 100**g.Closed, 100*g.Interval[0], 100*g.Interval[1])
+		}
+		out = append(out, fmt.Sprintf("On %s that did not steer, the mean distance to the nearest sample went from %.2f (first round) to %.2f (whole dataset); to other real images it is %.2f. %s",
+			plural(l.HeldOut, "real image"), g.Untilted, g.Dataset, g.Floor, verdict))
+	}
+	if len(l.Far) > 0 {
+		out = append(out, fmt.Sprintf("The generator did not reproduce %s of %s: none of %s is near. The farthest: %s.",
+			humanize.Thousands(len(l.Far)), plural(l.Real, "real image"), plural(l.Samples, "compared sample"), strings.Join(l.Far[:min(len(l.Far), namedImages)], ", ")))
+	} else if len(l.strips) > 0 {
+		out = append(out, fmt.Sprintf("None of the %s is unusually far from the samples in layout, colour and sharpness; finer differences are not compared.", plural(l.Real, "real image")))
+	}
+	return out
+}
+
+// Strips returns the images that the page shows side by side.
+func (l *Likeness) Strips() []shownSlice { return l.strips }
