@@ -48,6 +48,7 @@ skipped: delete that file after changing code. Run it in the repository's root.`
 			&cli.StringFlag{Name: "python", Usage: "the `FILE` of a Python that has bench/real/requirements.txt", Value: "python3"},
 			&cli.StringSliceFlag{Name: "task", Usage: "a `TASK` to run, repeatable: mnist, mnist-cnn, digits, banking77, bccd (default: all)"},
 			&cli.IntSliceFlag{Name: "labels", Usage: "measure only this `NUMBER` of labels, repeatable; use a --store of its own"},
+			&cli.BoolFlag{Name: "like", Usage: "measure only hone make --like and its baseline; use a --store of its own"},
 			&cli.StringFlag{Name: "plot", Usage: "draw the curves into this SVG `FILE`"},
 			&cli.IntFlag{Name: "first", Usage: "the first `SEED`"},
 			&cli.IntFlag{Name: "seeds", Usage: "how many seeds", Value: 10},
@@ -56,7 +57,7 @@ skipped: delete that file after changing code. Run it in the repository's root.`
 			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
 		},
 		Action: func(c *cli.Context) error {
-			b := &realBench{data: c.String("data"), python: c.String("python"), store: c.String("store"), tasks: c.StringSlice("task"), labels: c.IntSlice("labels")}
+			b := &realBench{data: c.String("data"), python: c.String("python"), store: c.String("store"), tasks: c.StringSlice("task"), labels: c.IntSlice("labels"), like: c.Bool("like")}
 			if len(b.tasks) == 0 {
 				for _, task := range realTasks {
 					b.tasks = append(b.tasks, task.name)
@@ -103,6 +104,7 @@ type realBench struct {
 	data, python, store string
 	tasks               []string
 	seeds, labels       []int
+	like                bool
 }
 
 // realResult is a line of arms.py: accuracy or mAP on the test split, in percent.
@@ -161,6 +163,9 @@ func (b *realBench) arms(ctx context.Context, hone, task string, seed int) ([]by
 		"--data", b.data, "--cache", b.store+".embeddings")
 	for _, labels := range b.labels {
 		c.Args = append(c.Args, "--labels", strconv.Itoa(labels))
+	}
+	if b.like {
+		c.Args = append(c.Args, "--like")
 	}
 	if quick {
 		c.Args = append(c.Args, "--quick")

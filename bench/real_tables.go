@@ -92,6 +92,7 @@ var realRows = []struct{ title, arm, over string }{
 	{"baseline, %", "baseline", ""},
 	{"**Hone**", "hone", "baseline"},
 	{"tilt alone", "tilt", "baseline"},
+	{"`hone make --like`", "like", "baseline"},
 	{"chosen labels alone", "chosen labels", "baseline"},
 	{"three times the samples", "samples x3", "baseline"},
 	{"real examples alone", "real alone", "baseline"},
@@ -111,7 +112,7 @@ func writeReal(w io.Writer, results []realResult) {
 		}
 		row := func(title string, cell func(labels int) string) []string {
 			cells := []string{title}
-			for _, labels := range c.counts("hone") {
+			for _, labels := range slices.Compact(slices.Sorted(slices.Values(append(c.counts("like"), c.counts("hone")...)))) {
 				cells = append(cells, cell(labels))
 			}
 			return cells

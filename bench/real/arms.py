@@ -15,6 +15,7 @@ from typing import Any
 
 import classification
 import numpy as np
+from PIL import Image
 from service import Service, service
 from task import Data, Task
 
@@ -33,16 +34,16 @@ def taken(data: Data, rows: Any) -> Data:
 
 
 class Bench:
-    """The arms of one task and seed."""
+    """The arms of one task and seed. times is how many times the usual samples the largest arm has."""
 
-    def __init__(self, task: Task, server: Service, space: str, seed: int) -> None:
+    def __init__(self, task: Task, server: Service, space: str, seed: int, times: int) -> None:
         self.task, self.server, self.space, self.seed = task, server, space, seed
         self.samples: int = task.campaign["samples"]
         self.campaigns = 0
         order = np.random.default_rng([seed, 1]).permutation(len(task.pool[1])).tolist()
         self.random: list[int] = task.given + [row for row in order if row not in task.given]
         """The pool's rows in the order in which random labelling takes them."""
-        uniform = [made for _, made, _ in self.rounds("uniform", times=3)]
+        uniform = [made for _, made, _ in self.rounds("uniform", times)]
         self.uniform, self.tripled = uniform[:ROUNDS], uniform[-1]
         self.first = self.fit(uniform[0], task.given)
         """The model after the first round, which is the same in all arms."""
@@ -107,6 +108,7 @@ class Bench:
             yield labels, "real alone", self.fit(taken(uniform, slice(0)), random)
         else:
             yield from self.weighted(model, ours[0])
+            yield from self.like()
         if detailed:
             yield labels, "samples x3", self.fit(self.tripled, random)
         if detailed and labels:
@@ -125,6 +127,27 @@ class Bench:
             weights = hone.sample_weights(*arrays, known)
             yield labels, "withheld", model
             yield labels, "withheld, weights", self.fit(made, [], weights=weights)
+
+    def like(self) -> Iterator[tuple[int, str, Any]]:
+        """The model of `hone make --like`, which sees the pool as a folder of images. Only some tasks have one."""
+        if self.task.images is None:
+            return
+        with tempfile.TemporaryDirectory() as folder:
+            for row, image in enumerate(self.task.images):
+                Image.fromarray(image).save(f"{folder}/{row}.png")
+            flags = {"space": self.space, "generator": "generator", "like": folder, "seed": self.seed}
+            flags |= {"samples": self.samples, "quota-by": self.task.campaign["quota_by"]}
+            result = self.server.run(
+                "--output", "json", "make", *(f"--{flag}={value}" for flag, value in flags.items())
+            )
+        made = self.task.read(hone.dataset(json.loads(result)["dataset"], client=self.server.client))
+        assert len(made[1]) == self.samples
+        yield 0, "like", self.fit(made, [])
+
+    def only_like(self) -> Iterator[tuple[int, str, Any]]:
+        for result in self.like():
+            yield 0, "baseline", self.fit(self.uniform[-1], [])
+            yield result
 
     def run(self, only: list[int]) -> Iterator[tuple[int, str, Any]]:
         """Labels, arm and model of all results, or only of those for some numbers of labels."""
@@ -148,6 +171,7 @@ def main() -> None:
         parser.add_argument(f"--{name}", required=True)
     parser.add_argument("--seed", type=int, required=True)
     parser.add_argument("--labels", type=int, action="append", default=[])
+    parser.add_argument("--like", action="store_true", help="only the arm like, and its baseline")
     parser.add_argument("--quick", action="store_true", help="a tenth of the samples")
     given = parser.parse_args()
     logging.getLogger("hone").setLevel(logging.ERROR)  # with few real examples, classes without any are expected
@@ -161,7 +185,8 @@ def main() -> None:
             space = json.loads(server.run("--output", "json", "space", "put", f"{folder}/space.yaml"))["name"]
             for strategy in ("hone", "uniform"):
                 server.run("policy", "put", "-", document={"name": strategy, "strategy": strategy})
-            for labels, arm, model in Bench(task, server, space, given.seed).run(given.labels):
+            bench = Bench(task, server, space, given.seed, times=1 if given.like else 3)
+            for labels, arm, model in bench.only_like() if given.like else bench.run(given.labels):
                 line = {"task": given.task, "seed": given.seed, "labels": labels, "arm": arm}
                 print(json.dumps(line | {"accuracy": task.measure(model)}), flush=True)
 

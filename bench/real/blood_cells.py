@@ -31,6 +31,7 @@ class BloodCells:
         self.space, self.generator = (EXAMPLE / "space.yaml").read_text(), EXAMPLE / "generator.py"
         self.campaign: Mapping[str, Any] = {"samples": 320}
         self.shares: Mapping[int, float] = {10: 0.75, 30: 0.75}
+        self.images: NDArray[Any] | None = None  # its generator needs labels
         self.detailed: Sequence[int] = (10,)
         self.further: Sequence[int] = (20, 60, 200)
         annotations = reader.read(data, reader.Notes())[1]

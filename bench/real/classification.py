@@ -44,6 +44,7 @@ class Classification:
     seed: int
     pool: Data
     test: Data
+    images: digits.Images | None = None
     given: list[int] = field(default_factory=list)
     detailed: Sequence[int] = field(init=False)
     further: Sequence[int] = field(init=False)
@@ -111,7 +112,7 @@ def load(name: str, data: Path, cache: Path, seed: int) -> Classification:
     space, keys = (HANDWRITING / "space.yaml").read_text(), {"samples": SAMPLES, "quota_by": "digit"}
     learner = learners.cnn if name == "mnist-cnn" else learners.perceptron
     return Classification(
-        space, HANDWRITING / "generator.py", keys, SHARES[name], model.read, learner, seed, pool, test
+        space, HANDWRITING / "generator.py", keys, SHARES[name], model.read, learner, seed, pool, test, splits[0][0]
     )
 
 

@@ -23,6 +23,8 @@ class Task(Protocol):
     campaign: Mapping[str, Any]
     """The keys samples and, with classes, quota_by."""
     pool: Data
+    images: NDArray[Any] | None
+    """The pool as images, for `hone make --like`; None if that arm does not run."""
     given: list[int]
     """Rows of the pool that every arm has labelled from the start."""
     shares: Mapping[int, float]
