@@ -2,7 +2,7 @@ name: chats
 space: support
 generator: writer
 settings: {model: default} # a hosted API needs a model's name, here and for the judge
-make: [{count: 12}] # to follow a model's failures instead, give policy, samples, rounds and learn_from
+make: [{count: 12}] # to follow a model's failures instead, give samples and rounds, and write train.py
 gates:
   - judge: {model: default, least: 3}
   - duplicates

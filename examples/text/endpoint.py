@@ -12,6 +12,9 @@ import hone
 CONCURRENCY = int(os.environ.get("CONCURRENCY", "64"))
 """The requests in flight from one process. A local server wants about as many as it has slots."""
 
+if not (os.environ.get("OPENAI_BASE_URL") or os.environ.get("OPENAI_API_KEY")):
+    raise SystemExit("there is no endpoint: set OPENAI_BASE_URL, and OPENAI_API_KEY for a hosted API")
+
 # Hone retries after a 429. A local server needs no key, but the client insists on one.
 client = openai.AsyncOpenAI(api_key=os.environ.get("OPENAI_API_KEY", "none"), max_retries=0)
 

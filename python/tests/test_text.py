@@ -7,10 +7,12 @@ import json
 import os
 import random
 import shlex
+import subprocess
 import sys
 import threading
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
@@ -18,6 +20,7 @@ from typing import Any
 import pytest
 
 import hone
+from projects import Project
 from servers import ROOT, Server
 
 os.environ["HF_HUB_OFFLINE"] = os.environ["HF_DATASETS_OFFLINE"] = "1"  # before they are imported
@@ -64,12 +67,20 @@ class Handler(BaseHTTPRequestHandler):
         pass
 
 
-@pytest.fixture(scope="module")
-def endpoint() -> Iterator[Endpoint]:
+@contextmanager
+def mock_api() -> Iterator[Endpoint]:
     with Endpoint() as mock:
         threading.Thread(target=mock.serve_forever).start()
+        try:
+            yield mock
+        finally:
+            mock.shutdown()
+
+
+@pytest.fixture(scope="module")
+def endpoint() -> Iterator[Endpoint]:
+    with mock_api() as mock:
         yield mock
-        mock.shutdown()
 
 
 @pytest.fixture(scope="module")
@@ -90,6 +101,25 @@ def served(binary: str, endpoint: Endpoint, tmp_path_factory: pytest.TempPathFac
             yield server
         finally:
             server.stop()
+
+
+def test_the_project_ends_with_judged_conversations(binary: str, tmp_path: Path) -> None:
+    project = Project("text", binary, tmp_path)
+    with mock_api() as mock:
+        mock.seen.update({"": 20, "judge.": 20})  # past its rate limit and its bad answers
+        done = project.run(OPENAI_BASE_URL=f"http://127.0.0.1:{mock.server_port}", OPENAI_API_KEY="none")
+    assert done.returncode == 0, done.stderr
+    assert json.loads(done.stdout)["dataset"] == "chats@1"
+    assert (mock.billed["calls"], mock.billed["judge.calls"]) == (24, 12)
+
+
+def test_a_missing_endpoint_is_named() -> None:
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("OPENAI_")}
+    environment["PYTHONPATH"] = str(ROOT / "python" / "src")
+    command = [sys.executable, ROOT / "examples" / "text" / "endpoint.py"]
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 1
+    assert done.stderr.startswith("there is no endpoint: set OPENAI_BASE_URL")
 
 
 def test_only_bad_answers_cost_attempts(served: Server) -> None:
