@@ -2,7 +2,7 @@ name: signs
 space: signs
 generator: painter
 settings: {checkpoint: tiny/model, guidance_scale: 2}
-make: [{count: 160}] # to follow a model's failures instead, give policy, samples, rounds and learn_from
+make: [{count: 160}] # to follow a model's failures instead, give samples and rounds, and write train.py
 gates:
   - format
   - privacy: {protected: records, holdout: holdout}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import runpy
-import shlex
 import subprocess
 import sys
 from importlib.util import find_spec
@@ -12,36 +11,38 @@ from pathlib import Path
 import pytest
 
 import hone
+from projects import Project
 from servers import ROOT, Server
 
 EXAMPLE = ROOT / "examples" / "diffusion"
 
 
-def test_the_campaign_runs_with_the_prompts(binary: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_project_runs_with_the_prompts(binary: str, tmp_path: Path) -> None:
     """Noise stands in for the pipeline and its records, so that this needs no PyTorch."""
-    numpy, images = pytest.importorskip("numpy"), pytest.importorskip("PIL.Image")
-    monkeypatch.setenv("PYTHONPATH", f"{ROOT / 'python' / 'src'}:{EXAMPLE}")
-    (tmp_path / "noise.py").write_text(
-        "import hone, numpy, prompts\n"
-        "settings = {'checkpoint': ['tiny/model'], 'guidance_scale': '2'}\n"
+    pytest.importorskip("numpy")
+    pytest.importorskip("PIL.Image")
+    project = Project("diffusion", binary, tmp_path)
+    (project.folder / "tiny.py").write_text(
+        "import numpy, os, PIL.Image\n"
+        "rng = numpy.random.default_rng(0)\n"
+        "for name in ('records', 'holdout'):\n"
+        "    os.makedirs(f'tiny/{name}')\n"
+        "    for i in range(120):\n"
+        "        PIL.Image.fromarray(rng.integers(256, size=(32, 32), dtype='uint8')).save(f'tiny/{name}/{i}.png')\n"
+    )
+    (project.folder / "generator.py").write_text(
+        "import hone, numpy, prompts, sys\n"
+        "settings = {'checkpoint': sys.argv[1:], 'guidance_scale': '2'}\n"
         "@hone.generator(version='1', outputs=['image.png', 'label.json'], settings=settings)\n"
         "def make(d):\n"
         "    noise = numpy.random.default_rng(d.seed).integers(256, size=(32, 32))\n"
         "    return {'image.png': noise, 'label.json': [prompts.prompt(d.scenario)]}\n"
         "hone.serve(make)\n"
     )
-    server, rng = Server(binary, tmp_path).start(), numpy.random.default_rng(0)
+    server = Server(binary, tmp_path).start()
     try:
-        server.hone("space", "put", str(EXAMPLE / "space.yaml"))
-        for name in ("records", "holdout"):
-            (tmp_path / name).mkdir()
-            for i in range(120):
-                images.fromarray(rng.integers(256, size=(32, 32), dtype="uint8")).save(tmp_path / name / f"{i}.png")
-            flags = ("--space", "signs", "--name", name, "--as", "png=image.png", "--protected")
-            server.hone("import", str(tmp_path / name), *flags)
-        server.work("--generator-cmd", f"painter={shlex.quote(sys.executable)} {tmp_path / 'noise.py'}")
-        server.hone("campaign", "create", str(EXAMPLE / "campaign.yaml"))
-        server.client.wait_for_round("signs", 1, timeout=120)
+        done = project.run(server.url)
+        assert done.returncode == 0, done.stderr
         prompts = {sample.members["label.json"].strip() for sample in hone.dataset("signs@1", server=server.url)}
         assert b'["a red circle at night"]' in prompts
     finally:
