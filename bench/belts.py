@@ -1,7 +1,7 @@
 """Renders the training and test images of bench/tagging.py: the belt of examples/blender, and a shifted domain.
 
     pip install -r examples/blender/requirements.txt
-    PYTHONPATH=examples/blender python bench/belts.py belts.npz
+    PYTHONPATH=python/src:examples/blender python bench/belts.py belts.npz
 
 The second belt is in a different hall: it has a lower camera, other lamp positions and lighter rubber, and its
 images are JPEGs from a cheap sensor.

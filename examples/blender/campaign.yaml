@@ -1,6 +1,4 @@
-# The samples to render, and the model to learn from.
-#
-#     hone campaign create campaign.yaml
+# The samples to render.
 
 name: picks
 space: sorting
@@ -12,9 +10,6 @@ samples: 240 # training samples over both rounds
 first_samples: 80 # the second round targets the model's failures, and generates the rest
 rounds: 2
 evaluation: {target: 200} # extra samples per round, from the target; never trained on
-
-learn_from:
-  - model_line: segmenter
 
 gates: [blank]
 unit_size: 20

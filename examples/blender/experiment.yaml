@@ -13,7 +13,7 @@ settings_for:
 samples: 120
 evaluation: {target: 200}
 learn_from:
-  - model_line: segmenter
+  - model_line: rays # each arm then learns from the model line of its own name, as train.py expects
 
 price: {gpu_hour: 3.60, currency: USD} # a tenth of a cent per second
 unit_size: 20

@@ -1,7 +1,4 @@
-"""A generator: Blender renders an item to be picked from a sorting belt, with its annotations.
-
-hone work --generator-cmd belt="python3 generator.py"
-"""
+"""A generator: Blender renders an item to be picked from a sorting belt, with its annotations."""
 
 from __future__ import annotations
 

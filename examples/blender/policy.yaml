@@ -1,7 +1,4 @@
-# How the model's failures decide the next samples. Omitted keys have their defaults;
-# examples/policy.yaml explains each.
-#
-#     hone policy put policy.yaml
+# How the model's failures decide the next samples. Omitted keys have their defaults.
 
 name: sorting-first-look
 minimum_rows: 150 # this campaign is small

@@ -1,14 +1,12 @@
 """A training job: trains the segmenter on each round as it is published, and posts its outcomes.
 
-    python3 train.py picks
-
 It can be killed and restarted at any time.
 """
 
 from __future__ import annotations
 
-import argparse
 import io
+import os
 
 import numpy as np
 from PIL import Image
@@ -28,7 +26,7 @@ def read(sample: hone.Sample) -> tuple[Array, Array]:
     return look(seen), (things[::STEP, ::STEP] == 1).ravel()
 
 
-def train(data: hone.Dataset) -> Segmenter:
+def train(data: hone.Dataset, seed: int) -> Segmenter:
     """A model of a dataset version, from nothing. Importance weights are tempered, or they would undo the boosts."""
     seen, item, weight = [], [], []
     for sample in data:
@@ -36,8 +34,8 @@ def train(data: hone.Dataset) -> Segmenter:
         seen.append(pixels)
         item.append(shown)
         weight.append(np.full(len(shown), min(sample.importance_weight, 5.0) ** 0.25))
-    model = Segmenter(seen[0].shape[1])
-    model.learn(np.concatenate(seen), np.concatenate(item), np.concatenate(weight), passes=6)
+    model = Segmenter(seen[0].shape[1], seed=seed)
+    model.learn(np.concatenate(seen), np.concatenate(item), np.concatenate(weight), passes=6, seed=seed)
     return model
 
 
@@ -52,32 +50,22 @@ def evaluate(model: Segmenter, data: hone.Dataset, run: hone.Run) -> float:
     return good / len(data)
 
 
-def follow(campaign: str, line: str) -> None:
-    """Trains on each round of the campaign as it is published."""
-    client = hone.Client()  # connects to HONE_SERVER
-    space = client.campaign(campaign)["space"].partition("@")[0]
-    for round in client.rounds(campaign):
-        version = f"{line}@{campaign}.{round.number}"
-        if client.sealed(version):
+def follow(seed: int) -> None:
+    """Trains on each round of the campaign that HONE_CAMPAIGN names, as the round is published."""
+    client = hone.Client()
+    for round in client.rounds():
+        if client.sealed(round.model):
             continue
-        data = hone.dataset(round.dataset, client=client)
-        model = train(data)
-        # Leaving the block seals the version, and the next round is decided.
-        with hone.Run(space=space, model=version, eval_set=round.eval_dataset, client=client) as run:
-            found = evaluate(model, hone.dataset(round.eval_dataset, client=client), run)
-        print(f"round {round.number}: trained on {len(data)} images, finds the item in {found:.0%}", flush=True)
-
-
-def main() -> None:
-    arguments = argparse.ArgumentParser(description="Trains on a campaign's rounds until it ends.")
-    arguments.add_argument("campaign")
-    arguments.add_argument("--line", default="segmenter", help="the model line that the campaign learns from")
-    given = arguments.parse_args()
-    try:
-        follow(given.campaign, given.line)
-    except hone.HoneError as error:
-        raise SystemExit(f"train.py: {error}") from None
+        data = hone.dataset(round.dataset)
+        model = train(data, seed)
+        # Leaving the block seals the model version, and the next round is decided.
+        with round.run(eval_set=round.eval_dataset) as run:
+            found = evaluate(model, hone.dataset(round.eval_dataset), run)
+        print(f"round {round.number}: trained on {len(data)} images, finds the item in {found:.0%}")
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        follow(int(os.environ.get("HONE_SEED", "0")))
+    except hone.HoneError as error:
+        raise SystemExit(f"train.py: {error}") from None

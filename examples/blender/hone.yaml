@@ -1,0 +1,4 @@
+# Before hone run creates campaigns, it makes nine models and imports them into the asset catalogue.
+setup: |
+  python3 assets.py models >/dev/null
+  hone asset import models/assets.csv
