@@ -1,4 +1,4 @@
-"""The generator. DETECTION_LIBRARY names the file in which run.py has saved the labelled images to cut from."""
+"""The generator: composes an image from the objects of a few labelled images."""
 
 from __future__ import annotations
 
@@ -10,11 +10,17 @@ from typing import Any
 
 import hone
 from paste import Library, render
+from reader import Notes
+from split import split
 
 
 @cache
 def library() -> Library:
-    return Library(pickle.loads(Path(os.environ["DETECTION_LIBRARY"]).read_bytes()))
+    """The images to cut from. A benchmark with its own split pickles them into the file DETECTION_LIBRARY."""
+    if path := os.environ.get("DETECTION_LIBRARY"):
+        return Library(pickle.loads(Path(path).read_bytes()))
+    real = split(Notes())
+    return Library(real.pool.take(real.library))
 
 
 @hone.generator(version="1", outputs=["image.png", "boxes.json"], deterministic=True)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import subprocess
 import sys
@@ -13,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from projects import Project
 from servers import ROOT
 
 np = pytest.importorskip("numpy")
@@ -332,22 +332,48 @@ def test_mean_average_precision_averages_the_classes_that_have_boxes():
     assert mean_average_precision([true[1], true[1]], true) == 0
 
 
-@needs_torch
-def test_both_arms_learn_a_generated_folder_from_the_same_number_of_labels(binary, tmp_path):
-    rng = np.random.default_rng(0)
+@pytest.fixture
+def project(binary, tmp_path):
+    """The example, with 45 generated images in its folder data."""
+    project, rng = Project("detection", binary, tmp_path), np.random.default_rng(0)
     for number in range(45):
         corners = rng.integers((0, 0), (30, 60), (2, 2)) + np.array([(0, 0), (64, 0)])
         objects = [
             (name, *at, *(at + rng.integers(16, 34, 2))) for name, at in zip(rng.choice(list(COLOURS), 2), corners)
         ]
         objects = objects[: number % 3]
-        write(tmp_path / "data", {f"images/{number}.png": picture(objects), f"labels/{number}.txt": yolo(objects)})
-    command = [sys.executable, EXAMPLE / "run.py", "data", "--hone", binary, "--samples", "80", "--side", "111"]
-    environment = os.environ | {"PYTHONPATH": str(ROOT / "python" / "src")}
-    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+        files = {f"images/{number}.png": picture(objects), f"labels/{number}.txt": yolo(objects)}
+        write(project.folder / "data", files)
+    return project
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "status", "message"),
+    [
+        ('FOLDER = "data"', 'FOLDER = "photos"', 1, "photos does not exist: set FOLDER in settings.py"),
+        ("LABELS = 10", "LABELS = 30", 1, "the pool has only 30 of 45 images"),
+        ("LABELS = 10", "LABELS = 0", 1, "LABELS in settings.py is 0: it must be an integer of at least 1"),
+        ("IMAGES = 600", "IMAGES = 40", 0, "The other 5 are not used"),
+        ("SIDE = 222", "SIDE = 32", 0, "raise SIDE in settings.py"),
+    ],
+)
+def test_the_setup_names_the_setting_to_change(project, old, new, status, message):
+    project.edit("settings.py", old, new)
+    done = subprocess.run([sys.executable, project.folder / "split.py"], capture_output=True, text=True, check=False)
+    assert done.returncode == status
+    assert message in done.stderr
+    assert "Traceback" not in done.stderr
+
+
+@needs_torch
+def test_both_arms_learn_a_generated_folder_from_the_same_number_of_labels(project):
+    project.edit("settings.py", "SIDE = 222", "SIDE = 111")
+    project.edit("campaign.yaml", "samples: 320", "samples: 80")
+    done = project.run()
     assert done.returncode == 0, done.stderr
-    rows = re.findall(r"^ +(\d+) +(\d+) +([\d.]+)% +([\d.]+)%$", done.stdout, re.MULTILINE)
-    assert [row[:2] for row in rows] == [("20", "4"), ("40", "6"), ("60", "8"), ("80", "10")]
-    assert min(float(value) for value in rows[-1][2:]) > 70
-    assert done.stdout.splitlines()[-1].startswith(f"Hone: {rows[-1][2]}%. Baseline: {rows[-1][3]}%.")
-    assert (tmp_path / "detection.html").exists()
+    assert "A random 30 are the pool and 15 are held out" in done.stderr
+    rows = re.findall(r"^(\d+) samples, (\d+) labelled images: mAP@0.5 ([\d.]+)%$", done.stderr, re.MULTILINE)
+    assert [row[:2] for row in rows] == 2 * [("20", "4"), ("40", "6"), ("60", "8"), ("80", "10")]
+    assert min(float(rows[3][2]), float(rows[7][2])) > 70
+    verdict = json.loads(done.stdout)
+    assert (verdict["eval_set"], verdict["held_out"]) == ("held-out", True)

@@ -1,0 +1,7 @@
+name: objects
+space: detection
+generator: paste
+seed: 0
+
+samples: 320 # over all rounds
+rounds: 4

@@ -1,0 +1,92 @@
+"""Splits the folder of settings.py. Run as a script, it describes the split and whatever was left out or changed.
+
+The generator and the training job each compute the same split, so no stored copy can be out of date.
+"""
+
+from __future__ import annotations
+
+import random
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+import numpy as np
+
+import settings
+from formats import Unreadable
+from images import Labelled, load
+from paste import choose_library
+from reader import Notes, read
+
+LIBRARY = 4  # labelled images that the generator cuts from, unless the classes need more
+SMALL = 8  # pixels: one cell of the detector's feature maps
+MINIMUM = {"LABELS": 1, "IMAGES": 3, "SIDE": 32, "SPLIT_SEED": 0}
+
+
+@dataclass(frozen=True)
+class Split:
+    """What both arms start from."""
+
+    pool: Labelled  # a job reads the boxes only of the rows that it has chosen
+    test: Labelled
+    library: list[int]  # the rows of the pool that the generator cuts from: they count as labelled
+    format: str
+    available: int  # labelled images in the folder
+
+
+def split(notes: Notes) -> Split:
+    """Draws images from the folder: two thirds are the pool, and one third is held out."""
+    for name, least in MINIMUM.items():
+        if not isinstance(value := getattr(settings, name), int) or value < least:
+            raise Unreadable(f"{name} in settings.py is {value!r}: it must be an integer of at least {least}")
+    folder = Path(__file__).parent / Path(settings.FOLDER).expanduser()
+    if not folder.exists():
+        raise Unreadable(f"{folder} does not exist: set FOLDER in settings.py to your folder of labelled images")
+    format, annotations = read(folder, notes)
+    drawn = random.Random(settings.SPLIT_SEED).sample(list(annotations), min(settings.IMAGES, len(annotations)))
+    data = load({path: annotations[path] for path in drawn}, notes, settings.SIDE**2)
+    count, labels = len(data.paths), settings.LABELS
+    pool, test = data.take(range(count // 3, count)), data.take(range(count // 3))
+    if len(pool.paths) <= labels:
+        raise Unreadable(
+            f"the pool has only {len(pool.paths)} of {count} images: use more, or set LABELS in settings.py below that"
+        )
+    for name, part in {"pool": pool, "held-out images": test}.items():
+        if not any(len(objects["labels"]) for objects in part.boxes):
+            raise Unreadable(
+                f"there is no object in the {name}: use more images with objects, or another SPLIT_SEED in settings.py"
+            )
+    library = choose_library(pool.boxes, settings.SPLIT_SEED, size=min(LIBRARY, -(-labels // 2)), most=labels // 2)
+    return Split(pool, test, library, format, len(annotations))
+
+
+def describe() -> None:
+    """Prints the split, and notes on the folder."""
+    notes = Notes()
+    try:
+        real = split(notes)
+    finally:
+        for note in notes:
+            say(f"note: {note}")
+    pool, (width, height) = real.pool, real.pool.size
+    say(f"{real.available:,} images with {real.format} labels; classes: {', '.join(pool.classes)}.")
+    held_out = len(real.test.paths)
+    say(f"A random {len(pool.paths)} are the pool and {held_out} are held out, at {width} x {height} pixels.")
+    if real.available > settings.IMAGES:
+        say(f"The other {real.available - settings.IMAGES:,} are not used, to save time: see IMAGES in settings.py.")
+    boxes, classes = (np.concatenate([pool.boxes[row][key] for row in real.library]) for key in ("boxes", "labels"))
+    if missing := [name for label, name in enumerate(pool.classes) if label not in classes]:
+        say(f"note: the generator's {len(real.library)} images lack {', '.join(missing)}: raise LABELS in settings.py")
+    if (typical := np.median((boxes[:, 2:] - boxes[:, :2]).max(axis=1))) < SMALL:
+        say(f"note: a typical object has only {typical:.0f} pixels at this size: raise SIDE in settings.py")
+
+
+def say(text: str) -> None:
+    print(text, file=sys.stderr)  # unlike stdout, it accepts class names in any script under any locale
+
+
+if __name__ == "__main__":
+    try:
+        describe()
+    except Unreadable as error:
+        raise SystemExit(str(error)) from None
