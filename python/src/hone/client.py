@@ -278,11 +278,12 @@ class Client:
         said: list[str] = self.post(path, {"datasets": named(on)}, patience=patience)["datasets"]
         return said
 
-    def impact(self, a: str, b: str, *, line: str = "") -> dict[str, Any]:
+    def impact(self, a: str, b: str, *, line: str = "", eval_set: str = "") -> dict[str, Any]:
         """Compares the models trained on two dataset versions, slice by slice, with confidence intervals.
 
-        ``line`` selects the model line, if several were trained on both. The result's ``notes`` list caveats, for
-        example that only one model was trained on each version.
+        ``line`` selects the model line, if several were trained on both, and ``eval_set`` the evaluation set; by
+        default Hone prefers a held-out one. The result's ``notes`` name it and list caveats, for example that only one
+        model was trained on each version.
 
         >>> for s in client.impact("loop@3", "loop@4")["slices"]:               # doctest: +SKIP
         ...     if s["differs"]:
@@ -292,7 +293,7 @@ class Client:
         name, _, version = a.partition("@")
         path = f"/v1/datasets/{quote(name, safe='')}"
         version = version or str(self.get(path)["datasets"][-1]["version"])
-        query = {"with": b, "model": line} if line else {"with": b}
+        query = {name: value for name, value in {"with": b, "model": line, "eval_set": eval_set}.items() if value}
         impact: dict[str, Any] = self.get(f"{path}/{quote(version, safe='')}/impact", query)
         return impact
 
