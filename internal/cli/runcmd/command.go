@@ -225,6 +225,9 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 		result.Result, result.Campaign, result.ControlCampaign = &verdict, pairs[0].Campaign, pairs[0].Control
 		options.Campaign, options.Control, options.Exam = result.Campaign, result.ControlCampaign, verdict.EvalSet
 	}
+	if err := r.warnOfShortfalls(ctx, name); err != nil {
+		return nil, err
+	}
 	d, err := r.client.Dataset(ctx, result.Campaign, 0)
 	if err != nil {
 		return nil, err

@@ -35,12 +35,11 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 			return err
 		}
 		if untilEnd && c.Ended() {
-			r.warnOfShortfall(&c)
 			return nil
 		}
 		stalled := c.State == api.CampaignPaused && state != c.State || time.Since(reported) > reportEvery
 		if c.Round > 0 && !c.Ended() && (c.Round != round || stalled) {
-			r.say("%s", progress(&c, c.Round == round))
+			r.say("%s", r.progress(ctx, &c, c.Round == round))
 			round, reported = c.Round, time.Now()
 		}
 		state = c.State
@@ -53,13 +52,18 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 }
 
 // progress describes a running campaign. The detailed form says what it waits for.
-func progress(c *api.Campaign, detailed bool) string {
+func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) string {
 	text := fmt.Sprintf("%s: round %d of %d", c.Name, c.Round, c.Rounds)
 	switch {
 	case c.State == api.CampaignPaused:
 		return text + " is paused; to continue: hone campaign resume " + c.Name
 	case !detailed:
 		return text
+	}
+	if round, err := r.client.Round(ctx, c.Name, c.Round, 0); err == nil && round.State == api.RoundPublished {
+		if missing, err := r.missingRound(ctx, c.Name); err == nil && r.Train != "" && missing > 0 && missing <= c.Round {
+			return text + " is generated; waiting for the training job"
+		}
 	}
 	text += fmt.Sprintf(", %s of %s samples", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
 	if c.Waiting != "" {
@@ -79,12 +83,21 @@ func failure(c *api.Campaign) error {
 	return nil
 }
 
-// warnOfShortfall records a warning if a campaign has ended with fewer samples than it requested.
-func (r *run) warnOfShortfall(c *api.Campaign) {
-	if c.Abandoned > 0 {
-		r.warnings = append(r.warnings, fmt.Sprintf("Campaign %s has only %s of %s samples: %s", c.Name, humanize.Thousands(c.Committed),
-			humanize.Thousands(c.Requested), strings.Join(c.Reasons, "; ")))
+// warnOfShortfalls records a warning for each campaign that has ended with fewer samples than it requested.
+func (r *run) warnOfShortfalls(ctx context.Context, name string) error {
+	for seed := range r.seeds {
+		for _, campaign := range r.campaignsOf(seedName(name, seed)) {
+			c, err := r.client.Campaign(ctx, campaign)
+			if err != nil {
+				return err
+			}
+			if c.Abandoned > 0 {
+				r.warnings = append(r.warnings, fmt.Sprintf("Campaign %s has only %s of %s samples: %s", c.Name, humanize.Thousands(c.Committed),
+					humanize.Thousands(c.Requested), strings.Join(c.Reasons, "; ")))
+			}
+		}
 	}
+	return nil
 }
 
 // train runs the training job for an arm, unless an earlier run has completed it.
@@ -128,7 +141,6 @@ func (r *run) missingRound(ctx context.Context, campaign string) (int, error) {
 		}
 	}
 	if sealed >= c.Round && (c.Ended() || sealed >= c.Rounds) {
-		r.warnOfShortfall(&c)
 		return 0, err
 	}
 	return sealed + 1, err

@@ -61,6 +61,9 @@ func (r *run) chooseName(ctx context.Context) (string, error) {
 			return "", err
 		}
 		r.say("The project has changed, so it runs as %s. The data of %s are kept.", same.Name, previous.Name)
+		if err := r.define(ctx); err != nil { // also after an edit was undone: the setup's files must be this version's
+			return "", err
+		}
 	}
 	history = append(slices.DeleteFunc(history, func(e entry) bool { return e == same }), same)
 	if text, err = json.Marshal(history); err == nil {
