@@ -70,6 +70,8 @@ func TestMakeLike(t *testing.T) {
 		t.Error("the gate that tilts the campaign was removed")
 	}
 	s.expect("make --space shapes --generator shapes --like night -n 400", 0, "light=low from", "real images that did not steer")
+	s.expect("dataset delete "+strings.TrimSuffix(made.Tilt.Likeness.Reference, "@1")+" --yes --reason done", 0)
+	s.expect("report like --to -", 0, "light=low from", "The samples are not compared with the real images")
 }
 
 func TestMakeTiltedByAStoredScore(t *testing.T) {

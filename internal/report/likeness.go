@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"math"
@@ -20,7 +21,7 @@ import (
 // GateTilt is what the tilt by a gate's scores has done to a campaign.
 type GateTilt struct {
 	By string `json:"by"`
-	// Tilted counts the tilted rounds. If there is none, Notes are those of the latest round, which say why.
+	// Tilted counts the tilted rounds. Notes say why there is none, or why Likeness is missing.
 	Tilted int      `json:"tilted_rounds"`
 	Notes  []string `json:"notes,omitempty"`
 	// Moved are the levels whose shares changed by a point or more, the largest change first.
@@ -109,6 +110,9 @@ func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
 	}
 	if i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == out.By }); i >= 0 && out.By == loop.LikenessGate {
 		out.Likeness, err = q.likeness(ctx, q.arm.GateSetups[i].References["reference"])
+	}
+	if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Status < 500 { // the real images may have been deleted
+		out.Notes, err = append(out.Notes, fmt.Sprintf("The samples are not compared with the real images: %v.", err)), nil
 	}
 	return out, err
 }
@@ -276,12 +280,13 @@ func (t *GateTilt) Sentences() (out []string) {
 	}
 	switch {
 	case t.Tilted == 0:
-		out = append(out, strings.Join(append([]string{"No round was tilted."}, t.Notes...), " "))
+		out = append(out, "No round was tilted.")
 	case len(moved) == 0:
 		out = append(out, "No level's overall share changed by as much as a point.")
 	default:
 		out = append(out, "Levels that moved most after the first round: "+strings.Join(moved, "; ")+".")
 	}
+	out = append(out, t.Notes...)
 	l := t.Likeness
 	if l == nil {
 		return out

@@ -153,6 +153,8 @@ func (p *page) tiles(control string) {
 		}
 		p.Headline += "Accuracy " + clause + "."
 		add(accuracyText(now.Accuracy), "accuracy now", compare)
+	} else if n.GateTilt != nil && n.Exam == "" {
+		p.Headline += fmt.Sprintf("The scores of %s tilted %d of %s. No model version has been evaluated.", n.GateTilt.By, n.GateTilt.Tilted, plural(n.Campaign.Round, "round"))
 	} else if n.Exam != "" {
 		p.Headline += "No model version has been evaluated on " + n.Exam + "."
 	} else {
