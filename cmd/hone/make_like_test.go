@@ -95,14 +95,14 @@ func TestMakeLikeRefusesBeforeItCreatesAnything(t *testing.T) {
 	s.answer("GET /v1/datasets/real/2", api.Dataset{Name: "real", Version: 2})
 	s.answer("GET /v1/datasets/", api.NewProblem(http.StatusNotFound, "there is no dataset"))
 	for args, says := range map[string]string{
-		"-n 500 --like " + t.TempDir():               "at least 20 distinct JPEG or PNG images are needed, but it has 0",
-		"-n 500 --like ./missing":                    "neither a folder nor a dataset (name a folder with at least 20",
-		"-n 500 --like missing":                      "neither a folder nor a dataset",
+		"-n 500 --like " + t.TempDir():                 "at least 20 distinct JPEG or PNG images are needed, but it has 0",
+		"-n 500 --like ./missing":                      "neither a folder nor a dataset (name a folder with at least 20",
+		"-n 500 --like missing":                        "neither a folder nor a dataset",
 		"-n 199 --like real@2":                         "-n must be at least 200",
 		"-n 500 --like real@2 --tilt-by blank.x":       "omit --tilt-by",
 		"-n 500 --like real@2 --where light=low..dusk": "one level, not a range",
-		"-n 500 --tilt-by sharp.variance":            "is not a score of one of the campaign's gates",
-		"-n 500 --tilt-by blank --gates blank":       "write likeness, GATE.SCORE",
+		"-n 500 --tilt-by sharp.variance":              "is not a score of one of the campaign's gates",
+		"-n 500 --tilt-by blank --gates blank":         "write likeness, GATE.SCORE",
 	} {
 		code, _, stderr := hone(t, "", append(strings.Fields("make --space shapes --generator shapes "+args), "--server", s.URL)...)
 		if code == 0 || code == cmdutil.ExitConflict || !strings.Contains(stderr, says) { // the server answers a new campaign with a conflict

@@ -185,6 +185,12 @@ func TestRunResumesAndRepeats(t *testing.T) {
 	if result, _ = verdictOf(t, dir, "--resume"); result.Campaign != "c.hone" || !strings.Contains(fmt.Sprint(result.Warnings), "edited") {
 		t.Errorf("--resume: %+v", result)
 	}
+	writeProjectFile(t, dir, "train.py", smallJob)
+	result, _ = verdictOf(t, dir, "--seeds", "2")
+	if page, _ := os.ReadFile(result.Report); !strings.Contains(string(page), "was edited after") || !strings.Contains(string(page), "2 training seeds") {
+		t.Errorf("after the edit was undone, the report lacks the warning or the seeds: %+v", result)
+	}
+	writeProjectFile(t, dir, "train.py", strings.Replace(smallJob, "80 if", "70 if", 1))
 	writeProjectFile(t, dir, "space.yaml", "{name: s, factors: [{name: kind, levels: [a, b, c]}]}")
 	if result, _ = verdictOf(t, dir); result.Campaign != "c-2.hone" || fmt.Sprintf("%.3f", result.Gain) != "0.100" {
 		t.Errorf("an edited project: %+v", result)
@@ -205,7 +211,7 @@ func awaitExit(t *testing.T, pid int) {
 	t.Fatalf("process %d outlives the run", pid)
 }
 
-// TestRunOnASharedServer: two projects of the same name get their own campaigns. A project without a training job ends
+// TestRunOnASharedServer: two projects of the same name get their own campaigns and generators. A project without a training job ends
 // with its dataset, after its setup has run against the server.
 func TestRunOnASharedServer(t *testing.T) {
 	t.Parallel()
@@ -221,8 +227,13 @@ func TestRunOnASharedServer(t *testing.T) {
 			t.Errorf("%+v, want campaign %s", result, want)
 		}
 	}
-	if c, err := client.Campaign(t.Context(), "c.control"); err != nil || c.Policy != "uniform@1" || c.Committed != 40 {
-		t.Errorf("%+v, %v", c, err)
+	first, err := client.Campaign(t.Context(), "c.control")
+	second, _ := client.Campaign(t.Context(), "c-2.control")
+	if err != nil || first.Policy != "uniform@1" || first.Committed != 40 || first.Generator == second.Generator || first.GeneratorVersion != "1" {
+		t.Errorf("%+v, %v; the other project's generator is %s", first, err, second.Generator)
+	}
+	if _, stdout, _ := hone(t, "", "--server", address, "report", "c.hone", "--output", "json"); !strings.Contains(stdout, "c.hone 80.0 %, c.control 60.0 %") {
+		t.Errorf("the report of an arm lacks the verdict: %.300s", stdout)
 	}
 	dir := smallProject(t, map[string]string{"train.py": "", "hone.yaml": "setup: hone campaign list > seen",
 		"campaign.yaml": "{name: batch, space: s, generator: g, make: [{count: 5}]}"})
@@ -262,6 +273,8 @@ func TestRunFailures(t *testing.T) {
 		"job's package":       {"train.py", "import nonsuch", nil, []string{"Traceback", "-m pip install"}},
 		"job posts nothing":   {"train.py", "pass", nil, []string{"exited without posting a model for round 1"}},
 		"job stops early":     {"train.py", smallJob + "    break\n", nil, []string{"exited without posting a model for round 2"}},
+		"edit during the run": {"train.py", smallJob + "open('generator.py', 'a').write('#')", nil, []string{"generator.py was edited during the run"}},
+		"pinned version":      {"campaign.yaml", "{name: c, space: s, generator: g@2, samples: 4}", nil, []string{"needs version 2 of the generator"}},
 		"job only scores":     {"train.py", strings.Replace(smallJob, "run.log([", "# run.log([", 1), nil, []string{"there is no verdict"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -84,7 +84,7 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 			out.Overall = &counts[0].All
 		}
 		if d := out.Overall; min(d.Groups[0], d.Groups[1]) >= enough && !slices.ContainsFunc(slices.Concat(d.Runs[0], d.Runs[1]), func(c statistics.Count) bool { return c.N == 0 }) {
-			r.summarize(&out)
+			r.summarise(&out)
 			r.warn(&out)
 			return out, nil
 		}
@@ -110,8 +110,8 @@ func (r *Request) check() error {
 	return nil
 }
 
-// summarize fills in the figures of a result from its sums.
-func (r *Request) summarize(out *Result) {
+// summarise fills in the figures of a result from its sums.
+func (r *Request) summarise(out *Result) {
 	d := &out.Overall.Difference
 	out.EvalSet, out.HeldOut, out.Examples = out.Set.Name, out.Set.Used == "", int64(out.Overall.examples)
 	out.Control, out.Accuracy, out.Seeds = 1-d.K[0]/d.N[0], 1-d.K[1]/d.N[1], min(len(r.Sides[0]), len(r.Sides[1]))

@@ -146,6 +146,8 @@ def test_a_job_of_hone_run_names_nothing_and_can_restart(server: Server, monkeyp
             with round.run(eval_set="test") as run:
                 run.log_scores(data, range(len(data)))
                 run.log({"example": n, "correct": True} for n in range(examples))
+            with pytest.raises(hone.HoneError, match="in one block"):
+                round.run()
     models = [m for m in server.client.get("/v1/models")["models"] if m["model_line"] == "own"]
     assert [(m["version"], m["sealed"], m["rows"], m["scores"], m["trained_on"]) for m in models] == [
         ("1", True, 3, 20, "own@1"),

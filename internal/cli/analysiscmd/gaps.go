@@ -74,7 +74,7 @@ func writeGaps(w io.Writer, g *api.Gaps) {
 	}
 	switch {
 	case g.Examples == 0:
-		fmt.Fprintln(w, "  Not known yet: no model that the campaign learns from is sealed.")
+		fmt.Fprintln(w, "  Not known yet: the campaign has no outcomes of a sealed model to learn from.")
 	case len(g.Breaking) == 0:
 		fmt.Fprintf(w, "  None: %s has no slice with a significantly higher failure rate.\n", humanize.Printable(strings.Join(g.Models, ", ")))
 	}

@@ -1,12 +1,16 @@
 package analysiscmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"hone/api"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/report"
 )
@@ -30,7 +34,7 @@ Examples:
    hone report loop --output json`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Aliases: []string{"file", "o"}, Usage: "write `FILE`; - is stdout", Value: "report.html"},
-			&cli.StringFlag{Name: "control", Usage: "compare with `CAMPAIGN`"},
+			&cli.StringFlag{Name: "control", Usage: "compare with `CAMPAIGN`", DefaultText: "the control of its experiment, if any"},
 			&cli.StringFlag{Name: "exam", Aliases: []string{"eval-set"}, Usage: "measure accuracy on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
 			&cli.Float64Flag{Name: "price-per-hour", Usage: "the price `X` of one hour of generation, for reporting costs", DefaultText: "the campaign's price, if any"},
 			// -o names the output file here, as in compilers.
@@ -45,7 +49,11 @@ Examples:
 			if !(o.Price >= 0 && o.Price <= 1e9) {
 				return cmdutil.UsageError("--price-per-hour %v: 0 or more", o.Price)
 			}
-			numbers, err := report.Gather(c.Context, cmdutil.NewClient(c), o)
+			client := cmdutil.NewClient(c)
+			if !c.IsSet("control") {
+				o.Control = experimentControl(c.Context, client, o.Campaign)
+			}
+			numbers, err := report.Gather(c.Context, client, o)
 			if mismatch, ok := errors.AsType[*report.Mismatch](err); ok {
 				return cmdutil.UsageError("--control %v", mismatch)
 			}
@@ -64,6 +72,21 @@ Examples:
 			return cmdutil.Show(c, numbers, nil)
 		},
 	}
+}
+
+// experimentControl returns the control of the experiment that a campaign is an arm of, or "".
+func experimentControl(ctx context.Context, client *api.Client, campaign string) string {
+	name := strings.TrimSuffix(campaign, filepath.Ext(campaign)) + ".control"
+	if name == campaign || filepath.Ext(campaign) == "" {
+		return ""
+	}
+	arm, err := client.Campaign(ctx, campaign)
+	control, err2 := client.Campaign(ctx, name)
+	space, _, _ := strings.Cut(arm.Space, "@")
+	if err != nil || err2 != nil || !strings.HasPrefix(control.Space, space+"@") {
+		return "" // Gather reports a server that does not respond
+	}
+	return name
 }
 
 // putReport writes the report to the destination given by --to.

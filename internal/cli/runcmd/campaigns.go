@@ -45,24 +45,28 @@ func (p *project) campaignsOf(name string) []string {
 
 // documents returns the documents of the campaigns that campaignsOf names. Each arm learns from the model line of its
 // own name, and never from an evaluation set that the project does not name: any other set is held out.
-func (p *project) documents(name string, seed int) ([][]byte, error) {
-	base := p.base
+func (r *run) documents(name string, seed int) ([][]byte, error) {
+	base := r.base
 	base.Seed += uint64(seed)
-	if p.Train == "" {
-		text, err := withKeys(p.campaign.text, true, yaml.MapItem{Key: "name", Value: name}, yaml.MapItem{Key: "seed", Value: base.Seed})
+	keys := []yaml.MapItem{{Key: "name", Value: name}, {Key: "seed", Value: base.Seed}}
+	if r.generator != "" {
+		keys = append(keys, yaml.MapItem{Key: "generator", Value: r.generator})
+	}
+	text, err := withKeys(r.campaign.text, true, keys...)
+	if err != nil || r.Train == "" {
 		return [][]byte{text}, err
 	}
-	base.LearnFrom = make([]loop.LearnFrom, max(1, len(p.base.LearnFrom)))
-	copy(base.LearnFrom, p.base.LearnFrom)
+	base.LearnFrom = make([]loop.LearnFrom, max(1, len(r.base.LearnFrom)))
+	copy(base.LearnFrom, r.base.LearnFrom)
 	for i := range base.LearnFrom {
 		from := &base.LearnFrom[i]
 		from.ModelLine, from.EvalSet = name, cmp.Or(from.EvalSet, loop.EvaluationSet(base.Name))
 	}
-	control, err := spec.Arm{Experiment: name, Name: armControl, Policy: controlPolicy}.Document(p.campaign.text, &base)
+	control, err := spec.Arm{Experiment: name, Name: armControl, Policy: controlPolicy}.Document(text, &base)
 	if err != nil {
 		return nil, err
 	}
-	steered, err := spec.Arm{Experiment: name, Name: armHone, Policy: base.Policy}.Document(p.campaign.text, &base)
+	steered, err := spec.Arm{Experiment: name, Name: armHone, Policy: base.Policy}.Document(text, &base)
 	return [][]byte{control, steered}, err
 }
 
@@ -126,6 +130,8 @@ func (r *run) create(ctx context.Context, name string, seed int) error {
 		switch {
 		case err != nil:
 			return err
+		case r.remote == "" && r.version != "" && !c.Ended() && cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion, r.version) != r.version:
+			return loop.Conflict("", "campaign %s needs version %s of the generator, but the project's has version %s", campaign, cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion), r.version)
 		case !found:
 			if err := r.define(ctx); err != nil {
 				return err

@@ -21,6 +21,7 @@ import (
 	"hone/internal/comparison"
 	"hone/internal/humanize"
 	"hone/internal/report"
+	"hone/loop"
 )
 
 const (
@@ -85,9 +86,13 @@ type run struct {
 	logger         *slog.Logger
 	fail           context.CancelCauseFunc
 
-	client          *api.Client
-	defined, worked bool
-	warnings        []string
+	client  *api.Client
+	history []entry
+	entry   entry
+	// generator is what the campaigns name, as NAME or NAME@VERSION. version is that of the project's own program.
+	generator, version string
+	defined, worked    bool
+	warnings           []string
 }
 
 // syncWriter serialises the writes of the progress report and of child processes.
@@ -177,21 +182,28 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) erro
 	if err := os.Setenv("HONE_SERVER", r.address); err != nil {
 		return err
 	}
-	name, err := r.chooseName(ctx)
+	if err := r.chooseEntry(ctx); err != nil {
+		return err
+	}
+	name := r.entry.Name
+	campaigns := r.campaignsOf(name)
+	page := fmt.Sprintf("%s/campaigns/%s", r.client.Servers.Turn()[0], campaigns[len(campaigns)-1])
+	_, begun, err := r.find(ctx, campaigns[0])
+	if err == nil && !begun {
+		err = r.define(ctx) // before the worker, whose generator may need the setup
+	}
 	if err != nil {
 		return err
 	}
-	campaigns := r.campaignsOf(name)
-	page := fmt.Sprintf("%s/campaigns/%s", r.client.Servers.Turn()[0], campaigns[len(campaigns)-1])
-	if err := r.create(ctx, name, 0); err != nil { // before the worker, whose generator may need the setup
-		return err
-	}
-	r.say("Web UI: %s", page)
 	stop, err := r.startWorker(ctx)
 	if err != nil {
 		return err
 	}
 	defer stop()
+	if err := r.create(ctx, name, 0); err != nil {
+		return err
+	}
+	r.say("Web UI: %s", page)
 	result, err := r.complete(ctx, name)
 	if err == nil {
 		err = show(result)
@@ -219,11 +231,14 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 		}
 		verdict, err := comparison.Campaigns(ctx, r.client, pairs, "")
 		if err != nil {
-			return nil, fmt.Errorf("there is no verdict: %w", err)
+			return nil, noVerdict(err)
 		}
 		r.warnings = append(r.warnings, verdict.Warnings...)
 		result.Result, result.Campaign, result.ControlCampaign = &verdict, pairs[0].Campaign, pairs[0].Control
 		options.Campaign, options.Control, options.Exam = result.Campaign, result.ControlCampaign, verdict.EvalSet
+	}
+	if r.entry.Mixed {
+		r.warnings = append(r.warnings, "The project was edited after these campaigns began, so the models may differ for that reason too. The campaigns keep their first documents.")
 	}
 	if err := r.warnOfShortfalls(ctx, name); err != nil {
 		return nil, err
@@ -237,7 +252,22 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 	if err != nil {
 		return nil, fmt.Errorf("report: %w", err)
 	}
+	if verdict := result.Result; verdict != nil {
+		numbers.Comparison, numbers.Verdict = verdict, verdict.Sentence(result.Campaign, result.ControlCampaign)
+		numbers.Caveats = append([]string{verdict.Scope()}, result.Warnings...)
+	}
+	if r.seeds > 1 {
+		numbers.Caveats = append(numbers.Caveats, fmt.Sprintf("The first sentence averages %d seeds. All other figures in this report are those of the first seed.", r.seeds))
+	}
 	return result, report.Save(reportFile, numbers)
+}
+
+// noVerdict gives an error of the comparison the remedy that suits a training job.
+func noVerdict(err error) error {
+	if invalid, ok := errors.AsType[*loop.Error](err); ok {
+		return fmt.Errorf(`there is no verdict: %s. In both arms, the job must log the same examples: run.log(outcomes, eval_set="held-out")`, invalid.Problem)
+	}
+	return fmt.Errorf("compare the models: %w", err)
 }
 
 // trainAll runs the training job for both arms of every seed.
@@ -251,10 +281,13 @@ func (r *run) trainAll(ctx context.Context, name string) (pairs []comparison.Pai
 			if err := r.train(ctx, campaigns[i], arm, seed); err != nil {
 				return nil, err
 			}
+			if err := r.requireOutcomes(ctx, campaigns[i]); err != nil {
+				return nil, err
+			}
 		}
 		pairs = append(pairs, comparison.Pair{Control: campaigns[0], Campaign: campaigns[1]})
 	}
-	if !r.worked {
+	if !r.worked && !r.entry.Mixed {
 		r.say("The documents and scripts are unchanged, so this is the earlier result. For new data, change the campaign's seed.")
 	}
 	return pairs, nil

@@ -3,6 +3,7 @@ package runcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -105,6 +106,9 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 	if missing, err := r.missingRound(ctx, campaign); err != nil || missing == 0 {
 		return err
 	}
+	if err := r.checkSources(); err != nil {
+		return err
+	}
 	r.worked = true
 	stop := r.background(ctx, "campaign", func(ctx context.Context) error { return r.watch(ctx, campaign, false) })
 	defer stop()
@@ -121,6 +125,15 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
    for round in hone.Client().rounds():
        with round.run() as run:
            run.log(outcomes, eval_set="held-out")`, r.Train, missing, campaign)
+}
+
+// requireOutcomes fails as soon as an arm has ended without outcomes, and not only after the other has trained too.
+func (r *run) requireOutcomes(ctx context.Context, campaign string) error {
+	models, err := r.client.Models(ctx)
+	if err != nil || slices.ContainsFunc(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Rows > 0 }) {
+		return err
+	}
+	return noVerdict(&loop.Error{Problem: "the training job of " + campaign + " posted no outcomes"})
 }
 
 // missingRound returns the first round of a campaign that has no sealed model version, or 0 if the campaign has ended

@@ -2,13 +2,14 @@ package runcmd
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
+	"strings"
 
 	"hone/api"
 	"hone/loop"
@@ -17,68 +18,91 @@ import (
 // stateDir is the folder, within the project, for everything that a run stores.
 const stateDir = ".hone"
 
-// entry records the name under which a version of the project's files has run on a server.
+// historyFile lists the entries, the most recently run one last.
+const historyFile = stateDir + "/history.json"
+
+// entry records the name under which a version of the project's sources has run on a server.
 type entry struct {
 	Name        string `json:"name"`
 	Fingerprint string `json:"fingerprint"`
 	Server      string `json:"server,omitempty"` // empty for the embedded server
+	// Suffix makes the generator's name unique on a shared server, where other projects' workers may have the same name.
+	Suffix string `json:"suffix"`
+	// Mixed is set once other sources have continued the campaigns.
+	Mixed bool `json:"mixed,omitempty"`
 }
 
-// chooseName returns the name of the campaigns for the project's current files, and records it. If the files were
-// edited, it pauses the campaigns of the previous run, which the edited generator must not continue.
-func (r *run) chooseName(ctx context.Context) (string, error) {
-	path := filepath.Join(stateDir, "history.json")
-	var history []entry
-	text, err := os.ReadFile(path)
+// chooseEntry finds or adds the entry for the project's sources. If they were edited, it pauses the campaigns of the
+// previous run, which the edited generator must not continue.
+func (r *run) chooseEntry(ctx context.Context) error {
+	text, err := os.ReadFile(historyFile)
 	if err == nil {
-		err = json.Unmarshal(text, &history)
+		err = json.Unmarshal(text, &r.history)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("read %s: %w; delete it to start new campaigns", r.path(path), err)
+		return fmt.Errorf("read %s: %w; delete it to start new campaigns", r.path(historyFile), err)
 	}
-	var previous, same entry
-	for _, e := range history {
+	var previous entry
+	r.entry = entry{Fingerprint: r.sources.fingerprint(), Server: r.remote, Suffix: strings.ToLower(rand.Text()[:6])}
+	for _, e := range r.history {
 		if e.Server == r.remote {
-			if previous = e; e.Fingerprint == r.fingerprint {
-				same = e
+			if previous = e; e.Fingerprint == r.entry.Fingerprint {
+				r.entry = e
 			}
 		}
 	}
 	switch {
-	case same.Name != "" && same == previous:
-		return same.Name, nil
-	case r.resume && previous.Name != "":
-		r.warnings = append(r.warnings, "The project was edited after these campaigns began, so the models may differ for that reason too.")
-		return previous.Name, nil
-	case same.Name == "":
-		same = entry{Fingerprint: r.fingerprint, Server: r.remote}
-		if same.Name, err = r.freeName(ctx, history); err != nil {
-			return "", err
+	case r.resume && previous.Name != "" && previous != r.entry:
+		r.entry = previous
+		r.entry.Mixed = true
+	case r.entry.Name == "":
+		if r.entry.Name, err = r.freeName(ctx); err != nil {
+			return err
 		}
 	}
-	if previous.Name != "" {
+	if previous.Name != "" && previous.Name != r.entry.Name {
 		if err := r.pause(ctx, previous.Name); err != nil {
-			return "", err
+			return err
 		}
-		r.say("The project has changed, so it runs as %s. The data of %s are kept.", same.Name, previous.Name)
+		r.say("The project has changed, so it runs as %s. The data of %s are kept.", r.entry.Name, previous.Name)
 		if err := r.define(ctx); err != nil { // also after an edit was undone: the setup's files must be this version's
-			return "", err
+			return err
 		}
 	}
-	history = append(slices.DeleteFunc(history, func(e entry) bool { return e == same }), same)
-	if text, err = json.Marshal(history); err == nil {
-		err = os.WriteFile(path+".new", text, 0o644)
+	return r.saveEntry()
+}
+
+// saveEntry stores the run's entry as the most recent one.
+func (r *run) saveEntry() error {
+	r.history = append(slices.DeleteFunc(r.history, func(e entry) bool { return e.Server == r.remote && e.Name == r.entry.Name }), r.entry)
+	text, err := json.Marshal(r.history)
+	if err == nil {
+		err = os.WriteFile(historyFile+".new", text, 0o644)
 	}
 	if err != nil {
-		return "", err
+		return err
 	}
-	return same.Name, os.Rename(path+".new", path)
+	return os.Rename(historyFile+".new", historyFile)
+}
+
+// checkSources stops a run whose sources were edited while it ran: the next training job would differ from the last.
+func (r *run) checkSources() error {
+	switch name := r.sources.edited(); {
+	case name == "":
+		return nil
+	case r.resume:
+		r.entry.Mixed = true
+		return r.saveEntry()
+	default:
+		return loop.Conflict("", "%s was edited during the run, so the arms would not be comparable. Undo the edit and repeat the command to continue, "+
+			"or only repeat it to start new campaigns; --resume continues despite the edit", r.path(name))
+	}
 }
 
 // freeName returns the campaign's name, with a number if this project or anyone else has used it on the server.
-func (r *run) freeName(ctx context.Context, history []entry) (string, error) {
+func (r *run) freeName(ctx context.Context) (string, error) {
 	for n, name := 1, r.base.Name; ; n, name = n+1, fmt.Sprintf("%s-%d", r.base.Name, n+1) {
-		taken := slices.ContainsFunc(history, func(e entry) bool { return e.Server == r.remote && e.Name == name })
+		taken := slices.ContainsFunc(r.history, func(e entry) bool { return e.Server == r.remote && e.Name == name })
 		for _, campaign := range r.campaignsOf(name) {
 			_, found, err := r.find(ctx, campaign)
 			if err != nil && !deleted(err) {

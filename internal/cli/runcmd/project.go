@@ -2,8 +2,6 @@ package runcmd
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -42,7 +40,7 @@ type project struct {
 	dir                     string // as the user wrote it, for messages
 	space, policy, campaign document
 	base                    loop.Campaign // the parsed campaign
-	fingerprint             string
+	sources                 sources
 }
 
 // openProject makes dir the working directory, and reads and validates the project in it.
@@ -80,7 +78,7 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 		return nil, err
 	}
 	var err error
-	p.fingerprint, err = p.hash(settings)
+	p.sources, err = p.readSources()
 	return p, err
 }
 
@@ -161,46 +159,6 @@ func (p *project) gateFlags() (flags []string) {
 		flags = append(flags, name+"="+p.Gates[name])
 	}
 	return flags
-}
-
-// hash returns a digest of the documents and programs: the scripts in the folder, the Python packages in it, and the
-// scripts that the commands start. Other files do not count, because the training job may write them.
-func (p *project) hash(settings document) (string, error) {
-	names, _ := filepath.Glob("*.sh") // the pattern is valid
-	for folders := []string{"."}; len(folders) > 0; folders = folders[1:] {
-		entries, err := os.ReadDir(folders[0])
-		if err != nil {
-			return "", err
-		}
-		for _, entry := range entries {
-			name := filepath.Join(folders[0], entry.Name())
-			if filepath.Ext(name) == ".py" {
-				names = append(names, name)
-			} else if entry.IsDir() && exists(filepath.Join(name, "__init__.py")) {
-				folders = append(folders, name)
-			}
-		}
-	}
-	for _, command := range append(slices.Sorted(maps.Values(p.Gates)), p.Generator, p.Train) {
-		words := strings.Fields(command)
-		names = append(names, words[:min(2, len(words))]...) // a script, or an interpreter and its script
-	}
-	slices.Sort(names)
-	files := []document{p.space, p.policy, p.campaign, settings}
-	for _, name := range slices.Compact(names) {
-		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() && !filepath.IsAbs(name) {
-			text, err := os.ReadFile(name)
-			if err != nil {
-				return "", err
-			}
-			files = append(files, document{name, text})
-		}
-	}
-	digest := sha256.New()
-	for _, f := range files {
-		fmt.Fprintf(digest, "%q %d\n%s", f.name, len(f.text), f.text)
-	}
-	return hex.EncodeToString(digest.Sum(nil)), nil
 }
 
 // withRemedy adds the remedy to an error whose output shows that a Python package is missing.

@@ -2,12 +2,14 @@ package runcmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -38,14 +40,21 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	}
 	closeGenerator := func() {}
 	if r.Generator != "" {
+		name := r.base.Generator
+		if r.remote != "" && r.base.GeneratorVersion == "" {
+			name = fmt.Sprintf("%.55s.%s", name, r.entry.Suffix)
+		}
 		if err := os.WriteFile(generatorLog, nil, 0o644); err != nil {
 			return nil, err
 		}
-		g, err := program.OpenGenerator(ctx, program.Options{Name: r.base.Generator, Command: "exec 2>>" + generatorLog + "; " + r.Generator,
+		g, err := program.OpenGenerator(ctx, program.Options{Name: name, Command: "exec 2>>" + generatorLog + "; " + r.Generator,
 			Dir: filepath.Join(dir, "programs"), Logger: r.logger, Credentials: worker.ProgramCredentials(r.client, nil), StopWithin: o.Grace})
 		if err != nil {
 			return nil, r.generatorFailed(err)
 		}
+		// Pin the version, so that a worker with an earlier one makes no samples.
+		r.version = g.Describe().Version
+		r.generator = strings.TrimSuffix(name+"@"+cmp.Or(r.base.GeneratorVersion, r.version), "@")
 		closeGenerator = func() { _ = g.Close() } // the run's result does not depend on how the generator exits
 		o.Generators = []gpuworker.Generator{strictGenerator{worker.Program{Generator: g}, r}}
 	}

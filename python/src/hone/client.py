@@ -69,7 +69,8 @@ class Round:
         """A :class:`Run` for the model that was trained on this round. ``options`` are those of :class:`Run`.
 
         The campaign must learn from the model line of its own name, as every campaign of ``hone run`` does. If the
-        version is already sealed, as after a restart, the run discards what is logged.
+        version was sealed before the job restarted, the run discards what is logged. A round has one block: leaving
+        it seals the version, so a second one raises :class:`HoneError`.
 
         >>> with round.run() as run:                                            # doctest: +SKIP
         ...     run.log_scores(data, scores)
@@ -79,8 +80,14 @@ class Round:
 
         client = client or Client()
         space = client.campaign(self.campaign)["space"].partition("@")[0]
-        kind = SealedRun if client.sealed(self.model) else Run
-        return kind(space=space, model=self.model, client=client, **options)
+        sealed = client.sealed(self.model)
+        if sealed and vars(self).get("_opened"):
+            raise HoneError(
+                f"{self.model} was sealed when its first `with round.run()` block ended: "
+                "log all scores and outcomes of a round in one block"
+            )
+        object.__setattr__(self, "_opened", True)  # not a field: rounds stay equal, and frozen
+        return (SealedRun if sealed else Run)(space=space, model=self.model, client=client, **options)
 
 
 class Client:

@@ -1,0 +1,82 @@
+package runcmd
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// sources holds the digests of a project's documents and scripts, by path. Other files do not count, because the
+// training job may write them.
+type sources map[string][sha256.Size]byte
+
+// readSources reads the folder's YAML, TOML and shell files, its Python files, and the scripts that its commands start.
+func (p *project) readSources() (sources, error) {
+	names := pythonFiles(".", 0)
+	for _, pattern := range []string{"*.yaml", "*.yml", "*.toml", "*.sh"} {
+		found, _ := filepath.Glob(pattern) // the pattern is valid
+		names = append(names, found...)
+	}
+	for _, command := range append(slices.Collect(maps.Values(p.Gates)), p.Generator, p.Train) {
+		words := strings.Fields(command)
+		names = append(names, words[:min(2, len(words))]...) // a script, or an interpreter and its script
+	}
+	found := sources{}
+	for _, name := range names {
+		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() && !filepath.IsAbs(name) && !strings.HasPrefix(filepath.Base(name), ".") {
+			text, err := os.ReadFile(name)
+			if err != nil {
+				return nil, err
+			}
+			found[filepath.Clean(name)] = sha256.Sum256(text)
+		}
+	}
+	return found, nil
+}
+
+// pythonFiles lists the Python files in and below a folder. It leaves out hidden folders and environments. Below the
+// project's own subfolders it enters only packages and the subfolders of code, so that it does not list a whole dataset.
+func pythonFiles(dir string, depth int) (names []string) {
+	entries, _ := os.ReadDir(dir) // Python cannot import from an unreadable folder either
+	for _, entry := range entries {
+		if filepath.Ext(entry.Name()) == ".py" {
+			names = append(names, filepath.Join(dir, entry.Name()))
+		}
+	}
+	all := depth == 0 || len(names) > 0 || dir == "src"
+	for _, entry := range entries {
+		below := filepath.Join(dir, entry.Name())
+		if !entry.IsDir() || strings.HasPrefix(entry.Name(), ".") {
+			continue
+		}
+		has := func(name string) bool { return exists(filepath.Join(below, name)) }
+		if (all || has("__init__.py")) && !has("pyvenv.cfg") && !has("conda-meta") {
+			names = append(names, pythonFiles(below, depth+1)...)
+		}
+	}
+	return names
+}
+
+// fingerprint identifies a version of the sources.
+func (s sources) fingerprint() string {
+	digest := sha256.New()
+	for _, name := range slices.Sorted(maps.Keys(s)) {
+		fmt.Fprintf(digest, "%q %x\n", name, s[name])
+	}
+	return hex.EncodeToString(digest.Sum(nil))
+}
+
+// edited returns one of the files that have changed since they were read, or "".
+func (s sources) edited() string {
+	for _, name := range slices.Sorted(maps.Keys(s)) {
+		if text, err := os.ReadFile(name); err != nil || sha256.Sum256(text) != s[name] {
+			return name
+		}
+	}
+	return ""
+}
