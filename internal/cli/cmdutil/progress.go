@@ -112,7 +112,8 @@ func IsTerminal(w io.Writer) bool {
 		return false
 	}
 	info, err := file.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0 && os.Getenv("TERM") != "dumb"
+	null, _ := os.Stat(os.DevNull) // a character device, too
+	return err == nil && info.Mode()&os.ModeCharDevice != 0 && !os.SameFile(info, null) && os.Getenv("TERM") != "dumb"
 }
 
 // PlainEvery is the interval between progress lines when there is no terminal.
