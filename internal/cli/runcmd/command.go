@@ -71,6 +71,8 @@ type Result struct {
 	ControlCampaign string `json:"control_campaign,omitempty"`
 	Dataset         string `json:"dataset"`
 	Report          string `json:"report"`
+	// Tilt is set if the campaign has tilt_by.
+	Tilt *report.GateTilt `json:"gate_tilt,omitempty"`
 	// Warnings includes those of the comparison.
 	Warnings []string `json:"warnings"`
 }
@@ -252,6 +254,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 	if err != nil {
 		return nil, fmt.Errorf("report: %w", err)
 	}
+	result.Tilt = numbers.GateTilt
 	if verdict := result.Result; verdict != nil {
 		numbers.Comparison, numbers.Verdict = verdict, verdict.Sentence(result.Campaign, result.ControlCampaign)
 		numbers.Caveats = append([]string{verdict.Scope()}, result.Warnings...)
@@ -298,6 +301,12 @@ func writeResult(w io.Writer, result *Result) {
 	fmt.Fprintln(w)
 	cmdutil.WriteFields(w, "dataset", result.Dataset, "report", result.Report)
 	fmt.Fprintln(w)
+	if result.Tilt != nil {
+		for _, sentence := range result.Tilt.Sentences() {
+			cmdutil.Paragraph(w, "", humanize.Printable(sentence))
+			fmt.Fprintln(w)
+		}
+	}
 	for _, warning := range result.Warnings {
 		cmdutil.Paragraph(w, "", "Warning: "+humanize.Printable(warning))
 	}

@@ -1,7 +1,7 @@
 // Takes screenshots of real runs. Without an argument it writes those of the README and docs/web-ui.md, which needs
 // pngquant. Given a directory, it writes every view into it, in both themes and at 400 px.
 import { execFileSync } from "node:child_process";
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { launch } from "./browser.js";
 import { Cluster, until } from "./cluster.js";
@@ -33,6 +33,7 @@ const scenes = [
       samples: "/campaigns/loop/samples",
     },
     published: { campaign: "light" },
+    report: "demo/report.html",
   },
   { start: starter, views: { starter: "/campaigns/parts-first.hone" }, published: { starter: "light" } },
 ];
@@ -62,14 +63,12 @@ async function fleet() {
   return cluster;
 }
 
-// demo is hone demo in its last round.
+// demo is hone demo after its last round.
 async function demo() {
   const cluster = new Cluster();
   const process = cluster.spawn(["demo", "--keep", "--data", "demo"]);
   cluster.nodes.push({ url: (await process.prints(/Hone runs on (\S+)/))[1], process });
-  for (let round = 1; round <= 12; round++) {
-    await until(`round ${round} begins`, async () => (await cluster.get("/v1/campaigns/loop")).round >= round, 600_000);
-  }
+  await until("the demo writes its report", () => existsSync(join(cluster.dir, "demo", "report.html")), 900_000);
   return cluster;
 }
 
@@ -97,7 +96,12 @@ async function shoot(url, path, colorScheme, width, fullPage) {
 const [directory] = process.argv.slice(2);
 const browser = await launch();
 
-async function record({ start, views, published }) {
+async function publish(url, file, colorScheme, width) {
+  await shoot(url, file, colorScheme, width, false);
+  execFileSync("pngquant", ["--force", "--strip", "--nofs", "--speed", "1", "--output", file, "128", file]);
+}
+
+async function record({ start, views, published, report }) {
   const cluster = await start();
   for (const [name, path] of Object.entries(views)) {
     const url = cluster.url + path;
@@ -107,11 +111,10 @@ async function record({ start, views, published }) {
       await shoot(url, join(directory, `${name}-dark.png`), "dark", 1360, true);
       await shoot(url, join(directory, `${name}-400.png`), "light", 400, true);
     } else if (published[name]) {
-      const file = `docs/web-${name}.png`;
-      await shoot(url, file, published[name], 1360, false);
-      execFileSync("pngquant", ["--force", "--strip", "--nofs", "--speed", "1", "--output", file, "128", file]);
+      await publish(url, `docs/web-${name}.png`, published[name], 1360);
     }
   }
+  if (report && !directory) await publish(`file://${join(cluster.dir, report)}`, "docs/report.png", "light", 1000);
   await cluster.stop();
 }
 
