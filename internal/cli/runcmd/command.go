@@ -72,7 +72,7 @@ type Result struct {
 	Dataset         string `json:"dataset"`
 	Report          string `json:"report"`
 	// Tilt is set if the campaign has tilt_by.
-	Tilt *report.GateTilt `json:"gate_tilt,omitempty"`
+	Tilt *report.GateTilt `json:"tilt,omitempty"`
 	// Warnings includes those of the comparison.
 	Warnings []string `json:"warnings"`
 }
