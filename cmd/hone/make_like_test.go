@@ -70,7 +70,24 @@ func TestMakeLike(t *testing.T) {
 		t.Error("the gate that tilts the campaign was removed")
 	}
 	s.expect("make --space shapes --generator shapes --like night -n 400", 0, "light=low from", "real images that did not steer")
-	s.expect("dataset delete "+strings.TrimSuffix(made.Tilt.Likeness.Reference, "@1")+" --yes --reason done", 0)
+	refused := func(says string, args ...string) {
+		t.Helper()
+		if code, _, stderr := hone(t, "", append([]string{"--server", s.server, "make", "--space", "shapes", "--generator", "shapes", "--like", dir, "-n", "200"}, args...)...); code != cmdutil.ExitConflict || !strings.Contains(stderr, says) {
+			t.Errorf("exit code %d, %s; want %q", code, stderr, says)
+		}
+	}
+	refused("holds another campaign's samples", "--to", s.data("out"))
+	s.expect("sample erase --space shapes --where example='red.png' --yes --reason asked", 0)
+	s.expect("report like --to -", 0, "were erased")
+	refused("images of it were erased since")
+	reference := strings.TrimSuffix(made.Tilt.Likeness.Reference, "@1")
+	s.expect("dataset delete "+reference+" --yes --reason done", 0)
+	if code, out := s.hone(args...); code != 0 {
+		t.Errorf("repeating the command: exit code %d, %s", code, out)
+	}
+	if d, err := s.client.Dataset(s.ctx, reference, 0); err == nil {
+		t.Errorf("repeating the command has imported the deleted images again: %+v", d)
+	}
 	s.expect("report like --to -", 0, "light=low from", "The samples are not compared with the real images")
 }
 

@@ -50,6 +50,12 @@ type target struct {
 	journal *os.File
 }
 
+// Exists reports whether dir holds a finished export.
+func Exists(dir string) bool {
+	path, _ := filepath.Abs(dir) // without a working directory, nothing is found
+	return exists(filepath.Join(dir, descriptionFile)) || exists(filepath.Join(path+aboutSuffix, descriptionFile))
+}
+
 // openTarget creates the directory if necessary, locks it and reads the state of any earlier attempt. It rejects a
 // directory that contains anything else.
 func openTarget(dir string, head Head) (*target, error) {

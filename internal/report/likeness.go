@@ -109,7 +109,11 @@ func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
 		return nil, err
 	}
 	if i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == out.By }); i >= 0 && out.By == loop.LikenessGate {
-		out.Likeness, err = q.likeness(ctx, q.arm.GateSetups[i].References["reference"])
+		reference := q.arm.GateSetups[i].References["reference"]
+		if d, err := q.client.Dataset(ctx, reference.Dataset, reference.Version); err == nil && d.Erased != nil {
+			out.Notes = append(out.Notes, fmt.Sprintf("Images of %s were erased. They are left out here, but may have steered the campaign.", reference))
+		}
+		out.Likeness, err = q.likeness(ctx, reference)
 	}
 	if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Status < 500 { // the real images may have been deleted
 		out.Notes, err = append(out.Notes, fmt.Sprintf("The samples are not compared with the real images: %v.", err)), nil
@@ -276,7 +280,9 @@ func farImages(units *neighbours.Real, real, samples [][]float32) (far []int) {
 func (t *GateTilt) Sentences() (out []string) {
 	var moved []string
 	for _, m := range t.Moved[:min(len(t.Moved), namedLevels)] {
-		moved = append(moved, fmt.Sprintf("%s=%s from %s to %s", m.Factor, m.Level, humanize.Percent(m.From), humanize.Percent(m.To)))
+		if math.Abs(m.To-m.From) >= math.Abs(t.Moved[0].To-t.Moved[0].From)/4 { // much smaller moves are mostly noise
+			moved = append(moved, fmt.Sprintf("%s=%s from %s to %s", m.Factor, m.Level, humanize.Percent(m.From), humanize.Percent(m.To)))
+		}
 	}
 	switch {
 	case t.Tilted == 0:
@@ -295,8 +301,8 @@ func (t *GateTilt) Sentences() (out []string) {
 		out = append(out, fmt.Sprintf("The gap to the real images is not measured: that needs samples, and %d real images that did not steer, which are about a quarter.", minHeldOut))
 	} else {
 		verdict := "The untilted samples show no significant gap to the real images."
-		if g.Closed != nil {
-			verdict = fmt.Sprintf("The gap to the real images closed by %.0f%% (95%% interval over those images: %.0f%% to %.0f%%).", 100**g.Closed, 100*g.Interval[0], 100*g.Interval[1])
+		if whole := func(share float64) float64 { return math.Round(100*share) + 0 }; g.Closed != nil { // + 0 avoids "-0%"
+			verdict = fmt.Sprintf("The gap to the real images closed by %.0f%% (95%% interval over those images: %.0f%% to %.0f%%).", whole(*g.Closed), whole(g.Interval[0]), whole(g.Interval[1]))
 		}
 		out = append(out, fmt.Sprintf("On %s that did not steer, the mean distance to the nearest sample went from %.2f (first round) to %.2f (whole dataset); to other real images it is %.2f. %s",
 			plural(l.HeldOut, "real image"), g.Untilted, g.Dataset, g.Floor, verdict))

@@ -130,6 +130,7 @@ type makeRun struct {
 	client  *api.Client
 	request *request.Request
 	real    realImages
+	exists  bool // the campaign
 	stderr  io.Writer
 	began   time.Time
 	out     MakeResult
@@ -149,6 +150,7 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 		return false, err
 	}
 	again := err == nil
+	m.exists = again
 	if again && there.State == api.CampaignClosed {
 		return false, closed(&there)
 	}
@@ -203,15 +205,24 @@ func Confirmed(in io.Reader, out io.Writer) (bool, error) {
 	return yes, err
 }
 
-func (m *makeRun) run(c *cli.Context, options export.Options) error {
-	if err := m.importReal(c); err != nil {
+// create creates the campaign, after importing the images of --like.
+func (m *makeRun) create(c *cli.Context, to string) error {
+	if m.exists && m.real.dataset != "" { // its images may have been erased or deleted since, and must not return
+		return nil
+	}
+	if err := m.importReal(c, to); err != nil {
 		return err
 	}
 	create := m.client.CreateCampaign
 	if c.Bool("force") {
 		create = m.client.ForceCampaign
 	}
-	if _, err := create(c.Context, m.request.Document); err != nil {
+	_, err := create(c.Context, m.request.Document)
+	return err
+}
+
+func (m *makeRun) run(c *cli.Context, options export.Options) error {
+	if err := m.create(c, options.Dir); err != nil {
 		return err
 	}
 	if created, err := m.client.Campaign(c.Context, m.request.Campaign.Name); err == nil {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 	"sync"
 
 	"github.com/urfave/cli/v2"
@@ -14,6 +15,7 @@ import (
 	"hone/gate"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/importing"
+	"hone/internal/export"
 	"hone/internal/humanize"
 	"hone/internal/quality/neighbours"
 	"hone/internal/report"
@@ -38,6 +40,9 @@ func findReal(c *cli.Context, space *loop.Space) (realImages, error) {
 		if err != nil {
 			return realImages{}, err
 		}
+		if n := len(images.Ignored); n > 0 {
+			fmt.Fprintf(c.App.ErrWriter, "Warning: only JPEG and PNG files are used, and links to folders are not followed; ignoring %s: %s.\n", cmdutil.Counted(n, "file"), firstFew(images.Ignored))
+		}
 		return realImages{fmt.Sprintf("like-%.40s-%x", space.Name, images.Digest[:5]), images}, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return realImages{}, err
@@ -51,13 +56,27 @@ func findReal(c *cli.Context, space *loop.Space) (realImages, error) {
 		Remedy: fmt.Sprintf("name a folder with at least %d JPEG or PNG images", neighbours.MinReal)}
 }
 
-// importReal imports the folder of --like, unless an earlier run has.
-func (m *makeRun) importReal(c *cli.Context) error {
+// firstFew lists up to five items.
+func firstFew(items []string) string {
+	if len(items) > 5 {
+		items = append(items[:5:5], "...")
+	}
+	return humanize.Printable(strings.Join(items, ", "))
+}
+
+// importReal imports the folder of --like for a new campaign, unless an earlier run has. to is the folder of --to.
+func (m *makeRun) importReal(c *cli.Context, to string) error {
 	images := m.real.folder
 	if images == nil {
 		return nil
 	}
-	if _, err := m.client.Dataset(c.Context, m.real.dataset, 0); !errors.Is(err, loop.ErrNotFound) {
+	if to != "" && export.Exists(to) {
+		return loop.Conflict("--to", "%s holds another campaign's samples; other options, or any change to the images, make a new campaign, so choose another directory", to)
+	}
+	switch d, err := m.client.Dataset(c.Context, m.real.dataset, 0); {
+	case err == nil && d.Erased != nil:
+		return loop.Conflict("--like", "this folder was imported as %s, and images of it were erased since; remove those from the folder, or pass --like %[1]s to use the others", d.Name)
+	case !errors.Is(err, loop.ErrNotFound):
 		return err
 	}
 	var mu sync.Mutex
@@ -73,7 +92,7 @@ func (m *makeRun) importReal(c *cli.Context) error {
 	}
 	defer source.Close()
 	if n := len(images.Skipped); n > 0 {
-		m.say("Warning: skipped %s that cannot be read, such as %s.", cmdutil.Counted(n, "image"), humanize.Printable(images.Skipped[0]))
+		m.say("Warning: skipped %s that cannot be read: %s.", cmdutil.Counted(n, "image"), firstFew(images.Skipped))
 	}
 	client, working := cmdutil.OperationClient(c)
 	i, err := importing.Begin(c.Context, client, m.real.dataset, api.Import{Space: m.request.Space.Name, Split: loop.Evaluation.String(), Origin: string(loop.Real)})

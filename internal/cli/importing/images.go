@@ -36,6 +36,8 @@ type Images struct {
 	Digest loop.Digest
 	// Skipped has an error for each image file that cannot be read.
 	Skipped []string
+	// Ignored lists the other files that are not hidden, and links to folders.
+	Ignored []string
 }
 
 const (
@@ -59,6 +61,8 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 			}
 		case !entry.IsDir() && slices.Contains([]string{".png", ".jpg", ".jpeg"}, strings.ToLower(filepath.Ext(path))):
 			found = append(found, path)
+		case !entry.IsDir():
+			m.Ignored = append(m.Ignored, path)
 		}
 		return ctx.Err()
 	})
@@ -98,6 +102,9 @@ func (m *Images) enough(n int) error {
 	if len(m.Skipped) > 0 {
 		problem += fmt.Sprintf(", and %d that cannot be read, such as %s", len(m.Skipped), humanize.Printable(m.Skipped[0]))
 	}
+	if len(m.Ignored) > 0 {
+		problem += fmt.Sprintf("; %d other files or links to folders are ignored, such as %s", len(m.Ignored), humanize.Printable(m.Ignored[0]))
+	}
 	return &loop.Error{Field: m.dir, Problem: problem, Remedy: "add real images; a few hundred work best"}
 }
 
@@ -127,19 +134,18 @@ func (m *Images) stored(path string) ([]byte, error) {
 	if err != nil || ready {
 		return content, err
 	}
-	if from := picture.Bounds(); max(from.Dx(), from.Dy()) > storedSide {
-		longer := max(from.Dx(), from.Dy())
-		to := image.Rect(0, 0, max(1, from.Dx()*storedSide/longer), max(1, from.Dy()*storedSide/longer))
-		var small draw.Image = image.NewRGBA(to)
-		switch picture.(type) {
-		case *image.Gray16, *image.RGBA64, *image.NRGBA64: // sensors often use only the low bits
-			small = image.NewRGBA64(to)
-		}
-		draw.BiLinear.Scale(small, to, picture, from, draw.Src, nil)
-		picture = small
+	from := picture.Bounds()
+	longer := max(from.Dx(), from.Dy(), storedSide)
+	to := image.Rect(0, 0, max(1, from.Dx()*storedSide/longer), max(1, from.Dy()*storedSide/longer))
+	// Convert even a small image: a decoded JPEG would be encoded with 16 bits, which previews stretch.
+	var small draw.Image = image.NewRGBA(to)
+	switch picture.(type) {
+	case *image.Gray16, *image.RGBA64, *image.NRGBA64: // sensors often use only the low bits
+		small = image.NewRGBA64(to)
 	}
+	draw.BiLinear.Scale(small, to, picture, from, draw.Src, nil)
 	var out bytes.Buffer
-	err = png.Encode(&out, annotation.Upright(picture, annotation.Orientation(content)))
+	err = png.Encode(&out, annotation.Upright(small, annotation.Orientation(content)))
 	return out.Bytes(), err
 }
 

@@ -61,7 +61,7 @@ func TestImagesOfAnyKindBecomeSmallUprightPNGs(t *testing.T) {
 	dir := imageFolder(t, 20, map[string][]byte{
 		"day 1/A.JPG": photo, "turned.jpeg": slices.Concat(photo[:2], []byte(turnRight), photo[2:]), "grey.jpg": halfLit(t, image.NewGray(small), true),
 		"deep.png": halfLit(t, image.NewGray16(large), false), "palette.PNG": halfLit(t, image.NewPaletted(large, palette.Plan9), false),
-		"alpha.png": halfLit(t, image.NewNRGBA(small), false), "cut.jpg": photo[:len(photo)/2], "text.png": []byte("no image"),
+		"alpha.png": halfLit(t, image.NewNRGBA(small), false), "small.jpg": halfLit(t, image.NewRGBA(small), true), "cut.jpg": photo[:len(photo)/2], "text.png": []byte("no image"),
 		".DS_Store": {0}, "._A.JPG": {0}, ".cache/b.png": {0}, "notes.txt": {0},
 	})
 	images, err := FindImages(t.Context(), dir)
@@ -76,7 +76,10 @@ func TestImagesOfAnyKindBecomeSmallUprightPNGs(t *testing.T) {
 	if skipped := images.Skipped; len(skipped) != 2 || !strings.HasPrefix(skipped[0], "text.png") || !strings.HasPrefix(skipped[1], "cut.jpg") {
 		t.Errorf("skipped %q", skipped)
 	}
-	want := map[string]image.Point{"day 1/A.JPG": {256, 128}, "turned.jpeg": {128, 256}, "grey.jpg": {40, 20}, "deep.png": {256, 128}, "palette.PNG": {256, 128}, "alpha.png": {40, 20}}
+	if !slices.Equal(images.Ignored, []string{"notes.txt"}) {
+		t.Errorf("ignored %q", images.Ignored)
+	}
+	want := map[string]image.Point{"day 1/A.JPG": {256, 128}, "turned.jpeg": {128, 256}, "grey.jpg": {40, 20}, "deep.png": {256, 128}, "palette.PNG": {256, 128}, "alpha.png": {40, 20}, "small.jpg": {40, 20}}
 	for x, err := range source.Examples(&loop.Space{}, func(name string) bool { return !strings.HasPrefix(name, "more/") }) {
 		if err != nil {
 			t.Fatal(err)
@@ -84,6 +87,9 @@ func TestImagesOfAnyKindBecomeSmallUprightPNGs(t *testing.T) {
 		img, err := png.Decode(bytes.NewReader(x.Members[0].Bytes))
 		if err != nil || img.Bounds().Size() != want[x.Name] {
 			t.Fatalf("%s is not a PNG of size %v: %v", x.Name, want[x.Name], err)
+		}
+		if _, deep := img.(*image.RGBA64); deep != (x.Name == "deep.png") {
+			t.Errorf("%s has changed its bit depth: %T", x.Name, img)
 		}
 		lit := func(x, y int) bool { return color.GrayModel.Convert(img.At(x, y)).(color.Gray).Y > 200 }
 		if topRight := lit(img.Bounds().Dx()-1, 0); !lit(0, 0) || topRight != (x.Name == "turned.jpeg") {

@@ -148,7 +148,7 @@ func (r *Request) Describe() string {
 	var what string
 	switch c := &r.Campaign; len(c.Make) {
 	case 0:
-		what = fmt.Sprintf("%s, in %d rounds that %s tilts", r.Space.Describe(c.Hold), c.Rounds, c.TiltBy)
+		what = fmt.Sprintf("%s, in %d rounds, tilted by %s", r.Space.Describe(c.Hold), c.Rounds, c.TiltBy)
 	case 1:
 		what = r.Space.Describe(c.Make[0].Slice)
 	default:
