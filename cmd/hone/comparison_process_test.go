@@ -325,7 +325,8 @@ func TestOneVerdictEverywhere(t *testing.T) {
 	c.expect("dataset impact x.control@2 x.hone@2 --eval-set tset", cmdutil.ExitFailure)
 	c.expect("report x.hone --control x.control --to -", cmdutil.ExitOK, `"headline">x.hone 80.0 %, x.control`+loss+". Accuracy went from 70.0% to 80.0% over 2 model versions.", "evaluated on different examples")
 	c.expect("report x.hone --control x.control --eval-set pool --output json", cmdutil.ExitOK, gain, `"eval_set":"pool"`, `"held_out":false`, warned)
-	c.expect("report x.hone --output json", cmdutil.ExitOK, `"exam":"test"`, "which is held out")
+	c.expect("report x.hone --output json", cmdutil.ExitOK, `"exam":"test"`, "x.hone 80.0 %, x.control"+loss)
+	c.expect("report x.hone --control= --output json", cmdutil.ExitOK, `"exam":"test"`, "which is held out")
 	c.page("/campaigns/x.hone?wait=1", "x.hone 80.0 %, x.control"+loss, scope)
 	c.page("/campaigns/x.hone?wait=1&exam=pool", gain, warned)
 

@@ -108,6 +108,7 @@ var commandRoutes = map[string][]string{
 	"gate test":             {"GET /v1/spaces/{name}", "GET /v1/datasets/{name}/{version}", "GET /v1/datasets/{name}/{version}/rows", "POST /v1/samples"},
 	"dataset retire":        {"POST /v1/datasets/{name}/{version}/retire"},
 	"import":                {"GET /v1/spaces/{name}", "GET /v1/staging/{worker}/{unit}/{name}", "PUT /v1/staging/{worker}/{unit}/{name}", "POST /v1/operations", "GET /v1/operations/{id}"},
+	"run":                   {"POST /v1/spaces", "POST /v1/policies", "POST /v1/campaigns", "GET /v1/campaigns/{name}", "POST /v1/campaigns/{name}/pause", "POST /v1/campaigns/{name}/resume", "GET /v1/models", "POST /v1/sql"},
 	"make":                  {"GET /v1/spaces/{name}", "POST /v1/campaigns", "GET /v1/campaigns/{name}", "POST /v1/campaigns/{name}/priority", "POST /v1/campaigns/{name}/deadline", "GET /v1/datasets/{name}/{version}/rows", "POST /v1/samples"},
 	"report":                {"GET /v1/campaigns/{name}", "GET /v1/campaigns/{name}/rounds", "POST /v1/sql", "GET /v1/samples/{digest}"},
 	"worker run":            {"GET /v1/workers", "PUT /v1/staging/{worker}/{unit}/{name}"},
