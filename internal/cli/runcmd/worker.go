@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hone/api"
 	"hone/examples/shapes"
 	"hone/gpuworker"
 	"hone/internal/cli/worker"
@@ -23,8 +24,27 @@ import (
 // generatorLog receives the generator's standard error.
 const generatorLog = stateDir + "/generator.log"
 
-// startWorker starts a worker with the project's generator.
+// needsWorker reports whether the run starts a worker, or leaves all samples to the fleet of a shared server.
+func (r *run) needsWorker(ctx context.Context) (bool, error) {
+	if r.remote == "" || r.Generator == "" {
+		return r.remote == "", nil
+	}
+	who, err := r.client.Whoami(ctx)
+	if err != nil || who.Role == api.RoleOperator {
+		return true, err
+	}
+	if r.base.GeneratorVersion == "" {
+		return false, fmt.Errorf("a token with the role %s cannot run a worker: have the fleet offer the generator, and pin its version in %s, as %s@VERSION",
+			who.Role, r.path(r.campaign.name), r.base.Generator)
+	}
+	return false, nil
+}
+
+// startWorker starts a worker with the project's generator, if the run needs one.
 func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
+	if needed, err := r.needsWorker(ctx); !needed || err != nil {
+		return func() {}, err
+	}
 	dir, err := filepath.Abs(filepath.Join(stateDir, "worker"))
 	if err != nil {
 		return nil, err
