@@ -137,7 +137,7 @@ func (m *tormentor) excuse(n *node) {
 func (m *tormentor) revive(n *node) {
 	m.mu.Lock()
 	dead := !m.up[n.name].alive()
-	m.mourned[n.name] = false
+	m.mourned[n.name] = dead // the goroutine that watches a dead process may not have run yet
 	m.mu.Unlock()
 	if dead {
 		m.start(n.name)
