@@ -9,15 +9,15 @@ import (
 // longTests take the most CPU time. `just long` and CI run them, and so does a -run that names them. A plain go test
 // leaves them out, to stay under six minutes on two cores.
 var longTests = []string{
-	"TestAdviceOnANarrowRange", "TestAlignmentReport", "TestAssetsC37", "TestBadMachine", "TestCanaryByCommands",
-	"TestComparisonChoosesTheSet", "TestComparisonPairsExamples", "TestContract", "TestDeleteDatasetsAndCampaignsC35",
-	"TestDemoQuick", "TestErasedPersonIsInNoFileC35", "TestEveryBodyIsLimited", "TestExperiment",
-	"TestExperimentOnFidelity", "TestGateWithReference", "TestHoneworker", "TestHostileTables", "TestImportKilled",
-	"TestKilledAtAnyMoment", "TestMakeKilled", "TestMakeLike", "TestMakeTiltedByAStoredScore",
-	"TestNextRoundFollowsDeployment", "TestOneVerdictEverywhere", "TestOutcomesOfTables", "TestPages", "TestPrivacyC31",
-	"TestProposedRounds", "TestReportOfAServer", "TestRetargetFollowsDependence", "TestRunFailures",
-	"TestRunOnASharedServer", "TestRunResumesAndRepeats", "TestScoresOfObjectsAndOutcomesWithoutFactors",
-	"TestScoresTiltTheNextRound", "TestTheSeedDecidesEverything", "TestTorture", "TestViewsAfterCompaction",
+	"TestAlignmentReport", "TestAssetsC37", "TestBadMachine", "TestCanaryByCommands", "TestComparisonChoosesTheSet",
+	"TestComparisonPairsExamples", "TestDeleteDatasetsAndCampaignsC35", "TestDemoQuick",
+	"TestErasedPersonIsInNoFileC35", "TestEveryBodyIsLimited", "TestExperiment", "TestExperimentOnFidelity",
+	"TestGateWithReference", "TestHoneworker", "TestHostileTables", "TestImportKilled", "TestKilledAtAnyMoment",
+	"TestMakeKilled", "TestMakeLike", "TestMakeTiltedByAStoredScore", "TestNextRoundFollowsDeployment",
+	"TestOneVerdictEverywhere", "TestOutcomesOfTables", "TestPages", "TestPrivacyC31", "TestProposedRounds",
+	"TestReportOfAServer", "TestRetargetFollowsDependence", "TestRunFailures", "TestRunOnASharedServer",
+	"TestRunResumesAndRepeats", "TestScoresTiltTheNextRound", "TestTheSeedDecidesEverything", "TestTorture",
+	"TestViewsAfterCompaction",
 }
 
 // selectByLength runs only the long tests if HONE_LONG is set, and otherwise only the others, unless the command line
