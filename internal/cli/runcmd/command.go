@@ -44,7 +44,8 @@ generator, train, gates and setup. See docs/projects.md.
 
 The command starts a server and a worker, and runs the training job twice: on uniform samples, and
 on those that Hone chooses. It ends with the gain on held-out examples, and writes report.html into
-DIR. With --server or HONE_SERVER it uses that server, and starts only the worker.
+DIR. With --server or HONE_SERVER it uses that server, and starts a worker only for the project's
+own generator.
 
 Ctrl-C stops everything, and the same command resumes. After an edit of the project's documents or
 scripts it starts new campaigns. All data are in DIR/.hone.
