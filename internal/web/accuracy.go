@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"html/template"
 	"math"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -56,6 +57,16 @@ type origins struct {
 	*api.SliceCurves
 	URL     string
 	Verdict badge
+}
+
+// modelURL returns the URL of the examples on which a model version, LINE@VERSION, was evaluated. The query may have
+// set, where, vs and result. Empty values are left out.
+func modelURL(model string, query url.Values) string {
+	kept := url.Values{}
+	for name, values := range query {
+		kept[name] = slices.DeleteFunc(slices.Clone(values), func(v string) bool { return v == "" })
+	}
+	return strings.TrimSuffix("/models/"+url.PathEscape(model)+"?"+kept.Encode(), "?")
 }
 
 // accuracy loads the curves that the request's URL selects.
