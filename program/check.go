@@ -128,7 +128,7 @@ func (x *checker) rules(rules []Rule, units int) {
 					Remedy: "Hone logs it, which is harmless; print to standard error instead, so that it cannot corrupt a message"})
 				continue
 			}
-			x.passed(x.names[rule], "so in every unit", fmt.Sprintf("so in %d units", units))
+			x.passed(x.names[rule], "true of every unit", fmt.Sprintf("true of all %d units", units))
 		}
 	}
 }
@@ -282,7 +282,7 @@ func (x *checker) labels() {
 			Remedy: refused.Remedy + "; or give the file another name, and exports with labels do without it"})
 		return
 	}
-	x.passed(check, expected, fmt.Sprintf("so in %d samples", x.labelled))
+	x.passed(check, expected, fmt.Sprintf("true of all %d samples", x.labelled))
 }
 
 // makes runs a generator on units drawn from a space, and reports whether it succeeded.

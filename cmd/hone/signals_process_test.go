@@ -141,7 +141,7 @@ func TestScoresTiltTheNextRound(t *testing.T) {
 	s.holds("avg((background = 'metal')::INT) < .4 FROM shapes.samples WHERE split <> 'train' AND round = 2")
 	s.holds("avg(importance_weight) BETWEEN .85 AND 1.15 FROM shapes.samples WHERE split = 'train' AND round = 2")
 	s.holds("models = ['net@1'] AND tilted > 2 * untilted FROM tilts WHERE round = 2 AND stratum = 'everything' AND level = 'metal'")
-	s.expect("round explain c 2", 0, "background=metal", "No outcomes on real examples verify")
+	s.expect("round explain c 2", 0, "background=metal", "The campaign learns from no outcomes on real examples")
 	s.expect("sample why "+first, 0, "Scores:", "by net@1")
 	s.expect("sample why "+s.query("SELECT digest FROM shapes.samples WHERE split = 'train' AND round = 2 ORDER BY 1 LIMIT 1"), 0, "tilted by net@1")
 	report := filepath.Join(s.dir, "report.html")

@@ -23,3 +23,14 @@ func TestNotes(t *testing.T) {
 		t.Errorf("without a tilt: %q", got)
 	}
 }
+
+func TestNotesAreReworded(t *testing.T) {
+	for stored, want := range map[string]string{
+		"light is known of 67% of the rows. Of these 21% fail, of the others 39% fail: what slices with light say does not hold for all.":    "light has a value in 67% of the rows. Of those rows 21% fail, and of the rest 39% fail, so findings about light do not apply to the rest.",
+		"No outcomes on real examples verify that the scores help, and scores with the wrong sign would harm the model: post such outcomes.": "The campaign learns from no outcomes on real examples",
+	} {
+		if got := Notes([]string{stored}, false)[0]; !strings.HasPrefix(got, want) {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}

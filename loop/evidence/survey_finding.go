@@ -250,10 +250,10 @@ func (f *findingBuilder) sentence(of *Finding, n *findingRows) string {
 	number := display.Percent
 	if f.survey.Loss {
 		number = display.Number
-		fmt.Fprintf(&b, "%s has a mean loss of %s in %d rows; expect %s to %s of other rows", f.rows.Space.Describe(of.Slice),
+		fmt.Fprintf(&b, "%s has a mean loss of %s in %d rows. On new data, expect %s to %s in this slice", f.rows.Space.Describe(of.Slice),
 			display.Number(of.Rate), of.Rows, display.Number(of.Lower), display.Number(of.Upper))
 	} else {
-		fmt.Fprintf(&b, "%s fails in %.0f of %d rows (%s); expect %s to %s of other rows", f.rows.Space.Describe(of.Slice),
+		fmt.Fprintf(&b, "%s fails in %.0f of %d rows (%s). On new data, expect %s to %s of this slice to fail", f.rows.Space.Describe(of.Slice),
 			of.Failures, of.Rows, display.Percent(of.Rate), display.Percent(of.Lower), display.Percent(of.Upper))
 	}
 	switch {
@@ -275,7 +275,7 @@ func (f *findingBuilder) sentence(of *Finding, n *findingRows) string {
 		fmt.Fprintf(&b, " Its %d rows are worth %.0f independent ones.", of.Rows, of.Effective)
 	}
 	if of.Known < .995 { // not worth mentioning if it rounds to 100 %
-		fmt.Fprintf(&b, " It is known of %s of all rows.", display.Percent(of.Known))
+		fmt.Fprintf(&b, " Its factors have values in %s of the table's rows.", display.Percent(of.Known))
 	}
 	return b.String()
 }
