@@ -126,7 +126,7 @@ func (m *Machines) note(worker, generator string, pace pace, now time.Time, unit
 	}
 	for _, c := range charts {
 		was, why := c.standing, c.why
-		if !m.judge(p, c, now) {
+		if !m.judge(p, c, generator, now) {
 			for _, change := range p.reset(generator, now, m.o.Window) {
 				if of := p.charts[change.Worker]; of != nil {
 					delete(m.held, of)
@@ -170,7 +170,7 @@ func (m *Machines) chart(worker, generator string, now time.Time) (*pool, *chart
 
 // judge advances a worker's chart and updates its status. It returns false if holding the worker would exceed the rate
 // limit, which indicates a fleet-wide cause.
-func (m *Machines) judge(p *pool, c *chart, now time.Time) bool {
+func (m *Machines) judge(p *pool, c *chart, generator string, now time.Time) bool {
 	samples := c.step(p, now)
 	height, hold := m.height(p, c), m.o.Hold+math.Log(float64(len(p.charts)))
 	switch {
@@ -187,7 +187,7 @@ func (m *Machines) judge(p *pool, c *chart, now time.Time) bool {
 	case height >= m.o.Doubt:
 		c.standing, c.why = Doubted, c.reason()
 	case c.allRejected():
-		c.standing, c.why = Doubted, "all its samples were rejected, and no other worker has delivered yet"
+		c.standing, c.why = Doubted, "generator "+generator+" has made no accepted sample on it; the cause may be the generator, since no other worker has delivered yet"
 	case p.implausiblyFast(c):
 		c.standing, c.why = Doubted, fmt.Sprintf("it generates samples more than %d times as fast as other workers of its type: check that they are valid", tooFast)
 	default:
