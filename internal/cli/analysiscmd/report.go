@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,23 +27,26 @@ the budget was spent and why, damped and seemingly unlearnable slices, coverage,
 with real data, cost, the forecast for more samples, and the newest samples of boosted slices.
 
 With --output json or yaml, prints the report's data instead, and writes a file only if --to is
-given.
+given. -o is --output if it names a format, and otherwise --to.
 
 Examples:
    hone report loop --to report.html --control uniform --eval-set test
    hone report loop --price-per-hour 2.50
    hone report loop --output json`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "to", Aliases: []string{"file", "o"}, Usage: "write `FILE`; - is stdout", Value: "report.html"},
+			&cli.StringFlag{Name: "to", Aliases: []string{"file"}, Usage: "write `FILE`; - is stdout", Value: "report.html"},
 			&cli.StringFlag{Name: "control", Usage: "compare with `CAMPAIGN`", DefaultText: "the control of its experiment, if any"},
 			&cli.StringFlag{Name: "exam", Aliases: []string{"eval-set"}, Usage: "measure accuracy on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
 			&cli.Float64Flag{Name: "price-per-hour", Usage: "the price `X` of one hour of generation, for reporting costs", DefaultText: "the campaign's price, if any"},
-			// -o names the output file here, as in compilers.
+			&cli.StringFlag{Name: "o", Usage: "--output if `VALUE` is table, json or yaml, and otherwise --to"},
 			&cli.StringFlag{Name: "output", Usage: "the output `FORMAT`: table, json or yaml", Value: cmdutil.OutputTable},
 		},
 		Action: func(c *cli.Context) error {
 			args, err := cmdutil.Arguments(c, "CAMPAIGN")
 			if err != nil {
+				return err
+			}
+			if err := resolveShortFlag(c); err != nil {
 				return err
 			}
 			o := report.Options{Campaign: args[0], Control: c.String("control"), Exam: c.String("exam"), Price: c.Float64("price-per-hour"), Now: time.Now()}
@@ -71,6 +75,21 @@ Examples:
 			}
 			return cmdutil.Show(c, numbers, nil)
 		},
+	}
+}
+
+// resolveShortFlag passes -o on. It names a format, as in other commands, or else the file, as it does in released
+// scripts.
+func resolveShortFlag(c *cli.Context) error {
+	switch value := c.String("o"); {
+	case !c.IsSet("o"):
+		return nil
+	case slices.Contains([]string{cmdutil.OutputTable, "json", "yaml"}, value):
+		return c.Set("output", value)
+	case slices.Contains([]string{"csv", "ndjson", "parquet", "arrow"}, value):
+		return cmdutil.UsageError("-o %s: the formats of a report are table, json and yaml; to write a file of that name, use --to", value)
+	default:
+		return c.Set("to", value)
 	}
 }
 
