@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 
 	"hone/api"
@@ -218,9 +219,13 @@ func (b *batch) round(ctx context.Context, c *loop.Change) error {
 	if err != nil {
 		return err
 	}
+	var failureRate any = r.FailureRate
+	if r.EvidenceRows == 0 || slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, r.Strategy) {
+		failureRate = nil
+	}
 	if err := b.exec(ctx, `INSERT INTO rounds VALUES (?, ?, ?, ?, ?, ?, ?, coalesce(?::JSON::MAP(VARCHAR, VARCHAR), MAP {}), ?::JSON::`+settingsRulesType+`, ?, nullif(?, ''), ?, ?, ?::UBIGINT, ?, ?, ?, make_timestamptz(?::BIGINT))`,
 		r.Campaign, r.Number, c.Round.Space, r.SpaceVersion, c.Round.Policy, r.PolicyVersion, r.Strategy, string(settings), string(rules), evidence, c.Round.EvidenceKey,
-		c.Round.Sequence, r.EvidenceRows, strconv.FormatUint(r.Seed, 10), r.Step, r.KL, r.FailureRate, c.At); err != nil {
+		c.Round.Sequence, r.EvidenceRows, strconv.FormatUint(r.Seed, 10), r.Step, r.KL, failureRate, c.At); err != nil {
 		return err
 	}
 	if err := b.components(ctx, r, space); err != nil {

@@ -238,8 +238,8 @@ var sharedTables = append([]sqlTable{
 		{name: "evidence_rows", kind: "BIGINT", comment: "The number of outcomes counted."},
 		{name: "seed", kind: "UBIGINT", comment: "The campaign's seed."},
 		{name: "step", kind: "DOUBLE", comment: "The step size, from the previous mixture (0) to the mixture that the evidence called for (1)."},
-		{name: "kl", kind: "DOUBLE", comment: "The KL divergence of the mixture from the previous one, in nats."},
-		{name: "failure_rate", kind: "DOUBLE", comment: "The share of outcomes that failed; outcomes of older models are discounted."},
+		{name: "kl", kind: "DOUBLE", comment: "The KL divergence of the mixture from the previous one, in nats. The tilt and the replay are exempt."},
+		{name: "failure_rate", kind: "DOUBLE", comment: "The share of outcomes that failed; outcomes of older models are discounted. NULL without outcomes, or if the strategy reads none."},
 		{name: "decided_at", kind: "TIMESTAMPTZ", comment: "When the round was decided."},
 	}},
 	{name: "components", comment: "The components of each round's mixture: the base, and the slices with samples of their own, with the reason.", columns: []sqlColumn{

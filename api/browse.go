@@ -136,6 +136,7 @@ type Accuracy struct {
 	Control  string        `json:"control,omitempty"`
 	Exam     string        `json:"exam,omitempty"`
 	Verdict  string        `json:"verdict,omitempty" doc:"The paired comparison of the newest sealed model versions over the whole space, as a sentence"`
+	Compared []string      `json:"compared,omitempty" doc:"The model versions that the verdict compares, as LINE@VERSION: the campaign's, then the control's"`
 	Notes    []string      `json:"notes,omitempty" doc:"The evaluation set, what the verdict's interval covers, and caveats"`
 	Controls []string      `json:"controls" doc:"Campaigns that can be the control; at most 50"`
 	Exams    []string      `json:"exams" doc:"Evaluation sets that can be the exam; at most 50"`
@@ -157,7 +158,9 @@ type SliceCurves struct {
 
 // AccuracyPoint is the accuracy of one model version in one slice.
 type AccuracyPoint struct {
+	ModelLine    string  `json:"model_line,omitempty"`
 	ModelVersion string  `json:"model_version"`
+	EvalSet      string  `json:"eval_set,omitempty" doc:"The evaluation set. Omitted if the point counts all sets that the campaign learns from"`
 	Round        int     `json:"round" doc:"The campaign's round when the version's first outcome was posted"`
 	Samples      int64   `json:"samples" doc:"The training samples by then, an upper bound on its training data"`
 	Rows         int64   `json:"rows" doc:"The number of outcomes"`

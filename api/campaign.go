@@ -58,6 +58,8 @@ type Campaign struct {
 	Seed              uint64            `json:"seed"`
 	Spent             float64           `json:"generator_seconds,omitempty" doc:"Generator time used, summed over all slots, as measured by the workers"`
 	Loading           float64           `json:"loading_seconds,omitempty" doc:"The part of generator_seconds spent loading generators"`
+	Cost              *Cost             `json:"cost,omitempty" doc:"The generator time and its cost, priced usage included. Omitted until workers have reported some"`
+	Halt              string            `json:"halt,omitempty" doc:"Why the campaign cannot proceed although no user paused it. Commands and pages call a running campaign with this field stalled"`
 	Usage             []Usage           `json:"usage,omitempty" doc:"What its generators and gates report to have used, including for rejected samples and failed units"`
 	Waiting           string            `json:"waiting,omitempty" example:"a worker with generator shapes" doc:"What the campaign is waiting for, if anything"`
 	Staging           *Staging          `json:"staging,omitempty" doc:"Use of staging space. Omitted if the campaign uses none, or if the node is not the leader"`

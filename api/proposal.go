@@ -63,6 +63,7 @@ type Preview struct {
 	Void     string         `json:"void,omitempty" doc:"Why the proposal can no longer be opened. It is being recomputed"`
 	Slices   []ShareChange  `json:"slices" doc:"Changes to the training mixture since the previous round, by component"`
 	Factors  []FactorChange `json:"factors" doc:"Changes to the level shares since the previous round, by factor. For large rounds they are estimated from the first samples"`
+	Change   *float64       `json:"change,omitempty" doc:"The fraction of the training mixture that differs from the previous round's, counting boosts, tilt and replay: the total variation distance, estimated from about 2,000 scenarios. Omitted for the first round"`
 	Price    Price          `json:"price"`
 	Guards   *Guards        `json:"guards,omitempty" doc:"The limits on the decision. Omitted if the campaign lists its samples explicitly"`
 	Decision *Decision      `json:"decision"`
@@ -109,7 +110,7 @@ type Guards struct {
 	Boosted     float64         `json:"boosted" doc:"The maximum total share of boosted slices"`
 	Cap         float64         `json:"cap" doc:"The maximum share of one slice"`
 	TrustRegion float64         `json:"trust_region" doc:"The maximum KL divergence from the previous mixture, in nats"`
-	KL          float64         `json:"kl" doc:"This round's KL divergence from the previous mixture"`
+	KL          float64         `json:"kl" doc:"This round's KL divergence from the previous mixture. The tilt and the replay are exempt"`
 	Step        float64         `json:"step" doc:"The fraction of the step towards the mixture that the evidence calls for"`
 	Protected   []Held          `json:"protected,omitempty" doc:"Slices for which the space requires a minimum share"`
 	Pins        []loop.Override `json:"pins,omitempty" doc:"Slices with a share fixed by a user, in the policy or for this round"`

@@ -35,9 +35,9 @@ type Decision struct {
 	PolicyVersion int          `json:"policy_version"`
 	Evidence      loop.Digest  `json:"evidence" doc:"The digest of the evidence object; all zero if the round was decided without any"`
 	EvidenceRows  int64        `json:"evidence_rows"`
-	FailureRate   float64      `json:"failure_rate" doc:"The overall failure rate in the evidence, weighted towards newer model versions"`
+	FailureRate   float64      `json:"failure_rate" doc:"The overall failure rate in the evidence, weighted towards newer model versions. 0 if the strategy reads no outcomes: uniform, target and stratified"`
 	Step          float64      `json:"step" doc:"The fraction of the step from the previous mixture to the desired one, from 0 to 1"`
-	KL            float64      `json:"kl" doc:"The KL divergence from the previous round's mixture, in nats"`
+	KL            float64      `json:"kl" doc:"The KL divergence from the previous round's mixture, in nats. The tilt and the replay are exempt"`
 	Effective     float64      `json:"effective,omitempty" doc:"Effective sample size per training sample under the importance weights, from 0 to 1"`
 	Components    []Component  `json:"components"`
 	Base          []Marginal   `json:"base,omitempty" doc:"The base's marginal distribution of each factor, before any tilt"`

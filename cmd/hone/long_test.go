@@ -11,7 +11,7 @@ import (
 var longTests = []string{
 	"TestAlignmentReport", "TestAssetsC37", "TestBadMachine", "TestCanaryByCommands", "TestComparisonChoosesTheSet",
 	"TestComparisonPairsExamples", "TestDeleteDatasetsAndCampaignsC35", "TestDemoQuick",
-	"TestErasedPersonIsInNoFileC35", "TestEveryBodyIsLimited", "TestExperiment", "TestExperimentOnFidelity",
+	"TestErasedPersonIsInNoFileC35", "TestEveryBodyIsLimited", "TestExperiment", "TestExperimentOnFidelity", "TestFiguresAgreeEverywhere",
 	"TestGateWithReference", "TestHoneworker", "TestHostileTables", "TestImportKilled", "TestKilledAtAnyMoment",
 	"TestMakeKilled", "TestMakeLike", "TestMakeTiltedByAStoredScore", "TestNextRoundFollowsDeployment",
 	"TestOneVerdictEverywhere", "TestOutcomesOfTables", "TestPages", "TestPrivacyC31", "TestProposedRounds",

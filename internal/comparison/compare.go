@@ -54,6 +54,8 @@ type Result struct {
 	Warnings []string `json:"warnings"`
 
 	Set Set `json:"-"`
+	// Sides holds the models, as in [Request].
+	Sides [2][]Model `json:"-"`
 	// Overall holds the sums that Gain is computed from. Counts has those of the whole space, and then of each slice.
 	Overall *Sums    `json:"-"`
 	Counts  []Counts `json:"-"`
@@ -79,7 +81,7 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 		if err != nil {
 			return Result{}, fmt.Errorf("count the outcomes on %s: %w", describe(set.Name), err)
 		}
-		out := Result{Set: set, Counts: counts, Overall: &counts[0].Target, Warnings: []string{}}
+		out := Result{Set: set, Sides: r.Sides, Counts: counts, Overall: &counts[0].Target, Warnings: []string{}}
 		if out.Overall.Groups[0] < enough && !r.Unpaired {
 			out.Overall = &counts[0].All
 		}

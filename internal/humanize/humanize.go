@@ -27,6 +27,37 @@ func Percent(x float64) string {
 	}
 }
 
+// Seconds formats generator time, or another duration that is given in seconds.
+func Seconds(x float64) string {
+	switch {
+	case x >= 2*3600:
+		return strconv.FormatFloat(x/3600, 'f', 1, 64) + " h"
+	case x >= 120:
+		return strconv.FormatFloat(x/60, 'f', 1, 64) + " min"
+	case x >= 1:
+		return strconv.FormatFloat(x, 'f', 1, 64) + " s"
+	}
+	return strconv.FormatFloat(1000*x, 'f', 0, 64) + " ms"
+}
+
+// CampaignState returns the word for a campaign's state, given the API's fields state and halt. A running campaign that
+// cannot proceed is stalled.
+func CampaignState(state, halt string) string {
+	if state == "running" && halt != "" {
+		return "stalled"
+	}
+	return state
+}
+
+// FailureRate formats the failure rate of a round's evidence. It returns "" for 0, which is what a round stores if its
+// strategy does not read outcomes.
+func FailureRate(x float64) string {
+	if x == 0 {
+		return ""
+	}
+	return Percent(x)
+}
+
 // Size formats a byte count in binary units, such as 1.5 MiB.
 func Size(bytes int64) string {
 	switch {

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -25,7 +26,7 @@ func accuracy(ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, ex
 	var order []AccuracyPoint
 	at := map[string]int{}
 	for r := range rowsOf(&versions) {
-		p := AccuracyPoint{ModelVersion: r.text(0), Samples: r.integer(1), Round: int(r.integer(2))}
+		p := AccuracyPoint{ModelLine: a.line, ModelVersion: r.text(0), EvalSet: cmp.Or(exam, a.config.LearnFrom[0].EvalSet), Samples: r.integer(1), Round: int(r.integer(2))}
 		if len(order) > 0 {
 			p.Samples += order[len(order)-1].Samples
 			p.Round = max(p.Round, order[len(order)-1].Round)

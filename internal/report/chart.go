@@ -23,7 +23,7 @@ type lineChart struct {
 	YTicks, XTicks            []chartTick
 	Start, Now, Control       string
 	HasControl, Worse         bool
-	Asked                     bool
+	Asked, Linked             bool
 	Rows                      int64
 	Points, ControlTable      []AccuracyPoint
 }
@@ -34,6 +34,8 @@ type chartSegment struct{ Band, Line string }
 type chartDot struct {
 	X, Y  float64
 	Title string
+	// URL is empty in a report.
+	URL string
 }
 
 type chartTick struct {
@@ -42,15 +44,24 @@ type chartTick struct {
 }
 
 // Chart draws a slice's accuracy curves as SVG, as the report does. Its elements have the classes rule, band, line and
-// dot, and control-band, control-line and control-dot. The y axis runs from 0 to 1, or with zoom around the curves.
-func Chart(s *api.SliceCurves, control string, width, height int, zoom bool) (template.HTML, error) {
+// dot, and control-band, control-line and control-dot. The y axis runs from 0 to 1, or with zoom around the curves. Each
+// dot links to the URL that link returns for its point.
+func Chart(s *api.SliceCurves, control string, width, height int, zoom bool, link func(*AccuracyPoint) string) (template.HTML, error) {
 	curves := &SliceAccuracy{Name: s.Name, Campaign: s.Campaign, Control: s.Control}
 	low, high := 0.0, 1.0
 	if zoom {
 		low, high = accuracyRange(curves)
 	}
+	c := newLineChart(curves, width, height, low, high, control)
+	c.Linked = true
+	for i := range c.Dots {
+		c.Dots[i].URL = link(&s.Campaign[i])
+	}
+	for i := range c.ControlDots {
+		c.ControlDots[i].URL = link(&s.Control[i])
+	}
 	var svg strings.Builder
-	err := pageLayout.ExecuteTemplate(&svg, "chart", newLineChart(curves, width, height, low, high, control))
+	err := pageLayout.ExecuteTemplate(&svg, "chart", c)
 	return template.HTML(svg.String()), err // the template has escaped it
 }
 
@@ -84,8 +95,8 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 			if ends {
 				segments, band, line = append(segments, chartSegment{strings.Join(band, " "), strings.Join(line, " ")}), nil, nil
 			}
-			dots = append(dots, chartDot{x(p.Samples), y(p.Accuracy), fmt.Sprintf("version %s, after round %d and %s samples: %s (%s to %s, %s rows)",
-				p.ModelVersion, p.Round, humanize.Thousands(p.Samples), accuracyText(p.Accuracy), accuracyText(p.Lower), accuracyText(p.Upper), humanize.Thousands(p.Rows))})
+			dots = append(dots, chartDot{X: x(p.Samples), Y: y(p.Accuracy), Title: fmt.Sprintf("version %s, after round %d and %s samples: %s (%s to %s, %s rows)",
+				p.ModelVersion, p.Round, humanize.Thousands(p.Samples), humanize.Percent(p.Accuracy), humanize.Percent(p.Lower), humanize.Percent(p.Upper), humanize.Thousands(p.Rows))})
 		}
 		return segments, dots
 	}
@@ -99,13 +110,13 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 	c.Label = s.Name + ": no model was evaluated on it yet."
 	if now, ok := last(s.Campaign); ok {
 		if same := trend(s.Campaign); len(same) > 1 {
-			c.Start = accuracyText(same[0].Accuracy)
+			c.Start = humanize.Percent(same[0].Accuracy)
 		}
 		clause, _ := change(s.Campaign)
-		c.Now, c.Rows = accuracyText(now.Accuracy), now.Rows
+		c.Now, c.Rows = humanize.Percent(now.Accuracy), now.Rows
 		c.Label = fmt.Sprintf("%s: accuracy %s after %s samples", s.Name, clause, humanize.Thousands(now.Samples))
-		if other, ok := last(s.Control); ok {
-			c.Control, c.Worse = accuracyText(other.Accuracy), other.Accuracy > now.Accuracy
+		if other := Counterpart(s.Control, &now); other != nil {
+			c.Control, c.Worse = humanize.Percent(other.Accuracy), other.Accuracy > now.Accuracy
 			c.Label += fmt.Sprintf("; %s reached %s", control, c.Control)
 		}
 		c.Label += "."

@@ -16,8 +16,8 @@
 // caller's writer; the package touches no files.
 //
 // The server's dashboard routes compute single parts of a report with a [Source], and show samples with [Draw] and
-// [Preview]. The web UI draws [Chart]. So a live page and a report cannot disagree. [GatherGateTilt] gives
-// hone make the part that it prints at its end.
+// [Preview]. The web UI draws [Chart], and takes a campaign's accuracy and worst slice from [KeyFigures]. So a live
+// page and a report cannot disagree. [GatherGateTilt] gives hone make the part that it prints at its end.
 //
 // # Failures
 //

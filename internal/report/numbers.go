@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"hone/api"
@@ -68,6 +67,9 @@ type Numbers struct {
 	// Held lists the holds (cordons) placed on the campaign's workers while it ran.
 	Held []HeldWorker `json:"held"`
 	Cost Cost         `json:"cost"`
+	// Total is the campaign's cost, at the price of the options if they have one. Unlike Cost, it includes loading, rejected
+	// attempts and usage. It is nil until workers have reported some.
+	Total *api.Cost `json:"total_cost,omitempty"`
 	// Datasets has the latest version of each dataset that the campaign publishes.
 	Datasets []api.Dataset `json:"datasets"`
 	Version  string        `json:"server_version"`
@@ -253,54 +255,30 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 			n.Cost.UsageMoney += *u.Money
 		}
 	}
+	if n.Total = a.Cost; n.Total != nil && o.Price > 0 {
+		n.Total = &api.Cost{GPUSeconds: a.Spent, Money: new(price.Of(1000*a.Spent) + n.Cost.UsageMoney)}
+	}
 	if n.Coverage, err = q.coverage(ctx, n); err != nil {
 		return nil, err
 	}
 	return n, q.thumbnails(ctx, n)
 }
 
-// chooseSlices picks the slices to chart: the whole space, the exam's pinned slices, those that appear unlearnable, and
-// then those on which the campaign spent the most samples.
-func (n *Numbers) chooseSlices(ctx context.Context, client *api.Client, a *arm, exam string) error {
-	n.Accuracy = []SliceAccuracy{{Name: a.space.Describe(nil), Slice: map[string]string{}}}
-	add := func(slice map[string]string, asked bool) {
-		in, ok := sliceOf(a.space, slice)
-		if !ok || len(in) == 0 || len(n.Accuracy) > maxSlices ||
-			slices.ContainsFunc(n.Accuracy, func(s SliceAccuracy) bool { return s.in.Equal(in) }) {
-			return
-		}
-		n.Accuracy = append(n.Accuracy, SliceAccuracy{Name: a.space.Describe(in), Slice: slice, Asked: asked, in: in})
-	}
+// chooseSlices picks the slices to chart. The forecast lists the boosted ones.
+func (n *Numbers) chooseSlices(ctx context.Context, client *api.Client, a *arm, exam string) (err error) {
+	var first api.Round
 	if examiner := loop.EvaluatedCampaign(exam); examiner != "" && examiner != a.Name {
-		round, err := client.Round(ctx, examiner, 1, 0)
-		if err != nil && !errors.Is(err, loop.ErrNotFound) {
+		if first, err = client.Round(ctx, examiner, 1, 0); err != nil && !errors.Is(err, loop.ErrNotFound) {
 			return err
 		}
-		if err == nil && round.Decision != nil {
-			for _, c := range round.Decision.Components {
-				if loop.Source(c.Source) == loop.SourcePinned {
-					add(c.Slice, true)
-				}
-			}
-		}
 	}
+	var boosted []loop.Slice
 	for _, s := range n.Forecast.Slices {
-		if s.Outlook == loop.Unlearnable {
-			add(s.Slice, false)
+		if in, ok := sliceOf(a.space, s.Slice); ok {
+			boosted = append(boosted, in)
 		}
 	}
-	spent := map[string]int64{}
-	for _, r := range n.Budget {
-		for _, p := range r.Parts {
-			spent[p.Name] += p.Samples
-		}
-	}
-	// The budget has only slice names. The forecast uses the same names and supplies the levels.
-	boosted := slices.Clone(n.Forecast.Slices)
-	slices.SortStableFunc(boosted, func(x, y api.SliceForecast) int { return int(spent[y.Name] - spent[x.Name]) })
-	for _, s := range boosted {
-		add(s.Slice, false)
-	}
+	n.Accuracy = chartedSlices(a.space, first.Decision, boosted)
 	return nil
 }
 

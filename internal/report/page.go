@@ -2,7 +2,6 @@ package report
 
 import (
 	"bytes"
-	"cmp"
 	_ "embed"
 	"fmt"
 	"html/template"
@@ -27,10 +26,10 @@ var (
 // all user input.
 var pageLayout = template.Must(template.New("report").Funcs(template.FuncMap{
 	"percent":   humanize.Percent,
-	"accuracy":  accuracyText,
+	"state":     humanize.CampaignState,
 	"thousands": func(n any) string { return thousandsOf(n) },
 	"plural":    func(n any, one string) string { return thousandsOf(n) + " " + one + plurality(n) },
-	"duration":  durationText,
+	"duration":  humanize.Seconds,
 	"money":     moneyText,
 	"heat":      HeatClass,
 	"times":     ratioText,
@@ -143,16 +142,17 @@ func (p *page) tiles(control string) {
 	if n.Verdict != "" {
 		p.Headline = n.Verdict + ". "
 	}
-	if now, ok := last(n.Accuracy[0].Campaign); ok {
-		clause, compare := change(n.Accuracy[0].Campaign)
-		if versions := len(trend(n.Accuracy[0].Campaign)); versions > 1 {
+	key := KeyFigures(curvesOf(n.Accuracy))
+	if all := key.Overall; all != nil {
+		clause, compare := change(all.Campaign)
+		if versions := len(trend(all.Campaign)); versions > 1 {
 			clause += " over " + plural(versions, "model version")
 		}
-		if other, ok := last(n.Accuracy[0].Control); ok {
-			compare += ", " + control + " " + accuracyText(other.Accuracy)
+		if all.Other != nil {
+			compare += ", " + control + " " + humanize.Percent(all.Other.Accuracy)
 		}
 		p.Headline += "Accuracy " + clause + "."
-		add(accuracyText(now.Accuracy), "accuracy now", compare)
+		add(humanize.Percent(all.Now.Accuracy), "accuracy now", compare)
 	} else if n.GateTilt != nil && n.Exam == "" {
 		p.Headline += fmt.Sprintf("The scores of %s tilted %d of %s. No model version has been evaluated.", n.GateTilt.By, n.GateTilt.Tilted, plural(n.Campaign.Round, "round"))
 	} else if n.Exam != "" {
@@ -160,28 +160,26 @@ func (p *page) tiles(control string) {
 	} else {
 		p.Headline += "No model version has been evaluated yet."
 	}
-	if worst, ok := n.worst(); ok {
-		now, _ := last(worst.Campaign)
+	if worst := key.Worst; worst != nil {
 		clause, compare := change(worst.Campaign)
 		which := "its boosted slices"
-		if worst.Asked {
+		if worst.Pinned {
 			which = "the slices sampled for evaluation"
 		}
 		sentence := fmt.Sprintf(" The worst of %s, %s, %s", which, worst.Name, clause)
-		if other, ok := n.worstControl(); ok {
-			compare += ", " + control + "'s worst " + accuracyText(other)
-			sentence += fmt.Sprintf("; the control's worst slice is at %s", accuracyText(other))
+		if key.ControlWorst != nil {
+			other := key.ControlWorst.Other.Accuracy
+			compare += ", " + control + "'s worst " + humanize.Percent(other)
+			sentence += fmt.Sprintf("; the control's worst slice is at %s", humanize.Percent(other))
 		}
 		p.Headline += sentence + "."
-		add(accuracyText(now.Accuracy), "worst slice now", compare)
+		add(humanize.Percent(worst.Now.Accuracy), "worst slice now", compare)
 	}
 	add(humanize.Thousands(n.Campaign.Committed), "training samples", note)
-	if n.Cost.UsageMoney > 0 {
-		add(moneyText(n.Cost.Money+n.Cost.UsageMoney, n.Cost), "generation cost", moneyText(n.Cost.UsageMoney, n.Cost)+" of it for usage")
-	} else if n.Cost.Price > 0 {
-		add(moneyText(n.Cost.Money, n.Cost), "generation cost", durationText(n.Cost.Seconds)+" of generation")
-	} else {
-		add(durationText(n.Cost.Seconds), "of generation", "evaluation samples included")
+	if total := n.Total; total != nil && total.Money != nil {
+		add(total.Text(), "cost", humanize.Seconds(total.GPUSeconds)+" of generator time")
+	} else if total != nil {
+		add(humanize.Seconds(total.GPUSeconds), "generator time", "loading and rejected attempts included")
 	}
 }
 
@@ -192,49 +190,10 @@ func change(points []AccuracyPoint) (predicate, note string) {
 	start, now := same[0], same[len(same)-1]
 	if len(same) == 1 {
 		note = "in " + plural(now.Rows, "outcome")
-		return "is " + accuracyText(now.Accuracy) + " " + note, note
+		return "is " + humanize.Percent(now.Accuracy) + " " + note, note
 	}
-	note = "from " + accuracyText(start.Accuracy)
-	return "went " + note + " to " + accuracyText(now.Accuracy), note
-}
-
-// worstCandidates returns the slices that the headline may name as the worst: the exam's pinned slices if there are
-// any, or else all slices. Unlearnable slices are excluded.
-func (n *Numbers) worstCandidates() []*SliceAccuracy {
-	hopeless := map[string]bool{}
-	for _, s := range n.Forecast.Slices {
-		hopeless[s.Name] = hopeless[s.Name] || s.Outlook == loop.Unlearnable
-	}
-	asked := slices.ContainsFunc(n.Accuracy, func(s SliceAccuracy) bool { return s.Asked })
-	var out []*SliceAccuracy
-	for i := range n.Accuracy[1:] {
-		if s := &n.Accuracy[i+1]; len(s.Campaign) > 0 && !hopeless[s.Name] && s.Asked == asked {
-			out = append(out, s)
-		}
-	}
-	return out
-}
-
-func (n *Numbers) worst() (*SliceAccuracy, bool) {
-	list := n.worstCandidates()
-	if len(list) == 0 {
-		return nil, false
-	}
-	return slices.MinFunc(list, func(a, b *SliceAccuracy) int {
-		x, _ := last(a.Campaign)
-		y, _ := last(b.Campaign)
-		return cmp.Compare(x.Accuracy, y.Accuracy)
-	}), true
-}
-
-func (n *Numbers) worstControl() (accuracy float64, ok bool) {
-	accuracy = math.Inf(1)
-	for _, s := range n.worstCandidates() {
-		if p, has := last(s.Control); has {
-			accuracy, ok = min(accuracy, p.Accuracy), true
-		}
-	}
-	return accuracy, ok
+	note = "from " + humanize.Percent(start.Accuracy)
+	return "went " + note + " to " + humanize.Percent(now.Accuracy), note
 }
 
 // HeatClass returns the CSS class of a heat map cell, by how under- or over-represented it is relative to the target.

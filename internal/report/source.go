@@ -87,23 +87,24 @@ func (s *Source) Basis(ctx context.Context, control *Source, exam string) (Basis
 	return chooseBasis(ctx, s.Query, s.arms(control), exam)
 }
 
-// Accuracy returns the accuracy curves of the whole space and of each slice. It may add to the caveats of on.
-func (s *Source) Accuracy(ctx context.Context, slices []loop.Slice, control *Source, on *Basis) (out []api.SliceCurves, err error) {
-	wanted := s.charted(slices)
+// Accuracy returns the accuracy curves of the whole space, of the slices that the exam's first decision pins, and of
+// further slices. exam may be nil. It may add to the caveats of on. model is as in [Source.addOrigins].
+func (s *Source) Accuracy(ctx context.Context, exam *api.Decision, slices []loop.Slice, control *Source, on *Basis) (curves []api.SliceCurves, model string, err error) {
+	wanted := chartedSlices(s.Space, exam, slices)
 	err = on.addCurves(ctx, s.Query, s.arms(control), wanted)
-	for _, w := range wanted {
-		out = append(out, api.SliceCurves{Name: w.Name, Slice: w.Slice, Campaign: append([]AccuracyPoint{}, w.Campaign...), Control: w.Control})
+	if curves = curvesOf(wanted); err == nil && len(s.Campaign.LearnFrom) > 0 {
+		model, err = s.addOrigins(ctx, wanted[1:], curves)
 	}
-	return out, err
+	return curves, model, err
 }
 
-// AddOrigins adds the failure rates on real and on synthetic examples to the result of [Source.Accuracy]. They are
-// those of the newest model version that has outcomes on real examples, which it returns; "" if there is none.
-func (s *Source) AddOrigins(ctx context.Context, slices []loop.Slice, curves []api.SliceCurves) (model string, err error) {
+// addOrigins adds the failure rates on real and on synthetic examples to the curves of the whole space and of slices. They
+// are those of the newest model version that has outcomes on real examples, which it returns; "" if there is none.
+func (s *Source) addOrigins(ctx context.Context, slices []SliceAccuracy, curves []api.SliceCurves) (model string, err error) {
 	// As in accuracy, the overall rate uses the outcomes drawn from the target or, if there are none, all of them.
 	conditions := []string{"_source = 'target'"}
-	for _, in := range slices {
-		conditions = append(conditions, api.InSlice(s.Space, in)+" AND "+api.StandsFor(s.Space, in, s.Campaign.QuotaBy))
+	for _, slice := range slices {
+		conditions = append(conditions, api.InSlice(s.Space, slice.in)+" AND "+api.StandsFor(s.Space, slice.in, s.Campaign.QuotaBy))
 	}
 	var each []string
 	for i, in := range append(conditions, "true") {

@@ -11,9 +11,6 @@ import (
 	"hone/loop"
 )
 
-// accuracyText formats an accuracy as a percentage with one decimal.
-func accuracyText(x float64) string { return strconv.FormatFloat(100*x, 'f', 1, 64) + "%" }
-
 // ratioText formats the ratio of a heat map cell.
 func ratioText(c CoverageCell) string {
 	switch {
@@ -25,19 +22,6 @@ func ratioText(c CoverageCell) string {
 		return strconv.FormatFloat(c.Ratio, 'f', 0, 64)
 	}
 	return strconv.FormatFloat(c.Ratio, 'f', 1, 64)
-}
-
-// durationText formats seconds in a suitable unit.
-func durationText(seconds float64) string {
-	switch {
-	case seconds >= 2*3600:
-		return strconv.FormatFloat(seconds/3600, 'f', 1, 64) + " h"
-	case seconds >= 120:
-		return strconv.FormatFloat(seconds/60, 'f', 1, 64) + " min"
-	case seconds >= 10:
-		return strconv.FormatFloat(seconds, 'f', 0, 64) + " s"
-	}
-	return strconv.FormatFloat(seconds, 'f', 2, 64) + " s"
 }
 
 // moneyText formats an amount in the campaign's currency, or without a currency if the reader supplied the price.

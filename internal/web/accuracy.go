@@ -5,29 +5,29 @@ import (
 	"context"
 	"fmt"
 	"html/template"
-	"math"
 	"net/url"
 	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/internal/report"
+	"hone/loop"
 )
 
 // Bounds that keep a page small for any number of model versions and slices.
 const (
-	maxCurvePoints, maxSmallCurvePoints = 20, 10
+	maxCurvePoints, maxSmallCurvePoints = 20, 7
 	maxSmallCharts                      = 6
 	maxOrigins                          = 8
 	maxCurveRows                        = 20
 )
 
-// minWorstRows is the number of outcomes that a slice needs to be called the worst.
-const minWorstRows = 30
-
 // accuracyCharts is an accuracy response, drawn.
 type accuracyCharts struct {
 	*api.Accuracy
+	Key report.Figures
+	// VerdictURL leads to the examples on which the verdict's models differ.
+	VerdictURL string
 	// Main is the whole space, or the slice in the request's URL. It has no chart if no model was evaluated on it.
 	Main accuracyChart
 	// Worst is the slice with the lowest accuracy, if there is one, and Small are the next.
@@ -39,24 +39,22 @@ type accuracyCharts struct {
 }
 
 type accuracyChart struct {
-	Name, URL, Control string
-	Pinned             bool
-	SVG                template.HTML
-	// Now and Other are the latest point of the campaign, and the control's of the same round, if any.
-	Now, Other *api.AccuracyPoint
+	// Figure is nil if there is no chart.
+	*report.Figure
+	URL, Against string
+	SVG          template.HTML
 }
 
 // accuracyRow is a model version beside the control's of the same round.
 type accuracyRow struct {
-	api.AccuracyPoint
-	Other *api.AccuracyPoint
+	Now, Other *api.AccuracyPoint
 }
 
 // origins compares the failure rates of a slice on real and on synthetic examples.
 type origins struct {
 	*api.SliceCurves
-	URL     string
-	Verdict badge
+	URL, Failures string
+	Verdict       badge
 }
 
 // modelURL returns the URL of the examples on which a model version, LINE@VERSION, was evaluated. The query may have
@@ -68,6 +66,22 @@ func modelURL(model string, query url.Values) string {
 	}
 	return strings.TrimSuffix("/models/"+url.PathEscape(model)+"?"+kept.Encode(), "?")
 }
+
+// failuresURL returns the URL of the examples in a slice that the model of a point got wrong.
+func failuresURL(p *api.AccuracyPoint, slice map[string]string) string {
+	return modelURL(modelOf(p), url.Values{"set": {p.EvalSet}, "where": api.Where(slice), "result": {"wrong"}})
+}
+
+// examplesURL returns the URL of the examples behind a point: beside those of the control's point, or without one its
+// failures.
+func examplesURL(p, control *api.AccuracyPoint, slice map[string]string) string {
+	if control == nil {
+		return failuresURL(p, slice)
+	}
+	return modelURL(modelOf(p), url.Values{"set": {p.EvalSet}, "where": api.Where(slice), "vs": {modelOf(control)}})
+}
+
+func modelOf(p *api.AccuracyPoint) string { return p.ModelLine + "@" + p.ModelVersion }
 
 // accuracy loads the curves that the request's URL selects.
 func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error) {
@@ -84,19 +98,22 @@ func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error
 		choices = append(choices, newChoice("exam", "On", cmp.Or(curves.Exam, api.None), curves.Exams, option{Value: api.None, Text: "what it learns from"}))
 	}
 	a.Accuracy, a.Filters = &curves, f.r.filters("accuracy", choices...)
-	main, others := &curves.Slices[0], curves.Slices[1:]
-	if len(o.Where) > 0 {
-		main, others = &others[0], nil
+	if len(curves.Compared) == 2 {
+		a.VerdictURL = modelURL(curves.Compared[0], url.Values{"set": {cmp.Or(curves.Exam, loop.NoEvalSet)}, "vs": curves.Compared[1:]})
 	}
-	if err := a.draw(f, main, others); err != nil {
+	shown := curves.Slices
+	if len(o.Where) > 0 {
+		shown = shown[len(shown)-1:]
+	}
+	if err := a.draw(f, shown); err != nil {
 		return a, err
 	}
-	for _, p := range slices.Backward(main.Campaign[max(0, len(main.Campaign)-maxCurveRows):]) {
-		a.Rows = append(a.Rows, accuracyRow{p, atRound(main.Control, p.Round)})
+	for _, p := range slices.Backward(shown[0].Campaign[max(0, len(shown[0].Campaign)-maxCurveRows):]) {
+		a.Rows = append(a.Rows, accuracyRow{&p, report.Counterpart(shown[0].Control, &p)})
 	}
 	for i := range curves.Slices {
 		if s := &curves.Slices[i]; s.Real != nil {
-			a.Origins = append(a.Origins, origins{s, f.SliceURL(s.Slice), compareOrigins(s.Real, s.Synthetic)})
+			a.Origins = append(a.Origins, origins{s, f.SliceURL(s.Slice), modelURL(curves.Model, url.Values{"where": api.Where(s.Slice), "result": {"wrong"}}), compareOrigins(s.Real, s.Synthetic)})
 		}
 	}
 	if len(a.Origins) > maxOrigins { // keep the whole space, and then the slices with a clear difference
@@ -106,62 +123,38 @@ func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error
 	return a, nil
 }
 
-// draw draws the main curve and those of other slices.
-func (a *accuracyCharts) draw(f *campaignFrame, main *api.SliceCurves, others []api.SliceCurves) (err error) {
-	others = slices.DeleteFunc(slices.Clone(others), func(s api.SliceCurves) bool { return len(s.Campaign) == 0 })
+// draw draws the first curve as the main one, and the others.
+func (a *accuracyCharts) draw(f *campaignFrame, curves []api.SliceCurves) (err error) {
+	a.Key = report.KeyFigures(curves)
 	size := chartSize{640, 210, maxCurvePoints}
-	if at := worstSlice(others); at >= 0 {
+	if a.Key.Worst != nil {
 		size, a.Worst = chartSize{320, 160, maxCurvePoints}, new(accuracyChart)
-		if *a.Worst, err = f.accuracyChart(&others[at], a.Control, size, false); err != nil {
-			return err
-		}
-		others = slices.Delete(others, at, at+1)
-	}
-	a.Small = make([]accuracyChart, min(len(others), maxSmallCharts))
-	for i := range a.Small {
-		if a.Small[i], err = f.accuracyChart(&others[i], a.Control, chartSize{220, 100, maxSmallCurvePoints}, false); err != nil {
+		if *a.Worst, err = f.accuracyChart(a.Key.Worst, a.Control, size, false); err != nil {
 			return err
 		}
 	}
-	a.Main, err = f.accuracyChart(main, a.Control, size, true)
+	for i := range curves[1:] {
+		if s := report.NewFigure(&curves[i+1]); s != nil && len(a.Small) < maxSmallCharts && (a.Worst == nil || s.Now != a.Worst.Now) {
+			c, err := f.accuracyChart(s, a.Control, chartSize{220, 100, maxSmallCurvePoints}, false)
+			if a.Small = append(a.Small, c); err != nil {
+				return err
+			}
+		}
+	}
+	if a.Key.Overall != nil {
+		a.Main, err = f.accuracyChart(a.Key.Overall, a.Control, size, true)
+	}
 	return err
-}
-
-// worstSlice returns the index of the slice in which the newest model is least accurate, or -1. As in a report, only
-// the slices that the exam pins count, if it pins any. A slice with few outcomes does not.
-func worstSlice(curves []api.SliceCurves) int {
-	worst, lowest, pinned := -1, math.Inf(1), slices.ContainsFunc(curves, func(s api.SliceCurves) bool { return s.Pinned })
-	for i, s := range curves {
-		if now := s.Campaign[len(s.Campaign)-1]; s.Pinned == pinned && now.Rows >= minWorstRows && now.Accuracy < lowest {
-			worst, lowest = i, now.Accuracy
-		}
-	}
-	return worst
 }
 
 // chartSize is the size of a chart in SVG units, and the most points that it has.
 type chartSize struct{ width, height, points int }
 
-func (f *campaignFrame) accuracyChart(s *api.SliceCurves, control string, size chartSize, zoom bool) (c accuracyChart, err error) {
-	c = accuracyChart{Name: s.Name, Pinned: s.Pinned, Control: control, URL: f.SliceURL(s.Slice)}
-	if len(s.Campaign) == 0 {
-		return c, nil
-	}
-	c.Now = &s.Campaign[len(s.Campaign)-1]
-	c.Other = atRound(s.Control, c.Now.Round)
+func (f *campaignFrame) accuracyChart(s *report.Figure, control string, size chartSize, zoom bool) (c accuracyChart, err error) {
+	c = accuracyChart{Figure: s, Against: control, URL: f.SliceURL(s.Slice)}
 	thinned := api.SliceCurves{Name: s.Name, Campaign: thin(s.Campaign, size.points), Control: thin(s.Control, size.points)}
-	c.SVG, err = report.Chart(&thinned, control, size.width, size.height, zoom)
+	c.SVG, err = report.Chart(&thinned, control, size.width, size.height, zoom, func(p *api.AccuracyPoint) string { return failuresURL(p, s.Slice) })
 	return c, err
-}
-
-// atRound returns the last point of a round, or nil.
-func atRound(points []api.AccuracyPoint, round int) *api.AccuracyPoint {
-	for i, p := range slices.Backward(points) {
-		if p.Round == round {
-			return &points[i]
-		}
-	}
-	return nil
 }
 
 // thin returns at most n evenly spaced entries of a list, including the first and the last.

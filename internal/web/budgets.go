@@ -12,7 +12,7 @@ type budgetsView struct {
 	// Costs is a page of the cost report, grouped By one dimension.
 	Costs           []costRow
 	Totals          []api.CostRow
-	By              string
+	By, ShareOf     string
 	Groups, Periods []link
 	Pager           pager
 }
@@ -27,7 +27,7 @@ type budgetRow struct {
 type costRow struct {
 	api.CostRow
 	Name string
-	// Share is its part of the total cost in its currency or, without a price, of the generator time.
+	// Share is its part of the total cost if all rows have one currency, and otherwise of the generator time.
 	Share float64
 }
 
@@ -58,16 +58,17 @@ func loadBudgets(r *request) (page, error) {
 		return page{}, err
 	}
 	v.Totals, v.Pager = report.Totals, r.pager(pageSize, len(report.Rows))
+	// Amounts in different currencies do not add up, but generator time does.
+	v.ShareOf = "time"
+	weight, whole := func(c api.CostRow) float64 { return float64(c.Millis) }, 0.0
+	if len(report.Totals) == 1 && report.Totals[0].Cost > 0 {
+		v.ShareOf, weight = "cost", func(c api.CostRow) float64 { return float64(c.Cost) }
+	}
+	for _, total := range report.Totals {
+		whole += weight(total)
+	}
 	for _, c := range report.Rows[min(r.offset(), len(report.Rows)):v.Pager.Last] {
-		row := costRow{CostRow: c, Name: cmp.Or(c.Campaign, c.Owner, c.Cause)}
-		for _, total := range report.Totals {
-			if total.Currency == c.Currency && total.Cost > 0 {
-				row.Share = float64(c.Cost) / float64(total.Cost)
-			} else if total.Currency == c.Currency {
-				row.Share = float64(c.Millis) / float64(total.Millis)
-			}
-		}
-		v.Costs = append(v.Costs, row)
+		v.Costs = append(v.Costs, costRow{CostRow: c, Name: cmp.Or(c.Campaign, c.Owner, c.Cause), Share: weight(c) / whole})
 	}
 	v.Groups = r.segments("by", link{Text: "Campaign"}, link{Text: "Owner", URL: api.ByOwner}, link{Text: "Cause", URL: api.ByCause})
 	v.Periods = r.segments("period", link{Text: "This month"}, link{Text: "This year", URL: time.Now().UTC().Format("2006")}, link{Text: "All time", URL: "all"})

@@ -73,14 +73,6 @@ func (v *campaignView) addFilters(space *loop.Space) {
 	}
 }
 
-// Headline returns the overall accuracy, or nil if it is not known.
-func (v campaignView) Headline() *accuracyChart {
-	if a := v.Accuracy.Value; a != nil && a.Main.Now != nil {
-		return &a.Main
-	}
-	return nil
-}
-
 // Finished reports whether the campaign has ended, and has samples.
 func (f *campaignFrame) Finished() bool { return f.Ended() && f.Committed > 0 }
 
@@ -93,8 +85,8 @@ func (f *campaignFrame) Limit() limit {
 		return limit{Icon: "alert", Tone: "bad", Text: sentence("Hone paused it: " + steered.Reason)}
 	case f.State == api.CampaignPaused && steered != nil:
 		return limit{Icon: "pause", Tone: "warn", Text: sentence(strings.TrimSuffix("Paused by "+cmp.Or(steered.Author, "a user")+": "+steered.Reason, ": "))}
-	case strings.HasPrefix(f.Waiting, api.WaitsForWorker):
-		return limit{"alert", "warn", sentence("Waiting for " + f.Waiting), "See the fleet", "/fleet"}
+	case f.Halt != "":
+		return limit{"alert", "bad", sentence("Stalled: " + f.Halt), "See the fleet", "/fleet"}
 	case strings.Contains(f.Waiting, "sign-off"):
 		return limit{"eye", "info", sentence("Waiting for " + f.Waiting), "Review the samples", f.URL + "/review?queue=" + api.QueueSlice}
 	case f.Waiting != "":

@@ -38,7 +38,7 @@ func (r *request) openCampaign() (*campaignFrame, error) {
 		return nil, err
 	}
 	owns := r.owns("campaign", c.Name, c.Owner)
-	f := &campaignFrame{Campaign: c, URL: campaignURL(c.Name), Route: "/v1" + campaignURL(c.Name), Status: campaignBadge(c.State), r: r,
+	f := &campaignFrame{Campaign: c, URL: campaignURL(c.Name), Route: "/v1" + campaignURL(c.Name), Status: campaignBadge(c.State, c.Halt), r: r,
 		CanTune: owns && r.can(api.RoleTuner), CanReview: owns && r.can(api.RoleReviewer)}
 	switch {
 	case !f.CanTune:

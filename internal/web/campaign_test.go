@@ -205,20 +205,7 @@ func TestTheControlIsComparedAtTheSameRound(t *testing.T) {
 		Campaign: []api.AccuracyPoint{{Round: 1, Accuracy: 0.6}},
 		Control:  []api.AccuracyPoint{{Round: 1, Accuracy: 0.5}, {Round: 2, Accuracy: 0.9}},
 	}}})
-	expect(t, visit(h, "/campaigns/c?wait=1", nil), http.StatusOK, "ahead 50%", "level-0 <b>3.0</b>", "rejected <b>0.20</b>", `<td class="n">71</td>`)
-}
-
-func TestTheWorstSliceIsOneThatTheExamPins(t *testing.T) {
-	slice := func(pinned bool, rows int64, accuracy float64) api.SliceCurves {
-		return api.SliceCurves{Pinned: pinned, Campaign: []api.AccuracyPoint{{Rows: 100}, {Rows: rows, Accuracy: accuracy}}}
-	}
-	unlearnable, rare := slice(false, 100, 0.1), slice(false, 3, 0)
-	if got := worstSlice([]api.SliceCurves{unlearnable, slice(true, 100, 0.9), slice(true, 100, 0.7)}); got != 2 {
-		t.Errorf("with pinned slices, the worst is number %d", got)
-	}
-	if got := worstSlice([]api.SliceCurves{rare, slice(false, 100, 0.7), unlearnable}); got != 2 {
-		t.Errorf("without, the worst is number %d", got)
-	}
+	expect(t, visit(h, "/campaigns/c?wait=1", nil), http.StatusOK, `ahead <a class="figure" href="../models/@?result=wrong">50.0%`, "level-0 <b>3.0</b>", "rejected <b>0.20</b>", `<td class="n">71</td>`)
 }
 
 func TestAnAcceptedSampleLeavesTheQueueAtOnce(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"hone/internal/humanize"
+	"hone/loop"
 )
 
 // functions are the functions of all templates. Those that format a number take any numeric type, or a pointer to one.
@@ -24,14 +25,18 @@ var functions = template.FuncMap{
 	"percent":  numeric(percent),
 	"money":    numeric(money),
 	"bytes":    numeric(func(x float64) string { return humanize.Size(int64(x)) }),
-	"seconds":  numeric(func(x float64) string { return duration(time.Duration(x * float64(time.Second))) }),
+	"seconds":  numeric(humanize.Seconds),
+	"accuracy": numeric(humanize.Percent),
+	"failed":   humanize.FailureRate,
+	"amount":   numeric(new(loop.Price).Amount),
+	"examples": examplesURL,
+	"failures": failuresURL,
 	"duration": duration,
 	"ratio":    func(part, whole any) float64 { return number(part) / number(whole) },
 	"rejection": func(rejected, committed any) float64 {
 		return number(rejected) / (number(rejected) + number(committed))
 	},
 	"units":     func(micros any) float64 { return number(micros) / 1e6 },
-	"hours":     numeric(func(seconds float64) string { return rate(seconds / 3600) }),
 	"gibibytes": numeric(gibibytes),
 	"fraction":  numeric(func(x float64) string { return strconv.FormatFloat(x, 'f', 2, 64) }),
 	"capital":   capital,
@@ -120,7 +125,7 @@ func percent(x float64) string {
 	}
 }
 
-// money formats an amount, without its currency.
+// money formats a budget or a limit, without its currency. Costs are formatted as in commands, by [loop.Price.Amount].
 func money(x float64) string {
 	switch {
 	case math.Abs(x) >= 999.995:

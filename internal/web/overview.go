@@ -1,7 +1,12 @@
 package web
 
 import (
+	"context"
+	"strings"
+
 	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/report"
 )
 
 // pageSize is the number of rows in a page of a list.
@@ -34,7 +39,11 @@ type campaignRow struct {
 	Note string
 	// Tone is that of its progress bar, and ETATone that of its estimate.
 	Tone, ETATone string
+	Accuracy      deferred[accuracyChart]
 }
+
+// overviewQueries is the number of campaigns whose accuracy an overview requests at a time.
+const overviewQueries = 3
 
 func loadOverview(r *request) (page, error) {
 	list, err := r.API.CampaignPage(r.Context(), r.query("state"), r.listQuery("state"))
@@ -58,11 +67,33 @@ func loadOverview(r *request) (page, error) {
 	for _, c := range list.Campaigns {
 		v.Campaigns = append(v.Campaigns, newCampaignRow(c))
 	}
+	r.loadAccuracies(v.Campaigns)
 	return page{Title: "Overview", JSON: "/v1/campaigns?progress=true", Command: command("status"), Data: v}, nil
 }
 
+// loadAccuracies fills in the rows' accuracy, without a chart. It makes the same request as a campaign's page, so the two
+// share the route's cached result.
+func (r *request) loadAccuracies(rows []campaignRow) {
+	slow, turns := r.slowParts(), make(chan struct{}, overviewQueries)
+	for i := range rows {
+		rows[i].Accuracy.load(slow, func(ctx context.Context) (c accuracyChart, _ error) {
+			turns <- struct{}{}
+			defer func() { <-turns }()
+			if ctx.Err() != nil { // a request would start a computation
+				return c, ctx.Err()
+			}
+			curves, err := r.API.Accuracy(ctx, rows[i].Name, api.AccuracyOptions{})
+			if err == nil {
+				c.Figure, c.Against = report.KeyFigures(curves.Slices).Overall, curves.Control
+			}
+			return c, err
+		})
+	}
+	slow.wait()
+}
+
 func newCampaignRow(c api.CampaignSummary) campaignRow {
-	row := campaignRow{CampaignSummary: c, Status: campaignBadge(c.State), Tone: "soft"}
+	row := campaignRow{CampaignSummary: c, Status: campaignBadge(c.State, c.Halt), Tone: "soft"}
 	if c.Progress == nil {
 		row.Progress = new(api.CampaignProgress)
 	}
@@ -72,9 +103,9 @@ func newCampaignRow(c api.CampaignSummary) campaignRow {
 	running := c.State == api.CampaignRunning
 	switch waiting := row.Progress.Waiting; {
 	case c.Halt != "":
-		row.Status, row.Note = badge{"stalled", "bad"}, c.Halt
+		row.Note = c.Halt
 	case running && waiting != "":
-		row.Status, row.Note, row.Tone = badge{"waiting", "info"}, "waits for "+waiting, ""
+		row.Note, row.Tone = "waits for "+waiting, ""
 	case running && row.Completion.Limit != "":
 		row.Note, row.Tone = "limited by "+limitText(row.Completion.Limit), ""
 	case running:
@@ -82,7 +113,7 @@ func newCampaignRow(c api.CampaignSummary) campaignRow {
 	default:
 		row.Note = "space " + c.Space
 	}
-	if row.Status != campaignBadge(api.CampaignRunning) { // an estimate excludes waiting
+	if !running || c.Halt != "" || row.Progress.Waiting != "" { // an estimate excludes waiting
 		row.Completion = &api.Completion{Deadline: row.Completion.Deadline}
 	}
 	row.ETATone = map[string]string{api.DeadlineAtRisk: "warn", api.DeadlineMissed: "bad"}[row.Completion.Deadline]
@@ -90,16 +121,10 @@ func newCampaignRow(c api.CampaignSummary) campaignRow {
 }
 
 // campaignBadge returns the badge of a campaign's state.
-func campaignBadge(state string) badge {
-	switch state {
-	case api.CampaignRunning:
-		return badge{state, "good"}
-	case api.CampaignPaused:
-		return badge{state, "warn"}
-	case api.CampaignDoneShort:
-		return badge{"done short", "warn"}
-	}
-	return badge{Text: state}
+func campaignBadge(state, halt string) badge {
+	word := humanize.CampaignState(state, halt)
+	tones := map[string]string{api.CampaignRunning: "good", "stalled": "bad", api.CampaignPaused: "warn", api.CampaignDoneShort: "warn"}
+	return badge{strings.ReplaceAll(word, "_", " "), tones[word]}
 }
 
 // limitText names a campaign's bottleneck, to follow "limited by".

@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/coordinator/httpapi/campaigns"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
 	"hone/internal/report"
 	"hone/loop"
-	"hone/spec"
 )
 
 // maxChoices bounds the lists of controls and exams.
@@ -66,7 +66,9 @@ func (c *routes) curves(ctx context.Context, k, control *campaign, slice loop.Sl
 		control.Schema, other = k.Schema, &control.Source
 	}
 	on := report.Basis{Caveats: []string{"Each campaign is measured on the outcomes that it learns from. They are not held out, and may differ between the campaigns."}}
-	if exam != api.None {
+	if !learns {
+		on = report.Basis{}
+	} else if exam != api.None {
 		on, err = k.Basis(ctx, other, exam)
 	}
 	if err == nil && learns {
@@ -78,20 +80,22 @@ func (c *routes) curves(ctx context.Context, k, control *campaign, slice loop.Sl
 	if on.Exam != loop.NoEvalSet {
 		out.Exam = on.Exam
 	}
-	charted, pinned := []loop.Slice{slice}, 0
-	if len(slice) == 0 {
-		charted = c.pinned(k, out.Exam)
-		pinned = len(charted)
-		for _, boosted := range k.boosted() {
-			charted = withSlice(charted, boosted)
+	charted := []loop.Slice{slice}
+	var first *api.Decision
+	c.Node.View(func(s *state.State) {
+		if len(slice) > 0 {
+			return
 		}
-	}
-	if out.Slices, err = k.Accuracy(ctx, charted, other, &on); err == nil && learns {
-		out.Model, err = k.AddOrigins(ctx, charted, out.Slices)
-	}
-	out.Verdict, out.Notes = on.Verdict, on.Caveats
-	for i := range out.Slices {
-		out.Slices[i].Pinned = i > 0 && i <= pinned
+		charted = campaigns.Boosted(s.Rounds(k.Campaign.Name))
+		if examiner := loop.EvaluatedCampaign(out.Exam); examiner != k.Campaign.Name {
+			if d, ok := s.Definition(examiner, 1); ok {
+				first = api.NewDecision(&d.Space, &d.Round)
+			}
+		}
+	})
+	out.Slices, out.Model, err = k.Accuracy(ctx, first, charted, other, &on)
+	if out.Verdict, out.Notes = on.Verdict, on.Caveats; on.Comparison != nil {
+		out.Compared = []string{on.Comparison.Sides[1][0].String(), on.Comparison.Sides[0][0].String()}
 	}
 	return out, err
 }
@@ -135,21 +139,4 @@ func (k *campaign) exams(ctx context.Context) ([]string, error) {
 		names = append(names, text(row[0]))
 	}
 	return names, err
-}
-
-// pinned returns the slices from which another campaign drew the samples of an exam.
-func (c *routes) pinned(k *campaign, exam string) (out []loop.Slice) {
-	examiner := loop.EvaluatedCampaign(exam)
-	var d loop.Definition
-	if examiner != "" && examiner != k.Campaign.Name {
-		c.Node.View(func(s *state.State) { d, _ = s.Definition(examiner, 1) })
-	}
-	for i := range d.Round.Components {
-		if component := &d.Round.Components[i]; component.Source == loop.SourcePinned {
-			if slice, err := spec.SliceOf(k.Space, d.Space.Names(component.Slice)); err == nil { // the versions of the space may differ
-				out = withSlice(out, slice)
-			}
-		}
-	}
-	return out
 }

@@ -256,8 +256,12 @@ func (c *routes) showCampaign(_ context.Context, in *route.Named) (out api.Campa
 		}
 		out.Proposal, out.Verdicts = latestProposal(s, in.Name), len(s.Reviews(in.Name))
 		out.Partial = judgedInPart(s, campaign.Campaign, c.Coordinator.KnownModels(campaign.Campaign.Name))
+		if spent := campaign.Spent; spent.Millis+spent.Micros > 0 {
+			out.Cost = new(metered(campaign.Campaign, spent))
+		}
 		var flight [3]uint64
-		if by := l.Obstacles(s, campaign.Campaign); by != nil {
+		by := l.Obstacles(s, campaign.Campaign)
+		if out.Halt = WhyHalted(&campaign, by); by != nil {
 			flight = by.InFlight
 			if staging := api.Staging(by.Staging); staging.Staged+staging.Leased > 0 {
 				out.Staging = &staging

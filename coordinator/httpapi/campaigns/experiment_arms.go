@@ -75,12 +75,5 @@ func (c *routes) armCost(ctx context.Context, name string) (total, training api.
 			trained = trained.Plus(state.Spent{Millis: row.Millis, Micros: uint64(row.Cost)})
 		}
 	}
-	cost := func(spent state.Spent) api.Cost {
-		out := api.Cost{GPUSeconds: float64(spent.Millis) / 1000}
-		if price := &campaign.Campaign.Price; price.Known() {
-			out.Money, out.Currency = new(float64(spent.Micros)/1e6), price.Currency
-		}
-		return out
-	}
-	return cost(campaign.Spent), cost(trained), nil
+	return metered(campaign.Campaign, campaign.Spent), metered(campaign.Campaign, trained), nil
 }

@@ -72,14 +72,14 @@ func (c *routes) outlook(ctx context.Context, name string) (o outlook, err error
 			}
 			o.sealed[from.ModelLine] = versions
 		}
-		o.slices = append([]loop.Slice{nil}, boosted(s.Rounds(name))...)
+		o.slices = append([]loop.Slice{nil}, Boosted(s.Rounds(name))...)
 	})
 	return o, err
 }
 
-// boosted returns the slices that a campaign has ever boosted. Those in its latest round or in quarantine come
+// Boosted returns the slices that a campaign has ever boosted. Those in its latest round or in quarantine come
 // first. Within each group, slices are sorted by descending sample count.
-func boosted(rounds []state.Round) []loop.Slice {
+func Boosted(rounds []state.Round) []loop.Slice {
 	type spent struct {
 		slice   loop.Slice
 		samples uint64

@@ -27,10 +27,10 @@ func TestBoostedSlices(t *testing.T) {
 			Memory:     loop.Memory{Slices: []loop.Remembered{{Slice: low}, {Slice: angle, Quarantined: true}}},
 		}}},
 	}
-	if got := fmt.Sprint(boosted(rounds)); got != fmt.Sprint([]loop.Slice{day, angle, low}) {
+	if got := fmt.Sprint(Boosted(rounds)); got != fmt.Sprint([]loop.Slice{day, angle, low}) {
 		t.Errorf("got %v: first what the latest round boosts or quarantines, then by what was spent", got)
 	}
-	if got := boosted(nil); len(got) != 0 {
+	if got := Boosted(nil); len(got) != 0 {
 		t.Errorf("of no round: %v", got)
 	}
 }

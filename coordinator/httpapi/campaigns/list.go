@@ -116,10 +116,7 @@ func summary(c *route.Server, s *state.State, l *coordinator.Leadership, e *list
 		out.Priority = asked.Priority.String()
 	}
 	if progress {
-		out.Progress = &api.CampaignProgress{Owner: asked.Owner, Rejected: e.rejected, Rate: e.rate, Cost: costOf(&asked.Price, float64(e.Spent.Millis)), Money: asked.Money}
-		if money := out.Progress.Cost.Money; money != nil {
-			*money = float64(e.Spent.Micros) / 1e6 // includes priced usage
-		}
+		out.Progress = &api.CampaignProgress{Owner: asked.Owner, Rejected: e.rejected, Rate: e.rate, Cost: metered(asked, e.Spent), Money: asked.Money}
 		if obstacles != nil {
 			out.Progress.Waiting = waiting(s, e.Campaign, obstacles, &models)
 		}

@@ -1,7 +1,9 @@
 package campaigns
 
 import (
+	"cmp"
 	"context"
+	"math"
 
 	"hone/api"
 	"hone/coordinator/state"
@@ -10,6 +12,9 @@ import (
 
 // previewSamples is the number of samples from which level shares are estimated.
 const previewSamples = 20_000
+
+// changeSamples is the number of scenarios from which the change of the mixture is estimated.
+const changeSamples = 2000
 
 // previewRound returns the proposal that is waiting for approval or, if there is none, a dry run of the next round.
 func (c *routes) previewRound(ctx context.Context, in *roundOf) (api.Preview, error) {
@@ -63,6 +68,9 @@ func (c *routes) previewRound(ctx context.Context, in *roundOf) (api.Preview, er
 		before = previous.Decided.Round
 	}
 	if out.Factors, err = factorChanges(space.Space, &before, &open.Round); err != nil {
+		return api.Preview{}, err
+	}
+	if out.Change, err = mixtureChange(space.Space, &before, &open.Round); err != nil {
 		return api.Preview{}, err
 	}
 	out.Slices = sliceChanges(space.Space, &before, &open.Round)
@@ -133,6 +141,37 @@ func factorChanges(space *loop.Space, before, next *loop.Round) ([]api.FactorCha
 		out = append(out, change)
 	}
 	return out, nil
+}
+
+// mixtureChange estimates the total variation distance between the training mixtures of two rounds, which is the mean of
+// max(0, 1 - before/next) over draws from next. It returns nil if a round has no training samples, or if the space is so
+// large that the probability of a scenario underflows.
+func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error) {
+	if before.Quota(loop.Train) == 0 || next.Quota(loop.Train) == 0 {
+		return nil, nil //nolint:nilnil // the figure does not apply
+	}
+	from, err := loop.NewSampler(space, before)
+	to, other := loop.NewSampler(space, next)
+	if err := cmp.Or(err, other); err != nil {
+		return nil, err
+	}
+	change := 0.0
+	for i := range next.Components {
+		c := &next.Components[i]
+		share := float64(c.Quota) / float64(next.Quota(loop.Train))
+		n := uint64(math.Ceil(share * changeSamples))
+		for index := uint64(0); c.Domain == loop.Train && index < n; index++ {
+			scenario, err := to.Scenario(loop.Train, c.Number, index)
+			if err != nil || to.Density(scenario.Codes) == 0 {
+				return nil, err
+			}
+			change += share / float64(n) * max(0, 1-from.Density(scenario.Codes)/to.Density(scenario.Codes))
+		}
+	}
+	if change < 1e-9 { // rounding errors of equal densities
+		change = 0
+	}
+	return &change, nil
 }
 
 // price returns a round's size and its estimated cost, based on the cost per sample so far including rejected

@@ -55,6 +55,16 @@ func (c *routes) spending(ctx context.Context, name string) (*spending, error) {
 // cost converts generator time to a cost at the campaign's price.
 func (p *spending) cost(millis float64) api.Cost { return costOf(new(p.campaign.Price()), millis) }
 
+// metered returns what a campaign's meters have recorded: generator time and, if it has a price, money, which includes
+// priced usage.
+func metered(c *loop.Campaign, spent state.Spent) api.Cost {
+	out := costOf(&c.Price, float64(spent.Millis))
+	if out.Money != nil {
+		*out.Money = float64(spent.Micros) / 1e6
+	}
+	return out
+}
+
 // costOf converts generator time to a cost at a price.
 func costOf(price *loop.Price, millis float64) api.Cost {
 	out := api.Cost{GPUSeconds: millis / 1000}

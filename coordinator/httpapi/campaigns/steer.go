@@ -217,6 +217,6 @@ func withoutCounts(c api.Campaign) api.Campaign {
 	if c.Ended() {
 		return c
 	}
-	c.Counts, c.Evaluation, c.Spent, c.Loading, c.Usage = api.Counts{Requested: c.Requested}, nil, 0, 0, nil
+	c.Counts, c.Evaluation, c.Spent, c.Loading, c.Usage, c.Cost = api.Counts{Requested: c.Requested}, nil, 0, 0, nil, nil
 	return c
 }

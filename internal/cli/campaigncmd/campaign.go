@@ -133,6 +133,9 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		lines = append(lines, "warning", "the gates keep using a retired reference until hone campaign gates replaces it: "+reference)
 	}
 	lines = append(lines, "took", generatorTime(c))
+	if c.Cost != nil && c.Cost.Money != nil {
+		lines = append(lines, "cost", c.Cost.Text())
+	}
 	label := "used"
 	for _, u := range c.Usage {
 		lines, label = append(lines, label, fmt.Sprintf("%s %s (%s)", humanize.Thousands(u.Amount), u.Name, u.CostText())), ""
@@ -179,9 +182,9 @@ func generatorTime(c *api.Campaign) string {
 	if c.Spent == 0 {
 		return ""
 	}
-	text := cmdutil.Seconds(c.Spent) + " of generator time"
+	text := humanize.Seconds(c.Spent) + " of generator time"
 	if c.Loading > 0 {
-		text += ", " + cmdutil.Seconds(c.Loading) + " of it loading"
+		text += ", " + humanize.Seconds(c.Loading) + " of it loading"
 	}
 	return text
 }
@@ -199,7 +202,7 @@ func WriteCampaigns(w io.Writer, list []api.CampaignSummary) {
 	heads := []string{"NAME", "STATE", "SPACE", "ROUND", "COMMITTED", "REQUESTED"}
 	rows := make([][]string, len(list))
 	for i, s := range list {
-		rows[i] = []string{s.Name, s.State, s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds), cmdutil.Digits(s.Committed), cmdutil.Digits(s.Requested)}
+		rows[i] = []string{s.Name, humanize.CampaignState(s.State, s.Halt), s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds), cmdutil.Digits(s.Committed), cmdutil.Digits(s.Requested)}
 	}
 	for _, more := range []struct {
 		head string
@@ -229,7 +232,7 @@ func WriteCampaigns(w io.Writer, list []api.CampaignSummary) {
 	cmdutil.WriteTable(w, heads, rows)
 	for _, s := range list {
 		if s.Halt != "" {
-			fmt.Fprintf(w, "\nCampaign %s is halted: %s\n", humanize.Printable(s.Name), humanize.Printable(s.Halt))
+			fmt.Fprintf(w, "\nCampaign %s is %s: %s\n", humanize.Printable(s.Name), humanize.CampaignState(s.State, s.Halt), humanize.Printable(s.Halt))
 		}
 	}
 }

@@ -221,7 +221,7 @@ const watchTimeout = time.Minute
 // WatchLine summarises a campaign in one line.
 func WatchLine(at time.Time, c *api.Campaign) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s  %-10s  round %d of %d  %s of %s committed", at.UTC().Format(cmdutil.ClockLayout), c.State, c.Round, c.Rounds,
+	fmt.Fprintf(&b, "%s  %-10s  round %d of %d  %s of %s committed", at.UTC().Format(cmdutil.ClockLayout), humanize.CampaignState(c.State, c.Halt), c.Round, c.Rounds,
 		humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
 	for _, n := range []struct {
 		what  string
@@ -240,8 +240,8 @@ func WatchLine(at time.Time, c *api.Campaign) string {
 // stateSince formats a campaign's state and, if a user set it, the time and author.
 func stateSince(c *api.Campaign) string {
 	s := c.Steered
-	if s == nil || s.To != c.State {
-		return c.State
+	if word := humanize.CampaignState(c.State, c.Halt); s == nil || s.To != word {
+		return word
 	}
 	out := c.State + " since " + cmdutil.UTC(s.At)
 	if s.Author != "" {
@@ -337,7 +337,7 @@ func WorkerOf(generator string) string {
 func writeNext(w io.Writer, c *api.Campaign) {
 	switch {
 	case c.Ended():
-		fmt.Fprintf(w, "It is %s.\n", c.State)
+		fmt.Fprintf(w, "It is %s.\n", humanize.CampaignState(c.State, c.Halt))
 	case c.Waiting != "":
 		fmt.Fprintf(w, "It waits for %s.\n", humanize.Printable(c.Waiting))
 	default:

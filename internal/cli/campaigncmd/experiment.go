@@ -288,7 +288,7 @@ func writeExperiment(w io.Writer, e *api.Experiment) {
 // costText formats a cost as money or, without a price, as generator time.
 func costText(c *api.Cost) string {
 	if c.Money == nil {
-		return cmdutil.Seconds(c.GPUSeconds)
+		return humanize.Seconds(c.GPUSeconds)
 	}
 	return c.Text()
 }

@@ -23,16 +23,15 @@ func explain(w io.Writer, r *api.Round) {
 	fmt.Fprintf(w, "Round %d of campaign %s, by strategy %s.\n", r.Round, r.Campaign, d.Strategy)
 	switch {
 	case d.Evidence.IsZero() && d.EvidenceRows == 0:
-		fmt.Fprintln(w, "There was no evidence yet, so the mixture consists of the base only.")
+		fmt.Fprintln(w, "There was no evidence yet, so no slice could be boosted.")
 	case d.EvidenceRows == 0:
-		fmt.Fprintf(w, "Decided from sample scores (everything up to sequence %d); there were no outcomes.\n", r.Sequence)
+		fmt.Fprintf(w, "Decided from the sample scores posted up to log position %d; there were no outcomes.\n", r.Sequence)
 	default:
-		fmt.Fprintf(w, "Decided from %s outcomes (everything up to sequence %d); %s of them failed.\n",
-			humanize.Thousands(d.EvidenceRows), r.Sequence, humanize.Percent(d.FailureRate))
+		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).\n", humanize.Thousands(d.EvidenceRows), ofWhichFailed(d), r.Sequence)
 	}
-	if r.Round > 1 && d.EvidenceRows > 0 {
-		fmt.Fprintf(w, "The mixture moved %s of the way to the one that the evidence suggests (KL divergence from the previous round: %s nats).\n",
-			humanize.Percent(d.Step), strconv.FormatFloat(d.KL, 'g', 3, 64))
+	if r.Round > 1 && d.KL > 0 {
+		cmdutil.Paragraph(w, "", fmt.Sprintf("The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %s nats, not counting tilt and replay).",
+			humanize.Percent(d.Step), strconv.FormatFloat(d.KL, 'g', 3, 64)))
 	}
 	if k := d.Canary; k != nil {
 		moved := ""
@@ -44,7 +43,7 @@ func explain(w io.Writer, r *api.Round) {
 	}
 	writeMoved(w, d)
 	if d.Effective > 0 {
-		fmt.Fprintf(w, "With importance weights for deployment, 100 training samples have an effective sample size of %.0f.\n", 100*d.Effective)
+		cmdutil.Paragraph(w, "", fmt.Sprintf("If training reweights them to the deployment distribution, 100 of these samples count as much as %.0f drawn from it (the effective sample size).", 100*d.Effective))
 	}
 	boosts := 0
 	for i := range d.Components {
@@ -115,7 +114,7 @@ func evaluationOf(d *api.Decision) (out []api.Component) {
 // significance describes the statistical support for a boost, which its sentence omits.
 func significance(e *loop.Reason) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Based on a smoothed rate of %s and an effective sample size of %s (rows are weighted, and earlier models are discounted): %s standard deviations above the rest",
+	fmt.Fprintf(&b, "Based on a smoothed rate of %s in outcomes that count as %s independent ones (they are weighted, and earlier models are discounted): %s standard deviations above the rest",
 		humanize.Percent(e.Rate), strconv.FormatFloat(e.Support, 'f', 0, 64), strconv.FormatFloat(e.Z, 'f', 1, 64))
 	if e.Groups != e.Rows {
 		fmt.Fprintf(&b, "; the newest model's rows form %s groups", humanize.Thousands(e.Groups))
@@ -160,7 +159,7 @@ func writeRest(w io.Writer, d *api.Decision) {
 		}
 	}
 	if base > 0 {
-		fmt.Fprintf(w, "\nThe base keeps %s of the mixture, %s samples.\n", humanize.Percent(share), humanize.Thousands(base))
+		fmt.Fprintf(w, "\nThe base, which is drawn from the whole space, keeps %s of the mixture, %s samples.\n", humanize.Percent(share), humanize.Thousands(base))
 	}
 	if replay != nil {
 		fmt.Fprintln(w)

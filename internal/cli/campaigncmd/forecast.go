@@ -87,15 +87,15 @@ func spentText(s *api.Spent) string {
 	if s == nil {
 		return ""
 	}
-	cost := s.Cost
-	text := cost.Text()
+	text := costText(&s.Cost)
 	if s.Most > 0 {
 		most := api.Cost{Money: &s.Most, Currency: s.Currency}
 		text += " of " + most.Text()
 	}
-	if cost.Money != nil {
-		cost.Money = nil
-		text += " (" + cost.Text() + ")"
+	if s.Money != nil {
+		text += " (" + humanize.Seconds(s.GPUSeconds) + " of generator time)"
+	} else {
+		text += " of generator time"
 	}
 	text += fmt.Sprintf(" went into %s training and %s evaluation samples", humanize.Thousands(s.Samples), humanize.Thousands(s.Evaluation))
 	if s.Pays != nil && s.Left != nil && *s.Left > 0 {

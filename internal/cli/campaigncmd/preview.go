@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -64,8 +63,8 @@ func writePreview(w io.Writer, p *api.Preview) {
 	}
 	price := fmt.Sprintf("%s samples for training, %s for evaluation", humanize.Thousands(p.Price.Training), humanize.Thousands(p.Price.Evaluation))
 	if s := p.Price.GPUSeconds; s != nil {
-		price += fmt.Sprintf(", about %s of GPU time (based on %s samples so far)",
-			time.Duration(*s*float64(time.Second)).Round(time.Second/10), humanize.Thousands(p.Price.Measured))
+		price += fmt.Sprintf(", about %s of generator time (based on %s samples so far)",
+			humanize.Seconds(*s), humanize.Thousands(p.Price.Measured))
 	}
 	if m := p.Price.Money; m != nil {
 		cost := api.Cost{Money: m, Currency: p.Price.Currency}
@@ -79,6 +78,9 @@ func writePreview(w io.Writer, p *api.Preview) {
 		"digest", p.Digest.String(),
 		"price", price,
 		"evidence", evidenceOf(p),
+		"change", optional(p.Change, func(x float64) string {
+			return humanize.Percent(x) + " of the mixture differs from the previous round's, counting boosts, tilt and replay"
+		}),
 		"canary", canaryPrice(p.Decision.Canary),
 	)
 	if p.Round == 1 {
@@ -162,7 +164,7 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 }
 
 func writeGuards(w io.Writer, round int, g *api.Guards) {
-	moved := fmt.Sprintf("%s of %s nats used; the mixture moved %s of the way to the one that the evidence suggests",
+	moved := fmt.Sprintf("%s of %s nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",
 		strconv.FormatFloat(g.KL, 'g', 3, 64), strconv.FormatFloat(g.TrustRegion, 'g', 3, 64), humanize.Percent(g.Step))
 	if round == 1 {
 		moved = "not applicable to the first round"

@@ -117,5 +117,13 @@ func evidence(r *api.Round) string {
 	if r.Decision.EvidenceRows == 0 {
 		return "none yet"
 	}
-	return fmt.Sprintf("%d rows at sequence %d, of which %s failed", r.Decision.EvidenceRows, r.Sequence, humanize.Percent(r.Decision.FailureRate))
+	return fmt.Sprintf("%d rows at sequence %d%s", r.Decision.EvidenceRows, r.Sequence, ofWhichFailed(r.Decision))
+}
+
+// ofWhichFailed returns the clause that gives the failure rate of a decision's evidence, or "" if it is not known.
+func ofWhichFailed(d *api.Decision) string {
+	if rate := humanize.FailureRate(d.FailureRate); rate != "" {
+		return ", of which " + rate + " failed"
+	}
+	return ""
 }

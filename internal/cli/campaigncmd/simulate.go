@@ -117,7 +117,7 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 		{"effective sample size for deployment", cmdutil.Whole(t.Effective.From), cmdutil.Whole(t.Effective.To), change(t.Effective)},
 	}
 	if t.Seconds != nil {
-		rows = append(rows, []string{"GPU time", cmdutil.Seconds(t.Seconds.From), cmdutil.Seconds(t.Seconds.To), proportion(*t.Seconds)})
+		rows = append(rows, []string{"GPU time", humanize.Seconds(t.Seconds.From), humanize.Seconds(t.Seconds.To), proportion(*t.Seconds)})
 	}
 	if t.Money != nil {
 		rows = append(rows, []string{"cost", amount(t.Money.From, s.Currency), amount(t.Money.To, s.Currency), proportion(*t.Money)})
@@ -244,7 +244,7 @@ func movedCost(s *api.Simulation, time, money *api.Move) []string {
 	case money != nil:
 		return []string{amount(money.From, s.Currency), amount(money.To, s.Currency)}
 	case time != nil:
-		return []string{cmdutil.Seconds(time.From), cmdutil.Seconds(time.To)}
+		return []string{humanize.Seconds(time.From), humanize.Seconds(time.To)}
 	}
 	return nil
 }

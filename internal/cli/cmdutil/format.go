@@ -5,7 +5,6 @@ import (
 	"io"
 	"math"
 	"strings"
-	"time"
 
 	"hone/internal/humanize"
 	"hone/loop"
@@ -50,18 +49,6 @@ func Share(x *float64) string {
 
 // Whole rounds x to an integer and formats it with thousands separators.
 func Whole(x float64) string { return humanize.Thousands(int64(math.Round(x))) }
-
-// Seconds formats a duration given in seconds.
-func Seconds(x float64) string {
-	d := time.Duration(x * float64(time.Second))
-	switch {
-	case d > time.Minute:
-		return d.Round(time.Second).String()
-	case d > time.Second:
-		return d.Round(100 * time.Millisecond).String()
-	}
-	return d.Round(time.Millisecond).String()
-}
 
 // Interval formats a rate and its interval as percentages.
 func Interval(expected, lower, upper float64) string {

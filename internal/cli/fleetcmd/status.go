@@ -128,7 +128,7 @@ func writeWorkers(w io.Writer, workers []api.Worker) {
 		rows[i] = []string{k.Name, k.Type, fmt.Sprintf("%d of %d", k.Busy, k.Slots), strings.Join(k.Generators, " "),
 			cmdutil.Digits(k.Committed), cmdutil.Digits(k.Rejected), rate}
 		if loads {
-			rows[i] = append(rows[i], cmdutil.Seconds(k.Loading))
+			rows[i] = append(rows[i], humanize.Seconds(k.Loading))
 		}
 		if pools {
 			rows[i] = append(rows[i], poolName(k.Pool))

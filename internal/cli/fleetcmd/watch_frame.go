@@ -57,7 +57,7 @@ func (v *liveView) campaignRows() string {
 	for i := range v.Campaigns {
 		c := &v.Campaigns[i]
 		rate := v.campaigns[c.Name].rate()
-		rows[i] = []string{c.Name, c.State, fmt.Sprintf("%d of %d", c.Round, c.Rounds), bar(c.Committed, c.Requested),
+		rows[i] = []string{c.Name, humanize.CampaignState(c.State, c.Halt), fmt.Sprintf("%d of %d", c.Round, c.Rounds), bar(c.Committed, c.Requested),
 			cmdutil.Digits(c.Committed), cmdutil.Digits(c.Requested), perSecond(rate), left(c, rate), rejectedShare(c.Rejected, c.Committed)}
 	}
 	cmdutil.WriteTable(&b, []string{"CAMPAIGN", "STATE", "ROUND", "", "COMMITTED", "REQUESTED", "PER SECOND", "LEFT", "REJECTED"}, rows)

@@ -1,0 +1,95 @@
+package report
+
+import (
+	"slices"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// Figure is the accuracy of a model in a slice.
+type Figure struct {
+	*api.SliceCurves
+	// Now is the slice's newest point, and Other the control's counterpart, or nil.
+	Now, Other *AccuracyPoint
+}
+
+// NewFigure returns the figure of a slice, or nil if no model was evaluated on it.
+func NewFigure(s *api.SliceCurves) *Figure {
+	if len(s.Campaign) == 0 {
+		return nil
+	}
+	now := &s.Campaign[len(s.Campaign)-1]
+	return &Figure{s, now, Counterpart(s.Control, now)}
+}
+
+// Counterpart returns the control's newest point of the same round as p or, if it has none, its newest point with as many
+// training samples. It returns nil if there is neither.
+func Counterpart(control []AccuracyPoint, p *AccuracyPoint) (found *AccuracyPoint) {
+	for i, q := range slices.Backward(control) {
+		if q.Round == p.Round {
+			return &control[i]
+		} else if found == nil && q.Samples == p.Samples {
+			found = &control[i]
+		}
+	}
+	return found
+}
+
+// Figures are the key figures of a campaign's newest model. One that does not apply is nil.
+type Figures struct {
+	Overall *Figure
+	// Worst is the slice with the lowest accuracy. ControlWorst is the slice in which the control has its lowest, which is
+	// Other; it may be another slice.
+	Worst, ControlWorst *Figure
+}
+
+// KeyFigures returns the key figures of curves that begin with the whole space. If the exam pins slices, only those can be
+// the worst. Otherwise every slice on which the newest model was evaluated can, so show its number of outcomes.
+func KeyFigures(curves []api.SliceCurves) (f Figures) {
+	f.Overall = NewFigure(&curves[0])
+	pinned := slices.ContainsFunc(curves, func(s api.SliceCurves) bool { return s.Pinned && len(s.Campaign) > 0 })
+	for i := range curves[1:] {
+		s := NewFigure(&curves[i+1])
+		if s == nil || s.Pinned != pinned || f.Overall != nil && s.Now.ModelVersion != f.Overall.Now.ModelVersion {
+			continue
+		}
+		if f.Worst == nil || s.Now.Accuracy < f.Worst.Now.Accuracy {
+			f.Worst = s
+		}
+		if s.Other != nil && (f.ControlWorst == nil || s.Other.Accuracy < f.ControlWorst.Other.Accuracy) {
+			f.ControlWorst = s
+		}
+	}
+	return f
+}
+
+// chartedSlices returns the whole space and the slices that get a curve: those that the exam's first decision pins, which may
+// be nil, and then the boosted ones. It skips pinned slices that the space lacks.
+func chartedSlices(space *loop.Space, exam *api.Decision, boosted []loop.Slice) []SliceAccuracy {
+	out := []SliceAccuracy{{Name: space.Describe(nil), Slice: map[string]string{}}}
+	add := func(in loop.Slice, pinned bool) {
+		if len(out) <= maxSlices && !slices.ContainsFunc(out, func(s SliceAccuracy) bool { return s.in.Equal(in) }) {
+			out = append(out, SliceAccuracy{Name: space.Describe(in), Slice: space.Names(in), Asked: pinned, in: in})
+		}
+	}
+	if exam != nil {
+		for _, c := range exam.Components {
+			if in, ok := sliceOf(space, c.Slice); ok && loop.Source(c.Source) == loop.SourcePinned {
+				add(in, true)
+			}
+		}
+	}
+	for _, slice := range boosted {
+		add(slice, false)
+	}
+	return out
+}
+
+// curvesOf converts slices to the API's form.
+func curvesOf(list []SliceAccuracy) (out []api.SliceCurves) {
+	for _, s := range list {
+		out = append(out, api.SliceCurves{Name: s.Name, Slice: s.Slice, Pinned: s.Asked, Campaign: append([]AccuracyPoint{}, s.Campaign...), Control: s.Control})
+	}
+	return out
+}
