@@ -16,6 +16,7 @@ Floats = NDArray[np.floating[Any]]
 Images = NDArray[np.uint8]
 Labels = NDArray[np.int64]
 
+POOL = 900  # real digits that may be labelled; the other 897 only measure
 SIZE = 28
 BOX = 20
 POINTS = 90  # on the centre line of a glyph

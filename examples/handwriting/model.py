@@ -23,7 +23,7 @@ def read(samples: Iterable[hone.Sample]) -> Data:
     """The features and classes of samples."""
     files = [sample.members for sample in samples]
     images = np.array([np.asarray(Image.open(io.BytesIO(members["image.png"]))) for members in files])
-    return features(images), np.array([json.loads(members["label.json"])["class"] for members in files])
+    return features(images), np.array([int(json.loads(members["label.json"])["class"]) for members in files])
 
 
 class Model:

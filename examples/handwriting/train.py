@@ -8,10 +8,9 @@ import os
 import numpy as np
 
 import hone
-from digits import Images, Labels, features, handwritten, scenarios
+from digits import POOL, features, handwritten
 from model import Model, read
 
-POOL = 900  # real digits that may be labelled; the other 897 only measure
 ROUNDS = 4
 
 
@@ -19,6 +18,7 @@ def follow(budget: int, seed: int, steered: bool) -> None:
     """Trains a model on each round. The control labels random digits, and its policy ignores scores."""
     images, digits = handwritten()
     pool = features(images[:POOL])
+    held_out = hone.dataset("handwritten")  # imported by the setup in hone.yaml
     known = np.full(POOL, -1)  # the labels so far
     for round in hone.Client().rounds():
         data = hone.dataset(round.dataset)
@@ -27,7 +27,7 @@ def follow(budget: int, seed: int, steered: bool) -> None:
         model = Model((inputs, labels), (pool[labelled], known[labelled]), seed)
         total = min(budget, budget * round.number // (ROUNDS - 1))
         with round.run() as run:
-            accuracy = evaluate(model, images[POOL:], digits[POOL:], run)
+            accuracy = evaluate(model, held_out, run)
             if steered:
                 rows = hone.to_label(*model(pool), total - len(labelled), labelled=labelled)
             else:
@@ -38,11 +38,15 @@ def follow(budget: int, seed: int, steered: bool) -> None:
         print(f"{len(data):,} samples, {len(labelled)} labels: accuracy {accuracy:.1%}")
 
 
-def evaluate(model: Model, images: Images, labels: Labels, run: hone.Run) -> float:
-    """Posts an outcome for each held-out digit, with the factors that can be measured, and returns the accuracy."""
-    correct = model(features(images))[1].argmax(axis=1) == labels
-    for number, scenario in enumerate(scenarios(images, labels)):
-        run.log({"example": number, "scenario": scenario, "correct": correct[number]}, eval_set="held-out")
+def evaluate(model: Model, held_out: hone.Dataset, run: hone.Run) -> float:
+    """Posts an outcome for each held-out digit, and returns the accuracy."""
+    samples = list(held_out)
+    inputs, labels = read(samples)
+    probabilities = model(inputs)[1]
+    correct = probabilities.argmax(axis=1) == labels
+    losses = -np.log(probabilities[np.arange(len(labels)), labels].clip(1e-9))
+    for sample, right, loss in zip(samples, correct, losses):
+        run.log({"sample": sample, "correct": right, "loss": loss}, eval_set=f"{held_out.name}@{held_out.version}")
     return float(np.mean(correct))
 
 

@@ -29,7 +29,7 @@ type Request struct {
 	Task *string
 	// Involved lists further campaigns whose decisions may have shaped the models.
 	Involved []string
-	// Slices are also counted separately. They require models without a campaign.
+	// Slices are also counted separately.
 	Slices []loop.Slice
 	// Unpaired counts each model on its own examples of the set, which must be drawn from the target.
 	Unpaired bool

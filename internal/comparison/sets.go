@@ -36,15 +36,31 @@ const nameOfSet = `coalesce(nullif(split_part(eval_set, '@', 1), ''), '` + loop.
 
 // Outcomes returns the query for a model's outcomes, with the column _failed. task is as in [Request].
 func (s *Source) Outcomes(m Model, task *string) string {
-	table, failed, where := "outcomes", "NOT correct", ""
+	columns, table, failed, where := "*", "outcomes", "NOT correct", ""
 	if m.Campaign != "" {
-		table, failed, where = "examined", "failed", fmt.Sprintf(" AND campaign = %s AND entry = %d", api.SQLText(m.Campaign), m.Entry)
+		columns, table, failed, where = s.examinedColumns(), "examined", "failed", fmt.Sprintf(" AND campaign = %s AND entry = %d", api.SQLText(m.Campaign), m.Entry)
 	}
 	if task != nil {
 		where += " AND coalesce(_task, '') = " + api.SQLText(*task)
 	}
-	return fmt.Sprintf("SELECT *, (%s)::INTEGER AS _failed FROM %s.%s WHERE _failed IS NOT NULL AND model_line = %s AND model_version = %s%s",
-		failed, api.SQLName(s.Schema), table, api.SQLText(m.Line), api.SQLText(m.Version), where)
+	return fmt.Sprintf("SELECT %s, (%s)::INTEGER AS _failed FROM %s.%s WHERE _failed IS NOT NULL AND model_line = %s AND model_version = %s%s",
+		columns, failed, api.SQLName(s.Schema), table, api.SQLText(m.Line), api.SQLText(m.Version), where)
+}
+
+// examinedColumns selects the columns of outcomes from the view examined, in which a factor that is named like one of
+// the view's own columns has a suffix.
+func (s *Source) examinedColumns() string {
+	own := []string{"campaign", "entry", "age", "made", "failed", "counts"}
+	columns := "* EXCLUDE (" + strings.Join(own, ", ") + ")"
+	for _, name := range own {
+		for n := 1; s.Space.HasColumn(name); n++ {
+			if renamed := fmt.Sprintf("%s_%d", name, n); !s.Space.HasColumn(renamed) {
+				columns += ", " + renamed + " AS " + name
+				break
+			}
+		}
+	}
+	return columns
 }
 
 // Choose returns the set that [Request.Compare] uses or, if the models cannot be compared, the best set that all have
@@ -58,6 +74,15 @@ func (r *Request) Choose(ctx context.Context) (Set, error) {
 		if result, err := r.compare(ctx, sets); err == nil {
 			return result.Set, nil
 		}
+	}
+	return sets[0], nil
+}
+
+// Best returns the best set that all models have outcomes on, whether or not they share enough examples.
+func (r *Request) Best(ctx context.Context) (Set, error) {
+	sets, err := r.sets(ctx)
+	if err != nil {
+		return Set{}, err
 	}
 	return sets[0], nil
 }

@@ -56,6 +56,7 @@ var functions = template.FuncMap{
 	"interval":  interval,
 	"tick":      numeric(func(x float64) string { return strings.TrimSuffix(rate(x), ".0") }),
 	"few":       few,
+	"dataset":   datasetURL,
 }
 
 // missing stands for a number that is unknown or undefined.

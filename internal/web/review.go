@@ -134,7 +134,8 @@ func (v *reviewView) coming(ctx context.Context, after, current string) (gallery
 		digests[i] = v.Queue.Items[i].Digest
 	}
 	how, _ := v.r.thumbnailOptions() // show reports the error
-	g, err := v.tiles(ctx, digests, how)
+	how.Campaign = v.Name
+	g, err := v.r.tiles(ctx, digests, how)
 	for i := range g.Tiles {
 		key := v.Queue.Items[i].Sample
 		g.Tiles[i].Sample, g.Tiles[i].Caption, g.Tiles[i].URL, g.Tiles[i].Current = key, key, v.at(after, key), key == current

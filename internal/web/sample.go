@@ -44,7 +44,7 @@ func (f *campaignFrame) show(item *api.ReviewItem, slow *slowParts) (*shownSampl
 	if !item.Withdrawn { // even a first paint waits for it: it needs no SQL, and a reviewer must see what gets a verdict
 		slow.group.Go(func() {
 			var err error
-			if s.Preview, err = f.preview(f.r.Context(), item.Digest); err != nil {
+			if s.Preview, err = f.r.preview(f.r.Context(), item.Digest, f.Name); err != nil {
 				s.Preview.Problem = api.ProblemFrom(err).Error()
 			}
 		})
@@ -54,13 +54,8 @@ func (f *campaignFrame) show(item *api.ReviewItem, slow *slowParts) (*shownSampl
 	if err != nil {
 		return nil, err
 	}
-	how, err := f.r.thumbnailOptions()
-	if err != nil {
+	if err := s.addPicture(f.r, f.Name); err != nil {
 		return nil, err
-	}
-	if preview := &s.Preview; preview.Image != nil {
-		how.Size = pictureSize
-		s.Picture, s.Small, s.Display = f.thumbnailURL(item.Digest, how), isSmall(preview.Image), f.r.display(preview.Image, len(preview.Objects) > 0, how)
 	}
 	for i := range space.Factors {
 		name := space.Factors[i].Name
@@ -83,6 +78,16 @@ func (f *campaignFrame) show(item *api.ReviewItem, slow *slowParts) (*shownSampl
 		s.Scored = append(s.Scored, sampleFact{Name: name, Value: significant(item.Scores[name])})
 	}
 	return s, nil
+}
+
+// addPicture adds the image that the sample's preview describes, if any.
+func (s *shownSample) addPicture(r *request, campaign string) error {
+	how, err := r.thumbnailOptions()
+	if preview := &s.Preview; err == nil && preview.Image != nil {
+		how.Size, how.Campaign = pictureSize, campaign
+		s.Picture, s.Small, s.Display = thumbnailURL(s.Digest, how), isSmall(preview.Image), r.display(preview.Image, len(preview.Objects) > 0, how)
+	}
+	return err
 }
 
 // significant formats a number with five significant digits.

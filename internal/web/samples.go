@@ -14,7 +14,7 @@ import (
 
 const (
 	// galleryPage is the number of samples on a page, and thumbnailSize twice their usual width on the screen.
-	galleryPage, thumbnailSize = 48, 320
+	galleryPage, thumbnailSize = 60, 320
 	// pixelatedSize is the size up to which an image is enlarged without smoothing.
 	pixelatedSize = 96
 	// excerptLength is the number of characters of a text sample in a grid.
@@ -46,10 +46,19 @@ type gallery struct {
 	Labelled bool
 }
 
+// HasImages reports whether any tile is an image.
+func (g gallery) HasImages() bool {
+	return slices.ContainsFunc(g.Tiles, func(t tile) bool { return t.Image != "" })
+}
+
 // tile is a sample in a grid. It has either an Image or a Text.
 type tile struct {
-	Sample, URL, Image, Text, Caption string
-	Small, Current                    bool
+	// Sample is unique in the grid. Name, if set, replaces it as the image's description.
+	Sample, Name, URL, Image, Text, Caption string
+	Small, Current                          bool
+	// Result and Note are the second line of an example's caption.
+	Result badge
+	Note   string
 }
 
 func loadSamples(r *request) (page, error) {
@@ -70,7 +79,7 @@ func loadSamples(r *request) (page, error) {
 		return page{}, err
 	}
 	v := samplesView{campaignFrame: f, Filtered: len(filter.Where) > 0 || filter.Split != "" || filter.Round > 0}
-	v.addFilters(space, filter.Where)
+	v.addFilters(space)
 	slow := f.slowParts()
 	v.Gallery.load(slow, func(ctx context.Context) (gallery, error) { return f.gallery(ctx, filter, how) })
 	slow.wait()
@@ -85,10 +94,23 @@ func loadSamples(r *request) (page, error) {
 	return f.page("Samples", page{Title: "Samples", JSON: r.forward(f.Route+"/samples", "where", "split", "round", "after"), Data: v}), nil
 }
 
-// addFilters adds a choice for each factor. Conditions that none of them offers are typed.
-func (v *samplesView) addFilters(space *loop.Space, where []string) {
+// addFilters adds the choices of levels, round and split.
+func (v *samplesView) addFilters(space *loop.Space) {
+	var rounds []string
+	for round := v.Round; round > max(0, v.Round-100); round-- {
+		rounds = append(rounds, strconv.Itoa(round))
+	}
+	choices := []choice{newChoice("round", "round", v.r.query("round"), rounds, option{Text: "all"})}
+	if v.Evaluation != nil {
+		choices = append(choices, newChoice("split", "split", v.r.query("split"), []string{"train", "evaluation"}, option{Text: "all"}))
+	}
+	v.Filters = v.r.levelFilters(space, choices...)
+}
+
+// levelFilters returns a form with a choice for each factor, and then others. Conditions that no choice offers are typed.
+func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
 	var choices []choice
-	typed, room, all := slices.Clone(where), maxFilterOptions, option{Text: "all"}
+	typed, room, all := slices.Clone(r.where()), maxFilterOptions, option{Text: "all"}
 	for i := range space.Factors {
 		factor := &space.Factors[i]
 		if len(factor.Levels) > room {
@@ -111,17 +133,11 @@ func (v *samplesView) addFilters(space *loop.Space, where []string) {
 	if len(choices) < len(space.Factors) {
 		typed = append(typed, "")
 	}
-	var rounds []string
-	for round := v.Round; round > max(0, v.Round-100); round-- {
-		rounds = append(rounds, strconv.Itoa(round))
-	}
-	choices = append(choices, newChoice("round", "round", v.r.query("round"), rounds, all))
-	if v.Evaluation != nil {
-		choices = append(choices, newChoice("split", "split", v.r.query("split"), []string{"train", "evaluation"}, all))
-	}
-	v.Filters = v.r.filters("sample", choices...)
-	v.Filters.Typed = typed
-	v.Filters.Kept.Del("where")
+	f := r.filters("sample", append(choices, others...)...)
+	f.Typed = typed
+	f.Kept.Del("where")
+	f.Kept.Del("offset")
+	return f
 }
 
 // gallery loads a page of samples.
@@ -138,28 +154,26 @@ func (f *campaignFrame) gallery(ctx context.Context, filter api.SampleFilter, ho
 	for i := range digests {
 		digests[i] = list.Samples[i].Digest
 	}
-	g, err := f.tiles(ctx, digests, how)
+	g, err := f.r.tiles(ctx, digests, how)
 	g.Matching, g.Next = list.Matching, list.Next
 	for i := range g.Tiles {
 		s := &list.Samples[i]
 		var levels []string
-		for _, factor := range first(space.Factors, captionFactors) {
-			if level := s.Levels[factor.Name]; level != "" && level != loop.AbsentName {
-				levels = append(levels, level)
-			}
+		for f := range space.Factors {
+			levels = append(levels, s.Levels[space.Factors[f].Name])
 		}
-		g.Tiles[i].Sample, g.Tiles[i].URL, g.Tiles[i].Caption = s.Sample, f.r.forward(f.SampleURL(s.Sample), displayParameters...), strings.Join(levels, " · ")
+		g.Tiles[i].Sample, g.Tiles[i].URL, g.Tiles[i].Caption = s.Sample, f.r.forward(f.SampleURL(s.Sample), displayParameters...), caption(levels)
 	}
 	return g, err
 }
 
 // tiles returns the images or the texts of samples. The first sample decides which: reading large images only to
 // describe them would be slow.
-func (f *campaignFrame) tiles(ctx context.Context, digests []loop.Digest, how api.ThumbnailOptions) (g gallery, _ error) {
+func (r *request) tiles(ctx context.Context, digests []loop.Digest, how api.ThumbnailOptions) (g gallery, _ error) {
 	if len(digests) == 0 {
 		return g, nil
 	}
-	leading, err := f.preview(ctx, digests[0])
+	leading, err := r.preview(ctx, digests[0], how.Campaign)
 	if err != nil {
 		return g, err
 	}
@@ -167,13 +181,13 @@ func (f *campaignFrame) tiles(ctx context.Context, digests []loop.Digest, how ap
 	if leading.Image != nil || leading.Problem != "" {
 		how.Size = thumbnailSize
 		for i, digest := range digests {
-			g.Tiles[i] = tile{Image: f.thumbnailURL(digest, how), Small: isSmall(leading.Image)}
+			g.Tiles[i] = tile{Image: thumbnailURL(digest, how), Small: isSmall(leading.Image)}
 		}
 		return g, nil
 	}
-	excerpts, err := remember(ctx, f.r, resultcache.Revision{Sequence: f.Sequence}, []any{fmt.Sprint(digests)}, func(ctx context.Context) (excerpts []string, _ error) {
+	excerpts, err := remember(ctx, r, resultcache.Revision{Sequence: r.node.Sequence}, []any{fmt.Sprint(digests)}, func(ctx context.Context) (excerpts []string, _ error) {
 		for _, digest := range digests {
-			preview, err := f.r.API.PreviewSample(ctx, digest, f.Name)
+			preview, err := r.API.PreviewSample(ctx, digest, how.Campaign)
 			if err != nil && api.ProblemFrom(err).Status >= 500 { // others are about this sample, which may be gone
 				return nil, err
 			}
@@ -191,10 +205,10 @@ func isSmall(image *api.PreviewImage) bool {
 	return image != nil && max(image.Width, image.Height) <= pixelatedSize
 }
 
-// preview returns the description of a sample's contents.
-func (f *campaignFrame) preview(ctx context.Context, digest loop.Digest) (api.SamplePreview, error) {
-	return remember(ctx, f.r, resultcache.Revision{Sequence: f.Sequence}, []any{f.Name, digest}, func(ctx context.Context) (api.SamplePreview, error) {
-		return f.r.API.PreviewSample(ctx, digest, f.Name)
+// preview returns the description of a sample's contents. With a campaign, it may be one of its rejected attempts.
+func (r *request) preview(ctx context.Context, digest loop.Digest, campaign string) (api.SamplePreview, error) {
+	return remember(ctx, r, resultcache.Revision{Sequence: r.node.Sequence}, []any{campaign, digest}, func(ctx context.Context) (api.SamplePreview, error) {
+		return r.API.PreviewSample(ctx, digest, campaign)
 	})
 }
 
@@ -224,8 +238,7 @@ func excerpt(files []api.PreviewFile) string {
 	return strings.TrimSpace(text)
 }
 
-func (f *campaignFrame) thumbnailURL(digest loop.Digest, how api.ThumbnailOptions) string {
-	how.Campaign = f.Name
+func thumbnailURL(digest loop.Digest, how api.ThumbnailOptions) string {
 	return "/v1/samples/" + digest.String() + "/thumbnail?" + how.Values().Encode()
 }
 

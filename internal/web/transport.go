@@ -2,10 +2,12 @@ package web
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 )
 
 // via is the Via header of the UI's API requests. It makes a follower relay them to the leader instead of redirecting.
@@ -43,8 +45,13 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-func (t *transport) serve(r *http.Request) (_ *response, err error) {
-	r = r.Clone(r.Context())
+func (t *transport) serve(r *http.Request) (recorded *response, err error) {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	if recorded = (&response{header: http.Header{}, status: http.StatusOK}); strings.HasSuffix(r.URL.Path, "/rows") {
+		recorded.full = cancel
+	}
+	r = r.Clone(ctx)
 	r.URL.Scheme, r.URL.Host, r.RequestURI = "", "", r.URL.RequestURI()
 	r.Host, r.RemoteAddr, r.TLS = t.visitor.Host, t.visitor.RemoteAddr, t.visitor.TLS
 	if r.Body == nil {
@@ -60,12 +67,13 @@ func (t *transport) serve(r *http.Request) (_ *response, err error) {
 	defer func() {
 		// This is how a handler reports that it failed in the middle of a response.
 		if p := recover(); p == http.ErrAbortHandler { //nolint:errorlint // a panic's value is not wrapped
-			err = errors.New("the response was interrupted")
+			if recorded.full == nil || recorded.body.Len() < maxRowBytes {
+				err = errors.New("the response was interrupted")
+			}
 		} else if p != nil {
 			panic(p)
 		}
 	}()
-	recorded := &response{header: http.Header{}, status: http.StatusOK}
 	t.api.ServeHTTP(recorded, r)
 	return recorded, nil
 }
@@ -75,8 +83,20 @@ type response struct {
 	status int
 	header http.Header
 	body   bytes.Buffer
+	// full, if set, cancels the request once the body has maxRowBytes.
+	full context.CancelFunc
 }
 
-func (r *response) Header() http.Header         { return r.header }
-func (r *response) WriteHeader(status int)      { r.status = status }
-func (r *response) Write(b []byte) (int, error) { return r.body.Write(b) }
+// maxRowBytes is where the stream of a dataset's rows is cut off. A page reads only its beginning.
+const maxRowBytes = 2 << 20
+
+func (r *response) Header() http.Header    { return r.header }
+func (r *response) WriteHeader(status int) { r.status = status }
+
+func (r *response) Write(b []byte) (int, error) {
+	if r.full != nil && r.body.Len() >= maxRowBytes {
+		r.full()
+		return 0, context.Canceled
+	}
+	return r.body.Write(b)
+}

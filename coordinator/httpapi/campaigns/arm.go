@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"hone/api"
-	"hone/coordinator/httpapi/route"
+	"hone/internal/comparison"
 	"hone/loop"
 )
 
@@ -50,9 +50,9 @@ func (t *armTotals) yield(price *loop.Price) api.CanaryYield {
 // compared returns the results of both arms and the difference between their failure rates.
 func compared(stable, canary *armTotals, price *loop.Price) api.CanaryArms {
 	out := api.CanaryArms{Stable: stable.yield(price), Canary: canary.yield(price)}
-	if least := min(stable.evaluated, canary.evaluated); least < route.MinEvaluated {
+	if least := min(stable.evaluated, canary.evaluated); least < comparison.MinGroups {
 		out.Refused = fmt.Sprintf("a sealed model was evaluated on %.0f samples of the stable arm and %.0f of the canary's; at least %d of each are needed to tell a difference: "+
-			"evaluate on samples of the mixture (evaluation.mixture in the campaign), or wait for more rounds", stable.evaluated, canary.evaluated, route.MinEvaluated)
+			"evaluate on samples of the mixture (evaluation.mixture in the campaign), or wait for more rounds", stable.evaluated, canary.evaluated, comparison.MinGroups)
 		return out
 	}
 	above := loop.Contrast(canary.failed, canary.evaluated, stable.failed, stable.evaluated)

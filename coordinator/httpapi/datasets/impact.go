@@ -1,10 +1,8 @@
 package datasets
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -13,7 +11,6 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/comparison"
 	"hone/loop"
-	"hone/loop/statistics"
 	"hone/spec"
 )
 
@@ -54,7 +51,7 @@ func (c *routes) impact(ctx context.Context, in *impactOf) (out api.DatasetImpac
 		return out, err
 	}
 	r := comparison.Request{Source: comparison.Source{Query: c.Queries.Query, Space: x.space, Schema: schema, Sequence: x.sequence},
-		EvalSet: in.EvalSet, Involved: x.campaigns, Slices: x.slices, MinGroups: route.MinEvaluated}
+		EvalSet: in.EvalSet, Involved: x.campaigns, Slices: x.slices, MinGroups: comparison.MinGroups}
 	for side := range x.models {
 		for _, m := range x.models[side] {
 			r.Sides[side] = append(r.Sides[side], comparison.Model{Line: m.line, Version: m.Version})
@@ -68,50 +65,16 @@ func (c *routes) impact(ctx context.Context, in *impactOf) (out api.DatasetImpac
 	if err != nil {
 		return out, err
 	}
-	out = api.DatasetImpact{A: x.datasets[0].String(), B: x.datasets[1].String(), EvalSet: result.EvalSet, HeldOut: result.HeldOut, Paired: !r.Unpaired,
-		Everything: compare("everything", &result.Overall.Difference, .05), Slices: []api.ImpactSlice{}}
+	out = api.DatasetImpact{A: x.datasets[0].String(), B: x.datasets[1].String(), EvalSet: result.EvalSet, HeldOut: result.HeldOut, Paired: !r.Unpaired}
 	if out.Paired {
 		out.Verdict = result.Sentence(out.B, out.A)
 	}
-	var names []string
-	var enough []statistics.Difference
-	for i, slice := range x.slices {
-		// An evaluation set oversamples narrow slices of interest, and those examples would bias every broad slice that
-		// contains them. So they are used only for a narrow slice that has too few examples drawn from the target.
-		d := &result.Counts[1+i].Target.Difference
-		if few(d) && out.Paired && (len(slice) > 1 || result.Overall == &result.Counts[0].All) {
-			d = &result.Counts[1+i].All.Difference
-		}
-		if !few(d) {
-			names, enough = append(names, x.space.Describe(slice)), append(enough, *d)
-		}
-	}
-	alpha := statistics.Discoveries(enough)
-	for i := range enough {
-		out.Slices = append(out.Slices, compare(names[i], &enough[i], alpha))
-	}
-	slices.SortStableFunc(out.Slices, func(a, b api.ImpactSlice) int {
-		switch {
-		case a.Differs == b.Differs:
-			return cmp.Compare(math.Abs(b.Difference.Expected), math.Abs(a.Difference.Expected))
-		case a.Differs:
-			return -1
-		}
-		return 1
-	})
+	out.Everything, out.Slices = r.BySlice(&result)
 	for side := range x.models {
 		out.Models[side] = x.names(side)
 	}
 	out.Notes = append(x.notes(out.Paired), result.Warnings...)
 	return out, nil
-}
-
-func few(d *statistics.Difference) bool { return min(d.Groups[0], d.Groups[1]) < route.MinEvaluated }
-
-func compare(name string, d *statistics.Difference, alpha float64) api.ImpactSlice {
-	lower, expected, upper := d.Interval(alpha)
-	return api.ImpactSlice{Name: name, Examples: int64(min(d.N[0], d.N[1])), A: d.K[0] / d.N[0], B: d.K[1] / d.N[1],
-		Difference: loop.Interval{Lower: lower, Expected: expected, Upper: upper}, Differs: lower > 0 || upper < 0}
 }
 
 // modelComparison holds the models that represent each of two dataset versions, and the slices to compare them on.

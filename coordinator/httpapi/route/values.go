@@ -64,9 +64,6 @@ func ToSecond(at time.Time) string {
 	return at.UTC().Truncate(time.Second).Format(time.RFC3339)
 }
 
-// MinEvaluated is how many evaluated samples each side of a comparison needs before a difference is shown.
-const MinEvaluated = 30
-
 // Review converts a recorded verdict.
 func Review(r *state.Review) *api.Review {
 	return &api.Review{Verdict: r.Verdict, Author: r.Author, Reason: r.Reason, At: RFC3339(r.At), Calibrates: r.Sample.Calibration != nil}

@@ -1,0 +1,83 @@
+package comparison
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"hone/api"
+)
+
+// Evaluated is a model version with outcomes in a space.
+type Evaluated struct {
+	Model
+	Space string
+	// Sets names its evaluation sets, without their versions.
+	Sets []string
+}
+
+// judges is the query for the learn_from entry that defines a failure for each model version. If several campaigns are
+// judged by a version, it is the first by name.
+const judges = `SELECT space, model_line, model_version, unnest(min({entry: entry, campaign: campaign, metric: metric})) FROM main.campaign_models GROUP BY space, model_line, model_version`
+
+// OfModels returns the condition that a row belongs to one of some model versions, given as LINE@VERSION.
+func OfModels(names ...string) string {
+	lines, versions, whole := []string{"''"}, []string{"''"}, []string{"''"}
+	for _, name := range names {
+		line, version, _ := strings.Cut(name, "@")
+		lines, versions, whole = append(lines, api.SQLText(line)), append(versions, api.SQLText(version)), append(whole, api.SQLText(name))
+	}
+	// The first two terms let DuckDB skip row groups.
+	return fmt.Sprintf("(model_line IN (%s) AND model_version IN (%s) AND model_line || '@' || model_version IN (%s))",
+		strings.Join(lines, ", "), strings.Join(versions, ", "), strings.Join(whole, ", "))
+}
+
+// Models returns the named model versions that have outcomes, and as many of the latest others as recent says. The
+// latest comes first. It needs no space.
+func (s *Source) Models(ctx context.Context, names []string, recent int) ([]Evaluated, error) {
+	table, err := s.Query(ctx, fmt.Sprintf(`SELECT model_line, model_version, coalesce(campaign, ''), coalesce(entry, 0), coalesce(metric, ''), coalesce(sealed, false), space, sets FROM (
+	SELECT space, model_line, model_version, list(DISTINCT %[1]s ORDER BY %[1]s) AS sets, min(first_post) AS began FROM main.evaluated_on
+	GROUP BY space, model_line, model_version QUALIFY %[2]s OR row_number() OVER (ORDER BY began DESC) <= %[3]d
+) LEFT JOIN (%[4]s) USING (space, model_line, model_version) LEFT JOIN main.models USING (model_line, model_version) ORDER BY began DESC, sequence DESC`,
+		nameOfSet, OfModels(names...), recent, judges), s.Sequence)
+	out := make([]Evaluated, len(table.Rows))
+	for i, row := range table.Rows {
+		out[i].Model = Model{Line: fmt.Sprint(row[0]), Version: fmt.Sprint(row[1]), Campaign: fmt.Sprint(row[2]), Entry: int(number(row[3])), Metric: fmt.Sprint(row[4]), Sealed: row[5] == true}
+		out[i].Space = fmt.Sprint(row[6])
+		sets, _ := row[7].([]any)
+		for _, set := range sets {
+			out[i].Sets = append(out[i].Sets, fmt.Sprint(set))
+		}
+	}
+	return out, err
+}
+
+// Accuracy is a model version's accuracy on an evaluation set.
+type Accuracy struct {
+	Model, Set string
+	Rows       int64
+	Accuracy   float64
+	// Loss is the mean loss, or nil.
+	Loss *float64
+}
+
+// Accuracies counts the outcomes that meet an SQL condition, by model version and set, the latest version first. As in
+// a comparison, only the examples that were drawn from the target count, if the set has any.
+func (s *Source) Accuracies(ctx context.Context, where string, limit int) ([]Accuracy, error) {
+	table, err := s.Query(ctx, fmt.Sprintf(`WITH judges AS (FROM (%[1]s) WHERE space = %[2]s), o AS (
+	SELECT model_line, model_version, eval_set, _source, _sequence, loss, failed FROM %[3]s.examined SEMI JOIN judges USING (campaign, entry, model_line, model_version) WHERE %[4]s
+	UNION ALL SELECT model_line, model_version, eval_set, _source, _sequence, loss, NOT correct FROM %[3]s.outcomes ANTI JOIN judges USING (model_line, model_version) WHERE %[4]s
+), counted AS (SELECT model_line, model_version, eval_set, coalesce(_source = 'target', false) AS target, count(*) AS n, count_if(failed) AS k, sum(loss) AS loss, count(loss) AS losses, max(_sequence) AS latest
+	FROM o WHERE failed IS NOT NULL GROUP BY 1, 2, 3, 4)
+SELECT model_line || '@' || model_version AS model, %[5]s AS name, sum(n)::BIGINT AS n, 1 - sum(k) / sum(n), sum(loss) / sum(losses), max(max(latest)) OVER (PARTITION BY model) AS latest
+FROM counted GROUP BY model, name, target QUALIFY target = max(target) OVER (PARTITION BY model, name) ORDER BY 6 DESC, 1, 3 DESC, 2 LIMIT %[6]d`,
+		judges, api.SQLText(s.Space.Name), api.SQLName(s.Schema), where, nameOfSet, limit), s.Sequence)
+	out := make([]Accuracy, len(table.Rows))
+	for i, row := range table.Rows {
+		out[i] = Accuracy{Model: fmt.Sprint(row[0]), Set: fmt.Sprint(row[1]), Rows: int64(number(row[2])), Accuracy: number(row[3])}
+		if row[4] != nil {
+			out[i].Loss = new(number(row[4]))
+		}
+	}
+	return out, err
+}

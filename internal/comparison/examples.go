@@ -1,0 +1,172 @@
+package comparison
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// Listing selects a page of examples.
+type Listing struct {
+	Slice loop.Slice
+	// Result is a key of [Page].Counts. Real leaves out the synthetic examples. Both apply only to outcomes.
+	Result string
+	Real   bool
+	// Sort is loss, score, or gate:NAME for a gate's score, with a leading - for descending order. Examples without that
+	// value come last. If Sort is empty, the order is that in which they were stored.
+	Sort          string
+	Offset, Limit int
+}
+
+// Page is a page of examples.
+type Page struct {
+	Examples []Example
+	// Counts has the number of all examples in the slice under "". For outcomes it also has "right" and "wrong" and, with a
+	// control, "fixed" and "broken". An example is wrong if any of its outcomes failed, fixed if it is wrong only for the
+	// control, and broken if it is wrong only for the other model.
+	Counts map[string]int
+	// Query is the SQL that listed them.
+	Query string
+}
+
+// Example is a sample, or the outcomes of one example.
+type Example struct {
+	Name, URI string
+	// Digest is empty if Hone does not have the example's files.
+	Digest string
+	// Levels are those of the factors, in the space's order. An unknown level is empty.
+	Levels []string
+	// Value is what the examples are sorted by, or nil.
+	Value *float64
+	// Outcomes and Failures count the model's rows. ControlFailures is 0 without a control.
+	Outcomes, Failures, ControlFailures int
+}
+
+// results are the keys of [Page].Counts, with their conditions.
+var results = [][2]string{{"", "true"}, {"right", "_k = 0"}, {"wrong", "_k > 0"}, {"fixed", "_k = 0 AND _c > 0"}, {"broken", "_k > 0 AND _c = 0"}}
+
+// Examples lists the examples of the second side's model on a set. With a control, it lists those that both models were
+// evaluated on.
+func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, error) {
+	m, where, known := r.Sides[1][0], api.InSlice(r.Space, l.Slice), results[:3]
+	if l.Real {
+		where += " AND origin = 'real'"
+	}
+	own := fmt.Sprintf("FROM (%s) WHERE %s", r.identified(m, set), where)
+	const prefix = "('0x' || sample[8:23])::UBIGINT"
+	value, join, err := r.sortValue(l.Sort, OfModels(m.String()))
+	if err != nil {
+		return Page{}, err
+	}
+	columns, control := "max(loss) AS _loss", "(SELECT 0 AS _c) ON true"
+	if join != "" {
+		columns = "any_value(" + prefix + ") AS _digest"
+	}
+	if len(r.Sides[0]) > 0 {
+		if err := r.check(); err != nil {
+			return Page{}, err
+		}
+		known, control = results, fmt.Sprintf("(SELECT _example, count_if(_failed = 1)::INTEGER AS _c FROM (%s) WHERE %s GROUP BY 1) USING (_example)", r.identified(r.Sides[0][0], set), where)
+	}
+	var counts []string
+	wanted := ""
+	for _, result := range known {
+		if counts = append(counts, "count(*) FILTER ("+result[1]+")"); result[0] == l.Result {
+			wanted = result[1]
+		}
+	}
+	if wanted == "" {
+		return Page{}, &loop.Error{Field: "result", Problem: fmt.Sprintf("%q is not a result here", l.Result), Remedy: "use right or wrong or, with a second model, fixed or broken"}
+	}
+	// Only numbers are grouped and sorted. The page's text is then read from one row of each example: a failure, if it has one.
+	return r.list(ctx, l, known, fmt.Sprintf(`WITH e AS MATERIALIZED (FROM (
+	SELECT _example, count(*)::INTEGER AS _n, count_if(_failed = 1)::INTEGER AS _k, min(_reference << 32 | _row | ((1 - _failed)::UBIGINT << 31)) AS _position, %[1]s %[2]s GROUP BY 1
+) JOIN %[3]s),
+page AS MATERIALIZED (SELECT _position, %[4]s AS _value, _n, _k, _c FROM e %[5]s WHERE %[6]s ORDER BY %[7]s LIMIT %[8]d OFFSET %[9]d),
+shown AS MATERIALIZED (SELECT page.*, example, uri, sample, %[10]s AS _levels FROM (%[11]s) o JOIN page ON o._reference = _position >> 32 AND o._row = (_position & 2147483647)::UINTEGER),
+stored AS (SELECT DISTINCT digest FROM %[12]s.samples WHERE _digest IN (SELECT %[13]s FROM shown))
+SELECT example, digest, uri, _levels, _value, _n, _k, _c, counts FROM (SELECT [%[14]s] AS counts FROM e) LEFT JOIN shown ON true LEFT JOIN stored ON digest = sample ORDER BY %[7]s`,
+		columns, own, control, value, join, wanted, order(l.Sort), l.Limit, l.Offset, r.levels(), r.Outcomes(m, r.Task), api.SQLName(r.Schema), prefix, strings.Join(counts, ", ")))
+}
+
+// Samples lists the committed samples that meet an SQL condition. Their score is the latest that any model gave them.
+func (s *Source) Samples(ctx context.Context, where string, l *Listing) (Page, error) {
+	value, join, err := s.sortValue(l.Sort, "true")
+	if err != nil {
+		return Page{}, err
+	}
+	if join == "" && value != "NULL" {
+		return Page{}, &loop.Error{Field: "sort", Problem: "a sample has a loss only for a model", Remedy: "open a model that was evaluated on it"}
+	}
+	return s.list(ctx, l, results[:1], fmt.Sprintf(`WITH e AS NOT MATERIALIZED (SELECT *, _reference << 32 | _row AS _position FROM %s.samples WHERE %s AND %s),
+page AS (SELECT _position, %s AS _value FROM e %s ORDER BY %s LIMIT %d OFFSET %d),
+shown AS (SELECT page.*, coalesce(example, %s) AS name, digest, %s AS _levels FROM e JOIN page ON _reference = page._position >> 32 AND _row = (page._position & 4294967295)::UINTEGER)
+SELECT name, digest, NULL, _levels, _value, 0, 0, 0, counts FROM (SELECT [count(*)] AS counts FROM e) LEFT JOIN shown ON true ORDER BY %[6]s`,
+		api.SQLName(s.Schema), where, api.InSlice(s.Space, l.Slice), value, join, order(l.Sort), l.Limit, l.Offset, api.PlaceOf("e"), s.levels()))
+}
+
+// sortValue returns the expression that a listing is sorted by, and the join on _digest that it needs, if any. scorers
+// selects the models whose scores count.
+func (s *Source) sortValue(sort, scorers string) (value, join string, _ error) {
+	const on = "LEFT JOIN (SELECT _digest, %s AS _found FROM %s.%s GROUP BY 1) USING (_digest)"
+	key := strings.TrimPrefix(sort, "-")
+	switch gate, ofGate := strings.CutPrefix(key, "gate:"); {
+	case sort == "":
+		return "NULL", "", nil
+	case key == "loss":
+		return "_loss", "", nil
+	case key == "score":
+		return "_found", fmt.Sprintf(on, "arg_max(score, _sequence << 32 | _row)", api.SQLName(s.Schema), "scores WHERE "+scorers), nil
+	case ofGate:
+		return "_found", fmt.Sprintf(on, "max(try_cast(scores->>"+api.SQLText(gate)+" AS DOUBLE))", api.SQLName(s.Schema), "samples WHERE scores IS NOT NULL"), nil
+	}
+	return "", "", &loop.Error{Field: "sort", Problem: fmt.Sprintf("examples cannot be sorted by %q", sort), Remedy: "use loss, score or gate:NAME, with a leading - for descending order"}
+}
+
+func order(sort string) string {
+	if strings.HasPrefix(sort, "-") {
+		return "_value DESC NULLS LAST, _position"
+	}
+	return "_value NULLS LAST, _position"
+}
+
+// levels returns the SQL for the list of a row's levels.
+func (s *Source) levels() string {
+	columns := make([]string, len(s.Space.Factors))
+	for f := range columns {
+		columns[f] = api.LevelColumn(&s.Space.Factors[f]) + "::VARCHAR"
+	}
+	return "[" + strings.Join(columns, ", ") + "]"
+}
+
+// list runs the query of a page. It yields one row with only the counts if the page is empty.
+func (s *Source) list(ctx context.Context, l *Listing, counted [][2]string, query string) (Page, error) {
+	table, err := s.Query(ctx, query, s.Sequence)
+	if err != nil {
+		return Page{}, err
+	}
+	out := Page{Examples: make([]Example, 0, l.Limit), Counts: map[string]int{}, Query: query}
+	text := func(cell any) string { t, _ := cell.(string); return t }
+	for _, row := range table.Rows {
+		counts, _ := row[8].([]any)
+		for i, n := range counts {
+			out.Counts[counted[i][0]] = int(number(n))
+		}
+		levels, ok := row[3].([]any)
+		if !ok {
+			continue
+		}
+		e := Example{Name: text(row[0]), Digest: text(row[1]), URI: text(row[2]), Outcomes: int(number(row[5])), Failures: int(number(row[6])), ControlFailures: int(number(row[7]))}
+		for _, level := range levels {
+			e.Levels = append(e.Levels, text(level))
+		}
+		if row[4] != nil {
+			e.Value = new(number(row[4]))
+		}
+		out.Examples = append(out.Examples, e)
+	}
+	return out, nil
+}

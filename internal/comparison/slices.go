@@ -1,0 +1,66 @@
+package comparison
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"hone/api"
+	"hone/loop"
+	"hone/loop/statistics"
+)
+
+// MinGroups is the number of independent examples that each side needs before a difference in a slice is shown.
+const MinGroups = 30
+
+// Measure is like [Request.Compare] for a request with only the second side. Both sides of the result are that side.
+func (r *Request) Measure(ctx context.Context) (Result, error) {
+	sets, err := r.sets(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	twice := *r
+	twice.Sides[0] = r.Sides[1]
+	return twice.compare(ctx, sets)
+}
+
+// BySlice compares the sides overall, and in each of the request's slices that has enough examples. The slices with a
+// significant difference come first, and then the larger differences.
+func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, each []api.ImpactSlice) {
+	few := func(d *statistics.Difference) bool { return min(d.Groups[0], d.Groups[1]) < MinGroups }
+	var names []string
+	var enough []statistics.Difference
+	for i, slice := range r.Slices {
+		// An evaluation set oversamples narrow slices of interest, and those examples would bias every broad slice that
+		// contains them. So they are used only for a narrow slice that has too few examples drawn from the target.
+		d := &result.Counts[1+i].Target.Difference
+		if few(d) && !r.Unpaired && (len(slice) > 1 || result.Overall == &result.Counts[0].All) {
+			d = &result.Counts[1+i].All.Difference
+		}
+		if !few(d) {
+			names, enough = append(names, r.Space.Describe(slice)), append(enough, *d)
+		}
+	}
+	alpha := statistics.Discoveries(enough)
+	each = make([]api.ImpactSlice, len(enough))
+	for i := range enough {
+		each[i] = inSlice(names[i], &enough[i], alpha)
+	}
+	slices.SortStableFunc(each, func(a, b api.ImpactSlice) int {
+		switch {
+		case a.Differs == b.Differs:
+			return cmp.Compare(math.Abs(b.Difference.Expected), math.Abs(a.Difference.Expected))
+		case a.Differs:
+			return -1
+		}
+		return 1
+	})
+	return inSlice("everything", &result.Overall.Difference, .05), each
+}
+
+func inSlice(name string, d *statistics.Difference, alpha float64) api.ImpactSlice {
+	lower, expected, upper := d.Interval(alpha)
+	return api.ImpactSlice{Name: name, Examples: int64(min(d.N[0], d.N[1])), A: d.K[0] / d.N[0], B: d.K[1] / d.N[1],
+		Difference: loop.Interval{Lower: lower, Expected: expected, Upper: upper}, Differs: lower > 0 || upper < 0}
+}
