@@ -39,9 +39,14 @@ func webCommand() *cli.Command {
 		Description: `Three local servers form a cluster. Simulated workers report eight GPUs each, and
 commit ten units a second in all. Every campaign is running. Chromium loads each view
 from the leader with an empty cache. Then the leader's CPU time is measured in
-alternating periods with and without open pages, each of which has its own cookie.`,
-		UsageText: "bench web\nbench web --workers 100 --campaigns 10",
+alternating periods with and without open pages, each of which has its own cookie.
+
+The part examples imports images into one server, and posts the outcomes of ten models
+on all of them. It loads pages of 60 examples with their images, which no cache has yet.`,
+		UsageText: "bench web\nbench web --part fleet --workers 100 --campaigns 10\nbench web --part examples",
 		Flags: []cli.Flag{
+			&cli.StringSliceFlag{Name: "part", Usage: "fleet or examples", Value: cli.NewStringSlice("fleet", "examples")},
+			&cli.IntFlag{Name: "samples", Usage: "imported images; there are ten outcomes for each", Value: 500_000},
 			&cli.IntFlag{Name: "workers", Usage: "connected workers", Value: 10_000},
 			&cli.IntFlag{Name: "campaigns", Usage: "running campaigns", Value: 1000},
 			&cli.IntFlag{Name: "pages", Usage: "open pages, spread over the views", Value: 20},
@@ -52,12 +57,21 @@ alternating periods with and without open pages, each of which has its own cooki
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
 		},
 		Action: func(c *cli.Context) error {
-			for _, name := range []string{"workers", "campaigns", "pages", "repeat"} {
+			for _, name := range []string{"workers", "campaigns", "pages", "repeat", "samples"} {
 				if c.Int(name) < 1 {
 					return fmt.Errorf("--%s must be at least 1", name)
 				}
 			}
-			measures, err := measureWeb(c)
+			var measures []measure
+			var err error
+			for _, name := range c.StringSlice("part") {
+				part, ok := map[string]func(*cli.Context) ([]measure, error){"fleet": measureWeb, "examples": measureExamples}[name]
+				if !ok {
+					return fmt.Errorf("--part: %q is neither fleet nor examples", name)
+				}
+				found, failure := part(c)
+				measures, err = append(measures, found...), errors.Join(err, failure)
+			}
 			if c.String("output") == "json" {
 				return errors.Join(err, writeLines(os.Stdout, measures))
 			}

@@ -33,7 +33,7 @@ func datasetURL(dataset string) string {
 
 func loadDataset(r *request) (page, error) {
 	version, err := strconv.Atoi(r.PathValue("version"))
-	if err != nil || version < 1 {
+	if r.PathValue("version") != "latest" && (err != nil || version < 1) {
 		return page{}, loop.NotFound("version", "%q is not a version", r.PathValue("version"))
 	}
 	d, err := r.API.Dataset(r.Context(), r.PathValue("name"), version)

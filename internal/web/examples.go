@@ -99,7 +99,7 @@ func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, 
 			*t, drawn = drawn[0], drawn[1:]
 			t.URL = r.forward("/examples/"+url.PathEscape(space.Name)+"/"+e.Digest, displayParameters...)
 		}
-		t.Sample, t.Caption, t.Result = fmt.Sprint(e.Name, "-", i), cmp.Or(caption(e.Levels), e.Name), resultBadge(e, v.Counts)
+		t.Sample, t.Caption, t.Result = fmt.Sprint(e.Name, "-", i), cmp.Or(caption(space, e.Levels), e.Name), resultBadge(e, v.Counts)
 		if t.Name = e.Name; e.Value != nil {
 			t.Note = strings.TrimPrefix(strings.TrimPrefix(sort, "-"), "gate:") + " " + fmt.Sprintf("%.3g", *e.Value)
 		}
@@ -108,10 +108,20 @@ func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, 
 	return nil
 }
 
-// caption joins the first of an example's levels that are known.
-func caption(levels []string) string {
-	known := slices.DeleteFunc(slices.Clone(levels), func(level string) bool { return level == "" || level == loop.AbsentName })
-	return strings.Join(first(known, captionFactors), " · ")
+// caption joins the first of an example's levels that are known. It has the bins of numeric factors only if nothing
+// else is known.
+func caption(space *loop.Space, levels []string) string {
+	var names, bins []string
+	for f, level := range levels {
+		switch {
+		case level == "" || level == loop.AbsentName:
+		case space.Factors[f].Kind == loop.Numeric:
+			bins = append(bins, space.Factors[f].Name+" "+level)
+		default:
+			names = append(names, level)
+		}
+	}
+	return cmp.Or(strings.Join(first(names, captionFactors), " · "), strings.Join(first(bins, captionFactors), " · "))
 }
 
 func resultBadge(e *comparison.Example, counts map[string]int) badge {

@@ -31,7 +31,9 @@ type modelView struct {
 	r       *request
 	rows    []modelRow
 	request comparison.Request
-	set     comparison.Set
+	// set is the one of the model's sets that is shown.
+	set  comparison.Set
+	sets []string
 }
 
 // modelSummary is the accuracy over the whole set, and by level.
@@ -82,10 +84,10 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		v.Obstacle = name + " has no outcomes."
 		return v, nil
 	}
-	var sets, others []string
+	var others []string
 	m := own[0]
 	for _, e := range own {
-		if sets = append(sets, e.Sets...); slices.Contains(e.Sets, strings.Split(set, "@")[0]) {
+		if v.sets = append(v.sets, e.Sets...); slices.Contains(e.Sets, strings.Split(set, "@")[0]) {
 			m = e
 		}
 	}
@@ -108,7 +110,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	} else if v.Obstacle, err = comparison.Obstacle(err); err != nil {
 		return nil, err
 	}
-	v.Choices = r.filters("model", newChoice("set", "On", v.request.EvalSet, sets), newChoice("vs", "Compare with", control, others, option{Text: "no other model"}))
+	v.Choices = r.filters("model", newChoice("set", "On", v.request.EvalSet, v.sets), newChoice("vs", "Compare with", control, others, option{Text: "no other model"}))
 	v.Choices.Kept.Del("offset")
 	v.Choices.Kept.Del("result") // fixed and broken need a control
 	return v, nil
@@ -177,9 +179,13 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		return out, err
 	}
 	_, each := request.BySlice(&out.Result)
-	if v.Control == nil {
-		slices.SortStableFunc(each, func(a, b api.ImpactSlice) int { return cmp.Compare(b.B, a.B) })
+	urgency := func(s api.ImpactSlice) float64 { // the failure rate; with a control, only that of a significant regression
+		if v.Control == nil || s.Differs && s.B > s.A {
+			return s.B
+		}
+		return 0
 	}
+	slices.SortStableFunc(each, func(a, b api.ImpactSlice) int { return cmp.Compare(urgency(b), urgency(a)) })
 	for _, s := range first(each, maxSliceRows) {
 		row, result := modelSlice{Name: s.Name, Examples: s.Examples, Accuracy: 1 - s.B, Control: 1 - s.A}, "wrong"
 		if s.B < s.A {

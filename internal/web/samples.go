@@ -37,6 +37,8 @@ type samplesView struct {
 
 // gallery is a page of samples, for the component "gallery".
 type gallery struct {
+	// ID distinguishes the galleries of one page.
+	ID       string
 	Tiles    []tile
 	Matching int64
 	Next     string
@@ -162,7 +164,7 @@ func (f *campaignFrame) gallery(ctx context.Context, filter api.SampleFilter, ho
 		for f := range space.Factors {
 			levels = append(levels, s.Levels[space.Factors[f].Name])
 		}
-		g.Tiles[i].Sample, g.Tiles[i].URL, g.Tiles[i].Caption = s.Sample, f.r.forward(f.SampleURL(s.Sample), displayParameters...), caption(levels)
+		g.Tiles[i].Sample, g.Tiles[i].URL, g.Tiles[i].Caption = s.Sample, f.r.forward(f.SampleURL(s.Sample), displayParameters...), caption(space, levels)
 	}
 	return g, err
 }

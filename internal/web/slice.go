@@ -24,7 +24,7 @@ type sliceView struct {
 	Gates     deferred[api.PassRates]
 	Overall   deferred[api.PassRates]
 	// Columns show real failures beside the samples of the first and of the latest round.
-	Columns []sliceColumn
+	Columns []*sliceColumn
 }
 
 type sliceColumn struct {
@@ -35,6 +35,9 @@ type sliceColumn struct {
 
 // sliceSamples is the number of samples in a column of a slice's view.
 const sliceSamples = 12
+
+// maxRealSets bounds the evaluation sets that are searched for real failures.
+const maxRealSets = 8
 
 func loadSlice(r *request) (page, error) {
 	f, err := r.openCampaign()
@@ -76,13 +79,10 @@ func loadSlice(r *request) (page, error) {
 	v.Accuracy.load(slow, f.accuracy)
 	v.Gates.load(slow, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, selection) })
 	v.Overall.load(slow, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, api.Selection{}) })
-	latest := f.Round
-	v.Columns = make([]sliceColumn, 2+min(1, max(0, latest-1)))
-	v.Columns[0].Title, v.Columns[0].Empty = "Real failures", empty{"No real failures", "The newest model has no failed outcome on a real example of this slice.", ""}
+	v.Columns = []*sliceColumn{{Title: "Real failures", Empty: empty{"No real failures", "The newest model has no outcomes on real examples of this slice, or none of them failed.", ""}}}
 	v.Columns[0].Gallery.load(slow, f.realFailures)
-	f.column(slow, &v.Columns[1], "Generated in round 1", api.SampleFilter{Selection: selection, Split: "train", Round: 1})
-	if latest > 1 {
-		f.column(slow, &v.Columns[2], "Generated in round "+strconv.Itoa(latest), api.SampleFilter{Selection: selection, Split: "train", Round: latest})
+	if v.addRound(slow, 1); f.Round > 1 {
+		v.addRound(slow, f.Round)
 	}
 	slow.wait()
 	return f.page("", page{Title: v.Slice, JSON: r.forward(f.Route+"/accuracy", "where", "control", "exam"), Data: v}), nil
@@ -104,31 +104,41 @@ func (r *request) sliceOf(space *loop.Space) (out loop.Slice, _ error) {
 	return out, nil
 }
 
-// column loads the first samples that a filter selects.
-func (f *campaignFrame) column(slow *slowParts, c *sliceColumn, title string, filter api.SampleFilter) {
-	c.Title, c.URL, filter.Limit = title, withWhere(f.URL+"/samples", filter.Where), sliceSamples
-	if filter.Round > 0 {
-		c.URL += "&split=train&round=" + strconv.Itoa(filter.Round)
-	}
-	c.Empty = empty{"No samples of this slice yet", "A pin gives it a share of every round.", ""}
-	c.Gallery.load(slow, func(ctx context.Context) (gallery, error) { return f.gallery(ctx, filter, api.ThumbnailOptions{}) })
+// addRound loads a column with the newest training samples of a round.
+func (v *sliceView) addRound(slow *slowParts, round int) {
+	number, filter := strconv.Itoa(round), api.SampleFilter{Selection: api.Selection{Where: v.r.where()}, Split: "train", Round: round, Limit: sliceSamples}
+	c := &sliceColumn{Title: "Generated in round " + number, URL: withWhere(v.URL+"/samples", filter.Where) + "&split=train&round=" + number,
+		Empty: empty{"No samples of this slice yet", "A pin gives it a share of every round.", ""}}
+	c.Gallery.load(slow, func(ctx context.Context) (gallery, error) {
+		g, err := v.gallery(ctx, filter, api.ThumbnailOptions{})
+		g.ID = "-" + number
+		return g, err
+	})
+	v.Columns = append(v.Columns, c)
 }
 
-// realFailures loads the real examples of the request's slice on which the campaign's newest model with such outcomes
-// fails, on any evaluation set.
+// realFailures loads the real examples of the request's slice on which a model fails: the campaign's newest that has
+// outcomes on real examples. They are from the campaign's evaluation set, or else from the first that has such examples.
 func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
 	curves, err := f.r.API.Accuracy(ctx, f.Name, api.AccuracyOptions{Selection: api.Selection{Where: f.r.where()}, Control: f.r.query("control"), Exam: f.r.query("exam")})
 	if err != nil || curves.Model == "" {
 		return g, err
 	}
-	m, err := f.r.openModels(ctx, curves.Model, "", curves.Exam)
-	if err != nil || m.Obstacle != "" {
-		return g, err
+	for sets, i := []string{curves.Exam}, 0; i < min(len(sets), maxRealSets); i++ {
+		m, err := f.r.openModels(ctx, curves.Model, "", sets[i])
+		if err != nil {
+			return g, err
+		}
+		if sets = append(sets[:1], m.sets...); m.Obstacle != "" {
+			continue
+		}
+		found, err := m.examples(ctx, &comparison.Listing{Result: "wrong", Real: true, Sort: "-loss", Limit: sliceSamples})
+		if g = found.Gallery; err != nil || found.Counts[""] > 0 {
+			g.ID, g.Next = "-real", modelURL(m.Name, url.Values{"set": {m.set.Name}, "where": f.r.where(), "result": {"wrong"}})
+			return g, err
+		}
 	}
-	found, err := m.examples(ctx, &comparison.Listing{Result: "wrong", Real: true, Sort: "-loss", Limit: sliceSamples})
-	g = found.Gallery
-	g.Next = modelURL(m.Name, url.Values{"set": {m.set.Name}, "where": f.r.where(), "result": {"wrong"}})
-	return g, err
+	return g, nil
 }
 
 // within reports whether inner has all conditions of outer.

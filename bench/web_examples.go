@@ -1,0 +1,205 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"html"
+	"image"
+	"image/png"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/sync/errgroup"
+
+	"hone/api"
+	"hone/loop"
+)
+
+const (
+	examplesPerPage, evaluatedModels = 60, 10
+	// browserConnections is the number of connections that a browser opens to one server.
+	browserConnections = 6
+	// failuresQuery is the baseline: what an analyst runs for the names of a page of failures, without counts or images.
+	failuresQuery = "SELECT example FROM bench.outcomes WHERE model_line = 'net' AND model_version = '9' AND NOT correct ORDER BY loss DESC LIMIT 60 OFFSET %d"
+)
+
+// examplePages are the measured pages, by name.
+var examplePages = [][2]string{
+	{"dataset", "/datasets/photos/1?"}, {"dataset, one level", "/datasets/photos/1?where=f0%3Da&"},
+	{"wrong, by loss", "/models/net@9?result=wrong&"}, {"fixed", "/models/net@9?vs=net@0&result=fixed&"},
+}
+
+// measureExamples measures the pages that list examples.
+func measureExamples(c *cli.Context) (measures []measure, err error) {
+	ctx := c.Context
+	dir, err := os.MkdirTemp("", "hone-examples-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	binary, err := builtUnlessGiven(ctx, c.String("hone"), dir)
+	if err != nil {
+		return nil, err
+	}
+	b, err := startAnalyst(ctx, binary, filepath.Join(dir, "server"), 0, false)
+	if err != nil {
+		return nil, err
+	}
+	defer b.stop()
+	if err := b.importImages(ctx, c.Int("samples")); err != nil {
+		return nil, err
+	}
+	if err := b.evaluateImages(ctx, c.Int("samples")); err != nil {
+		return nil, err
+	}
+	for _, page := range examplePages {
+		url, name := b.url+page[1], "web/examples/"+page[0]
+		first, _, err := loadExamples(ctx, b.url, url)
+		if err == nil { // waits for the panels beside the grid, which later pages share
+			_, _, err = loadExamples(ctx, b.url, url+"wait=1")
+		}
+		var whole, documents, baselines []float64
+		for i := 1; i <= c.Int("repeat") && err == nil; i++ {
+			var took, document float64
+			if took, document, err = loadExamples(ctx, b.url, fmt.Sprint(url, "offset=", i*examplesPerPage)); err == nil {
+				began := time.Now()
+				_, err = b.client.SQL(ctx, fmt.Sprintf(failuresQuery, i*examplesPerPage), 0)
+				whole, documents, baselines = append(whole, took), append(documents, document), append(baselines, time.Since(began).Seconds()*1000)
+			}
+		}
+		if err != nil {
+			return measures, err
+		}
+		middle := func(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+		measures = append(measures,
+			measure{Name: name + "/page", Value: middle(documents), Unit: "ms", Note: "the median; the baseline is SQL for the names of 60 failures"}.against(middle(baselines)).goal(middle(documents) < 300, "< 300"),
+			measure{Name: name + "/with images", Value: middle(whole), Unit: "ms", Note: "the page, and then its 60 images over six connections"}.goal(middle(whole) < 300, "< 300"),
+			measure{Name: name + "/first visit", Value: first, Unit: "ms", Note: "with images; it also finds the evaluation set, and starts counting the whole set"})
+	}
+	return measures, nil
+}
+
+var thumbnails = regexp.MustCompile(`<img src="[./]*(v1/samples/[^"]+)"`)
+
+// loadExamples loads a page and its images, and returns the milliseconds for both, and for the page alone.
+func loadExamples(ctx context.Context, server, url string) (whole, document float64, _ error) {
+	get := func(url string) ([]byte, error) {
+		r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+		if err != nil {
+			return nil, err
+		}
+		answer, err := browserClient.Do(r)
+		if err != nil {
+			return nil, err
+		}
+		defer answer.Body.Close()
+		if answer.StatusCode != http.StatusOK {
+			return nil, fmt.Errorf("%s: %s", url, answer.Status)
+		}
+		return io.ReadAll(answer.Body)
+	}
+	began := time.Now()
+	page, err := get(url)
+	if err != nil {
+		return 0, 0, err
+	}
+	document = time.Since(began).Seconds() * 1000
+	images := thumbnails.FindAllSubmatch(page, -1)
+	if len(images) != examplesPerPage {
+		return 0, 0, fmt.Errorf("%s has %d images, not %d: raise --samples", url, len(images), examplesPerPage)
+	}
+	var loading errgroup.Group
+	loading.SetLimit(browserConnections)
+	for _, image := range images {
+		loading.Go(func() error {
+			_, err := get(server + "/" + html.UnescapeString(string(image[1])))
+			return err
+		})
+	}
+	err = loading.Wait()
+	return time.Since(began).Seconds() * 1000, document, err
+}
+
+var browserClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: browserConnections}}
+
+// importImages imports different PNGs of 28 × 28 pixels as the dataset photos.
+func (b *analystBench) importImages(ctx context.Context, n int) error {
+	const unitSize = 512
+	request := api.Import{Space: analystSpace, Split: "evaluation", Origin: "real"}
+	encoder, picture := png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)}, image.NewGray(image.Rect(0, 0, 28, 28))
+	pixels := rand.NewChaCha8([32]byte{})
+	for first := 0; first < n; first += unitSize {
+		size := min(unitSize, n-first)
+		unit := api.ImportedUnit("photos", loop.Evaluation, uint64(first), size)
+		var bundle, rows []byte
+		for i := range size {
+			var encoded bytes.Buffer
+			_, _ = pixels.Read(picture.Pix) // it never fails
+			if err := encoder.Encode(&encoded, picture); err != nil {
+				return err
+			}
+			longer, digest, err := loop.AppendSample(bundle, unit.Name(i).Key(), []loop.Member{{Ext: "image.png", Bytes: encoded.Bytes()}})
+			if err != nil {
+				return err
+			}
+			levels := make([]string, analystFactors)
+			for f := range levels {
+				levels[f] = fmt.Sprintf(`"f%d":%q`, f, analystLevel(first+i, f))
+			}
+			example, _, _ := analystRow(first + i)
+			rows = fmt.Appendf(rows, `{"example":%q,"scenario":{%s},"digest":%q,"bytes":%d}`+"\n", example, strings.Join(levels, ","), digest, len(longer)-len(bundle))
+			bundle = longer
+		}
+		for name, content := range map[string][]byte{loop.Bundle: bundle, api.ImportRows: rows} {
+			if err := b.client.Stage(ctx, api.ImportWorker, unit, name, bytes.NewReader(content)); err != nil {
+				return err
+			}
+		}
+		request.Units = append(request.Units, api.ImportUnit{Samples: size, Rows: sha256.Sum256(rows)})
+	}
+	_, err := b.client.ImportDataset(ctx, "photos", request)
+	return err
+}
+
+// oneBuffer lets a sequential PNG encoder reuse its memory.
+type oneBuffer struct{ kept *png.EncoderBuffer }
+
+func (o *oneBuffer) Get() *png.EncoderBuffer  { return o.kept }
+func (o *oneBuffer) Put(b *png.EncoderBuffer) { o.kept = b }
+
+// evaluateImages posts and seals the outcomes of each model on all images, of which it fails a random fifth.
+func (b *analystBench) evaluateImages(ctx context.Context, n int) error {
+	const postSize = 50_000
+	random := rand.New(rand.NewPCG(1, 2))
+	var sealed api.Model
+	for version := range evaluatedModels {
+		for first := 0; first < n; first += postSize {
+			var rows []byte
+			for i := first; i < min(n, first+postSize); i++ {
+				example, _, _ := analystRow(i)
+				loss := random.Float64()
+				rows = fmt.Appendf(rows, `{"example":%q,"correct":%t,"loss":%.6f}`+"\n", example, loss < 0.8, loss)
+			}
+			o := api.OutcomesOptions{Space: analystSpace, Model: fmt.Sprint("net@", version), EvalSet: "photos@1", ContentType: api.NDJSON}
+			if _, err := b.client.PostOutcomes(ctx, o, bytes.NewReader(rows)); err != nil {
+				return err
+			}
+		}
+		var err error
+		if sealed, err = b.client.SealModel(ctx, "net", fmt.Sprint(version), int64(n)); err != nil {
+			return err
+		}
+	}
+	_, err := b.client.SQL(ctx, "SELECT 1", sealed.Sequence) // waits until the view has all rows
+	return err
+}
