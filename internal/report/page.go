@@ -162,6 +162,9 @@ func (p *page) tiles(control string) {
 	}
 	if worst := key.Worst; worst != nil {
 		clause, compare := change(worst.Campaign)
+		if len(trend(worst.Campaign)) == 1 {
+			clause = "comes to " + humanize.Percent(worst.Now.Accuracy) + " accuracy " + compare
+		}
 		which := "its boosted slices"
 		if worst.Pinned {
 			which = "the slices sampled for evaluation"
