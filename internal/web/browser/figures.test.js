@@ -41,7 +41,10 @@ describe("figures", () => {
   test("the verdict, the worst slice and a chart's points lead to their examples", async (t) => {
     const page = await open(t, browser, `${cluster.url}/campaigns/ours`);
     assert.equal(await target(page.locator("#verdict")), "/models/ours@1?set=test&vs=even@1");
-    assert.equal(await target(page.locator("#key-worst").getByRole("link", { name: "80.0%" })), "/models/ours@1?set=test&vs=even@1&where=light=low");
+    assert.equal(
+      await target(page.locator("#key-worst").getByRole("link", { name: "80.0%" })),
+      "/models/ours@1?set=test&vs=even@1&where=light=low",
+    );
     await audit(page);
     await page.getByRole("link", { name: /^version 1, .*: 40\.0%/ }).click();
     await page.waitForURL(/\/models\/even@1\?result=wrong&set=test&where=light%3Dlow$/);

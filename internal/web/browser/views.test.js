@@ -52,7 +52,7 @@ describe("views", { concurrency: 3 }, () => {
   test("the overview begins with what needs a person, and shows each campaign's rate", async (t) => {
     const page = await open(t, browser, cluster.url);
     assert.match(await page.locator("main section").first().innerText(), /Needs attention.*no connected worker has generator missing/s);
-    await until("the rate is shown", async () => Number(await page.locator("#campaign-steady td").nth(2).innerText()) > 0);
+    await until("the rate is shown", async () => Number(await page.locator("#campaign-steady [data-label='Samples/s']").innerText()) > 0);
   });
 
   test("filters and sorting are in the URL", async (t) => {
