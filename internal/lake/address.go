@@ -3,7 +3,6 @@ package lake
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -101,37 +100,6 @@ func (l *Lake) Addresses(ctx context.Context, key string) iter.Seq2[loop.Address
 			yield(loop.Address{}, fmt.Errorf("lake: addresses: %w", err))
 		}
 	}
-}
-
-// ReadAddresses reads an address object: the address of each row of its
-// manifest, in order. Like ReadManifest it accepts canonical bytes only, and the
-// first error ends the rows.
-func ReadAddresses(r io.Reader) (rows int64, _ iter.Seq2[loop.Address, error], _ error) {
-	in := bufio.NewReaderSize(r, 1<<16)
-	var header addressHeader
-	if err := readHeader(in, &header); err != nil {
-		return 0, nil, fmt.Errorf("lake: read addresses: %w", err)
-	}
-	if header.Hone != AddressFormat || header.Rows < 0 {
-		return 0, nil, fmt.Errorf("lake: read addresses: %w", &loop.Error{Field: "header",
-			Problem: fmt.Sprintf("%q, %d rows: not the header of an address object", header.Hone, header.Rows)})
-	}
-	return header.Rows, func(yield func(loop.Address, error) bool) {
-		d := &addressReader{in: in, known: map[string]bool{}}
-		for n := range header.Rows {
-			a, err := d.next()
-			if err != nil {
-				yield(loop.Address{}, fmt.Errorf("lake: read addresses: row %d: %w", n, err))
-				return
-			}
-			if !yield(a, nil) {
-				return
-			}
-		}
-		if _, err := in.ReadByte(); err != io.EOF {
-			yield(loop.Address{}, fmt.Errorf("lake: read addresses: %w", cmp.Or(err, errTrailing)))
-		}
-	}, nil
 }
 
 // addressedPacks returns the keys of the packs that an address object references.

@@ -2,7 +2,6 @@ package lake
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -204,49 +203,6 @@ func appendFloat(b []byte, x float64) []byte {
 	return b
 }
 
-// ReadManifest reads a manifest. It accepts canonical bytes only: input that reads without error and has as many rows
-// as its header declares is exactly what WriteManifest would write. Rows are read lazily, and the first error ends the
-// sequence.
-func ReadManifest(r io.Reader) (ManifestHeader, iter.Seq2[loop.ManifestRow, error], error) {
-	in := bufio.NewReaderSize(r, 1<<16)
-	var header ManifestHeader
-	if err := readHeader(in, &header); err != nil {
-		return ManifestHeader{}, nil, fmt.Errorf("lake: read manifest: %w", err)
-	}
-	if header.Hone != ManifestFormat || !loop.ValidName(header.Name) || header.Rows < 0 {
-		return ManifestHeader{}, nil, fmt.Errorf("lake: read manifest: %w", &loop.Error{Field: "header",
-			Problem: fmt.Sprintf("%q, %q, %d rows: not the header of a manifest", header.Hone, header.Name, header.Rows)})
-	}
-	return header, func(yield func(loop.ManifestRow, error) bool) {
-		var again []byte
-		var last loop.ManifestRow
-		for n := range header.Rows {
-			var row loop.ManifestRow
-			line, err := readLine(in)
-			if err == nil {
-				row, err = parseManifestRow(line)
-			}
-			if err == nil {
-				err = checkManifestRow(row, last, n == 0)
-			}
-			if again = appendManifestRow(again[:0], row); err == nil && !bytes.Equal(again, line) {
-				err = errNotCanonical
-			}
-			if err != nil {
-				yield(loop.ManifestRow{}, fmt.Errorf("lake: read manifest: line %d: %w", n+2, err))
-				return
-			}
-			if !yield(row, nil) {
-				return
-			}
-			last = row
-		}
-		if _, err := in.ReadByte(); err != io.EOF {
-			yield(loop.ManifestRow{}, fmt.Errorf("lake: read manifest: %w", cmp.Or(err, errTrailing)))
-		}
-	}, nil
-}
-
 // parseManifestRow parses a line. It does not validate the row.
 func parseManifestRow(line []byte) (loop.ManifestRow, error) {
 	var l manifestLine
@@ -260,7 +216,6 @@ func parseManifestRow(line []byte) (loop.ManifestRow, error) {
 
 var (
 	errNotCanonical error = &loop.Error{Field: "line", Problem: "it is not in canonical form"}
-	errTrailing     error = &loop.Error{Field: "rows", Problem: "more rows than the header declares"}
 )
 
 // readLine reads one line, including its newline, into memory that the next call reuses.

@@ -1,22 +1,24 @@
 package lake
 
 import (
+	"bufio"
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/memory"
-	"github.com/apache/arrow-go/v18/parquet"
-	parquetfile "github.com/apache/arrow-go/v18/parquet/file"
-	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 
 	"hone/loop"
 )
+
+// This file has strict readers, with which the tests check what the writers wrote. The server reads parts with DuckDB.
 
 // ReadSamples reads all rows of a part of samples, in order; voids refer to rows by this position. The space must be
 // the version that the part was written with, or have the same factors and levels. In each scenario, the fractions of
@@ -91,28 +93,6 @@ func (l *Lake) ReadVerdicts(ctx context.Context, key string, space *loop.Space) 
 	}
 	return rows, nil
 }
-
-// openPart verifies a part's digest and opens it. Rows are read in batches, because a part may not fit in memory. The
-// caller closes the reader's ParquetReader.
-func (l *Lake) openPart(ctx context.Context, key string) (_ *pqarrow.FileReader, err error) {
-	f, err := l.verified(ctx, key)
-	if err != nil {
-		return nil, err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, f.Close())
-		}
-	}()
-	file, err := parquetfile.NewParquetReader(f, parquetfile.WithReadProps(parquet.NewReaderProperties(memory.DefaultAllocator)))
-	if err != nil {
-		return nil, err
-	}
-	return pqarrow.NewFileReader(file, pqarrow.ArrowReadProperties{BatchSize: batchRows}, memory.DefaultAllocator)
-}
-
-// batchRows is how many rows of a part are decoded at a time.
-const batchRows = 8192
 
 // readPart calls row for every row of a part, whose schema must be one of kinds. The digest is verified first, so the
 // decoder sees only bytes that writePart wrote.
@@ -316,3 +296,79 @@ func (v *values) scenario(space *loop.Space, levels []map[string]loop.Code) loop
 	}
 	return s
 }
+
+// ReadManifest reads a manifest. It accepts canonical bytes only: input that reads without error and has as many rows
+// as its header declares is exactly what WriteManifest would write. Rows are read lazily, and the first error ends the
+// sequence.
+func ReadManifest(r io.Reader) (ManifestHeader, iter.Seq2[loop.ManifestRow, error], error) {
+	in := bufio.NewReaderSize(r, 1<<16)
+	var header ManifestHeader
+	if err := readHeader(in, &header); err != nil {
+		return ManifestHeader{}, nil, fmt.Errorf("lake: read manifest: %w", err)
+	}
+	if header.Hone != ManifestFormat || !loop.ValidName(header.Name) || header.Rows < 0 {
+		return ManifestHeader{}, nil, fmt.Errorf("lake: read manifest: %w", &loop.Error{Field: "header",
+			Problem: fmt.Sprintf("%q, %q, %d rows: not the header of a manifest", header.Hone, header.Name, header.Rows)})
+	}
+	return header, func(yield func(loop.ManifestRow, error) bool) {
+		var again []byte
+		var last loop.ManifestRow
+		for n := range header.Rows {
+			var row loop.ManifestRow
+			line, err := readLine(in)
+			if err == nil {
+				row, err = parseManifestRow(line)
+			}
+			if err == nil {
+				err = checkManifestRow(row, last, n == 0)
+			}
+			if again = appendManifestRow(again[:0], row); err == nil && !bytes.Equal(again, line) {
+				err = errNotCanonical
+			}
+			if err != nil {
+				yield(loop.ManifestRow{}, fmt.Errorf("lake: read manifest: line %d: %w", n+2, err))
+				return
+			}
+			if !yield(row, nil) {
+				return
+			}
+			last = row
+		}
+		if _, err := in.ReadByte(); err != io.EOF {
+			yield(loop.ManifestRow{}, fmt.Errorf("lake: read manifest: %w", cmp.Or(err, errTrailing)))
+		}
+	}, nil
+}
+
+// ReadAddresses reads an address object: the address of each row of its
+// manifest, in order. Like ReadManifest it accepts canonical bytes only, and the
+// first error ends the rows.
+func ReadAddresses(r io.Reader) (rows int64, _ iter.Seq2[loop.Address, error], _ error) {
+	in := bufio.NewReaderSize(r, 1<<16)
+	var header addressHeader
+	if err := readHeader(in, &header); err != nil {
+		return 0, nil, fmt.Errorf("lake: read addresses: %w", err)
+	}
+	if header.Hone != AddressFormat || header.Rows < 0 {
+		return 0, nil, fmt.Errorf("lake: read addresses: %w", &loop.Error{Field: "header",
+			Problem: fmt.Sprintf("%q, %d rows: not the header of an address object", header.Hone, header.Rows)})
+	}
+	return header.Rows, func(yield func(loop.Address, error) bool) {
+		d := &addressReader{in: in, known: map[string]bool{}}
+		for n := range header.Rows {
+			a, err := d.next()
+			if err != nil {
+				yield(loop.Address{}, fmt.Errorf("lake: read addresses: row %d: %w", n, err))
+				return
+			}
+			if !yield(a, nil) {
+				return
+			}
+		}
+		if _, err := in.ReadByte(); err != io.EOF {
+			yield(loop.Address{}, fmt.Errorf("lake: read addresses: %w", cmp.Or(err, errTrailing)))
+		}
+	}, nil
+}
+
+var errTrailing error = &loop.Error{Field: "rows", Problem: "more rows than the header declares"}
