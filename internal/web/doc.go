@@ -44,6 +44,9 @@
 // A part of a page that needs SQL is [deferred]: the first paint waits for it only briefly, and an update fills it in.
 // Its route caches the result, or the view does with [remember], so no SQL runs while nothing changes.
 //
+// The pages of examples have no routes of their own: package comparison builds their queries, which run with the
+// visitor's role. Their first paint waits for the grid, and [current] keeps an erased example out of it.
+//
 // # Failures
 //
 // A view that fails shows the API's problem and what to do next. If a later update fails, the page keeps its content
