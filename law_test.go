@@ -139,10 +139,11 @@ var law = map[string]struct {
 	"internal/report/reporttest": {modules: []string{"golang.org/x/net/html"}},
 
 	"internal/resultcache": {hone: []string{"loop", "api"}},
+	"internal/sqlconsole":  {hone: []string{"api"}},
 
 	"internal/comparison": {hone: []string{"loop", "loop/statistics", "spec", "api", "internal/humanize"}, modules: []string{"gonum.org/v1/gonum/"}},
 
-	"internal/web": {hone: []string{"internal/comparison", "internal/resultcache", "loop", "spec", "api", "internal/humanize", "internal/report"}, modules: []string{"golang.org/x/net/html"}},
+	"internal/web": {hone: []string{"internal/sqlconsole", "internal/comparison", "internal/resultcache", "loop", "spec", "api", "internal/humanize", "internal/report"}, modules: []string{"golang.org/x/net/html"}},
 
 	// Wiring and commands may import any package. Those without cgo stay cheap to test.
 	"internal/server":          {hone: []string{"*"}, modules: []string{"*"}, cgo: true},

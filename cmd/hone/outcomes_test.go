@@ -14,7 +14,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
-	"hone/internal/cli/sqlcmd"
+	"hone/internal/sqlconsole"
 )
 
 const partsSpace = `
@@ -117,7 +117,7 @@ func TestOutcomesOfTables(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s\n%s", got, want, stderr)
 	}
 	askAsToolsDo(t, flight)
-	for query, want := range map[string]string{sqlcmd.TablesQuery: `"parts.outcomes"`, sqlcmd.ColumnsQuery("parts.outcomes"): `"column":"iou"`} { // as \d asks
+	for query, want := range map[string]string{sqlconsole.TablesQuery: `"parts.outcomes"`, sqlconsole.ColumnsQuery("parts.outcomes"): `"column":"iou"`} { // as \d asks
 		if code, stdout, stderr := run("sql", query); code != 0 || !strings.Contains(stdout, want) {
 			t.Errorf("%s: %d, %s\n%s", query, code, stdout, stderr)
 		}

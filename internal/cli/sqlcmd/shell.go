@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/sqlconsole"
 	"hone/spec"
 )
 
@@ -34,24 +35,6 @@ const (
 Tab completes names, the arrows bring back what was typed. Ctrl-C drops a query, also one that runs.
 `
 )
-
-// TablesQuery lists the tables and views, by the names that queries use.
-const TablesQuery = `SELECT CASE WHEN schema = 'main' THEN name ELSE schema || '.' || name END AS "table", rtrim(split_part(comment, '. ', 1), '.') AS comment FROM (
-	SELECT schema_name AS schema, table_name AS name, comment FROM duckdb_tables() UNION ALL
-	SELECT schema_name, view_name, comment FROM duckdb_views() WHERE NOT internal)
-	WHERE NOT starts_with(name, '_') ORDER BY schema <> 'main', schema, name`
-
-// ColumnsQuery returns a query for the columns of a table, named as in TablesQuery.
-func ColumnsQuery(table string) string {
-	schema, name, found := strings.Cut(table, ".")
-	if !found {
-		schema, name = "main", table
-	}
-	return fmt.Sprintf(`SELECT column_name AS "column", data_type AS type, comment FROM duckdb_columns()
-		WHERE lower(schema_name) = lower(%s) AND lower(table_name) = lower(%s) AND NOT starts_with(column_name, '_') ORDER BY column_index`, api.SQLText(unquoted(schema)), api.SQLText(unquoted(name)))
-}
-
-func unquoted(name string) string { return strings.ReplaceAll(strings.Trim(name, `"`), `""`, `"`) }
 
 // run reads and executes input until it ends. Query errors are printed and do not stop the shell.
 func (s *sqlShell) run() error {
@@ -97,7 +80,7 @@ func (s *sqlShell) command(text string) {
 	rest = strings.TrimSpace(rest)
 	switch {
 	case name == "d" && rest == "":
-		s.answer(TablesQuery)
+		s.answer(sqlconsole.TablesQuery)
 	case name == "d":
 		s.columns(rest)
 	default:
@@ -107,12 +90,12 @@ func (s *sqlShell) command(text string) {
 
 // columns lists a table's columns. The space may be omitted if only one space has a table of that name.
 func (s *sqlShell) columns(table string) {
-	t, err := s.ask(ColumnsQuery(table))
+	t, err := s.ask(sqlconsole.ColumnsQuery(table))
 	if err != nil || len(t.Rows) > 0 {
 		s.print(t, err)
 		return
 	}
-	all, err := s.ask(TablesQuery)
+	all, err := s.ask(sqlconsole.TablesQuery)
 	if err != nil {
 		s.print(all, err)
 		return
@@ -130,7 +113,7 @@ func (s *sqlShell) columns(table string) {
 		fmt.Fprintf(s.out, "there is no table %q; %s\n", table, cmp.Or(spec.Suggest(table, names), `\d lists them`))
 	case 1:
 		fmt.Fprintf(s.out, "%s:\n", ofSpaces[0])
-		s.answer(ColumnsQuery(ofSpaces[0]))
+		s.answer(sqlconsole.ColumnsQuery(ofSpaces[0]))
 	default:
 		fmt.Fprintf(s.out, "each space has a table %q: %s\n", table, strings.Join(ofSpaces, ", "))
 	}

@@ -2,13 +2,13 @@ package sqlcmd
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"io"
 	"strings"
 	"testing"
 
 	"hone/api"
+	"hone/internal/sqlconsole"
 )
 
 // Queries are typed over several lines; a mistake ends nothing, and what is dropped is not asked.
@@ -32,11 +32,11 @@ func TestSQLShell(t *testing.T) {
 		switch {
 		case strings.Contains(query, "selec") && !strings.Contains(query, "select"):
 			return api.Table{}, errors.New("syntax error at selec")
-		case query == TablesQuery:
+		case query == sqlconsole.TablesQuery:
 			return api.Table{Columns: []string{"table"}, Rows: [][]any{{"models"}, {"lab.nothing"}, {"lab.samples"}, {"yard.samples"}}}, nil
-		case query == ColumnsQuery("nothing") || query == ColumnsQuery("samples") || query == ColumnsQuery("model"):
+		case query == sqlconsole.ColumnsQuery("nothing") || query == sqlconsole.ColumnsQuery("samples") || query == sqlconsole.ColumnsQuery("model"):
 			return api.Table{Columns: []string{"column"}}, nil
-		case query == ColumnsQuery("lab.nothing"):
+		case query == sqlconsole.ColumnsQuery("lab.nothing"):
 			return api.Table{Columns: []string{"column"}, Rows: [][]any{{"nihil"}}}, nil
 		}
 		return api.Table{Columns: []string{"answer"}, Rows: [][]any{{"yes"}}}, nil
@@ -76,18 +76,6 @@ func TestSQLCompletion(t *testing.T) {
 		got, at, ok := complete(before+after, len(before), '\t')
 		if !ok || got[:at]+"|"+got[at:] != want {
 			t.Errorf("%s: %q, want %q", line, got[:at]+"|"+got[at:], want)
-		}
-	}
-}
-
-// People read a table: its numbers have as many digits as tell them something.
-func TestShortNumbers(t *testing.T) {
-	for number, want := range map[string]string{
-		"0.22857142857142856": "0.228571", "301.499999826774": "301.5", "12345.678": "12345.678", "0.000012345678": "0.0000123457", "1": "1", "0": "0",
-		"18446744073709551615": "18446744073709551615", "3.0510418301326767e-141": "3.05104e-141", "-0.99999999": "-1", "1e+300": "1e+300",
-	} {
-		if got := plain(json.Number(number)); got != want {
-			t.Errorf("%s is shown as %s, want %s", number, got, want)
 		}
 	}
 }

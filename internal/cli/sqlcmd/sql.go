@@ -6,16 +6,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math"
 	"os"
-	"strconv"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/sqlconsole"
 )
 
 // StreamFormats are the additional --output formats of hone sql, which print all rows, with their content types.
@@ -104,48 +102,11 @@ func writeAnswer(w io.Writer, t *api.Table) {
 		rows[i] = make([]string, len(t.Columns))
 		for j := range rows[i] {
 			if j < len(r) {
-				rows[i][j] = plain(r[j])
+				rows[i][j] = sqlconsole.Format(r[j])
 			}
 		}
 	}
 	cmdutil.WriteTable(w, t.Columns, rows)
-}
-
-func plain(value any) string {
-	switch v := value.(type) {
-	case nil:
-		return "NULL"
-	case string:
-		return v
-	case json.Number:
-		return readable(v)
-	}
-	text, err := json.Marshal(value)
-	if err != nil {
-		return fmt.Sprint(value)
-	}
-	return string(text)
-}
-
-// readable rounds a number for a table: to six decimals, or six significant digits if it is small.
-// Machine-readable formats keep full precision.
-func readable(n json.Number) string {
-	text := n.String()
-	x, err := n.Float64()
-	switch {
-	case err != nil || !strings.ContainsAny(text, ".e"):
-		return text // an integer may have more digits than a float can hold
-	case strings.Contains(text, "e"):
-		return strconv.FormatFloat(x, 'g', 6, 64)
-	}
-	decimals := 6
-	for size := math.Abs(x); size > 0 && size < 0.1; size *= 10 {
-		decimals++
-	}
-	if _, after, _ := strings.Cut(text, "."); len(after) <= decimals {
-		return text
-	}
-	return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(x, 'f', decimals, 64), "0"), ".")
 }
 
 // writeObjects writes a JSON array of objects, keeping the column order. Duplicate column names get a numeric

@@ -17,6 +17,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/sqlconsole"
 )
 
 // sqlInteractively runs the SQL shell on a terminal.
@@ -146,7 +147,7 @@ func (p *sqlHistory) close() {
 
 // sqlNames returns the table and column names for tab completion, ignoring query errors.
 func sqlNames(ask func(query string) (api.Table, error)) (all []string) {
-	for _, query := range []string{TablesQuery, "SELECT DISTINCT column_name, NULL FROM duckdb_columns() WHERE NOT starts_with(column_name, '_')"} {
+	for _, query := range []string{sqlconsole.TablesQuery, "SELECT DISTINCT column_name, NULL FROM duckdb_columns() WHERE NOT starts_with(column_name, '_')"} {
 		t, err := ask(query)
 		if err != nil {
 			continue

@@ -1,0 +1,46 @@
+package sqlconsole
+
+import (
+	"encoding/json"
+	"math"
+	"strconv"
+	"strings"
+)
+
+// Format returns the text of a value of an api.Table. Lists, maps and structs are written as JSON.
+func Format(value any) string {
+	switch v := value.(type) {
+	case nil:
+		return "NULL"
+	case string:
+		return v
+	case json.Number:
+		return readable(v)
+	}
+	var text strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(value) // it was decoded from JSON
+	return strings.TrimSpace(text.String())
+}
+
+// readable rounds a number for a table: to six decimals, or six significant digits if it is small.
+// Machine-readable formats keep full precision.
+func readable(n json.Number) string {
+	text := n.String()
+	x, err := n.Float64()
+	switch {
+	case err != nil || !strings.ContainsAny(text, ".e"):
+		return text // an integer may have more digits than a float can hold
+	case strings.Contains(text, "e"):
+		return strconv.FormatFloat(x, 'g', 6, 64)
+	}
+	decimals := 6
+	for size := math.Abs(x); size > 0 && size < 0.1; size *= 10 {
+		decimals++
+	}
+	if _, after, _ := strings.Cut(text, "."); len(after) <= decimals {
+		return text
+	}
+	return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(x, 'f', decimals, 64), "0"), ".")
+}
