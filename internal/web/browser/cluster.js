@@ -54,10 +54,13 @@ export class Cluster {
   // start starts servers with the given flags, and waits until all are voters.
   static async start({ nodes = 1, flags = [] } = {}) {
     const cluster = new Cluster();
-    for (let i = 1; i <= nodes; i++) await cluster.#serve(`n${i}`, nodes > 1, flags);
-    cluster.environment.HONE_SERVER = cluster.nodes.map((node) => node.url).join();
-    if (flags.includes("--secure")) cluster.environment.HONE_TOKEN = readFileSync(join(cluster.dir, "n1", "operator.token"), "utf8").trim();
-    for (const node of cluster.nodes.slice(1)) await until(`${node.name} votes`, () => cluster.hone("cluster", "add", node.name));
+    try {
+      for (let i = 1; i <= nodes; i++) await cluster.#serve(`n${i}`, nodes > 1, flags);
+      for (const node of cluster.nodes.slice(1)) await until(`${node.name} votes`, () => cluster.hone("cluster", "add", node.name));
+    } catch (error) {
+      await cluster.stop(); // its processes would keep the test file from ending
+      throw error;
+    }
     return cluster;
   }
 
@@ -65,9 +68,11 @@ export class Cluster {
     const args = ["serve", "--data", name, "--lake", "lake", "--listen", await freeAddress(), ...flags];
     if (clustered) args.push("--node", name, "--peer-listen", await freeAddress());
     if (this.nodes.length) args.push("--join", new URL(this.url).host);
-    const process = this.spawn(args);
+    const process = this.spawn(args, this.environment.HONE_TOKEN ? { HONE_TOKEN: await this.token(name, "node") } : {});
     const [, url] = await process.prints(/hone serves (http[^,\s]+)/);
     this.nodes.push({ name, url, process });
+    this.environment.HONE_SERVER = this.nodes.map((node) => node.url).join();
+    if (flags.includes("--secure")) this.environment.HONE_TOKEN ??= readFileSync(join(this.dir, name, "operator.token"), "utf8").trim();
   }
 
   get url() {
@@ -88,6 +93,11 @@ export class Cluster {
   // hone runs a command, and returns its standard output.
   async hone(...args) {
     return (await promisify(execFile)(process.env.HONE_BINARY, args, { cwd: this.dir, env: this.environment, timeout: patience })).stdout;
+  }
+
+  // token creates a token on a secure cluster.
+  async token(name, role) {
+    return (await this.hone("token", "create", name, "--role", role)).match(/hone1_\S+/)[0];
   }
 
   // put stores a document, given as an object or as YAML. kind is space, policy or campaign.

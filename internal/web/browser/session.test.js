@@ -6,16 +6,15 @@ import { Cluster, until } from "./cluster.js";
 
 describe("a secure server", { concurrency: true }, () => {
   let cluster, browser;
-  const token = async (name, role) => (await cluster.hone("token", "create", name, "--role", role)).match(/hone1_\S+/)[0];
   before(async () => {
     [cluster, browser] = await Promise.all([Cluster.start({ flags: ["--secure"] }), launch()]);
-    cluster.work("gpu-1", { environment: { HONE_TOKEN: await token("gpus", "worker") } });
+    cluster.work("gpu-1", { environment: { HONE_TOKEN: await cluster.token("gpus", "worker") } });
     await until("the worker is connected", () => cluster.hone("worker", "show", "gpu-1"));
   });
   after(() => Promise.all([browser?.close(), cluster?.stop()]));
 
   test("hone open signs an operator in, once, and the token's name is the author", async (t) => {
-    const forwarder = cluster.spawn(["open", "--no-browser", "fleet/gpu-1"], { HONE_TOKEN: await token("ops", "operator") });
+    const forwarder = cluster.spawn(["open", "--no-browser", "fleet/gpu-1"], { HONE_TOKEN: await cluster.token("ops", "operator") });
     const [url] = await forwarder.prints(/http:\S+#\S+/);
     const page = await open(t, browser, url);
     await page.getByRole("button", { name: "Hold" }).click();
@@ -35,11 +34,11 @@ describe("a secure server", { concurrency: true }, () => {
 
   test("a reviewer sees thumbnails and gives verdicts under the token's name, but cannot approve a round", async (t) => {
     const listed = { policy: undefined, samples: undefined, rounds: undefined, make: [{ where: { light: "low" }, count: 2 }] };
-    cluster.work("gpu-2", { environment: { HONE_TOKEN: await token("more-gpus", "worker") } });
+    cluster.work("gpu-2", { environment: { HONE_TOKEN: await cluster.token("more-gpus", "worker") } });
     await cluster.run("listed", listed);
     await cluster.run("asks", { decide: "propose" });
     const page = await open(t, browser, `${cluster.url}/campaigns/listed/review`, { ignoreHTTPSErrors: true });
-    await page.getByLabel("paste a token").fill(await token("labels", "reviewer"));
+    await page.getByLabel("paste a token").fill(await cluster.token("labels", "reviewer"));
     await page.keyboard.press("Enter");
     await until("the image has loaded", () => page.locator("#picture").evaluate((image) => image.naturalWidth === 32));
     await page.getByRole("button", { name: "Accept" }).click();
@@ -60,7 +59,7 @@ describe("a secure server", { concurrency: true }, () => {
     };
     await signIn("not a token");
     await page.getByRole("alert").waitFor();
-    await signIn(await token("guest", "viewer"));
+    await signIn(await cluster.token("guest", "viewer"));
     await page.getByRole("heading", { name: "gpu-1", exact: true }).waitFor();
     assert.equal(await page.locator("main form").count(), 0);
     const status = await page.evaluate(async () => (await fetch("gpu-1/drain", { method: "POST" })).status);
