@@ -39,6 +39,8 @@
 //
 // The document receives the event "hone:update" after each update. Links and forms also work without the script.
 //
+// A static view has no updates. The SQL page is one, so a user's query runs once per page load.
+//
 // # Slow data
 //
 // A part of a page that needs SQL is [deferred]: the first paint waits for it only briefly, and an update fills it in.

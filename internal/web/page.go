@@ -25,6 +25,8 @@ type view struct {
 	load              func(*request) (page, error)
 	// local marks a view that keeps updating from the node's own state while there is no leader.
 	local bool
+	// static marks a view that is never loaded for an update. It shows its errors itself: an error page would reload.
+	static bool
 }
 
 // page is what a view shows. It is the dot of the view's template.
@@ -61,7 +63,7 @@ func (p *page) Caller() api.Caller { return p.request.Caller }
 func (p *page) Node() api.Node { return p.request.node }
 
 // Stale reports whether the page shows the node's own state, because there is no leader.
-func (p *page) Stale() bool { return !p.static && p.request.API.Stale }
+func (p *page) Stale() bool { return p.request.API != nil && p.request.API.Stale }
 
 // Age returns the time since the node last heard from a leader, or 0 if it never has.
 func (p *page) Age() time.Duration {
@@ -84,7 +86,7 @@ func (p *page) Sections() []link {
 // load runs a view's function.
 func (r *request) load(v *view) (*page, error) {
 	p, err := v.load(r)
-	p.request, p.section = r, v.section
+	p.request, p.section, p.static = r, v.section, v.static
 	return &p, err
 }
 

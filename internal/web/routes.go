@@ -24,6 +24,7 @@ var views = []view{
 	{pattern: "/campaigns/{name}/decisions", template: "decisions", section: "Overview", load: loadDecisions},
 	{pattern: "/campaigns/{name}/review", template: "review", section: "Review", load: loadReview},
 	{pattern: "/review", template: "reviews", section: "Review", load: loadReviews},
+	{pattern: "/sql", template: "sql", section: "SQL", load: loadSQL, static: true},
 }
 
 // actions are the targets of its forms.
@@ -58,6 +59,7 @@ var sections = []link{
 	{Text: "Datasets", URL: "/datasets"},
 	{Text: "Models", URL: "/models"},
 	{Text: "Assets", URL: "/assets"},
+	{Text: "SQL", URL: "/sql"},
 	{Text: "Budgets", URL: "/budgets"},
 	{Text: "Cluster", URL: "/cluster"},
 }

@@ -30,7 +30,8 @@ const (
 	eventSame = "same"
 	// eventProblem says why there is no update. The client keeps what it shows.
 	eventProblem = "problem"
-	// eventReload makes the client load the page again, because the visitor must sign in.
+	// eventReload makes the client load the page again, because the visitor must sign in, or because a static view that
+	// began as an error page now works.
 	eventReload = "reload"
 )
 
@@ -72,6 +73,8 @@ func (h *Handler) update(visitor *http.Request, v *view, t *tick) event {
 	r.Caller = api.Caller{Role: r.Caller.Role, Owners: r.Caller.Owners} // all that the audience has in common
 	switch {
 	case err != nil:
+	case v.static:
+		return event{kind: eventReload}
 	case t == nil:
 		content, err = r.content(v)
 	default:

@@ -35,7 +35,7 @@ document.addEventListener("click", async (event) => {
   } catch {
     // Plain HTTP has no clipboard, except on loopback.
     getSelection().selectAllChildren(code);
-    toast("The command is selected: copy it with the keyboard.");
+    toast("The text is selected: copy it with the keyboard.");
   }
 });
 
