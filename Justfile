@@ -35,9 +35,9 @@ python *args:
 web *args:
     .ci/web {{args}}
 
-# Take the screenshots of the docs again or, given a directory, of every view in both themes and at 400 px; five minutes.
-screenshots *directory:
-    .ci/web --screenshots {{directory}}
+# Take the docs' screenshots again, of all scenes or the named ones; given ./DIR, of every view in both themes and at 400 px.
+screenshots *args:
+    .ci/web --screenshots {{args}}
 
 # Test exports, launchers and encoders against the latest training libraries; installs several gigabytes.
 clients *args:

@@ -1,6 +1,7 @@
 package hone_test
 
 import (
+	"bytes"
 	"io/fs"
 	"os"
 	"path"
@@ -15,6 +16,9 @@ var (
 	fence   = regexp.MustCompile("(?ms)^```.*?^```$")
 	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading = regexp.MustCompile(`(?m)^#+ (.+)$`)
+	// picture matches a link to an image, and an HTML element with one. screenshot matches an entry of a scene's pictures.
+	picture    = regexp.MustCompile(`(?i)(?:\]\(|src=")([^)"\s]+\.(?:png|jpe?g|gif|webp|svg))\b`)
+	screenshot = regexp.MustCompile(`"(docs/[^"]+)": \[`)
 )
 
 // TestLinks checks that every linked file and heading exists, and that every page of docs/ is
@@ -59,6 +63,34 @@ func TestLinks(t *testing.T) {
 	})
 	if err != nil || len(reached) < 10 {
 		t.Errorf("%v, only %d pages", err, len(reached))
+	}
+}
+
+// TestPictures checks that a command reproduces every picture in the README and in docs/.
+func TestPictures(t *testing.T) {
+	read := func(file string) []byte {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return text
+	}
+	const script = "internal/web/browser/screenshots.js"
+	written := map[string]bool{}
+	for _, found := range screenshot.FindAllSubmatch(read(script), -1) {
+		written[string(found[1])] = true
+	}
+	// A benchmark's page has the command that writes its plot.
+	for plot, flag := range map[string]string{"bench/REAL.svg": "--plot bench/REAL.svg", "bench/RESULTS.svg": "--to bench/RESULTS.md"} {
+		written[plot] = bytes.Contains(read(strings.TrimSuffix(plot, ".svg")+".md"), []byte(flag))
+	}
+	pages, _ := filepath.Glob("docs/*.md")
+	for _, page := range append(pages, "README.md") {
+		for _, found := range picture.FindAllStringSubmatch(prose(read(page)), -1) {
+			if file := path.Join(path.Dir(page), found[1]); !written[file] {
+				t.Errorf("%s shows %s, which no command writes: add it to a scene in %s", page, file, script)
+			}
+		}
 	}
 }
 

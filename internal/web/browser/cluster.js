@@ -84,8 +84,13 @@ export class Cluster {
     const child = spawn(process.env.HONE_BINARY, args, { cwd: this.dir, env: { ...this.environment, ...environment }, detached: true });
     let output = "";
     for (const stream of [child.stdout, child.stderr]) stream.on("data", (data) => (output = (output + data).slice(-100_000)));
-    child.prints = (pattern) =>
-      until(`hone ${args[0]} prints ${pattern}`, () => output.match(pattern) ?? Promise.reject(new Error(output)));
+    let closed = false;
+    child.on("close", () => (closed = true));
+    child.prints = async (pattern, limit) => {
+      const what = `hone ${args[0]} prints ${pattern}`;
+      await until(what, () => closed || output.match(pattern) || Promise.reject(new Error(output)), limit);
+      return output.match(pattern) ?? Promise.reject(new Error(`hone ${args[0]} ended without printing ${pattern}:\n${output}`));
+    };
     this.#children.push(child);
     return child;
   }

@@ -1,14 +1,21 @@
-// Takes screenshots of real runs. Without an argument it writes those of the README and docs/web-ui.md, which needs
-// pngquant. Given a directory, it writes every view into it, in both themes and at 400 px.
-import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync } from "node:fs";
-import { join } from "node:path";
+// Takes screenshots of real runs: screenshots.js [SCENE...] [DIRECTORY/]. It writes the pictures of the README and docs/, which
+// needs pngquant. Given a directory, it writes every view into that instead, in both themes and at 400 px. The default is all scenes.
+import { execFileSync, spawnSync } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { launch } from "./browser.js";
-import { Cluster, until } from "./cluster.js";
+import { Cluster, fixtures, until } from "./cluster.js";
 
-// A scene starts a cluster. Its views are paths by name, and published lists those that the docs show, with their theme.
-const scenes = [
-  {
+const query = `SELECT part, light, count(*) AS examples, avg(correct::int) AS accuracy
+FROM parts.outcomes
+WHERE model_version = 'belt.2'
+GROUP BY ALL
+ORDER BY accuracy`;
+
+// A scene starts a cluster. Its views are paths by name, or functions of the cluster that return a path or a URL. pictures
+// are the files that the docs show, each with its view, its theme and, optionally, its width. TestPictures reads their names.
+const scenes = {
+  fleet: {
     start: fleet,
     views: {
       overview: "/",
@@ -18,25 +25,47 @@ const scenes = [
       versions: "/datasets/belt-baseline",
       budgets: "/budgets",
       cluster: "/cluster",
-      decisions: "/campaigns/gloves/decisions",
-      review: "/review",
+      reviews: "/review",
       login: "/login",
       problem: "/fleet/gone",
     },
-    published: { overview: "light", fleet: "dark" },
+    pictures: { "docs/web-overview.png": ["overview", "light"], "docs/web-fleet.png": ["fleet", "dark"] },
   },
-  {
+  demo: {
     start: demo,
     views: {
       campaign: "/campaigns/loop",
       slice: "/campaigns/loop/slice?where=background=metal&where=light=low",
-      samples: "/campaigns/loop/samples",
+      report: (cluster) => `file://${join(cluster.dir, "demo", "report.html")}`,
     },
-    published: { campaign: "light" },
-    report: "demo/report.html",
+    pictures: { "docs/web-campaign.png": ["campaign", "light"], "docs/report.png": ["report", "light", 1000] },
   },
-  { start: starter, views: { starter: "/campaigns/parts-first.hone" }, published: { starter: "light" } },
-];
+  starter: {
+    start: starter,
+    views: { starter: "/campaigns/parts-first.hone" },
+    pictures: { "docs/web-starter.png": ["starter", "light"] },
+  },
+  belt: {
+    start: belt,
+    views: {
+      samples: "/campaigns/belt/samples?where=light=day",
+      decisions: "/campaigns/belt/decisions",
+      review: "/campaigns/belt/review?queue=slice",
+      sql: `/sql?q=${encodeURIComponent(query)}`,
+    },
+    pictures: {
+      "docs/web-samples.jpg": ["samples", "light"],
+      "docs/web-decisions.png": ["decisions", "light"],
+      "docs/web-review.jpg": ["review", "dark"],
+      "docs/web-sql.png": ["sql", "light"],
+    },
+  },
+  handwriting: {
+    start: handwriting,
+    views: { digits: "/campaigns/digits.hone", fixed },
+    pictures: { "docs/web-fixed.png": ["fixed", "light"] },
+  },
+};
 
 // fleet has workers and campaigns in various states. The GPUs' readings come from fixtures/nvidia-smi.
 async function fleet() {
@@ -72,13 +101,75 @@ async function demo() {
   return cluster;
 }
 
-// starter is the tutorial's project after its verdict.
+// project runs the project in the cluster's folder "task" until its verdict.
+async function project(cluster) {
+  const process = cluster.spawn(["run", "task", "--keep", "--listen", "127.0.0.1:0"]);
+  const [, url] = await process.prints(/stays at (http:\/\/[^/]+)/, 900_000);
+  cluster.nodes.push({ url, process });
+  cluster.environment.HONE_SERVER = url;
+  return cluster;
+}
+
+// starter is the tutorial's project.
 async function starter() {
   const cluster = new Cluster();
   await cluster.hone("init", "task");
-  const process = cluster.spawn(["run", "task", "--keep", "--listen", "127.0.0.1:0"]);
-  const [, url] = await until("the run ends", () => process.prints(/stays at (http:\/\/[^/]+)/), 600_000);
-  cluster.nodes.push({ url, process });
+  return project(cluster);
+}
+
+// handwriting is examples/handwriting, without the state of an earlier run.
+function handwriting() {
+  const cluster = new Cluster();
+  cpSync("examples/handwriting", join(cluster.dir, "task"), { recursive: true, filter: (path) => !basename(path).startsWith(".") });
+  return project(cluster);
+}
+
+// fixed is the page of the digits that the control's last model gets wrong, and Hone's gets right.
+async function fixed(cluster) {
+  const last = async (arm) => {
+    const sql = `SELECT arg_max(model_line || '@' || model_version, first_post) AS model FROM campaign_models WHERE campaign = 'digits.${arm}'`;
+    return encodeURIComponent(JSON.parse(await cluster.hone("sql", "--output", "json", sql))[0].model);
+  };
+  return `/models/${await last("hone")}?vs=${await last("control")}&result=fixed`;
+}
+
+// belt is a campaign whose third round awaits approval. fixtures/parts.js draws its samples, and its outcomes are simulated.
+async function belt() {
+  const cluster = await Cluster.start();
+  const levels = {
+    part: ["bolt", "nut", "washer", "gear"],
+    light: ["day", "dusk", "glare"],
+    background: ["belt", "tray", "wood"],
+    finish: ["steel", "brass", "copper"],
+  };
+  await cluster.put("space", { name: "parts", factors: Object.entries(levels).map(([name, levels]) => ({ name, levels })) });
+  await cluster.put("policy", { name: "careful" });
+  const generator = `parts="${process.execPath}" "${join(fixtures, "generator.js")}" parts`;
+  cluster.work("gpu-01", { flags: ["--generator-cmd", generator], environment: { MILLIS: 0 } });
+  await cluster.put("campaign", {
+    ...{ name: "belt", space: "parts", policy: "careful", generator: "parts", seed: 1, samples: 600, rounds: 4, decide: "propose" },
+    ...{ gates: ["format", "blank"], learn_from: [{ model_line: "detector" }], price: { gpu_hour: 2.5, currency: "EUR" } },
+  });
+  const scenarios = Object.values(levels).reduce((all, names) => all.flatMap((row) => names.map((name) => [...row, name])), [[]]);
+  const proposes = () => until("belt proposes a round", async () => (await cluster.get("/v1/campaigns/belt")).proposal);
+  // The failure rates of each round's model, by part and light. Other scenarios fail at 8 %.
+  const models = [
+    { "nut,day": 0.45, "washer,glare": 0.6 },
+    { "nut,day": 0.2, "washer,glare": 0.5, "bolt,dusk": 0.4, "gear,glare": 0.3 },
+  ];
+  for (const [i, rates] of models.entries()) {
+    await proposes();
+    await cluster.hone("round", "approve", "belt", `${i + 1}`, "--author", "ops");
+    await until(`round ${i + 1} is published`, () => cluster.hone("dataset", "show", `belt@${i + 1}`), 180_000);
+    const rows = Array.from({ length: 20 * scenarios.length }, (_, n) => {
+      const scenario = scenarios[n % scenarios.length];
+      return `${n},${scenario},${(n * n * 0.618034) % 1 >= (rates[scenario.slice(0, 2)] ?? 0.08)}\n`;
+    });
+    writeFileSync(join(cluster.dir, "outcomes.csv"), `example,${Object.keys(levels)},correct\n${rows.join("")}`);
+    await cluster.hone("outcomes", "push", "outcomes.csv", "--space", "parts", "--model", `detector@belt.${i + 1}`);
+    await cluster.hone("model", "seal", `detector@belt.${i + 1}`, "--rows", `${rows.length}`);
+  }
+  await proposes();
   return cluster;
 }
 
@@ -86,37 +177,57 @@ async function shoot(url, path, colorScheme, width, fullPage) {
   const page = await browser.newPage({ colorScheme, viewport: { width, height: 600 }, deviceScaleFactor: fullPage ? 1 : 2 });
   await page.goto(url);
   await until("the page is complete", async () => !(await page.locator(".pending").count()));
+  if (!fullPage && (await page.locator("#problem").count())) throw new Error(`${url}: ${await page.locator("#problem").innerText()}`);
   const height = await page.evaluate(() => document.documentElement.scrollHeight);
   await page.setViewportSize({ width, height: fullPage ? height : Math.min(height, 1000) });
-  await page.waitForFunction(() => [...document.images].every((image) => image.complete));
+  // A lazy image that is far below the picture never loads.
+  await page.waitForFunction(() => [...document.images].every((i) => i.complete || i.getBoundingClientRect().top > innerHeight));
   await page.screenshot({ path });
   await page.close();
 }
 
-const [directory] = process.argv.slice(2);
-const browser = await launch();
-
-async function publish(url, file, colorScheme, width) {
-  await shoot(url, file, colorScheme, width, false);
-  execFileSync("pngquant", ["--force", "--strip", "--nofs", "--speed", "1", "--output", file, "128", file]);
-}
-
-async function record({ start, views, published, report }) {
+async function record({ start, views, pictures }) {
   const cluster = await start();
-  for (const [name, path] of Object.entries(views)) {
-    const url = cluster.url + path;
-    if (directory) {
-      mkdirSync(directory, { recursive: true });
-      await shoot(url, join(directory, `${name}-light.png`), "light", 1360, true);
-      await shoot(url, join(directory, `${name}-dark.png`), "dark", 1360, true);
-      await shoot(url, join(directory, `${name}-400.png`), "light", 400, true);
-    } else if (published[name]) {
-      await publish(url, `docs/web-${name}.png`, published[name], 1360);
+  const url = async (name) => new URL(typeof views[name] === "string" ? views[name] : await views[name](cluster), cluster.url).href;
+  if (directory) {
+    mkdirSync(directory, { recursive: true });
+    for (const name of Object.keys(views)) {
+      await shoot(await url(name), join(directory, `${name}-light.png`), "light", 1360, true);
+      await shoot(await url(name), join(directory, `${name}-dark.png`), "dark", 1360, true);
+      await shoot(await url(name), join(directory, `${name}-400.png`), "light", 400, true);
+    }
+  } else {
+    for (const [file, [name, colorScheme, width = 1360]] of Object.entries(pictures)) {
+      await shoot(await url(name), file, colorScheme, width, false);
+      if (file.endsWith(".png")) execFileSync("pngquant", ["--force", "--strip", "--nofs", "--speed", "1", "--output", file, "128", file]);
+      console.log(`wrote ${file}`);
     }
   }
-  if (report && !directory) await publish(`file://${join(cluster.dir, report)}`, "docs/report.png", "light", 1000);
   await cluster.stop();
 }
 
-await Promise.all(scenes.map(record));
+function fail(message) {
+  console.error(message);
+  process.exit(2);
+}
+
+const args = process.argv.slice(2);
+const directory = args.find((arg) => arg.includes("/"));
+const named = args.filter((arg) => arg !== directory);
+const chosen = named.length ? named : Object.keys(scenes);
+for (const name of chosen) {
+  if (!Object.hasOwn(scenes, name))
+    fail(`there is no scene "${name}": choose from ${Object.keys(scenes).join(", ")}, or name a directory as ./${name}`);
+}
+const requirements = "examples/handwriting/requirements.txt";
+if (chosen.includes("handwriting")) {
+  const check = `from importlib.metadata import version; import re; [version(n) for n in re.findall(r"(?m)^[\\w-]+", open("${requirements}").read())]`;
+  if (spawnSync("python3", ["-c", check]).status !== 0) {
+    fail(
+      `the scene "handwriting" needs its example's packages in the python3 on PATH: pip install -r ${requirements}, or name other scenes`,
+    );
+  }
+}
+const browser = await launch();
+await Promise.all(chosen.map((name) => record(scenes[name])));
 await browser.close();
