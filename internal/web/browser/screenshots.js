@@ -1,6 +1,7 @@
 // Takes screenshots of real runs: screenshots.js [SCENE...] [DIRECTORY/]. It writes the pictures of the README and docs/, which
 // needs pngquant. Given a directory, it writes every view into that instead, in both themes and at 400 px. The default is all scenes.
 import { execFileSync, spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import { cpSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { launch } from "./browser.js";
@@ -163,7 +164,8 @@ async function belt() {
     await until(`round ${i + 1} is published`, () => cluster.hone("dataset", "show", `belt@${i + 1}`), 180_000);
     const rows = Array.from({ length: 20 * scenarios.length }, (_, n) => {
       const scenario = scenarios[n % scenarios.length];
-      return `${n},${scenario},${(n * n * 0.618034) % 1 >= (rates[scenario.slice(0, 2)] ?? 0.08)}\n`;
+      const chance = createHash("sha256").update(`${i} ${n}`).digest().readUInt16BE() / 65536;
+      return `${n},${scenario},${chance >= (rates[scenario.slice(0, 2)] ?? 0.08)}\n`;
     });
     writeFileSync(join(cluster.dir, "outcomes.csv"), `example,${Object.keys(levels)},correct\n${rows.join("")}`);
     await cluster.hone("outcomes", "push", "outcomes.csv", "--space", "parts", "--model", `detector@belt.${i + 1}`);
