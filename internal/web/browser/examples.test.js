@@ -150,7 +150,17 @@ describe("examples and models", () => {
     assert.equal(new Set(counts).size, 20);
 
     const sample = (await page.locator("#tiles a").last().getAttribute("href")).split("/").at(-1);
-    await cluster.hone("outcomes", "push", lines("scores.jsonl", [{ sample, score: 7 }]), "--space", "odd", "--model", "scorer@1", "--score", "score");
+    await cluster.hone(
+      "outcomes",
+      "push",
+      lines("scores.jsonl", [{ sample, score: 7 }]),
+      "--space",
+      "odd",
+      "--model",
+      "scorer@1",
+      "--score",
+      "score",
+    );
     await page.goto(`${cluster.url}/campaigns/e.hone/samples`);
     await page.getByRole("link", { name: "Sort the dataset by score" }).click();
     await page.locator("#tiles li:first-child", { hasText: "score 7" }).click();
