@@ -27,7 +27,7 @@ var reviewsTable = sqlTable{name: "reviews", comment: "Reviewers' verdicts on sa
 	{name: "verdict", kind: "VARCHAR", comment: "accept, reject or wrong_label. The last two withdrew the sample, unless a gate had rejected it."},
 	{name: "author", kind: "VARCHAR", comment: "The reviewer."},
 	{name: "reason", kind: "VARCHAR", source: "nullif(p.reason, '')", comment: "The reviewer's reason."},
-	{name: "queues", kind: "VARCHAR[]", source: "coalesce(p.queues, [])", comment: "Why it was queued: slice, uncalibrated, suspected_label or rejected. Empty if the reviewer chose it."},
+	{name: "queues", kind: "VARCHAR[]", source: "coalesce(p.queues, [])", comment: "Why it was queued: slice, tilt, uncalibrated, suspected_label or rejected. Empty if the reviewer chose it."},
 	{name: "rejected_by", kind: "VARCHAR", source: "nullif(p.rejected_by, '')", comment: "The gate that had rejected it; NULL for a committed sample."},
 	{name: "calibrates", kind: "BOOLEAN", comment: "Whether its scores are passed to the gates for calibration."},
 	{name: "overruled", kind: "BOOLEAN", comment: "Whether a later verdict replaced this one."},

@@ -16,6 +16,8 @@ import (
 const (
 	// QueueSlice holds a stratified sample of each slice, from the first round that boosted it.
 	QueueSlice = "slice"
+	// QueueTilt holds a stratified sample of each of the latest tilted rounds.
+	QueueTilt = "tilt"
 	// QueueUncalibrated holds samples that a gate accepted because it had no threshold for their stratum.
 	QueueUncalibrated = "uncalibrated"
 	// QueueSuspectedLabel holds samples whose label a gate doubts.
@@ -34,7 +36,7 @@ const (
 // ReviewFilter selects a page of a review queue. Zero values select the first 50 pending samples of all queues.
 type ReviewFilter struct {
 	Status string `query:"status" enum:"pending,reviewed,all" default:"pending" doc:"Whether the samples have a verdict"`
-	Queue  string `query:"queue" enum:"slice,uncalibrated,suspected_label,rejected" doc:"Only the samples that are queued for this reason"`
+	Queue  string `query:"queue" enum:"slice,tilt,uncalibrated,suspected_label,rejected" doc:"Only the samples that are queued for this reason"`
 	After  string `query:"after" example:"r3-t2-i17-a0" doc:"The previous page's next"`
 	Limit  int    `query:"limit" minimum:"1" maximum:"512" default:"50"`
 }
@@ -65,7 +67,7 @@ type SliceReview struct {
 type ReviewItem struct {
 	Sample string      `json:"sample" example:"r3-t2-i17-a0"`
 	Digest loop.Digest `json:"digest"`
-	Queues []string    `json:"queues" enum:"slice,uncalibrated,suspected_label,rejected" doc:"Why it is or was queued; empty if it was not"`
+	Queues []string    `json:"queues" enum:"slice,tilt,uncalibrated,suspected_label,rejected" doc:"Why it is or was queued; empty if it was not"`
 	Why    []string    `json:"why,omitempty" doc:"The same in words, with the slice, gate, stratum or reason"`
 	Described
 	Scores     map[string]float64 `json:"scores,omitempty" doc:"The gates' scores, named GATE.SCORE"`

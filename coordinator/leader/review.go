@@ -70,6 +70,30 @@ func NewSlices(s *state.State, campaign *state.Campaign) (all []NewSlice) {
 	return all
 }
 
+// reviewedTilts is the number of tilted rounds whose samples are queued.
+const reviewedTilts = 8
+
+// TiltedSamples returns the unreviewed part of a stratified sample of each of a campaign's latest tilted rounds, as
+// names of attempt 0. No round waits for their verdicts.
+func TiltedSamples(s *state.State, campaign *state.Campaign) (all []loop.Name) {
+	name := campaign.Campaign.Name
+	verdicts := firstVerdicts(s.Reviews(name))
+	tilted := slices.DeleteFunc(s.Rounds(name), func(r state.Round) bool { return !r.Decided.Round.Tilted() })
+	for _, round := range tilted[max(0, len(tilted)-reviewedTilts):] {
+		r := &round.Decided.Round
+		var components []*loop.Component
+		for i := range r.Components {
+			if c := &r.Components[i]; c.Domain == loop.Train && r.TiltOf(c) != nil {
+				components = append(components, c)
+			}
+		}
+		n := NewSlice{Round: r.Number}
+		n.queue(s, name, components, loop.DefaultSignOff().Samples, verdicts)
+		all = append(all, n.Unreviewed...)
+	}
+	return all
+}
+
 // maxAbandoned bounds how many abandoned indices are skipped in search of a slice's samples.
 const maxAbandoned = 1 << 14
 

@@ -27,9 +27,10 @@ type reviewView struct {
 	Verdicts []form
 }
 
-// queueNames are the queues of a review, as shown.
+// queueNames are the queues of a review, in the order in which they are opened. Rejected samples come last: they are
+// not in the dataset, and many are blank or broken.
 var queueNames = []link{
-	{Text: "New slices", URL: api.QueueSlice}, {Text: "Uncalibrated", URL: api.QueueUncalibrated},
+	{Text: "New slices", URL: api.QueueSlice}, {Text: "Tilted rounds", URL: api.QueueTilt}, {Text: "Uncalibrated", URL: api.QueueUncalibrated},
 	{Text: "Suspected labels", URL: api.QueueSuspectedLabel}, {Text: "Rejected", URL: api.QueueRejected},
 }
 
@@ -39,7 +40,13 @@ func loadReview(r *request) (page, error) {
 		return page{}, err
 	}
 	v, filter := reviewView{campaignFrame: f}, api.ReviewFilter{Queue: r.query("queue"), After: r.query("after"), Limit: reviewPage}
-	if v.Queue, err = f.queue(filter); err == nil && len(v.Queue.Items) == 0 && filter.After != "" {
+	v.Queue, err = f.queue(filter)
+	if at := slices.IndexFunc(queueNames, func(q link) bool { return v.Queue.Queues[q.URL] > 0 }); filter.Queue == "" && at >= 0 {
+		if filter.Queue = queueNames[at].URL; v.Queue.Queues[filter.Queue] < v.Queue.Pending {
+			v.Queue, err = f.queue(filter)
+		}
+	}
+	if err == nil && len(v.Queue.Items) == 0 && filter.After != "" {
 		filter.After = "" // start again with those that were skipped
 		v.Queue, err = f.queue(filter)
 	}
@@ -47,8 +54,8 @@ func loadReview(r *request) (page, error) {
 		return page{}, err
 	}
 	f.Queued.Value = &v.Queue.Pending
-	for _, queue := range append([]link{{Text: "All"}}, queueNames...) {
-		if queue.Count, queue.Current = v.Queue.Queues[queue.URL], queue.URL == filter.Queue; queue.URL == "" || queue.Count > 0 || queue.Current {
+	for _, queue := range queueNames {
+		if queue.Count, queue.Current = v.Queue.Queues[queue.URL], queue.URL == filter.Queue; queue.Count > 0 || queue.Current {
 			queue.URL = r.with("queue", queue.URL, "after", "", "sample", "", "last", "")
 			v.Queues = append(v.Queues, queue)
 		}
@@ -160,13 +167,14 @@ func (v *reviewView) addVerdicts(item *api.ReviewItem, target string) {
 	if !accepted {
 		v.Accept = new(verdict("accept", "Accept", "a", ""))
 	}
-	effect := "The sample is withdrawn and generated again. This is final."
-	if item.RejectedBy != "" {
-		effect = "This confirms the gate's rejection, and is final."
-	}
+	const effect = "The sample is withdrawn and generated again. This is final."
 	v.Verdicts = []form{verdict("reject", "Reject", "r", effect), verdict("wrong_label", "Wrong label", "l", effect)}
 	for i := range v.Verdicts {
 		v.Verdicts[i].Tone, v.Verdicts[i].Fields = "danger", []field{requiredReason}
+	}
+	if item.RejectedBy != "" { // the gate is usually right, so agreeing with it is the main action
+		v.Verdicts = []form{verdict("reject", "Confirm rejection", "r", "This confirms the gate's rejection, and is final.")}
+		v.Verdicts[0].Tone, v.Verdicts[0].Fields = "primary", []field{{Name: "reason", Label: "Reason", Value: "the gate " + item.RejectedBy + " is right"}}
 	}
 }
 

@@ -83,11 +83,15 @@ func (c *routes) read(ctx context.Context, name string, named []loop.Name) (*que
 	var gates []string
 	var gating *loop.Gating
 	var reviews []state.Review
+	tilted := map[loop.Name]bool{}
 	c.Node.View(func(s *state.State) {
 		if campaign, ok := s.Campaign(name); ok {
 			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 			q.space, q.slices, reviews = space.Space, leader.NewSlices(s, &campaign), s.Reviews(name)
 			gates, gating, query.Space, query.AtLeast = campaign.Campaign.Gates, s.Gating(name), campaign.Campaign.Space, s.Sequence()
+			for _, place := range leader.TiltedSamples(s, &campaign) {
+				tilted[place], query.Places = true, append(query.Places, place)
+			}
 		}
 	})
 	if q.space == nil {
@@ -135,6 +139,10 @@ func (c *routes) read(ctx context.Context, name string, named []loop.Name) (*que
 		case sliceAt[place] != nil:
 			e.add(api.QueueSlice, "new slice %s", q.space.Describe(sliceAt[place].Slice))
 			e.unbiased = append(e.unbiased, gates...)
+		}
+		// These calibrate no gate, because a gate's scores may have tilted the round.
+		if row.RejectedBy == "" && row.Flag < 0 && tilted[place] {
+			e.add(api.QueueTilt, "sample scores tilted round %d", place.Round)
 		}
 	}
 	return q, nil

@@ -15,7 +15,7 @@ import (
 	"hone/loop"
 )
 
-var queues = []string{api.QueueSlice, api.QueueUncalibrated, api.QueueSuspectedLabel, api.QueueRejected}
+var queues = []string{api.QueueSlice, api.QueueTilt, api.QueueUncalibrated, api.QueueSuspectedLabel, api.QueueRejected}
 
 // maxPage is the largest page of the queue, and the largest number of samples in one verdict.
 const maxPage = 512
@@ -27,8 +27,8 @@ func Command() *cli.Command {
 		Usage:     "list the samples that need human review, or record verdicts on them",
 		ArgsUsage: "CAMPAIGN [SAMPLE...]",
 		Description: `Without --verdict, lists the campaign's queue, or shows the named samples with their scores.
-The queue holds a sample of each newly boosted slice, samples that a gate had no threshold for,
-suspected label errors, and some rejected samples.
+The queue holds a sample of each newly boosted slice and of each tilted round, samples that a gate
+had no threshold for, suspected label errors, and some rejected samples.
 
 With --verdict, records the verdict on all named samples, or on none if one of them has another
 verdict (exit code 4). reject and wrong_label withdraw a committed sample, and are final.
@@ -38,7 +38,7 @@ Examples:
    hone review loop r2-t1-i0-a0 r2-t1-i1-a0 --verdict accept
    hone review loop r2-t1-i2-a0 --verdict wrong_label --reason "it is a 7, not a 1"`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "queue", Usage: "list only the `QUEUE` slice, uncalibrated, suspected_label or rejected"},
+			&cli.StringFlag{Name: "queue", Usage: "list only the `QUEUE` slice, tilt, uncalibrated, suspected_label or rejected"},
 			&cli.StringFlag{Name: "status", Value: api.ReviewPending, Usage: "list the samples whose `STATUS` is pending or reviewed, or all"},
 			&cli.IntFlag{Name: "limit", Value: 50, Usage: "list the first `N` samples"},
 			&cli.StringFlag{Name: "sheet", Usage: "write a contact sheet of the listed samples to `FILE`, which ends in .html or .png"},
