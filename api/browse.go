@@ -95,30 +95,37 @@ type CoverageOptions struct {
 	Rows    string `query:"rows" example:"light" doc:"The factor of the rows. Default: a factor of the most boosted slice"`
 	Columns string `query:"columns" example:"background" doc:"The factor of the columns"`
 	AtLeast uint64 `query:"at_least" doc:"Wait until the result reflects this sequence. Otherwise it may be 40 seconds old, or older if its query takes over a second"`
+	Find    string `query:"find" maxLength:"200" doc:"Of a factor with more than twelve levels, list only those whose names contain this text, ignoring case. It is ignored for a factor without such a level"`
+	Page    int    `query:"page" minimum:"0" doc:"The page of levels, from 0. A factor with fewer pages stays at its last"`
 }
 
 // Coverage compares a campaign's training samples with its target, for each pair of levels of two factors.
 type Coverage struct {
 	Rows         string      `json:"rows" doc:"The factor of the rows"`
 	Columns      string      `json:"columns" doc:"The factor of the columns; that of the rows if the space has only one"`
-	RowLevels    []string    `json:"row_levels" doc:"Beyond twelve levels, the rarest are summed as (other)"`
+	RowLevels    []string    `json:"row_levels" doc:"Beyond twelve levels, a page has eleven, and the rest are summed as (other). The first pages have those that are short, then the boosted ones, then those that the latest round shifts most, then the most frequent"`
 	ColumnLevels []string    `json:"column_levels"`
 	Cells        [][]Covered `json:"cells" doc:"By row, then by column"`
 	Basis        string      `json:"basis" enum:"space,request" doc:"What the target is: the space's target distribution, or the scenarios that the campaign lists"`
 	Sequence     uint64      `json:"sequence"`
+	OtherRows    int         `json:"other_rows,omitempty" doc:"The number of levels in the row (other)"`
+	OtherColumns int         `json:"other_columns,omitempty" doc:"The number of levels in the column (other)"`
+	Pages        int         `json:"pages" doc:"The number of pages of levels"`
 }
 
 // Covered counts the samples of one pair of levels.
 type Covered struct {
 	Target    int64   `json:"target" doc:"The pair's part of all requested training samples if no slice were boosted, estimated from 20,000 scenarios"`
 	Made      int64   `json:"made" doc:"The committed training samples"`
-	Remaining int64   `json:"remaining" doc:"target - made, or 0"`
+	Remaining int64   `json:"remaining" doc:"target - made, or 0. Boosts and tilts leave a remainder on purpose; see short"`
 	Ratio     float64 `json:"ratio" doc:"The pair's share of the samples so far, divided by its share of the target; 0 if the target has none"`
+	Pending   int64   `json:"pending" doc:"The training samples that the rounds so far have asked for, and that are still to be generated. An estimate if the campaign has more than 20,000"`
+	Short     int64   `json:"short" doc:"The training samples that the rounds have asked for, and that were abandoned. An estimate if the campaign has more than 20,000"`
 }
 
 // Coverage returns a campaign's coverage map.
 func (c *Client) Coverage(ctx context.Context, campaign string, o CoverageOptions) (Coverage, error) {
-	return get[Coverage](ctx, c, segments("v1", "campaigns", campaign, "coverage"), Selection{AtLeast: o.AtLeast}.query("rows", o.Rows, "columns", o.Columns))
+	return get[Coverage](ctx, c, segments("v1", "campaigns", campaign, "coverage"), Selection{AtLeast: o.AtLeast}.query("rows", o.Rows, "columns", o.Columns, "find", o.Find, "page", o.Page))
 }
 
 // None is the value of [AccuracyOptions].Control or Exam that turns the default off.

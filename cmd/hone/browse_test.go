@@ -51,7 +51,7 @@ func checkDashboardRoutes(t *testing.T, c *crew) {
 	}
 	// In the space, 30 % of the scenarios are by day and 20 % show a disc.
 	if cell := coverage.Cells[3][0]; cell.Made != count("split = 'train' AND light = 'day' AND shape = 'disc'") || cell.Target < 25 || cell.Target > 29 ||
-		cell.Remaining != max(0, cell.Target-cell.Made) {
+		cell.Remaining != max(0, cell.Target-cell.Made) || cell.Pending+cell.Short != 0 {
 		t.Errorf("discs by day: %+v", cell)
 	}
 

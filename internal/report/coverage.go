@@ -47,12 +47,12 @@ func (q *queries) coverage(ctx context.Context, n *Numbers) ([]PairCoverage, err
 	if err != nil {
 		return nil, err
 	}
-	return q.countPairs(ctx, pairs, n, drawn)
+	return q.countPairs(ctx, pairs, func(f int) []string { return shownLevels(space, f, n, &CoverageQuery{}).names }, drawn)
 }
 
 // countPairs counts the committed training samples by each pair of factors, and compares them with scenarios drawn
-// from the target.
-func (q *queries) countPairs(ctx context.Context, pairs [][2]int, n *Numbers, drawn []loop.Scenario) ([]PairCoverage, error) {
+// from the target. shown returns the levels that a factor gets.
+func (q *queries) countPairs(ctx context.Context, pairs [][2]int, shown func(factor int) []string, drawn []loop.Scenario) ([]PairCoverage, error) {
 	space := q.arm.space
 	out := make([]PairCoverage, len(pairs))
 	var each []string
@@ -60,7 +60,7 @@ func (q *queries) countPairs(ctx context.Context, pairs [][2]int, n *Numbers, dr
 		out[i] = PairCoverage{Rows: space.Factors[p[0]].Name, Columns: space.Factors[p[1]].Name}
 		var columns [2]string
 		for side, f := range p {
-			out[i].Levels[side] = shownLevels(space, f, n)
+			out[i].Levels[side] = shown(f)
 			columns[side] = levelSQL(&space.Factors[f], out[i].Levels[side])
 		}
 		each = append(each, fmt.Sprintf("SELECT %d, %s, %s, count(*) FROM s GROUP BY ALL", i, columns[0], columns[1]))
@@ -119,11 +119,8 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 			continue
 		}
 		factors = append(factors, f)
-		if n.latest == nil || f >= len(n.latest.Base) {
-			continue
-		}
-		for _, l := range n.latest.Base[f].Levels {
-			bent[f] += math.Abs(l.Share - l.Target)
+		for _, shift := range levelShifts(space, f, n.latest) {
+			bent[f] += shift
 		}
 	}
 	slices.SortStableFunc(factors, func(a, b int) int { return cmp.Compare(bent[b], bent[a]) })
@@ -136,47 +133,80 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 	return pairs
 }
 
-// shownLevels returns the levels of a factor that get a row, in the space's order. If there are too many, it keeps
-// those of the charted slices and the most frequent ones, followed by OtherLevels for the rest.
-func shownLevels(space *loop.Space, factor int, n *Numbers) []string {
+// levelShifts returns how far a decision, which may be nil, moves the share of each level of a factor from its target.
+func levelShifts(space *loop.Space, factor int, d *api.Decision) []float64 {
 	f := &space.Factors[factor]
-	keep := make([]bool, len(f.Levels))
-	room := maxLevels
-	if len(f.Levels) > room {
-		for _, s := range n.Accuracy {
-			p := s.in.Of(factor)
-			for l := range f.Levels {
-				if p != nil && p.Holds(loop.Code(l)) && !keep[l] && room > maxLevels/2 {
-					keep[l] = true
-					room--
-				}
-			}
-		}
-		order := make([]int, len(f.Levels))
-		for l := range order {
-			order[l] = l
-		}
-		slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(f.Levels[b].Target, f.Levels[a].Target) })
-		for _, l := range order {
-			if room > 1 && !keep[l] {
-				keep[l] = true
-				room--
+	shifts, tilted := make([]float64, len(f.Levels)), map[string]float64{}
+	if d == nil || factor >= len(d.Base) {
+		return shifts
+	}
+	if d.Tilt != nil {
+		for _, l := range d.Tilt.Levels {
+			if l.Factor == f.Name {
+				tilted[l.Level] = l.To - l.From
 			}
 		}
 	}
-	var out []string
-	for l := range f.Levels {
-		if keep[l] || len(f.Levels) <= maxLevels {
-			out = append(out, f.Levels[l].Name)
-		}
+	for i, l := range d.Base[factor].Levels {
+		shifts[i] = math.Round(1e6*math.Abs(l.Share+tilted[l.Level]-l.Target)) / 1e6 // shares are quantised
 	}
-	if len(out) < len(f.Levels) {
-		out = append(out, OtherLevels)
+	return shifts
+}
+
+// levelPage is the rows or columns that a factor gets in one map.
+type levelPage struct {
+	names []string
+	// others counts the levels in OtherLevels.
+	others, pages int
+}
+
+// shownLevels returns the levels of a factor that get a row, in the space's order. If there are too many, it returns
+// the query's page of [rankLevels], followed by OtherLevels for the rest.
+func shownLevels(space *loop.Space, factor int, n *Numbers, q *CoverageQuery) levelPage {
+	f := &space.Factors[factor]
+	order, page := rankLevels(space, factor, n, q.Missing), levelPage{pages: 1}
+	if len(order) > maxLevels {
+		const size = maxLevels - 1
+		find := strings.ToLower(q.Find)
+		if found := slices.DeleteFunc(slices.Clone(order), func(l int) bool { return !strings.Contains(strings.ToLower(f.Levels[l].Name), find) }); len(found) > 0 {
+			order = found
+		}
+		page.pages = (len(order) + size - 1) / size
+		order = order[size*min(q.Page, page.pages-1):]
+		order = order[:min(size, len(order))]
+	}
+	for _, l := range slices.Sorted(slices.Values(order)) {
+		page.names = append(page.names, f.Levels[l].Name)
+	}
+	if page.others = len(f.Levels) - len(order); page.others > 0 {
+		page.names = append(page.names, OtherLevels)
 	}
 	if f.When != nil {
-		out = append(out, loop.AbsentName)
+		page.names = append(page.names, loop.AbsentName)
 	}
-	return out
+	return page
+}
+
+// rankLevels orders a factor's levels: those with most abandoned samples, then those of the charted slices, then those
+// that the latest round shifts most, and then the most frequent ones.
+func rankLevels(space *loop.Space, factor int, n *Numbers, missing []Missing) []int {
+	levels := space.Factors[factor].Levels
+	order, short, charted, shifts := make([]int, len(levels)), map[loop.Code]float64{}, make([]int, len(levels)), levelShifts(space, factor, n.latest)
+	for _, m := range missing {
+		if m.Abandoned {
+			short[m.Codes[factor]] += m.Samples
+		}
+	}
+	for l := range levels {
+		order[l] = l
+		if at := slices.IndexFunc(n.Accuracy, func(s SliceAccuracy) bool { return s.in.Of(factor) != nil && s.in.Of(factor).Holds(loop.Code(l)) }); at >= 0 {
+			charted[l] = len(n.Accuracy) - at
+		}
+	}
+	slices.SortStableFunc(order, func(a, b int) int {
+		return cmp.Or(cmp.Compare(short[loop.Code(b)], short[loop.Code(a)]), charted[b]-charted[a], cmp.Compare(shifts[b], shifts[a]), cmp.Compare(levels[b].Target, levels[a].Target))
+	})
+	return order
 }
 
 // levelSQL returns an SQL expression for a factor's level that maps the levels not shown to OtherLevels.
@@ -206,7 +236,16 @@ func (p *PairCoverage) target(space *loop.Space, pair [2]int, drawn []loop.Scena
 	for i := range p.Cells {
 		p.Cells[i] = make([]CoverageCell, len(p.Levels[1]))
 	}
-	// Map codes to cell indices once, to avoid a name lookup per scenario.
+	cellOf := p.locator(space, pair)
+	for i := range drawn {
+		if cell := cellOf(drawn[i].Codes); cell != nil {
+			cell.Target += 1 / float64(len(drawn))
+		}
+	}
+}
+
+// locator returns a function that finds a scenario's cell, or nil. It needs no name lookup per scenario.
+func (p *PairCoverage) locator(space *loop.Space, pair [2]int) func([]loop.Code) *CoverageCell {
 	var places [2]map[loop.Code]int
 	for side, f := range pair {
 		places[side] = map[loop.Code]int{loop.Absent: levelIndex(p.Levels[side], loop.AbsentName)}
@@ -214,10 +253,10 @@ func (p *PairCoverage) target(space *loop.Space, pair [2]int, drawn []loop.Scena
 			places[side][loop.Code(l)] = levelIndex(p.Levels[side], space.Factors[f].Levels[l].Name)
 		}
 	}
-	for i := range drawn {
-		row, column := places[0][drawn[i].Codes[pair[0]]], places[1][drawn[i].Codes[pair[1]]]
-		if row >= 0 && column >= 0 {
-			p.Cells[row][column].Target += 1 / float64(len(drawn))
+	return func(codes []loop.Code) *CoverageCell {
+		if row, column := places[0][codes[pair[0]]], places[1][codes[pair[1]]]; row >= 0 && column >= 0 {
+			return &p.Cells[row][column]
 		}
+		return nil
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"hone/api"
 	"hone/loop"
 )
 
@@ -37,7 +38,7 @@ func TestCoverageStaysSmall(t *testing.T) {
 	for _, p := range pairs {
 		c := PairCoverage{}
 		for side, f := range p {
-			c.Levels[side] = shownLevels(space, f, n)
+			c.Levels[side] = shownLevels(space, f, n, &CoverageQuery{}).names
 			if len(c.Levels[side]) > maxLevels+2 {
 				t.Errorf("factor %d has %d rows", f, len(c.Levels[side]))
 			}
@@ -57,5 +58,33 @@ func TestCoverageStaysSmall(t *testing.T) {
 		if math.Abs(sum-1) > 1e-9 {
 			t.Errorf("pair %v: the target sums to %v", p, sum)
 		}
+	}
+}
+
+func TestPagesReachEveryLevelAndStartWithThoseThatMatter(t *testing.T) {
+	space, base := &loop.Space{Factors: []loop.Factor{{Name: "part"}}}, api.Marginal{}
+	for l := range 1000 {
+		name := fmt.Sprint("Part ", l)
+		space.Factors[0].Levels = append(space.Factors[0].Levels, loop.Level{Name: name, Target: 0.001})
+		base.Levels = append(base.Levels, api.MarginalLevel{Level: name, Share: 0.001, Target: 0.001})
+	}
+	tilt := &api.Tilt{Levels: []api.TiltedLevel{{Factor: "part", Level: "Part 700", From: 0.001, To: 0.01}}}
+	n := &Numbers{Accuracy: []SliceAccuracy{{in: loop.Slice{{Level: 800}}}}, latest: &api.Decision{Base: []api.Marginal{base}, Tilt: tilt}}
+	q := &CoverageQuery{Missing: []Missing{{Codes: []loop.Code{900}, Samples: 1, Abandoned: true}, {Codes: []loop.Code{950}, Samples: 5}}}
+	first := shownLevels(space, 0, n, q)
+	if want := []string{"Part 7", "Part 700", "Part 800", "Part 900", OtherLevels}; !slices.Equal(first.names[7:], want) || first.others != 989 {
+		t.Errorf("the first page is %+v", first)
+	}
+	seen := map[string]bool{}
+	for q.Page = range first.pages + 1 { // a page beyond the last repeats it
+		for _, name := range shownLevels(space, 0, n, q).names {
+			seen[name] = true
+		}
+	}
+	if len(seen) != 1001 {
+		t.Errorf("%d pages have %d rows", first.pages, len(seen))
+	}
+	if found := shownLevels(space, 0, n, &CoverageQuery{Find: "part 555"}); !slices.Equal(found.names, []string{"Part 555", OtherLevels}) {
+		t.Errorf("found %+v", found)
 	}
 }

@@ -3,7 +3,6 @@ package report
 import (
 	"context"
 	"fmt"
-	"math"
 	"strings"
 
 	"hone/api"
@@ -42,36 +41,6 @@ func (s *Source) charted(slices []loop.Slice) (out []SliceAccuracy) {
 		out = append(out, SliceAccuracy{Name: s.Space.Describe(in), Slice: s.Space.Names(in), in: in})
 	}
 	return out
-}
-
-// Coverage compares the training samples with scenarios drawn from the target, by two factors. A factor whose index
-// is negative is chosen as for a report: from the boosted slices, or by how far the latest decision, which may be nil,
-// shifts it. The levels of the boosted slices always get a row or column.
-func (s *Source) Coverage(ctx context.Context, pair [2]int, boosted []loop.Slice, latest *api.Decision, target []loop.Scenario) (api.Coverage, error) {
-	n := &Numbers{Accuracy: s.charted(boosted), latest: latest}
-	candidates := append(choosePairs(s.Space, n), [2]int{0, len(s.Space.Factors) - 1})[0]
-	for side := range pair {
-		if pair[side] < 0 {
-			if pair[side] = candidates[side]; pair[side] == pair[1-side] {
-				pair[side] = candidates[1-side]
-			}
-		}
-	}
-	counted, err := s.queries().countPairs(ctx, [][2]int{pair}, n, target)
-	if err != nil {
-		return api.Coverage{}, err
-	}
-	p := &counted[0]
-	out := api.Coverage{Rows: p.Rows, Columns: p.Columns, RowLevels: p.Levels[0], ColumnLevels: p.Levels[1], Sequence: s.Sequence}
-	for _, row := range p.Cells {
-		cells := make([]api.Covered, len(row))
-		for i, c := range row {
-			wanted := int64(math.Round(c.Target * float64(s.Campaign.Samples)))
-			cells[i] = api.Covered{Target: wanted, Made: c.Samples, Remaining: max(0, wanted-c.Samples), Ratio: c.Ratio}
-		}
-		out.Cells = append(out.Cells, cells)
-	}
-	return out, nil
 }
 
 // arms returns the campaign and its control, which may be nil.

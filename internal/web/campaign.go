@@ -19,6 +19,7 @@ type campaignView struct {
 	Coverage   deferred[coverageMap]
 	Accuracy   deferred[accuracyCharts]
 	Mixture    *mixture
+	Tilt       *tilt
 	// Filters has the choices of each panel, once its defaults are known.
 	Filters map[string]filters
 }
@@ -48,11 +49,9 @@ func loadCampaign(r *request) (page, error) {
 		return newThroughput(&rates), err
 	})
 	v.Gates.load(slow, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, api.Selection{}) })
-	v.Coverage.load(slow, func(ctx context.Context) (coverageMap, error) {
-		coverage, err := r.API.Coverage(ctx, f.Name, api.CoverageOptions{Rows: r.query("rows"), Columns: r.query("columns")})
-		return f.coverageMap(&coverage), err
-	})
+	v.Coverage.load(slow, f.coverage)
 	v.Accuracy.load(slow, f.accuracy)
+	v.Tilt = f.tilt(v.Mixture, slow)
 	slow.wait()
 	v.addFilters(space)
 	return f.page("Progress", page{JSON: f.Route, Command: command("campaign", "show", f.Name), Data: v}), nil
@@ -70,6 +69,7 @@ func (v *campaignView) addFilters(space *loop.Space) {
 	}
 	if c := v.Coverage.Value; c != nil {
 		v.Filters["coverage"] = v.r.filters("coverage", newChoice("rows", "Rows", c.Rows, factors), newChoice("columns", "Columns", c.Columns, factors))
+		v.Filters["coverage"].Kept.Del("levels")
 	}
 }
 

@@ -2,8 +2,10 @@ package web
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -33,6 +35,7 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 		levels = append(levels, fmt.Sprintf("%s: %g", level, 1/float64(n)))
 		decision.Components = append(decision.Components, api.Component{Domain: "train", Name: name, Slice: slice, Share: 0.1, Reason: &loop.Reason{Sentence: strings.Repeat("why ", 60)}})
 		decision.Tilt.Levels = append(decision.Tilt.Levels, api.TiltedLevel{Factor: "part", Level: level, From: 0.1, To: 0.2, Rank: 0.71})
+		decision.Tilt.Within = append(decision.Tilt.Within, api.TiltedLevel{Factor: "light", Level: "low", Stratum: name, From: 0.1, To: 0.2})
 		preview.Slices = append(preview.Slices, api.ShareChange{Name: name, Slice: slice, To: 0.1})
 		curve = append(curve, api.AccuracyPoint{ModelVersion: fmt.Sprint(i), Round: i + 1, Samples: int64(1000 * i), Rows: 100, Accuracy: float64(i+1) / float64(n+1), Upper: 1})
 		proposals.Proposals = append(proposals.Proposals, api.Proposal{Round: 1, State: api.ProposalRejected, Ruling: &api.Ruling{}})
@@ -59,18 +62,21 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 	return newUI(map[string]any{
 		route: api.Campaign{Name: "c", State: api.CampaignRunning, Owner: "vision", Space: "s@1", Policy: "p@1", Round: 1, Rounds: 3, Sequence: 7,
 			Proposal: &api.Proposal{Round: 2, Serial: 2, State: api.ProposalWaiting, Digest: preview.Digest}},
-		"GET /v1/campaigns":           api.CampaignList{Campaigns: []api.CampaignSummary{{Name: "c", Progress: &api.CampaignProgress{}}}},
-		"GET /v1/spaces/s":            api.Definition{Name: "s", Version: 1, Owner: "vision", Document: "name: s\nfactors: [{name: part, levels: {" + strings.Join(levels, ", ") + "}}]"},
-		"GET /v1/spaces/s/drift":      api.Drift{Space: "s", Factors: []api.FactorDrift{{Factor: "part", Drifted: true, Levels: make([]api.LevelDrift, n)}}},
-		"GET /v1/policies/p":          api.Definition{Name: "p", Version: 1, Owner: "vision", Document: "name: p\nbans: [" + strings.Join(overrides, ", ") + "]"},
-		route + "/rounds/1":           api.Round{Decision: decision},
-		route + "/rounds/2/preview":   preview,
-		route + "/proposals":          proposals,
-		route + "/rates":              api.Rates{By: "part", Step: 10, Series: []api.RateSeries{{Level: "level-0", Samples: []int64{10, 50}}}, Rejected: []int64{0, 4}},
-		route + "/pass-rates":         api.PassRates{},
-		route + "/coverage":           coverage,
-		route + "/accuracy":           accuracy,
-		route + "/samples":            samples,
+		"GET /v1/campaigns":         api.CampaignList{Campaigns: []api.CampaignSummary{{Name: "c", Progress: &api.CampaignProgress{}}}},
+		"GET /v1/spaces/s":          api.Definition{Name: "s", Version: 1, Owner: "vision", Document: "name: s\nfactors: [{name: part, levels: {" + strings.Join(levels, ", ") + "}}]"},
+		"GET /v1/spaces/s/drift":    api.Drift{Space: "s", Factors: []api.FactorDrift{{Factor: "part", Drifted: true, Levels: make([]api.LevelDrift, n)}}},
+		"GET /v1/policies/p":        api.Definition{Name: "p", Version: 1, Owner: "vision", Document: "name: p\nbans: [" + strings.Join(overrides, ", ") + "]"},
+		route + "/rounds/1":         api.Round{Decision: decision},
+		route + "/rounds/2/preview": preview,
+		route + "/proposals":        proposals,
+		route + "/rates":            api.Rates{By: "part", Step: 10, Series: []api.RateSeries{{Level: "level-0", Samples: []int64{10, 50}}}, Rejected: []int64{0, 4}},
+		route + "/pass-rates":       api.PassRates{},
+		route + "/coverage":         coverage,
+		route + "/accuracy":         accuracy,
+		route + "/samples": func(_ http.ResponseWriter, r *http.Request) any {
+			limit, _ := strconv.Atoi(r.FormValue("limit"))
+			return api.SampleList{Samples: first(samples.Samples, limit)}
+		},
 		route + "/review":             queue,
 		route + "/review/r1-t0-i0-a0": queue.Items[0],
 		"GET /v1/samples/" + loop.Digest{}.String() + "/preview": api.SamplePreview{Image: &api.PreviewImage{Width: 640, Height: 480, Bits: 8}},
@@ -157,6 +163,9 @@ func TestTheFirstPaintDoesNotWaitForSQL(t *testing.T) {
 			f.set("GET /v1/"+route, func(_ http.ResponseWriter, r *http.Request) any {
 				select {
 				case <-time.After(time.Second):
+					if respond, ok := result.(func(http.ResponseWriter, *http.Request) any); ok {
+						return respond(nil, r)
+					}
 					return result
 				case <-r.Context().Done():
 					return api.NewProblem(http.StatusServiceUnavailable, "still computing")
@@ -205,7 +214,39 @@ func TestTheControlIsComparedAtTheSameRound(t *testing.T) {
 		Campaign: []api.AccuracyPoint{{Round: 1, Accuracy: 0.6}},
 		Control:  []api.AccuracyPoint{{Round: 1, Accuracy: 0.5}, {Round: 2, Accuracy: 0.9}},
 	}}})
-	expect(t, visit(h, "/campaigns/c?wait=1", nil), http.StatusOK, `ahead <a class="figure" href="../models/@?result=wrong">50.0%`, "level-0 <b>3.0</b>", "rejected <b>0.20</b>", `<td class="n">71</td>`)
+	expect(t, visit(h, "/campaigns/c?wait=1", nil), http.StatusOK, `ahead <a class="figure" href="../models/@?result=wrong">50.0%`, "level-0 <b>3.0</b>", "rejected <b>0.20</b>", "mean score percentile 71")
+}
+
+func TestQuotaByKeepsAReplayApartFromTheBase(t *testing.T) {
+	var d api.Decision
+	for _, part := range []string{"bolt", "gear"} {
+		by := map[string]string{"part": part}
+		d.Components = append(d.Components, api.Component{Domain: "train", Name: "part=" + part, By: by, Quota: 30},
+			api.Component{Domain: "train", Name: api.ReplayName, Replay: true, By: by, Quota: 20}, api.Component{Domain: "train", Name: "coverage", Rows: 3, By: by, Quota: 3})
+	}
+	got := map[string]uint64{}
+	for _, p := range (&campaignFrame{}).parts(&d) {
+		got[p.Name] = p.Samples
+	}
+	if want := map[string]uint64{"everything": 60, api.ReplayName: 40, "coverage": 6}; !maps.Equal(got, want) {
+		t.Errorf("the parts are %v, not %v", got, want)
+	}
+}
+
+func TestOnlyAbandonedSamplesMakeACellShort(t *testing.T) {
+	for cell, want := range map[api.Covered]string{
+		{Target: 100, Made: 20, Remaining: 80, Ratio: 0.2}: "fewer",
+		{Target: 100, Remaining: 100}:                      "fewer",
+		{Target: 100, Made: 300, Short: 1, Ratio: 3}:       "short",
+		{Target: 100, Made: 300, Ratio: 3}:                 "h2",
+		{Target: 1, Made: 3, Ratio: 3}:                     "m0", // within chance
+		{Pending: 2}:                                       "m0",
+		{}:                                                 "none",
+	} {
+		if got := cellClass(cell, 1000, 1000); got != want {
+			t.Errorf("%+v is %s, not %s", cell, got, want)
+		}
+	}
 }
 
 func TestAnAcceptedSampleLeavesTheQueueAtOnce(t *testing.T) {

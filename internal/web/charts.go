@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/internal/report"
-	"hone/loop"
 )
 
 // throughput is a chart of stacked bars. In its coordinates, a step is 10 wide and the top is 1,000 high.
@@ -84,47 +82,6 @@ func roundUp(x float64) float64 {
 		}
 	}
 	return 10 * unit
-}
-
-// coverageMap is a coverage response as the rows of a table.
-type coverageMap struct {
-	*api.Coverage
-	Grid []coverageRow
-}
-
-type coverageRow struct {
-	Level string
-	Cells []coverageCell
-}
-
-type coverageCell struct {
-	api.Covered
-	Class, URL string
-}
-
-func (f *campaignFrame) coverageMap(c *api.Coverage) coverageMap {
-	m := coverageMap{Coverage: c}
-	for i, cells := range c.Cells {
-		row := coverageRow{Level: c.RowLevels[i]}
-		for j, covered := range cells {
-			cell := coverageCell{Covered: covered, Class: "m0"}
-			if covered.Target+covered.Made == 0 {
-				cell.Class = "none"
-			} else if f.Committed > 0 {
-				cell.Class = report.HeatClass(report.CoverageCell{Samples: covered.Made, Target: float64(covered.Target), Ratio: covered.Ratio})
-			}
-			slice := map[string]string{}
-			for factor, level := range map[string]string{c.Rows: row.Level, c.Columns: c.ColumnLevels[j]} {
-				if level != report.OtherLevels && level != loop.AbsentName {
-					slice[factor] = level
-				}
-			}
-			cell.URL = f.SliceURL(slice)
-			row.Cells = append(row.Cells, cell)
-		}
-		m.Grid = append(m.Grid, row)
-	}
-	return m
 }
 
 // shift draws a share as a bar, with a mark at the share that it is compared with. Show both numbers next to it.

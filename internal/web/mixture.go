@@ -23,11 +23,11 @@ type mixture struct {
 	*api.Decision
 	Round int
 	// Previous and Next are the URLs of the neighbouring rounds, if any.
-	Previous, Next  string
-	Parts           []part
-	Omitted         int
-	Floored, Tilted []levelShift
-	Remarks         []string
+	Previous, Next string
+	Parts          []part
+	Omitted        int
+	Floored        []levelShift
+	Remarks        []string
 }
 
 // part is the components of a mixture that have the same slice. quota_by and canaries make several.
@@ -42,8 +42,6 @@ type part struct {
 type levelShift struct {
 	Name, URL string
 	From, To  float64
-	// Rank is the mean percentile of its samples' scores, for a tilt.
-	Rank float64
 }
 
 // mixture returns that of the round in the request's URL, or of the latest. It is nil before the first round.
@@ -64,11 +62,11 @@ func (f *campaignFrame) mixture() (*mixture, error) {
 	}
 	parts := f.parts(m.Decision)
 	m.Parts, m.Omitted, m.Remarks = first(parts, maxParts), max(0, len(parts)-maxParts), remarks(m.Decision)
-	m.addLevels(f)
+	m.Floored = f.floored(m.Decision)
 	return m, nil
 }
 
-// parts lists a decision's training components by slice: the base, and then by descending share.
+// parts lists a decision's training components by slice: those of the whole space first, and then by descending share.
 func (f *campaignFrame) parts(d *api.Decision) (parts []part) {
 	at := map[string]int{}
 	for i := range d.Components {
@@ -77,7 +75,7 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []part) {
 			continue
 		}
 		name := c.Name
-		if len(c.By) > 0 {
+		if len(c.By) > 0 && !c.Replay && c.Rows == 0 { // the name includes the level of quota_by
 			name = sliceName(c.Slice)
 		}
 		if _, listed := at[name]; !listed {
@@ -133,34 +131,29 @@ func remarks(d *api.Decision) (out []string) {
 	return first(out, maxNotes)
 }
 
-// addLevels lists the levels that the base boosts: the policy's floor evens out the target, and sample scores tilt the
-// result.
-func (m *mixture) addLevels(f *campaignFrame) {
-	for _, marginal := range m.Base {
+// floored lists the levels that the policy's floor raises above their target.
+func (f *campaignFrame) floored(d *api.Decision) (shifts []levelShift) {
+	for _, marginal := range d.Base {
 		for _, l := range marginal.Levels {
 			if l.Share > l.Target {
-				m.Floored = append(m.Floored, f.levelShift(marginal.Factor, l.Level, l.Target, l.Share))
+				shifts = append(shifts, f.levelShift(marginal.Factor, l.Level, l.Target, l.Share))
 			}
 		}
 	}
-	if m.Tilt != nil {
-		for _, l := range m.Tilt.Levels {
-			shift := f.levelShift(l.Factor, l.Level, l.From, l.To)
-			shift.Rank = 100 * l.Rank
-			m.Tilted = append(m.Tilted, shift)
-		}
-	}
-	m.Floored, m.Tilted = largestShifts(m.Floored), largestShifts(m.Tilted)
+	return largestShifts(shifts)
 }
 
 func (f *campaignFrame) levelShift(factor, level string, from, to float64) levelShift {
 	return levelShift{Name: factor + "=" + level, URL: f.SliceURL(map[string]string{factor: level}), From: from, To: to}
 }
 
-// largestShifts returns the shifts that change most, and by at least half a percentage point.
+// minShift is the smallest change of a share that is shown.
+const minShift = 0.005
+
+// largestShifts returns the shifts that change most, and by at least [minShift].
 func largestShifts(shifts []levelShift) []levelShift {
 	size := func(s levelShift) float64 { return max(s.To-s.From, s.From-s.To) }
-	shifts = slices.DeleteFunc(shifts, func(s levelShift) bool { return size(s) < 0.005 })
+	shifts = slices.DeleteFunc(shifts, func(s levelShift) bool { return size(s) < minShift })
 	slices.SortStableFunc(shifts, func(a, b levelShift) int { return cmp.Compare(size(b), size(a)) })
 	return first(shifts, maxLevelShifts)
 }

@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/httpapi/route"
+	"hone/coordinator/state"
 	"hone/internal/report"
 	"hone/loop"
 )
@@ -30,19 +31,45 @@ func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverag
 			return api.Coverage{}, err
 		}
 	}
-	return summary(ctx, c, k, k.samples.Slowly(), in.AtLeast, []any{pair}, func(ctx context.Context) (api.Coverage, error) {
+	return summary(ctx, c, k, k.samples.Slowly(), in.AtLeast, []any{pair, in.Find, in.Page}, func(ctx context.Context) (api.Coverage, error) {
 		basis, target, err := k.target()
 		if err != nil {
 			return api.Coverage{}, err
 		}
-		var latest *api.Decision
-		if k.latest != nil {
-			latest = api.NewDecision(k.Space, k.latest)
+		q := report.CoverageQuery{Pair: pair, Boosted: k.boosted(), Target: target, Find: in.Find, Page: in.Page}
+		if q.Missing, err = c.missing(in.Name); err != nil {
+			return api.Coverage{}, err
 		}
-		out, err := k.Coverage(ctx, pair, k.boosted(), latest, target)
+		if k.latest != nil {
+			q.Latest = api.NewDecision(k.Space, k.latest)
+		}
+		out, err := k.Coverage(ctx, q)
 		out.Basis = basis
 		return out, err
 	})
+}
+
+// missing returns the scenarios of the training samples that a campaign's rounds have asked for, and that are not
+// committed. An index has the same scenario at every attempt.
+func (c *routes) missing(campaign string) (all []report.Missing, err error) {
+	var indices []state.Uncommitted
+	c.Node.View(func(s *state.State) { indices = s.Uncommitted(campaign, report.CoverageDraws) })
+	var sampler *loop.Sampler
+	for i, u := range indices {
+		if i == 0 || u.Name.Round != indices[i-1].Name.Round {
+			var d loop.Definition
+			c.Node.View(func(s *state.State) { d, _ = s.Definition(campaign, u.Name.Round) }) // if it is deleted, Scenario fails
+			if sampler, err = loop.NewSampler(&d.Space, &d.Round); err != nil {
+				return nil, err
+			}
+		}
+		scenario, err := sampler.Scenario(loop.Train, u.Name.Component, u.Name.Index)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, report.Missing{Codes: scenario.Codes, Samples: u.Weight, Abandoned: u.Abandoned})
+	}
+	return all, nil
 }
 
 // target draws scenarios from the campaign's target. For a campaign that lists its scenarios they are those of its

@@ -1,0 +1,73 @@
+package report
+
+import (
+	"context"
+	"math"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// CoverageQuery selects the coverage map of a dashboard.
+type CoverageQuery struct {
+	// Pair is the factors of the rows and columns. A negative one is chosen as for a report: from the Boosted slices, or
+	// by how far the Latest decision, which may be nil, shifts it.
+	Pair    [2]int
+	Boosted []loop.Slice
+	Latest  *api.Decision
+	// Target has scenarios drawn from the target.
+	Target  []loop.Scenario
+	Missing []Missing
+	// Find and Page are as in [api.CoverageOptions].
+	Find string
+	Page int
+}
+
+// Missing is the scenario of training samples that a round has asked for, and that are pending or abandoned.
+type Missing struct {
+	Codes     []loop.Code
+	Samples   float64
+	Abandoned bool
+}
+
+// Coverage compares the training samples with the target, and with what the rounds have asked for, by two factors.
+func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, error) {
+	n, pair := &Numbers{Accuracy: s.charted(q.Boosted), latest: q.Latest}, q.Pair
+	candidates := append(choosePairs(s.Space, n), [2]int{0, len(s.Space.Factors) - 1})[0]
+	if len(s.Space.Factors[candidates[1]].Levels) > len(s.Space.Factors[candidates[0]].Levels) { // rows have more room than columns
+		candidates = [2]int{candidates[1], candidates[0]}
+	}
+	for side := range pair {
+		if pair[side] < 0 {
+			if pair[side] = candidates[side]; pair[side] == pair[1-side] {
+				pair[side] = candidates[1-side]
+			}
+		}
+	}
+	shown := map[int]levelPage{pair[0]: shownLevels(s.Space, pair[0], n, &q), pair[1]: shownLevels(s.Space, pair[1], n, &q)}
+	counted, err := s.queries().countPairs(ctx, [][2]int{pair}, func(f int) []string { return shown[f].names }, q.Target)
+	if err != nil {
+		return api.Coverage{}, err
+	}
+	p, rows, columns := &counted[0], shown[pair[0]], shown[pair[1]]
+	cellOf, pending, short := p.locator(s.Space, pair), map[*CoverageCell]float64{}, map[*CoverageCell]float64{}
+	for _, m := range q.Missing {
+		if m.Abandoned {
+			short[cellOf(m.Codes)] += m.Samples
+		} else {
+			pending[cellOf(m.Codes)] += m.Samples
+		}
+	}
+	out := api.Coverage{Rows: p.Rows, Columns: p.Columns, RowLevels: p.Levels[0], ColumnLevels: p.Levels[1], Sequence: s.Sequence,
+		OtherRows: rows.others, OtherColumns: columns.others, Pages: max(rows.pages, columns.pages)}
+	for _, row := range p.Cells {
+		cells := make([]api.Covered, len(row))
+		for i, c := range row {
+			wanted := int64(math.Round(c.Target * float64(s.Campaign.Samples)))
+			cells[i] = api.Covered{Target: wanted, Made: c.Samples, Remaining: max(0, wanted-c.Samples), Ratio: c.Ratio,
+				Pending: int64(math.Round(pending[&row[i]])), Short: int64(math.Round(short[&row[i]]))}
+		}
+		out.Cells = append(out.Cells, cells)
+	}
+	return out, nil
+}

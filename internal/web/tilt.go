@@ -1,0 +1,64 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"hone/api"
+)
+
+const (
+	// tiltExtremes is the number of rising levels that are shown, and of falling ones. Each costs a query.
+	tiltExtremes = 3
+	tiltExamples = 6
+)
+
+// tilt is how sample scores reweight a round, for the component "tilt".
+type tilt struct {
+	*api.Tilt
+	Rose, Fell []*tiltedLevel
+	// Classes has the level that each class favours.
+	Classes []*tiltedLevel
+}
+
+type tiltedLevel struct {
+	api.TiltedLevel
+	// Where selects its samples, and URL lists them.
+	Where    []string
+	URL      string
+	Examples deferred[gallery]
+}
+
+// tilt prepares a round's tilt, or returns nil if it has none. It starts loading the newest samples of the levels that
+// rose and fell. Of many classes, it keeps those whose level changes most.
+func (f *campaignFrame) tilt(m *mixture, slow *slowParts) *tilt {
+	if m == nil || m.Tilt == nil {
+		return nil
+	}
+	level := func(l api.TiltedLevel) *tiltedLevel {
+		where := slices.DeleteFunc([]string{l.Stratum, l.Factor + "=" + l.Level}, func(p string) bool { return p == "" })
+		return &tiltedLevel{TiltedLevel: l, Where: where, URL: withWhere(f.URL+"/samples", where)}
+	}
+	t := &tilt{Tilt: m.Tilt}
+	for _, l := range t.Extremes(tiltExtremes) {
+		if l.To-l.From >= minShift {
+			t.Rose = append(t.Rose, level(l))
+		} else if l.From-l.To >= minShift {
+			t.Fell = slices.Insert(t.Fell, 0, level(l))
+		}
+	}
+	for _, l := range slices.Concat(t.Rose, t.Fell) {
+		l.Examples.load(slow, func(ctx context.Context) (gallery, error) {
+			return f.gallery(ctx, api.SampleFilter{Selection: api.Selection{Where: l.Where}, Limit: tiltExamples}, api.ThumbnailOptions{})
+		})
+	}
+	for _, l := range t.Within {
+		t.Classes = append(t.Classes, level(l))
+	}
+	if len(t.Classes) > maxParts {
+		slices.SortStableFunc(t.Classes, func(a, b *tiltedLevel) int { return cmp.Compare(b.To-b.From, a.To-a.From) })
+		t.Classes = t.Classes[:maxParts]
+	}
+	return t
+}
