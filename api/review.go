@@ -16,7 +16,8 @@ import (
 const (
 	// QueueSlice holds a stratified sample of each slice, from the first round that boosted it.
 	QueueSlice = "slice"
-	// QueueTilt holds a stratified sample of each of the latest tilted rounds.
+	// QueueTilt holds a stratified sample of each of the latest tilted rounds. It is a filter and a total, but
+	// [ReviewItem].Queues never lists it: released clients know only the other four values.
 	QueueTilt = "tilt"
 	// QueueUncalibrated holds samples that a gate accepted because it had no threshold for their stratum.
 	QueueUncalibrated = "uncalibrated"
@@ -67,7 +68,7 @@ type SliceReview struct {
 type ReviewItem struct {
 	Sample string      `json:"sample" example:"r3-t2-i17-a0"`
 	Digest loop.Digest `json:"digest"`
-	Queues []string    `json:"queues" enum:"slice,tilt,uncalibrated,suspected_label,rejected" doc:"Why it is or was queued; empty if it was not"`
+	Queues []string    `json:"queues" enum:"slice,uncalibrated,suspected_label,rejected" doc:"Why it is or was queued; empty if it was not, or only as a sample of a tilted round"`
 	Why    []string    `json:"why,omitempty" doc:"The same in words, with the slice, gate, stratum or reason"`
 	Described
 	Scores     map[string]float64 `json:"scores,omitempty" doc:"The gates' scores, named GATE.SCORE"`

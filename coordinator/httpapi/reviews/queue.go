@@ -267,6 +267,7 @@ func (q *queue) item(e *entry) (api.ReviewItem, error) {
 		return api.ReviewItem{}, err
 	}
 	out := api.ReviewItem{Sample: e.name.Key(), Queues: append([]string{}, e.queuedFor()...), Why: e.why, Described: api.Describe(q.space, scenario), Withdrawn: e.row == nil}
+	out.Queues = slices.DeleteFunc(out.Queues, func(queue string) bool { return queue == api.QueueTilt }) // the released schema lacks it
 	if e.review != nil {
 		out.Digest, out.RejectedBy, out.Review = e.review.Sample.Digest, e.review.Sample.RejectedBy, route.Review(e.review)
 	}
