@@ -4,15 +4,13 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strconv"
 
 	"hone/api"
 )
 
-const (
-	// tiltExtremes is the number of rising levels that are shown, and of falling ones. Each costs a query.
-	tiltExtremes = 3
-	tiltExamples = 6
-)
+// tiltExtremes is the number of rising levels that are shown, and of falling ones. Each costs a query for its examples.
+const tiltExtremes, tiltExamples = 3, 6
 
 // tilt is how sample scores reweight a round, for the component "tilt".
 type tilt struct {
@@ -48,9 +46,11 @@ func (f *campaignFrame) tilt(m *mixture, slow *slowParts) *tilt {
 			t.Fell = slices.Insert(t.Fell, 0, level(l))
 		}
 	}
-	for _, l := range slices.Concat(t.Rose, t.Fell) {
+	for i, l := range slices.Concat(t.Rose, t.Fell) {
 		l.Examples.load(slow, func(ctx context.Context) (gallery, error) {
-			return f.gallery(ctx, api.SampleFilter{Selection: api.Selection{Where: l.Where}, Limit: tiltExamples}, api.ThumbnailOptions{})
+			g, err := f.gallery(ctx, api.SampleFilter{Selection: api.Selection{Where: l.Where}, Limit: tiltExamples}, api.ThumbnailOptions{})
+			g.ID = "-" + strconv.Itoa(i)
+			return g, err
 		})
 	}
 	for _, l := range t.Within {
