@@ -148,7 +148,7 @@ func TestAnAssignedOwnerIsOfferedTheActions(t *testing.T) {
 func TestACampaignsViewsStaySmall(t *testing.T) {
 	h, _ := newCampaignUI(1000)
 	for path := range campaignViews {
-		if body := complete(h, path); len(body) > 100_000 || !strings.Contains(body, `id="tabs"`) || strings.Contains(body, "notice warn\">") {
+		if body := complete(h, path); len(body) > 110_000 || !strings.Contains(body, `id="tabs"`) || strings.Contains(body, "notice warn\">") {
 			t.Errorf("%q has %d bytes:\n%.3000s", path, len(body), body[strings.Index(body, "<main"):])
 		}
 	}

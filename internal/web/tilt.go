@@ -10,7 +10,7 @@ import (
 )
 
 // tiltExtremes is the number of rising levels that are shown, and of falling ones. Each costs a query for its examples.
-const tiltExtremes, tiltExamples = 3, 6
+const tiltExtremes, tiltExamples, tiltClasses = 3, 5, 12
 
 // tilt is how sample scores reweight a round, for the component "tilt".
 type tilt struct {
@@ -56,9 +56,9 @@ func (f *campaignFrame) tilt(m *mixture, slow *slowParts) *tilt {
 	for _, l := range t.Within {
 		t.Classes = append(t.Classes, level(l))
 	}
-	if len(t.Classes) > maxParts {
+	if len(t.Classes) > tiltClasses {
 		slices.SortStableFunc(t.Classes, func(a, b *tiltedLevel) int { return cmp.Compare(b.To-b.From, a.To-a.From) })
-		t.Classes = t.Classes[:maxParts]
+		t.Classes = t.Classes[:tiltClasses]
 	}
 	return t
 }

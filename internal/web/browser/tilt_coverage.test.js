@@ -63,7 +63,7 @@ describe("tilt and coverage", { concurrency: 2 }, () => {
     assert.match(await row.innerText(), new RegExp(`light=low\\s+${Math.round(100 * bolts.from)}%\\s+${Math.round(100 * bolts.to)}%`));
     for (const [id, level] of Object.entries({ rose: "glare", fell: "day" })) {
       const examples = page.locator(`#${id} > div`, { hasText: `light=${level}` }).locator(".tiles li");
-      assert.equal(await examples.filter({ hasText: level }).locator("img").count(), 6);
+      assert.equal(await examples.filter({ hasText: level }).locator("img").count(), 5);
     }
     await audit(page);
     await row.getByRole("link").click();
