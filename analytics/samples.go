@@ -172,10 +172,15 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 	_, err := v.read(ctx, 0, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		clear(located)
 		for _, l := range sorted(spaces) {
-			rows, err := conn.QueryContext(ctx, `SELECT s.digest, s.pack, s."offset", s._length
+			query, args := `SELECT s.digest, s.pack, s."offset", s._length
 				FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest) q JOIN `+l.table("samples")+` s ON s.digest = q.digest
 				WHERE s._digest IN (`+digestPrefixes(digests)+`)
-				ORDER BY s._sequence, s._row`, texts(digests))
+				ORDER BY s._sequence, s._row`, []any{texts(digests)}
+			if len(digests) == 1 { // as for each thumbnail of a page: planning the join would take longer than the lookup
+				query, args = `SELECT digest, pack, "offset", _length FROM `+l.table("samples")+` WHERE _digest = `+digestPrefixes(digests)+
+					`::UBIGINT AND digest || '' = `+literal(digests[0].String())+` ORDER BY _sequence, _row`, nil
+			}
+			rows, err := conn.QueryContext(ctx, query, args...)
 			if err != nil {
 				return err
 			}

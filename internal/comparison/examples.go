@@ -48,6 +48,23 @@ type Example struct {
 // results are the keys of [Page].Counts, with their conditions.
 var results = [][2]string{{"", "true"}, {"right", "_k = 0"}, {"wrong", "_k > 0"}, {"fixed", "_k = 0 AND _c > 0"}, {"broken", "_k > 0 AND _c = 0"}}
 
+// Inspect returns the best set that all models have outcomes on, whether or not they share enough examples, and
+// prepares it for [Request.Examples].
+func (r *Request) Inspect(ctx context.Context) (Set, error) {
+	sets, err := r.sets(ctx)
+	if err != nil {
+		return Set{}, err
+	}
+	set := &sets[0]
+	var each []string
+	for _, m := range r.models() {
+		each = append(each, "SELECT count(*) = count(DISTINCT _example) AND bool_and(_group = _example) AS simple, bit_xor(_example) AS examples FROM ("+r.identified(m, set)+")")
+	}
+	table, err := r.Query(ctx, "SELECT bool_and(simple) AND count(DISTINCT examples) = 1 FROM ("+strings.Join(each, " UNION ALL ")+")", r.Sequence)
+	set.simple = err == nil && table.Rows[0][0] == true
+	return *set, err
+}
+
 // Examples lists the examples of the second side's model on a set. With a control, it lists those that both models were
 // evaluated on.
 func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, error) {
@@ -55,21 +72,30 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 	if l.Real {
 		where += " AND origin = 'real'"
 	}
-	own := fmt.Sprintf("FROM (%s) WHERE %s", r.identified(m, set), where)
-	const prefix = "('0x' || sample[8:23])::UBIGINT"
 	value, join, err := r.sortValue(l.Sort, OfModels(m.String()))
 	if err != nil {
 		return Page{}, err
 	}
-	columns, control := "max(loss) AS _loss", "(SELECT 0 AS _c) ON true"
+	// Only numbers are grouped and sorted. The page's text is then read from one row of each example: a failure, if it has one.
+	const position, prefix = "_reference << 32 | _row | ((1 - _failed)::UBIGINT << 31)", "('0x' || sample[8:23])::UBIGINT"
+	column, as := "loss", "_loss"
 	if join != "" {
-		columns = "any_value(" + prefix + ") AS _digest"
+		column, as = prefix, "_digest"
 	}
+	own := fmt.Sprintf("SELECT _example, count(*)::INTEGER AS _n, sum(_failed)::INTEGER AS _k, min(%s) AS _position, max(%s) AS %s FROM (%s) WHERE %s GROUP BY 1", position, column, as, r.identified(m, set), where)
+	if set.simple {
+		own = fmt.Sprintf("SELECT _group AS _example, 1 AS _n, _failed AS _k, %s AS _position, %s AS %s FROM (%s) WHERE %s", position, column, as, r.identified(m, set), where)
+	}
+	examples := "SELECT *, 0 AS _c FROM (" + own + ")"
 	if len(r.Sides[0]) > 0 {
 		if err := r.check(); err != nil {
 			return Page{}, err
 		}
-		known, control = results, fmt.Sprintf("(SELECT _example, count_if(_failed = 1)::INTEGER AS _c FROM (%s) WHERE %s GROUP BY 1) USING (_example)", r.identified(r.Sides[0][0], set), where)
+		control := r.identified(r.Sides[0][0], set)
+		known, examples = results, fmt.Sprintf("FROM (%s) JOIN (SELECT _example, sum(_failed)::INTEGER AS _c FROM (%s) WHERE %s GROUP BY 1) USING (_example)", own, control, where)
+		if set.simple {
+			examples = fmt.Sprintf("SELECT *, (_example IN (SELECT _group FROM (%s) WHERE _failed = 1))::INTEGER AS _c FROM (%s)", control, own)
+		}
 	}
 	var counts []string
 	wanted := ""
@@ -81,15 +107,13 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 	if wanted == "" {
 		return Page{}, &loop.Error{Field: "result", Problem: fmt.Sprintf("%q is not a result here", l.Result), Remedy: "use right or wrong or, with a second model, fixed or broken"}
 	}
-	// Only numbers are grouped and sorted. The page's text is then read from one row of each example: a failure, if it has one.
-	return r.list(ctx, l, known, fmt.Sprintf(`WITH e AS MATERIALIZED (FROM (
-	SELECT _example, count(*)::INTEGER AS _n, count_if(_failed = 1)::INTEGER AS _k, min(_reference << 32 | _row | ((1 - _failed)::UBIGINT << 31)) AS _position, %[1]s %[2]s GROUP BY 1
-) JOIN %[3]s),
-page AS MATERIALIZED (SELECT _position, %[4]s AS _value, _n, _k, _c FROM e %[5]s WHERE %[6]s ORDER BY %[7]s LIMIT %[8]d OFFSET %[9]d),
-shown AS MATERIALIZED (SELECT page.*, example, uri, sample, %[10]s AS _levels FROM (%[11]s) o JOIN page ON o._reference = _position >> 32 AND o._row = (_position & 2147483647)::UINTEGER),
-stored AS (SELECT DISTINCT digest FROM %[12]s.samples WHERE _digest IN (SELECT %[13]s FROM shown))
-SELECT example, digest, uri, _levels, _value, _n, _k, _c, counts FROM (SELECT [%[14]s] AS counts FROM e) LEFT JOIN shown ON true LEFT JOIN stored ON digest = sample ORDER BY %[7]s`,
-		columns, own, control, value, join, wanted, order(l.Sort), l.Limit, l.Offset, r.levels(), r.Outcomes(m, r.Task), api.SQLName(r.Schema), prefix, strings.Join(counts, ", ")))
+	return r.list(ctx, l, known, fmt.Sprintf(`WITH e AS MATERIALIZED (%[1]s),
+page AS MATERIALIZED (SELECT _position, %[2]s AS _value, _n, _k, _c FROM e %[3]s WHERE %[4]s ORDER BY %[5]s LIMIT %[6]d OFFSET %[7]d),
+shown AS MATERIALIZED (SELECT page.*, example, uri, sample, %[8]s AS _levels FROM %[9]s.outcomes JOIN page ON _reference = _position >> 32 AND _row = (_position & 2147483647)::UINTEGER
+	WHERE model_line = %[10]s AND model_version = %[11]s),
+stored AS (SELECT DISTINCT _digest FROM %[9]s.samples WHERE _digest IN (SELECT %[12]s FROM shown))
+SELECT example, if(_digest IS NULL, NULL, sample), uri, _levels, _value, _n, _k, _c, counts FROM (SELECT [%[13]s] AS counts FROM e) LEFT JOIN shown ON true LEFT JOIN stored ON _digest = %[12]s ORDER BY %[5]s`,
+		examples, value, join, wanted, order(l.Sort), l.Limit, l.Offset, r.levels(), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), prefix, strings.Join(counts, ", ")))
 }
 
 // Samples lists the committed samples that meet an SQL condition. Their score is the latest that any model gave them.

@@ -18,6 +18,9 @@ type Set struct {
 	// Used says why the set is not held out; it is empty if the set is held out.
 	Used string
 	rows int
+	// simple is true if each model has exactly one outcome for each of the same examples, and none names a group. Listing
+	// them then needs no grouping, and joins only the control's failures.
+	simple bool
 }
 
 // Of returns the set's name for one model.
@@ -74,15 +77,6 @@ func (r *Request) Choose(ctx context.Context) (Set, error) {
 		if result, err := r.compare(ctx, sets); err == nil {
 			return result.Set, nil
 		}
-	}
-	return sets[0], nil
-}
-
-// Best returns the best set that all models have outcomes on, whether or not they share enough examples.
-func (r *Request) Best(ctx context.Context) (Set, error) {
-	sets, err := r.sets(ctx)
-	if err != nil {
-		return Set{}, err
 	}
 	return sets[0], nil
 }

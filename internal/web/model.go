@@ -105,7 +105,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	}
 	if control != "" && v.request.Sides[0] == nil {
 		v.Obstacle = "No comparison: " + control + " is not another model version with outcomes in the space " + m.Space + "."
-	} else if v.set, err = aboutModels(ctx, r, v.rows, []any{set}, v.request.Best); err == nil {
+	} else if v.set, err = aboutModels(ctx, r, v.rows, []any{set}, v.request.Inspect); err == nil {
 		v.request.EvalSet = v.set.Name
 	} else if v.Obstacle, err = comparison.Obstacle(err); err != nil {
 		return nil, err
