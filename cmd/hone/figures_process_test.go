@@ -116,16 +116,21 @@ func visible(page string) string {
 	return strings.Join(strings.Fields(html.UnescapeString(markup.ReplaceAllString(page, " "))), " ")
 }
 
-func (c figures) web(path string) string {
+// web returns the words of a page of the web UI, once it has all its slow parts.
+func (c figures) web(path string) (text string) {
 	c.t.Helper()
-	request, _ := http.NewRequestWithContext(c.ctx, http.MethodGet, c.server+path+"?wait=1", nil)
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer response.Body.Close()
-	body, _ := io.ReadAll(response.Body)
-	return visible(string(body))
+	c.await("all of "+path, func() bool {
+		request, _ := http.NewRequestWithContext(c.ctx, http.MethodGet, c.server+path+"?wait=1", nil)
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		defer response.Body.Close()
+		body, _ := io.ReadAll(response.Body)
+		text = visible(string(body))
+		return !strings.Contains(text, "Loading…") && !strings.Contains(text, " … ")
+	})
+	return text
 }
 
 func (c figures) report(flags string) string {
