@@ -56,9 +56,9 @@ func (d *Door) Guard(next http.Handler) http.Handler {
 
 // forOriginCheck returns the request to run the origin check on, with its method changed to POST. The check allows
 // every GET, but a GET opens the worker websocket, and other GETs are expensive. Only a navigation, where a user
-// follows a link, is harmless.
+// follows a link, is harmless. That of a frame is not, because a page can repeat it unnoticed.
 func forOriginCheck(r *http.Request) *http.Request {
-	if r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Mode") == "navigate" {
+	if to := r.Header.Get("Sec-Fetch-Dest"); r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Mode") == "navigate" && (to == "" || to == "document") {
 		return r
 	}
 	changing := *r

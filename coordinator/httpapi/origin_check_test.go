@@ -85,6 +85,7 @@ func TestCrossOriginRequestsAreRejected(t *testing.T) {
 		"behind a proxy with TLS":  {http.MethodPost, []string{"Origin", "https://hone.example", "Sec-Fetch-Site", "same-origin"}, 204},
 		"typed":                    {http.MethodGet, []string{"Sec-Fetch-Site", "none", "Sec-Fetch-Mode", "navigate"}, 204},
 		"a link elsewhere":         {http.MethodGet, []string{"Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "navigate"}, 204},
+		"a foreign frame":          {http.MethodGet, []string{"Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "navigate", "Sec-Fetch-Dest", "iframe"}, 403},
 		"a foreign page":           {http.MethodPost, []string{"Origin", "https://evil.example", "Sec-Fetch-Site", "cross-site", "Content-Type", "text/plain"}, 403},
 		"a foreign form":           {http.MethodPost, []string{"Origin", "https://evil.example", "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "navigate"}, 403},
 		"from an old browser":      {http.MethodPost, []string{"Origin", "https://evil.example"}, 403},

@@ -71,8 +71,8 @@ func loadSQL(r *request) (page, error) {
 		})
 	})
 
-	// The origin check admits every navigation, including that of a hidden frame. Another site could otherwise keep the
-	// server busy with the visitor's credentials, or infer data from the time that its queries take.
+	// The origin check admits every link. Another site could otherwise keep the server busy with the visitor's credentials,
+	// or infer data from the time that its queries take.
 	site := r.Header.Get("Sec-Fetch-Site")
 	if v.Foreign = v.Query != "" && (site == "cross-site" || site == "same-site"); v.Foreign || v.Query == "" {
 		return p, nil
