@@ -15,7 +15,7 @@ import (
 
 // edition is part of a file's format. Increment it when the same tables must be filled differently. Changes to the
 // statements that create tables and views change the format automatically.
-const edition = 10
+const edition = 11
 
 // format is a fingerprint of the tables and views; a file with another format is rebuilt. It excludes SQL comments,
 // because store.comment updates those in place.
