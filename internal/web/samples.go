@@ -15,6 +15,8 @@ import (
 const (
 	// galleryPage is the number of samples on a page, and thumbnailSize twice their usual width on the screen.
 	galleryPage, thumbnailSize = 60, 320
+	// maxListed is the most samples that the API lists at once.
+	maxListed = 200
 	// pixelatedSize is the size up to which an image is enlarged without smoothing.
 	pixelatedSize = 96
 	// excerptLength is the number of characters of a text sample in a grid.
@@ -142,12 +144,18 @@ func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
 	return f
 }
 
-// gallery loads a page of samples.
+// gallery loads a page of samples. A few examples are spread over the newest samples, because the very newest are often
+// all of one class.
 func (f *campaignFrame) gallery(ctx context.Context, filter api.SampleFilter, how api.ThumbnailOptions) (gallery, error) {
+	shown := filter.Limit
+	if shown < galleryPage {
+		filter.Limit = maxListed
+	}
 	list, err := f.r.API.ListSamples(ctx, f.Name, filter)
 	if err != nil {
 		return gallery{}, err
 	}
+	list.Samples = thin(list.Samples, shown)
 	space, err := f.space()
 	if err != nil {
 		return gallery{}, err

@@ -104,7 +104,7 @@ func (r *request) sliceOf(space *loop.Space) (out loop.Slice, _ error) {
 	return out, nil
 }
 
-// addRound loads a column with the newest training samples of a round.
+// addRound loads a column with training samples of a round.
 func (v *sliceView) addRound(slow *slowParts, round int) {
 	number, filter := strconv.Itoa(round), api.SampleFilter{Selection: api.Selection{Where: v.r.where()}, Split: "train", Round: round, Limit: sliceSamples}
 	c := &sliceColumn{Title: "Generated in round " + number, URL: withWhere(v.URL+"/samples", filter.Where) + "&split=train&round=" + number,
