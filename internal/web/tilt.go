@@ -22,13 +22,13 @@ type tilt struct {
 
 type tiltedLevel struct {
 	api.TiltedLevel
-	// Where selects its samples, and URL lists them.
-	Where    []string
-	URL      string
-	Examples deferred[gallery]
+	// Where selects its samples, and URL lists them. ClassURL shows its class's samples beside real failures.
+	Where         []string
+	URL, ClassURL string
+	Examples      deferred[gallery]
 }
 
-// tilt prepares a round's tilt, or returns nil if it has none. It starts loading the newest samples of the levels that
+// tilt prepares a round's tilt, or returns nil if it has none. It starts loading samples of the levels that
 // rose and fell. Of many classes, it keeps those whose level changes most.
 func (f *campaignFrame) tilt(m *mixture, slow *slowParts) *tilt {
 	if m == nil || m.Tilt == nil {
@@ -36,7 +36,7 @@ func (f *campaignFrame) tilt(m *mixture, slow *slowParts) *tilt {
 	}
 	level := func(l api.TiltedLevel) *tiltedLevel {
 		where := slices.DeleteFunc([]string{l.Stratum, l.Factor + "=" + l.Level}, func(p string) bool { return p == "" })
-		return &tiltedLevel{TiltedLevel: l, Where: where, URL: withWhere(f.URL+"/samples", where)}
+		return &tiltedLevel{TiltedLevel: l, Where: where, URL: withWhere(f.URL+"/samples", where), ClassURL: withWhere(f.URL+"/slice", where[:1])}
 	}
 	t := &tilt{Tilt: m.Tilt}
 	for _, l := range t.Extremes(tiltExtremes) {

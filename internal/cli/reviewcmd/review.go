@@ -183,7 +183,11 @@ func writeQueue(w io.Writer, q *api.ReviewQueue) {
 		if item.Review != nil {
 			note = item.Review.String()
 		}
-		rows = append(rows, []string{item.Sample, cmp.Or(strings.Join(item.Queues, ","), "-"), note})
+		queue := strings.Join(item.Queues, ",")
+		if queue == "" && len(item.Why) > 0 { // an item never lists this queue
+			queue = api.QueueTilt
+		}
+		rows = append(rows, []string{item.Sample, cmp.Or(queue, "-"), note})
 	}
 	if len(rows) > 0 {
 		fmt.Fprintln(w)
