@@ -83,7 +83,7 @@ func (r *Request) sums(cells []any) (s Sums) {
 // in every version of the set. A generated sample is identified by its place and its campaign's seed: campaigns with
 // one seed draw the same scenario there, even if the generator does not reproduce the bytes.
 func (r *Request) identified(m Model, set *Set) string {
-	on := fmt.Sprintf("SELECT * FROM (%s) WHERE %s", r.Outcomes(m, r.Task), api.OnEvalSet("eval_set", api.SQLText(set.Of(m))))
+	on := fmt.Sprintf("SELECT %s FROM (%s) WHERE %s", r.rebinned(), r.Outcomes(m, r.Task), api.OnEvalSet("eval_set", api.SQLText(set.Of(m))))
 	maker := loop.EvaluatedCampaign(set.Of(m))
 	if maker == "" {
 		return "SELECT *, hash(example) AS _example FROM (" + on + ")"
@@ -94,13 +94,39 @@ func (r *Request) identified(m Model, set *Set) string {
 ) k ON o.sample = k._sample AND o.example = k._name`, on, api.PlaceOf("s"), api.SQLName(r.Schema), api.SQLText(maker))
 }
 
+// object returns the SQL for the object of an outcome.
+func (s *Source) object() string {
+	if s.Space.HasColumn("object") { // the column belongs to the space, not to the outcome
+		return "''"
+	}
+	return "coalesce(object, '')"
+}
+
+// rebinned selects all columns of a table. A row that was stored with a bin that the space no longer has gets the bin of
+// its value.
+func (s *Source) rebinned() string {
+	var replaced []string
+	for i := range s.Space.Factors {
+		f := &s.Space.Factors[i]
+		if f.Kind != loop.Numeric || s.Space.Version == 1 {
+			continue
+		}
+		column, names, bins := api.LevelColumn(f), api.SQLText(loop.AbsentName), ""
+		for _, l := range f.Levels {
+			names += ", " + api.SQLText(l.Name)
+			bins += fmt.Sprintf(" WHEN %[1]s >= '%[2]v'::DOUBLE AND %[1]s < '%[3]v'::DOUBLE THEN %[4]s", api.SQLName(f.Name), l.Low, l.High, api.SQLText(l.Name))
+		}
+		replaced = append(replaced, fmt.Sprintf("CASE WHEN %[1]s::VARCHAR IN (%[2]s) THEN %[1]s::VARCHAR%[3]s END AS %[1]s", column, names, bins))
+	}
+	if replaced == nil {
+		return "*"
+	}
+	return "* REPLACE (" + strings.Join(replaced, ", ") + ")"
+}
+
 // query returns the query for one partition of the groups. It yields two rows per slice, for examples drawn from the
 // target and for the others: the slice number, a target flag, and the [Sums].
 func (r *Request) query(set *Set, partition string) string {
-	object := "coalesce(object, '')"
-	if r.Space.HasColumn("object") { // the column belongs to the space, not to the outcome
-		object = "''"
-	}
 	var levels, anyLevels string
 	for f := range r.Space.Factors {
 		if column := api.LevelColumn(&r.Space.Factors[f]); len(r.Slices) > 0 {
@@ -115,7 +141,7 @@ func (r *Request) query(set *Set, partition string) string {
 	all := strings.Join(present, " AND ")
 	for i, m := range models {
 		rows = append(rows, fmt.Sprintf(`SELECT %d AS _model, _failed, _example, hash(coalesce(_task, '')) AS _task, hash(%s) AS _object, if("group" <> example, hash("group"), NULL) AS _group, _source%s FROM (%s) WHERE %s`,
-			i, object, levels, r.identified(m, set), partition))
+			i, r.object(), levels, r.identified(m, set), partition))
 		failed = append(failed, fmt.Sprintf("avg(_failed) FILTER (_model = %d) AS _f%[1]d", i))
 		has = append(has, fmt.Sprintf("count(_f%d) OVER w > 0 AS _has%[1]d", i))
 		with := all

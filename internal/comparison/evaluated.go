@@ -6,19 +6,24 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/loop"
 )
 
 // Evaluated is a model version with outcomes in a space.
 type Evaluated struct {
 	Model
 	Space string
-	// Sets names its evaluation sets, without their versions.
+	// Sets names its evaluation sets, as [shownSet] does.
 	Sets []string
 }
 
 // judges is the query for the learn_from entry that defines a failure for each model version. If several campaigns are
 // judged by a version, it is the first by name.
 const judges = `SELECT space, model_line, model_version, unnest(min({entry: entry, campaign: campaign, metric: metric})) FROM main.campaign_models GROUP BY space, model_line, model_version`
+
+// shownSet is the SQL for the name of a row's set with its version. The versions of a set that a campaign generates count
+// together.
+var shownSet = fmt.Sprintf("if(ends_with(%[1]s, '%[2]s') OR coalesce(eval_set, '') = '', %[1]s, eval_set)", nameOfSet, loop.EvaluationSet(""))
 
 // OfModels returns the condition that a row belongs to one of some model versions, given as LINE@VERSION.
 func OfModels(names ...string) string {
@@ -39,7 +44,7 @@ func (s *Source) Models(ctx context.Context, names []string, recent int) ([]Eval
 	SELECT space, model_line, model_version, list(DISTINCT %[1]s ORDER BY %[1]s) AS sets, min(first_post) AS began FROM main.evaluated_on
 	GROUP BY space, model_line, model_version QUALIFY %[2]s OR row_number() OVER (ORDER BY began DESC) <= %[3]d
 ) LEFT JOIN (%[4]s) USING (space, model_line, model_version) LEFT JOIN main.models USING (model_line, model_version) ORDER BY began DESC, sequence DESC`,
-		nameOfSet, OfModels(names...), recent, judges), s.Sequence)
+		shownSet, OfModels(names...), recent, judges), s.Sequence)
 	out := make([]Evaluated, len(table.Rows))
 	for i, row := range table.Rows {
 		out[i].Model = Model{Line: fmt.Sprint(row[0]), Version: fmt.Sprint(row[1]), Campaign: fmt.Sprint(row[2]), Entry: int(number(row[3])), Metric: fmt.Sprint(row[4]), Sealed: row[5] == true}
@@ -62,16 +67,19 @@ type Accuracy struct {
 }
 
 // Accuracies counts the outcomes that meet an SQL condition, by model version and set, the latest version first. As in
-// a comparison, only the examples that were drawn from the target count, if the set has any.
+// a comparison, only the examples that were drawn from the target count, if the set has any, and the repeated rows of
+// a version that is not sealed count once, by their mean.
 func (s *Source) Accuracies(ctx context.Context, where string, limit int) ([]Accuracy, error) {
 	table, err := s.Query(ctx, fmt.Sprintf(`WITH judges AS (FROM (%[1]s) WHERE space = %[2]s), o AS (
-	SELECT model_line, model_version, eval_set, _source, _sequence, loss, failed FROM %[3]s.examined SEMI JOIN judges USING (campaign, entry, model_line, model_version) WHERE %[4]s
-	UNION ALL SELECT model_line, model_version, eval_set, _source, _sequence, loss, NOT correct FROM %[3]s.outcomes ANTI JOIN judges USING (model_line, model_version) WHERE %[4]s
-), counted AS (SELECT model_line, model_version, eval_set, coalesce(_source = 'target', false) AS target, count(*) AS n, count_if(failed) AS k, sum(loss) AS loss, count(loss) AS losses, max(_sequence) AS latest
-	FROM o WHERE failed IS NOT NULL GROUP BY 1, 2, 3, 4)
+	SELECT %[7]s, failed FROM %[3]s.examined SEMI JOIN judges USING (campaign, entry, model_line, model_version) WHERE %[4]s
+	UNION ALL SELECT %[7]s, NOT correct FROM %[3]s.outcomes ANTI JOIN judges USING (model_line, model_version) WHERE %[4]s
+), counted AS (SELECT model_line, model_version, eval_set, coalesce(_source = 'target', false) AS target, if(sealed, NULL, _outcome) AS repeated,
+		if(repeated IS NULL, count(*), 1) AS n, n * avg(failed::INTEGER) AS k, sum(loss) AS loss, count(loss) AS losses, max(_sequence) AS latest
+	FROM o LEFT JOIN main.models USING (model_line, model_version) WHERE failed IS NOT NULL GROUP BY 1, 2, 3, 4, 5)
 SELECT model_line || '@' || model_version AS model, %[5]s AS name, sum(n)::BIGINT AS n, 1 - sum(k) / sum(n), sum(loss) / sum(losses), max(max(latest)) OVER (PARTITION BY model) AS latest
 FROM counted GROUP BY model, name, target QUALIFY target = max(target) OVER (PARTITION BY model, name) ORDER BY 6 DESC, 1, 3 DESC, 2 LIMIT %[6]d`,
-		judges, api.SQLText(s.Space.Name), api.SQLName(s.Schema), where, nameOfSet, limit), s.Sequence)
+		judges, api.SQLText(s.Space.Name), api.SQLName(s.Schema), where, shownSet, limit,
+		"model_line, model_version, eval_set, _source, _sequence, loss, hash(example, _task, "+s.object()+") AS _outcome"), s.Sequence)
 	out := make([]Accuracy, len(table.Rows))
 	for i, row := range table.Rows {
 		out[i] = Accuracy{Model: fmt.Sprint(row[0]), Set: fmt.Sprint(row[1]), Rows: int64(number(row[2])), Accuracy: number(row[3])}

@@ -3,6 +3,7 @@ package comparison
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"hone/api"
@@ -109,11 +110,11 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 	}
 	return r.list(ctx, l, known, fmt.Sprintf(`WITH e AS MATERIALIZED (%[1]s),
 page AS MATERIALIZED (SELECT _position, %[2]s AS _value, _n, _k, _c FROM e %[3]s WHERE %[4]s ORDER BY %[5]s LIMIT %[6]d OFFSET %[7]d),
-shown AS MATERIALIZED (SELECT page.*, example, uri, sample, %[8]s AS _levels FROM %[9]s.outcomes JOIN page ON _reference = _position >> 32 AND _row = (_position & 2147483647)::UINTEGER
+shown AS MATERIALIZED (SELECT page.*, example, uri, sample, %[8]s AS _levels FROM (SELECT %[14]s FROM %[9]s.outcomes) JOIN page ON _reference = _position >> 32 AND _row = (_position & 2147483647)::UINTEGER
 	WHERE model_line = %[10]s AND model_version = %[11]s),
 stored AS (SELECT DISTINCT _digest FROM %[9]s.samples WHERE _digest IN (SELECT %[12]s FROM shown))
 SELECT example, if(_digest IS NULL, NULL, sample), uri, _levels, _value, _n, _k, _c, counts FROM (SELECT [%[13]s] AS counts FROM e) LEFT JOIN shown ON true LEFT JOIN stored ON _digest = %[12]s ORDER BY %[5]s`,
-		examples, value, join, wanted, order(l.Sort), l.Limit, l.Offset, r.levels(), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), prefix, strings.Join(counts, ", ")))
+		examples, value, join, wanted, order(l.Sort), l.Limit, l.Offset, r.levels(), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), prefix, strings.Join(counts, ", "), r.rebinned()))
 }
 
 // Samples lists the committed samples that meet an SQL condition. Their score is the latest that any model gave them.
@@ -125,11 +126,11 @@ func (s *Source) Samples(ctx context.Context, where string, l *Listing) (Page, e
 	if join == "" && value != "NULL" {
 		return Page{}, &loop.Error{Field: "sort", Problem: "a sample has a loss only for a model", Remedy: "open a model that was evaluated on it"}
 	}
-	return s.list(ctx, l, results[:1], fmt.Sprintf(`WITH e AS NOT MATERIALIZED (SELECT *, _reference << 32 | _row AS _position FROM %s.samples WHERE %s AND %s),
+	return s.list(ctx, l, results[:1], fmt.Sprintf(`WITH e AS NOT MATERIALIZED (SELECT *, _reference << 32 | _row AS _position FROM (SELECT %s FROM %s.samples) WHERE %s AND %s),
 page AS (SELECT _position, %s AS _value FROM e %s ORDER BY %s LIMIT %d OFFSET %d),
 shown AS (SELECT page.*, coalesce(example, %s) AS name, digest, %s AS _levels FROM e JOIN page ON _reference = page._position >> 32 AND _row = (page._position & 4294967295)::UINTEGER)
-SELECT name, digest, NULL, _levels, _value, 0, 0, 0, counts FROM (SELECT [count(*)] AS counts FROM e) LEFT JOIN shown ON true ORDER BY %[6]s`,
-		api.SQLName(s.Schema), where, api.InSlice(s.Space, l.Slice), value, join, order(l.Sort), l.Limit, l.Offset, api.PlaceOf("e"), s.levels()))
+SELECT name, digest, NULL, _levels, _value, 0, 0, 0, counts FROM (SELECT [count(*)] AS counts FROM e) LEFT JOIN shown ON true ORDER BY %[7]s`,
+		s.rebinned(), api.SQLName(s.Schema), where, api.InSlice(s.Space, l.Slice), value, join, order(l.Sort), l.Limit, l.Offset, api.PlaceOf("e"), s.levels()))
 }
 
 // sortValue returns the expression that a listing is sorted by, and the join on _digest that it needs, if any. scorers
@@ -184,8 +185,12 @@ func (s *Source) list(ctx context.Context, l *Listing, counted [][2]string, quer
 			continue
 		}
 		e := Example{Name: text(row[0]), Digest: text(row[1]), URI: text(row[2]), Outcomes: int(number(row[5])), Failures: int(number(row[6])), ControlFailures: int(number(row[7]))}
-		for _, level := range levels {
-			e.Levels = append(e.Levels, text(level))
+		for f, level := range levels {
+			name, all := text(level), s.Space.Factors[f].Levels
+			if at := slices.IndexFunc(all, func(l loop.Level) bool { return l.Was == name }); name != "" && at >= 0 {
+				name = all[at].Name
+			}
+			e.Levels = append(e.Levels, name)
 		}
 		if row[4] != nil {
 			e.Value = new(number(row[4]))

@@ -1,6 +1,7 @@
 package comparison
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -37,7 +38,7 @@ func versionOf(set string) string { return set[strings.Index(set+"@", "@"):] }
 // nameOfSet is the SQL for the name of a row's evaluation set. All versions of a set have one name.
 const nameOfSet = `coalesce(nullif(split_part(eval_set, '@', 1), ''), '` + loop.NoEvalSet + `')`
 
-// Outcomes returns the query for a model's outcomes, with the column _failed. task is as in [Request].
+// Outcomes returns the query for a model's outcomes, with the column _failed and, if it has a campaign, _counts. task is as in [Request].
 func (s *Source) Outcomes(m Model, task *string) string {
 	columns, table, failed, where := "*", "outcomes", "NOT correct", ""
 	if m.Campaign != "" {
@@ -54,7 +55,7 @@ func (s *Source) Outcomes(m Model, task *string) string {
 // the view's own columns has a suffix.
 func (s *Source) examinedColumns() string {
 	own := []string{"campaign", "entry", "age", "made", "failed", "counts"}
-	columns := "* EXCLUDE (" + strings.Join(own, ", ") + ")"
+	columns := "* EXCLUDE (" + strings.Join(own, ", ") + "), counts AS _counts"
 	for _, name := range own {
 		for n := 1; s.Space.HasColumn(name); n++ {
 			if renamed := fmt.Sprintf("%s_%d", name, n); !s.Space.HasColumn(renamed) {
@@ -87,7 +88,8 @@ func (r *Request) Choose(ctx context.Context) (Set, error) {
 // A set is not held out if it is training data of a model, or if an involved campaign names it in learn_from or had it
 // in the evidence of a round. A campaign is involved if it has one of the models or made their data. The versions of a
 // set share their examples, except in a set that a campaign generates: each of those versions is held out until a
-// decision uses it.
+// decision uses it. If the models have outcomes on several versions of another set, only the latest that all of them have
+// counts, because the same example may differ between versions.
 func (r *Request) sets(ctx context.Context) ([]Set, error) {
 	models := r.models()
 	var each, versions []string
@@ -112,7 +114,8 @@ evaluated AS (SELECT *, name IN (SELECT campaign || '%[6]s' FROM main.rounds) AS
 s AS (SELECT *, CASE WHEN training OR EXISTS (FROM trained WHERE split_part(data, '@', 1) = name AND (NOT fresh OR list_has_any(versions, [data, name]))) THEN 'it contains training data'
 	ELSE (SELECT 'campaign ' || min(campaign) || ' learns from it' FROM steering WHERE steers = name
 		AND (NOT fresh OR decided_at <= posted AND (eval_set = name OR list_has_any(versions, [eval_set, name])))) END AS used FROM evaluated)
-SELECT arg_max(name, model), joined::INTEGER, coalesce(max(used), ''), max(n), (count(*) = %[5]d AND if(joined, bool_or(wanted), bool_and(wanted)))::INTEGER, string_agg(model::VARCHAR, ' ')
+SELECT arg_max(name, model), joined::INTEGER, coalesce(max(used), ''), max(n), (count(*) = %[5]d AND if(joined, bool_or(wanted), bool_and(wanted)))::INTEGER, string_agg(model::VARCHAR, ' '),
+	if(NOT bool_or(fresh) AND list_unique(flatten(list(versions))) > 1, list_reduce(list(versions), lambda a, b: list_intersect(a, b)), [])
 FROM (SELECT *, false AS joined FROM s UNION ALL SELECT *, true FROM s WHERE own) GROUP BY joined, if(joined, '', name)
 ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, min(n) DESC, 2, 1`,
 		strings.Join(versions, ", "), strings.Join(campaigns, ", "), nameOfSet, strings.Join(each, "\nUNION ALL "), len(models), loop.EvaluationSet("")), r.Sequence)
@@ -129,7 +132,7 @@ ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, m
 			}
 		}
 		if number(row[4]) == 1 {
-			set.Name += versionOf(r.EvalSet)
+			set.Name += cmp.Or(versionOf(r.EvalSet), latestVersion(row[6]))
 			sets = append(sets, set)
 		}
 	}
@@ -147,6 +150,17 @@ ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, m
 		problem += fmt.Sprintf("; %s has outcomes on %s", m, strings.Join(has[i], ", "))
 	}
 	return nil, &loop.Error{Field: "eval_set", Problem: problem, Remedy: evaluateAlike}
+}
+
+// latestVersion returns the @VERSION of the latest in a list of NAME@VERSION, or "".
+func latestVersion(cell any) (latest string) {
+	sets, _ := cell.([]any)
+	for _, set := range sets {
+		if v := versionOf(fmt.Sprint(set)); cmp.Or(len(v)-len(latest), strings.Compare(v, latest)) > 0 {
+			latest = v
+		}
+	}
+	return latest
 }
 
 const evaluateAlike = "evaluate all models on the same examples of one set: hone outcomes push ... --eval-set NAME"

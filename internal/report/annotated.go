@@ -6,6 +6,7 @@ import (
 	"image/color"
 	"math"
 	"slices"
+	"strings"
 
 	"golang.org/x/image/draw"
 
@@ -25,14 +26,26 @@ func classColour(class string) color.RGBA {
 	return color.RGBA{channel(0), channel(2), channel(4), 255}
 }
 
+// readLabels reads a sample's annotations, including the COCO and YOLO labels of an imported one. A text beside an image
+// need not be a label.
+func readLabels(members []loop.Member) (*annotation.Picture, error) {
+	if p, err := annotation.ReadImported(members); err == nil {
+		return p, nil
+	}
+	return annotation.Read(members)
+}
+
 // annotated draws a sample's annotations over its possibly downscaled image: masks as tints, boxes as outlines and
 // keypoints as dots. If there is nothing to draw, it returns the image unchanged.
 func annotated(small image.Image, name string, members []loop.Member) image.Image {
-	p, err := annotation.Read(members)
-	if err != nil || p == nil || p.Name != name || len(p.Objects) == 0 {
+	p, err := readLabels(members)
+	if err != nil || p == nil || strings.TrimPrefix(p.Name, "image.") != strings.TrimPrefix(name, "image.") || len(p.Objects) == 0 {
 		return small // hone generator check reports invalid annotations
 	}
 	bounds := small.Bounds()
+	if (bounds.Dx()-bounds.Dy())*(p.Width-p.Height) < 0 { // COCO labels that ignore the image's orientation
+		return small
+	}
 	out := image.NewRGBA(image.Rect(0, 0, bounds.Dx(), bounds.Dy()))
 	draw.Draw(out, out.Bounds(), small, bounds.Min, draw.Src)
 	scale := float64(bounds.Dx()) / float64(p.Width)

@@ -2,6 +2,7 @@ package report
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"hone/internal/comparison"
@@ -82,6 +83,9 @@ func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []
 		wanted[i].Campaign, wanted[i].Control = own[i], slices.DeleteFunc(other[i], func(p AccuracyPoint) bool {
 			return b.Comparison == nil && b.Exam != "" && b.Exam == b.controlExam && !slices.ContainsFunc(own[0], func(q AccuracyPoint) bool { return q.Examples == p.Examples })
 		})
+	}
+	if now, ok := last(own[0]); ok && b.Comparison != nil && now.ModelVersion != b.Comparison.Sides[1][0].Version {
+		b.Caveats = append(b.Caveats, fmt.Sprintf("The verdict is about %s, the newest sealed version. The accuracy is that of version %s, whose outcomes may be incomplete.", b.Comparison.Sides[1][0], now.ModelVersion))
 	}
 	if all := own[0]; len(all) > 1 && len(trend(all)) < len(all) {
 		b.Caveats = append(b.Caveats, "The model versions were evaluated on different examples. A line joins only versions with the same examples; evaluate every version on one fixed set to see a trend.")

@@ -34,7 +34,7 @@ func Preview(members []loop.Member) api.SamplePreview {
 		}
 		out.Image = shown
 		var labels *annotation.Picture
-		if labels, err = annotation.Read(members); labels != nil {
+		if labels, err = readLabels(members); labels != nil {
 			out.Class, out.Objects = labels.Class, countObjects(labels.Objects)
 		}
 	}

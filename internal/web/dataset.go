@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"net/url"
 	"slices"
@@ -71,7 +72,7 @@ func (v *datasetView) load(r *request, name string) error {
 	l, where := &comparison.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}, v.condition()
 	v.Examples, err = r.examples(ctx, s.Space, l, []any{name, v.Sequence}, func(ctx context.Context) (comparison.Page, error) {
 		if where == "" {
-			return v.rows(ctx, r, s.Space, l)
+			return v.rows(ctx, r, &s, l)
 		}
 		return s.Samples(ctx, where, l)
 	})
@@ -85,17 +86,13 @@ func (v *datasetView) load(r *request, name string) error {
 		all, err := remember(ctx, r, asOf(s.Sequence).Slowly(), []any{s.Schema, name}, func(ctx context.Context) ([]comparison.Accuracy, error) {
 			return s.Accuracies(ctx, "eval_set = "+api.SQLText(name), maxDatasetModels)
 		})
-		all = slices.Clone(all)
-		for i := range all {
-			all[i].Set = name
-		}
 		return linked(all), err
 	})
 	slow.wait()
 	return err
 }
 
-// condition returns the SQL condition on samples that selects the version, without those that were withdrawn or erased
+// condition returns the SQL condition on samples that selects the version, without those that are gone
 // since. It is empty for a subset or a mixture, whose samples only the manifest lists.
 func (v *datasetView) condition() string {
 	switch {
@@ -109,8 +106,8 @@ func (v *datasetView) condition() string {
 }
 
 // rows lists a page of the manifest.
-func (v *datasetView) rows(ctx context.Context, r *request, space *loop.Space, l *comparison.Listing) (comparison.Page, error) {
-	out := comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
+func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source, l *comparison.Listing) (comparison.Page, error) {
+	space, prefixes, out := s.Space, []string{"0"}, comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
 	if len(l.Slice) > 0 || l.Sort != "" {
 		return out, &loop.Error{Field: "where", Problem: "a subset or a mixture cannot be filtered or sorted", Remedy: "open one of its sources"}
 	}
@@ -122,10 +119,8 @@ func (v *datasetView) rows(ctx context.Context, r *request, space *loop.Space, l
 		if err != nil {
 			return out, err
 		}
-		e := comparison.Example{Name: row.Key, URI: "This sample was erased."}
-		if !row.Erased {
-			e = comparison.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
-		}
+		e := comparison.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
+		prefixes = append(prefixes, strconv.FormatUint(binary.BigEndian.Uint64(row.Digest[:]), 10))
 		for f := range space.Factors {
 			level, _ := row.Scenario[space.Factors[f].Name].(string)
 			e.Levels = append(e.Levels, cmp.Or(row.Levels[space.Factors[f].Name], level))
@@ -134,5 +129,11 @@ func (v *datasetView) rows(ctx context.Context, r *request, space *loop.Space, l
 			break
 		}
 	}
-	return out, nil
+	stored, err := s.Query(ctx, fmt.Sprintf("SELECT DISTINCT digest FROM %s.samples WHERE _digest IN (%s)", api.SQLName(s.Schema), strings.Join(prefixes, ", ")), s.Sequence)
+	for i := range out.Examples {
+		if e := &out.Examples[i]; !slices.ContainsFunc(stored.Rows, func(row []any) bool { return row[0] == e.Digest }) {
+			e.Digest, e.URI = "", "This sample was withdrawn or erased."
+		}
+	}
+	return out, err
 }

@@ -87,11 +87,14 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	var others []string
 	m := own[0]
 	for _, e := range own {
-		if v.sets = append(v.sets, e.Sets...); slices.Contains(e.Sets, strings.Split(set, "@")[0]) {
+		if v.sets = append(v.sets, e.Sets...); slices.ContainsFunc(e.Sets, func(s string) bool { return strings.Split(s, "@")[0] == strings.Split(set, "@")[0] }) {
 			m = e
 		}
 	}
 	v.Campaign, v.request = m.Campaign, comparison.Request{EvalSet: set, BySeed: control != ""}
+	if task := r.query("task"); task != "" {
+		v.request.Task = &task
+	}
 	v.request.Sides[1] = []comparison.Model{m.Model}
 	for _, e := range evaluated {
 		if e.Space == m.Space && e.String() != name {
@@ -105,19 +108,36 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	}
 	if control != "" && v.request.Sides[0] == nil {
 		v.Obstacle = "No comparison: " + control + " is not another model version with outcomes in the space " + m.Space + "."
-	} else if v.set, err = aboutModels(ctx, r, v.rows, []any{set}, v.request.Inspect); err == nil {
+	} else if v.set, err = aboutModels(ctx, r, v.rows, []any{set, r.query("task")}, v.request.Inspect); err == nil {
 		v.request.EvalSet = v.set.Name
 	} else if v.Obstacle, err = comparison.Obstacle(err); err != nil {
 		return nil, err
 	}
-	v.Choices = r.filters("model", newChoice("set", "On", v.request.EvalSet, v.sets), newChoice("vs", "Compare with", control, others, option{Text: "no other model"}))
-	v.Choices.Kept.Del("offset")
-	v.Choices.Kept.Del("result") // fixed and broken need a control
+	v.addChoices(control, others)
 	return v, nil
 }
 
+// addChoices adds the choices of the set, the task and the control.
+func (v *modelView) addChoices(control string, others []string) {
+	set := v.request.EvalSet
+	if versions := slices.DeleteFunc(slices.Clone(v.sets), func(s string) bool { return !strings.HasPrefix(s+"@", set+"@") }); len(versions) == 1 {
+		set = versions[0]
+	}
+	choices := []choice{newChoice("set", "On", set, v.sets), newChoice("vs", "Compare with", control, others, option{Text: "no other model"})}
+	var tasks []string
+	for _, task := range v.request.Space.Tasks {
+		tasks = append(tasks, task.Name)
+	}
+	if len(tasks) > 1 {
+		choices = append(choices, newChoice("task", "Task", v.r.query("task"), tasks, option{Text: "all tasks together"}))
+	}
+	v.Choices = v.r.filters("model", choices...)
+	v.Choices.Kept.Del("offset")
+	v.Choices.Kept.Del("result") // fixed and broken need a control
+}
+
 func (v *modelView) examples(ctx context.Context, l *comparison.Listing) (examplesView, error) {
-	return v.r.examples(ctx, v.request.Space, l, []any{v.request.Sides, v.set}, func(ctx context.Context) (comparison.Page, error) {
+	return v.r.examples(ctx, v.request.Space, l, []any{v.request.Sides, v.set, v.r.query("task")}, func(ctx context.Context) (comparison.Page, error) {
 		return v.request.Examples(ctx, &v.set, l)
 	})
 }
@@ -147,7 +167,7 @@ func loadModel(r *request) (page, error) {
 	v.Examples.Results, v.Examples.Filters = r.segments("result", v.Examples.Results...), r.levelFilters(v.request.Space, sort)
 	slow := r.slowParts()
 	v.Summary.load(slow, func(ctx context.Context) (modelSummary, error) {
-		return aboutModels(ctx, r, v.rows, []any{v.set, v.request.Space.Version}, v.summarise)
+		return aboutModels(ctx, r, v.rows, []any{v.set, r.query("task"), v.request.Space.Version}, v.summarise)
 	})
 	slow.wait()
 	return page{Title: v.Name, JSON: sqlRoute(v.Examples.Query), Data: v}, nil
@@ -166,7 +186,7 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 			request.Slices, where[space.Describe(slice)] = append(request.Slices, slice), factor.Name+"="+factor.Levels[level].Name
 		}
 	}
-	query := url.Values{"set": {v.set.Name}}
+	query := url.Values{"set": {v.set.Name}, "task": {v.r.query("task")}}
 	if v.Control == nil {
 		out.Result, err = request.Measure(ctx)
 		out.Notes = out.Set.Caveats()
@@ -178,7 +198,13 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		out.Obstacle, err = comparison.Obstacle(err)
 		return out, err
 	}
-	_, each := request.BySlice(&out.Result)
+	overall, each := request.BySlice(&out.Result)
+	if overall.Examples > out.Examples {
+		out.Notes = append(out.Notes, "The accuracy is the share of correct outcomes. Examples have several, such as one for each object or task, and are wrong if any fails.")
+	}
+	if slices.ContainsFunc(v.rows, func(m modelRow) bool { return !m.Sealed }) {
+		out.Notes = append(out.Notes, "A version that is not sealed may lack outcomes. If an example was posted again, all its rows count until then.")
+	}
 	urgency := func(s api.ImpactSlice) float64 { // the failure rate; with a control, only that of a significant regression
 		if v.Control == nil || s.Differs && s.B > s.A {
 			return s.B

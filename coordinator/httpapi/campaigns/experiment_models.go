@@ -100,7 +100,7 @@ func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, model
 func addRates(ctx context.Context, source *comparison.Source, outcomes string, m *api.ExperimentModel) error {
 	// The interval needs the sums by group, since rows of a group are not independent.
 	table, err := source.Query(ctx, fmt.Sprintf(`SELECT _source, count(*), sum(n)::DOUBLE, sum(k)::DOUBLE, sum(n*n)::DOUBLE, sum(n*k)::DOUBLE, sum(k*k)::DOUBLE
-FROM (SELECT _source, "group", count(*) AS n, sum(_failed) AS k FROM (%s) WHERE _source = 'target' AND %s OR _source = 'mixture' AND counts GROUP BY ALL) GROUP BY ALL`,
+FROM (SELECT _source, "group", count(*) AS n, sum(_failed) AS k FROM (%s) WHERE _source = 'target' AND %s OR _source = 'mixture' AND _counts GROUP BY ALL) GROUP BY ALL`,
 		outcomes, api.OnEvalSet("eval_set", api.SQLText(m.EvalSet))), source.Sequence)
 	for _, row := range table.Rows {
 		var sums [6]float64

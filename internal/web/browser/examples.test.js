@@ -178,6 +178,15 @@ describe("examples and models", () => {
     await page.goto(`${cluster.url}/datasets/both/1`);
     assert.equal(await page.locator("#tiles li").count(), 21);
     await drawn(page.locator("#tiles img").first());
+    await cluster.hone(
+      "sample",
+      "withdraw",
+      (await page.locator("#tiles a").first().getAttribute("href")).split("/").at(-1),
+      "--reason",
+      "bad",
+    );
+    await page.reload();
+    await page.locator("#tiles li:first-child", { hasText: "withdrawn or erased" }).waitFor();
 
     await page.goto(`${cluster.url}/datasets/patients/1`);
     await page.getByText("This dataset is protected").waitFor();
@@ -206,6 +215,35 @@ describe("examples and models", () => {
       await page.goto(`${cluster.url}/models/detector@1?${query}`);
       await page.getByText(text).waitFor();
     }
+  });
+
+  test("of two versions of a set, the latest that both models have counts; the list and the page agree; tasks can be chosen", async (t) => {
+    const metrics = (name) => ({ name, metrics: [{ name: `${name}_error`, better: "lower" }] });
+    const space = (edges) =>
+      cluster.put("space", { name: "sized", factors: [{ name: "size", edges }], tasks: [metrics("find"), metrics("count")] });
+    const post = (model, set, task, rows) =>
+      cluster.hone("outcomes", "push", lines("sized.jsonl", rows), "--space", "sized", "--model", model, "--eval-set", set, "--task", task);
+    const rows = (right, n = 40) => numbers(n).map((i) => ({ example: `x${i}`, size: i, correct: i < right }));
+    await space([0, 20, 40]);
+    await post("old@1", "field@9", "find", rows(20));
+    await post("old@1", "field@10", "find", rows(0));
+    await post("new@1", "field@9", "find", rows(0, 10)); // posted again below
+    await post("new@1", "field@9", "find", rows(30));
+    const page = await visit(t, "/models/new@1?vs=old@1");
+    await page.locator("#summary", { hasText: /62\.5 %, old@1 50\.0 %.*"field@9".*not sealed/s }).waitFor();
+    await page.goto(`${cluster.url}/models/old@1`);
+    assert.equal(await page.locator("#choose-set").inputValue(), "field@10");
+    await page.goto(`${cluster.url}/models?q=new`);
+    await page.locator("#model-rows", { hasText: "62.5% on field@9" }).waitFor();
+
+    await post("old@1", "field@9", "count", rows(4));
+    await space([0, 5, 100]);
+    await page.goto(`${cluster.url}/models/old@1?set=field@9`);
+    await page.getByLabel("Task").selectOption("count");
+    await page.locator("#summary", { hasText: "10.0% on 40 examples" }).waitFor();
+    await page.getByLabel("size").selectOption("[0,5)"); // the outcomes were posted with other bins
+    await page.getByRole("link", { name: "All 5" }).waitFor();
+    await page.getByRole("link", { name: "Wrong 1", exact: true }).waitFor();
   });
 
   test("an erased example is on no page that is opened afterwards", async (t) => {
