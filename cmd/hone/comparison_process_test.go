@@ -232,7 +232,7 @@ func TestComparisonPairsExamples(t *testing.T) {
 	}
 	c.compare(x, "partly", "partly", .2, 50, "omits the 70 that one side lacks")
 	c.refuse(x, "apart", `share fewer than 2 independent examples of "apart"`)
-	single, grouped := c.compare(x, "twice", "twice", .2, 100), c.compare(x, "clips", "clips", .2, 100)
+	single, grouped := c.compare(x, "twice", "twice@2", .2, 100), c.compare(x, "clips", "clips", .2, 100)
 	if grouped.Interval[1]-.2 < 3*(single.Interval[1]-.2) {
 		t.Errorf("the interval of 10 groups is %v, and that of 100 independent examples %v", grouped.Interval, single.Interval)
 	}

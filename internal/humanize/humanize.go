@@ -18,9 +18,9 @@ func Thousands[T int | int64 | uint64](n T) string {
 // Percent formats a fraction as a percentage: three significant digits from 1% up, two below.
 func Percent(x float64) string {
 	switch p := 100 * x; {
-	case p == 0 || p >= 10:
+	case p == 0 || p >= 9.995: // 1 - 0.9 is just below 0.1
 		return strconv.FormatFloat(p, 'f', 1, 64) + "%"
-	case p >= 1:
+	case p >= 0.995:
 		return strconv.FormatFloat(p, 'f', 2, 64) + "%"
 	default:
 		return strconv.FormatFloat(p, 'g', 2, 64) + "%"
