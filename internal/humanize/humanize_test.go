@@ -9,6 +9,7 @@ func TestNumbers(t *testing.T) {
 		Thousands(uint64(0)): "0",
 		Percent(0):           "0.0%",
 		Percent(.4567):       "45.7%",
+		Percent(.0999999):    "10.0%",
 		Percent(.04567):      "4.57%",
 		Percent(.0000456):    "0.0046%",
 		Size(1023):           "1023 bytes",
