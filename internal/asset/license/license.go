@@ -1,8 +1,10 @@
 package license
 
 import (
+	"cmp"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,7 +21,8 @@ const (
 
 const remedy = "an SPDX expression such as CC0-1.0 or MIT OR Apache-2.0, or LicenseRef-NAME for terms of your own"
 
-// Normalise returns an expression in the spelling of the SPDX list, or an error if it is not valid.
+// Normalise returns an expression in the spelling of the SPDX list, or an error if it is not valid. It also accepts the
+// usual title or address of a single licence.
 func Normalise(expression string) (string, error) {
 	if strings.TrimSpace(expression) == "" {
 		return "", &loop.Error{Field: "license", Problem: "it has no licence", Remedy: "give --license, or a column license: " + remedy}
@@ -28,6 +31,9 @@ func Normalise(expression string) (string, error) {
 		if valid, _ := spdxexp.ValidateAndNormalizeLicensesWithOptions([]string{expression}, spdxexp.ValidateLicensesOptions{}); len(valid) == 1 {
 			return valid[0], nil
 		}
+		if id := identify(expression); id != "" {
+			return id, nil
+		}
 	}
 	return "", &loop.Error{Field: "license", Problem: fmt.Sprintf("%.80q is not a licence", expression), Remedy: remedy}
 }
@@ -35,12 +41,14 @@ func Normalise(expression string) (string, error) {
 // CheckList returns an error for an entry that cannot match any licence, which would otherwise silently forbid nothing.
 func CheckList(field string, list []string) error {
 	for _, entry := range list {
-		_, err := path.Match(entry, "")
-		if err == nil && !strings.Contains(entry, "*") {
-			_, err = Normalise(entry)
+		id, _ := Normalise(entry)
+		valid := id != "" && (strings.EqualFold(id, entry) || split(id) == split(entry))
+		if start, _, pattern := strings.Cut(strings.ToLower(entry), "*"); pattern {
+			valid = strings.Contains(start, "ref-") || slices.ContainsFunc(append(identifiers(), "LicenseRef", "DocumentRef"), func(id string) bool { return matches(start+"*", id) })
 		}
-		if err != nil || strings.ContainsAny(entry, " ()") {
-			return &loop.Error{Field: field, Problem: fmt.Sprintf("%.80q is not an SPDX identifier", entry), Remedy: "for example CC-BY-NC-4.0, or CC-BY-NC* for all its variants"}
+		if _, err := path.Match(entry, ""); err != nil || !valid || strings.ContainsAny(entry, " ()") {
+			return &loop.Error{Field: field, Problem: fmt.Sprintf("%.80q is not an SPDX identifier", entry),
+				Remedy: "for example " + cmp.Or(identify(entry), "CC-BY-NC-4.0, or CC-BY-NC* for all its variants")}
 		}
 	}
 	return nil
@@ -48,32 +56,71 @@ func CheckList(field string, list []string) error {
 
 // Allowed reports whether a valid expression can be satisfied with licences of the list.
 func Allowed(expression string, list []string) bool {
-	return satisfied(expression, func(id string) bool { return listed(id, list) })
+	return satisfied(expression, func(id string) bool {
+		return slices.ContainsFunc(list, func(entry string) bool { return names(entry, id) })
+	})
 }
 
 // Forbidden reports whether a valid expression needs a licence of the list.
 func Forbidden(expression string, list []string) bool {
-	return len(list) > 0 && !satisfied(expression, func(id string) bool { return !listed(id, list) })
+	return len(list) > 0 && !satisfied(expression, func(id string) bool {
+		return !slices.ContainsFunc(list, func(entry string) bool { return names(entry, id) || split(entry).covers(split(id)) })
+	})
 }
 
+// term matches an operator, or a licence with its exception.
+var term = regexp.MustCompile(`([^\s()]+)( WITH [^\s()]+)?`)
+
+// satisfied evaluates a normalised expression, ignoring exceptions. Each licence is first replaced by MIT for true or ISC
+// for false, because the library would let a usable GPL-2.0-or-later stand for an unusable GPL-3.0-only.
 func satisfied(expression string, usable func(id string) bool) bool {
-	all, err := spdxexp.ExtractLicenses(expression)
-	ids := slices.DeleteFunc(slices.Clone(all), func(id string) bool { return !usable(id) })
-	if err != nil || len(ids) == 0 || len(ids) == len(all) {
-		return len(ids) > 0
-	}
-	ok, _ := spdxexp.Satisfies(expression, ids) // the expression is valid
+	ok, _ := spdxexp.Satisfies(term.ReplaceAllStringFunc(expression, func(word string) string {
+		if id, _, _ := strings.Cut(word, " "); id != "AND" && id != "OR" {
+			return map[bool]string{true: "MIT", false: "ISC"}[usable(id)]
+		}
+		return word
+	}), []string{"MIT"})
 	return ok
 }
 
-// listed ignores a licence's exception, and whether later versions may be used.
-func listed(id string, list []string) bool {
-	id, _, _ = strings.Cut(strings.ToLower(id), " with ")
-	id = strings.TrimSuffix(id, "+")
-	base := strings.TrimSuffix(strings.TrimSuffix(id, "-only"), "-or-later")
-	return slices.ContainsFunc(list, func(entry string) bool {
-		entry = strings.ToLower(entry)
-		ok, _ := path.Match(entry, id)
-		return ok || entry == base
-	})
+func matches(pattern, id string) bool {
+	ok, _ := path.Match(strings.ToLower(pattern), strings.ToLower(id))
+	return ok
+}
+
+// names reports whether an entry matches a licence as it is written, without its range, or under its other name.
+func names(entry, id string) bool {
+	l := split(id)
+	spellings := []string{id, l.name}
+	if only, _ := spdxexp.ActiveLicense(l.name + "-only"); l.later {
+		spellings = append(spellings, l.name+"+", l.name+"-or-later")
+	} else if only {
+		spellings = append(spellings, l.name+"-only")
+	}
+	return slices.ContainsFunc(spellings, func(s string) bool { return matches(entry, s) })
+}
+
+// licence is an identifier in lower case. The name cc-by-3.0-de has the family cc-by, the version 3.0 and the variant -de.
+type licence struct {
+	name, family, version, variant string
+	// later is set if later versions may be used instead.
+	later bool
+}
+
+// renamed has the current names of the deprecated identifiers that do not follow from a rule.
+var renamed = map[string]string{"bsd-2-clause-freebsd": "bsd-2-clause-views", "bsd-2-clause-netbsd": "bsd-2-clause", "bzip2-1.0.5": "bzip2-1.0.6",
+	"ecos-2.0": "gpl-2.0+", "nunit": "zlib-acknowledgement", "standardml-nj": "smlnj", "wxwindows": "lgpl-2.0+"}
+
+// parts matches any identifier. It captures the name, family, version, variant and range.
+var parts = regexp.MustCompile(`(?s)^((.*?)(?:-(\d+\.[\d.]+[a-z]?)(-.*?)??)?)(?:-with-\w+-exception)?(?:-only)?(-or-later\+?|\+)?$`)
+
+func split(id string) licence {
+	id = strings.ToLower(id)
+	m := parts.FindStringSubmatch(cmp.Or(renamed[id], id))
+	return licence{m[1], m[2], m[3], m[4], m[5] != ""}
+}
+
+// covers reports whether forbidding l forbids other. SPDX's versions within a family sort as text.
+func (l licence) covers(other licence) bool {
+	return l.family == other.family && (l.variant == "" || l.variant == other.variant) && (l.version == other.version || l.later && l.version < other.version)
 }
