@@ -49,8 +49,8 @@ type said struct {
 	unit   string // the unit to convert numbers to
 }
 
-// missingWords mark a missing value in any column.
-var missingWords = []string{"", "NA", "N/A", "n/a", "NaN", "nan", "NAN", "NULL", "null", "Null", "None", "nil", "<NA>", "<null>", "NaT", `\N`, "-", "--", "—", "?",
+// MissingWords mark a missing value in any column. The first is the empty cell.
+var MissingWords = []string{"", "NA", "N/A", "n/a", "NaN", "nan", "NAN", "NULL", "null", "Null", "None", "nil", "<NA>", "<null>", "NaT", `\N`, "-", "--", "—", "?",
 	"#N/A", "#N/A N/A", "#NA", "#NULL!", "#REF!", "#VALUE!", "#DIV/0!", "#NAME?", "#NUM!"}
 
 // missingNumbers, in lower case, also mark a missing value in columns of numbers, dates or times. They include
@@ -304,7 +304,7 @@ func (f *TableFile) read(ctx context.Context, l *columnScan, c *FileColumn) erro
 // missingIn returns the set of missing-value markers for a file.
 func missingIn(r Reading) map[string]bool {
 	words := make(map[string]bool)
-	for _, w := range missingWords {
+	for _, w := range MissingWords {
 		words[w] = !slices.Contains(r.Keep, w)
 	}
 	words["None"] = words["None"] && !r.noneIsLevel

@@ -70,6 +70,9 @@ func stem(name string) string { return strings.TrimSuffix(name, path.Ext(name)) 
 var columns = map[string]string{"path": "path", "file": "path", "file_name": "path", "url": "url", "sha256": "sha256", "name": "name", "kind": "kind",
 	"tags": "tags", "source": "source", "license": "license", "licence": "license", "attribution": "attribution"}
 
+// licenceColumn matches the attributes that state the licence of a row without a column license.
+var licenceColumn = regexp.MustCompile(`(?i)^licen[cs]e(s|[._ -]?(name|id|type|spdx.*))$`)
+
 // HasFiles reports whether a table has a column of paths or URLs.
 func HasFiles(names []string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { c := columns[strings.ToLower(name)]; return c == "path" || c == "url" })
@@ -78,18 +81,21 @@ func HasFiles(names []string) bool {
 // Row returns the item that a row of a table in dir describes. Columns without a meaning of their own are attributes.
 func Row(dir string, number int, row map[string]string) (item Item) {
 	told := map[string]string{}
+	item.Told.Attributes = map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(row)) {
 		switch meaning, value := columns[strings.ToLower(name)], strings.TrimSpace(row[name]); {
 		case value == "":
 		case meaning != "":
 			told[meaning] = value
-		case item.Told.Attributes == nil:
-			item.Told.Attributes = map[string]string{name: value}
+		case licenceColumn.MatchString(name):
+			told["license"] = cmp.Or(told["license"], value)
+			fallthrough
 		default:
 			item.Told.Attributes[name] = value
 		}
 	}
 	t := &item.Told
+	told["path"] = strings.ReplaceAll(told["path"], `\`, "/")
 	t.Kind, t.Source, t.License, t.Attribution = told["kind"], told["source"], told["license"], told["attribution"]
 	for tag := range strings.FieldsFuncSeq(strings.Trim(told["tags"], "[]"), func(r rune) bool { return r == ',' || r == ';' || r == '|' }) {
 		if tag = strings.Trim(tag, ` "'`); tag != "" {

@@ -170,11 +170,15 @@ func findItems(c *cli.Context, path, scratch string) (items []source.Item, unkno
 
 // readTable returns an item for each row.
 func readTable(c *cli.Context, path, scratch string) (items []source.Item, err error) {
-	table, err := tablefile.OpenTableFile(c.Context, path, tablefile.Reading{})
+	// Only an empty cell is missing: N/A must not become the default licence, and NA may be Namibia.
+	table, err := tablefile.OpenTableFile(c.Context, path, tablefile.Reading{Keep: tablefile.MissingWords[1:]})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, table.Close()) }()
+	if table.Rows == 0 {
+		return nil, &loop.Error{Field: path, Problem: "the table has no rows", Remedy: "add a row for each asset"}
+	}
 	var names []string
 	var members []tablefile.Member
 	for _, column := range table.Columns {
@@ -202,7 +206,10 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 			if json.Unmarshal(value, &text) != nil {
 				text = string(value)
 			}
-			row[name] = text
+			// In these columns, such a word can only mean that there is no value.
+			if !slices.Contains([]string{"url", "sha256", "kind"}, strings.ToLower(name)) || !slices.Contains(tablefile.MissingWords, text) {
+				row[name] = text
+			}
 		}
 		items = append(items, source.Row(filepath.Dir(path), len(items)+1, row))
 	}
