@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"hone/coordinator/state"
 	"hone/loop"
@@ -20,7 +21,7 @@ func DefaultPrice(s *state.State, c *loop.Campaign) {
 		return
 	}
 	for _, b := range s.Budgets() { // the installation's comes first
-		if b.GPUHour > 0 && (b.Owner == "" || b.Owner == c.Owner) {
+		if b.GPUHour > 0 && (b.Owner == "" || strings.TrimSpace(b.Owner) == strings.TrimSpace(c.Owner)) {
 			c.Price = loop.Price{GPUHour: b.GPUHour, Currency: b.Currency}
 		}
 	}

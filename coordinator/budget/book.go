@@ -35,7 +35,10 @@ func (b *Status) Title() string {
 // Amount formats millionths of the budget's currency.
 func (b *Status) Amount(micros uint64) string { return api.Micros(micros).In(b.Currency) }
 
-func (b *Status) covers(owner string) bool { return b.Owner == "" || b.Owner == owner }
+// covers ignores spaces around owners, so that a pasted name does not evade a budget.
+func (b *Status) covers(o string) bool {
+	return b.Owner == "" || strings.TrimSpace(b.Owner) == strings.TrimSpace(o)
+}
 
 // counts reports whether a campaign's spending counts towards the budget.
 func (b *Status) counts(c *loop.Campaign) bool {

@@ -69,6 +69,17 @@ func TestBudgetRefusesWhatDoesNotFitC36(t *testing.T) {
 	})
 }
 
+func TestSpacesAroundAnOwnerDoNotEvadeABudget(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.setBudget("ann", 500)
+		w.setBudget(" ann\t", 100)
+		if got := asked[api.BudgetList](w, "GET", "/v1/budgets", "").Budgets; len(got) != 1 || got[0].Owner != "ann" || got[0].Limit != 100e6 {
+			t.Errorf("%+v", got)
+		}
+		w.Refused(409, "the budget of ann", "POST", "/v1/campaigns", strings.Replace(priced("c", 100, learning+"money: 160"), "ann", `"ann "`, 1))
+	})
+}
+
 func TestConcurrentCampaignsCannotReserveTheSameMoneyC36(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.setBudget("", 100)

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -169,7 +170,7 @@ func (a *Announcer) lead(ctx context.Context) {
 			}
 			news := slices.DeleteFunc(slices.Clone(items), func(item api.Attention) bool {
 				_, announced := slices.BinarySearch(hook.Announced, item.ID)
-				return announced || hook.Owner != "" && item.Owner != hook.Owner
+				return announced || hook.Owner != "" && strings.TrimSpace(item.Owner) != strings.TrimSpace(hook.Owner)
 			})
 			forget := slices.DeleteFunc(slices.Clone(hook.Announced), func(id string) bool { return !seen.resolved(id, now) })
 			if a.endpoints[hook.Name], e.Pending = e, len(news); !e.busy && !now.Before(e.retryAt) && len(news)+len(forget) > 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -63,7 +64,7 @@ type putRequest struct {
 }
 
 func (c *routes) put(ctx context.Context, in *putRequest) (api.Webhook, error) {
-	to := state.Endpoint{Name: in.Name, URL: in.Body.URL, Secret: in.Body.Secret, Format: cmp.Or(in.Body.Format, api.WebhookJSON), Owner: in.Body.Owner}
+	to := state.Endpoint{Name: in.Name, URL: in.Body.URL, Secret: in.Body.Secret, Format: cmp.Or(in.Body.Format, api.WebhookJSON), Owner: strings.TrimSpace(in.Body.Owner)}
 	if err := webhook.Check(&to); err != nil {
 		return api.Webhook{}, err
 	}

@@ -3,6 +3,7 @@ package budgets
 import (
 	"context"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -47,7 +48,7 @@ func (c *routes) list(context.Context, *struct{}) (api.BudgetList, error) {
 func (c *routes) set(ctx context.Context, in *route.Body[api.SetBudget]) (api.BudgetList, error) {
 	b := &in.Body
 	return c.propose(ctx, state.SetBudget{Author: b.Author, Reason: b.Reason,
-		Budget: state.Budget{Owner: b.Owner, Micros: uint64(b.Limit), Yearly: b.Per == api.PerYear, Currency: b.Currency, GPUHour: b.GPUHour}})
+		Budget: state.Budget{Owner: strings.TrimSpace(b.Owner), Micros: uint64(b.Limit), Yearly: b.Per == api.PerYear, Currency: b.Currency, GPUHour: b.GPUHour}})
 }
 
 type removeRequest struct {

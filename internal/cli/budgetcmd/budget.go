@@ -85,7 +85,7 @@ func setBudget(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	terms := api.BudgetTerms{Owner: c.String("owner"), Per: c.String("per"), Currency: c.String("currency"), GPUHour: c.Float64("gpu-hour")}
+	terms := api.BudgetTerms{Owner: strings.TrimSpace(c.String("owner")), Per: c.String("per"), Currency: c.String("currency"), GPUHour: c.Float64("gpu-hour")}
 	if terms.Limit, err = parseAmount(args[0]); err != nil {
 		return err
 	}
