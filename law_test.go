@@ -110,9 +110,9 @@ var law = map[string]struct {
 
 	"coordinator/httpapi/assets": {hone: []string{"api", "coordinator/httpapi/route", "coordinator/state", "internal/asset/license", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"internal/asset/license":     {hone: []string{"loop"}, modules: []string{"github.com/github/go-spdx/v2/"}},
-	"internal/asset/inspect":     {hone: []string{"loop", "internal/quality/fingerprint"}, modules: []string{"golang.org/x/image/", "github.com/mewkiz/flac"}},
+	"internal/asset/inspect":     {hone: []string{"loop", "internal/quality/fingerprint"}, modules: []string{"golang.org/x/image/", "github.com/mewkiz/flac", "golang.org/x/text/"}},
 	"internal/asset/source":      {hone: []string{"loop", "internal/humanize", "internal/asset/inspect"}},
-	"internal/asset/importer":    {hone: []string{"loop", "api", "internal/asset/inspect", "internal/asset/license", "internal/asset/source", "internal/quality/fingerprint"}, modules: []string{"golang.org/x/sync/"}},
+	"internal/asset/importer":    {hone: []string{"loop", "api", "internal/asset/inspect", "internal/asset/license", "internal/asset/source", "internal/quality/fingerprint"}, tests: []string{"internal/asset/cache"}, modules: []string{"golang.org/x/sync/"}},
 	"internal/asset/cache":       {hone: []string{"loop", "internal/humanize"}, modules: []string{"golang.org/x/sync/"}},
 	"internal/cli/assetcmd":      {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
 

@@ -28,8 +28,11 @@ import (
 type candidate struct {
 	item  source.Item
 	asset loop.Asset
-	// files lists the asset's files, and refers those that a model refers to, relative to the item's folder.
+	// files lists the asset's files, and refers those that a model refers to, by their paths in the item's root. The
+	// asset names them relative to the directory base, and has them with the edits applied.
 	files, refers []string
+	base          string
+	edits         map[string][]inspect.Edit
 	thumbnail     []byte
 	fingerprint   *fingerprint.Fingerprint
 	replaces      bool
@@ -53,7 +56,7 @@ func (c *candidate) read() (extent float64, err error) {
 	}
 	defer root.Close()
 	a, extent := &c.asset, -1.0
-	a.File = path.Base(c.item.Path)
+	c.base = path.Dir(c.item.Path)
 	switch info, err := root.Stat(c.item.Path); {
 	case err != nil:
 		return 0, fmt.Errorf("it is no file within %s: %w", c.item.Root, errors.Unwrap(err))
@@ -65,10 +68,13 @@ func (c *candidate) read() (extent float64, err error) {
 		return 0, errors.New("it is not a plain file")
 	default:
 		report, err := inspect.Open(root.FS(), c.item.Path)
+		if report != nil { // the textures of a rejected model are no assets either
+			c.refers = report.Refers
+		}
 		if err != nil {
 			return 0, err
 		}
-		c.refers, c.files, c.thumbnail, c.fingerprint = report.Refers, append([]string{a.File}, report.Refers...), report.Thumbnail, report.Fingerprint
+		c.edits, c.files, c.thumbnail, c.fingerprint = report.Edits, append([]string{c.item.Path}, report.Refers...), report.Thumbnail, report.Fingerprint
 		if a.Kind, a.Format = cmp.Or(a.Kind, report.Kind), report.Format; report.Kind == "model" {
 			extent = report.Extent
 		}
@@ -87,22 +93,32 @@ func (c *candidate) read() (extent float64, err error) {
 	if a.Kind == "" {
 		return 0, errors.New("its format is unknown: --kind, or a column kind, imports it unopened")
 	}
-	sum := &countingHash{hash: sha256.New()}
-	if err := c.writeContent(sum); err != nil {
+	for _, name := range c.files {
+		for c.base != "." && !strings.HasPrefix(name, c.base+"/") {
+			c.base = path.Dir(c.base)
+		}
+	}
+	a.File, a.Files = strings.TrimPrefix(c.item.Path, c.base+"/"), len(c.files)
+	if err := c.sum(); err != nil {
 		return 0, err
 	}
-	a.Files, a.Bytes, a.Digest = len(c.files), sum.n, sum.digest()
 	return extent, a.Validate()
+}
+
+// sum sets the size and digest of the content.
+func (c *candidate) sum() error {
+	sum := &countingHash{Hash: sha256.New()}
+	err := c.writeContent(sum)
+	c.asset.Bytes, c.asset.Digest = sum.n, loop.Digest(sum.Sum(nil))
+	return err
 }
 
 // readDirectory makes one asset of a directory, such as a checkpoint with its configuration. Each file of a known
 // format other than text must open.
 func (c *candidate) readDirectory(root fs.FS) error {
-	folder, err := fs.Sub(root, path.Dir(c.item.Path))
-	if err != nil {
-		return err
-	}
-	err = fs.WalkDir(folder, c.asset.File, func(name string, d fs.DirEntry, err error) error {
+	folder, _ := fs.Sub(root, c.item.Path) // the path is valid
+	c.edits = map[string][]inspect.Edit{}
+	err := fs.WalkDir(root, c.item.Path, func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err == nil && strings.HasPrefix(d.Name(), ".") && d.IsDir():
 			return fs.SkipDir
@@ -111,15 +127,18 @@ func (c *candidate) readDirectory(root fs.FS) error {
 		case len(c.files) == loop.MaxAssetFiles || !loop.ValidAssetPath(name):
 			return fmt.Errorf("it has more than %d files, or one with an unusable name", loop.MaxAssetFiles)
 		}
-		if info, err := fs.Stat(folder, name); err != nil || !info.Mode().IsRegular() {
+		if info, err := fs.Stat(root, name); err != nil || !info.Mode().IsRegular() {
 			return fmt.Errorf("%s is not a plain file within the folder", name)
 		}
 		if c.files = append(c.files, name); inspect.Kind(name) == "" || inspect.Kind(name) == "text" {
 			return nil
 		}
-		report, err := inspect.Open(folder, name)
+		report, err := inspect.Open(folder, strings.TrimPrefix(name, c.item.Path+"/"))
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
+		}
+		for edited, edits := range report.Edits {
+			c.edits[path.Join(c.item.Path, edited)] = edits
 		}
 		if report.Kind == "checkpoint" {
 			c.asset.Kind = cmp.Or(c.asset.Kind, report.Kind)
@@ -135,16 +154,14 @@ func (c *candidate) readDirectory(root fs.FS) error {
 
 // countingHash counts the bytes that it hashes.
 type countingHash struct {
-	hash hash.Hash
-	n    int64
+	hash.Hash
+	n int64
 }
 
 func (h *countingHash) Write(p []byte) (int, error) {
 	h.n += int64(len(p))
-	return h.hash.Write(p)
+	return h.Hash.Write(p)
 }
-
-func (h *countingHash) digest() loop.Digest { return loop.Digest(h.hash.Sum(nil)) }
 
 // writeContent writes the asset's file, or a tar of its files that depends only on their names and bytes.
 func (c *candidate) writeContent(w io.Writer) error {
@@ -155,18 +172,26 @@ func (c *candidate) writeContent(w io.Writer) error {
 	defer root.Close()
 	archive := tar.NewWriter(w)
 	add := func(name string) error {
-		file, err := root.Open(path.Join(path.Dir(c.item.Path), name))
+		file, err := root.Open(name)
 		if err != nil {
 			return err
 		}
 		defer file.Close()
 		info, err := file.Stat()
-		to := w
-		if err == nil && len(c.files) > 1 {
-			to, err = archive, archive.WriteHeader(&tar.Header{Name: name, Size: info.Size(), Mode: 0o644})
+		if err != nil {
+			return err
+		}
+		var pieces []io.Reader
+		to, size, done := w, info.Size(), int64(0)
+		for _, e := range c.edits[name] {
+			pieces = append(pieces, io.NewSectionReader(file, done, e.From-done), strings.NewReader(e.Text))
+			size, done = size+int64(len(e.Text))-(e.To-e.From), e.To
+		}
+		if len(c.files) > 1 {
+			to, err = archive, archive.WriteHeader(&tar.Header{Name: strings.TrimPrefix(name, c.base+"/"), Size: size, Mode: 0o644})
 		}
 		if err == nil {
-			_, err = io.Copy(to, file)
+			_, err = io.Copy(to, io.MultiReader(append(pieces, io.NewSectionReader(file, done, info.Size()-done))...))
 		}
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path"
 	"runtime"
 	"slices"
 
@@ -174,7 +173,7 @@ func (x *importer) importSome(ctx context.Context, items []source.Item) error {
 			continue
 		}
 		for _, name := range c.refers {
-			x.out.Parts[path.Join(path.Dir(c.item.Path), name)] = true
+			x.out.Parts[name] = true
 		}
 		if !x.admit(c) {
 			c.discard()
@@ -229,6 +228,12 @@ func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 	extent, err := c.read()
 	if err != nil {
 		return c.reject(GateOpens, err)
+	}
+	// Earlier releases stored models without edits. Such content stays the same asset, above all if it is withdrawn.
+	if unedited := *c; len(c.edits) > 0 {
+		if unedited.edits = nil; unedited.sum() == nil && (x.withdrawn[unedited.asset.Digest] || x.named[unedited.asset.Digest] != "") {
+			c = &unedited
+		}
 	}
 	if extent >= 0 && (extent < x.o.MinExtent || extent > x.o.MaxExtent) {
 		return c.reject(GateScale, fmt.Errorf("it measures %.4g m, not %g to %g (--extent): is its unit the metre?", extent, x.o.MinExtent, x.o.MaxExtent))

@@ -3,6 +3,6 @@
 //
 // # Failures
 //
-// Files are untrusted. A reference that leaves the file's folder, a size beyond a limit, and a decoder's panic are
+// Files are untrusted. A reference that leaves the imported folder, a size beyond a limit, and a decoder's panic are
 // errors. Some formats are only recognised by their signature: see [formats].
 package inspect

@@ -14,17 +14,18 @@ import (
 	"strings"
 
 	"hone/internal/quality/fingerprint"
-	"hone/loop"
 )
 
 // Report describes a file that opens.
 type Report struct {
 	Kind, Format string
-	// Refers lists the other files that it needs, relative to its folder, in ascending order.
+	// Refers lists the paths of the other files that it needs, in ascending order.
 	Refers []string
+	// Edits has, by path and in ascending order, the changes after which every reference is a plain relative path.
+	Edits map[string][]Edit
 	// Attributes are its measurements.
 	Attributes map[string]string
-	// Extent is the longest side of a model's bounding box, in metres.
+	// Extent is the longest side of a model's bounding box, in metres, or -1 if it is unknown.
 	Extent float64
 	// Thumbnail is a JPEG, or nil.
 	Thumbnail []byte
@@ -41,6 +42,8 @@ type file struct {
 	name   string
 	size   int64
 	in     io.Reader
+	// missing is set if a file that it refers to was not found.
+	missing error
 }
 
 type format struct {
@@ -67,7 +70,8 @@ func extension(name string) string { return strings.ToLower(strings.TrimPrefix(p
 // Kind returns the kind of asset that a file's extension implies, or "" for an unknown format.
 func Kind(name string) string { return formats[extension(name)].kind }
 
-// Open inspects a file. A file of unknown format is only checked not to be empty, and has no Kind.
+// Open inspects a file. A file of unknown format is only checked not to be empty, and has no Kind. A model may
+// refer to any file of fsys. With an error, the report is nil or has only the references that were found.
 func Open(fsys fs.FS, name string) (_ *Report, err error) {
 	in, err := fsys.Open(name)
 	if err != nil {
@@ -78,12 +82,8 @@ func Open(fsys fs.FS, name string) (_ *Report, err error) {
 	if err != nil {
 		return nil, err
 	}
-	folder, err := fs.Sub(fsys, path.Dir(name))
-	if err != nil {
-		return nil, err
-	}
 	known := formats[extension(name)]
-	f := &file{Report: Report{Kind: known.kind, Format: extension(name), Attributes: map[string]string{}}, folder: folder, name: path.Base(name), size: info.Size()}
+	f := &file{Report: Report{Kind: known.kind, Format: extension(name), Attributes: map[string]string{}, Edits: map[string][]Edit{}}, folder: fsys, name: name, size: info.Size()}
 	head := make([]byte, min(512, f.size))
 	if _, err := io.ReadFull(in, head); err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func Open(fsys fs.FS, name string) (_ *Report, err error) {
 		}
 	}()
 	if err := known.open(f); err != nil {
-		return nil, fmt.Errorf("it does not open as %s: %w", f.Format, err)
+		return &Report{Refers: f.Refers}, fmt.Errorf("it does not open as %s: %w", f.Format, err)
 	}
 	slices.Sort(f.Refers)
 	if f.picture != nil {
@@ -124,25 +124,6 @@ func readAll(r io.Reader) ([]byte, error) {
 		err = fmt.Errorf("it has more than %d MiB", maxRead>>20)
 	}
 	return b, err
-}
-
-// refer records a reference to another file, and returns that file's path in the folder.
-func (f *file) refer(from, reference string) (string, error) {
-	reference = strings.ReplaceAll(reference, `\`, "/")
-	name := path.Join(path.Dir(from), reference)
-	if strings.HasPrefix(reference, "/") || strings.Contains(reference, ":") || !loop.ValidAssetPath(name) {
-		return "", fmt.Errorf("it refers to %.200q, outside its folder: embed that file, or move it into the folder", reference)
-	}
-	if info, err := fs.Stat(f.folder, name); err != nil || !info.Mode().IsRegular() {
-		return "", fmt.Errorf("it refers to %.200q, which is not a file in its folder", reference)
-	}
-	if name != f.name && !slices.Contains(f.Refers, name) {
-		f.Refers = append(f.Refers, name)
-	}
-	if len(f.Refers) >= loop.MaxAssetFiles {
-		return "", fmt.Errorf("it refers to more than %d files", loop.MaxAssetFiles-1)
-	}
-	return name, nil
 }
 
 func (f *file) count(attribute string, n int64) { f.Attributes[attribute] = strconv.FormatInt(n, 10) }

@@ -55,10 +55,10 @@ var intact = map[string]struct{ content, want string }{
 	"a.safetensors": {string(little(uint64(42), `{"w":{"shape":[2,3],"data_offsets":[0,6]}}`, "123456")), "checkpoint map[parameters:6] [] false"},
 }
 
-// folder puts a file into a folder with files that it may refer to, beside one that it may not.
+// folder puts a file into a folder with files that it may refer to.
 func folder(name, content string) (fstest.MapFS, string) {
-	return fstest.MapFS{"in/" + name: {Data: []byte(content)}, "in/data/a b.bin": {Data: []byte(vertices)}, "in/wood.png": {}, "secret.bin": {Data: []byte(vertices)},
-		"in/data/look.mtl": {Data: []byte(`map_Kd -s 1 1 1 -clamp on ..\wood.png`)}, "in/out.mtl": {Data: []byte("bump ../secret.bin")}}, "in/" + name
+	return fstest.MapFS{name: {Data: []byte(content)}, "data/a b.bin": {Data: []byte(vertices)}, "wood.png": {},
+		"data/look.mtl": {Data: []byte(`map_Kd -s 1 1 1 -clamp on ..\wood.png`)}, "out.mtl": {Data: []byte("bump ../wood.png")}}, name
 }
 
 func TestFormats(t *testing.T) {
@@ -77,14 +77,14 @@ func TestFormats(t *testing.T) {
 
 func TestBadFiles(t *testing.T) {
 	for _, x := range []struct{ name, content, want string }{
-		{"a.glb", glb(triangle("../secret.bin", "")), "outside its folder"},
-		{"a.glb", glb(triangle("%2e%2e/secret.bin", "")), "outside its folder"},
-		{"a.glb", glb(triangle("", `,"images":[{"uri":"/secret.bin"}]`)), "outside its folder"},
-		{"a.glb", glb(triangle("", `,"images":[{"uri":"https://assets.example/a.png"}]`)), "outside its folder"},
-		{"a.gltf", triangle("gone.bin", ""), "not a file in its folder"},
+		{"a.glb", glb(triangle("../secret.bin", "")), "outside the imported folder"},
+		{"a.glb", glb(triangle("%2e%2e/secret.bin", "")), "outside the imported folder"},
+		{"a.glb", glb(triangle("", `,"images":[{"uri":"/secret.bin"}]`)), "outside the imported folder"},
+		{"a.glb", glb(triangle("", `,"images":[{"uri":"https://assets.example/a.png"}]`)), "outside the imported folder"},
+		{"a.gltf", triangle("gone.bin", ""), "missing"},
 		{"a.glb", glb(strings.Replace(triangle("", ""), `"children":[1]`, `"children":[0]`, 1)), "no tree"},
 		{"a.glb", glb(strings.Replace(triangle("", ""), `"count":3`, `"count":300`, 1)), "outside its buffer"},
-		{"a.obj", "mtllib out.mtl\nv 0 0 0", "outside its folder"},
+		{"a.obj", "mtllib out.mtl\nv 0 0 0", "outside the imported folder"},
 		{"a.obj", "v 0 0 0\nf 1 2 3", "no vertex"},
 		{"a.obj", "v 0 0 0\nv nan 0 0", "not finite"},
 		{"a.hdr", "#?RADIANCE\n\n-Y 60000 +X 60000\n", "pixels"},

@@ -1,19 +1,19 @@
 package inspect
 
 import (
-	"bufio"
 	"errors"
-	"fmt"
 	"image"
 	"image/color"
-	"io"
 	"math"
 	"slices"
-	"strconv"
-	"strings"
 )
 
 type vector [3]float64
+
+// plus returns v + factor × w.
+func (v vector) plus(factor float64, w vector) vector {
+	return vector{v[0] + factor*w[0], v[1] + factor*w[1], v[2] + factor*w[2]}
+}
 
 // maxDrawn bounds the triangles that a thumbnail shows; a larger model has none.
 const maxDrawn = 1_000_000
@@ -24,6 +24,8 @@ type mesh struct {
 	points    int
 	triangles int64
 	drawn     [][3]vector
+	// unmeasured is set if compressed data decide where the geometry lies.
+	unmeasured bool
 }
 
 // include extends the bounding box.
@@ -36,7 +38,7 @@ func (m *mesh) include(p vector) {
 	}
 }
 
-// report records a model's measurements and picture.
+// report records a model's measurements and picture, and returns an error if it lacks a file.
 func (m *mesh) report(f *file) error {
 	for axis := range m.low {
 		f.Extent = max(f.Extent, m.high[axis]-m.low[axis])
@@ -47,12 +49,15 @@ func (m *mesh) report(f *file) error {
 	if math.IsNaN(f.Extent) || math.IsInf(f.Extent, 0) {
 		return errors.New("its coordinates are not finite")
 	}
+	if f.count("triangles", m.triangles); m.unmeasured {
+		f.Extent = -1
+		return f.missing
+	}
 	f.measure("extent", f.Extent)
-	f.count("triangles", m.triangles)
 	if m.triangles > 0 && int64(len(m.drawn)) == m.triangles && f.Extent > 0 {
 		f.picture = m.render()
 	}
-	return nil
+	return f.missing
 }
 
 // render draws the triangles with flat shading, from the front, right and above.
@@ -93,113 +98,4 @@ func (m *mesh) render() image.Image {
 		}
 	}
 	return out
-}
-
-// statements calls each with the words of every line of an OBJ or MTL file.
-func statements(in io.Reader, each func(keyword string, words []string) error) error {
-	lines := bufio.NewScanner(in)
-	lines.Buffer(nil, 1<<20)
-	for n := 1; lines.Scan(); n++ {
-		line, _, _ := strings.Cut(strings.TrimPrefix(lines.Text(), "\ufeff"), " #")
-		if words := strings.Fields(line); len(words) > 1 {
-			if err := each(words[0], words[1:]); err != nil {
-				return fmt.Errorf("line %d: %w", n, err)
-			}
-		}
-	}
-	return lines.Err()
-}
-
-func openOBJ(f *file) error {
-	if f.size > maxRead {
-		return fmt.Errorf("it has more than %d MiB", maxRead>>20)
-	}
-	var m mesh
-	var vertices []vector
-	err := statements(f.in, func(keyword string, words []string) (err error) {
-		switch keyword {
-		case "v":
-			var p vector
-			for axis := range p {
-				if p[axis], err = strconv.ParseFloat(words[min(axis, len(words)-1)], 64); err != nil || len(words) < 3 {
-					return errors.New("a vertex needs three numbers")
-				}
-			}
-			vertices = append(vertices, p)
-			m.include(p)
-		case "f":
-			return m.face(vertices, words)
-		case "mtllib":
-			if _, err := f.refer(f.name, strings.Join(words, " ")); err == nil { // one name with spaces
-				words = []string{strings.Join(words, " ")}
-			}
-			for _, library := range words {
-				if err := f.openMaterials(library); err != nil {
-					return err
-				}
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	return m.report(f)
-}
-
-// face adds a polygon of an OBJ file, as a fan of triangles.
-func (m *mesh) face(vertices []vector, corners []string) error {
-	var t [3]vector
-	for k, corner := range corners {
-		number, _, _ := strings.Cut(corner, "/")
-		i, err := strconv.Atoi(number)
-		if i < 0 {
-			i += len(vertices) + 1
-		}
-		if err != nil || i < 1 || i > len(vertices) {
-			return fmt.Errorf("there is no vertex %.20q", number)
-		}
-		if t[1], t[2] = t[2], vertices[i-1]; k == 0 {
-			t[0] = t[2]
-		}
-		if k < 2 {
-			continue
-		}
-		if m.triangles++; len(m.drawn) < maxDrawn {
-			m.drawn = append(m.drawn, t)
-		}
-	}
-	return nil
-}
-
-// openMaterials records a material library and its textures.
-func (f *file) openMaterials(reference string) error {
-	name, err := f.refer(f.name, reference)
-	if err != nil {
-		return err
-	}
-	in, err := f.folder.Open(name)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	err = statements(in, func(keyword string, words []string) error {
-		if keyword = strings.ToLower(keyword); !strings.HasPrefix(keyword, "map_") && !slices.Contains([]string{"bump", "disp", "decal", "norm", "refl"}, keyword) {
-			return nil
-		}
-		// Each option has one value, or several numbers. The rest is the name, which may have spaces.
-		for len(words) > 2 && strings.HasPrefix(words[0], "-") {
-			for words = words[2:]; len(words) > 1; words = words[1:] {
-				if _, notNumber := strconv.ParseFloat(words[0], 64); notNumber != nil {
-					break
-				}
-			}
-		}
-		_, err := f.refer(name, strings.Join(words, " "))
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	return nil
 }

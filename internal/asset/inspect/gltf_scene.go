@@ -1,0 +1,143 @@
+package inspect
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+)
+
+// The modes of primitives that have triangles.
+const triangleList, triangleStrip, triangleFan = 4, 5, 6
+
+// maxPlaced bounds the vertices that are placed one by one. Further primitives count with their bounding boxes, until
+// that has taken as much work again.
+const maxPlaced = 1 << 26
+
+var identity = transform{0: 1, 5: 1, 10: 1, 15: 1}
+
+// measure adds the geometry of the default scene.
+func (g *gltf) measure() error {
+	if int(g.Scene) >= len(g.Scenes) {
+		return errors.New("it has no scene")
+	}
+	g.place(g.Scenes[g.Scene].Nodes, &identity, 0)
+	for i := range g.Nodes {
+		if node := &g.Nodes[i]; g.err == nil && node.world != nil && node.Mesh != nil {
+			g.addMesh(node)
+		}
+	}
+	return g.err
+}
+
+// place computes the world transforms of nodes and their descendants.
+func (g *gltf) place(nodes []whole, parent *transform, depth int) {
+	for _, i := range nodes {
+		if int(i) >= len(g.Nodes) || g.Nodes[i].world != nil || depth > 1000 {
+			g.err = fmt.Errorf("node %d is missing, or the nodes are no tree", i)
+			return
+		}
+		g.Nodes[i].world = new(parent.times(g.Nodes[i].transform()))
+		g.place(g.Nodes[i].Children, g.Nodes[i].world, depth+1)
+	}
+}
+
+// placements reads an optional accessor that moves geometry. If it is compressed, the extent is unknown.
+func (g *gltf) placements(at *whole, width int, absent element) values {
+	if read := g.read(at, width); read != nil {
+		return read
+	}
+	g.mesh.unmeasured = g.mesh.unmeasured || at != nil
+	return func(int) element { return absent }
+}
+
+// addMesh adds a node's mesh, once for each instance.
+func (g *gltf) addMesh(node *gltfNode) {
+	instancing, joints, count := node.Extensions.Instancing.Attributes, g.joints(node), 1
+	if at := cmp.Or(instancing["TRANSLATION"], instancing["ROTATION"], instancing["SCALE"]); at != nil {
+		count = int(item(g, g.Accessors, *at).Count)
+	}
+	translations, rotations := g.placements(instancing["TRANSLATION"], 3, element{}), g.placements(instancing["ROTATION"], 4, element{})
+	scales := g.placements(instancing["SCALE"], 3, element{1, 1, 1})
+	for _, p := range item(g, g.Meshes, *node.Mesh).Primitives {
+		for i := 0; i < count && g.err == nil && p.Attributes["POSITION"] != nil; i++ {
+			t, r, s := translations(i), rotations(i), scales(i)
+			instance := gltfNode{Translation: vector(t[:]), Rotation: (*[4]float64)(r[:]), Scale: (*vector)(s[:])}
+			g.addPrimitive(&p, new(node.world.times(instance.transform())), joints)
+		}
+	}
+}
+
+// joints returns the matrices of a node's skin, or nil if it has none whose joints are in the scene.
+func (g *gltf) joints(node *gltfNode) (joints []transform) {
+	if node.Skin == nil {
+		return nil
+	}
+	skin := item(g, g.Skins, *node.Skin)
+	inverses := g.placements(skin.InverseBindMatrices, 16, identity)
+	for i, joint := range skin.Joints {
+		if g.placed++; item(g, g.Nodes, joint).world == nil {
+			return nil
+		}
+		joints = append(joints, g.Nodes[joint].world.times(inverses(i)))
+	}
+	return joints
+}
+
+// pose returns a function that places vertex i. The joints of a skinned vertex take the place of its node's transform.
+func (g *gltf) pose(p *gltfPrimitive, placed *transform, joints []transform) func(i int, v vector) vector {
+	var sets [][2]values // of four joints and their weights
+	for n := 0; joints != nil && n < 8 && p.Attributes[fmt.Sprint("JOINTS_", n)] != nil; n++ {
+		placed = &joints[0] // for compressed weights: in the bind pose, all joints have the same matrix
+		if set := [2]values{g.read(p.Attributes[fmt.Sprint("JOINTS_", n)], 4), g.read(p.Attributes[fmt.Sprint("WEIGHTS_", n)], 4)}; set[0] != nil && set[1] != nil {
+			sets = append(sets, set)
+		}
+	}
+	return func(i int, v vector) vector {
+		sum, total := vector{}, 0.0
+		for _, set := range sets {
+			for k, which, weights := 0, set[0](i), set[1](i); k < 4; k++ {
+				if weights[k] > 0 {
+					sum, total = sum.plus(weights[k], item(g, joints, whole(which[k])).apply(v)), total+weights[k]
+				}
+			}
+		}
+		if total == 0 {
+			return placed.apply(v)
+		}
+		return vector{}.plus(1/total, sum)
+	}
+}
+
+// addPrimitive adds the vertices and triangles of a primitive, or its declared bounding box if they are compressed.
+func (g *gltf) addPrimitive(p *gltfPrimitive, placed *transform, joints []transform) {
+	bounds, positions, indices := item(g, g.Accessors, *p.Attributes["POSITION"]), g.read(p.Attributes["POSITION"], 3), g.read(p.Indices, 1)
+	corners, mode := int(item(g, g.Accessors, *cmp.Or(p.Indices, p.Attributes["POSITION"])).Count), *cmp.Or(p.Mode, new(whole(triangleList)))
+	triangles := map[whole]int{triangleList: corners / 3, triangleStrip: max(corners-2, 0), triangleFan: max(corners-2, 0)}[mode]
+	g.mesh.triangles += int64(triangles)
+	pose := g.pose(p, placed, joints)
+	if g.placed += 16; positions == nil || p.Indices != nil && indices == nil || g.placed+corners > maxPlaced {
+		if len(bounds.Min) != 3 || len(bounds.Max) != 3 || g.placed > 2*maxPlaced {
+			g.err = cmp.Or(g.err, errors.New("its positions have no bounds, or it has millions of instances"))
+		}
+		for corner := 0; corner < 8 && g.err == nil; corner++ {
+			ends := [][]float64{bounds.Min, bounds.Max}
+			g.mesh.include(pose(0, vector{}.plus(1/bounds.unit(), vector{ends[corner&1][0], ends[corner>>1&1][1], ends[corner>>2][2]})))
+		}
+		return
+	}
+	var t [3]vector
+	for k := 0; k < corners && g.err == nil; k, g.placed = k+1, g.placed+1 {
+		i := k
+		if indices != nil {
+			i = int(indices(k)[0])
+		}
+		if k <= 2 || mode != triangleFan { // a fan keeps its first corner
+			t[0] = t[1]
+		}
+		position := positions(i)
+		t[1], t[2] = t[2], pose(i, vector(position[:]))
+		if g.mesh.include(t[2]); k >= 2 && triangles > 0 && (mode != triangleList || k%3 == 2) && g.mesh.triangles <= maxDrawn {
+			g.mesh.drawn = append(g.mesh.drawn, t)
+		}
+	}
+}

@@ -1,0 +1,170 @@
+package inspect
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// statement is a line of an OBJ or MTL file, with its continuations. It lies between the offsets from and to.
+type statement struct {
+	keyword, rest string
+	from, to      int64
+}
+
+// statements calls each for the statements that have arguments and whose keyword is wanted.
+func statements(in io.Reader, wanted func(keyword string) bool, each func(*statement) error) error {
+	var start, next int64
+	lines := bufio.NewScanner(in)
+	lines.Buffer(nil, 1<<20)
+	lines.Split(func(data []byte, atEnd bool) (int, []byte, error) {
+		n, line, err := bufio.ScanLines(data, atEnd)
+		start, next = next, next+int64(n)
+		return n, line, err
+	})
+	for n := 1; lines.Scan(); n++ {
+		line, from := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\ufeff")), start
+		end := strings.IndexFunc(line, unicode.IsSpace)
+		if end < 0 || !wanted(line[:end]) {
+			continue
+		}
+		for ; strings.HasSuffix(line, `\`) && !strings.Contains(line, " #") && len(line) < 1<<16 && lines.Scan(); n++ {
+			line = line[:len(line)-1] + " " + strings.TrimSpace(lines.Text())
+		}
+		if err := each(&statement{line[:end], strings.TrimSpace(line[end:]), from, start + int64(len(lines.Bytes()))}); err != nil {
+			return fmt.Errorf("line %d: %w", n, err)
+		}
+	}
+	return lines.Err()
+}
+
+func openOBJ(f *file) error {
+	if f.size > maxRead {
+		return fmt.Errorf("it has more than %d MiB", maxRead>>20)
+	}
+	var m mesh
+	var vertices []vector
+	err := statements(f.in, func(keyword string) bool { return keyword == "v" || keyword == "f" || keyword == "mtllib" }, func(s *statement) (err error) {
+		rest, _, _ := strings.Cut(" "+s.rest, " #")
+		switch words := strings.Fields(rest); {
+		case s.keyword == "mtllib":
+			return f.openLibraries(s)
+		case s.keyword == "f":
+			return m.face(vertices, words)
+		case len(words) > 0:
+			var p vector
+			for axis := range p {
+				if p[axis], err = strconv.ParseFloat(words[min(axis, len(words)-1)], 64); err != nil || len(words) < 3 {
+					return errors.New("a vertex needs three numbers")
+				}
+			}
+			vertices = append(vertices, p)
+			m.include(p)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return m.report(f)
+}
+
+// face adds a polygon of an OBJ file, as a fan of triangles.
+func (m *mesh) face(vertices []vector, corners []string) error {
+	var t [3]vector
+	for k, corner := range corners {
+		number, _, _ := strings.Cut(corner, "/")
+		i, err := strconv.Atoi(number)
+		if i < 0 {
+			i += len(vertices) + 1
+		}
+		if err != nil || i < 1 || i > len(vertices) {
+			return fmt.Errorf("there is no vertex %.20q", number)
+		}
+		if t[1], t[2] = t[2], vertices[i-1]; k == 0 {
+			t[0] = t[2]
+		}
+		if k < 2 {
+			continue
+		}
+		if m.triangles++; len(m.drawn) < maxDrawn {
+			m.drawn = append(m.drawn, t)
+		}
+	}
+	return nil
+}
+
+var (
+	// leadingOptions matches a texture's options, each with one value or several numbers.
+	leadingOptions = regexp.MustCompile(`^(-[a-z]+\s+\S+\s+([-+.\d][-+.\deE]*\s+)*)*`)
+	// nameEnd matches where a comment or an option may begin.
+	nameEnd = regexp.MustCompile(`(^|\s+)#|\s+-[a-z]+\s|$`)
+	// libraryName matches one of several names.
+	libraryName = regexp.MustCompile(`"[^"]+"|\S+`)
+)
+
+// splitName splits text into a file's name and the options after it, without a comment. A name may itself contain spaces,
+// # and -, so it is the longest that exists, or else the shortest.
+func (f *file) splitName(from, text string) (name, options string) {
+	for _, end := range slices.Backward(nameEnd.FindAllStringIndex(text, 16)) {
+		name = text[:end[0]]
+		if options, _, _ = strings.Cut(text[end[0]:], "#"); f.locate(from, name) != "" {
+			break
+		}
+	}
+	return name, strings.TrimSpace(options)
+}
+
+// openLibraries records the material libraries of a statement: one whose name may have spaces, or several.
+func (f *file) openLibraries(s *statement) error {
+	written, _ := f.splitName(f.name, s.rest)
+	references, edited := []string{written}, false
+	if f.locate(f.name, written) == "" {
+		references = libraryName.FindAllString(written, -1)
+	}
+	for i, reference := range references {
+		known := len(f.Refers)
+		name, plain := f.refer(f.name, reference)
+		if references[i], edited = plain, edited || !isPlain(reference, plain); len(f.Refers) > known {
+			if err := f.openMaterials(name); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+		}
+	}
+	if edited {
+		f.Edits[f.name] = append(f.Edits[f.name], Edit{s.from, s.to, "mtllib " + strings.Join(references, "\nmtllib ")})
+	}
+	return nil
+}
+
+func namesTexture(keyword string) bool {
+	keyword = strings.ToLower(keyword)
+	return strings.HasPrefix(keyword, "map_") && keyword != "map_aat" || slices.Contains([]string{"bump", "disp", "decal", "norm", "refl"}, keyword)
+}
+
+// openMaterials records the textures of a material library.
+func (f *file) openMaterials(library string) error {
+	in, err := f.folder.Open(library)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	return statements(in, namesTexture, func(s *statement) error {
+		before := leadingOptions.FindString(s.rest)
+		written, after := f.splitName(library, s.rest[len(before):])
+		if written == "" {
+			return nil
+		}
+		// Most programs take the end of the line for the name, so options move to the front.
+		if _, plain := f.refer(library, written); !isPlain(written, plain) || after != "" {
+			f.Edits[library] = append(f.Edits[library], Edit{s.from, s.to, strings.Join(strings.Fields(s.keyword+" "+before+after), " ") + " " + plain})
+		}
+		return nil
+	})
+}

@@ -1,0 +1,98 @@
+package inspect
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/unicode/norm"
+
+	"hone/loop"
+)
+
+// Edit replaces the bytes of a file from From up to To with Text.
+type Edit struct {
+	From, To int64
+	Text     string
+}
+
+// absolute matches the start of a path that is valid only on its author's machine.
+var absolute = regexp.MustCompile(`^(?i:file:)?/+([A-Za-z]:)?/*|^[A-Za-z]:/*`)
+
+// slashed removes the quotes around a path, and separates its parts with slashes.
+func slashed(s string) string { return strings.ReplaceAll(strings.Trim(s, `"'`), `\`, "/") }
+
+// locate returns the path of the file that the file from refers to, or "". An absolute reference stands for the file near
+// from whose path shares the longest ending with it; a bare name must lie beside from.
+func (f *file) locate(from, reference string) string {
+	if !utf8.ValidString(reference) {
+		reference, _ = charmap.Windows1252.NewDecoder().String(reference) // every byte decodes
+	}
+	reference = slashed(reference)
+	if !absolute.MatchString(reference) {
+		return f.find(path.Join(path.Dir(from), reference))
+	}
+	for ending, more := absolute.ReplaceAllString(reference, ""), true; more && len(ending) < 1024; _, ending, more = strings.Cut(ending, "/") {
+		for dir := path.Dir(from); ; dir = path.Dir(dir) {
+			if name := f.find(path.Join(dir, ending)); name != "" {
+				return name
+			} else if dir == "." || !strings.Contains(ending, "/") {
+				break
+			}
+		}
+	}
+	return ""
+}
+
+func fold(name string) string {
+	return strings.Join(strings.Fields(strings.ToLower(norm.NFC.String(slashed(name)))), " ")
+}
+
+// find returns the path of a plain file, or "". Where a part of name does not exist, it takes the only entry that differs
+// from it just in letter case, Unicode form, spacing or quotes.
+func (f *file) find(name string) (found string) {
+	if !loop.ValidAssetPath(name) {
+		return ""
+	}
+	for part := range strings.SplitSeq(name, "/") {
+		if _, err := fs.Stat(f.folder, path.Join(found, part)); err != nil {
+			entries, _ := fs.ReadDir(f.folder, cmp.Or(found, ".")) // an unreadable directory has no match
+			if entries = slices.DeleteFunc(entries, func(d fs.DirEntry) bool { return fold(d.Name()) != fold(part) }); len(entries) != 1 {
+				return ""
+			}
+			part = entries[0].Name()
+		}
+		found = path.Join(found, part)
+	}
+	if info, err := fs.Stat(f.folder, found); err != nil || !info.Mode().IsRegular() || !loop.ValidAssetPath(found) {
+		return ""
+	}
+	return found
+}
+
+// refer records a reference of the file from, and returns the other file's path, and the plain relative reference to it.
+// If there is no such file, the path is empty and the model will be rejected, once its other files are known too.
+func (f *file) refer(from, reference string) (name, plain string) {
+	name = f.locate(from, reference)
+	switch {
+	case name == "":
+		f.missing = cmp.Or(f.missing, fmt.Errorf("%s refers to %.200q, which is missing or outside the imported folder: import a folder that contains both, or embed that file", from, reference))
+	case name == f.name || slices.Contains(f.Refers, name):
+	case len(f.Refers) == loop.MaxAssetFiles-1:
+		f.missing = fmt.Errorf("it refers to more than %d files", loop.MaxAssetFiles-1)
+	default:
+		f.Refers = append(f.Refers, name)
+	}
+	plain, _ = filepath.Rel(path.Dir(from), name) // both are relative to the folder
+	return name, filepath.ToSlash(plain)
+}
+
+// isPlain reports whether any program finds a file by a reference, given the plain one.
+func isPlain(reference, plain string) bool { return strings.TrimPrefix(reference, "./") == plain }
