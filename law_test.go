@@ -91,9 +91,10 @@ var law = map[string]struct {
 	"internal/leadersocket":   {hone: []string{"loop", "api"}, modules: []string{"github.com/gorilla/websocket"}},
 	"internal/wire":           {hone: []string{"loop"}, modules: []string{"github.com/apache/arrow-go/v18", "github.com/fxamacker/cbor/v2"}},
 
-	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation", "internal/quality/artifacts", "internal/quality/membership", "internal/quality/neighbours", "internal/quality/fastpng", "internal/quality/fingerprint"}, modules: []string{"*"}},
+	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation", "internal/imagefile", "internal/quality/artifacts", "internal/quality/membership", "internal/quality/neighbours", "internal/quality/fastpng", "internal/quality/fingerprint"}, modules: []string{"*"}},
 
-	"internal/annotation": {hone: []string{"loop", "internal/quality/fastpng"}, modules: []string{"golang.org/x/image/"}},
+	"internal/annotation": {hone: []string{"loop", "internal/imagefile", "internal/quality/fastpng"}, modules: []string{"golang.org/x/image/"}},
+	"internal/imagefile":  {hone: []string{"internal/quality/fastpng"}, modules: []string{"golang.org/x/image/"}, pure: true},
 
 	"internal/chat": {pure: true},
 
@@ -110,8 +111,8 @@ var law = map[string]struct {
 
 	"coordinator/httpapi/assets": {hone: []string{"api", "coordinator/httpapi/route", "coordinator/state", "internal/asset/license", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"internal/asset/license":     {hone: []string{"loop"}, modules: []string{"github.com/github/go-spdx/v2/"}},
-	"internal/asset/inspect":     {hone: []string{"loop", "internal/quality/fingerprint"}, modules: []string{"golang.org/x/image/", "github.com/mewkiz/flac", "golang.org/x/text/"}},
-	"internal/asset/source":      {hone: []string{"loop", "internal/humanize", "internal/asset/inspect"}},
+	"internal/asset/inspect":     {hone: []string{"loop", "internal/imagefile", "internal/quality/fingerprint"}, modules: []string{"golang.org/x/image/", "github.com/mewkiz/flac", "golang.org/x/text/"}},
+	"internal/asset/source":      {hone: []string{"loop", "internal/humanize", "internal/asset/inspect"}, modules: []string{"golang.org/x/text/"}},
 	"internal/asset/importer":    {hone: []string{"loop", "api", "internal/asset/inspect", "internal/asset/license", "internal/asset/source", "internal/quality/fingerprint"}, tests: []string{"internal/asset/cache"}, modules: []string{"golang.org/x/sync/"}},
 	"internal/asset/cache":       {hone: []string{"loop", "internal/humanize"}, modules: []string{"golang.org/x/sync/"}},
 	"internal/cli/assetcmd":      {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
@@ -135,7 +136,7 @@ var law = map[string]struct {
 
 	"internal/export": {hone: []string{"loop", "api", "internal/humanize", "internal/annotation", "internal/chat", "internal/filelock"}, modules: []string{"*"}},
 
-	"internal/report":            {hone: []string{"internal/comparison", "loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/chat", "internal/quality/neighbours", "loop/statistics", "internal/report/reporttest"}, modules: []string{"*"}},
+	"internal/report":            {hone: []string{"internal/comparison", "loop", "spec", "api", "internal/humanize", "internal/annotation", "internal/imagefile", "internal/chat", "internal/quality/neighbours", "loop/statistics", "internal/report/reporttest"}, modules: []string{"*"}},
 	"internal/report/reporttest": {modules: []string{"golang.org/x/net/html"}},
 
 	"internal/resultcache": {hone: []string{"loop", "api"}},
@@ -172,7 +173,7 @@ var law = map[string]struct {
 	"internal/cli/worker":           {hone: []string{"api", "examples/shapes", "internal/gpu", "gpuworker", "loop", "program"}, modules: []string{"github.com/urfave/cli/v2"}},
 	"cmd/honeworker":                {hone: []string{"api", "internal/cli/worker"}, modules: []string{"github.com/urfave/cli/v2"}},
 	"internal/cli/request":          {hone: []string{"loop", "spec", "api", "internal/humanize"}},
-	"internal/cli/importing":        {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/cli/importing/folder", "internal/annotation", "internal/quality/neighbours"}, modules: []string{"golang.org/x/image/", "golang.org/x/sync/"}},
+	"internal/cli/importing":        {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/cli/importing/folder", "internal/annotation", "internal/imagefile", "internal/quality/neighbours"}, modules: []string{"golang.org/x/image/", "golang.org/x/sync/"}},
 	"internal/cli/importing/folder": {hone: []string{"loop", "internal/annotation"}, modules: []string{"github.com/goccy/go-yaml", "golang.org/x/text/"}},
 	"internal/cli/gatetrial":        {hone: []string{"loop", "spec", "gate", "internal/humanize", "internal/cli/cmdutil", "internal/quality/fingerprint"}, modules: []string{"golang.org/x/sync/"}},
 	"internal/cli/findings":         {hone: []string{"loop", "internal/humanize"}},

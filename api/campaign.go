@@ -166,7 +166,7 @@ type ChangeGates struct {
 // Gate is a gate that campaigns can use.
 type Gate struct {
 	Name       string               `json:"name" example:"format"`
-	Members    []string             `json:"members,omitempty" doc:"The files that the gate requires in every sample; it rejects samples that lack one. Omitted if the gate declares none" example:"[\"image.png\",\"label.json\"]"`
+	Members    []string             `json:"members,omitempty" doc:"The files that the gate requires in every sample; it rejects samples that lack one. image.* is an image of any format. Omitted if the gate declares none" example:"[\"image.png\",\"label.json\"]"`
 	Parameters []loop.GateParameter `json:"parameters,omitempty" doc:"The parameters that a campaign may set"`
 
 	Server   bool `json:"server" doc:"Whether the server itself has the gate"`

@@ -162,7 +162,7 @@ func TestMisfit(t *testing.T) {
 		if units := w.Next(bad, 1); len(units) > 0 {
 			t.Fatalf("leased %v", units)
 		}
-		const why = `gate \"blank\" needs the member image.png of every sample, and generator \"shapes\" makes mask.png`
+		const why = `gate \"blank\" needs the member image.* of every sample, and generator \"shapes\" makes mask.png`
 		if c := w.Show("c"); !strings.Contains(c.Waiting, strings.ReplaceAll(why, `\"`, `"`)) {
 			t.Errorf("it waits for %q", c.Waiting)
 		}

@@ -13,7 +13,7 @@ import (
 	"hone/loop"
 )
 
-// Alignment is the calibrated gate "alignment": it rejects an image.png that is further from the real images of its
+// Alignment is the calibrated gate "alignment": it rejects an image that is further from the real images of its
 // class than real images of its stratum are, and marks one for review that is nearer to another class.
 type Alignment struct{ Unconfigured }
 
@@ -30,10 +30,10 @@ const (
 func (Alignment) Name() string { return loop.AlignmentGate }
 
 // Version is raised when the gate would give other scores to the same sample.
-func (Alignment) Version() string { return "1" }
+func (Alignment) Version() string { return "2" }
 
 // Members returns the files that the gate requires.
-func (Alignment) Members() []string { return []string{imageMember} }
+func (Alignment) Members() []string { return []string{anyImage} }
 
 // Parameters declares reference and class, and those of every calibrated gate.
 func (Alignment) Parameters() []loop.GateParameter {
@@ -62,7 +62,7 @@ func (Alignment) Configure(space *loop.Space, parameters json.RawMessage) (Plan,
 	plan.Fit = func(ctx context.Context, data *Data) (Scorer, error) {
 		references, err := classReferences(ctx, data, class)
 		return func(_ context.Context, s *Sample) (Scored, error) {
-			picture, err := s.Picture(imageMember)
+			picture, err := s.mainImage()
 			if err != nil {
 				return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
 			}
@@ -101,7 +101,7 @@ func classReferences(ctx context.Context, data *Data, class int) (*neighbours.Cl
 		if at == limit || class >= 0 && s.Scenario.Codes[class] == loop.Unknown {
 			continue
 		}
-		picture, err := s.Picture(imageMember)
+		picture, err := s.mainImage()
 		if err != nil {
 			problem = err.Error()
 			continue

@@ -11,7 +11,7 @@ import (
 	"hone/spec"
 )
 
-// Artifacts is the calibrated gate "artifacts": it rejects an image.png that has more noise, a stronger checkerboard
+// Artifacts is the calibrated gate "artifacts": it rejects an image that has more noise, a stronger checkerboard
 // pattern or more banding than the valid images of its stratum, and optionally one with repeated patches.
 type Artifacts struct{ Unconfigured }
 
@@ -38,10 +38,10 @@ var artifactChecks = []artifactCheck{
 func (Artifacts) Name() string { return "artifacts" }
 
 // Version is raised when the gate would give other scores to the same sample.
-func (Artifacts) Version() string { return "1" }
+func (Artifacts) Version() string { return "2" }
 
 // Members returns the files that the gate requires.
-func (Artifacts) Members() []string { return []string{imageMember} }
+func (Artifacts) Members() []string { return []string{anyImage} }
 
 // Parameters declares reference, checks and bits, and those of every calibrated gate.
 func (Artifacts) Parameters() []loop.GateParameter {
@@ -73,7 +73,7 @@ func (Artifacts) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, err
 		return Plan{}, err
 	}
 	score := func(_ context.Context, s *Sample) (Scored, error) {
-		decoded, err := s.Picture(imageMember)
+		decoded, err := s.mainImage()
 		if err != nil {
 			return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
 		}

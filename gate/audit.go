@@ -88,7 +88,7 @@ func (s *Stage) record(ctx context.Context, sample *Sample, side int) (*neighbou
 	if err := held.acquire(ctx, sample); err != nil {
 		return nil, err
 	}
-	picture, err := sample.Picture(imageMember)
+	picture, err := sample.mainImage()
 	if err != nil {
 		return nil, nil //nolint:nilerr,nilnil // it passed before the gate was added, and reveals nothing to this attack
 	}

@@ -8,6 +8,7 @@ import (
 	"image/color"
 	"slices"
 
+	"hone/internal/annotation"
 	"hone/loop"
 )
 
@@ -28,12 +29,12 @@ const BlankRange = 2.0 / 255
 func (Blank) Name() string { return "blank" }
 
 // Members returns the files that the gate requires.
-func (Blank) Members() []string { return []string{imageMember} }
+func (Blank) Members() []string { return []string{anyImage} }
 
-// Judge checks image.png. Its score "range" is the largest range of a channel, as a fraction of the full range: 0 is
+// Judge checks the image. Its score "range" is the largest range of a channel, as a fraction of the full range: 0 is
 // constant, 1 is black and white.
 func (Blank) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, error) {
-	decoded, err := s.Picture(imageMember)
+	decoded, err := s.mainImage()
 	if err != nil {
 		return false, err.Error(), nil, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
 	}
@@ -41,7 +42,8 @@ func (Blank) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, er
 	scores := []loop.Score{{Name: "range", Value: float64(span) / 0xffff}}
 	// Compare 16-bit values, in which one 8-bit level is 257.
 	if span <= 2*257 {
-		return false, fmt.Sprintf("%s is blank: no channel spans more than %d of 255 levels", imageMember, (span+256)/257), scores, nil
+		m, _ := annotation.MainImage(s.Members)
+		return false, fmt.Sprintf("%s is blank: no channel spans more than %d of 255 levels", m.Ext, (span+256)/257), scores, nil
 	}
 	return true, "", scores, nil
 }

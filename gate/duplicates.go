@@ -6,17 +6,15 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"image"
-	_ "image/jpeg" // decoders for the images that are compared
 	"maps"
 	"path"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
-	_ "golang.org/x/image/webp"
-
+	"hone/internal/imagefile"
 	"hone/internal/quality/fingerprint"
 	"hone/loop"
 )
@@ -35,7 +33,7 @@ const (
 func (Duplicates) Name() string { return loop.DuplicatesGate }
 
 // Version changes when the same sample would get another fingerprint.
-func (Duplicates) Version() string { return "1" }
+func (Duplicates) Version() string { return "2" }
 
 // Parameters declares near, distance, members and within.
 func (Duplicates) Parameters() []loop.GateParameter {
@@ -137,7 +135,9 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 		digest := sha256.New()
 		if !isImage(m) {
 			digest.Write(m.Bytes)
-		} else if img, err := decodeImage(s, m); err != nil {
+		} else if img, err := s.Picture(m.Ext); errors.Is(err, imagefile.ErrVariant) {
+			digest.Write(m.Bytes)
+		} else if err != nil {
 			return f, err
 		} else if err := fingerprint.WritePixels(digest, img); err != nil {
 			return f, err
@@ -187,7 +187,7 @@ func (g *fingerprinter) compared(s *Sample) ([]loop.Member, error) {
 func suffix(m loop.Member) string { return path.Ext("." + m.Ext) }
 
 func isImage(m loop.Member) bool {
-	return slices.Contains([]string{".png", ".jpg", ".jpeg", ".webp"}, suffix(m))
+	return slices.Contains([]string{".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".gif", ".bmp"}, suffix(m))
 }
 
 // isText reports whether a member is hashed as text. Records that differ in one field are distinct, so by default only
@@ -222,17 +222,6 @@ func textOf(m loop.Member) string {
 	return text.String()
 }
 
-// lossyMemory bounds the memory with which decodeImage decodes a JPEG or WebP member, and is 0 for other members. A
-// progressive JPEG keeps a 32-bit coefficient for each channel of each pixel.
-func lossyMemory(m loop.Member) int64 {
-	const bytesPerPixel = 16
-	if !isImage(m) {
-		return 0
-	}
-	config, _, _ := image.DecodeConfig(bytes.NewReader(m.Bytes)) // empty on error
-	return bytesPerPixel * min(int64(config.Width)*int64(config.Height), loop.MaxPixels)
-}
-
 // verifyFingerprint checks the row of a sample that another process judged. Without a valid fingerprint the sample
 // would be published unchecked, or would make every pass fail.
 func (s *Stage) verifyFingerprint(gates []string, row *loop.SampleRow) error {
@@ -241,23 +230,4 @@ func (s *Stage) verifyFingerprint(gates []string, row *loop.SampleRow) error {
 	}
 	_, err := fingerprint.Decode(row.Fingerprint)
 	return err
-}
-
-// decodeImage is [Sample.Picture] for JPEG and WebP, too.
-func decodeImage(s *Sample, m loop.Member) (image.Image, error) {
-	if suffix(m) == ".png" {
-		return s.Picture(m.Ext)
-	}
-	config, _, err := image.DecodeConfig(bytes.NewReader(m.Bytes))
-	if err == nil && int64(config.Width)*int64(config.Height) > loop.MaxPixels {
-		return nil, fmt.Errorf("%s has %d x %d pixels; at most %d in all are allowed", m.Ext, config.Width, config.Height, loop.MaxPixels)
-	}
-	var img image.Image
-	if err == nil {
-		img, _, err = image.Decode(bytes.NewReader(m.Bytes))
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s cannot be decoded: %w", m.Ext, err)
-	}
-	return img, nil
 }

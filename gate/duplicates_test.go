@@ -211,8 +211,8 @@ func TestDuplicatesBadInput(t *testing.T) {
 		want       string
 	}{
 		{`{"members":["text.txt"]}`, withFiles("image.png", ""), "there is no text.txt"},
-		{"{}", withFiles("image.png", "text"), "image.png is not a PNG"},
-		{"{}", withFiles("image.jpg", "\xff\xd8\xff"), "image.jpg cannot be decoded"},
+		{"{}", withFiles("image.png", "text"), "image.png is not a readable image"},
+		{"{}", withFiles("image.jpg", "\xff\xd8\xff"), "image.jpg is not a readable image"},
 		{"{}", withFiles("image.jpg", string(bomb(t, 30_000, 30_000))), "30000 x 30000 pixels"},
 	} {
 		g, err := loadFingerprinter(t, space, c.parameters)

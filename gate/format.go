@@ -6,14 +6,15 @@ import (
 	"fmt"
 	"strings"
 
+	"hone/internal/quality/fastpng"
 	"hone/loop"
 )
 
-// Format is the gate "format": the sample has an image.png and a label.json, every .png member is a PNG of at most
-// loop.MaxPixels, and every .json member is one JSON value.
+// Format is the gate "format": the sample has an image that decodes and a label.json, every .png member is a PNG of
+// at most loop.MaxPixels, and every .json member is one JSON value.
 type Format struct{}
 
-// The members that every image sample has.
+// The usual members of an image sample.
 const (
 	imageMember = "image.png"
 	labelMember = "label.json"
@@ -23,20 +24,24 @@ const (
 func (Format) Name() string { return "format" }
 
 // Members returns the files that the gate requires.
-func (Format) Members() []string { return []string{imageMember, labelMember} }
+func (Format) Members() []string { return []string{anyImage, labelMember} }
 
-// Judge decodes every image and label. Its score "pixels" is the number of pixels of image.png.
+// Judge decodes every image and label. Its score "pixels" is the number of pixels of the image.
 func (Format) Judge(ctx context.Context, s *Sample) (bool, string, []loop.Score, error) {
-	for _, ext := range (Format{}).Members() {
-		if _, ok := s.Member(ext); !ok {
-			return false, fmt.Sprintf("there is no %s", ext), nil, nil
-		}
+	decoded, err := s.mainImage()
+	if err != nil {
+		return false, err.Error(), nil, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
+	}
+	if _, ok := s.Member(labelMember); !ok {
+		return false, "there is no " + labelMember, nil, nil
 	}
 	for _, m := range s.Members {
 		if err := ctx.Err(); err != nil {
 			return false, "", nil, err
 		}
 		switch {
+		case strings.HasSuffix(m.Ext, ".png") && !fastpng.HasSignature(m.Bytes):
+			return false, m.Ext + " is not a PNG", nil, nil
 		case strings.HasSuffix(m.Ext, ".png"):
 			if _, err := s.Picture(m.Ext); err != nil {
 				return false, err.Error(), nil, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
@@ -46,10 +51,6 @@ func (Format) Judge(ctx context.Context, s *Sample) (bool, string, []loop.Score,
 				return false, fmt.Sprintf("%s is not JSON", m.Ext), nil, nil
 			}
 		}
-	}
-	decoded, err := s.Picture(imageMember)
-	if err != nil {
-		return false, err.Error(), nil, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
 	}
 	size := decoded.Bounds().Size()
 	return true, "", []loop.Score{{Name: "pixels", Value: float64(size.X) * float64(size.Y)}}, nil

@@ -20,7 +20,7 @@ type Gate interface {
 
 // builtInVersion is the version of the gates format and blank. Raise it when one of them would give
 // another verdict on the same sample.
-const builtInVersion = "1"
+const builtInVersion = "2"
 
 // versionsOf lists gates as NAME@VERSION. A gate declares its version with a method Version() string; a custom gate
 // without that method is listed by name only.
@@ -51,7 +51,7 @@ type Sample struct {
 	Members  []loop.Member
 	Digest   loop.Digest
 
-	// decoded caches image.png and mask.png, which several gates read. It needs no lock, because a sample's gates run
+	// decoded caches the main image and mask.png, which several gates read. It needs no lock, because a sample's gates run
 	// sequentially. Other images are not cached: a sample may have 64.
 	decoded map[string]decodedImage
 	// fingerprint is set by the gate duplicates, and stored in the sample's row.

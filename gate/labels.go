@@ -24,7 +24,7 @@ const defaultTolerance = 0.1
 func (Labels) Name() string { return "labels" }
 
 // Version is raised when the gate would give another verdict on the same sample.
-func (Labels) Version() string { return "2" }
+func (Labels) Version() string { return "3" }
 
 // Parameters declares geometry and tolerance.
 func (Labels) Parameters() []loop.GateParameter {

@@ -14,6 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/internal/annotation"
+	"hone/internal/imagefile"
+	"hone/internal/quality/fastpng"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
 )
@@ -30,6 +32,8 @@ func (likeness) Name() string { return loop.LikenessGate }
 
 // Version is raised when the gate would give another verdict on the same sample.
 func (likeness) Version() string { return "1" }
+
+func (likeness) Members() []string { return []string{anyImage} }
 
 func (likeness) Parameters() []loop.GateParameter {
 	return []loop.GateParameter{{Name: "reference", Type: loop.ParameterDataset, Required: true, Doc: "A dataset of real images. It needs no labels or factors"}}
@@ -48,28 +52,19 @@ func (likeness) Configure(*loop.Space, json.RawMessage) (Plan, error) {
 }
 
 func (likeness) Judge(_ context.Context, s *Sample) (ok bool, reason string, _ []loop.Score, _ error) {
-	if _, err := mainImage(s); err != nil {
+	if _, err := s.mainImage(); err != nil {
 		return false, err.Error(), nil, nil //nolint:nilerr // a missing or broken image is a verdict
 	}
 	return true, "", nil, nil
 }
 
-var errNoImage = errors.New("there is no image.png or image.jpg to compare with the real images")
-
-// mainImage decodes a sample's image, and turns it upright. The error is worded as a rejection reason.
-func mainImage(s *Sample) (image.Image, error) {
-	m, ok := annotation.MainImage(s.Members)
-	if !ok {
-		return nil, errNoImage
+// uprightImage is [Sample.mainImage], but applies the EXIF orientation of a PNG, too.
+func uprightImage(s *Sample) (image.Image, error) {
+	img, err := s.mainImage()
+	if m, _ := annotation.MainImage(s.Members); err == nil && fastpng.HasSignature(m.Bytes) {
+		img = imagefile.Upright(img, m.Bytes)
 	}
-	img, err := decodeImage(s, m)
-	if err != nil {
-		return nil, err
-	}
-	if img.Bounds().Empty() {
-		return nil, fmt.Errorf("%s has no pixels", m.Ext)
-	}
-	return annotation.Upright(img, annotation.Orientation(m.Bytes)), nil
+	return img, err
 }
 
 // loadLikeness reads the real images that are not held out, thinned by digest.
@@ -84,7 +79,7 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 		if err != nil {
 			return nil, err
 		}
-		if img, err := mainImage(s); err != nil {
+		if img, err := uprightImage(s); err != nil {
 			problem = err
 		} else {
 			appearances = append(appearances, neighbours.Appearance(img))
@@ -152,7 +147,7 @@ func (s *Stage) appearance(ctx context.Context, stored []byte) ([]float32, error
 	if err := held.acquire(ctx, sample); err != nil {
 		return nil, err
 	}
-	img, err := mainImage(sample)
+	img, err := uprightImage(sample)
 	if err != nil {
 		return nil, nil //nolint:nilerr // a reviewer accepted it
 	}

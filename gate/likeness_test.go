@@ -19,7 +19,7 @@ func TestLikenessRejectsOnlyWhatHasNoImage(t *testing.T) {
 	if ok, reason, _ := judge(t, g, c.sample(func(int, int) float64 { return 1 }, 0)); !ok {
 		t.Errorf("an image unlike the reference: %s", reason)
 	}
-	for says, members := range map[string][]loop.Member{"there is no image.png or image.jpg": textOnly, "cannot be decoded": {{Ext: "image.jpg", Bytes: []byte("a")}}} {
+	for says, members := range map[string][]loop.Member{"there is no image.png, image.jpg": textOnly, "not a readable image": {{Ext: "image.jpg", Bytes: []byte("a")}}} {
 		if ok, reason, _ := judge(t, g, &Sample{Members: members}); ok || !strings.Contains(reason, says) {
 			t.Errorf("accepted: %v, %q; want %q", ok, reason, says)
 		}
@@ -29,7 +29,7 @@ func TestLikenessRejectsOnlyWhatHasNoImage(t *testing.T) {
 func TestLikenessRefusesUnfitReferences(t *testing.T) {
 	c := newClinic(t)
 	c.data["few"], c.data["texts"] = c.data["others"][:3], slices.Repeat([]*Sample{{Members: textOnly}}, 30)
-	for dataset, says := range map[string]string{"few": "has 3 images, but at least 20", "texts": "no sample of texts@1 has an image", "patients": "is protected"} {
+	for dataset, says := range map[string]string{"few": "has 3 images, but at least 20", "texts": "no sample of texts@1 has image.*", "patients": "is protected"} {
 		if _, _, err := c.pin("likeness", `{"reference":"`+dataset+`"}`); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v; want %s", dataset, err, says)
 		}

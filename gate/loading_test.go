@@ -124,7 +124,7 @@ func TestPin(t *testing.T) {
 		`{"reference":"real@0"}`:               `reference: "real@0" is not a dataset`,
 		`{"reference":"nope"}`:                 `reference: there is no such dataset`,
 		`{"reference":"empty"}`:                `reference: empty@3 has no samples`,
-		`{"reference":"scores"}`:               `reference: no sample of scores@3 has image.png`,
+		`{"reference":"scores"}`:               `reference: no sample of scores@3 has image.*`,
 		`{"reference":"unlit","by":["light"]}`: `reference: no sample of unlit@3 has a value for factor "light"`,
 		`{"by":"light"}`:                       `by: "light" is not a list (write ["light"])`,
 		`{"by":["lite"]}`:                      `by[0]: space "s" has no factor "lite"`,

@@ -1,32 +1,49 @@
 package gate
 
 import (
+	"errors"
 	"fmt"
 	"image"
 	"slices"
 
+	"hone/internal/annotation"
+	"hone/internal/imagefile"
 	"hone/internal/quality/fastpng"
 	"hone/loop"
 )
 
-const maskMember = "mask.png"
+const (
+	maskMember = "mask.png"
+	// anyImage is the pattern by which a gate's Members ask for an image of any format.
+	anyImage = "image.*"
+)
 
 type decodedImage struct {
 	image image.Image
 	err   error
 }
 
-// cached reports whether a member's decoded image is kept for the following gates.
-func cached(ext string) bool { return ext == imageMember || ext == maskMember }
+var errNoImage = errors.New("there is no image.png, image.jpg, image.webp or image.tiff")
 
-// Picture decodes a PNG member. The error is worded as a rejection reason: the member is missing, is not a PNG, is
+// mainImage decodes a sample's image, whatever its format. The error is worded as a rejection reason.
+func (s *Sample) mainImage() (image.Image, error) {
+	m, ok := annotation.MainImage(s.Members)
+	if !ok {
+		return nil, errNoImage
+	}
+	return s.Picture(m.Ext)
+}
+
+// Picture decodes a member that holds a PNG, JPEG, WebP, TIFF, GIF or BMP image, whatever its name. It applies the EXIF
+// orientation, except to a PNG. The error is worded as a rejection reason: the member is missing, is no image, is
 // truncated, or has more than loop.MaxPixels.
 func (s *Sample) Picture(ext string) (image.Image, error) {
 	d, ok := s.decoded[ext]
 	if ok {
 		return d.image, d.err
 	}
-	if d.image, d.err = s.decode(ext); cached(ext) {
+	main, _ := annotation.MainImage(s.Members)
+	if d.image, d.err = s.decode(ext); ext == main.Ext || ext == maskMember {
 		if s.decoded == nil {
 			s.decoded = map[string]decodedImage{}
 		}
@@ -40,34 +57,30 @@ func (s *Sample) decode(ext string) (image.Image, error) {
 	if !ok {
 		return nil, fmt.Errorf("there is no %s", ext)
 	}
-	file, err := fastpng.Parse(b, loop.MaxPixels)
+	decoded, err := imagefile.Decode(b, loop.MaxPixels)
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", ext, err)
 	}
-	decoded, err := file.Decode()
-	if err != nil {
-		return nil, fmt.Errorf("%s %w", ext, err)
+	if !fastpng.HasSignature(b) { // the stored scores and fingerprints of a PNG, and a mask's labels, refer to its stored pixels
+		decoded = imagefile.Upright(decoded, b)
 	}
 	return decoded, nil
 }
 
-// derivedBytes is the memory per pixel of image.png that is reserved for the planes that gates derive from it.
+// derivedBytes is the memory per pixel of the main image that is reserved for the planes that gates derive from it.
 const derivedBytes = 4
 
 // weight returns the peak memory of the sample's decoded images while it is judged: the cached ones plus one other.
 func (s *Sample) weight() int64 {
 	var kept, other int64
+	main, _ := annotation.MainImage(s.Members)
 	for _, m := range s.Members {
-		if !fastpng.HasSignature(m.Bytes) {
-			other = max(other, lossyMemory(m))
-			continue
-		}
-		file, err := fastpng.Parse(m.Bytes, loop.MaxPixels)
+		file, err := imagefile.Open(m.Bytes, loop.MaxPixels)
 		switch {
-		case err != nil: // never decoded
-		case m.Ext == imageMember:
+		case err != nil || file.Problem != nil: // never decoded
+		case m.Ext == main.Ext:
 			kept += file.Memory() + derivedBytes*int64(file.Width)*int64(file.Height)
-		case cached(m.Ext):
+		case m.Ext == maskMember:
 			kept += file.Memory()
 		default:
 			other = max(other, file.Memory())

@@ -77,8 +77,9 @@ func TestImageAndMaskAreDecodedOnce(t *testing.T) {
 		if ok, reason, _ := judge(t, g, s); !ok {
 			t.Errorf("%s: %s", g.Name(), reason)
 		}
-		clear(s.Members[0].Bytes[33:])
-		clear(s.Members[2].Bytes[33:])
+		for _, file := range [][]byte{s.Members[0].Bytes, s.Members[2].Bytes} {
+			clear(file[41 : len(file)-12]) // the data and checksum of the chunk IDAT
+		}
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"hone/loop"
 )
 
-// Privacy is the calibrated gate "privacy": it rejects an image.png that is nearer to a protected record than the
+// Privacy is the calibrated gate "privacy": it rejects an image that is nearer to a protected record than the
 // images of a holdout are, and has each dataset version audited for membership inference. It stores no score, and its
 // reason names no record or distance (C31).
 type Privacy struct{ Unconfigured }
@@ -36,10 +36,10 @@ type privacyParameters struct {
 func (Privacy) Name() string { return "privacy" }
 
 // Version is raised when the gate would give other scores to the same sample.
-func (Privacy) Version() string { return "1" }
+func (Privacy) Version() string { return "2" }
 
 // Members returns the files that the gate requires.
-func (Privacy) Members() []string { return []string{imageMember} }
+func (Privacy) Members() []string { return []string{anyImage} }
 
 // Parameters declares protected, holdout, max_tpr, audit_samples and thresholds.
 func (Privacy) Parameters() []loop.GateParameter {
@@ -111,7 +111,7 @@ func (p privacyParameters) fit(ctx context.Context, data *Data) (Scorer, error) 
 		if err != nil {
 			return nil, err
 		}
-		picture, err := s.Picture(imageMember)
+		picture, err := s.mainImage()
 		if err != nil {
 			unreadable, problem = unreadable+1, err.Error()
 			continue
@@ -125,13 +125,13 @@ func (p privacyParameters) fit(ctx context.Context, data *Data) (Scorer, error) 
 	}
 	switch protected := data.Setup.References["protected"]; {
 	case unreadable > 0:
-		return nil, fmt.Errorf("%d records of %s cannot be read, so their copies would pass (%s): import them as PNG", unreadable, protected, problem)
+		return nil, fmt.Errorf("%d records of %s cannot be read, so their copies would pass (%s): import them as PNG or JPEG", unreadable, protected, problem)
 	case records.Len() <= neighbours.K:
 		return nil, fmt.Errorf("%s has %d distinct images that are not flat, but the copy ratio needs %d", protected, records.Len(), neighbours.K+1)
 	}
 	data.auditor = &auditor{parameters: p, data: data, protected: records, side: side}
 	return func(_ context.Context, s *Sample) (Scored, error) {
-		picture, err := s.Picture(imageMember)
+		picture, err := s.mainImage()
 		if err != nil {
 			return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
 		}

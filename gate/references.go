@@ -234,7 +234,6 @@ func (s *Stage) probe(ctx context.Context, space *loop.Space, c *configured, par
 	if needs, ok := c.gate.(interface{ Members() []string }); ok {
 		members = slices.Clone(needs.Members())
 	}
-	_, needsImage := c.gate.(likeness)
 	var factors []int
 	if c.plan.Fit != nil && parameter == c.plan.CalibrateOn {
 		factors = slices.Clone(c.by)
@@ -244,16 +243,14 @@ func (s *Stage) probe(ctx context.Context, space *loop.Space, c *configured, par
 		if err != nil {
 			return err
 		}
-		members = slices.DeleteFunc(members, func(ext string) bool { _, ok := sample.Member(ext); return ok })
+		_, hasImage := annotation.MainImage(sample.Members)
+		members = slices.DeleteFunc(members, func(ext string) bool { _, ok := sample.Member(ext); return ok || ext == anyImage && hasImage })
 		factors = slices.DeleteFunc(factors, func(f int) bool { return sample.Scenario.Codes[f] != loop.Unknown })
-		if _, ok := annotation.MainImage(sample.Members); ok {
-			needsImage = false
-		}
 		has = has[:0]
 		for _, m := range sample.Members {
 			has = append(has, m.Ext)
 		}
-		if seen++; len(members)+len(factors) == 0 && !needsImage || seen == probeSamples {
+		if seen++; len(members)+len(factors) == 0 || seen == probeSamples {
 			break
 		}
 	}
@@ -264,12 +261,9 @@ func (s *Stage) probe(ctx context.Context, space *loop.Space, c *configured, par
 	switch {
 	case seen == 0:
 		return &loop.Error{Problem: r.String() + " has no samples", Remedy: "name another dataset"}
-	case needsImage:
-		return &loop.Error{Problem: fmt.Sprintf("%s has an image; the last has %s", none, strings.Join(has, ", ")),
-			Remedy: "name a dataset of images, or import it again with --as MEMBER=image.png"}
 	case len(members) > 0:
 		return &loop.Error{Problem: fmt.Sprintf("%s has %s, which the gate reads; the last has %s", none, members[0], strings.Join(has, ", ")),
-			Remedy: "import the dataset again with --as MEMBER=" + members[0]}
+			Remedy: "import the dataset again with --as MEMBER=" + strings.Replace(members[0], anyImage, imageMember, 1)}
 	case len(factors) > 0:
 		return &loop.Error{Problem: fmt.Sprintf("%s has a value for factor %q, by which the gate is calibrated", none, space.Factors[factors[0]].Name),
 			Remedy: "import the dataset with that column, or set by to other factors; by: [] gives one stratum"}

@@ -104,7 +104,7 @@ func (s *Stage) CheckGates(names []string) error {
 }
 
 // Members lists the stage's gates, each with the members without which it rejects a sample. A gate declares these with
-// a method like [Format.Members].
+// a method like [Format.Members]. A * in a name matches any text.
 func (s *Stage) Members() map[string][]string {
 	all := make(map[string][]string, len(s.gates))
 	for name, g := range s.gates {

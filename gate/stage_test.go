@@ -184,7 +184,7 @@ func TestJudge(t *testing.T) {
 		got := j.Samples[next]
 		want := loop.SampleRow{Campaign: "loop", Name: name, Seed: loop.SampleSeed(7, name), Scenario: scenario,
 			Weight: sampler.Weight(name.Domain, name.Component, scenario.Codes), Digest: delivery.Samples[i].Digest,
-			Address: got.Address, Worker: "w1", Generator: "shapes@1.2", Gates: "format@1,blank@1", Millis: 3, Scores: v.Scores}
+			Address: got.Address, Worker: "w1", Generator: "shapes@1.2", Gates: "format@2,blank@2", Millis: 3, Scores: v.Scores}
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("sample %d is\n%+v, want\n%+v", i, got, want)
 		}

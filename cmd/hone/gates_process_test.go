@@ -28,7 +28,7 @@ func TestGateWithReference(t *testing.T) {
 	if d.Rejected == 0 || d.GateStatus[0].Calibrated != 5 || setup.Parameters["reference"] != "c@1" {
 		t.Errorf("%+v", d)
 	}
-	label, manifest := "artifacts@1+"+setup.ID, setup.References["reference"].Manifest.String()
+	label, manifest := "artifacts@2+"+setup.ID, setup.References["reference"].Manifest.String()
 	s.expect("dataset show c@1", 0, manifest)
 	s.expect("dataset show d@1", 0, label, `"checks":["noise"]`, manifest)
 	s.expect("dataset diff c@1 d@1", 0, label, manifest)

@@ -112,7 +112,7 @@ func TestMakeLikeRefusesBeforeItCreatesAnything(t *testing.T) {
 	s.answer("GET /v1/datasets/real/2", api.Dataset{Name: "real", Version: 2})
 	s.answer("GET /v1/datasets/", api.NewProblem(http.StatusNotFound, "there is no dataset"))
 	for args, says := range map[string]string{
-		"-n 500 --like " + t.TempDir():                 "at least 20 distinct JPEG or PNG images are needed, but it has 0",
+		"-n 500 --like " + t.TempDir():                 "at least 20 distinct images are needed, but it has 0",
 		"-n 500 --like ./missing":                      "neither a folder nor a dataset (name a folder with at least 20",
 		"-n 500 --like missing":                        "neither a folder nor a dataset",
 		"-n 199 --like real@2":                         "-n must be at least 200",

@@ -22,8 +22,8 @@ func TestReplacementsAndProvenance(t *testing.T) {
 	s := newSignals(t, "", "samples: 40, rounds: 1, gates: [format], evaluation: {target: 10}")
 	s.published(1)
 	version := s.query("SELECT DISTINCT generator FROM shapes.samples")
-	s.holds("bool_and(gates = 'format@1') FROM shapes.samples")
-	s.expect("dataset show c@1", 0, version, "format@1")
+	s.holds("bool_and(gates = 'format@2') FROM shapes.samples")
+	s.expect("dataset show c@1", 0, version, "format@2")
 
 	bad := s.query("SELECT digest FROM shapes.samples WHERE split = 'train' ORDER BY 1 LIMIT 1")
 	s.expect("sample withdraw "+bad+" --reason mirrored", 0)
@@ -44,7 +44,7 @@ func TestReplacementsAndProvenance(t *testing.T) {
 		t.Errorf("a worker of another version was leased samples: %+v", other.Counts)
 	}
 	s.expect("campaign show other", 0, "shapes@0.0.1")
-	s.expect("dataset diff c@1 same@1", 0, "format@1")
+	s.expect("dataset diff c@1 same@1", 0, "format@2")
 }
 
 // The CLI reads its own writes, and SQL compares ordinal levels in the order of the space.

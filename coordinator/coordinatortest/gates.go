@@ -152,7 +152,7 @@ func (g *Gates) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop
 }
 
 // Members reports that the gate "blank" requires an image.
-func (g *Gates) Members() map[string][]string { return map[string][]string{"blank": {"image.png"}} }
+func (g *Gates) Members() map[string][]string { return map[string][]string{"blank": {"image.*"}} }
 
 // CheckGates accepts only the gate "blank".
 func (g *Gates) CheckGates(names []string) error {

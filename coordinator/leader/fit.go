@@ -3,6 +3,7 @@ package leader
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -71,7 +72,7 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 		for _, member := range l.o.Members[gate] {
 			lacking := "" // outputs of a worker that lacks the member, chosen deterministically
 			for outputs := range declared {
-				if slices.Contains(strings.Fields(outputs), member) {
+				if slices.ContainsFunc(strings.Fields(outputs), func(name string) bool { ok, _ := path.Match(member, name); return ok }) {
 					lacking = ""
 					break
 				}

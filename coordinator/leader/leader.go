@@ -19,7 +19,7 @@ type Options struct {
 	ReconnectWindow time.Duration
 	// Run is a unique ID of the term, so that its meter readings cannot be confused with another term's.
 	Run string
-	// Members lists, per gate, the files without which the gate rejects a sample.
+	// Members lists, per gate, the files without which the gate rejects a sample, as patterns of path.Match.
 	Members map[string][]string
 	// Gates describes the gates' throughput.
 	Gates GateLoad

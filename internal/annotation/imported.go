@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/imagefile"
 	"hone/loop"
 )
 
@@ -120,7 +121,7 @@ func (p *Picture) addCOCO(label *importedLabel) error {
 	case width == 0 || height == 0 || width == p.Width && height == p.Height:
 	case p.Orientation >= 5 && width == p.Height && height == p.Width:
 		// The labelling tool ignored the orientation, so loaders must ignore it too.
-		p.Content, p.Width, p.Height, p.Orientation = withoutOrientation(p.Content), width, height, 1
+		p.Content, p.Width, p.Height, p.Orientation = imagefile.WithoutOrientation(p.Content), width, height, 1
 	default:
 		return fileError("label.json", fmt.Sprintf("its annotations are for an image of %d x %d pixels, and the image has %d x %d", width, height, p.Width, p.Height), "import the images that were annotated")
 	}

@@ -1,22 +1,12 @@
 package annotation
 
 import (
-	"bytes"
-	"encoding/binary"
-	"fmt"
-	"image"
+	"errors"
 	"image/color"
 	"slices"
 	"strings"
 
-	_ "image/gif"  // what people's generators write
-	_ "image/jpeg" // is decoded by the standard library
-	_ "image/png"  // or the next one
-
-	_ "golang.org/x/image/bmp"
-	_ "golang.org/x/image/tiff"
-	_ "golang.org/x/image/webp"
-
+	"hone/internal/imagefile"
 	"hone/loop"
 )
 
@@ -57,9 +47,13 @@ func KindOf(name string) Kind {
 }
 
 // MainImage returns a sample's file of the kind Image or, as an import names it, the one called png, jpg or the like.
+// Of several, it prefers image.png.
 func MainImage(members []loop.Member) (loop.Member, bool) {
+	if i := slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == "image.png" }); i >= 0 {
+		return members[i], true
+	}
 	for _, prefix := range []string{"", "image."} {
-		if i := slices.IndexFunc(members, func(m loop.Member) bool { return KindOf(prefix+m.Ext) == Image }); i >= 0 {
+		if i := slices.IndexFunc(members, func(m loop.Member) bool { return KindOf(prefix+m.Ext) == Image || prefix+m.Ext == "image.bmp" }); i >= 0 {
 			return members[i], true
 		}
 	}
@@ -75,47 +69,27 @@ func Check(name string, content []byte) error {
 }
 
 func checkImage(name string, content []byte) error {
-	if _, err := sizeOf(name, content); err != nil {
-		return err
+	file, err := openImage(name, content)
+	if err == nil && file.Problem != nil && !errors.Is(file.Problem, imagefile.ErrVariant) {
+		return fileError(name, "it "+file.Problem.Error(), "write the whole file")
 	}
-	if truncated(content) {
-		return fileError(name, "it is truncated", "write the whole file")
-	}
-	return nil
+	return err
 }
 
-// truncated reports whether a JPEG file lacks its end marker, or a WebP file is shorter than its header says.
-func truncated(file []byte) bool {
-	switch {
-	case bytes.HasPrefix(file, []byte("\xff\xd8")):
-		at := 2 // skip the segments before the first scan, since they may hold a thumbnail
-		for at+4 <= len(file) && file[at] == 0xff && file[at+1] != 0xda && file[at+1] != 0xff {
-			at += 2 + int(binary.BigEndian.Uint16(file[at+2:]))
-		}
-		return at > len(file) || !bytes.Contains(file[at:], []byte("\xff\xd9"))
-	case bytes.HasPrefix(file, []byte("RIFF")) && len(file) >= 8:
-		return int64(binary.LittleEndian.Uint32(file[4:])) > int64(len(file)-8)
-	}
-	return false
-}
-
-func sizeOf(name string, content []byte) (image.Config, error) {
-	config, _, err := image.DecodeConfig(bytes.NewReader(content))
+func openImage(name string, content []byte) (*imagefile.File, error) {
+	file, err := imagefile.Open(content, loop.MaxPixels)
 	if err != nil {
-		return config, fileError(name, "it is not a readable image: "+err.Error(), "write a complete PNG, JPEG, WebP, TIFF or GIF")
+		return nil, fileError(name, "it "+err.Error(), "write a complete PNG, JPEG, WebP, TIFF or GIF")
 	}
-	if int64(config.Width)*int64(config.Height) > loop.MaxPixels {
-		return config, fileError(name, fmt.Sprintf("it has %d x %d pixels; at most %d in all are allowed", config.Width, config.Height, loop.MaxPixels), "")
-	}
-	return config, nil
+	return file, nil
 }
 
 func checkSingleChannel(name string, content []byte) error {
-	config, err := sizeOf(name, content)
+	file, err := openImage(name, content)
 	if err != nil {
 		return err
 	}
-	if _, indexed := config.ColorModel.(color.Palette); !indexed && config.ColorModel != color.GrayModel && config.ColorModel != color.Gray16Model {
+	if _, indexed := file.Model.(color.Palette); !indexed && file.Model != color.GrayModel && file.Model != color.Gray16Model {
 		return fileError(name, "it has colours", "write a single-channel PNG with 8 or 16 bits; the pixel values are the data")
 	}
 	return nil

@@ -1,11 +1,11 @@
 package annotation
 
 import (
-	"bytes"
 	"fmt"
 	"image"
 	"slices"
 
+	"hone/internal/imagefile"
 	"hone/internal/quality/fastpng"
 	"hone/loop"
 )
@@ -20,18 +20,9 @@ type mask struct {
 	listed bool
 }
 
-// decodeImage decodes a file whose size has been checked. Its error starts with the file's name.
-func decodeImage(m loop.Member) (decoded image.Image, err error) {
-	if !fastpng.HasSignature(m.Bytes) {
-		if decoded, _, err = image.Decode(bytes.NewReader(m.Bytes)); err != nil {
-			return nil, fmt.Errorf("%s cannot be decoded: %w", m.Ext, err)
-		}
-		return decoded, nil
-	}
-	file, err := fastpng.Parse(m.Bytes, loop.MaxPixels)
-	if err == nil {
-		decoded, err = file.Decode()
-	}
+// decodeImage decodes a file as it is stored. Its error starts with the file's name.
+func decodeImage(m loop.Member) (image.Image, error) {
+	decoded, err := imagefile.Decode(m.Bytes, loop.MaxPixels)
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", m.Ext, err)
 	}

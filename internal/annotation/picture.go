@@ -84,14 +84,11 @@ func readLists(members []loop.Member) (*Picture, map[Kind]loop.Member, error) {
 
 // open sets the image, its size and its orientation from a member.
 func (p *Picture) open(m loop.Member) error {
-	config, err := sizeOf(m.Ext, m.Bytes)
+	file, err := openImage(m.Ext, m.Bytes)
 	if err != nil {
 		return err
 	}
-	p.Name, p.Content, p.Width, p.Height, p.Orientation = m.Ext, m.Bytes, config.Width, config.Height, Orientation(m.Bytes)
-	if p.Orientation >= 5 {
-		p.Width, p.Height = p.Height, p.Width
-	}
+	p.Name, p.Content, p.Width, p.Height, p.Orientation = m.Ext, m.Bytes, file.Width, file.Height, file.Orientation
 	return nil
 }
 

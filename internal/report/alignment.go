@@ -9,9 +9,10 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 
 	"hone/api"
+	"hone/internal/annotation"
+	"hone/internal/imagefile"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
 )
@@ -149,16 +150,11 @@ func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, bud
 	return all, nil
 }
 
-// imageOf decodes the first member named image that is one, or returns nil.
+// imageOf decodes a sample's image, or returns nil.
 func imageOf(members []loop.Member) image.Image {
-	for _, m := range members {
-		config, _, err := image.DecodeConfig(bytes.NewReader(m.Bytes))
-		if pixels := int64(config.Width) * int64(config.Height); err != nil || !strings.HasPrefix(m.Ext, "image.") || pixels == 0 || pixels > loop.MaxPixels {
-			continue
-		}
-		if picture, _, err := image.Decode(bytes.NewReader(m.Bytes)); err == nil {
-			return picture
-		}
+	m, _ := annotation.MainImage(members)
+	if picture, err := imagefile.Decode(m.Bytes, loop.MaxPixels); err == nil {
+		return imagefile.Upright(picture, m.Bytes)
 	}
 	return nil
 }

@@ -149,9 +149,9 @@ func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest) (set im
 			return set, err
 		}
 		m, _ := annotation.MainImage(sample.Members)
-		if picture := imageOf([]loop.Member{{Ext: "image.", Bytes: m.Bytes}}); picture != nil {
+		if picture := imageOf(sample.Members); picture != nil {
 			set.names = append(set.names, names[0])
-			set.appearances = append(set.appearances, neighbours.Appearance(annotation.Upright(picture, annotation.Orientation(m.Bytes))))
+			set.appearances = append(set.appearances, neighbours.Appearance(picture))
 		}
 		if names, budget = names[1:], budget-len(m.Bytes); budget <= 0 {
 			break

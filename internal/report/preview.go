@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/internal/annotation"
+	"hone/internal/imagefile"
 	"hone/loop"
 )
 
@@ -26,7 +27,7 @@ func Preview(members []loop.Member) api.SamplePreview {
 	picture, m, err := decodeImage(members)
 	if picture != nil {
 		shown := &api.PreviewImage{Member: m.Ext, Width: picture.Bounds().Dx(), Height: picture.Bounds().Dy(), Bits: 8}
-		if annotation.Orientation(m.Bytes) >= 5 { // turned by a right angle
+		if imagefile.Orientation(m.Bytes) >= 5 { // turned by a right angle
 			shown.Width, shown.Height = shown.Height, shown.Width
 		}
 		if low, high, deep := valueRange(picture); deep {

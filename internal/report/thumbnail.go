@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"html/template"
 	"image"
-	_ "image/gif"  // what people's generators write
-	_ "image/jpeg" // is decoded by the standard library
 	"image/png"
 	"iter"
 	"math"
@@ -17,7 +16,7 @@ import (
 
 	"golang.org/x/image/draw"
 
-	"hone/internal/annotation"
+	"hone/internal/imagefile"
 	"hone/loop"
 )
 
@@ -60,30 +59,26 @@ func Draw(members []loop.Member, how Drawing) (image.Image, error) {
 		low, high, _ = valueRange(picture)
 	}
 	stretch(picture, low, high)
-	picture = annotation.Upright(shrink(picture, how.Size), annotation.Orientation(m.Bytes))
+	picture = imagefile.Upright(shrink(picture, how.Size), m.Bytes)
 	if how.NoLabels {
 		return picture, nil
 	}
 	return annotated(picture, m.Ext, members), nil
 }
 
-// decodeImage decodes the member that represents a sample. It returns nil if no member is an image.
+// decodeImage decodes the member that represents a sample, as it is stored. It returns nil if no member is an image.
 func decodeImage(members []loop.Member) (image.Image, loop.Member, error) {
 	isImage := func(m loop.Member) bool { return strings.HasPrefix(m.Ext, "image.") }
 	if i := slices.IndexFunc(members, isImage); i > 0 {
 		members = members[i:]
 	}
 	for _, m := range members {
-		config, kind, err := image.DecodeConfig(bytes.NewReader(m.Bytes))
-		if err != nil {
+		picture, err := imagefile.Decode(m.Bytes, loop.MaxPixels)
+		if errors.Is(err, imagefile.ErrUnreadable) {
 			continue
 		}
-		if int64(config.Width)*int64(config.Height) > loop.MaxPixels {
-			return nil, m, fmt.Errorf("%s has %d x %d pixels", m.Ext, config.Width, config.Height)
-		}
-		picture, _, err := image.Decode(bytes.NewReader(m.Bytes))
 		if err != nil {
-			return nil, m, fmt.Errorf("%s is a broken %s: %w", m.Ext, kind, err)
+			return nil, m, fmt.Errorf("%s %w", m.Ext, err)
 		}
 		return picture, m, nil
 	}

@@ -36,6 +36,7 @@ type candidate struct {
 	thumbnail     []byte
 	fingerprint   *fingerprint.Fingerprint
 	replaces      bool
+	note          string
 	// gate and reason are set if it is rejected.
 	gate, reason string
 }
@@ -78,6 +79,7 @@ func (c *candidate) read() (extent float64, err error) {
 		if a.Kind, a.Format = cmp.Or(a.Kind, report.Kind), report.Format; report.Kind == "model" {
 			extent = report.Extent
 		}
+		c.note = report.Note
 		for key, value := range report.Attributes {
 			a.Attributes[key] = cmp.Or(a.Attributes[key], value)
 		}

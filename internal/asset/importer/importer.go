@@ -62,6 +62,8 @@ type Result struct {
 	Unchanged int         `json:"unchanged"`
 	Bytes     int64       `json:"bytes"`
 	Rejected  []Rejection `json:"rejected"`
+	// Notes name the imported assets that were not decoded in full, and say why.
+	Notes []string `json:"notes,omitempty"`
 	// Parts holds the paths of the files that belong to models.
 	Parts map[string]bool `json:"-"`
 }
@@ -277,6 +279,9 @@ func (x *importer) admit(c *candidate) bool {
 	if c.gate != "" {
 		x.out.Rejected = append(x.out.Rejected, Rejection{a.Name, c.gate, c.reason})
 		return false
+	}
+	if c.note != "" {
+		x.out.Notes = append(x.out.Notes, a.Name+": "+c.note)
 	}
 	c.replaces, x.seen[a.Name] = exists, true
 	x.remember(a)

@@ -8,22 +8,18 @@ import (
 	"fmt"
 	"image"
 	"image/color"
-	_ "image/gif" // registers the format
 	"image/jpeg"
-	_ "image/png" // registers the format
 	"io"
 	"math"
 	"strings"
 
-	_ "golang.org/x/image/bmp" // registers the format
 	"golang.org/x/image/draw"
 	"golang.org/x/image/font"
 	"golang.org/x/image/font/opentype"
 	"golang.org/x/image/font/sfnt"
 	"golang.org/x/image/math/fixed"
-	_ "golang.org/x/image/tiff" // registers the format
-	_ "golang.org/x/image/webp" // registers the format
 
+	"hone/internal/imagefile"
 	"hone/internal/quality/fingerprint"
 )
 
@@ -53,16 +49,21 @@ func openImage(f *file) error {
 	if err != nil {
 		return err
 	}
-	config, _, err := image.DecodeConfig(bytes.NewReader(b))
+	header, err := imagefile.Open(b, maxPixels)
 	if err == nil {
-		err = f.dimensions(config.Width, config.Height)
+		err = f.dimensions(header.Width, header.Height)
 	}
 	if err == nil {
-		f.picture, _, err = image.Decode(bytes.NewReader(b))
+		f.picture, err = imagefile.Decode(b, maxPixels)
+	}
+	if errors.Is(err, imagefile.ErrVariant) {
+		f.Note = fmt.Sprintf("it %v, so it has no thumbnail, and only exact copies of it are found", err)
+		return nil
 	}
 	if err != nil {
-		return err
+		return fmt.Errorf("it %w", err)
 	}
+	f.picture = imagefile.Upright(f.picture, b)
 	pixels := sha256.New()
 	if err := fingerprint.WritePixels(pixels, f.picture); err != nil {
 		return err

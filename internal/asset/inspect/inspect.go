@@ -31,6 +31,8 @@ type Report struct {
 	Thumbnail []byte
 	// Fingerprint is set for images and texts.
 	Fingerprint *fingerprint.Fingerprint
+	// Note says why a file that shows no damage was not decoded in full, and what it therefore lacks.
+	Note string
 
 	picture image.Image
 }
@@ -59,7 +61,7 @@ var formats = map[string]format{
 	"tif": {"image", openImage}, "tiff": {"image", openImage}, "bmp": {"image", openImage}, "gif": {"image", openImage},
 	"ttf": {"font", openFont}, "otf": {"font", openFont}, "ttc": {"font", openFont},
 	"wav": {"audio", openWAV}, "flac": {"audio", openFLAC}, "ogg": {"audio", signature("OggS")},
-	"mp3": {"audio", signature("ID3", "\xff\xfb", "\xff\xfa", "\xff\xf3", "\xff\xf2", "\xff\xe3")},
+	"mp3": {"audio", signature("ID3", "\xff\xfb", "\xff\xfa", "\xff\xf3", "\xff\xf2", "\xff\xe3", "\xff\xe2")},
 	"txt": {"text", openText}, "md": {"text", openText}, "rst": {"text", openText}, "pdf": {"text", signature("%PDF-")},
 	"safetensors": {"checkpoint", openSafetensors}, "gguf": {"checkpoint", signature("GGUF")}, "onnx": {"checkpoint", signature("\x08")},
 	"pt": {"checkpoint", signature("PK\x03\x04", "\x80")}, "pth": {"checkpoint", signature("PK\x03\x04", "\x80")}, "ckpt": {"checkpoint", signature("PK\x03\x04", "\x80")},

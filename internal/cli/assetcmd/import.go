@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -126,6 +127,7 @@ func runImport(c *cli.Context) error {
 			bar.Note("%s downloaded", humanize.Size(now))
 		}
 	}
+	log.SetOutput(io.Discard) // the FLAC library logs a request for test files for every frame at 24 kHz
 	result, err := importer.Import(c.Context, items, o)
 	bar.Close()
 	if err != nil {
@@ -228,6 +230,9 @@ func writeResult(w io.Writer, r *importer.Result, dryRun bool) {
 		case shown[rejected.Gate] == shownRejections+1:
 			fmt.Fprintf(w, "rejected more (%s): --output json lists all\n", rejected.Gate)
 		}
+	}
+	for _, note := range r.Notes {
+		fmt.Fprintf(w, "note on %s\n", humanize.Printable(note))
 	}
 	verb := "imported"
 	if dryRun {

@@ -50,7 +50,7 @@ It does not affect other campaigns' mixtures. Factors that --where leaves open a
 target distribution.
 
 --like generates in up to 8 growing rounds instead, and tilts each towards the levels whose samples
-resemble real images. It takes a dataset, or a folder with at least 20 JPEG or PNG images of any size,
+resemble real images. It takes a dataset, or a folder with at least 20 JPEG, PNG, WebP or TIFF images,
 of which up to 3,000 are scaled down and imported. They need no labels. Samples need an image.png or
 image.jpg. Pass the class factor as --quota-by, so that the classes keep their shares. At the end it
 says which levels moved, how far the gap to the real images closed, and which of them the generator

@@ -41,7 +41,7 @@ func findReal(c *cli.Context, space *loop.Space) (realImages, error) {
 			return realImages{}, err
 		}
 		if n := len(images.Ignored); n > 0 {
-			fmt.Fprintf(c.App.ErrWriter, "Warning: only JPEG and PNG files are used, and links to folders are not followed; ignoring %s: %s.\n", cmdutil.Counted(n, "file"), firstFew(images.Ignored))
+			fmt.Fprintf(c.App.ErrWriter, "Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, and links to folders are not followed; ignoring %s: %s.\n", cmdutil.Counted(n, "file"), firstFew(images.Ignored))
 		}
 		return realImages{fmt.Sprintf("like-%.40s-%x", space.Name, images.Digest[:5]), images}, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
@@ -53,7 +53,7 @@ func findReal(c *cli.Context, space *loop.Space) (realImages, error) {
 		}
 	}
 	return realImages{}, &loop.Error{Field: "--like", Problem: fmt.Sprintf("%q is neither a folder nor a dataset", like),
-		Remedy: fmt.Sprintf("name a folder with at least %d JPEG or PNG images", neighbours.MinReal)}
+		Remedy: fmt.Sprintf("name a folder with at least %d images", neighbours.MinReal)}
 }
 
 // firstFew lists up to five items.

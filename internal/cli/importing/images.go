@@ -20,14 +20,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/api"
-	"hone/internal/annotation"
 	"hone/internal/cli/importing/folder"
 	"hone/internal/humanize"
+	"hone/internal/imagefile"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
 )
 
-// Images are the distinct JPEG and PNG files below a folder, as the reference of the gate likeness: without labels or
+// Images are the distinct JPEG, PNG, WebP, TIFF and BMP files below a folder, as the reference of the gate likeness: without labels or
 // factors, and named by their paths. Of a folder with more than neighbours.MaxReal, they are a fixed random subset.
 type Images struct {
 	dir   string
@@ -59,7 +59,7 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 			if entry.IsDir() {
 				return fs.SkipDir
 			}
-		case !entry.IsDir() && slices.Contains([]string{".png", ".jpg", ".jpeg"}, strings.ToLower(filepath.Ext(path))):
+		case !entry.IsDir() && slices.Contains([]string{".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".bmp"}, strings.ToLower(filepath.Ext(path))):
 			found = append(found, path)
 		case !entry.IsDir():
 			m.Ignored = append(m.Ignored, path)
@@ -98,7 +98,7 @@ func (m *Images) enough(n int) error {
 	if n >= neighbours.MinReal {
 		return nil
 	}
-	problem := fmt.Sprintf("at least %d distinct JPEG or PNG images are needed, but it has %d", neighbours.MinReal, n)
+	problem := fmt.Sprintf("at least %d distinct images are needed, but it has %d", neighbours.MinReal, n)
 	if len(m.Skipped) > 0 {
 		problem += fmt.Sprintf(", and %d that cannot be read, such as %s", len(m.Skipped), humanize.Printable(m.Skipped[0]))
 	}
@@ -108,29 +108,27 @@ func (m *Images) enough(n int) error {
 	return &loop.Error{Field: m.dir, Problem: problem, Remedy: "add real images; a few hundred work best"}
 }
 
-// read returns a file, and reports whether it may be stored as it is.
-func (m *Images) read(path string) (content []byte, ready bool, err error) {
+// read returns a file and its header.
+func (m *Images) read(path string) (content []byte, file *imagefile.File, err error) {
 	name := filepath.Join(m.dir, filepath.FromSlash(path))
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
-		return nil, false, fs.ErrInvalid
+		return nil, nil, fs.ErrInvalid
 	}
 	if content, err = os.ReadFile(name); err != nil {
-		return nil, false, err
+		return nil, nil, err
 	}
-	config, format, err := image.DecodeConfig(bytes.NewReader(content))
-	if pixels := int64(config.Width) * int64(config.Height); err == nil && (pixels == 0 || pixels > maxSourcePixels) {
-		err = fmt.Errorf("it has %d x %d pixels", config.Width, config.Height)
-	}
-	return content, format == "png" && max(config.Width, config.Height) <= storedSide && annotation.Orientation(content) == 1 && len(content) < 1<<20, err
+	file, err = imagefile.Open(content, maxSourcePixels)
+	return content, file, err
 }
 
 // stored returns an image as an upright PNG of at most storedSide pixels per side.
 func (m *Images) stored(path string) ([]byte, error) {
-	content, ready, err := m.read(path)
+	content, file, err := m.read(path)
 	if err != nil {
 		return nil, err
 	}
-	picture, _, err := image.Decode(bytes.NewReader(content))
+	picture, err := imagefile.Decode(content, maxSourcePixels)
+	ready := file.Format == "png" && max(file.Width, file.Height) <= storedSide && file.Orientation == 1 && len(content) < 1<<20
 	if err != nil || ready {
 		return content, err
 	}
@@ -145,7 +143,7 @@ func (m *Images) stored(path string) ([]byte, error) {
 	}
 	draw.BiLinear.Scale(small, to, picture, from, draw.Src, nil)
 	var out bytes.Buffer
-	err = png.Encode(&out, annotation.Upright(small, annotation.Orientation(content)))
+	err = png.Encode(&out, imagefile.Upright(small, content))
 	return out.Bytes(), err
 }
 

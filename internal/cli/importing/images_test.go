@@ -108,7 +108,7 @@ func TestImagesMustBeEnoughAndDistinct(t *testing.T) {
 		copies[fmt.Sprintf("%d.png", i)] = halfLit(t, image.NewGray(image.Rect(0, 0, 4, 4)), false)
 	}
 	for dir, want := range map[string]string{
-		t.TempDir():                                         "at least 20 distinct JPEG or PNG images are needed, but it has 0",
+		t.TempDir():                                         "at least 20 distinct images are needed, but it has 0",
 		imageFolder(t, 3, map[string][]byte{}):              "but it has 3",
 		imageFolder(t, 0, copies):                           "but it has 1",
 		imageFolder(t, 19, map[string][]byte{"a.jpg": {0}}): "but it has 19, and 1 that cannot be read, such as a.jpg",

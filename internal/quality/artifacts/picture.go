@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"image"
 	"image/color"
+	"image/draw"
 	"math/bits"
 )
 
@@ -92,13 +93,10 @@ func (p *Picture) read(img image.Image) {
 				converted = append(converted, c.R, c.G, c.B, c.A)
 			}
 			p.read8(at, converted, false)
-		default:
-			converted = converted[:0]
-			for x := b.Min.X; x < b.Max.X; x++ {
-				c := color.NRGBAModel.Convert(img.At(x, y)).(color.NRGBA)
-				converted = append(converted, c.R, c.G, c.B, c.A)
-			}
-			p.read8(at, converted, false)
+		default: // package draw converts a JPEG's row without an allocation per pixel
+			row := image.NewRGBA(image.Rect(b.Min.X, y, b.Max.X, y+1))
+			draw.Draw(row, row.Rect, img, row.Rect.Min, draw.Src)
+			p.read8(at, row.Pix, true)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"image"
 	"image/png"
 	"iter"
 	"strings"
@@ -31,8 +32,7 @@ var channels = [...]int{grey: 1, rgb: 3, indexed: 1, greyAlpha: 2, rgba: 4}
 
 // File is a PNG file whose chunks are complete.
 type File struct {
-	// Width and Height are in pixels.
-	Width, Height int
+	image.Config
 
 	content       []byte
 	depth, colour int
@@ -55,7 +55,7 @@ func Parse(content []byte, maxPixels int64) (*File, error) {
 	if int64(config.Width)*int64(config.Height) > maxPixels {
 		return nil, fmt.Errorf("has %d x %d pixels; at most %d in all are allowed", config.Width, config.Height, maxPixels)
 	}
-	f := &File{Width: config.Width, Height: config.Height, content: content}
+	f := &File{Config: config, content: content}
 	ended := false
 	for c := range f.chunks() {
 		switch data := c.data(); {

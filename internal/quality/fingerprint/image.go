@@ -144,7 +144,17 @@ var cosines = func() (table [1 << 14]int16) {
 	return table
 }()
 
-// readRow reads a row as 16-bit red, green and blue, premultiplied by alpha.
+// backdrop is the 16-bit grey behind transparent pixels. Black and white drawings both show on it, and no 8-bit grey
+// equals it.
+const backdrop = 0x7000
+
+// flatten lays a pixel, premultiplied by its alpha, over the backdrop.
+func flatten(red, green, blue, alpha uint32) [3]uint32 {
+	behind := (0xffff - alpha) * backdrop >> 16
+	return [3]uint32{red + behind, green + behind, blue + behind}
+}
+
+// readRow reads a row as 16-bit red, green and blue, over the backdrop.
 func readRow(img image.Image, y int, row [][3]uint32) {
 	left := img.Bounds().Min.X
 	switch img := img.(type) {
@@ -155,17 +165,16 @@ func readRow(img image.Image, y int, row [][3]uint32) {
 	case *image.RGBA:
 		pix := img.Pix[img.PixOffset(left, y):]
 		for x := range row {
-			p := pix[4*x : 4*x+3]
-			row[x] = [3]uint32{level * uint32(p[0]), level * uint32(p[1]), level * uint32(p[2])}
+			p := pix[4*x : 4*x+4]
+			row[x] = flatten(level*uint32(p[0]), level*uint32(p[1]), level*uint32(p[2]), level*uint32(p[3]))
 		}
 	case image.RGBA64Image: // does not allocate
 		for x := range row {
-			p := img.RGBA64At(left+x, y)
-			row[x] = [3]uint32{uint32(p.R), uint32(p.G), uint32(p.B)}
+			row[x] = flatten(img.RGBA64At(left+x, y).RGBA())
 		}
 	default:
 		for x := range row {
-			row[x][0], row[x][1], row[x][2], _ = img.At(left+x, y).RGBA()
+			row[x] = flatten(img.At(left+x, y).RGBA())
 		}
 	}
 }

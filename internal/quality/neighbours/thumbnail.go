@@ -10,7 +10,7 @@ import (
 var blas gonum.Implementation
 
 // Thumbnail is an image averaged to a square, whatever its aspect ratio. Its planes are in row-major order, with luma
-// from 0 to 1. Transparent pixels count as black.
+// from 0 to 1. Transparent pixels count as the backdrop.
 type Thumbnail struct {
 	side int
 	luma []float32
@@ -37,9 +37,17 @@ func NewThumbnail(img image.Image, side int) *Thumbnail {
 	return t
 }
 
+// backdrop is the 16-bit grey behind transparent pixels, as in package fingerprint. Black and white drawings both show
+// on it, and no 8-bit grey equals it.
+const backdrop = 0x7000
+
 // readRow fills one slice per channel with a row's values, from 0 to 1.
 func readRow(img image.Image, y int, rows [][]float32) {
 	left := img.Bounds().Min.X
+	flatten := func(x int, r, g, b, alpha uint32) {
+		behind := (0xffff - alpha) * backdrop >> 16
+		rows[0][x], rows[1][x], rows[2][x] = float32(r+behind)*(1.0/65535), float32(g+behind)*(1.0/65535), float32(b+behind)*(1.0/65535)
+	}
 	switch img := img.(type) {
 	case *image.Gray:
 		for x, v := range img.Pix[img.PixOffset(left, y):][:len(rows[0])] {
@@ -54,16 +62,19 @@ func readRow(img image.Image, y int, rows [][]float32) {
 		pix := img.Pix[img.PixOffset(left, y):]
 		for x := range rows[0] {
 			rows[0][x], rows[1][x], rows[2][x] = float32(pix[4*x])*(1.0/255), float32(pix[4*x+1])*(1.0/255), float32(pix[4*x+2])*(1.0/255)
+			if p := pix[4*x:]; p[3] != 0xff {
+				flatten(x, 257*uint32(p[0]), 257*uint32(p[1]), 257*uint32(p[2]), 257*uint32(p[3]))
+			}
 		}
 	case image.RGBA64Image:
 		for x := range rows[0] {
 			c := img.RGBA64At(left+x, y)
-			rows[0][x], rows[1][x], rows[2][x] = float32(c.R)*(1.0/65535), float32(c.G)*(1.0/65535), float32(c.B)*(1.0/65535)
+			flatten(x, uint32(c.R), uint32(c.G), uint32(c.B), uint32(c.A))
 		}
 	default:
 		for x := range rows[0] {
-			r, g, b, _ := img.At(left+x, y).RGBA()
-			rows[0][x], rows[1][x], rows[2][x] = float32(r)*(1.0/65535), float32(g)*(1.0/65535), float32(b)*(1.0/65535)
+			r, g, b, alpha := img.At(left+x, y).RGBA()
+			flatten(x, r, g, b, alpha)
 		}
 	}
 }

@@ -1,0 +1,13 @@
+// Package imagefile reads PNG, JPEG, WebP, TIFF, GIF and BMP files for gates, annotations, thumbnails, assets and exports.
+//
+// # What it owns
+//
+// [Open] recognises a file by its content, whatever its name, and reads its size and EXIF orientation without
+// decompressing it. [Decode] returns its image, or the first of several, and [Upright] turns that as a viewer
+// would. PNG files are decoded by package fastpng. Colour profiles are ignored.
+//
+// # Failures
+//
+// Files are untrusted: Open applies a limit on pixels before any are allocated. Errors are worded to follow the file's
+// name: "is truncated". [ErrVariant] marks a file that may well be valid, but that the decoders do not support.
+package imagefile

@@ -1,0 +1,157 @@
+package imagefile
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"image"
+	"image/color"
+	_ "image/gif" // registers the format
+	"image/jpeg"
+
+	"golang.org/x/image/bmp"
+	_ "golang.org/x/image/webp" // registers the format
+
+	"hone/internal/quality/fastpng"
+)
+
+var (
+	// ErrUnreadable means that a file has no header of a known format.
+	ErrUnreadable = errors.New("is not a readable image")
+	// ErrVariant means that a file shows no damage, but uses a feature of its format that cannot be decoded.
+	ErrVariant = errors.New("is a variant of its format that Hone cannot decode")
+
+	errTruncated = errors.New("is truncated")
+)
+
+// File is an image file whose size is known.
+type File struct {
+	// Format is png, jpeg, webp, tiff, gif or bmp.
+	Format string
+	// Width and Height are the size after applying Orientation, the EXIF orientation (1 if there is none).
+	Width, Height, Orientation int
+	// Model is nil for some variants.
+	Model color.Model
+	// Problem, if set, is the error that [Decode] will return.
+	Problem error
+
+	png *fastpng.File
+}
+
+// Open reads a file's header. It fails if the size is unknown, or exceeds maxPixels.
+func Open(content []byte, maxPixels int64) (*File, error) {
+	f := &File{Orientation: Orientation(content)}
+	config, err := f.readHeader(content, maxPixels)
+	switch {
+	case unsupported(err):
+		return nil, variant(err)
+	case err != nil:
+		return nil, fmt.Errorf("%w: %w", ErrUnreadable, err)
+	case config.Width < 1 || config.Height < 1:
+		return nil, errors.New("has no pixels")
+	case int64(config.Width) > maxPixels/int64(config.Height):
+		return nil, fmt.Errorf("has %d x %d pixels; at most %d in all are allowed", config.Width, config.Height, maxPixels)
+	}
+	if f.Width, f.Height, f.Model = config.Width, config.Height, config.ColorModel; f.Orientation >= 5 {
+		f.Width, f.Height = f.Height, f.Width
+	}
+	return f, nil
+}
+
+// readHeader returns the size as stored, and sets Format and Problem.
+func (f *File) readHeader(b []byte, maxPixels int64) (config image.Config, err error) {
+	if isTIFF(b) {
+		return f.readTIFFHeader(b)
+	}
+	if fastpng.HasSignature(b) {
+		if f.png, f.Problem = fastpng.Parse(b, maxPixels); f.Problem == nil {
+			f.Format = "png"
+			return f.png.Config, nil
+		}
+	}
+	config, f.Format, err = image.DecodeConfig(bytes.NewReader(b))
+	const animated = 2 // a flag of the chunk VP8X
+	switch {
+	case err != nil:
+	case f.Format == "jpeg" && lacksEndMarker(b), f.Format == "webp" && int64(binary.LittleEndian.Uint32(b[4:])) > int64(len(b)-8):
+		f.Problem = errTruncated
+	case f.Format == "webp" && string(b[12:16]) == "VP8X" && b[20]&animated != 0:
+		f.Problem = variant(errors.New("an animated WebP"))
+	}
+	return config, err
+}
+
+// lacksEndMarker skips the segments before a JPEG's first scan, since they may hold a thumbnail.
+func lacksEndMarker(file []byte) bool {
+	at := 2
+	for at+4 <= len(file) && file[at] == 0xff && file[at+1] != 0xda && file[at+1] != 0xff {
+		at += 2 + int(binary.BigEndian.Uint16(file[at+2:]))
+	}
+	return at > len(file) || !bytes.Contains(file[at:], []byte("\xff\xd9"))
+}
+
+func unsupported(err error) bool {
+	_, ok := errors.AsType[jpeg.UnsupportedError](err)
+	return ok || errors.Is(err, bmp.ErrUnsupported)
+}
+
+func variant(cause error) error { return fmt.Errorf("%w (%w)", ErrVariant, cause) }
+
+// Memory returns an upper bound of the bytes that [Decode] and [Upright] use at once.
+func (f *File) Memory() int64 {
+	pixels := int64(f.Width) * int64(f.Height)
+	// A progressive JPEG keeps a 32-bit coefficient for each channel of each pixel.
+	memory := 16 * pixels
+	if f.png != nil {
+		memory = f.png.Memory()
+	}
+	if f.Orientation > 1 {
+		memory += 8 * pixels
+	}
+	return memory
+}
+
+// Decode returns a file's pixels as they are stored; [Upright] applies the orientation. The image is not empty.
+func Decode(content []byte, maxPixels int64) (image.Image, error) {
+	f, err := Open(content, maxPixels)
+	if err != nil {
+		return nil, err
+	}
+	if f.Problem != nil {
+		return nil, f.Problem
+	}
+	if f.png != nil {
+		return f.png.Decode()
+	}
+	decoded, _, err := image.Decode(bytes.NewReader(content))
+	switch {
+	case unsupported(err), err != nil && f.Format == "tiff": // the TIFF decoder calls many valid files invalid
+		return nil, variant(err)
+	case err != nil:
+		return nil, fmt.Errorf("cannot be decoded: %w", err)
+	case decoded.Bounds().Empty():
+		return nil, errors.New("has no pixels")
+	case f.Format == "webp":
+		expandRange(decoded)
+	}
+	return decoded, nil
+}
+
+// expandRange corrects a lossy WebP. Its luma spans 16 to 235 and its chroma 16 to 240, but package image assumes 0 to
+// 255, as in JPEG, and would show black as dark grey.
+func expandRange(img image.Image) {
+	if transparent, ok := img.(*image.NYCbCrA); ok {
+		img = &transparent.YCbCr
+	}
+	expand := func(plane []byte, zero, span, newZero float32) {
+		for i, v := range plane {
+			plane[i] = uint8(min(max((float32(v)-zero)*255/span+newZero+0.5, 0), 255))
+		}
+	}
+	if lossy, ok := img.(*image.YCbCr); ok {
+		expand(lossy.Y, 16, 219, 0)
+		expand(lossy.Cb, 128, 224, 128)
+		expand(lossy.Cr, 128, 224, 128)
+	}
+}

@@ -1,0 +1,106 @@
+package imagefile
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"image"
+	"image/draw"
+
+	"hone/internal/quality/fastpng"
+)
+
+// exifRange finds the EXIF data, which has the layout of a TIFF file, in a JPEG, PNG, WebP or TIFF.
+func exifRange(file []byte) (from, to int) {
+	switch {
+	case bytes.HasPrefix(file, []byte("\xff\xd8")):
+		for at := 2; at+4 <= len(file) && file[at] == 0xff && file[at+1] != 0xda; {
+			end := at + 2 + int(binary.BigEndian.Uint16(file[at+2:]))
+			if file[at+1] == 0xe1 && end <= len(file) && end >= at+10 && string(file[at+4:at+10]) == "Exif\x00\x00" {
+				return at + 10, end
+			}
+			at = end
+		}
+	case fastpng.HasSignature(file):
+		for at := 8; at+12 <= len(file); {
+			end := at + 8 + int(binary.BigEndian.Uint32(file[at:]))
+			if string(file[at+4:at+8]) == "eXIf" && end+4 <= len(file) {
+				return at + 8, end
+			}
+			at = end + 4
+		}
+	case bytes.HasPrefix(file, []byte("RIFF")):
+		for at := 12; at+8 <= len(file); {
+			end := at + 8 + int(binary.LittleEndian.Uint32(file[at+4:]))
+			if string(file[at:at+4]) == "EXIF" && end <= len(file) {
+				return end - len(bytes.TrimPrefix(file[at+8:end], []byte("Exif\x00\x00"))), end
+			}
+			at = end + end%2
+		}
+	case isTIFF(file):
+		return 0, len(file)
+	}
+	return 0, 0
+}
+
+// Orientation is the EXIF orientation of an image file, 1 to 8; 1 if it has none.
+func Orientation(file []byte) int {
+	from, to := exifRange(file)
+	if value := directory(file[from:to]).value(tagOrientation); value >= 1 && value <= 8 {
+		return int(value)
+	}
+	return 1
+}
+
+// WithoutOrientation copies an image file with its orientation set to 1. The pixels stay as they are.
+func WithoutOrientation(file []byte) []byte {
+	if file = bytes.Clone(file); Orientation(file) == 1 {
+		return file
+	}
+	from, to := exifRange(file)
+	f := directory(file[from:to]).find(tagOrientation)
+	value := file[from:to][f.at:][:f.size]
+	value[bytes.IndexByte(value, byte(Orientation(file)))] = 1 // the other bytes are 0, in either byte order
+	if fastpng.HasSignature(file) {
+		binary.BigEndian.PutUint32(file[to:], crc32.ChecksumIEEE(file[from-4:to]))
+	}
+	return file
+}
+
+// Upright applies a file's EXIF orientation to its image, which may have been scaled. It keeps the bit depth.
+func Upright(in image.Image, file []byte) image.Image {
+	orientation := Orientation(file)
+	if orientation == 1 {
+		return in
+	}
+	bounds, pixels := in.Bounds(), in.(image.RGBA64Image)
+	width, height := bounds.Dx(), bounds.Dy()
+	if orientation >= 5 {
+		width, height = height, width
+	}
+	var out draw.RGBA64Image
+	switch r := image.Rect(0, 0, width, height); in.(type) {
+	case *image.Gray16:
+		out = image.NewGray16(r)
+	case *image.RGBA64, *image.NRGBA64:
+		out = image.NewRGBA64(r)
+	default:
+		out = image.NewRGBA(r)
+	}
+	for y := range bounds.Dy() {
+		for x := range bounds.Dx() {
+			to := image.Pt(x, y)
+			if orientation >= 5 {
+				to = image.Pt(y, x)
+			}
+			if orientation == 2 || orientation == 3 || orientation == 6 || orientation == 7 {
+				to.X = width - 1 - to.X
+			}
+			if orientation == 3 || orientation == 4 || orientation == 7 || orientation == 8 {
+				to.Y = height - 1 - to.Y
+			}
+			out.SetRGBA64(to.X, to.Y, pixels.RGBA64At(bounds.Min.X+x, bounds.Min.Y+y))
+		}
+	}
+	return out
+}

@@ -1,0 +1,116 @@
+package imagefile
+
+import (
+	"bytes"
+	"errors"
+	"image"
+	"io"
+	"slices"
+
+	"golang.org/x/image/tiff"
+)
+
+// The tags of TIFF 6.0 that are read here.
+const (
+	tagWidth, tagHeight           = 256, 257
+	tagCompression, tagFillOrder  = 259, 266
+	tagOrientation                = 274
+	tagSamples, tagPlanar         = 277, 284
+	tagStripOffsets, tagStripSize = 273, 279
+	tagTileOffsets, tagTileSize   = 324, 325
+)
+
+func isTIFF(b []byte) bool {
+	return len(b) >= 8 && slices.Contains([]string{"II*\x00", "MM\x00*", "II+\x00", "MM\x00+"}, string(b[:4]))
+}
+
+// directory is the first directory of a TIFF or BigTIFF file, or of EXIF data, which has the same layout.
+type directory []byte
+
+// field locates the values of a tag. Its count is 0 if the tag is missing or holds no integers.
+type field struct{ at, size, count uint64 }
+
+// number reads an unsigned integer of size bytes. It is 0 if it lies outside the data.
+func (d directory) number(at, size uint64) (n uint64) {
+	if at > uint64(len(d)) || size > uint64(len(d))-at {
+		return 0
+	}
+	for i, b := range d[at : at+size] {
+		if d[0] == 'I' {
+			n |= uint64(b) << (8 * i)
+		} else {
+			n = n<<8 | uint64(b)
+		}
+	}
+	return n
+}
+
+// integerSizes has the sizes of the types BYTE, SHORT, LONG and LONG8.
+var integerSizes = map[uint64]uint64{1: 1, 3: 2, 4: 4, 16: 8}
+
+func (d directory) find(tag uint64) field {
+	word, countSize := uint64(4), uint64(2)
+	if d.number(2, 2) == '+' { // BigTIFF
+		word, countSize = 8, 8
+	}
+	start := d.number(word, word)
+	for i := range min(d.number(start, countSize), uint64(len(d))/12) {
+		entry := start + countSize + i*(4+2*word)
+		if d.number(entry, 2) != tag {
+			continue
+		}
+		f := field{at: entry + 4 + word, size: integerSizes[d.number(entry+2, 2)], count: min(d.number(entry+4, word), uint64(len(d)))}
+		if f.size*f.count > word {
+			f.at = d.number(f.at, word)
+		}
+		if f.size > 0 {
+			return f
+		}
+	}
+	return field{}
+}
+
+// value returns a tag's first value, or 0.
+func (d directory) value(tag uint64) uint64 {
+	f := d.find(tag)
+	return d.number(f.at, f.size)
+}
+
+// complete reports whether there are strips or tiles, and all lie within the file.
+func (d directory) complete() bool {
+	offsets, sizes := d.find(tagStripOffsets), d.find(tagStripSize)
+	if offsets.count == 0 {
+		offsets, sizes = d.find(tagTileOffsets), d.find(tagTileSize)
+	}
+	inside := func(at, size uint64) bool { return at <= uint64(len(d)) && size <= uint64(len(d))-at }
+	for i := range offsets.count {
+		if !inside(d.number(offsets.at+i*offsets.size, offsets.size), d.number(sizes.at+i*sizes.size, sizes.size)) {
+			return false
+		}
+	}
+	return offsets.count > 0 && inside(offsets.at, offsets.size*offsets.count) && inside(sizes.at, sizes.size*sizes.count)
+}
+
+// readTIFFHeader finds the size even of a variant that package tiff does not open.
+func (f *File) readTIFFHeader(d directory) (image.Config, error) {
+	config, err := tiff.DecodeConfig(bytes.NewReader(d))
+	if err != nil {
+		config = image.Config{Width: int(d.value(tagWidth)), Height: int(d.value(tagHeight))}
+	}
+	const fax3, fax4 = 3, 4
+	switch compression := d.value(tagCompression); {
+	case config.Width == 0:
+		return config, errors.New("its TIFF directory is missing")
+	case !d.complete(), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		f.Problem = errTruncated
+	case d.number(2, 2) == '+':
+		f.Problem = variant(errors.New("a BigTIFF"))
+	case err != nil:
+		f.Problem = variant(err)
+	// Package tiff ignores the following tags, and would return wrong pixels.
+	case d.value(tagPlanar) == 2 && d.value(tagSamples) > 1, d.value(tagFillOrder) == 2 && compression != fax3 && compression != fax4:
+		f.Problem = variant(errors.New("a TIFF with separate colour planes or reversed bit order"))
+	}
+	f.Format = "tiff"
+	return config, nil
+}
