@@ -1,7 +1,6 @@
 package inspect
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
@@ -11,8 +10,6 @@ import (
 	"io"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/mewkiz/flac"
 
 	"hone/internal/quality/fingerprint"
 )
@@ -38,80 +35,6 @@ func openText(f *file) error {
 	f.Fingerprint = &fingerprint.Fingerprint{Digest: fingerprint.Digest(sum.Sum(nil)), Distance: nearDistance}
 	f.Fingerprint.Hash, f.Fingerprint.Near = fingerprint.HashText(string(b))
 	return nil
-}
-
-func (f *file) sound(frames, rate, channels int64) error {
-	if frames < 1 || rate < 1 {
-		return errors.New("it has no sound")
-	}
-	f.measure("seconds", float64(frames)/float64(rate))
-	f.count("sample_rate", rate)
-	f.count("channels", channels)
-	return nil
-}
-
-// openWAV reads the chunks of a RIFF file up to its samples.
-func openWAV(f *file) error {
-	in := bufio.NewReader(f.in)
-	var riff [12]byte
-	if _, err := io.ReadFull(in, riff[:]); err != nil || string(riff[:4]) != "RIFF" || string(riff[8:]) != "WAVE" {
-		return errors.New("it lacks the format's signature")
-	}
-	var format struct {
-		Encoding, Channels   uint16
-		Rate, BytesPerSecond uint32
-	}
-	for at := int64(len(riff)); ; {
-		var chunk struct {
-			Name [4]byte
-			Size uint32
-		}
-		if err := binary.Read(in, binary.LittleEndian, &chunk); err != nil {
-			return errors.New("it has no samples")
-		}
-		at += 8
-		size := int64(chunk.Size)
-		if chunk.Size == 1<<32-1 { // written to a pipe
-			size = f.size - at
-		}
-		if at+size > f.size {
-			return errors.New("it is cut short")
-		}
-		content := io.LimitReader(in, size+size%2)
-		switch string(chunk.Name[:]) {
-		case "fmt ":
-			if err := binary.Read(content, binary.LittleEndian, &format); err != nil {
-				return err
-			}
-		case "data":
-			return f.sound(int64(float64(size)*float64(format.Rate)/float64(max(1, format.BytesPerSecond))), int64(format.Rate), int64(format.Channels))
-		}
-		if _, err := io.Copy(io.Discard, content); err != nil {
-			return err
-		}
-		at += size + size%2
-	}
-}
-
-// openFLAC decodes every frame, which verifies its checksum.
-func openFLAC(f *file) error {
-	stream, err := flac.New(f.in)
-	if err != nil {
-		return err
-	}
-	for frames := int64(0); ; {
-		frame, err := stream.ParseNext()
-		switch {
-		case err == nil:
-			frames += int64(frame.BlockSize)
-		case !errors.Is(err, io.EOF):
-			return err
-		case uint64(frames) < stream.Info.NSamples:
-			return errors.New("it is cut short")
-		default:
-			return f.sound(frames, int64(stream.Info.SampleRate), int64(stream.Info.NChannels))
-		}
-	}
 }
 
 // openSafetensors checks that the header's tensors fill the file.

@@ -1,0 +1,119 @@
+package inspect
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/mewkiz/flac"
+)
+
+func (f *file) sound(frames, rate, channels int64) error {
+	if frames < 1 || rate < 1 {
+		return errors.New("it has no sound")
+	}
+	f.measure("seconds", float64(frames)/float64(rate))
+	f.count("sample_rate", rate)
+	f.count("channels", channels)
+	return nil
+}
+
+// waveFormat is the start of the chunk fmt.
+type waveFormat struct {
+	Encoding, Channels   uint16
+	Rate, BytesPerSecond uint32
+	BlockSize            uint16
+}
+
+// frames returns the number of frames in size bytes of samples. counted is the number in the chunk fact, or 0.
+func (w *waveFormat) frames(size int64, counted uint32) int64 {
+	const pcm, float, aLaw, muLaw, extensible = 1, 3, 6, 7, 0xfffe
+	switch {
+	case w.BlockSize > 0 && slices.Contains([]uint16{pcm, float, aLaw, muLaw, extensible}, w.Encoding):
+		return size / int64(w.BlockSize)
+	case counted > 0:
+		return int64(counted)
+	}
+	return int64(float64(size) * float64(w.Rate) / float64(max(1, w.BytesPerSecond)))
+}
+
+// placeholder reports whether a size is one that programs write to a pipe, where they cannot correct it afterwards: just
+// below 2 GiB or 4 GiB, or 2 GiB itself.
+func placeholder(size uint32) bool { return size&0x7fff0000 == 0x7fff0000 || size == 1<<31 }
+
+// openWAV reads the chunks of a RIFF, RIFX (big-endian) or RF64 (over 4 GiB) file up to its samples.
+func openWAV(f *file) error {
+	in := bufio.NewReader(f.in)
+	var riff [12]byte
+	if _, err := io.ReadFull(in, riff[:]); err != nil || !slices.Contains([]string{"RIFF", "RIFX", "RF64", "BW64"}, string(riff[:4])) || string(riff[8:]) != "WAVE" {
+		return errors.New("it lacks the format's signature")
+	}
+	var order binary.ByteOrder = binary.LittleEndian
+	if riff[3] == 'X' {
+		order = binary.BigEndian
+	}
+	var format waveFormat
+	var large struct{ File, Samples int64 }
+	var counted uint32
+	for at := int64(len(riff)); ; {
+		var chunk struct {
+			Name [4]byte
+			Size uint32
+		}
+		if err := binary.Read(in, order, &chunk); err != nil {
+			return errors.New("it has no samples")
+		}
+		at += 8
+		name, size, declared := string(chunk.Name[:]), int64(chunk.Size), order.Uint32(riff[4:])
+		switch unfinished := size == 0 && (int64(declared) <= at || placeholder(declared)); {
+		case name == "data" && large.Samples > 0:
+			size = large.Samples
+		case name == "data" && (unfinished || placeholder(chunk.Size) && size > f.size-at):
+			size, counted = f.size-at, 0
+		}
+		if size > f.size-at {
+			return errors.New("it is cut short")
+		}
+		if name == "data" {
+			return f.sound(format.frames(size, counted), int64(format.Rate), int64(format.Channels))
+		}
+		content := io.LimitReader(in, size+size%2)
+		if into := map[string]any{"fmt ": &format, "ds64": &large, "fact": &counted}[name]; into != nil {
+			_ = binary.Read(content, order, into) // a short chunk counts as missing
+		}
+		if _, err := io.Copy(io.Discard, content); err != nil {
+			return err
+		}
+		at += size + size%2
+	}
+}
+
+// openFLAC decodes every frame, which verifies its checksum. Tags may follow the last.
+func openFLAC(f *file) error {
+	in := bufio.NewReader(f.in) // the library reads from it without a buffer of its own
+	stream, err := flac.New(in)
+	if err != nil {
+		return err
+	}
+	info, frames := stream.Info, uint64(0)
+	if !slices.Contains([]uint8{8, 12, 16, 20, 24}, info.BitsPerSample) {
+		f.Note = "Hone cannot decode FLAC of its bit depth, so its attributes come from its header, and its samples are not checked"
+		frames = info.NSamples
+	}
+	for frames < info.NSamples || info.NSamples == 0 { // 0 if it was written to a pipe
+		if next, _ := in.Peek(3); slices.Contains([]string{"", "TAG", "APE", "ID3"}, string(next)) {
+			break
+		}
+		frame, err := stream.ParseNext()
+		if err != nil {
+			return err
+		}
+		frames += uint64(frame.BlockSize)
+	}
+	if frames < info.NSamples {
+		return errors.New("it is cut short")
+	}
+	return f.sound(int64(frames), int64(info.SampleRate), int64(info.NChannels))
+}
