@@ -5,8 +5,10 @@ import (
 	"archive/zip"
 	"compress/gzip"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -14,6 +16,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
 
 	"hone/internal/humanize"
 	"hone/loop"
@@ -67,14 +72,18 @@ func (u *unpacking) zip(file io.ReaderAt, size int64) error {
 	if err != nil {
 		return err
 	}
+	const encrypted = 1 // a flag
 	// The reader enforces the declared sizes, so a bomb is rejected before anything is written.
 	for _, f := range archive.File {
+		if f.Name = zipName(f); !skipped(f.Name, f.Mode()) && (f.Flags&encrypted != 0 || f.Method != zip.Store && f.Method != zip.Deflate) {
+			return fmt.Errorf("its entry %.200q is encrypted, or compressed by another method than Deflate: unpack it yourself and import the folder", f.Name)
+		}
 		if err := u.admit(f.Name, f.Mode(), int64(min(f.UncompressedSize64, 1<<62))); err != nil {
 			return err
 		}
 	}
 	for _, f := range archive.File {
-		if f.Mode().IsDir() {
+		if skipped(f.Name, f.Mode()) {
 			continue
 		}
 		content, err := f.Open()
@@ -86,6 +95,29 @@ func (u *unpacking) zip(file io.ReaderAt, size int64) error {
 		}
 	}
 	return nil
+}
+
+// zipName returns an entry's name in UTF-8, with slashes. Windows writes names in a code page that the archive does not
+// declare. Some tools add Info-ZIP's field with the Unicode name; without it, the format prescribes code page 437.
+func zipName(f *zip.File) string {
+	const unicodePath = 0x7075
+	name := f.Name
+	if !utf8.ValidString(name) { // macOS writes UTF-8 without declaring it
+		name, _ = charmap.CodePage437.NewDecoder().String(name) // every byte has a character
+	}
+	for extra := f.Extra; len(extra) >= 4; {
+		end := min(4+int(binary.LittleEndian.Uint16(extra[2:])), len(extra))
+		if binary.LittleEndian.Uint16(extra) == unicodePath && end > 9 && binary.LittleEndian.Uint32(extra[5:]) == crc32.ChecksumIEEE([]byte(f.Name)) {
+			name = string(extra[9:end])
+		}
+		extra = extra[end:]
+	}
+	return strings.ReplaceAll(name, `\`, "/")
+}
+
+// skipped reports whether an entry is not written: a folder, or what the macOS Finder adds to one.
+func skipped(name string, mode fs.FileMode) bool {
+	return mode.IsDir() || strings.HasSuffix(name, "Icon\r") || slices.Contains(strings.Split(name, "/"), "__MACOSX")
 }
 
 func (u *unpacking) tar(file io.Reader, compressed bool) (err error) {
@@ -109,7 +141,7 @@ func (u *unpacking) tar(file io.Reader, compressed bool) (err error) {
 		case tar.TypeLink:
 			mode = fs.ModeSymlink
 		}
-		if err = u.admit(h.Name, mode, h.Size); err == nil && !mode.IsDir() {
+		if err = u.admit(h.Name, mode, h.Size); err == nil && !skipped(h.Name, mode) {
 			err = u.write(h.Name, archive)
 		}
 		if err != nil {
@@ -123,10 +155,10 @@ func entryPath(name string) string { return path.Clean(strings.ReplaceAll(name, 
 // admit checks an entry, and reserves its room.
 func (u *unpacking) admit(name string, mode fs.FileMode, size int64) error {
 	u.room -= max(size, entryBytes)
-	switch clean := entryPath(name); {
-	case !loop.ValidAssetPath(clean) && (clean != "." || !mode.IsDir()):
+	switch written := !skipped(name, mode); {
+	case written && !loop.ValidAssetPath(entryPath(name)):
 		return fmt.Errorf("its entry %.200q lies outside the archive, or has an unusable name", name)
-	case !mode.IsRegular() && !mode.IsDir():
+	case written && !mode.IsRegular():
 		return fmt.Errorf("its entry %.200q is a link or a device: pack the files themselves", name)
 	case u.room < 0:
 		return fmt.Errorf("it unpacks to more than %s, over %d times its size: if you trust it, unpack it yourself and import the folder", humanize.Size(u.limit), maxRatio)
