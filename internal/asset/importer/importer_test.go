@@ -109,3 +109,18 @@ func TestGatesAndRepetition(t *testing.T) {
 	o.Defaults.Attribution = "the studio"
 	run(3, 3, 0)
 }
+
+func TestAVariantWithoutADecoderIsImportedWithANote(t *testing.T) {
+	dir := t.TempDir()
+	const arithmeticJPEG = "\xff\xd8\xff\xc9\x00\x0b\x08\x00\x01\x00\x01\x01\x01\x11\x00\xff\xd9"
+	if err := os.WriteFile(filepath.Join(dir, "scan.jpg"), []byte(arithmeticJPEG), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	listening := httptest.NewServer(&server{assets: map[string]loop.Asset{}})
+	defer listening.Close()
+	item := source.Row(dir, 1, map[string]string{"path": "scan.jpg", "license": "MIT"})
+	r, err := Import(t.Context(), []source.Item{item}, &Options{Client: api.New(listening.URL)})
+	if err != nil || r.Imported != 1 || len(r.Notes) != 1 || !strings.HasPrefix(r.Notes[0], "scan: it is a variant") {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
