@@ -62,7 +62,7 @@ type ListedAsset struct {
 type LocalAsset struct {
 	Name   string `json:"name"`
 	Digest Digest `json:"digest"`
-	// Path is the absolute path of its file, beside which lie any files that it refers to. They are read-only, and
+	// Path is the absolute path of its file, whose references lead to its other files. They are read-only, and
 	// stay until the unit ends.
 	Path       string            `json:"path"`
 	Attributes map[string]string `json:"attributes"`

@@ -105,10 +105,7 @@ func openGLTF(f *file) error {
 		}
 		f.Edits[f.name] = []Edit{edit}
 	}
-	if err := g.measure(); err != nil {
-		return err
-	}
-	return g.mesh.report(f)
+	return g.measure(f)
 }
 
 // splitGLB returns the JSON chunk of a GLB file, and its binary chunk if it has one.

@@ -15,8 +15,8 @@ const maxPlaced = 1 << 26
 
 var identity = transform{0: 1, 5: 1, 10: 1, 15: 1}
 
-// measure adds the geometry of the default scene.
-func (g *gltf) measure() error {
+// measure reports the geometry of the default scene.
+func (g *gltf) measure(f *file) error {
 	if int(g.Scene) >= len(g.Scenes) {
 		return errors.New("it has no scene")
 	}
@@ -26,7 +26,7 @@ func (g *gltf) measure() error {
 			g.addMesh(node)
 		}
 	}
-	return g.err
+	return cmp.Or(g.err, g.mesh.report(f))
 }
 
 // place computes the world transforms of nodes and their descendants.
@@ -75,7 +75,7 @@ func (g *gltf) joints(node *gltfNode) (joints []transform) {
 	skin := item(g, g.Skins, *node.Skin)
 	inverses := g.placements(skin.InverseBindMatrices, 16, identity)
 	for i, joint := range skin.Joints {
-		if g.placed++; item(g, g.Nodes, joint).world == nil {
+		if g.placed++; item(g, g.Nodes, joint).world == nil || g.placed > 2*maxPlaced {
 			return nil
 		}
 		joints = append(joints, g.Nodes[joint].world.times(inverses(i)))

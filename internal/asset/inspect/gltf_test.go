@@ -66,8 +66,8 @@ func TestMeasurements(t *testing.T) {
 	}
 }
 
-func TestContinuedLines(t *testing.T) {
-	r, err := Open(folder("a.obj", "# from C:\\scans\\\nv 0 0 0\ng C:\\\nv 1 \\\r\n 0 0\nv 0 4 0\nv 1 1 0\nf 1 2\\\n3 \\\n4 # a quad\n"))
+func TestOBJWithContinuedLinesAndAnUnusedVertex(t *testing.T) {
+	r, err := Open(folder("a.obj", "# from C:\\scans\\\nv 0 0 0\ng C:\\\nv 1 \\\r\n 0 0\nv 0 4 0\nv 1 1 0\nv 90 0 0\nf 1 2\\\n3 \\\n4 # a quad\n"))
 	if err != nil || fmt.Sprint(r.Attributes) != "map[extent:4 triangles:2]" {
 		t.Errorf("%+v, %v", r, err)
 	}

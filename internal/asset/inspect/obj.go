@@ -65,12 +65,15 @@ func openOBJ(f *file) error {
 				}
 			}
 			vertices = append(vertices, p)
-			m.include(p)
 		}
 		return nil
 	})
 	if err != nil {
 		return err
+	}
+	// Vertices that no face uses are invisible, so they count only in a model without faces.
+	for i := 0; m.triangles == 0 && i < len(vertices); i++ {
+		m.include(vertices[i])
 	}
 	return m.report(f)
 }
@@ -90,7 +93,7 @@ func (m *mesh) face(vertices []vector, corners []string) error {
 		if t[1], t[2] = t[2], vertices[i-1]; k == 0 {
 			t[0] = t[2]
 		}
-		if k < 2 {
+		if m.include(t[2]); k < 2 {
 			continue
 		}
 		if m.triangles++; len(m.drawn) < maxDrawn {
