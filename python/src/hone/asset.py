@@ -25,7 +25,7 @@ class Asset:
     name: str
     """The asset's name in the catalogue."""
     path: Path
-    """Its file, beside any files that it refers to. They are read-only, and may be evicted once the sample is made."""
+    """Its file, whose references lead to its others. They are read-only, and may be evicted once the sample is made."""
     digest: str = ""
     """The digest of its content: the key under which to keep what you have loaded."""
     attributes: Mapping[str, str] = field(default_factory=dict)
