@@ -43,13 +43,10 @@ func completionCommand() *cli.Command {
 			Name:        shell,
 			Usage:       "print the completion script for " + shell,
 			Description: "Example:\n   " + install,
-			Action: func(c *cli.Context) error {
-				if _, err := cmdutil.Arguments(c); err != nil {
-					return err
-				}
+			Action: cmdutil.NoArgs(func(c *cli.Context) error {
 				_, err := io.WriteString(c.App.Writer, completions[shell])
 				return err
-			},
+			}),
 		}
 	}
 	return &cli.Command{

@@ -15,11 +15,8 @@ func versionCommand() *cli.Command {
 		Name:        "version",
 		Usage:       "print the release and commit of this build",
 		Description: "Example:\n   hone version --output json",
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			return cmdutil.Show(c, buildinfo.Current(), func(w io.Writer) { fmt.Fprintln(w, buildinfo.Current()) })
-		},
+		}),
 	}
 }

@@ -23,7 +23,7 @@ func OwnerCommand() *cli.Command {
 to the owner that its document names, or else to the owner of the token that created it. The name
 of a worker or gate machine belongs to the token that first connected with it.`,
 		Subcommands: []*cli.Command{
-			{Name: "list", Usage: "list the resources that have an owner", Description: "Example:\n   hone owner list", Action: listOwners},
+			{Name: "list", Usage: "list the resources that have an owner", Description: "Example:\n   hone owner list", Action: cmdutil.NoArgs(listOwners)},
 			{
 				Name: "set", Usage: "assign a resource to an owner, or a worker's name to a token", ArgsUsage: "KIND NAME OWNER", Action: setOwner,
 				Description: "KIND is one of " + strings.Join(kinds, ", ") + `. An empty OWNER removes the assignment.
@@ -37,9 +37,6 @@ Examples:
 }
 
 func listOwners(c *cli.Context) error {
-	if _, err := cmdutil.Arguments(c); err != nil {
-		return err
-	}
 	owners, err := cmdutil.NewClient(c).Owners(c.Context)
 	if err != nil {
 		return err

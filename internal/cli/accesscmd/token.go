@@ -36,7 +36,7 @@ from HONE_TOKEN, or from the file that HONE_TOKEN_FILE names. The first operator
 operator.token, in the first node's --data.`,
 		Subcommands: []*cli.Command{
 			{
-				Name: "create", Usage: "create a token and print it, once", ArgsUsage: "NAME", Action: createToken,
+				Name: "create", Usage: "create a token and print it, once", ArgsUsage: "NAME", Action: cmdutil.OneArg("NAME", createToken),
 				Description: `NAME is recorded as the author of the token's changes. To replace a token without downtime, create
 another with the same name, role and owners, and then revoke the first by its ID.
 
@@ -55,16 +55,16 @@ Examples:
 				},
 			},
 			{
-				Name: "list", Usage: "list the active tokens", Action: listTokens,
+				Name: "list", Usage: "list the active tokens", Action: cmdutil.NoArgs(listTokens),
 				Description: "Example:\n   hone token list --all",
 				Flags:       []cli.Flag{&cli.BoolFlag{Name: "all", Usage: "also list expired, used and revoked tokens"}},
 			},
 			{
-				Name: "show", Usage: "show who the server takes you for", Action: showToken,
+				Name: "show", Usage: "show who the server takes you for", Action: cmdutil.NoArgs(showToken),
 				Description: "Example:\n   hone token show",
 			},
 			{
-				Name: "revoke", Usage: "revoke a token, and close its connections", ArgsUsage: "NAME|ID", Action: revokeToken,
+				Name: "revoke", Usage: "revoke a token, and close its connections", ArgsUsage: "NAME|ID", Action: cmdutil.OneArg("NAME|ID", revokeToken),
 				Description: `A NAME revokes all tokens of that name. A revoked token cannot be restored.
 
 Example:
@@ -72,7 +72,7 @@ Example:
 				Flags: []cli.Flag{&cli.StringFlag{Name: "reason", Usage: "the `REASON` to record with the change"}},
 			},
 			{
-				Name: "apply", Usage: "register the tokens whose hashes a file lists", ArgsUsage: "FILE", Action: applyTokens,
+				Name: "apply", Usage: "register the tokens whose hashes a file lists", ArgsUsage: "FILE", Action: cmdutil.OneArg("FILE", applyTokens),
 				Description: `For configuration management: the file has no secrets, and applying it again changes nothing. It
 does not revoke tokens that the file lacks, and does not restore revoked ones.
 
@@ -81,7 +81,7 @@ Examples:
    hone token apply tokens.yaml`,
 			},
 			{
-				Name: "recover", Usage: "create an operator's token with the CA's key, if all are lost", Action: recoverToken,
+				Name: "recover", Usage: "create an operator's token with the CA's key, if all are lost", Action: cmdutil.NoArgs(recoverToken),
 				Description: `Run it on any node's machine while the cluster is running. The token is named operator.
 
 Example:
@@ -100,12 +100,8 @@ func roleNames() string {
 	return strings.Join(names, ", ")
 }
 
-func createToken(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "NAME")
-	if err != nil {
-		return err
-	}
-	asked := api.NewToken{Name: args[0], Role: api.Role(c.String("role")), Owners: c.StringSlice("owner")}
+func createToken(c *cli.Context, name string) (err error) {
+	asked := api.NewToken{Name: name, Role: api.Role(c.String("role")), Owners: c.StringSlice("owner")}
 	if !slices.Contains(api.Roles(), asked.Role) {
 		return cmdutil.UsageError("--role must be one of %s", roleNames())
 	}
@@ -175,12 +171,8 @@ func save(path string, t api.NewToken) error {
 	return errors.Join(err, file.Close())
 }
 
-func applyTokens(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "FILE")
-	if err != nil {
-		return err
-	}
-	text, err := cmdutil.ReadDocument(c, args[0])
+func applyTokens(c *cli.Context, path string) error {
+	text, err := cmdutil.ReadDocument(c, path)
 	if err != nil {
 		return err
 	}
@@ -190,7 +182,7 @@ func applyTokens(c *cli.Context) error {
 		if err != nil {
 			problem = yaml.FormatError(err, false, false) // without the source, which may be a secret
 		}
-		return &loop.Error{Field: args[0], Problem: problem, Remedy: "hone token create NAME --role ROLE --save FILE writes such a file"}
+		return &loop.Error{Field: path, Problem: problem, Remedy: "hone token create NAME --role ROLE --save FILE writes such a file"}
 	}
 	registered, err := cmdutil.NewClient(c).CreateTokens(c.Context, tokens...)
 	if err != nil {
@@ -200,9 +192,6 @@ func applyTokens(c *cli.Context) error {
 }
 
 func recoverToken(c *cli.Context) error {
-	if _, err := cmdutil.Arguments(c); err != nil {
-		return err
-	}
 	authority, err := ca.Load(ca.Path(c.String("data")))
 	if err != nil {
 		return &loop.Error{Field: "--data", Problem: err.Error(), Remedy: "pass the data directory of a secure server, as a user who can read it"}
@@ -217,9 +206,6 @@ func recoverToken(c *cli.Context) error {
 }
 
 func listTokens(c *cli.Context) error {
-	if _, err := cmdutil.Arguments(c); err != nil {
-		return err
-	}
 	tokens, err := cmdutil.NewClient(c).Tokens(c.Context)
 	if err != nil {
 		return err
@@ -227,19 +213,15 @@ func listTokens(c *cli.Context) error {
 	return showTokens(c, slices.DeleteFunc(tokens, func(t api.TokenInfo) bool { return t.State != "active" && !c.Bool("all") }))
 }
 
-func revokeToken(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "NAME|ID")
-	if err != nil {
-		return err
-	}
-	if api.IsToken(args[0]) { // a leaked token, which must not enter a URL
-		token, err := api.ParseToken(args[0])
+func revokeToken(c *cli.Context, nameOrID string) error {
+	if api.IsToken(nameOrID) { // a leaked token, which must not enter a URL
+		token, err := api.ParseToken(nameOrID)
 		if err != nil {
 			return err
 		}
-		args[0] = token.ID
+		nameOrID = token.ID
 	}
-	revoked, err := cmdutil.NewClient(c).RevokeToken(c.Context, args[0], api.Steer{Reason: c.String("reason")})
+	revoked, err := cmdutil.NewClient(c).RevokeToken(c.Context, nameOrID, api.Steer{Reason: c.String("reason")})
 	if err != nil {
 		return err
 	}
@@ -260,9 +242,6 @@ func WriteTokens(w io.Writer, tokens []api.TokenInfo) {
 }
 
 func showToken(c *cli.Context) error {
-	if _, err := cmdutil.Arguments(c); err != nil {
-		return err
-	}
 	who, err := cmdutil.NewClient(c).Whoami(c.Context)
 	if err != nil {
 		return err

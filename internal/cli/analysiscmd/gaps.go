@@ -22,17 +22,13 @@ func GapsCommand() *cli.Command {
 			"observations (hone observations push), or from the space's target if there are too few. The SQL view gaps\n" +
 			"has the same data for every pair of levels, and hone report includes it.\n\n" +
 			"Example:\n   hone gaps loop",
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "CAMPAIGN")
-			if err != nil {
-				return err
-			}
-			gaps, err := cmdutil.NewClient(c).Gaps(c.Context, args[0])
+		Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+			gaps, err := cmdutil.NewClient(c).Gaps(c.Context, campaign)
 			if err != nil {
 				return err
 			}
 			return cmdutil.Show(c, gaps, func(w io.Writer) { writeGaps(w, &gaps) })
-		},
+		}),
 	}
 }
 

@@ -41,15 +41,11 @@ Examples:
 			&cli.StringFlag{Name: "o", Usage: "--output if `VALUE` is table, json or yaml, and otherwise --to"},
 			&cli.StringFlag{Name: "output", Usage: "the output `FORMAT`: table, json or yaml", Value: cmdutil.OutputTable},
 		},
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "CAMPAIGN")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
 			if err := resolveShortFlag(c); err != nil {
 				return err
 			}
-			o := report.Options{Campaign: args[0], Control: c.String("control"), Exam: c.String("exam"), Price: c.Float64("price-per-hour"), Now: time.Now()}
+			o := report.Options{Campaign: campaign, Control: c.String("control"), Exam: c.String("exam"), Price: c.Float64("price-per-hour"), Now: time.Now()}
 			if !(o.Price >= 0 && o.Price <= 1e9) {
 				return cmdutil.UsageError("--price-per-hour %v: 0 or more", o.Price)
 			}
@@ -74,7 +70,7 @@ Examples:
 				return nil
 			}
 			return cmdutil.Show(c, numbers, nil)
-		},
+		}),
 	}
 }
 

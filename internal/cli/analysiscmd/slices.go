@@ -49,11 +49,7 @@ func SlicesCommand() *cli.Command {
 			"Examples:\n   hone slices evals.parquet --error 'correct = false' --group clip\n" +
 			"   hone slices new.csv --compare old.csv\n   hone slices benchmark.csv --compare model=small,large\n" +
 			"   hone slices evals.parquet --error 'correct = false' --objective sliceline --alpha 0.95 --support 100 --top 10",
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "FILE")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
 			if err := checkObjective(c); err != nil {
 				return err
 			}
@@ -62,8 +58,8 @@ func SlicesCommand() *cli.Command {
 			if err := search.Validate(); err != nil && c.String("objective") != objectiveSliceLine {
 				return tableinput.FlagError(err)
 			}
-			return searchTable(c, args[0], search)
-		},
+			return searchTable(c, path, search)
+		}),
 	}
 }
 

@@ -40,26 +40,23 @@ campaign that would exceed a budget is refused or paused.
 Examples:
    hone budget set 2000000 --per year --currency USD --gpu-hour 2.50
    hone budget set 40000 --per month --owner perception`,
-				Action: setBudget,
+				Action: cmdutil.OneArg("AMOUNT", setBudget),
 			},
 			{
 				Name:        "list",
 				Usage:       "list the budgets, with what is spent, reserved and forecast",
 				Description: "Example:\n   hone budget list",
-				Action: func(c *cli.Context) error {
-					if _, err := cmdutil.Arguments(c); err != nil {
-						return err
-					}
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					list, err := cmdutil.NewClient(c).Budgets(c.Context)
 					return showBudgets(c, list, err)
-				},
+				}),
 			},
 			{
 				Name:        "delete",
 				Usage:       "remove a budget; the record of what was spent stays",
 				Flags:       []cli.Flag{owner()},
 				Description: "Example:\n   hone budget delete --owner perception",
-				Action:      deleteBudget,
+				Action:      cmdutil.NoArgs(deleteBudget),
 			},
 			reportCommand(),
 		},
@@ -80,13 +77,9 @@ func parseAmount(text string) (api.Micros, error) {
 	return 0, cmdutil.UsageError("%q is not an amount above 0 and up to 10^12, such as 40000 or 12.50", text)
 }
 
-func setBudget(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "AMOUNT")
-	if err != nil {
-		return err
-	}
+func setBudget(c *cli.Context, amount string) (err error) {
 	terms := api.BudgetTerms{Owner: strings.TrimSpace(c.String("owner")), Per: c.String("per"), Currency: c.String("currency"), GPUHour: c.Float64("gpu-hour")}
-	if terms.Limit, err = parseAmount(args[0]); err != nil {
+	if terms.Limit, err = parseAmount(amount); err != nil {
 		return err
 	}
 	client := cmdutil.NewClient(c)
@@ -113,9 +106,6 @@ func setBudget(c *cli.Context) error {
 }
 
 func deleteBudget(c *cli.Context) error {
-	if _, err := cmdutil.Arguments(c); err != nil {
-		return err
-	}
 	client, owner := cmdutil.NewClient(c), c.String("owner")
 	list, err := client.Budgets(c.Context)
 	if err != nil {

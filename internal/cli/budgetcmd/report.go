@@ -27,17 +27,14 @@ their generator time.
 
 Example:
    hone budget report --period 2027 --by owner,cause`,
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			r, err := cmdutil.NewClient(c).Costs(c.Context, api.CostQuery{Period: c.String("period"), By: strings.Join(cmdutil.SplitList(c.String("by")), ","),
 				Owner: c.String("owner"), Campaign: c.String("campaign")})
 			if err != nil {
 				return err
 			}
 			return cmdutil.Show(c, r, func(w io.Writer) { writeReport(w, &r) })
-		},
+		}),
 	}
 }
 

@@ -35,44 +35,37 @@ signed with the secret in HONE_WEBHOOK_SECRET, or else with a new one, which is 
 
 Example:
    hone webhook set team - --format slack < url.txt`,
-				Action: setWebhook,
+				Action: cmdutil.TwoArgs("NAME", "URL", setWebhook),
 			},
 			{
 				Name:        "list",
 				Usage:       "list the webhooks and their failures",
 				Description: "Example:\n   hone webhook list",
-				Action: func(c *cli.Context) error {
-					if _, err := cmdutil.Arguments(c); err != nil {
-						return err
-					}
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					list, err := cmdutil.NewClient(c).Webhooks(c.Context)
 					return showWebhooks(c, list, err)
-				},
+				}),
 			},
 			{
 				Name:        "test",
 				Usage:       "have the leader send a test message",
 				ArgsUsage:   "NAME",
 				Description: "Example:\n   hone webhook test team",
-				Action:      testWebhook,
+				Action:      cmdutil.OneArg("NAME", testWebhook),
 			},
 			{
 				Name:        "delete",
 				Usage:       "remove a webhook",
 				ArgsUsage:   "NAME",
 				Description: "Example:\n   hone webhook delete team",
-				Action:      deleteWebhook,
+				Action:      cmdutil.OneArg("NAME", deleteWebhook),
 			},
 		},
 	}
 }
 
-func setWebhook(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "NAME", "URL")
-	if err != nil {
-		return err
-	}
-	put := api.PutWebhook{URL: args[1], Secret: os.Getenv("HONE_WEBHOOK_SECRET"), Format: c.String("format"), Owner: c.String("owner")}
+func setWebhook(c *cli.Context, name, url string) (err error) {
+	put := api.PutWebhook{URL: url, Secret: os.Getenv("HONE_WEBHOOK_SECRET"), Format: c.String("format"), Owner: c.String("owner")}
 	if put.URL == "-" {
 		text, err := cmdutil.ReadDocument(c, "-")
 		if err != nil {
@@ -90,7 +83,7 @@ func setWebhook(c *cli.Context) error {
 		put.Secret = "whsec_" + base64.StdEncoding.EncodeToString(key)
 		shown.Secret = put.Secret
 	}
-	if shown.Webhook, err = cmdutil.NewClient(c).PutWebhook(c.Context, args[0], put); err != nil {
+	if shown.Webhook, err = cmdutil.NewClient(c).PutWebhook(c.Context, name, put); err != nil {
 		return err
 	}
 	return cmdutil.Show(c, shown, func(w io.Writer) {
@@ -101,12 +94,8 @@ func setWebhook(c *cli.Context) error {
 	})
 }
 
-func testWebhook(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "NAME")
-	if err != nil {
-		return err
-	}
-	hook, err := cmdutil.NewClient(c).TestWebhook(c.Context, args[0])
+func testWebhook(c *cli.Context, name string) error {
+	hook, err := cmdutil.NewClient(c).TestWebhook(c.Context, name)
 	if err != nil {
 		return err
 	}
@@ -116,20 +105,16 @@ func testWebhook(c *cli.Context) error {
 	return cmdutil.Show(c, hook, func(w io.Writer) { fmt.Fprintf(w, "webhook %s acknowledged the test message\n", hook.Name) })
 }
 
-func deleteWebhook(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "NAME")
-	if err != nil {
-		return err
-	}
+func deleteWebhook(c *cli.Context, name string) error {
 	client := cmdutil.NewClient(c)
 	list, err := client.Webhooks(c.Context)
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(list.Webhooks, func(w api.Webhook) bool { return w.Name == args[0] }) {
-		return fmt.Errorf("there is no webhook %q (hone webhook list)", args[0])
+	if !slices.ContainsFunc(list.Webhooks, func(w api.Webhook) bool { return w.Name == name }) {
+		return fmt.Errorf("there is no webhook %q (hone webhook list)", name)
 	}
-	list, err = client.DeleteWebhook(c.Context, args[0])
+	list, err = client.DeleteWebhook(c.Context, name)
 	return showWebhooks(c, list, err)
 }
 

@@ -29,17 +29,13 @@ func CampaignCommand() *cli.Command {
 					"samples pass its gates; hone gate list shows the files that each gate requires.\n\n" +
 					"Example:\n   hone campaign create examples/campaign.yaml",
 				Flags: []cli.Flag{ForceFlag()},
-				Action: func(c *cli.Context) error {
-					args, err := cmdutil.Arguments(c, "FILE")
-					if err != nil {
-						return err
-					}
-					text, err := cmdutil.ReadDocument(c, args[0])
+				Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
+					text, err := cmdutil.ReadDocument(c, path)
 					if err != nil {
 						return err
 					}
 					return createCampaign(c, text)
-				},
+				}),
 			},
 			{
 				Name:      "show",
@@ -47,12 +43,8 @@ func CampaignCommand() *cli.Command {
 				ArgsUsage: "NAME",
 				Description: "At all times, requested = committed + abandoned + in flight + pending.\n\n" +
 					"Example:\n   hone campaign show loop --output json",
-				Action: func(c *cli.Context) error {
-					args, err := cmdutil.Arguments(c, "NAME")
-					if err != nil {
-						return err
-					}
-					campaign, err := cmdutil.NewClient(c).Campaign(c.Context, args[0])
+				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+					campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 					if err != nil {
 						return err
 					}
@@ -62,23 +54,20 @@ func CampaignCommand() *cli.Command {
 						cmdutil.WarnOfVersions(w, shown.Generators)
 						writeOutlook(c, w, campaign.Name)
 					})
-				},
+				}),
 			},
 			campaignForecastCommand(),
 			{
 				Name:        "list",
 				Usage:       "list the campaigns",
 				Description: "Example:\n   hone campaign list",
-				Action: func(c *cli.Context) error {
-					if _, err := cmdutil.Arguments(c); err != nil {
-						return err
-					}
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					list, err := cmdutil.NewClient(c).Campaigns(c.Context)
 					if err != nil {
 						return err
 					}
 					return cmdutil.Show(c, cmdutil.OrEmpty(list), func(w io.Writer) { WriteCampaigns(w, list) })
-				},
+				}),
 			},
 			steerCommand("pause", "stop deciding rounds and assigning work; units in flight finish and are counted", (*api.Client).PauseCampaign),
 			steerCommand("resume", "resume a paused campaign", (*api.Client).ResumeCampaign),

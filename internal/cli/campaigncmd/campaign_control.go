@@ -35,17 +35,13 @@ func steerCommand(verb, what string, steer func(*api.Client, context.Context, st
 		Description: fmt.Sprintf("Repeating the command has no effect.\n\n"+
 			"Example:\n   hone campaign %s loop --reason \"the GPUs are needed elsewhere\"", verb),
 		Flags: cmdutil.AuditFlags(),
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
-			now, err := steer(cmdutil.NewClient(c), c.Context, args[0], cmdutil.AuditInfo(c))
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			now, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
 			if err != nil {
 				return err
 			}
 			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
-		},
+		}),
 	}
 }
 
@@ -64,15 +60,11 @@ func extendCommand() *cli.Command {
 			&cli.StringFlag{Name: "rounds", Usage: "`N` rounds in total, or +N more"},
 			&cli.StringFlag{Name: "money", Usage: "a cost limit of `X` in total, or +X more; the campaign must have a price"},
 		}, cmdutil.AuditFlags()...),
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			if !c.IsSet("samples") && !c.IsSet("rounds") && !c.IsSet("money") {
 				return cmdutil.UsageError("%s needs --samples, --rounds or --money (see %s --help)", c.Command.HelpName, c.Command.HelpName)
 			}
-			now, err := cmdutil.NewClient(c).Campaign(c.Context, args[0])
+			now, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 			if err != nil {
 				return err
 			}
@@ -100,11 +92,11 @@ func extendCommand() *cli.Command {
 					to.Samples = nil
 				}
 			}
-			if now, err = cmdutil.NewClient(c).ExtendCampaign(c.Context, args[0], to); err != nil {
+			if now, err = cmdutil.NewClient(c).ExtendCampaign(c.Context, name, to); err != nil {
 				return err
 			}
 			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
-		},
+		}),
 	}
 }
 
@@ -121,11 +113,7 @@ func gatesCommand() *cli.Command {
 			&cli.StringFlag{Name: "gates", Usage: "the complete new list of `GATES`, " + cmdutil.GatesUsage + "; '' for none"},
 			cmdutil.FalseRejectionsFlag("unchanged"),
 		}, cmdutil.AuditFlags()...),
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			if !c.IsSet("gates") {
 				return cmdutil.UsageError("%s needs --gates, the complete new list of gates (see %s --help)", c.Command.HelpName, c.Command.HelpName)
 			}
@@ -137,12 +125,12 @@ func gatesCommand() *cli.Command {
 			for _, setup := range api.NewGateSetups(setups) {
 				change.Parameters[setup.Gate] = setup.Parameters
 			}
-			now, err := cmdutil.NewClient(c).ChangeGates(c.Context, args[0], change)
+			now, err := cmdutil.NewClient(c).ChangeGates(c.Context, name, change)
 			if err != nil {
 				return err
 			}
 			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
-		},
+		}),
 	}
 }
 
@@ -188,18 +176,14 @@ func watchCampaignCommand() *cli.Command {
 		ArgsUsage: "NAME",
 		Description: "Exits with 0 if the campaign ends as done, and with 1 if it ends as done_short or closed.\n\n" +
 			"Example:\n   hone campaign watch loop --output json",
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
-			if _, err := cmdutil.NewClient(c).Campaign(c.Context, args[0]); err != nil {
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			if _, err := cmdutil.NewClient(c).Campaign(c.Context, name); err != nil {
 				return err
 			}
 			// Keep watching across a server restart.
 			patient := cmdutil.NewClient(c)
 			patient.Patience = watchTimeout
-			for now, err := range patient.WatchCampaign(c.Context, args[0]) {
+			for now, err := range patient.WatchCampaign(c.Context, name) {
 				if err != nil {
 					return err
 				}
@@ -211,7 +195,7 @@ func watchCampaignCommand() *cli.Command {
 				}
 			}
 			return nil
-		},
+		}),
 	}
 }
 

@@ -31,17 +31,13 @@ func prioritizeCommand() *cli.Command {
 		Description: "Workers serve campaigns of higher priority before campaigns of lower priority.\n\n" +
 			"Example:\n   hone campaign prioritise loop high --reason \"the demo is tomorrow\"",
 		Flags: cmdutil.AuditFlags(),
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME", "PRIORITY")
-			if err != nil {
-				return err
-			}
-			now, err := cmdutil.NewClient(c).PrioritiseCampaign(c.Context, args[0], api.Prioritise{Priority: args[1], Steer: cmdutil.AuditInfo(c)})
+		Action: cmdutil.TwoArgs("NAME", "PRIORITY", func(c *cli.Context, name, priority string) error {
+			now, err := cmdutil.NewClient(c).PrioritiseCampaign(c.Context, name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)})
 			if err != nil {
 				return err
 			}
 			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
-		},
+		}),
 	}
 }
 
@@ -54,17 +50,13 @@ func deadlineCommand() *cli.Command {
 			"A deadline that cannot be met is rejected, and the error gives the earliest feasible one.\nA campaign that misses its deadline keeps running.\n\n" +
 			"Examples:\n   hone campaign deadline loop 3d\n   hone campaign deadline loop none",
 		Flags: append([]cli.Flag{ForceFlag()}, cmdutil.AuditFlags()...),
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME", "WHEN")
-			if err != nil {
-				return err
-			}
-			now, err := SetDeadline(c.Context, cmdutil.NewClient(c), args[0], args[1], c.Bool("force"), cmdutil.AuditInfo(c))
+		Action: cmdutil.TwoArgs("NAME", "WHEN", func(c *cli.Context, name, when string) error {
+			now, err := SetDeadline(c.Context, cmdutil.NewClient(c), name, when, c.Bool("force"), cmdutil.AuditInfo(c))
 			if err != nil {
 				return err
 			}
 			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
-		},
+		}),
 	}
 }
 

@@ -42,12 +42,8 @@ func policyCanaryCommand() *cli.Command {
 			"experiment create for that. VERSION defaults to the latest canary that a campaign tried.\n\n" +
 			"Examples:\n   hone policy canary careful\n   hone policy canary careful@5 --campaign loop",
 		Flags: []cli.Flag{&cli.StringFlag{Name: "campaign", Usage: "show only this `CAMPAIGN`", DefaultText: "all"}},
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
-			name, version, err := cmdutil.ParseVersioned(args[0])
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, versioned string) error {
+			name, version, err := cmdutil.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}
@@ -56,7 +52,7 @@ func policyCanaryCommand() *cli.Command {
 				return err
 			}
 			return cmdutil.Show(c, out, func(w io.Writer) { writeComparison(w, &out) })
-		},
+		}),
 	}
 }
 
@@ -83,18 +79,14 @@ func endCanaryCommand(verb, usage, description, reason string, end func(*api.Cli
 		ArgsUsage:   "NAME",
 		Description: fmt.Sprintf("%s\n\nExample:\n   hone policy %s careful --reason %q", description, verb, reason),
 		Flags:       tuningFlags(),
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			why, err := tuning(c)
 			if err != nil {
 				return err
 			}
-			out, err := end(cmdutil.NewClient(c), c.Context, args[0], why)
+			out, err := end(cmdutil.NewClient(c), c.Context, name, why)
 			return edited(c, out, err)
-		},
+		}),
 	}
 }
 

@@ -45,7 +45,7 @@ command has no effect.
 Examples:
    hone experiment create campaign.yaml --arm hone=hone --arm bolder=bolder.yaml
    hone experiment create campaign.yaml --set final:fidelity=final --hold day:light=day`,
-				Action: createExperiment,
+				Action: cmdutil.OneArg("FILE", createExperiment),
 			},
 			{
 				Name:      "show",
@@ -58,17 +58,13 @@ intervals account for correlation within groups, but not for training seeds.
 
 Example:
    hone experiment show shapes-first`,
-				Action: func(c *cli.Context) error {
-					args, err := cmdutil.Arguments(c, "NAME")
-					if err != nil {
-						return err
-					}
-					e, err := cmdutil.NewClient(c).ExperimentOn(c.Context, args[0], c.String("eval-set"))
+				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+					e, err := cmdutil.NewClient(c).ExperimentOn(c.Context, name, c.String("eval-set"))
 					if err != nil {
 						return err
 					}
 					return cmdutil.Show(c, e, func(w io.Writer) { writeExperiment(w, &e) })
-				},
+				}),
 			},
 		},
 	}
@@ -82,15 +78,11 @@ type plannedArm struct {
 	document []byte
 }
 
-func createExperiment(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "FILE")
-	if err != nil {
-		return err
-	}
+func createExperiment(c *cli.Context, path string) error {
 	if !c.IsSet("arm") && !c.IsSet("set") && !c.IsSet("hold") {
 		return cmdutil.UsageError("%s needs --arm, --set or --hold (see %[1]s --help)", c.Command.HelpName)
 	}
-	text, err := cmdutil.ReadDocument(c, args[0])
+	text, err := cmdutil.ReadDocument(c, path)
 	if err != nil {
 		return err
 	}
@@ -105,10 +97,10 @@ func createExperiment(c *cli.Context) error {
 	}
 	base, err := spec.ParseCampaign(text, lookup)
 	if err != nil {
-		return cmdutil.InFile(args[0], err)
+		return cmdutil.InFile(path, err)
 	}
 	if len(base.Make) > 0 || base.Samples == 0 {
-		return fmt.Errorf("%s: the campaign generates a fixed list of samples and uses no policy, so there is nothing to compare", args[0])
+		return fmt.Errorf("%s: the campaign generates a fixed list of samples and uses no policy, so there is nothing to compare", path)
 	}
 	arms, err := planArms(c, &base)
 	if err != nil {

@@ -34,11 +34,7 @@ campaign document.
 Examples:
    hone campaign forecast loop
    hone campaign forecast loop --money 100`,
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			ahead := api.Ahead{Samples: c.Uint64("samples"), Money: c.Float64("money")}
 			switch {
 			case c.IsSet("samples") && c.IsSet("money"):
@@ -48,12 +44,12 @@ Examples:
 			case c.IsSet("money") && !(ahead.Money > 0 && ahead.Money <= 1e12):
 				return cmdutil.UsageError("--money must be above 0, not %v", ahead.Money)
 			}
-			forecast, err := cmdutil.NewClient(c).Forecast(c.Context, args[0], ahead)
+			forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, ahead)
 			if err != nil {
 				return err
 			}
 			return cmdutil.Show(c, forecast, func(w io.Writer) { writeForecast(w, &forecast) })
-		},
+		}),
 	}
 }
 

@@ -99,12 +99,8 @@ func policyHistoryCommand() *cli.Command {
 		Usage:       "list a policy's versions with time, author, reason and changes",
 		ArgsUsage:   "NAME",
 		Description: "Example:\n   hone policy history careful",
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
-			history, err := cmdutil.NewClient(c).PolicyHistory(c.Context, args[0])
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			history, err := cmdutil.NewClient(c).PolicyHistory(c.Context, name)
 			if err != nil {
 				return err
 			}
@@ -119,7 +115,7 @@ func policyHistoryCommand() *cli.Command {
 				}
 				cmdutil.WriteTable(w, []string{"VERSION", "PUT", "BY", "CHANGED", "WHY"}, rows)
 			})
-		},
+		}),
 	}
 }
 
@@ -217,12 +213,8 @@ func policyRollbackCommand() *cli.Command {
 		Description: "No version is ever deleted. The command fails if the latest version already has the same content.\n\n" +
 			"Example:\n   hone policy rollback careful 3 --reason \"the last two made the worst slice worse\"",
 		Flags: tuningFlags(),
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME", "VERSION")
-			if err != nil {
-				return err
-			}
-			version, err := cmdutil.ParseCount("VERSION", args[1])
+		Action: cmdutil.TwoArgs("NAME", "VERSION", func(c *cli.Context, name, number string) error {
+			version, err := cmdutil.ParseCount("VERSION", number)
 			if err != nil {
 				return err
 			}
@@ -233,12 +225,12 @@ func policyRollbackCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			edited, err := cmdutil.NewClient(c).RollbackPolicy(c.Context, args[0], api.Rollback{Version: version, Because: reason})
+			edited, err := cmdutil.NewClient(c).RollbackPolicy(c.Context, name, api.Rollback{Version: version, Because: reason})
 			if err != nil {
 				return err
 			}
 			return cmdutil.Show(c, edited, func(w io.Writer) { writeEdited(w, &edited) })
-		},
+		}),
 	}
 }
 

@@ -140,20 +140,16 @@ func adoptCommand() *cli.Command {
 			"cannot decide the campaign's next round. Repeating it has no effect.\n\n" +
 			"Example:\n   hone campaign policy loop careful@4 --reason \"more exploration\"",
 		Flags: cmdutil.AuditFlags(),
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME", "POLICY")
+		Action: cmdutil.TwoArgs("NAME", "POLICY", func(c *cli.Context, name, versioned string) error {
+			policy, version, err := cmdutil.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}
-			policy, version, err := cmdutil.ParseVersioned(args[1])
-			if err != nil {
-				return err
-			}
-			now, err := cmdutil.NewClient(c).AdoptPolicy(c.Context, args[0], api.Adopt{Policy: policy, Version: version, Steer: cmdutil.AuditInfo(c)})
+			now, err := cmdutil.NewClient(c).AdoptPolicy(c.Context, name, api.Adopt{Policy: policy, Version: version, Steer: cmdutil.AuditInfo(c)})
 			if err != nil {
 				return err
 			}
 			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
-		},
+		}),
 	}
 }

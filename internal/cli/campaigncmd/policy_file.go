@@ -112,12 +112,8 @@ func policyCheckCommand() *cli.Command {
 		Flags:     []cli.Flag{&cli.StringFlag{Name: "space", Usage: "also decide a first round with the space in `FILE`, to validate pins, bans and coverage"}},
 		Description: "Validation errors include the line and column.\n\n" +
 			"Example:\n   hone policy check examples/shapes/policy.yaml --space examples/shapes/space.yaml",
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "FILE")
-			if err != nil {
-				return err
-			}
-			p, err := readPolicy(c, args[0])
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, file string) error {
+			p, err := readPolicy(c, file)
 			if err != nil {
 				return err
 			}
@@ -128,7 +124,7 @@ func policyCheckCommand() *cli.Command {
 				}
 				budget := loop.Budget{Campaign: "check", Number: 1, Train: 10_000, Day: int(time.Now().Unix() / (24 * 60 * 60)), Revision: loop.LatestRevision}
 				if _, err := loop.Decide(&space, &p.Policy, nil, nil, budget, 1); err != nil {
-					return fmt.Errorf("%s does not fit %s: %w", args[0], path, err)
+					return fmt.Errorf("%s does not fit %s: %w", file, path, err)
 				}
 			}
 			defaults, err := spec.ParsePolicy([]byte("name: default"))
@@ -142,8 +138,8 @@ func policyCheckCommand() *cli.Command {
 				if len(p.Pins)+len(p.Bans) > 0 && c.String("space") == "" {
 					fmt.Fprintln(w, "Its pins and bans were not compared with a space; --space does that.")
 				}
-				writeChanges(w, out.Changes, "the defaults", args[0])
+				writeChanges(w, out.Changes, "the defaults", file)
 			})
-		},
+		}),
 	}
 }

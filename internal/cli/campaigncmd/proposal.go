@@ -28,17 +28,13 @@ func proposalCommands() []*cli.Command {
 			ArgsUsage: "CAMPAIGN",
 			Description: "Applies to campaigns with `decide: propose`.\n\n" +
 				"Example:\n   hone round proposals loop",
-			Action: func(c *cli.Context) error {
-				args, err := cmdutil.Arguments(c, "CAMPAIGN")
-				if err != nil {
-					return err
-				}
-				list, err := cmdutil.NewClient(c).Proposals(c.Context, args[0])
+			Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+				list, err := cmdutil.NewClient(c).Proposals(c.Context, campaign)
 				if err != nil {
 					return err
 				}
 				return cmdutil.Show(c, api.ProposalList{Proposals: list}, func(w io.Writer) { writeProposals(w, list) })
-			},
+			}),
 		},
 		{
 			Name:      "propose",
@@ -49,17 +45,13 @@ func proposalCommands() []*cli.Command {
 				"policy.\n\n" +
 				"Example:\n   hone round propose loop --reason \"the labels are fixed\"",
 			Flags: cmdutil.AuditFlags(),
-			Action: func(c *cli.Context) error {
-				args, err := cmdutil.Arguments(c, "CAMPAIGN")
-				if err != nil {
-					return err
-				}
-				p, err := cmdutil.NewClient(c).ProposeRound(c.Context, args[0], cmdutil.AuditInfo(c))
+			Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+				p, err := cmdutil.NewClient(c).ProposeRound(c.Context, campaign, cmdutil.AuditInfo(c))
 				if err != nil {
 					return err
 				}
 				return cmdutil.Show(c, p, func(w io.Writer) { writeProposal(w, &p) })
-			},
+			}),
 		},
 		ruleCommand("approve", "approve a proposed round and open it exactly as proposed", "Repeating the command has no effect.",
 			"the night shift needs it", (*api.Client).ApproveRound),

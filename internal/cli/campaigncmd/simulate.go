@@ -36,24 +36,20 @@ there is too little evidence. Stores nothing and opens no round.
 
 Example:
    hone policy simulate bolder.yaml --campaign loop --rounds 3`,
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "FILE")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
 			if err := cmdutil.RequireFlags(c, "campaign"); err != nil {
 				return err
 			}
 			if n := c.Int("rounds"); c.IsSet("rounds") && (n < 1 || n > api.MaxSimulated) {
 				return cmdutil.UsageError("--rounds must be from 1 to %d, not %d", api.MaxSimulated, n)
 			}
-			text, err := cmdutil.ReadDocument(c, args[0])
+			text, err := cmdutil.ReadDocument(c, path)
 			if err != nil {
 				return err
 			}
 			// Validate locally first, to report errors as FILE:LINE:COLUMN.
 			if _, err := spec.ParsePolicy(text); err != nil {
-				return cmdutil.InFile(args[0], err)
+				return cmdutil.InFile(path, err)
 			}
 			var s api.Simulation
 			err = cmdutil.WithElapsed(c, "simulating", func(ctx context.Context) (err error) {
@@ -64,7 +60,7 @@ Example:
 				return err
 			}
 			return cmdutil.Show(c, s, func(w io.Writer) { writeSimulation(w, &s) })
-		},
+		}),
 	}
 }
 

@@ -31,16 +31,12 @@ func SpaceRetargetCommand() *cli.Command {
 			"follow_target: true use the new target from their next round on; switch other campaigns with hone\n" +
 			"campaign space.\n\n" +
 			"Example:\n   hone space retarget shapes --from observations --since 30d",
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			if from := c.String("from"); from != "observations" {
 				return cmdutil.UsageError("--from is observations, not %q", from)
 			}
 			by := cmdutil.AuditInfo(c)
-			out, err := cmdutil.NewClient(c).Retarget(c.Context, args[0], api.Retarget{Since: c.String("since"), Source: c.String("source"), Approve: c.Bool("approve"),
+			out, err := cmdutil.NewClient(c).Retarget(c.Context, name, api.Retarget{Since: c.String("since"), Source: c.String("source"), Approve: c.Bool("approve"),
 				Because: api.Because{Author: by.Author, Reason: by.Reason}})
 			if err != nil {
 				return err
@@ -61,7 +57,7 @@ func SpaceRetargetCommand() *cli.Command {
 				fmt.Fprintf(c.App.ErrWriter, "Campaigns with follow_target: true use it from their next round on. To switch another campaign:\n"+
 					"   hone campaign space CAMPAIGN %s@%d\n", out.Name, out.Version)
 			})
-		},
+		}),
 	}
 }
 
@@ -75,27 +71,23 @@ func adoptSpaceCommand() *cli.Command {
 			"target. Decided rounds keep their version. Repeating the command has no effect.\n\n" +
 			"Example:\n   hone campaign space loop shapes@4 --reason \"the night shift began\"",
 		Flags: cmdutil.AuditFlags(),
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME", "SPACE")
+		Action: cmdutil.TwoArgs("NAME", "SPACE", func(c *cli.Context, campaign, versioned string) error {
+			space, version, err := cmdutil.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}
-			space, version, err := cmdutil.ParseVersioned(args[1])
-			if err != nil {
-				return err
-			}
-			now, err := cmdutil.NewClient(c).Campaign(c.Context, args[0])
+			now, err := cmdutil.NewClient(c).Campaign(c.Context, campaign)
 			if err != nil {
 				return err
 			}
 			if name, _, _ := strings.Cut(now.Space, "@"); name != space {
-				return cmdutil.UsageError("campaign %s uses space %s, not %s", args[0], name, space)
+				return cmdutil.UsageError("campaign %s uses space %s, not %s", campaign, name, space)
 			}
-			if now, err = cmdutil.NewClient(c).AdoptSpace(c.Context, args[0], api.AdoptSpace{Version: version, Steer: cmdutil.AuditInfo(c)}); err != nil {
+			if now, err = cmdutil.NewClient(c).AdoptSpace(c.Context, campaign, api.AdoptSpace{Version: version, Steer: cmdutil.AuditInfo(c)}); err != nil {
 				return err
 			}
 			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
-		},
+		}),
 	}
 }
 

@@ -76,6 +76,39 @@ func Arguments(c *cli.Context, names ...string) ([]string, error) {
 	return nil, UsageError("%s takes %s, but got the extra argument %q (see %s --help)", c.Command.HelpName, strings.Join(names, " and "), c.Args().Get(len(names)), c.Command.HelpName)
 }
 
+// NoArgs returns an action that rejects positional arguments, and otherwise calls action.
+func NoArgs(action cli.ActionFunc) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		if _, err := Arguments(c); err != nil {
+			return err
+		}
+		return action(c)
+	}
+}
+
+// OneArg returns an action that requires one positional argument, and passes it to action. Usage errors call the
+// argument name.
+func OneArg(name string, action func(c *cli.Context, arg string) error) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		args, err := Arguments(c, name)
+		if err != nil {
+			return err
+		}
+		return action(c, args[0])
+	}
+}
+
+// TwoArgs is like OneArg for two arguments.
+func TwoArgs(first, second string, action func(c *cli.Context, a, b string) error) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		args, err := Arguments(c, first, second)
+		if err != nil {
+			return err
+		}
+		return action(c, args[0], args[1])
+	}
+}
+
 // RequireFlags returns a usage error if one of the flags is missing. The library's own check returns an error that
 // cannot be distinguished from a failure.
 func RequireFlags(c *cli.Context, flags ...string) error {

@@ -22,17 +22,13 @@ func PutCommand(what, more string, flags []cli.Flag, put func(c *cli.Context, te
 		Description: fmt.Sprintf("A changed document becomes the next version; submitting the same content again has no effect.\nValidation errors include the line and column.%[2]s\n\n"+
 			"Example:\n   hone %[1]s put %[1]s.yaml", what, more),
 		Flags: flags,
-		Action: func(c *cli.Context) error {
-			args, err := Arguments(c, "FILE")
-			if err != nil {
-				return err
-			}
-			text, err := ReadDocument(c, args[0])
+		Action: OneArg("FILE", func(c *cli.Context, path string) error {
+			text, err := ReadDocument(c, path)
 			if err != nil {
 				return err
 			}
 			return put(c, text)
-		},
+		}),
 	}
 }
 
@@ -61,12 +57,8 @@ func ShowCommand(what string) *cli.Command {
 		Usage:       "print a " + what + "'s original document",
 		ArgsUsage:   "NAME[@VERSION]",
 		Description: fmt.Sprintf("VERSION defaults to the latest.\n\nExample:\n   hone %[1]s show shapes > %[1]s.yaml", what),
-		Action: func(c *cli.Context) error {
-			args, err := Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
-			name, version, err := ParseVersioned(args[0])
+		Action: OneArg("NAME", func(c *cli.Context, versioned string) error {
+			name, version, err := ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}
@@ -81,7 +73,7 @@ func ShowCommand(what string) *cli.Command {
 			return Show(c, d, func(w io.Writer) {
 				fmt.Fprintln(w, strings.TrimSuffix(d.Document, "\n"))
 			})
-		},
+		}),
 	}
 }
 
@@ -92,10 +84,7 @@ func ListCommand(what string) *cli.Command {
 		Name:        "list",
 		Usage:       "list the " + plural,
 		Description: fmt.Sprintf("Example:\n   hone %s list", what),
-		Action: func(c *cli.Context) error {
-			if _, err := Arguments(c); err != nil {
-				return err
-			}
+		Action: NoArgs(func(c *cli.Context) error {
 			get := NewClient(c).ListSpaces
 			if what == "policy" {
 				get = NewClient(c).ListPolicies
@@ -111,6 +100,6 @@ func ListCommand(what string) *cli.Command {
 				}
 				WriteTable(w, []string{"NAME", "VERSION", "OWNER"}, rows)
 			})
-		},
+		}),
 	}
 }

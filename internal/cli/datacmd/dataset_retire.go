@@ -18,12 +18,8 @@ func retireDatasetCommand() *cli.Command {
 		Flags:     cmdutil.AuditFlags(),
 		Description: "The data stays available, but readers such as hone.dataset in Python get a warning.\n\n" +
 			"Example:\n   hone dataset retire loop@3 --reason \"half of the labels are mirrored\"",
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME@VERSION")
-			if err != nil {
-				return err
-			}
-			name, version, err := cmdutil.ParseVersioned(args[0])
+		Action: cmdutil.OneArg("NAME@VERSION", func(c *cli.Context, versioned string) error {
+			name, version, err := cmdutil.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}
@@ -37,6 +33,6 @@ func retireDatasetCommand() *cli.Command {
 			return cmdutil.Show(c, d, func(w io.Writer) {
 				fmt.Fprintf(w, "dataset %s@%d: %s\n", d.Name, d.Version, humanize.Printable(d.Advisory))
 			})
-		},
+		}),
 	}
 }

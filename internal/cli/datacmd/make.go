@@ -91,10 +91,7 @@ Examples:
 			campaigncmd.ForceFlag(),
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "skip the confirmation prompt, which is shown only on a terminal"},
 		}, append(exportFlags(), tableinput.ReadingFlags()...)...),
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "space", "generator"); err != nil {
 				return err
 			}
@@ -121,7 +118,7 @@ Examples:
 			}
 			m.client = cmdutil.RetryingClient(c)
 			return m.run(c, options)
-		},
+		}),
 	}
 }
 

@@ -26,12 +26,8 @@ func ModelCommand() *cli.Command {
 				"no more rows. If examples were posted more than once, for example by a restarted job, --rows may be\n" +
 				"the number of distinct examples; the last row of each example is then used.\n\n" +
 				"Example:\n   hone model seal detector@7 --rows 3000",
-			Action: func(c *cli.Context) error {
-				args, err := cmdutil.Arguments(c, "LINE@VERSION")
-				if err != nil {
-					return err
-				}
-				line, version, err := cmdutil.ParseModelVersion(args[0])
+			Action: cmdutil.OneArg("LINE@VERSION", func(c *cli.Context, model string) error {
+				line, version, err := cmdutil.ParseModelVersion(model)
 				if err != nil {
 					return err
 				}
@@ -52,7 +48,7 @@ func ModelCommand() *cli.Command {
 						fmt.Fprintf(w, "It was evaluated on only part of its evaluation set: %s\n", sealed.Partial)
 					}
 				})
-			},
+			}),
 		}, deletecmd.UnsealCommand(), {
 			Name:      "trained-on",
 			Usage:     "record the datasets that a model version was trained on",
@@ -81,16 +77,13 @@ func ModelCommand() *cli.Command {
 			Name:        "list",
 			Usage:       "list model versions, marking those evaluated on only part of their evaluation set",
 			Description: "Example:\n   hone model list",
-			Action: func(c *cli.Context) error {
-				if _, err := cmdutil.Arguments(c); err != nil {
-					return err
-				}
+			Action: cmdutil.NoArgs(func(c *cli.Context) error {
 				models, err := cmdutil.NewClient(c).Models(c.Context)
 				if err != nil {
 					return err
 				}
 				return cmdutil.Show(c, cmdutil.OrEmpty(models), func(w io.Writer) { writeModels(w, models) })
-			},
+			}),
 		}},
 	}
 }

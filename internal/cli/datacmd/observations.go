@@ -42,16 +42,12 @@ func ObservationsCommand() *cli.Command {
 				"a time window only once.\n\n" +
 				"Example:\n   hone observe push week-50.csv --space shapes --source line-2 --from 2026-12-07 --until 2026-12-13\n" +
 				"   hone observations push frames.parquet --space shapes --group clip --ignore '*'",
-			Action: pushObservations,
+			Action: cmdutil.OneArg("FILE", pushObservations),
 		}},
 	}
 }
 
-func pushObservations(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "FILE")
-	if err != nil {
-		return err
-	}
+func pushObservations(c *cli.Context, path string) error {
 	if err := cmdutil.RequireFlags(c, "space"); err != nil {
 		return err
 	}
@@ -66,7 +62,7 @@ func pushObservations(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	posted, err := tableinput.Push(c, space, args[0], loop.ObservationParts, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
+	posted, err := tableinput.Push(c, space, path, loop.ObservationParts, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
 		return posts.PostObservations(c.Context, client, o, progress)
 	})
 	if err != nil {

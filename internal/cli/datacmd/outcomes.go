@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/deletecmd"
 	"hone/internal/cli/tableinput"
 	"hone/loop"
@@ -47,7 +48,7 @@ func OutcomesCommand() *cli.Command {
 				"Example:\n   hone outcomes push rows.ndjson --space shapes --model detector@7 --eval-set field@3 --key nightly-7\n" +
 				"   hone outcomes push evals.xlsx --space shapes --model detector@7 --example image_id --group clip --correct prediction_ok --ignore score\n" +
 				"   hone outcomes push scores.csv --space shapes --model detector@7 --score usefulness",
-			Action: pushOutcomes,
+			Action: cmdutil.OneArg("FILE", pushOutcomes),
 		}, {
 			Name:      "show",
 			Usage:     "show a model version's failure rates and missing values, by factor",
@@ -60,7 +61,7 @@ func OutcomesCommand() *cli.Command {
 			Description: "An outcome with an unknown factor still counts for its known factors. A higher failure rate where a\n" +
 				"factor is unknown means that missing values hide failures.\n\n" +
 				"Example:\n   hone outcomes show detector@7 --space shapes --eval-set field",
-			Action: showOutcomes,
+			Action: cmdutil.OneArg("LINE@VERSION", showOutcomes),
 		}, deletecmd.OutcomesCommand()},
 	}
 }

@@ -17,11 +17,7 @@ import (
 	"hone/loop"
 )
 
-func pushOutcomes(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "FILE")
-	if err != nil {
-		return err
-	}
+func pushOutcomes(c *cli.Context, path string) error {
 	if err := cmdutil.RequireFlags(c, "space", "model"); err != nil {
 		return err
 	}
@@ -54,7 +50,7 @@ func pushOutcomes(c *cli.Context) error {
 	if c.String("score") != "" {
 		kind = loop.ScoreParts
 	}
-	posted, err := tableinput.Push(c, space, args[0], kind, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
+	posted, err := tableinput.Push(c, space, path, kind, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
 		if kind == loop.ScoreParts {
 			return posts.PostScores(c.Context, client, o, progress)
 		}

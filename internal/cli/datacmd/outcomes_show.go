@@ -13,12 +13,8 @@ import (
 	"hone/internal/humanize"
 )
 
-func showOutcomes(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "LINE@VERSION")
-	if err != nil {
-		return err
-	}
-	line, version, err := cmdutil.ParseModelVersion(args[0])
+func showOutcomes(c *cli.Context, model string) error {
+	line, version, err := cmdutil.ParseModelVersion(model)
 	if err != nil {
 		return err
 	}

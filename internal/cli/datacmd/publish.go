@@ -38,15 +38,11 @@ Examples:
 			&cli.StringFlag{Name: "reason", Usage: "the `PURPOSE` of the dataset"},
 			&cli.StringFlag{Name: "where", Usage: "include only this `SLICE`, such as 'light=low & glove=yes', with any number of conditions"},
 		},
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) (err error) {
 			if err := cmdutil.RequireFlags(c, "from"); err != nil {
 				return err
 			}
-			p := api.Publish{Name: args[0], Owner: c.String("owner"), Reason: c.String("reason")}
+			p := api.Publish{Name: name, Owner: c.String("owner"), Reason: c.String("reason")}
 			if from := c.StringSlice("from"); len(from) > 1 {
 				p.Sources = from
 			} else {
@@ -70,7 +66,7 @@ Examples:
 				return err
 			}
 			return cmdutil.Show(c, published, func(w io.Writer) { writePublished(w, &published) })
-		},
+		}),
 	}
 }
 

@@ -27,12 +27,8 @@ func SampleCommand() *cli.Command {
 				ArgsUsage: "DIGEST",
 				Description: "DIGEST is the sample's digest in a dataset manifest, or hone.Sample.digest in Python.\n\n" +
 					"Example:\n   hone sample why sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08",
-				Action: func(c *cli.Context) error {
-					args, err := cmdutil.Arguments(c, "DIGEST")
-					if err != nil {
-						return err
-					}
-					digest, err := loop.ParseDigest(args[0])
+				Action: cmdutil.OneArg("DIGEST", func(c *cli.Context, text string) error {
+					digest, err := loop.ParseDigest(text)
 					if err != nil {
 						return cmdutil.UsageError("%v", err)
 					}
@@ -41,7 +37,7 @@ func SampleCommand() *cli.Command {
 						return err
 					}
 					return cmdutil.Show(c, w, func(to io.Writer) { writeWhy(to, &w) })
-				},
+				}),
 			},
 			{
 				Name:      "withdraw",

@@ -45,7 +45,7 @@ func TagCommand() *cli.Command {
 				Description: "Taggers that are accurate on samples can be confidently wrong on real images; hone tag check\n" +
 					"measures that.\n\n" +
 					"Example:\n   hone tag learn parts-first\n   hone tag learn parts-first --encoder timm/resnet18.a1_in1k --encoder facebook/dinov2-small",
-				Action: tagLearn,
+				Action: cmdutil.OneArg("DATASET", tagLearn),
 			},
 			{
 				Name:      "check",
@@ -61,7 +61,7 @@ func TagCommand() *cli.Command {
 				Description: "PICTURES is a folder of images, or a CSV table of image paths. Each answer is saved immediately, so\n" +
 					"you can stop and resume. At the end, you are asked to confirm answers that look wrong.\n\n" +
 					"Example:\n   hone tag check field-pictures\n   hone tag check field-pictures --terminal",
-				Action: tagCheck,
+				Action: cmdutil.OneArg("PICTURES", tagCheck),
 			},
 			{
 				Name:      "apply",
@@ -76,7 +76,7 @@ func TagCommand() *cli.Command {
 				},
 				Description: "Requires at least 20 checked images. At most one in ten of the assigned tags is wrong.\n\n" +
 					"Example:\n   hone tag apply field-pictures --tags tags.csv --observations field.csv\n   hone observations push field.csv --space parts --source line-2",
-				Action: tagApply,
+				Action: cmdutil.OneArg("PICTURES", tagApply),
 			},
 		},
 	}
@@ -128,12 +128,8 @@ type (
 	}
 )
 
-func tagLearn(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "DATASET")
-	if err != nil {
-		return err
-	}
-	options := map[string]any{"dataset": args[0], "tagger": c.String("tagger"), "samples": c.Int("samples"), "member": c.String("member"), "factors": namesIn(c, "factors")}
+func tagLearn(c *cli.Context, dataset string) error {
+	options := map[string]any{"dataset": dataset, "tagger": c.String("tagger"), "samples": c.Int("samples"), "member": c.String("member"), "factors": namesIn(c, "factors")}
 	if c.IsSet("encoder") {
 		options["encoders"] = namesIn(c, "encoder")
 	}
@@ -151,27 +147,19 @@ func tagLearn(c *cli.Context) error {
 	})
 }
 
-func tagCheck(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "PICTURES")
-	if err != nil {
-		return err
-	}
-	options := map[string]any{"pictures": args[0], "tagger": c.String("tagger"), "column": c.String("column"), "count": c.Int("count"), "terminal": c.Bool("terminal"), "port": c.Int("port")}
+func tagCheck(c *cli.Context, pictures string) error {
+	options := map[string]any{"pictures": pictures, "tagger": c.String("tagger"), "column": c.String("column"), "count": c.Int("count"), "terminal": c.Bool("terminal"), "port": c.Int("port")}
 	var answer checkedImages
 	if err := runTagger(c, "check", options, &answer); err != nil {
 		return err
 	}
 	return cmdutil.Show(c, answer, func(w io.Writer) {
-		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n", answer.Checked, humanize.ShellWord(args[0]))
+		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n", answer.Checked, humanize.ShellWord(pictures))
 	})
 }
 
-func tagApply(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "PICTURES")
-	if err != nil {
-		return err
-	}
-	options := map[string]any{"pictures": args[0], "tagger": c.String("tagger"), "column": c.String("column"), "tags": c.String("tags"), "observations": c.String("observations"), "things": c.Int("things")}
+func tagApply(c *cli.Context, pictures string) error {
+	options := map[string]any{"pictures": pictures, "tagger": c.String("tagger"), "column": c.String("column"), "tags": c.String("tags"), "observations": c.String("observations"), "things": c.Int("things")}
 	var answer taggedImages
 	if err := runTagger(c, "apply", options, &answer); err != nil {
 		return err

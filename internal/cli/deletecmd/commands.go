@@ -22,19 +22,15 @@ func DatasetCommand() *cli.Command {
 			"refused. Generated samples belong to their campaign, and are deleted with it. Outcomes on the dataset\n" +
 			"stay. hone lake gc then frees the bytes.\n\n" +
 			"Example:\n   hone dataset delete field@2 --reason \"the licence has ended\"",
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME[@VERSION]")
-			if err != nil {
-				return err
-			}
-			name, version, err := cmdutil.ParseVersioned(args[0])
+		Action: cmdutil.OneArg("NAME[@VERSION]", func(c *cli.Context, versioned string) error {
+			name, version, err := cmdutil.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}
 			return run(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
 				return client.DeleteDataset(c.Context, name, api.DeleteDataset{Version: version, Delete: d})
 			})
-		},
+		}),
 	}
 }
 
@@ -48,15 +44,11 @@ func CampaignCommand() *cli.Command {
 		Description: "The campaign must be done or closed, and no other dataset may hold its samples. Outcomes, scores and\n" +
 			"its cost stay, and its name cannot be used again. hone lake gc then frees the bytes.\n\n" +
 			"Example:\n   hone campaign delete trial --reason \"superseded by loop\"",
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			return run(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
-				return client.DeleteCampaign(c.Context, args[0], api.DeleteCampaign{OnlyRejected: c.Bool("only-rejected"), Delete: d})
+				return client.DeleteCampaign(c.Context, name, api.DeleteCampaign{OnlyRejected: c.Bool("only-rejected"), Delete: d})
 			})
-		},
+		}),
 	}
 }
 
@@ -73,17 +65,14 @@ func OutcomesCommand() *cli.Command {
 			"their evidence is deleted, so they can no longer be replayed. hone lake gc then removes the rows from\n" +
 			"the lake's files and from every node.\n\n" +
 			"Example:\n   hone outcomes delete --space shapes --where \"example LIKE 'patient-17/%'\" --reason \"request 2041\"",
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "space", "where"); err != nil {
 				return err
 			}
 			return run(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
 				return client.DeleteRows(c.Context, api.DeleteRows{Space: c.String("space"), Table: c.String("table"), Where: c.String("where"), Delete: d})
 			})
-		},
+		}),
 	}
 }
 
@@ -129,12 +118,8 @@ func UnsealCommand() *cli.Command {
 		Flags:     cmdutil.AuditFlags(),
 		Description: "The version keeps its outcomes, accepts more, and can be sealed again.\n\n" +
 			"Example:\n   hone model unseal detector@7 --reason \"the night set is missing\"",
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "LINE@VERSION")
-			if err != nil {
-				return err
-			}
-			line, version, err := cmdutil.ParseModelVersion(args[0])
+		Action: cmdutil.OneArg("LINE@VERSION", func(c *cli.Context, model string) error {
+			line, version, err := cmdutil.ParseModelVersion(model)
 			if err != nil {
 				return err
 			}
@@ -146,7 +131,7 @@ func UnsealCommand() *cli.Command {
 				return err
 			}
 			return cmdutil.Show(c, d, func(w io.Writer) { cmdutil.Paragraph(w, "", "Model version "+d.Name+" is no longer sealed.") })
-		},
+		}),
 	}
 }
 
@@ -158,10 +143,7 @@ func ListCommand() *cli.Command {
 		Description: "PURGED says whether a garbage collection has completed since, and whether older snapshots in the\n" +
 			"lake still keep the data, which hone lake gc --replace-snapshots frees.\n\n" +
 			"Example:\n   hone lake deletions",
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			all, err := cmdutil.NewClient(c).Deletions(c.Context)
 			if err != nil {
 				return err
@@ -177,6 +159,6 @@ func ListCommand() *cli.Command {
 				}
 				cmdutil.WriteTable(w, []string{"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON"}, rows)
 			})
-		},
+		}),
 	}
 }

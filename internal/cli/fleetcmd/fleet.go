@@ -37,10 +37,7 @@ func fleetDraftCommand() *cli.Command {
 		Description: "The file uses each worker's measured throughput. Edit it to try more GPUs, other prices or another\n" +
 			"campaign.\n\n" +
 			"Example:\n   hone fleet draft > fleet.yaml",
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			s, err := cmdutil.NewClient(c).Status(c.Context)
 			if err != nil {
 				return err
@@ -65,7 +62,7 @@ func fleetDraftCommand() *cli.Command {
 			}
 			_, err = io.WriteString(c.App.Writer, draft.Fleet(s.Workers, open, time.Now()))
 			return err
-		},
+		}),
 	}
 }
 
@@ -86,18 +83,14 @@ FILE.
 Example:
    hone fleet simulate examples/fleet.yaml
    hone fleet simulate examples/fleet.yaml --more h100=200 --more h100=-50,h100-spot=50`,
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "FILE")
-			if err != nil {
-				return err
-			}
-			text, err := cmdutil.ReadDocument(c, args[0])
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
+			text, err := cmdutil.ReadDocument(c, path)
 			if err != nil {
 				return err
 			}
 			f, err := spec.ParseFleet(text)
 			if err != nil {
-				return cmdutil.InFile(args[0], err)
+				return cmdutil.InFile(path, err)
 			}
 			for _, typed := range c.StringSlice("more") {
 				change, err := parseFleetChange(typed)
@@ -111,7 +104,7 @@ Example:
 				return err
 			}
 			return cmdutil.Show(c, answers, func(w io.Writer) { writeFleets(w, answers) })
-		},
+		}),
 	}
 }
 

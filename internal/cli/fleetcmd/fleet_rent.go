@@ -33,27 +33,23 @@ true". Start their workers with --pool. Poll every minute and scale to the resul
 Example:
    hone fleet rent fleet.yaml --within 2h
    hone fleet rent fleet.yaml --output json`,
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "FILE")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
 			within, err := loop.ParseDeadline(c.String("within"))
 			if err != nil || within.Within == 0 {
 				return cmdutil.UsageError("--within %q is not a duration: for example 1h, 30m or 2d", c.String("within"))
 			}
 			patience := time.Duration(within.Within) * time.Microsecond
-			text, err := cmdutil.ReadDocument(c, args[0])
+			text, err := cmdutil.ReadDocument(c, path)
 			if err != nil {
 				return err
 			}
 			pools, err := spec.ParsePools(text)
 			if err != nil {
-				return cmdutil.InFile(args[0], err)
+				return cmdutil.InFile(path, err)
 			}
 			pools = slices.DeleteFunc(pools, func(p spec.FleetPool) bool { return !p.Rented })
 			if len(pools) == 0 {
-				return fmt.Errorf("%s: no pool is rented: add \"rented: true\" to the on-demand pools", args[0])
+				return fmt.Errorf("%s: no pool is rented: add \"rented: true\" to the on-demand pools", path)
 			}
 			can := make([]api.Rentable, len(pools))
 			for i := range pools {
@@ -69,7 +65,7 @@ Example:
 				return err
 			}
 			return cmdutil.Show(c, m, func(w io.Writer) { writeMachines(w, can, &m) })
-		},
+		}),
 	}
 }
 

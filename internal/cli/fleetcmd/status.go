@@ -23,10 +23,7 @@ func StatusCommand() *cli.Command {
 		Name:        "status",
 		Usage:       "show the status of the server, its campaigns and its workers",
 		Description: "Example:\n   hone status --server http://127.0.0.1:7070",
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			s, err := cmdutil.NewClient(c).Status(c.Context)
 			if err != nil {
 				return err
@@ -37,7 +34,7 @@ func StatusCommand() *cli.Command {
 					writeAttention(w, list.Items)
 				}
 			})
-		},
+		}),
 	}
 }
 

@@ -28,10 +28,7 @@ func WatchCommand() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.DurationFlag{Name: "every", Value: time.Second, Usage: "refresh every `TIME`, at least 250ms"},
 		},
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			every := c.Duration("every")
 			if every < time.Second/4 {
 				return cmdutil.UsageError("--every must be at least 250ms, not %s", every)
@@ -65,7 +62,7 @@ func WatchCommand() *cli.Command {
 					view.Trouble = err.Error() // the server may come back
 				}
 			}
-		},
+		}),
 	}
 }
 

@@ -29,10 +29,7 @@ automatic decision.`,
 			{
 				Name: "list", Usage: "list the connected workers and their status",
 				Description: "Example:\n   hone worker list",
-				Action: func(c *cli.Context) error {
-					if _, err := cmdutil.Arguments(c); err != nil {
-						return err
-					}
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					s, err := cmdutil.NewClient(c).Status(c.Context)
 					if err != nil {
 						return err
@@ -44,17 +41,13 @@ automatic decision.`,
 						}
 						writeWorkers(w, s.Workers)
 					})
-				},
+				}),
 			},
 			{
 				Name: "show", Usage: "show a worker's idle reason, GPU health and past holds", ArgsUsage: "NAME",
 				Description: "Example:\n   hone worker show gpu-7",
-				Action: func(c *cli.Context) error {
-					args, err := cmdutil.Arguments(c, "NAME")
-					if err != nil {
-						return err
-					}
-					k, err := findWorker(c.Context, cmdutil.NewClient(c), args[0])
+				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+					k, err := findWorker(c.Context, cmdutil.NewClient(c), name)
 					if err != nil {
 						return err
 					}
@@ -71,7 +64,7 @@ automatic decision.`,
 						writeGPUs(w, k.Cards)
 						writeHolds(w, k)
 					})
-				},
+				}),
 			},
 			steerWorkerCommand("hold", "stop assigning work to a worker until it is released", (*api.Client).HoldWorker),
 			steerWorkerCommand("drain", "stop assigning work to a worker so that it can be shut down; a restart ends the drain", (*api.Client).DrainWorker),
@@ -85,12 +78,8 @@ func steerWorkerCommand(verb, what string, steer func(*api.Client, context.Conte
 		Name: verb, Usage: what, ArgsUsage: "NAME",
 		Description: fmt.Sprintf("The worker finishes its current units, and they are counted.\n\nExample:\n   hone worker %s gpu-7 --reason \"its fan is loud\"", verb),
 		Flags:       cmdutil.AuditFlags(),
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
-			now, err := steer(cmdutil.NewClient(c), c.Context, args[0], cmdutil.AuditInfo(c))
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			now, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
 			if err != nil {
 				return err
 			}
@@ -101,7 +90,7 @@ func steerWorkerCommand(verb, what string, steer func(*api.Client, context.Conte
 				}
 				fmt.Fprintf(w, "worker %s is %s; it generates %s\n", now.Name, standing, cmdutil.Counted(now.Busy, "unit"))
 			})
-		},
+		}),
 	}
 }
 

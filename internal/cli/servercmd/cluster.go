@@ -32,13 +32,10 @@ tolerates two. Start each node with hone serve --node NAME, and add --join on al
 				Name:        "status",
 				Usage:       "list the nodes with their role, health and log index",
 				Description: "Example:\n   hone cluster status",
-				Action: func(c *cli.Context) error {
-					if _, err := cmdutil.Arguments(c); err != nil {
-						return err
-					}
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					cluster, err := cmdutil.NewClient(c).Cluster(c.Context)
 					return showCluster(c, cluster, err)
-				},
+				}),
 			},
 			{
 				Name:      "add",
@@ -50,14 +47,10 @@ cluster of two voters tolerates no failure.
 
 Example:
    hone cluster add n3`,
-				Action: func(c *cli.Context) error {
-					args, err := cmdutil.Arguments(c, "NODE")
-					if err != nil {
-						return err
-					}
-					cluster, err := cmdutil.NewClient(c).Promote(c.Context, args[0])
+				Action: cmdutil.OneArg("NODE", func(c *cli.Context, node string) error {
+					cluster, err := cmdutil.NewClient(c).Promote(c.Context, node)
 					return showCluster(c, cluster, err)
-				},
+				}),
 			},
 			{
 				Name:      "remove",
@@ -68,16 +61,12 @@ nodes would have no quorum.
 
 Example:
    hone cluster remove n3`,
-				Action: func(c *cli.Context) error {
-					args, err := cmdutil.Arguments(c, "NODE")
-					if err != nil {
-						return err
-					}
+				Action: cmdutil.OneArg("NODE", func(c *cli.Context, node string) error {
 					patient := cmdutil.NewClient(c)
 					patient.Patience = 15 * time.Second // a leader transfers leadership first
-					cluster, err := patient.RemoveMember(c.Context, args[0])
+					cluster, err := patient.RemoveMember(c.Context, node)
 					return showCluster(c, cluster, err)
-				},
+				}),
 			},
 			{
 				Name:      "transfer",
@@ -109,10 +98,7 @@ report a bug.
 
 Example:
    hone cluster verify`,
-				Action: func(c *cli.Context) error {
-					if _, err := cmdutil.Arguments(c); err != nil {
-						return err
-					}
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					v, err := cmdutil.NewClient(c).Verify(c.Context)
 					if err != nil {
 						return err
@@ -124,7 +110,7 @@ Example:
 						return fmt.Errorf("the states differ at entry %d", v.Index)
 					}
 					return nil
-				},
+				}),
 			},
 			{
 				Name:  "confirm-clock",
@@ -135,13 +121,10 @@ rejects writes until an operator confirms the clock.
 
 Example:
    hone cluster confirm-clock`,
-				Action: func(c *cli.Context) error {
-					if _, err := cmdutil.Arguments(c); err != nil {
-						return err
-					}
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					cluster, err := cmdutil.NewClient(c).ConfirmClock(c.Context)
 					return showCluster(c, cluster, err)
-				},
+				}),
 			},
 			clusterCACommand(),
 			clusterSnapshotCommand(),
@@ -169,10 +152,7 @@ Examples:
 			&cli.StringFlag{Name: "to", Usage: "write to `FILE`"},
 			&cli.StringFlag{Name: "data", Usage: "save the state of the stopped node whose data is in `DIR`"},
 		},
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "to"); err != nil {
 				return err
 			}
@@ -204,7 +184,7 @@ Examples:
 				return err
 			}
 			return showSnapshot(c, about, wrote)
-		},
+		}),
 	}
 }
 

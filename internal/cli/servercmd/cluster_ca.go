@@ -27,10 +27,7 @@ Examples:
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "create", Usage: "write a new CA, with its private key, to `FILE` and print its certificate; needs no server"},
 		},
-		Action: func(c *cli.Context) (err error) {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) (err error) {
 			var certificate []byte
 			if path := c.String("create"); path != "" {
 				certificate, err = createCA(path)
@@ -41,7 +38,7 @@ Examples:
 				_, err = c.App.Writer.Write(certificate)
 			}
 			return err
-		},
+		}),
 	}
 }
 

@@ -46,10 +46,7 @@ Examples:
 			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
 			worker.LogFormatFlag(),
 		},
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if c.String("lake") == "" {
 				return cmdutil.UsageError("--lake is required: pass the servers' --lake, by default the directory lake in their --data")
 			}
@@ -75,6 +72,6 @@ Examples:
 					fmt.Fprintf(c.App.ErrWriter, "gate machine %s judges samples for %s\n", name, server)
 				},
 			})
-		},
+		}),
 	}
 }

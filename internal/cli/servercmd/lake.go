@@ -34,10 +34,7 @@ elsewhere does not, so take a new one afterwards. hone serve --gc-every runs thi
 Examples:
    hone lake collect --dry-run
    hone lake gc`,
-			Action: func(c *cli.Context) error {
-				if _, err := cmdutil.Arguments(c); err != nil {
-					return err
-				}
+			Action: cmdutil.NoArgs(func(c *cli.Context) error {
 				client, working := cmdutil.OperationClient(c)
 				defer working.Close()
 				out, err := client.CollectLake(c.Context, api.Collect{DryRun: c.Bool("dry-run"), ReplaceSnapshots: c.Bool("replace-snapshots")})
@@ -45,7 +42,7 @@ Examples:
 					return err
 				}
 				return cmdutil.Show(c, out, func(w io.Writer) { writeCollected(w, &out) })
-			},
+			}),
 		}, deletecmd.ListCommand()},
 	}
 }

@@ -24,16 +24,13 @@ same command again to reattach.
 
 Example:
    hone operation list`,
-			Action: func(c *cli.Context) error {
-				if _, err := cmdutil.Arguments(c); err != nil {
-					return err
-				}
+			Action: cmdutil.NoArgs(func(c *cli.Context) error {
 				operations, err := cmdutil.NewClient(c).Operations(c.Context)
 				if err != nil {
 					return err
 				}
 				return cmdutil.Show(c, cmdutil.OrEmpty(operations), func(w io.Writer) { writeOperations(w, operations, time.Now()) })
-			},
+			}),
 		}},
 	}
 }

@@ -22,10 +22,7 @@ func gateListCommand() *cli.Command {
 			"the list also shows who serves each gate, and the machines.\n\n" +
 			"Examples:\n   hone gate list\n   hone gate list --machines --output json",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "machines", Usage: "show only the gate machines and the slots that are wanted"}},
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			list, err := cmdutil.NewClient(c).GateList(c.Context)
 			if err != nil {
 				return err
@@ -34,7 +31,7 @@ func gateListCommand() *cli.Command {
 				return cmdutil.Show(c, list.Pool, func(w io.Writer) { writeGatePool(w, &list.Pool) })
 			}
 			return cmdutil.Show(c, cmdutil.OrEmpty(list.Gates), func(w io.Writer) { writeGates(w, &list) })
-		},
+		}),
 	}
 }
 

@@ -37,17 +37,13 @@ and reference it in the document's first line:
 
 Example:
    hone schema campaign > campaign.schema.json`,
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "NAME")
-			if err != nil {
-				return err
-			}
-			schema, ok := Schemas[args[0]]
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			schema, ok := Schemas[name]
 			if !ok {
-				return cmdutil.UsageError("there is no schema %q; there are %s", args[0], strings.Join(known, ", "))
+				return cmdutil.UsageError("there is no schema %q; there are %s", name, strings.Join(known, ", "))
 			}
-			_, err = c.App.Writer.Write(schema())
+			_, err := c.App.Writer.Write(schema())
 			return err
-		},
+		}),
 	}
 }

@@ -30,15 +30,11 @@ func spaceCheckCommand() *cli.Command {
 			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "the random `SEED`"},
 			&cli.StringFlag{Name: "where", Usage: "draw from a `SLICE`, such as 'light=low & shape=ring'"},
 		},
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "FILE")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
 			if n := c.Int("draw"); n < 0 || n > 10_000 {
 				return cmdutil.UsageError("--draw %d: 0 to 10000", n)
 			}
-			space, err := cmdutil.ReadSpace(c, args[0])
+			space, err := cmdutil.ReadSpace(c, path)
 			if err != nil {
 				return err
 			}
@@ -55,7 +51,7 @@ func spaceCheckCommand() *cli.Command {
 				out.Drawn = append(out.Drawn, scenarioFields(&space, scenario))
 			}
 			return cmdutil.Show(c, out, func(w io.Writer) { writeCheck(w, &space, &out, drawn) })
-		},
+		}),
 	}
 }
 

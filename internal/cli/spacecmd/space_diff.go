@@ -19,13 +19,9 @@ func spaceDiffCommand() *cli.Command {
 			"protected and boosted slices whose share differs or that B lacks. Factors and levels that were\n" +
 			"renamed (key was) are matched with their old names.\n\n" +
 			"Example:\n   hone space diff shapes@1 shapes@2",
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "A", "B")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.TwoArgs("A", "B", func(c *cli.Context, a, b string) error {
 			var both [2]*loop.Space
-			for i, arg := range args {
+			for i, arg := range []string{a, b} {
 				name, version, err := cmdutil.ParseVersioned(arg)
 				if err != nil {
 					return err
@@ -46,6 +42,6 @@ func spaceDiffCommand() *cli.Command {
 				return err
 			}
 			return cmdutil.Show(c, d, func(w io.Writer) { spacediff.Write(w, d) })
-		},
+		}),
 	}
 }

@@ -38,10 +38,7 @@ func spaceInitCommand() *cli.Command {
 			"contributes at least 0.002 nats, so independent factors stay independent. Shares for levels with few\n" +
 			"rows are shrunk towards the overall shares. Unknown values are ignored.\n\n" +
 			"Example:\n   hone space init --from evals.parquet --field real.parquet --error 'correct = false' > space.yaml",
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "from"); err != nil {
 				return err
 			}
@@ -62,7 +59,7 @@ func spaceInitCommand() *cli.Command {
 			}
 			_, err = io.WriteString(c.App.Writer, text)
 			return err
-		},
+		}),
 	}
 }
 

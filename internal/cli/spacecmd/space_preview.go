@@ -52,16 +52,12 @@ Examples:
 			&cli.BoolFlag{Name: "verbose", Usage: "show what the program writes to stderr"},
 			&cli.StringFlag{Name: "to", Usage: "write the sheet to `FILE`", DefaultText: "SPACE-preview.html"},
 		},
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "FILE")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
 			n := c.Int("samples")
 			if n < 1 || n > loop.MaxUnit {
 				return cmdutil.UsageError("--samples %d: 1 to %d", n, loop.MaxUnit)
 			}
-			text, err := cmdutil.ReadDocument(c, args[0])
+			text, err := cmdutil.ReadDocument(c, path)
 			if err != nil {
 				return err
 			}
@@ -70,7 +66,7 @@ Examples:
 				return err
 			}
 			defer os.RemoveAll(dir)
-			space, assets, err := spaceWithAssets(c, args[0], text, dir)
+			space, assets, err := spaceWithAssets(c, path, text, dir)
 			if err != nil {
 				return err
 			}
@@ -121,7 +117,7 @@ Examples:
 			return cmdutil.Show(c, out, func(w io.Writer) {
 				fmt.Fprintf(w, "%s shows %d samples of %s\n", to, n, whereOf(c))
 			})
-		},
+		}),
 	}
 }
 
