@@ -109,22 +109,22 @@ func (b *builder) add(r *record) error {
 	return errors.New("it is empty")
 }
 
-func (b *builder) addSpace(r *spaceRecord) error {
+func (b *builder) addSpace(r *SpaceVersion) error {
 	if r.Space == nil || r.Space.Version != len(b.s.spaces[r.Space.Name])+1 {
 		return errOrder
 	}
-	b.s.spaces[r.Space.Name] = append(b.s.spaces[r.Space.Name], SpaceVersion(*r))
+	b.s.spaces[r.Space.Name] = append(b.s.spaces[r.Space.Name], *r)
 	return nil
 }
 
-func (b *builder) addPolicy(r *policyRecord) error {
+func (b *builder) addPolicy(r *PolicyVersion) error {
 	if r.Policy == nil || r.Policy.Version != len(b.s.policies[r.Policy.Name])+1 {
 		return errOrder
 	}
 	if refusal := checkCanary(r.Canary, r.Policy.Version); refusal != nil {
 		return refusal
 	}
-	b.s.policies[r.Policy.Name] = append(b.s.policies[r.Policy.Name], PolicyVersion(*r))
+	b.s.policies[r.Policy.Name] = append(b.s.policies[r.Policy.Name], *r)
 	return nil
 }
 
@@ -145,7 +145,7 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 		if !steerable(r.Steered.To) && (r.Steered.To != "" || r.Steered.Answers == 0) || r.Steered.Answers < 0 {
 			return fmt.Errorf("campaign %q is %q, which is no state to steer to", r.Campaign.Name, r.Steered.To)
 		}
-		b.campaign.steered = Steered(*r.Steered)
+		b.campaign.steered = *r.Steered
 	}
 	for _, a := range r.Amendments {
 		if _, ok := pick(b.s.policies[a.Policy], a.PolicyVersion); !ok && a.Policy != "" {
@@ -154,7 +154,7 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 		if _, ok := pick(b.s.spaces[r.Campaign.Space], a.SpaceVersion); !ok {
 			return fmt.Errorf("campaign %q follows a version of its space that is not there", r.Campaign.Name)
 		}
-		b.campaign.amend(Amendment(a))
+		b.campaign.amend(a)
 		if refusal := checkCampaign(b.campaign.loop); refusal != nil {
 			return refusal
 		}
@@ -163,7 +163,7 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 		b.campaign.deduplication = *r.Deduplication
 	}
 	if r.Trial != nil {
-		b.campaign.streak = restoreStreak(r.Trial)
+		b.campaign.streak = *r.Trial
 	}
 	if r.Spent != nil {
 		if err := b.campaign.meters.restore(r.Spent); err != nil {
@@ -254,14 +254,12 @@ func (b *builder) addModel(r *modelRecord) error {
 	if b.s.models[r.Line] != nil {
 		return errOrder
 	}
-	l := &modelLine{at: map[string]int{}, sealed: r.Sealed}
+	l := &modelLine{at: map[string]int{}, versions: r.Versions, sealed: r.Sealed}
 	for i, v := range r.Versions {
 		if _, ok := l.at[v.Version]; ok {
 			return fmt.Errorf("model version %q is there twice", v.Version)
 		}
 		l.at[v.Version] = i
-		l.versions = append(l.versions, ModelVersion{Version: v.Version, Rows: v.Rows, At: v.At, Sequence: v.Sequence,
-			Partial: v.Partial, Job: v.Job, Ranks: v.Ranks, Finished: v.Finished, TrainedOn: v.TrainedOn, Scores: v.Scores})
 	}
 	for _, i := range r.Sealed {
 		if i < 0 || i >= len(l.versions) || l.versions[i].Sealed {
@@ -360,15 +358,10 @@ func (b *builder) addDataset(r *datasetRecord) error {
 	share(r.Selection, versions)
 	v := &DatasetVersion{Name: r.Name, Version: r.Version, Campaign: r.Campaign, Split: splitOf(r.Selection),
 		Samples: uint64(r.Manifest.Rows), Manifest: loop.Object(r.Manifest), Addresses: loop.Object(r.Addresses),
-		Sequence: r.Sequence, At: r.At, Selection: r.Selection, Advisory: r.Advisory,
+		Sequence: r.Sequence, At: r.At, Selection: r.Selection, Advisory: r.Advisory, Import: r.Import, Sources: r.Sources,
 		Owner: r.Owner, Reason: r.Reason, Withdrawn: r.Withdrawn, Retired: r.Retired, Revise: r.Revise, Revised: r.Revised, Audit: r.Audit, Base: r.Base, Erasures: r.Erasures}
 	for _, x := range r.Sources {
-		v.Sources = append(v.Sources, Mixed{x.Source, x.Advisory})
 		v.Split = splitOf(x.Source.Selection)
-	}
-	if r.Import != nil {
-		imported := Imported(*r.Import)
-		v.Import = &imported
 	}
 	for i := range r.Packs.All() {
 		if i >= uint64(len(b.packs)) {

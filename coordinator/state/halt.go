@@ -13,42 +13,32 @@ const haltAfterRejections = 64
 
 // rejectionStreak counts the rejections of a campaign whose gates have not accepted any sample yet.
 type rejectionStreak struct {
-	rejected uint64
-	// name, gate and reason describe the first rejection; alike counts the rejections with that gate and reason.
-	alike        uint64
-	name         loop.Name
-	gate, reason string
+	Rejected uint64 `cbor:"1,keyasint"`
+	// Name, Gate and Reason describe the first rejection; Alike counts the rejections with that gate and reason.
+	Alike  uint64    `cbor:"2,keyasint"`
+	Name   loop.Name `cbor:"3,keyasint"`
+	Gate   string    `cbor:"4,keyasint,omitempty"`
+	Reason string    `cbor:"5,keyasint,omitempty"`
 }
 
 func (t *rejectionStreak) note(name loop.Name, r *Rejected) {
 	reason := r.Reason[:min(len(r.Reason), maxReasonLength)]
-	if t.rejected == 0 {
-		t.name, t.gate, t.reason = name, r.Gate, reason
+	if t.Rejected == 0 {
+		t.Name, t.Gate, t.Reason = name, r.Gate, reason
 	}
-	t.rejected++
-	if t.gate == r.Gate && t.reason == reason {
-		t.alike++
+	t.Rejected++
+	if t.Gate == r.Gate && t.Reason == reason {
+		t.Alike++
 	}
-}
-
-func (t *rejectionStreak) record() *streakRecord {
-	if t.rejected == 0 {
-		return nil
-	}
-	return &streakRecord{Rejected: t.rejected, Alike: t.alike, Name: t.name, Gate: t.gate, Reason: t.reason}
-}
-
-func restoreStreak(r *streakRecord) rejectionStreak {
-	return rejectionStreak{rejected: r.Rejected, alike: r.Alike, name: r.Name, gate: r.Gate, reason: r.Reason}
 }
 
 // why returns the reason for halting the campaign.
 func (t *rejectionStreak) why() string {
-	if t.alike == t.rejected {
-		return fmt.Sprintf("%s sent back all of the first %d samples: %s (one of them is %s)", byGate(t.gate), t.rejected, t.reason, t.name.Key())
+	if t.Alike == t.Rejected {
+		return fmt.Sprintf("%s sent back all of the first %d samples: %s (one of them is %s)", byGate(t.Gate), t.Rejected, t.Reason, t.Name.Key())
 	}
 	return fmt.Sprintf("all of the first %d samples were sent back, %d of them by %s: %s (one of them is %s)",
-		t.rejected, t.alike, byGate(t.gate), t.reason, t.name.Key())
+		t.Rejected, t.Alike, byGate(t.Gate), t.Reason, t.Name.Key())
 }
 
 func byGate(name string) string {
@@ -85,13 +75,13 @@ func (s *State) halts(commit *Commit) (halted []Halted) {
 	for i := range commit.Deliveries {
 		name := commit.Deliveries[i].Unit.Campaign
 		c := s.campaigns[name]
-		if c == nil || c.streak.rejected == 0 || c.steered.Halt || c.steered.To == Closed {
+		if c == nil || c.streak.Rejected == 0 || c.steered.Halt || c.steered.To == Closed {
 			continue
 		}
 		c = s.ownCampaign(name)
 		accepted := c.accepted()
 		why, in := c.streak.why(), func(int, *component) bool { return true }
-		if accepted || c.streak.rejected < haltAfterRejections || slices.Contains(commit.Awaited, name) {
+		if accepted || c.streak.Rejected < haltAfterRejections || slices.Contains(commit.Awaited, name) {
 			why, in = c.emptyVersionReason()
 		}
 		if accepted {

@@ -23,36 +23,37 @@ const (
 
 // Proposal is a round submitted for approval (C8). Its evidence stays referenced even if the round never opens.
 type Proposal struct {
-	// Serial numbers the campaign's proposals from 1; Number is the round number.
-	Serial int
-	Number int
+	// Serial numbers the campaign's proposals from 1; Number is the round number. A snapshot does not store Serial,
+	// which follows from the order of the records.
+	Serial int `cbor:"-"`
+	Number int `cbor:"1,keyasint"`
 	// Digest is the digest of the round's canonical encoding.
-	Digest loop.Digest
+	Digest loop.Digest `cbor:"2,keyasint"`
 	// At is the creation time in Unix microseconds.
-	At     int64
-	Author string
-	Reason string
+	At     int64  `cbor:"3,keyasint"`
+	Author string `cbor:"4,keyasint,omitempty"`
+	Reason string `cbor:"5,keyasint,omitempty"`
 	// CampaignVersion, PolicyVersion, Canary and Models are the inputs of the decision.
-	CampaignVersion int
-	PolicyVersion   int
-	Canary          int
-	EvidenceKey     string
-	Models          []loop.EvidenceModel
+	CampaignVersion int                  `cbor:"6,keyasint"`
+	PolicyVersion   int                  `cbor:"7,keyasint"`
+	Canary          int                  `cbor:"13,keyasint,omitempty"`
+	EvidenceKey     string               `cbor:"8,keyasint,omitempty"`
+	Models          []loop.EvidenceModel `cbor:"9,keyasint,omitempty"`
 	// Changes lists how an amended proposal's mixture differs from its predecessor's. It is empty for other proposals.
-	Changes []loop.ShareChange
+	Changes []loop.ShareChange `cbor:"10,keyasint,omitempty"`
 	// Open is the command that approval applies; nil once the proposal is resolved. It is shared and must not be
 	// modified.
-	Open *OpenRound
+	Open *OpenRound `cbor:"11,keyasint,omitempty"`
 	// Ruling is nil while the proposal is pending.
-	Ruling *Ruling
+	Ruling *Ruling `cbor:"12,keyasint,omitempty"`
 }
 
 // Ruling records how a proposal was resolved, and by whom.
 type Ruling struct {
-	To     ProposalState
-	At     int64
-	Author string
-	Reason string
+	To     ProposalState `cbor:"1,keyasint"`
+	At     int64         `cbor:"2,keyasint"`
+	Author string        `cbor:"3,keyasint,omitempty"`
+	Reason string        `cbor:"4,keyasint,omitempty"`
 }
 
 // maxProposals bounds the proposals of one round, which are all kept.
@@ -212,28 +213,15 @@ func (s *State) Proposed(campaign string) (p Proposal, void *loop.Error, ok bool
 	return p, void, true
 }
 
-func recordProposal(p *Proposal) *proposalRecord {
-	r := &proposalRecord{p.Number, p.Digest, p.At, p.Author, p.Reason, p.CampaignVersion, p.PolicyVersion, p.EvidenceKey, p.Models, p.Changes, p.Open, nil, p.Canary}
-	if p.Ruling != nil {
-		ruling := rulingRecord(*p.Ruling)
-		r.Ruling = &ruling
-	}
-	return r
-}
-
-func (b *builder) addProposal(r *proposalRecord) error {
+func (b *builder) addProposal(r *Proposal) error {
 	if b.campaign == nil || b.campaign.pendingProposal() != nil || (r.Open == nil) == (r.Ruling == nil) {
 		return errOrder
 	}
 	if r.Open != nil && (r.Open.Round.Campaign != b.campaign.loop.Name || r.Open.Round.Number != r.Number || r.Open.Round.Digest() != r.Digest) {
 		return errOrder
 	}
-	p := Proposal{Serial: len(b.campaign.proposals) + 1, Number: r.Number, Digest: r.Digest, At: r.At, Author: r.Author, Reason: r.Reason,
-		CampaignVersion: r.CampaignVersion, PolicyVersion: r.PolicyVersion, Canary: r.Canary, EvidenceKey: r.EvidenceKey, Models: r.Models, Changes: r.Changes, Open: r.Open}
-	if r.Ruling != nil {
-		ruling := Ruling(*r.Ruling)
-		p.Ruling = &ruling
-	}
+	p := *r
+	p.Serial = len(b.campaign.proposals) + 1
 	if p.EvidenceKey != "" {
 		b.s.reference(p.EvidenceKey)
 	}

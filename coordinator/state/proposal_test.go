@@ -292,11 +292,11 @@ func TestProposalsAreBounded(t *testing.T) {
 func TestRestoreRefusesProposals(t *testing.T) {
 	s := proposing(t)
 	answer[RoundProposed](t, s, proposeRound(s, 1, 1, nil, 4))
-	for name, change := range map[string]func(*proposalRecord){
-		"neither waits nor not": func(r *proposalRecord) { r.Open = nil },
-		"both":                  func(r *proposalRecord) { r.Ruling = &rulingRecord{} },
-		"another digest":        func(r *proposalRecord) { r.Digest[0]++ },
-		"another number":        func(r *proposalRecord) { r.Number++ },
+	for name, change := range map[string]func(*Proposal){
+		"neither waits nor not": func(r *Proposal) { r.Open = nil },
+		"both":                  func(r *Proposal) { r.Ruling = &Ruling{} },
+		"another digest":        func(r *Proposal) { r.Digest[0]++ },
+		"another number":        func(r *Proposal) { r.Number++ },
 	} {
 		t.Run(name, func(t *testing.T) {
 			var b builder

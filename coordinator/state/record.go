@@ -3,11 +3,12 @@ package state
 import "hone/loop"
 
 // record is one frame of a snapshot; exactly one field is set. Records are written in field order, and named items in
-// name order, so that equal states have identical snapshots (I6).
+// name order, so that equal states have identical snapshots (I6). A type of the state that has CBOR tags is stored as it
+// is, so its tags are part of the format (C25).
 type record struct {
 	Header    *headerRecord    `cbor:"1,keyasint,omitempty"`
-	Space     *spaceRecord     `cbor:"2,keyasint,omitempty"`
-	Policy    *policyRecord    `cbor:"3,keyasint,omitempty"`
+	Space     *SpaceVersion    `cbor:"2,keyasint,omitempty"`
+	Policy    *PolicyVersion   `cbor:"3,keyasint,omitempty"`
 	Generator *loop.Generator  `cbor:"4,keyasint,omitempty"`
 	Campaign  *campaignRecord  `cbor:"5,keyasint,omitempty"`
 	Round     *roundRecord     `cbor:"6,keyasint,omitempty"`
@@ -18,8 +19,8 @@ type record struct {
 	Packs     []string         `cbor:"11,keyasint,omitempty"`
 	Dataset   *datasetRecord   `cbor:"12,keyasint,omitempty"`
 	// Proposal belongs to the preceding campaign, and follows its rounds.
-	Proposal *proposalRecord `cbor:"13,keyasint,omitempty"`
-	Node     *Node           `cbor:"14,keyasint,omitempty"`
+	Proposal *Proposal `cbor:"13,keyasint,omitempty"`
+	Node     *Node     `cbor:"14,keyasint,omitempty"`
 	// These three follow Forgotten.
 	Token      *Token       `cbor:"50,keyasint,omitempty"`
 	Assignment *Assignment  `cbor:"51,keyasint,omitempty"`
@@ -45,23 +46,6 @@ type headerRecord struct {
 	Remembered int    `cbor:"4,keyasint"`
 }
 
-type spaceRecord struct {
-	Space    *loop.Space `cbor:"1,keyasint"`
-	Document string      `cbor:"2,keyasint"`
-	At       int64       `cbor:"3,keyasint"`
-	Author   string      `cbor:"4,keyasint,omitempty"`
-	Reason   string      `cbor:"5,keyasint,omitempty"`
-}
-
-type policyRecord struct {
-	Policy   *loop.Policy `cbor:"1,keyasint"`
-	Document string       `cbor:"2,keyasint"`
-	At       int64        `cbor:"3,keyasint"`
-	Author   string       `cbor:"4,keyasint,omitempty"`
-	Reason   string       `cbor:"5,keyasint,omitempty"`
-	Canary   uint32       `cbor:"6,keyasint,omitempty"`
-}
-
 // campaignRecord is followed by its rounds.
 type campaignRecord struct {
 	Campaign      *loop.Campaign `cbor:"1,keyasint"`
@@ -72,20 +56,11 @@ type campaignRecord struct {
 	LastRevoke    uint64         `cbor:"6,keyasint"`
 	// Campaign is the definition as created. The following fields are omitted for a campaign that was never steered or
 	// extended, which matches snapshots that predate them.
-	Steered       *steeredRecord    `cbor:"7,keyasint,omitempty"`
-	Amendments    []amendmentRecord `cbor:"8,keyasint,omitempty"`
-	Spent         *spentRecord      `cbor:"9,keyasint,omitempty"`
-	Trial         *streakRecord     `cbor:"10,keyasint,omitempty"`
-	Deduplication *Deduplication    `cbor:"14,keyasint,omitempty"`
-}
-
-// streakRecord is the stored form of a rejectionStreak.
-type streakRecord struct {
-	Rejected uint64    `cbor:"1,keyasint"`
-	Alike    uint64    `cbor:"2,keyasint"`
-	Name     loop.Name `cbor:"3,keyasint"`
-	Gate     string    `cbor:"4,keyasint,omitempty"`
-	Reason   string    `cbor:"5,keyasint,omitempty"`
+	Steered       *Steered         `cbor:"7,keyasint,omitempty"`
+	Amendments    []Amendment      `cbor:"8,keyasint,omitempty"`
+	Spent         *spentRecord     `cbor:"9,keyasint,omitempty"`
+	Trial         *rejectionStreak `cbor:"10,keyasint,omitempty"`
+	Deduplication *Deduplication   `cbor:"14,keyasint,omitempty"`
 }
 
 // spentRecord is a campaign's total usage and the per-connection readings that are still kept.
@@ -108,38 +83,6 @@ type meterRecord struct {
 
 	Usage       loop.Usage `cbor:"75,keyasint,omitempty"`
 	UsageMicros uint64     `cbor:"76,keyasint,omitempty"`
-}
-
-type steeredRecord struct {
-	To     CampaignState `cbor:"1,keyasint"`
-	At     int64         `cbor:"2,keyasint"`
-	Author string        `cbor:"3,keyasint,omitempty"`
-	Reason string        `cbor:"4,keyasint,omitempty"`
-	// Answers is 0 in snapshots that predate the field.
-	Answers  int  `cbor:"5,keyasint,omitempty"`
-	Halt     bool `cbor:"6,keyasint,omitempty"`
-	Withheld bool `cbor:"7,keyasint,omitempty"`
-}
-
-type amendmentRecord struct {
-	Samples uint64 `cbor:"1,keyasint"`
-	Rounds  int    `cbor:"2,keyasint"`
-	At      int64  `cbor:"3,keyasint"`
-	Author  string `cbor:"4,keyasint,omitempty"`
-	Reason  string `cbor:"5,keyasint,omitempty"`
-	// Policy and PolicyVersion are set only if a policy was adopted.
-	Policy        string  `cbor:"6,keyasint,omitempty"`
-	PolicyVersion int     `cbor:"7,keyasint,omitempty"`
-	SpaceVersion  int     `cbor:"13,keyasint,omitempty"`
-	Money         float64 `cbor:"8,keyasint,omitempty"`
-	// Gates is valid if Gated is set, and may be empty.
-	Gates           []string        `cbor:"9,keyasint,omitempty"`
-	Gated           bool            `cbor:"10,keyasint,omitempty"`
-	Setups          loop.GateSetups `cbor:"14,keyasint,omitempty"`
-	FalseRejections float64         `cbor:"15,keyasint,omitempty"`
-	// Priority and Deadline are set only by ChangeTerms.
-	Priority *loop.Priority `cbor:"11,keyasint,omitempty"`
-	Deadline *int64         `cbor:"12,keyasint,omitempty"`
 }
 
 // roundRecord is followed by its components. Its time and sequence are stored with its catalogue change.
@@ -170,50 +113,10 @@ type reasonRecord struct {
 }
 
 type modelRecord struct {
-	Line     string               `cbor:"1,keyasint"`
-	Versions []modelVersionRecord `cbor:"2,keyasint,omitempty"`
+	Line     string         `cbor:"1,keyasint"`
+	Versions []ModelVersion `cbor:"2,keyasint,omitempty"`
 	// Sealed are positions in Versions.
 	Sealed []int `cbor:"3,keyasint,omitempty"`
-}
-
-type modelVersionRecord struct {
-	Version  string `cbor:"1,keyasint"`
-	Rows     uint64 `cbor:"2,keyasint"`
-	At       int64  `cbor:"3,keyasint,omitempty"`
-	Sequence uint64 `cbor:"4,keyasint,omitempty"`
-	// The following fields were added in encoding version RepeatedOutcomes.
-	Partial  []PartialSet `cbor:"5,keyasint,omitempty"`
-	Job      string       `cbor:"6,keyasint,omitempty"`
-	Ranks    int          `cbor:"7,keyasint,omitempty"`
-	Finished []Rank       `cbor:"8,keyasint,omitempty"`
-	// TrainedOn was added in encoding version Mixing.
-	TrainedOn []DatasetName `cbor:"9,keyasint,omitempty"`
-	// Scores was added in encoding version Scoring.
-	Scores uint64 `cbor:"10,keyasint,omitempty"`
-}
-
-type proposalRecord struct {
-	Number          int                  `cbor:"1,keyasint"`
-	Digest          loop.Digest          `cbor:"2,keyasint"`
-	At              int64                `cbor:"3,keyasint"`
-	Author          string               `cbor:"4,keyasint,omitempty"`
-	Reason          string               `cbor:"5,keyasint,omitempty"`
-	CampaignVersion int                  `cbor:"6,keyasint"`
-	PolicyVersion   int                  `cbor:"7,keyasint"`
-	EvidenceKey     string               `cbor:"8,keyasint,omitempty"`
-	Models          []loop.EvidenceModel `cbor:"9,keyasint,omitempty"`
-	Changes         []loop.ShareChange   `cbor:"10,keyasint,omitempty"`
-	// Open is set for a pending proposal, Ruling for a resolved one.
-	Open   *OpenRound    `cbor:"11,keyasint,omitempty"`
-	Ruling *rulingRecord `cbor:"12,keyasint,omitempty"`
-	Canary int           `cbor:"13,keyasint,omitempty"`
-}
-
-type rulingRecord struct {
-	To     ProposalState `cbor:"1,keyasint"`
-	At     int64         `cbor:"2,keyasint"`
-	Author string        `cbor:"3,keyasint,omitempty"`
-	Reason string        `cbor:"4,keyasint,omitempty"`
 }
 
 // changeRecord is one catalogue change. Its sequence is implied by its position, except after a gap. Spaces and rounds
@@ -275,29 +178,17 @@ type datasetRecord struct {
 	// Packs are positions in the snapshot's table of packs.
 	Packs Indices `cbor:"10,keyasint"`
 	// Import is set for an imported version.
-	Import    *importRecord  `cbor:"11,keyasint,omitempty"`
-	Sources   []sourceRecord `cbor:"12,keyasint,omitempty"`
-	Owner     string         `cbor:"13,keyasint,omitempty"`
-	Reason    string         `cbor:"14,keyasint,omitempty"`
-	Withdrawn []string       `cbor:"15,keyasint,omitempty"`
-	Retired   *Retired       `cbor:"16,keyasint,omitempty"`
-	Revise    bool           `cbor:"17,keyasint,omitempty"`
-	Revised   int            `cbor:"18,keyasint,omitempty"`
-	Audit     *loop.Audit    `cbor:"19,keyasint,omitempty"`
-	Base      int            `cbor:"60,keyasint,omitempty"`
-	Erasures  []Erasure      `cbor:"61,keyasint,omitempty"`
-}
-
-type sourceRecord struct {
-	Source   Source     `cbor:"1,keyasint"`
-	Advisory []Selected `cbor:"2,keyasint,omitempty"`
-}
-
-type importRecord struct {
-	Space     string      `cbor:"1,keyasint"`
-	Origin    loop.Origin `cbor:"2,keyasint"`
-	Content   loop.Digest `cbor:"3,keyasint"`
-	Protected bool        `cbor:"4,keyasint,omitempty"`
+	Import    *Imported   `cbor:"11,keyasint,omitempty"`
+	Sources   []Mixed     `cbor:"12,keyasint,omitempty"`
+	Owner     string      `cbor:"13,keyasint,omitempty"`
+	Reason    string      `cbor:"14,keyasint,omitempty"`
+	Withdrawn []string    `cbor:"15,keyasint,omitempty"`
+	Retired   *Retired    `cbor:"16,keyasint,omitempty"`
+	Revise    bool        `cbor:"17,keyasint,omitempty"`
+	Revised   int         `cbor:"18,keyasint,omitempty"`
+	Audit     *loop.Audit `cbor:"19,keyasint,omitempty"`
+	Base      int         `cbor:"60,keyasint,omitempty"`
+	Erasures  []Erasure   `cbor:"61,keyasint,omitempty"`
 }
 
 // The number of items per record, and the size of a packed keyUse. A record of changes holds one chunk of the list.

@@ -117,12 +117,12 @@ func (s *State) records(emit func(*record) error) error {
 	e.put(&record{Header: &headerRecord{s.cluster, s.last, s.epoch, s.keys.size}})
 	for _, name := range slices.Sorted(maps.Keys(s.spaces)) {
 		for _, v := range s.spaces[name] {
-			e.put(&record{Space: &spaceRecord{v.Space, v.Document, v.At, v.Author, v.Reason}})
+			e.put(&record{Space: &v})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.policies)) {
 		for _, v := range s.policies[name] {
-			e.put(&record{Policy: (*policyRecord)(&v)})
+			e.put(&record{Policy: &v})
 		}
 	}
 	for _, g := range s.Generators() {
@@ -135,7 +135,8 @@ func (s *State) records(emit func(*record) error) error {
 		e.campaign(s.campaigns[name])
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.models)) {
-		e.model(name, s.models[name])
+		l := s.models[name]
+		e.put(&record{Model: &modelRecord{Line: name, Versions: l.versions, Sealed: l.sealed}})
 	}
 	for piece := range s.changes.pieces(0) {
 		e.changes(piece)
@@ -182,15 +183,13 @@ func (e *emitter) put(r *record) {
 
 func (e *emitter) campaign(c *campaign) {
 	r := &campaignRecord{Campaign: c.first, SpaceVersion: c.spaceVersion, PolicyVersion: c.policyVersion,
-		Document: c.document, At: c.at, LastRevoke: c.lastRevoke}
+		Document: c.document, At: c.at, LastRevoke: c.lastRevoke, Amendments: c.amendments, Spent: c.meters.record()}
 	if c.steered != (Steered{}) {
-		steered := steeredRecord(c.steered)
-		r.Steered = &steered
+		r.Steered = &c.steered
 	}
-	for _, a := range c.amendments {
-		r.Amendments = append(r.Amendments, amendmentRecord(a))
+	if c.streak.Rejected > 0 {
+		r.Trial = &c.streak
 	}
-	r.Spent, r.Trial = c.meters.record(), c.streak.record()
 	if c.deduplication != (Deduplication{}) {
 		r.Deduplication = &c.deduplication
 	}
@@ -201,8 +200,8 @@ func (e *emitter) campaign(c *campaign) {
 			e.component(k)
 		}
 	}
-	for i := range c.proposals {
-		e.put(&record{Proposal: recordProposal(&c.proposals[i])})
+	for _, p := range c.proposals {
+		e.put(&record{Proposal: &p})
 	}
 	e.reviewing(&c.review)
 }
@@ -220,14 +219,6 @@ func (e *emitter) component(k *component) {
 		r.Reasons = append(r.Reasons, reasonRecord{a.gate, a.reason, Indices{a.indices}})
 	}
 	e.put(&record{Component: r})
-}
-
-func (e *emitter) model(name string, l *modelLine) {
-	r := &modelRecord{Line: name, Sealed: l.sealed}
-	for _, v := range l.versions {
-		r.Versions = append(r.Versions, modelVersionRecord{v.Version, v.Rows, v.At, v.Sequence, v.Partial, v.Job, v.Ranks, v.Finished, v.TrainedOn, v.Scores})
-	}
-	e.put(&record{Model: r})
 }
 
 func (e *emitter) changes(changes []loop.Change) {
@@ -302,14 +293,7 @@ func (e *emitter) datasets(datasets map[string][]*DatasetVersion) {
 				packs[i] = at[key]
 			}
 			r := &datasetRecord{v.Name, v.Version, v.Campaign, objectRecord(v.Manifest), objectRecord(v.Addresses),
-				v.Sequence, v.At, v.Selection, v.Advisory, IndicesOf(packs...), nil, nil, v.Owner, v.Reason, v.Withdrawn, v.Retired, v.Revise, v.Revised, v.Audit, v.Base, v.Erasures}
-			for _, source := range v.Sources {
-				r.Sources = append(r.Sources, sourceRecord{source.Source, source.Advisory})
-			}
-			if v.Import != nil {
-				imported := importRecord(*v.Import)
-				r.Import = &imported
-			}
+				v.Sequence, v.At, v.Selection, v.Advisory, IndicesOf(packs...), v.Import, v.Sources, v.Owner, v.Reason, v.Withdrawn, v.Retired, v.Revise, v.Revised, v.Audit, v.Base, v.Erasures}
 			e.put(&record{Dataset: r})
 		}
 	}

@@ -240,8 +240,8 @@ func TestWrittenBeforeSteering(t *testing.T) {
 // A snapshot that no valid state could produce is rejected.
 func TestRestoreRefusesSteering(t *testing.T) {
 	for name, change := range map[string]func(*campaignRecord){
-		"no state to steer to": func(r *campaignRecord) { r.Steered = &steeredRecord{To: Done} },
-		"no rounds":            func(r *campaignRecord) { r.Amendments = []amendmentRecord{{Samples: 12}} },
+		"no state to steer to": func(r *campaignRecord) { r.Steered = &Steered{To: Done} },
+		"no rounds":            func(r *campaignRecord) { r.Amendments = []Amendment{{Samples: 12}} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			var b builder

@@ -5,25 +5,26 @@ import "hone/loop"
 // SpaceVersion is one version of a space. Space is shared and must not be
 // modified.
 type SpaceVersion struct {
-	Space    *loop.Space
-	Document string
+	Space    *loop.Space `cbor:"1,keyasint"`
+	Document string      `cbor:"2,keyasint"`
 	// At is the creation time in Unix microseconds.
-	At int64
+	At int64 `cbor:"3,keyasint"`
 	// Author and Reason are set if the target was derived from observations; both may be empty.
-	Author, Reason string
+	Author string `cbor:"4,keyasint,omitempty"`
+	Reason string `cbor:"5,keyasint,omitempty"`
 }
 
 // PolicyVersion is one version of a policy. Policy is shared and must not be
 // modified.
 type PolicyVersion struct {
-	Policy   *loop.Policy
-	Document string
-	At       int64
+	Policy   *loop.Policy `cbor:"1,keyasint"`
+	Document string       `cbor:"2,keyasint"`
+	At       int64        `cbor:"3,keyasint"`
 	// Author and Reason say who stored the version and why; both may be empty.
-	Author string
-	Reason string
+	Author string `cbor:"4,keyasint,omitempty"`
+	Reason string `cbor:"5,keyasint,omitempty"`
 	// Canary is the share of a canary version in millionths, and 0 for other versions.
-	Canary uint32
+	Canary uint32 `cbor:"6,keyasint,omitempty"`
 }
 
 // CampaignState is the lifecycle state of a campaign.
@@ -42,16 +43,17 @@ const (
 // Steered records the last pause, resume or close of a campaign.
 type Steered struct {
 	// To is Running, Paused or Closed; empty if the campaign was never steered.
-	To     CampaignState
-	At     int64
-	Author string
-	Reason string
-	// Answers counts the successful commands that named the current Version, including no-ops, and the halts.
-	Answers int
+	To     CampaignState `cbor:"1,keyasint"`
+	At     int64         `cbor:"2,keyasint"`
+	Author string        `cbor:"3,keyasint,omitempty"`
+	Reason string        `cbor:"4,keyasint,omitempty"`
+	// Answers counts the successful commands that named the current Version, including no-ops, and the halts. It is 0
+	// in snapshots that predate the field.
+	Answers int `cbor:"5,keyasint,omitempty"`
 	// Halt is set if the campaign was paused automatically because of gate rejections.
-	Halt bool
+	Halt bool `cbor:"6,keyasint,omitempty"`
 	// Withheld is set while a version is not published because of its audit (C31).
-	Withheld bool
+	Withheld bool `cbor:"7,keyasint,omitempty"`
 }
 
 // Version returns the version that a SteerCampaign must name in order not to be stale. No-ops increment it too: if a
@@ -61,26 +63,27 @@ func (s Steered) Version() int { return 1 + s.Answers }
 // Amendment is a change that creates a new campaign version. It holds the total samples and rounds, any other changed
 // settings, and the time, author and reason.
 type Amendment struct {
-	Samples uint64
-	Rounds  int
-	At      int64
-	Author  string
-	Reason  string
-	// Policy is empty if unchanged.
-	Policy        string
-	PolicyVersion int
+	Samples uint64 `cbor:"1,keyasint"`
+	Rounds  int    `cbor:"2,keyasint"`
+	At      int64  `cbor:"3,keyasint"`
+	Author  string `cbor:"4,keyasint,omitempty"`
+	Reason  string `cbor:"5,keyasint,omitempty"`
+	// Policy and PolicyVersion are set only if a policy was adopted.
+	Policy        string `cbor:"6,keyasint,omitempty"`
+	PolicyVersion int    `cbor:"7,keyasint,omitempty"`
 	// SpaceVersion is 0 if unchanged.
-	SpaceVersion int
+	SpaceVersion int `cbor:"13,keyasint,omitempty"`
 	// Money is 0 if unchanged.
-	Money float64
-	// Gates and Setups are the new gates if Gated is set. FalseRejections is 0 if unchanged.
-	Gates           []string
-	Gated           bool
-	Setups          loop.GateSetups
-	FalseRejections float64
-	// Priority and Deadline are nil if unchanged. Deadline is in Unix microseconds; 0 means none.
-	Priority *loop.Priority
-	Deadline *int64
+	Money float64 `cbor:"8,keyasint,omitempty"`
+	// Gates and Setups are the new gates, possibly none, if Gated is set. FalseRejections is 0 if unchanged.
+	Gates           []string        `cbor:"9,keyasint,omitempty"`
+	Gated           bool            `cbor:"10,keyasint,omitempty"`
+	Setups          loop.GateSetups `cbor:"14,keyasint,omitempty"`
+	FalseRejections float64         `cbor:"15,keyasint,omitempty"`
+	// Priority and Deadline are nil if unchanged; only ChangeTerms sets them. Deadline is in Unix microseconds; 0 means
+	// none.
+	Priority *loop.Priority `cbor:"11,keyasint,omitempty"`
+	Deadline *int64         `cbor:"12,keyasint,omitempty"`
 }
 
 // Campaign is a read-only view of a campaign. The field Campaign is shared and must not be modified.
@@ -185,24 +188,27 @@ type ModelLine struct {
 
 // ModelVersion is one version of a model line.
 type ModelVersion struct {
-	Version string
-	// Rows counts its outcomes, and Scores its sample scores.
-	Rows, Scores uint64
-	Sealed       bool
+	Version string `cbor:"1,keyasint"`
+	// Rows counts its outcomes, and Scores its sample scores. Scores was added in encoding version Scoring.
+	Rows   uint64 `cbor:"2,keyasint"`
+	Scores uint64 `cbor:"10,keyasint,omitempty"`
+	// A snapshot stores Sealed in the modelRecord of the line.
+	Sealed bool `cbor:"-"`
 	// At and Sequence are the time and catalogue sequence of sealing, if sealed. All outcomes of the version are at or
 	// below Sequence.
-	At       int64
-	Sequence uint64
+	At       int64  `cbor:"3,keyasint,omitempty"`
+	Sequence uint64 `cbor:"4,keyasint,omitempty"`
 	// Partial lists, once the version is sealed, the evaluation sets that it was only partly evaluated on. The slice is
-	// shared and must not be modified.
-	Partial []PartialSet
+	// shared and must not be modified. Partial, Job, Ranks and Finished were added in encoding version RepeatedOutcomes.
+	Partial []PartialSet `cbor:"5,keyasint,omitempty"`
 	// Job is the distributed job that posts outcomes for an unsealed version, Ranks its number of ranks, and Finished
 	// the ranks that are done, in ascending order. The slice is shared and must not be modified.
-	Job      string
-	Ranks    int
-	Finished []Rank
-	// TrainedOn lists the reported training dataset versions, sorted. The slice is shared and must not be modified.
-	TrainedOn []DatasetName
+	Job      string `cbor:"6,keyasint,omitempty"`
+	Ranks    int    `cbor:"7,keyasint,omitempty"`
+	Finished []Rank `cbor:"8,keyasint,omitempty"`
+	// TrainedOn lists the reported training dataset versions, sorted. The slice is shared and must not be modified. It
+	// was added in encoding version Mixing.
+	TrainedOn []DatasetName `cbor:"9,keyasint,omitempty"`
 }
 
 // Rank is one process of a distributed job, and how many outcomes it has posted.
@@ -256,8 +262,8 @@ type DatasetVersion struct {
 
 // Mixed is a source of a mixed version, with the source's samples that were revoked after publishing.
 type Mixed struct {
-	Source
-	Advisory []Selected
+	Source   `cbor:"1,keyasint"`
+	Advisory []Selected `cbor:"2,keyasint,omitempty"`
 }
 
 // Retired records who deprecated a dataset version, when and why.
@@ -283,9 +289,9 @@ func (v *DatasetVersion) Revoked() (n uint64) {
 
 // Imported describes the origin of an imported version, which has no campaign.
 type Imported struct {
-	Space   string
-	Origin  loop.Origin
-	Content loop.Digest
+	Space   string      `cbor:"1,keyasint"`
+	Origin  loop.Origin `cbor:"2,keyasint"`
+	Content loop.Digest `cbor:"3,keyasint"`
 	// Protected means that the catalogue has no rows of the samples.
-	Protected bool
+	Protected bool `cbor:"4,keyasint,omitempty"`
 }
