@@ -24,10 +24,7 @@ func GapsCommand() *cli.Command {
 			"Example:\n   hone gaps loop",
 		Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
 			gaps, err := cmdutil.NewClient(c).Gaps(c.Context, campaign)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, gaps, func(w io.Writer) { writeGaps(w, &gaps) })
+			return cmdutil.ShowResult(c, gaps, err, writeGaps)
 		}),
 	}
 }

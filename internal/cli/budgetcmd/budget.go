@@ -48,7 +48,7 @@ Examples:
 				Description: "Example:\n   hone budget list",
 				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					list, err := cmdutil.NewClient(c).Budgets(c.Context)
-					return showBudgets(c, list, err)
+					return cmdutil.ShowResult(c, list, err, writeBudgets)
 				}),
 			},
 			{
@@ -102,7 +102,7 @@ func setBudget(c *cli.Context, amount string) (err error) {
 		return cmdutil.UsageError("the first budget needs --currency, such as USD")
 	}
 	list, err = client.SetBudget(c.Context, api.SetBudget{BudgetTerms: terms, Steer: cmdutil.AuditInfo(c)})
-	return showBudgets(c, list, err)
+	return cmdutil.ShowResult(c, list, err, writeBudgets)
 }
 
 func deleteBudget(c *cli.Context) error {
@@ -115,31 +115,25 @@ func deleteBudget(c *cli.Context) error {
 		return fmt.Errorf("%s has no budget (hone budget list)", humanize.Printable(cmp.Or(owner, "the installation")))
 	}
 	list, err = client.DeleteBudget(c.Context, owner)
-	return showBudgets(c, list, err)
+	return cmdutil.ShowResult(c, list, err, writeBudgets)
 }
 
 // digits formats an amount for a numeric column.
 func digits(m api.Micros) string { return strings.ReplaceAll(m.In(""), ",", "") }
 
-// showBudgets prints the result of a request, unless it failed.
-func showBudgets(c *cli.Context, list api.BudgetList, err error) error {
-	if err != nil {
-		return err
+func writeBudgets(w io.Writer, list *api.BudgetList) {
+	if len(list.Budgets) == 0 {
+		fmt.Fprintln(w, "no budget is set")
+		return
 	}
-	return cmdutil.Show(c, list, func(w io.Writer) {
-		if len(list.Budgets) == 0 {
-			fmt.Fprintln(w, "no budget is set")
-			return
-		}
-		var rows [][]string
-		var uncounted []string
-		for _, b := range list.Budgets {
-			rows = append(rows, []string{cmp.Or(b.Owner, "(installation)"), b.Period, digits(b.Limit), digits(b.Spent), digits(b.Reserved), digits(b.Available), digits(b.Forecast), b.Currency})
-			uncounted = append(uncounted, b.Uncounted...)
-		}
-		cmdutil.WriteTable(w, []string{"OWNER", "PERIOD", "LIMIT", "SPENT", "RESERVED", "AVAILABLE", "FORECAST", "CURRENCY"}, rows)
-		if slices.Sort(uncounted); len(uncounted) > 0 {
-			fmt.Fprintf(w, "\nRunning but not counted, for lack of a price in %s: %s\n", list.Budgets[0].Currency, strings.Join(slices.Compact(uncounted), ", "))
-		}
-	})
+	var rows [][]string
+	var uncounted []string
+	for _, b := range list.Budgets {
+		rows = append(rows, []string{cmp.Or(b.Owner, "(installation)"), b.Period, digits(b.Limit), digits(b.Spent), digits(b.Reserved), digits(b.Available), digits(b.Forecast), b.Currency})
+		uncounted = append(uncounted, b.Uncounted...)
+	}
+	cmdutil.WriteTable(w, []string{"OWNER", "PERIOD", "LIMIT", "SPENT", "RESERVED", "AVAILABLE", "FORECAST", "CURRENCY"}, rows)
+	if slices.Sort(uncounted); len(uncounted) > 0 {
+		fmt.Fprintf(w, "\nRunning but not counted, for lack of a price in %s: %s\n", list.Budgets[0].Currency, strings.Join(slices.Compact(uncounted), ", "))
+	}
 }

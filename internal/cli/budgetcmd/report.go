@@ -30,10 +30,7 @@ Example:
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			r, err := cmdutil.NewClient(c).Costs(c.Context, api.CostQuery{Period: c.String("period"), By: strings.Join(cmdutil.SplitList(c.String("by")), ","),
 				Owner: c.String("owner"), Campaign: c.String("campaign")})
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, r, func(w io.Writer) { writeReport(w, &r) })
+			return cmdutil.ShowResult(c, r, err, writeReport)
 		}),
 	}
 }

@@ -43,7 +43,7 @@ Example:
 				Description: "Example:\n   hone webhook list",
 				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					list, err := cmdutil.NewClient(c).Webhooks(c.Context)
-					return showWebhooks(c, list, err)
+					return cmdutil.ShowResult(c, list, err, writeWebhooks)
 				}),
 			},
 			{
@@ -115,23 +115,17 @@ func deleteWebhook(c *cli.Context, name string) error {
 		return fmt.Errorf("there is no webhook %q (hone webhook list)", name)
 	}
 	list, err = client.DeleteWebhook(c.Context, name)
-	return showWebhooks(c, list, err)
+	return cmdutil.ShowResult(c, list, err, writeWebhooks)
 }
 
-// showWebhooks prints the result of a request, unless it failed.
-func showWebhooks(c *cli.Context, list api.WebhookList, err error) error {
-	if err != nil {
-		return err
+func writeWebhooks(w io.Writer, list *api.WebhookList) {
+	if len(list.Webhooks) == 0 {
+		fmt.Fprintln(w, "no webhook is set")
+		return
 	}
-	return cmdutil.Show(c, list, func(w io.Writer) {
-		if len(list.Webhooks) == 0 {
-			fmt.Fprintln(w, "no webhook is set")
-			return
-		}
-		var rows [][]string
-		for _, h := range list.Webhooks {
-			rows = append(rows, []string{h.Name, h.Format, h.Owner, cmp.Or(cmdutil.UTC(h.Delivered), "never"), cmdutil.Digits(h.Pending), h.Problem})
-		}
-		cmdutil.WriteTable(w, []string{"WEBHOOK", "FORMAT", "OWNER", "LAST DELIVERY", "PENDING", "PROBLEM"}, rows)
-	})
+	var rows [][]string
+	for _, h := range list.Webhooks {
+		rows = append(rows, []string{h.Name, h.Format, h.Owner, cmp.Or(cmdutil.UTC(h.Delivered), "never"), cmdutil.Digits(h.Pending), h.Problem})
+	}
+	cmdutil.WriteTable(w, []string{"WEBHOOK", "FORMAT", "OWNER", "LAST DELIVERY", "PENDING", "PROBLEM"}, rows)
 }

@@ -37,10 +37,7 @@ func steerCommand(verb, what string, steer func(*api.Client, context.Context, st
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			now, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
 		}),
 	}
 }
@@ -126,10 +123,7 @@ func gatesCommand() *cli.Command {
 				change.Parameters[setup.Gate] = setup.Parameters
 			}
 			now, err := cmdutil.NewClient(c).ChangeGates(c.Context, name, change)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
 		}),
 	}
 }

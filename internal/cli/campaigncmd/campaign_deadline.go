@@ -3,7 +3,6 @@ package campaigncmd
 import (
 	"context"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -33,10 +32,7 @@ func prioritizeCommand() *cli.Command {
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "PRIORITY", func(c *cli.Context, name, priority string) error {
 			now, err := cmdutil.NewClient(c).PrioritiseCampaign(c.Context, name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)})
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
 		}),
 	}
 }
@@ -52,10 +48,7 @@ func deadlineCommand() *cli.Command {
 		Flags: append([]cli.Flag{ForceFlag()}, cmdutil.AuditFlags()...),
 		Action: cmdutil.TwoArgs("NAME", "WHEN", func(c *cli.Context, name, when string) error {
 			now, err := SetDeadline(c.Context, cmdutil.NewClient(c), name, when, c.Bool("force"), cmdutil.AuditInfo(c))
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
 		}),
 	}
 }

@@ -48,10 +48,7 @@ func policyCanaryCommand() *cli.Command {
 				return err
 			}
 			out, err := cmdutil.NewClient(c).PolicyCanary(c.Context, name, version, c.String("campaign"))
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, out, func(w io.Writer) { writeComparison(w, &out) })
+			return cmdutil.ShowResult(c, out, err, writeComparison)
 		}),
 	}
 }
@@ -85,7 +82,7 @@ func endCanaryCommand(verb, usage, description, reason string, end func(*api.Cli
 				return err
 			}
 			out, err := end(cmdutil.NewClient(c), c.Context, name, why)
-			return edited(c, out, err)
+			return cmdutil.ShowResult(c, out, err, writeEdited)
 		}),
 	}
 }

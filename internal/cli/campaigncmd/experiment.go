@@ -60,10 +60,7 @@ Example:
    hone experiment show shapes-first`,
 				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 					e, err := cmdutil.NewClient(c).ExperimentOn(c.Context, name, c.String("eval-set"))
-					if err != nil {
-						return err
-					}
-					return cmdutil.Show(c, e, func(w io.Writer) { writeExperiment(w, &e) })
+					return cmdutil.ShowResult(c, e, err, writeExperiment)
 				}),
 			},
 		},

@@ -45,10 +45,7 @@ Examples:
 				return cmdutil.UsageError("--money must be above 0, not %v", ahead.Money)
 			}
 			forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, ahead)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, forecast, func(w io.Writer) { writeForecast(w, &forecast) })
+			return cmdutil.ShowResult(c, forecast, err, writeForecast)
 		}),
 	}
 }

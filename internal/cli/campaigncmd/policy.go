@@ -67,10 +67,7 @@ func putPolicy(c *cli.Context, text []byte) error {
 		}
 	}
 	made, err := cmdutil.NewClient(c).PutCanary(c.Context, text, share, reason)
-	if err != nil {
-		return err
-	}
-	return cmdutil.Show(c, made, func(w io.Writer) { writePolicyPut(w, &made) })
+	return cmdutil.ShowResult(c, made, err, writePolicyPut)
 }
 
 // writePolicyPut prints the new version and the campaigns that do not use it yet.
@@ -226,10 +223,7 @@ func policyRollbackCommand() *cli.Command {
 				return err
 			}
 			edited, err := cmdutil.NewClient(c).RollbackPolicy(c.Context, name, api.Rollback{Version: version, Because: reason})
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, edited, func(w io.Writer) { writeEdited(w, &edited) })
+			return cmdutil.ShowResult(c, edited, err, writeEdited)
 		}),
 	}
 }

@@ -1,7 +1,6 @@
 package campaigncmd
 
 import (
-	"io"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -45,13 +44,6 @@ func namedSlice(c *cli.Context, needed ...string) (policy string, slice map[stri
 	return args[0], slice, reason, err
 }
 
-func edited(c *cli.Context, out api.PolicyEdited, err error) error {
-	if err != nil {
-		return err
-	}
-	return cmdutil.Show(c, out, func(w io.Writer) { writeEdited(w, &out) })
-}
-
 func pinCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "pin",
@@ -70,7 +62,7 @@ func pinCommand() *cli.Command {
 				return err
 			}
 			out, err := cmdutil.NewClient(c).PinSlice(c.Context, name, api.Pin{Slice: slice, Share: share, Expires: c.String("expires"), Because: reason})
-			return edited(c, out, err)
+			return cmdutil.ShowResult(c, out, err, writeEdited)
 		},
 	}
 }
@@ -88,7 +80,7 @@ func unpinCommand() *cli.Command {
 				return err
 			}
 			out, err := cmdutil.NewClient(c).UnpinSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
-			return edited(c, out, err)
+			return cmdutil.ShowResult(c, out, err, writeEdited)
 		},
 	}
 }
@@ -107,7 +99,7 @@ func banCommand() *cli.Command {
 				return err
 			}
 			out, err := cmdutil.NewClient(c).BanSlice(c.Context, name, api.Ban{Slice: slice, Expires: c.String("expires"), Because: reason})
-			return edited(c, out, err)
+			return cmdutil.ShowResult(c, out, err, writeEdited)
 		},
 	}
 }
@@ -125,7 +117,7 @@ func unbanCommand() *cli.Command {
 				return err
 			}
 			out, err := cmdutil.NewClient(c).UnbanSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
-			return edited(c, out, err)
+			return cmdutil.ShowResult(c, out, err, writeEdited)
 		},
 	}
 }
@@ -146,10 +138,7 @@ func adoptCommand() *cli.Command {
 				return err
 			}
 			now, err := cmdutil.NewClient(c).AdoptPolicy(c.Context, name, api.Adopt{Policy: policy, Version: version, Steer: cmdutil.AuditInfo(c)})
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
 		}),
 	}
 }

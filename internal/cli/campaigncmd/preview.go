@@ -45,10 +45,7 @@ func previewCommand() *cli.Command {
 				n = campaign.Round + 1
 			}
 			p, err := cmdutil.NewClient(c).PreviewRound(c.Context, args[0], n)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, p, func(w io.Writer) { writePreview(w, &p) })
+			return cmdutil.ShowResult(c, p, err, writePreview)
 		},
 	}
 }

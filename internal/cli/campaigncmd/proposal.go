@@ -47,10 +47,7 @@ func proposalCommands() []*cli.Command {
 			Flags: cmdutil.AuditFlags(),
 			Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
 				p, err := cmdutil.NewClient(c).ProposeRound(c.Context, campaign, cmdutil.AuditInfo(c))
-				if err != nil {
-					return err
-				}
-				return cmdutil.Show(c, p, func(w io.Writer) { writeProposal(w, &p) })
+				return cmdutil.ShowResult(c, p, err, writeProposal)
 			}),
 		},
 		ruleCommand("approve", "approve a proposed round and open it exactly as proposed", "Repeating the command has no effect.",
@@ -109,10 +106,7 @@ func ruleCommand(verb, what, more, because string, rule func(*api.Client, contex
 				return err
 			}
 			p, err = rule(cmdutil.NewClient(c), c.Context, p.Campaign, p.Round, api.Rule{Digest: p.Digest, Steer: cmdutil.AuditInfo(c)})
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, p, func(w io.Writer) { writeProposal(w, &p) })
+			return cmdutil.ShowResult(c, p, err, writeProposal)
 		},
 	}
 }

@@ -28,10 +28,7 @@ func RoundCommand() *cli.Command {
 					"Example:\n   hone round show loop 3",
 				Action: func(c *cli.Context) error {
 					r, err := namedRound(c)
-					if err != nil {
-						return err
-					}
-					return cmdutil.Show(c, r, func(w io.Writer) { writeRound(w, &r) })
+					return cmdutil.ShowResult(c, r, err, writeRound)
 				},
 			},
 			{

@@ -56,10 +56,7 @@ Example:
 				s, err = cmdutil.NewClient(c).Simulate(ctx, c.String("campaign"), api.Simulate{Policy: string(text), Rounds: c.Int("rounds"), Replay: c.Bool("replay")})
 				return err
 			})
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, s, func(w io.Writer) { writeSimulation(w, &s) })
+			return cmdutil.ShowResult(c, s, err, writeSimulation)
 		}),
 	}
 }

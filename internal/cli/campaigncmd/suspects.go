@@ -51,10 +51,7 @@ func suspectsCommand() *cli.Command {
 				n = max(campaign.Round, 1)
 			}
 			s, err := cmdutil.NewClient(c).Suspects(c.Context, args[0], n, c.Int("top"), c.String("where"))
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, s, func(w io.Writer) { writeSuspects(w, &s) })
+			return cmdutil.ShowResult(c, s, err, writeSuspects)
 		},
 	}
 }

@@ -39,6 +39,14 @@ func Show(c *cli.Context, value any, plain func(w io.Writer)) error {
 	return nil
 }
 
+// ShowResult prints the result of a request like Show, or returns err if the request failed.
+func ShowResult[T any](c *cli.Context, result T, err error, plain func(io.Writer, *T)) error {
+	if err != nil {
+		return err
+	}
+	return Show(c, result, func(w io.Writer) { plain(w, &result) })
+}
+
 // writeJSON writes value on one line, so that the last line of output is always a complete result.
 func writeJSON(w io.Writer, value any) error {
 	encoder := json.NewEncoder(w)

@@ -27,10 +27,7 @@ func datasetDiffCommand() *cli.Command {
 				return err
 			}
 			d, err := cmdutil.RetryingClient(c).DiffDatasets(c.Context, name, version, with)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, d, func(w io.Writer) { writeDatasetDiff(w, &d) })
+			return cmdutil.ShowResult(c, d, err, writeDatasetDiff)
 		},
 	}
 }

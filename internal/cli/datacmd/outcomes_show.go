@@ -22,10 +22,7 @@ func showOutcomes(c *cli.Context, model string) error {
 		return err
 	}
 	summary, err := cmdutil.NewClient(c).OutcomeSummary(c.Context, line, version, c.String("space"), c.String("task"), c.String("eval-set"))
-	if err != nil {
-		return err
-	}
-	return cmdutil.Show(c, summary, func(w io.Writer) { writeOutcomes(w, &summary) })
+	return cmdutil.ShowResult(c, summary, err, writeOutcomes)
 }
 
 func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {

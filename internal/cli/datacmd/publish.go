@@ -62,10 +62,7 @@ Examples:
 			client, working := cmdutil.OperationClient(c)
 			defer working.Close()
 			published, err := client.PublishDataset(c.Context, p)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, published, func(w io.Writer) { writePublished(w, &published) })
+			return cmdutil.ShowResult(c, published, err, writePublished)
 		}),
 	}
 }

@@ -33,10 +33,7 @@ func SampleCommand() *cli.Command {
 						return cmdutil.UsageError("%v", err)
 					}
 					w, err := cmdutil.NewClient(c).Why(c.Context, digest)
-					if err != nil {
-						return err
-					}
-					return cmdutil.Show(c, w, func(to io.Writer) { writeWhy(to, &w) })
+					return cmdutil.ShowResult(c, w, err, writeWhy)
 				}),
 			},
 			{

@@ -43,10 +43,7 @@ func run(c *cli.Context, send func(*api.Client, api.Delete) (api.Deletion, error
 		asked.Expect = &plan.Count
 	}
 	d, err := send(client, asked)
-	if err != nil {
-		return err
-	}
-	return cmdutil.Show(c, d, func(w io.Writer) { write(w, &d) })
+	return cmdutil.ShowResult(c, d, err, write)
 }
 
 // write describes a deletion or a dry run.

@@ -116,10 +116,7 @@ func list(c *cli.Context, campaign string, samples []string) error {
 		if err == nil {
 			err = download(c, client, campaign, q.Items)
 		}
-		if err != nil {
-			return err
-		}
-		return cmdutil.Show(c, q, func(w io.Writer) { writeQueue(w, &q) })
+		return cmdutil.ShowResult(c, q, err, writeQueue)
 	}
 	if err := rejectFlags(c, "filters the queue, and cannot be used with named samples", "queue", "status", "limit"); err != nil {
 		return err

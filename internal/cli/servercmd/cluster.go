@@ -34,7 +34,7 @@ tolerates two. Start each node with hone serve --node NAME, and add --join on al
 				Description: "Example:\n   hone cluster status",
 				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					cluster, err := cmdutil.NewClient(c).Cluster(c.Context)
-					return showCluster(c, cluster, err)
+					return cmdutil.ShowResult(c, cluster, err, writeCluster)
 				}),
 			},
 			{
@@ -49,7 +49,7 @@ Example:
    hone cluster add n3`,
 				Action: cmdutil.OneArg("NODE", func(c *cli.Context, node string) error {
 					cluster, err := cmdutil.NewClient(c).Promote(c.Context, node)
-					return showCluster(c, cluster, err)
+					return cmdutil.ShowResult(c, cluster, err, writeCluster)
 				}),
 			},
 			{
@@ -65,7 +65,7 @@ Example:
 					patient := cmdutil.NewClient(c)
 					patient.Patience = 15 * time.Second // a leader transfers leadership first
 					cluster, err := patient.RemoveMember(c.Context, node)
-					return showCluster(c, cluster, err)
+					return cmdutil.ShowResult(c, cluster, err, writeCluster)
 				}),
 			},
 			{
@@ -87,7 +87,7 @@ Example:
 						return err
 					}
 					cluster, err := cmdutil.NewClient(c).Cluster(c.Context)
-					return showCluster(c, cluster, err)
+					return cmdutil.ShowResult(c, cluster, err, writeCluster)
 				},
 			},
 			{
@@ -123,7 +123,7 @@ Example:
    hone cluster confirm-clock`,
 				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					cluster, err := cmdutil.NewClient(c).ConfirmClock(c.Context)
-					return showCluster(c, cluster, err)
+					return cmdutil.ShowResult(c, cluster, err, writeCluster)
 				}),
 			},
 			clusterCACommand(),
@@ -298,13 +298,6 @@ func showSnapshot(c *cli.Context, about api.Snapshot, what string) error {
 	return cmdutil.Show(c, about, func(w io.Writer) {
 		fmt.Fprintf(w, "%s: cluster %s, %s, sequence %d\n", what, about.Cluster, about.At.Format(time.RFC3339), about.Sequence)
 	})
-}
-
-func showCluster(c *cli.Context, cluster api.Cluster, err error) error {
-	if err != nil {
-		return err
-	}
-	return cmdutil.Show(c, cluster, func(w io.Writer) { writeCluster(w, &cluster) })
 }
 
 func writeCluster(w io.Writer, c *api.Cluster) {

@@ -38,10 +38,7 @@ Examples:
 				client, working := cmdutil.OperationClient(c)
 				defer working.Close()
 				out, err := client.CollectLake(c.Context, api.Collect{DryRun: c.Bool("dry-run"), ReplaceSnapshots: c.Bool("replace-snapshots")})
-				if err != nil {
-					return err
-				}
-				return cmdutil.Show(c, out, func(w io.Writer) { writeCollected(w, &out) })
+				return cmdutil.ShowResult(c, out, err, writeCollected)
 			}),
 		}, deletecmd.ListCommand()},
 	}
