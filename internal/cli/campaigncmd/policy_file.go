@@ -118,7 +118,7 @@ func policyCheckCommand() *cli.Command {
 				return err
 			}
 			if path := c.String("space"); path != "" {
-				space, err := cmdutil.ReadSpace(c, path)
+				space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
 				if err != nil {
 					return err
 				}

@@ -263,15 +263,14 @@ func SplitList(names string) []string {
 	return out
 }
 
-// ReadSpace reads the document of a space from a file, or stdin for "-".
-func ReadSpace(c *cli.Context, path string) (loop.Space, error) {
+// ParseFile parses the document in a file, or stdin for "-". An error of parse is prefixed with the path.
+func ParseFile[T any](c *cli.Context, path string, parse func([]byte) (T, error)) (parsed T, err error) {
 	text, err := ReadDocument(c, path)
 	if err != nil {
-		return loop.Space{}, err
+		return parsed, err
 	}
-	space, err := spec.ParseSpace(text)
-	if err != nil {
-		return loop.Space{}, InFile(path, err)
+	if parsed, err = parse(text); err != nil {
+		return parsed, InFile(path, err)
 	}
-	return space, nil
+	return parsed, nil
 }

@@ -84,13 +84,9 @@ Example:
    hone fleet simulate examples/fleet.yaml
    hone fleet simulate examples/fleet.yaml --more h100=200 --more h100=-50,h100-spot=50`,
 		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
-			text, err := cmdutil.ReadDocument(c, path)
+			f, err := cmdutil.ParseFile(c, path, spec.ParseFleet)
 			if err != nil {
 				return err
-			}
-			f, err := spec.ParseFleet(text)
-			if err != nil {
-				return cmdutil.InFile(path, err)
 			}
 			for _, typed := range c.StringSlice("more") {
 				change, err := parseFleetChange(typed)

@@ -39,13 +39,9 @@ Example:
 				return cmdutil.UsageError("--within %q is not a duration: for example 1h, 30m or 2d", c.String("within"))
 			}
 			patience := time.Duration(within.Within) * time.Microsecond
-			text, err := cmdutil.ReadDocument(c, path)
+			pools, err := cmdutil.ParseFile(c, path, spec.ParsePools)
 			if err != nil {
 				return err
-			}
-			pools, err := spec.ParsePools(text)
-			if err != nil {
-				return cmdutil.InFile(path, err)
 			}
 			pools = slices.DeleteFunc(pools, func(p spec.FleetPool) bool { return !p.Rented })
 			if len(pools) == 0 {

@@ -65,13 +65,9 @@ func trialSpace(c *cli.Context, otherwise *loop.Space) (*loop.Space, error) {
 			return cmdutil.ShownSpace(c, cmdutil.NewClient(c), name, version)
 		}
 	}
-	text, err := cmdutil.ReadDocument(c, path)
+	space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
 	if err != nil {
 		return nil, err
-	}
-	space, err := spec.ParseSpace(text)
-	if err != nil {
-		return nil, cmdutil.InFile(path, err)
 	}
 	return &space, nil
 }

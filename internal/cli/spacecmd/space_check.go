@@ -34,7 +34,7 @@ func spaceCheckCommand() *cli.Command {
 			if n := c.Int("draw"); n < 0 || n > 10_000 {
 				return cmdutil.UsageError("--draw %d: 0 to 10000", n)
 			}
-			space, err := cmdutil.ReadSpace(c, path)
+			space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
 			if err != nil {
 				return err
 			}
