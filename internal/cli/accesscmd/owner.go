@@ -42,11 +42,9 @@ func listOwners(c *cli.Context) error {
 		return err
 	}
 	return cmdutil.Show(c, api.OwnershipList{Owners: cmdutil.OrEmpty(owners)}, func(w io.Writer) {
-		rows := make([][]string, len(owners))
-		for i, o := range owners {
-			rows[i] = []string{o.Kind, o.Name, o.Owner}
-		}
-		cmdutil.WriteTable(w, []string{"KIND", "NAME", "OWNER"}, rows)
+		cmdutil.WriteList(w, []string{"KIND", "NAME", "OWNER"}, owners, func(o api.Ownership) []string {
+			return []string{o.Kind, o.Name, o.Owner}
+		})
 	})
 }
 

@@ -234,11 +234,9 @@ func showTokens(c *cli.Context, tokens []api.TokenInfo) error {
 
 // WriteTokens prints a table of tokens.
 func WriteTokens(w io.Writer, tokens []api.TokenInfo) {
-	rows := make([][]string, len(tokens))
-	for i, t := range tokens {
-		rows[i] = []string{t.Name, t.ID, string(t.Role), strings.Join(t.Owners, ","), t.State, t.Created, t.Expires}
-	}
-	cmdutil.WriteTable(w, []string{"NAME", "ID", "ROLE", "OWNERS", "STATE", "CREATED", "EXPIRES"}, rows)
+	cmdutil.WriteList(w, []string{"NAME", "ID", "ROLE", "OWNERS", "STATE", "CREATED", "EXPIRES"}, tokens, func(t api.TokenInfo) []string {
+		return []string{t.Name, t.ID, string(t.Role), strings.Join(t.Owners, ","), t.State, t.Created, t.Expires}
+	})
 }
 
 func showToken(c *cli.Context) error {

@@ -123,9 +123,7 @@ func writeWebhooks(w io.Writer, list *api.WebhookList) {
 		fmt.Fprintln(w, "no webhook is set")
 		return
 	}
-	var rows [][]string
-	for _, h := range list.Webhooks {
-		rows = append(rows, []string{h.Name, h.Format, h.Owner, cmp.Or(cmdutil.UTC(h.Delivered), "never"), cmdutil.Digits(h.Pending), h.Problem})
-	}
-	cmdutil.WriteTable(w, []string{"WEBHOOK", "FORMAT", "OWNER", "LAST DELIVERY", "PENDING", "PROBLEM"}, rows)
+	cmdutil.WriteList(w, []string{"WEBHOOK", "FORMAT", "OWNER", "LAST DELIVERY", "PENDING", "PROBLEM"}, list.Webhooks, func(h api.Webhook) []string {
+		return []string{h.Name, h.Format, h.Owner, cmp.Or(cmdutil.UTC(h.Delivered), "never"), cmdutil.Digits(h.Pending), h.Problem}
+	})
 }

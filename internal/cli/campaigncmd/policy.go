@@ -182,11 +182,9 @@ func writeChanges(w io.Writer, changes []loop.PolicyChange, from, to string) {
 		fmt.Fprintf(w, "%s and %s have the same settings.\n", humanize.Printable(from), humanize.Printable(to))
 		return
 	}
-	rows := make([][]string, len(changes))
-	for i, c := range changes {
-		rows[i] = []string{c.Key, c.From, c.To}
-	}
-	cmdutil.WriteTable(w, []string{"KEY", from, to}, rows)
+	cmdutil.WriteList(w, []string{"KEY", from, to}, changes, func(c loop.PolicyChange) []string {
+		return []string{c.Key, c.From, c.To}
+	})
 }
 
 // writeText prints a document with terminal control sequences escaped.

@@ -104,11 +104,9 @@ func writePreview(w io.Writer, p *api.Preview) {
 
 // writeMixture prints the shares of a first round.
 func writeMixture(w io.Writer, shares []api.ShareChange) {
-	rows := make([][]string, len(shares))
-	for i, s := range shares {
-		rows[i] = []string{s.Name, humanize.Percent(s.To), cmdutil.Digits(s.Quota)}
-	}
-	cmdutil.WriteTable(w, []string{"SLICE", "SHARE", "SAMPLES"}, rows)
+	cmdutil.WriteList(w, []string{"SLICE", "SHARE", "SAMPLES"}, shares, func(s api.ShareChange) []string {
+		return []string{s.Name, humanize.Percent(s.To), cmdutil.Digits(s.Quota)}
+	})
 }
 
 func proposedBy(p *api.Preview) string {

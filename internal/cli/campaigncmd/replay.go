@@ -73,8 +73,7 @@ func replayCommand() *cli.Command {
 }
 
 func writeReplays(w io.Writer, replays []api.Replay) {
-	rows := make([][]string, len(replays))
-	for i, r := range replays {
+	cmdutil.WriteList(w, []string{"ROUND", "REPLAYED", "DIGEST", "EVIDENCE"}, replays, func(r api.Replay) []string {
 		is := "identical"
 		switch {
 		case r.Problem != "":
@@ -82,9 +81,8 @@ func writeReplays(w io.Writer, replays []api.Replay) {
 		case !r.Identical:
 			is = "DIFFERENT"
 		}
-		rows[i] = []string{cmdutil.Digits(r.Round), is, r.Digest.String(), r.Evidence}
-	}
-	cmdutil.WriteTable(w, []string{"ROUND", "REPLAYED", "DIGEST", "EVIDENCE"}, rows)
+		return []string{cmdutil.Digits(r.Round), is, r.Digest.String(), r.Evidence}
+	})
 	for _, r := range replays {
 		if r.Identical {
 			continue

@@ -94,11 +94,9 @@ func ListCommand(what string) *cli.Command {
 				return err
 			}
 			return Show(c, OrEmpty(list), func(w io.Writer) {
-				rows := make([][]string, len(list))
-				for i, d := range list {
-					rows[i] = []string{d.Name, Digits(d.Version), d.Owner}
-				}
-				WriteTable(w, []string{"NAME", "VERSION", "OWNER"}, rows)
+				WriteList(w, []string{"NAME", "VERSION", "OWNER"}, list, func(d api.Defined) []string {
+					return []string{d.Name, Digits(d.Version), d.Owner}
+				})
 			})
 		}),
 	}

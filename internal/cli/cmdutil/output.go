@@ -78,6 +78,15 @@ func WriteTable(w io.Writer, header []string, rows [][]string) {
 	fmt.Fprintln(w, t.Render())
 }
 
+// WriteList prints a table with one row per item.
+func WriteList[T any](w io.Writer, header []string, items []T, row func(T) []string) {
+	rows := make([][]string, len(items))
+	for i, item := range items {
+		rows[i] = row(item)
+	}
+	WriteTable(w, header, rows)
+}
+
 func cells(row []string) table.Row {
 	out := make(table.Row, len(row))
 	for i, s := range row {

@@ -109,11 +109,9 @@ func namedDataset(c *cli.Context) (api.Dataset, error) {
 }
 
 func writeDatasets(w io.Writer, list []api.Dataset) {
-	rows := make([][]string, len(list))
-	for i, d := range list {
-		rows[i] = []string{d.Name, cmdutil.Digits(d.Version), cmdutil.Digits(d.Samples), d.Split, d.Campaign, d.Manifest.String()}
-	}
-	cmdutil.WriteTable(w, []string{"NAME", "VERSION", "SAMPLES", "SPLIT", "CAMPAIGN", "MANIFEST"}, rows)
+	cmdutil.WriteList(w, []string{"NAME", "VERSION", "SAMPLES", "SPLIT", "CAMPAIGN", "MANIFEST"}, list, func(d api.Dataset) []string {
+		return []string{d.Name, cmdutil.Digits(d.Version), cmdutil.Digits(d.Samples), d.Split, d.Campaign, d.Manifest.String()}
+	})
 }
 
 // sourcesIn returns the sources of a mixed version, or nil for other versions.

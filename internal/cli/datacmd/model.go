@@ -89,8 +89,7 @@ func ModelCommand() *cli.Command {
 }
 
 func writeModels(w io.Writer, list []api.Model) {
-	rows := make([][]string, len(list))
-	for i, m := range list {
+	cmdutil.WriteList(w, []string{"MODEL", "ROWS", "TRAINED ON", "STATE"}, list, func(m api.Model) []string {
 		is := "open"
 		switch {
 		case m.Partial != "":
@@ -103,7 +102,6 @@ func writeModels(w io.Writer, list []api.Model) {
 		if m.Scores > 0 {
 			is += ", with " + cmdutil.Counted(m.Scores, "sample score")
 		}
-		rows[i] = []string{m.ModelLine + "@" + m.Version, cmdutil.Digits(m.Rows), m.TrainedOn, is}
-	}
-	cmdutil.WriteTable(w, []string{"MODEL", "ROWS", "TRAINED ON", "STATE"}, rows)
+		return []string{m.ModelLine + "@" + m.Version, cmdutil.Digits(m.Rows), m.TrainedOn, is}
+	})
 }

@@ -149,15 +149,13 @@ func ListCommand() *cli.Command {
 				return err
 			}
 			return cmdutil.Show(c, cmdutil.OrEmpty(all), func(w io.Writer) {
-				rows := make([][]string, len(all))
-				for i, d := range all {
+				cmdutil.WriteList(w, []string{"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON"}, all, func(d api.Deletion) []string {
 					purged := map[bool]string{false: "no", true: "yes"}[d.Purged]
 					if d.Purged && d.InSnapshots {
 						purged = "except from snapshots"
 					}
-					rows[i] = []string{cmdutil.Digits(d.Number), cmdutil.UTC(d.At.Format(time.RFC3339)), d.Kind, d.Name, cmdutil.Digits(d.Samples), cmdutil.Digits(d.Rows), purged, d.Author, d.Reason}
-				}
-				cmdutil.WriteTable(w, []string{"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON"}, rows)
+					return []string{cmdutil.Digits(d.Number), cmdutil.UTC(d.At.Format(time.RFC3339)), d.Kind, d.Name, cmdutil.Digits(d.Samples), cmdutil.Digits(d.Rows), purged, d.Author, d.Reason}
+				})
 			})
 		}),
 	}

@@ -77,12 +77,10 @@ func (v *liveView) workerRows() string {
 		return "no worker is connected: hone work"
 	}
 	var b bytes.Buffer
-	rows := make([][]string, len(v.Status.Workers))
-	for i, w := range v.Status.Workers {
-		rows[i] = []string{w.Name, w.Type, fmt.Sprintf("%d of %d", w.Busy, w.Slots), perSecond(v.workers[w.Name].rate()),
+	cmdutil.WriteList(&b, []string{"WORKER", "TYPE", "BUSY", "PER SECOND", "COMMITTED", "REJECTED", "GENERATORS"}, v.Status.Workers, func(w api.Worker) []string {
+		return []string{w.Name, w.Type, fmt.Sprintf("%d of %d", w.Busy, w.Slots), perSecond(v.workers[w.Name].rate()),
 			cmdutil.Digits(w.Committed), rejectedShare(w.Rejected, w.Committed), strings.Join(w.Generators, " ")}
-	}
-	cmdutil.WriteTable(&b, []string{"WORKER", "TYPE", "BUSY", "PER SECOND", "COMMITTED", "REJECTED", "GENERATORS"}, rows)
+	})
 	writeWorkerStatuses(&b, v.Status.Workers)
 	return b.String()
 }

@@ -125,17 +125,15 @@ func writeGPUs(w io.Writer, cards []loop.Card) {
 		}
 		return humanize.Thousands(n) + unit
 	}
-	rows := make([][]string, len(cards))
-	for i, c := range cards {
+	fmt.Fprintln(w)
+	cmdutil.WriteList(w, []string{"GPU", "MODEL", "BUSY", "MEMORY", "HEAT", "POWER", "ERRORS", "FAULT", "SLOWED BY"}, cards, func(c loop.Card) []string {
 		memory := told(c.Used, "") + " of " + told(c.Memory, " MiB")
 		if c.Others > 0 {
 			memory += ", " + told(c.Others, " by other programs")
 		}
-		rows[i] = []string{c.ID, c.Name, told(int64(c.Busy), "%"), memory, told(int64(c.Celsius), " °C"), told(int64(c.Watts), " W"),
+		return []string{c.ID, c.Name, told(int64(c.Busy), "%"), memory, told(int64(c.Celsius), " °C"), told(int64(c.Watts), " W"),
 			told(c.Errors, ""), c.Fault, c.Slowed}
-	}
-	fmt.Fprintln(w)
-	cmdutil.WriteTable(w, []string{"GPU", "MODEL", "BUSY", "MEMORY", "HEAT", "POWER", "ERRORS", "FAULT", "SLOWED BY"}, rows)
+	})
 }
 
 // runCommand returns `hone worker run`, which is `hone work` under its standard name.

@@ -309,8 +309,7 @@ func writeCluster(w io.Writer, c *api.Cluster) {
 		"may fail now", strconv.Itoa(c.Tolerate),
 	)
 	fmt.Fprintln(w)
-	rows := make([][]string, len(c.Members))
-	for i, m := range c.Members {
+	cmdutil.WriteList(w, []string{"NODE", "ROLE", "HEALTH", "LOG", "URL", "PEERS", "BUILD"}, c.Members, func(m api.Member) []string {
 		health := "healthy"
 		switch {
 		case !m.Healthy && m.SilentMillis > 2000:
@@ -318,16 +317,14 @@ func writeCluster(w io.Writer, c *api.Cluster) {
 		case !m.Healthy:
 			health = "not healthy"
 		}
-		rows[i] = []string{m.Name, m.Role, health, cmdutil.Digits(m.LastIndex), m.URL, m.Address, m.Build}
-	}
-	cmdutil.WriteTable(w, []string{"NODE", "ROLE", "HEALTH", "LOG", "URL", "PEERS", "BUILD"}, rows)
+		return []string{m.Name, m.Role, health, cmdutil.Digits(m.LastIndex), m.URL, m.Address, m.Build}
+	})
 }
 
 func writeVerification(w io.Writer, v *api.Verification) {
 	cmdutil.WriteFields(w, "entry", cmdutil.Digits(v.Index), "sequence", cmdutil.Digits(v.Sequence), "digest", v.Digest)
 	fmt.Fprintln(w)
-	rows := make([][]string, len(v.Nodes))
-	for i, n := range v.Nodes {
+	cmdutil.WriteList(w, []string{"NODE", "STATE"}, v.Nodes, func(n api.NodeDigest) []string {
 		verdict := "equal"
 		switch {
 		case n.Digest == "":
@@ -335,7 +332,6 @@ func writeVerification(w io.Writer, v *api.Verification) {
 		case n.Digest != v.Digest:
 			verdict = "DIFFERS: " + n.Digest
 		}
-		rows[i] = []string{n.Name, verdict}
-	}
-	cmdutil.WriteTable(w, []string{"NODE", "STATE"}, rows)
+		return []string{n.Name, verdict}
+	})
 }
