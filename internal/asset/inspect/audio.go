@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -22,19 +23,19 @@ func (f *file) sound(frames, rate, channels int64) error {
 
 // waveFormat is the start of the chunk fmt.
 type waveFormat struct {
-	Encoding, Channels   uint16
-	Rate, BytesPerSecond uint32
-	BlockSize            uint16
+	Encoding, Channels                 uint16
+	Rate, BytesPerSecond               uint32
+	BlockSize, Bits, _, FramesPerBlock uint16
 }
 
-// frames returns the number of frames in size bytes of samples. counted is the number in the chunk fact, or 0.
-func (w *waveFormat) frames(size int64, counted uint32) int64 {
-	const pcm, float, aLaw, muLaw, extensible = 1, 3, 6, 7, 0xfffe
-	switch {
-	case w.BlockSize > 0 && slices.Contains([]uint16{pcm, float, aLaw, muLaw, extensible}, w.Encoding):
-		return size / int64(w.BlockSize)
-	case counted > 0:
-		return int64(counted)
+// frames returns the number of frames in size bytes of samples. It prefers the block size to the byte rate and to the
+// chunk fact, which encoders often get wrong.
+func (w *waveFormat) frames(size int64) int64 {
+	switch w.Encoding {
+	case 1, 3, 6, 7, 0xfffe: // PCM, floats, A-law, µ-law, extensible
+		return size / max(1, int64(w.BlockSize), int64(w.Channels)*int64((w.Bits+7)/8))
+	case 2, 0x11, 0x31: // Microsoft and IMA ADPCM, GSM
+		return size * int64(w.FramesPerBlock) / max(1, int64(w.BlockSize))
 	}
 	return int64(float64(size) * float64(w.Rate) / float64(max(1, w.BytesPerSecond)))
 }
@@ -56,7 +57,6 @@ func openWAV(f *file) error {
 	}
 	var format waveFormat
 	var large struct{ File, Samples int64 }
-	var counted uint32
 	for at := int64(len(riff)); ; {
 		var chunk struct {
 			Name [4]byte
@@ -71,17 +71,17 @@ func openWAV(f *file) error {
 		case name == "data" && large.Samples > 0:
 			size = large.Samples
 		case name == "data" && (unfinished || placeholder(chunk.Size) && size > f.size-at):
-			size, counted = f.size-at, 0
+			size = f.size - at
 		}
 		if size > f.size-at {
 			return errors.New("it is cut short")
 		}
 		if name == "data" {
-			return f.sound(format.frames(size, counted), int64(format.Rate), int64(format.Channels))
+			return f.sound(format.frames(size), int64(format.Rate), int64(format.Channels))
 		}
 		content := io.LimitReader(in, size+size%2)
-		if into := map[string]any{"fmt ": &format, "ds64": &large, "fact": &counted}[name]; into != nil {
-			_ = binary.Read(content, order, into) // a short chunk counts as missing
+		if into := map[string]any{"fmt ": &format, "ds64": &large}[name]; into != nil {
+			_ = binary.Read(io.MultiReader(content, bytes.NewReader(make([]byte, 4))), order, into) // PCM lacks the last two fields
 		}
 		if _, err := io.Copy(io.Discard, content); err != nil {
 			return err

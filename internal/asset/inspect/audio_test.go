@@ -28,9 +28,7 @@ func flacOf(t *testing.T, declared uint64) string {
 }
 
 func TestAudioVariants(t *testing.T) {
-	format := func(encoding uint16) string {
-		return string(little("fmt ", uint32(16), encoding, uint16(1), uint32(8), uint32(16), uint16(2), uint16(16)))
-	}
+	format := string(little("fmt ", uint32(16), uint16(1), uint16(1), uint32(8), uint32(16), uint16(2), uint16(16)))
 	wav := func(kind string, total uint32, chunks string, size uint32) string {
 		return string(little(kind, total, "WAVE", chunks, "data", size, "12345678"))
 	}
@@ -39,15 +37,16 @@ func TestAudioVariants(t *testing.T) {
 	ds64 := func(size uint64) string { return string(little("ds64", uint32(28), size+72, size, size/2, uint32(0))) }
 	const unknown = 1<<32 - 1
 	for name, x := range map[string]struct{ content, want string }{
-		"arecord's pipe.wav":    {wav("RIFF", 1<<31+36, format(1), 1<<31), "0.5"},
-		"whole blocks.wav":      {wav("RIFF", 0x7ffff020, format(1), 0x7fffeffc), "0.5"},
-		"sizes of zero.wav":     {wav("RIFF", 0, format(1), 0), "0.5"},
+		"arecord's pipe.wav":    {wav("RIFF", 1<<31+36, format, 1<<31), "0.5"},
+		"whole blocks.wav":      {wav("RIFF", 0x7ffff020, format, 0x7fffeffc), "0.5"},
+		"sizes of zero.wav":     {wav("RIFF", 0, format, 0), "0.5"},
 		"big-endian.wav":        {string(rifx) + "data\x00\x00\x00\x0812345678", "0.5"},
-		"tags after BW64.wav":   {wav("BW64", unknown, ds64(8)+format(1), unknown) + "LIST\x00\x00\x00\x00", "0.5"},
-		"RF64 to a pipe.wav":    {wav("RF64", unknown, ds64(0)+format(1), unknown), "0.5"},
-		"compressed.wav":        {wav("RIFF", 56, format(17)+string(little("fact", uint32(4), uint32(16))), 8), "2"},
-		"short.wav":             {wav("RIFF", 136, format(1), 100), "cut short"},
-		"short RF64.wav":        {wav("RF64", unknown, ds64(100)+format(1), unknown), "cut short"},
+		"tags after BW64.wav":   {wav("BW64", unknown, ds64(8)+format, unknown) + "LIST\x00\x00\x00\x00", "0.5"},
+		"RF64 to a pipe.wav":    {wav("RF64", unknown, ds64(0)+format, unknown), "0.5"},
+		"compressed.wav":        {wav("RIFF", 56, string(little("fmt ", uint32(20), uint16(17), uint16(1), uint32(8), uint32(16), []uint16{4, 4, 2, 8})), 8), "2"},
+		"wrong block size.wav":  {wav("RIFF", 44, string(little("fmt ", uint32(16), uint16(1), uint16(2), uint32(8), uint32(8), []uint16{1, 16})), 8), "0.25"},
+		"short.wav":             {wav("RIFF", 136, format, 100), "cut short"},
+		"short RF64.wav":        {wav("RF64", unknown, ds64(100)+format, unknown), "cut short"},
 		"APE tag.flac":          {flacOf(t, 4000) + "APETAGEX" + strings.Repeat("\x00", 24), "0.5"},
 		"ID3v2 and ID3v1.flac":  {"ID3\x03\x00\x00\x00\x00\x00\x02\x00\x00" + flacOf(t, 4000) + "TAG" + strings.Repeat(" ", 125), "0.5"},
 		"pipe, then a tag.flac": {flacOf(t, 0) + "TAG" + strings.Repeat(" ", 125), "0.5"},
