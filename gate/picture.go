@@ -75,6 +75,9 @@ func (s *Sample) weight() int64 {
 	var kept, other int64
 	main, _ := annotation.MainImage(s.Members)
 	for _, m := range s.Members {
+		if !isImage(m) && !fastpng.HasSignature(m.Bytes) {
+			continue
+		}
 		file, err := imagefile.Open(m.Bytes, loop.MaxPixels)
 		switch {
 		case err != nil || file.Problem != nil: // never decoded

@@ -166,7 +166,10 @@ func readRow(img image.Image, y int, row [][3]uint32) {
 		pix := img.Pix[img.PixOffset(left, y):]
 		for x := range row {
 			p := pix[4*x : 4*x+4]
-			row[x] = flatten(level*uint32(p[0]), level*uint32(p[1]), level*uint32(p[2]), level*uint32(p[3]))
+			row[x] = [3]uint32{level * uint32(p[0]), level * uint32(p[1]), level * uint32(p[2])}
+			if p[3] != 0xff {
+				row[x] = flatten(row[x][0], row[x][1], row[x][2], level*uint32(p[3]))
+			}
 		}
 	case image.RGBA64Image: // does not allocate
 		for x := range row {
