@@ -62,7 +62,7 @@ func (g *gltf) addMesh(node *gltfNode) {
 		for i := 0; i < count && g.err == nil && p.Attributes["POSITION"] != nil; i++ {
 			t, r, s := translations(i), rotations(i), scales(i)
 			instance := gltfNode{Translation: vector(t[:]), Rotation: (*[4]float64)(r[:]), Scale: (*vector)(s[:])}
-			g.addPrimitive(&p, new(node.world.times(instance.transform())), joints)
+			g.addPrimitive(&p, node.world.times(instance.transform()), joints)
 		}
 	}
 }
@@ -109,12 +109,12 @@ func (g *gltf) pose(p *gltfPrimitive, placed *transform, joints []transform) fun
 }
 
 // addPrimitive adds the vertices and triangles of a primitive, or its declared bounding box if they are compressed.
-func (g *gltf) addPrimitive(p *gltfPrimitive, placed *transform, joints []transform) {
+func (g *gltf) addPrimitive(p *gltfPrimitive, placed transform, joints []transform) {
 	bounds, positions, indices := item(g, g.Accessors, *p.Attributes["POSITION"]), g.read(p.Attributes["POSITION"], 3), g.read(p.Indices, 1)
 	corners, mode := int(item(g, g.Accessors, *cmp.Or(p.Indices, p.Attributes["POSITION"])).Count), *cmp.Or(p.Mode, new(whole(triangleList)))
 	triangles := map[whole]int{triangleList: corners / 3, triangleStrip: max(corners-2, 0), triangleFan: max(corners-2, 0)}[mode]
 	g.mesh.triangles += int64(triangles)
-	pose := g.pose(p, placed, joints)
+	pose := g.pose(p, &placed, joints)
 	if g.placed += 16; positions == nil || p.Indices != nil && indices == nil || g.placed+corners > maxPlaced {
 		if len(bounds.Min) != 3 || len(bounds.Max) != 3 || g.placed > 2*maxPlaced {
 			g.err = cmp.Or(g.err, errors.New("its positions have no bounds, or it has millions of instances"))

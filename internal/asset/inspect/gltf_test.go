@@ -46,7 +46,7 @@ func TestMeasurements(t *testing.T) {
 "sparse":{"count":2,"indices":{"bufferView":0,"componentType":5121},"values":{"bufferView":1}}}]`, []uint8{0, 2}, []float32{7, 0, 0, 5, 1, 0}), "map[extent:7 triangles:1] true"},
 		"a skin with two joints":        {document(skinned+`,"skins":[{"joints":[2,3]}],"accessors":[`+positions+`,`+influences+`]`, square, joints, weights), "map[extent:6 triangles:2] true"},
 		"a compressed mesh with a skin": {document(skinned+`,"skins":[{"joints":[2,3]}],"accessors":[`+compressed+`,{"count":4},{"count":4}]`, square), "map[extent:2 triangles:2] false"},
-		"a compressed skin":             {document(skinned+`,"skins":[{"joints":[2,3],"inverseBindMatrices":2}],"accessors":[`+compressed+`,{"count":4},{"count":4}]`, square), "map[triangles:2] false"},
+		"a compressed skin":             {document(skinned+`,"skins":[{"joints":[2,3],"inverseBindMatrices":2}],"accessors":[`+compressed+`,{"count":4},{"count":4}]`, square), "map[triangles:2] false its skin or instances are compressed"},
 		// The second instance is three times as wide, and turned by half.
 		"turned and scaled instances": {document(instanced(`"ROTATION":1,"SCALE":2`)+`,`+strip+`,"accessors":[`+positions+`,
 {"bufferView":1,"componentType":5120,"normalized":true,"count":2},{"bufferView":2,"componentType":5126,"count":2}]`,
@@ -58,7 +58,7 @@ func TestMeasurements(t *testing.T) {
 		r, err := Open(folder("a.gltf", x.document))
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = fmt.Sprint(r.Attributes, r.Thumbnail != nil)
+			got = fmt.Sprint(r.Attributes, r.Thumbnail != nil, " ", r.Note)
 		}
 		if !strings.Contains(got, x.want) {
 			t.Errorf("%s: %s, want %s", name, got, x.want)

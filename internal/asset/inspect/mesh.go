@@ -50,7 +50,7 @@ func (m *mesh) report(f *file) error {
 		return errors.New("its coordinates are not finite")
 	}
 	if f.count("triangles", m.triangles); m.unmeasured {
-		f.Extent = -1
+		f.Extent, f.Note = -1, "its skin or instances are compressed, so it has no extent or thumbnail, and its scale was not checked"
 		return f.missing
 	}
 	f.measure("extent", f.Extent)
