@@ -242,3 +242,12 @@ func visible(s *State, kind loop.PartKind) int {
 	}
 	return n
 }
+
+// offsetsOf is the set of the given offsets.
+func offsetsOf(offsets ...int) Offsets {
+	var o Offsets
+	for _, i := range offsets {
+		o.Add(i)
+	}
+	return o
+}

@@ -119,15 +119,6 @@ func setOf(b *roaring.Bitmap) (s set) {
 // byte i/8.
 type Offsets []byte
 
-// OffsetsOf is the set of the given offsets.
-func OffsetsOf(offsets ...int) Offsets {
-	var o Offsets
-	for _, i := range offsets {
-		o.Add(i)
-	}
-	return o
-}
-
 // FirstOffsets is the set 0..n-1.
 func FirstOffsets(n int) Offsets {
 	var o Offsets

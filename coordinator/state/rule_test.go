@@ -313,7 +313,7 @@ func TestCommitThatContradictsItself(t *testing.T) {
 		{"a gap", func(c *Commit) { c.Deliveries[1].FirstRow = 3 }},
 		{"no part", func(c *Commit) { c.Samples = nil }},
 		{"a part of nothing", func(c *Commit) { c.Verdicts = objectAt("parts", 1, "v", 0) }},
-		{"an offset beyond", func(c *Commit) { c.Deliveries[0].Accepted = OffsetsOf(1, 2) }},
+		{"an offset beyond", func(c *Commit) { c.Deliveries[0].Accepted = offsetsOf(1, 2) }},
 		{"a rejection beyond", func(c *Commit) { c.Deliveries[0].Rejected = []Rejected{{Offset: 2}} }},
 		{"rejected and accepted", func(c *Commit) { c.Deliveries[0].Rejected = []Rejected{{Offset: 1}} }},
 		{"rejected twice", func(c *Commit) {
