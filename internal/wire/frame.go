@@ -3,6 +3,7 @@ package wire
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -248,15 +249,10 @@ func FaultOf(err error, final bool) *Fault {
 	return f
 }
 
-// Clip truncates a string to the length that a frame allows.
+// Clip returns a string as a frame allows it: valid UTF-8, as CBOR requires, and of bounded length.
 func Clip(s string) string {
-	if len(s) > maxText {
-		s = s[:maxText]
-		for s != "" && s[len(s)-1] >= 0x80 { // do not split a character: CBOR text must be valid UTF-8
-			s = s[:len(s)-1]
-		}
-	}
-	return s
+	s = strings.ToValidUTF8(s, "\uFFFD")
+	return strings.ToValidUTF8(s[:min(len(s), maxText)], "") // drops a character that the cut splits
 }
 
 var (

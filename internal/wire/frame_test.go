@@ -7,11 +7,18 @@ import (
 )
 
 func TestClipKeepsText(t *testing.T) {
-	long := strings.Repeat("é", maxText)
-	if got := Clip(long); len(got) > maxText || !strings.HasPrefix(long, got) || len(got)%2 != 0 {
-		t.Errorf("%d bytes", len(got))
-	}
-	if _, err := Decode(Encode(Frame{Error: FaultOf(errors.New(long), false)})); err != nil {
-		t.Error(err)
+	for text, want := range map[string]string{
+		"short":                            "short",
+		"caf\xe9 in Latin-1":               "caf\uFFFD in Latin-1",
+		strings.Repeat("字", maxText):       strings.Repeat("字", maxText/3),
+		"a" + strings.Repeat("é", maxText): "a" + strings.Repeat("é", (maxText-1)/2),
+		strings.Repeat("a\xff", maxText/2): strings.Repeat("a\uFFFD", maxText/4),
+	} {
+		if got := Clip(text); got != want {
+			t.Errorf("%.20q: %.20q of %d bytes, want %d bytes", text, got, len(got), len(want))
+		}
+		if _, err := Decode(Encode(Frame{Error: FaultOf(errors.New(text), false)})); err != nil {
+			t.Errorf("%.20q: %v", text, err)
+		}
 	}
 }
