@@ -164,7 +164,11 @@ func TestImportLayouts(t *testing.T) {
 			[]string{"a.png png=P light:high"}},
 		"another root, named columns": {map[string]string{"t.csv": "where,who,light\nx/1.png,7,low\n", "data/x/1.png": "P"}, "t.csv",
 			Options{Root: "data", Path: "where", ID: "who"}, []string{"7 png=P light:low"}},
-		"no file": {map[string]string{"t.csv": "id,light,text\na,low,hello\n"}, "t.csv", Options{ID: "id"}, []string{`a label.json={"text":"hello"} light:low`}},
+		"no id": {map[string]string{"t.jsonl": `{"instruction":"Add.","output":"17"}` + "\n\n" + `{"instruction":"Stop.","light":"low"}`}, "t.jsonl", Options{},
+			[]string{`row-1 label.json={"instruction":"Add.","output":"17"}`, `row-2 label.json={"instruction":"Stop."} light:low`}},
+		"a list called path": {map[string]string{"t.jsonl": `{"path":["cd","ls"]}`}, "t.jsonl", Options{}, []string{`row-1 label.json={"path":["cd","ls"]}`}},
+		"no id in CSV":       {map[string]string{"t.csv": "text,light\nhello,low\n"}, "t.csv", Options{}, []string{`row-1 label.json={"text":"hello"} light:low`}},
+		"no file":            {map[string]string{"t.csv": "id,light,text\na,low,hello\n"}, "t.csv", Options{ID: "id"}, []string{`a label.json={"text":"hello"} light:low`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			lines, _, err := surveyed(t, x.layout, x.from, x.options)
@@ -206,6 +210,8 @@ func TestImportHostile(t *testing.T) {
 		"two files, one member":    {map[string]string{"x.png": "P", "x.PNG": "P"}, "", Options{}, []string{`two members are called "png"`}},
 		"nothing in it":            {map[string]string{"in/": ""}, "in", Options{}, []string{"it contains no examples"}},
 		"no column of files":       {map[string]string{"t.csv": "light\nlow\n"}, "t.csv", Options{}, []string{"--path or --id"}},
+		"files in another column":  {map[string]string{"t.csv": "scan\na.dcm\n", "a.dcm": "P"}, "t.csv", Options{}, []string{"--path or --id"}},
+		"files in another root":    {map[string]string{"t.csv": "photo\na.JPG\n"}, "t.csv", Options{}, []string{"--path or --id"}},
 		"a column that is not":     {map[string]string{"t.csv": "light\nlow\n"}, "t.csv", Options{Path: "pth"}, []string{`has no column "pth"`, "it has light"}},
 		"not there":                {map[string]string{}, "none", Options{}, []string{"no such file"}},
 	} {

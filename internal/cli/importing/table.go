@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -58,7 +59,14 @@ type record struct {
 
 // openRecords picks the ID and path columns, stores them in o, and sets s.examples to yield one example per record.
 func (s *Source) openRecords(have []string, records iter.Seq2[record, error], space *loop.Space, o *Options) error {
-	free := slices.DeleteFunc(slices.Clone(have), func(c string) bool { return spec.FactorOf(space, c) != nil || slices.Contains(o.Ignore, c) })
+	var first record
+	for first = range records {
+		break
+	}
+	free := slices.DeleteFunc(slices.Clone(have), func(c string) bool {
+		_, list := first.values[c].([]any) // a list names no file or example, even in a column called path
+		return list || spec.FactorOf(space, c) != nil || slices.Contains(o.Ignore, c)
+	})
 	for _, named := range [...]struct {
 		flag   string
 		column *string
@@ -79,8 +87,11 @@ func (s *Source) openRecords(have []string, records iter.Seq2[record, error], sp
 			}
 		}
 	}
-	if o.Path == "" && o.ID == "" {
+	if o.Path == "" && o.ID == "" && (!slices.ContainsFunc(have, func(c string) bool { return spec.FactorOf(space, c) == nil }) || s.namesFile(first.values)) {
 		return &loop.Error{Field: s.name, Problem: "no column names a file or an example", Remedy: "specify one with --path or --id; it has " + strings.Join(have[:min(len(have), 20)], ", ")}
+	}
+	if o.Path == "" && o.ID == "" {
+		s.Notes = append(s.Notes, "No column names a file or an example, so examples are named by their row: row-1, row-2, ... To use a column: --path or --id")
 	}
 	// Scan the file names first: whether a name part identifies a member depends on all of them.
 	for r, err := range records {
@@ -91,10 +102,11 @@ func (s *Source) openRecords(have []string, records iter.Seq2[record, error], sp
 	}
 	s.examples = func() iter.Seq2[*labelledExample, error] {
 		return func(yield func(*labelledExample, error) bool) {
+			row := 0
 			for r, err := range records {
 				var x *labelledExample
-				if err == nil {
-					x, err = s.example(r, space, *o)
+				if row++; err == nil {
+					x, err = s.example(r, row, space, *o)
 				}
 				if !yield(x, err) {
 					return
@@ -104,6 +116,24 @@ func (s *Source) openRecords(have []string, records iter.Seq2[record, error], sp
 	}
 	return nil
 }
+
+// namesFile reports whether a value is, or begins with, what looks like a file's name. Such a table has a path column
+// under an unusual name, and must not be imported without its files.
+func (s *Source) namesFile(values map[string]any) bool {
+	for _, value := range values {
+		if list, _ := value.([]any); len(list) > 0 {
+			value = list[0]
+		}
+		text, _ := value.(string)
+		if _, err := s.size(text); err == nil || mediaFile.MatchString(text) {
+			return true
+		}
+	}
+	return false
+}
+
+// mediaFile matches the names of common files, which may be under another root.
+var mediaFile = regexp.MustCompile(`(?i)^\S+\.(png|jpe?g|webp|tiff?|wav|flac|mp[34]|npy|txt)$`)
 
 // noteUnmatchedFactors adds a note if some factors have no column while unused columns remain that may correspond to
 // them.
@@ -166,9 +196,9 @@ func (s *Source) rows(table *ExampleTable, yield func(record, error) bool) {
 }
 
 // example converts a record to an example. Columns other than the ID, the path and the factors go into the member
-// label.json.
-func (s *Source) example(r record, space *loop.Space, o Options) (*labelledExample, error) {
-	x := &labelledExample{where: r.where, values: map[string]any{}}
+// label.json. Without an ID and a path, the example is named by its 1-based row.
+func (s *Source) example(r record, row int, space *loop.Space, o Options) (*labelledExample, error) {
+	x := &labelledExample{id: fmt.Sprint("row-", row), where: r.where, values: map[string]any{}}
 	text := func(column string) (string, error) {
 		switch v := r.values[column].(type) {
 		case string:
