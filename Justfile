@@ -42,7 +42,7 @@ screenshots *args:
 # Test exports, launchers and encoders against the latest training libraries; installs several gigabytes.
 clients *args:
     python3 -m venv "${XDG_CACHE_HOME:-$HOME/.cache}/hone-ci/clients"
-    "${XDG_CACHE_HOME:-$HOME/.cache}/hone-ci/clients/bin/pip" install --quiet --upgrade -r python/requirements-dev.txt datasets polars mlcroissant webdataset lightning timm transformers trl diffusers
+    "${XDG_CACHE_HOME:-$HOME/.cache}/hone-ci/clients/bin/pip" install --quiet --upgrade -r python/requirements-dev.txt polars mlcroissant webdataset lightning timm transformers trl diffusers
     cd python && "${XDG_CACHE_HOME:-$HOME/.cache}/hone-ci/clients/bin/python" -m pytest tests/test_exports.py tests/test_launchers.py tests/test_encoder.py tests/test_text.py tests/test_diffusion.py tests/test_detection_example.py {{args}}
 
 # Run all tests under the race detector.

@@ -19,9 +19,7 @@ from servers import ROOT, Server
 
 # Libraries that are too large for CI (`just clients` runs their tests; bpy is for examples/blender), and docstring
 # examples that are marked +SKIP.
-OPTIONAL = re.compile(
-    r"\b(bpy|datasets|diffusers|lightning|mlcroissant|torch|transformers|trl)\b|\+SKIP", re.IGNORECASE
-)
+OPTIONAL = re.compile(r"\b(bpy|diffusers|lightning|mlcroissant|torch|transformers|trl)\b|\+SKIP", re.IGNORECASE)
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:

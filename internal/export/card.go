@@ -117,24 +117,40 @@ func (e *Export) columns() (out []column) {
 	all := make(map[string]*feature)
 	for _, s := range e.target.shards {
 		for member, f := range s.Features {
-			if there, ok := all[member]; ok {
-				f = there.merge(f)
-			}
-			if f == nil || f.Type == mixed {
-				return nil
-			}
-			all[member] = f
+			observe(all, member, f)
 		}
 	}
+	lines, metadata := e.o.Format == "jsonl", metadataFeature(&e.header)
 	for _, member := range slices.Sorted(maps.Keys(all)) {
-		if all[member].empty() {
+		f := all[member].declared(lines, false)
+		switch {
+		case all[member].Type == mixed:
+			if slices.ContainsFunc(slices.Collect(maps.Values(all)), (*feature).hasJSON) {
+				e.progress.note("The type of %s is unknown, so `datasets` infers all types from the first samples, and may change JSON members. --format parquet keeps them.", member)
+			}
 			return nil
+		case lines && member == metadataKey:
+			metadata = f
+			continue
+		case f == nil: // a whole column has nothing that encloses it
+			if f = (&feature{Type: anyJSON}); all[member].Encoded {
+				e.progress.note(`%s has strings such as "17" among dates or other types, and `+"`datasets`"+` may change some of them. --format parquet keeps them.`, member)
+			}
+			if all[member].Encoded && all[member].Type == "string" {
+				f = all[member]
+			}
 		}
-		out = append(out, column{member, all[member]})
+		out = append(out, column{member, f})
 	}
-	if e.o.Format == "jsonl" {
-		return append(out, column{metadataKey, metadataFeature(&e.header)})
+	anyHasJSON := metadata.hasJSON() || slices.ContainsFunc(out, column.hasJSON)
+	for _, c := range out {
+		if all[c.name].Fine && (c.hasJSON() || lines && anyHasJSON) {
+			e.progress.note("`datasets` will round the numbers of %s to 10 decimal places. The files have all digits, and --format parquet loads them.", c.name)
+		}
+	}
+	if lines {
+		return append(out, column{metadataKey, metadata})
 	}
 	text := &feature{Type: "string"}
-	return append(out, column{metadataMember, metadataFeature(&e.header)}, column{"__key__", text}, column{"__url__", text})
+	return append(out, column{metadataMember, metadata}, column{"__key__", text}, column{"__url__", text})
 }

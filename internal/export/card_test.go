@@ -20,27 +20,44 @@ func TestCardGolden(t *testing.T) {
 	golden(t, "card", text)
 }
 
-// The type of a column is the one that all samples have; where there is none, readers are
-// left to find out by themselves.
+// A column has an Arrow type only if that keeps every value. Otherwise the nearest list or object is JSON.
 func TestFeatures(t *testing.T) {
 	for _, c := range []struct{ one, other, want string }{
-		{`{"class":"nut"}`, `{"class":null,"at":[1,2]}`, "at list of int64, class string"},
+		{`{"class":"nut","at":null}`, `{"class":null,"at":[1,2]}`, "at list of int64, class string"},
 		{`{"x":1,"y":[[1]]}`, `{"x":1.5,"y":[]}`, "x float64, y list of list of int64"},
-		{`{"x":[1,2.5]}`, `{"x":[]}`, "x list of float64"},
-		{`{"x":1}`, `{"x":"1"}`, mixed},
-		{`{"x":[1,"a"]}`, `{}`, mixed},
 		{`{"x":[]}`, `{"x":[]}`, "x list of null"},
-		{`{"x":{}}`, `{"x":{}}`, "empty"},
+		{`{"x":{"a":1}}`, `{"x":{"b":1}}`, "x json"},
+		{`{"x":{}}`, `{"x":{}}`, "x json"},
+		{`{"x":1}`, `{"x":[true]}`, "x json"},
+		{`{"x":1}`, `{"x":18446744073709551615}`, "x json"},
+		{`[{"content":"17"}]`, `[{"content":[{"text":"a"}]}]`, "list of json"},
+		{`{"x":[1,"a"]}`, `{"x":[]}`, "x json"},
+		{`{"x":{"day":"2027-05-04"}}`, `{"x":{"day":"soon"}}`, "x json"},
+		{`{"x":"2027-05-04 was a Tuesday"}`, `{"x":"17"}`, "x string"},
+		{`{"arguments":{"n":3}}`, `{"arguments":{"n":3.5}}`, "arguments json"},
 		{`{"x":1} 2`, `{"x":1}`, mixed},
 	} {
-		got := mixed
-		if f := featureOf("label.json", []byte(c.one)).merge(featureOf("label.json", []byte(c.other))); f != nil && f.empty() {
-			got = "empty"
-		} else if f != nil {
-			got = f.text()
+		for _, order := range [][]string{{c.one, c.other}, {c.other, c.one}} {
+			columns := map[string]*feature{}
+			for _, value := range order {
+				observe(columns, "label", featureOf("label.json", []byte(value)))
+			}
+			if got := columns["label"].declared(true, false).text(); got != c.want {
+				t.Errorf("%s: %s, want %s", order, got, c.want)
+			}
 		}
-		if got != c.want {
-			t.Errorf("%s and %s: %s, want %s", c.one, c.other, got, c.want)
+	}
+}
+
+func TestLoneSurrogates(t *testing.T) {
+	for text, want := range map[string]string{
+		`"Done \ud83c"`:              `"Done \ufffd"`,
+		`"\uDF89\uD83C\uD83C\uDF89"`: `"\ufffd\ufffd\uD83C\uDF89"`,
+		`"\ud83c\udf89 \ud55c"`:      "",
+		`"C:\\ud83c"`:                "",
+	} {
+		if got := withoutLoneSurrogates([]byte(text)); string(got) != want {
+			t.Errorf("%s: %s, want %s", text, got, want)
 		}
 	}
 }

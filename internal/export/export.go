@@ -106,6 +106,8 @@ type Export struct {
 	notText []string
 	// assets are those in the samples.
 	assets []api.UsedAsset
+	// notedSurrogate is set once the user has been told of a lone surrogate.
+	notedSurrogate bool
 }
 
 // Open creates and locks the directory and reads the state of any earlier attempt. It asks the server only about

@@ -3,11 +3,11 @@ package export
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"hone/api"
@@ -16,139 +16,162 @@ import (
 
 // feature is a column type in Hugging Face `datasets`.
 type feature struct {
-	// Type is null, bool, int64 or another numeric type, string, binary, image, list, struct, mixed, or class (one of
-	// Names).
+	// Type is null, bool, int64 or another numeric type, string, binary, image, audio, list, struct, class (one of
+	// Names), or one of the constants below.
 	Type   string              `json:"type"`
 	Item   *feature            `json:"item,omitempty"`
 	Fields map[string]*feature `json:"fields,omitempty"`
 	Names  []string            `json:"names,omitempty"`
+	// Dates is set if some values are strings that Arrow's JSON reader may take for timestamps, and Encoded if some are
+	// strings that the type Json would decode, such as "17".
+	Dates   bool `json:"dates,omitempty"`
+	Encoded bool `json:"encoded,omitempty"`
+	// Whole is set if some values of a float64 are integers.
+	Whole bool `json:"whole,omitempty"`
+	// Fine is set for a column in which some number has more than the 10 decimal places that the type Json keeps.
+	Fine bool `json:"fine,omitempty"`
 }
 
-// mixed marks a column whose values have no common type.
-const mixed = "mixed"
+const (
+	// mixed marks a column whose type is unknown.
+	mixed = "mixed"
+	// anyJSON is the type Json, for values that no Arrow type holds unchanged, such as objects with different keys.
+	anyJSON = "json"
+	// stringOrJSON marks values of several types, of which some are strings.
+	stringOrJSON = "string or json"
+)
 
-// imageExtensions are the file extensions that `datasets` decodes as images.
-var imageExtensions = []string{"png", "jpg", "jpeg", "webp", "tif", "tiff", "gif", "bmp", "pgm", "ppm"}
+// memberTypes has the types that `datasets` gives to members of a tar, by extension.
+var memberTypes = map[string][]string{
+	"image":  {"png", "jpg", "jpeg", "webp", "tif", "tiff", "gif", "bmp", "pgm", "ppm"},
+	"audio":  {"wav", "flac", "mp3", "ogg", "opus"},
+	"string": {"txt"},
+	"int64":  {"cls"},
+	"binary": {"bin", "md", "html", "xml", "csv", "tsv", "yaml", "yml", "jsonl", "py", "sql"},
+}
+
+// timestamp matches a JSON string, with its quotes, that is an ISO 8601 date with an optional time.
+var timestamp = regexp.MustCompile(`"\d{4}-\d\d-\d\d([T ]\d\d[-+:.\dZ]*)?"`)
+
+// fineNumber matches a JSON number that may have more than 10 decimal places.
+var fineNumber = regexp.MustCompile(`(^|[:,\[])\s*-?\d+(\.\d{11}|(\.\d+)?[eE]-\d\d|\.\d+[eE]-)`)
 
 // featureOf infers the type of a tar member from its extension and content. It returns nil if the type is unknown.
 func featureOf(member string, content []byte) *feature {
-	switch ending := extensionOf(member); {
-	case slices.Contains(imageExtensions, ending):
-		return &feature{Type: "image"}
-	case ending == "txt":
-		return &feature{Type: "string"}
-	case ending == "json":
-		values := json.NewDecoder(bytes.NewReader(content))
-		values.UseNumber()
-		f, err := valueFeature(values)
-		if _, more := values.Token(); err != nil || !errors.Is(more, io.EOF) {
-			return nil
+	for kind, extensions := range memberTypes {
+		if slices.Contains(extensions, extensionOf(member)) {
+			return &feature{Type: kind}
+		}
+	}
+	var value any
+	values := json.NewDecoder(bytes.NewReader(content))
+	values.UseNumber()
+	if extensionOf(member) != "json" || !json.Valid(content) || values.Decode(&value) != nil {
+		return nil // `datasets` may have a special decoder for this extension
+	}
+	f := valueFeature(value)
+	f.Fine = fineNumber.Match(content)
+	return f
+}
+
+func valueFeature(value any) *feature {
+	switch value := value.(type) {
+	case bool:
+		return &feature{Type: "bool"}
+	case string:
+		_, notNumber := strconv.ParseFloat(strings.TrimSpace(value), 64) // the decoder also accepts 007 and NaN
+		return &feature{Type: "string", Dates: len(value) < 64 && timestamp.MatchString(`"`+value+`"`), Encoded: notNumber == nil || json.Valid([]byte(value))}
+	case json.Number:
+		if _, err := value.Int64(); err == nil {
+			return &feature{Type: "int64"}
+		} else if _, err := strconv.ParseUint(value.String(), 10, 64); err == nil {
+			return &feature{Type: anyJSON}
+		}
+		return &feature{Type: "float64"}
+	case []any:
+		f := &feature{Type: "list", Item: &feature{Type: "null"}}
+		for _, item := range value {
+			f.Item = f.Item.merge(valueFeature(item))
 		}
 		return f
-	case ending == "bin":
-		return &feature{Type: "binary"}
+	case map[string]any:
+		if len(value) == 0 { // Arrow cannot store a struct without fields
+			return &feature{Type: anyJSON}
+		}
+		f := &feature{Type: "struct", Fields: make(map[string]*feature, len(value))}
+		for name, field := range value {
+			f.Fields[name] = valueFeature(field)
+		}
+		return f
 	}
-	return nil // `datasets` may have a special decoder for this extension
+	return &feature{Type: "null"}
 }
 
-func valueFeature(from *json.Decoder) (*feature, error) {
-	token, err := from.Token()
-	if err != nil {
-		return nil, err
-	}
-	switch token := token.(type) {
-	case nil:
-		return &feature{Type: "null"}, nil
-	case bool:
-		return &feature{Type: "bool"}, nil
-	case string:
-		return &feature{Type: "string"}, nil
-	case json.Number:
-		if _, err := token.Int64(); err == nil {
-			return &feature{Type: "int64"}, nil
-		}
-		return &feature{Type: "float64"}, nil
-	}
-	f := &feature{Type: "list", Item: &feature{Type: "null"}}
-	if token == json.Delim('{') {
-		f = &feature{Type: "struct", Fields: map[string]*feature{}}
-	}
-	for from.More() {
-		name := ""
-		if f.Fields != nil {
-			token, err := from.Token()
-			if err != nil {
-				return nil, err
-			}
-			name, _ = token.(string)
-		}
-		value, err := valueFeature(from)
-		if err != nil {
-			return nil, err
-		}
-		if f.Fields != nil {
-			f.Fields[name] = value
-		} else if f.Item = f.Item.merge(value); f.Item == nil {
-			return nil, fmt.Errorf("a list of several types")
-		}
-	}
-	_, err = from.Token()
-	return f, err
-}
-
-// merge returns a type that can hold values of both f and g, or nil if there is none.
+// merge returns a type that holds the values of both f and g. The order of merging does not matter.
 func (f *feature) merge(g *feature) *feature {
+	both := &feature{Type: f.Type, Dates: f.Dates || g.Dates, Encoded: f.Encoded || g.Encoded, Whole: f.Whole || g.Whole, Fine: f.Fine || g.Fine}
+	either := func(kind string) bool { return f.Type == kind || g.Type == kind }
 	switch {
-	case f == nil || g == nil:
-		return nil
 	case f.Type == "null":
 		return g
 	case g.Type == "null":
 		return f
-	case f.Type == "int64" && g.Type == "float64":
-		return g
-	case f.Type == "float64" && g.Type == "int64":
-		return f
-	case f.Type != g.Type:
-		return nil
+	case either(mixed):
+		both.Type = mixed
+	case either("int64") && either("float64"):
+		both.Type, both.Whole = "float64", true
+	case f.Type != g.Type && (either("string") || either(stringOrJSON)):
+		both.Type = stringOrJSON
+	case f.Type != g.Type || !maps.EqualFunc(f.Fields, g.Fields, func(_, _ *feature) bool { return true }):
+		both.Type = anyJSON // a struct would give each object the other's keys
 	case f.Type == "list":
-		item := f.Item.merge(g.Item)
-		if item == nil {
-			return nil
-		}
-		return &feature{Type: "list", Item: item}
+		both.Item = f.Item.merge(g.Item)
 	case f.Type == "struct":
-		fields := maps.Clone(f.Fields)
-		for name, other := range g.Fields {
-			if mine, there := fields[name]; there {
-				if other = mine.merge(other); other == nil {
-					return nil
-				}
-			}
-			fields[name] = other
+		both.Fields = make(map[string]*feature, len(f.Fields))
+		for name, field := range f.Fields {
+			both.Fields[name] = field.merge(g.Fields[name])
 		}
-		return &feature{Type: "struct", Fields: fields}
 	}
-	return f
+	return both
 }
 
 // observe merges a value's type, which is nil if unknown, into that of its column.
 func observe(columns map[string]*feature, name string, f *feature) {
-	if there, ok := columns[name]; ok {
-		f = there.merge(f)
-	}
 	if f == nil {
 		f = &feature{Type: mixed}
+	}
+	if there, ok := columns[name]; ok {
+		f = there.merge(f)
 	}
 	columns[name] = f
 }
 
-// empty reports whether f is or contains a struct without fields.
-func (f *feature) empty() bool {
-	if f.Type == "struct" && len(f.Fields) == 0 {
-		return true
+// declared returns the type with which `datasets` loads f's values unchanged. It returns nil if only the type Json for
+// the enclosing list or object does that: Json for a string itself would turn "17" into 17. lines is set for JSON Lines,
+// whose reader changes dates. call is set within a tool's call or schema, where 3 must not become 3.0.
+func (f *feature) declared(lines, call bool) *feature {
+	out := *f
+	switch {
+	case f.Type == stringOrJSON, f.Type == "string" && f.Dates && lines, f.Whole && call:
+		return nil
+	case f.Type == "list":
+		if out.Item = f.Item.declared(lines, call); out.Item == nil {
+			return &feature{Type: anyJSON}
+		}
+	case f.Type == "struct":
+		out.Fields = make(map[string]*feature, len(f.Fields))
+		for name, field := range f.Fields {
+			if out.Fields[name] = field.declared(lines, call || name == "function" || name == "arguments"); out.Fields[name] == nil {
+				return &feature{Type: anyJSON}
+			}
+		}
 	}
-	return f.Item != nil && f.Item.empty() || slices.ContainsFunc(slices.Collect(maps.Values(f.Fields)), (*feature).empty)
+	return &out
+}
+
+// hasJSON reports whether f is or contains the type Json.
+func (f *feature) hasJSON() bool {
+	return f.Type == anyJSON || f.Item != nil && f.Item.hasJSON() || slices.ContainsFunc(slices.Collect(maps.Values(f.Fields)), (*feature).hasJSON)
 }
 
 // column is a named feature.

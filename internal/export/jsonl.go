@@ -40,10 +40,17 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 			return fmt.Errorf("%s: %w", x.row.Key, err)
 		}
 		for key, value := range values {
+			if repaired := withoutLoneSurrogates(value); repaired != nil {
+				values[key] = repaired
+				w.e.noteSurrogate(x.row.Key, key, "It is written as U+FFFD, because JSON readers reject it")
+			}
 			observe(w.features, key, featureOf("json", value))
 		}
 		if values[metadataKey], err = json.Marshal(newMetadata(&w.e.header, x.row)); err != nil {
 			return err
+		}
+		if timestamp.Match(values[metadataKey]) { // a level or an example's name is a date
+			w.features[metadataKey] = &feature{Type: anyJSON}
 		}
 		if err := w.to.Encode(values); err != nil {
 			return err

@@ -112,3 +112,24 @@ func TestParquetHasTextAndJSON(t *testing.T) {
 		}
 	}
 }
+
+// The user is told when no card can make `datasets` load the values that were written.
+func TestNotesOfChangedValues(t *testing.T) {
+	for _, c := range []struct{ one, other, want string }{
+		{`{"a":8.854e-12}`, `{"b":1}`, "will round the numbers of label"},
+		{`[0.12345678901,"a"]`, `[]`, "will round the numbers of label"},
+		{`{"a":8.854e-12}`, `{"a":1}`, ""},
+		{`{"a":0.25}`, `{"b":1}`, ""},
+		{`"17"`, `[17]`, `label has strings such as "17"`},
+		{`"17"`, `"2027-05-04"`, `label has strings such as "17"`},
+	} {
+		e, said := &Export{o: Options{Format: "jsonl"}, target: &target{}}, ""
+		e.progress.Note = func(format string, args ...any) { said += fmt.Sprintf(format, args...) }
+		for _, value := range []string{c.one, c.other} {
+			e.target.shards = append(e.target.shards, Shard{Features: map[string]*feature{"label": featureOf("json", []byte(value))}})
+		}
+		if e.columns(); !strings.Contains(said, c.want) || c.want == "" && said != "" {
+			t.Errorf("%s and %s: %q, want %q", c.one, c.other, said, c.want)
+		}
+	}
+}

@@ -1,7 +1,9 @@
 package export
 
 import (
+	"bytes"
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -33,4 +35,33 @@ func (e *Export) textMembers(members []string) (text []string) {
 		}
 	}
 	return text
+}
+
+// escape matches a JSON escape: a surrogate pair, a lone surrogate, or the start of any other.
+var escape = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|\\ud[89a-f]..|\\.`)
+
+// withoutLoneSurrogates returns JSON with U+FFFD for each half of a surrogate pair, which remains when an answer is cut
+// off within an emoji. It returns nil if there is none.
+func withoutLoneSurrogates(text []byte) []byte {
+	if !bytes.Contains(text, []byte(`\ud`)) && !bytes.Contains(text, []byte(`\uD`)) {
+		return nil
+	}
+	repaired := escape.ReplaceAllFunc(text, func(m []byte) []byte {
+		if len(m) == len(`\ufffd`) {
+			return []byte(`\ufffd`)
+		}
+		return m
+	})
+	if bytes.Equal(repaired, text) {
+		return nil
+	}
+	return repaired
+}
+
+// noteSurrogate tells the user of the first sample with a lone surrogate.
+func (e *Export) noteSurrogate(sample, member, consequence string) {
+	if !e.notedSurrogate {
+		e.progress.note("%s of sample %s has a lone surrogate, which is half of a character; later samples may, too. %s.", member, sample, consequence)
+	}
+	e.notedSurrogate = true
 }

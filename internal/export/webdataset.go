@@ -47,6 +47,9 @@ func (w *webDataset) add(row *api.Row, s *api.Sample) error {
 	}
 	for _, m := range s.Members {
 		observe(w.features, m.Ext, featureOf(m.Ext, m.Bytes))
+		if extensionOf(m.Ext) == "json" && withoutLoneSurrogates(m.Bytes) != nil {
+			w.e.noteSurrogate(row.Key, m.Ext, "The tar keeps it, and `datasets` cannot load it: use --format jsonl or parquet")
+		}
 	}
 	metadata, err := json.Marshal(newMetadata(&w.e.header, row))
 	if err != nil {
