@@ -98,7 +98,7 @@ var law = map[string]struct {
 
 	"internal/chat": {pure: true},
 
-	"internal/quality/fingerprint": {pure: true},
+	"internal/quality/fingerprint": {modules: []string{"golang.org/x/text/"}, pure: true},
 
 	"internal/quality/fastpng": {modules: []string{"github.com/klauspost/compress/"}, pure: true},
 

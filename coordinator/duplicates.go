@@ -40,6 +40,10 @@ func (c *conductor) deduplicate(ctx context.Context, pass *leader.Pass) error {
 		more = command.More
 	}
 	stats := d.Stats()
+	if stats.OlderTexts > 0 {
+		c.t.c.log.Warn("duplicates of texts that duplicates@1 accepted may be missed, because this release hashes long texts and several files differently",
+			"campaign", c.name, "older_samples", stats.OlderTexts, "remedy", "start a new campaign, or check an export with hone gate test --gates duplicates")
+	}
 	c.t.c.log.Info("checked for duplicates", "campaign", c.name, "samples", stats.Checked, "duplicates", stats.Duplicates,
 		"truncated_searches", stats.Truncated, "index_rebuilt", rebuild, "took", time.Since(began).Round(time.Millisecond))
 	return nil

@@ -1,18 +1,15 @@
 package gate
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"hone/internal/imagefile"
 	"hone/internal/quality/fingerprint"
@@ -130,7 +127,7 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 		main = slices.IndexFunc(members, isImage)
 	}
 	var all, group []byte
-	var texts []string
+	var texts []fingerprint.Part
 	for i, m := range members {
 		digest := sha256.New()
 		if !isImage(m) {
@@ -148,13 +145,14 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 		}
 		all = digest.Sum(all)
 		if main < 0 && g.isText(m) {
-			texts = append(texts, textOf(m))
+			texts, group = appendText(texts, group, m)
 		} else if i != main {
 			group = digest.Sum(group)
 		}
 	}
 	if len(texts) > 0 && g.near {
-		f.Hash, f.Near = fingerprint.HashText(strings.Join(texts, " "))
+		f.Hash, f.Near = fingerprint.HashParts(texts)
+		f.Tone = fingerprint.TextTone
 	}
 	sum := sha256.Sum256(all)
 	for _, factor := range g.within {
@@ -175,7 +173,7 @@ func (g *fingerprinter) compared(s *Sample) ([]loop.Member, error) {
 		members = append(members, loop.Member{Ext: ext, Bytes: b})
 	}
 	if members == nil {
-		members = loop.InputMembers(s.Members)
+		members = defaultMembers(s.Members)
 	}
 	if members == nil {
 		members = s.Members
@@ -188,38 +186,6 @@ func suffix(m loop.Member) string { return path.Ext("." + m.Ext) }
 
 func isImage(m loop.Member) bool {
 	return slices.Contains([]string{".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".gif", ".bmp"}, suffix(m))
-}
-
-// isText reports whether a member is hashed as text. Records that differ in one field are distinct, so by default only
-// prose is: other UTF-8 files must be named in members.
-func (g *fingerprinter) isText(m loop.Member) bool {
-	return (g.members != nil || suffix(m) == ".txt" || suffix(m) == ".md") && utf8.Valid(m.Bytes) && bytes.IndexByte(m.Bytes, 0) < 0
-}
-
-// textOf returns a member's text. Of JSON it returns only the values, because all samples have the same keys.
-func textOf(m loop.Member) string {
-	var document any
-	if suffix(m) != ".json" || json.Unmarshal(m.Bytes, &document) != nil {
-		return string(m.Bytes)
-	}
-	var text strings.Builder
-	var walk func(any)
-	walk = func(value any) {
-		switch value := value.(type) {
-		case map[string]any:
-			for _, key := range slices.Sorted(maps.Keys(value)) {
-				walk(value[key])
-			}
-		case []any:
-			for _, item := range value {
-				walk(item)
-			}
-		default:
-			fmt.Fprintln(&text, value)
-		}
-	}
-	walk(document)
-	return text.String()
 }
 
 // verifyFingerprint checks the row of a sample that another process judged. Without a valid fingerprint the sample

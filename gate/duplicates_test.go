@@ -244,3 +244,71 @@ func TestRowsHaveFingerprints(t *testing.T) {
 		}
 	}
 }
+
+// prose returns seeded words.
+func prose(seed uint64, words int) string {
+	random, all := rand.New(rand.NewPCG(seed, 0)), make([]string, words)
+	for i := range all {
+		for range 3 + random.IntN(5) {
+			all[i] += string(rune('a' + random.IntN(26)))
+		}
+	}
+	return strings.Join(all, " ")
+}
+
+func TestDuplicatesComparesWhatVaries(t *testing.T) {
+	document, ask, other, answer := prose(1, 600), prose(2, 12), prose(3, 12), prose(4, 150)
+	turns := func(system, user, assistant string) string {
+		b, _ := json.Marshal([]map[string]string{{"role": "system", "content": system}, {"role": "user", "content": user}, {"role": "assistant", "content": assistant}})
+		return string(b)
+	}
+	chat := func(system, user, assistant string, more ...string) *Sample {
+		return withFiles(append(more, "messages.json", turns(system, user, assistant))...)
+	}
+	call := func(id, arguments string) *Sample {
+		return withFiles("chat.json", `{"messages":[{"role":"user","content":"`+ask+`"},{"role":"assistant","tool_calls":[{"id":"`+id+`","function":{"arguments":`+arguments+`}}]}]}`)
+	}
+	shareGPT := func(user string) *Sample {
+		return withFiles("label.json", `{"conversations":[{"from":"system","value":"`+document+`"},{"from":"human","value":"`+user+`"}]}`)
+	}
+	text := func(content string) *Sample { return withFiles("text.txt", content) }
+	photo := string(encode(t, landscape(96, 1, func(v float64) float64 { return v })))
+	for _, c := range []struct {
+		name string
+		a, b *Sample
+		want string
+	}{
+		{"a shared system prompt", chat(document, ask, "Yes."), chat(document, other, "Yes."), "distinct"},
+		{"another short answer", chat(document, ask, "Yes."), chat(document, ask, "No."), "distinct"},
+		{"punctuation behind a system prompt", chat(document, ask, answer), chat(document, ask+"?", answer), "near"},
+		{"a word of a long answer", chat(document, ask, answer+" so\n\n"+other), chat(document, ask, answer+" thus\n\n"+other), "near"},
+		{"a document before the question", chat("", document+" "+ask, "Yes."), chat("", document+" "+other, "Yes."), "distinct"},
+		{"a question inside a template", chat("", document+"\n\n"+ask+"\n\n"+answer, ""), chat("", document+"\n\n"+other+"\n\n"+answer, ""), "distinct"},
+		{"an answer that repeats the question", chat(document, ask, ask), chat(document, other, other), "distinct"},
+		{"ShareGPT", shareGPT(ask), shareGPT(other), "distinct"},
+		{"a copy in ShareGPT", shareGPT(ask), shareGPT(strings.ToUpper(ask)), "near"},
+		{"another ID of a call", call("call_a", `{"n":5}`), call("call_b", `{"n":5}`), "near"},
+		{"another sign", call("a", `{"n":5}`), call("a", `{"n":-5}`), "distinct"},
+		{"another URL", call("a", `"https://example.org/`+strings.ReplaceAll(ask, " ", "/")+`/1"`), call("a", `"https://example.org/`+strings.ReplaceAll(ask, " ", "/")+`/2"`), "distinct"},
+		{"a shared topic", chat("", ask, "", "topic.txt", "billing"), chat("", other, "", "topic.txt", "billing"), "distinct"},
+		{"another topic", chat("", ask, "", "topic.txt", "billing"), chat("", ask, "", "topic.txt", "cards"), "exact"},
+		{"records with a shared topic", withFiles("pair.json", `["a"]`, "topic.txt", "billing"), withFiles("pair.json", `["b"]`, "topic.txt", "billing"), "distinct"},
+		{"a text with other metadata", withFiles("meta.json", "1", "text.txt", ask), withFiles("meta.json", "2", "text.txt", ask), "exact"},
+		{"other usage", chat("", ask, "", "usage.json", "1"), chat("", ask, "", "usage.json", "2"), "exact"},
+		{"a shared side document", chat("", ask, "", "source.html", document), chat("", other, "", "source.html", document), "distinct"},
+		{"a shared image", chat("", ask, "", "image.png", photo), chat("", other, "", "image.png", photo), "distinct"},
+		{"an image's prompt", withFiles("image.png", photo, "meta.json", `{"prompt":"a"}`), withFiles("image.png", photo, "meta.json", `{"prompt":"b"}`), "exact"},
+		{"a shared context", withFiles("context.md", document, "question.txt", ask), withFiles("context.md", document, "question.txt", other), "distinct"},
+		{"a copy with a context", withFiles("context.md", document, "question.txt", ask), withFiles("context.md", document, "question.txt", ask+"?"), "near"},
+		{"a question before a document", text(ask + " " + document), text(other + " " + document), "distinct"},
+		{"a word of a document", text(document + " so " + answer), text(document + " thus " + answer), "near"},
+		{"a Chinese comma", text("我两周前订的新卡到现在还没有收到"), text("我两周前订的新卡，到现在还没有收到。"), "near"},
+		{"another Chinese question", text("我两周前订的新卡到现在还没有收到"), text("请问怎样才能修改我的银行卡密码"), "distinct"},
+		{"Japanese widths", text("新しいカードが2週間たっても届きません"), text("新しいｶｰﾄﾞが２週間たっても、届きません"), "near"},
+		{"decomposed accents", text("Où est passée ma carte préférée ?"), text("Ou\u0300 est passe\u0301e ma carte pre\u0301fe\u0301re\u0301e\u200b ?"), "near"},
+	} {
+		if got := relation(t, &loop.Space{}, "{}", c.a, c.b); got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+}

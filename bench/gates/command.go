@@ -27,6 +27,7 @@ var parts = []part{
 	{name: "decode", run: decode},
 	recallPart,
 	duplicatesPart,
+	{name: "conversations", run: runConversations},
 	{name: "alignment", run: runAlignment},
 	{name: "privacy", run: runPrivacy},
 }

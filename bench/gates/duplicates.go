@@ -25,7 +25,7 @@ var duplicatesScript string
 var duplicatesPart = part{name: "duplicates", run: runDuplicates, flags: []cli.Flag{
 	&cli.StringFlag{Name: "mnist-images", Usage: "duplicates, alignment, privacy: MNIST's `FILE` train-images-idx3-ubyte.gz, with its labels beside it"},
 	&cli.StringFlag{Name: "fashion-images", Usage: "duplicates, alignment, privacy: the same `FILE` of Fashion-MNIST"},
-	&cli.StringFlag{Name: "banking77", Usage: "duplicates: banking77's `FILE` train.csv"},
+	&cli.StringFlag{Name: "banking77", Usage: "duplicates, conversations: banking77's `FILE` train.csv"},
 	&cli.IntFlag{Name: "fingerprints", Usage: "duplicates: the `NUMBER` of fingerprints in the large index; 0 skips it", Value: 10_000_000},
 }}
 
@@ -67,7 +67,7 @@ func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 		}
 		measures = append(measures, falseDuplicates(set.name, all)...)
 		if set.texts != nil {
-			groups, err := g.editedTexts(ctx, set.texts, rand.New(rand.NewPCG(o.seed, 0)))
+			groups, err := g.editedTexts(ctx, set.texts, rand.New(rand.NewPCG(o.seed, 0)), textMember)
 			if err != nil {
 				return measures, err
 			}
@@ -128,7 +128,7 @@ func (g fingerprinting) folder(ctx context.Context, dir string) (map[string][]fi
 }
 
 // editedTexts splits texts into the groups kept and valid, and adds a group of edited copies per fault.
-func (g fingerprinting) editedTexts(ctx context.Context, texts []string, random *rand.Rand) (map[string][]fingerprint.Fingerprint, error) {
+func (g fingerprinting) editedTexts(ctx context.Context, texts []string, random *rand.Rand, member func(text string) loop.Member) (map[string][]fingerprint.Fingerprint, error) {
 	texts = slices.Clone(texts)
 	random.Shuffle(len(texts), func(i, j int) { texts[i], texts[j] = texts[j], texts[i] })
 	kept := texts[:len(texts)*7/9]
@@ -147,7 +147,7 @@ func (g fingerprinting) editedTexts(ctx context.Context, texts []string, random 
 	out := map[string][]fingerprint.Fingerprint{}
 	for name, group := range groups {
 		var err error
-		if out[name], err = g.all(ctx, len(group), textMembers(group)); err != nil {
+		if out[name], err = g.all(ctx, len(group), func(i int) (loop.Member, error) { return member(group[i]), nil }); err != nil {
 			return nil, err
 		}
 	}

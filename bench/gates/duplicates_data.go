@@ -145,9 +145,7 @@ func csvSet(file string) (realSet, error) {
 	if len(texts) < 9 {
 		return realSet{}, fmt.Errorf("%s has only %d texts", file, len(texts))
 	}
-	return realSet{count: len(texts), member: textMembers(texts), texts: texts}, nil
+	return realSet{count: len(texts), member: func(i int) (loop.Member, error) { return textMember(texts[i]), nil }, texts: texts}, nil
 }
 
-func textMembers(texts []string) func(int) (loop.Member, error) {
-	return func(i int) (loop.Member, error) { return loop.Member{Ext: "text.txt", Bytes: []byte(texts[i])}, nil }
-}
+func textMember(text string) loop.Member { return loop.Member{Ext: "text.txt", Bytes: []byte(text)} }

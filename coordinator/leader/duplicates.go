@@ -57,6 +57,9 @@ type Deduplicator struct {
 	complete            bool
 	checked, lastRevoke uint64
 
+	// olderTexts counts the texts that version 1 of the gate hashed.
+	olderTexts int
+
 	pass  *Pass
 	stats PassStats
 	// found lists the duplicates that are not yet recorded, and bySplit counts all of the pass.
@@ -65,7 +68,8 @@ type Deduplicator struct {
 }
 
 // PassStats counts the samples of a pass. Truncated counts the searches that reached their step limit.
-type PassStats struct{ Checked, Duplicates, Truncated int }
+// OlderTexts is set if the pass compares texts that version 2 of the gate hashed with so many that version 1 did.
+type PassStats struct{ Checked, Duplicates, Truncated, OlderTexts int }
 
 // match is the compact form of a Duplicate: a collapsed generator may produce millions.
 type match struct {
@@ -107,8 +111,15 @@ func (d *Deduplicator) Keep(sample loop.Fingerprinted) error {
 	if err != nil {
 		return fmt.Errorf("sample %s: %w", sample.Name.Key(), err)
 	}
-	d.index.Add(&f, d.id(sample.Name))
+	d.keep(&f, sample.Name)
 	return nil
+}
+
+func (d *Deduplicator) keep(f *fingerprint.Fingerprint, name loop.Name) {
+	d.index.Add(f, d.id(name))
+	if f.Near && f.Tone == (fingerprint.Tone{}) {
+		d.olderTexts++
+	}
 }
 
 // Check keeps a sample, unless it matches one that is already kept.
@@ -117,13 +128,15 @@ func (d *Deduplicator) Check(sample loop.Fingerprinted) error {
 	if err != nil {
 		return fmt.Errorf("sample %s: %w", sample.Name.Key(), err)
 	}
-	d.stats.Checked++
+	if d.stats.Checked++; f.Tone == fingerprint.TextTone {
+		d.stats.OlderTexts = d.olderTexts
+	}
 	m := d.index.Search(&f)
 	if m.Truncated {
 		d.stats.Truncated++
 	}
 	if !m.Found {
-		d.index.Add(&f, d.id(sample.Name))
+		d.keep(&f, sample.Name)
 		return nil
 	}
 	if m.ID == d.id(sample.Name) {

@@ -1,7 +1,7 @@
 // Package fingerprint finds exact and near duplicates among samples.
 //
 // A [Fingerprint] has a digest, for exact copies, and usually a 256-bit similarity hash: a perceptual hash of an image
-// ([Spectrum]) or a 1-bit MinHash of a text ([HashText]). The hash's first 64 bits select candidates, and all 256
+// ([Spectrum]) or a 1-bit MinHash of a text ([HashText], [HashParts]). The hash's first 64 bits select candidates, and all 256
 // confirm them ([Fingerprint.Matches]). An [Index] holds the fingerprints of the kept samples, and searches them in
 // bounded time.
 //

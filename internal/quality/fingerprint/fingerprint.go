@@ -33,7 +33,7 @@ func (h Hash) Within(group []byte) Hash {
 
 // Tone holds what a perceptual hash ignores: an image's mean red, green and blue in 8-bit levels, and its contrast in
 // steps of an eighth of an octave. Lighting and colour are often factors, so the same scene by day and by night is not
-// a duplicate. The tone of a text is zero.
+// a duplicate. The tone of a text is zero or [TextTone].
 type Tone [4]uint8
 
 // toneTolerance is the largest difference between the tones of near duplicates.
@@ -82,8 +82,8 @@ func (f *Fingerprint) near(h *Hash, t Tone) bool {
 	return false
 }
 
-// An encoded fingerprint begins with its format. Changing how hashes are computed needs a new format, because the
-// samples of a running campaign must remain comparable.
+// An encoded fingerprint begins with its format. A change of how hashes are computed must show in the stored form, as
+// [TextTone] does, because a running campaign compares new samples with stored fingerprints.
 const (
 	formatExact = 1
 	formatNear  = 2

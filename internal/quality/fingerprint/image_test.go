@@ -64,6 +64,14 @@ func TestHashesAreStable(t *testing.T) {
 	if got := fmt.Sprintf("%x %v %x", h, tone, text); got != want {
 		t.Errorf("got %s", got)
 	}
+	short, _ := HashParts([]Part{{Text: "Where is the card that I ordered two weeks ago?"}})
+	if stored := (Fingerprint{Digest: Digest{1}, Near: true, Hash: text}); !(&Fingerprint{Near: true, Hash: short, Tone: TextTone}).Matches(&stored) {
+		t.Error("a short text does not match its fingerprint from HashText")
+	}
+	parts, _ := HashParts([]Part{{Text: "ok"}, {Text: "新卡，还没有收到"}, {Text: fmt.Sprint(rand.New(rand.NewPCG(1, 1)).Perm(150))}})
+	if got := fmt.Sprintf("%x", parts); got != "[24e7279c2e1e0db0 fb121c8f65aed22a 14297888df3dc3fa 5b06bc1121114a2b]" {
+		t.Errorf("got %s", got)
+	}
 }
 
 func TestMedian(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"unicode"
+
+	"golang.org/x/text/unicode/norm"
 )
 
 // Shingles are runs of characters, so they need no word boundaries. Unrelated long texts share most short shingles,
@@ -30,7 +32,70 @@ func HashText(text string) (h Hash, ok bool) {
 	if len(characters) < minText {
 		return h, false
 	}
-	length := shortShingle
+	return minHash(characters, 0), true
+}
+
+// TextTone is the tone of a hash from [HashParts]. It is within the tolerance of the zero tone of [HashText], because
+// the two give a short text the same hash, and it tells a reader which of them made a stored fingerprint.
+var TextTone = Tone{1}
+
+// A part of more than longPart characters also has edge characters at each end hashed alone. bench/GATES.md has the
+// measurements behind that length.
+const (
+	longPart = 320
+	edge     = 96
+)
+
+// Part is a part of a text.
+type Part struct {
+	Text string
+	// Answer is set if a model wrote all of the text, so that it has no shared document.
+	Answer bool
+}
+
+// HashParts hashes a text of several parts, such as the turns of a conversation. It combines the parts' MinHashes by
+// exclusive or, so equal parts cancel, and the distance of two texts is about the sum of their parts' distances: a
+// shared prompt or document, however long, does not make two texts near. A question may also be in one part with a
+// document, so the ends of a long part count as parts, too. Besides what [HashText] ignores, it ignores Unicode's
+// normal forms. ok is false for a very short or very long text.
+func HashParts(parts []Part) (h Hash, ok bool) {
+	size, significant, salt := 0, 0, uint64(0)
+	for _, part := range parts {
+		if size += len(part.Text); size > maxText {
+			return Hash{}, false
+		}
+		characters := joinWords(normalise(norm.NFKC.String(part.Text)))
+		significant += len(string(characters)) // in bytes, so that an ideograph counts as several letters
+		pieces := [][]rune{characters}
+		if n := len(characters); n > longPart && !part.Answer {
+			pieces = append(pieces, characters[:edge], characters[n-edge:])
+		}
+		for i := 0; len(characters) > 0 && i < len(pieces); i++ {
+			for word, bits := range minHash(pieces[i], salt+uint64(i)) {
+				h[word] ^= bits
+			}
+		}
+		salt += 3 * uint64(min(1, len(characters))) // without it, a repeated part would cancel itself
+	}
+	return h, significant >= minText
+}
+
+// joinWords removes invisible characters, and the spaces beside characters of scripts that need none between words.
+func joinWords(characters []rune) (joined []rune) {
+	unspaced := func(c rune) bool {
+		return c > unicode.MaxASCII && unicode.In(c, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Hangul, unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar)
+	}
+	for i, c := range characters { // normalise leaves no space at either end
+		if !unicode.Is(unicode.Cf, c) && (c != ' ' || !unspaced(characters[i-1]) && !unspaced(characters[i+1])) {
+			joined = append(joined, c)
+		}
+	}
+	return joined
+}
+
+// minHash hashes at least one character. Different salts give unrelated hashes.
+func minHash(characters []rune, salt uint64) (h Hash) {
+	length := min(shortShingle, len(characters))
 	if len(characters) >= longText {
 		length = longShingle
 	}
@@ -43,13 +108,13 @@ func HashText(text string) (h Hash, ok bool) {
 	slices.Sort(shingles)
 	shingles = slices.Compact(shingles)
 	for bit := range HashBits {
-		seed, least := mix(uint64(bit)), uint64(math.MaxUint64)
+		seed, least := mix(salt*HashBits+uint64(bit)), uint64(math.MaxUint64)
 		for _, s := range shingles {
 			least = min(least, mix(s^seed))
 		}
 		h[bit/64] |= least & 1 << (bit % 64)
 	}
-	return h, true
+	return h
 }
 
 // normalise lowers the case, and replaces each run of punctuation and spaces between words by one space.

@@ -1,0 +1,103 @@
+package gate
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"hone/internal/quality/fingerprint"
+	"hone/loop"
+)
+
+var (
+	// dialogueKey matches a key of OpenAI's messages, of ShareGPT's, of Alpaca's records, or of a question.
+	dialogueKey = regexp.MustCompile(`"(role|from|instruction|question|prompt)"\s*:\s*"`)
+	// literal matches a value such as a number, date or URL, in which one character changes the meaning.
+	literal   = regexp.MustCompile(`^[!-~]*[0-9/][!-~]*$`)
+	paragraph = regexp.MustCompile(`\n\s*\n`)
+)
+
+// maxTag is the size below which a text file beside JSON is taken for a tag, such as a topic.
+const maxTag = 20
+
+func isUTF8(m loop.Member) bool { return utf8.Valid(m.Bytes) && bytes.IndexByte(m.Bytes, 0) < 0 }
+
+func isDialogue(m loop.Member) bool { return suffix(m) == ".json" && dialogueKey.Match(m.Bytes) }
+
+// hasRoles reports whether a member is a conversation. Other dialogues may only tell how a sample was made.
+func hasRoles(m loop.Member) bool { return isDialogue(m) && bytes.Contains(m.Bytes, []byte(`"role"`)) }
+
+// defaultMembers returns the model's input, or nil. To [loop.InputMembers], which returns one kind of file, it adds
+// what may vary while that kind is shared: conversations; in a sample of text also other dialogues and the .txt files;
+// and records, if the only text is a tag.
+func defaultMembers(all []loop.Member) (members []loop.Member) {
+	inputs := loop.InputMembers(all)
+	onlyText := !slices.ContainsFunc(inputs, func(m loop.Member) bool { return !isUTF8(m) })
+	onlyTags := onlyText && !slices.ContainsFunc(inputs, func(m loop.Member) bool { return len(m.Bytes) >= maxTag }) && !slices.ContainsFunc(all, isDialogue)
+	for _, m := range all {
+		compared := slices.ContainsFunc(inputs, func(input loop.Member) bool { return input.Ext == m.Ext })
+		switch {
+		case isDialogue(m):
+			compared = onlyText || hasRoles(m)
+		case onlyText && suffix(m) == ".txt":
+			compared = loop.InputMembers([]loop.Member{m}) != nil && (len(m.Bytes) >= maxTag || !slices.ContainsFunc(all, hasRoles))
+		case onlyTags && inputs != nil && suffix(m) == ".json":
+			compared = !strings.HasPrefix(m.Ext, "label")
+		}
+		if compared {
+			members = append(members, m)
+		}
+	}
+	return members
+}
+
+// isText reports whether a member is hashed as text. Records that differ in one field are distinct, so by default only
+// prose and conversations are: other UTF-8 files must be named in members.
+func (g *fingerprinter) isText(m loop.Member) bool {
+	return (g.members != nil || suffix(m) == ".txt" || suffix(m) == ".md" || isDialogue(m)) && isUTF8(m)
+}
+
+// appendText appends a member's prose to parts, and the values in which near duplicates must agree to exact. A file is
+// one part. Of JSON only the values count, because all samples have the same keys. Each paragraph of a string is a part,
+// because prompts are filled-in templates; but an assistant's answer is one part, so that scattered edits stay near.
+func appendText(parts []fingerprint.Part, exact []byte, m loop.Member) ([]fingerprint.Part, []byte) {
+	var document any
+	values := json.NewDecoder(bytes.NewReader(m.Bytes))
+	values.UseNumber()
+	if suffix(m) != ".json" || !json.Valid(m.Bytes) || values.Decode(&document) != nil {
+		return append(parts, fingerprint.Part{Text: string(m.Bytes)}), exact
+	}
+	var walk func(value any, answer bool)
+	walk = func(value any, answer bool) {
+		switch value := value.(type) {
+		case nil:
+		case map[string]any:
+			for _, key := range slices.Sorted(maps.Keys(value)) {
+				if key != "id" && key != "tool_call_id" { // APIs draw these at random
+					walk(value[key], answer || value["role"] == "assistant" || value["from"] == "gpt")
+				}
+			}
+		case []any:
+			for _, item := range value {
+				walk(item, answer)
+			}
+		default:
+			if text := fmt.Sprint(value); literal.MatchString(text) {
+				exact = fmt.Appendln(exact, text)
+			} else if answer {
+				parts = append(parts, fingerprint.Part{Text: text, Answer: true})
+			} else {
+				for _, text := range paragraph.Split(text, -1) {
+					parts = append(parts, fingerprint.Part{Text: text})
+				}
+			}
+		}
+	}
+	walk(document, false)
+	return parts, exact
+}
