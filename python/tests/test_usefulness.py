@@ -121,6 +121,7 @@ def test_all_forms_of_the_same_input_score_alike() -> None:
     expected = scores()
     assert (scores(*(Side(*map(Tensor, vars(s).values())) for s in (MADE, REAL))) == expected).all()
     assert (scores(*(Side(*(a.tolist() for a in vars(s).values())) for s in (MADE, REAL))) == expected).all()
+    assert (scores(replace(MADE, embeddings=[Tensor(row) for row in MADE.embeddings])) == expected).all()
     assert (scores(replace(MADE, labels=np.eye(CLASSES)[MADE.labels])) == expected).all()
     assert (scores(real=replace(REAL, labels=REAL.labels.astype(float)[:, None])) == expected).all()
     named = (Side(s.embeddings, None, np.array(["cat", "dog", "fox"])[s.labels]) for s in (MADE, REAL))
@@ -228,6 +229,13 @@ def test_maps_that_seem_to_have_their_channels_last_are_reported(shape: Any, cap
     maps = np.random.default_rng(0).random((20, *shape))
     hone.usefulness(maps[:10], real_embeddings=maps[10:])
     assert "if the last axis has the channels" in caplog.text
+
+
+def test_a_sigmoid_may_have_one_column() -> None:
+    def binary(shape: tuple[int, ...]) -> Any:
+        return scores(*(Side(s.embeddings, s.probabilities[:, 0].reshape(shape), s.labels % 2) for s in (MADE, REAL)))
+
+    assert (binary((-1, 1)) == binary((-1,))).all()
 
 
 @pytest.mark.parametrize("missing", [np.nan, -1])
