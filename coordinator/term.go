@@ -273,8 +273,8 @@ func (t *term) report(ctx context.Context) error {
 		}
 		for _, pause := range pauses {
 			_, err := t.c.node.Propose(ctx, state.Command{SteerCampaign: pause})
-			t.c.log.Warn("pausing a campaign whose generator keeps failing", "campaign", pause.Campaign, "why", pause.Reason,
-				"remedy", "repair the generator, then: hone campaign resume "+pause.Campaign, "error", err)
+			t.c.log.Warn("pausing a campaign whose generator or gate keeps failing", "campaign", pause.Campaign, "why", pause.Reason,
+				"remedy", "remove the cause, then: hone campaign resume "+pause.Campaign, "error", err)
 		}
 		if len(readings) == 0 {
 			continue

@@ -56,6 +56,7 @@ func MaxKept(slots int) int { return 30 + 3*slots }
 func (l *Leader) recordUnjudged(s *state.State, from *session, u loop.Unit, why error, now time.Time) (hopeless bool) {
 	campaign := u.Campaign
 	l.failures[campaign] = failure{u, why.Error()}
+	l.recordExhausted(campaign, why.Error())
 	b := l.breakers[campaign]
 	if b == nil {
 		b = new(breaker)

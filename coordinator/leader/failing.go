@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"hone/coordinator/state"
@@ -34,21 +35,40 @@ func (l *Leader) failed(from *session, campaign string, now time.Time) {
 	known.failing.by[from.id] = true
 }
 
-// Pauses returns commands that pause each campaign whose generator has failed every unit for Patience.Failing, or for
-// a fifth of that if the campaign has no sample yet. A campaign is not paused while a worker that has not failed is
-// generating one of its units. Nor is it paused for its last few samples if others have succeeded: those are abandoned
-// individually (C4).
+// quotaMarker begins the error with which a generator or gate reports that a service refuses all calls until a user
+// pays. It is part of the program protocol, and is text so that workers and gate machines of any release pass it on.
+const quotaMarker = "API quota exhausted"
+
+// recordExhausted reports whether a problem is an exhausted quota, and if so has Pauses pause the campaign.
+func (l *Leader) recordExhausted(campaign, problem string) bool {
+	_, detail, found := strings.Cut(problem, quotaMarker)
+	if known := l.campaignInfos[campaign]; found && known != nil {
+		detail, _, _ = strings.Cut(detail, "\n") // the program's standard error follows
+		known.exhausted = summarise(quotaMarker+detail) + "; add credit or raise the limit, then resume the campaign"
+	}
+	return found
+}
+
+// Pauses returns commands that pause each campaign whose generator or gate has exhausted a quota, and each whose
+// generator has failed every unit for Patience.Failing, or for a fifth of that if the campaign has no sample yet.
+// Failures do not pause a campaign while a worker that has not failed is generating one of its units, nor for its last
+// few samples if others have succeeded: those are abandoned individually (C4).
 func (l *Leader) Pauses(s *state.State, now time.Time) (pauses []*state.SteerCampaign) {
 	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
 		known := l.campaignInfos[name]
-		f := known.failing
-		if f == nil {
+		f, exhausted := known.failing, known.exhausted
+		if f == nil && exhausted == "" {
 			continue
 		}
+		known.exhausted = "" // if the command is lost, the next call to the service sets it again
 		steered, _ := s.Steered(name)
 		if steered.To == state.Paused || steered.To == state.Closed || len(known.open) == 0 {
 			known.failing = nil
 			l.schedule.Forgive(name)
+			continue
+		}
+		if exhausted != "" {
+			pauses = append(pauses, &state.SteerCampaign{Campaign: name, To: state.Paused, Author: state.Hone, Version: steered.Version(), Reason: exhausted})
 			continue
 		}
 		patience := l.o.Patience.Failing

@@ -27,7 +27,7 @@ func (l *Leader) Fail(s *state.State, id string, u loop.Unit, problem string, no
 		return nil, false
 	}
 	l.wants.Hand = true
-	if problem == "" {
+	if problem == "" || l.recordExhausted(u.Campaign, problem) { // neither the unit nor the worker is at fault
 		delete(from.making, u)
 		l.schedule.Unmade(u, from.worker.Name, now)
 		return nil, true

@@ -32,6 +32,8 @@ type campaignInfo struct {
 	failing *failing
 	// rateLimit is zero unless its generator has recently waited for an outside service.
 	rateLimit rateLimit
+	// exhausted is the reason to pause it because a service's quota is used up, or "".
+	exhausted string
 	// sticky are the sticky factors of the space of round stickyRound.
 	sticky      []int
 	stickyRound int

@@ -23,7 +23,7 @@ async def write(draft: hone.Draft) -> dict[str, Any]:
         "model": draft.settings["model"],
         "temperature": float(draft.settings["temperature"]),
         "seed": draft.rng.getrandbits(31),
-        "max_tokens": 200,
+        "max_completion_tokens": 2000,  # includes a model's reasoning
     }
     facts = draft.assets["source"].path.read_text(encoding="utf-8").strip()
     brief = f"{facts}\n\nYou are a customer of this {domain} company. Write your {task} to it, in {length}."

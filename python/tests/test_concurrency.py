@@ -5,6 +5,7 @@ from __future__ import annotations
 import email.message
 import io
 import json
+import math
 import pickle
 import urllib.error
 from pathlib import Path
@@ -144,6 +145,14 @@ def test_an_endless_rate_limit_fails_the_unit_and_no_sample(start: Start, tmp_pa
     assert not any("error" in answer for answer in answers)
 
 
+@pytest.mark.parametrize("how", GENERATORS)
+def test_an_exhausted_quota_fails_the_unit_at_once(start: Start, tmp_path: Path, how: str) -> None:
+    program = limited_generator(start, how, "def one(sample): raise hone.RateLimited('no credit', retry_after=1e999)")
+    program.ask(request("u", tmp_path, 0, 1))
+    (last,) = until_done(program)
+    assert last["error"].startswith("API quota exhausted: RateLimited: no credit")
+
+
 @pytest.mark.parametrize("concurrency", [0, 8])
 def test_an_async_gate(start: Start, tmp_path: Path, concurrency: int) -> None:
     program = start(f"""{LIMITED}
@@ -180,6 +189,20 @@ def test_the_rate_limits_of_http_clients() -> None:
     assert requested_delay(wrapped) == 3
     assert requested_delay(client_error(status_code=401)) is None
     assert requested_delay(ValueError("429")) is None
+
+
+def test_the_exhausted_quotas_of_http_clients() -> None:
+    def answered(status: int, text: str) -> float | None:
+        return requested_delay(client_error(response=SimpleNamespace(status_code=status, text=text)))
+
+    assert answered(429, '{"error": {"code": "insufficient_quota"}}') == math.inf
+    assert answered(400, "Your credit balance is too low") == math.inf
+    assert answered(402, "") == math.inf
+    assert answered(429, "You exceeded your current quota of requests per minute") == 0
+    assert answered(400, "The prompt is too long") is None
+    body = io.BufferedReader(io.BytesIO(b"insufficient_quota"))
+    error = urllib.error.HTTPError("url", 429, "", email.message.Message(), body)
+    assert [requested_delay(error), requested_delay(error)] == [math.inf, math.inf]
 
 
 @pytest.mark.parametrize("amounts", [{"tokens": -1}, {"tokens": 1.5}, {"tokens": None}, {"input tokens": 1}])

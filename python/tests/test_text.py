@@ -10,6 +10,8 @@ import shlex
 import subprocess
 import sys
 import threading
+import time
+import urllib.request
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -25,6 +27,7 @@ from servers import ROOT, Server
 
 os.environ["HF_HUB_OFFLINE"] = os.environ["HF_DATASETS_OFFLINE"] = "1"  # before they are imported
 PYTHON = shlex.quote(sys.executable)
+REASONED = {"completion_tokens": 4, "total_tokens": 110}
 
 
 class Endpoint(ThreadingHTTPServer):
@@ -35,13 +38,16 @@ class Endpoint(ThreadingHTTPServer):
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         self.lock, self.seen, self.billed = threading.Lock(), Counter[str](), Counter[str]()
+        self.unpaid: str | None = None
+        """Whose quota is exhausted: "" for the generator, or "judge."."""
 
-    def answer(self, request: dict[str, Any]) -> dict[str, Any] | None:
+    def answer(self, request: dict[str, Any]) -> dict[str, Any]:
         who = "judge." if "response_format" in request else ""
         with self.lock:
             self.seen[who] += 1
-            if self.seen[who] <= 10:
-                return None
+            if self.seen[who] <= 10 or who == self.unpaid:
+                code = "insufficient_quota" if who == self.unpaid else "rate_limit_exceeded"
+                return {"error": {"message": "Not now.", "code": code}}
             text = " ".join(f"{random.getrandbits(20):x}" for _ in range(12)) + " Grüße <b>"
             if who:
                 text = json.dumps({"rating": 1 if self.seen[who] in (11, 12) else 5})
@@ -49,7 +55,8 @@ class Endpoint(ThreadingHTTPServer):
             finish = "length" if not who and self.seen[who] == 15 else "stop"
         return {
             "choices": [{"finish_reason": finish, "message": {"role": "assistant", "content": text}}],
-            "usage": {"prompt_tokens": 100, "completion_tokens": 10},
+            # The generator's model reasons for 6 tokens, which only the total includes.
+            "usage": {"prompt_tokens": 100, **({"completion_tokens": 10} if who else REASONED)},
         }
 
 
@@ -58,10 +65,10 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         answer = self.server.answer(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-        self.send_response(200 if answer else 429)
+        self.send_response(429 if "error" in answer else 200)
         self.send_header("Content-Type", "application/json")
         self.end_headers()
-        self.wfile.write(json.dumps(answer or {"error": {"message": "Rate limit reached"}}).encode())
+        self.wfile.write(json.dumps(answer).encode())
 
     def log_message(self, *_: Any) -> None:
         pass
@@ -191,3 +198,22 @@ def test_datasets_and_trl_read_messages(served: Server, tmp_path: Path) -> None:
     assert [message["role"] for message in with_card[11]["messages"]] == ["system", "user", "assistant"]
     assert with_card.features["hone"]["scenario"]["length"].names == ["short", "long"]
     assert trl.is_conversational(with_card[0])
+
+
+@pytest.mark.parametrize("who", ["", "judge."], ids=["generator", "gate"])
+def test_an_exhausted_quota_pauses_the_campaign(served: Server, endpoint: Endpoint, tmp_path: Path, who: str) -> None:
+    name, document = f"unpaid-{len(who)}", tmp_path / "campaign.yaml"
+    document.write_text((ROOT / "examples/text/campaign.yaml").read_text().replace("name: chats", f"name: {name}"))
+    endpoint.unpaid = who
+    served.hone("campaign", "create", str(document))
+    deadline = time.monotonic() + 60
+    while served.client.campaign(name)["state"] != "paused":
+        assert time.monotonic() < deadline
+        time.sleep(0.05)
+    with urllib.request.urlopen(served.url + "/v1/attention") as response:
+        assert "API quota exhausted" in response.read().decode()
+    endpoint.unpaid = None
+    served.hone("campaign", "resume", name)
+    served.client.wait_for_round(name, 1, timeout=120)
+    query = f"select count(*) as n, max(attempt) as attempt from support.samples where campaign = '{name}'"
+    assert list(served.client.sql(query, at_least=served.client.status()["sequence"])) == [{"n": 12, "attempt": 0}]

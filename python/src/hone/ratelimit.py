@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import math
 import random
+import re
 import time
 from collections.abc import Iterable
 from contextlib import suppress
+from typing import Any
 
 from .blame import Blamed
 from .errors import _retry_after
@@ -15,6 +18,8 @@ __all__ = ["Backoff", "RateLimited", "StillLimited", "requested_delay"]
 
 STATUSES = (429, 503, 529)
 """Too Many Requests, Service Unavailable, and Anthropic's Overloaded."""
+NO_CREDIT = re.compile(r"insufficient_quota|billing_hard_limit_reached|credit balance is too low")
+"""How OpenAI and Anthropic say that waiting will not help. Other services use the status 402, Payment Required."""
 FIRST_DELAY, LONGEST_DELAY = 1.0, 30.0
 """The bounds of the exponential backoff, in seconds."""
 PATIENCE = 1800.0
@@ -27,9 +32,9 @@ class RateLimited(Exception):
     """Raise it in a generator or gate to have the sample retried later, at no cost of an attempt.
 
     The errors of HTTP clients for status 429, 503 and 529 have the same effect. ``retry_after`` is the least delay, in
-    seconds.
+    seconds. ``math.inf`` means that a quota is exhausted: the campaign is paused until a user resumes it.
 
-    >>> hone.RateLimited("the quota is used up", retry_after=20).retry_after
+    >>> hone.RateLimited("too many requests", retry_after=20).retry_after
     20
     """
 
@@ -39,11 +44,14 @@ class RateLimited(Exception):
 
 
 class StillLimited(Blamed):
-    """A rate limit has outlasted the patience. No sample is at fault."""
+    """A rate limit has outlasted the patience, or a quota is exhausted. No sample is at fault."""
 
 
 def requested_delay(error: object) -> float | None:
-    """The delay that a rate limit asks for, or 0 if it names none. None if neither the error nor a cause is one."""
+    """The delay that a rate limit asks for: 0 if it names none, and infinity for an exhausted quota.
+
+    None if neither the error nor a cause is a rate limit.
+    """
     for _ in range(8):  # causes may form a cycle
         if not isinstance(error, BaseException):
             break
@@ -51,14 +59,21 @@ def requested_delay(error: object) -> float | None:
             return float(error.retry_after)
         # openai, anthropic, aiohttp and urllib have these on the error; httpx and requests on its response.
         for source in (error, getattr(error, "response", None)):
-            if any(_is_limit(getattr(source, name, None)) for name in ("status_code", "status", "code")):
+            values = (getattr(source, name, None) for name in ("status_code", "status", "code"))
+            statuses = {value for value in values if isinstance(value, int)}
+            if 402 in statuses or (statuses & {400, 403, 429} and NO_CREDIT.search(f"{error} {_body_of(error)}")):
+                return math.inf
+            if statuses.intersection(STATUSES):
                 return _delay_of(error) or _delay_of(getattr(error, "response", None))
         error = error.__cause__
     return None
 
 
-def _is_limit(status: object) -> bool:
-    return isinstance(status, int) and status in STATUSES
+def _body_of(error: Any) -> object:
+    """The body of an error's response, if the client has it. Peeking leaves urllib's for the next reader."""
+    with suppress(Exception):
+        return error.response.text if hasattr(error, "response") else error.peek()
+    return ""
 
 
 def _delay_of(source: object) -> float:
@@ -80,7 +95,9 @@ class Backoff:
         """The latest rate limit's message."""
 
     def delay(self, error: Blamed) -> float:
-        """How long to wait after a rate limit. Raises :class:`StillLimited` once the patience has ended."""
+        """How long to wait after a rate limit. Raises :class:`StillLimited` if waiting is of no use."""
+        if requested_delay(error) == math.inf:
+            raise StillLimited("API quota exhausted", error.reason) from error.__cause__  # the server knows these words
         now = time.monotonic()
         self._since, self.reason = now if self._since is None else self._since, error.reason
         left = self._since + PATIENCE - now
