@@ -26,6 +26,7 @@ func TestFeatures(t *testing.T) {
 		{`{"class":"nut","at":null}`, `{"class":null,"at":[1,2]}`, "at list of int64, class string"},
 		{`{"x":1,"y":[[1]]}`, `{"x":1.5,"y":[]}`, "x float64, y list of list of int64"},
 		{`{"x":[]}`, `{"x":[]}`, "x list of null"},
+		{`{"x":[null,true]}`, `{"x":[]}`, "x json"},
 		{`{"x":{"a":1}}`, `{"x":{"b":1}}`, "x json"},
 		{`{"x":{}}`, `{"x":{}}`, "x json"},
 		{`{"x":1}`, `{"x":[true]}`, "x json"},

@@ -28,6 +28,8 @@ type feature struct {
 	Encoded bool `json:"encoded,omitempty"`
 	// Whole is set if some values of a float64 are integers.
 	Whole bool `json:"whole,omitempty"`
+	// Nulls is set for a list with a null item, which Arrow's JSON reader may drop.
+	Nulls bool `json:"nulls,omitempty"`
 	// Fine is set for a column in which some number has more than the 10 decimal places that the type Json keeps.
 	Fine bool `json:"fine,omitempty"`
 }
@@ -91,7 +93,7 @@ func valueFeature(value any) *feature {
 	case []any:
 		f := &feature{Type: "list", Item: &feature{Type: "null"}}
 		for _, item := range value {
-			f.Item = f.Item.merge(valueFeature(item))
+			f.Item, f.Nulls = f.Item.merge(valueFeature(item)), f.Nulls || item == nil
 		}
 		return f
 	case map[string]any:
@@ -109,7 +111,7 @@ func valueFeature(value any) *feature {
 
 // merge returns a type that holds the values of both f and g. The order of merging does not matter.
 func (f *feature) merge(g *feature) *feature {
-	both := &feature{Type: f.Type, Dates: f.Dates || g.Dates, Encoded: f.Encoded || g.Encoded, Whole: f.Whole || g.Whole, Fine: f.Fine || g.Fine}
+	both := &feature{Type: f.Type, Dates: f.Dates || g.Dates, Encoded: f.Encoded || g.Encoded, Whole: f.Whole || g.Whole, Nulls: f.Nulls || g.Nulls, Fine: f.Fine || g.Fine}
 	either := func(kind string) bool { return f.Type == kind || g.Type == kind }
 	switch {
 	case f.Type == "null":
@@ -155,7 +157,7 @@ func (f *feature) declared(lines, call bool) *feature {
 	case f.Type == stringOrJSON, f.Type == "string" && f.Dates && lines, f.Whole && call:
 		return nil
 	case f.Type == "list":
-		if out.Item = f.Item.declared(lines, call); out.Item == nil {
+		if out.Item = f.Item.declared(lines, call); out.Item == nil || f.Nulls && lines {
 			return &feature{Type: anyJSON}
 		}
 	case f.Type == "struct":

@@ -14,7 +14,7 @@ from servers import Server
 
 os.environ["HF_HUB_OFFLINE"] = os.environ["HF_DATASETS_OFFLINE"] = "1"  # before it is imported
 
-SEEDS = range(int(os.environ.get("EXPORT_SEEDS", "2")))
+SEEDS = range(int(os.environ.get("EXPORT_SEEDS", "3")))
 DATES = ["2027-05-04", "2027-05-04T10:00:00Z", "1999-12-31 23:59"]
 TEXTS = ["", "17", "007", "true", "null", '{"a": 1}', '"quoted"', "a/b\\c\n", "Grüße 你好 🎉", "\u2028", *DATES]
 KEYS = ["city", "day", "no", "type", "a b", "größe"]
