@@ -10,16 +10,21 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"golang.org/x/text/unicode/norm"
+
 	"hone/internal/quality/fingerprint"
 	"hone/loop"
 )
 
 var (
-	// dialogueKey matches a key of OpenAI's messages, of ShareGPT's, of Alpaca's records, or of a question.
-	dialogueKey = regexp.MustCompile(`"(role|from|instruction|question|prompt)"\s*:\s*"`)
+	// dialogueKey matches a key of OpenAI's messages, of ShareGPT's, of Alpaca's records, or of a question or text.
+	dialogueKey = regexp.MustCompile(`"(role|from|instruction|question|prompt|input|query|text)"\s*:\s*"`)
 	// literal matches a value such as a number, date or URL, in which one character changes the meaning.
-	literal   = regexp.MustCompile(`^[!-~]*[0-9/][!-~]*$`)
-	paragraph = regexp.MustCompile(`\n\s*\n`)
+	literal = regexp.MustCompile(`^[!-~]*[0-9/][!-~]*$`)
+	// symbol matches what a hash of words would miss in a question: a number, an operator or an emoji.
+	symbol = regexp.MustCompile(`\d+|\p{So}|\p{Sm}|\s[-*/%^&!]+\s`)
+	// byteOrderMark begins the files of some Windows programs.
+	byteOrderMark = []byte("\ufeff")
 )
 
 // maxTag is the size below which a text file beside JSON is taken for a tag, such as a topic.
@@ -63,28 +68,29 @@ func (g *fingerprinter) isText(m loop.Member) bool {
 }
 
 // appendText appends a member's prose to parts, and the values in which near duplicates must agree to exact. A file is
-// one part. Of JSON only the values count, because all samples have the same keys. Each paragraph of a string is a part,
+// one part. Of JSON only the values count, because all samples have the same keys. Each line of a string is a part,
 // because prompts are filled-in templates; but an assistant's answer is one part, so that scattered edits stay near.
 func appendText(parts []fingerprint.Part, exact []byte, m loop.Member) ([]fingerprint.Part, []byte) {
 	var document any
+	m.Bytes = bytes.TrimPrefix(m.Bytes, byteOrderMark)
 	values := json.NewDecoder(bytes.NewReader(m.Bytes))
 	values.UseNumber()
 	if suffix(m) != ".json" || !json.Valid(m.Bytes) || values.Decode(&document) != nil {
 		return append(parts, fingerprint.Part{Text: string(m.Bytes)}), exact
 	}
-	var walk func(value any, answer bool)
-	walk = func(value any, answer bool) {
+	var walk func(value any, answer, argument bool)
+	walk = func(value any, answer, argument bool) {
 		switch value := value.(type) {
 		case nil:
 		case map[string]any:
 			for _, key := range slices.Sorted(maps.Keys(value)) {
-				if key != "id" && key != "tool_call_id" { // APIs draw these at random
-					walk(value[key], answer || value["role"] == "assistant" || value["from"] == "gpt")
+				if argument || !slices.Contains([]string{"id", "tool_call_id", "created", "created_at"}, key) { // APIs set these anew for each call
+					walk(value[key], answer || value["role"] == "assistant" || value["from"] == "gpt", argument || key == "arguments" || key == "input")
 				}
 			}
 		case []any:
 			for _, item := range value {
-				walk(item, answer)
+				walk(item, answer, argument)
 			}
 		default:
 			if text := fmt.Sprint(value); literal.MatchString(text) {
@@ -92,12 +98,15 @@ func appendText(parts []fingerprint.Part, exact []byte, m loop.Member) ([]finger
 			} else if answer {
 				parts = append(parts, fingerprint.Part{Text: text, Answer: true})
 			} else {
-				for _, text := range paragraph.Split(text, -1) {
-					parts = append(parts, fingerprint.Part{Text: text})
+				for line := range strings.Lines(text) {
+					parts = append(parts, fingerprint.Part{Text: line})
+				}
+				for _, found := range symbol.FindAllString(norm.NFKC.String(text), -1) {
+					exact = fmt.Appendln(exact, strings.TrimSpace(found))
 				}
 			}
 		}
 	}
-	walk(document, false)
+	walk(document, false, false)
 	return parts, exact
 }

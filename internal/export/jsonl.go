@@ -116,6 +116,8 @@ func lineKey(member string) string {
 // valueOf returns a JSON member as it is, and other text as a string.
 func valueOf(m loop.Member) (json.RawMessage, error) {
 	switch {
+	case extensionOf(m.Ext) == "json" && bytes.HasPrefix(m.Bytes, []byte("\ufeff")): // a byte order mark
+		return valueOf(loop.Member{Ext: m.Ext, Bytes: m.Bytes[3:]})
 	case !holdsText(m) && extensionOf(m.Ext) == "json":
 		return nil, &loop.Error{Problem: m.Ext + " is not valid JSON", Remedy: "--format parquet or webdataset keeps its bytes"}
 	case !holdsText(m) || !namesText(m.Ext) && bytes.IndexByte(m.Bytes, 0) >= 0:

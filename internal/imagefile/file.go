@@ -128,6 +128,8 @@ func Decode(content []byte, maxPixels int64) (image.Image, error) {
 	switch {
 	case unsupported(err), err != nil && f.Format == "tiff": // the TIFF decoder calls many valid files invalid
 		return nil, variant(err)
+	case err != nil && f.Format == "jpeg" && bytes.Contains(content, []byte("\xff\xc2")) && bytes.Contains(content, []byte("\xff\xdd\x00\x04")):
+		return nil, variant(errors.New("a progressive JPEG with restart markers")) // package jpeg miscounts them in subsampled scans
 	case err != nil:
 		return nil, fmt.Errorf("cannot be decoded: %w", err)
 	case decoded.Bounds().Empty():

@@ -318,6 +318,7 @@ func TestTableRefusals(t *testing.T) {
 		{"a.csv", "<!DOCTYPE html><html>", Reading{}, "a web page"},
 		{"a.parquet", "PAR1 and no more", Reading{}, "cannot be read as Parquet"},
 		{"a.arrow", "ARROW1 and no more", Reading{}, "not an Arrow IPC file"},
+		{"a.ndjson", "{\"light\": 1}\n{\"Light\": 2}\n", Reading{}, "differ only in case"},
 		{"a.json", `[[1, 2], [3, 4]]`, Reading{}, "the rows are not JSON objects"},
 		{"a.ndjson", "{\"a\": 1}\n{\"a\": 2,\n", Reading{}, "cannot be read as JSON: Malformed JSON, at byte"},
 		{"a", "\x00\x01\x02", Reading{}, "neither text nor in a supported binary format"},

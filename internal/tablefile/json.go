@@ -8,10 +8,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"hone/loop"
@@ -128,6 +131,15 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, from io.
 	}
 	if !strings.HasPrefix(*structure, "{") {
 		return &loop.Error{Field: name, Problem: "the rows are not JSON objects, so the columns have no names", Remedy: "with pandas, write df.to_json(..., orient=\"records\", lines=True)"}
+	}
+	var keys map[string]json.RawMessage
+	_ = json.Unmarshal([]byte(*structure), &keys) // DuckDB wrote it
+	spellings := map[string]string{}
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		if other, ok := spellings[strings.ToLower(key)]; ok { // DuckDB would give both columns the values of one
+			return &loop.Error{Field: name, Problem: fmt.Sprintf("the keys %q and %q differ only in case", other, key), Remedy: "spell them alike, or rename one"}
+		}
+		spellings[strings.ToLower(key)] = key
 	}
 	f.tables, f.unclean = append(f.tables, part), true
 	row := ""

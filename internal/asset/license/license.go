@@ -45,6 +45,8 @@ func CheckList(field string, list []string) error {
 		valid := id != "" && (strings.EqualFold(id, entry) || split(id) == split(entry))
 		if start, _, pattern := strings.Cut(strings.ToLower(entry), "*"); pattern {
 			valid = strings.Contains(start, "ref-") || slices.ContainsFunc(append(identifiers(), "LicenseRef", "DocumentRef"), func(id string) bool { return matches(start+"*", id) })
+			// A word of a licence's title, as in *NonCommercial*, is not part of its identifier.
+			valid = valid && (start != "" || abbreviations.Replace(strings.ToLower(entry)) == strings.ToLower(entry))
 		}
 		if _, err := path.Match(entry, ""); err != nil || !valid || strings.ContainsAny(entry, " ()") {
 			return &loop.Error{Field: field, Problem: fmt.Sprintf("%.80q is not an SPDX identifier", entry),
@@ -64,7 +66,10 @@ func Allowed(expression string, list []string) bool {
 // Forbidden reports whether a valid expression needs a licence of the list.
 func Forbidden(expression string, list []string) bool {
 	return len(list) > 0 && !satisfied(expression, func(id string) bool {
-		return !slices.ContainsFunc(list, func(entry string) bool { return names(entry, id) || split(entry).covers(split(id)) })
+		own := strings.TrimPrefix(id, "LicenseRef-") // users name a licence that way if they do not know its version
+		return !slices.ContainsFunc(list, func(entry string) bool {
+			return names(entry, id) || names(entry, own) || split(entry).covers(split(id))
+		})
 	})
 }
 

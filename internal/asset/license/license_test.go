@@ -89,12 +89,18 @@ func TestFormerNamesAndRanges(t *testing.T) {
 }
 
 func TestEntriesThatMatchNothing(t *testing.T) {
-	for entry, want := range map[string]string{"CC0": "CC0-1.0", "CC BY-SA 4.0": "CC-BY-SA-4.0", "GPLv3": "GPL-3.0", "GPLv*": "for example", "CC_BY*": "for example", "": "for example"} {
+	for entry, want := range map[string]string{"CC0": "CC0-1.0", "CC BY-SA 4.0": "CC-BY-SA-4.0", "GPLv3": "GPL-3.0", "GPLv*": "for example", "CC_BY*": "for example", "*NonCommercial*": "for example", "": "for example"} {
 		if err := CheckList("list", []string{entry}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", entry, err, want)
 		}
 	}
 	if err := CheckList("list", []string{"*-NC-*", "LicenseRef-trial*", "License*", "Apache-1.1-or-later"}); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAnOwnIdentifierIsForbiddenByItsName(t *testing.T) {
+	if list := []string{"CC-BY-NC*"}; !Forbidden("LicenseRef-CC-BY-NC", list) || Forbidden("LicenseRef-CC-BY", list) {
+		t.Error("the prefix LicenseRef- hides a forbidden name, or forbids another")
 	}
 }

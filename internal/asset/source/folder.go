@@ -71,7 +71,7 @@ var columns = map[string]string{"path": "path", "file": "path", "file_name": "pa
 	"tags": "tags", "source": "source", "license": "license", "licence": "license", "attribution": "attribution"}
 
 // licenceColumn matches the attributes that state the licence of a row without a column license.
-var licenceColumn = regexp.MustCompile(`(?i)^licen[cs]e(s|[._ -]?(name|id|type|spdx.*))$`)
+var licenceColumn = regexp.MustCompile(`(?i)^(licen[cs]e(s|[._ -]?(name|id|type|url|link|spdx.*|\d+))|spdx([._ -]?(id|identifier|licen[cs]e.*))?)$`)
 
 // HasFiles reports whether a table has a column of paths or URLs.
 func HasFiles(names []string) bool {

@@ -16,6 +16,8 @@ func TestTablesKeepTheirValues(t *testing.T) {
 			`sub/a.txt None "-" map[code:007 country:NA] <nil>; b.txt b "" map[code:#N/A] <nil>; `},
 		{"a.jsonl", `{"path":"a.txt","license":"n/a","finish":"null"}` + "\n" + `{"path":"b.txt","license":null,"finish":null}`,
 			`a.txt a "n/a" map[finish:null] <nil>; b.txt b "" map[] <nil>; `},
+		{"a.csv", "path,license,License\na.txt,,CC-BY-NC-4.0\n", `a.txt a "CC-BY-NC-4.0" map[License_1:CC-BY-NC-4.0] <nil>; `},
+		{"a.csv", "path,spdx\na.txt,CC-BY-NC-4.0\n", `a.txt a "CC-BY-NC-4.0" map[spdx:CC-BY-NC-4.0] <nil>; `},
 		{"a.json", `[{"path":"a.txt","license":{"name":"CC BY-NC 4.0"},"license_plate":"NA"}]`, `a.txt a "CC BY-NC 4.0" map[license.name:CC BY-NC 4.0 license_plate:NA] <nil>; `},
 		{"empty.tsv", "url\tlicense\n", "no rows"},
 	} {
