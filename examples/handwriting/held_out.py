@@ -13,7 +13,8 @@ from digits import POOL, RANGES, handwritten, scenarios
 
 def write(folder: Path) -> None:
     """Writes labels.csv, with each image's file, its class, and the factors that can be measured."""
-    images, labels = (part[POOL:] for part in handwritten())
+    images, labels = handwritten()
+    images, labels = images[POOL:], labels[POOL:]
     folder.mkdir(parents=True, exist_ok=True)
     with open(folder / "labels.csv", "w", newline="", encoding="utf-8") as file:
         table = csv.DictWriter(file, ["file", "class", "digit", *RANGES])
