@@ -18,7 +18,7 @@ async function start(t, options) {
 
 const top = (locator) => locator.evaluate((element) => Math.round(element.getBoundingClientRect().top));
 
-describe("live updates", { concurrency: true }, () => {
+describe("live updates", { concurrency: 3 }, () => {
   let cluster;
   before(async () => {
     cluster = await Cluster.start();
