@@ -113,3 +113,11 @@ func FuzzOpen(f *testing.F) {
 		}
 	})
 }
+
+func TestATexturesNameMayBeginWithANumber(t *testing.T) {
+	for _, options := range []string{"-s 1 1 1", "-o 0.5 0.5 0 -s 2 2 2"} {
+		if got := leadingOptions.FindString(options + " 01 wood.png"); got != options+" " {
+			t.Errorf("the options of %q are %q", options+" 01 wood.png", got)
+		}
+	}
+}

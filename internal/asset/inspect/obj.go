@@ -104,8 +104,8 @@ func (m *mesh) face(vertices []vector, corners []string) error {
 }
 
 var (
-	// leadingOptions matches a texture's options, each with one value or several numbers.
-	leadingOptions = regexp.MustCompile(`^(-[a-z]+\s+\S+\s+([-+.\d][-+.\deE]*\s+)*)*`)
+	// leadingOptions matches a texture's options, each with one value or up to three numbers.
+	leadingOptions = regexp.MustCompile(`^(-[a-z]+\s+\S+\s+([-+.\d][-+.\deE]*\s+){0,2})*`)
 	// nameEnd matches where a comment or an option may begin.
 	nameEnd = regexp.MustCompile(`(^|\s+)#|\s+-[a-z]+\s|$`)
 	// libraryName matches one of several names.

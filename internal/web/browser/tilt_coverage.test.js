@@ -66,7 +66,7 @@ describe("tilt and coverage", { concurrency: 2 }, () => {
       assert.equal(await examples.filter({ hasText: level }).locator("img").count(), 5);
     }
     await audit(page);
-    await row.getByRole("link").click();
+    await row.getByRole("link", { name: "light=low" }).click();
     await page.waitForURL(/samples/);
     assert.deepEqual(new URL(page.url()).searchParams.getAll("where"), ["part=bolt", "light=low"]);
     await page.locator(".tiles li", { hasText: "bolt · low" }).first().waitFor();
