@@ -16,8 +16,9 @@ import (
 const (
 	// QueueSlice holds a stratified sample of each slice, from the first round that boosted it.
 	QueueSlice = "slice"
-	// QueueTilt holds a stratified sample of each of the latest tilted rounds. It is a filter and a total, but
-	// [ReviewItem].Queues never lists it: released clients know only the other four values.
+	// QueueTilt holds a stratified sample of each of the latest tilted rounds. Its samples are in no other queue,
+	// and are listed only if the filter names it. Neither [ReviewQueue].Pending nor [ReviewItem].Queues has them, because
+	// released clients know only the other four queues.
 	QueueTilt = "tilt"
 	// QueueUncalibrated holds samples that a gate accepted because it had no threshold for their stratum.
 	QueueUncalibrated = "uncalibrated"
@@ -37,7 +38,7 @@ const (
 // ReviewFilter selects a page of a review queue. Zero values select the first 50 pending samples of all queues.
 type ReviewFilter struct {
 	Status string `query:"status" enum:"pending,reviewed,all" default:"pending" doc:"Whether the samples have a verdict"`
-	Queue  string `query:"queue" enum:"slice,tilt,uncalibrated,suspected_label,rejected" doc:"Only the samples that are queued for this reason"`
+	Queue  string `query:"queue" enum:"slice,tilt,uncalibrated,suspected_label,rejected" doc:"Only the samples that are queued for this reason. Default: all queues but tilt"`
 	After  string `query:"after" example:"r3-t2-i17-a0" doc:"The previous page's next"`
 	Limit  int    `query:"limit" minimum:"1" maximum:"512" default:"50"`
 }
@@ -45,7 +46,7 @@ type ReviewFilter struct {
 // ReviewQueue is a page of a campaign's review queue, with totals that ignore the filter.
 type ReviewQueue struct {
 	Campaign string         `json:"campaign"`
-	Pending  int            `json:"pending" doc:"The number of queued samples without a verdict"`
+	Pending  int            `json:"pending" doc:"The number of queued samples without a verdict, except those of the queue tilt"`
 	Queues   map[string]int `json:"queues" doc:"The pending samples by queue. A sample may be in several"`
 	Reviewed int            `json:"reviewed" doc:"The number of samples with a verdict"`
 	Slices   []SliceReview  `json:"slices" doc:"The slices that the campaign has boosted, by their first round"`

@@ -58,7 +58,7 @@ func (f *campaignFrame) slowParts() *slowParts {
 	f.Queued.load(slow, func(ctx context.Context) (int, error) {
 		return remember(ctx, f.r, asOf(f.Sequence).Slowly(), []any{"queued", f.Name, f.Verdicts}, func(ctx context.Context) (int, error) {
 			queue, err := f.r.API.ReviewQueue(ctx, f.Name, api.ReviewFilter{Limit: 1})
-			return queue.Pending, err
+			return toReview(&queue), err
 		})
 	})
 	return slow

@@ -34,6 +34,9 @@ var queueNames = []link{
 	{Text: "Suspected labels", URL: api.QueueSuspectedLabel}, {Text: "Rejected", URL: api.QueueRejected},
 }
 
+// toReview returns the number of samples without a verdict in all queues.
+func toReview(q *api.ReviewQueue) int { return q.Pending + q.Queues[api.QueueTilt] }
+
 func loadReview(r *request) (page, error) {
 	f, err := r.openCampaign()
 	if err != nil {
@@ -42,7 +45,7 @@ func loadReview(r *request) (page, error) {
 	v, filter := reviewView{campaignFrame: f}, api.ReviewFilter{Queue: r.query("queue"), After: r.query("after"), Limit: reviewPage}
 	v.Queue, err = f.queue(filter)
 	if at := slices.IndexFunc(queueNames, func(q link) bool { return v.Queue.Queues[q.URL] > 0 }); filter.Queue == "" && at >= 0 {
-		if filter.Queue = queueNames[at].URL; v.Queue.Queues[filter.Queue] < v.Queue.Pending {
+		if filter.Queue = queueNames[at].URL; v.Queue.Queues[filter.Queue] < v.Queue.Pending || filter.Queue == api.QueueTilt {
 			v.Queue, err = f.queue(filter)
 		}
 	}
@@ -53,7 +56,7 @@ func loadReview(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	f.Queued.Value = &v.Queue.Pending
+	f.Queued.Value = new(toReview(&v.Queue))
 	for _, queue := range queueNames {
 		if queue.Count, queue.Current = v.Queue.Queues[queue.URL], queue.URL == filter.Queue; queue.Count > 0 || queue.Current {
 			queue.URL = r.with("queue", queue.URL, "after", "", "sample", "", "last", "")

@@ -47,6 +47,7 @@ func (r *request) reviewRows(ctx context.Context, campaigns []string) (rows []re
 		} else if err != nil {
 			return nil, err
 		}
+		queue.Pending = toReview(&queue)
 		row := reviewsRow{ReviewQueue: queue}
 		for _, slice := range queue.Slices {
 			if slice.SignOff == "waiting" {

@@ -140,9 +140,11 @@ func (c *routes) read(ctx context.Context, name string, named []loop.Name) (*que
 			e.add(api.QueueSlice, "new slice %s", q.space.Describe(sliceAt[place].Slice))
 			e.unbiased = append(e.unbiased, gates...)
 		}
+	}
+	for name, e := range q.entries {
 		// These calibrate no gate, because a gate's scores may have tilted the round.
-		if row.RejectedBy == "" && row.Flag < 0 && tilted[place] {
-			e.add(api.QueueTilt, "sample scores tilted round %d", place.Round)
+		if name.Attempt = 0; len(e.queues) == 0 && e.row != nil && e.row.RejectedBy == "" && tilted[name] {
+			e.add(api.QueueTilt, "sample scores tilted round %d", name.Round)
 		}
 	}
 	return q, nil

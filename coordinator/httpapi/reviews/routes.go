@@ -73,6 +73,11 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue
 			out.Reviewed++
 		case len(e.queues) == 0:
 			continue
+		case e.queues[0] == api.QueueTilt:
+			out.Queues[api.QueueTilt]++
+			if status = api.ReviewPending; in.Queue != api.QueueTilt {
+				continue
+			}
 		default:
 			out.Pending, status = out.Pending+1, api.ReviewPending
 			for _, queue := range e.queues {

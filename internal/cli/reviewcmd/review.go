@@ -160,11 +160,14 @@ func readQueue(c *cli.Context, client *api.Client, campaign string) (q api.Revie
 func writeQueue(w io.Writer, q *api.ReviewQueue) {
 	var counts []string
 	for _, name := range queues {
-		if n := q.Queues[name]; n > 0 {
+		if n := q.Queues[name]; n > 0 && name != api.QueueTilt {
 			counts = append(counts, fmt.Sprintf("%s %d", name, n))
 		}
 	}
 	fmt.Fprintf(w, "%s to review%s, %d reviewed\n", cmdutil.Counted(q.Pending, "sample"), strings.TrimSuffix(" ("+strings.Join(counts, ", ")+")", " ()"), q.Reviewed)
+	if n := q.Queues[api.QueueTilt]; n > 0 {
+		fmt.Fprintf(w, "--queue tilt has %s of tilted rounds\n", cmdutil.Counted(n, "further sample"))
+	}
 	var rows [][]string
 	for _, s := range q.Slices {
 		rows = append(rows, []string{s.Slice, cmdutil.Digits(s.Round), cmdutil.Digits(s.Queued), cmdutil.Digits(s.Reviewed), cmdutil.Digits(s.Accepted), strings.ReplaceAll(s.SignOff, "_", " ")})

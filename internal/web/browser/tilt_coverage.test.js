@@ -78,6 +78,8 @@ describe("tilt and coverage", { concurrency: 2 }, () => {
     assert.match(await page.locator("#verdict .verdicts > .primary").innerText(), /^Accept/);
     const { items } = await cluster.get("/v1/campaigns/tilted/review?queue=tilt");
     assert.deepEqual([items.length, new Set(items.map((item) => item.scenario.part)).size], [16, 3]);
+    const unfiltered = await cluster.get("/v1/campaigns/tilted/review"); // as released clients know it
+    assert.deepEqual([unfiltered.pending, unfiltered.matching], [unfiltered.queues.rejected, unfiltered.queues.rejected]);
     await Promise.all([page.waitForEvent("load"), page.keyboard.press("a")]);
     await page.getByRole("link", { name: "Tilted rounds 15" }).waitFor();
     assert.match(await cluster.hone("round", "replay", "tilted"), /identical/);
