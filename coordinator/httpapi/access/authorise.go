@@ -174,10 +174,13 @@ func (r *request) Require(role api.Role, action string) error {
 }
 
 func (r *request) ReadProtected(dataset string) error {
-	if r.who.judges || r.who.Has(api.RoleOperator) {
-		return nil
+	if !r.who.judges && !r.who.Has(api.RoleOperator) {
+		if err := r.forbid(protectedData, "%s, but dataset %s is protected: only gates and operators may read its records", r.describe(), dataset); err != nil {
+			return err
+		}
 	}
-	return r.forbid(protectedData, "%s, but dataset %s is protected: only gates and operators may read its records", r.describe(), dataset)
+	r.auditRead(route.Dataset, dataset)
+	return nil
 }
 
 func (r *request) Redeem(ctx context.Context, holder string) error {

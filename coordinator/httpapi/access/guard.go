@@ -46,6 +46,7 @@ type Guard struct {
 	leaderSeen atomic.Pointer[time.Time]
 
 	refusals    refusals
+	reads       reads
 	connections connections
 	codes       codes
 	posts       posts
@@ -55,6 +56,7 @@ type Guard struct {
 func New(o Options) *Guard {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	g := &Guard{o: o, cookie: cookieName(""), node: o.Coordinator.Node(), refusals: refusals{log: o.Logger}}
+	g.reads.log, g.reads.repeated = o.Logger, map[read]uint64{}
 	g.leaderSeen.Store(new(time.Time))
 	if o.Authority != nil {
 		g.cookie = cookieName(g.node.Cluster())
@@ -107,6 +109,7 @@ const (
 // Run ends the connections of revoked and expired tokens, and logs the sums of refusals, until ctx ends.
 func (g *Guard) Run(ctx context.Context) error {
 	defer g.refusals.flush()
+	defer g.reads.flush()
 	if g.o.Authority == nil {
 		<-ctx.Done()
 		return ctx.Err()
@@ -123,6 +126,7 @@ func (g *Guard) Run(ctx context.Context) error {
 			g.connections.sweep(g.ended)
 		case <-flush.C:
 			g.refusals.flush()
+			g.reads.flush()
 		case <-ctx.Done():
 			return ctx.Err()
 		}
