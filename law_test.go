@@ -107,7 +107,7 @@ var law = map[string]struct {
 	"internal/quality/neighbours": {modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 	"internal/quality/membership": {modules: []string{"gonum.org/v1/gonum/"}, pure: true},
 
-	"program": {hone: []string{"loop", "internal/annotation", "internal/filelock"}, modules: []string{"*"}},
+	"program": {hone: []string{"api", "loop", "internal/child", "internal/annotation", "internal/filelock"}, modules: []string{"*"}},
 
 	"coordinator/httpapi/assets": {hone: []string{"api", "coordinator/httpapi/route", "coordinator/state", "internal/asset/license", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"internal/asset/license":     {hone: []string{"loop"}, modules: []string{"github.com/github/go-spdx/v2/"}},
@@ -118,10 +118,11 @@ var law = map[string]struct {
 	"internal/cli/assetcmd":      {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
 
 	"internal/filelock": {},
+	"internal/child":    {hone: []string{"api"}},
 
 	"internal/ca": {hone: []string{"loop", "api"}},
 
-	"internal/gpu": {hone: []string{"loop"}},
+	"internal/gpu": {hone: []string{"loop", "internal/child"}},
 
 	"internal/lake":          {hone: []string{"loop", "spec", "api", "internal/fault", "internal/lake/laketest"}, modules: []string{"*"}},
 	"internal/lake/laketest": {modules: []string{"github.com/minio/minio-go/v7"}},
@@ -170,7 +171,7 @@ var law = map[string]struct {
 	"internal/cli/outcomes":   {hone: []string{"loop", "api"}},
 	"internal/cli/draft":      {hone: []string{"loop", "spec", "api", "internal/humanize"}},
 	// internal/cli/worker is wiring, like internal/server, for two programs.
-	"internal/cli/worker":           {hone: []string{"api", "examples/shapes", "internal/gpu", "gpuworker", "loop", "program"}, modules: []string{"github.com/urfave/cli/v2"}},
+	"internal/cli/worker":           {hone: []string{"api", "examples/shapes", "internal/child", "internal/gpu", "gpuworker", "loop", "program"}, modules: []string{"github.com/urfave/cli/v2"}},
 	"cmd/honeworker":                {hone: []string{"api", "internal/cli/worker"}, modules: []string{"github.com/urfave/cli/v2"}},
 	"internal/cli/request":          {hone: []string{"loop", "spec", "api", "internal/humanize"}},
 	"internal/cli/importing":        {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/cli/importing/folder", "internal/annotation", "internal/imagefile", "internal/quality/neighbours"}, modules: []string{"golang.org/x/image/", "golang.org/x/sync/"}},
@@ -358,6 +359,27 @@ func TestNoTestSleeps(t *testing.T) {
 				}
 				return true
 			})
+		}
+	}
+}
+
+// C34: the product starts every process through package child, which withholds credentials by default.
+func TestChildProcessesStartInOnePlaceC34(t *testing.T) {
+	exempt := []string{"internal/child/", "analytics/child.go", // it builds its environment from nothing
+		"bench/", "internal/fault/faulttest/", "internal/lake/laketest/", "internal/testing/"}
+	starters := map[string][]string{"os/exec": {"Command", "CommandContext"}, "os": {"StartProcess"}, "syscall": {"Exec", "ForkExec", "StartProcess"}}
+	for _, files := range sources(t) {
+		for _, s := range files {
+			if s.test || slices.ContainsFunc(exempt, func(prefix string) bool { return strings.HasPrefix(s.path, prefix) }) {
+				continue
+			}
+			for n := range ast.Preorder(s.file) {
+				for imported, names := range starters {
+					if sel, ok := n.(*ast.SelectorExpr); ok && s.selects(sel, imported, names) {
+						t.Errorf("%s: the process would inherit the caller's token and the lake's credentials; use child.Command", s.at(n))
+					}
+				}
+			}
 		}
 	}
 }

@@ -2,9 +2,11 @@ package program
 
 import (
 	"os"
-	"path"
 	"slices"
 	"strings"
+
+	"hone/api"
+	"hone/internal/child"
 )
 
 // Credentials replace those that a program would inherit: Hone's token, and the lake's AWS_ variables (C34). This
@@ -16,19 +18,16 @@ type Credentials struct {
 	Inherit []string
 }
 
-// environment returns the variables that a program starts with. Without credentials it inherits all.
+// environment returns the variables that a program starts with. Without credentials, a program gets the read-only form
+// of the Hone token in this process's environment; if there is none, it inherits all variables.
 func (c *Credentials) environment() []string {
+	if c == nil {
+		c = (*Credentials)(child.ReadOnly(api.FromEnv(""), nil))
+	}
 	if c == nil {
 		return os.Environ()
 	}
-	inherited := slices.DeleteFunc(os.Environ(), func(variable string) bool {
-		name, _, _ := strings.Cut(variable, "=")
-		withheld := name == "HONE_SERVER" || name == "HONE_TOKEN" || name == "HONE_TOKEN_FILE" || strings.HasPrefix(name, "AWS_")
-		return withheld && !slices.ContainsFunc(c.Inherit, func(pattern string) bool {
-			matches, _ := path.Match(pattern, name) // a malformed pattern matches nothing
-			return matches
-		})
-	})
+	inherited := child.Environment(c.Inherit...)
 	own := []string{"HONE_SERVER=" + c.Server, "HONE_TOKEN=" + c.Token}
 	if slices.ContainsFunc(inherited, func(v string) bool { return strings.HasPrefix(v, "HONE_TOKEN_FILE=") }) {
 		own = own[:1] // HONE_TOKEN would take precedence

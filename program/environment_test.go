@@ -3,6 +3,8 @@ package program
 import (
 	"os/exec"
 	"testing"
+
+	"hone/api"
 )
 
 // C34: a program sees the read-only token instead of its parent's credentials, except those passed on by name.
@@ -26,5 +28,17 @@ func TestProgramsGetNoCredentialsOfTheirParentC34(t *testing.T) {
 		if got, err := cmd.Output(); err != nil || string(got) != want {
 			t.Errorf("%+v: %s, %v; want %s", credentials, got, err, want)
 		}
+	}
+}
+
+// C34: a caller that sets no credentials does not pass on the Hone token of its environment.
+func TestProgramsGetAReadOnlyTokenByDefaultC34(t *testing.T) {
+	token := api.GenerateToken()
+	t.Setenv("HONE_TOKEN", token.Encode())
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "key")
+	cmd := exec.Command("/bin/sh", "-c", `printf %s "$HONE_TOKEN,$AWS_SECRET_ACCESS_KEY"`)
+	cmd.Env = (&Options{}).Credentials.environment()
+	if got, err := cmd.Output(); err != nil || string(got) != token.ReadOnly().Encode()+"," {
+		t.Errorf("%s, %v", got, err)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"hone/internal/child"
 )
 
 // drained is how long the pipes of an exited program may stay open: a detached child (setsid) could hold them
@@ -93,7 +95,7 @@ func start(typed string, environment []string, grace time.Duration, k *reaper, l
 			ours[i], theirs[i] = write, read
 		}
 	}
-	cmd := exec.Command("/bin/sh", "-c", registration+command(typed))
+	cmd := child.Command(context.Background(), "/bin/sh", "-c", registration+command(typed))
 	cmd.Env = environment
 	cmd.ExtraFiles = []*os.File{k.input}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = theirs[0], theirs[1], theirs[2]

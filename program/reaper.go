@@ -1,11 +1,14 @@
 package program
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"strconv"
 	"syscall"
+
+	"hone/internal/child"
 )
 
 // reaper is a small shell process that briefly outlives this one. It tracks the live process groups and kills
@@ -33,7 +36,7 @@ func startReaper() (*reaper, error) {
 		return nil, fmt.Errorf("start the process reaper: %w", err)
 	}
 	defer read.Close()
-	k := &reaper{cmd: exec.Command("/bin/sh", "-c", reaperScript), input: write}
+	k := &reaper{cmd: child.Command(context.Background(), "/bin/sh", "-c", reaperScript), input: write}
 	k.cmd.Stdin = read
 	k.cmd.Dir = "/"
 	k.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shields it from the terminal's Ctrl-C

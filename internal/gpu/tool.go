@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"hone/internal/child"
 )
 
 // Patience is the timeout for one run of a vendor's tool.
@@ -23,7 +25,7 @@ func runTool(ctx context.Context, program string, arguments ...string) (string, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, Patience)
 	defer cancel()
-	command := exec.CommandContext(ctx, path, arguments...)
+	command := child.Command(ctx, path, arguments...)
 	command.WaitDelay = time.Second // it may hang in the kernel, where no signal reaches it
 	out, err := command.Output()
 	if ctx.Err() != nil {

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os/exec"
 	"runtime"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/child"
 	"hone/internal/cli/cmdutil"
 )
 
@@ -110,20 +110,10 @@ func launch(c *cli.Context, address string) {
 	case "windows":
 		opener = []string{"rundll32", "url.dll,FileProtocolHandler"}
 	}
-	browser := exec.CommandContext(context.WithoutCancel(c.Context), opener[0], append(opener[1:], address)...)
-	browser.Env = withoutTokens(browser.Environ())
+	browser := child.Command(context.WithoutCancel(c.Context), opener[0], append(opener[1:], address)...)
 	if err := browser.Start(); err != nil {
 		fmt.Fprintf(c.App.ErrWriter, "no browser was started (%v); open the address yourself\n", err)
 		return
 	}
 	go func() { _ = browser.Wait() }() // the address is printed in any case
-}
-
-func withoutTokens(environment []string) (kept []string) {
-	for _, variable := range environment {
-		if !strings.HasPrefix(variable, "HONE_TOKEN") {
-			kept = append(kept, variable)
-		}
-	}
-	return kept
 }

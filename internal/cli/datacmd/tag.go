@@ -17,6 +17,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	root "hone"
+	"hone/internal/child"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/worker"
 	"hone/internal/humanize"
@@ -242,9 +243,10 @@ func runTagger(c *cli.Context, function string, options map[string]any, answer a
 	}
 	// Put the embedded sources first in sys.path: a starter project has a copy of the package without the tagger.
 	const start = "import sys; sys.path.insert(0, sys.argv.pop(1)); from hone.tag.__main__ import main; main()"
-	program := exec.CommandContext(c.Context, python, "-c", start, dir, function, string(arguments))
+	program := child.Command(c.Context, python, "-c", start, dir, function, string(arguments))
+	// The tagger is a part of this command, and posts the tags with its token.
 	// Encoders that spin-wait for a CPU take twice as long on a shared machine.
-	program.Env = append(append([]string{"OMP_WAIT_POLICY=PASSIVE"}, os.Environ()...), "HONE_SERVER="+worker.Servers(c), "PYTHONDONTWRITEBYTECODE=1",
+	program.Env = append(append([]string{"OMP_WAIT_POLICY=PASSIVE"}, child.Environment("HONE_TOKEN*")...), "HONE_SERVER="+worker.Servers(c), "PYTHONDONTWRITEBYTECODE=1",
 		"OPENBLAS_NUM_THREADS=1") // the matrices are small; encoders still use all CPUs
 	program.Cancel = func() error { return program.Process.Signal(os.Interrupt) }
 	program.WaitDelay = 5 * time.Second
@@ -271,7 +273,7 @@ func pythonForTags(c *cli.Context) (string, error) {
 	}
 	for _, candidate := range candidates {
 		python, err := exec.LookPath(candidate)
-		if err == nil && exec.CommandContext(c.Context, python, "-c", "import numpy, scipy, PIL").Run() == nil {
+		if err == nil && child.Command(c.Context, python, "-c", "import numpy, scipy, PIL").Run() == nil {
 			return python, nil
 		}
 	}

@@ -90,7 +90,7 @@ func (r *run) define(ctx context.Context) error {
 	}
 	r.defined = true
 	if r.Setup != "" {
-		if err := runCommand(ctx, "the setup", r.Setup, nil, r.stderr); err != nil {
+		if err := runCommand(ctx, "the setup", r.Setup, r.jobEnvironment(), r.stderr); err != nil {
 			return err
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/worker"
 	"hone/internal/comparison"
 	"hone/internal/humanize"
 	"hone/internal/report"
@@ -60,6 +61,7 @@ Examples:
 			&cli.BoolFlag{Name: "resume", Usage: "continue the last campaigns although the project was edited"},
 			&cli.StringFlag{Name: "listen", Usage: "serve HTTP on `HOST:PORT`", DefaultText: usualAddress + ", or a free port"},
 			&cli.StringFlag{Name: "server", Usage: "use the server at `URL`", DefaultText: "start one", EnvVars: []string{"HONE_SERVER"}},
+			worker.PassEnvFlag(),
 		},
 		Action: action,
 	}
@@ -85,6 +87,7 @@ type run struct {
 	address        string // the server for the worker and child processes; unlike remote, it may have a password
 	seeds          int
 	resume         bool
+	passEnv        []string
 	stderr         io.Writer
 	logger         *slog.Logger
 	fail           context.CancelCauseFunc
@@ -113,7 +116,8 @@ func (w *syncWriter) Write(p []byte) (int, error) {
 func (r *run) say(format string, args ...any) { fmt.Fprintf(r.stderr, format+"\n", args...) }
 
 func action(c *cli.Context) (err error) {
-	r := &run{remote: c.String("server"), address: c.String("server"), listen: c.String("listen"), seeds: c.Int("seeds"), resume: c.Bool("resume"), stderr: &syncWriter{to: c.App.ErrWriter}}
+	r := &run{remote: c.String("server"), address: c.String("server"), listen: c.String("listen"), seeds: c.Int("seeds"), resume: c.Bool("resume"),
+		passEnv: c.StringSlice("pass-env"), stderr: &syncWriter{to: c.App.ErrWriter}}
 	switch {
 	case c.NArg() > 1:
 		return cmdutil.UsageError("run takes one folder, got %d arguments; quote a path that has spaces", c.NArg())

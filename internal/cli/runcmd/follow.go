@@ -114,7 +114,7 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 	defer stop()
 	// Many libraries accept only seeds that fit in 31 bits.
 	environment := []string{"HONE_CAMPAIGN=" + campaign, "HONE_ARM=" + arm, fmt.Sprint("HONE_SEED=", (r.base.Seed+uint64(seed))%(1<<31))}
-	if err := runCommand(ctx, "the training job of "+campaign, r.Train, environment, r.stderr); err != nil {
+	if err := runCommand(ctx, "the training job of "+campaign, r.Train, append(r.jobEnvironment(), environment...), r.stderr); err != nil {
 		return err
 	}
 	missing, err := r.missingRound(ctx, campaign)

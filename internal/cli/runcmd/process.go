@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"syscall"
 	"time"
+
+	"hone/internal/child"
 )
 
 // supervisor runs the command line $1 beside a watchdog, which kills the process group when descriptor 3 closes: after
@@ -21,6 +23,15 @@ exec /bin/sh -ec "$1"`
 // stopGrace is the time that an interrupted command has to save its state.
 const stopGrace = 5 * time.Second
 
+// jobEnvironment returns the variables of the project's setup and training job. They write to Hone for the user, so they
+// keep the user's token. On a secure server they get no credentials of the lake (C34).
+func (r *run) jobEnvironment() []string {
+	if child.ReadOnly(r.client, nil) == nil {
+		return os.Environ()
+	}
+	return child.Environment(append([]string{"HONE_SERVER", "HONE_TOKEN*"}, r.passEnv...)...)
+}
+
 // runCommand runs a shell command line in a process group of its own, and copies its output to out. No process of the
 // group outlives the call. A failure's error has the last line of the output.
 func runCommand(ctx context.Context, what, line string, environment []string, out io.Writer) error {
@@ -31,8 +42,8 @@ func runCommand(ctx context.Context, what, line string, environment []string, ou
 	defer watched.Close()
 	defer alive.Close()
 	output := &lastLines{to: out}
-	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", supervisor, "sh", line)
-	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = append(os.Environ(), environment...), output, output, []*os.File{watched}
+	cmd := child.Command(ctx, "/bin/sh", "-c", supervisor, "sh", line)
+	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = environment, output, output, []*os.File{watched}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = stopGrace

@@ -100,7 +100,7 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 		return nil, err
 	}
 	stop = r.background(ctx, "server", func(ctx context.Context) error {
-		o := server.Options{Dir: data, Listen: listen, Logger: r.logger, Gates: r.gateFlags(), Ready: func(url string) { ready <- url }}
+		o := server.Options{Dir: data, Listen: listen, Logger: r.logger, Gates: r.gateFlags(), PassEnv: r.passEnv, Ready: func(url string) { ready <- url }}
 		err := server.Run(ctx, o)
 		if conflict, ok := errors.AsType[*loop.Error](err); ok && conflict.Field == "--listen" && r.listen == "" {
 			o.Listen = "127.0.0.1:0" // another process took the port after the probe

@@ -68,7 +68,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 			return nil, err
 		}
 		g, err := program.OpenGenerator(ctx, program.Options{Name: name, Command: "exec 2>>" + generatorLog + "; " + r.Generator,
-			Dir: filepath.Join(dir, "programs"), Logger: r.logger, Credentials: worker.ProgramCredentials(r.client, nil), StopWithin: o.Grace})
+			Dir: filepath.Join(dir, "programs"), Logger: r.logger, Credentials: worker.ProgramCredentials(r.client, r.passEnv), StopWithin: o.Grace})
 		if err != nil {
 			return nil, r.generatorFailed(err)
 		}

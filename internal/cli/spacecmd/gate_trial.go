@@ -50,7 +50,7 @@ Examples:
 			&cli.StringFlag{Name: "generator-cmd", Usage: "use samples from the generator `\"CMD ...\"`"},
 			&cli.Int64Flag{Name: "limit", Value: 10_000, Usage: "judge a random subset of about `N` samples; 0 for all"},
 			&cli.StringFlag{Name: "scores", Usage: "write each sample's scores and reasons to the CSV `FILE`"},
-			worker.StartTimeoutFlag(),
+			worker.StartTimeoutFlag(), worker.PassEnvFlag(),
 			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a program's response, such as 90s"},
 			&cli.BoolFlag{Name: "verbose", Usage: "show what programs write to standard error"},
 		},
@@ -63,7 +63,7 @@ func testGates(c *cli.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	o := program.Options{Name: "test", Logger: worker.Logger(c), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout")}
+	o := program.Options{Name: "test", Logger: worker.Logger(c), Credentials: worker.Credentials(c), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout")}
 	if o.Dir, err = os.MkdirTemp("", "hone-gate-test-"); err != nil {
 		return err
 	}

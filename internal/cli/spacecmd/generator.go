@@ -71,7 +71,7 @@ Examples:
 func checkFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "space", Usage: "draw scenarios from the space in `FILE`", DefaultText: "a small built-in space"},
-		worker.StartTimeoutFlag(),
+		worker.StartTimeoutFlag(), worker.PassEnvFlag(),
 		&cli.DurationFlag{Name: "unit-timeout", Value: time.Minute, Usage: "the `TIME` limit for a unit of 8 samples or for one verdict, such as 90s"},
 		&cli.BoolFlag{Name: "verbose", Usage: "show what the program writes to standard error"},
 	}
@@ -81,7 +81,7 @@ func checkFlags() []cli.Flag {
 // built-in generator's space if shaped is set, and a small test space otherwise. The caller must remove the
 // options' Dir.
 func checkOptions(c *cli.Context, shaped bool) (*loop.Space, program.Options, error) {
-	o := program.Options{Name: "check", Logger: worker.Logger(c), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("unit-timeout")}
+	o := program.Options{Name: "check", Logger: worker.Logger(c), Credentials: worker.Credentials(c), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("unit-timeout")}
 	if o.StartTimeout <= 0 || o.UnitTimeout <= 0 {
 		return nil, o, cmdutil.UsageError("--start-timeout and --unit-timeout must be more than 0s")
 	}

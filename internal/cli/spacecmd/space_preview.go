@@ -48,7 +48,7 @@ Examples:
 			&cli.IntFlag{Name: "samples", Aliases: []string{"n"}, Value: 20, Usage: "generate `N` samples"},
 			&cli.StringFlag{Name: "where", Usage: "draw from a `SLICE`, such as 'light=low & shape=ring'"},
 			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "the random `SEED`"},
-			worker.StartTimeoutFlag(),
+			worker.StartTimeoutFlag(), worker.PassEnvFlag(),
 			&cli.BoolFlag{Name: "verbose", Usage: "show what the program writes to stderr"},
 			&cli.StringFlag{Name: "to", Usage: "write the sheet to `FILE`", DefaultText: "SPACE-preview.html"},
 		},
@@ -203,7 +203,7 @@ func previewGenerator(c *cli.Context, dir string, assets program.AssetSource) (g
 		return nil, nil, err
 	}
 	opened, err := program.OpenGenerator(c.Context, program.Options{Name: "preview", Command: command, Dir: dir, Assets: assets,
-		StartTimeout: c.Duration("start-timeout"), Logger: worker.Logger(c)})
+		StartTimeout: c.Duration("start-timeout"), Logger: worker.Logger(c), Credentials: worker.Credentials(c)})
 	if err != nil {
 		return nil, nil, err
 	}

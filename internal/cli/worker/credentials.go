@@ -4,6 +4,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/child"
 	"hone/program"
 )
 
@@ -26,9 +27,10 @@ func PassEnvFlag() cli.Flag {
 // ProgramCredentials returns the credentials for the programs of a process that uses client: the read-only form of its
 // token. It returns nil if the client has no Hone token.
 func ProgramCredentials(client *api.Client, inherit []string) *program.Credentials {
-	token, err := api.ParseToken(client.Token)
-	if err != nil {
-		return nil
-	}
-	return &program.Credentials{Server: client.Servers.String(), Token: token.ReadOnly().Encode(), Inherit: inherit}
+	return (*program.Credentials)(child.ReadOnly(client, inherit))
+}
+
+// Credentials returns the [ProgramCredentials] of a command that has --pass-env.
+func Credentials(c *cli.Context) *program.Credentials {
+	return ProgramCredentials(Client(c), c.StringSlice("pass-env"))
 }
