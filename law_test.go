@@ -16,6 +16,9 @@ import (
 	"testing"
 )
 
+// everywhere is the package of helpers for slices, which every folder may import.
+const everywhere = "internal/lists"
+
 // law defines the import rules of each folder, tests included; no other place does. A new folder needs a line here and
 // a row in the table in docs/architecture.md. For a folder without a line, the test fails and suggests one.
 //
@@ -119,6 +122,8 @@ var law = map[string]struct {
 
 	"internal/filelock": {},
 	"internal/child":    {hone: []string{"api"}},
+
+	everywhere: {pure: true},
 
 	"internal/ca": {hone: []string{"loop", "api"}},
 
@@ -228,7 +233,7 @@ func TestImportLaw(t *testing.T) {
 		for _, s := range all[folder] {
 			for _, imported := range s.imports() {
 				if other, ok := own(imported); ok {
-					if other != folder && !slices.Contains(rule.hone, other) && !slices.Contains(rule.hone, "*") && !(s.test && (allowed(forTests, imported) || slices.Contains(rule.tests, other))) {
+					if other != folder && other != everywhere && !slices.Contains(rule.hone, other) && !slices.Contains(rule.hone, "*") && !(s.test && (allowed(forTests, imported) || slices.Contains(rule.tests, other))) {
 						t.Errorf("%s imports %s, which the law in law_test.go does not allow it. Siblings never import each other: declare the interface that is needed and let internal/server pass it in", s.path, imported)
 					}
 					continue

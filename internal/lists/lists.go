@@ -1,0 +1,67 @@
+package lists
+
+// Map returns f of each element. The result is never nil.
+func Map[T, U any](s []T, f func(T) U) []U {
+	out := make([]U, len(s))
+	for i := range s {
+		out[i] = f(s[i])
+	}
+	return out
+}
+
+// Tabulate returns f(0) to f(n-1). The result is never nil.
+func Tabulate[T any](n int, f func(int) T) []T {
+	out := make([]T, n)
+	for i := range out {
+		out[i] = f(i)
+	}
+	return out
+}
+
+// Indices returns 0 to n-1.
+func Indices(n int) []int { return Tabulate(n, func(i int) int { return i }) }
+
+// Filter returns a new slice of the elements that keep accepts, or nil if there are none.
+func Filter[T any](s []T, keep func(T) bool) (out []T) {
+	for i := range s {
+		if keep(s[i]) {
+			out = append(out, s[i])
+		}
+	}
+	return out
+}
+
+// Find returns a pointer to the first element that matches, or nil.
+func Find[T any](s []T, match func(*T) bool) *T {
+	for i := range s {
+		if match(&s[i]) {
+			return &s[i]
+		}
+	}
+	return nil
+}
+
+// Count returns the number of elements that match.
+func Count[T any](s []T, match func(T) bool) (n int) {
+	for i := range s {
+		if match(s[i]) {
+			n++
+		}
+	}
+	return n
+}
+
+type number interface {
+	~int | ~int32 | ~int64 | ~uint32 | ~uint64 | ~float32 | ~float64
+}
+
+// Sum returns the sum of the elements.
+func Sum[N number](s []N) N { return SumOf(s, func(x N) N { return x }) }
+
+// SumOf returns the sum of f of each element.
+func SumOf[T any, N number](s []T, f func(T) N) (sum N) {
+	for i := range s {
+		sum += f(s[i])
+	}
+	return sum
+}

@@ -1,0 +1,41 @@
+package lists_test
+
+import (
+	"slices"
+	"strconv"
+	"testing"
+
+	"hone/internal/lists"
+)
+
+func odd(n int) bool { return n%2 == 1 }
+
+func TestResultsKeepTheOrderOfTheElements(t *testing.T) {
+	numbers := lists.Indices(5)
+	if got := lists.Map(lists.Filter(numbers, odd), strconv.Itoa); !slices.Equal(got, []string{"1", "3"}) {
+		t.Errorf("the odd numbers below 5 are %q", got)
+	}
+	if got := lists.Count(numbers, odd); got != 2 {
+		t.Errorf("%d numbers below 5 are odd", got)
+	}
+	if lists.Find(numbers, func(n *int) bool { return odd(*n) }) != &numbers[1] {
+		t.Error("Find does not point to the first match")
+	}
+}
+
+// JSON encodes a nil slice as null, and an empty one as [].
+func TestMapIsNeverNilAndAnEmptyFilterIs(t *testing.T) {
+	if lists.Map(nil, strconv.Itoa) == nil || lists.Indices(0) == nil {
+		t.Error("an empty result is nil")
+	}
+	if got := lists.Filter([]int{2}, odd); got != nil {
+		t.Errorf("Filter without a match returns %#v", got)
+	}
+}
+
+// A pairwise or vectorised sum would give another result, and change stored rounds (I4).
+func TestFloatsAreSummedFromLeftToRight(t *testing.T) {
+	if got := lists.Sum([]float64{1 << 53, 1, 1, 1, 1, 1, 1, 1, -(1 << 53)}); got != 0 {
+		t.Errorf("the sum is %v, want 0", got)
+	}
+}
