@@ -8,6 +8,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -79,11 +80,9 @@ func (a Arm) Document(doc []byte, base *loop.Campaign) ([]byte, error) {
 	root = put(root, "seed", base.Seed)
 	root = put(root, "canaries", loop.CanariesNone)
 	if len(base.LearnFrom) > 0 {
-		var lines []yaml.MapSlice
-		for i := range base.LearnFrom {
-			lines = append(lines, a.learn(root, i, &base.LearnFrom[i], base.Name))
-		}
-		root = put(root, "learn_from", lines)
+		root = put(root, "learn_from", lists.Tabulate(len(base.LearnFrom), func(i int) yaml.MapSlice {
+			return a.learn(root, i, &base.LearnFrom[i], base.Name)
+		}))
 	}
 	text, err := yaml.Marshal(root)
 	if err != nil {

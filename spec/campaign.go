@@ -25,29 +25,22 @@ const defaultPolicy = "hone"
 // Defaults: the policy "hone", one round, units of loop.DefaultUnitSize, loop.DefaultMaxAttempts
 // attempts, no gates, advance "sealed", decide "auto", and DefaultSeed.
 func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (loop.Campaign, error) {
-	d, err := open(doc)
+	d, root, err := open(doc, "name", "owner", "space", "policy", "generator", "settings", "settings_for", "hold", "seed", "samples", "rounds", "first_samples",
+		"make", "evaluation", "learn_from", "gates", "tilt_by", "false_rejections", "forbid_licenses", "unit_size", "max_attempts", "quota_by", "price", "money", "until", "advance", "decide", "canaries", "priority", "deadline", "follow_target")
 	if err != nil {
 		return loop.Campaign{}, err
 	}
 	c := loop.Campaign{Rounds: 1, UnitSize: loop.DefaultUnitSize, MaxAttempts: loop.DefaultMaxAttempts,
 		Advance: loop.AdvanceSealed, Decide: loop.DecideAuto}
-	root, ok := d.object(d.root, "", "name", "owner", "space", "policy", "generator", "settings", "settings_for", "hold", "seed", "samples", "rounds", "first_samples",
-		"make", "evaluation", "learn_from", "gates", "tilt_by", "false_rejections", "forbid_licenses", "unit_size", "max_attempts", "quota_by", "price", "money", "until", "advance", "decide", "canaries", "priority", "deadline", "follow_target")
-	if !ok {
-		return loop.Campaign{}, d.err()
-	}
 	made := root.get("make")
-	for _, key := range []string{"name", "space", "generator"} {
-		root.need(key)
-	}
 	if made == nil {
 		c.Policy = defaultPolicy
 	}
-	root.text("name", &c.Name)
+	root.required().text("name", &c.Name)
 	root.text("owner", &c.Owner)
-	root.text("space", &c.Space)
+	root.required().text("space", &c.Space)
 	root.text("policy", &c.Policy)
-	root.text("generator", &c.Generator)
+	root.required().text("generator", &c.Generator)
 	if name, version, _ := strings.Cut(c.Generator, "@"); version != "" {
 		c.Generator, c.GeneratorVersion = name, version
 	}
@@ -60,17 +53,14 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	root.count("samples", math.MaxInt64, &c.Samples)
 	root.small("rounds", &c.Rounds)
 	root.count("first_samples", math.MaxInt64, &c.FirstSamples)
-	if n := root.get("price"); n != nil {
-		if o, ok := d.object(n, "price", "gpu_hour", "per_million", "currency"); ok {
-			if n := o.get("per_million"); n != nil {
-				c.Price.PerMillion = d.readUsagePrices(n)
-			} else {
-				o.need("gpu_hour")
-			}
-			o.positive("gpu_hour", "what an hour of a generator's work costs", &c.Price.GPUHour)
-			o.text("currency", &c.Price.Currency)
-		}
+	price := root.section("price", "gpu_hour", "per_million", "currency")
+	if n := price.get("per_million"); n != nil {
+		c.Price.PerMillion = d.readUsagePrices(n)
+	} else {
+		price.need("gpu_hour")
 	}
+	price.positive("gpu_hour", "what an hour of a generator's work costs", &c.Price.GPUHour)
+	price.text("currency", &c.Price.Currency)
 	if root.get("money") != nil {
 		root.positive("money", "an amount above 0; leave it out for no bound", &c.Money)
 		if c.ByMoney = root.get("samples") == nil && root.get("make") == nil; c.ByMoney {
@@ -99,14 +89,12 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	root.positive("false_rejections", "a share such as 0.001, for 0.1%", &c.FalseRejections)
 	for i, n := range root.list("learn_from") {
 		var l loop.LearnFrom
-		if o, ok := d.object(n, at("learn_from", i), "model_line", "eval_set", "task", "metric", "importance"); ok {
-			o.need("model_line")
-			o.text("model_line", &l.ModelLine)
-			o.text("eval_set", &l.EvalSet)
-			o.text("task", &l.Task)
-			o.text("metric", &l.Metric)
-			o.positive("importance", "a number above 0; 1 if it is left out", &l.Importance)
-		}
+		o := d.object(n, at("learn_from", i), "model_line", "eval_set", "task", "metric", "importance")
+		o.required().text("model_line", &l.ModelLine)
+		o.text("eval_set", &l.EvalSet)
+		o.text("task", &l.Task)
+		o.text("metric", &l.Metric)
+		o.positive("importance", "a number above 0; 1 if it is left out", &l.Importance)
 		c.LearnFrom = append(c.LearnFrom, l)
 	}
 	space, err := d.findSpace(root, c.Space, lookup)
@@ -121,19 +109,12 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	for i, n := range root.list("settings_for") {
 		c.SettingsFor = append(c.SettingsFor, d.readSettingsRule(space, n, at("settings_for", i)))
 	}
-	if n := root.get("hold"); n != nil && space != nil {
-		c.Hold = d.readPredicates(space, n, "hold")
-	}
+	c.Hold = root.predicates("hold", space)
 	if root.get("until") != nil {
 		c.Until = d.readUntil(space, root)
 	}
-	if n := root.get("evaluation"); n != nil {
-		d.readEvaluation(space, n, &c.Evaluation)
-	}
-	if err := d.err(); err != nil {
-		return loop.Campaign{}, err
-	}
-	if err := withPosition(c.Validate(space), d.places, d.root); err != nil {
+	d.readEvaluation(space, root.section("evaluation", "target", "mixture", "probe", "pinned"), &c.Evaluation)
+	if err := d.validated(func() error { return c.Validate(space) }); err != nil {
 		return loop.Campaign{}, err
 	}
 	return c, nil
@@ -172,31 +153,20 @@ func (d *document) readMake(space *loop.Space, root object) []loop.Request {
 	if n := root.get("make"); n.kind == sequence && len(items) == 0 {
 		d.reject(n, "make", "for example [{where: {light: low}, count: 100}]", "nothing is listed")
 	}
-	requests := make([]loop.Request, 0, len(items))
+	requests := make([]loop.Request, len(items))
 	for i, n := range items {
-		var r loop.Request
-		if o, ok := d.object(n, at("make", i), "where", "count"); ok {
-			if where := o.get("where"); where != nil && space != nil {
-				r.Slice = d.readPredicates(space, where, o.path("where"))
-			}
-			o.need("count")
-			o.count("count", math.MaxInt64, &r.Count)
-		}
-		requests = append(requests, r)
+		o := d.object(n, at("make", i), "where", "count")
+		requests[i].Slice = o.predicates("where", space)
+		o.required().count("count", math.MaxInt64, &requests[i].Count)
 	}
 	return requests
 }
 
 // readSettingsRule reads an entry of settings_for. If space is nil, its slice is skipped.
 func (d *document) readSettingsRule(space *loop.Space, n *node, field string) (r loop.SettingsRule) {
-	o, ok := d.object(n, field, "split", "slice", "settings")
-	if !ok {
-		return r
-	}
+	o := d.object(n, field, "split", "slice", "settings")
 	o.text("split", &r.Split)
-	if slice := o.get("slice"); slice != nil && space != nil {
-		r.Slice = d.readSlice(space, slice, o.path("slice"))
-	}
+	r.Slice = o.slice("slice", space)
 	if settings := o.need("settings"); settings != nil {
 		r.Settings = d.readTexts(settings, o.path("settings"), "for example {fidelity: final}", "setting to value", "a value")
 	}
@@ -204,23 +174,14 @@ func (d *document) readSettingsRule(space *loop.Space, n *node, field string) (r
 }
 
 // readEvaluation reads the evaluation plan. If space is nil, its slices are skipped.
-func (d *document) readEvaluation(space *loop.Space, n *node, plan *loop.EvaluationPlan) {
-	o, ok := d.object(n, "evaluation", "target", "mixture", "probe", "pinned")
-	if !ok {
-		return
-	}
+func (d *document) readEvaluation(space *loop.Space, o object, plan *loop.EvaluationPlan) {
 	o.count("target", math.MaxInt64, &plan.Target)
 	o.count("mixture", math.MaxInt64, &plan.Mixture)
 	o.count("probe", math.MaxInt64, &plan.Probe)
 	for i, n := range o.list("pinned") {
-		var pinned loop.Pinned
-		if p, ok := d.object(n, at("evaluation.pinned", i), "slice", "count"); ok {
-			if slice := p.need("slice"); slice != nil && space != nil {
-				pinned.Slice = d.readSlice(space, slice, p.path("slice"))
-			}
-			p.need("count")
-			p.count("count", math.MaxInt64, &pinned.Count)
-		}
+		p := d.object(n, at("evaluation.pinned", i), "slice", "count")
+		pinned := loop.Pinned{Slice: p.required().slice("slice", space)}
+		p.required().count("count", math.MaxInt64, &pinned.Count)
 		plan.Pinned = append(plan.Pinned, pinned)
 	}
 }

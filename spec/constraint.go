@@ -9,8 +9,8 @@ import (
 // readConstraint reads forbid, require, or when with require.
 func (d *document) readConstraint(s *loop.Space, n *node, field string) loop.Constraint {
 	var c loop.Constraint
-	o, ok := d.object(n, field, "forbid", "require", "when")
-	if !ok {
+	o := d.object(n, field, "forbid", "require", "when")
+	if !o.present() {
 		return c
 	}
 	forbid, require, when := o.get("forbid"), o.get("require"), o.get("when")

@@ -6,12 +6,8 @@ import "hone/loop"
 // followed by that of otherwise.
 func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derived {
 	var out loop.Derived
-	o, ok := d.object(n, field, "name", "levels", "rules", "otherwise")
-	if !ok {
-		return out
-	}
-	o.need("name")
-	o.text("name", &out.Name)
+	o := d.object(n, field, "name", "levels", "rules", "otherwise")
+	o.required().text("name", &out.Name)
 	named := o.get("levels") != nil
 	positions := make(map[string]int)
 	for i, n := range o.some("levels", loop.MaxLevels) {
@@ -51,15 +47,13 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 		}
 		return l
 	}
-	o.need("rules")
-	for i, n := range o.some("rules", loop.MaxRules) {
+	for i, n := range o.required().some("rules", loop.MaxRules) {
 		var rule loop.DerivedRule
-		if r, ok := d.object(n, at(o.path("rules"), i), "when", "level"); ok {
-			if when := r.need("when"); when != nil {
-				rule.When = d.readSets(s, when, r.path("when"))
-			}
-			rule.Level = level(r, "level")
+		r := d.object(n, at(o.path("rules"), i), "when", "level")
+		if when := r.need("when"); when != nil {
+			rule.When = d.readSets(s, when, r.path("when"))
 		}
+		rule.Level = level(r, "level")
 		out.Rules = append(out.Rules, rule)
 	}
 	out.Otherwise = level(o, "otherwise")

@@ -56,24 +56,15 @@ var start = &node{line: 1, column: 1}
 // parse parses a document into a tree. It rejects input that is too large, not UTF-8 or too deeply nested, or that has
 // several documents or a duplicate key.
 func parse(doc []byte) (*node, error) {
-	var r errorList
 	if len(doc) > MaxBytes {
-		r.reject(start, "", "at most 4 MiB are allowed", "the document has %d bytes", len(doc))
-		return nil, r.err()
+		return nil, errorAt(start, "at most 4 MiB are allowed", "the document has %d bytes", len(doc))
 	}
-	doc = bytes.TrimPrefix(doc, []byte("\xEF\xBB\xBF"))
-	if !utf8.Valid(doc) {
-		for i, line := range bytes.Split(doc, []byte("\n")) {
-			if !utf8.Valid(line) {
-				r.reject(&node{line: i + 1, column: firstInvalid(line) + 1}, "", "save it as UTF-8", "the document is not UTF-8")
-				break
-			}
-		}
-		return nil, r.err()
+	doc = bytes.TrimPrefix(doc, byteOrderMark)
+	if i := firstInvalid(doc); i >= 0 {
+		return nil, errorAt(position(doc, i), "save it as UTF-8", "the document is not UTF-8")
 	}
 	if i := bytes.IndexFunc(doc, control); i >= 0 {
-		r.reject(position(doc, i), "", "remove it, or write it as an escape in quotes", "there is a control character, %#02x", doc[i])
-		return nil, r.err()
+		return nil, errorAt(position(doc, i), "remove it, or write it as an escape in quotes", "there is a control character, %#02x", doc[i])
 	}
 	// A document that starts with { is JSON or flow-style YAML. If it is neither, report the JSON error if its first
 	// key is quoted, and the YAML error otherwise.
@@ -91,17 +82,16 @@ func parse(doc []byte) (*node, error) {
 // control reports whether c is a control character that YAML and JSON allow only as an escape.
 func control(c rune) bool { return c < ' ' && c != '\t' && c != '\n' && c != '\r' || c == 0x7F }
 
-func firstInvalid(line []byte) int {
-	n := 0
-	for len(line) > 0 {
-		c, size := utf8.DecodeRune(line)
+// firstInvalid returns the offset of the first byte that is not UTF-8, or -1.
+func firstInvalid(doc []byte) int {
+	for i := 0; i < len(doc); {
+		c, size := utf8.DecodeRune(doc[i:])
 		if c == utf8.RuneError && size == 1 {
-			return n
+			return i
 		}
-		line = line[size:]
-		n++
+		i += size
 	}
-	return n
+	return -1
 }
 
 // position is the line and column of a byte of the document.

@@ -1,11 +1,13 @@
 package spec
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -30,22 +32,10 @@ type Errors []*Error
 const maxErrors = 20
 
 // Error writes one line per error.
-func (e Errors) Error() string {
-	lines := make([]string, len(e))
-	for i, one := range e {
-		lines[i] = one.Error()
-	}
-	return strings.Join(lines, "\n")
-}
+func (e Errors) Error() string { return strings.Join(lists.Map(e, (*Error).Error), "\n") }
 
 // Unwrap returns the errors one by one.
-func (e Errors) Unwrap() []error {
-	all := make([]error, len(e))
-	for i, one := range e {
-		all[i] = one
-	}
-	return all
-}
+func (e Errors) Unwrap() []error { return lists.Map(e, func(one *Error) error { return one }) }
 
 // errorList collects validation errors while a document is read.
 type errorList struct{ list Errors }
@@ -79,17 +69,17 @@ func (r *errorList) reject(n *node, field, remedy, format string, args ...any) {
 	r.add(n, &loop.Error{Field: field, Problem: fmt.Sprintf(format, args...), Remedy: remedy})
 }
 
+// errorAt returns a single error that belongs to no field, such as a syntax error.
+func errorAt(n *node, remedy, format string, args ...any) error {
+	return Errors{located(n, &loop.Error{Problem: fmt.Sprintf(format, args...), Remedy: remedy})}
+}
+
 // err returns the errors in the order of the document, or nil.
 func (r *errorList) err() error {
 	if len(r.list) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(r.list, func(a, b *Error) int {
-		if a.Line != b.Line {
-			return a.Line - b.Line
-		}
-		return a.Column - b.Column
-	})
+	slices.SortStableFunc(r.list, func(a, b *Error) int { return cmp.Or(a.Line-b.Line, a.Column-b.Column) })
 	return r.list
 }
 
@@ -148,10 +138,7 @@ func editDistance(a, b string) int {
 	if len(a) > 128 || len(b) > 128 {
 		return 128
 	}
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
+	row := lists.Indices(len(b) + 1)
 	for i := range len(a) {
 		diagonal := row[0]
 		row[0] = i + 1

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -87,10 +88,9 @@ func (f *Fleet) Validate() error {
 		}
 	}
 	for i := range f.WhatIf {
-		if _, err := f.With(&f.WhatIf[i]); err != nil {
-			if fieldErr, ok := errors.AsType[*loop.Error](err); ok {
-				return inside(at("what_if", i), fieldErr)
-			}
+		_, err := f.With(&f.WhatIf[i])
+		if fieldErr, ok := errors.AsType[*loop.Error](err); ok {
+			return inside(at("what_if", i), fieldErr)
 		}
 	}
 	return nil
@@ -125,7 +125,7 @@ func (f *Fleet) With(c *FleetChange) (Fleet, error) {
 }
 
 func (f *Fleet) poolNames() []string {
-	return names(f.Pools, func(p FleetPool) string { return p.Name })
+	return lists.Map(f.Pools, func(p FleetPool) string { return p.Name })
 }
 
 // whyUnrunnable says why no pool can run a generator, or returns "" if one can.

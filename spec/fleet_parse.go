@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -14,60 +15,39 @@ var fleetKeys = []string{"pools", "generators", "campaigns", "gates", "what_if"}
 
 // ParseFleet reads a fleet document.
 func ParseFleet(doc []byte) (Fleet, error) {
-	d, err := open(doc)
+	d, root, err := open(doc, fleetKeys...)
 	if err != nil {
 		return Fleet{}, err
 	}
-	f := Fleet{}
-	root, ok := d.object(d.root, "", fleetKeys...)
-	if !ok {
-		return Fleet{}, d.err()
-	}
-	root.need("pools")
-	for i, n := range root.some("pools", maxPools) {
-		f.Pools = append(f.Pools, d.readPool(n, at("pools", i)))
-	}
-	root.need("generators")
-	for i, n := range root.some("generators", maxPools) {
+	f := Fleet{Pools: d.readPools(root)}
+	for i, n := range root.required().some("generators", maxPools) {
 		f.Generators = append(f.Generators, d.readFleetGenerator(&f, n, at("generators", i)))
 	}
-	root.need("campaigns")
-	for i, n := range root.some("campaigns", maxCampaigns) {
+	for i, n := range root.required().some("campaigns", maxCampaigns) {
 		f.Campaigns = append(f.Campaigns, d.readFleetCampaign(&f, n, at("campaigns", i)))
 	}
-	if n := root.get("gates"); n != nil {
-		if o, ok := d.object(n, "gates", "seconds", "cores", "rejects"); ok {
-			o.within("seconds", 0, 3600, &f.Gates.Seconds)
-			o.within("rejects", 0, .9, &f.Gates.Rejects)
-			o.small("cores", &f.Gates.Cores)
-		}
-	}
+	gates := root.section("gates", "seconds", "cores", "rejects")
+	gates.within("seconds", 0, 3600, &f.Gates.Seconds)
+	gates.within("rejects", 0, .9, &f.Gates.Rejects)
+	gates.small("cores", &f.Gates.Cores)
 	for i, n := range root.some("what_if", maxPools) {
 		f.WhatIf = append(f.WhatIf, d.readChange(&f, n, at("what_if", i)))
 	}
-	for _, list := range []struct {
-		key   string
-		names []string
-	}{
-		{"pools", f.poolNames()},
-		{"generators", names(f.Generators, func(g FleetGenerator) string { return g.Name })},
-		{"campaigns", names(f.Campaigns, func(c FleetCampaign) string { return c.Name })},
-		{"what_if", names(f.WhatIf, func(c FleetChange) string { return c.Name })},
-	} {
-		d.distinctNames(list.key, list.names)
-	}
+	d.distinctNames("pools", f.poolNames())
+	d.distinctNames("generators", lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name }))
+	d.distinctNames("campaigns", lists.Map(f.Campaigns, func(c FleetCampaign) string { return c.Name }))
+	d.distinctNames("what_if", lists.Map(f.WhatIf, func(c FleetChange) string { return c.Name }))
 	if err := d.err(); err != nil {
 		return Fleet{}, err
 	}
 	return f, withPosition(f.Validate(), d.places, d.root)
 }
 
-func names[T any](list []T, name func(T) string) []string {
-	out := make([]string, len(list))
-	for i, one := range list {
-		out[i] = name(one)
+func (d *document) readPools(root object) (pools []FleetPool) {
+	for i, n := range root.required().some("pools", maxPools) {
+		pools = append(pools, d.readPool(n, at("pools", i)))
 	}
-	return out
+	return pools
 }
 
 // distinctNames rejects duplicate names in a list, and an empty list other than what_if.
@@ -116,16 +96,12 @@ func (o object) duration(key string, to *time.Duration) {
 }
 
 func (d *document) readPool(n *node, field string) (p FleetPool) {
-	o, ok := d.object(n, field, "name", "type", "count", "memory", "price", "preemptions", "rented")
-	if !ok {
-		return p
-	}
+	o := d.object(n, field, "name", "type", "count", "memory", "price", "preemptions", "rented")
 	o.named(&p.Name)
 	p.Type, p.Memory = p.Name, math.Inf(1)
 	o.text("type", &p.Type)
-	o.need("count")
 	var count uint64
-	o.count("count", maxCards, &count)
+	o.required().count("count", maxCards, &count)
 	p.Count = int(count)
 	o.within("memory", 1, 1e6, &p.Memory)
 	o.number("price", &p.Price)
@@ -135,10 +111,7 @@ func (d *document) readPool(n *node, field string) (p FleetPool) {
 }
 
 func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetGenerator) {
-	o, ok := d.object(n, field, "name", "seconds", "loading", "memory")
-	if !ok {
-		return g
-	}
+	o := d.object(n, field, "name", "seconds", "loading", "memory")
 	o.named(&g.Name)
 	o.within("loading", 0, 86400, &g.Loading)
 	o.within("memory", 0, 1e6, &g.Memory)
@@ -157,7 +130,7 @@ func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetG
 			g.Seconds[t] = all
 		}
 	default:
-		by, _ := d.object(each, o.path("seconds"), slices.Sorted(maps.Keys(types))...)
+		by := d.object(each, o.path("seconds"), slices.Sorted(maps.Keys(types))...)
 		for _, k := range each.keys {
 			var takes float64
 			by.positive(k.text, "leave the type out if it cannot run the generator", &takes)
@@ -168,13 +141,10 @@ func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetG
 }
 
 func (d *document) readFleetCampaign(f *Fleet, n *node, field string) (c FleetCampaign) {
-	o, ok := d.object(n, field, "name", "generator", "samples", "unit_size", "priority", "starts", "deadline")
-	if !ok {
-		return c
-	}
+	o := d.object(n, field, "name", "generator", "samples", "unit_size", "priority", "starts", "deadline")
 	o.named(&c.Name)
 	if g := o.need("generator"); g != nil && d.readText(g, o.path("generator"), &c.Generator) {
-		if known := names(f.Generators, func(g FleetGenerator) string { return g.Name }); !slices.Contains(known, c.Generator) {
+		if known := lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name }); !slices.Contains(known, c.Generator) {
 			d.reject(g, o.path("generator"), Suggest(c.Generator, known), "there is no generator %q", c.Generator)
 		}
 	}
@@ -190,23 +160,11 @@ func (d *document) readFleetCampaign(f *Fleet, n *node, field string) (c FleetCa
 }
 
 func (d *document) readChange(f *Fleet, n *node, field string) (c FleetChange) {
-	o, ok := d.object(n, field, "name", "more")
-	if !ok {
-		return c
-	}
-	if n := o.need("name"); n != nil {
-		o.text("name", &c.Name)
-	}
-	more := o.need("more")
-	if more == nil {
-		return c
-	}
-	by, ok := d.object(more, o.path("more"), f.poolNames()...)
-	if !ok {
-		return c
-	}
-	c.More = make(map[string]int, len(more.keys))
-	for _, k := range more.keys {
+	o := d.object(n, field, "name", "more")
+	o.required().text("name", &c.Name)
+	by := o.required().section("more", f.poolNames()...)
+	c.More = make(map[string]int, len(by.node.keys))
+	for _, k := range by.node.keys {
 		var cards float64
 		if by.number(k.text, &cards); cards != math.Trunc(cards) || math.Abs(cards) > maxCards {
 			d.reject(k, by.path(k.text), "for example 200, or -50 for fewer", "%v is not a number of GPUs", cards)

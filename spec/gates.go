@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -23,9 +24,8 @@ func ParseGates(list string) (names []string, setups loop.GateSetups, err error)
 	if !strings.HasPrefix(list, "[") {
 		list = "[" + list + "]"
 	}
-	d, err := open([]byte("gates: " + list))
+	d, root, err := open([]byte("gates: "+list), "gates")
 	if err == nil {
-		root, _ := d.object(d.root, "", "gates")
 		var read []string
 		read, setups = d.readGates(root)
 		names, err = append(names, read...), d.err()
@@ -88,11 +88,7 @@ func (d *document) readValue(n *node, field string) any {
 	case text:
 		return n.text
 	case sequence:
-		items := make([]any, len(n.items))
-		for i, item := range n.items {
-			items[i] = d.readValue(item, at(field, i))
-		}
-		return items
+		return lists.Tabulate(len(n.items), func(i int) any { return d.readValue(n.items[i], at(field, i)) })
 	case mapping:
 		values := make(map[string]any, len(n.keys))
 		for i, key := range n.keys {

@@ -3,8 +3,10 @@ package spec
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"strconv"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -43,10 +45,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	}
 	d.places[field], d.places[field+".of"] = n, table
 	rows := rowSet{given: g}
-	g.Of = make([]int, len(parent.Levels))
-	for l := range g.Of {
-		g.Of[l] = loop.None
-	}
+	g.Of = slices.Repeat([]int{loop.None}, len(parent.Levels))
 	for r, key := range table.keys {
 		here := field + "." + key.text
 		l := d.level(s, g.Factor, key, here)
@@ -120,11 +119,7 @@ func (d *document) readRow(s *loop.Space, i int, n *node, field string) []float6
 
 // sums checks that shares sum to 1, unless an error has already been recorded.
 func (d *document) sums(n *node, field string, shares []float64) bool {
-	sum := 0.0
-	for _, share := range shares {
-		sum += share
-	}
-	if math.Abs(sum-1) > 1e-6 && len(d.list) == 0 {
+	if sum := lists.Sum(shares); math.Abs(sum-1) > 1e-6 && len(d.list) == 0 {
 		d.reject(n, field, "they must sum to 1", "the shares sum to %s", strconv.FormatFloat(sum, 'g', 8, 64))
 	}
 	return len(d.list) == 0
@@ -156,8 +151,8 @@ func (r *rowSet) add(row []float64) int {
 // readTarget reads a target whose factors are not independent: a mixture of product distributions, or a joint table of
 // some factors.
 func (d *document) readTarget(s *loop.Space, n *node) {
-	o, ok := d.object(n, "target", "mixture", "joint")
-	if !ok {
+	o := d.object(n, "target", "mixture", "joint")
+	if !o.present() {
 		return
 	}
 	mixture, joint := o.get("mixture"), o.get("joint")
@@ -183,11 +178,7 @@ func (d *document) readTarget(s *loop.Space, n *node) {
 func (d *document) readMixture(s *loop.Space, classes []*node) {
 	rows := make(map[int]*rowSet)
 	for k, n := range classes {
-		field := at("target.mixture", k)
-		o, ok := d.object(n, field, "share", "levels")
-		if !ok {
-			continue
-		}
+		o := d.object(n, at("target.mixture", k), "share", "levels")
 		share := 0.0
 		if n := o.need("share"); n != nil {
 			d.places[at("classes", k)] = n
@@ -248,10 +239,7 @@ func (d *document) hide(s *loop.Space, f int, key *node) *rowSet {
 // readJoint reads a joint table: each row has a level of every factor that it
 // names, and the share of that combination.
 func (d *document) readJoint(s *loop.Space, n *node) {
-	o, ok := d.object(n, "target.joint", "factors", "rows")
-	if !ok {
-		return
-	}
+	o := d.object(n, "target.joint", "factors", "rows")
 	o.need("factors")
 	o.need("rows")
 	var factors []int

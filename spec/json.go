@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"strconv"
 	"unicode/utf8"
 )
 
@@ -24,8 +25,7 @@ func parseJSON(doc []byte) (*node, error) {
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok && int(syntax.Offset) < len(doc) {
 			at = max(int(syntax.Offset)-1, 0) // Offset includes the offending byte
 		}
-		r.reject(position(doc, at), "", "", "this is not JSON: %s", err)
-		return nil, r.err()
+		return nil, errorAt(position(doc, at), "", "this is not JSON: %s", err)
 	}
 	r.decoder.UseNumber()
 	root, err := r.value(0)
@@ -73,10 +73,7 @@ func (r *jsonReader) value(depth int) (*node, error) {
 	case nil:
 		n.kind = null
 	case bool:
-		n.kind, n.text = boolean, "false"
-		if token {
-			n.text = "true"
-		}
+		n.kind, n.text = boolean, strconv.FormatBool(token)
 	case json.Number:
 		n.kind, n.text = number, token.String()
 	case string:

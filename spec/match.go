@@ -76,11 +76,7 @@ func Alike(name string, names []string) int {
 
 // FactorOf is the factor that a table's column is named after, or nil.
 func FactorOf(space *loop.Space, column string) *loop.Factor {
-	names := make([]string, len(space.Factors))
-	for i := range space.Factors {
-		names[i] = space.Factors[i].Name
-	}
-	if i := Alike(column, names); i >= 0 {
+	if i := Alike(column, factorNames(space)); i >= 0 {
 		return &space.Factors[i]
 	}
 	return nil
@@ -88,11 +84,7 @@ func FactorOf(space *loop.Space, column string) *loop.Factor {
 
 // LevelNames returns the valid values of a factor: its levels, absent and unknown.
 func LevelNames(factor *loop.Factor) []string {
-	names := make([]string, 0, len(factor.Levels)+2)
-	for _, l := range factor.Levels {
-		names = append(names, l.Name)
-	}
-	return append(names, loop.AbsentName, loop.UnknownName)
+	return append(levelNames(factor), loop.AbsentName, loop.UnknownName)
 }
 
 // LevelOf returns the name that text refers to: an exact match, a unique match under Fold, or a name for the same

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -19,12 +20,18 @@ type document struct {
 	levels map[int]map[string]int
 }
 
-func open(doc []byte) (*document, error) {
-	root, err := parse(doc)
+// open parses a document whose root is a mapping with the known keys.
+func open(doc []byte, known ...string) (*document, object, error) {
+	n, err := parse(doc)
 	if err != nil {
-		return nil, err
+		return nil, object{}, err
 	}
-	return &document{root: root, places: make(map[string]*node)}, nil
+	d := &document{root: n, places: make(map[string]*node)}
+	root := d.object(n, "", known...)
+	if !root.present() {
+		err = d.err()
+	}
+	return d, root, err
 }
 
 // object is a mapping whose keys are known.
@@ -32,15 +39,18 @@ type object struct {
 	*document
 	node  *node
 	field string // "" at the root
+	// mandatory makes a missing key an error.
+	mandatory bool
 }
 
-// object reads a mapping and rejects unknown keys. ok is false if the node is not a mapping.
-func (d *document) object(n *node, field string, known ...string) (o object, ok bool) {
+// object checks that n is a mapping with only known keys. If n is not a mapping, that is the only error: the object
+// has no keys, and misses none.
+func (d *document) object(n *node, field string, known ...string) object {
 	d.places[field] = n
-	o = object{document: d, node: n, field: field}
+	o := object{document: d, node: n, field: field}
 	if n.kind != mapping {
 		d.reject(n, field, "known keys are "+strings.Join(known, ", "), "a mapping is expected, not %s", n.kind)
-		return o, false
+		return o
 	}
 	for _, k := range n.keys {
 		if slices.Contains(known, k.text) || d.full() {
@@ -52,7 +62,24 @@ func (d *document) object(n *node, field string, known ...string) (o object, ok 
 		}
 		d.reject(k, o.path(k.text), Suggest(k.text, known), "unknown key")
 	}
-	return o, true
+	return o
+}
+
+// section returns the object under a key. If the key is missing, the object has no keys, and misses none.
+func (o object) section(key string, known ...string) object {
+	if n := o.get(key); n != nil {
+		return o.object(n, o.path(key), known...)
+	}
+	return object{document: o.document, node: &node{}}
+}
+
+// present reports whether the document has a mapping for the object.
+func (o object) present() bool { return o.node.kind == mapping }
+
+// required returns a copy of the object that reports the keys that it is asked for and lacks.
+func (o object) required() object {
+	o.mandatory = true
+	return o
 }
 
 func (o object) path(key string) string {
@@ -66,23 +93,17 @@ func at(field string, i int) string { return field + "[" + strconv.Itoa(i) + "]"
 
 // get returns the value of a key, or nil, and records its position.
 func (o object) get(key string) *node {
-	for i, k := range o.node.keys {
-		if k.text == key {
-			o.places[o.path(key)] = o.node.items[i]
-			return o.node.items[i]
-		}
-	}
-	return nil
-}
-
-// need is like get, for a required key.
-func (o object) need(key string) *node {
-	n := o.get(key)
-	if n == nil {
+	n := child(o.node, key)
+	if n != nil {
+		o.places[o.path(key)] = n
+	} else if o.mandatory && o.present() {
 		o.reject(o.node, o.path(key), "", "%q is missing", key)
 	}
 	return n
 }
+
+// need is like get, for a required key.
+func (o object) need(key string) *node { return o.required().get(key) }
 
 // text sets *to if the key is there.
 func (o object) text(key string, to *string) {
@@ -235,20 +256,13 @@ func (o object) some(key string, most int) []*node {
 // choose sets *to if the key is there and names one of the values.
 func choose[T ~string](o object, key, what string, to *T, values ...T) {
 	n := o.get(key)
-	if n == nil {
-		return
-	}
 	var name string
-	if !o.readText(n, o.path(key), &name) {
+	if n == nil || !o.readText(n, o.path(key), &name) {
 		return
 	}
 	*to = T(name)
 	if !slices.Contains(values, *to) {
-		known := make([]string, len(values))
-		for i, v := range values {
-			known[i] = string(v)
-		}
-		o.reject(n, o.path(key), Suggest(name, known), "%q is not %s", name, what)
+		o.reject(n, o.path(key), Suggest(name, lists.Map(values, func(v T) string { return string(v) })), "%q is not %s", name, what)
 	}
 }
 
@@ -317,17 +331,9 @@ func (d *document) find(f *loop.Factor, n *node, field string, by func(name stri
 }
 
 func factorNames(space *loop.Space) []string {
-	names := make([]string, len(space.Factors))
-	for i := range space.Factors {
-		names[i] = space.Factors[i].Name
-	}
-	return names
+	return lists.Map(space.Factors, func(f loop.Factor) string { return f.Name })
 }
 
 func levelNames(f *loop.Factor) []string {
-	names := make([]string, len(f.Levels))
-	for i := range f.Levels {
-		names[i] = f.Levels[i].Name
-	}
-	return names
+	return lists.Map(f.Levels, func(l loop.Level) string { return l.Name })
 }

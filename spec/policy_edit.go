@@ -2,7 +2,6 @@ package spec
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -12,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -54,10 +54,7 @@ func overrideOf(all []loop.Override, slice map[string]string) int {
 func notThere(list string, slice map[string]string, all []loop.Override) error {
 	remedy := "there is none"
 	if len(all) > 0 {
-		names := make([]string, min(len(all), 5))
-		for i := range names {
-			names[i] = all[i].Words()
-		}
+		names := lists.Tabulate(min(len(all), 5), func(i int) string { return all[i].Words() })
 		remedy = "there is " + strings.Join(names, ", ")
 		if more := len(all) - len(names); more > 0 {
 			remedy += fmt.Sprintf(" and %d more", more)
@@ -185,12 +182,7 @@ func (e *editor) opens(n *node) bool {
 // edit applies the change; ok is false if the document's layout is not supported.
 func (e *editor) edit(list string, at int, set *loop.Override) (out []byte, ok bool) {
 	flow := e.opens(e.root) // JSON is all flow
-	var value *node
-	for i, k := range e.root.keys {
-		if k.text == list {
-			value = e.root.items[i]
-		}
-	}
+	value := child(e.root, list)
 	entry := ""
 	if set != nil {
 		entry = formatOverride(set, list, flow)
@@ -276,12 +268,7 @@ func (e *editor) editFlow(value *node, at int, entry string) ([]byte, bool) {
 	return e.replace(from, to, ""), true
 }
 
-func skip(text []byte, at int) int {
-	for at < len(text) && bytes.IndexByte([]byte(" \t\r\n"), text[at]) >= 0 {
-		at++
-	}
-	return at
-}
+func skip(text []byte, at int) int { return len(text) - len(bytes.TrimLeft(text[at:], " \t\r\n")) }
 
 func (e *editor) editBlock(value *node, at int, entry string) ([]byte, bool) {
 	which := at
@@ -328,16 +315,12 @@ func (e *editor) editBlock(value *node, at int, entry string) ([]byte, bool) {
 		return e.replace(from, to, ""), true
 	}
 	// Removing the only entry: keep the key and its comments.
-	for i, k := range e.root.keys {
-		if e.root.items[i] == value {
-			colon := e.offset(k) + len(k.text)
-			if !bytes.HasPrefix(e.text[colon:], []byte(":")) {
-				return nil, false
-			}
-			return slices.Concat(e.text[:colon+1], []byte(" []"), e.text[colon+1:from], e.text[to:]), true
-		}
+	key := e.root.keys[slices.Index(e.root.items, value)]
+	colon := e.offset(key) + len(key.text)
+	if !bytes.HasPrefix(e.text[colon:], []byte(":")) {
+		return nil, false
 	}
-	return nil, false
+	return slices.Concat(e.text[:colon+1], []byte(" []"), e.text[colon+1:from], e.text[to:]), true
 }
 
 // closing is the offset of the bracket that closes the one at an offset.
@@ -374,19 +357,10 @@ func formatOverride(o *loop.Override, list string, quoted bool) string {
 		if !quoted && plain.MatchString(s) && resolve(s) == text {
 			return s
 		}
-		var b bytes.Buffer
-		encoder := json.NewEncoder(&b)
-		encoder.SetEscapeHTML(false)
-		if err := encoder.Encode(s); err != nil {
-			return strconv.Quote(s)
-		}
-		return strings.TrimSpace(b.String())
+		return jsonString(s)
 	}
-	var where []string
-	for _, factor := range slices.Sorted(maps.Keys(o.Slice)) {
-		where = append(where, word(factor)+": "+word(o.Slice[factor]))
-	}
-	fields := []string{word("slice") + ": {" + strings.Join(where, ", ") + "}"}
+	where := lists.Map(slices.Sorted(maps.Keys(o.Slice)), func(factor string) string { return word(factor) + ": " + word(o.Slice[factor]) })
+	fields := []string{word("slice") + ": " + flowMapping(where...)}
 	if list == Pins {
 		fields = append(fields, word("share")+": "+strconv.FormatFloat(o.Share, 'f', -1, 64))
 	}
@@ -395,7 +369,7 @@ func formatOverride(o *loop.Override, list string, quoted bool) string {
 			fields = append(fields, word(f[0])+": "+word(f[1]))
 		}
 	}
-	return "{" + strings.Join(fields, ", ") + "}"
+	return flowMapping(fields...)
 }
 
 // plain matches strings that need no quotes in flow or block style.

@@ -8,19 +8,11 @@ import (
 
 // ParsePools parses only the pools of a fleet document.
 func ParsePools(doc []byte) ([]FleetPool, error) {
-	d, err := open(doc)
+	d, root, err := open(doc, fleetKeys...)
 	if err != nil {
 		return nil, err
 	}
-	root, ok := d.object(d.root, "", fleetKeys...)
-	if !ok {
-		return nil, d.err()
-	}
-	f := Fleet{}
-	root.need("pools")
-	for i, n := range root.some("pools", maxPools) {
-		f.Pools = append(f.Pools, d.readPool(n, at("pools", i)))
-	}
+	f := Fleet{Pools: d.readPools(root)}
 	d.distinctNames("pools", f.poolNames())
 	if err := d.err(); err != nil {
 		return nil, err

@@ -20,15 +20,19 @@ const (
 
 // PredicatesOf is like SliceOf, but allows any number of predicates, including none.
 func PredicatesOf(space *loop.Space, field string, names map[string]string) (loop.Slice, error) {
+	return readNamed(names, func(d *document, n *node) loop.Slice { return d.readPredicates(space, n, field) })
+}
+
+// readNamed passes names of factors and levels to read as a mapping. Its error has no position.
+func readNamed(names map[string]string, read func(*document, *node) loop.Slice) (loop.Slice, error) {
 	n := &node{kind: mapping}
 	for _, factor := range slices.Sorted(maps.Keys(names)) {
 		n.keys = append(n.keys, &node{kind: text, text: factor})
 		n.items = append(n.items, &node{kind: text, text: names[factor]})
 	}
 	var d document
-	slice := d.readPredicates(space, n, field)
-	if err := d.err(); err != nil {
-		fieldErr, _ := errors.AsType[*loop.Error](err)
+	slice := read(&d, n)
+	if fieldErr, ok := errors.AsType[*loop.Error](d.err()); ok {
 		return nil, fieldErr
 	}
 	return slice, nil
@@ -81,9 +85,7 @@ func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.
 	}
 	where, o := n, object{document: d, node: n, field: field}
 	if inner := o.get(scenarioWhere); inner != nil && space.Factor(scenarioWhere) < 0 {
-		if o, ok := d.object(n, field, scenarioWhere, scenarioCount); ok {
-			o.count(scenarioCount, loop.MaxQuota, &r.Count)
-		}
+		d.object(n, field, scenarioWhere, scenarioCount).count(scenarioCount, loop.MaxQuota, &r.Count)
 		where = inner
 	} else if space.Factor(scenarioCount) < 0 {
 		o.count(scenarioCount, loop.MaxQuota, &r.Count)

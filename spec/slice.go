@@ -2,7 +2,6 @@ package spec
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -63,21 +62,30 @@ func splitPredicates(typed string) (parts []string) {
 // SliceOf converts a mapping from factor to level, or range of levels, into a slice. It is the inverse of
 // [loop.Space.Names]. The error is a *loop.Error.
 func SliceOf(space *loop.Space, names map[string]string) (loop.Slice, error) {
-	n := &node{kind: mapping}
-	for _, factor := range slices.Sorted(maps.Keys(names)) {
-		n.keys = append(n.keys, &node{kind: text, text: factor})
-		n.items = append(n.items, &node{kind: text, text: names[factor]})
-	}
-	var d document
-	slice := d.readSlice(space, n, "slice")
-	if err := d.err(); err != nil {
-		fieldErr, _ := errors.AsType[*loop.Error](err)
-		return nil, fieldErr
+	slice, err := readNamed(names, func(d *document, n *node) loop.Slice { return d.readSlice(space, n, "slice") })
+	if err != nil {
+		return nil, err
 	}
 	if err := space.ValidateSlice("slice", slice); err != nil {
 		return nil, err
 	}
 	return slice, nil
+}
+
+// slice reads the slice under a key. It returns nil if the key is missing, or the space is unknown.
+func (o object) slice(key string, space *loop.Space) loop.Slice {
+	if n := o.get(key); n != nil && space != nil {
+		return o.readSlice(space, n, o.path(key))
+	}
+	return nil
+}
+
+// predicates is like slice, but allows any number of predicates.
+func (o object) predicates(key string, space *loop.Space) loop.Slice {
+	if n := o.get(key); n != nil && space != nil {
+		return o.readPredicates(space, n, o.path(key))
+	}
+	return nil
 }
 
 // readSlice reads a mapping from factor to level or range of levels. The caller must run ValidateSlice, directly or by

@@ -5,28 +5,23 @@ import (
 	"slices"
 	"strconv"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
 // ParseSpace parses a space document. Each factor's shares must sum to 1. A factor that has no shares and depends on no
 // other is uniform.
 func ParseSpace(doc []byte) (loop.Space, error) {
-	d, err := open(doc)
+	d, root, err := open(doc, "name", "description", "owner", "factors", "target", "constraints", "risks", "protected", "derived", "tasks", "approve")
 	if err != nil {
 		return loop.Space{}, err
 	}
 	var s loop.Space
-	root, ok := d.object(d.root, "", "name", "description", "owner", "factors", "target", "constraints", "risks", "protected", "derived", "tasks", "approve")
-	if !ok {
-		return loop.Space{}, d.err()
-	}
-	root.need("name")
-	root.text("name", &s.Name)
+	root.required().text("name", &s.Name)
 	root.text("description", &s.Description)
 	root.text("owner", &s.Owner)
 	choose(root, "approve", "an approval mode", &s.Approve, loop.ApproveRequired)
-	root.need("factors")
-	for i, n := range root.some("factors", loop.MaxFactors) {
+	for i, n := range root.required().some("factors", loop.MaxFactors) {
 		s.Factors = append(s.Factors, d.readFactor(&s, n, at("factors", i)))
 		d.readGiven(&s, i, n)
 	}
@@ -63,15 +58,9 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 
 // readWeightedSlice reads a slice with a number and a reason: a risk weight, or a protected slice with its share.
 func (d *document) readWeightedSlice(s *loop.Space, n *node, field, key string, to *float64) (slice loop.Slice, reason string) {
-	o, ok := d.object(n, field, "slice", key, "reason")
-	if !ok {
-		return nil, ""
-	}
-	if n := o.need("slice"); n != nil {
-		slice = d.readSlice(s, n, o.path("slice"))
-	}
-	o.need(key)
-	o.number(key, to)
+	o := d.object(n, field, "slice", key, "reason")
+	slice = o.required().slice("slice", s)
+	o.required().number(key, to)
 	o.text("reason", &reason)
 	return slice, reason
 }
@@ -79,12 +68,11 @@ func (d *document) readWeightedSlice(s *loop.Space, n *node, field, key string, 
 // readFactor reads a factor. s holds the preceding factors, which its condition may refer to.
 func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor {
 	f := loop.Factor{Kind: loop.Categorical}
-	o, ok := d.object(n, field, "name", "kind", "levels", "edges", "target", "when", "given", "scale", "pin", "sticky", "was", "retired", "assets")
-	if !ok {
+	o := d.object(n, field, "name", "kind", "levels", "edges", "target", "when", "given", "scale", "pin", "sticky", "was", "retired", "assets")
+	if !o.present() {
 		return f
 	}
-	o.need("name")
-	o.text("name", &f.Name)
+	o.required().text("name", &f.Name)
 	o.text("was", &f.Was)
 	levels, edges := o.get("levels"), o.get("edges")
 	if edges != nil {
@@ -92,9 +80,7 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 	}
 	choose(o, "kind", "a kind", &f.Kind, loop.Categorical, loop.Ordinal, loop.Numeric)
 	choose(o, "scale", "a scale", &f.Scale, loop.Linear, loop.Log, loop.Circular)
-	if o.get("sticky") != nil {
-		o.small("sticky", &f.Sticky)
-	}
+	o.small("sticky", &f.Sticky)
 	switch {
 	case levels != nil && edges != nil:
 		d.reject(edges, o.path("edges"), "give either levels or edges", "the factor has levels already")
@@ -175,10 +161,7 @@ func (d *document) readLevels(o object, n *node) []loop.Level {
 		case item.scalar():
 			level.Name = item.text
 		default:
-			l, ok := d.object(item, here, "name", "target", "low", "high", "was")
-			if !ok {
-				break
-			}
+			l := d.object(item, here, "name", "target", "low", "high", "was")
 			if name := l.need("name"); name != nil {
 				if name.scalar() {
 					level.Name = name.text
@@ -208,12 +191,7 @@ func (d *document) readShare(n *node, field string, to *float64) {
 // completeShares makes the levels uniform if none has a share. Otherwise it requires shares for all levels, summing to
 // 1.
 func (d *document) completeShares(n *node, field string, levels []loop.Level, shares []*node) {
-	given := 0
-	for _, s := range shares {
-		if s != nil {
-			given++
-		}
-	}
+	given := lists.Count(shares, func(s *node) bool { return s != nil })
 	if given == 0 {
 		for i := range levels {
 			levels[i].Target = 1 / float64(len(levels))

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -15,12 +16,8 @@ func (d *document) readAssets(s *loop.Space, n *node, field string) *loop.AssetQ
 		q.Where = n.text
 		return q
 	}
-	o, ok := d.object(n, field, "where", "match")
-	if !ok {
-		return q
-	}
-	o.need("where")
-	o.text("where", &q.Where)
+	o := d.object(n, field, "where", "match")
+	o.required().text("where", &q.Where)
 	match := o.get("match")
 	if match == nil {
 		return q
@@ -62,12 +59,10 @@ func setAssetLevels(doc []byte, factor int, names []string) (edited []byte, ok b
 	if key.column > len(line) {
 		return nil, false
 	}
-	quoted := make([]string, len(names))
-	for l, name := range names {
+	list := flowList(lists.Map(names, func(name string) string {
 		b, _ := json.Marshal(name) // cannot fail
-		quoted[l] = string(b)
-	}
-	list := "[" + strings.Join(quoted, ", ") + "]"
+		return string(b)
+	}))
 	// The factor is a block mapping or a flow mapping; only one form parses.
 	for _, entry := range []string{"levels: " + list + "\n" + strings.Repeat(" ", key.column-1), `"levels": ` + list + ", "} {
 		lines[key.line-1] = string(line[:key.column-1]) + entry + string(line[key.column-1:])

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -28,11 +29,7 @@ func restructure(doc []byte, now, next *loop.Space) ([]byte, bool) {
 				if child(factor, "levels") != nil || child(factor, "target") != nil {
 					return nil
 				}
-				shares := make([]float64, len(is.Levels))
-				for l := range shares {
-					shares[l] = is.Levels[l].Target
-				}
-				return e.add(factor, e.quote("target")+": "+shareList(shares))
+				return e.add(factor, e.quote("target")+": "+shareList(targetShares(is.Levels)))
 			})
 		}
 		for _, step := range steps {
@@ -62,10 +59,7 @@ func (e *editor) unshare(factor *node) (changes []targetChange) {
 		}
 		return changes
 	}
-	names := make([]string, len(levels.keys))
-	for l, key := range levels.keys {
-		names[l] = e.quote(key.text)
-	}
+	names := lists.Map(levels.keys, func(key *node) string { return e.quote(key.text) })
 	key := factor.keys[slices.Index(factor.items, levels)]
 	return []targetChange{{e.offset(key), e.after(levels), e.quote("levels") + ": [" + strings.Join(names, ", ") + "]"}}
 }
@@ -87,11 +81,11 @@ func (e *editor) given(factor *node, next *loop.Space, f int) []targetChange {
 }
 
 func shareList(shares []float64) string {
-	texts := make([]string, len(shares))
-	for l, share := range shares {
-		texts[l] = strconv.FormatFloat(share, 'f', -1, 64)
-	}
-	return flowList(texts)
+	return flowList(lists.Map(shares, func(share float64) string { return strconv.FormatFloat(share, 'f', -1, 64) }))
+}
+
+func targetShares(levels []loop.Level) []float64 {
+	return lists.Map(levels, func(l loop.Level) float64 { return l.Target })
 }
 
 // add appends an entry to a mapping. In block style, the entry may have several lines.
@@ -120,10 +114,7 @@ func (e *editor) remove(mapping *node, key string) []targetChange {
 }
 
 // flows reports whether a mapping or list is written in brackets.
-func (e *editor) flows(n *node) bool {
-	at := e.offset(n)
-	return !n.scalar() && at < len(e.text) && (e.text[at] == '{' || e.text[at] == '[')
-}
+func (e *editor) flows(n *node) bool { return !n.scalar() && e.opens(n) }
 
 // after is the offset at which a value ends.
 func (e *editor) after(n *node) int {
@@ -152,9 +143,14 @@ func (e *editor) quote(name string) string {
 	if plainName.MatchString(name) && !strings.EqualFold(name, "null") && !json.Valid(bytes.TrimPrefix(e.text, byteOrderMark)) {
 		return name
 	}
+	return jsonString(name)
+}
+
+// jsonString returns text as a JSON string, which is also valid YAML.
+func jsonString(text string) string {
 	var quoted bytes.Buffer
 	encoder := json.NewEncoder(&quoted)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(name) // a string always encodes
+	_ = encoder.Encode(text) // a string always encodes
 	return strings.TrimSpace(quoted.String())
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -62,10 +63,7 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 		if len(q.Match) > 0 || len(results[f]) > MaxAssetLevels {
 			continue
 		}
-		names := make([]string, len(results[f]))
-		for i := range names {
-			names[i] = results[f][i].Name
-		}
+		names := lists.Map(results[f], func(row queried) string { return row.Name })
 		slices.Sort(names)
 		if edited, ok := setAssetLevels(out.Document, f, names); ok {
 			out.Document = edited
@@ -89,10 +87,7 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 
 // runAssetQuery returns the assets that a query matches: at least one, or an error.
 func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (rows []queried, err error) {
-	levels := make([]string, len(q.Match))
-	for i, m := range q.Match {
-		levels[i] = "(" + m.Level + "\n)::VARCHAR"
-	}
+	levels := lists.Map(q.Match, func(m loop.AssetMatch) string { return "(" + m.Level + "\n)::VARCHAR" })
 	result, err := run("SELECT name, digest, bytes, kind, file, files, attributes, [" + strings.Join(levels, ", ") +
 		"]::VARCHAR[] AS levels FROM (SELECT * FROM main.assets WHERE NOT withdrawn) assets WHERE (\n" + q.Where + "\n)")
 	if err != nil {

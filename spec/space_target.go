@@ -31,22 +31,17 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	factors := child(e.root, "factors")
 	var changes []targetChange
 	ok = factors != nil && len(factors.items) == len(now.Factors)
+	add := func(more []targetChange, editable bool) { changes, ok = append(changes, more...), editable }
 	for f := 0; ok && f < len(now.Factors); f++ {
 		if !sameShares(now.Factors[f].Levels, next.Factors[f].Levels) {
-			var more []targetChange
-			more, ok = e.shares(factors.items[f], next.Factors[f].Levels)
-			changes = append(changes, more...)
+			add(e.shares(factors.items[f], next.Factors[f].Levels))
 		}
 		if ok && now.Factors[f].Given != nil && now.Factors[f].Given.Factor != loop.Hidden && !reflect.DeepEqual(now.Factors[f].Given, next.Factors[f].Given) {
-			var more []targetChange
-			more, ok = e.rows(factors.items[f], next, f)
-			changes = append(changes, more...)
+			add(e.rows(factors.items[f], next, f))
 		}
 	}
 	if ok && len(next.Classes) > 0 && len(next.Classes) == len(now.Classes) {
-		var more []targetChange
-		more, ok = e.classes(child(e.root, "target"), next)
-		changes = append(changes, more...)
+		add(e.classes(child(e.root, "target"), next))
 	}
 	edited := applyChanges(doc, changes)
 	if ok {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -139,11 +140,7 @@ func (w *widening) split(shares []float64) []float64 {
 
 // bins rewrites the factor's edges and target, or its list of levels.
 func (w *widening) bins(factor *node) {
-	var shares []float64
-	for _, l := range w.factor.Levels {
-		shares = append(shares, l.Target)
-	}
-	shares = w.split(shares)
+	shares := w.split(targetShares(w.factor.Levels))
 	if child(factor, "edges") != nil {
 		edges := []string{edge(w.levels[0].Low)}
 		for _, l := range w.levels {
@@ -221,10 +218,7 @@ func (w *widening) hiddenClasses(target *node) {
 	column := slices.IndexFunc(items(joint, "factors"), func(n *node) bool { return n.text == w.factor.Name })
 	var rows []string
 	for k, row := range items(joint, "rows") {
-		cells := make([]string, len(row.items))
-		for i, cell := range row.items {
-			cells[i] = w.quote(cell.text)
-		}
+		cells := lists.Map(row.items, func(cell *node) string { return w.quote(cell.text) })
 		heirs := w.heirs(row.items[column].text)
 		cells[len(cells)-1] = strconv.FormatFloat(w.space.Classes[k]/float64(len(heirs)), 'f', -1, 64)
 		for _, cells[column] = range heirs {

@@ -21,15 +21,12 @@ func parseYAML(doc []byte) (*node, error) {
 	if err := checkTokens(tokens); err != nil {
 		return nil, err
 	}
-	var r errorList
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
 	if err != nil {
 		if known, ok := errors.AsType[yaml.Error](err); ok && known.GetToken() != nil {
-			r.reject(tokenPosition(known.GetToken()), "", "", "this is not YAML: %s", known.GetMessage())
-		} else {
-			r.reject(start, "", "", "this is not YAML: %s", strings.SplitN(err.Error(), "\n", 2)[0])
+			return nil, errorAt(tokenPosition(known.GetToken()), "", "this is not YAML: %s", known.GetMessage())
 		}
-		return nil, r.err()
+		return nil, errorAt(start, "", "this is not YAML: %s", strings.SplitN(err.Error(), "\n", 2)[0])
 	}
 	var body ast.Node
 	for _, d := range file.Docs {
@@ -37,15 +34,14 @@ func parseYAML(doc []byte) (*node, error) {
 			continue
 		}
 		if body != nil {
-			r.reject(tokenPosition(d.Body.GetToken()), "", "one document at a time", "a second document starts here")
-			return nil, r.err()
+			return nil, errorAt(tokenPosition(d.Body.GetToken()), "one document at a time", "a second document starts here")
 		}
 		body = d.Body
 	}
 	if body == nil {
-		r.reject(start, "", "", "the document is empty")
-		return nil, r.err()
+		return nil, errorAt(start, "", "the document is empty")
 	}
+	var r errorList
 	root := r.convert(body)
 	if err := r.err(); err != nil {
 		return nil, err

@@ -7,6 +7,8 @@ import (
 
 	"github.com/goccy/go-yaml/scanner"
 	"github.com/goccy/go-yaml/token"
+
+	"hone/internal/lists"
 )
 
 // tokenize returns the tokens of a document, up to the first invalid one. The scanner cannot be
@@ -14,10 +16,8 @@ import (
 // at most maxTokens/2 more punctuation characters than the last, until one has too many tokens.
 // All but very large documents are scanned once.
 func tokenize(doc string) (token.Tokens, error) {
-	var r errorList
 	if at, what := rescanned(doc); at >= 0 {
-		r.reject(position([]byte(doc), at), "", "remove them", "there are too many %s", what)
-		return nil, r.err()
+		return nil, errorAt(position([]byte(doc), at), "remove them", "there are too many %s", what)
 	}
 	for end := 0; ; {
 		for marks := 0; end < len(doc) && marks < maxTokens/2; end++ {
@@ -30,16 +30,14 @@ func tokenize(doc string) (token.Tokens, error) {
 		// An error comes with an invalid token, which checkTokens reports. In a prefix it may be caused by the cut.
 		tokens, err := s.Scan()
 		if len(tokens) > maxTokens {
-			r.reject(tokenPosition(tokens[maxTokens]), "", "write it as JSON, or bin the factors with most levels",
+			return nil, errorAt(tokenPosition(tokens[maxTokens]), "write it as JSON, or bin the factors with most levels",
 				"the document has more than %d tokens", maxTokens)
-			return nil, r.err()
 		}
 		if end < len(doc) {
 			continue
 		}
 		if _, invalid := errors.AsType[*scanner.InvalidTokenError](err); err != nil && !invalid && !errors.Is(err, io.EOF) {
-			r.reject(start, "", "", "this is not YAML: %v", err)
-			return nil, r.err()
+			return nil, errorAt(start, "", "this is not YAML: %v", err)
 		}
 		var linked token.Tokens
 		linked.Add(tokens...)
@@ -94,7 +92,6 @@ const maxPaths = 16 << 20
 // checkTokens protects the parser: it bounds the nesting depth, the keys per block mapping and the total length of key
 // paths, and rejects unsupported constructs.
 func checkTokens(tokens token.Tokens) error {
-	var r errorList
 	// The open blocks, by column. A token that starts a line, or a compact entry within it, closes the blocks to its
 	// right.
 	type block struct{ column, entries int }
@@ -107,24 +104,18 @@ func checkTokens(tokens token.Tokens) error {
 		case token.CommentType:
 			continue
 		case token.AnchorType, token.AliasType, token.MergeKeyType:
-			r.reject(tokenPosition(t), "", "write the value out in full", "anchors, aliases and merge keys are not supported")
-			return r.err()
+			return errorAt(tokenPosition(t), "write the value out in full", "anchors, aliases and merge keys are not supported")
 		case token.TagType:
-			r.reject(tokenPosition(t), "", "remove it", "tags are not supported")
-			return r.err()
+			return errorAt(tokenPosition(t), "remove it", "tags are not supported")
 		case token.DirectiveType:
-			r.reject(tokenPosition(t), "", "remove it", "directives are not supported")
-			return r.err()
+			return errorAt(tokenPosition(t), "remove it", "directives are not supported")
 		case token.MappingKeyType:
-			r.reject(tokenPosition(t), "", "write key: value", "keys after ? are not supported")
-			return r.err()
+			return errorAt(tokenPosition(t), "write key: value", "keys after ? are not supported")
 		case token.InvalidType:
 			if strings.Contains(t.Error, "'\t'") {
-				r.reject(tokenPosition(t), "", "put spaces there", "a tab; YAML is indented by spaces")
-				return r.err()
+				return errorAt(tokenPosition(t), "put spaces there", "a tab; YAML is indented by spaces")
 			}
-			r.reject(tokenPosition(t), "", "", "this is not YAML: %s", t.Error)
-			return r.err()
+			return errorAt(tokenPosition(t), "", "this is not YAML: %s", t.Error)
 		case token.SequenceStartType, token.MappingStartType:
 			flow++
 		case token.SequenceEndType, token.MappingEndType:
@@ -149,32 +140,27 @@ func checkTokens(tokens token.Tokens) error {
 				last.entries++
 			}
 			if last.entries > maxKeys {
-				r.reject(tokenPosition(t), "", "", "a mapping has more than %d keys", maxKeys)
-				return r.err()
+				return errorAt(tokenPosition(t), "", "a mapping has more than %d keys", maxKeys)
 			}
 		}
 		line = t.Position.Line
 		if len(blocks)+flow+dashes > maxDepth {
-			r.reject(tokenPosition(t), "", "", "lists and mappings nest more than %d deep", maxDepth)
-			return r.err()
+			return errorAt(tokenPosition(t), "", "lists and mappings nest more than %d deep", maxDepth)
 		}
 		depth := len(blocks) + flow
 		if t.Type == token.MappingValueType {
 			longest[depth] = max(longest[depth], previous)
 		}
 		previous = len(t.Value)
-		for _, key := range longest[:depth+1] {
-			paths += key
-		}
+		paths += lists.Sum(longest[:depth+1])
 		if paths > maxPaths {
-			r.reject(tokenPosition(t), "", "write it as JSON, or shorten the keys", "the keys are too long for so many values")
-			return r.err()
+			return errorAt(tokenPosition(t), "write it as JSON, or shorten the keys", "the keys are too long for so many values")
 		}
 	}
 	if int64(emptyValues(tokens))*int64(len(tokens)) > maxMoved {
-		r.reject(start, "", "leave them out, or write null", "the document has too many empty values")
+		return errorAt(start, "leave them out, or write null", "the document has too many empty values")
 	}
-	return r.err()
+	return nil
 }
 
 // maxMoved bounds the empty values times the tokens: the parser inserts a token for each, and
