@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -157,36 +158,18 @@ func (c *Campaign) Validate(s *Space) error {
 	case c.Canaries != "" && c.Canaries != CanariesNone:
 		return invalid.Errorf("canaries", "%q is not a valid canary mode", c.Canaries).WithRemedy("try or none")
 	}
-	if err := c.Settings.validate(); err != nil {
-		return err
-	}
-	if err := c.SettingsFor.validate(s, c.Settings); err != nil {
-		return err
-	}
-	if err := space.ValidateHold(s, c.Hold); err != nil {
-		return err
-	}
-	if c.QuotaBy != "" {
-		if err := space.ValidateQuotaBy(s, c.QuotaBy); err != nil {
-			return err
-		}
-	}
-	if err := c.validateScheduling(); err != nil {
-		return err
-	}
-	if err := c.validateMake(s); err != nil {
-		return err
-	}
-	if err := c.Price.validate(); err != nil {
-		return err
-	}
-	if err := c.validateMoney(); err != nil {
-		return err
-	}
-	if err := c.validateUntil(s); err != nil {
-		return err
-	}
-	if err := space.ValidateEvaluationPlan(&c.Evaluation, s); err != nil {
+	if err := cmp.Or(
+		c.Settings.validate(),
+		c.SettingsFor.validate(s, c.Settings),
+		space.ValidateHold(s, c.Hold),
+		space.ValidateQuotaBy(s, c.QuotaBy),
+		c.validateScheduling(),
+		c.validateMake(s),
+		c.Price.validate(),
+		c.validateMoney(),
+		c.validateUntil(s),
+		space.ValidateEvaluationPlan(&c.Evaluation, s),
+	); err != nil {
 		return err
 	}
 	if c.Samples+c.Evaluation.Samples() == 0 {
@@ -221,10 +204,7 @@ func (c *Campaign) Validate(s *Space) error {
 			return invalid.Errorf(invalid.Index("gates", i), "%q is not the name of a gate", g)
 		}
 	}
-	if err := c.validateTiltBy(); err != nil {
-		return err
-	}
-	return c.Gating().Validate(c.Gates)
+	return cmp.Or(c.validateTiltBy(), c.Gating().Validate(c.Gates))
 }
 
 func (l *LearnFrom) validate(s *Space, field string) error {

@@ -2,6 +2,7 @@ package loop
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -35,10 +36,8 @@ func (p Priority) Valid() bool { return p >= PriorityLow && p <= PriorityHigh }
 
 // ParsePriority parses the name of a priority. Errors refer to the field "priority".
 func ParsePriority(name string) (Priority, error) {
-	for i, known := range Priorities {
-		if name == known {
-			return PriorityLow + Priority(i), nil
-		}
+	if i := slices.Index(Priorities, name); i >= 0 {
+		return PriorityLow + Priority(i), nil
 	}
 	return 0, invalid.Errorf("priority", "%q is not a priority", name).WithRemedy("%s", strings.Join(Priorities, ", "))
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 )
 
@@ -26,14 +27,7 @@ const (
 
 // String formats the settings as "fidelity=draft, steps=20".
 func (s Settings) String() string {
-	var b strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(s)) {
-		if b.Len() > 0 {
-			b.WriteString(", ")
-		}
-		b.WriteString(name + "=" + s[name])
-	}
-	return b.String()
+	return strings.Join(lists.Map(slices.Sorted(maps.Keys(s)), func(name string) string { return name + "=" + s[name] }), ", ")
 }
 
 func (s Settings) validate() error {

@@ -1,10 +1,12 @@
 package loop
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/internal/display"
 	"hone/loop/internal/invalid"
 	"hone/loop/space"
@@ -59,13 +61,8 @@ const (
 
 // validate checks that exactly one condition is set and that its values are in range.
 func (u *Until) validate(field string, s *Space) error {
-	set := 0
-	for _, is := range []bool{u.Failure != nil, u.Gain != nil, u.Plateau != nil, u.Spend != nil, u.Date != ""} {
-		if is {
-			set++
-		}
-	}
-	if set != 1 {
+	count := func(set ...bool) int { return lists.Count(set, func(is bool) bool { return is }) }
+	if set := count(u.Failure != nil, u.Gain != nil, u.Plateau != nil, u.Spend != nil, u.Date != ""); set != 1 {
 		return invalid.Errorf(field, "a condition must have exactly one key, got %d", set).WithRemedy("failure, gain, plateau, spend or date; list several conditions to stop at the first that holds")
 	}
 	switch {
@@ -84,13 +81,7 @@ func (u *Until) validate(field string, s *Space) error {
 		}
 	case u.Gain != nil:
 		g := u.Gain
-		set := 0
-		for _, is := range []bool{g.Samples > 0, g.GPUHours > 0, g.Money > 0} {
-			if is {
-				set++
-			}
-		}
-		if set != 1 || !(g.GPUHours >= 0 && g.GPUHours <= 1e9) || !(g.Money >= 0 && g.Money <= MaxMoney) {
+		if count(g.Samples > 0, g.GPUHours > 0, g.Money > 0) != 1 || !(g.GPUHours >= 0 && g.GPUHours <= 1e9) || !(g.Money >= 0 && g.Money <= MaxMoney) {
 			return invalid.Errorf(field+".gain", "invalid investment: samples %d, gpu_hours %v, money %v", g.Samples, g.GPUHours, g.Money).
 				WithRemedy("set one of samples, gpu_hours and money, above 0")
 		}
@@ -257,12 +248,7 @@ func (p *UntilPlateau) reached(now *Progress) string {
 		if cut < 1 {
 			return ""
 		}
-		best := versions[0].Proportion
-		for _, v := range versions[1:cut] {
-			if v.Rate < best.Rate {
-				best = v.Proportion
-			}
-		}
+		best := slices.MinFunc(versions[:cut], func(a, b VersionProgress) int { return cmp.Compare(a.Rate, b.Rate) }).Proportion
 		for _, v := range versions[cut:] {
 			if v.Rate < best.Rate-deviation(best, v.Proportion) {
 				return ""

@@ -1,6 +1,10 @@
 package loop
 
-import "hone/loop/internal/invalid"
+import (
+	"cmp"
+
+	"hone/loop/internal/invalid"
+)
 
 // Generator identifies a program that generates samples.
 type Generator struct {
@@ -175,10 +179,7 @@ const Bundle = "samples.tar"
 
 // Validate rejects a delivery unless its rows are exactly its unit's samples, in order and without overlap.
 func (d *Delivery) Validate() error {
-	if err := d.Unit.Validate(); err != nil {
-		return err
-	}
-	if err := d.Usage.Validate(); err != nil {
+	if err := cmp.Or(d.Unit.Validate(), d.Usage.Validate()); err != nil {
 		return err
 	}
 	if len(d.Samples) != d.Unit.Count {

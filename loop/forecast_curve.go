@@ -3,6 +3,8 @@ package loop
 import (
 	"math"
 	"slices"
+
+	"hone/internal/lists"
 )
 
 // The grid's axes. The current rate is sin²θ with evenly spaced θ, which is Jeffreys' prior.
@@ -52,10 +54,7 @@ func newCurve(points []CurvePoint) *curve {
 	if len(samples) < curveVersions || rows < curveRows {
 		return nil
 	}
-	c.first, c.last = samples[0], samples[len(samples)-1]
-	for _, n := range samples {
-		c.first, c.last = min(c.first, n), max(c.last, n)
-	}
+	c.first, c.last = slices.Min(samples), slices.Max(samples)
 	// Versions trained on nearly the same number of samples do not show the effect of more samples.
 	if c.last+1 < 1.5*(c.first+1) {
 		return nil
@@ -66,9 +65,7 @@ func newCurve(points []CurvePoint) *curve {
 		c.successes[j] *= weight
 		weight *= curveMemory
 	}
-	for _, n := range samples {
-		c.x = append(c.x, math.Log((n+1)/(c.last+1)))
-	}
+	c.x = lists.Map(samples, func(n float64) float64 { return math.Log((n + 1) / (c.last + 1)) })
 	return c
 }
 

@@ -89,11 +89,7 @@ func (d *decision) cover(mixture []mixturePart) ([]mixturePart, error) {
 			out[i].share *= 1 - share/(1-pinned)
 		}
 	}
-	out = append(out, part)
-	for i, share := range d.protected.raise(out, shares(out)) {
-		out[i].share = share
-	}
-	return slices.DeleteFunc(out, func(b mixturePart) bool { return b.share == 0 }), nil
+	return d.protected.settle(append(out, part)), nil
 }
 
 // recall loads the counts stored in the previous round, and adds that round's own training samples.

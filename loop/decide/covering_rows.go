@@ -3,6 +3,7 @@ package decide
 import (
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 	"hone/loop/space"
 )
@@ -48,9 +49,7 @@ func newCombinationCounts(s *space.Space, order int, names []string) (*combinati
 	slices.Sort(c.factors)
 	c.factors = slices.Compact(c.factors)
 	if len(names) == 0 {
-		for f := range s.Factors {
-			c.factors = append(c.factors, f)
-		}
+		c.factors = lists.Indices(len(s.Factors))
 	}
 	c.factors = slices.DeleteFunc(c.factors, func(f int) bool { return s.Factors[f].Pin != nil || len(s.Factors[f].Levels) == 1 })
 	cells := 0
@@ -180,13 +179,8 @@ func (c *combinationCounts) end(set int) int {
 }
 
 // lacking returns the number of coverable combinations with fewer than least samples.
-func (c *combinationCounts) lacking(least int) (n int) {
-	for _, count := range c.count {
-		if count < uint8(least) {
-			n++
-		}
-	}
-	return n
+func (c *combinationCounts) lacking(least int) int {
+	return lists.Count(c.count, func(count uint8) bool { return count < uint8(least) })
 }
 
 // coveringRow builds the rows of a covering array, one at a time.
@@ -238,12 +232,7 @@ func (w *coveringRow) row(cell space.Slice) (space.Slice, error) {
 // with the row's other levels. If there is none, it returns the row unchanged.
 func (w *coveringRow) addBestLevel(row space.Slice, f int, gains []uint64) (space.Slice, error) {
 	for {
-		best := 0
-		for l := range gains {
-			if gains[l] > gains[best] {
-				best = l
-			}
-		}
+		best := slices.Index(gains, slices.Max(gains))
 		if gains[best] == 0 {
 			return row, nil
 		}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/sample"
@@ -13,12 +14,7 @@ import (
 
 // findRemembered returns the memory's entry for a slice, or nil.
 func findRemembered(m *space.Memory, slice space.Slice) *space.Remembered {
-	for i := range m.Slices {
-		if m.Slices[i].Slice.Equal(slice) {
-			return &m.Slices[i]
-		}
-	}
-	return nil
+	return lists.Find(m.Slices, func(r *space.Remembered) bool { return r.Slice.Equal(slice) })
 }
 
 // checkProgress examines every slice that has received samples since its last check. It compares the slice's
@@ -49,9 +45,7 @@ func (d *decision) checkProgress(objectives []*learningObjective) {
 		if now.effective < settings.Rows {
 			continue
 		}
-		if verdict, ok := d.verdict(r, l, &now); ok {
-			d.damp(r, l, verdict)
-		}
+		d.damp(r, l, d.verdict(r, l, &now))
 	}
 }
 
@@ -79,7 +73,7 @@ type progressVerdict struct {
 
 // verdict compares a slice with its anchor, using only real rows if there are enough both now and in the
 // anchor. When real rows first become sufficient, it stores them in the anchor for later comparisons.
-func (d *decision) verdict(r *space.Remembered, l *learningObjective, now *sliceEvidence) (progressVerdict, bool) {
+func (d *decision) verdict(r *space.Remembered, l *learningObjective, now *sliceEvidence) progressVerdict {
 	settings := d.policy.Damping
 	compare := func(n, k, worth, failed float64) progressVerdict {
 		before, now := k/n, failed/worth
@@ -93,11 +87,11 @@ func (d *decision) verdict(r *space.Remembered, l *learningObjective, now *slice
 	all := compare(r.AnchorRows, r.AnchorFailures, now.effective, now.failed)
 	real := l.count(r.Slice, origin(evidence.Real))
 	if real.effective < settings.Rows {
-		return all, true
+		return all
 	}
 	if r.RealRows < settings.Rows {
 		r.RealRows, r.RealFailures = real.n, real.k
-		return all, true
+		return all
 	}
 	judged := compare(r.RealRows, r.RealFailures, real.effective, real.failed)
 	if n := r.AnchorRows - r.RealRows; !judged.progress && n >= settings.Rows {
@@ -105,7 +99,7 @@ func (d *decision) verdict(r *space.Remembered, l *learningObjective, now *slice
 			judged.transfers = !compare(n, min(n, max(0, r.AnchorFailures-r.RealFailures)), made.effective, made.failed).progress
 		}
 	}
-	return judged, true
+	return judged
 }
 
 // damp halves the share of a slice without progress, and doubles that of one with
@@ -151,10 +145,8 @@ func (d *decision) revive(m *space.Remembered, c *evidence.Cell, l *learningObje
 	if !m.Improved || m.Quarantined || d.previous == nil {
 		return
 	}
-	for i := range d.previous.Components {
-		if p := &d.previous.Components[i]; p.Domain == sample.Train && p.Slice.Equal(c.Slice) {
-			return
-		}
+	if slices.ContainsFunc(d.previous.Components, func(p space.Component) bool { return p.Domain == sample.Train && p.Slice.Equal(c.Slice) }) {
+		return
 	}
 	*m = anchored(c, l, d.budget.Number)
 	m.Of = l.memoryName(d.objectives())

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/sample"
 	"hone/loop/space"
 )
@@ -165,10 +166,7 @@ func (k *mixtureDivergence) fill(plain, curricula []space.ComponentSampler, from
 	for x, base := range plain[0].Densities(k.codes) {
 		k.points[x].base = base
 	}
-	tilted := make([][]space.Density, len(curricula))
-	for j := range curricula {
-		tilted[j] = curricula[j].Densities(k.codes)
-	}
+	tilted := lists.Map(curricula, func(c space.ComponentSampler) []space.Density { return c.Densities(k.codes) })
 	for i := range k.parts {
 		if k.parts[i].over == space.OverCurriculum {
 			for x := range k.points {

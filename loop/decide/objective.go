@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/space"
+	"hone/loop/statistics"
 )
 
 // learningObjective is one thing that a campaign learns from, such as a model line's errors on a task,
@@ -82,12 +84,7 @@ type sliceEvidence struct {
 }
 
 // rate is the newest version's failure rate in deployment.
-func (c *sliceEvidence) rate() float64 {
-	if c.effective == 0 {
-		return 0
-	}
-	return c.failed / c.effective
-}
+func (c *sliceEvidence) rate() float64 { return statistics.Ratio(c.failed, c.effective) }
 
 // count counts the lines in a slice for which wanted returns true; nil means all.
 func (l *learningObjective) count(slice space.Slice, wanted func(line int) bool) sliceEvidence {
@@ -154,20 +151,10 @@ func (l *learningObjective) name() string {
 }
 
 func (l *learningObjective) plainName() string {
-	parts := []string{}
-	for _, part := range []string{l.learned.Task, l.learned.Metric} {
-		if part != "" {
-			parts = append(parts, part)
-		}
+	join := func(separator string, parts ...string) string {
+		return strings.Join(lists.Filter(parts, func(part string) bool { return part != "" }), separator)
 	}
-	of := strings.Join(parts, " by ")
-	switch {
-	case of == "":
-		return l.learned.ModelLine
-	case l.learned.ModelLine == "":
-		return of
-	}
-	return fmt.Sprintf("%s of %s", of, l.learned.ModelLine)
+	return join(" of ", join(" by ", l.learned.Task, l.learned.Metric), l.learned.ModelLine)
 }
 
 // fails formats a rate as a verb phrase: a failure frequency or, for graded metrics, a mean severity.
@@ -196,10 +183,9 @@ func (l *learningObjective) rows(c *sliceEvidence) string {
 
 // describeObjectives returns a note that explains how several objectives are weighted.
 func describeObjectives(objectives []*learningObjective) string {
-	parts := make([]string, len(objectives))
-	for i, l := range objectives {
-		parts[i] = fmt.Sprintf("%s (importance %g)", l.name(), l.learned.Importance)
-	}
+	parts := lists.Map(objectives, func(l *learningObjective) string {
+		return fmt.Sprintf("%s (importance %g)", l.name(), l.learned.Importance)
+	})
 	return fmt.Sprintf("The round combines %s: each is searched by itself, and a slice is worth the mean of what it is worth to each, weighed by importance.",
 		display.Join(parts))
 }

@@ -3,6 +3,7 @@ package decide
 import (
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/internal/invalid"
@@ -145,10 +146,5 @@ func (g *protection) applyOverrides(parts []mixturePart, shares []float64) []flo
 
 // pin returns the pin of exactly this slice, or nil.
 func (g *protection) pin(slice space.Slice) *pinnedSlice {
-	for i := range g.pins {
-		if g.pins[i].slice.Equal(slice) {
-			return &g.pins[i]
-		}
-	}
-	return nil
+	return lists.Find(g.pins, func(p *pinnedSlice) bool { return p.slice.Equal(slice) })
 }

@@ -2,6 +2,7 @@ package decide
 
 import (
 	"math"
+	"slices"
 
 	"hone/loop/evidence"
 	"hone/loop/internal/invalid"
@@ -186,9 +187,7 @@ func (p *Policy) Validate() error {
 			return invalid.Errorf(c.field, "%v is out of bounds", c.value).WithRemedy("%v to %v", c.low, c.high)
 		}
 	}
-	switch p.Curriculum.Schedule {
-	case "", ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress:
-	default:
+	if !slices.Contains([]string{"", ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress}, p.Curriculum.Schedule) {
 		return invalid.Errorf("curriculum.schedule", "%q is not a schedule", p.Curriculum.Schedule).
 			WithRemedy("%s, %s, %s or %s", ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress)
 	}

@@ -1,7 +1,7 @@
 package decide
 
 import (
-	"maps"
+	"slices"
 
 	"hone/loop/internal/invalid"
 	"hone/loop/space"
@@ -22,10 +22,8 @@ func (p *Policy) validateOverrides() error {
 		if ban.Share != 0 {
 			return invalid.Errorf(field+".share", "a ban has no share").WithRemedy("remove it, or list the slice under pins")
 		}
-		for j := range p.Bans[:i] {
-			if maps.Equal(ban.Slice, p.Bans[j].Slice) {
-				return invalid.Errorf(field+".slice", "the slice is already banned by bans[%d]", j).WithRemedy("keep one of the two")
-			}
+		if j := overrideOf(p.Bans[:i], ban.Slice); j >= 0 {
+			return invalid.Errorf(field+".slice", "the slice is already banned by bans[%d]", j).WithRemedy("keep one of the two")
 		}
 	}
 	total := p.Shares.Base
@@ -45,15 +43,11 @@ func (p *Policy) validateOverrides() error {
 			return invalid.Errorf(field+".share", "with shares.base %v the pins claim %.4g of the mixture", p.Shares.Base, total).
 				WithRemedy("pin less, or lower shares.base")
 		}
-		for j := range p.Pins[:i] {
-			if maps.Equal(pin.Slice, p.Pins[j].Slice) {
-				return invalid.Errorf(field+".slice", "the slice is already pinned by pins[%d]", j).WithRemedy("keep one of the two")
-			}
+		if j := overrideOf(p.Pins[:i], pin.Slice); j >= 0 {
+			return invalid.Errorf(field+".slice", "the slice is already pinned by pins[%d]", j).WithRemedy("keep one of the two")
 		}
-		for j := range p.Bans {
-			if space.OverrideWithin(pin, &p.Bans[j]) {
-				return invalid.Errorf(field+".slice", "the slice is inside the slice of bans[%d]", j).WithRemedy("remove one of the two")
-			}
+		if j := slices.IndexFunc(p.Bans, func(ban space.Override) bool { return space.OverrideWithin(pin, &ban) }); j >= 0 {
+			return invalid.Errorf(field+".slice", "the slice is inside the slice of bans[%d]", j).WithRemedy("remove one of the two")
 		}
 	}
 	return nil

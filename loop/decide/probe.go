@@ -33,15 +33,11 @@ func suspects(t *evidence.SliceCounts, l *learningObjective, taken []evidence.Ce
 	var cells []evidence.Cell
 	for order := 1; order <= t.Settings.Order; order++ {
 		found, tests := t.TestCells(order, rate)
-		from := len(cells)
 		for _, c := range found {
 			if c.P < suspectPValue {
-				c.Slice = t.Slice(&c)
+				c.Slice, c.Q = t.Slice(&c), c.P*float64(tests)
 				cells = append(cells, c)
 			}
-		}
-		for i := from; i < len(cells); i++ {
-			cells[i].Q = cells[i].P * float64(tests)
 		}
 		found, supported := t.TestRuns(order, rate, 0)
 		for _, c := range found {

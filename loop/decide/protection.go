@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/internal/invalid"
@@ -39,10 +40,7 @@ func (d *decision) protection() (protection, error) {
 	if d.budget.Train == 0 {
 		return protection{}, nil
 	}
-	var needed []space.Slice
-	for _, p := range g.pins {
-		needed = append(needed, p.slice)
-	}
+	needed := lists.Map(g.pins, func(p pinnedSlice) space.Slice { return p.slice })
 	for _, p := range g.slices {
 		needed = append(needed, p.Slice)
 	}
@@ -198,15 +196,18 @@ func (g *protection) raise(parts []mixturePart, shares []float64) []float64 {
 	return raised
 }
 
+// settle raises the shares of the parts in place, and removes those that have none.
+func (g *protection) settle(parts []mixturePart) []mixturePart {
+	for i, share := range g.raise(parts, shares(parts)) {
+		parts[i].share = share
+	}
+	return slices.DeleteFunc(parts, func(b mixturePart) bool { return b.share == 0 })
+}
+
 // claimed returns the total share of the pins, and the most that protected slices may need in addition.
 func (g *protection) claimed() (pinned, lacking float64) {
-	for _, p := range g.pins {
-		pinned += p.Share
-	}
-	for _, p := range g.slices {
-		lacking += max(0, p.Share-g.pinnedIn(p.Slice))
-	}
-	return pinned, lacking
+	return lists.SumOf(g.pins, func(p pinnedSlice) float64 { return p.Share }),
+		lists.SumOf(g.slices, func(p space.Protected) float64 { return max(0, p.Share-g.pinnedIn(p.Slice)) })
 }
 
 // pinnedIn is the share of the pins that lie inside a slice.

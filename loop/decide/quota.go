@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 	"hone/loop/sample"
 	"hone/loop/space"
@@ -15,11 +16,7 @@ func (d *decision) write(mixture []mixturePart) {
 	if d.budget.Train == 0 {
 		return
 	}
-	weights := make([]float64, len(mixture))
-	for i, b := range mixture {
-		weights[i] = b.share
-	}
-	shares := space.Quantise(weights)
+	shares := space.Quantise(shares(mixture))
 	for i, b := range mixture {
 		d.round.Components = append(d.round.Components, space.Component{
 			Domain: sample.Train, Number: i, Over: b.over, Slice: b.cell.Slice, Cover: b.rows, Replay: b.replay, Share: space.LevelMass(shares, i), Reason: b.reason,
@@ -56,10 +53,7 @@ func (d *decision) allocateTraining(components []space.Component) {
 // allocate distributes n samples over components in proportion to their shares, by the largest remainder
 // method. Ties go to earlier components.
 func (d *decision) allocate(components []space.Component, n uint64) {
-	total := uint64(0)
-	for i := range components {
-		total += components[i].Share
-	}
+	total := lists.SumOf(components, func(c space.Component) uint64 { return c.Share })
 	type remainder struct {
 		Index int
 		rest  uint64

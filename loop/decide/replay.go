@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/sample"
@@ -62,10 +63,7 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 	// The coverage part must stay last: see allocateTraining.
 	coverage := out[len(out)-min(1, len(out[len(out)-1].rows)):]
 	out = slices.Concat(d.protected.join(d, slices.Clip(out[:len(out)-len(coverage)])), []mixturePart{part}, coverage)
-	for i, share := range d.protected.raise(out, shares(out)) {
-		out[i].share = share
-	}
-	return slices.DeleteFunc(out, func(b mixturePart) bool { return b.share == 0 }), nil
+	return d.protected.settle(out), nil
 }
 
 // replayable lists and counts the failures that have at least one known level. It excludes those in slices
@@ -105,10 +103,7 @@ func (d *decision) replayable(mixture []mixturePart) (failures []failure, count 
 // replayRows draws n failures by systematic sampling, and returns the slices of those
 // that the base can draw.
 func (d *decision) replayRows(failures []failure, n int) (rows []space.Slice, err error) {
-	total := 0.0
-	for _, f := range failures {
-		total += f.weight
-	}
+	total := lists.SumOf(failures, func(f failure) float64 { return f.weight })
 	key := sample.HashInts("hone/replay/1", d.round.Seed, uint64(d.budget.Number))
 	offset, next, passed := float64(key>>32)/space.Whole, 0, failures[0].weight
 	for i := range n {

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 	"hone/loop/sample"
 	"hone/loop/space"
@@ -18,11 +19,7 @@ const StrategyMake = "make"
 // the requests cover.
 func (d *decision) make() error {
 	requests := d.budget.Make
-	weights := make([]float64, len(requests))
-	for i, r := range requests {
-		weights[i] = float64(r.Count)
-	}
-	shares := space.Quantise(weights)
+	shares := space.Quantise(lists.Map(requests, func(r space.Request) float64 { return float64(r.Count) }))
 	for i, r := range requests {
 		d.round.Components = append(d.round.Components, space.Component{
 			Domain: sample.Train, Number: i, Over: space.OverTarget, Slice: r.Slice, Share: space.LevelMass(shares, i), Quota: r.Count,

@@ -3,6 +3,7 @@ package decide
 import (
 	"math"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/space"
@@ -46,16 +47,8 @@ func (d *decision) scheduled(objectives []*learningObjective, boosts []mixturePa
 	if want.curriculum = settings.Share * part * rest; want.curriculum == 0 {
 		return want
 	}
-	want.tilt = neutralTilt(d.space)
-	importance := 0.0
-	for _, l := range objectives {
-		importance += l.learned.Importance
-	}
-	for f := range want.tilt {
-		for l := range want.tilt[f] {
-			want.tilt[f][l] = 0
-		}
-	}
+	want.tilt = space.PerLevel[float64](d.space)
+	importance := lists.SumOf(objectives, func(l *learningObjective) float64 { return l.learned.Importance })
 	for _, l := range objectives {
 		for f, levels := range l.tilt(d.space, settings.Schedule == ScheduleProgress) {
 			for level, times := range levels {
@@ -106,10 +99,7 @@ func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 			}
 		}
 		if progress {
-			mean = 0
-			for level := range value {
-				mean += value[level] / float64(levels)
-			}
+			mean = lists.SumOf(value, func(v float64) float64 { return v / float64(levels) })
 		}
 		for level := range value {
 			if mean > 0 {

@@ -3,6 +3,7 @@ package decide
 import (
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/sample"
 	"hone/loop/space"
@@ -77,11 +78,8 @@ const shuffles = 99
 // significant runs the permutation test. It reports whether the terms predict the ranks better than they
 // predict every shuffle. Ranks are shuffled within their blocks.
 func (r *rankedScores) significant(terms []statistics.Term, seed uint64) bool {
-	predictive := func(ranks []float64) (total float64) {
-		for i := range terms {
-			total += terms[i].Predictive(ranks)
-		}
-		return total
+	predictive := func(ranks []float64) float64 {
+		return lists.SumOf(terms, func(t statistics.Term) float64 { return t.Predictive(ranks) })
 	}
 	observed, shuffled := predictive(r.ranks), slices.Clone(r.ranks)
 	for range shuffles {

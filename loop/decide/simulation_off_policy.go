@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/sample"
 	"hone/loop/space"
@@ -108,10 +109,8 @@ type linesBySource struct{ target, rounds []int }
 
 // fill adds the lines to the pool, each with its pooled density and its fold.
 func (p *yieldPool) fill(e *evidence.Evidence, d *linesBySource, folds int, target *space.Sampler, past []*space.Sampler) {
-	lines, counts, total := slices.Clone(d.target), make([]float64, len(past)), 0.0
-	for _, i := range d.target {
-		total += float64(e.Rows[i])
-	}
+	lines, counts := slices.Clone(d.target), make([]float64, len(past))
+	total := lists.SumOf(d.target, func(i int) float64 { return float64(e.Rows[i]) })
 	targets := total
 	for at, round := range sourceRounds(e, d.rounds, past) {
 		i := d.rounds[at]
@@ -203,11 +202,7 @@ func (p *yieldPool) thin(e *evidence.Evidence, lines []int) []int {
 
 // lineCodes is the scenario of line i.
 func lineCodes(e *evidence.Evidence, i int) []space.Code {
-	codes := make([]space.Code, len(e.Codes))
-	for f := range codes {
-		codes[f] = e.Codes[f][i]
-	}
-	return codes
+	return lists.Map(e.Codes, func(column []space.Code) space.Code { return column[i] })
 }
 
 // possibleScenario reports whether codes are a complete scenario of the space, and satisfy its

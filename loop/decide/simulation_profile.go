@@ -104,13 +104,9 @@ func (p *profiler) draw(sampler *space.Sampler) ([]drawnSample, error) {
 
 // profile describes a round from drawn samples. named are the slices to report.
 func (p *profiler) profile(sampler *space.Sampler, samples []drawnSample, named []space.Slice, made []evidence.Made) Profile {
-	out := Profile{Samples: space.RoundOf(sampler).Quota(sample.Train), Levels: make([][]float64, len(p.space.Factors)), Spent: make([][]float64, len(p.space.Factors))}
+	out := Profile{Samples: space.RoundOf(sampler).Quota(sample.Train), Levels: space.PerLevel[float64](p.space), Spent: space.PerLevel[float64](p.space)}
 	for _, slice := range named {
 		out.Slices = append(out.Slices, ProfileSlice{Slice: slice})
-	}
-	for f := range out.Levels {
-		out.Levels[f] = make([]float64, len(p.space.Factors[f].Levels))
-		out.Spent[f] = make([]float64, len(p.space.Factors[f].Levels))
 	}
 	price, priced := sampleTimes(made)
 	seconds := make([]float64, len(space.ComponentSamplers(sampler))) // seconds of one sample, by part

@@ -1,10 +1,12 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/internal/invalid"
@@ -184,12 +186,7 @@ func (y *Yield) checkEvidence() error {
 	if rows.Used < minEffectiveRows {
 		return invalid.Errorf(field, "only %d of %d rows of the newest model can be used", rows.Used, rows.Total()).WithRemedy("%s", more)
 	}
-	worst := &y.Slices[0]
-	for i := range y.Slices {
-		if y.Slices[i].Effective < worst.Effective {
-			worst = &y.Slices[i]
-		}
-	}
+	worst := slices.MinFunc(y.Slices, func(a, b SliceYield) int { return cmp.Compare(a.Effective, b.Effective) })
 	which := "the mixture"
 	if len(worst.Slice) > 0 {
 		which = y.space.Describe(worst.Slice)
@@ -287,13 +284,9 @@ func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
 
 // slice returns the part of y that corresponds to k, or nil.
 func (y *Yield) slice(k *SliceYield) *SliceYield {
-	i := slices.IndexFunc(y.Slices, func(s SliceYield) bool {
+	return lists.Find(y.Slices, func(s *SliceYield) bool {
 		return s.Over == k.Over && s.Cover == k.Cover && s.Replay == k.Replay && s.Slice.Equal(k.Slice)
 	})
-	if i < 0 {
-		return nil
-	}
-	return &y.Slices[i]
 }
 
 // variance returns the variance of y's rate minus other's, from the same rows. other may be an empty Yield.

@@ -3,6 +3,7 @@ package decide
 import (
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )
@@ -27,12 +28,7 @@ type yieldPart struct {
 // the folds. groups is the number of row groups.
 func yieldParts(mixtures []*space.Sampler, groups int) []yieldPart {
 	var out []yieldPart
-	n := 0.0
-	for _, s := range mixtures {
-		if s != nil {
-			n++
-		}
-	}
+	n := float64(lists.Count(mixtures, func(s *space.Sampler) bool { return s != nil }))
 	for fold, s := range mixtures {
 		if s == nil {
 			continue

@@ -3,6 +3,7 @@ package decide
 import (
 	"math"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/space"
 	"hone/loop/statistics"
@@ -32,12 +33,7 @@ func (s *weightedRate) add(d *deploymentEvidence, line int) {
 }
 
 // rows returns Kish's effective sample size.
-func (s *weightedRate) rows() float64 {
-	if s.squares == 0 {
-		return 0
-	}
-	return float64(s.weight*s.weight) / s.squares
-}
+func (s *weightedRate) rows() float64 { return statistics.Ratio(s.weight*s.weight, s.squares) }
 
 // shrunk returns the failure rate after adding the given number of pseudo-rows at the prior rate.
 func (s *weightedRate) shrunk(prior, rows float64) float64 {
@@ -90,9 +86,8 @@ func (d *decision) deployed() *deploymentEvidence {
 
 // levels sums the evidence of every level, by factor.
 func (d *deploymentEvidence) levels(s *space.Space) [][]weightedRate {
-	out := make([][]weightedRate, len(s.Factors))
+	out := space.PerLevel[weightedRate](s)
 	for f := range out {
-		out[f] = make([]weightedRate, len(s.Factors[f].Levels))
 		for i, code := range d.evidence.Codes[f] {
 			if code.IsLevel() && d.weight[i] > 0 {
 				out[f][code].add(d, i)
@@ -104,11 +99,7 @@ func (d *deploymentEvidence) levels(s *space.Space) [][]weightedRate {
 
 // neutralTilt is a tilt of 1 for every level of every factor.
 func neutralTilt(s *space.Space) [][]float64 {
-	tilt := make([][]float64, len(s.Factors))
-	for f := range tilt {
-		tilt[f] = space.Ones(len(s.Factors[f].Levels))
-	}
-	return tilt
+	return lists.Map(s.Factors, func(f space.Factor) []float64 { return space.Ones(len(f.Levels)) })
 }
 
 // scores returns the scores that the strategy stored in the previous round, for slices that the space still
@@ -117,13 +108,20 @@ func (d *decision) scores() []space.Scored {
 	if d.previous == nil || d.previous.Strategy != d.policy.Strategy {
 		return nil
 	}
-	var out []space.Scored
-	for _, s := range d.previous.Memory.Scores {
-		if space.ValidatePredicates(d.space, "", s.Slice) == nil {
-			out = append(out, s)
+	return lists.Filter(d.previous.Memory.Scores, func(s space.Scored) bool { return space.ValidatePredicates(d.space, "", s.Slice) == nil })
+}
+
+// rememberLevels adds the positive values, by factor and level, to the round's memory, and reports whether there are any.
+func (d *decision) rememberLevels(values [][]float64) bool {
+	before := len(d.round.Memory.Scores)
+	for f := range values {
+		for l, value := range values[f] {
+			if value > 0 {
+				d.round.Memory.Scores = append(d.round.Memory.Scores, space.Scored{Slice: space.Slice{{Factor: f, Level: l}}, Value: value, Round: d.budget.Number})
+			}
 		}
 	}
-	return out
+	return len(d.round.Memory.Scores) > before
 }
 
 // mostTilted names the level that a tilt raises most.

@@ -26,10 +26,7 @@ const (
 func (doremiStrategy) floor(p *Policy) float64 { return p.Floor }
 
 func (doremiStrategy) want(d *decision) (wanted, error) {
-	sums := make([][]float64, len(d.space.Factors))
-	for f := range sums {
-		sums[f] = make([]float64, len(d.space.Factors[f].Levels))
-	}
+	sums := space.PerLevel[float64](d.space)
 	for _, s := range d.scores() {
 		if len(s.Slice) == 1 {
 			sums[s.Slice[0].Factor][s.Slice[0].Level] = s.Value
@@ -44,15 +41,11 @@ func (doremiStrategy) want(d *decision) (wanted, error) {
 			}
 		}
 	}
+	if !d.rememberLevels(sums) {
+		return wanted{}, nil
+	}
 	tilt, base := neutralTilt(d.space), d.space.Shares(d.round.Base)
-	moved := false
 	for f := range sums {
-		for l, sum := range sums[f] {
-			if sum > 0 {
-				moved = true
-				d.round.Memory.Scores = append(d.round.Memory.Scores, space.Scored{Slice: space.Slice{{Factor: f, Level: l}}, Value: sum, Round: d.budget.Number})
-			}
-		}
 		levels := len(sums[f])
 		total := 0.0
 		for l, sum := range sums[f] {
@@ -65,9 +58,6 @@ func (doremiStrategy) want(d *decision) (wanted, error) {
 				tilt[f][l] += doremiSmooth / (float64(levels) * share)
 			}
 		}
-	}
-	if !moved {
-		return wanted{}, nil
 	}
 	d.note("Levels that fail more than the rest are drawn more often from round to round (exponentiated gradient): %s.", d.mostTilted(tilt))
 	return wanted{curriculum: 1, tilt: tilt}, nil

@@ -3,6 +3,7 @@ package decide
 import (
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/space"
@@ -79,10 +80,7 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 	if err != nil {
 		return nil, err
 	}
-	total := 0.0
-	for _, b := range boosts {
-		total += b.reason.Value
-	}
+	total := lists.SumOf(boosts, func(b mixturePart) float64 { return b.reason.Value })
 	// All slices together get min(boosted, Σv/(Σv + goal)), so a small excess of failures takes little from the base.
 	share := func(value, total float64) float64 {
 		boosted := d.policy.Shares.Boosted
@@ -106,10 +104,7 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 	}
 	trickles, err := d.trickles(objectives, func(worth float64) float64 { return share(worth, total+worth) })
 	kept = append(kept, trickles...)
-	all := 0.0
-	for _, b := range kept {
-		all += b.share
-	}
+	all := lists.Sum(shares(kept))
 	for i := range kept {
 		kept[i].share *= min(1, d.policy.Shares.Boosted/max(all, space.MinShare))
 	}

@@ -2,7 +2,9 @@ package decide
 
 import (
 	"math"
+	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 )
 
@@ -19,10 +21,7 @@ const odmBatch = 256
 func (odmStrategy) floor(p *Policy) float64 { return p.Floor }
 
 func (odmStrategy) want(d *decision) (wanted, error) {
-	rewards := make([][]float64, len(d.space.Factors))
-	for f := range rewards {
-		rewards[f] = make([]float64, len(d.space.Factors[f].Levels))
-	}
+	rewards := space.PerLevel[float64](d.space)
 	turns := 0.0
 	for _, s := range d.scores() {
 		switch len(s.Slice) {
@@ -44,16 +43,7 @@ func (odmStrategy) want(d *decision) (wanted, error) {
 	}
 	turns += float64(d.budget.Train) / odmBatch
 	d.round.Memory.Scores = append(d.round.Memory.Scores, space.Scored{Value: turns, Round: d.budget.Number})
-	moved := false
-	for f := range rewards {
-		for l, reward := range rewards[f] {
-			if reward > 0 {
-				moved = true
-				d.round.Memory.Scores = append(d.round.Memory.Scores, space.Scored{Slice: space.Slice{{Factor: f, Level: l}}, Value: reward, Round: d.budget.Number})
-			}
-		}
-	}
-	if !moved {
+	if !d.rememberLevels(rewards) {
 		return wanted{}, nil
 	}
 	tilt, base := odmArms(rewards, turns), d.space.Shares(d.round.Base)
@@ -77,16 +67,9 @@ func odmArms(rewards [][]float64, turns float64) [][]float64 {
 			return min(1/k, math.Sqrt(math.Log(k)/(k*max(1, turn))))
 		}
 		now, before := explore(turns), explore(turns-1)
-		most := 0.0
-		for _, r := range rewards[f] {
-			most = max(most, r)
-		}
-		arms[f] = make([]float64, len(rewards[f]))
-		total := 0.0
-		for l, r := range rewards[f] {
-			arms[f][l] = math.Exp(before * (r - most))
-			total += arms[f][l]
-		}
+		most := max(0, slices.Max(rewards[f]))
+		arms[f] = lists.Map(rewards[f], func(r float64) float64 { return math.Exp(before * (r - most)) })
+		total := lists.Sum(arms[f])
 		for l := range arms[f] {
 			arms[f][l] = (1-k*now)*arms[f][l]/total + now
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/sample"
@@ -127,12 +128,7 @@ func (d *decision) harmful() bool {
 // within strata. It is nil if they predict nothing.
 func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	s := d.space
-	var tiltable []int
-	for f := range s.Factors {
-		if s.Factors[f].Pin == nil && space.NumLevels(s, f) > 1 {
-			tiltable = append(tiltable, f)
-		}
-	}
+	tiltable := lists.Filter(lists.Indices(len(s.Factors)), func(f int) bool { return s.Factors[f].Pin == nil && space.NumLevels(s, f) > 1 })
 	r := rankScores(s, d.evidence.Scores, s.Factor(d.budget.QuotaBy))
 	if r.by < 0 {
 		if by := r.stratifier(s, tiltable); by >= 0 {
@@ -162,9 +158,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	if r.by >= 0 {
 		t.By = &r.by
 	}
-	for i := range d.evidence.Scores {
-		t.Models = append(t.Models, d.evidence.Scores[i].Model)
-	}
+	t.Models = lists.Map(d.evidence.Scores, func(s evidence.SampleScores) string { return s.Model })
 	// Odds holds the fitted ranks until exponentiate converts them.
 	for i, f := range tiltable {
 		factor := space.TiltedFactor{Factor: f, Odds: [][]float64{effects[i]}}
@@ -176,9 +170,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 				}
 			}
 		}
-		for _, mean := range terms[i].Means(r.ranks) {
-			factor.Ranks = append(factor.Ranks, rounded(statistics.Percentile(mean)))
-		}
+		factor.Ranks = lists.Map(terms[i].Means(r.ranks), func(mean float64) float64 { return rounded(statistics.Percentile(mean)) })
 		t.Factors = append(t.Factors, factor)
 	}
 	if d.exponentiate(t, bans); len(t.Factors) == 0 {
@@ -193,9 +185,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 // index of each interaction term, or -1 if it is omitted. That happens when the limit on tables is reached,
 // and for a sticky factor without quota_by, because samples that share its value may lie in different strata.
 func (d *decision) terms(r *rankedScores, factors []int) (terms []statistics.Term, interactions []int) {
-	for _, f := range factors {
-		terms = append(terms, r.term(d.space, f, -1, 1))
-	}
+	terms = lists.Map(factors, func(f int) statistics.Term { return r.term(d.space, f, -1, 1) })
 	room := space.MaxTables
 	for _, f := range factors {
 		cells := space.NumLevels(d.space, f) * len(r.informative)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/sample"
 	"hone/loop/space"
@@ -55,10 +56,7 @@ func (d *decision) step(want wanted) ([]mixturePart, error) {
 // wanted lists the parts of a wanted mixture with their shares, and the marginals of its
 // curriculum.
 func (d *decision) wanted(want wanted) (parts []mixturePart, curriculum []space.Marginal, err error) {
-	total := 0.0
-	for _, b := range want.boosts {
-		total += b.share
-	}
+	total := lists.Sum(shares(want.boosts))
 	// A policy's shares sum to at most 1, so boosts fit up to rounding error. The curriculum gets what the
 	// base and the boosts leave.
 	room := 1 - d.policy.Shares.Base
@@ -102,11 +100,7 @@ func dropTinyShares(shares []float64) []float64 {
 
 // shares returns the share of each part.
 func shares(parts []mixturePart) []float64 {
-	shares := make([]float64, len(parts))
-	for i := range parts {
-		shares[i] = parts[i].share
-	}
-	return shares
+	return lists.Map(parts, func(b mixturePart) float64 { return b.share })
 }
 
 // approach moves from one mixture towards another as far as the trust region allows.
@@ -231,10 +225,7 @@ func (d *decision) union(wanted []mixturePart, curriculum []space.Marginal) (par
 		}
 		from.shares[at] += float64(c.Share) / space.Whole
 	}
-	total := 0.0
-	for _, share := range from.shares {
-		total += share
-	}
+	total := lists.Sum(from.shares)
 	if total == 0 {
 		return parts, from, to, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 	"hone/loop/space"
 )
@@ -152,10 +153,7 @@ func (e *Evidence) compare(i, j int) int {
 
 // LineAt returns line i of the evidence.
 func LineAt(e *Evidence, i int) Line {
-	codes := make([]space.Code, len(e.Codes))
-	for f := range codes {
-		codes[f] = e.Codes[f][i]
-	}
+	codes := lists.Map(e.Codes, func(column []space.Code) space.Code { return column[i] })
 	l := Line{Codes: codes, From: e.From[i], Age: e.Age[i], Source: e.Source[i], Origin: e.Origin[i],
 		Weight: e.Weight[i], Group: e.Group[i], Rows: e.Rows[i], Failures: e.Failures[i], Loss: e.Loss[i]}
 	if e.Graded() {
@@ -272,11 +270,7 @@ func (e *Evidence) validateMade(s *space.Space) error {
 
 // TotalRows sums the rows of all lines.
 func (e *Evidence) TotalRows() int64 {
-	n := int64(0)
-	for _, rows := range e.Rows {
-		n += rows
-	}
-	return n
+	return lists.Sum(e.Rows)
 }
 
 // Reachable returns the evidence without the lines that contradict a pinned factor. The stored evidence

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 	"hone/loop/space"
 )
@@ -32,10 +33,7 @@ func MaxScored(factors int) int { return min(200_000, 4_000_000/max(1, factors))
 
 // Sort puts the rows into canonical order: by codes, then by score.
 func (s *SampleScores) Sort() {
-	order := make([]int, len(s.Values))
-	for i := range order {
-		order[i] = i
-	}
+	order := lists.Indices(len(s.Values))
 	slices.SortFunc(order, func(i, j int) int {
 		for _, column := range s.Codes {
 			if column[i] != column[j] {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )
@@ -215,19 +216,12 @@ func (t *SliceCounts) testable(order int, rate float64) (hits []promisingCell, t
 	hits, counts := t.scan(order, rate)
 	// The p-value of n rows is at least rate^n. If even that misses the strictest threshold, the cell is
 	// neither tested nor counted as a test.
-	least = math.Log(t.Settings.FalseDiscovery/float64(max(total(counts), 1))) / math.Log(rate)
+	least = math.Log(t.Settings.FalseDiscovery/float64(max(lists.Sum(counts), 1))) / math.Log(rate)
 	if least > t.Settings.MinimumSupport/t.dispersion {
 		tables := t.count(order)
 		t.each.run(len(tables), func(i int) { counts[i] = t.countLarge(tables[i], least) })
 	}
-	return hits, total(counts), least
-}
-
-func total(counts []int) (n int) {
-	for _, count := range counts {
-		n += count
-	}
-	return n
+	return hits, lists.Sum(counts), least
 }
 
 // TestCells tests the cells of an order. It returns those that reach the minimum z-score, and the number that
@@ -240,7 +234,7 @@ func (t *SliceCounts) TestCells(order int, rate float64) (found []Cell, supporte
 			found = append(found, c)
 		}
 	}
-	return found, total(counts)
+	return found, lists.Sum(counts)
 }
 
 // scan returns the promising cells of an order and, per table, the number of cells with the minimum support.
@@ -292,10 +286,7 @@ func (t *SliceCounts) countLarge(table *cellTable, least float64) (n int) {
 // Tests that produced no candidate are left out of the ranking, which is conservative: it can only make
 // q-values larger.
 func benjaminiHochberg(candidates []Cell, tests, already int) []Cell {
-	order := make([]int, len(candidates))
-	for i := range order {
-		order[i] = i
-	}
+	order := lists.Indices(len(candidates))
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(candidates[a].P, candidates[b].P) })
 	q := 1.0
 	for rank := len(order); rank >= 1; rank-- {

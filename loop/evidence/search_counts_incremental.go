@@ -3,6 +3,7 @@ package evidence
 import (
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/statistics"
 )
 
@@ -69,10 +70,7 @@ const prefixesPerTask = 8
 // wantExistingTables marks the existing child tables of each prefix as wanted.
 func wantExistingTables(prefixes []*cellTable) {
 	for _, p := range prefixes {
-		p.wanted = make([]bool, len(p.next))
-		for f, next := range p.next {
-			p.wanted[f] = next != nil
-		}
+		p.wanted = lists.Map(p.next, func(next *cellTable) bool { return next != nil })
 	}
 }
 

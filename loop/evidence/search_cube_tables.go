@@ -1,6 +1,10 @@
 package evidence
 
-import "slices"
+import (
+	"slices"
+
+	"hone/internal/lists"
+)
 
 // tabulateCube counts a cube and derives its tables.
 func (t *SliceCounts) tabulateCube(c *cube) {
@@ -64,10 +68,7 @@ func (t *SliceCounts) readCube(c *cube, sums [][]uint64, f func(w wantedTable, s
 			read(factors, sums, has, at+1)
 		}
 		if len(lacks) > 0 {
-			fewer := make([][]uint64, len(sums))
-			for lane := range sums {
-				fewer[lane] = t.fold(sums[lane], factors, at)
-			}
+			fewer := lists.Map(sums, func(lane []uint64) []uint64 { return t.fold(lane, factors, at) })
 			read(slices.Delete(slices.Clone(factors), at, at+1), fewer, lacks, at)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 )
 
@@ -273,10 +274,7 @@ func (t *SliceCounts) shared(p *lineBatch, pairs [][2]uint32) [][]uint16 {
 
 // scenarios packs the codes of each line into as few words as possible.
 func (t *SliceCounts) scenarios() [][]uint64 {
-	p, numbers := t.batches[0], make([]int, len(t.space.Factors))
-	for f := range numbers {
-		numbers[f] = len(t.space.Factors[f].Levels) + 2
-	}
+	p, numbers := t.batches[0], lists.Map(t.space.Factors, func(f space.Factor) int { return len(f.Levels) + 2 })
 	places, count := PlaceCodes(numbers)
 	words := make([][]uint64, count)
 	t.each.run(count, func(word int) {

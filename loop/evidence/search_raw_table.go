@@ -3,6 +3,8 @@ package evidence
 import (
 	"cmp"
 	"slices"
+
+	"hone/internal/lists"
 )
 
 // rawTable holds a table's counts before its cells are pruned. If keys is nil, it is dense and indexed by key.
@@ -34,11 +36,7 @@ func (t *SliceCounts) newRaw(cells int) rawTable {
 }
 
 func (t *SliceCounts) newSums(cells int) [][]uint64 {
-	sums := make([][]uint64, t.lanes)
-	for lane := range sums {
-		sums[lane] = make([]uint64, cells)
-	}
-	return sums
+	return lists.Tabulate(t.lanes, func(int) []uint64 { return make([]uint64, cells) })
 }
 
 // blocks calls f for each range of at most countBlockLines lines, with the lines' ranks in prefix.
@@ -57,10 +55,7 @@ func (t *SliceCounts) blocks(batches []*lineBatch, prefix *cellTable, f func(p *
 
 // tabulate counts the tables that add one of factors to a prefix.
 func (t *SliceCounts) tabulate(prefix *cellTable, factors []int) {
-	counts := make([]rawTable, len(factors))
-	for j, f := range factors {
-		counts[j] = t.newRaw((len(prefix.keys) + 1) * (len(t.levels[f]) + 1))
-	}
+	counts := lists.Map(factors, func(f int) rawTable { return t.newRaw((len(prefix.keys) + 1) * (len(t.levels[f]) + 1)) })
 	if t.sparse && t.lanes == 1 && len(t.removed) == 0 {
 		t.tabulatePlain(prefix, factors, counts)
 	} else {
@@ -88,10 +83,7 @@ func (t *SliceCounts) tabulateLanes(prefix *cellTable, factors []int, counts []r
 
 // tabulatePlain is the fast path of tabulate for when t.sparse is set.
 func (t *SliceCounts) tabulatePlain(prefix *cellTable, factors []int, counts []rawTable) {
-	rows := make([][]uint32, len(factors))
-	for j := range rows {
-		rows[j] = make([]uint32, len(counts[j].sums[0]))
-	}
+	rows := lists.Map(counts, func(c rawTable) []uint32 { return make([]uint32, len(c.sums[0])) })
 	t.blocks(t.batches, prefix, func(p *lineBatch, r lineRange, ranks []uint32) {
 		for j, f := range factors {
 			incrementCells(rows[j], ranks, uint32(len(t.levels[f])+1), p.places[f][r.from:r.to])

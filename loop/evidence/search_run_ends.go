@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 )
 
@@ -40,12 +41,7 @@ func (t *SliceCounts) growRuns(c Cell, rate float64) Cell {
 	if t.Settings.Runs < 2 || c.runs != nil || t.runs.has(c.Slice) {
 		return c
 	}
-	var looked int
-	for _, p := range c.Slice {
-		if space.AllowsRuns(&t.space.Factors[p.Factor]) {
-			looked += 2
-		}
-	}
+	looked := 2 * lists.Count(c.Slice, func(p space.Predicate) bool { return space.AllowsRuns(&t.space.Factors[p.Factor]) })
 	for grown := true; grown; {
 		grown = false
 		for _, p := range c.Slice {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 )
 
@@ -378,7 +379,7 @@ func (t *SliceCounts) TestRuns(order int, rate, least float64) (found []Cell, su
 	tables := slices.DeleteFunc(slices.Clone(t.runs.tables), func(o *runTable) bool { return len(o.factors) != order })
 	looked, counts := make([][]Cell, len(tables)), make([]int, len(tables))
 	t.each.run(len(tables), func(i int) { looked[i], counts[i] = tables[i].testBoxes(t, rate, least) })
-	return slices.Concat(looked...), total(counts)
+	return slices.Concat(looked...), lists.Sum(counts)
 }
 
 // remove subtracts the given lines of a batch.
@@ -388,10 +389,7 @@ func (x *runCounts) remove(p *lineBatch, gone []uint32) {
 	}
 	for _, o := range x.tables {
 		if x.counter.restorable && o.saved == nil {
-			o.saved = make([][]uint64, len(o.sums))
-			for lane := range o.sums {
-				o.saved[lane] = slices.Clone(o.sums[lane])
-			}
+			o.saved = lists.Map(o.sums, slices.Clone)
 		}
 	}
 	if len(gone) > 0 {

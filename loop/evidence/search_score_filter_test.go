@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )
@@ -43,7 +44,7 @@ func TestPromisingHitsSuffice(t *testing.T) {
 		got, tested := tally.Significant(all, already)
 		// The twin: every cell that has the score is tested, and ranked.
 		var cells []Cell
-		tests := total(tested)
+		tests := lists.Sum(tested)
 		for order := 1; order <= settings.Order; order++ {
 			found, _ := tally.TestCells(order, all)
 			_, _, least := tally.testable(order, all)

@@ -3,6 +3,7 @@ package evidence
 import (
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 )
 
@@ -91,16 +92,10 @@ func (r *Rows) counted(s *Survey, search Search) *SliceCounts {
 		if s.Cap = 1; !r.bounded {
 			l.errors, s.Cap = capped(r.Error)
 		}
-		l.squares = make([]float64, len(l.errors))
-		for i, e := range l.errors {
-			l.squares[i] = e * e
-		}
+		l.squares = lists.Map(l.errors, func(e float64) float64 { return e * e })
 	}
 	if r.Group != nil {
-		l.group = make([]uint32, len(r.Group))
-		for i, g := range r.Group {
-			l.group[i] = g + 1
-		}
+		l.group = lists.Map(r.Group, func(g uint32) uint32 { return g + 1 })
 	}
 	t := CountSlices(r.Space, search, l, r.Each)
 	t.shrinks, t.Widens = true, true
@@ -118,17 +113,8 @@ func restFailsLess(parent, child *Cell, rate float64) bool {
 // capped clips losses at the 99th percentile of the positive ones and scales them to 0..1, so that a few
 // outliers neither create a slice nor mask all others.
 func capped(losses []float64) (parts []float64, limit float64) {
-	var positive []float64
-	for _, l := range losses {
-		if l > 0 {
-			positive = append(positive, l)
-		}
-	}
+	positive := lists.Filter(losses, func(l float64) bool { return l > 0 })
 	slices.Sort(positive)
 	limit = positive[(len(positive)-1)*99/100]
-	parts = make([]float64, len(losses))
-	for i, l := range losses {
-		parts[i] = min(1, l/limit)
-	}
-	return parts, limit
+	return lists.Map(losses, func(l float64) float64 { return min(1, l/limit) }), limit
 }

@@ -3,6 +3,7 @@ package evidence
 import (
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 	"hone/loop/space"
 	"hone/loop/statistics"
@@ -80,7 +81,7 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 	c := Comparison{Paired: r.paired(baseline, nil), Survey: survey, P: min(1, 2*statistics.BinomialTail(max(up, down), up+down, .5))}
 	for _, f := range slices.Concat(survey.Findings, survey.Uncertain) {
 		p, worth := r.paired(baseline, f.Slice), f.Effective/float64(f.Rows)
-		q := statistics.BinomialTail(worth*float64(p.Worse), worth*float64(p.Worse+p.Better), .5) * float64(total(survey.Tested)) / float64(len(c.Regressions)+1)
+		q := statistics.BinomialTail(worth*float64(p.Worse), worth*float64(p.Worse+p.Better), .5) * float64(lists.Sum(survey.Tested)) / float64(len(c.Regressions)+1)
 		if p.Worse > p.Better && q <= search.FalseDiscovery {
 			c.Regressions = append(c.Regressions, Regression{Slice: f.Slice, Paired: p, Effective: f.Effective, Q: max(q, f.Q)})
 		}

@@ -7,6 +7,7 @@ import (
 
 	"gonum.org/v1/gonum/mathext"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )
@@ -167,10 +168,7 @@ func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*fac
 		return true
 	}
 	chosen, forest := make([]*factorEdge, len(when)), make([][]*factorEdge, len(when))
-	root := make([]int, len(when))
-	for f := range root {
-		root[f] = f
-	}
+	root := lists.Indices(len(when))
 	find := func(f int) int {
 		for root[f] != f {
 			f = root[f]
@@ -221,12 +219,7 @@ func implies(a, b *space.LevelSet) bool {
 	if a.Factor != b.Factor {
 		return false
 	}
-	for _, l := range a.Levels {
-		if !b.Contains(l) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(a.Levels, func(l int) bool { return !b.Contains(l) })
 }
 
 // arrange keeps the factors in their order, except that each comes after the one it
@@ -263,10 +256,7 @@ func (r *Rows) dependence(f int, t *factorEdge, when *space.LevelSet) *Dependenc
 			all[y]++
 		}
 	}
-	n := 0.0
-	for _, c := range all {
-		n += c
-	}
+	n := lists.Sum(all)
 	for l := range all {
 		all[l] /= n
 	}

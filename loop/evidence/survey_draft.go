@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )
@@ -52,12 +53,7 @@ func (r *Rows) Draft() Draft {
 	factors := len(r.Codes)
 	d := Draft{Unknown: make([]float64, factors), When: make([]*space.LevelSet, factors)}
 	for f, column := range r.Codes {
-		n := 0
-		for _, code := range column {
-			if !code.IsLevel() {
-				n++
-			}
-		}
+		n := lists.Count(column, func(code space.Code) bool { return !code.IsLevel() })
 		if len(column) > 0 {
 			d.Unknown[f] = float64(n) / float64(len(column))
 		}
@@ -142,13 +138,8 @@ func (d *Draft) addPair(r *Rows, a, b, stride int) {
 			n++
 		}
 	}
-	squares, rows, columns := 0.0, 0.0, 0.0
-	for _, c := range down {
-		rows += math.Min(1, c)
-	}
-	for _, c := range across {
-		columns += math.Min(1, c)
-	}
+	occupied := func(c float64) float64 { return math.Min(1, c) }
+	squares, rows, columns := 0.0, lists.SumOf(down, occupied), lists.SumOf(across, occupied)
 	for x := range height {
 		for y := range width {
 			expected := down[x] * across[y] / max(n, 1)
@@ -200,10 +191,7 @@ func millionths(counts []float64) []float64 {
 		level int
 		part  float64
 	}
-	sum := 0.0
-	for _, n := range counts {
-		sum += n
-	}
+	sum := lists.Sum(counts)
 	left, rest, parts := whole, make([]remainder, len(counts)), make([]float64, len(counts))
 	for l, n := range counts {
 		exact := n / sum * whole

@@ -3,6 +3,7 @@ package evidence
 import (
 	"math"
 
+	"hone/internal/lists"
 	"hone/loop/statistics"
 )
 
@@ -12,7 +13,7 @@ const power = .8
 // fillDetectable runs a power analysis. For two lifts, it finds the smallest slice with that lift that
 // reaches the significance threshold of a single finding.
 func (t *SliceCounts) fillDetectable(s *Survey, rate float64) {
-	effect, threshold := t.typicalEffect(), t.Settings.FalseDiscovery/float64(max(1, total(s.Tested)))
+	effect, threshold := t.typicalEffect(), t.Settings.FalseDiscovery/float64(max(1, lists.Sum(s.Tested)))
 	// With twice the rows, a slice of half the share has the same row count, but there are twice as many
 	// slices to test.
 	now, then := 0.0, 0.0

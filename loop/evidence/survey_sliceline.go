@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 	"hone/loop/space"
 )
@@ -103,10 +104,7 @@ type conjunct struct {
 
 func newBoundedSearch(r *Rows, o Objective) *boundedSearch {
 	b := &boundedSearch{Objective: o, rows: float64(len(r.Error)), binary: true}
-	order := make([]int, len(r.Error))
-	for i := range order {
-		order[i] = i
-	}
+	order := lists.Indices(len(r.Error))
 	slices.SortStableFunc(order, func(i, j int) int { return -cmp.Compare(r.Error[i], r.Error[j]) })
 	for _, i := range order {
 		if e := r.Error[i]; e > 0 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop/internal/display"
 	"hone/loop/space"
 	"hone/loop/statistics"
@@ -209,10 +210,7 @@ func (r *Rows) jointLeaks(unfit map[int]string) (leaks []Leak) {
 func (r *Rows) screeningRows() (some, all []int) {
 	seen := make(map[uint32]bool)
 	var failing, others []int
-	mean := 0.0
-	for _, e := range r.Error {
-		mean += e / float64(len(r.Error))
-	}
+	mean := lists.SumOf(r.Error, func(e float64) float64 { return e / float64(len(r.Error)) })
 	for i, e := range r.Error {
 		if r.Group != nil {
 			if seen[r.Group[i]] {
@@ -299,10 +297,7 @@ func (r *Rows) explainedJointly(rows, set []int) float64 {
 // label is kept, and so is any factor without a level that always fails.
 func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 	cells := r.sumByCombination(rows, set)
-	factors := make([]*space.Factor, len(set))
-	for i, f := range set {
-		factors[i] = &r.Space.Factors[f]
-	}
+	factors := lists.Map(set, func(f int) *space.Factor { return &r.Space.Factors[f] })
 	mean, n := 0.0, 0.0
 	for _, c := range cells {
 		mean, n = mean+c.sum, n+c.n
@@ -310,10 +305,7 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 	mean /= n
 	var common []int // per factor, the level that all failing combinations share, or -1
 	label, right := len(set) == 2, 0
-	sums := make([][]combination, len(set))
-	for i := range set {
-		sums[i] = make([]combination, len(factors[i].Levels))
-	}
+	sums := lists.Map(factors, func(f *space.Factor) []combination { return make([]combination, len(f.Levels)) })
 	for at, c := range cells {
 		if c.n == 0 {
 			continue

@@ -1,11 +1,13 @@
 package sample
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 )
 
@@ -45,10 +47,7 @@ func AppendSample(dst []byte, key string, members []Member) ([]byte, Digest, err
 	if err != nil {
 		return dst, Digest{}, err
 	}
-	size := 0
-	for _, m := range sorted {
-		size += tarBlock + padded(len(m.Bytes))
-	}
+	size := lists.SumOf(sorted, func(m Member) int { return tarBlock + padded(len(m.Bytes)) })
 	if size > MaxSampleBytes {
 		return dst, Digest{}, invalid.Errorf("members", "the sample has %d bytes; at most %d are allowed", size, MaxSampleBytes)
 	}
@@ -134,11 +133,7 @@ func readHeader(b []byte, offset int) (name string, size int, refusal *invalid.E
 		return "", 0, invalid.Errorf("sample", "a block of zeros where a member should be").
 			WithRemedy("a sample's bytes end with its last member")
 	}
-	raw := block[:100]
-	if end := strings.IndexByte(string(raw), 0); end >= 0 {
-		raw = raw[:end]
-	}
-	name = string(raw)
+	name, _, _ = strings.Cut(string(block[:100]), "\x00")
 	switch kind := block[156]; kind {
 	case '0':
 	case '1', '2':
@@ -264,14 +259,7 @@ func validExt(ext string) bool {
 
 var zeroBlock [tarBlock]byte
 
-func isZero(b []byte) bool {
-	for _, c := range b {
-		if c != 0 {
-			return false
-		}
-	}
-	return true
-}
+func isZero(b []byte) bool { return bytes.Equal(b, zeroBlock[:len(b)]) }
 
 // padded is n rounded up to whole tar blocks.
 func padded(n int) int { return (n + tarBlock - 1) &^ (tarBlock - 1) }

@@ -33,11 +33,10 @@ func (d *Digest) UnmarshalText(text []byte) error {
 func ParseDigest(s string) (Digest, error) {
 	var d Digest
 	digits, ok := strings.CutPrefix(s, "sha256:")
-	if !ok || len(digits) != 2*len(d) || strings.ToLower(digits) != digits {
-		return d, invalid.Errorf("digest", "%q is not a digest", s).WithRemedy("sha256: and 64 lower-case hex digits")
+	if ok && len(digits) == 2*len(d) && strings.ToLower(digits) == digits {
+		if _, err := hex.Decode(d[:], []byte(digits)); err == nil {
+			return d, nil
+		}
 	}
-	if _, err := hex.Decode(d[:], []byte(digits)); err != nil {
-		return d, invalid.Errorf("digest", "%q is not a digest", s).WithRemedy("sha256: and 64 lower-case hex digits")
-	}
-	return d, nil
+	return d, invalid.Errorf("digest", "%q is not a digest", s).WithRemedy("sha256: and 64 lower-case hex digits")
 }

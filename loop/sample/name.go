@@ -1,7 +1,9 @@
 package sample
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -30,10 +32,8 @@ func (d Domain) String() string {
 
 // ParseDomain is the inverse of String.
 func ParseDomain(s string) (Domain, bool) {
-	for d, name := range domainNames {
-		if name == s {
-			return Domain(d), true
-		}
+	if d := slices.Index(domainNames[:], s); d >= 0 {
+		return Domain(d), true
 	}
 	return 0, false
 }
@@ -123,29 +123,15 @@ func ParseUnit(id string) (Unit, error) {
 	if parts[1] == "" {
 		return bad()
 	}
-	switch parts[1][0] {
-	case 't':
-		u.Domain = Train
-	case 'p':
-		u.Domain = Probe
-	case 'e':
-		u.Domain = Evaluation
-	default:
-		return bad()
-	}
+	u.Domain = Domain(strings.IndexByte("tpe", parts[1][0])) // Validate rejects the result for any other initial
 	var err [5]error
 	u.Round, err[0] = strconv.Atoi(parts[0])
 	u.Component, err[1] = strconv.Atoi(parts[1][1:])
 	u.Attempt, err[2] = strconv.Atoi(parts[2])
 	u.First, err[3] = strconv.ParseUint(parts[3], 10, 64)
 	u.Count, err[4] = strconv.Atoi(parts[4])
-	for _, e := range err {
-		if e != nil {
-			return bad()
-		}
-	}
 	var room [128]byte
-	if string(u.appendID(room[:0])) != id || u.Validate() != nil {
+	if errors.Join(err[:]...) != nil || u.Validate() != nil || string(u.appendID(room[:0])) != id {
 		return bad()
 	}
 	return u, nil

@@ -1,6 +1,12 @@
 package space
 
-import "hone/loop/internal/invalid"
+import (
+	"slices"
+
+	"hone/loop/internal/invalid"
+
+	"hone/internal/lists"
+)
 
 // maxAcceptanceWork limits the exact computation of an acceptance rate, in constraint evaluations (about one
 // second). Constraints that exceed it couple too many factors.
@@ -135,11 +141,8 @@ type acceptanceSum struct {
 }
 
 func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *int) *acceptanceSum {
-	a := &acceptanceSum{space: s, group: g, codes: make([]Code, len(s.Factors)), work: work,
+	a := &acceptanceSum{space: s, group: g, codes: slices.Repeat([]Code{Unknown}, len(s.Factors)), work: work,
 		masses: make([][][]float64, len(g.factors)), known: make([]map[string]float64, len(g.factors)+1)}
-	for i := range a.codes {
-		a.codes[i] = Unknown
-	}
 	for i, f := range g.factors {
 		levels := NumLevels(s, f)
 		a.masses[i] = make([][]float64, len(marginals[f])/levels)
@@ -148,10 +151,7 @@ func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *
 			for l, c := range g.class[i] {
 				sums[c] += LevelMass(row, l)
 			}
-			a.masses[i][r] = make([]float64, len(sums))
-			for c, sum := range sums {
-				a.masses[i][r][c] = float64(sum) / Whole
-			}
+			a.masses[i][r] = lists.Map(sums, func(sum uint64) float64 { return float64(sum) / Whole })
 		}
 		a.known[i] = make(map[string]float64)
 	}
@@ -176,10 +176,7 @@ func (a *acceptanceSum) varies() bool {
 // in returns the group's acceptance rate given a hidden class.
 func (a *acceptanceSum) in(class int) float64 {
 	if a.variants == nil {
-		a.variants = make([]float64, len(a.group.sample))
-		for v := range a.variants {
-			a.variants[v] = -1
-		}
+		a.variants = slices.Repeat([]float64{-1}, len(a.group.sample))
 	}
 	v := a.group.variant[class]
 	if a.variants[v] < 0 {

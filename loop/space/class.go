@@ -3,6 +3,8 @@ package space
 import (
 	"cmp"
 	"slices"
+
+	"hone/internal/lists"
 )
 
 // classDependence indexes how a space's factors depend on its hidden class. It is derived from the space
@@ -26,14 +28,11 @@ func (s *Space) classDependence() *classDependence {
 	if len(s.Classes) == 0 {
 		return nil
 	}
-	x := &classDependence{in: make([]bool, len(s.Factors)), classes: make([]int, len(s.Classes)), same: make([]int, len(s.Classes))}
+	x := &classDependence{in: make([]bool, len(s.Factors)), classes: lists.Indices(len(s.Classes)), same: make([]int, len(s.Classes))}
 	for f := range s.Factors {
 		if x.in[f] = s.given(f) == s.hidden(); x.in[f] {
 			x.factors = append(x.factors, f)
 		}
-	}
-	for k := range x.classes {
-		x.classes[k] = k
 	}
 	row := func(f, k int) int { return s.Factors[f].Given.Of[k] }
 	slices.SortStableFunc(x.classes, func(a, b int) int {
@@ -71,9 +70,5 @@ func (x *classDependence) shares(s *Space, marginals []Marginal) []float64 {
 	if x == nil || !slices.ContainsFunc(x.factors, func(f int) bool { return len(marginals[f]) > NumLevels(s, f) }) {
 		return nil
 	}
-	shares := make([]float64, len(x.classes))
-	for i, k := range x.classes {
-		shares[i] = LevelShare(marginals[s.hidden()], k)
-	}
-	return shares
+	return lists.Map(x.classes, func(k int) float64 { return LevelShare(marginals[s.hidden()], k) })
 }

@@ -2,8 +2,10 @@ package space
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 )
 
@@ -23,11 +25,7 @@ type Column struct {
 func (s *Space) Columns() []Column {
 	columns := make([]Column, len(s.Factors))
 	for i, f := range s.Factors {
-		names := make([]string, len(f.Levels))
-		for l, level := range f.Levels {
-			names[l] = level.Name
-		}
-		columns[i] = Column{Name: f.Name, Factor: i, Kind: f.Kind, Levels: names}
+		columns[i] = Column{Name: f.Name, Factor: i, Kind: f.Kind, Levels: lists.Map(f.Levels, func(l Level) string { return l.Name })}
 	}
 	return columns
 }
@@ -63,32 +61,15 @@ func (c columnNames) add(field, what, name string) error {
 
 // HasColumn reports whether the space has a factor, derived label or metric of that name.
 func (s *Space) HasColumn(name string) bool {
-	for i := range s.Factors {
-		if strings.EqualFold(s.Factors[i].Name, name) {
-			return true
-		}
-	}
-	for i := range s.Derived {
-		if strings.EqualFold(s.Derived[i].Name, name) {
-			return true
-		}
-	}
-	for _, m := range s.Metrics() {
-		if strings.EqualFold(m.Name, name) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.Factors, func(f Factor) bool { return strings.EqualFold(f.Name, name) }) ||
+		slices.ContainsFunc(s.Derived, func(d Derived) bool { return strings.EqualFold(d.Name, name) }) ||
+		slices.ContainsFunc(s.Metrics(), func(m Metric) bool { return strings.EqualFold(m.Name, name) })
 }
 
 // SharedColumn reports whether a name is one of the [ReservedColumns] that a factor or derived label may have all the
 // same, because spaces of text need these words. In SQL the built-in column then yields its name. In parts it keeps it.
 func SharedColumn(name string) bool {
-	switch strings.ToLower(name) {
-	case "length", "domain", "task", "source":
-		return true
-	}
-	return false
+	return slices.Contains([]string{"length", "domain", "task", "source"}, strings.ToLower(name))
 }
 
 // PartColumn returns the name of a factor's column in parts.

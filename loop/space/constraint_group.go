@@ -3,6 +3,8 @@ package space
 import (
 	"math"
 	"slices"
+
+	"hone/internal/lists"
 )
 
 // constraintGroup is a connected component of constraints: they share factors, directly or through the
@@ -30,10 +32,7 @@ type constraintGroup struct {
 
 // constraintGroups partitions the constraints into groups with no factor in common, by union-find.
 func (s *Space) constraintGroups() []constraintGroup {
-	root := make([]int, len(s.Factors))
-	for f := range root {
-		root[f] = f
-	}
+	root := lists.Indices(len(s.Factors))
 	find := func(f int) int {
 		for root[f] != f {
 			root[f] = root[root[f]]
@@ -144,10 +143,7 @@ func (g *constraintGroup) orderFactors(s *Space) {
 	for i, f := range g.factors {
 		place[f] = i
 	}
-	near := make([][]bool, len(g.factors))
-	for i := range near {
-		near[i] = make([]bool, len(g.factors))
-	}
+	near := lists.Map(g.factors, func(int) []bool { return make([]bool, len(g.factors)) })
 	for _, c := range g.constraints {
 		sets := s.Constraints[c].sets()
 		for _, a := range sets {
@@ -163,14 +159,8 @@ func (g *constraintGroup) orderFactors(s *Space) {
 		}
 	}
 	// waiting[i] is how many of i's neighbours have yet to be placed.
-	waiting, placed := make([]int, len(near)), make([]bool, len(near))
-	for i := range near {
-		for j := range near {
-			if near[i][j] {
-				waiting[i]++
-			}
-		}
-	}
+	waiting := lists.Map(near, func(row []bool) int { return lists.Count(row, func(is bool) bool { return is }) })
+	placed := make([]bool, len(near))
 	size := func(i int) float64 { return math.Log(float64(len(g.reps[i]) + 1)) }
 	ordered := constraintGroup{constraints: g.constraints}
 	for range g.factors {

@@ -1,6 +1,10 @@
 package space
 
-import "hone/loop/internal/invalid"
+import (
+	"hone/loop/internal/invalid"
+
+	"hone/internal/lists"
+)
 
 // Derived is a label computed from the factors, never sampled. It takes the level of the first rule whose
 // sets all hold, or else Otherwise.
@@ -21,11 +25,7 @@ type DerivedRule struct {
 // factor is absent. If a factor's value is unknown the label is Unknown, unless all rules that could still
 // match give the same level.
 func (s *Space) Derive(codes []Code) []Code {
-	levels := make([]Code, len(s.Derived))
-	for i := range s.Derived {
-		levels[i] = s.Derived[i].level(codes)
-	}
-	return levels
+	return lists.Map(s.Derived, func(d Derived) Code { return d.level(codes) })
 }
 
 func (d *Derived) level(codes []Code) Code {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"hone/internal/lists"
 	"hone/loop/statistics"
 )
 
@@ -109,10 +110,7 @@ func (s *Space) Drift(seen []Sighting) (Drift, error) {
 	}
 	totalAlpha := 0.0
 	for f := range target {
-		present := 0.0
-		for _, share := range target[f] {
-			present += share
-		}
+		present := lists.Sum(target[f])
 		for l := range target[f] {
 			target[f][l] = statistics.Ratio(target[f][l], present)
 			if l > 0 || len(target[f]) != 2 { // a binary factor's levels deviate together, so count one
@@ -249,12 +247,10 @@ func dirichletRatio(things, shares []float64, n float64) float64 {
 // unexpectedRatio returns the mixture likelihood ratio for the hypothesis that the rate of unexpected values
 // (unexpected of n) exceeds unexpectedShare.
 func unexpectedRatio(unexpected, n float64) float64 {
-	shares := [...]float64{2 * unexpectedShare, 4 * unexpectedShare, 10 * unexpectedShare, 30 * unexpectedShare, 90 * unexpectedShare}
-	sum := 0.0
-	for _, p := range shares {
-		sum += math.Exp(unexpected*math.Log(p/unexpectedShare) + (n-unexpected)*math.Log((1-p)/(1-unexpectedShare)))
-	}
-	return sum / float64(len(shares))
+	shares := []float64{2 * unexpectedShare, 4 * unexpectedShare, 10 * unexpectedShare, 30 * unexpectedShare, 90 * unexpectedShare}
+	return lists.SumOf(shares, func(p float64) float64 {
+		return math.Exp(unexpected*math.Log(p/unexpectedShare) + (n-unexpected)*math.Log((1-p)/(1-unexpectedShare)))
+	}) / float64(len(shares))
 }
 
 func logGamma(x float64) float64 {

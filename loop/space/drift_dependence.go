@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"hone/internal/lists"
 )
 
 // RetargetPairs is like Retarget, but also updates the dependence between factors. In each drifted pair,
@@ -69,10 +71,7 @@ func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
 	for _, c := range pair.Cells {
 		overall[c.Levels[1]] += (c.Observed*pair.Things + c.Target*targetPseudoCount) / (pair.Things + targetPseudoCount)
 	}
-	rows := make([][]float64, NumLevels(s, parent))
-	for l := range rows {
-		rows[l] = make([]float64, len(f.Levels))
-	}
+	rows := lists.Tabulate(NumLevels(s, parent), func(int) []float64 { return make([]float64, len(f.Levels)) })
 	free := s.unpinned()
 	x, uniform := NewFeasibility(free), BaseMarginals(free, 1)
 	for _, c := range pair.Cells {

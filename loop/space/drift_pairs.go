@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/statistics"
 )
 
@@ -135,9 +136,7 @@ type pairTable struct {
 }
 
 func (t *pairTable) drift() (d PairDrift) {
-	for _, n := range t.things {
-		d.Things += n
-	}
+	d.Things = lists.Sum(t.things)
 	if d.Things == 0 {
 		return d
 	}
@@ -188,14 +187,8 @@ func (t *pairTable) fitted(n float64) []float64 {
 			}
 		}
 	}
-	sum := 0.0
-	for _, share := range out {
-		sum += share
-	}
-	for at := range out {
-		out[at] /= sum
-	}
-	return out
+	sum := lists.Sum(out)
+	return lists.Map(out, func(share float64) float64 { return share / sum })
 }
 
 // DriftOfSlices tests the observed shares of slices against the target. The slices must be chosen

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/internal/display"
 	"hone/loop/internal/invalid"
 )
@@ -36,12 +37,8 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 		factor := &next.Factors[f.Factor]
 		switch g := factor.Given; {
 		case g != nil && (f.Drifted || moves[s.given(f.Factor)]): // a moved parent would shift it away from the observed shares
-			own := Given{Factor: g.Factor, Of: append([]int(nil), g.Of...)}
-			own.Rows = make([][]float64, len(g.Rows))
-			for r := range own.Rows {
-				own.Rows[r] = append([]float64(nil), g.Rows[r]...)
-			}
-			factor.Given, given = &own, true
+			factor.Given = &Given{Factor: g.Factor, Of: slices.Clone(g.Of), Rows: lists.Map(g.Rows, slices.Clone)}
+			given = true
 			moved, moves[f.Factor] = append(moved, f), true
 		case f.Drifted:
 			factor.Levels = append([]Level(nil), factor.Levels...)
@@ -70,10 +67,7 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 			return nil, err
 		}
 		for _, f := range moved {
-			present, by := 0.0, make([]float64, len(f.Levels))
-			for _, share := range shares[f.Factor] {
-				present += share
-			}
+			present, by := lists.Sum(shares[f.Factor]), make([]float64, len(f.Levels))
 			for l, share := range shares[f.Factor] {
 				if by[l] = 1; share > 0 {
 					by[l] = f.Levels[l].Next / (share / present)
@@ -155,10 +149,7 @@ func (f *Factor) eachRow(change func(row []float64)) {
 		}
 		return
 	}
-	row := make([]float64, len(f.Levels))
-	for l := range row {
-		row[l] = f.Levels[l].Target
-	}
+	row := lists.Map(f.Levels, func(l Level) float64 { return l.Target })
 	change(row)
 	for l := range row {
 		f.Levels[l].Target = row[l]
@@ -199,11 +190,8 @@ func (s *Space) SameButTarget(other *Space) bool {
 				b.Factors[f].Levels[l].Target = 0
 			}
 			if g := b.Factors[f].Given; g != nil {
-				own := Given{Factor: g.Factor, Of: append([]int(nil), g.Of...)}
-				for l := range own.Of {
-					own.Of[l] = min(own.Of[l], 0) // keep only whether there is a row
-				}
-				b.Factors[f].Given = &own
+				// Keep only whether there is a row.
+				b.Factors[f].Given = &Given{Factor: g.Factor, Of: lists.Map(g.Of, func(row int) int { return min(row, 0) })}
 			}
 		}
 		return b

@@ -2,6 +2,7 @@ package space
 
 import (
 	"math"
+	"slices"
 
 	"hone/loop/internal/display"
 	"hone/loop/internal/invalid"
@@ -87,10 +88,8 @@ func (s *Space) validateClasses() error {
 	if err := validateShares("classes", "the classes", s.Classes); err != nil {
 		return err
 	}
-	for f := range s.Factors {
-		if g := s.Factors[f].Given; g != nil && g.Factor == Hidden {
-			return nil
-		}
+	if slices.ContainsFunc(s.Factors, func(f Factor) bool { return f.Given != nil && f.Given.Factor == Hidden }) {
+		return nil
 	}
 	return invalid.Errorf("classes", "no factor depends on the class").WithRemedy("say what differs between the classes, or leave them out")
 }
@@ -179,15 +178,9 @@ func PresentWith(s *Space, g int, f *Factor) bool {
 		if when.Factor == g {
 			return true
 		}
-		if when.Factor != need.Factor {
-			continue
+		if when.Factor == need.Factor {
+			return !slices.ContainsFunc(when.Levels, func(l int) bool { return !need.Contains(l) })
 		}
-		for _, l := range when.Levels {
-			if !need.Contains(l) {
-				return false
-			}
-		}
-		return true
 	}
 	return false
 }

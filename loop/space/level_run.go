@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop/internal/display"
 	"hone/loop/internal/invalid"
 )
@@ -139,21 +140,12 @@ func (f *Factor) validateRun(field string, p Predicate) error {
 
 // meets reports whether the set contains any of the predicate's levels.
 func (s *LevelSet) meets(p Predicate) bool {
-	for l := p.Level; l <= p.Last(); l++ {
-		if s.Contains(l) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.Levels, func(l int) bool { return p.Holds(Code(l)) })
 }
 
 // set returns the predicate's levels as a LevelSet.
 func (p Predicate) set() *LevelSet {
-	set := &LevelSet{Factor: p.Factor}
-	for l := p.Level; l <= p.Last(); l++ {
-		set.Levels = append(set.Levels, l)
-	}
-	return set
+	return &LevelSet{Factor: p.Factor, Levels: lists.Tabulate(p.Run+1, func(i int) int { return p.Level + i })}
 }
 
 // Overlaps reports whether two slices of the same factors may have a scenario in common,

@@ -3,16 +3,16 @@ package space
 import (
 	"math"
 	"math/bits"
+	"slices"
 	"sort"
+
+	"hone/internal/lists"
 )
 
 // Quantise turns weights, which are >= 0 and not all zero, into cumulative 32-bit
 // thresholds. A positive weight gets a positive mass.
 func Quantise(weights []float64) Marginal {
-	total := 0.0
-	for _, w := range weights {
-		total += w
-	}
+	total := lists.Sum(weights)
 	m := make(Marginal, len(weights))
 	sum, last := 0.0, uint64(0)
 	for l, w := range weights {
@@ -73,10 +73,7 @@ func fixed(levels, level int) Marginal {
 // restrict conditions a marginal on a set of levels, by integer arithmetic. It returns
 // nil if the set has no mass.
 func (m Marginal) restrict(set *LevelSet) Marginal {
-	total := uint64(0)
-	for _, l := range set.Levels {
-		total += LevelMass(m, l)
-	}
+	total := m.massOf(set)
 	if total == 0 {
 		return nil
 	}
@@ -93,16 +90,12 @@ func (m Marginal) restrict(set *LevelSet) Marginal {
 	return out
 }
 
-func (m Marginal) valid() bool {
-	last := uint64(0)
-	for _, t := range m {
-		if t < last {
-			return false
-		}
-		last = t
-	}
-	return len(m) > 0 && last == Whole
+// massOf returns the mass of the set's levels.
+func (m Marginal) massOf(set *LevelSet) uint64 {
+	return lists.SumOf(set.Levels, func(l int) uint64 { return LevelMass(m, l) })
 }
+
+func (m Marginal) valid() bool { return len(m) > 0 && slices.IsSorted(m) && m[len(m)-1] == Whole }
 
 // Marginal is the distribution of a factor's levels among the scenarios in which it is present, as cumulative
 // 32-bit thresholds: level l has the mass (m[l]-m[l-1])/2^32, and the last entry is 2^32. If the factor

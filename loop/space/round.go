@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 
+	"hone/internal/lists"
 	"hone/loop/sample"
 )
 
@@ -119,12 +120,7 @@ func (r *Round) Digest() sample.Digest { return sha256.Sum256(r.Canonical()) }
 
 // Find returns the component of that domain and number, or nil.
 func (r *Round) Find(domain sample.Domain, number int) *Component {
-	for i := range r.Components {
-		if c := &r.Components[i]; c.Domain == domain && c.Number == number {
-			return c
-		}
-	}
-	return nil
+	return lists.Find(r.Components, func(c *Component) bool { return c.Domain == domain && c.Number == number })
 }
 
 // Quota sums the quotas of a domain.

@@ -3,6 +3,7 @@ package space
 import (
 	"math"
 
+	"hone/internal/lists"
 	"hone/loop/sample"
 )
 
@@ -25,17 +26,11 @@ type CanaryArm struct {
 
 // marginals returns every tree of marginals that the round's components may be drawn over.
 func (r *Round) marginals() [][]Marginal {
-	all := [][]Marginal{r.Base, r.Target}
 	optional := [][]Marginal{r.Curriculum}
 	if r.Canary != nil {
 		optional = append(optional, r.Canary.Base, r.Canary.Curriculum)
 	}
-	for _, marginals := range optional {
-		if marginals != nil {
-			all = append(all, marginals)
-		}
-	}
-	return all
+	return append([][]Marginal{r.Base, r.Target}, lists.Filter(optional, func(m []Marginal) bool { return m != nil })...)
 }
 
 // over returns the marginals that a component is drawn over, or nil if the round lacks them.
@@ -68,10 +63,7 @@ func (r *Round) TiltOf(c *Component) *Tilt {
 // Apportion rescales the components' shares proportionally so that they sum exactly to share. Every component
 // keeps a share of at least 1.
 func Apportion(components []Component, share uint64) {
-	total := uint64(0)
-	for i := range components {
-		total += components[i].Share
-	}
+	total := lists.SumOf(components, func(c Component) uint64 { return c.Share })
 	given, upTo := uint64(0), 0.0
 	for i := range components {
 		upTo += float64(components[i].Share) / float64(total)

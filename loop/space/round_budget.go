@@ -1,8 +1,10 @@
 package space
 
 import (
+	"cmp"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 	"hone/loop/sample"
 )
@@ -56,11 +58,7 @@ type EvaluationPlan struct {
 
 // Samples returns the number of samples that the plan requests in each round.
 func (e *EvaluationPlan) Samples() uint64 {
-	n := e.Target + e.Mixture + e.Probe
-	for _, p := range e.Pinned {
-		n += p.Count
-	}
-	return n
+	return e.Target + e.Mixture + e.Probe + lists.SumOf(e.Pinned, func(p Pinned) uint64 { return p.Count })
 }
 
 // ValidateEvaluationPlan rejects counts that exceed a component's maximum quota, and pinned slices that cannot be drawn
@@ -124,10 +122,11 @@ func Requested(requests []Request) (n uint64) {
 	return n
 }
 
-// ValidateQuotaBy rejects a factor by which quotas cannot be split.
+// ValidateQuotaBy rejects a factor by which quotas cannot be split. An empty name requests no split.
 func ValidateQuotaBy(s *Space, name string) error {
 	f := s.Factor(name)
 	switch {
+	case name == "":
 	case f < 0:
 		return invalid.Errorf("quota_by", "space %q has no factor %q", s.Name, name)
 	case s.Factors[f].When != nil:
@@ -170,18 +169,7 @@ func ValidateBudget(b *Budget, s *Space) error {
 	if b.Train >= sample.MaxQuota {
 		return invalid.Errorf("budget.train", "%d samples; at most %d are allowed", b.Train, sample.MaxQuota-1)
 	}
-	if b.QuotaBy != "" {
-		if err := ValidateQuotaBy(s, b.QuotaBy); err != nil {
-			return err
-		}
-	}
-	if err := ValidateHold(s, b.Hold); err != nil {
-		return err
-	}
-	if err := ValidateRequests(s, b.Make); err != nil {
-		return err
-	}
-	return ValidateEvaluationPlan(&b.Evaluation, s)
+	return cmp.Or(ValidateQuotaBy(s, b.QuotaBy), ValidateHold(s, b.Hold), ValidateRequests(s, b.Make), ValidateEvaluationPlan(&b.Evaluation, s))
 }
 
 // MaxQuotaLevels limits the levels of the quota_by factor, because every component is split once per level.

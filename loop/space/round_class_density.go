@@ -1,5 +1,7 @@
 package space
 
+import "hone/internal/lists"
+
 // columns returns the share of each scenario's code in every row of every class-dependent factor. The rows of
 // the j-th such factor begin at row first[j], and each row has one entry per scenario.
 func (p *ComponentSampler) columns(scenarios [][]Code) (shares []float64, first []int) {
@@ -67,10 +69,7 @@ const (
 func (p *ComponentSampler) mixedDensities(scenarios [][]Code) []Density {
 	x, width, out := p.mixed, len(p.mixed.factors), make([]Density, 0, len(scenarios))
 	if width > maxUnscaledFactors {
-		for _, codes := range scenarios {
-			out = append(out, p.mixedDensity(codes))
-		}
-		return out
+		return lists.Map(scenarios, p.mixedDensity)
 	}
 	products, total := make([]float64, (width+1)*mixedBatchSize), make([]float64, mixedBatchSize)
 	for len(scenarios) > 0 {
@@ -117,13 +116,10 @@ func accumulate(totals []float64, share float64, a, b []float64) {
 
 // Densities is the batch form of density.
 func (p *ComponentSampler) Densities(scenarios [][]Code) []Density {
-	out := make([]Density, len(scenarios))
 	if p.classes == nil || len(p.rows) > 0 {
-		for i, codes := range scenarios {
-			out[i] = p.Density(codes)
-		}
-		return out
+		return lists.Map(scenarios, p.Density)
 	}
+	out := make([]Density, len(scenarios))
 	// Scenarios with the same codes in the factors that depend on the class need only
 	// one computation.
 	var alike [][]Code

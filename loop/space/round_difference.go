@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"hone/loop/sample"
 )
@@ -101,11 +102,7 @@ func cut(text string) string {
 	if len(text) <= maxDifference {
 		return text
 	}
-	end := maxDifference
-	for end > 0 && text[end]&0xc0 == 0x80 { // do not split a UTF-8 sequence
-		end--
-	}
-	return text[:end] + "…"
+	return strings.ToValidUTF8(text[:maxDifference], "") + "…" // do not split a UTF-8 sequence
 }
 
 // ShareDistance is the greatest difference between the shares of a training component in
@@ -184,10 +181,7 @@ func (r *Round) Levels(s *Space, most uint64) ([][]float64, error) {
 	if err != nil {
 		return nil, err
 	}
-	levels := make([][]float64, len(s.Factors))
-	for f := range levels {
-		levels[f] = make([]float64, len(s.Factors[f].Levels))
-	}
+	levels := PerLevel[float64](s)
 	for i := range r.Components {
 		c := &r.Components[i]
 		if c.Domain != sample.Train || c.Quota == 0 {

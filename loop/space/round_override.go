@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"hone/internal/lists"
 	"hone/loop/internal/display"
 	"hone/loop/internal/invalid"
 )
@@ -35,10 +36,7 @@ type Override struct {
 
 // Words formats the slice: "light=low ∧ scale=near".
 func (o *Override) Words() string {
-	var parts []string
-	for _, factor := range slices.Sorted(maps.Keys(o.Slice)) {
-		parts = append(parts, factor+"="+o.Slice[factor])
-	}
+	parts := lists.Map(slices.Sorted(maps.Keys(o.Slice)), func(factor string) string { return factor + "=" + o.Slice[factor] })
 	return strings.Join(parts, " ∧ ")
 }
 

@@ -3,6 +3,7 @@ package space
 import (
 	"math"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 	"hone/loop/sample"
 )
@@ -145,10 +146,7 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 	base := sample.HashInts("hone/sequence/1", r.Seed, uint64(c.Domain), uint64(r.Number), uint64(c.Number))
 	p := ComponentSampler{space: s, Component: c, marginals: marginals, Fixed: fixed, Acceptance: acceptance, redraw: sample.Mix64(base)}
 	p.mixed, p.classes = x.mixed, x.mixed.shares(s, marginals)
-	p.keys = make([]uint64, NumNodes(s))
-	for f := range p.keys {
-		p.keys[f] = sample.Mix64(base + uint64(f) + 1)
-	}
+	p.keys = lists.Tabulate(NumNodes(s), func(f int) uint64 { return sample.Mix64(base + uint64(f) + 1) })
 	p.Sticky = x.sticky()
 	if stratified {
 		err = p.stratify(x, tilted)

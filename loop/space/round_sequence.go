@@ -2,6 +2,7 @@ package space
 
 import (
 	"math/bits"
+	"slices"
 
 	"hone/loop/sample"
 )
@@ -53,10 +54,7 @@ func (x *Feasibility) sticky() []StickyBlock {
 			continue
 		}
 		if sticky == nil {
-			sticky = make([]StickyBlock, NumNodes(x.space))
-			for i := range sticky {
-				sticky[i].every = 1
-			}
+			sticky = slices.Repeat([]StickyBlock{{every: 1}}, NumNodes(x.space))
 		}
 		sticky[node] = StickyBlock{every: uint32(every), steady: true}
 	}

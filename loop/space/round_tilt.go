@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 )
 
@@ -183,10 +184,7 @@ func (d *Distribution) Mass(x *Feasibility, slice Slice) (total float64, err err
 		return x.Mass(d.trees[0], slice)
 	}
 	parts, err := d.Within(x, slice)
-	for i := range parts {
-		total += parts[i].Mass
-	}
-	return total, err
+	return lists.SumOf(parts, func(p stratumSlice) float64 { return p.Mass }), err
 }
 
 // Drawable reports whether a component that fixes the slice can be drawn.

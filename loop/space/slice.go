@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 )
 
@@ -62,12 +63,7 @@ func (s Slice) Within(t Slice) bool {
 
 // Of returns the slice's predicate on a factor, or nil.
 func (s Slice) Of(factor int) *Predicate {
-	for i := range s {
-		if s[i].Factor == factor {
-			return &s[i]
-		}
-	}
-	return nil
+	return lists.Find(s, func(p *Predicate) bool { return p.Factor == factor })
 }
 
 // Level returns the one level that the slice fixes for a factor, or -1.
@@ -88,12 +84,7 @@ func (s Slice) With(p Predicate) Slice {
 
 // CompareNarrowFirst is a comparison function that sorts a slice before the slices that contain it.
 func CompareNarrowFirst(s Slice, t Slice) int {
-	runs := func(s Slice) (n int) {
-		for _, p := range s {
-			n += p.Run
-		}
-		return n
-	}
+	runs := func(s Slice) int { return lists.SumOf(s, func(p Predicate) int { return p.Run }) }
 	return cmp.Or(len(t)-len(s), runs(s)-runs(t))
 }
 
@@ -127,10 +118,7 @@ func (s *Space) Describe(slice Slice) string {
 	if len(slice) == 0 {
 		return "everything"
 	}
-	parts := make([]string, len(slice))
-	for i, p := range slice {
-		parts[i] = s.Factors[p.Factor].Name + "=" + s.Factors[p.Factor].Spell(p)
-	}
+	parts := lists.Map(slice, func(p Predicate) string { return s.Factors[p.Factor].Name + "=" + s.Factors[p.Factor].Spell(p) })
 	return strings.Join(parts, " ∧ ")
 }
 

@@ -1,6 +1,10 @@
 package space
 
-import "slices"
+import (
+	"slices"
+
+	"hone/internal/lists"
+)
 
 // Limits of a space. They bound the memory and CPU cost of a decision for any input document.
 const (
@@ -149,12 +153,7 @@ func (s *LevelSet) Contains(level int) bool {
 		_, ok := slices.BinarySearch(s.Levels, level)
 		return ok
 	}
-	for _, l := range s.Levels {
-		if l == level {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(s.Levels, level)
 }
 
 // Size returns the number of level combinations, ignoring constraints. An absent factor counts once, and a
@@ -162,13 +161,7 @@ func (s *LevelSet) Contains(level int) bool {
 func (s *Space) Size() float64 {
 	// Work bottom-up, from the last factor to the first. below[f][l] is the number of combinations of the
 	// factors that are present only when factor f is at level l.
-	below := make([][]float64, len(s.Factors))
-	for f := range s.Factors {
-		below[f] = make([]float64, len(s.Factors[f].Levels))
-		for l := range below[f] {
-			below[f][l] = 1
-		}
-	}
+	below := lists.Map(s.Factors, func(f Factor) []float64 { return Ones(len(f.Levels)) })
 	size := 1.0
 	for f := len(s.Factors) - 1; f >= 0; f-- {
 		total := 0.0

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop/internal/invalid"
 	"hone/loop/sample"
 )
@@ -50,21 +51,12 @@ func (m *Metric) Fails(value float64) bool {
 
 // Task returns the named task, or nil.
 func (s *Space) Task(name string) *Task {
-	for i := range s.Tasks {
-		if s.Tasks[i].Name == name {
-			return &s.Tasks[i]
-		}
-	}
-	return nil
+	return lists.Find(s.Tasks, func(t *Task) bool { return t.Name == name })
 }
 
 // TaskNames lists the space's tasks, for an error message.
 func TaskNames(s *Space) string {
-	names := make([]string, len(s.Tasks))
-	for i := range s.Tasks {
-		names[i] = s.Tasks[i].Name
-	}
-	return strings.Join(names, ", ")
+	return strings.Join(lists.Map(s.Tasks, func(t Task) string { return t.Name }), ", ")
 }
 
 // FindMetric finds a metric of the named task, or of any task if none is named.
@@ -73,10 +65,8 @@ func FindMetric(s *Space, task, name string) *Metric {
 		if task != "" && s.Tasks[i].Name != task {
 			continue
 		}
-		for j := range s.Tasks[i].Metrics {
-			if m := &s.Tasks[i].Metrics[j]; m.Name == name {
-				return m
-			}
+		if m := lists.Find(s.Tasks[i].Metrics, func(m *Metric) bool { return m.Name == name }); m != nil {
+			return m
 		}
 	}
 	return nil

@@ -1,6 +1,12 @@
 package space
 
-import "hone/loop/internal/invalid"
+import (
+	"slices"
+
+	"hone/loop/internal/invalid"
+
+	"hone/internal/lists"
+)
 
 // A distribution over a space's scenarios, before constraints, is a tree of marginals: p(level | parent's
 // level) for each factor, and p(class).
@@ -188,11 +194,7 @@ func (c *conditioning) propagate() bool {
 
 // restrict excludes all levels outside a set, for a node with a single row.
 func (c *conditioning) restrict(node int, set *LevelSet) bool {
-	total := uint64(0)
-	for _, l := range set.Levels {
-		total += LevelMass(c.out[node], l)
-	}
-	c.mass *= float64(total) / Whole
+	c.mass *= float64(c.out[node].massOf(set)) / Whole
 	c.out[node] = c.out[node].restrict(set)
 	return c.out[node] != nil
 }
@@ -252,12 +254,11 @@ func (c *conditioning) absorb(node int) bool {
 }
 
 // Ones is a list of n ones.
-func Ones(n int) []float64 {
-	all := make([]float64, n)
-	for i := range all {
-		all[i] = 1
-	}
-	return all
+func Ones(n int) []float64 { return slices.Repeat([]float64{1}, n) }
+
+// PerLevel returns a table of zeros, by factor and level.
+func PerLevel[T any](s *Space) [][]T {
+	return lists.Map(s.Factors, func(f Factor) []T { return make([]T, len(f.Levels)) })
 }
 
 // Shares returns each factor's marginal level shares among the scenarios in which it is present, before
@@ -266,23 +267,16 @@ func (s *Space) Shares(marginals []Marginal) [][]float64 {
 	if s.checkMarginals(marginals) != nil {
 		return nil
 	}
-	shares := make([][]float64, NumNodes(s))
-	for f := range shares {
-		shares[f] = NodeShares(s, marginals, f)
-	}
-	return shares[:len(s.Factors)]
+	return lists.Tabulate(len(s.Factors), func(f int) []float64 { return NodeShares(s, marginals, f) })
 }
 
 // NodeShares returns the marginal level shares of one node.
 func NodeShares(s *Space, marginals []Marginal, node int) []float64 {
 	levels := NumLevels(s, node)
-	shares := make([]float64, levels)
 	if len(marginals[node]) == levels {
-		for l := range shares {
-			shares[l] = LevelShare(marginals[node], l)
-		}
-		return shares
+		return lists.Tabulate(levels, func(l int) float64 { return LevelShare(marginals[node], l) })
 	}
+	shares := make([]float64, levels)
 	// Condition on this factor being present, which may change its parent's shares.
 	c := conditioning{space: s, out: append([]Marginal(nil), marginals...), mass: 1,
 		needed: make([]bool, NumNodes(s)), likely: make([][]float64, NumNodes(s))}

@@ -2,6 +2,7 @@ package space
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -54,11 +55,9 @@ func (s *Space) Validate() error {
 		if len(c.When)+len(c.Then) > MaxSets {
 			return invalid.Errorf(invalid.Index("constraints", i), "%d level sets; at most %d are allowed", len(c.When)+len(c.Then), MaxSets)
 		}
-		for _, sets := range [][]LevelSet{c.When, c.Then} {
-			for _, set := range sets {
-				if err := s.validateSet(invalid.Index("constraints", i), set); err != nil {
-					return err
-				}
+		for _, set := range c.sets() {
+			if err := s.validateSet(invalid.Index("constraints", i), set); err != nil {
+				return err
 			}
 		}
 	}
@@ -89,9 +88,7 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 	if err := columns.add(field, "factor", f.Name); err != nil {
 		return err
 	}
-	switch f.Kind {
-	case Categorical, Ordinal, Numeric:
-	default:
+	if f.Kind != Categorical && f.Kind != Ordinal && f.Kind != Numeric {
 		return invalid.Errorf(field+".kind", "%q is not a kind", f.Kind).WithRemedy("categorical, ordinal or numeric")
 	}
 	if len(f.Levels) == 0 {
@@ -180,9 +177,7 @@ func line(text string) bool {
 
 // validateScale checks the edges of a numeric factor, and that they fit its scale.
 func (f *Factor) validateScale(field string) error {
-	switch f.Scale {
-	case "", Linear, Log, Circular:
-	default:
+	if !slices.Contains([]Scale{"", Linear, Log, Circular}, f.Scale) {
 		return invalid.Errorf(field+".scale", "%q is not a scale", f.Scale).WithRemedy("linear, log or circular")
 	}
 	if f.Kind != Numeric {

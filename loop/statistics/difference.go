@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"gonum.org/v1/gonum/mathext"
+
+	"hone/internal/lists"
 )
 
 // Difference compares the failure rates of two sets of training runs, called sides. Examples are clustered:
@@ -106,12 +108,10 @@ func Discoveries(all []Difference) (alpha float64) {
 	const wrong = .05
 	for found := len(all); found > 1; found-- {
 		alpha := wrong * float64(found) / float64(len(all))
-		count := 0
-		for i := range all {
-			if lower, _, upper := all[i].Interval(alpha); lower > 0 || upper < 0 {
-				count++
-			}
-		}
+		count := lists.Count(all, func(d Difference) bool {
+			lower, _, upper := d.Interval(alpha)
+			return lower > 0 || upper < 0
+		})
 		if count >= found {
 			return alpha
 		}
@@ -127,10 +127,7 @@ func (d *Difference) runs() (variance, freedom float64) {
 		if len(runs) == 0 {
 			return 0, 0
 		}
-		mean := 0.0
-		for _, run := range runs {
-			mean += run.K / max(run.N, 1) / float64(len(runs))
-		}
+		mean := lists.SumOf(runs, func(run Count) float64 { return run.K / max(run.N, 1) / float64(len(runs)) })
 		for _, run := range runs {
 			rate := run.K / max(run.N, 1)
 			squares += (rate - mean) * (rate - mean)

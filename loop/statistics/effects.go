@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"hone/internal/lists"
 )
 
 // Ranks replaces values with their percentiles, standardised to mean 0 and variance 1 under a uniform
 // distribution. Ties share their mean rank. If all values are equal, it changes nothing and returns false.
 func Ranks(values []float64) bool {
-	order := make([]int, len(values))
-	for i := range order {
-		order[i] = i
-	}
+	order := lists.Indices(len(values))
 	slices.SortFunc(order, func(i, j int) int { return cmp.Compare(values[i], values[j]) })
 	n := len(order)
 	if n == 0 || values[order[0]] == values[order[n-1]] {
@@ -105,16 +104,13 @@ func (t *Term) Variances(values []float64) (between, standardError, within float
 func Effects(terms []Term, values []float64) (effects [][]float64, explained float64) {
 	const sweeps, leastPenalty = 6, 3
 	residuals := slices.Clone(values)
-	effects = make([][]float64, len(terms))
+	effects = lists.Map(terms, func(t Term) []float64 { return make([]float64, t.Cells) })
 	add := func(t int, sign float64) {
 		for i, c := range terms[t].Cell {
 			if c >= 0 {
 				residuals[i] += sign * effects[t][c]
 			}
 		}
-	}
-	for t := range terms {
-		effects[t] = make([]float64, terms[t].Cells)
 	}
 	for range sweeps {
 		for t := range terms {

@@ -3,6 +3,8 @@ package display
 import (
 	"fmt"
 	"strings"
+
+	"hone/internal/lists"
 )
 
 // Percent formats a fraction as a percentage.
@@ -31,10 +33,7 @@ func Join(parts []string) string {
 // List joins the names of the first few of n items and counts the rest.
 func List(n int, name func(int) string) string {
 	const most = 12
-	var names []string
-	for i := range min(n, most) {
-		names = append(names, name(i))
-	}
+	names := lists.Tabulate(min(n, most), name)
 	if n > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), n-most)
 	}
