@@ -75,7 +75,7 @@ var law = map[string]struct {
 	"coordinator/httpapi":                 {hone: []string{"coordinator/httpapi/assets", "coordinator/httpapi/attention", "coordinator/httpapi/budgets", "api", "coordinator", "coordinator/coordinatortest", "coordinator/httpapi/apidocs", "coordinator/httpapi/browse", "coordinator/httpapi/campaigns", "coordinator/httpapi/cluster", "coordinator/httpapi/datasets", "coordinator/httpapi/deletions", "coordinator/httpapi/models", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/httpapi/spaces", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/schedule", "coordinator/state", "internal/fault", "loop", "spec"}, tests: []string{"coordinator/leader"}, modules: []string{"*"}},
 	"coordinator/httpapi/route":           {hone: []string{"coordinator/webhook", "api", "coordinator", "coordinator/replica", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/route/routetest": {hone: []string{"api"}},
-	"coordinator/httpapi/access":          {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/replica", "coordinator/state", "internal/ca", "loop"}, tests: []string{"coordinator/coordinatortest", "coordinator/httpapi"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"coordinator/httpapi/access":          {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/replica", "coordinator/state", "internal/ca", "internal/sso", "loop"}, tests: []string{"coordinator/coordinatortest", "coordinator/httpapi"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/apidocs":         {hone: []string{"api", "coordinator/httpapi/route"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/spaces":          {hone: []string{"coordinator/httpapi/assets", "api", "coordinator/httpapi/route", "coordinator/replica", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/campaigns":       {hone: []string{"internal/comparison", "coordinator/httpapi/assets", "coordinator/budget", "api", "coordinator", "coordinator/httpapi/route", "coordinator/httpapi/route/routetest", "coordinator/httpapi/spaces", "coordinator/leader", "coordinator/replica", "coordinator/state", "internal/humanize", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
@@ -153,6 +153,9 @@ var law = map[string]struct {
 	"internal/web": {hone: []string{"internal/sqlconsole", "internal/comparison", "internal/resultcache", "loop", "spec", "api", "internal/humanize", "internal/report"}, modules: []string{"golang.org/x/net/html"}},
 
 	// Wiring and commands may import any package. Those without cgo stay cheap to test.
+	"internal/sso":         {hone: []string{"api"}, tests: []string{"internal/sso/ssotest"}, modules: []string{"github.com/coreos/go-oidc/v3/", "github.com/goccy/go-yaml", "golang.org/x/oauth2"}},
+	"internal/sso/ssotest": {modules: []string{"github.com/coreos/go-oidc/v3/", "golang.org/x/oauth2"}},
+
 	"internal/server":          {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
 	"internal/demo":            {hone: []string{"*"}, modules: []string{"*"}, cgo: true},
 	"internal/cli":             {hone: []string{"*"}, modules: []string{"*"}, cgo: true},

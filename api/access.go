@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"net/http"
 	"slices"
 )
 
@@ -73,6 +74,7 @@ type Identity struct {
 	Caller
 	Authentication string   `json:"authentication" enum:"off,log,enforce" doc:"Whether the server has no tokens, only logs what it would refuse, or refuses it"`
 	Operations     []string `json:"operations" doc:"The IDs of the operations in /openapi.json that the role allows"`
+	SingleSignOn   bool     `json:"single_sign_on,omitempty" doc:"Whether people can sign in through an identity provider"`
 }
 
 // NewToken registers a token. The client generates the secret, and sends only hashes.
@@ -80,7 +82,7 @@ type NewToken struct {
 	ID           string   `json:"id" maxLength:"64" doc:"The token's public ID"`
 	Name         string   `json:"name" maxLength:"64" example:"gpus" doc:"Recorded as the author of changes. Tokens that share a name must have the same role and owners"`
 	Role         Role     `json:"role" enum:"viewer,reviewer,trainer,tuner,worker,gate,operator,node"`
-	Owners       []string `json:"owners,omitempty" maxItems:"64" doc:"Limits a reviewer's, trainer's or tuner's changes to the resources of these owners. New resources belong to the first"`
+	Owners       []string `json:"owners,omitempty" maxItems:"64" doc:"Limits a reviewer's, trainer's or tuner's changes to the resources of these owners, whose private spaces they and a viewer may read. New resources belong to the first"`
 	Expires      string   `json:"expires,omitempty" format:"date-time" doc:"When the token expires; never if absent. Required for the role node"`
 	Hash         string   `json:"hash" pattern:"^[0-9a-f]{64}$" doc:"The SHA-256 of the secret"`
 	ReadOnlyHash string   `json:"read_only_hash" pattern:"^[0-9a-f]{64}$" doc:"The SHA-256 of the secret of the token's read-only form"`
@@ -129,6 +131,35 @@ type SignInCode struct {
 // SignIn is the request body of POST /v1/session.
 type SignIn struct {
 	Code string `json:"code" minLength:"1" maxLength:"4096" doc:"A sign-in code, or a token"`
+}
+
+// SignOn is the request body of POST /v1/sso. Its zero value begins the device flow.
+type SignOn struct {
+	Host  string `json:"host,omitempty" doc:"For a browser, the host of the web UI. Without it, the device flow is used"`
+	Flow  string `json:"flow,omitempty" doc:"Continues the flow that the first response named"`
+	Code  string `json:"code,omitempty" doc:"The parameter code of the provider's redirect"`
+	State string `json:"state,omitempty" doc:"The parameter state of the provider's redirect"`
+	Error string `json:"error,omitempty" doc:"The parameter error of the provider's redirect"`
+}
+
+// SignOnStep is the response of POST /v1/sso. In the device flow it has no token until the person has confirmed.
+type SignOnStep struct {
+	Flow     string `json:"flow,omitempty" doc:"A secret that identifies the flow"`
+	URL      string `json:"url,omitempty" doc:"The provider's page at which the person signs in"`
+	UserCode string `json:"user_code,omitempty" doc:"The code that the person confirms in the device flow"`
+	Interval int64  `json:"interval,omitempty" doc:"The seconds between two requests of the device flow"`
+	SlowDown bool   `json:"slow_down,omitempty" doc:"Adds five seconds to the interval"`
+	Token    string `json:"token,omitempty" doc:"The person's token, with the pins of the CA and without addresses"`
+}
+
+// SignOn begins or continues single sign-on.
+func (c *Client) SignOn(ctx context.Context, in SignOn) (SignOnStep, error) {
+	return postJSON[SignOnStep](ctx, c, "/v1/sso", in)
+}
+
+// SignOut revokes the client's token if it is from single sign-on.
+func (c *Client) SignOut(ctx context.Context) error {
+	return c.call(ctx, request{method: http.MethodDelete, path: "/v1/session"}, new(Identity))
 }
 
 // Whoami returns who the server takes the client for, and what it may do.

@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"hone/loop"
@@ -143,11 +145,33 @@ func EnvToken() (string, error) {
 	return token, nil
 }
 
-// FromEnv returns a client with the token of [EnvToken]. If servers is "", it uses HONE_SERVER, or else the token's
-// servers. As with [New], every request returns the error of an invalid setting.
+// LoginPath returns the file in which hone login saves its token: hone/token in XDG_CONFIG_HOME or else in ~/.config.
+func LoginPath() string {
+	home, _ := os.UserHomeDir()
+	return filepath.Join(cmp.Or(os.Getenv("XDG_CONFIG_HOME"), filepath.Join(cmp.Or(home, "/"), ".config")), "hone", "token")
+}
+
+// LoginToken returns the token that hone login saved, or "" if there is none or it is not for all of the
+// comma-separated servers.
+func LoginToken(servers string) string {
+	text, _ := os.ReadFile(LoginPath()) // most users have none
+	t, _ := ParseToken(string(text))    // NewWithToken reports a damaged one
+	for _, server := range strings.Fields(strings.ReplaceAll(servers, ",", " ")) {
+		if server = strings.TrimRight(server, "/"); !slices.Contains(t.Servers, server) && !slices.Contains(t.Servers, "https://"+server) {
+			return ""
+		}
+	}
+	return strings.TrimSpace(string(text))
+}
+
+// FromEnv returns a client with the token of [EnvToken], or else of [LoginToken]. If servers is "", it uses HONE_SERVER,
+// or else the token's servers. As with [New], every request returns the error of an invalid setting.
 func FromEnv(servers string) *Client {
 	token, err := EnvToken()
-	c := NewWithToken(cmp.Or(servers, os.Getenv("HONE_SERVER")), token)
+	if servers = cmp.Or(servers, os.Getenv("HONE_SERVER")); token == "" {
+		token = LoginToken(servers)
+	}
+	c := NewWithToken(servers, token)
 	c.invalid = cmp.Or(err, c.invalid)
 	return c
 }

@@ -65,7 +65,7 @@ func explainCertificate(err error) error {
 	case isInvalid && invalid.Reason == x509.Expired:
 		return &TrustError{fmt.Sprintf("the server's certificate has expired or is not valid yet (%s): check the clocks of both machines, or renew the certificate if it is your own", invalid.Detail)}
 	case unknown:
-		return &TrustError{"the server's certificate is from an unknown CA: for a secure cluster, set HONE_TOKEN or HONE_TOKEN_FILE to one of its tokens; for a proxy, name its CA in SSL_CERT_FILE"}
+		return &TrustError{"the server's certificate is from an unknown CA: for a secure cluster, set HONE_TOKEN or HONE_TOKEN_FILE to one of its tokens, or pass --pin to hone login; for a proxy, name its CA in SSL_CERT_FILE"}
 	case isInvalid, misnamed:
 		return &TrustError{"the server's certificate is rejected: " + err.Error()}
 	}

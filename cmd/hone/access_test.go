@@ -17,6 +17,7 @@ import (
 
 	"hone/api"
 	"hone/internal/server"
+	"hone/internal/sso/ssotest"
 )
 
 // guarded is a server that requires tokens, whose client is the first operator.
@@ -203,7 +204,7 @@ func TestEveryRouteWithEveryRoleC33(t *testing.T) {
 
 // holdAccessRoutes is the part of TestContract that needs a server with tokens.
 func holdAccessRoutes(t *testing.T, held *contract) {
-	g := newGuarded(t)
+	g := newGuarded(t, "--sso", ssotest.New(t).File(ssoSettings("https://localhost")))
 	operator, viewer := g.client.Token, g.token("ann", api.RoleViewer)
 	tokens, _ := json.Marshal(api.NewTokens{Tokens: []api.NewToken{hashesOf(api.GenerateToken(), "bob", api.RoleTuner, "vision")}})
 	owner := `{"kind":"model","name":"net","owner":"vision"}`
@@ -227,6 +228,8 @@ func holdAccessRoutes(t *testing.T, held *contract) {
 		{"", "POST /v1/session", `{"code":"` + viewer + `"}`, 200},
 		{"", "POST /v1/session", `{"code":"guessed"}`, 401},
 		{"", "DELETE /v1/session", "", 200},
+		{"", "POST /v1/sso", "{}", 200},
+		{"", "POST /v1/sso", `{"flow":"guessed"}`, 401},
 		{g.token("n2", api.RoleNode), "POST " + api.RedeemPath, `{"holder":"n2/its-first-start"}`, 200},
 		{viewer, "POST " + api.RedeemPath, `{"holder":"n2/its-first-start"}`, 403},
 		{operator, "POST /v1/tokens/{token}/revoke", "", 200},

@@ -75,7 +75,7 @@ func bodyRoutes(t *testing.T) (routes []bodyRoute) {
 				kind = "file"
 			} else if path == "/v1/assets" {
 				kind = "assets"
-			} else if path == "/v1/session" {
+			} else if path == "/v1/session" || path == "/v1/sso" {
 				kind = "sign-in"
 			}
 			for contentType := range o.RequestBody.Content {

@@ -36,6 +36,8 @@ var commandRoutes = map[string][]string{
 	"token show":            {"GET /v1/whoami"},
 	"owner list":            {"GET /v1/owners"},
 	"owner set":             {"POST /v1/owners"},
+	"login":                 {"POST /v1/sso", "GET /v1/cluster"},
+	"logout":                {"DELETE /v1/session"},
 	"open":                  {"GET /v1/whoami", "POST /v1/session/code", "POST /v1/session", "DELETE /v1/session"},
 	"gaps":                  {"GET /v1/campaigns/{name}/gaps"},
 	"space drift":           {"GET /v1/spaces/{name}", "GET /v1/spaces/{name}/drift", "GET /v1/campaigns", "GET /v1/campaigns/{name}", "GET /v1/campaigns/{name}/rounds/{number}"},

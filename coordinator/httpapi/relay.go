@@ -63,7 +63,8 @@ func throughProxy(r *http.Request) bool {
 // cluster only Hone's own clients can, because browsers, curl and HTTP libraries drop credentials when the host changes.
 func followsRedirects(r *http.Request) bool {
 	agent := r.UserAgent()
-	return !throughProxy(r) && (r.TLS == nil || agent == "hone" || agent == "hone-python" || r.Header.Get("Upgrade") != "")
+	// A client that signs on may have no pin yet, and trust only this node's public certificate.
+	return !throughProxy(r) && r.URL.Path != "/v1/sso" && (r.TLS == nil || agent == "hone" || agent == "hone-python" || r.Header.Get("Upgrade") != "")
 }
 
 // serve forwards a request to the leader. It cancels the request if the leader changes, because the old leader may

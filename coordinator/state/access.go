@@ -25,6 +25,10 @@ type Token struct {
 	Created int64  `cbor:"8,keyasint,omitempty"`
 	Revoked *int64 `cbor:"9,keyasint,omitempty"`
 	Holder  string `cbor:"10,keyasint,omitempty"`
+	// Subject identifies the person who got the token by single sign-on.
+	Subject string `cbor:"11,keyasint,omitempty"`
+	// SignedOut lists the latest browser sessions that were signed out, by their expiry, in ascending order.
+	SignedOut []int64 `cbor:"12,keyasint,omitempty"`
 }
 
 // Active reports whether the token is neither revoked nor expired at a time.
@@ -38,6 +42,8 @@ type CreateTokens struct {
 	Tokens []Token `cbor:"1,keyasint"`
 	// First makes the command a Conflict if the cluster has other tokens.
 	First bool `cbor:"2,keyasint,omitempty"`
+	// Person replaces Tokens in single sign-on. It must have a Subject and an expiry.
+	Person *Token `cbor:"3,keyasint,omitempty"`
 }
 
 // EndTokens revokes tokens or, with a Holder, uses up one-time tokens: only that holder may repeat it. Result:
@@ -46,6 +52,8 @@ type EndTokens struct {
 	IDs    []string `cbor:"1,keyasint"`
 	Holder string   `cbor:"2,keyasint,omitempty"`
 	Reason string   `cbor:"3,keyasint,omitempty"`
+	// Session, if set, ends only the browser session that expires at this time.
+	Session int64 `cbor:"4,keyasint,omitempty"`
 }
 
 // Assignment gives a resource to an owner, or a worker's name to a token's name.
@@ -70,7 +78,8 @@ type AccessChanged struct{ Duplicate bool }
 func (AccessChanged) event() {}
 
 const (
-	// maxTokens includes revoked tokens, which are kept so that they cannot be registered again.
+	// maxTokens includes revoked tokens, which are kept so that they cannot be registered again. Only those
+	// of people are removed.
 	maxTokens = 100_000
 	// maxAssignments is the limit per kind and owner; beyond it the oldest is removed. Autoscaled workers have new
 	// names every day.
@@ -96,6 +105,9 @@ func (a *access) frozen() access {
 }
 
 func (s *State) createTokens(c *CreateTokens) Event {
+	if c.Person != nil {
+		return s.signIn(*c.Person)
+	}
 	added := map[string]Token{}
 	active := map[string]Token{} // by name; the tokens of a name agree in what is compared
 	for _, t := range s.access.tokens {
@@ -144,7 +156,7 @@ func checkToken(t *Token) *Refused {
 	switch {
 	case t.ID == "" || t.Role == "":
 		return refused(Invalid, "id", "a token needs an ID and a role")
-	case !loop.ValidName(strings.Replace(t.Name, "@", ".", 1)):
+	case t.Subject == "" && !loop.ValidName(strings.Replace(t.Name, "@", ".", 1)), t.Subject != "" && !strings.HasPrefix(t.Name, PersonPrefix):
 		return refused(Invalid, "name", "%q is not a name for a token", t.Name).
 			remedy("use up to 63 letters, digits, '_', '.', '-' and one '@', starting with a letter")
 	case strings.EqualFold(t.Name, Hone):
@@ -172,9 +184,12 @@ func (s *State) endTokens(c *EndTokens) Event {
 	duplicate := true
 	for _, id := range c.IDs {
 		t := s.access.tokens[id]
-		if c.Holder != "" && t.Holder == "" {
+		if c.Session != 0 && !t.HasSignedOut(c.Session) {
+			t.signOut(c.Session)
+			duplicate = false
+		} else if c.Holder != "" && t.Holder == "" {
 			t.Holder, duplicate = c.Holder, false
-		} else if c.Holder == "" && t.Revoked == nil {
+		} else if c.Holder == "" && c.Session == 0 && t.Revoked == nil {
 			t.Revoked, duplicate = new(s.last), false
 		}
 		s.access.tokens[id] = t

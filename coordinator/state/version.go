@@ -59,7 +59,9 @@ const (
 	Auditing = 5
 	// TiltingByGates adds campaigns that a gate's scores tilt.
 	TiltingByGates = 6
-	LatestVersion  = 6
+	// SigningOn adds the tokens of people, and signed-out sessions.
+	SigningOn     = 6
+	LatestVersion = 6
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
@@ -91,6 +93,8 @@ func (c *Command) Needs() int {
 	switch {
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.TiltBy != "":
 		return TiltingByGates
+	case c.CreateTokens != nil && (c.CreateTokens.Person != nil || slices.ContainsFunc(c.CreateTokens.Tokens, Token.needsSigningOn)), c.EndTokens != nil && c.EndTokens.Session != 0:
+		return SigningOn
 	case c.Delete != nil, c.Purge != nil, c.Compact != nil && c.Compact.Forwards:
 		return Deleting
 	case c.Publish != nil && c.Publish.Base != 0:

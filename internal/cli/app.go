@@ -82,6 +82,8 @@ func CommandGroups() []CommandGroup {
 			budgetcmd.WebhookCommand(),
 			fleetcmd.FleetCommand(),
 			servercmd.ClusterCommand(),
+			accesscmd.LoginCommand(),
+			accesscmd.LogoutCommand(),
 			accesscmd.TokenCommand(),
 			accesscmd.OwnerCommand(),
 			servercmd.LakeCommand(),

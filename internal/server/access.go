@@ -27,7 +27,7 @@ func OperatorTokenPath(data string) string { return filepath.Join(data, "operato
 func newGuard(coord *coordinator.Coordinator, secure *nodeTLS, log *slog.Logger) *access.Guard {
 	o := access.Options{Coordinator: coord, Logger: log}
 	if secure != nil {
-		o.Authority, o.LogOnly = secure.authority, secure.o.Migrating
+		o.Authority, o.LogOnly, o.SSO = secure.authority, secure.o.Migrating, secure.o.SSO
 	}
 	if o.LogOnly {
 		log.Warn("--log-only: any client that can connect still has full access; restart without the flag once the log reports no more refusals")

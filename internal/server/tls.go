@@ -17,6 +17,7 @@ import (
 	"hone/coordinator/httpapi/route"
 	"hone/internal/ca"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/sso"
 	"hone/loop"
 )
 
@@ -34,6 +35,8 @@ type TLSOptions struct {
 	AllowHTTP bool
 	// Migrating also accepts clients and nodes without TLS, and connects to such nodes.
 	Migrating bool
+	// SSO enables single sign-on, and so also TLS and tokens.
+	SSO *sso.Config
 }
 
 // nodeTLS is the transport security of a node (C34). Its methods treat nil as a server without TLS.
@@ -47,7 +50,7 @@ type nodeTLS struct {
 // wantsTLS reports whether the server is secure.
 func (o *Options) wantsTLS() (bool, error) {
 	t := o.TLS
-	asked := t.Secure || t.CA != "" || t.Certificate != "" || t.AllowHTTP || t.Migrating
+	asked := t.Secure || t.CA != "" || t.Certificate != "" || t.AllowHTTP || t.Migrating || t.SSO != nil
 	switch hasCA := exists(ca.Path(o.Dir)); {
 	case o.InsecureListen && asked:
 		return false, cmdutil.UsageError("--insecure-listen disables TLS and tokens, which the other flags ask for: remove it")

@@ -50,6 +50,7 @@ func New(o Options) *Handler {
 		h.mux.HandleFunc("POST "+a.pattern, func(w http.ResponseWriter, r *http.Request) { h.serveAction(w, r, &a) })
 	}
 	h.mux.HandleFunc("GET /login", h.serveLogin)
+	h.mux.HandleFunc("GET "+signOnPath, h.serveSignOn)
 	h.mux.HandleFunc("GET /static/{version}/{name...}", serveStatic)
 	h.mux.HandleFunc("/", h.serveAPI)
 	return h

@@ -13,23 +13,65 @@ import (
 // loginScript exchanges the code in the URL's fragment for a cookie.
 const loginScript = "login.js"
 
+// signOnPath begins single sign-on, and is where the identity provider sends the browser back to.
+const signOnPath = "/login/sso"
+
 type loginView struct {
 	// Next is the page to show after signing in, and Problem why the last attempt failed.
 	Next, Problem string
+	SingleSignOn  bool
 }
 
 // serveLogin serves the page that hone open links to.
-func (h *Handler) serveLogin(w http.ResponseWriter, r *http.Request) {
-	h.writePage(w, http.StatusOK, "login", loginPage(&request{Request: r}, nil))
+func (h *Handler) serveLogin(w http.ResponseWriter, visitor *http.Request) {
+	r, cancel := h.newRequest(visitor, nil)
+	defer cancel()
+	h.writePage(w, http.StatusOK, "login", loginPage(r, nil))
+}
+
+// serveSignOn sends the browser to the identity provider, and signs it in when it returns. In between, a cookie holds the
+// flow and the next page, so the provider's response works only in this browser, and on any node.
+func (h *Handler) serveSignOn(w http.ResponseWriter, visitor *http.Request) {
+	r, cancel := h.newRequest(visitor, nil)
+	defer cancel()
+	r.API.Patience = actionPatience
+	in, next := api.SignOn{Host: r.Host, Code: r.query("code"), State: r.query("state"), Error: r.query("error")}, r.query("next")
+	cookie := &http.Cookie{Name: "__Host-hone-sso", Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode, MaxAge: 600}
+	if kept, err := r.Cookie(cookie.Name); err == nil && in.State != "" {
+		values, _ := url.ParseQuery(kept.Value) // a damaged cookie has no flow
+		in.Flow, next = values.Get("flow"), values.Get("next")
+	}
+	step, err := r.API.SignOn(r.Context(), in)
+	switch {
+	case err != nil:
+	case in.Flow == "" && in.State != "":
+		err = api.NewProblem(http.StatusUnauthorized, "the sign-in has expired, or began in another browser or at another address; sign in again")
+	case in.Flow == "":
+		cookie.Value = url.Values{"flow": {step.Flow}, "next": {next}}.Encode()
+	default:
+		w.Header()["Set-Cookie"], err = r.session(http.MethodPost, &api.SignIn{Code: step.Token})
+		step.URL, cookie.MaxAge = root(visitor)+localURL(next)[1:], -1
+	}
+	if err != nil {
+		problem := h.problem(r, err)
+		r.Form = url.Values{"next": {next}}
+		h.writePage(w, problem.Status, "login", loginPage(r, problem))
+		return
+	}
+	http.SetCookie(w, cookie)
+	setHeaders(w, "text/plain", "no-store")
+	w.Header().Set("Location", step.URL)
+	w.WriteHeader(http.StatusSeeOther)
 }
 
 // loginPage returns the sign-in page. It takes the place of any page that the API refuses, so deep links are kept.
 func loginPage(r *request, refusal *api.Problem) *page {
-	v := loginView{Next: r.URL.RequestURI()}
-	if r.URL.Path == "/login" || r.Method == http.MethodPost {
+	identity, _ := r.API.Whoami(r.Context()) // tokens work without it
+	v, failed := loginView{Next: r.URL.RequestURI(), SingleSignOn: identity.SingleSignOn}, r.Method == http.MethodPost || r.URL.Path == signOnPath
+	if r.URL.Path == "/login" || failed {
 		v.Next = r.FormValue("next")
 	}
-	if r.Method == http.MethodPost {
+	if failed {
 		v.Problem = refusal.Error()
 	}
 	v.Next = localURL(v.Next)
@@ -72,7 +114,7 @@ func (r *request) session(method string, body *api.SignIn) (cookies []string, er
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode/100 != 2 {
-		return nil, api.ReadProblem(answer)
+		return answer.Header["Set-Cookie"], api.ReadProblem(answer)
 	}
 	return answer.Header["Set-Cookie"], nil
 }

@@ -35,6 +35,19 @@ def test_the_encoding_is_that_of_go() -> None:
             tokens.parse(EXAMPLE[:end])
 
 
+def test_the_token_of_hone_login_is_only_for_its_servers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("HONE_SERVER", "HONE_TOKEN", "HONE_TOKEN_FILE"):
+        monkeypatch.delenv(name, raising=False)
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    assert hone.Client().made_of()[2] == ""
+    (tmp_path / "hone").mkdir()
+    (tmp_path / "hone/token").write_text(EXAMPLE + "\n")
+    for server, want in {"": EXAMPLE, "n1:7070": EXAMPLE, "https://n1:7070/": EXAMPLE, "n1:7070,other": ""}.items():
+        assert hone.Client(server).made_of()[2] == want
+    monkeypatch.setenv("HONE_TOKEN", "for a proxy")
+    assert hone.Client().made_of()[2] == "for a proxy"
+
+
 def test_where_a_token_is_sent() -> None:
     servers = Servers("n1:7070, proxy", EXAMPLE)
     assert servers.turn() == ("https://n1:7070", "https://proxy")

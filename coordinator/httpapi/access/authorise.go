@@ -76,7 +76,7 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 
 // grantsAccess reports whether a route hands out rights that would outlast the log-only mode.
 func grantsAccess(op *huma.Operation) bool {
-	return strings.HasPrefix(op.Path, "/v1/tokens") || op.Path == "/v1/owners" || op.Path == "/v1/cluster/ca" || op.Path == codePath
+	return strings.HasPrefix(op.Path, "/v1/tokens") || op.Path == "/v1/owners" || op.Path == "/v1/cluster/ca" || op.Path == codePath || op.Path == signOnPath
 }
 
 // allows reports whether a role may use a route.
@@ -106,7 +106,7 @@ func (r *request) admit(failed reason, roles []api.Role, stale bool) *api.Proble
 	}
 	switch {
 	case !slices.ContainsFunc(roles, r.who.Has):
-		return r.refuse(wrongRole, r.who.Name, route.Forbidden("%s, but this request needs the role %s", r.describe(), anyOf(roles)))
+		return r.refuse(wrongRole, r.who.Name, route.Forbidden("%s, but this request needs the role %s", r.describe(), JoinRoles(roles, " or ")))
 	case r.who.derived && r.who.Role == api.RoleOperator && r.operation != createTokens && r.operation != "cluster": // tokens list the nodes
 		return r.refuse(wrongRole, r.who.Name, route.Forbidden("the recovery token can only create tokens"))
 	case stale && r.who.Role != api.RoleOperator && !r.who.derived && !r.logOnly && g.isolated():
@@ -153,12 +153,13 @@ func (r *request) describe() string {
 	return fmt.Sprintf("token %s has the role %s", r.who.Name, r.who.Role)
 }
 
-func anyOf(roles []api.Role) string {
+// JoinRoles lists roles for a message.
+func JoinRoles(roles []api.Role, separator string) string {
 	names := make([]string, len(roles))
 	for i, role := range roles {
 		names[i] = string(role)
 	}
-	return strings.Join(names, " or ")
+	return strings.Join(names, separator)
 }
 
 // clip bounds client-supplied text that enters the state.

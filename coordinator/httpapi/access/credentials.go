@@ -26,7 +26,7 @@ type principal struct {
 	judges bool
 	// used is set for a one-time token with which a node has joined.
 	used bool
-	// session is when the cookie expires, if the caller sent one instead of a token.
+	// session is when the cookie expires, if the caller sent one instead of a token. It also identifies the session.
 	session time.Time
 }
 
@@ -133,17 +133,17 @@ func principalOf(t *state.Token, readOnly bool) (principal, reason) {
 	return who, ""
 }
 
-// ended reports whether a credential has expired or was revoked.
+// ended reports whether a credential has expired, was revoked or was signed out.
 func (g *Guard) ended(c credential) bool {
 	now := time.Now()
 	t, known := g.token(c.id)
-	return known && !t.Active(now.UnixMicro()) || !c.session.IsZero() && now.After(c.session)
+	return known && !t.Active(now.UnixMicro()) || !c.session.IsZero() && (now.After(c.session) || t.HasSignedOut(c.session.UnixMicro()))
 }
 
 // unauthenticated returns the response to a failed authentication. Only the holder of a secret learns that its token
 // exists.
 func unauthenticated(why reason) *api.Problem {
-	const ask = "; an operator creates one with hone token create"
+	const ask = "; an operator creates one with hone token create, or with single sign-on run hone login"
 	var detail string
 	switch why {
 	case noToken:
@@ -155,7 +155,7 @@ func unauthenticated(why reason) *api.Problem {
 	case usedToken:
 		detail = "the token works once, and a node has joined with it" + ask
 	case expiredSession:
-		detail = "the session has expired; sign in again with hone open"
+		detail = "the session has expired or was signed out; sign in again"
 	default:
 		detail = "the token is not valid on this cluster" + ask
 	}

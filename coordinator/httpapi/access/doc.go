@@ -1,4 +1,5 @@
-// Package access authenticates and authorises requests, and has the routes for tokens, owners and browser sessions.
+// Package access authenticates and authorises requests, and has the routes for tokens, owners, browser sessions
+// and single sign-on.
 // docs/security.md describes the model.
 //
 // # Structure
@@ -18,7 +19,8 @@
 //
 // A follower may not have applied a new token yet, so it sends a request with an unknown token to the leader. It may
 // also have missed a revocation, so after a minute without a leader it serves stale reads only to operators. Sign-in
-// codes are the leader's soft state: a failover invalidates them, but not the sessions, which are signed cookies.
+// codes are the leader's soft state: a failover invalidates them, but not the sessions, which are signed cookies. A
+// sign-out is recorded in the session's token, and so needs a leader.
 //
 // # Rules
 //

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,7 @@ import (
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/replica"
 	"hone/internal/ca"
+	"hone/internal/sso"
 )
 
 // Options configure a Guard.
@@ -28,7 +30,9 @@ type Options struct {
 	Authority *ca.Authority
 	// LogOnly logs what would be refused, and allows it. The routes that grant access are enforced all the same.
 	LogOnly bool
-	Logger  *slog.Logger
+	// SSO enables single sign-on. It needs an Authority.
+	SSO    *sso.Config
+	Logger *slog.Logger
 }
 
 // Guard enforces a node's access rules. It is safe for concurrent use.
@@ -55,7 +59,7 @@ type Guard struct {
 // New returns a guard. Call [Guard.Register] before it serves requests.
 func New(o Options) *Guard {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	g := &Guard{o: o, cookie: cookieName(""), node: o.Coordinator.Node(), refusals: refusals{log: o.Logger}}
+	g := &Guard{o: o, cookie: cookieName(""), node: o.Coordinator.Node(), refusals: refusals{log: o.Logger}, codes: codes{issued: map[[32]byte]code{}}}
 	g.reads.log, g.reads.repeated = o.Logger, map[read]uint64{}
 	g.leaderSeen.Store(new(time.Time))
 	if o.Authority != nil {
@@ -154,7 +158,7 @@ func (g *Guard) Filter(next http.Handler) http.Handler {
 			writeRefusal(w, unauthenticated(failed))
 			return
 		}
-		if who.TokenID != "" && (failed == "" || failed == unknownToken) && !g.o.LogOnly {
+		if who.TokenID != "" && (failed == "" || failed == unknownToken) && !g.o.LogOnly && !slices.Contains(sessionPaths, r.URL.Path) {
 			var done func()
 			w, r, done = g.connections.addRequest(who.credential(), w, r)
 			defer done()
@@ -162,6 +166,9 @@ func (g *Guard) Filter(next http.Handler) http.Handler {
 		next.ServeHTTP(w, r)
 	})
 }
+
+// sessionPaths may end the credential that they are requested with, and must respond all the same.
+var sessionPaths = []string{"/v1/session", "/logout", "/login/sso"}
 
 func (g *Guard) needsToken(r *http.Request) bool {
 	return (strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/metrics") && !g.open()[[2]string{r.Method, r.URL.Path}]

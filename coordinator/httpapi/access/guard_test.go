@@ -243,3 +243,28 @@ func TestAnAuditRowNamesTheBudgetAndTheWithdrawalsReasonC33(t *testing.T) {
 		t.Errorf("a withdrawal: %+v", withdrawal.By)
 	}
 }
+
+func TestSigningOutEndsOnlyThatSessionC33(t *testing.T) {
+	guardedTest(t, false, func(t *testing.T, f *fixture) {
+		token := f.token(api.RoleViewer, time.Hour)
+		var cookies []string
+		for range 2 {
+			time.Sleep(time.Microsecond)
+			cookies = append(cookies, f.guard.newCookie(&principal{Caller: api.Caller{TokenID: token.ID}}).Value)
+		}
+		released := f.guard.signed(fmt.Sprintf("%s.false.%d", token.ID, time.Now().Add(time.Minute).Unix()))
+		for _, cookie := range []string{cookies[0], released} {
+			f.wants(200, cookie, "GET /v1/spaces", "")
+			f.wants(200, cookie, "DELETE /v1/session", "")
+			f.wants(401, cookie, "GET /v1/spaces", "")
+		}
+		f.wants(200, token.Encode(), "DELETE /v1/session", "") // only single sign-on's tokens end this way
+		f.wants(200, cookies[1], "GET /v1/spaces", "")
+		if err := f.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		if body := f.wants(503, cookies[1], "DELETE /v1/session", ""); !strings.Contains(body, "a copy of the cookie or token still works") {
+			t.Errorf("without a leader: %s", body)
+		}
+	})
+}

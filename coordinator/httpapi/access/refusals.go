@@ -17,13 +17,14 @@ const (
 	revokedToken   reason = "revoked_token"
 	usedToken      reason = "used_token"
 	expiredSession reason = "expired_session"
+	failedSignOn   reason = "single_sign_on"
 	tokenInURL     reason = "token_in_url"
 	wrongRole      reason = "role"
 	wrongOwner     reason = "owner"
 	protectedData  reason = "protected"
 )
 
-var reasons = []reason{noToken, unknownToken, invalidToken, expiredToken, revokedToken, usedToken, expiredSession, tokenInURL, wrongRole, wrongOwner, protectedData}
+var reasons = []reason{noToken, unknownToken, invalidToken, expiredToken, revokedToken, usedToken, expiredSession, failedSignOn, tokenInURL, wrongRole, wrongOwner, protectedData}
 
 // refusal describes a refused request. It has no text that the client chose.
 type refusal struct {

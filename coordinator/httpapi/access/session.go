@@ -7,11 +7,11 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -20,6 +20,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/httpapi/route"
+	"hone/coordinator/state"
 )
 
 const (
@@ -28,8 +29,9 @@ const (
 	// maxCodes bounds a token's unused sign-in codes.
 	maxCodes = 32
 	// maxSignIn is small, because anybody may send this body, and memory is reserved for it.
-	maxSignIn = 8 << 10
-	codePath  = "/v1/session/code"
+	maxSignIn  = 8 << 10
+	codePath   = "/v1/session/code"
+	signOnPath = "/v1/sso"
 )
 
 // cookieName includes the cluster, because all ports of a host share their cookies.
@@ -46,10 +48,18 @@ func (g *Guard) signed(text string) string {
 }
 
 // newCookie returns a cookie whose value is TOKEN_ID.READ_ONLY.EXPIRY.SIGNATURE. Without a caller it deletes the cookie.
+// EXPIRY is SECONDS_MICROSECONDS, or only the seconds while some node may not understand more.
 func (g *Guard) newCookie(who *principal) http.Cookie {
 	cookie := http.Cookie{Name: g.cookie, Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode, MaxAge: -1}
 	if who != nil {
-		cookie.Value = g.signed(fmt.Sprintf("%s.%t.%d", who.TokenID, who.readOnly, time.Now().Add(sessionLifetime).Unix()))
+		expires := time.Now().Add(sessionLifetime)
+		text := fmt.Sprintf("%s.%t.%d", who.TokenID, who.readOnly, expires.Unix())
+		g.node.View(func(s *state.State) {
+			if s.Version() >= state.SigningOn {
+				text += fmt.Sprintf("_%d", expires.Nanosecond()/1000)
+			}
+		})
+		cookie.Value = g.signed(text)
 		cookie.MaxAge = int(sessionLifetime.Seconds())
 	}
 	return cookie
@@ -60,12 +70,13 @@ func (g *Guard) verifyCookie(value string) (principal, reason) {
 	if len(parts) != 4 || !hmac.Equal([]byte(value), []byte(g.signed(strings.Join(parts[:3], ".")))) {
 		return principal{}, expiredSession // for example after a change of the CA
 	}
-	seconds, _ := strconv.ParseInt(parts[2], 10, 64) // a node wrote it
-	expires := time.Unix(seconds, 0)
-	if time.Now().After(expires) {
+	var seconds, micros int64
+	_, _ = fmt.Sscanf(parts[2], "%d_%d", &seconds, &micros) // a node wrote it
+	expires := time.Unix(seconds, 1000*micros)
+	stored, ok := g.token(parts[0])
+	if time.Now().After(expires) || stored.HasSignedOut(expires.UnixMicro()) {
 		return principal{}, expiredSession
 	}
-	stored, ok := g.token(parts[0])
 	if !ok {
 		return principal{Caller: api.Caller{TokenID: parts[0]}, session: expires}, unknownToken
 	}
@@ -102,9 +113,6 @@ func (c *codes) issue(to code) string {
 	if own >= maxCodes {
 		return ""
 	}
-	if c.issued == nil {
-		c.issued = map[[32]byte]code{}
-	}
 	text := rand.Text()
 	c.issued[sha256.Sum256([]byte(text))] = to
 	return text
@@ -137,10 +145,10 @@ func (c *routes) sessions(to huma.API) {
 	o.Description, o.MaxBodyBytes = "The cookie lasts 12 hours, or until its token ends. Every node accepts it.", maxSignIn
 	o.Errors = append(o.Errors, http.StatusUnauthorized)
 	huma.Register(to, o, c.signIn)
-	huma.Register(to, route.Operation(http.MethodDelete, "/v1/session", "sign-out", "Delete the cookie", tag, api.RoleAnyone),
-		func(context.Context, *struct{}) (*sessionResponse, error) {
-			return &sessionResponse{c.guard.newCookie(nil), c.guard.identity(api.Caller{Role: api.RoleAnyone})}, nil
-		})
+	huma.Register(to, route.Operation(http.MethodDelete, "/v1/session", "sign-out", "End a session, or a token from single sign-on", tag, api.RoleAnyone), c.signOut)
+	o = route.Operation(http.MethodPost, signOnPath, "sign-on", "Begin or continue single sign-on, which ends with a token", tag, api.RoleAnyone)
+	o.MaxBodyBytes, o.Errors = maxSignIn, append(o.Errors, http.StatusUnauthorized, http.StatusForbidden)
+	huma.Register(to, o, route.Handler(c, c.signOn))
 }
 
 func (c *routes) whoami(ctx context.Context, _ *struct{}) (api.Identity, error) {
@@ -156,7 +164,7 @@ func (c *routes) whoami(ctx context.Context, _ *struct{}) (api.Identity, error) 
 }
 
 func (g *Guard) identity(caller api.Caller) api.Identity {
-	out := api.Identity{Caller: caller, Authentication: api.AuthenticationEnforced}
+	out := api.Identity{Caller: caller, Authentication: api.AuthenticationEnforced, SingleSignOn: g.o.SSO != nil}
 	if g.o.Authority == nil {
 		out.Authentication = api.AuthenticationOff
 	} else if g.o.LogOnly {
@@ -198,7 +206,7 @@ func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessi
 	if api.IsToken(in.Body.Code) {
 		who, failed = g.verify(in.Body.Code)
 	} else if found, ok := g.codes.redeem(strings.TrimSpace(in.Body.Code)); ok {
-		stored, _ := g.token(found.tokenID) // tokens are never removed
+		stored, _ := g.token(found.tokenID) // a token outlasts its codes
 		who, failed = principalOf(&stored, found.readOnly)
 	} else {
 		return nil, r.refuse(invalidToken, "", api.NewProblem(http.StatusUnauthorized, "the sign-in code has expired or was used; run hone open again"))
@@ -210,4 +218,25 @@ func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessi
 		return nil, r.refuse(failed, who.Name, unauthenticated(failed))
 	}
 	return &sessionResponse{g.newCookie(&who), g.identity(who.Caller)}, nil
+}
+
+// signOut ends the caller's session on all nodes, or revokes the caller's token if it is from single sign-on. It deletes
+// the cookie even if that fails.
+func (c *routes) signOut(ctx context.Context, _ *struct{}) (*sessionResponse, error) {
+	r, cookie := requestOf(ctx), c.guard.newCookie(nil)
+	command := &state.EndTokens{IDs: []string{r.who.TokenID}}
+	if r.kind, r.name = "token", r.who.Name; !r.who.session.IsZero() {
+		command.Session = r.who.session.UnixMicro()
+	}
+	var err error
+	if command.Session != 0 || strings.HasPrefix(r.who.Name, state.PersonPrefix) && !r.who.readOnly {
+		_, err = c.Node.Propose(ctx, state.Command{EndTokens: command})
+	} else if _, known := c.Node.Leader(); r.failed == unknownToken && !(known && c.guard.started()) {
+		err = errors.New("this node may not know the token yet")
+	}
+	if err != nil {
+		problem := api.NewProblem(http.StatusServiceUnavailable, "the cluster could not record the sign-out, so a copy of the cookie or token still works: "+err.Error())
+		return nil, huma.ErrorWithHeaders(problem, http.Header{"Set-Cookie": {cookie.String()}})
+	}
+	return &sessionResponse{cookie, c.guard.identity(api.Caller{Role: api.RoleAnyone})}, nil
 }

@@ -1,3 +1,3 @@
-// Package accesscmd implements `hone token`, `hone owner` and `hone open`. Secrets are generated here, and only their
-// hashes are sent to the server.
+// Package accesscmd implements `hone token`, `hone owner`, `hone open`, `hone login` and `hone logout`. `hone token`
+// generates secrets itself, and sends only their hashes to the server.
 package accesscmd

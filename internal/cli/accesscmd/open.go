@@ -85,16 +85,10 @@ func open(c *cli.Context) error {
 func hasPublicCertificate(ctx context.Context, server string) bool {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/healthz", nil)
-	if err != nil {
-		return false
-	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return false
-	}
-	defer response.Body.Close()
-	return response.TLS != nil
+	client := api.New(server)
+	client.Patience = 0
+	_, err := client.CA(ctx)
+	return err == nil && strings.HasPrefix(server, "https:")
 }
 
 // launch prints an address, and opens it if there is a browser.

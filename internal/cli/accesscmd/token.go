@@ -48,8 +48,8 @@ Examples:
    hone token create gpus --role worker
    hone token create ann --role tuner --owner perception --expires 90d`,
 				Flags: []cli.Flag{
-					&cli.StringFlag{Name: "role", Usage: "the token's `ROLE`: " + roleNames()},
-					&cli.StringSliceFlag{Name: "owner", Usage: "allow changes only to what belongs to `OWNER`, repeatable; new resources belong to the first"},
+					&cli.StringFlag{Name: "role", Usage: "the token's `ROLE`: " + access.JoinRoles(api.Roles(), ", ")},
+					&cli.StringSliceFlag{Name: "owner", Usage: "allow changes only to what belongs to `OWNER`, and reading its private spaces; repeatable; new resources belong to the first"},
 					&cli.StringFlag{Name: "expires", Usage: "expire after or at `TIME`, such as 12h, 90d or 2030-01-31T18:00Z", DefaultText: "never; 1h for a node"},
 					&cli.StringFlag{Name: "save", Usage: "append the token's hashes to `FILE` for hone token apply, instead of registering it"},
 				},
@@ -92,18 +92,10 @@ Example:
 	}
 }
 
-func roleNames() string {
-	var names []string
-	for _, role := range api.Roles() {
-		names = append(names, string(role))
-	}
-	return strings.Join(names, ", ")
-}
-
 func createToken(c *cli.Context, name string) (err error) {
 	asked := api.NewToken{Name: name, Role: api.Role(c.String("role")), Owners: c.StringSlice("owner")}
 	if !slices.Contains(api.Roles(), asked.Role) {
-		return cmdutil.UsageError("--role must be one of %s", roleNames())
+		return cmdutil.UsageError("--role must be one of %s", access.JoinRoles(api.Roles(), ", "))
 	}
 	if asked.Expires, err = expiry(c.String("expires"), asked.Role); err != nil {
 		return err
@@ -240,12 +232,16 @@ func WriteTokens(w io.Writer, tokens []api.TokenInfo) {
 }
 
 func showToken(c *cli.Context) error {
-	who, err := cmdutil.NewClient(c).Whoami(c.Context)
+	client, pin := cmdutil.NewClient(c), ""
+	who, err := client.Whoami(c.Context)
 	if err != nil {
 		return err
 	}
+	if token, _ := api.ParseToken(client.Token); len(token.Pins) > 0 {
+		pin = hex.EncodeToString(token.Pins[0][:])
+	}
 	return cmdutil.Show(c, who, func(w io.Writer) {
 		cmdutil.WriteFields(w, "name", who.Name, "id", who.TokenID, "role", string(who.Role), "owners", strings.Join(who.Owners, ", "),
-			"expires", who.Expires, "authentication", who.Authentication)
+			"expires", who.Expires, "authentication", who.Authentication, "pin", pin)
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"hone/internal/cli/worker"
 	"hone/internal/lake"
 	"hone/internal/server"
+	"hone/internal/sso"
 	"hone/loop"
 	"hone/program"
 )
@@ -153,6 +154,7 @@ func tlsFlags() []cli.Flag {
 		&cli.StringFlag{Name: "ca", Usage: "use the CA in `FILE`, from hone cluster ca --create or another node's ca.key; --join then needs no token", DefaultText: "ca.key in --data"},
 		&cli.StringFlag{Name: "tls-cert", Usage: "present the certificate chain in this PEM `FILE` to browsers and drivers that ask for one of its hosts; reloaded when it changes"},
 		&cli.StringFlag{Name: "tls-key", Usage: "the private key of --tls-cert, as a PEM `FILE`"},
+		&cli.StringFlag{Name: "sso", Usage: "let people sign in through the OpenID Connect provider that this YAML `FILE` describes; see docs/security.md"},
 		&cli.BoolFlag{Name: "log-only", Usage: "migrate to --secure: accept clients without TLS or a token, and only log what would be refused"},
 		&cli.BoolFlag{Name: "allow-http", Usage: "require tokens, but also accept clients without TLS, such as a proxy that terminates it"},
 	}
@@ -164,6 +166,11 @@ func tlsOf(c *cli.Context) (o server.TLSOptions, err error) {
 		AllowHTTP: c.Bool("allow-http"), Migrating: c.Bool("log-only")}
 	if (o.Certificate == "") != (o.Key == "") {
 		return o, cmdutil.UsageError("--tls-cert and --tls-key go together")
+	}
+	if c.IsSet("sso") {
+		if o.SSO, err = sso.Load(c.String("sso")); err != nil {
+			return o, cmdutil.UsageError("--sso %s: %v", c.String("sso"), err)
+		}
 	}
 	if _, missing := os.Stat(ca.Path(c.String("data"))); missing != nil && o.CA == "" && c.IsSet("join") { // later, the token may be gone
 		o.JoinToken, err = api.EnvToken()

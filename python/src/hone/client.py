@@ -22,7 +22,7 @@ from .patience import MAX_PAUSE, jitter, patiently
 from .ranks import here
 from .sending import Elsewhere, Reached, Request, hang_up, send
 from .servers import Servers
-from .tokens import Untrusted, from_environment
+from .tokens import Untrusted, from_environment, from_login
 from .training import TrainedOn, named
 
 if TYPE_CHECKING:
@@ -100,9 +100,10 @@ class Client:
     five minutes once a server has responded, so that a job survives a server restart. A request that the server rejects
     raises :class:`HoneError`. Proxy environment variables are ignored.
 
-    ``token`` defaults to ``HONE_TOKEN``, then to the contents of ``HONE_TOKEN_FILE``. A Hone token is all that a
-    secure cluster needs: it lists the nodes and pins their CA. Any other token, and a user and password in a URL, are
-    for a proxy, and are sent only to the listed servers.
+    ``token`` defaults to ``HONE_TOKEN``, then to the contents of ``HONE_TOKEN_FILE``, then to the token that
+    ``hone login`` saved, unless that is for another server. A Hone token is all that a secure cluster needs: it lists
+    the nodes and pins their CA. Any other token, and a user and password in a URL, are for a proxy, and are sent only
+    to the listed servers.
 
     >>> client = hone.Client()                                    # doctest: +SKIP
     >>> client.status()["role"]                                   # doctest: +SKIP
@@ -111,7 +112,7 @@ class Client:
 
     def __init__(self, server: str | None = None, *, patience: float | None = None, token: str | None = None) -> None:
         self._given = server or os.environ.get("HONE_SERVER", "")
-        self._token = from_environment() if token is None else token
+        self._token = (from_environment() or from_login(self._given)) if token is None else token
         self._servers = Servers(self._given, self._token)
         self.server = str(self._servers)
         """The configured servers, without credentials."""

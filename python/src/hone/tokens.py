@@ -61,6 +61,17 @@ def from_environment() -> str:
     return lines[0]
 
 
+def from_login(servers: str) -> str:
+    """The token that ``hone login`` saved, or "" if there is none or it is not for all of ``servers``."""
+    folder = os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config")
+    with contextlib.suppress(OSError, HoneError), open(f"{folder}/hone/token", encoding="latin-1") as file:
+        token = parse(text := file.read().strip())
+        given = [one.rstrip("/") for one in servers.replace(",", " ").split()]
+        if token and all(one in token.servers or f"https://{one}" in token.servers for one in given):
+            return text
+    return ""
+
+
 class Untrusted(Unavailable):
     """A server's certificate was rejected, so nothing was sent to it."""
 

@@ -1,0 +1,98 @@
+package sso
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goccy/go-yaml"
+
+	"hone/api"
+)
+
+// Config is the file that hone serve --sso names. It is safe for concurrent use.
+type Config struct {
+	Issuer           string `yaml:"issuer"`
+	ClientID         string `yaml:"client_id"`
+	ClientSecretFile string `yaml:"client_secret_file"`
+	// RedirectURLs are the addresses of the web UI's /login/sso that are registered with the provider.
+	RedirectURLs []string      `yaml:"redirect_urls"`
+	Scopes       []string      `yaml:"scopes"`
+	NameClaim    string        `yaml:"name_claim"`
+	GroupsClaim  string        `yaml:"groups_claim"`
+	Lifetime     time.Duration `yaml:"lifetime"`
+	Groups       []Grant       `yaml:"groups"`
+
+	secret string
+}
+
+// Grant gives the members of a group a role and owners.
+type Grant struct {
+	Group  string   `yaml:"group"`
+	Role   api.Role `yaml:"role"`
+	Owners []string `yaml:"owners"`
+}
+
+// Load reads and validates a configuration. It does not contact the provider.
+func Load(path string) (*Config, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	c := &Config{NameClaim: "email", GroupsClaim: "groups", Lifetime: 12 * time.Hour}
+	if err := yaml.UnmarshalWithOptions(text, c, yaml.Strict()); err != nil {
+		return nil, errors.New(yaml.FormatError(err, false, false)) // without the source, which may have a secret
+	}
+	if c.ClientSecretFile != "" {
+		if text, err = os.ReadFile(c.ClientSecretFile); err != nil {
+			return nil, fmt.Errorf("client_secret_file: %w", err)
+		}
+		c.secret = strings.TrimSpace(string(text))
+	}
+	return c, c.validate()
+}
+
+func (c *Config) validate() error {
+	switch {
+	case c.Issuer == "" || c.ClientID == "" || len(c.RedirectURLs) == 0 || len(c.Groups) == 0:
+		return errors.New("issuer, client_id, redirect_urls and groups are required")
+	case !isEncrypted(c.Issuer):
+		return fmt.Errorf("issuer: %q must begin with https://, unless it is on this machine", c.Issuer)
+	case slices.ContainsFunc(c.RedirectURLs, func(u string) bool { return !isEncrypted(u) || !strings.HasSuffix(u, "/login/sso") }):
+		return errors.New("redirect_urls: each must be the web UI's address and /login/sso, as in https://hone.example.com/login/sso")
+	case c.Lifetime < time.Minute:
+		return fmt.Errorf("lifetime: %v is less than 1m", c.Lifetime)
+	}
+	for i, g := range c.Groups {
+		switch {
+		case g.Group == "" || g.Role != api.RoleOperator && (g.Role == api.RoleAnyone || !api.RoleTuner.Includes(g.Role)):
+			return fmt.Errorf("groups[%d] needs a group, and the role viewer, reviewer, trainer, tuner or operator", i)
+		case g.Role == api.RoleOperator && len(g.Owners) > 0:
+			return fmt.Errorf("groups[%d]: owners cannot limit an operator", i)
+		}
+	}
+	return nil
+}
+
+// isEncrypted reports whether a URL uses TLS, or needs none.
+func isEncrypted(address string) bool {
+	u, err := url.Parse(address)
+	return err == nil && (u.Scheme == "https" || u.Scheme == "http" && (u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()))
+}
+
+// grant returns the role of the first entry that matches a group, with the owners of all matching entries of that role.
+// A first entry without owners stays so. Every right of the result is thus one that some entry grants.
+func (c *Config) grant(groups []string) (role api.Role, owners []string) {
+	for _, g := range c.Groups {
+		if slices.Contains(groups, g.Group) && (role == "" || role == g.Role && len(owners) > 0) {
+			role = g.Role
+			owners = append(owners, slices.DeleteFunc(slices.Clone(g.Owners), func(o string) bool { return slices.Contains(owners, o) })...)
+		}
+	}
+	return role, owners
+}

@@ -1,0 +1,13 @@
+// Package sso identifies people through an OpenID Connect provider, and maps their groups to a role and owners.
+// docs/security.md describes the configuration.
+//
+// The server is the provider's client in both flows, and fetches every ID token from the provider itself. It accepts
+// none from a caller, so none can be replayed. A flow's only state is a secret that the caller keeps, so any node can
+// continue it.
+//
+// # Failure modes
+//
+// Nothing is cached: each step reads the provider's metadata, and each sign-in its keys. A server therefore starts while
+// the provider is down, accepts a new signing key at once, and rejects one that was withdrawn. If a node fails after
+// it has redeemed a code, the person signs in again.
+package sso

@@ -1,0 +1,146 @@
+// Package ssotest is an OpenID Connect provider for tests. It has the authorisation code and device flows, requires PKCE
+// and a client secret, and signs in whoever the test names.
+package ssotest
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"github.com/coreos/go-oidc/v3/oidc/oidctest"
+	"golang.org/x/oauth2"
+)
+
+// Secret is the secret of the provider's only client, hone.
+const Secret = "the-client-secret"
+
+// Claims are those of an ID token.
+type Claims = map[string]any
+
+// Provider is a running provider. Close takes it down.
+type Provider struct {
+	*httptest.Server
+	t *testing.T
+
+	mu     sync.Mutex
+	key    *ecdsa.PrivateKey
+	keyID  string
+	keys   oidctest.Server
+	person Claims
+	// grants holds the authorisation requests, by code or device code.
+	grants map[string]url.Values
+}
+
+// New starts a provider.
+func New(t *testing.T) *Provider {
+	p := &Provider{t: t, grants: map[string]url.Values{}}
+	p.RotateKey(true)
+	p.Server = httptest.NewServer(http.HandlerFunc(p.serve))
+	t.Cleanup(p.Close)
+	return p
+}
+
+// File writes a file for hone serve --sso, which ends with more, and returns its path.
+func (p *Provider) File(more string) string {
+	path := filepath.Join(p.t.TempDir(), "sso.yaml")
+	for name, text := range map[string]string{path + ".secret": Secret + "\n", path: "issuer: " + p.URL + "\nclient_id: hone\nclient_secret_file: " + path + ".secret\n" + more} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			p.t.Fatal(err)
+		}
+	}
+	return path
+}
+
+// Person returns the claims of somebody with a verified address at example.com.
+func Person(name string, groups ...string) Claims {
+	return Claims{"sub": "id-of-" + name, "email": name + "@example.com", "email_verified": true, "groups": groups}
+}
+
+// SignIn sets who signs in from now on. The claims replace the standard ones.
+func (p *Provider) SignIn(person Claims) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.person = person
+}
+
+// RotateKey makes the provider sign with a new key. If it is published, it replaces the old one.
+func (p *Provider) RotateKey(publish bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.key, _ = ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // it cannot fail
+	if p.keyID = rand.Text(); publish {
+		p.keys.PublicKeys = []oidctest.PublicKey{{PublicKey: p.key.Public(), KeyID: p.keyID, Algorithm: oidc.ES256}}
+	}
+}
+
+// Visit opens one of the provider's pages, which signs the person in at once. It returns where the page redirects to.
+func (p *Provider) Visit(address string) *url.URL {
+	w := httptest.NewRecorder()
+	p.serve(w, httptest.NewRequestWithContext(p.t.Context(), http.MethodGet, address, nil))
+	to, _ := url.Parse(w.Header().Get("Location")) // serve wrote it
+	return to
+}
+
+func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_ = r.ParseForm() // a malformed form fails the checks below
+	issuer, code := "http://"+r.Host, rand.Text()
+	var body Claims
+	switch r.URL.Path {
+	case "/.well-known/openid-configuration":
+		body = Claims{"issuer": issuer, "authorization_endpoint": issuer + "/auth", "device_authorization_endpoint": issuer + "/device",
+			"token_endpoint": issuer + "/token", "jwks_uri": issuer + "/keys", "id_token_signing_alg_values_supported": []string{oidc.ES256}}
+	case "/auth":
+		p.grants[code] = r.Form
+		http.Redirect(w, r, r.FormValue("redirect_uri")+"?"+url.Values{"code": {code}, "state": {r.FormValue("state")}}.Encode(), http.StatusFound)
+		return
+	case "/device":
+		p.grants[code] = r.Form
+		r.Form.Set("pending", "authorization_pending")
+		body = Claims{"device_code": code, "user_code": "ABCD", "verification_uri": issuer + "/confirm?device=" + code, "interval": 1, "expires_in": 600}
+	case "/confirm": // with an error, the polls get that error
+		p.grants[r.FormValue("device")].Set("pending", r.FormValue("error"))
+	case "/token":
+		body = p.redeem(r, issuer)
+	default:
+		p.keys.ServeHTTP(w, r)
+		return
+	}
+	if w.Header().Set("Content-Type", "application/json"); body["error"] != nil {
+		w.WriteHeader(http.StatusBadRequest)
+	}
+	_ = json.NewEncoder(w).Encode(body) // the client may have disconnected
+}
+
+func (p *Provider) redeem(r *http.Request, issuer string) Claims {
+	code := r.FormValue("code")
+	if r.FormValue("grant_type") == "urn:ietf:params:oauth:grant-type:device_code" {
+		code = r.FormValue("device_code")
+	}
+	asked := p.grants[code]
+	switch client, secret, _ := r.BasicAuth(); {
+	case client != "hone" || secret != Secret:
+		return Claims{"error": "invalid_client"}
+	case asked.Get("code_challenge") != oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) || asked.Get("redirect_uri") != r.FormValue("redirect_uri"):
+		return Claims{"error": "invalid_grant"}
+	case asked.Get("pending") != "":
+		return Claims{"error": asked.Get("pending")}
+	}
+	delete(p.grants, code)
+	claims := Claims{"iss": issuer, "aud": "hone", "exp": time.Now().Add(time.Minute).Unix(), "nonce": asked.Get("nonce")}
+	maps.Copy(claims, p.person)
+	text, _ := json.Marshal(claims) // tests pass plain values
+	return Claims{"access_token": "unused", "token_type": "Bearer", "id_token": oidctest.SignIDToken(p.key, p.keyID, oidc.ES256, string(text))}
+}
