@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/statistics"
 )
@@ -134,10 +135,8 @@ func (r *Request) query(set *Set, partition string) string {
 		}
 	}
 	models, seeds := r.models(), len(r.Sides[0])
-	var rows, failed, has, present, paired, some, complete, counts, runs []string
-	for i := range models {
-		present = append(present, fmt.Sprintf("_has%d", i))
-	}
+	var rows, failed, has, paired, some, complete, counts, runs []string
+	present := lists.Tabulate(len(models), func(i int) string { return fmt.Sprintf("_has%d", i) })
 	all := strings.Join(present, " AND ")
 	for i, m := range models {
 		rows = append(rows, fmt.Sprintf(`SELECT %d AS _model, _failed, _example, hash(coalesce(_task, '')) AS _task, hash(%s) AS _object, if("group" <> example, hash("group"), NULL) AS _group, _source%s FROM (%s) WHERE %s`,
@@ -158,10 +157,7 @@ func (r *Request) query(set *Set, partition string) string {
 	var means, products []string
 	of := []string{"_na", "_ka", "_nb", "_kb"} // a group's rows and failures, as the mean over a side's models
 	for i, a := range of {
-		var terms []string
-		for model := range r.Sides[i/2] {
-			terms = append(terms, a[:2]+strconv.Itoa(i/2*seeds+model))
-		}
+		terms := lists.Tabulate(len(r.Sides[i/2]), func(model int) string { return a[:2] + strconv.Itoa(i/2*seeds+model) })
 		means = append(means, fmt.Sprintf("(%s) / %d AS %s", strings.Join(terms, " + "), len(terms), a))
 		for _, b := range of[i:] {
 			products = append(products, "sum("+a+" * "+b+")")

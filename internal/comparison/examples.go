@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -160,10 +161,7 @@ func order(sort string) string {
 
 // levels returns the SQL for the list of a row's levels.
 func (s *Source) levels() string {
-	columns := make([]string, len(s.Space.Factors))
-	for f := range columns {
-		columns[f] = api.LevelColumn(&s.Space.Factors[f]) + "::VARCHAR"
-	}
+	columns := lists.Map(s.Space.Factors, func(f loop.Factor) string { return api.LevelColumn(&f) + "::VARCHAR" })
 	return "[" + strings.Join(columns, ", ") + "]"
 }
 

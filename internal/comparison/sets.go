@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -93,10 +94,7 @@ func (r *Request) Choose(ctx context.Context) (Set, error) {
 func (r *Request) sets(ctx context.Context) ([]Set, error) {
 	models := r.models()
 	var each, versions []string
-	campaigns := []string{"''"}
-	for _, name := range r.Involved {
-		campaigns = append(campaigns, api.SQLText(name))
-	}
+	campaigns := append([]string{"''"}, lists.Map(r.Involved, api.SQLText)...)
 	for i, m := range models {
 		each = append(each, fmt.Sprintf(`SELECT %d AS model, %s AS name, name = %s AS own, count(*) AS n, bool_or(_source IS NULL) AS training,
 	coalesce(bool_or(_source = 'target'), false) AS target, bool_and(origin = 'real') AS is_real, bool_or(%[4]s) AS wanted,

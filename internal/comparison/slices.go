@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/statistics"
 )
@@ -43,10 +44,7 @@ func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, each []api.I
 		}
 	}
 	alpha := statistics.Discoveries(enough)
-	each = make([]api.ImpactSlice, len(enough))
-	for i := range enough {
-		each[i] = inSlice(names[i], &enough[i], alpha)
-	}
+	each = lists.Tabulate(len(enough), func(i int) api.ImpactSlice { return inSlice(names[i], &enough[i], alpha) })
 	slices.SortStableFunc(each, func(a, b api.ImpactSlice) int {
 		switch {
 		case a.Differs == b.Differs:

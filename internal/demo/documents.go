@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"text/template"
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/lists"
 )
 
 // demoDocuments are the documents that the demo submits, written as a user would write them.
@@ -71,14 +73,8 @@ func (d *demo) documents() (demoDocuments, error) {
 	}
 	var pinned []string
 	for _, slice := range shapes.Learnable() {
-		text := ""
-		for i, factor := range slices.Sorted(maps.Keys(slice)) {
-			if i > 0 {
-				text += ", "
-			}
-			text += factor + ": " + slice[factor]
-		}
-		pinned = append(pinned, text)
+		predicates := lists.Map(slices.Sorted(maps.Keys(slice)), func(factor string) string { return factor + ": " + slice[factor] })
+		pinned = append(pinned, strings.Join(predicates, ", "))
 	}
 	exam, err := fill(examDocument, map[string]any{"Seed": d.seed + shapes.ExamSeed, "Target": d.size.ExamTarget, "Pinned": pinned, "Count": d.size.Pinned})
 	if err != nil {

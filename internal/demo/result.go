@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -117,22 +118,17 @@ func (d *demo) count(ctx context.Context, arm string) (listed, distinct uint64, 
 // noiseShare returns the unlearnable slice's share of an arm's training samples.
 func (d *demo) noiseShare(ctx context.Context, arm string, atLeast uint64) (float64, error) {
 	slice := shapes.Unlearnable()
-	var inside []string
-	for _, factor := range slices.Sorted(maps.Keys(slice)) {
-		inside = append(inside, fmt.Sprintf(`"%s" = '%s'`, factor, slice[factor]))
-	}
+	inside := lists.Map(slices.Sorted(maps.Keys(slice)), func(factor string) string { return fmt.Sprintf(`"%s" = '%s'`, factor, slice[factor]) })
 	table, err := d.client.SQL(ctx, fmt.Sprintf(
 		`select avg((coalesce(%s, false))::int)::double from shapes.samples where campaign = '%s' and split = 'train'`,
 		strings.Join(inside, " and "), arm), atLeast)
 	if err != nil {
 		return 0, err
 	}
-	if len(table.Rows) != 1 || len(table.Rows[0]) != 1 {
-		return 0, fmt.Errorf("compute the unlearnable slice's share of campaign %s: the query returned no number", arm)
+	if len(table.Rows) == 1 && len(table.Rows[0]) == 1 {
+		if share, ok := table.Rows[0][0].(json.Number); ok {
+			return share.Float64()
+		}
 	}
-	share, ok := table.Rows[0][0].(json.Number)
-	if !ok {
-		return 0, fmt.Errorf("compute the unlearnable slice's share of campaign %s: the query returned no number", arm)
-	}
-	return share.Float64()
+	return 0, fmt.Errorf("compute the unlearnable slice's share of campaign %s: the query returned no number", arm)
 }

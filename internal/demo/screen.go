@@ -16,6 +16,7 @@ import (
 	"hone/examples/shapes"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -131,20 +132,12 @@ func (s *screen) round(p shapes.Progress, d *api.Decision) {
 	var b lines
 	fmt.Fprintln(&b)
 	cmdutil.WriteTable(&b, []string{"LOOP ROUND", "SAMPLES", "MEAN", "WORST SLICE", "FAILED WHEN UNSEEN"}, [][]string{row})
-	shown, more := 0, 0
-	for _, c := range d.Components {
-		if c.Domain != loop.Train.String() || c.Reason == nil {
-			continue
-		}
-		if shown == topBoosts {
-			more++
-			continue
-		}
-		shown++
+	boosts := lists.Filter(d.Components, func(c api.Component) bool { return c.Domain == loop.Train.String() && c.Reason != nil })
+	for _, c := range boosts[:min(len(boosts), topBoosts)] {
 		cmdutil.Paragraph(&b, "   ", c.Reason.Sentence)
 	}
-	switch {
-	case shown == 0:
+	switch more := len(boosts) - topBoosts; {
+	case len(boosts) == 0:
 		fmt.Fprintln(&b, "   No slice was boosted: there was no evidence yet, or no slice fails significantly more often.")
 	case more > 0:
 		fmt.Fprintf(&b, "   and %d more: %s round explain %s %d\n", more, self(), ArmLoop, p.Round)

@@ -25,7 +25,7 @@ func accuracy(ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, ex
 	}
 	var order []AccuracyPoint
 	at := map[string]int{}
-	for r := range rowsOf(&versions) {
+	for _, r := range versions {
 		p := AccuracyPoint{ModelLine: a.line, ModelVersion: r.text(0), EvalSet: cmp.Or(exam, a.config.LearnFrom[0].EvalSet), Samples: r.integer(1), Round: int(r.integer(2))}
 		if len(order) > 0 {
 			p.Samples += order[len(order)-1].Samples
@@ -55,7 +55,7 @@ h AS (SELECT model_version, hex(bit_xor(DISTINCT hash(split_part(eval_set, '@', 
 		return nil, err
 	}
 	counted := make([]map[int]AccuracyPoint, len(wanted)+1)
-	for r := range rowsOf(&rows) {
+	for _, r := range rows {
 		version, known := at[r.text(1)]
 		if !known {
 			continue // the version's first outcomes arrived between the two queries

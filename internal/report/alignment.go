@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/internal/annotation"
 	"hone/internal/imagefile"
+	"hone/internal/lists"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
 )
@@ -70,7 +71,7 @@ QUALIFY row_number() OVER (PARTITION BY round ORDER BY digest, component, "index
 		return nil, err
 	}
 	digests, weights := map[int][]loop.Digest{}, map[int][]float64{}
-	for row := range rowsOf(&table) {
+	for _, row := range table {
 		digest, err := loop.ParseDigest(row.text(1))
 		if err != nil {
 			return nil, err
@@ -100,11 +101,7 @@ func (q *queries) referenceImages(ctx context.Context, r loop.Reference) ([]neig
 	if err != nil {
 		return nil, err
 	}
-	weights := make([]float64, len(rows))
-	for i := range rows {
-		weights[i] = rows[i].Weight
-	}
-	return weightedImages(samples, weights, 2*comparedBytes)
+	return weightedImages(samples, lists.Map(rows, func(row *api.Row) float64 { return row.Weight }), 2*comparedBytes)
 }
 
 // referenceRows returns the rows of a reference that have the lowest digests, and their samples.

@@ -52,7 +52,7 @@ const (
 func newBudgetChart(rounds []RoundBudget) budgetChart {
 	c := budgetChart{Width: 900, Height: 240, Left: 50, Bottom: 216}
 	var list []budgetLegend
-	at := map[string]int{}
+	at, boosted := map[string]int{}, map[string][]int{}
 	var total int64
 	for _, r := range rounds {
 		total += r.Samples
@@ -64,7 +64,7 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 				list = append(list, budgetLegend{Name: p.Name, Sentence: p.Sentence, First: r.Round})
 			}
 			list[i].Samples += p.Samples
-			list[i].Rounds = strings.TrimPrefix(list[i].Rounds+", "+strconv.Itoa(r.Round), ", ")
+			boosted[p.Name] = append(boosted[p.Name], r.Round)
 		}
 	}
 	sortLegend(list)
@@ -72,7 +72,7 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 	coloured := 0
 	for i := range list {
 		list[i].Share = float64(list[i].Samples) / float64(max(1, total))
-		list[i].Rounds = ranges(list[i].Rounds)
+		list[i].Rounds = ranges(boosted[list[i].Name])
 		switch {
 		case list[i].Sentence == "":
 			list[i].Class = "base"
@@ -132,30 +132,15 @@ func sortLegend(list []budgetLegend) {
 	})
 }
 
-// ranges abbreviates "1, 2, 3, 5" to "1–3, 5".
-func ranges(list string) string {
+// ranges abbreviates the numbers 1, 2, 3 and 5 to "1–3, 5".
+func ranges(numbers []int) string {
 	var out []string
-	first, previous := 0, -1
-	end := func() {
-		if previous > first {
-			out[len(out)-1] += "–" + strconv.Itoa(previous)
+	for i, n := range numbers {
+		if i == 0 || n != numbers[i-1]+1 {
+			out = append(out, strconv.Itoa(n))
+		} else if i+1 == len(numbers) || numbers[i+1] != n+1 {
+			out[len(out)-1] += "–" + strconv.Itoa(n)
 		}
-	}
-	for text := range strings.SplitSeq(list, ", ") {
-		n, err := strconv.Atoi(text)
-		if err != nil {
-			continue
-		}
-		if n != previous+1 || len(out) == 0 {
-			if len(out) > 0 {
-				end()
-			}
-			first, out = n, append(out, text)
-		}
-		previous = n
-	}
-	if len(out) > 0 {
-		end()
 	}
 	return strings.Join(out, ", ")
 }

@@ -3,9 +3,9 @@ package report
 import "testing"
 
 func TestRanges(t *testing.T) {
-	for in, want := range map[string]string{"": "", "3": "3", "1, 2": "1–2", "1, 2, 3, 7, 9, 10": "1–3, 7, 9–10"} {
+	for want, in := range map[string][]int{"": nil, "3": {3}, "1–2": {1, 2}, "1–3, 7, 9–10": {1, 2, 3, 7, 9, 10}} {
 		if got := ranges(in); got != want {
-			t.Errorf("%q: %q, not %q", in, got, want)
+			t.Errorf("%v: %q, not %q", in, got, want)
 		}
 	}
 }

@@ -73,10 +73,8 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 		c.Left = 50
 	}
 	most := int64(1)
-	for _, points := range [][]AccuracyPoint{s.Campaign, s.Control} {
-		for _, p := range points {
-			most = max(most, p.Samples)
-		}
+	for _, p := range slices.Concat(s.Campaign, s.Control) {
+		most = max(most, p.Samples)
 	}
 	x := func(samples int64) float64 { return tenths(c.Left + (c.Right-c.Left)*float64(samples)/float64(most)) }
 	y := func(accuracy float64) float64 {
@@ -145,10 +143,8 @@ func tickStep(span float64) float64 {
 // not look like a large change.
 func accuracyRange(s *SliceAccuracy) (low, high float64) {
 	low, high = 1, 0
-	for _, points := range [][]AccuracyPoint{s.Campaign, s.Control} {
-		for _, p := range points {
-			low, high = min(low, p.Lower), max(high, p.Upper)
-		}
+	for _, p := range slices.Concat(s.Campaign, s.Control) {
+		low, high = min(low, p.Lower), max(high, p.Upper)
 	}
 	if low > high {
 		return 0, 1

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -74,7 +75,7 @@ func (q *queries) countPairs(ctx context.Context, pairs [][2]int, shown func(fac
 		out[i].target(space, p, drawn)
 	}
 	total := make([]int64, len(out))
-	for r := range rowsOf(&table) {
+	for _, r := range table {
 		i := r.integer(0)
 		row, column := levelIndex(out[i].Levels[0], r.text(1)), levelIndex(out[i].Levels[1], r.text(2))
 		if row >= 0 && column >= 0 {
@@ -119,9 +120,7 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 			continue
 		}
 		factors = append(factors, f)
-		for _, shift := range levelShifts(space, f, n.latest) {
-			bent[f] += shift
-		}
+		bent[f] = lists.Sum(levelShifts(space, f, n.latest))
 	}
 	slices.SortStableFunc(factors, func(a, b int) int { return cmp.Compare(bent[b], bent[a]) })
 	factors = factors[:min(len(factors), 4)]
@@ -191,14 +190,13 @@ func shownLevels(space *loop.Space, factor int, n *Numbers, q *CoverageQuery) le
 // that the latest round shifts most, and then the most frequent ones.
 func rankLevels(space *loop.Space, factor int, n *Numbers, missing []Missing) []int {
 	levels := space.Factors[factor].Levels
-	order, short, charted, shifts := make([]int, len(levels)), map[loop.Code]float64{}, make([]int, len(levels)), levelShifts(space, factor, n.latest)
+	order, short, charted, shifts := lists.Indices(len(levels)), map[loop.Code]float64{}, make([]int, len(levels)), levelShifts(space, factor, n.latest)
 	for _, m := range missing {
 		if m.Abandoned {
 			short[m.Codes[factor]] += m.Samples
 		}
 	}
 	for l := range levels {
-		order[l] = l
 		if at := slices.IndexFunc(n.Accuracy, func(s SliceAccuracy) bool { return s.in.Of(factor) != nil && s.in.Of(factor).Holds(loop.Code(l)) }); at >= 0 {
 			charted[l] = len(n.Accuracy) - at
 		}
@@ -215,11 +213,7 @@ func levelSQL(f *loop.Factor, shown []string) string {
 	if !slices.Contains(shown, OtherLevels) {
 		return column
 	}
-	names := make([]string, len(shown))
-	for i, s := range shown {
-		names[i] = api.SQLText(s)
-	}
-	return fmt.Sprintf("CASE WHEN %s IN (%s) THEN %s ELSE %s END", column, strings.Join(names, ", "), column, api.SQLText(OtherLevels))
+	return fmt.Sprintf("CASE WHEN %s IN (%s) THEN %s ELSE %s END", column, strings.Join(lists.Map(shown, api.SQLText), ", "), column, api.SQLText(OtherLevels))
 }
 
 // levelIndex returns a level's index in shown, or else that of OtherLevels, or -1.
@@ -232,10 +226,7 @@ func levelIndex(shown []string, level string) int {
 
 // target allocates the cells and estimates each one's share of deployment from the drawn scenarios.
 func (p *PairCoverage) target(space *loop.Space, pair [2]int, drawn []loop.Scenario) {
-	p.Cells = make([][]CoverageCell, len(p.Levels[0]))
-	for i := range p.Cells {
-		p.Cells[i] = make([]CoverageCell, len(p.Levels[1]))
-	}
+	p.Cells = lists.Map(p.Levels[0], func(string) []CoverageCell { return make([]CoverageCell, len(p.Levels[1])) })
 	cellOf := p.locator(space, pair)
 	for i := range drawn {
 		if cell := cellOf(drawn[i].Codes); cell != nil {

@@ -6,6 +6,7 @@ import (
 
 	"hone/api"
 	"hone/internal/chat"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -28,10 +29,7 @@ func turnsOf(m loop.Member, room int) (turns []api.PreviewTurn, clipped bool) {
 
 // share shortens the longest texts until all fit into room bytes, and reports whether it had to.
 func share(turns []api.PreviewTurn, room int) (clipped bool) {
-	order := make([]*api.PreviewTurn, len(turns))
-	for i := range turns {
-		order[i] = &turns[i]
-	}
+	order := lists.Tabulate(len(turns), func(i int) *api.PreviewTurn { return &turns[i] })
 	slices.SortStableFunc(order, func(a, b *api.PreviewTurn) int { return len(a.Text) - len(b.Text) })
 	for i, turn := range order {
 		text, cut := clipText(turn.Text, room/(len(order)-i))

@@ -94,7 +94,7 @@ func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
 		return nil, err
 	}
 	out := &GateTilt{By: q.arm.config.TiltBy}
-	for r := range rowsOf(&table) {
+	for _, r := range table {
 		round, err := q.client.Round(ctx, q.arm.Name, int(r.integer(1)), 0)
 		if err != nil {
 			return nil, err
@@ -129,7 +129,7 @@ SELECT factor, level, avg(untilted) AS before, before + sum(n * (tilted - untilt
 FROM main.tilts JOIN later USING (round) WHERE campaign = %[1]s AND stratum = %[2]s GROUP BY factor, level
 HAVING abs(after - before) >= 0.01 ORDER BY round(abs(after - before), 6) DESC, factor, level LIMIT 200`, api.SQLText(q.arm.Name), api.SQLText(q.arm.space.Describe(nil)))
 	moved := []MovedLevel{}
-	for r := range rowsOf(&table) {
+	for _, r := range table {
 		moved = append(moved, MovedLevel{r.text(0), r.text(1), math.Round(r.number(2)*1e4) / 1e4, math.Round(r.number(3)*1e4) / 1e4})
 	}
 	return moved, err
@@ -169,7 +169,7 @@ ORDER BY hash(digest, round, component, "index") LIMIT %d`, q.arm.table("samples
 	}
 	var digests []loop.Digest
 	var names []imageRequest
-	for r := range rowsOf(&table) {
+	for _, r := range table {
 		digest, err := loop.ParseDigest(r.text(0))
 		if err != nil {
 			return imageSet{}, err

@@ -27,7 +27,7 @@ var (
 var pageLayout = template.Must(template.New("report").Funcs(template.FuncMap{
 	"percent":   humanize.Percent,
 	"state":     humanize.CampaignState,
-	"thousands": func(n any) string { return thousandsOf(n) },
+	"thousands": thousandsOf,
 	"plural":    func(n any, one string) string { return thousandsOf(n) + " " + one + plurality(n) },
 	"duration":  humanize.Seconds,
 	"money":     moneyText,

@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/internal/annotation"
 	"hone/internal/imagefile"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -42,12 +43,7 @@ func Preview(members []loop.Member) api.SamplePreview {
 	if err != nil {
 		out.Problem = err.Error()
 	}
-	texts := 0
-	for _, m := range members {
-		if isText(m.Bytes) {
-			texts++
-		}
-	}
+	texts := lists.Count(members, func(m loop.Member) bool { return isText(m.Bytes) })
 	for _, m := range members {
 		file := api.PreviewFile{Member: m.Ext, Bytes: len(m.Bytes)}
 		if isText(m.Bytes) {

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -23,16 +23,6 @@ type queries struct {
 
 // row is one row of a query result. A missing cell, or one of another type, reads as 0 or "".
 type row []any
-
-func rowsOf(t *api.Table) iter.Seq[row] {
-	return func(yield func(row) bool) {
-		for _, r := range t.Rows {
-			if !yield(r) {
-				return
-			}
-		}
-	}
-}
 
 func (r row) text(i int) string {
 	if i >= len(r) || r[i] == nil {
@@ -54,7 +44,7 @@ func (r row) integer(i int) int64 {
 	return n
 }
 
-func (q *queries) query(ctx context.Context, query string, args ...any) (api.Table, error) {
+func (q *queries) query(ctx context.Context, query string, args ...any) ([]row, error) {
 	if len(args) > 0 {
 		query = fmt.Sprintf(query, args...)
 	}
@@ -62,7 +52,7 @@ func (q *queries) query(ctx context.Context, query string, args ...any) (api.Tab
 	if err == nil && table.Truncated {
 		err = fmt.Errorf("the server truncated a query result to %d rows, but the report needs all of them", len(table.Rows))
 	}
-	return table, err
+	return lists.Map(table.Rows, func(cells []any) row { return cells }), err
 }
 
 // budget queries the sample allocation of the latest rounds. The base counts as one part, even if quota_by splits it.
@@ -78,7 +68,7 @@ FROM main.components WHERE campaign = %s AND split = 'train' AND round > %d GROU
 		return nil, err
 	}
 	out := []RoundBudget{}
-	for r := range rowsOf(&table) {
+	for _, r := range table {
 		round := int(r.integer(0))
 		if len(out) == 0 || out[len(out)-1].Round != round {
 			out = append(out, RoundBudget{Round: round})
@@ -100,11 +90,9 @@ ORDER BY held_at, worker LIMIT %[4]d`, q.arm.table("samples"), q.arm.table("verd
 	if err != nil {
 		return nil, err
 	}
-	out := []HeldWorker{}
-	for r := range rowsOf(&table) {
-		out = append(out, HeldWorker{Worker: r.text(0), Since: r.text(1), Until: r.text(2), Why: r.text(3), Doubtful: r.integer(4)})
-	}
-	return out, nil
+	return lists.Map(table, func(r row) HeldWorker {
+		return HeldWorker{Worker: r.text(0), Since: r.text(1), Until: r.text(2), Why: r.text(3), Doubtful: r.integer(4)}
+	}), nil
 }
 
 // gates queries the pass rates by gate, by worker and by slice.
@@ -126,7 +114,7 @@ func (q *queries) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy)
 	}
 	counts := map[string]map[string]int64{}
 	var workers []string
-	for r := range rowsOf(&table) {
+	for _, r := range table {
 		kind, name := r.text(0), r.text(1)
 		if counts[kind] == nil {
 			counts[kind] = map[string]int64{}
@@ -139,10 +127,8 @@ func (q *queries) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy)
 	if n.Gates, err = q.byGate(ctx, nil); err != nil {
 		return err
 	}
-	n.Workers, n.Slices = []PassRate{}, []PassRate{}
-	for _, w := range workers {
-		n.Workers = append(n.Workers, passRate(w, counts["samples"][w], counts["verdicts"][w]))
-	}
+	n.Workers = lists.Map(workers, func(w string) PassRate { return passRate(w, counts["samples"][w], counts["verdicts"][w]) })
+	n.Slices = []PassRate{}
 	for i, b := range boosts {
 		key := strconv.Itoa(i)
 		n.Slices = append(n.Slices, passRate(b.Name, counts["samples in"][key], counts["verdicts in"][key]))
@@ -162,12 +148,9 @@ ORDER BY 2 DESC, 1`, q.arm.table("verdicts"), q.arm.table("samples"), api.SQLTex
 	if err != nil {
 		return nil, err
 	}
-	var attempts int64
-	for r := range rowsOf(&table) {
-		attempts += r.integer(1)
-	}
+	attempts := lists.SumOf(table, func(r row) int64 { return r.integer(1) })
 	out := []PassRate{}
-	for r := range rowsOf(&table) {
+	for _, r := range table {
 		if r[0] != nil {
 			rate := passRate(r.text(0), attempts-r.integer(1), r.integer(1))
 			rate.Reason = r.text(2)
@@ -193,7 +176,7 @@ ORDER BY 1, 4 DESC, 2`, q.arm.table("samples"), api.SQLText(q.arm.Name))
 		return Cost{}, err
 	}
 	out := Cost{Price: price.GPUHour, Currency: price.Currency, ByRound: []CostShare{}, BySlice: []CostShare{}}
-	for r := range rowsOf(&table) {
+	for _, r := range table {
 		c := CostShare{Name: r.text(1), Samples: r.integer(2), Seconds: r.number(3) / 1000}
 		c.Money = price.Of(1000 * c.Seconds)
 		if r.text(0) == "slice" {

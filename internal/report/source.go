@@ -83,7 +83,7 @@ func (s *Source) addOrigins(ctx context.Context, slices []SliceAccuracy, curves 
 		api.SQLName(s.Schema), api.SQLText(s.Campaign.Name))
 	judged := api.JudgedBy{Schema: s.Schema, Campaign: s.Campaign, AnySet: true, Where: newest}
 	table, err := s.queries().query(ctx, "WITH o AS ("+judged.Query()+")\n"+strings.Join(each, "\nUNION ALL ")+"\nORDER BY 1")
-	for r := range rowsOf(&table) {
+	for _, r := range table {
 		rate := &api.FailureRate{Rows: r.integer(2), Rate: r.number(4) / max(1, r.number(2))}
 		rate.Lower, rate.Upper = wilson(rate.Rate, min(r.number(2), r.number(3)))
 		of := &curves[int(r.integer(0))%len(curves)]

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"hone/internal/lists"
 )
 
 // docsTyped is a readable description of a type. Ref names the type's entry on the page, if it has one.
@@ -45,11 +47,7 @@ func limits(s *huma.Schema) string {
 	var all []string
 	add := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	if len(s.Enum) > 0 {
-		words := make([]string, len(s.Enum))
-		for i, e := range s.Enum {
-			words[i] = fmt.Sprint(e)
-		}
-		add("%s", strings.Join(words, ", "))
+		add("%s", strings.Join(lists.Map(s.Enum, func(e any) string { return fmt.Sprint(e) }), ", "))
 	}
 	if s.Minimum != nil {
 		add("at least %s", strconv.FormatFloat(*s.Minimum, 'f', -1, 64))
@@ -71,13 +69,10 @@ func limits(s *huma.Schema) string {
 
 // fields returns the fields of a type, in the order in which they are sent.
 func (d *docs) fields(s *huma.Schema, ref string) []docsField {
-	fields := make([]docsField, 0, len(s.Properties))
-	for _, name := range d.order(s, ref) {
+	return lists.Map(d.order(s, ref), func(name string) docsField {
 		p := s.Properties[name]
-		fields = append(fields, docsField{Name: name, Description: p.Description, Required: slices.Contains(s.Required, name),
-			Type: d.typed(p), Limits: limits(p)})
-	}
-	return fields
+		return docsField{Name: name, Description: p.Description, Required: slices.Contains(s.Required, name), Type: d.typed(p), Limits: limits(p)}
+	})
 }
 
 // order returns a schema's property names, in the field order of its Go type if it has one.
@@ -138,19 +133,11 @@ func (d *docs) example(s *huma.Schema, depth int) string {
 }
 
 func (d *docs) objectExample(s *huma.Schema, ref string, depth int) string {
-	var b strings.Builder
-	b.WriteByte('{')
-	for i, name := range d.order(s, ref) {
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		fmt.Fprintf(&b, "%q:%s", name, d.example(s.Properties[name], depth+1))
-	}
+	members := lists.Map(d.order(s, ref), func(name string) string { return fmt.Sprintf("%q:%s", name, d.example(s.Properties[name], depth+1)) })
 	if of, ok := s.AdditionalProperties.(*huma.Schema); ok {
-		fmt.Fprintf(&b, `"...":%s`, d.example(of, depth+1))
+		members = append(members, `"...":`+d.example(of, depth+1))
 	}
-	b.WriteByte('}')
-	return b.String()
+	return "{" + strings.Join(members, ",") + "}"
 }
 
 func deref(f *float64) float64 {
