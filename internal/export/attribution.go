@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -26,7 +27,7 @@ func usedAssets(ctx context.Context, client *api.Client, d *api.Dataset) ([]api.
 	if err != nil && !errors.Is(err, loop.ErrNotFound) { // older servers lack this endpoint
 		return nil, err
 	}
-	forbidden := slices.DeleteFunc(slices.Clone(used.Assets), func(a api.UsedAsset) bool { return a.ForbiddenBy == "" })
+	forbidden := lists.Filter(used.Assets, func(a api.UsedAsset) bool { return a.ForbiddenBy != "" })
 	if len(forbidden) == 0 {
 		return used.Assets, nil
 	}
@@ -65,10 +66,7 @@ func (e *Export) writeAttribution() error {
 
 // licences returns the card's paragraph about the licences of the assets, or "".
 func (e *Export) licences() string {
-	var all []string
-	for i := range e.assets {
-		all = append(all, e.assets[i].License)
-	}
+	all := lists.Map(e.assets, func(a api.UsedAsset) string { return a.License })
 	if len(all) == 0 {
 		return ""
 	}

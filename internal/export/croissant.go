@@ -1,12 +1,15 @@
 package export
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"hone/internal/lists"
 )
 
 // croissantFile describes the export in Croissant 1.1, the MLCommons metadata format that dataset search engines and
@@ -119,23 +122,13 @@ func (e *Export) writeCroissant(d *Description) error {
 		c.RecordSets = append(c.RecordSets, r)
 	case e.target.format.finish == nil:
 		for _, m := range members {
-			format := mediaTypes[m[strings.LastIndexByte(m, '.')+1:]]
-			if format == "" {
-				format = "application/octet-stream"
-			}
-			set("files/"+m, "*."+m, format)
-			f := featureOf(m, nil)
-			if f == nil {
-				f = &feature{Type: "string"}
+			set("files/"+m, "*."+m, cmp.Or(mediaTypes[m[strings.LastIndexByte(m, '.')+1:]], "application/octet-stream"))
+			text := &feature{Type: "string"}
+			field := func(property string, f *feature) croissantField {
+				return fieldOf(m, property, f, croissantSource{croissantID{"files/" + m}, map[string]string{"fileProperty": property}})
 			}
 			r := croissantRecordSet{Type: "cr:RecordSet", ID: m, Name: m}
-			for _, property := range []string{"filename", "content"} {
-				kind := f
-				if property == "filename" {
-					kind = &feature{Type: "string"}
-				}
-				r.Fields = append(r.Fields, fieldOf(r.ID, property, kind, croissantSource{croissantID{"files/" + m}, map[string]string{"fileProperty": property}}))
-			}
+			r.Fields = []croissantField{field("filename", text), field("content", cmp.Or(featureOf(m, nil), text))}
 			c.RecordSets = append(c.RecordSets, r)
 		}
 	}
@@ -173,11 +166,7 @@ func (e *Export) linkShards(shards []Shard) {
 
 func fieldOf(set, name string, f *feature, source croissantSource) croissantField {
 	kinds := map[string]string{"int64": "sc:Integer", "float64": "sc:Float", "bool": "sc:Boolean", "image": "sc:ImageObject"}
-	kind := kinds[f.Type]
-	if kind == "" {
-		kind = "sc:Text"
-	}
-	return croissantField{Type: "cr:Field", ID: set + "/" + name, Name: name, DataType: kind, Source: source}
+	return croissantField{Type: "cr:Field", ID: set + "/" + name, Name: name, DataType: cmp.Or(kinds[f.Type], "sc:Text"), Source: source}
 }
 
 func versionOf(dataset string) string {
@@ -193,11 +182,9 @@ func collectionOf(d *Description) string {
 	if len(d.Lineage.Sources) == 0 {
 		return d.Lineage.collected() + versions
 	}
-	all := make([]string, len(d.Lineage.Sources))
-	for i := range d.Lineage.Sources {
-		source := &d.Lineage.Sources[i]
-		all[i] = fmt.Sprintf("%d samples of %s (%s)", source.Samples, source.Dataset, source.Lineage.collected())
-	}
+	all := lists.Map(d.Lineage.Sources, func(source Source) string {
+		return fmt.Sprintf("%d samples of %s (%s)", source.Samples, source.Dataset, source.Lineage.collected())
+	})
 	return "mixed: " + strings.Join(all, "; ") + versions
 }
 

@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"syscall"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -126,12 +128,8 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 	if err != nil {
 		return nil, err
 	}
-	if o.ShardSamples == 0 {
-		o.ShardSamples = shardSamples(d.Samples)
-	}
-	if o.Order == "" {
-		o.Order = OrderShuffled
-	}
+	o.ShardSamples = cmp.Or(o.ShardSamples, shardSamples(d.Samples))
+	o.Order = cmp.Or(o.Order, OrderShuffled)
 	open := func(head Head) (*target, error) { return openTarget(o.Dir, head) }
 	if o.Remote != nil {
 		open = func(head Head) (*target, error) { return openRemote(ctx, o, head) }
@@ -271,10 +269,8 @@ func (e *Export) fetchShards(ctx context.Context, bad []int) error {
 		}
 	}
 	again := func(i int) error {
-		w.number, w.first, w.rewriting = i, 0, true
-		for _, s := range e.target.shards[:i] {
-			w.first += s.Samples
-		}
+		w.number, w.rewriting = i, true
+		w.first = lists.SumOf(e.target.shards[:i], func(s Shard) int64 { return s.Samples })
 		return e.fetch(ctx, rows, w, w.first+e.target.shards[i].Samples)
 	}
 	for _, i := range bad {
@@ -374,13 +370,10 @@ func (e *Export) lineage(ctx context.Context, d *api.Dataset) (Lineage, error) {
 func (e *Export) describe(ctx context.Context) (*Description, error) {
 	d := e.dataset
 	if e.header.Hone == "" { // no rows were fetched, so the header is still missing
-		header, rows, err := e.client.Rows(ctx, d.Name, d.Version, d.Samples)
-		if err != nil {
+		var err error
+		if e.header, err = rowsHeader(ctx, e.client, &d); err != nil {
 			return nil, err
 		}
-		for range rows {
-		}
-		e.header = header
 	}
 	lineage, err := e.lineage(ctx, &d)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -242,11 +243,7 @@ func (f *feature) write(to *strings.Builder, indent, key string) {
 			key = "struct"
 		}
 		fmt.Fprintf(to, "%s%s:\n", indent, key)
-		var fields []column
-		for _, name := range slices.Sorted(maps.Keys(f.Fields)) {
-			fields = append(fields, column{name, f.Fields[name]})
-		}
-		writeFeatures(to, fields, indent)
+		writeFeatures(to, lists.Map(slices.Sorted(maps.Keys(f.Fields)), func(name string) column { return column{name, f.Fields[name]} }), indent)
 	case "list":
 		if key == "list" { // a list of lists
 			fmt.Fprintf(to, "%s%s:\n", indent, key)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -22,11 +23,9 @@ func skeleton(c *loop.ObjectClass) [][2]int {
 	if len(c.Skeleton) == 0 && slices.Equal(c.Keypoints, cocoBody) {
 		return cocoSkeleton
 	}
-	edges := make([][2]int, len(c.Skeleton))
-	for i, pair := range c.Skeleton {
-		edges[i] = [2]int{slices.Index(c.Keypoints, pair[0]) + 1, slices.Index(c.Keypoints, pair[1]) + 1}
-	}
-	return edges
+	return lists.Map(c.Skeleton, func(pair [2]string) [2]int {
+		return [2]int{slices.Index(c.Keypoints, pair[0]) + 1, slices.Index(c.Keypoints, pair[1]) + 1}
+	})
 }
 
 // side matches left and right in a name, including a single-letter prefix or suffix.

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -71,20 +72,29 @@ func (e *Export) setOf(row *api.Row) ShardSet {
 
 // checkShardBy rejects a name that is neither a factor nor a derived label of the version.
 func checkShardBy(ctx context.Context, client *api.Client, d *api.Dataset, by string) error {
-	header, rows, err := client.Rows(ctx, d.Name, d.Version, d.Samples)
+	header, err := rowsHeader(ctx, client, d)
 	if err != nil {
 		return err
 	}
-	for range rows {
-	}
-	var names []string
-	for _, f := range header.Factors {
-		names = append(names, f.Name)
-	}
-	if names = append(names, header.Labels...); slices.Contains(names, by) {
+	names := append(factorNames(&header), header.Labels...)
+	if slices.Contains(names, by) {
 		return nil
 	}
 	return &loop.Error{Field: "--shard-by", Problem: fmt.Sprintf("%q is not a factor or derived label of space %s", by, header.Space), Remedy: "one of " + strings.Join(names, ", ")}
+}
+
+// rowsHeader fetches the header of a version's rows, without the rows.
+func rowsHeader(ctx context.Context, client *api.Client, d *api.Dataset) (api.RowsHeader, error) {
+	header, rows, err := client.Rows(ctx, d.Name, d.Version, d.Samples)
+	if err == nil {
+		for range rows { // closes the response
+		}
+	}
+	return header, err
+}
+
+func factorNames(h *api.RowsHeader) []string {
+	return lists.Map(h.Factors, func(f api.RowFactor) string { return f.Name })
 }
 
 // grouping reorders a listing by set.

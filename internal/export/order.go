@@ -3,6 +3,8 @@ package export
 import (
 	"math/bits"
 	"math/rand/v2"
+
+	"hone/internal/lists"
 )
 
 // Sample orders of an export.
@@ -29,10 +31,7 @@ func shardSamples(n int64) int {
 // shuffled returns a permutation of n row numbers that depends on the seed, but not on the machine or the Go version.
 // The rows in first, which must be in ascending order, come before all others.
 func shuffled(n int64, seed uint64, first []int64) []int64 {
-	order := make([]int64, n)
-	for i := range order {
-		order[i] = int64(i)
-	}
+	order := lists.Tabulate(int(n), func(i int) int64 { return int64(i) })
 	for i, number := range first {
 		order[i], order[number] = order[number], order[i]
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
+	"hone/loop"
 )
 
 // probeSamples is the number of samples from which `datasets` infers the fields of a tar and their types. These samples
@@ -24,11 +26,7 @@ type factorCover struct {
 }
 
 func newFactorCover(h *api.RowsHeader) *factorCover {
-	s := &factorCover{rows: make(map[string][]int64)}
-	for _, f := range h.Factors {
-		s.factors = append(s.factors, f.Name)
-	}
-	return s
+	return &factorCover{factors: factorNames(h), rows: make(map[string][]int64)}
 }
 
 func (s *factorCover) note(number int64, row *api.Row) {
@@ -68,11 +66,7 @@ func (s *factorCover) all() (first []int64) {
 func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 	byMembers := make(map[string][]int)
 	for i, x := range group {
-		names := make([]string, len(x.sample.Members))
-		for j, m := range x.sample.Members {
-			names[j] = m.Ext
-		}
-		key := strings.Join(names, "\n")
+		key := strings.Join(lists.Map(x.sample.Members, func(m loop.Member) string { return m.Ext }), "\n")
 		byMembers[key] = append(byMembers[key], i)
 	}
 	best := slices.MaxFunc(slices.Sorted(maps.Keys(byMembers)), func(a, b string) int {

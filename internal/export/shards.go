@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"hone/api"
+	"hone/internal/lists"
+	"hone/loop"
 )
 
 // formats maps each export format's name to its implementation.
@@ -84,10 +86,7 @@ type sharder struct {
 }
 
 func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
-	size := int64(0)
-	for _, m := range s.Members {
-		size += int64(len(m.Bytes))
-	}
+	size := lists.SumOf(s.Members, func(m loop.Member) int64 { return int64(len(m.Bytes)) })
 	set := w.e.setOf(row)
 	if w.file != nil && !w.rewriting && (set != w.set || w.samples == int64(w.e.o.ShardSamples) || w.bytes+size > w.e.o.ShardBytes) {
 		if err := w.end(ctx); err != nil {

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"hone/internal/filelock"
@@ -105,10 +106,8 @@ func exists(path string) bool {
 
 // rejectForeignDir returns an error if the directory is not empty and does not belong to an export.
 func (t *target) rejectForeignDir() error {
-	for _, name := range []string{descriptionFile, journalFile, lockName} {
-		if exists(filepath.Join(t.about, name)) {
-			return nil
-		}
+	if slices.ContainsFunc([]string{descriptionFile, journalFile, lockName}, func(name string) bool { return exists(filepath.Join(t.about, name)) }) {
+		return nil
 	}
 	for _, dir := range []string{t.dir, t.about} {
 		entries, err := os.ReadDir(dir)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -28,13 +29,8 @@ func holdsText(m loop.Member) bool {
 
 // textMembers returns those of members that a table stores as text or JSON: all whose names declare it, unless some
 // sample's contents are not.
-func (e *Export) textMembers(members []string) (text []string) {
-	for _, m := range members {
-		if namesText(m) && !slices.Contains(e.notText, m) {
-			text = append(text, m)
-		}
-	}
-	return text
+func (e *Export) textMembers(members []string) []string {
+	return lists.Filter(members, func(m string) bool { return namesText(m) && !slices.Contains(e.notText, m) })
 }
 
 // escape matches a JSON escape: a surrogate pair, a lone surrogate, or the start of any other.
