@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -119,10 +120,7 @@ func (t *LoadedTable) match(ctx context.Context, source *LoadedTable, b Baseline
 	if err != nil {
 		return "", err
 	}
-	same := make([]string, len(keys))
-	for i, key := range keys {
-		same[i] = "evals." + ident(key) + "::VARCHAR = baseline." + ident(key)
-	}
+	same := lists.Map(keys, func(key string) string { return "evals." + ident(key) + "::VARCHAR = baseline." + ident(key) })
 	_, err = t.conn.ExecContext(ctx, "UPDATE evals SET "+baselineColumn+" = baseline."+baselineColumn+" FROM baseline WHERE "+strings.Join(same, " AND "))
 	return "Examples are paired by " + strings.Join(keys, " and ") + ".", err
 }
@@ -148,10 +146,7 @@ func (t *LoadedTable) modelRows(ctx context.Context, column, value string) (stri
 // the first text or identifier that is unique on both sides. Rows are never paired by position.
 func (t *LoadedTable) exampleColumns(ctx context.Context, named, shared []string) ([]string, error) {
 	unique := func(columns ...string) (ok bool, err error) {
-		keys := make([]string, len(columns))
-		for i, c := range columns {
-			keys[i] = ident(c)
-		}
+		keys := lists.Map(columns, ident)
 		side := "(SELECT count(*) = count(DISTINCT row(" + strings.Join(keys, ", ") + ")) FROM "
 		err = t.conn.QueryRowContext(ctx, "SELECT "+side+"evals) AND "+side+"baseline)").Scan(&ok)
 		return ok, err

@@ -33,11 +33,7 @@ func (t *LoadedTable) Field(ctx context.Context, path string, r Reading) (*Table
 		}
 	}
 	if len(shared) == 0 {
-		names := make([]string, len(columns))
-		for i, c := range columns {
-			names[i] = c.Name
-		}
-		return nil, &loop.Error{Field: "--field", Problem: path + " has no column of " + t.Path, Remedy: "the columns of " + path + " are " + list(names)}
+		return nil, &loop.Error{Field: "--field", Problem: path + " has no column of " + t.Path, Remedy: "the columns of " + path + " are " + list(columnNames(columns))}
 	}
 	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW pooled AS SELECT * FROM evals UNION ALL BY NAME SELECT "+strings.Join(shared, ", ")+" FROM field"); err != nil {
 		return nil, plain(err)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -238,11 +239,7 @@ func keyedColumns(members []jsonMember) *document {
 }
 
 func cellsOf(list []json.RawMessage) []string {
-	cells := make([]string, len(list))
-	for i, v := range list {
-		cells[i] = cellOf(v)
-	}
-	return cells
+	return lists.Map(list, cellOf)
 }
 
 // cellOf returns a JSON value as text, and "" for null.

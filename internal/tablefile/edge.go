@@ -9,16 +9,18 @@ import (
 
 // Bin edges are rounded as far as their tolerance allows, for readability and to avoid false precision.
 
-// steps calls try with step sizes of 1, 2 and 5 times a power of ten, in descending order, until it returns true.
-func steps(scale float64, try func(step float64) bool) {
+// roundest calls try with step sizes of 1, 2 and 5 times a power of ten, in descending order. It returns the first
+// number that try accepts, or else fallback.
+func roundest(scale, fallback float64, try func(step float64) (rounded float64, ok bool)) float64 {
 	exponent := int(math.Floor(math.Log10(scale))) + 1
 	for e := exponent; e > exponent-18; e-- {
 		for _, m := range []float64{5, 2, 1} {
-			if try(decimal(m, e)) {
-				return
+			if rounded, ok := try(decimal(m, e)); ok {
+				return rounded
 			}
 		}
 	}
+	return fallback
 }
 
 // decimal returns m·10^e, parsed from decimal notation to avoid the rounding error of a multiplication.
@@ -38,62 +40,41 @@ func roundNear(x, within float64) float64 {
 	if !(within > 0) || math.IsInf(within, 0) || x == 0 {
 		return x
 	}
-	out := x
-	steps(max(math.Abs(x), within), func(step float64) bool {
+	return roundest(max(math.Abs(x), within), x, func(step float64) (float64, bool) {
 		r := multiple(math.Round(x/step), step)
-		if math.Abs(r-x) > within {
-			return false
-		}
-		out = r
-		return true
+		return r, math.Abs(r-x) <= within
 	})
-	return out
 }
 
 // roundDown returns the roundest number in [x-within, x].
 func roundDown(x, within float64) float64 {
-	out := x
-	if within > 0 {
-		steps(max(math.Abs(x), within), func(step float64) bool {
-			r := multiple(math.Floor(x/step), step)
-			if r > x || x-r > within {
-				return false
-			}
-			out = r
-			return true
-		})
+	if !(within > 0) {
+		return x
 	}
-	return out
+	return roundest(max(math.Abs(x), within), x, func(step float64) (float64, bool) {
+		r := multiple(math.Floor(x/step), step)
+		return r, r <= x && x-r <= within
+	})
 }
 
 // roundAbove returns the roundest number in (x, x+within], or else the next float above x.
 func roundAbove(x, within float64) float64 {
-	out := math.Nextafter(x, math.Inf(1))
-	if within > 0 {
-		steps(max(math.Abs(x), within), func(step float64) bool {
-			r := multiple(math.Floor(x/step)+1, step)
-			if r <= x || r-x > within {
-				return false
-			}
-			out = r
-			return true
-		})
+	next := math.Nextafter(x, math.Inf(1))
+	if !(within > 0) {
+		return next
 	}
-	return out
+	return roundest(max(math.Abs(x), within), next, func(step float64) (float64, bool) {
+		r := multiple(math.Floor(x/step)+1, step)
+		return r, r > x && r-x <= within
+	})
 }
 
 // roundBetween is the roundest number above low and not above high.
 func roundBetween(low, high float64) float64 {
-	out := high
-	steps(max(math.Abs(low), math.Abs(high)), func(step float64) bool {
+	return roundest(max(math.Abs(low), math.Abs(high)), high, func(step float64) (float64, bool) {
 		r := multiple(math.Floor(high/step), step)
-		if r <= low || r > high {
-			return false
-		}
-		out = r
-		return true
+		return r, r > low && r <= high
 	})
-	return out
 }
 
 // double formats a number as an SQL DOUBLE literal.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/internal/duck"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -113,11 +114,7 @@ func (e *expression) refuse(problem string) *loop.Error {
 
 // Spelled returns column names as written in an expression, quoted where necessary.
 func Spelled(names []string) []string {
-	out := make([]string, len(names))
-	for i, name := range names {
-		out[i] = spelled(name)
-	}
-	return out
+	return lists.Map(names, spelled)
 }
 
 // list joins names with commas, and abbreviates a long list.
@@ -169,9 +166,9 @@ func (t *LoadedTable) references(ctx context.Context, text string) ([]string, er
 }
 
 func (t *LoadedTable) names() []string {
-	names := make([]string, len(t.Columns))
-	for i, c := range t.Columns {
-		names[i] = c.Name
-	}
-	return names
+	return columnNames(t.Columns)
+}
+
+func columnNames(columns []Column) []string {
+	return lists.Map(columns, func(c Column) string { return c.Name })
 }

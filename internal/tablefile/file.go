@@ -48,7 +48,7 @@ type Reading struct {
 // TableFile is a user's table, written by any program: Parquet, CSV and similar formats, an Excel workbook, JSON,
 // NDJSON or Arrow IPC. All commands read tables through it, so they interpret a file in the same way.
 //
-//	f, err := analytics.OpenTableFile(ctx, path, analytics.Reading{Columns: c.StringSlice("column")})
+//	f, err := tablefile.OpenTableFile(ctx, path, tablefile.Reading{Columns: c.StringSlice("column")})
 //	defer f.Close()
 //	for _, note := range f.Notes() { ... }           // for the user, on stderr
 //	rows, err := f.Write(ctx, "rows.ndjson", []analytics.Member{

@@ -38,7 +38,7 @@ func BenchmarkReadTable(b *testing.B) {
 		}
 		b.Run(fmt.Sprintf("rows=%d/hone", rows), func(b *testing.B) {
 			for b.Loop() {
-				t, err := OpenTable(b.Context(), path, "")
+				t, err := ReadTable(b.Context(), path, "", Reading{})
 				if err != nil {
 					b.Fatal(err)
 				}

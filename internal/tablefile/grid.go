@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -24,13 +25,7 @@ type line struct {
 func (l line) blank() bool { return l.filled() == 0 }
 
 func (l line) filled() int {
-	n := 0
-	for _, c := range l.cells {
-		if strings.TrimSpace(c) != "" {
-			n++
-		}
-	}
-	return n
+	return lists.Count(l.cells, func(c string) bool { return strings.TrimSpace(c) != "" })
 }
 
 // lines is an iterator over lines that ends with io.EOF. A line's cells are valid until the next call.
@@ -193,12 +188,7 @@ func isUnitsLine(first line, rows []line) bool {
 		if !unitCell.MatchString(c) || truthCell.MatchString(c) {
 			return false
 		}
-		numbers := 0
-		for _, r := range rows {
-			if i < len(r.cells) && numberCell.MatchString(strings.TrimSpace(r.cells[i])) {
-				numbers++
-			}
-		}
+		numbers := lists.Count(rows, func(r line) bool { return i < len(r.cells) && numberCell.MatchString(strings.TrimSpace(r.cells[i])) })
 		if numbers*10 < len(rows)*9 {
 			// In a text column, a word may be an ordinary value.
 			if c != "" && !strings.ContainsAny(c, "[(") && c != "-" {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -118,10 +119,7 @@ func (f *TableFile) decide(ctx context.Context, r Reading) error {
 
 // declarations parses the user's declarations, keyed by the column names in the file.
 func (f *TableFile) declarations(columns []Column, r Reading) (map[string]said, error) {
-	names := make([]string, len(columns))
-	for i, c := range columns {
-		names[i] = c.Name
-	}
+	names := columnNames(columns)
 	told := make(map[string]said)
 	for _, name := range r.Ignore {
 		name, err := columnAmong("--ignore", name, names)
@@ -312,9 +310,5 @@ func missingIn(r Reading) map[string]bool {
 }
 
 func quotedWords(words []string) string {
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		quoted[i] = literal(w)
-	}
-	return strings.Join(quoted, ", ")
+	return strings.Join(lists.Map(words, literal), ", ")
 }

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"hone/internal/lists"
 )
 
 // monthNames are the months in English, German, French, Spanish, Italian, Portuguese, Dutch,
@@ -86,10 +88,7 @@ func namedDates(known string, sample []phrase) []choice {
 			return fmt.Sprintf("regexp_extract(lower(%s), %s, %d)", known, literal(layout.pattern.String()), group)
 		}
 		names := slices.Sorted(maps.Keys(months))
-		numbers := make([]string, len(names))
-		for i, name := range names {
-			numbers[i] = fmt.Sprint(months[name])
-		}
+		numbers := lists.Map(names, func(name string) string { return fmt.Sprint(months[name]) })
 		month := fmt.Sprintf("coalesce([%s][list_position([%s], %s)], %[3]s)", quotedWords(numbers), quotedWords(names), part(layout.month))
 		var formats []string
 		for _, clock := range clocks {

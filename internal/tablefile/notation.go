@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 // Text that parses as a number may still mean something else: 2.000 is two thousand in
@@ -82,14 +83,7 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 	return rows.Err()
 }
 
-func matching(r *regexp.Regexp, texts []string) (n int) {
-	for _, text := range texts {
-		if r.MatchString(text) {
-			n++
-		}
-	}
-	return n
-}
+func matching(r *regexp.Regexp, texts []string) int { return lists.Count(texts, r.MatchString) }
 
 // plainNumbers reads the values of a column that parse as numbers. It returns text only
 // if all values are numbers and they are versions.

@@ -136,15 +136,7 @@ func mostly(counts map[string]int) string {
 
 // decimals infers the decimal and thousands separators, and returns a note if they are ambiguous.
 func (s *numberStyle) decimals(bodies []string, comma bool, l *columnScan) (note string) {
-	count := func(r *regexp.Regexp) int {
-		n := 0
-		for _, b := range bodies {
-			if r.MatchString(b) {
-				n++
-			}
-		}
-		return n
-	}
+	count := func(r *regexp.Regexp) int { return matching(r, bodies) }
 	best := count(plainNumber)
 	if n := count(commaNumber); n > best {
 		best, s.comma = n, true

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -61,10 +62,7 @@ func (o *OutcomeNames) posted() []loop.OutcomeColumn {
 
 // known returns the names of the posted columns, followed by those of the metrics.
 func (o *OutcomeNames) known() []string {
-	var names []string
-	for _, c := range o.posted() {
-		names = append(names, c.Name)
-	}
+	names := lists.Map(o.posted(), func(c loop.OutcomeColumn) string { return c.Name })
 	for _, m := range o.Metrics {
 		names = append(names, m.Name)
 	}
@@ -211,11 +209,7 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 }
 
 func (f *TableFile) names() []string {
-	names := make([]string, len(f.Columns))
-	for i, c := range f.Columns {
-		names[i] = c.Name
-	}
-	return names
+	return lists.Map(f.Columns, func(c FileColumn) string { return c.Name })
 }
 
 // member matches a column to a field by its name.

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -353,10 +354,7 @@ func (t *LoadedTable) calendar(p *profile) string {
 // 0, gets its own bin.
 func (t *LoadedTable) binned(ctx context.Context, relation string, c coded, p *profile) (coded, string, error) {
 	const points = 32
-	at := make([]string, points+1)
-	for i := range at {
-		at[i] = fmt.Sprint(float64(i) / points)
-	}
+	at := lists.Tabulate(points+1, func(i int) string { return fmt.Sprint(float64(i) / points) })
 	quantiles := func(where string) ([]float64, error) {
 		var list []any
 		err := t.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT quantile_disc(%s, [%s]) FROM %s WHERE %[1]s IS NOT NULL%[4]s",

@@ -18,6 +18,7 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"hone/internal/duck"
+	"hone/internal/lists"
 )
 
 // batchRows is how many rows are handed to DuckDB at once.
@@ -69,10 +70,9 @@ func (b *batches) Next() (more bool) {
 
 // textBatches returns batches of string columns, with cells trimmed and missing-value markers turned into NULL.
 func (f *TableFile) textBatches(ctx context.Context, names []string, next func() (line, error)) *batches {
-	fields := make([]arrow.Field, len(names))
-	for i, name := range names {
-		fields[i] = arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
-	}
+	fields := lists.Map(names, func(name string) arrow.Field {
+		return arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
+	})
 	b := &batches{ctx: ctx, schema: arrow.NewSchema(fields, nil)}
 	build := array.NewRecordBuilder(memory.DefaultAllocator, b.schema)
 	columns := make([]*array.StringBuilder, len(names))

@@ -35,13 +35,8 @@ type LoadedTable struct {
 	rowSQL string
 }
 
-// OpenTable reads a file with default options. If where is not empty, it keeps only the rows that satisfy that
+// ReadTable reads a file with the user's options. If where is not empty, it keeps only the rows that satisfy that
 // expression. The caller must close the table.
-func OpenTable(ctx context.Context, path, where string) (*LoadedTable, error) {
-	return ReadTable(ctx, path, where, Reading{})
-}
-
-// ReadTable is [OpenTable] with the user's options for reading the file.
 func ReadTable(ctx context.Context, path, where string, r Reading) (*LoadedTable, error) {
 	store, err := newFileStore(ctx, path)
 	if err != nil {

@@ -90,7 +90,7 @@ func writeIPC(t *testing.T, db *sql.DB, query, path string) {
 
 func openTable(t *testing.T, path, where string) *LoadedTable {
 	t.Helper()
-	table, err := OpenTable(t.Context(), path, where)
+	table, err := ReadTable(t.Context(), path, where, Reading{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -372,7 +372,7 @@ func FuzzExpression(f *testing.F) {
 	if err := os.WriteFile(path, []byte("correct,light\ntrue,low\nfalse,day\n"), 0o600); err != nil {
 		f.Fatal(err)
 	}
-	table, err := OpenTable(context.Background(), path, "")
+	table, err := ReadTable(context.Background(), path, "", Reading{})
 	if err != nil {
 		f.Fatal(err)
 	}

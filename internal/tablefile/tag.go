@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -98,10 +99,7 @@ func (f *TableFile) tagMembers(list *FileColumn, space *loop.Space) (members []M
 	if list.list == "" {
 		return nil
 	}
-	names := make([]string, len(list.allTags))
-	for i, tag := range list.allTags {
-		names[i] = list.Name + "." + tag
-	}
+	names := lists.Map(list.allTags, func(tag string) string { return list.Name + "." + tag })
 	for i := range space.Factors {
 		factor := &space.Factors[i]
 		tag, ok := strings.CutPrefix(factor.Name, list.Name+"_")
