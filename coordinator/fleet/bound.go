@@ -11,6 +11,8 @@ import (
 
 	"gonum.org/v1/gonum/mat"
 	"gonum.org/v1/gonum/optimize/convex/lp"
+
+	"hone/internal/lists"
 )
 
 // Bound returns a lower bound on the makespan under any scheduler. It is the optimum of a linear programme in which
@@ -20,10 +22,7 @@ func Bound(f *Fleet) (time.Duration, error) {
 	load, err := Load(f, func(*Campaign) time.Duration { return time.Hour })
 	least := time.Duration(load * float64(time.Hour))
 	if f.Gates.Cores > 0 {
-		samples := uint64(0)
-		for i := range f.Campaigns {
-			samples += f.Campaigns[i].Samples()
-		}
+		samples := lists.SumOf(f.Campaigns, func(c Campaign) uint64 { return c.Samples() })
 		least = max(least, f.Gates.Each*time.Duration(samples)/time.Duration(f.Gates.Cores))
 	}
 	return least, err

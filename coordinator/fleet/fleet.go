@@ -1,6 +1,10 @@
 package fleet
 
-import "time"
+import (
+	"time"
+
+	"hone/internal/lists"
+)
 
 // Fleet is the input of a simulation: the workers and their workload.
 type Fleet struct {
@@ -61,11 +65,8 @@ type Campaign struct {
 }
 
 // Samples returns the campaign's total quota.
-func (c *Campaign) Samples() (n uint64) {
-	for _, q := range c.Quotas {
-		n += q
-	}
-	return n
+func (c *Campaign) Samples() uint64 {
+	return lists.Sum(c.Quotas)
 }
 
 // Gates models the capacity of the gates.

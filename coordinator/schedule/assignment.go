@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -62,10 +63,7 @@ func (w *worker) engage(g *generator) {
 		w.on.warm += w.slots
 	}
 	w.loaded = append(w.loaded, w.on)
-	used := int64(0)
-	for _, p := range w.loaded {
-		used += w.needs[p.of.name].Memory
-	}
+	used := lists.SumOf(w.loaded, func(p *assignment) int64 { return w.needs[p.of.name].Memory })
 	for len(w.loaded) > 1 && w.memory > 0 && used > w.memory {
 		gone := w.loaded[0]
 		used -= w.needs[gone.of.name].Memory
@@ -123,19 +121,13 @@ func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 }
 
 // planned sums a generator's current or planned slots, whichever is greater, over the hardware types.
-func (g *generator) planned() (slots uint64) {
-	for _, p := range g.assignments {
-		slots += uint64(max(p.has, p.wants))
-	}
-	return slots
+func (g *generator) planned() uint64 {
+	return lists.SumOf(g.assignments, func(p *assignment) uint64 { return uint64(max(p.has, p.wants)) })
 }
 
 // activeSlots returns the number of slots that run the generator now.
-func (g *generator) activeSlots() (slots int) {
-	for _, p := range g.assignments {
-		slots += p.has
-	}
-	return slots
+func (g *generator) activeSlots() int {
+	return lists.SumOf(g.assignments, func(p *assignment) int { return p.has })
 }
 
 // worth reports whether the worker's share of g's backlog justifies loading g.
@@ -149,10 +141,7 @@ func (s *Schedule) worth(w *worker, g *generator) bool {
 
 // work returns the time, in milliseconds, that one slot of the worker would need for g's whole backlog.
 func (s *Schedule) work(w *worker, g *generator) float64 {
-	waiting := uint64(0)
-	for _, l := range g.backlog.lanes {
-		waiting += l.claim.waiting
-	}
+	waiting := lists.SumOf(g.backlog.lanes, func(l *lane) uint64 { return l.claim.waiting })
 	each, ok := s.each(w, g.name)
 	if !ok {
 		each = unknownEach
@@ -214,10 +203,7 @@ func (s *Schedule) drains(kind string) []*generator {
 	slices.SortFunc(choices, func(a, b choice) int {
 		return cmp.Or(cmp.Compare(b.value, a.value), cmp.Compare(a.of.name, b.of.name))
 	})
-	order := make([]*generator, len(choices))
-	for i, c := range choices {
-		order[i] = c.of
-	}
+	order := lists.Map(choices, func(c choice) *generator { return c.of })
 	s.drained.by[kind] = order
 	return order
 }

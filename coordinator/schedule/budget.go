@@ -3,6 +3,7 @@ package schedule
 import (
 	"math"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -40,11 +41,7 @@ func (s *Schedule) Reserved(campaign string) int64 {
 
 // ReservedBy returns the milliseconds reserved for a worker's unit; 0 if the worker does not hold it.
 func (s *Schedule) ReservedBy(u loop.Unit, worker string) int64 {
-	sum := int64(0)
-	for _, l := range s.with(u, worker) {
-		sum += l.reserve
-	}
-	return sum
+	return lists.SumOf(s.with(u, worker), func(l *lease) int64 { return l.reserve })
 }
 
 func (s *Schedule) timeBudget(campaign string) *timeBudget {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hone/coordinator/schedule/simplex"
+	"hone/internal/lists"
 )
 
 // Problem is the input of the planner: capacity, work and due times. It shares no memory with the schedule, so it can
@@ -257,12 +258,7 @@ func (p *Problem) horizon() float64 {
 }
 
 // total returns the number of slots of all types.
-func (p *Problem) total() (slots float64) {
-	for _, n := range p.slots {
-		slots += n
-	}
-	return slots
-}
+func (p *Problem) total() float64 { return lists.Sum(p.slots) }
 
 // planning is the planner's status.
 type planning struct {

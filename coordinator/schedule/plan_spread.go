@@ -1,13 +1,12 @@
 package schedule
 
+import "hone/internal/lists"
+
 // spread makes every hardware type run every generator that is due first, in proportion to demand. So all rates are
 // measured early, and workers switch models once rather than several times. If a type cannot run a generator, the
 // other types compensate (iterative proportional fitting).
 func (p *Problem) spread() Plan {
-	due := 0.0
-	for m := range p.models {
-		due += p.models[m].due[0]
-	}
+	due := lists.SumOf(p.models, func(m model) float64 { return m.due[0] })
 	slots := make([][]float64, len(p.kinds))
 	for t := range p.kinds {
 		slots[t] = make([]float64, len(p.models))
@@ -19,10 +18,7 @@ func (p *Problem) spread() Plan {
 	}
 	for range 20 {
 		for m := range p.models {
-			sum := 0.0
-			for t := range slots {
-				sum += slots[t][m]
-			}
+			sum := lists.SumOf(slots, func(ofKind []float64) float64 { return ofKind[m] })
 			for t := range slots {
 				if sum > 0 {
 					slots[t][m] *= p.total() * p.models[m].due[0] / due / sum
@@ -30,10 +26,7 @@ func (p *Problem) spread() Plan {
 			}
 		}
 		for t := range slots {
-			sum := 0.0
-			for _, n := range slots[t] {
-				sum += n
-			}
+			sum := lists.Sum(slots[t])
 			for m := range slots[t] {
 				if sum > 0 {
 					slots[t][m] *= p.slots[t] / sum

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -255,10 +256,7 @@ func (r *rates) mean(generator string) (float64, bool) {
 		return 0, false
 	}
 	// Sum in name order, because floating-point addition is not associative.
-	sum := 0.0
-	for _, kind := range slices.Sorted(maps.Keys(by)) {
-		sum += by[kind].millis
-	}
+	sum := lists.SumOf(slices.Sorted(maps.Keys(by)), func(kind string) float64 { return by[kind].millis })
 	return sum / float64(len(by)), true
 }
 
@@ -280,10 +278,7 @@ func (r *rates) expected() func(kind, generator string) float64 {
 	for range 4 { // alternating least squares on the logarithms
 		sums, counts := make(map[string]float64), make(map[string]float64)
 		for _, g := range generators {
-			sum := 0.0
-			for _, kind := range slices.Sorted(maps.Keys(r.of[g])) {
-				sum += math.Log(r.of[g][kind].millis) - types[kind]
-			}
+			sum := lists.SumOf(slices.Sorted(maps.Keys(r.of[g])), func(kind string) float64 { return math.Log(r.of[g][kind].millis) - types[kind] })
 			models[g] = sum / float64(len(r.of[g]))
 			for kind, e := range r.of[g] {
 				sums[kind] += math.Log(e.millis) - models[g]
@@ -294,10 +289,7 @@ func (r *rates) expected() func(kind, generator string) float64 {
 			types[kind] = sum / counts[kind]
 		}
 	}
-	mean := 0.0
-	for _, g := range generators {
-		mean += models[g] / float64(len(generators))
-	}
+	mean := lists.SumOf(generators, func(g string) float64 { return models[g] / float64(len(generators)) })
 	return func(kind, generator string) float64 {
 		if millis, ok := r.perSample(kind, generator); ok {
 			return millis
