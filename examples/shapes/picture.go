@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"image"
 	"image/png"
+	"slices"
 	"sync"
 )
 
@@ -87,10 +88,8 @@ func ReadLabel(b []byte) (int, error) {
 	if err := json.Unmarshal(b, &l); err != nil {
 		return 0, fmt.Errorf("decode label: %w", err)
 	}
-	for class, name := range Classes {
-		if name == l.Class {
-			return class, nil
-		}
+	if class := slices.Index(Classes[:], l.Class); class >= 0 {
+		return class, nil
 	}
 	return 0, fmt.Errorf("decode label: %q is not one of the classes %v", l.Class, Classes)
 }

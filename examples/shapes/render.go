@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 
 	"hone/loop"
 )
@@ -40,7 +41,7 @@ func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 		}
 		r.level[f] = make([]int, len(factor.Levels))
 		for l := range factor.Levels {
-			found := indexOf(levelNames[f], factor.Levels[l].Name)
+			found := slices.Index(levelNames[f], factor.Levels[l].Name)
 			if found < 0 {
 				return nil, &loop.Error{
 					Field:   fmt.Sprintf("factors[%d].levels[%d]", at, l),
@@ -52,15 +53,6 @@ func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 		}
 	}
 	return r, nil
-}
-
-func indexOf(names []string, name string) int {
-	for i, n := range names {
-		if n == name {
-			return i
-		}
-	}
-	return -1
 }
 
 // Render draws the image of a scenario. All randomness comes from seed. class is the index in Classes of the true

@@ -3,6 +3,7 @@ package annotation
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"image"
 	"image/color"
@@ -55,7 +56,7 @@ func TestRead(t *testing.T) {
 		}
 		p, err := Read(members)
 		if err = cmp.Or(err, CheckAll(members)); err != nil {
-			return Problem(err)
+			return problemOf(err)
 		}
 		out := p.Class
 		for _, o := range p.Objects {
@@ -110,7 +111,7 @@ func TestCheck(t *testing.T) {
 		{"image.png", gray[:20], "image.png: it is not a readable image"},
 		{"mask.png", colourful, "mask.png: it has colours"},
 	} {
-		if got := Problem(Check(c.name, c.content)); !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
+		if got := problemOf(Check(c.name, c.content)); !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}
@@ -124,7 +125,7 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, boxes, keypoints, mask []byte) {
 		p, err := Read([]loop.Member{{Ext: "boxes.json", Bytes: boxes}, {Ext: "image.png", Bytes: picture}, {Ext: "keypoints.json", Bytes: keypoints}, {Ext: "mask.png", Bytes: mask}})
 		if err != nil {
-			if Problem(err) == "" {
+			if problemOf(err) == "" {
 				t.Errorf("%v names no file", err)
 			}
 			return
@@ -135,4 +136,13 @@ func FuzzRead(f *testing.F) {
 			}
 		}
 	})
+}
+
+// problemOf returns the file name and the problem of a validation error, without the remedy. It returns "" if err is not
+// a *loop.Error.
+func problemOf(err error) string {
+	if refused, ok := errors.AsType[*loop.Error](err); ok {
+		return refused.Field + ": " + refused.Problem
+	}
+	return ""
 }

@@ -8,8 +8,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-
-	"hone/loop"
 )
 
 // Object is one annotated object in an image.
@@ -255,13 +253,4 @@ func (o *Object) deriveBox(height int) {
 	if !math.IsInf(left, 1) {
 		o.Box = Box{left, top, right - left, below - top}
 	}
-}
-
-// Problem returns the file name and the problem of a validation error, without the remedy. It returns "" if err is not
-// a *loop.Error.
-func Problem(err error) string {
-	if refused, ok := errors.AsType[*loop.Error](err); ok {
-		return refused.Field + ": " + refused.Problem
-	}
-	return ""
 }
