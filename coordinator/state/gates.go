@@ -13,14 +13,8 @@ const maxGates = 64
 
 // changeGates replaces a campaign's gates. The proposer has checked that the gates exist.
 func (s *State) changeGates(g *ChangeGates) Event {
-	c := s.campaigns[g.Campaign]
-	if c == nil {
-		return *refused(NotFound, "campaign", "there is no campaign %q", g.Campaign)
-	}
-	if c.steered.To == Closed {
-		return *refused(Conflict, "campaign", "campaign %q is closed, and stays so", g.Campaign).remedy("create another campaign")
-	}
-	if r := checkAuthorAndReason(g.Author, g.Reason); r != nil {
+	c, r := s.amendable(g.Campaign, g.Author, g.Reason)
+	if r != nil {
 		return *r
 	}
 	if r := checkGates(g.Gates); r != nil {
@@ -35,15 +29,10 @@ func (s *State) changeGates(g *ChangeGates) Event {
 	if slices.Equal(g.Gates, c.loop.Gates) && g.Setups.Equal(c.loop.GateSetups) && (g.FalseRejections == 0 || g.FalseRejections == c.loop.FalseRejections) {
 		return GatesChanged{Name: g.Campaign, Version: c.version(), Duplicate: true}
 	}
-	if g.Version != 0 && g.Version != c.version() {
-		return *refused(Stale, "version", "version %d is not the campaign's, %d is", g.Version, c.version())
+	if c, r = s.amend(c, g.Version, Amendment{Author: g.Author, Reason: g.Reason, Gates: g.Gates, Gated: true,
+		Setups: g.Setups, FalseRejections: g.FalseRejections}); r != nil {
+		return *r
 	}
-	if len(c.amendments) >= MaxAmendments {
-		return *refused(Conflict, "campaign", "campaign %q was changed %d times already", g.Campaign, MaxAmendments).remedy("create another campaign")
-	}
-	c = s.ownCampaign(g.Campaign)
-	c.amend(Amendment{Samples: c.loop.Samples, Rounds: c.loop.Rounds, At: s.last, Author: g.Author, Reason: g.Reason, Gates: g.Gates, Gated: true,
-		Setups: g.Setups, FalseRejections: g.FalseRejections})
 	return GatesChanged{Name: g.Campaign, Version: c.version()}
 }
 

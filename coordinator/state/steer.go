@@ -158,21 +158,15 @@ func (s *State) giveUp(g *GiveUp) Event {
 
 // extend changes a campaign's total samples, rounds or cost limit.
 func (s *State) extend(e *ExtendCampaign) Event {
-	c := s.campaigns[e.Campaign]
-	if c == nil {
-		return *refused(NotFound, "campaign", "there is no campaign %q", e.Campaign)
-	}
-	if c.steered.To == Closed {
-		return *refused(Conflict, "campaign", "campaign %q is closed, and stays so", e.Campaign).remedy("create another campaign")
+	c, r := s.amendable(e.Campaign, e.Author, e.Reason)
+	if r != nil {
+		return *r
 	}
 	if e.Samples == c.loop.Samples && e.Rounds == c.loop.Rounds && (e.Money == 0 || e.Money == c.loop.Money) {
 		return CampaignExtended{Name: e.Campaign, Version: c.version(), Duplicate: true}
 	}
 	if e.Version != 0 && e.Version != c.version() {
 		return *refused(Stale, "version", "version %d is not the campaign's, %d is", e.Version, c.version())
-	}
-	if r := checkAuthorAndReason(e.Author, e.Reason); r != nil {
-		return *r
 	}
 	if r := c.checkExtension(e); r != nil {
 		return *r

@@ -4,14 +4,8 @@ import "hone/loop"
 
 // changeTerms changes a campaign's scheduling terms: its priority or deadline.
 func (s *State) changeTerms(t *ChangeTerms) Event {
-	c := s.campaigns[t.Campaign]
-	if c == nil {
-		return *refused(NotFound, "campaign", "there is no campaign %q", t.Campaign)
-	}
-	if c.steered.To == Closed {
-		return *refused(Conflict, "campaign", "campaign %q is closed, and stays so", t.Campaign).remedy("create another campaign")
-	}
-	if r := checkAuthorAndReason(t.Author, t.Reason); r != nil {
+	c, r := s.amendable(t.Campaign, t.Author, t.Reason)
+	if r != nil {
 		return *r
 	}
 	switch {
@@ -25,14 +19,9 @@ func (s *State) changeTerms(t *ChangeTerms) Event {
 	if (t.Priority == nil || *t.Priority == c.loop.Priority) && (t.Deadline == nil || *t.Deadline == c.deadline()) {
 		return TermsChanged{Name: t.Campaign, Version: c.version(), Duplicate: true}
 	}
-	if t.Version != 0 && t.Version != c.version() {
-		return *refused(Stale, "version", "version %d is not the campaign's, %d is", t.Version, c.version())
+	if c, r = s.amend(c, t.Version, Amendment{Author: t.Author, Reason: t.Reason, Priority: t.Priority, Deadline: t.Deadline}); r != nil {
+		return *r
 	}
-	if len(c.amendments) >= MaxAmendments {
-		return *refused(Conflict, "campaign", "campaign %q was changed %d times already", t.Campaign, MaxAmendments).remedy("create another campaign")
-	}
-	c = s.ownCampaign(t.Campaign)
-	c.amend(Amendment{Samples: c.loop.Samples, Rounds: c.loop.Rounds, At: s.last, Author: t.Author, Reason: t.Reason, Priority: t.Priority, Deadline: t.Deadline})
 	return TermsChanged{Name: t.Campaign, Version: c.version()}
 }
 

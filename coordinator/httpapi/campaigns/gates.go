@@ -75,19 +75,10 @@ func (c *routes) changeGates(ctx context.Context, in *changeGatesRequest) (api.C
 			return api.Campaign{}, err
 		}
 	}
-	var err error
-	if command.Version != 0 {
-		_, err = c.Node.Propose(ctx, state.Command{ChangeGates: &command})
-	} else {
-		_, err = c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
-			next := command
-			if campaign, ok := s.Campaign(in.Name); ok {
-				next.Version = campaign.Version
-			}
-			return state.Command{ChangeGates: &next}, nil
-		})
-	}
-	return c.steered(ctx, in.Name, err)
+	return c.amend(ctx, in.Name, command.Version, func(_ *state.State, _ *state.Campaign, version int) (state.Command, func() error, error) {
+		command.Version = version
+		return state.Command{ChangeGates: &command}, nil, nil
+	})
 }
 
 // fits rejects a campaign whose generator cannot produce what it requests. If the campaign exists, the request is a

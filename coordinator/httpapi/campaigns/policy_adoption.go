@@ -10,7 +10,6 @@ import (
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
-	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
 )
@@ -22,44 +21,23 @@ const maxTrials = 16
 // adoptPolicy switches a campaign to another policy, provided that the policy can decide its next round. Otherwise
 // the campaign would stall without explanation.
 func (c *routes) adoptPolicy(ctx context.Context, in *edit[api.Adopt]) (api.Campaign, error) {
-	for {
-		var command state.AdoptPolicy
-		var decide func() error
-		var err error
-		c.Node.View(func(s *state.State) { command, decide, err = adoption(s, in) })
-		if err == nil {
-			err = decide()
+	return c.amend(ctx, in.Name, in.Body.Expected, func(s *state.State, campaign *state.Campaign, seen int) (state.Command, func() error, error) {
+		name := cmp.Or(in.Body.Policy, campaign.Campaign.Policy)
+		policy, ok := s.Policy(name, in.Body.Version)
+		if !ok {
+			return state.Command{}, nil, route.MissingVersion("policy", &route.NamedVersion{Name: name, Version: in.Body.Version})
 		}
-		if err == nil {
-			_, err = c.Node.Propose(ctx, state.Command{AdoptPolicy: &command})
+		command := state.Command{AdoptPolicy: &state.AdoptPolicy{Campaign: in.Name, Version: seen,
+			Policy: name, PolicyVersion: policy.Policy.Version, Author: in.Body.Author, Reason: in.Body.Reason}}
+		if len(campaign.Campaign.Make) > 0 {
+			return command, nil, nil // the state machine rejects this
 		}
-		if !errors.Is(err, replica.ErrStale) || ctx.Err() != nil || in.Body.Expected != 0 {
-			return c.steered(ctx, in.Name, err)
+		arms := loop.Arms{Stable: policy.Policy}
+		if canary, ok := s.Canary(name); ok && canary.Policy.Version != policy.Policy.Version && campaign.Campaign.TriesCanaries() {
+			arms.Canary, arms.Share = canary.Policy, canary.Canary
 		}
-	}
-}
-
-// adoption returns the command, and a function that dry-runs the policy.
-func adoption(s *state.State, in *edit[api.Adopt]) (state.AdoptPolicy, func() error, error) {
-	campaign, ok := s.Campaign(in.Name)
-	if !ok {
-		return state.AdoptPolicy{}, nil, loop.NotFound("campaign", "there is no campaign %q", in.Name)
-	}
-	name := cmp.Or(in.Body.Policy, campaign.Campaign.Policy)
-	policy, ok := s.Policy(name, in.Body.Version)
-	if !ok {
-		return state.AdoptPolicy{}, nil, route.MissingVersion("policy", &route.NamedVersion{Name: name, Version: in.Body.Version})
-	}
-	command := state.AdoptPolicy{Campaign: in.Name, Version: cmp.Or(in.Body.Expected, campaign.Version),
-		Policy: name, PolicyVersion: policy.Policy.Version, Author: in.Body.Author, Reason: in.Body.Reason}
-	if len(campaign.Campaign.Make) > 0 {
-		return command, func() error { return nil }, nil // the state machine rejects this
-	}
-	arms := loop.Arms{Stable: policy.Policy}
-	if canary, ok := s.Canary(name); ok && canary.Policy.Version != policy.Policy.Version && campaign.Campaign.TriesCanaries() {
-		arms.Canary, arms.Share = canary.Policy, canary.Canary
-	}
-	return command, trial(s, &campaign, arms, fmt.Sprintf("follow %s@%d", name, policy.Policy.Version)), nil
+		return command, trial(s, campaign, arms, fmt.Sprintf("follow %s@%d", name, policy.Policy.Version)), nil
+	})
 }
 
 // trial returns a function that dry-runs the campaign's next round with these policies and no evidence. An error

@@ -83,19 +83,10 @@ func (c *routes) setDeadline(ctx context.Context, in *deadlineRequest) (api.Camp
 }
 
 func (c *routes) changeTerms(ctx context.Context, to *state.ChangeTerms) (api.Campaign, error) {
-	var err error
-	if to.Version != 0 {
-		_, err = c.Node.Propose(ctx, state.Command{ChangeTerms: to})
-	} else {
-		_, err = c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
-			next := *to
-			if campaign, ok := s.Campaign(to.Campaign); ok {
-				next.Version = campaign.Version
-			}
-			return state.Command{ChangeTerms: &next}, nil
-		})
-	}
-	return c.steered(ctx, to.Campaign, err)
+	return c.amend(ctx, to.Campaign, to.Version, func(_ *state.State, _ *state.Campaign, version int) (state.Command, func() error, error) {
+		to.Version = version
+		return state.Command{ChangeTerms: to}, nil, nil
+	})
 }
 
 func soon() time.Time { return time.Now().UTC().Add(24 * time.Hour).Truncate(time.Minute) }

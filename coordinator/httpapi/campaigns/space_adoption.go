@@ -1,9 +1,7 @@
 package campaigns
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"net/http"
@@ -13,9 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
-	"hone/coordinator/replica"
 	"hone/coordinator/state"
-	"hone/loop"
 )
 
 type adoptSpaceRequest struct {
@@ -33,39 +29,18 @@ func (c *routes) spaceAdoption(to huma.API) {
 // adoptSpace switches a campaign to another version of its space, provided that its next round can be decided with
 // that version.
 func (c *routes) adoptSpace(ctx context.Context, in *adoptSpaceRequest) (api.Campaign, error) {
-	for {
-		var command state.AdoptSpace
-		var decide func() error
-		var err error
-		c.Node.View(func(s *state.State) {
-			campaign, ok := s.Campaign(in.Name)
-			if !ok {
-				err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
-				return
-			}
-			space, ok := s.Space(campaign.Campaign.Space, in.Body.Version)
-			if !ok {
-				err = route.MissingVersion("space", &route.NamedVersion{Name: campaign.Campaign.Space, Version: in.Body.Version})
-				return
-			}
-			version := space.Space.Version
-			command = state.AdoptSpace{Campaign: in.Name, Version: cmp.Or(in.Body.Expected, campaign.Version), SpaceVersion: version, Author: in.Body.Author, Reason: in.Body.Reason}
-			decide = func() error { return nil }
-			if now, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); len(campaign.Campaign.Make) == 0 && s.Adoptable(now.Space, space.Space) {
-				campaign.SpaceVersion = version
-				decide = trial(s, &campaign, leader.ArmsOf(s, &campaign), fmt.Sprintf("follow %s@%d", campaign.Campaign.Space, version))
-			}
-		})
-		if err == nil {
-			err = decide()
+	return c.amend(ctx, in.Name, in.Body.Expected, func(s *state.State, campaign *state.Campaign, seen int) (_ state.Command, decide func() error, _ error) {
+		space, ok := s.Space(campaign.Campaign.Space, in.Body.Version)
+		if !ok {
+			return state.Command{}, nil, route.MissingVersion("space", &route.NamedVersion{Name: campaign.Campaign.Space, Version: in.Body.Version})
 		}
-		if err == nil {
-			_, err = c.Node.Propose(ctx, state.Command{AdoptSpace: &command})
+		version := space.Space.Version
+		if now, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); len(campaign.Campaign.Make) == 0 && s.Adoptable(now.Space, space.Space) {
+			campaign.SpaceVersion = version
+			decide = trial(s, campaign, leader.ArmsOf(s, campaign), fmt.Sprintf("follow %s@%d", campaign.Campaign.Space, version))
 		}
-		if !errors.Is(err, replica.ErrStale) || ctx.Err() != nil || in.Body.Expected != 0 {
-			return c.steered(ctx, in.Name, err)
-		}
-	}
+		return state.Command{AdoptSpace: &state.AdoptSpace{Campaign: in.Name, Version: seen, SpaceVersion: version, Author: in.Body.Author, Reason: in.Body.Reason}}, decide, nil
+	})
 }
 
 // moved returns the target shares that changed since the previous round.

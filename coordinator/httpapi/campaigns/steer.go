@@ -220,3 +220,31 @@ func withoutCounts(c api.Campaign) api.Campaign {
 	c.Counts, c.Evaluation, c.Spent, c.Loading, c.Usage, c.Cost = api.Counts{Requested: c.Requested}, nil, 0, 0, nil, nil
 	return c
 }
+
+// versioned builds a command that changes a campaign at one of its versions. trial, which may be nil, must succeed
+// first; it runs without the state's lock.
+type versioned func(s *state.State, campaign *state.Campaign, version int) (command state.Command, trial func() error, err error)
+
+// amend changes a campaign at the version that the request expects. If that is 0, it takes the current version, and
+// tries again after a concurrent change.
+func (c *routes) amend(ctx context.Context, name string, expected int, build versioned) (api.Campaign, error) {
+	for {
+		var command state.Command
+		var trial func() error
+		err := loop.NotFound("campaign", "there is no campaign %q", name)
+		c.Node.View(func(s *state.State) {
+			if campaign, ok := s.Campaign(name); ok {
+				command, trial, err = build(s, &campaign, cmp.Or(expected, campaign.Version))
+			}
+		})
+		if err == nil && trial != nil {
+			err = trial()
+		}
+		if err == nil {
+			_, err = c.Node.Propose(ctx, command)
+		}
+		if !errors.Is(err, replica.ErrStale) || ctx.Err() != nil || expected != 0 {
+			return c.steered(ctx, name, err)
+		}
+	}
+}
