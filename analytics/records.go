@@ -74,7 +74,7 @@ var (
 		{name: "document", kind: "VARCHAR", comment: "The policy's document."},
 		{name: "put_at", kind: "TIMESTAMPTZ", comment: "When the version was submitted."},
 	}}
-	auditTable = sqlTable{name: "audit", comment: "The changes that clients made, oldest first: at least the latest 100,000. Posts of rows have one entry per token, model line or space, and hour.", columns: []sqlColumn{
+	auditTable = sqlTable{name: "audit", comment: "The changes that clients made, oldest first: at least the latest 100,000 of each author. Posts of rows have one entry per token, model line or space, and hour.", columns: []sqlColumn{
 		{name: "changed_at", kind: "TIMESTAMPTZ", comment: "When the change was committed."},
 		{name: "author", kind: "VARCHAR", source: "nullif(p.author, '')", comment: "The token's name. If role is NULL, it is only what the client stated."},
 		{name: "token_id", kind: "VARCHAR", source: "nullif(p.token_id, '')", comment: "The token's ID; NULL without a token, and for the nodes' own requests."},

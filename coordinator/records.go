@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"fmt"
-	"iter"
 	"time"
 
 	"hone/coordinator/leader"
@@ -52,9 +51,9 @@ func (c *Coordinator) Records() (r loop.Records) {
 	return r
 }
 
-func auditLogRecords(entries iter.Seq[state.AuditEntry]) func() []loop.AuditLogRecord {
+func auditLogRecords(entries []state.AuditEntry) func() []loop.AuditLogRecord {
 	return func() (records []loop.AuditLogRecord) {
-		for e := range entries {
+		for _, e := range entries {
 			by := &e.Request
 			records = append(records, loop.AuditLogRecord{At: moment(e.At), Author: by.Author, TokenID: by.TokenID, Role: by.Role,
 				Operation: by.Operation, Kind: by.Kind, Name: by.Name, Reason: by.Reason, Path: by.Path, Command: by.Command})

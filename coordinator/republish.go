@@ -73,10 +73,8 @@ func (t *term) checkDatasetName(name string) (err error) {
 		return &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a name", name), Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
 	}
 	t.c.node.View(func(s *state.State) {
-		for _, owner := range []string{name, loop.EvaluatedCampaign(name)} {
-			if _, ok := s.Campaign(owner); ok {
-				err = loop.Conflict("name", "%q is reserved for the rounds of campaign %q; choose another name", name, owner)
-			}
+		if campaign := s.Publisher(name); campaign != "" {
+			err = loop.Conflict("name", "%q is reserved for the rounds of campaign %q; choose another name", name, campaign)
 		}
 	})
 	return err

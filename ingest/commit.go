@@ -20,6 +20,8 @@ type pending struct {
 	answer   chan answer // buffered, because the client may have disconnected
 	// done is called once, when the post's rows no longer need their memory. The client may have disconnected by then.
 	done func()
+	// request is the context of the post's request, for its values.
+	request context.Context
 }
 
 type answer struct {
@@ -37,6 +39,7 @@ type committer struct {
 	linger   time.Duration
 	timeout  time.Duration
 	maxGroup int
+	join     func(context.Context, []context.Context) context.Context
 
 	mu    sync.Mutex // guards all below
 	open  bool
@@ -72,6 +75,7 @@ func (c *committer) run(ctx context.Context) error {
 
 // submit queues a post in its lane and waits for the receipt. The post is committed even if ctx ends first.
 func (c *committer) submit(ctx context.Context, space *loop.Space, p *pending) (loop.Receipt, error) {
+	p.request = ctx
 	if err := c.enqueue(space, p); err != nil {
 		p.done()
 		return loop.Receipt{}, err
@@ -166,13 +170,16 @@ const perRow = 80 * time.Microsecond
 
 // commit writes a group as one part, appends it to the log, and responds to every post.
 func (c *committer) commit(space *loop.Space, group []*pending) {
-	posts, rows := make([]loop.PostRows, len(group)), 0
+	posts, requests, rows := make([]loop.PostRows, len(group)), make([]context.Context, len(group)), 0
 	for i, p := range group {
-		posts[i] = p.rows
+		posts[i], requests[i] = p.rows, p.request
 		rows += len(p.rows.Rows)
 	}
 	ctx, cancel := context.WithTimeout(c.work, c.timeout+time.Duration(rows)*perRow)
 	defer cancel()
+	if c.join != nil {
+		ctx = c.join(ctx, requests)
+	}
 	receipts, resent, err := c.write(ctx, space, posts)
 	for i, p := range group {
 		p.done()

@@ -48,6 +48,8 @@ type Options struct {
 	Samples Samples
 	Parts   Parts
 	Log     Log
+	// Join adds the contexts of a group's requests, one per post, to the context that Log gets. It may be nil.
+	Join func(group context.Context, requests []context.Context) context.Context
 	// Logger receives server-side errors. Default: discard them.
 	Logger *slog.Logger
 
@@ -95,7 +97,7 @@ func New(o Options) *Ingest {
 	o.Patience = or(o.Patience, 20*time.Second)
 	in := &Ingest{Options: o, limiter: newMemoryLimiter(&o)}
 	in.committer = committer{
-		parts: o.Parts, log: o.Log, logger: o.Logger,
+		parts: o.Parts, log: o.Log, logger: o.Logger, join: o.Join,
 		linger: o.Linger, timeout: o.Patience, maxGroup: o.MaxGroup,
 		lanes: map[laneKey]*lane{},
 	}

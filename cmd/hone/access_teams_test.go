@@ -162,6 +162,11 @@ func protectedRecordsAreForGates(g *guarded, ann, _ string) {
 		g.wants(status, token, "GET /v1/datasets/c/1/diff?with=patients@1", "")
 		g.wants(status, token, "POST /v1/samples", `{"dataset":"patients@1","rows":[0]}`)
 	}
+	text, _ := os.ReadFile(g.data("server/audit.jsonl"))
+	if file := string(text); !regexp.MustCompile(`"event":"read","author":"judges",.*"kind":"dataset","name":"patients"`).MatchString(file) ||
+		strings.Contains(file, `"event":"read","author":"ann"`) {
+		g.t.Errorf("the audit file must have the reads that were served:\n%s", file)
+	}
 	digest := anyDigest.FindString(g.wants(200, judges, "GET /v1/datasets/patients/1/manifest", ""))
 	for _, path := range []string{"", "/why", "/preview", "/thumbnail"} {
 		g.wants(404, ann, "GET /v1/samples/"+digest+path, "")

@@ -126,7 +126,8 @@ func (g *guarded) wants(status int, credential, request, body string, texts ...s
 var pathParameter = regexp.MustCompile(`\{[^}]*\}`)
 
 // Every route is tried with every role and without a token. The routes that refuse are the role table of
-// docs/security.md; -update rewrites it. Bodies are malformed, so that nothing is changed.
+// docs/security.md; -update rewrites it. Bodies are malformed, so that nothing is changed. Then every changing route is
+// tried with another owner's token.
 func TestEveryRouteWithEveryRoleC33(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -142,10 +143,12 @@ func TestEveryRouteWithEveryRoleC33(t *testing.T) {
 	for _, role := range api.Roles() {
 		tokens[role] = g.token("a-"+string(role), role)
 	}
+	declared := map[string][]api.Role{}
 	routes := map[string][]string{} // by the roles that are served
 	for _, path := range slices.Sorted(maps.Keys(document.Paths)) {
 		for _, method := range slices.Sorted(maps.Keys(document.Paths[path])) {
 			route, body := strings.ToUpper(method)+" "+path, "{"
+			declared[route] = document.Paths[path][method].Roles
 			if method == "get" {
 				body = ""
 			}
@@ -181,6 +184,7 @@ func TestEveryRouteWithEveryRoleC33(t *testing.T) {
 			}
 		}
 	}
+	tryWithOtherOwners(t, g, declared)
 	routes["every role"] = append([]string{"every `GET` that no other row lists"}, routes["every role"]...)
 	table := "| allowed | routes |\n| --- | --- |\n"
 	for _, who := range slices.Sorted(maps.Keys(routes)) {

@@ -18,6 +18,14 @@ func WithRequestOf(ctx, request context.Context) context.Context {
 	return context.WithValue(ctx, requestKey{}, request.Value(requestKey{}))
 }
 
+type batchKey struct{}
+
+// WithRequests returns a context for one Append of several requests' posts, in their order. Each post then carries its
+// request's claim.
+func WithRequests(ctx context.Context, requests []context.Context) context.Context {
+	return context.WithValue(ctx, batchKey{}, requests)
+}
+
 // Audits reports whether a context has a request, and all nodes can read the audit log (C25).
 func (n *Node) Audits(ctx context.Context) bool {
 	return ctx.Value(requestKey{}) != nil && n.EncodingVersion() >= state.Authenticating
@@ -27,5 +35,11 @@ func (n *Node) Audits(ctx context.Context) bool {
 func (n *Node) attribute(ctx context.Context, c *state.Command) {
 	if c.Checkpoint == nil && n.Audits(ctx) {
 		c.Attribute(ctx.Value(requestKey{}).(func() state.Request)())
+	}
+	requests, _ := ctx.Value(batchKey{}).([]context.Context)
+	for i, request := range requests {
+		if describe, ok := request.Value(requestKey{}).(func() state.Request); ok {
+			c.Append.Posts[i].Claim = describe().Claim
+		}
 	}
 }

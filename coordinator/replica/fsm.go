@@ -60,6 +60,7 @@ func (m *machine) Apply(log *raft.Log) (answer any) {
 			answer = m.fail(fmt.Errorf("apply entry %d: %v", log.Index, broken))
 		}
 	}()
+	entry.Index = log.Index
 	events := m.state.Apply(entry)
 	m.applied.Store(log.Index)
 	fault.Point("apply-applied")

@@ -47,6 +47,9 @@ func (n *Node) Propose(ctx context.Context, c state.Command) (state.Event, error
 		return nil, err
 	}
 	n.attribute(ctx, &c)
+	if event := n.check(&c); event != nil {
+		return result(event)
+	}
 	if n.o.Outside.Carry != nil {
 		return n.o.Outside.Carry(func() (state.Event, error) { return n.put(ctx, c) })
 	}
@@ -67,15 +70,28 @@ func (n *Node) put(ctx context.Context, c state.Command) (state.Event, error) {
 		if a.err != nil {
 			return nil, a.err
 		}
-		if refused, ok := a.event.(state.Refused); ok {
-			return nil, Refusal(refused)
-		}
-		return a.event, nil
+		return result(a.event)
 	case <-n.stopped:
 		return nil, fmt.Errorf("propose: %w: %w", loop.ErrStopped, loop.ErrUnavailable)
 	case <-ctx.Done():
 		return nil, fmt.Errorf("propose: %w: %w", context.Cause(ctx), loop.ErrUnavailable)
 	}
+}
+
+// check returns the refusal of a client's command, which then stays out of the log (C33), or nil. The request has waited
+// for the leader to be current, so the refusal is linearisable.
+func (n *Node) check(c *state.Command) (event state.Event) {
+	if (c.By != nil || c.Append != nil) && n.Leading() {
+		n.View(func(s *state.State) { event = s.Check(c, n.o.Outside.Now().UnixMicro()) })
+	}
+	return event
+}
+
+func result(event state.Event) (state.Event, error) {
+	if refused, ok := event.(state.Refused); ok {
+		return nil, Refusal(refused)
+	}
+	return event, nil
 }
 
 // ErrStale reports that a command was computed from state that has since changed.

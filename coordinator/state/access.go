@@ -70,6 +70,8 @@ type Assignment struct {
 type AssignOwner struct {
 	Assignment Assignment `cbor:"1,keyasint"`
 	Previous   string     `cbor:"2,keyasint,omitempty"`
+	// New is set in a claim whose proposer saw no such resource.
+	New bool `cbor:"3,keyasint,omitempty"`
 }
 
 // AccessChanged is the result of CreateTokens, EndTokens, AssignOwner and Note.
@@ -146,6 +148,7 @@ func (s *State) createTokens(c *CreateTokens) Event {
 	case len(s.access.tokens)+len(added) > maxTokens:
 		return *refused(Conflict, "tokens", "a cluster can have at most %d tokens, including revoked ones", maxTokens)
 	}
+	s.accept()
 	maps.Copy(s.access.tokens, added)
 	return AccessChanged{}
 }
@@ -181,6 +184,7 @@ func (s *State) endTokens(c *EndTokens) Event {
 				remedy("hone token create NAME --role node creates another")
 		}
 	}
+	s.accept()
 	duplicate := true
 	for _, id := range c.IDs {
 		t := s.access.tokens[id]
@@ -209,6 +213,7 @@ func (s *State) assignOwner(c *AssignOwner) Event {
 	default:
 		return *refused(Stale, "owner", "%s %s was assigned to %q in the meantime", a.Kind, a.Name, now)
 	}
+	s.accept()
 	s.access.unassign(resource{a.Kind, a.Name})
 	if a.Owner != "" {
 		if s.access.assigned[resource{a.Kind, a.Owner}] >= maxAssignments {

@@ -1,64 +1,94 @@
 package state
 
 import (
-	"iter"
 	"reflect"
+	"slices"
 )
 
 // Request attributes a command to the API request that caused it. If the command changes the state, Apply adds the
-// request to the audit log in the same step, so no change lacks its entry (C33).
+// request to the audit log in the same step, so no change lacks its entry (C33). The JSON keys are those of the audit file.
 type Request struct {
 	// Author is the token's name. Without a token it is whatever the client stated.
-	Author  string `cbor:"1,keyasint,omitempty"`
-	TokenID string `cbor:"2,keyasint,omitempty"`
-	Role    string `cbor:"3,keyasint,omitempty"`
+	Author  string `cbor:"1,keyasint,omitempty" json:"author,omitempty"`
+	TokenID string `cbor:"2,keyasint,omitempty" json:"token_id,omitempty"`
+	Role    string `cbor:"3,keyasint,omitempty" json:"role,omitempty"`
 	// Operation is the route's ID in OpenAPI, and Path the request's path.
-	Operation string `cbor:"4,keyasint"`
-	Path      string `cbor:"5,keyasint,omitempty"`
+	Operation string `cbor:"4,keyasint" json:"operation,omitempty"`
+	Path      string `cbor:"5,keyasint,omitempty" json:"path,omitempty"`
 	// Kind and Name identify the resource, if the request has one.
-	Kind string `cbor:"6,keyasint,omitempty"`
-	Name string `cbor:"7,keyasint,omitempty"`
+	Kind string `cbor:"6,keyasint,omitempty" json:"kind,omitempty"`
+	Name string `cbor:"7,keyasint,omitempty" json:"name,omitempty"`
 	// Command and Reason are set by [Command.Attribute].
-	Command string `cbor:"8,keyasint,omitempty"`
-	Reason  string `cbor:"9,keyasint,omitempty"`
+	Command string `cbor:"8,keyasint,omitempty" json:"command,omitempty"`
+	Reason  string `cbor:"9,keyasint,omitempty" json:"reason,omitempty"`
+	// Claim is moved into the command by [Command.Attribute].
+	Claim *AssignOwner `cbor:"-" json:"-"`
 }
 
 // Note only adds its request to the audit log. It is for changes that are no command of their own, such as a
 // leadership transfer. Result: AccessChanged.
 type Note struct{}
 
-// AuditEntry is one change in the audit log. At is in Unix microseconds.
+// AuditEntry is one change in the audit log. At is in Unix microseconds. Index is the Raft entry, which may have several
+// changes, and Number counts the changes from 1. Both are 0 before encoding version Claiming.
 type AuditEntry struct {
 	At      int64   `cbor:"1,keyasint"`
 	Request Request `cbor:"2,keyasint"`
+	Index   uint64  `cbor:"3,keyasint,omitempty"`
+	Number  uint64  `cbor:"4,keyasint,omitempty"`
 }
 
-// AuditedChanges is how many of the latest changes the audit log keeps at least. It keeps at most twice as many.
+// AuditedChanges is how many of each author's latest changes the audit log keeps at least. It keeps at most twice as
+// many.
 const AuditedChanges = 100_000
 
-// auditLog has two generations, which rotate by count.
-type auditLog struct{ previous, current list[AuditEntry] }
-
-func (l *auditLog) append(e AuditEntry) {
-	if l.current.len() == AuditedChanges {
-		l.previous, l.current = l.current, list[AuditEntry]{}
-	}
-	l.current.append(e)
+// auditLog holds the changes, oldest first. Entries are appended or the slice is replaced, so snapshots can share it.
+type auditLog struct {
+	entries []AuditEntry
+	// counts has the number of entries by verified author. It is derived.
+	counts map[string]int
 }
 
-func (l *auditLog) pieces(yield func([]AuditEntry) bool) {
-	for _, generation := range [...]*list[AuditEntry]{&l.previous, &l.current} {
-		for piece := range generation.pieces(0) {
-			if !yield(piece) {
-				return
+// verified returns the author if a token proves it. All stated authors share "", since a client can invent them.
+func (r *Request) verified() string {
+	if r.Role == "" {
+		return ""
+	}
+	return r.Author
+}
+
+func (l *auditLog) append(e AuditEntry) {
+	l.entries = append(l.entries, e)
+	l.counts[e.Request.verified()]++
+}
+
+// audit adds a change to the audit log. An author's changes displace only that author's own.
+func (s *State) audit(by *Request, index uint64) {
+	l, e := &s.auditLog, AuditEntry{At: s.last, Request: *by}
+	author, shared := by.verified(), s.version < Claiming // older builds have one limit for all authors
+	if !shared {
+		e.Index, e.Number = index, 1
+		if n := len(l.entries); n > 0 {
+			e.Number += l.entries[n-1].Number
+		}
+	}
+	if l.counts[author] >= 2*AuditedChanges || shared && len(l.entries) >= 2*AuditedChanges {
+		old, dropped := l.entries, 0
+		*l = auditLog{counts: map[string]int{}}
+		for _, x := range old {
+			if dropped < AuditedChanges && (shared || x.Request.verified() == author) {
+				dropped++
+			} else {
+				l.append(x)
 			}
 		}
 	}
+	l.append(e)
 }
 
 // Attribute sets c.By to r, completed with the command's name and with the reason and author that it states.
 func (c *Command) Attribute(r Request) {
-	c.By = nil
+	c.By, c.Claim = nil, nil
 	for field, value := range reflect.ValueOf(c).Elem().Fields() {
 		if value.IsNil() {
 			continue
@@ -80,7 +110,7 @@ func (c *Command) Attribute(r Request) {
 	if c.SetBudget != nil { // its path does not say whose budget it is
 		r.Kind, r.Name = "budget", c.SetBudget.Budget.Owner
 	}
-	c.By = &r
+	c.By, c.Claim, r.Claim = &r, r.Claim, nil
 }
 
 // changed reports whether a command took effect. An event says that its command was a repetition by a true field
@@ -94,16 +124,5 @@ func changed(e Event) bool {
 	return (duplicate.Kind() != reflect.Bool || !duplicate.Bool()) && (created.Kind() != reflect.Bool || created.Bool())
 }
 
-// AuditLog returns the audit log, oldest first. The sequence stays valid, and may be read concurrently with Apply.
-func (s *State) AuditLog() iter.Seq[AuditEntry] {
-	frozen := s.auditLog
-	return func(yield func(AuditEntry) bool) {
-		for piece := range frozen.pieces {
-			for _, e := range piece {
-				if !yield(e) {
-					return
-				}
-			}
-		}
-	}
-}
+// AuditLog returns the audit log, oldest first. The slice is shared, stays valid, and may be read concurrently with Apply.
+func (s *State) AuditLog() []AuditEntry { return slices.Clip(s.auditLog.entries) }

@@ -102,8 +102,10 @@ func (s *State) setBudget(c *SetBudget) Event {
 	case c.Version != s.budgeting.version:
 		return *refused(Stale, "version", "budgets or webhooks were changed since")
 	case next.Micros == 0:
+		s.accept()
 		delete(s.budgeting.budgets, next.Owner)
 	default:
+		s.accept()
 		s.budgeting.budgets[next.Owner] = next
 	}
 	s.budgeting.version++

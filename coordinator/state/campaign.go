@@ -58,21 +58,16 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 	if _, ok := s.Space(c.Campaign.Space, c.SpaceVersion); !ok || c.SpaceVersion == 0 {
 		return *refused(NotFound, "space", "there is no version %d of space %q", c.SpaceVersion, c.Campaign.Space)
 	}
-	if len(c.Campaign.Make) > 0 {
-		if c.Campaign.Policy != "" || c.PolicyVersion != 0 {
-			return *refused(Invalid, "policy", "a campaign that makes what it lists has no policy")
-		}
-	} else if _, ok := s.Policy(c.Campaign.Policy, c.PolicyVersion); !ok || c.PolicyVersion == 0 {
-		return *refused(NotFound, "policy", "there is no version %d of policy %q", c.PolicyVersion, c.Campaign.Policy)
+	// All names of the campaign's datasets must be free.
+	sets := campaignSets(campaignName)
+	if s.version < Claiming {
+		sets = sets[:2]
 	}
-	// Campaign X publishes the datasets X and X.eval, so both names must be free.
-	for _, other := range [...]string{loop.EvaluationSet(campaignName), loop.EvaluatedCampaign(campaignName)} {
-		if s.campaigns[other] != nil {
+	for _, set := range sets {
+		if other := s.publisher(set, s.version >= Claiming); other != "" {
 			return *refused(Conflict, "name", "its datasets would bear the same name as those of campaign %q", other).
 				remedy("choose another name")
 		}
-	}
-	for _, set := range [...]string{campaignName, loop.EvaluationSet(campaignName)} {
 		if len(s.datasets[set]) == 0 && s.LastVersion(set) > 0 {
 			return *refused(Conflict, "name", "dataset %q was deleted, and version numbers are not used twice", set).remedy("choose another name")
 		}
@@ -80,6 +75,16 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 			return *refused(Conflict, "name", "there is a dataset %q already", set).remedy("choose another name")
 		}
 	}
+	// The policy comes last, so that the proposer can tell that only a built-in policy is missing.
+	if len(c.Campaign.Make) > 0 {
+		if c.Campaign.Policy != "" || c.PolicyVersion != 0 {
+			return *refused(Invalid, "policy", "a campaign that makes what it lists has no policy")
+		}
+	} else if _, ok := s.Policy(c.Campaign.Policy, c.PolicyVersion); !ok || c.PolicyVersion == 0 {
+		return *refused(NotFound, "policy", "there is no version %d of policy %q", c.PolicyVersion, c.Campaign.Policy)
+	}
+	s.accept()
+	s.claimInputs(&c.Campaign)
 	s.campaigns[campaignName] = &campaign{
 		generation: s.generation, loop: &c.Campaign, first: &c.Campaign, spaceVersion: c.SpaceVersion, policyVersion: c.PolicyVersion,
 		document: c.Document, at: s.last,
@@ -104,6 +109,7 @@ func checkCampaign(c *loop.Campaign) *Refused {
 
 // ownCampaign returns the campaign for modification (copy-on-write), or nil.
 func (s *State) ownCampaign(name string) *campaign {
+	s.accept()
 	c := s.campaigns[name]
 	if c == nil || c.generation == s.generation {
 		return c

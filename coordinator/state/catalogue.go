@@ -11,6 +11,7 @@ import (
 // add assigns the next sequence and the current time to a change, appends it to the catalogue and returns the sequence
 // (C20).
 func (s *State) add(c loop.Change) uint64 {
+	s.accept()
 	c.Sequence = s.sequence + 1
 	c.At = s.last
 	s.keep(&c)

@@ -32,6 +32,7 @@ func (s *State) registerClasses(c *RegisterClasses) Event {
 		return *refused(Conflict, "classes", "space %q would have more than %d classes, or a class more than %d keypoints", c.Space, loop.MaxObjectClasses, loop.MaxKeypoints)
 	}
 	if changed {
+		s.accept()
 		s.classes[c.Space] = all
 	}
 	return ClassesRegistered{all}

@@ -2,10 +2,12 @@ package state
 
 import "hone/loop"
 
-// Command is one operation on the state machine. Exactly one field other than By is set.
+// Command is one operation on the state machine. Exactly one field other than By and Claim is set.
 type Command struct {
 	// By is the API request that caused the command, if any.
 	By *Request `cbor:"50,keyasint,omitempty"`
+	// Claim is the name that the request takes for its owner, if any.
+	Claim *AssignOwner `cbor:"59,keyasint,omitempty"`
 
 	CreateTokens *CreateTokens `cbor:"51,keyasint,omitempty"`
 	EndTokens    *EndTokens    `cbor:"52,keyasint,omitempty"`
@@ -369,6 +371,8 @@ type Posted struct {
 	Post     loop.Post `cbor:"1,keyasint"`
 	FirstRow uint32    `cbor:"2,keyasint"`
 	Rows     uint32    `cbor:"3,keyasint"`
+	// Claim takes a new model line for the sender's owner.
+	Claim *AssignOwner `cbor:"4,keyasint,omitempty"`
 }
 
 // SealModel closes a model version to further posts. Rows is the number of outcome rows that the caller expects it to

@@ -46,6 +46,7 @@ func (s *State) putSpace(c *PutSpace) Event {
 	if c.Next != 0 && c.Next != space.Version {
 		return *refused(Stale, "version", "the next version of space %q is %d, not %d", space.Name, space.Version, c.Next)
 	}
+	s.accept()
 	s.spaces[space.Name] = append(versions, SpaceVersion{Space: &space, Document: c.Document, At: s.last, Author: c.Author, Reason: c.Reason})
 	s.add(loop.Change{Space: &space})
 	return SpacePut{Name: space.Name, Version: space.Version, Created: true}
@@ -79,6 +80,7 @@ func (s *State) putPolicy(c *PutPolicy) Event {
 	if c.Next != 0 && c.Next != policy.Version {
 		return *refused(Stale, "version", "the next version of policy %q is %d, not %d", policy.Name, policy.Version, c.Next)
 	}
+	s.accept()
 	s.policies[policy.Name] = append(versions, PolicyVersion{Policy: &policy, Document: c.Document, At: s.last, Author: c.Author, Reason: c.Reason, Canary: c.Canary})
 	return PolicyPut{Name: policy.Name, Version: policy.Version, Created: true}
 }

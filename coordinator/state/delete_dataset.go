@@ -67,7 +67,7 @@ func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
 	for _, set := range s.Datasets() {
 		switch versions := s.datasets[set]; {
 		case versions[0].Campaign != name:
-		case slices.Contains([]string{name, RevisedSet(name), loop.EvaluationSet(name), RevisedSet(loop.EvaluationSet(name))}, set):
+		case slices.Contains(campaignSets(name), set):
 			own = append(own, versions...)
 		default:
 			subsets = append(subsets, set)

@@ -23,6 +23,8 @@
 // order, each sees the effects of the earlier ones, and rejecting one does not affect the others (C10). A duplicate,
 // stale or closed delivery or post is a normal result, not a Refused.
 //
+// A command does all its checks before its first write, so [State.Check] can predict a refusal without a log entry.
+//
 // Decoding a log entry or snapshot of an unknown encoding version returns a [*VersionError], and the node must stop
 // (C25). A broken invariant panics, so that the node stops rather than diverge.
 //

@@ -12,6 +12,8 @@ type Entry struct {
 	// At is the leader's time in Unix microseconds. Apply uses the maximum of At and the previous entry's time (C24).
 	At       int64     `cbor:"1,keyasint"`
 	Commands []Command `cbor:"2,keyasint"`
+	// Index is the entry's position in the Raft log, which the node sets before Apply.
+	Index uint64 `cbor:"-"`
 }
 
 // Encode serialises the entry: one byte with the encoding version that its commands need, then CBOR with integer keys.

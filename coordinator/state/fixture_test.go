@@ -82,7 +82,7 @@ func apply(t testing.TB, s *State, commands ...Command) Event {
 	if err != nil {
 		t.Fatal(err)
 	}
-	events := s.Apply(decoded)
+	events := applyChecked(t, s, decoded)
 	return events[len(events)-1]
 }
 

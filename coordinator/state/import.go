@@ -27,6 +27,7 @@ func (s *State) importDataset(c *Import) Event {
 	if r := s.checkImport(c, versions); r != nil {
 		return *r
 	}
+	s.accept()
 	for _, part := range c.Samples {
 		s.add(loop.Change{Part: newPart(loop.SampleParts, c.Space, part, nil)})
 	}

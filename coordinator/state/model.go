@@ -20,6 +20,7 @@ type modelLine struct {
 
 // ownLine returns a model line for modification (copy-on-write), creating it if necessary.
 func (s *State) ownLine(name string) *modelLine {
+	s.accept()
 	l := s.models[name]
 	switch {
 	case l == nil:

@@ -70,6 +70,7 @@ func (s *State) registerNode(c *RegisterNode) Event {
 				remedy("give each node a --peer-listen of its own")
 		}
 	}
+	s.accept()
 	s.nodes[n.Name] = n
 	return NodeRegistered{Node: n, Changed: known != n}
 }

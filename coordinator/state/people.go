@@ -44,6 +44,7 @@ func (s *State) signIn(t Token) Event {
 		return *refused(Conflict, "", "a person can have at most %d tokens, and a cluster %d", maxSignIns, maxTokens).
 			remedy("a person's token counts until an hour after it has expired or was revoked")
 	}
+	s.accept()
 	for _, old := range removed {
 		delete(s.access.tokens, old.ID)
 	}

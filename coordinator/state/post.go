@@ -19,12 +19,16 @@ func (s *State) appendPart(c *Append) Event {
 	var void []uint32
 	for i := range c.Posts {
 		p := &c.Posts[i]
-		answer := s.judgePost(&p.Post)
+		answer := s.judgePost(p)
 		if answer.Refused == nil && answer.DuplicateOf == 0 {
+			s.accept()
 			fresh = true
 			answer.Accepted, answer.Sequence = uint64(p.Rows), sequence
 			use := keyUse{key: keyOf(&p.Post), sequence: sequence}
 			copy(use.body[:], p.Post.Body[:])
+			if p.Claim != nil {
+				s.assignOwner(p.Claim)
+			}
 			s.keys.remember(use)
 			if !c.Observed {
 				*s.ownVersion(p.Post.ModelLine, p.Post.Version).count(c.Scored) += uint64(p.Rows)
@@ -60,7 +64,8 @@ func (v *ModelVersion) count(scores bool) *uint64 {
 	return &v.Rows
 }
 
-func (s *State) judgePost(p *loop.Post) PostAnswer {
+func (s *State) judgePost(posted *Posted) PostAnswer {
+	p := &posted.Post
 	if use, ok := s.keys.find(keyOf(p)); ok {
 		if use.body != [keyBytes]byte(p.Body[:keyBytes]) {
 			return PostAnswer{Refused: refused(Invalid, "Idempotency-Key",
@@ -72,7 +77,7 @@ func (s *State) judgePost(p *loop.Post) PostAnswer {
 		return PostAnswer{Refused: refused(Conflict, "model",
 			"%s@%s is sealed", p.ModelLine, p.Version).remedy("post outcomes of another version")}
 	}
-	return PostAnswer{}
+	return PostAnswer{Refused: s.checkClaim(posted.Claim)}
 }
 
 func (s *State) checkAppend(c *Append) *Refused {

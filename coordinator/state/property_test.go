@@ -381,7 +381,7 @@ func (m *machine) enter(t *rapid.T, e Entry) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		answers[i] = s.Apply(decoded)
+		answers[i] = applyChecked(t, s, decoded)
 	}
 	if m.state.Time() != max(last, e.At) {
 		t.Fatalf("time went from %d by %d to %d (C24)", last, e.At, m.state.Time())

@@ -29,6 +29,7 @@ func (s *State) publish(c *Publish) Event {
 	if r := s.checkPublish(c, s.LastVersion(c.Name)); r != nil {
 		return *r
 	}
+	s.accept()
 	share(c.Selection, versions)
 	split := splitOf(c.Selection)
 	var sources []Mixed
@@ -203,10 +204,8 @@ func (s *State) checkOwner(name string, of owner) *Refused {
 			return refused(Conflict, "name", "dataset %q is of campaign %q", name, now.campaign).remedy("choose another name")
 		}
 	}
-	for _, campaign := range [...]string{name, loop.EvaluatedCampaign(name)} {
-		if campaign != of.campaign && s.campaigns[campaign] != nil {
-			return refused(Conflict, "name", "the name is kept for the datasets of campaign %q", campaign).remedy("choose another name")
-		}
+	if campaign := s.publisher(name, s.version >= Claiming); campaign != "" && campaign != of.campaign {
+		return refused(Conflict, "name", "the name is kept for the datasets of campaign %q", campaign).remedy("choose another name")
 	}
 	return nil
 }
@@ -275,6 +274,7 @@ func (s *State) retireDataset(c *RetireDataset) Event {
 	if versions[i].Retired != nil {
 		return DatasetRetired{Name: c.Name, Version: c.Version, Duplicate: true}
 	}
+	s.accept()
 	own := *versions[i] // copy-on-write, as in advise
 	own.Retired = &Retired{At: s.last, Author: c.Author, Reason: c.Reason}
 	versions = slices.Clone(versions)

@@ -25,6 +25,7 @@ func (s *State) revoke(c *Revoke) Event {
 	if r != nil {
 		return *r
 	}
+	s.accept()
 	event := Revoked{Imported: imported}
 	advised := map[DatasetName]bool{}
 	campaigns := map[string][]loop.Name{}

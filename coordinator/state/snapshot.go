@@ -154,8 +154,10 @@ func (s *State) records(emit func(*record) error) error {
 		e.put(&record{Forgotten: s.forgotten})
 	}
 	e.access(s)
-	for piece := range s.auditLog.pieces {
-		e.put(&record{AuditLog: piece})
+	for generation := range slices.Chunk(s.auditLog.entries, AuditedChanges) { // as in older builds, whose digests must agree
+		for piece := range slices.Chunk(generation, chunkLength) {
+			e.put(&record{AuditLog: piece})
+		}
 	}
 	e.budgeting(s)
 	for _, w := range s.SteeredWorkers() {

@@ -49,6 +49,9 @@ type State struct {
 	// copied before it is modified.
 	generation uint64
 
+	// checking is set in the copy on which [State.Check] runs a command.
+	checking bool
+
 	// The remaining fields are derived, and not stored in snapshots.
 
 	// sequence is the sequence of the last change, and lastCompaction that of the last compaction or deletion. A view that missed
@@ -74,7 +77,7 @@ func newSized(clusterID string, remembered int) *State {
 		cluster: clusterID, epoch: 1, version: FirstVersion, budgeting: newBudgeting(),
 		spaces: map[string][]SpaceVersion{}, policies: map[string][]PolicyVersion{},
 		generators: map[string][]loop.Generator{}, classes: map[string][]loop.ObjectClass{}, campaigns: map[string]*campaign{},
-		access: newAccess(),
+		access: newAccess(), auditLog: auditLog{counts: map[string]int{}},
 		models: map[string]*modelLine{}, datasets: map[string][]*DatasetVersion{},
 		keys: newKeys(remembered), nodes: map[string]Node{}, workers: map[string]SteeredWorker{},
 		retention:  newRetention(),
@@ -88,9 +91,9 @@ func (s *State) Apply(e Entry) []Event {
 	s.last = max(s.last, e.At)
 	events := make([]Event, len(e.Commands))
 	for i := range e.Commands {
-		events[i] = s.apply(&e.Commands[i])
+		events[i] = s.applyClaiming(&e.Commands[i])
 		if by := e.Commands[i].By; by != nil && changed(events[i]) {
-			s.auditLog.append(AuditEntry{s.last, *by})
+			s.audit(by, e.Index)
 		}
 	}
 	return events

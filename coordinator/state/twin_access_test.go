@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
@@ -90,7 +91,7 @@ func TestTheAuditLogHasChangesButNoRepetitionsOrRefusalsC33(t *testing.T) {
 		apply(t, s, c)
 	}
 	var got []Request
-	for e := range restored(t, s).AuditLog() {
+	for _, e := range restored(t, s).AuditLog() {
 		got = append(got, e.Request)
 	}
 	want := []Request{{Author: "stated", Operation: "test", Command: "SteerCampaign", Reason: "too dark"}, {Operation: "test", Command: "PutSpace"}}
@@ -99,14 +100,32 @@ func TestTheAuditLogHasChangesButNoRepetitionsOrRefusalsC33(t *testing.T) {
 	}
 }
 
-func TestTheAuditLogKeepsTheLatestChanges(t *testing.T) {
-	var l auditLog
-	for i := range 2*AuditedChanges + 1 {
-		l.append(AuditEntry{At: int64(i)})
+func TestAnAuthorDisplacesOnlyItsOwnAuditRowsC33(t *testing.T) {
+	s := New("cluster")
+	note := func(author, role string) {
+		s.Apply(Entry{At: s.Time() + 1, Index: 7, Commands: []Command{{By: &Request{Author: author, Role: role}, Note: &Note{}}}})
 	}
-	kept := slices.Collect((&State{auditLog: l}).AuditLog())
-	if len(kept) != AuditedChanges+1 || kept[0].At != AuditedChanges {
-		t.Fatalf("%d entries from %d on", len(kept), kept[0].At)
+	for range 2*AuditedChanges + 1 {
+		note("old", "tuner")
+	}
+	if kept := s.AuditLog(); len(kept) != AuditedChanges+1 || kept[0].At != AuditedChanges+1 || kept[0].Index != 0 {
+		t.Fatalf("before version %d, the log must be that of older builds: %d entries from %+v on", Claiming, len(kept), kept[0])
+	}
+	answer[VersionRaised](t, s, raise(Claiming))
+	note("ann", "tuner")
+	for i := range 2*AuditedChanges + 1 {
+		note("tim", "trainer")
+		note(fmt.Sprint("stated", i), "")
+	}
+	kept, counts := s.AuditLog(), map[string]int{}
+	for _, e := range kept {
+		counts[e.Request.verified()]++
+	}
+	if want := map[string]int{"old": AuditedChanges + 1, "ann": 1, "tim": AuditedChanges + 1, "": AuditedChanges + 1}; !maps.Equal(counts, want) {
+		t.Errorf("entries by author: %v, want %v", counts, want)
+	}
+	if last := kept[len(kept)-1]; last.Number != 4*AuditedChanges+3 || last.Index != 7 {
+		t.Errorf("the last entry is %+v", last)
 	}
 }
 

@@ -60,7 +60,10 @@ const (
 	// TiltingByGates adds campaigns that a gate's scores tilt.
 	TiltingByGates = 6
 	// SigningOn adds the tokens of people, and signed-out sessions.
-	SigningOn     = 6
+	SigningOn = 6
+	// Claiming adds claims that are part of a command, the names that a campaign reserves besides NAME and NAME.eval, and
+	// an audit log that is numbered and limited per author.
+	Claiming      = 6
 	LatestVersion = 6
 )
 
@@ -91,6 +94,8 @@ func checkVersion(what string, version byte, known int) error {
 // is active.
 func (c *Command) Needs() int {
 	switch {
+	case c.Claim != nil, c.AssignOwner != nil && c.AssignOwner.New, c.Append != nil && slices.ContainsFunc(c.Append.Posts, func(p Posted) bool { return p.Claim != nil }):
+		return Claiming
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.TiltBy != "":
 		return TiltingByGates
 	case c.CreateTokens != nil && (c.CreateTokens.Person != nil || slices.ContainsFunc(c.CreateTokens.Tokens, Token.needsSigningOn)), c.EndTokens != nil && c.EndTokens.Session != 0:

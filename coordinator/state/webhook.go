@@ -59,10 +59,12 @@ func (s *State) putWebhook(c *PutWebhook) Event {
 	case c.Version != s.budgeting.version:
 		return *refused(Stale, "version", "budgets or webhooks were changed since")
 	case next.URL == "":
+		s.accept()
 		delete(s.budgeting.webhooks, next.Name)
 	case !exists && len(s.budgeting.webhooks) >= maxWebhooks:
 		return *refused(Conflict, "name", "there are %d webhooks already", maxWebhooks).remedy("delete one")
 	default:
+		s.accept()
 		hook.Endpoint = next
 		s.budgeting.webhooks[next.Name] = hook
 	}

@@ -66,6 +66,7 @@ func (s *State) steerWorker(c *SteerWorker) Event {
 		return *refused(Conflict, "worker", "people decided about %d workers already; no more are remembered", maxSteeredWorkers).
 			remedy("stop the worker")
 	}
+	s.accept()
 	s.workers[c.Worker] = SteeredWorker{Name: c.Worker, To: c.To, Process: c.Process, At: s.last, Author: c.Author, Reason: c.Reason, Version: now.Version + 1}
 	if held && c.To == WorkerFree {
 		s.release(c.Worker)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,10 +25,11 @@ import (
 func OperatorTokenPath(data string) string { return filepath.Join(data, "operator.token") }
 
 // newGuard returns the node's access control. A server requires tokens if and only if it has a CA.
-func newGuard(coord *coordinator.Coordinator, secure *nodeTLS, log *slog.Logger) *access.Guard {
+func newGuard(coord *coordinator.Coordinator, secure *nodeTLS, dir, auditLog string, log *slog.Logger) *access.Guard {
 	o := access.Options{Coordinator: coord, Logger: log}
 	if secure != nil {
 		o.Authority, o.LogOnly, o.SSO = secure.authority, secure.o.Migrating, secure.o.SSO
+		o.AuditLog, o.AuditPosition = cmp.Or(auditLog, filepath.Join(dir, "audit.jsonl")), filepath.Join(dir, "audit.position")
 	}
 	if o.LogOnly {
 		log.Warn("--log-only: any client that can connect still has full access; restart without the flag once the log reports no more refusals")

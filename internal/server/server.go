@@ -58,6 +58,8 @@ type Options struct {
 	// InsecureListen serves non-loopback addresses without TLS and tokens.
 	InsecureListen bool
 	TLS            TLSOptions
+	// AuditLog is the audit file of a secure server. It defaults to audit.jsonl in Dir.
+	AuditLog string
 	// Hosts are additional host names that clients may use.
 	Hosts  []string
 	Logger *slog.Logger
@@ -80,6 +82,9 @@ func Run(ctx context.Context, o Options) (err error) {
 	wantsTLS, err := o.wantsTLS()
 	if err != nil {
 		return err
+	}
+	if o.AuditLog != "" && !wantsTLS {
+		return &loop.Error{Field: "--audit-log", Problem: "a server without tokens cannot tell who sends a request", Remedy: "add --secure"}
 	}
 	listener, err := listenAt(ctx, "--listen", o.Listen)
 	if err != nil {
@@ -193,12 +198,12 @@ func Run(ctx context.Context, o Options) (err error) {
 		uploads = coord
 	}
 	hub := gpuworker.NewHub(gpuworker.HubOptions{Uploads: uploads, Cluster: node.Cluster(), Dispatcher: coord, Receiver: coord, Names: boundNames{}, Small: smallBundle, Logger: o.Logger})
-	taking := ingest.Options{Spaces: coord, Samples: current, Parts: outcomeParts{store, coord}, Log: coord, Logger: o.Logger}
+	taking := ingest.Options{Spaces: coord, Samples: current, Parts: outcomeParts{store, coord}, Log: coord, Join: replica.WithRequests, Logger: o.Logger}
 	memory.posts(&taking)
 	intake := ingest.New(taking)
 
 	mux, requests := http.NewServeMux(), httpapi.NewRequestLog(o.Logger)
-	guard, first := newGuard(coord, secure, o.Logger), newFirstToken(secure, coord, o.Dir, url, o.Logger)
+	guard, first := newGuard(coord, secure, o.Dir, o.AuditLog, o.Logger), newFirstToken(secure, coord, o.Dir, url, o.Logger)
 	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies(), guard.Authorise)
 	waiting := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Logger: o.Logger}))
 	announcer := webhook.New(webhook.Options{Leader: coord, Log: node, Items: waiting.List, Logger: o.Logger})

@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -33,6 +31,8 @@ type request struct {
 	// kind and name identify the first resource that the request changes, for the audit log. Only the handler's
 	// goroutine sets them, before it proposes.
 	kind, name string
+	// claim is the name that the request's commands take for its owner. It is set like kind.
+	claim *state.AssignOwner
 }
 
 // Authorise is the first middleware of every route (C33).
@@ -58,7 +58,7 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 	}
 	path := clip(in.URL.Path)
 	ctx = replica.WithRequest(ctx, func() state.Request {
-		by := state.Request{Author: r.who.Name, TokenID: r.who.TokenID, Operation: op.OperationID, Path: path, Kind: r.kind, Name: clip(r.name)}
+		by := state.Request{Author: r.who.Name, TokenID: r.who.TokenID, Operation: op.OperationID, Path: path, Kind: r.kind, Name: clip(r.name), Claim: r.claim}
 		if r.who.Name != "" {
 			by.Role = string(r.who.Role)
 		}
@@ -69,7 +69,7 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 		return
 	}
 	next(huma.WithContext(c, ctx))
-	if slices.Contains(postPaths, op.Path) && r.who.Name != "" && c.Status() == http.StatusOK && g.posts.isFirst(r) {
+	if slices.Contains(postPaths, op.Path) && r.who.Name != "" && c.Status() == http.StatusOK && g.posts.isFirst([3]string{r.who.TokenID, r.operation, r.name}) {
 		route.Note(ctx, g.node, g.o.Logger)
 	}
 }
@@ -198,23 +198,3 @@ func (r *request) Redeem(ctx context.Context, holder string) error {
 
 // postPaths are the routes that take rows. Their commands combine several requests, and come thousands a second.
 var postPaths = []string{"/v1/outcomes", "/v1/scores", "/v1/observations"}
-
-// posts remembers which posts the audit log has had in this hour.
-type posts struct {
-	mu    sync.Mutex
-	hour  time.Time
-	noted map[[3]string]bool
-}
-
-// isFirst reports whether a post is the first of this hour with its token, route and resource.
-func (p *posts) isFirst(r *request) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if hour := time.Now().Truncate(time.Hour); !hour.Equal(p.hour) {
-		p.hour, p.noted = hour, map[[3]string]bool{}
-	}
-	key := [3]string{r.who.TokenID, r.operation, r.name}
-	first := !p.noted[key]
-	p.noted[key] = true
-	return first
-}

@@ -15,6 +15,8 @@
 // quorum check. Nothing is rate-limited, since a whole fleet may share one address. Filter also registers open
 // requests and sockets, which [Guard.Run] ends when their token does.
 //
+// [Guard.Run] also appends the state's audit log to a file. Requests add their reads of protected and private data.
+//
 // # Failure modes
 //
 // A follower may not have applied a new token yet, so it sends a request with an unknown token to the leader. It may

@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -31,8 +32,10 @@ type Options struct {
 	// LogOnly logs what would be refused, and allows it. The routes that grant access are enforced all the same.
 	LogOnly bool
 	// SSO enables single sign-on. It needs an Authority.
-	SSO    *sso.Config
-	Logger *slog.Logger
+	SSO *sso.Config
+	// AuditLog is the file to which the audit log is appended, or "". The file AuditPosition records how far it goes.
+	AuditLog, AuditPosition string
+	Logger                  *slog.Logger
 }
 
 // Guard enforces a node's access rules. It is safe for concurrent use.
@@ -50,17 +53,19 @@ type Guard struct {
 	leaderSeen atomic.Pointer[time.Time]
 
 	refusals    refusals
-	reads       reads
+	reads       repeats[auditLine]
 	connections connections
 	codes       codes
-	posts       posts
+	// posts has the token, route and resource of the posts that the audit log has had in this hour.
+	posts repeats[[3]string]
+	// written is the latest change in the audit file, or nil if it has to be looked up. Only Run uses it.
+	written *auditLine
 }
 
 // New returns a guard. Call [Guard.Register] before it serves requests.
 func New(o Options) *Guard {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	g := &Guard{o: o, cookie: cookieName(""), node: o.Coordinator.Node(), refusals: refusals{log: o.Logger}, codes: codes{issued: map[[32]byte]code{}}}
-	g.reads.log, g.reads.repeated = o.Logger, map[read]uint64{}
+	g := &Guard{o: o, cookie: cookieName(""), node: o.Coordinator.Node(), refusals: refusals{log: o.Logger, total: map[reason]uint64{}}, codes: codes{issued: map[[32]byte]code{}}}
 	g.leaderSeen.Store(new(time.Time))
 	if o.Authority != nil {
 		g.cookie = cookieName(g.node.Cluster())
@@ -110,29 +115,38 @@ const (
 	leaderlessLimit = time.Minute
 )
 
-// Run ends the connections of revoked and expired tokens, and logs the sums of refusals, until ctx ends.
+// Run ends the connections of revoked and expired tokens, writes the audit file, and logs the sums of refusals,
+// until ctx ends.
 func (g *Guard) Run(ctx context.Context) error {
 	defer g.refusals.flush()
-	defer g.reads.flush()
+	defer g.reads.flush(g.writeRead)
 	if g.o.Authority == nil {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	sweep, flush := time.NewTicker(sweepInterval), time.NewTicker(time.Minute)
-	defer sweep.Stop()
-	defer flush.Stop()
+	unwritten := g.writeChanges()
+	if unwritten != nil {
+		return fmt.Errorf("--audit-log: %w", unwritten)
+	}
+	sweep, flush, hour := time.Tick(sweepInterval), time.Tick(time.Minute), time.Tick(time.Hour)
 	for {
 		select {
-		case <-sweep.C:
+		case <-sweep:
 			if _, known := g.node.Leader(); known {
 				g.leaderSeen.Store(new(time.Now()))
 			}
 			g.connections.sweep(g.ended)
-		case <-flush.C:
+			unwritten = g.writeChanges()
+		case <-hour:
+			g.posts.flush(func([3]string, uint64) {})
+		case <-flush:
 			g.refusals.flush()
-			g.reads.flush()
+			g.reads.flush(g.writeRead)
+			if unwritten != nil {
+				g.o.Logger.Error("cannot write changes to the audit file; retrying", "error", unwritten)
+			}
 		case <-ctx.Done():
-			return ctx.Err()
+			return cmp.Or(g.writeChanges(), ctx.Err())
 		}
 	}
 }

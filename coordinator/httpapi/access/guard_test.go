@@ -24,8 +24,9 @@ import (
 // fixture is a guarded API on a real log, in virtual time. The tests in cmd/hone cover most of roles and owners.
 type fixture struct {
 	*coordinatortest.World
-	guard   *Guard
-	handler http.Handler
+	guard     *Guard
+	handler   http.Handler
+	stopGuard func()
 
 	mu  sync.Mutex
 	log strings.Builder
@@ -37,13 +38,17 @@ func guardedTest(t *testing.T, logOnly bool, test func(*testing.T, *fixture)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f, mux := &fixture{World: w}, http.NewServeMux()
-		f.guard = New(Options{Coordinator: w.Coord, Authority: authority, LogOnly: logOnly, Logger: slog.New(slog.NewTextHandler(f, nil))})
+		f, mux, dir := &fixture{World: w}, http.NewServeMux(), t.TempDir()
+		f.guard = New(Options{Coordinator: w.Coord, Authority: authority, LogOnly: logOnly, AuditLog: dir + "/audit.jsonl", AuditPosition: dir + "/audit.position", Logger: slog.New(slog.NewTextHandler(f, nil))})
 		routes := httpapi.NewAPIWithin(mux, "test", httpapi.BodyMemory{Shared: 1 << 28, Single: 1 << 28}, f.guard.Authorise)
 		httpapi.Register(routes, httpapi.Options{Coordinator: w.Coord, Gates: w.Gates, Queries: w.View, Staging: w.Lake})
 		f.guard.Register(routes)
 		f.handler = f.guard.Filter(httpapi.Front(w.Coord, mux))
-		go func() { _ = f.guard.Run(t.Context()) }()
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { _ = f.guard.Run(ctx) })
+		f.stopGuard = func() { stop(); running.Wait() }
+		defer f.stopGuard()
 		test(t, f)
 	})
 }
@@ -154,12 +159,12 @@ func TestRefusalsAreSummedAndStayOutOfRaftC33(t *testing.T) {
 
 func TestManyClientsCannotFillTheLog(t *testing.T) {
 	var log strings.Builder
-	l := refusals{log: slog.New(slog.NewTextHandler(&log, nil))}
+	l := refusals{log: slog.New(slog.NewTextHandler(&log, nil)), total: map[reason]uint64{}}
 	for i := range 10 * maxDistinct {
 		l.add(refusal{reason: noToken, client: fmt.Sprint("client", i)})
 	}
 	l.flush()
-	if lines := strings.Count(log.String(), "\n"); lines != maxDistinct+1 || !strings.Contains(log.String(), "requests=900 client=others") {
+	if lines := strings.Count(log.String(), "\n"); lines != maxDistinct+2 || !strings.Contains(log.String(), "requests=899 client=others") {
 		t.Errorf("%d lines", lines)
 	}
 }
@@ -199,8 +204,13 @@ func TestANodeWithoutALeaderServesOnlyOperatorsC33(t *testing.T) {
 
 func TestOnlyADatasetsOwnerStagesItsImportC33(t *testing.T) {
 	guardedTest(t, false, func(_ *testing.T, f *fixture) {
+		f.Campaign("name: c\nsamples: 10\nrounds: 1\n")
+		f.Work(f.Join("w"), "w")
+		f.Pass(time.Minute)
+		vision := f.token(api.RoleTuner, time.Hour, "vision").Encode()
+		f.wants(200, vision, "POST /v1/datasets", `{"name":"photos","from":"c@1"}`)
 		put := "PUT /v1/staging/" + api.ImportWorker + "/" + api.ImportedUnit("photos", loop.Train, 0, 1).ID() + "/" + api.ImportRows
-		f.wants(200, f.token(api.RoleTuner, time.Hour, "vision").Encode(), put, "rows")
+		f.wants(200, vision, put, "rows")
 		f.wants(403, f.token(api.RoleTuner, time.Hour, "speech").Encode(), put, "other rows")
 	})
 }
@@ -210,10 +220,12 @@ func TestARevisedDatasetBelongsToItsCampaignsOwnerC33(t *testing.T) {
 		f.Campaign("name: c\nowner: vision\nsamples: 10\nrounds: 1\n")
 		f.Work(f.Join("w"), "w")
 		f.Pass(time.Minute)
-		f.Must("POST", "/v1/datasets", `{"name":"c.revised","from":"c@1"}`)
-		const retire = "POST /v1/datasets/c.revised/1/retire"
-		f.wants(403, f.token(api.RoleTuner, time.Hour, "speech").Encode(), retire, `{"reason":"old"}`)
-		f.wants(200, f.token(api.RoleTuner, time.Hour, "vision").Encode(), retire, `{"reason":"old"}`)
+		speech, vision := f.token(api.RoleTuner, time.Hour, "speech").Encode(), f.token(api.RoleTuner, time.Hour, "vision").Encode()
+		for _, name := range []string{"c.eval", "c.revised", "c.eval.revised"} {
+			f.wants(403, speech, "POST /v1/datasets", `{"name":"`+name+`","from":"c@1"}`)
+			f.wants(409, vision, "POST /v1/datasets", `{"name":"`+name+`","from":"c@1"}`)
+			f.wants(403, speech, "POST /v1/datasets/"+name+"/1/retire", `{"reason":"old"}`)
+		}
 	})
 }
 

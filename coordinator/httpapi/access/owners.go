@@ -25,11 +25,13 @@ type ownership struct {
 	exists bool
 	// declared is the owner that the latest version names, and assigned the one that a claim or an operator gave it.
 	declared, assigned string
+	// learner is the owner of the campaign that learns from a model line without versions.
+	learner string
 	// campaign is set for a dataset that a campaign publishes, which always belongs to the campaign's owner.
 	campaign string
 }
 
-func (o ownership) owner() string { return cmp.Or(o.declared, o.assigned) }
+func (o ownership) owner() string { return cmp.Or(o.declared, o.assigned, o.learner) }
 
 func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 	o := ownership{assigned: s.Assigned(kind, name)}
@@ -43,17 +45,18 @@ func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 			o.exists, o.declared = true, v.Space.Owner
 		}
 	case route.Policy:
+		o.exists = route.BuiltInPolicies[name] != "" // all owners share them
 		if versions := s.PolicyVersions(name); len(versions) > 0 {
 			o.exists, o.declared = true, versions[len(versions)-1].Policy.Owner
 		}
 	case route.Model:
-		_, o.exists = s.ModelLine(name)
-	case route.Dataset:
-		campaign := cmp.Or(loop.EvaluatedCampaign(name), name)
-		latest, exists := s.Dataset(name, 0)
-		if of := latest.Campaign; name == state.RevisedSet(of) || name == state.RevisedSet(loop.EvaluationSet(of)) {
-			campaign = of
+		if _, o.exists = s.ModelLine(name); !o.exists && o.assigned == "" {
+			campaign := ownershipOf(s, route.Campaign, s.Learner(name))
+			o.exists, o.learner = campaign.exists, campaign.owner()
 		}
+	case route.Dataset:
+		campaign := s.Publisher(name)
+		latest, exists := s.Dataset(name, 0)
 		// Creating the campaign x must not take over a dataset x.eval that was imported earlier.
 		if of := ownershipOf(s, route.Campaign, campaign); of.exists && (!exists || latest.Campaign == campaign) {
 			of.campaign = campaign
@@ -107,8 +110,7 @@ func (r *request) Own(ctx context.Context, kind route.Kind, name, declared strin
 	return r.own(ctx, kind, name, declared, true)
 }
 
-// own implements Own. With claim, it assigns the resource to the caller before the handler creates it, so that of two
-// owners who create the same name at once, one is refused.
+// own implements Own. With claim, the command that creates the resource also assigns it to the caller's owner.
 func (r *request) own(ctx context.Context, kind route.Kind, name, declared string, claim bool) error {
 	if r.kind == "" {
 		r.kind, r.name = kind, name
@@ -121,31 +123,33 @@ func (r *request) own(ctx context.Context, kind route.Kind, name, declared strin
 	if declared != "" && !r.who.Owns(declared) {
 		return r.forbid(wrongOwner, "%s, so it cannot name the owner %q", limit, declared)
 	}
-	for {
-		var o ownership
-		r.guard.node.View(func(s *state.State) { o = ownershipOf(s, kind, name) })
-		switch {
-		case o.owner() != "" && !r.who.Owns(o.owner()):
-			return r.forbid(wrongOwner, "%s, and %s %s belongs to %s", limit, kind, name, o.owner())
-		case o.owner() == "" && o.exists:
-			if o.campaign != "" {
-				kind, name = route.Campaign, o.campaign
-			}
-			return r.forbid(wrongOwner, "%s, and %s %s has no owner; an operator can give it one: hone owner set %[2]s %[3]s OWNER", limit, kind, name)
+	var o ownership
+	r.guard.node.View(func(s *state.State) { o = ownershipOf(s, kind, name) })
+	switch {
+	case o.owner() != "" && !r.who.Owns(o.owner()):
+		return r.forbid(wrongOwner, "%s, and %s %s belongs to %s", limit, kind, name, o.owner())
+	case o.owner() == "" && o.exists:
+		if o.campaign != "" {
+			kind, name = route.Campaign, o.campaign
 		}
-		// A campaign always names its owner, and creating it twice is a conflict anyway.
-		owner := cmp.Or(declared, o.owner(), owners[0])
-		if !claim || owner == o.assigned || kind == route.Campaign || o.campaign != "" {
-			return nil
-		}
-		if err := r.guard.assign(ctx, kind, name, owner, o.assigned); !errors.Is(err, replica.ErrStale) {
-			return err
-		}
+		return r.forbid(wrongOwner, "%s, and %s %s has no owner; an operator can give it one: hone owner set %[2]s %[3]s OWNER", limit, kind, name)
 	}
+	// A campaign always names its owner, and the state claims the names that it uses.
+	owner := cmp.Or(declared, o.owner(), owners[0])
+	if !claim || owner == o.assigned || kind == route.Campaign || o.campaign != "" {
+		return nil
+	}
+	assign := &state.AssignOwner{Assignment: state.Assignment{Kind: kind, Name: name, Owner: owner}, Previous: o.assigned}
+	if r.guard.node.EncodingVersion() < state.Claiming { // some nodes cannot read a claim yet (C25)
+		_, err := r.guard.node.Propose(ctx, state.Command{AssignOwner: assign})
+		return err
+	}
+	r.claim, assign.New = assign, !o.exists
+	return nil
 }
 
-// bind checks that the caller may use a worker's or gate machine's name, and binds a free name to its token's name. A
-// name is free again once all tokens of that name have ended.
+// bind checks that the caller may use a worker's or gate machine's name, and binds a free name to its token's name when
+// the machine connects. A name is free again once all tokens of that name have ended.
 func (r *request) bind(ctx context.Context, worker string) error {
 	switch {
 	case worker == api.ImportWorker:
@@ -157,6 +161,7 @@ func (r *request) bind(ctx context.Context, worker string) error {
 	case !loop.ValidName(worker):
 		return &loop.Error{Field: "worker", Problem: fmt.Sprintf("%.80q is not a worker's name", worker)}
 	}
+	connects := !strings.Contains(r.operation, "stage") // an upload may still be refused
 	for {
 		var holder string
 		var taken bool
@@ -165,21 +170,17 @@ func (r *request) bind(ctx context.Context, worker string) error {
 			taken = holder != "" && holder != r.who.Name && s.HasActiveToken(holder, time.Now().UnixMicro())
 		})
 		switch {
-		case holder == r.who.Name, taken && r.who.Has(api.RoleOperator):
+		case holder == r.who.Name, taken && r.who.Has(api.RoleOperator), !taken && !connects:
 			return nil
 		case taken:
 			return r.forbid(wrongOwner, "the name %s is bound to token %s, not to %s; choose another --name, or have an operator run: hone owner set worker %[1]s %[3]s",
 				worker, holder, r.who.Name)
 		}
-		if err := r.guard.assign(ctx, route.Worker, worker, r.who.Name, holder); !errors.Is(err, replica.ErrStale) {
+		assign := &state.AssignOwner{Assignment: state.Assignment{Kind: route.Worker, Name: worker, Owner: r.who.Name}, Previous: holder}
+		if _, err := r.guard.node.Propose(ctx, state.Command{AssignOwner: assign}); !errors.Is(err, replica.ErrStale) {
 			return err
 		}
 	}
-}
-
-func (g *Guard) assign(ctx context.Context, kind route.Kind, name, owner, previous string) error {
-	_, err := g.node.Propose(ctx, state.Command{AssignOwner: &state.AssignOwner{Assignment: state.Assignment{Kind: kind, Name: name, Owner: owner}, Previous: previous}})
-	return err
 }
 
 func (c *routes) owners(to huma.API) {
@@ -228,7 +229,7 @@ func (c *routes) setOwner(ctx context.Context, in *route.Body[api.Ownership]) (a
 			return state.Command{}, loop.Conflict("name", "dataset %s belongs to the owner of campaign %s", to.Name, o.campaign)
 		case o.declared != "" && o.declared != to.Owner:
 			return state.Command{}, loop.Conflict("owner", "%s %s itself names the owner %s, which takes precedence", to.Kind, to.Name, o.declared)
-		case !o.exists && to.Owner != "" && to.Kind != route.Worker && to.Kind != route.Model:
+		case !o.exists && o.assigned == "" && to.Owner != "" && to.Kind != route.Worker && to.Kind != route.Model:
 			return state.Command{}, loop.NotFound("name", "there is no %s %q", to.Kind, to.Name)
 		case to.Kind == route.Worker && to.Owner != "" && !s.HasActiveToken(to.Owner, time.Now().UnixMicro()):
 			return state.Command{}, loop.NotFound("owner", "there is no active token named %q", to.Owner)

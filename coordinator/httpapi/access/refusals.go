@@ -42,11 +42,11 @@ const maxDistinct = 100
 // refusals counts refusals. It logs the first of each kind at once, and the sum of the others at the next flush. They
 // never enter the Raft log.
 type refusals struct {
-	log *slog.Logger
+	log      *slog.Logger
+	repeated repeats[refusal]
 
-	mu       sync.Mutex
-	total    map[reason]uint64
-	repeated map[refusal]uint64
+	mu    sync.Mutex
+	total map[reason]uint64
 }
 
 func (l *refusals) add(r refusal) {
@@ -54,34 +54,17 @@ func (l *refusals) add(r refusal) {
 		r.client = host
 	}
 	l.mu.Lock()
-	if l.total == nil {
-		l.total, l.repeated = map[reason]uint64{}, map[refusal]uint64{}
-	}
 	l.total[r.reason]++
-	_, seen := l.repeated[r]
-	switch {
-	case seen:
-		l.repeated[r]++
-	case len(l.repeated) >= maxDistinct:
-		l.repeated[refusal{reason: r.reason, client: "others", allowed: r.allowed}]++
-	default:
-		l.repeated[r] = 0
-		defer l.write(r, 1)
-	}
 	l.mu.Unlock()
+	if l.repeated.lacksRoom(r, maxDistinct) {
+		r = refusal{reason: r.reason, client: "others", allowed: r.allowed}
+	}
+	if l.repeated.isFirst(r) {
+		l.write(r, 1)
+	}
 }
 
-func (l *refusals) flush() {
-	l.mu.Lock()
-	repeated := l.repeated
-	l.repeated = map[refusal]uint64{}
-	l.mu.Unlock()
-	for r, count := range repeated {
-		if count > 0 {
-			l.write(r, count)
-		}
-	}
-}
+func (l *refusals) flush() { l.repeated.flush(l.write) }
 
 func (l *refusals) write(r refusal, count uint64) {
 	message, attributes := "access refused", []any{"reason", r.reason, "requests", count, "client", r.client}

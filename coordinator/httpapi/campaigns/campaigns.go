@@ -60,6 +60,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	command := state.CreateCampaign{Document: string(in.RawBody)}
 	var space *loop.Space
 	var arms loop.Arms
+	var builtIn *state.PutPolicy // a built-in policy that no campaign has used yet
 	campaign, err := spec.ParseCampaign(in.RawBody, func(name string) (_ *loop.Space, err error) {
 		c.Node.View(func(s *state.State) {
 			v, ok := s.Space(name, 0)
@@ -74,9 +75,6 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	if err == nil {
 		err = authoriseCampaign(ctx, &campaign, in.Force)
 	}
-	if err == nil {
-		err = c.storeBuiltInPolicy(ctx, campaign.Policy)
-	}
 	if err != nil {
 		return api.Put{}, err
 	}
@@ -90,6 +88,10 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 			if canary, ok := s.Canary(campaign.Policy); ok && campaign.TriesCanaries() {
 				arms.Canary, arms.Share = canary.Policy, canary.Canary
 			}
+		} else if document, ok := route.BuiltInPolicies[campaign.Policy]; ok {
+			builtIn = &state.PutPolicy{Document: document}
+			builtIn.Policy, err = spec.ParsePolicy([]byte(document))
+			arms.Stable, command.PolicyVersion = &builtIn.Policy, 1
 		} else {
 			err = route.MissingName("policy", campaign.Policy, s.Policies(), func(v state.PolicyVersion) string { return v.Policy.Name })
 		}
@@ -124,6 +126,13 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	var event state.Event
 	err = c.withinBudgets(ctx, func(b *budget.Book) error { return b.Create(&command.Campaign) }, func() (err error) {
 		event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
+		// Store the policy only for a campaign that lacks nothing else. Rounds replay from it, as from any other.
+		if refusal, ok := errors.AsType[*loop.Error](err); ok && refusal.Field == "policy" && builtIn != nil {
+			builtIn.Next, builtIn.Reason = 1, "built in"
+			if _, err = c.Node.Propose(ctx, state.Command{PutPolicy: builtIn}); err == nil {
+				event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
+			}
+		}
 		return err
 	})
 	if err != nil {

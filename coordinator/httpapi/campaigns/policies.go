@@ -222,7 +222,7 @@ func (c *routes) showPolicy(_ context.Context, in *route.NamedVersion) (out api.
 	c.Node.View(func(s *state.State) {
 		v, ok := s.Policy(in.Name, in.Version)
 		if !ok {
-			if document := builtInPolicies[in.Name]; document != "" && in.Version == 0 {
+			if document := route.BuiltInPolicies[in.Name]; document != "" && in.Version == 0 {
 				out = api.Definition{Name: in.Name, Document: document}
 			} else {
 				err = route.MissingVersion("policy", in)

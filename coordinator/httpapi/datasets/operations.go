@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -111,7 +112,8 @@ func (c *routes) begin(request context.Context, what *api.Operate) (*operations.
 	if err != nil {
 		return nil, err
 	}
-	sum := sha256.Sum256(text)
+	// Two owners must not join one operation, because it claims its dataset for one of them.
+	sum := sha256.Sum256(append(text, strings.Join(route.Caller(request).Owners, "\x00")...))
 	as.ID = hex.EncodeToString(sum[:8])
 	return book.Begin(as, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
 		result, err := work(replica.WithRequestOf(ctx, request), at)

@@ -28,8 +28,8 @@ type Access interface {
 	Caller() api.Caller
 	// Require returns an error unless the caller has the role. action completes the sentence "only the role R may".
 	Require(role api.Role, action string) error
-	// Own returns an error unless the caller may change the resource. If the resource does not exist yet, it becomes
-	// the caller's. declared is the owner that the request gives the resource, or "".
+	// Own returns an error unless the caller may change the resource. If the resource does not exist yet, the
+	// command that creates it makes it the caller's. declared is the owner that the request gives the resource, or "".
 	Own(ctx context.Context, kind Kind, name, declared string) error
 	// ReadProtected returns an error unless the caller may read the records of a protected dataset (C31).
 	ReadProtected(dataset string) error

@@ -68,3 +68,9 @@ func ToSecond(at time.Time) string {
 func Review(r *state.Review) *api.Review {
 	return &api.Review{Verdict: r.Verdict, Author: r.Author, Reason: r.Reason, At: RFC3339(r.At), Calibrates: r.Sample.Calibration != nil}
 }
+
+// BuiltInPolicies are the documents of the policies that campaigns may name without submitting them.
+var BuiltInPolicies = map[string]string{
+	"hone":    "# Built in: follows sample scores and failures. Every key has its default.\nname: hone\n",
+	"uniform": "# Built in: samples all levels equally, whatever the evidence.\nname: uniform\nstrategy: uniform\n",
+}

@@ -49,6 +49,9 @@ func (c *routes) registerClasses(ctx context.Context, in *classesOf) (out api.Cl
 		if err := route.AccessOf(ctx).Require(api.RoleTrainer, "number new classes"); err != nil {
 			return out, err
 		}
+		if err := route.AccessOf(ctx).Own(ctx, route.Space, in.Name, ""); err != nil {
+			return out, err
+		}
 		event, err := c.Node.Propose(ctx, state.Command{RegisterClasses: &state.RegisterClasses{Space: in.Name, Classes: in.Body.Classes}})
 		if err != nil {
 			return out, err

@@ -1,6 +1,7 @@
 package datacmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -41,10 +42,14 @@ func pushOutcomes(c *cli.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	if on := c.StringSlice("trained-on"); len(on) > 0 { // before the upload, so that a wrong name fails fast
-		if _, err := client.NoteTraining(c.Context, line, version, on...); err != nil {
+	trainedOn := c.StringSlice("trained-on")
+	for i, text := range trainedOn { // before the upload, so that a wrong name fails fast
+		name, number, invalid := cmdutil.ParseVersioned(text)
+		d, err := client.Dataset(c.Context, name, number)
+		if err := cmp.Or(invalid, err); err != nil {
 			return err
 		}
+		trainedOn[i] = fmt.Sprintf("%s@%d", name, d.Version)
 	}
 	kind := loop.OutcomeParts
 	if c.String("score") != "" {
@@ -56,6 +61,9 @@ func pushOutcomes(c *cli.Context, path string) error {
 		}
 		return posts.Post(c.Context, client, o, progress)
 	})
+	if err == nil && len(trainedOn) > 0 { // after the upload, so that a refused push leaves no empty model
+		_, err = client.NoteTraining(c.Context, line, version, trainedOn...)
+	}
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,40 @@
+package access
+
+import "sync"
+
+// repeats counts equal events, so that only the first is logged at once. It is safe for concurrent use.
+type repeats[K comparable] struct {
+	mu     sync.Mutex
+	counts map[K]uint64
+}
+
+// isFirst counts an event, and reports whether it is the first of its kind since the last flush.
+func (r *repeats[K]) isFirst(event K) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.counts == nil {
+		r.counts = map[K]uint64{}
+	}
+	r.counts[event]++
+	return r.counts[event] == 1
+}
+
+// lacksRoom reports whether an event would be the first of its kind, and there are limit kinds already.
+func (r *repeats[K]) lacksRoom(event K, limit int) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.counts[event] == 0 && len(r.counts) >= limit
+}
+
+// flush forgets all events, and calls write for those that were repeated, with the number of repeats.
+func (r *repeats[K]) flush(write func(K, uint64)) {
+	r.mu.Lock()
+	counts := r.counts
+	r.counts = nil
+	r.mu.Unlock()
+	for event, count := range counts {
+		if count > 1 {
+			write(event, count-1)
+		}
+	}
+}
