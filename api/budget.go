@@ -36,7 +36,7 @@ type BudgetTerms struct {
 	Limit    Micros  `json:"limit_micros" minimum:"1" example:"2000000000000" doc:"The limit for each period, in millionths of the currency"`
 	Currency string  `json:"currency" pattern:"^[A-Za-z$€£¥]{1,8}$" patternDescription:"a currency of up to 8 letters, such as USD" example:"USD" doc:"The same for all budgets"`
 	Per      string  `json:"per" enum:"month,year" doc:"The period: a calendar month or year, in UTC"`
-	GPUHour  float64 `json:"gpu_hour,omitempty" minimum:"0" maximum:"1e6" doc:"The price given to new campaigns that have none. If omitted, they are refused"`
+	GPUHour  float64 `json:"gpu_hour,omitempty" minimum:"0" maximum:"1e6" doc:"The minimum price of new campaigns. If omitted, those without a price are refused"`
 }
 
 // SetBudget is a request to create or replace a budget.

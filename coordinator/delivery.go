@@ -247,6 +247,7 @@ func (t *term) settled(deliveries []*delivery) {
 	for _, d := range settled {
 		known, standing := t.unitStatus(d.Unit)
 		if !known {
+			t.c.Metered(d.Meter) // its campaign may have been deleted
 			d.answer(loop.Answer{Err: &loop.Error{Field: "unit", Problem: fmt.Sprintf("%s is not a unit of this cluster", d.Unit.ID())}})
 			continue
 		}

@@ -166,9 +166,16 @@ func (c *Coordinator) Unfinished(session string, unit loop.Unit) {
 }
 
 // Used records the usage of a unit that a worker returns through Fail.
-func (c *Coordinator) Used(session string, unit loop.Unit, used loop.Usage) {
+func (c *Coordinator) Used(_ string, unit loop.Unit, used loop.Usage) {
 	if t, err := c.leading(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Used(s, session, unit.Campaign, used) })
+		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Used(s, unit.Campaign, used) })
+	}
+}
+
+// Metered records a reading of a worker's meter.
+func (c *Coordinator) Metered(reading *loop.Meter) {
+	if t, err := c.leading(); err == nil {
+		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Metered(s, reading) })
 	}
 }
 

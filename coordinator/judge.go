@@ -151,7 +151,7 @@ func (t *term) pass(ctx context.Context, epoch uint64, batch []*delivery) (judge
 	}
 	for i, d := range batch {
 		if used := answers[i].Usage; len(used) > 0 {
-			t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Used(s, d.Session, d.Unit.Campaign, used) })
+			t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Used(s, d.Unit.Campaign, used) })
 		}
 		d.Gatings = by.of[d.Unit.Campaign].changes
 		if d.Judged, d.Epoch = answers[i], epoch; d.Judged.Err != nil {

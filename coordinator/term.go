@@ -8,7 +8,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"hone/coordinator/budget"
 	"hone/coordinator/leader"
 	"hone/coordinator/operations"
 	"hone/coordinator/schedule"
@@ -265,7 +264,7 @@ func (t *term) report(ctx context.Context) error {
 		var pauses, overBudget []*state.SteerCampaign
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 			readings, pauses = l.Report(s, now), l.Pauses(s, now)
-			overBudget = budget.Read(s, now, l.Queued).Pauses()
+			overBudget = l.OverBudget(s, now)
 		})
 		for _, pause := range overBudget {
 			_, err := t.c.node.Propose(ctx, state.Command{SteerCampaign: pause})

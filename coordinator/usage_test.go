@@ -133,3 +133,46 @@ func TestRateLimitIsNoFailure(t *testing.T) {
 		}
 	})
 }
+
+// C14: a unit that waits for the gates is charged once, however many leaders receive it. If a leader has estimated a
+// unit of a worker that left, the worker pays only the difference.
+func TestMetersCountOnceAcrossLeadersC14(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.paidByToken(1_000_000)
+		join := func(holds ...loop.Unit) string {
+			return w.join(loop.Worker{Name: "ann", Process: "p", Usage: true, Metered: true, Holds: holds})
+		}
+		deliver := func(session string, u loop.Unit, units int64) {
+			w.Stage("ann", u)
+			d := coordinatortest.Made("ann", u)
+			d.Usage, d.Meter = loop.Usage{"tokens": 100}, &loop.Meter{Process: "p", Campaign: "c", Millis: 10 * units, Usage: loop.Usage{"tokens": 100 * uint64(units)}}
+			_, _ = coordinatortest.Deliver(w.Coord, session, d) // most results are unknown
+		}
+		wants := func(what string, millis, micros uint64) {
+			t.Helper()
+			if w.Pass(2 * coordinator.ReportEvery); w.spent().Millis != millis || w.spent().Micros != micros {
+				t.Errorf("%s: %+v, want %d ms and %d millionths", what, w.spent(), millis, micros)
+			}
+		}
+		ann := join()
+		u := w.Next(ann, 1)[0]
+		w.Gates.Refuse = func(*loop.Delivery) error { return loop.ErrUnavailable }
+		for range 3 {
+			deliver(ann, u, 1)
+			wants("at the gates", 10, 100)
+			w.Restart()
+			ann = join(u)
+		}
+		w.Gates.Refuse = nil
+		deliver(ann, u, 1)
+		wants("committed", 10, 100)
+
+		u = w.Next(ann, 1)[0]
+		w.Idle(7 * time.Millisecond)
+		w.Coord.Leave(ann, nil)
+		wants("estimated", 17, 100)
+		w.Restart()
+		deliver(join(u), u, 2)
+		wants("delivered after all", 20, 200)
+	})
+}

@@ -123,6 +123,8 @@ type Agent struct {
 	asks      *time.Timer
 	draining  bool
 	abandoned int
+	// meters holds what this process has spent on each campaign.
+	meters map[meterKey]meter
 	// cards is the latest GPU telemetry.
 	cards []loop.Card
 	// toldWaiting is when the hub was last told that a generator is rate limited.
@@ -189,6 +191,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		busy:        make(map[loop.Unit]*job),
 		held:        make(map[loop.Unit]*held),
 		cooldowns:   make(map[string]*cooldown),
+		meters:      make(map[meterKey]meter),
 		news:        make(chan struct{}),
 	}
 	patient := *client
@@ -210,7 +213,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 
 // hello builds the agent's hello frame. The caller holds the lock, or has exclusive access to the agent.
 func (a *Agent) hello(instance string) *wire.Hello {
-	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, SettingsFor: true, Tilts: true, Assets: true, Usage: true}
+	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, SettingsFor: true, Tilts: true, Assets: true, Usage: true, Metered: true}
 	if a.o.Pool != (loop.Pool{}) {
 		of := wire.Pool(a.o.Pool)
 		h.Pool = &of

@@ -61,7 +61,7 @@ func (a *Agent) deliver(h *held) {
 		a.giveBack(u, err)
 		return
 	}
-	finished := wire.Made{Unit: u.ID(), Millis: h.delivery.Millis, Loading: h.delivery.Loading, Usage: h.delivery.Usage, Errors: wire.SampleErrors(h.delivery.Samples)}
+	finished := wire.Made{Unit: u.ID(), Millis: h.delivery.Millis, Loading: h.delivery.Loading, Usage: h.delivery.Usage, Meter: h.delivery.Meter, Errors: wire.SampleErrors(h.delivery.Samples)}
 	var at *link // the connection over which the bundle was staged
 	for {
 		l := a.await()

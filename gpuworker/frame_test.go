@@ -23,7 +23,7 @@ func everyFrame() []wire.Frame {
 		{Committed: []wire.Answer{{Unit: u.ID(), Standing: &wire.Standing{Fresh: 1, Duplicate: 2, Stale: 3, Closed: 4, Rejected: 5}}, {Unit: u.ID()}}},
 		{Again: a("")}, {Refused: a("no")}, {Later: a("not now")}, {Failed: &a("out of memory")[0]},
 		{Upload: &wire.Upload{Unit: u.ID(), Size: 1 << 30}}, {Target: &wire.Target{Unit: u.ID(), Dir: "/lake", Draft: ".upload-a"}},
-		{Waiting: &a("HTTP 429")[0]},
+		{Waiting: &a("HTTP 429")[0]}, {Meters: []loop.Meter{{Process: "p", Campaign: "c", Millis: 9, Loading: 2, Usage: loop.Usage{"tokens": 5}}}},
 		{Drain: yes}, {Cards: []loop.Card{{ID: "GPU-a", Busy: 97, Used: -1}}}, {Bye: yes}, {Error: &wire.Fault{Final: true, Field: "name", Problem: "no", Remedy: "another"}},
 	}
 }

@@ -36,6 +36,8 @@ type link struct {
 	errors bool
 	// waiting reports that the hub wants to know of generators that are rate limited.
 	waiting bool
+	// metered reports that the hub charges by the agent's meters.
+	metered bool
 	// direct reports that bundles may be uploaded directly into the lake. targets holds, by unit ID, the channel of
 	// each upload that waits for its target.
 	direct  bool
@@ -191,7 +193,8 @@ func (l *link) welcomed(g *wire.Greeting) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	l.welcome, l.small, l.cluster, l.cards, l.errors = true, g.Small, g.Cluster, g.Cards, g.Errors
-	l.direct, l.waiting = g.Direct && !a.customStage, g.Waiting
+	l.direct, l.waiting, l.metered = g.Direct && !a.customStage, g.Waiting, g.Metered
+	a.tellMeters()
 	l.tellCards()
 	a.o.Logger.Info("connected", "server", l.server, "holds", len(a.held)+len(a.busy))
 	if a.draining {

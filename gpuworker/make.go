@@ -47,6 +47,10 @@ func (a *Agent) serve(t task) {
 	spent := &unitTimer{began: time.Now()}
 	d, err := a.make(t, spent)
 	if err != nil {
+		a.mu.Lock()
+		a.meter(t)
+		a.tellMeters()
+		a.mu.Unlock()
 		t.expander.record.broke()
 		a.fails(t.unit, t.generator, err)
 		return
@@ -57,9 +61,10 @@ func (a *Agent) serve(t task) {
 	a.paces.Add(t.generator.Describe().Name, t.expander.paceSettings(t.unit), t.unit.Count, took.Milliseconds(), loading.Milliseconds())
 	a.cooldowns[t.generator.Describe().Name].pause.reset()
 	used := a.usageOf(t.unit)
+	reading := a.meter(t)
 	a.mu.Unlock()
 	delivery := loop.Delivery{Worker: a.o.Name, Unit: t.unit, Generator: t.generator.Describe(), Cluster: t.cluster,
-		Millis: took.Milliseconds(), Loading: loading.Milliseconds(), Usage: used}
+		Millis: took.Milliseconds(), Loading: loading.Milliseconds(), Usage: used, Meter: reading}
 	a.wg.Go(func() { a.keep(d, delivery) })
 }
 

@@ -131,7 +131,8 @@ func (s *session) greet(request context.Context) error {
 	}
 	s.hub.until(s, term)
 	_, listens := s.hub.o.Dispatcher.(CardWatcher)
-	s.socket.post(wire.Frame{Welcome: &wire.Greeting{Small: s.hub.o.Small, Cluster: s.hub.o.Cluster, Cards: listens, Errors: true, Waiting: true, Direct: s.hub.o.Uploads != nil}})
+	_, metered := s.hub.o.Receiver.(meterReader)
+	s.socket.post(wire.Frame{Welcome: &wire.Greeting{Small: s.hub.o.Small, Cluster: s.hub.o.Cluster, Cards: listens, Errors: true, Waiting: true, Metered: metered, Direct: s.hub.o.Uploads != nil}})
 	return nil
 }
 
@@ -185,6 +186,8 @@ func (s *session) handle(f *wire.Frame) error {
 		return s.failed(f.Failed)
 	case f.Waiting != nil:
 		return s.waiting(f.Waiting)
+	case f.Meters != nil:
+		return s.meters(f.Meters)
 	case f.Cards != nil:
 		return s.cards(f.Cards)
 	case f.Drain != nil:

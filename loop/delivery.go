@@ -45,6 +45,8 @@ type Worker struct {
 	SettingsFor bool `json:"settings_for,omitempty"`
 	// Usage is set if the worker's build passes on the [Usage] that its generators report.
 	Usage bool `json:"usage,omitempty"`
+	// Metered is set if the worker keeps a [Meter] for each campaign.
+	Metered bool `json:"metered,omitempty"`
 	// Paces is the worker's recently measured throughput.
 	Paces Paces `json:"paces,omitempty"`
 	// Holds lists the units that the worker is generating, or has finished without getting a final response. The
@@ -150,6 +152,8 @@ type Delivery struct {
 	Loading int64 `json:"loading,omitempty"`
 	// Usage is what the generator reported for the unit.
 	Usage Usage `json:"usage,omitempty"`
+	// Meter is the worker's reading after the unit. Without one, the leader charges Millis, Loading and Usage itself.
+	Meter *Meter `json:"meter,omitempty"`
 	// Cluster is the ID of the cluster whose round the unit belongs to; empty if unknown.
 	Cluster string `json:"cluster,omitempty"`
 	// Bytes is the bundle if it was sent inline, and nil if it is staged.
@@ -181,6 +185,9 @@ const Bundle = "samples.tar"
 func (d *Delivery) Validate() error {
 	if err := cmp.Or(d.Unit.Validate(), d.Usage.Validate()); err != nil {
 		return err
+	}
+	if d.Meter != nil && d.Meter.Validate() != nil {
+		return d.Meter.Validate()
 	}
 	if len(d.Samples) != d.Unit.Count {
 		return invalid.Errorf("samples", "%d rows for a unit of %d samples", len(d.Samples), d.Unit.Count).

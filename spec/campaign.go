@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -20,7 +21,8 @@ const defaultPolicy = "hone"
 //
 // A campaign has either a policy or an explicit list of requests under make.
 //
-// A campaign with money but no samples requests as many samples as the money pays for.
+// A campaign with money but no samples requests as many samples as the money pays for. A document with money
+// needs no price, because the server's budget may supply one: [loop.Campaign.Validate] rejects a campaign that has none.
 //
 // Defaults: the policy "hone", one round, units of loop.DefaultUnitSize, loop.DefaultMaxAttempts
 // attempts, no gates, advance "sealed", decide "auto", and DefaultSeed.
@@ -114,7 +116,9 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 		c.Until = d.readUntil(space, root)
 	}
 	d.readEvaluation(space, root.section("evaluation", "target", "mixture", "probe", "pinned"), &c.Evaluation)
-	if err := d.validated(func() error { return c.Validate(space) }); err != nil {
+	priced := c
+	priced.Price.GPUHour = cmp.Or(c.Price.GPUHour, 1) // a budget may supply the price
+	if err := d.validated(func() error { return priced.Validate(space) }); err != nil {
 		return loop.Campaign{}, err
 	}
 	return c, nil

@@ -4,27 +4,28 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"hone/coordinator/state"
 	"hone/loop"
 )
 
-// DefaultPrice gives a campaign without a price that of its owner's budget, or else that of the installation's. If the
-// campaign exists, it keeps the price that it got, so that a repeated request stays a duplicate.
-func DefaultPrice(s *state.State, c *loop.Campaign) {
-	if c.Price.Known() {
-		return
-	}
-	if existing, ok := s.Asked(c.Name); ok {
-		c.Price = existing.Price
-		return
-	}
+// ApplyPrice raises a campaign's price of generator time to that of its owner's budget, or else to that of the
+// installation's. If the campaign exists, it gets the price that it got then, so that a repeated request stays a
+// duplicate.
+func ApplyPrice(s *state.State, c *loop.Campaign) {
+	var floor loop.Price
 	for _, b := range s.Budgets() { // the installation's comes first
-		if b.GPUHour > 0 && (b.Owner == "" || strings.TrimSpace(b.Owner) == strings.TrimSpace(c.Owner)) {
-			c.Price = loop.Price{GPUHour: b.GPUHour, Currency: b.Currency}
+		if status := (Status{Budget: b}); b.GPUHour > 0 && status.covers(c.Owner) && status.takes(c.Price.Currency) {
+			floor = loop.Price{GPUHour: b.GPUHour, Currency: b.Currency}
 		}
 	}
+	if existing, ok := s.Asked(c.Name); ok && (c.Price.GPUHour < floor.GPUHour || !c.Price.Known()) {
+		floor = existing.Price
+	}
+	if !c.Price.Known() {
+		c.Price = floor
+	}
+	c.Price.GPUHour = max(c.Price.GPUHour, floor.GPUHour)
 }
 
 // Create returns an error if a new campaign would exceed a budget (C36). A campaign that exists is admitted: the request
@@ -118,7 +119,8 @@ func (b *Status) shortfall(others, needed uint64) string {
 }
 
 // Pauses returns commands that pause the running campaigns that do not fit their budgets (C36). Money goes to campaigns
-// of higher priority first, and then to older ones.
+// of higher priority first, and then to older ones. A finished campaign that replaces samples gave up its reservation,
+// so it comes last.
 func (b *Book) Pauses() (pauses []*state.SteerCampaign) {
 	var running []*state.Campaign
 	for i := range b.campaigns {
@@ -127,7 +129,7 @@ func (b *Book) Pauses() (pauses []*state.SteerCampaign) {
 		}
 	}
 	slices.SortStableFunc(running, func(x, y *state.Campaign) int {
-		return cmp.Or(cmp.Compare(y.Campaign.Priority, x.Campaign.Priority), cmp.Compare(x.At, y.At))
+		return cmp.Or(b.finished[x.Campaign.Name]-b.finished[y.Campaign.Name], cmp.Compare(y.Campaign.Priority, x.Campaign.Priority), cmp.Compare(x.At, y.At))
 	})
 	granted := make([]uint64, len(b.Statuses))
 	for _, c := range running {

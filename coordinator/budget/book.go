@@ -57,6 +57,8 @@ type Book struct {
 
 	campaigns []state.Campaign
 	queued    func(campaign string) uint64
+	// finished is 1 for the campaigns that have published their last round: they run only to replace samples.
+	finished map[string]int
 	// paces sums the work of all campaigns, by generator and settings.
 	paces map[string]pace
 }
@@ -74,9 +76,12 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *B
 	if len(budgets) == 0 {
 		return &Book{queued: queued}
 	}
-	b := &Book{campaigns: s.Campaigns(), queued: queued, paces: map[string]pace{}}
+	b := &Book{campaigns: s.Campaigns(), queued: queued, finished: map[string]int{}, paces: map[string]pace{}}
 	for i := range b.campaigns {
 		c := &b.campaigns[i]
+		if _, ok := s.Dataset(c.Campaign.Name, c.Campaign.Rounds); ok {
+			b.finished[c.Campaign.Name] = 1
+		}
 		if key := paceKey(c.Campaign); c.Spent.Millis > 0 {
 			b.paces[key] = pace{b.paces[key].spent.Plus(c.Spent), b.paces[key].samples + b.made(c)}
 		}

@@ -5,7 +5,8 @@
 // reserved and forecast is an estimate, which decides only whether a campaign may start or continue.
 //
 // [Book.Create], [Book.Extend] and [Book.Resume] refuse a change that would exceed a budget. [Book.Pauses] stops what
-// turns out to exceed one all the same: a campaign whose cost was unknown, or one admitted by a deposed leader.
+// turns out to exceed one all the same: a campaign whose cost was unknown, one admitted by a deposed leader, or
+// one that must replace withdrawn samples.
 //
 // # Rules enforced here
 //

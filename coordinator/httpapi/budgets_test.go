@@ -11,6 +11,8 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/coordinatortest"
+	"hone/coordinator/state"
+	"hone/loop"
 )
 
 // priced returns a campaign of ann's in which a second of generator time costs 1 USD.
@@ -174,6 +176,89 @@ func TestCampaignsUnderABudgetNeedItsCurrency(t *testing.T) {
 			t.Errorf("%+v", b)
 		}
 	})
+}
+
+// C36: a campaign pays at least the price of its budget for generator time.
+func TestTheBudgetsPriceIsAFloorC36(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.setBudget("", 100)
+		unpriced, _, _ := strings.Cut(priced("NAME", 20, ""), "price:")
+		w.Must("DELETE", "/v1/budgets", "")
+		for _, limit := range []string{"money: 5", "until: [{spend: {money: 5}}]"} {
+			w.Refused(422, "has no price", "POST", "/v1/campaigns", unpriced+learning+limit)
+		}
+		w.Must("POST", "/v1/budgets", `{"limit_micros":100000000,"currency":"USD","per":"month","gpu_hour":9}`)
+		w.Must("POST", "/v1/budgets", `{"owner":"ann","limit_micros":100000000,"currency":"USD","per":"month","gpu_hour":2}`)
+		for name, c := range map[string]struct {
+			more string
+			want float64
+		}{
+			"none": {"", 2}, "money": {learning + "money: 5", 2}, "until": {learning + "until: [{spend: {money: 5}}]", 2},
+			"tokens": {"price: {per_million: {tokens: 1}, currency: USD}", 2}, "tiny": {"price: {gpu_hour: 0.000000001}", 2},
+			"higher": {"price: {gpu_hour: 3, currency: usd}", 3},
+		} {
+			for range 2 { // the second request is a retry
+				w.Must("POST", "/v1/campaigns", strings.Replace(unpriced, "NAME", name, 1)+c.more)
+			}
+			w.Node.View(func(s *state.State) {
+				if asked, _ := s.Asked(name); asked.Price.GPUHour != c.want {
+					t.Errorf("%s: %+v, want %v", name, asked.Price, c.want)
+				}
+			})
+		}
+		w.Refused(409, "another campaign", "POST", "/v1/campaigns", strings.Replace(unpriced, "NAME", "higher", 1)+"price: {gpu_hour: 2.5, currency: usd}")
+	})
+}
+
+// C36: however a finished campaign loses a sample, the replacement waits until it fits beside the running campaigns,
+// also under a new leader. Withdrawn assets and held gate machines cause a Revoke.
+func TestReplacementsPassAdmissionC36(t *testing.T) {
+	for way, command := range map[string]func(state.RevokedSample) state.Command{
+		"withdrawal": func(x state.RevokedSample) state.Command {
+			return state.Command{Revoke: &state.Revoke{Samples: []state.RevokedSample{x}}}
+		},
+		"review": func(x state.RevokedSample) state.Command {
+			return state.Command{RecordReviews: &state.RecordReviews{Campaign: "c", Verdict: loop.ReviewReject, Author: "ann", Reason: "blurred",
+				Samples: []state.ReviewedSample{{Name: x.Name, Reference: x.Reference, Row: x.Row}}}}
+		},
+		"erasure": func(x state.RevokedSample) state.Command {
+			return state.Command{Delete: &state.Delete{ID: "one", Kind: state.DeleteSamples, Reason: "on request", Published: 1, Withdraw: state.Revoke{Samples: []state.RevokedSample{x}}}}
+		},
+	} {
+		for _, failover := range []bool{false, true} {
+			inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+				w.setBudget("ann", 100)
+				w.Must("POST", "/v1/campaigns", priced("c", 30, ""))
+				session := w.Join("gpu")
+				w.generate(session, 30)
+				w.Must("POST", "/v1/campaigns", strings.Replace(priced("newer", 100, learning+"money: 70"), "shapes", "other", 1))
+				name := loop.Name{Domain: loop.Train, Round: 1}
+				kept, err := w.View.Kept(t.Context(), []loop.Digest{coordinatortest.SampleDigest("c", name)}, 0)
+				if err != nil || len(kept) != 1 {
+					t.Fatal(kept, err)
+				}
+				w.Propose(command(state.RevokedSample{Campaign: "c", Name: name, Reference: kept[0].Reference, Row: kept[0].Row}))
+				if failover {
+					w.Restart()
+					session = w.Join("gpu")
+					w.Pass(3 * time.Second) // the reconnect window, but not the periodic check
+				}
+				if units := w.Next(session, 1); len(units) > 0 {
+					t.Fatalf("%s, failover %v: %v is leased", way, failover, units)
+				}
+				w.Pass(10 * time.Second)
+				if c, newer := w.Show("c"), w.Show("newer"); c.State != "paused" || newer.State != "running" {
+					t.Errorf("%s: c is %s, and newer is %s", way, c.State, newer.State)
+				}
+				w.Refused(409, "has 0.00 USD left", "POST", "/v1/campaigns/c/resume", "")
+				w.setBudget("ann", 110)
+				w.Steer("resume", "")
+				if units := w.Next(session, 1); len(units) != 1 {
+					t.Errorf("%s: after the resume, %v are leased", way, units)
+				}
+			})
+		}
+	}
 }
 
 func TestAttention(t *testing.T) {

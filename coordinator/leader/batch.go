@@ -46,12 +46,14 @@ func BatchOf(deliveries []*Delivery) (b Batch) {
 	return b
 }
 
-// Complete adds to a commit the meter readings of its deliveries' connections, and the campaigns that it is too early
+// Complete adds to a commit the meter readings of its deliveries' workers, and the campaigns that it is too early
 // to halt. It marks deliveries from workers whose rejection rate is far above that of other workers.
 func (l *Leader) Complete(s *state.State, c *state.Commit, deliveries []*Delivery, now time.Time) {
 	by := make(map[meterKey]bool, len(deliveries))
 	for _, d := range deliveries {
-		by[meterKey{l.connection(d.Session), d.Unit.Campaign}] = true
+		if by[meterKey{l.o.Run, d.Unit.Campaign}] = true; d.Meter != nil {
+			by[meterKey{d.Meter.Process, d.Meter.Campaign}] = true
+		}
 	}
 	for i, d := range deliveries {
 		c.Deliveries[i].Doubted = s.Version() >= state.Halting && !d.poison && len(d.Judged.Rejected) > 0 && l.machines.Worse(d.Worker, l.generatorOf(d.Unit.Campaign))

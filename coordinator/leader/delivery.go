@@ -28,9 +28,11 @@ type Delivery struct {
 
 // Staged records that a delivery is safely queued for the gates.
 func (l *Leader) Staged(s *state.State, d *Delivery, now time.Time) {
-	l.charge(s, d.Session, d.Unit, d.Millis, d.Loading)
-	l.chargeUsage(s, d)
+	l.chargeDelivery(s, d)
 	if from := l.sessions[d.Session]; from != nil {
+		if _, made := from.making[d.Unit]; made { // not a redelivery
+			from.loading += min(d.Loading, maxCharge)
+		}
 		delete(from.making, d.Unit)
 		from.judging[d.Unit] = true
 	}
@@ -55,10 +57,10 @@ func (l *Leader) dequeue(s *state.State, d *Delivery) {
 
 // Settled records that no index of a delivery is open any more, so it can skip the gates.
 func (l *Leader) Settled(s *state.State, d *Delivery, standing loop.Standing, now time.Time) {
+	l.Metered(s, d.Meter) // wasted work is still charged
 	if from := l.sessions[d.Session]; from != nil {
-		if _, made := from.making[d.Unit]; made { // wasted work is still charged
-			l.charge(s, d.Session, d.Unit, d.Millis, d.Loading)
-			l.chargeUsage(s, d)
+		if _, made := from.making[d.Unit]; made {
+			l.chargeDelivery(s, d)
 		}
 		delete(from.making, d.Unit)
 	}
@@ -142,10 +144,10 @@ func (l *Leader) endJudging(d *Delivery) {
 
 // forget drops the per-unit state that was kept for a redelivery.
 func (l *Leader) forget(d *Delivery) {
-	delete(l.meters.used, madeKey{d.Worker, d.Unit, d.Millis})
+	delete(l.meters.used, workerUnit{d.Worker, d.Unit})
+	delete(l.meters.charged, workerUnit{d.Worker, d.Unit})
 	l.endJudging(d)
 	if from := l.sessions[d.Session]; from != nil {
-		delete(from.charged, d.Unit)
 		delete(from.kept, d.Unit)
 	}
 }

@@ -11,9 +11,9 @@ import (
 	"hone/loop"
 )
 
-// Unfinished charges for a unit that a stopping worker returns half done.
+// Unfinished charges for a unit that a worker returns half done, unless the worker's own meter counts it.
 func (l *Leader) Unfinished(s *state.State, id string, u loop.Unit, now time.Time) {
-	if from := l.sessions[id]; from != nil {
+	if from := l.sessions[id]; from != nil && !from.worker.Metered {
 		l.chargeTime(s, from, u, now)
 	}
 }
@@ -35,9 +35,9 @@ func (l *Leader) Fail(s *state.State, id string, u loop.Unit, problem string, no
 	l.note("unit failed", "worker", from.worker.Name, "unit", u.ID(), "problem", problem)
 	l.failures[u.Campaign] = failure{u, problem}
 	l.failed(from, u.Campaign, now)
-	l.chargeTime(s, from, u, now)
+	l.Unfinished(s, id, u, now)
 	delete(from.making, u)
-	delete(from.charged, u) // it has nothing to deliver
+	delete(l.meters.charged, workerUnit{from.worker.Name, u}) // it has nothing to deliver
 	l.changed(l.machines.Failed(from.worker.Name, l.generatorOf(u.Campaign), now))
 	if d := l.rejectPoison(s, from, u, problem); d != nil {
 		l.schedule.Staged(u, "", 0, now) // in flight until that is committed

@@ -64,6 +64,9 @@ type Leader struct {
 	stagingFull map[string]bool
 	delivered   Delivered
 
+	// overBudget lists the campaigns that are about to be paused, because they do not fit their budgets.
+	overBudget []string
+
 	meters   meters
 	breakers map[string]*breaker // by campaign
 	// failures holds the last failed unit of each campaign.

@@ -13,82 +13,101 @@ import (
 	"hone/loop"
 )
 
-// meters count the generator time used per connection and campaign (C14). Readings are monotonic, and state keeps the
-// maximum per connection, whichever entry carries it.
+// meters holds the readings that are on their way into state, which keeps each meter's maximum (C14). A worker process
+// keeps a meter for each campaign, so a new leader needs no record of the deliveries that were charged. The term has a
+// meter of its own, for the usage of gates and for workers of older builds.
 type meters struct {
 	of map[meterKey]*meter
 	// unreported holds each campaign's milliseconds that are not yet in state.
 	unreported map[string]int64
 	// unreportedUsage likewise holds the cost of its usage, in millionths.
 	unreportedUsage map[string]int64
-	// used marks the deliveries whose usage has been charged, and which may be delivered again.
-	used map[madeKey]bool
+	// used holds the deliveries without a reading whose usage has been charged, and which may be delivered again. The
+	// value is the unit's duration, which tells a regenerated unit from a redelivery.
+	used map[workerUnit]int64
 	// spent marks the campaigns whose budget is exhausted.
 	spent map[string]bool
-	// vanished holds the per-unit charges of disconnected workers, which may return and deliver those units.
-	vanished map[string]map[loop.Unit]int64
+	// charged holds the milliseconds charged for the units that a worker without meters may deliver again.
+	charged map[workerUnit]int64
 }
 
-// meterKey identifies a meter.
+// workerUnit is a unit at a worker.
+type workerUnit struct {
+	worker string
+	unit   loop.Unit
+}
+
+// meterKey identifies a meter: connection is a worker process, or Options.Run.
 type meterKey struct{ connection, campaign string }
 
-// meter is a reading in milliseconds: the total, the part reported to state, and the part spent loading generators.
-type meter struct {
-	millis, told, loading int64
-	usage                 usageMeter
-}
+// meter is the current reading, and the part of it that is in state. Their Micros are not kept up to date.
+type meter struct{ now, told state.Meter }
 
 func newMeters() meters {
-	return meters{of: map[meterKey]*meter{}, unreported: map[string]int64{}, spent: map[string]bool{}, vanished: map[string]map[loop.Unit]int64{},
-		unreportedUsage: map[string]int64{}, used: map[madeKey]bool{}}
+	return meters{of: map[meterKey]*meter{}, unreported: map[string]int64{}, spent: map[string]bool{}, charged: map[workerUnit]int64{},
+		unreportedUsage: map[string]int64{}, used: map[workerUnit]int64{}}
 }
 
-// meter returns a meter, creating it if needed.
-func (l *Leader) meter(at meterKey) *meter {
+// meter returns a meter, which starts at its reading in state.
+func (l *Leader) meter(s *state.State, at meterKey) *meter {
 	if l.meters.of[at] == nil {
-		l.meters.of[at] = &meter{}
+		r := s.Reading(at.campaign, at.connection)
+		l.meters.of[at] = &meter{r, r}
 	}
 	return l.meters.of[at]
 }
 
-// connection returns an ID for a session that is unique across terms.
-func (l *Leader) connection(session string) string { return l.o.Run + "." + session }
-
-// sessionOf returns a connection's session, or nil if it has ended. ok is false for the catch-all connection that is
-// charged for sessions that had already ended.
-func (l *Leader) sessionOf(connection string) (s *session, ok bool) {
-	if len(connection) <= len(l.o.Run) {
-		return nil, false
+// Metered raises a worker's meter to a reading, which may be nil, repeated or out of date.
+func (l *Leader) Metered(s *state.State, r *loop.Meter) {
+	if r == nil || fault.Planted("charge each delivery in every term") {
+		return
 	}
-	return l.sessions[connection[len(l.o.Run)+1:]], true
+	at := meterKey{r.Process, r.Campaign}
+	known := l.meter(s, at).now
+	l.addUsage(s, at, state.Increase(known.Usage, r.Usage))
+	l.addTime(s, at, r.Millis-int64(known.Millis), max(0, r.Loading-int64(known.Loading)))
+}
+
+// addTime advances a meter by millis, of which loading were spent loading.
+func (l *Leader) addTime(s *state.State, at meterKey, millis, loading int64) {
+	if _, ok := s.Asked(at.campaign); ok && millis > 0 {
+		m := &l.meter(s, at).now
+		millis = min(millis, state.MaxMillis-int64(m.Millis))
+		m.Millis += uint64(millis)
+		m.Loading += uint64(min(loading, millis))
+		l.meters.unreported[at.campaign] += millis
+	}
+	l.afford(s, at.campaign)
+}
+
+// chargeDelivery meters a delivery. One without a reading is charged once in each term that receives it.
+func (l *Leader) chargeDelivery(s *state.State, d *Delivery) {
+	if d.Meter != nil && !fault.Planted("charge each delivery in every term") {
+		l.Metered(s, d.Meter)
+		return
+	}
+	at := workerUnit{d.Worker, d.Unit}
+	l.charge(s, at, d.Millis, d.Loading)
+	if millis, seen := l.meters.used[at]; len(d.Usage) > 0 && (!seen || millis != d.Millis) {
+		l.meters.used[at] = d.Millis
+		l.Used(s, d.Unit.Campaign, d.Usage)
+	}
 }
 
 // maxCharge caps the charge for a unit, because a worker's clock is not trusted.
 const maxCharge = int64(7 * 24 * time.Hour / time.Millisecond)
 
-// charge meters a unit's generation and load time. A unit that is charged again pays only the difference.
-func (l *Leader) charge(s *state.State, session string, u loop.Unit, millis, loading int64) {
+// charge adds a unit's generation and load time to the term's meter. A unit that is charged again pays only the difference.
+func (l *Leader) charge(s *state.State, at workerUnit, millis, loading int64) {
 	loading = min(loading, maxCharge)
-	millis = min(millis, maxCharge) + loading
-	connection := l.o.Run // the catch-all for ended sessions
-	if from := l.sessions[session]; from != nil {
-		connection = l.connection(session)
-		before := from.charged[u]
-		from.charged[u] = max(before, millis)
-		millis -= before
-		from.loading += max(0, min(loading, millis))
-	}
-	if millis > 0 {
-		m := l.meter(meterKey{connection, u.Campaign})
-		m.millis += millis
-		m.loading += min(loading, millis)
-		l.meters.unreported[u.Campaign] += millis
-	}
-	l.afford(s, u.Campaign)
+	more := max(0, min(millis, maxCharge)+loading-l.meters.charged[at])
+	l.meters.charged[at] += more
+	l.addTime(s, meterKey{l.o.Run, at.unit.Campaign}, more, loading)
 }
 
 // chargeTime charges a unit that ends without a delivery for the time since it was leased, up to its reservation. An
-// expired lease has no reservation any more and is charged in full: it hung all that time.
+// expired lease has no reservation any more and is charged in full: it hung all that time. The estimate advances the
+// worker's own meter, so if the worker reports the unit after all, it pays only the difference.
 func (l *Leader) chargeTime(s *state.State, from *session, u loop.Unit, now time.Time) {
 	since, ok := from.making[u]
 	if !ok {
@@ -98,19 +117,11 @@ func (l *Leader) chargeTime(s *state.State, from *session, u loop.Unit, now time
 	if most := l.schedule.ReservedBy(u, from.worker.Name); most > 0 {
 		taken = min(taken, most)
 	}
-	l.charge(s, from.id, u, taken, 0)
-}
-
-// restoreCharges returns the earlier charges for the units with which a worker reconnects.
-func (l *Leader) restoreCharges(w *loop.Worker) map[loop.Unit]int64 {
-	charged := make(map[loop.Unit]int64)
-	for _, u := range w.Holds {
-		if millis := l.meters.vanished[w.Name][u]; millis > 0 {
-			charged[u] = millis
-		}
+	if from.worker.Metered {
+		l.addTime(s, meterKey{from.worker.Process, u.Campaign}, taken, 0)
+	} else {
+		l.charge(s, workerUnit{from.worker.Name, u}, taken, 0)
 	}
-	delete(l.meters.vanished, w.Name)
-	return charged
 }
 
 // maxReadings bounds the readings of an entry.
@@ -121,14 +132,8 @@ const maxReadings = 4096
 // readings, and then calls Accounted.
 func (l *Leader) Report(s *state.State, now time.Time) []state.Meter {
 	readings := l.readings(s, maps.Keys(l.meters.of))
-	for worker, charged := range l.meters.vanished {
-		// Most of these units are finished by other workers, and many workers never return.
-		maps.DeleteFunc(charged, func(u loop.Unit, _ int64) bool { return s.JudgeUnit(u).Fresh == 0 })
-		if len(charged) == 0 {
-			delete(l.meters.vanished, worker)
-		}
-	}
-	maps.DeleteFunc(l.meters.used, func(key madeKey, _ bool) bool { return s.JudgeUnit(key.unit).Fresh == 0 })
+	maps.DeleteFunc(l.meters.charged, func(key workerUnit, _ int64) bool { return s.JudgeUnit(key.unit).Fresh == 0 })
+	maps.DeleteFunc(l.meters.used, func(key workerUnit, _ int64) bool { return s.JudgeUnit(key.unit).Fresh == 0 })
 	for _, known := range l.campaignInfos { // the gates' throughput may have become known
 		l.throttle(s, known)
 		if now.After(known.rateLimit.until) {
@@ -151,19 +156,16 @@ func (l *Leader) readings(s *state.State, of iter.Seq[meterKey]) (out []state.Me
 		if m == nil {
 			continue
 		}
-		if m.millis == m.told && sumOf(m.usage.amounts) == m.usage.told {
-			if from, ok := l.sessionOf(at.connection); from == nil && ok {
-				delete(l.meters.of, at) // the reading of a connection that has ended never rises again
-			}
+		asked, ok := s.Asked(at.campaign)
+		if !ok || !m.now.Exceeds(m.told) {
+			delete(l.meters.of, at) // state has it
 			continue
 		}
-		reading := state.Meter{Connection: at.connection, Campaign: at.campaign, Millis: min(uint64(m.millis), state.MaxMillis)}
-		if s.Version() >= state.Halting {
-			reading.Loading = min(uint64(m.loading), reading.Millis)
-		}
-		if asked, ok := s.Asked(at.campaign); ok {
-			reading.Usage, reading.UsageMicros = m.usage.amounts, uint64(m.usage.micros)
-			reading.Micros = min(uint64(micros(asked.Price.Of(float64(reading.Millis))))+reading.UsageMicros, state.MaxMicros)
+		reading := m.now
+		reading.Connection, reading.Campaign = at.connection, at.campaign
+		reading.Micros = min(uint64(micros(asked.Price.Of(float64(reading.Millis))))+reading.UsageMicros, state.MaxMicros)
+		if s.Version() < state.Halting {
+			reading.Loading = 0
 		}
 		out = append(out, reading)
 	}
@@ -180,15 +182,11 @@ func (l *Leader) Accounted(s *state.State, readings []state.Meter) {
 		if m == nil {
 			continue
 		}
-		if more := int64(r.Millis) - m.told; more > 0 {
-			m.told += more
-			l.meters.unreported[r.Campaign] -= more
-		}
-		m.usage.told = max(m.usage.told, sumOf(r.Usage))
-		if more := int64(r.UsageMicros) - m.usage.toldMicros; more > 0 {
-			m.usage.toldMicros += more
-			l.meters.unreportedUsage[r.Campaign] -= more
-		}
+		millis, cost := max(m.told.Millis, r.Millis), max(m.told.UsageMicros, r.UsageMicros)
+		l.meters.unreported[r.Campaign] -= int64(millis - m.told.Millis)
+		l.meters.unreportedUsage[r.Campaign] -= int64(cost - m.told.UsageMicros)
+		m.told.Millis, m.told.UsageMicros = millis, cost
+		m.told.Usage = m.told.Usage.Plus(state.Increase(m.told.Usage, r.Usage))
 		l.afford(s, r.Campaign)
 	}
 }

@@ -157,9 +157,9 @@ func (l *Leader) Supplies(look func(schedule.Place, Supply)) {
 
 // Remembers counts the entries kept for departed workers and possible redeliveries. The count must not grow over time.
 func (l *Leader) Remembers() (n int) {
-	n = len(l.meters.of) + len(l.meters.vanished) + len(l.meters.used)
+	n = len(l.meters.of) + len(l.meters.charged) + len(l.meters.used)
 	for _, s := range l.sessions {
-		n += len(s.charged) + len(s.kept)
+		n += len(s.kept)
 	}
 	return n
 }

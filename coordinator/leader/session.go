@@ -25,8 +25,6 @@ type session struct {
 	waits      bool
 	// making maps the worker's leased units to their lease times.
 	making map[loop.Unit]time.Time
-	// charged holds the milliseconds charged for each unit that may still be redelivered.
-	charged map[loop.Unit]int64
 	// kept are the units that could not be judged, and since when; nil while there are none.
 	kept map[loop.Unit]time.Time
 	// committed and rejected count the samples of its deliveries.
@@ -67,7 +65,7 @@ func (l *Leader) Join(s *state.State, id string, w loop.Worker, now time.Time) {
 	if old := l.workers[w.Name]; old != nil {
 		l.end(s, old, now)
 	}
-	joined := &session{id: id, worker: w, since: now, making: make(map[loop.Unit]time.Time), judging: make(map[loop.Unit]bool), charged: l.restoreCharges(&w)}
+	joined := &session{id: id, worker: w, since: now, making: make(map[loop.Unit]time.Time), judging: make(map[loop.Unit]bool)}
 	l.sessions[id], l.workers[w.Name] = joined, joined
 	l.slots += w.Slots
 	delete(l.absent, w.Name)
@@ -103,9 +101,6 @@ func (l *Leader) end(s *state.State, from *session, now time.Time) {
 	})
 	for _, u := range units[:min(len(units), from.worker.Slots)] {
 		l.chargeTime(s, from, u, now)
-	}
-	if len(from.charged) > 0 {
-		l.meters.vanished[from.worker.Name] = from.charged
 	}
 	l.machines.Left(from.worker.Name)
 	delete(l.sessions, from.id)
@@ -158,7 +153,7 @@ func (l *Leader) serve(to *session, now time.Time) []loop.Lease {
 		if late := l.Overtakes(lease.Unit, to.worker.Name); late != "" {
 			l.note("speculative execution: a straggler's unit was leased to a second worker", "unit", lease.Unit.ID(), "worker", to.worker.Name, "late", late)
 		}
-		delete(to.charged, lease.Unit) // regenerating it is charged anew
+		delete(l.meters.charged, workerUnit{to.worker.Name, lease.Unit}) // regenerating it is charged anew
 		if next := schedule.PlaceOf(lease.Unit); next != at {
 			at = next
 			low = low || l.extends(at) > 0

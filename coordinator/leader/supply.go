@@ -68,6 +68,7 @@ func (l *Leader) Begin(s *state.State, now time.Time) {
 		l.scan(s, c.Campaign.Name, true, now)
 	}
 	l.restoreHolds(s, now)
+	l.OverBudget(s, now)
 }
 
 // Survey rescans a campaign that a log entry has changed, and offers its newly reserved indices to the schedule.
@@ -81,6 +82,9 @@ func (l *Leader) Survey(s *state.State, name string, reopened bool, now time.Tim
 		}
 		known = &campaignInfo{campaign: c.Campaign}
 		l.campaignInfos[name] = known
+	}
+	if reopened && !fault.Planted("lease replacements without admission") || slices.Contains(l.overBudget, name) {
+		l.OverBudget(s, now)
 	}
 	if reopened {
 		// Offers are idempotent, so offer everything again.
@@ -186,13 +190,14 @@ func (l *Leader) scanPlace(s *state.State, at schedule.Place, campaign *loop.Cam
 }
 
 // updateLeasing suspends or resumes leasing for a campaign, and updates its budget. Leasing is suspended if the
-// campaign is paused or closed, its breaker is open, it is under backpressure, no judge has its gates, or its generator
+// campaign is paused, closed or over budget, its breaker is open, it is under backpressure, no judge has its gates, or its generator
 // cannot serve it.
 func (l *Leader) updateLeasing(s *state.State, name string) {
 	if fault.Planted("lease of a paused campaign") {
 		return
 	}
-	if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || l.breakerOpen(name) || l.throttled(name) || l.missingGate(s, name) != "" || l.unfit(s, name) != nil {
+	if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || slices.Contains(l.overBudget, name) ||
+		l.breakerOpen(name) || l.throttled(name) || l.missingGate(s, name) != "" || l.unfit(s, name) != nil {
 		l.schedule.Hold(name)
 	} else {
 		l.wakeIfResumed(name, func() { l.schedule.Release(name) })

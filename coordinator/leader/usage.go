@@ -8,55 +8,23 @@ import (
 	"hone/loop"
 )
 
-// madeKey identifies one making of a unit. A redelivery has the same key, and a regenerated unit has another duration.
-type madeKey struct {
-	worker string
-	unit   loop.Unit
-	millis int64
-}
-
-// usageMeter is the part of a meter that counts usage (C14).
-type usageMeter struct {
-	amounts loop.Usage
-	// micros is their cost, and toldMicros the part reported to state. told is the reported sum of all amounts.
-	micros, toldMicros int64
-	told               uint64
-}
-
-// sumOf adds all amounts. It rises with any of them, so it shows whether a reading is in state.
-func sumOf(u loop.Usage) (sum uint64) {
-	for _, amount := range u {
-		sum += amount
-	}
-	return sum
-}
-
-// Used meters usage that arose for a session's unit and is reported once: that of the gates, or of a unit that failed.
-func (l *Leader) Used(s *state.State, session, campaign string, used loop.Usage) {
-	asked, ok := s.Asked(campaign)
-	if !ok || len(used) == 0 || s.Version() < state.Usage {
-		return
-	}
-	connection := l.o.Run // the catch-all for ended sessions
-	if l.sessions[session] != nil {
-		connection = l.connection(session)
-	}
-	m := &l.meter(meterKey{connection, campaign}).usage
-	before := m.micros
-	m.amounts = m.amounts.Plus(used)
-	m.micros = int64(min(micros(asked.Price.OfUsage(m.amounts)), state.MaxMicros/2))
-	if m.micros != before {
-		l.meters.unreportedUsage[campaign] += m.micros - before
-	}
+// Used meters usage that is reported once: that of the gates, or of a failed unit of a worker without meters.
+func (l *Leader) Used(s *state.State, campaign string, used loop.Usage) {
+	l.addUsage(s, meterKey{l.o.Run, campaign}, used)
 	l.afford(s, campaign)
 }
 
-// chargeUsage meters the generator's usage for a delivery, once however often it is delivered.
-func (l *Leader) chargeUsage(s *state.State, d *Delivery) {
-	if key := (madeKey{d.Worker, d.Unit, d.Millis}); len(d.Usage) > 0 && !l.meters.used[key] {
-		l.meters.used[key] = true
-		l.Used(s, d.Session, d.Unit.Campaign, d.Usage)
+// addUsage advances a meter's usage.
+func (l *Leader) addUsage(s *state.State, at meterKey, used loop.Usage) {
+	asked, ok := s.Asked(at.campaign)
+	if !ok || len(used) == 0 || s.Version() < state.Usage {
+		return
 	}
+	m := &l.meter(s, at).now
+	before := m.UsageMicros
+	m.Usage = m.Usage.Plus(used)
+	m.UsageMicros = uint64(min(micros(asked.Price.OfUsage(m.Usage)), state.MaxMicros/2))
+	l.meters.unreportedUsage[at.campaign] += int64(m.UsageMicros - before)
 }
 
 // affordableWithUsage is [Leader.affordable] for a campaign that prices usage. It assumes that a millisecond will need

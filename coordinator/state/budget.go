@@ -17,7 +17,7 @@ type Budget struct {
 	// Micros is the limit, in millionths of Price.Currency.
 	Micros uint64 `cbor:"2,keyasint,omitempty"`
 	Yearly bool   `cbor:"3,keyasint,omitempty"`
-	// Currency is the same for all budgets. GPUHour, if not 0, is the price given to new campaigns that have none.
+	// Currency is the same for all budgets. GPUHour, if not 0, is the minimum price of new campaigns.
 	Currency string  `cbor:"4,keyasint,omitempty"`
 	GPUHour  float64 `cbor:"5,keyasint,omitempty"`
 }

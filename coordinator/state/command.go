@@ -222,7 +222,7 @@ type Account struct {
 	Meters []Meter `cbor:"1,keyasint"`
 }
 
-// Meter is the cumulative usage of one worker connection for one campaign. Readings are monotonic and only the greatest
+// Meter is the cumulative usage of one worker process, or one leader term, for one campaign; Connection names it. Readings are monotonic and only the greatest
 // counts, so a retried or delayed reading adds nothing (C14).
 type Meter struct {
 	Connection string `cbor:"1,keyasint"`

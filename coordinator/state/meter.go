@@ -21,7 +21,7 @@ type Spent struct {
 	UsageMicros uint64
 }
 
-// meters holds a campaign's greatest reading per connection, in two generations that rotate by count, like keys. A
+// meters holds a campaign's greatest reading per connection (a worker process or a leader term), in two generations that rotate by count, like keys. A
 // connection is kept until at least rememberedMeters newer ones have reported. If it reports again after that, its
 // usage counts twice.
 type meters struct {
@@ -70,7 +70,7 @@ func (s *State) account(a *Account) Event {
 func (s *State) note(readings []Meter) {
 	for i := range readings {
 		r := &readings[i]
-		if c := s.campaigns[r.Campaign]; c == nil || !c.meters.rises(r) {
+		if c := s.campaigns[r.Campaign]; c == nil || !r.Exceeds(c.meters.find(r.Connection)) {
 			continue
 		}
 		c := s.ownCampaign(r.Campaign)
@@ -80,13 +80,13 @@ func (s *State) note(readings []Meter) {
 	}
 }
 
-func (m *meters) rises(r *Meter) bool {
-	last := m.find(r.Connection)
-	return r.Millis > last.Millis || r.Micros > last.Micros || len(increase(last.Usage, r.Usage)) > 0
+// Exceeds reports whether any value of a reading is greater than that of an earlier one.
+func (m *Meter) Exceeds(last Meter) bool {
+	return m.Millis > last.Millis || m.Micros > last.Micros || len(Increase(last.Usage, m.Usage)) > 0
 }
 
-// increase returns the amounts by which a reading exceeds the last one.
-func increase(last, reading loop.Usage) (more loop.Usage) {
+// Increase returns the amounts by which a reading exceeds the last one.
+func Increase(last, reading loop.Usage) (more loop.Usage) {
 	for name, amount := range reading {
 		if amount > last[name] {
 			if more == nil {
@@ -117,7 +117,7 @@ func (m *meters) note(r Meter) {
 		r.Millis += last.Millis
 	}
 	next := Meter{Connection: r.Connection, Millis: max(last.Millis, r.Millis), Micros: max(last.Micros, r.Micros), Loading: max(last.Loading, r.Loading)}
-	more := increase(last.Usage, r.Usage)
+	more := Increase(last.Usage, r.Usage)
 	next.Usage, next.UsageMicros = last.Usage.Plus(more), max(last.UsageMicros, r.UsageMicros)
 	m.usage, m.spent.UsageMicros = m.usage.Plus(more), add(m.spent.UsageMicros, next.UsageMicros-last.UsageMicros)
 	m.spent.Millis = add(m.spent.Millis, next.Millis-last.Millis)
@@ -149,6 +149,14 @@ func (s *State) Spent(campaign string) (spent Spent, ok bool) {
 		return Spent{}, false
 	}
 	return c.meters.spent, true
+}
+
+// Reading returns the greatest reading of one of a campaign's meters, or the zero value.
+func (s *State) Reading(campaign, connection string) Meter {
+	if c := s.campaigns[campaign]; c != nil {
+		return c.meters.find(connection)
+	}
+	return Meter{}
 }
 
 // Price returns the campaign's price with its usage so far folded into the hourly rate, for estimates.

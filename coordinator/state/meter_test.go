@@ -200,7 +200,7 @@ func TestMetersOfUsage(t *testing.T) {
 		{Connection: "b", Usage: loop.Usage{"calls": 1}},
 		{Connection: "a", Usage: loop.Usage{"tokens": 10}, Micros: 5, UsageMicros: 5},
 	} {
-		if m.rises(&r) {
+		if r.Exceeds(m.find(r.Connection)) {
 			m.note(r)
 		}
 		record := m.record()

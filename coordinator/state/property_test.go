@@ -31,13 +31,15 @@ type machine struct {
 	// names are the samples of each part ever proposed, by key and row: what the
 	// lake would hold.
 	names map[string]map[uint32]twinName
+	// meters are the workers' readings, by process and campaign.
+	meters map[[2]string]Meter
 }
 
 func newMachine() *machine {
 	a, b := testCampaign("a", 7, 3), testCampaign("b", 3, 2)
 	a.Evaluation.Target, a.Evaluation.Probe, a.MaxAttempts, b.MaxAttempts, b.Decide = 1, 1, 2, 3, loop.DecidePropose
 	m := &machine{state: newSized("cluster", 3), replica: newSized("cluster", 3), campaigns: []loop.Campaign{a, b}, names: map[string]map[uint32]twinName{}}
-	m.twin = newTwin(3, a, b)
+	m.twin, m.meters = newTwin(3, a, b), map[[2]string]Meter{}
 	for _, s := range []*State{m.state, m.replica} {
 		for _, e := range s.Apply(Entry{At: 1, Commands: preparation(a, b)}) {
 			if r, ok := e.(Refused); ok {
@@ -211,11 +213,11 @@ func (m *machine) deliver(t *rapid.T) {
 		c.Deliveries = append(c.Deliveries, d)
 	}
 	if accepted > 0 {
-		c.Samples = objectAt("parts", 1, fmt.Sprint("s", m.proposed), int(accepted))
+		c.Samples = objectAt("parts", int(m.state.Epoch()), fmt.Sprint("s", m.proposed), int(accepted))
 		m.names[c.Samples.Key] = names
 	}
 	if rejected > 0 {
-		c.Verdicts = objectAt("parts", 1, fmt.Sprint("v", m.proposed), int(rejected))
+		c.Verdicts = objectAt("parts", int(m.state.Epoch()), fmt.Sprint("v", m.proposed), int(rejected))
 	}
 	if rapid.Bool().Draw(t, "extends") {
 		u := c.Deliveries[0].Unit
@@ -436,6 +438,9 @@ func (m *machine) compare(t *rapid.T, c Command, got, want Event, isRefused bool
 			}
 		}
 		return
+	case Deleted:
+		event.Deletion = Deletion{Number: event.Number, Sequence: event.Sequence, ID: event.ID}
+		got = event
 	case ModelSealed:
 		event.Sequence = 0
 		got = event

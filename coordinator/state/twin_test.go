@@ -15,20 +15,24 @@ type twin struct {
 
 	nodes     twinNodes
 	budgets   twinBudgets
-	assets    []*loop.AssetChange
-	workers   map[string]SteeredWorker
-	held      map[string]bool // by Hone
-	campaigns map[string]*twinCampaign
-	sequence  uint64
-	parts     map[uint64]*twinPart
-	posts     []twinPost
-	remember  int
-	rows      map[string]uint64
-	scores    map[string]uint64
-	sealed    []string
-	versions  map[string]map[int]twinVersion
-	imports   map[string][]twinImport
-	policies  map[string][]twinPolicy
+	money     twinMoney
+	deletions map[string]Deletion
+	// referenced holds the keys of the parts that commits have added.
+	referenced map[string]bool
+	assets     []*loop.AssetChange
+	workers    map[string]SteeredWorker
+	held       map[string]bool // by Hone
+	campaigns  map[string]*twinCampaign
+	sequence   uint64
+	parts      map[uint64]*twinPart
+	posts      []twinPost
+	remember   int
+	rows       map[string]uint64
+	scores     map[string]uint64
+	sealed     []string
+	versions   map[string]map[int]twinVersion
+	imports    map[string][]twinImport
+	policies   map[string][]twinPolicy
 }
 
 // twinPolicy is a version of a policy: one number stands for its content.
@@ -128,6 +132,7 @@ func newTwin(remember int, campaigns ...loop.Campaign) *twin {
 	w := &twin{campaigns: map[string]*twinCampaign{}, parts: map[uint64]*twinPart{}, remember: remember,
 		rows: map[string]uint64{}, scores: map[string]uint64{}, versions: map[string]map[int]twinVersion{}, imports: map[string][]twinImport{},
 		policies: map[string][]twinPolicy{"plain": {{}}}, nodes: newTwinNodes(), workers: map[string]SteeredWorker{}, held: map[string]bool{}, sequence: 1} // 1: the space
+	w.deletions, w.referenced = map[string]Deletion{}, map[string]bool{}
 	for _, c := range campaigns {
 		w.campaigns[c.Name] = &twinCampaign{samples: c.Samples, evaluation: c.Evaluation.Target + c.Evaluation.Probe, rounds: c.Rounds, maxAttempts: c.MaxAttempts, version: 1, terms: twinTerms{decisive: 1}, steering: 1,
 			policy: "plain", policyVersion: 1, gates: "[]", proposes: c.Decide == loop.DecidePropose}
@@ -187,7 +192,16 @@ func (w *twin) apply(c Command) (event Event, refused bool) {
 				return nil, true
 			}
 		}
+		if w.closed(c.Commit) {
+			return nil, true
+		}
+		w.money = append(w.money, c.Commit.Meters...)
 		return w.commit(c.Commit), false
+	case c.Account != nil:
+		w.money = append(w.money, c.Account.Meters...)
+		return Accounted{}, false
+	case c.Delete != nil:
+		return w.erase(c.Delete)
 	case c.Deduplicate != nil:
 		return w.deduplicate(c.Deduplicate)
 	case c.RecordReviews != nil:
@@ -396,6 +410,12 @@ func (w *twin) commit(c *Commit) Event {
 		event.Deliveries = append(event.Deliveries, judged)
 	}
 	event.Samples, event.Verdicts = w.reference(samples), w.reference(verdicts)
+	if event.Samples > 0 {
+		w.referenced[c.Samples.Key] = true
+	}
+	if event.Verdicts > 0 {
+		w.referenced[c.Verdicts.Key] = true
+	}
 	event.Halted = w.halts(c)
 	for _, e := range c.Extensions {
 		if k := w.find(e.Campaign, e.Round, e.Domain, e.Component); k != nil {

@@ -9,6 +9,8 @@ var Plants = map[string]string{
 	"answer committed instead of again":          "a unit whose bytes are gone is acknowledged (C9)",
 	"assign instead of maximise reserved":        "a delayed extension lowers a reservation (C2)",
 	"change what a snapshot shares":              "a snapshot changes while it is being written (C23)",
+	"charge each delivery in every term":         "a new leader charges again for a unit that is delivered again (C14)",
+	"lease replacements without admission":       "the replacements of withdrawn samples are leased although the budget is spent (C36)",
 	"compact what has changed":                   "rows voided during a compaction reappear (C21)",
 	"count duplicates":                           "the rows of a duplicate sample are counted (C11)",
 	"delete a key of the open epoch":             "garbage collection deletes objects of the open epoch (C18)",

@@ -46,6 +46,8 @@ type Frame struct {
 	Upload *Upload `cbor:"17,keyasint,omitempty"`
 	// Waiting says why a unit's generator waits for an outside service. It is sent only if the hub's greeting allows it.
 	Waiting *Answer `cbor:"75,keyasint,omitempty"`
+	// Meters are readings that no delivery carries. They are sent only if the hub's greeting allows it.
+	Meters []loop.Meter `cbor:"19,keyasint,omitempty"`
 
 	// From the hub:
 	Welcome    *Greeting   `cbor:"2,keyasint,omitempty"`
@@ -89,6 +91,8 @@ type Hello struct {
 	Assets bool `cbor:"70,keyasint,omitempty"`
 	// Usage says that the worker reports its generators' usage. With older builds it would seem to cost nothing.
 	Usage bool `cbor:"75,keyasint,omitempty"`
+	// Metered says that the worker keeps meters if the hub asks for them.
+	Metered bool `cbor:"13,keyasint,omitempty"`
 }
 
 // Pool is a worker's [loop.Pool].
@@ -125,6 +129,8 @@ type Greeting struct {
 	Direct bool `cbor:"5,keyasint,omitempty"`
 	// Waiting allows the frame of that name.
 	Waiting bool `cbor:"75,keyasint,omitempty"`
+	// Metered asks the worker to add the units that this connection leases to its meters. An older hub charges them itself.
+	Metered bool `cbor:"6,keyasint,omitempty"`
 }
 
 // Upload requests a Target for a bundle of Size bytes. Without a size, it is the heartbeat of an upload in progress.
@@ -187,6 +193,8 @@ type Made struct {
 	Errors []SampleError `cbor:"5,keyasint,omitempty"`
 	// Direct says that the bundle was uploaded to a Target.
 	Direct bool `cbor:"6,keyasint,omitempty"`
+	// Meter is the worker's reading after the unit.
+	Meter *loop.Meter `cbor:"7,keyasint,omitempty"`
 	// Usage is what the generator reported for the unit.
 	Usage loop.Usage `cbor:"75,keyasint,omitempty"`
 }
@@ -302,7 +310,7 @@ func Decode(b []byte) (Frame, error) {
 	for _, set := range []bool{f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
 		f.Welcome != nil, f.Definition != nil, f.Lease != nil, f.Staged != nil, f.Committed != nil,
 		f.Cards != nil, f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Error != nil,
-		f.Upload != nil, f.Target != nil, f.Waiting != nil} {
+		f.Upload != nil, f.Target != nil, f.Waiting != nil, f.Meters != nil} {
 		if set {
 			kinds++
 		}

@@ -31,6 +31,7 @@ func checkGenerator(g loop.Generator) error {
 // Parse validates a hello and converts it.
 func (h *Hello) Parse() (loop.Worker, error) {
 	w := loop.Worker{Name: h.Name, Process: h.Process, Slots: h.Slots, Type: h.Type, Memory: max(0, h.Memory), SettingsFor: h.SettingsFor, Tilts: h.Tilts, Assets: h.Assets, Usage: h.Usage}
+	w.Metered = h.Metered && (&loop.Meter{Process: h.Process}).Validate() == nil
 	switch {
 	case !loop.ValidName(h.Name):
 		return w, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a worker's name", Clip(h.Name)),
@@ -132,7 +133,7 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 		if m.Millis < 0 || m.Loading < 0 {
 			return nil, &loop.Error{Field: "millis", Problem: fmt.Sprintf("%d is not a time", min(m.Millis, m.Loading))}
 		}
-		out[i] = loop.Delivery{Worker: d.Worker, Unit: u, Generator: g, Millis: m.Millis, Loading: m.Loading, Usage: m.Usage}
+		out[i] = loop.Delivery{Worker: d.Worker, Unit: u, Generator: g, Millis: m.Millis, Loading: m.Loading, Usage: m.Usage, Meter: m.Meter}
 		if len(m.Bundle) > 0 {
 			out[i].Bytes = m.Bundle
 		} else {

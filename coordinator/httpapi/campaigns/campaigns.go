@@ -79,8 +79,8 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		return api.Put{}, err
 	}
 	c.Node.View(func(s *state.State) {
-		budget.DefaultPrice(s, &campaign)
-		if len(campaign.Make) > 0 {
+		budget.ApplyPrice(s, &campaign)
+		if err = campaign.Validate(space); err != nil || len(campaign.Make) > 0 { // only now is the price known
 			return
 		}
 		if v, ok := s.Policy(campaign.Policy, 0); ok {

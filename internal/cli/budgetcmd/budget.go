@@ -32,7 +32,7 @@ func BudgetCommand() *cli.Command {
 				Flags: append([]cli.Flag{owner(),
 					&cli.StringFlag{Name: "per", Usage: "the `PERIOD` of the amount: month or year", DefaultText: "unchanged"},
 					&cli.StringFlag{Name: "currency", Usage: "the `CURRENCY`, such as USD", DefaultText: "that of the existing budgets"},
-					&cli.Float64Flag{Name: "gpu-hour", Usage: "the `PRICE` for new campaigns that have none; with 0 they are refused", DefaultText: "unchanged"},
+					&cli.Float64Flag{Name: "gpu-hour", Usage: "the minimum `PRICE` of new campaigns; with 0, those without a price are refused", DefaultText: "unchanged"},
 				}, cmdutil.AuditFlags()...),
 				Description: `Periods are calendar months or years in UTC, and what was spent earlier in the period counts. A
 campaign that would exceed a budget is refused or paused.

@@ -23,6 +23,8 @@ var notices = map[string]test{
 	"forget keys on restart":                     {"coordinator/state", "TestTraceIdempotencyKeys"},
 	"forget what a worker held that left":        simulation,
 	"go on making what cannot be judged":         simulation,
+	"charge each delivery in every term":         simulation,
+	"lease replacements without admission":       simulation,
 	"iterate a map in Apply":                     simulation,
 	"judge by the round that is open":            {"coordinator/state", "TestTraceLateExtension"},
 	"lease below reserved too early":             {"coordinator", "TestRestartWithinReconnectWindow"},

@@ -35,6 +35,7 @@ func (l *ledger) entered(e *state.Entry, events []state.Event) {
 		l.answered(&e.Commands[i], events[i], events[i+1:])
 	}
 	l.counts()
+	l.w.checkCharges()
 	for _, x := range l.view.samples {
 		if j := s.Judge(x.row.sample.campaign, x.row.sample.name); j != state.JudgedDuplicate {
 			violation("I2: %s is visible, and is judged %d", x.row.sample, j)
@@ -90,6 +91,9 @@ func (l *ledger) answered(c *state.Command, event state.Event, then []state.Even
 		w.meet("a sample is revoked", len(event.Reopened) > 0)
 		w.meet("a revoke comes too late", len(event.Reopened) == 0)
 		w.meet("a published version gets an advisory", len(event.Advisories) > 0)
+	case state.Deleted:
+		w.meet("a sample is erased", !event.Duplicate)
+		w.meet("an erasure is repeated", event.Duplicate)
 	case state.CampaignSteered:
 		w.meet("a campaign is "+string(event.To), !event.Duplicate)
 	case state.CampaignExtended:
@@ -142,6 +146,11 @@ func (l *ledger) version(c *state.Publish, event state.Published, then []state.E
 	l.refer(v.Addresses.Key)
 	since := make(map[sample]bool)
 	for _, e := range then {
+		if deleted, ok := e.(state.Deleted); ok {
+			for _, x := range l.erasures[deleted.ID] {
+				since[sample{x.Campaign, x.Name}] = true
+			}
+		}
 		if revoked, ok := e.(state.Revoked); ok {
 			for _, x := range revoked.Reopened {
 				since[sample{x.Campaign, x.Name}] = true

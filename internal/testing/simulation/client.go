@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"hone/coordinator/leader"
@@ -39,6 +40,7 @@ func (w *world) startClients() {
 	person("operator", time.Second, 10*time.Second, steerer(w))
 	person("maintainer", time.Second, 15*time.Second, maintainer(w))
 	person("earlyOpener", time.Second/2, 4*time.Second, earlyOpener(w))
+	person("treasurer", time.Second, 6*time.Second, treasurer(w))
 	if len(w.pool.machines) > 0 {
 		person("repairer", time.Second, 5*time.Second, repairer(w))
 	}
@@ -112,7 +114,7 @@ func (w *world) able() *node {
 	return nil
 }
 
-// revoker revokes a few samples at a time, chosen from a possibly stale view (C13).
+// revoker revokes or erases a few samples at a time, chosen from a possibly stale view (C13).
 func revoker(w *world) func(*client) {
 	left := w.random.IntN(3) * w.random.IntN(10)
 	return func(c *client) {
@@ -131,7 +133,13 @@ func revoker(w *world) func(*client) {
 			command.Samples = append(command.Samples, state.RevokedSample{Campaign: x.row.sample.campaign, Name: x.row.sample.name, Reference: x.reference, Row: x.at})
 			w.ledger.unwanted[x.row.sample] = true
 		}
-		c.command("a revoke", state.Command{Revoke: command}, func(e state.Event) { w.ledger.tookBack(command, e) })
+		request := state.Command{Revoke: command}
+		// Erasing a published sample leads to republishing, which is not simulated.
+		if n.state.Version() >= state.Deleting && n.state.PublishedVersions() == 0 && w.chance(0.5) {
+			id := fmt.Sprint("erasure ", left)
+			request, w.ledger.erasures[id] = state.Command{Delete: &state.Delete{ID: id, Kind: state.DeleteSamples, Reason: "on request", Withdraw: *command}}, command.Samples
+		}
+		c.command("a revoke", request, func(e state.Event) { w.ledger.tookBack(command, e) })
 	}
 }
 

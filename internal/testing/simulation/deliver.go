@@ -33,6 +33,7 @@ func (t *term) deliver(session string, made loop.Delivery, reply func(loop.Stand
 		t.w.meet("a deposed leader settles nothing", true)
 		reply(loop.Standing{}, errUnknown)
 	case !known:
+		t.read([]*loop.Meter{made.Meter})
 		reply(loop.Standing{}, errRefused)
 	case standing.Fresh == 0:
 		t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
@@ -57,6 +58,9 @@ func (t *term) deliver(session string, made loop.Delivery, reply func(loop.Stand
 			l.Brings(made.Worker, now)
 			l.Staged(s, &d.Delivery, now)
 			t.model.staged(u, made.Worker)
+			if from := t.session(session); from != nil {
+				delete(from.leased, u)
+			}
 		})
 		t.inbox = append(t.inbox, d)
 		if len(t.inbox) == 1 {
@@ -206,6 +210,7 @@ func (t *term) fail(session string, u loop.Unit, problem string) {
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
 		sentBack, _ := l.Fail(s, session, u, problem, now)
 		t.model.failed(u, from.worker)
+		delete(from.leased, u)
 		if sentBack != nil {
 			t.w.meet("a sample that crashes the generator is rejected", true)
 			t.model.staged(u, "")

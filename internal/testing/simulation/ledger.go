@@ -16,6 +16,8 @@ type ledger struct {
 	acks []ack
 	// unwanted are the samples that a client asked to revoke, and revoked those that were revoked.
 	unwanted, revoked map[sample]bool
+	// erasures are the samples of each deletion that was requested, by ID.
+	erasures map[string][]state.RevokedSample
 	// duplicates are the samples that a pass rejected, and committedAt the change that first added each sample.
 	duplicates  map[sample]bool
 	committedAt map[sample]uint64
@@ -68,6 +70,7 @@ func newLedger(w *world) *ledger {
 		meters: make(map[string]uint64), spent: make(map[string]uint64), ended: make(map[string]bool), hopeless: make(map[loop.Unit]bool), blank: make(map[sample]bool), cut: make(map[string]bool),
 		misjudged: make(map[sample]bool)}
 	l.duplicates, l.committedAt = make(map[sample]bool), make(map[sample]uint64)
+	l.erasures = make(map[string][]state.RevokedSample)
 	l.view = newView()
 	l.view.changed = l.row
 	l.inForce = state.FirstVersion
@@ -195,6 +198,13 @@ func (l *ledger) misposted(p *post, a state.PostAnswer) {
 
 // tookBack checks the response to a revocation.
 func (l *ledger) tookBack(c *state.Revoke, e state.Event) {
+	if _, ok := e.(state.Deleted); ok {
+		for _, x := range c.Samples {
+			if s := (sample{x.Campaign, x.Name}); l.view.samples[anyAttempt(s)].row.sample == s {
+				violation("C35: %s is reported as erased, but counts", s)
+			}
+		}
+	}
 	revoked, ok := e.(state.Revoked)
 	if !ok {
 		return // the command was rejected, so there is nothing to check

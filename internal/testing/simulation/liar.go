@@ -45,7 +45,7 @@ func (k *worker) lie() {
 	n := k.node
 	w.send(&n.party, "an invention of "+k.name, func() {
 		if n.leads() {
-			n.term.deliver(k.session, k.delivery(u), func(loop.Standing, error) {})
+			n.term.deliver(k.session, k.delivery(u, &loop.Meter{Process: k.process(), Campaign: u.Campaign}), func(loop.Standing, error) {})
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -105,6 +106,7 @@ type world struct {
 	// truth is the reference state: a fault-free replica that applies each entry as soon as it is committed.
 	truth  *state.State
 	ledger *ledger
+	books  books
 }
 
 // begun is the wall-clock time at which a simulation starts.
@@ -114,6 +116,7 @@ func newWorld(seed uint64) *world {
 	w := &world{random: rand.New(rand.NewPCG(seed, 0x686f6e65)), truth: state.New("simulated"), lake: newLake(), met: make(map[string]int)}
 	w.current = &w.trace[0]
 	w.ledger = newLedger(w)
+	w.books = newBooks()
 	w.odds = w.draw()
 	if w.chance(0.5) {
 		w.bulk = w.between(0, 25*time.Second)
@@ -247,8 +250,9 @@ func (w *world) setUp() {
 		if i == 0 && w.chance(0.1) {
 			c.Name, c.Rounds, c.MaxAttempts = strict, 1, 1+w.random.IntN(2)
 		}
-		if c.Rounds > 1 && w.chance(0.4) { // a price of 1 for each second
-			c.Price, c.Money = loop.Price{GPUHour: 3600}, float64(1+w.random.IntN(2*int(c.Samples)*each/1000))
+		c.Price = loop.Price{GPUHour: 3600} // 1 for each second
+		if c.Rounds > 1 && w.chance(0.4) {
+			c.Money = float64(1 + w.random.IntN(2*int(c.Samples)*each/1000))
 		}
 		w.campaigns = append(w.campaigns, c)
 		commands = append(commands, state.Command{CreateCampaign: &state.CreateCampaign{Campaign: *c, SpaceVersion: 1, PolicyVersion: 1, Document: "name: " + c.Name}})
@@ -270,10 +274,8 @@ func (w *world) calm() {
 		n.paused = min(n.paused, w.now)
 	}
 	for _, k := range w.workers {
-		if k.faulty { // the worker is repaired and reconnects
-			k.faulty = false
-			k.elsewhere(nil)
-		}
+		k.faulty = false
+		k.elsewhere(nil) // a real connection that has lost a message is broken
 	}
 }
 
@@ -306,7 +308,7 @@ func (w *world) why() string {
 			return fmt.Sprintf("node %s has applied %d of %d entries, and shows %d changes", n.name, n.applied, len(w.log.entries), n.view.sequence)
 		}
 	}
-	return w.unwithdrawn()
+	return cmp.Or(w.unwithdrawn(), w.uncharged())
 }
 
 // owes reports whether a campaign's latest round is still to be published.

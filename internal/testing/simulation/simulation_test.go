@@ -15,7 +15,7 @@ import (
 // seedsInShort is how many seeds the short form plays: some seconds.
 const seedsInShort = 260
 
-// Under any faults, nothing acknowledged is lost or counted twice, and all work eventually completes (I1 to I7).
+// Under any faults, nothing acknowledged is lost or counted twice, and all work eventually completes (I1 to I7, C14).
 // HONE_SIMULATION=10m runs new seeds for that long, HONE_SIMULATION=5000 runs the first 5000 seeds, and
 // HONE_SIMULATION_SEED=N runs one.
 func TestSimulation(t *testing.T) {
@@ -132,6 +132,7 @@ var comesAbout = []string{
 	"a campaign ends done", "a campaign ends done_short", "a campaign ends closed",
 	"a proposal is approved", "a proposal is rejected", "an epoch is closed", "a version is raised", "a post is a duplicate", "a key is used for another body", "parts are compacted",
 	"a worker returns an unstarted unit", "staging a unit fails", "more is reserved", "a campaign is cut to its budget", "a sample that crashes the generator is rejected", "a delivery skips the failing gates",
+	"the charges equal the generators' books after a failover", "a budget pauses a campaign", "a replacement waits for the budget", "a sample is erased", "an erasure is repeated",
 	"a campaign pauses because its gates fail", "a faulty worker is held",
 	"a duplicate is rejected", "duplicates halt a campaign", "an index of fingerprints is rebuilt", "a partly recorded pass is continued",
 	"a gate machine dies with a batch", "a gate machine is held", "what a held gate machine passed is withdrawn", "a campaign waits for a gate machine",

@@ -46,6 +46,8 @@ type term struct {
 	judged     []*delivery
 	conductors []*conductor
 	model      *leaseModel
+	// barred are the campaigns whose replacements wait for the budget.
+	barred map[string]bool
 	// auditor audits the gate machines, holding has those whose hold is being proposed, and capacity is what the leader
 	// knows of them.
 	auditor  *audit.Auditor
@@ -61,10 +63,12 @@ type session struct {
 	lease func([]loop.Lease)
 	// heard is the time of the worker's last message.
 	heard time.Duration
+	// leased holds the time of each lease that the worker has not answered.
+	leased map[loop.Unit]time.Duration
 }
 
 func newTerm(n *node, number int) *term {
-	return &term{w: n.w, n: n, number: number, barrier: len(n.w.log.entries)}
+	return &term{w: n.w, n: n, number: number, barrier: len(n.w.log.entries), barred: make(map[string]bool)}
 }
 
 // leads reports whether a node's term has begun.
@@ -159,6 +163,12 @@ func (t *term) hand(out leader.Handout) {
 	for _, l := range out.Leases {
 		t.w.note("%s leases %s to %s", t.n.name, idOf(l.Unit), out.Worker)
 		t.model.leased(l.Unit, out.Worker)
+		if t.barred[l.Unit.Campaign] && t.leader.Queued(l.Unit.Campaign) == 0 {
+			violation("C36: %s is leased, but the budget is spent", l.Unit.ID())
+		}
+		if s := t.of(out.Worker); s != nil {
+			s.leased[l.Unit] = t.w.now
+		}
 	}
 	if s := t.of(out.Worker); s != nil && len(out.Leases) > 0 {
 		s.lease(out.Leases)
@@ -182,6 +192,9 @@ func (t *term) arm() {
 		}
 		t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
 			for _, g := range l.Tick(s, now) {
+				if from := t.of(g.Worker); from != nil {
+					t.abandons(from, g.Lease.Unit)
+				}
 				t.model.expired(g.Lease.Unit, g.Worker)
 				t.w.meet("a lease expires", true)
 			}
@@ -199,10 +212,18 @@ func (t *term) watch(e *state.Entry, events []state.Event) {
 				t.model.opened(x.Campaign, x.Name)
 			}
 		}
-		if revoked, ok := event.(state.Revoked); ok {
-			for _, x := range revoked.Reopened {
-				t.model.opened(x.Campaign, x.Name)
-			}
+		var reopened []state.RevokedSample
+		switch event := event.(type) {
+		case state.Revoked:
+			reopened = event.Reopened
+		case state.Deleted:
+			reopened = slices.DeleteFunc(slices.Clone(t.w.ledger.erasures[event.ID]), func(x state.RevokedSample) bool { return event.Duplicate })
+		case state.Configured, state.CampaignSteered: // the simulated operator resumes without admission
+			clear(t.barred)
+		}
+		for _, x := range reopened {
+			t.model.opened(x.Campaign, x.Name)
+			t.reopened(x.Campaign)
 		}
 	}
 	for _, c := range t.w.campaigns {
@@ -244,10 +265,18 @@ func (t *term) reserve() {
 	})
 }
 
-// report periodically proposes the worker usage that no commit has carried (C14).
+// report periodically proposes the worker usage that no commit has carried (C14), and pauses campaigns that exceed
+// the budget (C36).
 func (t *term) report() {
 	var readings []state.Meter
-	t.ask(func(l *leader.Leader, s *state.State, now time.Time) { readings = l.Report(s, now) })
+	var pauses []*state.SteerCampaign
+	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
+		readings, pauses = l.Report(s, now), l.OverBudget(s, now)
+	})
+	for _, pause := range pauses {
+		t.w.meet("a budget pauses a campaign", true)
+		t.n.propose(state.Command{SteerCampaign: pause}, func(state.Event, error) {})
+	}
 	if len(readings) > 0 {
 		t.n.propose(state.Command{Account: &state.Account{Meters: readings}}, func(_ state.Event, err error) {
 			if err == nil && t.n.term == t {
@@ -260,16 +289,25 @@ func (t *term) report() {
 
 // join creates a session and replaces any earlier session of the same worker (C9).
 func (t *term) join(k loop.Worker, lease func([]loop.Lease)) *session {
+	t.ends(t.of(k.Name))
 	t.sessions = slices.DeleteFunc(t.sessions, func(s *session) bool { return s.worker == k.Name })
 	t.w.joined++
-	s := &session{id: strconv.Itoa(t.w.joined), worker: k.Name, lease: lease, heard: t.w.now}
+	s := &session{id: strconv.Itoa(t.w.joined), worker: k.Name, lease: lease, heard: t.w.now, leased: make(map[loop.Unit]time.Duration)}
 	t.sessions = append(t.sessions, s)
 	t.model.joined(&k)
 	t.ask(func(l *leader.Leader, s2 *state.State, now time.Time) { l.Join(s2, s.id, k, now) })
 	return s
 }
 
+// read passes on the readings of a worker's meters.
+func (t *term) read(readings []*loop.Meter) {
+	for _, r := range readings {
+		t.ask(func(l *leader.Leader, s *state.State, _ time.Time) { l.Metered(s, r) })
+	}
+}
+
 func (t *term) leave(s *session) {
+	t.ends(s)
 	t.sessions = slices.DeleteFunc(t.sessions, func(x *session) bool { return x == s })
 	t.model.left(s.worker)
 	t.ask(func(l *leader.Leader, s2 *state.State, now time.Time) { l.Leave(s2, s.id, now) })

@@ -32,7 +32,8 @@ type worker struct {
 	node *node // the node that it is connected to
 	// call numbers the requests, so that responses to earlier ones are ignored.
 	call    int
-	session string // empty without one
+	session string                // empty without one
+	meters  map[string]loop.Meter // by campaign
 }
 
 // hold is a unit that has no verdict yet.
@@ -40,12 +41,14 @@ type hold struct {
 	unit loop.Unit
 	// staged is set once the bytes are staged; underway while this incarnation generates or delivers the unit.
 	staged, underway bool
+	// meter is the reading after the unit was made.
+	meter *loop.Meter
 }
 
 func newWorker(w *world, name string) *worker {
 	k := &worker{party: party{name: name}, w: w, slots: 1 + w.random.IntN(2), lies: w.odds.lie > 0 && w.chance(0.5),
 		pace: w.between(200*time.Millisecond, 2*time.Second)}
-	k.life = 1
+	k.life, k.meters = 1, make(map[string]loop.Meter)
 	k.crash = func() {
 		if s := k.session; s != "" {
 			// The node sees the connection break, at once or never.
@@ -53,6 +56,8 @@ func newWorker(w *world, name string) *worker {
 			w.send(&n.party, "a connection breaks", func() { n.dropped(s) })
 		}
 		k.session = ""
+		w.books.crashed(k.readings())
+		clear(k.meters)
 		if w.happens(w.odds.wiped) {
 			w.note("the disk of %s is new", k.name)
 			k.holds = nil
@@ -107,7 +112,7 @@ func (k *worker) connect() {
 	if k.session != "" {
 		return
 	}
-	me := loop.Worker{Name: k.name, Slots: k.slots, Type: "gpu", Generators: []loop.Generator{generator}}
+	me := loop.Worker{Name: k.name, Process: k.process(), Metered: true, Slots: k.slots, Type: "gpu", Generators: []loop.Generator{generator}}
 	for _, h := range k.holds {
 		me.Holds = append(me.Holds, h.unit)
 	}
@@ -130,6 +135,7 @@ func (k *worker) connect() {
 		})
 		answer(func() {
 			k.session = s.id
+			k.tell()
 			for _, h := range slices.Clone(k.holds) {
 				h.underway = false
 				k.goOn(h)
@@ -231,8 +237,10 @@ func (k *worker) goOn(h *hold) {
 		pace /= 10
 	}
 	k.w.after(k.w.between(pace/4, pace), &k.party, "has made a unit", func() {
+		h.meter = k.spend(h.unit)
 		for i := range h.unit.Count {
 			if k.w.kills(h.unit.Campaign, h.unit.Name(i)) {
+				k.tell()
 				k.fail(h, "it dies")
 				return
 			}
@@ -249,6 +257,16 @@ func (k *worker) goOn(h *hold) {
 			k.lie()
 		}
 		k.deliver(h)
+	})
+}
+
+// tell sends the worker's readings.
+func (k *worker) tell() {
+	readings, n := k.readings(), k.node
+	k.w.send(&n.party, "the meters of "+k.name, func() {
+		if n.leads() {
+			n.term.read(readings)
+		}
 	})
 }
 
@@ -282,7 +300,7 @@ func (k *worker) deliver(h *hold) {
 		if !n.leads() {
 			return // the connection is broken, as the worker will notice
 		}
-		n.term.deliver(session, k.delivery(h.unit), func(standing loop.Standing, err error) {
+		n.term.deliver(session, k.delivery(h.unit, h.meter), func(standing loop.Standing, err error) {
 			w.send(&k.party, "a verdict", func() {
 				if k.life != life || heard || !slices.Contains(k.holds, h) {
 					return
@@ -298,6 +316,9 @@ func (k *worker) deliver(h *hold) {
 					w.note("%s is told to drop %s", k.name, idOf(h.unit))
 					k.drop(h)
 				default:
+					if standing.Fresh > 0 {
+						w.books.acknowledged(h.meter)
+					}
 					w.ledger.acknowledged(k.name, h.unit, standing)
 					k.drop(h)
 				}
@@ -316,8 +337,12 @@ func (k *worker) deliver(h *hold) {
 const each = 1000
 
 // delivery returns the worker's description of a finished unit.
-func (k *worker) delivery(u loop.Unit) loop.Delivery {
-	return loop.Delivery{Worker: k.name, Unit: u, Generator: generator, Millis: int64(u.Count) * each}
+func (k *worker) delivery(u loop.Unit, reading *loop.Meter) loop.Delivery {
+	d := loop.Delivery{Worker: k.name, Unit: u, Generator: generator, Millis: int64(u.Count) * each, Meter: reading}
+	if reading.Usage != nil {
+		d.Usage = loop.Usage{"tokens": uint64(u.Count) * tokensEach}
+	}
+	return d
 }
 
 func (k *worker) drop(h *hold) {
