@@ -222,13 +222,12 @@ func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessi
 
 // signOut ends the caller's session on all nodes, or revokes the caller's token if it is from single sign-on. It deletes
 // the cookie even if that fails.
-func (c *routes) signOut(ctx context.Context, _ *struct{}) (*sessionResponse, error) {
+func (c *routes) signOut(ctx context.Context, _ *struct{}) (_ *sessionResponse, err error) {
 	r, cookie := requestOf(ctx), c.guard.newCookie(nil)
 	command := &state.EndTokens{IDs: []string{r.who.TokenID}}
 	if r.kind, r.name = "token", r.who.Name; !r.who.session.IsZero() {
 		command.Session = r.who.session.UnixMicro()
 	}
-	var err error
 	if command.Session != 0 || strings.HasPrefix(r.who.Name, state.PersonPrefix) && !r.who.readOnly {
 		_, err = c.Node.Propose(ctx, state.Command{EndTokens: command})
 	} else if _, known := c.Node.Leader(); r.failed == unknownToken && !(known && c.guard.started()) {

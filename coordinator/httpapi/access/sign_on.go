@@ -60,5 +60,5 @@ func (c *routes) refusePerson(ctx context.Context, p *sso.Person) error {
 		}
 	}
 	return r.refuse(failedSignOn, r.name, api.NewProblem(http.StatusForbidden, fmt.Sprintf(
-		"%s is in no group that has a role in Hone (the provider lists the groups %q); ask an operator for access", p.Name, p.Groups)))
+		"the account %s is in no group that has a role in Hone (the provider lists the groups %q); ask an operator for access", p.Name, p.Groups)))
 }

@@ -1,5 +1,5 @@
 // Submits forms without loading the page, so that a rejected form keeps its text, and keeps their commands current.
-import { refresh } from "./live.js";
+import { disconnect, refresh } from "./live.js";
 
 const filterDelay = 200;
 const toastDuration = 5000;
@@ -52,6 +52,7 @@ const pending = new WeakSet();
 async function post(form, submitter) {
   if (pending.has(form)) return;
   pending.add(form);
+  if (form.id === "logout") disconnect(); // the stream would reload the page, which cancels the way to the sign-in page
   form.setAttribute("aria-busy", "true");
   form.querySelector(".error")?.remove();
   try {

@@ -32,7 +32,8 @@ export function refresh(scope = document.body) {
   connect(scope);
 }
 
-function disconnect() {
+// disconnect stops the updates.
+export function disconnect() {
   source?.close();
   clearTimeout(timer);
   releaseStream?.();
