@@ -280,3 +280,12 @@ func TestSigningOutEndsOnlyThatSessionC33(t *testing.T) {
 		}
 	})
 }
+
+func TestAViewerMayHaveOwnersButAWorkerNot(t *testing.T) {
+	for role, valid := range map[api.Role]bool{api.RoleViewer: true, api.RoleWorker: false} {
+		_, err := parseToken(&api.NewToken{ID: api.GenerateToken().ID, Name: "ann", Role: role, Owners: []string{"vision"}, Hash: "01", ReadOnlyHash: "02"})
+		if (err == nil) != valid {
+			t.Errorf("%s: %v", role, err)
+		}
+	}
+}
