@@ -37,9 +37,10 @@ type Column struct {
 // analyst runs untrusted SQL in child processes, on read-only, locked-down DuckDB instances. It double-buffers two
 // files. The current file serves queries, and any number of processes may open it read-only. The other file is closed,
 // or is catching up to become current; a query that still runs on it keeps the old contents (see reclaim).
+//
+// Each audience (see [Scope]) has its own analyst. All share one limiter.
 type analyst struct {
-	v       *View
-	queries queryLimiter
+	v *View
 	// turn is a semaphore that admits one refresh at a time.
 	turn chan struct{}
 	// followers are opened and closed only by the goroutine that holds turn.
@@ -57,6 +58,7 @@ type replica struct {
 	file     int
 	sequence uint64
 	made     time.Time
+	scope    *Scope
 	// users counts the running queries. A retired replica takes no new queries. A damaged replica failed to open.
 	// shared means that some query has no hard link of its own, so the file must not change until the queries end.
 	users   int
@@ -71,16 +73,25 @@ type replica struct {
 // replicaRef is one query's reference to a replica, valid until release.
 type replicaRef struct {
 	*replica
-	path string
-	done func()
+	// path is the query's own hard link if linked is set.
+	path   string
+	linked bool
+	done   func()
 }
 
-func newAnalyst(v *View) *analyst {
-	a := &analyst{v: v, queries: queryLimiter{atOnce: v.o.Queries.AtOnce}, turn: make(chan struct{}, 1)}
-	for i := range a.followers {
-		a.followers[i] = v.newFollower(fmt.Sprintf("_copy%d.duckdb", i), v.o.Memory/2, v.o.Threads)
+// analyst returns the analyst of a scope's audience.
+func (v *View) analyst(scope *Scope) *analyst {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	suffix := scope.suffix()
+	if v.analysts[suffix] == nil {
+		a := &analyst{v: v, turn: make(chan struct{}, 1)}
+		for i := range a.followers {
+			a.followers[i] = v.newFollower(fmt.Sprintf("_copy%d%s.duckdb", i, suffix), v.o.Memory/2, v.o.Threads)
+		}
+		v.analysts[suffix] = a
 	}
-	return a
+	return v.analysts[suffix]
 }
 
 // Query runs one SQL query on a copy of the view that has applied atLeast and is at most QueryLimits.Lag
@@ -92,7 +103,7 @@ func (v *View) Query(ctx context.Context, query string, atLeast uint64, limit in
 	}
 	var answer Answer
 	err := v.ask(ctx, query, atLeast, func(ctx context.Context, s statement) (err error) {
-		answer, err = v.analyst.query(ctx, s, atLeast, limit)
+		answer, err = v.query(ctx, s, atLeast, limit)
 		return err
 	})
 	return answer, err
@@ -125,8 +136,8 @@ func (v *View) whenReached(ctx context.Context, atLeast uint64, do func(context.
 	return nil
 }
 
-func (a *analyst) query(ctx context.Context, s statement, atLeast uint64, limit int) (answer Answer, err error) {
-	err = a.runAdmitted(ctx, s, atLeast, a.v.o.Queries.Time, func(ctx context.Context, _ *ticket, q request, sequence uint64) error {
+func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int) (answer Answer, err error) {
+	err = v.runAdmitted(ctx, s, atLeast, v.o.Queries.Time, func(ctx context.Context, _ *ticket, q request, sequence uint64) error {
 		q.Limit = limit
 		answer, err = ask(ctx, q)
 		answer.Sequence = sequence
@@ -143,14 +154,14 @@ type attempt func(ctx context.Context, k *ticket, q request, sequence uint64) er
 
 // runAdmitted runs a query once the limiter admits it. It retries after every preemption, and once if
 // the replica is damaged.
-func (a *analyst) runAdmitted(ctx context.Context, s statement, atLeast uint64, most time.Duration, put attempt) error {
-	k := a.queries.arrive()
+func (v *View) runAdmitted(ctx context.Context, s statement, atLeast uint64, most time.Duration, put attempt) error {
+	k := v.queries.arrive()
 	defer k.leave()
 	for retried := false; ; {
 		if err := k.wait(ctx); err != nil {
 			return fmt.Errorf("query: waiting for other queries to end: %w", err)
 		}
-		switch err := a.runOnce(ctx, k, s, atLeast, most, put); {
+		switch err := v.runOnce(ctx, k, s, atLeast, most, put); {
 		case err == nil:
 			return nil
 		case errors.Is(err, errPreempted):
@@ -163,19 +174,21 @@ func (a *analyst) runAdmitted(ctx context.Context, s statement, atLeast uint64, 
 }
 
 // runOnce makes one attempt, with most as its timeout.
-func (a *analyst) runOnce(ctx context.Context, k *ticket, s statement, atLeast uint64, most time.Duration, put attempt) error {
-	r, err := a.acquire(ctx, atLeast, s.wantsComments())
+func (v *View) runOnce(ctx context.Context, k *ticket, s statement, atLeast uint64, most time.Duration, put attempt) error {
+	scope := v.scope(ctx)
+	a := v.analyst(scope)
+	r, err := a.acquire(ctx, scope, atLeast, s.wantsComments())
 	if err != nil {
 		return err
 	}
 	defer a.release(r)
-	told, err := a.v.liveFor(&s)
+	told, err := v.liveFor(&s, scope)
 	if err != nil {
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
-	q := request{Path: r.path, Text: s.text, First: s.first, Limits: a.v.o.Queries, Live: told, Comments: s.wantsComments()}
+	q := request{Path: r.path, Unlink: r.linked, Text: s.text, First: s.first, Limits: v.o.Queries, Live: told, Comments: s.wantsComments()}
 	err = k.run(limited, func(ctx context.Context) error { return put(ctx, k, q, r.sequence) })
 	broken, isBroken := errors.AsType[*brokenError](err)
 	switch {
@@ -185,7 +198,7 @@ func (a *analyst) runOnce(ctx context.Context, k *ticket, s statement, atLeast u
 		return &loop.Error{Field: "query", Problem: fmt.Sprintf("it ran for longer than %v", most),
 			Remedy: "query less data at a time, or aggregate earlier"}
 	case isBroken:
-		a.v.o.Logger.Warn("a query crashed its process", "query", s.text[:min(len(s.text), 200)], "error", broken)
+		v.o.Logger.Warn("a query crashed its process", "query", s.text[:min(len(s.text), 200)], "error", broken)
 		return &loop.Error{Field: "query", Problem: "its process crashed, most likely because it ran out of memory",
 			Remedy: "query less data at a time, or aggregate earlier"}
 	case errors.Is(err, errDamaged):
@@ -203,7 +216,7 @@ func (a *analyst) lend(r *replica) (*replicaRef, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &replicaRef{replica: r, path: filepath.Join(dir, Catalog+".duckdb"), done: func() { _ = os.RemoveAll(dir) }} // or else at the next start
+	l := &replicaRef{replica: r, path: filepath.Join(dir, Catalog+".duckdb"), linked: true, done: func() { _ = os.RemoveAll(dir) }} // or else at the next start
 	if os.Link(path, l.path) != nil {
 		l.done()
 		if _, err := os.Stat(path); err != nil {
@@ -211,7 +224,7 @@ func (a *analyst) lend(r *replica) (*replicaRef, error) {
 			r.drain()
 			return nil, fmt.Errorf("%w: %w", errDamaged, err)
 		}
-		l.path, l.done, r.shared = path, func() {}, true // no hard links here: two queries that spill at once may fail
+		l.path, l.linked, l.done, r.shared = path, false, func() {}, true // no hard links here: two queries that spill at once may fail
 	}
 	r.users++
 	return l, nil
@@ -224,8 +237,8 @@ const Catalog = "hone"
 
 // acquire returns a replica that is recent enough, with SQL comments if requested, and refreshes one if necessary. The
 // caller must call release.
-func (a *analyst) acquire(ctx context.Context, atLeast uint64, comments bool) (*replicaRef, error) {
-	if l, err := a.lendCurrent(atLeast, comments); l != nil || err != nil {
+func (a *analyst) acquire(ctx context.Context, scope *Scope, atLeast uint64, comments bool) (*replicaRef, error) {
+	if l, err := a.lendCurrent(scope, atLeast, comments); l != nil || err != nil {
 		return l, err
 	}
 	select {
@@ -234,20 +247,23 @@ func (a *analyst) acquire(ctx context.Context, atLeast uint64, comments bool) (*
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if l, err := a.lendCurrent(atLeast, comments); l != nil || err != nil {
+	if now := a.v.scope(ctx); now.suffix() == scope.suffix() { // an outdated scope would rebuild the file
+		scope = now
+	}
+	if l, err := a.lendCurrent(scope, atLeast, comments); l != nil || err != nil {
 		return l, err
 	}
-	return a.refresh(ctx, max(atLeast, a.v.reached()), comments)
+	return a.refresh(ctx, scope, max(atLeast, a.v.reached()), comments)
 }
 
 // lendCurrent lends the current replica if it has applied atLeast and is up to date or within QueryLimits.Lag.
 // Otherwise it returns nil.
-func (a *analyst) lendCurrent(atLeast uint64, comments bool) (*replicaRef, error) {
+func (a *analyst) lendCurrent(scope *Scope, atLeast uint64, comments bool) (*replicaRef, error) {
 	latest := a.v.reached()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r := a.current
-	if r == nil || comments && !r.commented || r.sequence < atLeast || r.sequence < latest && time.Since(r.made) > a.v.o.Queries.Lag {
+	if r == nil || !scope.equal(r.scope) || comments && !r.commented || r.sequence < atLeast || r.sequence < latest && time.Since(r.made) > a.v.o.Queries.Lag {
 		return nil, nil
 	}
 	return a.lend(r)
@@ -284,7 +300,7 @@ func (r *replica) drain() {
 
 // refresh brings the standby file up to the sequence and makes it current. The caller holds a.turn, and
 // must release the result.
-func (a *analyst) refresh(ctx context.Context, sequence uint64, comments bool) (*replicaRef, error) {
+func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, comments bool) (*replicaRef, error) {
 	a.mu.Lock()
 	file := 0
 	if a.current != nil {
@@ -301,10 +317,18 @@ func (a *analyst) refresh(ctx context.Context, sequence uint64, comments bool) (
 		a.replicas[file] = nil
 		a.mu.Unlock()
 	}
+	if f.scope = scope; scope != nil {
+		sequence = max(sequence, scope.Sequence)
+	}
 	var reached uint64
 	var err error
 	atLowPriority(func() { // posts and decisions have priority
 		reached, err = a.follow(ctx, f, sequence)
+		if err == nil && !scope.matches(f.store) {
+			if err = f.rebuild(ctx, errScope); err == nil {
+				reached, err = a.follow(ctx, f, sequence)
+			}
+		}
 		if err == nil && comments {
 			err = f.store.comment(ctx)
 		}
@@ -313,7 +337,7 @@ func (a *analyst) refresh(ctx context.Context, sequence uint64, comments bool) (
 	if err != nil {
 		return nil, fmt.Errorf("copy: %w", &HeldError{err})
 	}
-	next := &replica{file: file, sequence: reached, made: time.Now(), drained: make(chan struct{}), commented: comments}
+	next := &replica{file: file, sequence: reached, made: time.Now(), scope: scope, drained: make(chan struct{}), commented: comments}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.current != nil {
@@ -348,9 +372,4 @@ func (a *analyst) follow(ctx context.Context, f *follower, sequence uint64) (uin
 		}
 	}
 	return f.store.sequence, nil
-}
-
-// close closes both followers. All queries must have ended.
-func (a *analyst) close() error {
-	return errors.Join(a.followers[0].close(), a.followers[1].close())
 }

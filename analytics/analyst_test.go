@@ -63,7 +63,7 @@ func TestLockDown(t *testing.T) {
 		"INSERT INTO shapes.samples(digest) VALUES ('x')", "DELETE FROM shapes.samples", "UPDATE shapes.samples SET digest = 'x'", "CREATE TABLE x(i INT)",
 		"CREATE TEMP TABLE x(i INT)", "DROP TABLE shapes.samples", "ALTER TABLE shapes.samples RENAME TO x", "TRUNCATE shapes.samples", "CREATE MACRO f() AS 1",
 		"WITH x AS (SELECT 1) INSERT INTO shapes.samples(digest) SELECT 'x'", "EXPLAIN ANALYZE DELETE FROM shapes.samples",
-		"EXPLAIN ANALYZE COPY (SELECT 1) TO '" + out + "'", "EXPLAIN ANALYZE /* x */ COPY (SELECT 1) TO '" + v.analyst.followers[0].path + "' (FORMAT csv, USE_TMP_FILE false)",
+		"EXPLAIN ANALYZE COPY (SELECT 1) TO '" + out + "'", "EXPLAIN ANALYZE /* x */ COPY (SELECT 1) TO '" + v.analyst(nil).followers[0].path + "' (FORMAT csv, USE_TMP_FILE false)",
 		"EXPLAIN COPY (SELECT 1) TO '" + out + "'", "EXPLAIN (ANALYZE) COPY (SELECT 1) TO '" + out + "'", "EXPLAIN ANALYZE EXPLAIN ANALYZE COPY (SELECT 1) TO '" + out + "'", "EXPLAIN", "EXPLAIN ANALYZE",
 		// Leaving the instance.
 		"ATTACH '" + filepath.Join(dir, "_view.duckdb") + "' AS v", "ATTACH ':memory:' AS m", "DETACH shapes", "USE shapes", "INSTALL httpfs", "LOAD httpfs", "LOAD '" + out + "'",
@@ -221,7 +221,7 @@ func TestOrphan(t *testing.T) {
 	if err := child.Start(); err != nil {
 		t.Fatal(err)
 	}
-	endless := request{Path: v.analyst.followers[0].path, Text: "SELECT count(*) FROM range(1000000000000) a, range(1000) b", First: "select", Limit: 1, Limits: v.o.Queries}
+	endless := request{Path: v.analyst(nil).followers[0].path, Text: "SELECT count(*) FROM range(1000000000000) a, range(1000) b", First: "select", Limit: 1, Limits: v.o.Queries}
 	if err := json.NewEncoder(stdin).Encode(endless); err != nil {
 		t.Fatal(err)
 	}
@@ -334,7 +334,7 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 	for i := range uint64(6) {
 		at := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, loop.Absent)))
 		if i < 3 {
-			l, err := v.analyst.acquire(t.Context(), at, false)
+			l, err := v.analyst(nil).acquire(t.Context(), nil, at, false)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -349,7 +349,7 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 		if err != nil || fmt.Sprint(a.Rows) != fmt.Sprintf("[[%d]]", i+1) {
 			t.Errorf("slow query %d: %+v: %v", i, a, err)
 		}
-		v.analyst.release(l)
+		v.analyst(nil).release(l)
 	}
 	if left, _ := filepath.Glob(filepath.Join(dir, queryDir+"*")); len(left) > 0 {
 		t.Errorf("left: %v", left)
@@ -381,13 +381,13 @@ func TestCopiesAreRebuilt(t *testing.T) {
 	v = w.run(dir).latest(w)
 	ask(v, 2)
 	ask(v, w.add(loop.Change{Space: s}))
-	r, err := v.analyst.acquire(t.Context(), 3, false)
+	r, err := v.analyst(nil).acquire(t.Context(), nil, 3, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	v.analyst.markDamaged(r.replica)
+	v.analyst(nil).markDamaged(r.replica)
 	ask(v, 3) // on the other file, while the first is still in use
-	v.analyst.release(r)
+	v.analyst(nil).release(r)
 	ask(v, w.add(loop.Change{Space: s}))
 	ask(v, w.add(loop.Change{Space: s}))
 }

@@ -21,14 +21,14 @@ import (
 var ErrBehind = errors.New("behind the retained catalogue")
 
 // apply applies consecutive changes and stores the last one's sequence, in one transaction (C20).
-func (s *store) apply(ctx context.Context, parts Parts, changes []loop.Change) error {
+func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []loop.Change) error {
 	spaces := maps.Clone(s.spaces)
 	sequence, whole := s.sequence, s.whole
 	if err := s.setVacuum(ctx, changes); err != nil {
 		return fmt.Errorf("apply: %w", err)
 	}
 	err := s.transact(ctx, func(conn *sql.Conn) error {
-		b := batch{conn: conn, parts: parts, spaces: spaces}
+		b := batch{conn: conn, parts: parts, scope: scope, spaces: spaces}
 		defer b.release()
 		for i := range changes {
 			if changes[i].Sequence != sequence+1 {
@@ -67,6 +67,7 @@ func (s *store) apply(ctx context.Context, parts Parts, changes []loop.Change) e
 type batch struct {
 	conn   *sql.Conn
 	parts  Parts
+	scope  *Scope
 	spaces map[string]*layout
 	// whole is the sequence from which the file is complete, with no missing and no extra rows.
 	whole uint64
@@ -90,6 +91,8 @@ func (b *batch) exec(ctx context.Context, statement string, args ...any) error {
 
 func (b *batch) change(ctx context.Context, c *loop.Change) error {
 	switch {
+	case b.skips(c):
+		return nil
 	case c.Space != nil:
 		return b.space(ctx, c)
 	case c.Round != nil:
@@ -349,6 +352,8 @@ WHERE t.rowid = n.id`, table, sequenceColumn, c.Sequence, r.First, r.Last))
 func (b *batch) void(ctx context.Context, v *loop.Void) error {
 	var space, kind string
 	switch err := b.conn.QueryRowContext(ctx, `SELECT space, kind FROM parts WHERE reference = ?`, v.Reference).Scan(&space, &kind); {
+	case errors.Is(err, sql.ErrNoRows) && b.scope != nil: // a part of another space
+		return nil
 	case errors.Is(err, sql.ErrNoRows):
 		return fmt.Errorf("void of reference %d, which was not added", v.Reference)
 	case err != nil:

@@ -50,6 +50,9 @@ type request struct {
 	First  string      `json:"first"`
 	Limit  int         `json:"limit"`
 	Limits QueryLimits `json:"limits"`
+	// Unlink removes Path once it is open. DuckDB lets a query read the bytes of its own file, and those include deleted
+	// rows (C35).
+	Unlink bool `json:"unlink,omitempty"`
 	// Live has the rows of tables that are not in the file. Comments requests their SQL comments.
 	Live     live `json:"live,omitempty"`
 	Comments bool `json:"comments,omitempty"`
@@ -168,10 +171,21 @@ func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Co
 	return response{Failure: err.Error()}
 }
 
+// prepare is the last step before the query runs on the connection on.
+func (q *request) prepare(ctx context.Context, on execer, conn *sql.Conn) error {
+	if err := q.Live.createTables(ctx, on, conn, q.Comments); err != nil {
+		return errors.New("live tables: " + err.Error()) // an internal error, not the query's
+	}
+	if q.Unlink {
+		return os.Remove(q.Path)
+	}
+	return nil
+}
+
 // answer runs the statement and reads its rows.
 func (q *request) answer(ctx context.Context, conn *sql.Conn) (response, error) {
-	if err := q.Live.createTables(ctx, conn, conn, q.Comments); err != nil {
-		return response{}, errors.New("live tables: " + err.Error()) // an internal error, not the query's
+	if err := q.prepare(ctx, conn, conn); err != nil {
+		return response{}, err
 	}
 	s := statement{text: q.Text, first: q.First}
 	r, size := response{Rows: []json.RawMessage{}}, 0

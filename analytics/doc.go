@@ -22,6 +22,9 @@
 // on timeout. DuckDB's own settings limit neither the memory nor the time of a
 // single expression.
 //
+// A reader with a [Scope] has its own pair of copies, _copy0-HASH.duckdb and _copy1-HASH.duckdb,
+// which have only the spaces that it may see (C39).
+//
 // [View.Stream] and [View.Records] stream all rows in bounded memory. Their processes
 // read through a cursor, because DuckDB's Go driver materializes the whole result.
 //

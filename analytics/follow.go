@@ -42,6 +42,8 @@ type follower struct {
 	batch     int
 	logger    *slog.Logger
 	threads   *threads
+	// scope, if set, limits the file to some spaces.
+	scope *Scope
 	// purging, if set, is called before the file follows a purge.
 	purging func(context.Context) error
 	// The WAL is checkpointed when it has at least much bytes and no change arrives for the duration quiet.
@@ -204,7 +206,7 @@ func (f *follower) apply(ctx context.Context, changes []loop.Change) error {
 			n++
 		}
 		if n > 0 {
-			if err := f.store.apply(ctx, f.parts, changes[:n]); err != nil {
+			if err := f.store.apply(ctx, f.parts, f.scope, changes[:n]); err != nil {
 				return err
 			}
 			changes = changes[n:]
@@ -212,7 +214,7 @@ func (f *follower) apply(ctx context.Context, changes []loop.Change) error {
 		}
 		done := f.threads.all(ctx, f.store.db) // all rows may be rewritten
 		f.lockExclusive(ctx)
-		err := f.store.apply(ctx, f.parts, changes[:1])
+		err := f.store.apply(ctx, f.parts, f.scope, changes[:1])
 		f.mu.Unlock()
 		done()
 		if err != nil {

@@ -34,12 +34,12 @@ func BenchmarkFollow(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				if err := st.apply(b.Context(), w, w.changes[:1]); err != nil {
+				if err := st.apply(b.Context(), w, nil, w.changes[:1]); err != nil {
 					b.Fatal(err)
 				}
 				before := processors(b)
 				for first := 1; first < len(w.changes); first += together {
-					if err := st.apply(b.Context(), w, w.changes[first:min(first+together, len(w.changes))]); err != nil {
+					if err := st.apply(b.Context(), w, nil, w.changes[first:min(first+together, len(w.changes))]); err != nil {
 						b.Fatal(err)
 					}
 				}

@@ -169,7 +169,7 @@ func TestQueriesBesideSlowOnes(t *testing.T) {
 			}
 		})
 	}
-	for v.analyst.queries.queued() < 2 {
+	for v.queries.queued() < 2 {
 		runtime.Gosched()
 	}
 	slow.Go(func() {
@@ -177,7 +177,7 @@ func TestQueriesBesideSlowOnes(t *testing.T) {
 			t.Errorf("the endless query: %v", err)
 		}
 	})
-	for v.analyst.queries.queued() < 3 {
+	for v.queries.queued() < 3 {
 		runtime.Gosched()
 	}
 	// On a busy machine even these are slow. They then get a longer turn, and still end.

@@ -82,7 +82,7 @@ var machineTables = []*sqlTable{&holdsTable, &gpusTable, &cardsView, &doubtfulVi
 type live map[string]json.RawMessage
 
 // liveFor returns the rows of the live tables that the query may read. The result is empty if it names none.
-func (v *View) liveFor(s *statement) (live, error) {
+func (v *View) liveFor(s *statement, scope *Scope) (live, error) {
 	text := strings.ToLower(s.text)
 	all := s.wantsComments() || slices.Contains([]string{"show", "describe", "desc"}, s.first)
 	names := func(tables ...*sqlTable) bool {
@@ -94,7 +94,13 @@ func (v *View) liveFor(s *statement) (live, error) {
 		text, failed := json.Marshal(of)
 		rows[t.name], err = text, errors.Join(err, failed)
 	}
-	v.records(names, tell)
+	records := func() loop.Records { return loop.Records{} }
+	if scope != nil {
+		records = scope.Records
+	} else if v.o.Records != nil {
+		records = v.o.Records.Records
+	}
+	tellRecords(records, names, tell)
 	holds, readings, promises := []loop.Hold{}, []loop.Reading{}, []loop.Promise{}
 	if names(&holdsTable, &doubtfulView) {
 		if v.o.Machines != nil {
@@ -111,6 +117,12 @@ func (v *View) liveFor(s *statement) (live, error) {
 	if names(&promisesTable) {
 		if v.o.Machines != nil {
 			promises = append(promises, v.o.Machines.Promises()...)
+		}
+		if scope != nil {
+			visible := records().Campaigns
+			promises = slices.DeleteFunc(promises, func(p loop.Promise) bool {
+				return !slices.ContainsFunc(visible, func(c loop.CampaignRecord) bool { return c.Campaign == p.Campaign })
+			})
 		}
 		tell(&promisesTable, promises)
 	}

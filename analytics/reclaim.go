@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
@@ -97,16 +99,28 @@ func detach(ctx context.Context, path string, drained <-chan struct{}) error {
 	return os.Rename(next, path)
 }
 
-// discard deletes both copies. Running queries keep their files until they end, and the next query builds a new copy.
-func (a *analyst) discard(ctx context.Context) error {
-	select {
-	case a.turn <- struct{}{}:
-		defer func() { <-a.turn }()
-	case <-ctx.Done():
-		return ctx.Err()
+// discardCopies deletes the copies of all audiences, including those from before a restart. Running queries keep their
+// files until they end, and the next query builds a new copy.
+func (v *View) discardCopies(ctx context.Context) error {
+	v.mu.Lock()
+	analysts := maps.Clone(v.analysts)
+	v.mu.Unlock()
+	for _, a := range analysts {
+		select {
+		case a.turn <- struct{}{}:
+			defer func() { <-a.turn }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		a.mu.Lock()
+		a.current, a.replicas = nil, [2]*replica{}
+		a.mu.Unlock()
 	}
-	a.mu.Lock()
-	a.current, a.replicas = nil, [2]*replica{}
-	a.mu.Unlock()
-	return errors.Join(a.followers[0].forget(), a.followers[1].forget())
+	files, err := os.ReadDir(v.o.Dir)
+	for _, file := range files {
+		if strings.HasPrefix(file.Name(), "_copy") {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(v.o.Dir, file.Name())))
+		}
+	}
+	return err
 }

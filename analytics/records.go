@@ -155,15 +155,12 @@ ON r.campaign = p.campaign AND r.generator = p.generator AND r.gate = p.gate
 LEFT JOIN temp.main.campaigns k ON k.campaign = coalesce(p.campaign, r.campaign)`
 }
 
-// records calls tell with the rows of each record table that the query needs.
-func (v *View) records(names func(...*sqlTable) bool, tell func(*sqlTable, any)) {
+// tellRecords calls tell with the rows of each record table that the query needs.
+func tellRecords(records func() loop.Records, names func(...*sqlTable) bool, tell func(*sqlTable, any)) {
 	if !names(recordTables...) {
 		return
 	}
-	var r loop.Records
-	if v.o.Records != nil {
-		r = v.o.Records.Records()
-	}
+	r := records()
 	if names(&auditTable) {
 		var changes []loop.AuditLogRecord
 		if r.AuditLog != nil {

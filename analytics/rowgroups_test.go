@@ -31,7 +31,7 @@ func TestRowGroups(t *testing.T) {
 			w.must(w.db.Exec(fmt.Sprintf(`COPY (SELECT 'm' AS model_line, '1' AS model_version, '' AS task, '' AS eval_set, '' AS run, 'e' AS example, 'e' AS "group",
 				'real' AS origin, true AS correct, 'a' AS f FROM range(%d)) TO %s (FORMAT parquet)`, rows, literal(filepath.Join(w.dir, key)))))
 			w.addPart(loop.OutcomeParts, s.Name, loop.Object{Key: key, Digest: sha256.Sum256([]byte(key)), Rows: int64(rows)})
-			if err := st.apply(t.Context(), w, w.changes[st.sequence:]); err != nil {
+			if err := st.apply(t.Context(), w, nil, w.changes[st.sequence:]); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := st.db.Exec("CHECKPOINT"); err != nil {

@@ -8,6 +8,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -34,6 +35,27 @@ var (
 	wrapped = []string{"select", "with", "from", "values", "table", "(", "pivot", "unpivot"}
 	queries = append(slices.Clone(wrapped), "describe", "desc", "show", "summarize", "explain")
 )
+
+// forbidden matches the functions that bypass the lockdown: they read the statistics of a table's storage or its file,
+// which include deleted rows (C35); change settings; or run SQL that this check cannot see.
+var forbidden = regexp.MustCompile(`(?i)(?:^|\W)(stats|pragma_storage_info|duckdb_table_sample|read_blob|read_text|(?:en|dis)able_(?:logging|profiling|peg_parser)|query|json_execute_serialized_sql)\W*$`)
+
+// forbiddenCall returns the name of the first forbidden function that text calls, or "".
+func forbiddenCall(text string) string {
+	var name string // the last token with an ASCII character: DuckDB skips Unicode spaces too
+	for i := 0; i < len(text); {
+		n, blank := duck.Token(text[i:])
+		switch token := text[i : i+n]; {
+		case blank:
+		case token == "(" && !strings.HasSuffix(name, "'") && forbidden.MatchString(name):
+			return forbidden.FindStringSubmatch(name)[1]
+		case strings.ContainsFunc(token, func(r rune) bool { return r < utf8.RuneSelf }):
+			name = token
+		}
+		i += n
+	}
+	return ""
+}
 
 // parseStatement returns an error unless text is a single query.
 func parseStatement(text string) (statement, error) {
@@ -74,6 +96,9 @@ func parseStatement(text string) (statement, error) {
 	// The explained statement may run and write, even to the database file itself, which the lockdown does not protect.
 	if s.first == "explain" && (s.explained == "(" || !slices.Contains(wrapped, s.explained)) {
 		return refuse("follow it by SELECT, WITH, FROM, VALUES, TABLE or PIVOT", "only queries are explained here, not %.40q", strings.ToUpper(s.explained))
+	}
+	if name := forbiddenCall(s.text); name != "" {
+		return refuse("if it is your own alias, rename it", "the function %s is not allowed here", name)
 	}
 	return s, nil
 }

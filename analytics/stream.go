@@ -87,7 +87,7 @@ func (v *View) stream(ctx context.Context, query string, atLeast uint64, how fun
 // relay runs the statement in a query process, with the request adjusted by how, and copies its output.
 func (v *View) relay(ctx context.Context, s statement, atLeast uint64, how func(*request), to io.Writer) error {
 	var out deferredWriter
-	err := v.analyst.runAdmitted(ctx, s, atLeast, longStream*v.o.Queries.Time, func(ctx context.Context, k *ticket, q request, _ uint64) error {
+	err := v.runAdmitted(ctx, s, atLeast, longStream*v.o.Queries.Time, func(ctx context.Context, k *ticket, q request, _ uint64) error {
 		how(&q)
 		out = deferredWriter{to: to, protect: func() error { return k.protect(ctx) }}
 		return relay(ctx, q, &out)
@@ -206,8 +206,8 @@ func (q *request) send(out io.Writer) int {
 			return response{}, err
 		}
 		defer c.close()
-		if err := q.Live.createTables(ctx, c, conn, q.Comments); err != nil {
-			return response{}, errors.New("live tables: " + err.Error()) // an internal error, not the query's
+		if err := q.prepare(ctx, c, conn); err != nil {
+			return response{}, err
 		}
 		if len(q.Shapes) > 0 {
 			return response{}, q.sendShapes(ctx, c, conn, begin, to)

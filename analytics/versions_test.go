@@ -111,7 +111,7 @@ func TestVersionsProperty(t *testing.T) {
 		}
 		defer s.db.Close()
 		for i := first; i < len(w.changes); i++ {
-			if err := s.apply(t.Context(), w, w.changes[i:i+1]); err != nil {
+			if err := s.apply(t.Context(), w, nil, w.changes[i:i+1]); err != nil {
 				rt.Fatal(err)
 			}
 		}

@@ -42,6 +42,8 @@ type Options struct {
 	Machines Machines
 	// Records provides the SQL tables of campaigns, datasets, models and policies. If nil, they are empty.
 	Records Records
+	// Scope returns the scope of the reader that a context belongs to, or nil if it sees everything. It may be nil.
+	Scope func(context.Context) *Scope
 	// Logger defaults to discarding all output.
 	Logger *slog.Logger
 	// Queries limits the resources of analysts' queries.
@@ -79,7 +81,7 @@ var ErrClosed = errors.New("analytics: the view is closed")
 type View struct {
 	o        Options
 	follower *follower
-	analyst  *analyst
+	queries  queryLimiter
 
 	// opened is closed when reads may begin; life is cancelled when they must end.
 	opened chan struct{}
@@ -87,6 +89,8 @@ type View struct {
 	end    context.CancelCauseFunc
 
 	mu sync.Mutex
+	// analysts are indexed by the suffix of their files.
+	analysts map[string]*analyst
 	// sequence is the file's sequence, and highest its high-water mark in this process. During a rebuild,
 	// reads wait for highest.
 	sequence uint64
@@ -136,8 +140,8 @@ func New(o Options) (*View, error) {
 	v.called = make(chan struct{}, 1)
 	v.life, v.end = context.WithCancelCause(context.Background())
 	v.follower = v.newFollower("_view.duckdb", o.Memory, o.Threads)
-	v.analyst = newAnalyst(v)
-	v.follower.purging = v.analyst.discard
+	v.queries.atOnce, v.analysts = q.AtOnce, map[string]*analyst{}
+	v.follower.purging = v.discardCopies
 	return v, nil
 }
 
@@ -300,7 +304,7 @@ func (v *View) close() error {
 	v.end(ErrClosed)
 	v.mu.Unlock()
 	v.reads.Wait()
-	return errors.Join(v.analyst.close(), v.follower.close())
+	return v.follower.close() // a refresh closes its own follower
 }
 
 // Sequence returns the last change that the view has applied, or 0 if there is none.
@@ -448,6 +452,7 @@ func (v *View) snapshot(ctx context.Context, want uint64, f func(context.Context
 		return 0, err
 	}
 	defer leave()
+	scope := v.scope(ctx)
 	v.follower.mu.RLock()
 	defer v.follower.mu.RUnlock()
 	s := v.follower.store
@@ -462,7 +467,7 @@ func (v *View) snapshot(ctx context.Context, want uint64, f func(context.Context
 		if sequence < max(want, whole) {
 			return errEarlier
 		}
-		return f(ctx, conn, s.spaces)
+		return f(ctx, conn, scope.layouts(s.spaces))
 	})
 	switch {
 	case err == nil:

@@ -189,18 +189,18 @@ func TestBatchIsAtomic(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer st.close()
-	if err := st.apply(t.Context(), w, w.changes[:1]); err != nil {
+	if err := st.apply(t.Context(), w, nil, w.changes[:1]); err != nil {
 		t.Fatal(err)
 	}
 	bad := loop.Change{Sequence: 3, Void: &loop.Void{Reference: 99, Rows: []uint32{1}}}
-	if err := st.apply(t.Context(), w, []loop.Change{w.changes[1], bad}); err == nil {
+	if err := st.apply(t.Context(), w, nil, []loop.Change{w.changes[1], bad}); err == nil {
 		t.Fatal("a void of nothing was applied")
 	}
 	var n, sequence int
 	if err := st.db.QueryRow(`SELECT (SELECT count(*) FROM shapes.samples), sequence FROM _view`).Scan(&n, &sequence); err != nil || n != 0 || sequence != 1 || st.sequence != 1 {
 		t.Errorf("%d rows at sequence %d and %d: %v", n, sequence, st.sequence, err)
 	}
-	if err := st.apply(t.Context(), w, w.changes[1:2]); err != nil {
+	if err := st.apply(t.Context(), w, nil, w.changes[1:2]); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -465,7 +465,7 @@ func TestClose(t *testing.T) {
 		_, err := v.Query(context.Background(), `SELECT count(*) FROM range(100000000000) a, range(1000) b`, 0, 0)
 		slow <- err
 	}()
-	for v.analyst.queries.queued() == 0 {
+	for v.queries.queued() == 0 {
 		runtime.Gosched()
 	}
 	v.stop()

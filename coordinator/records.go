@@ -11,50 +11,60 @@ import (
 
 // Records returns the status of campaigns, datasets, models and policies, for SQL queries.
 func (c *Coordinator) Records() (r loop.Records) {
-	c.node.View(func(s *state.State) {
-		r.AuditLog = auditLogRecords(s.AuditLog())
-		for _, campaign := range s.Campaigns() {
-			r.Campaigns = append(r.Campaigns, campaignRecord(s, &campaign))
-			r.Reviews = appendReviews(r.Reviews, campaign.Campaign.Name, s.Reviews(campaign.Campaign.Name))
-		}
-		for _, name := range s.Datasets() {
-			for _, d := range s.DatasetVersions(name) {
-				record := datasetRecord(&d)
-				r.Datasets = append(r.Datasets, record)
-				for _, part := range d.Selection {
-					r.Contents = append(r.Contents, loop.ContentRecord{Dataset: name, Version: d.Version, Campaign: record.Campaign, Round: part.Round,
-						Split: part.Domain.String(), Component: part.Component, Samples: part.Indices.Count()})
-				}
-			}
-		}
-		for _, line := range s.ModelLines() {
-			for _, versions := range [][]state.ModelVersion{line.Sealed, line.Open} {
-				for _, v := range versions {
-					m := loop.ModelRecord{Line: line.Line, Version: v.Version, Outcomes: v.Rows, Sealed: v.Sealed}
-					if v.Sealed {
-						m.At, m.Sequence = new(moment(v.At)), new(v.Sequence)
-					}
-					for _, d := range v.TrainedOn {
-						m.TrainedOn = append(m.TrainedOn, d.String())
-					}
-					r.Models = append(r.Models, m)
-				}
-			}
-		}
-		for _, latest := range s.Policies() {
-			for _, p := range s.PolicyVersions(latest.Policy.Name) {
-				r.Policies = append(r.Policies, loop.PolicyRecord{Policy: p.Policy.Name, Version: p.Policy.Version, Strategy: p.Policy.Strategy,
-					Canary: float64(p.Canary) / 1e6, Author: p.Author, Reason: p.Reason, Document: p.Document, At: moment(p.At)})
-			}
-		}
-	})
+	c.node.View(func(s *state.State) { r = RecordsOf(s) })
 	return r
 }
 
-func auditLogRecords(entries []state.AuditEntry) func() []loop.AuditLogRecord {
+// RecordsOf returns the records of a state, which may be partial.
+func RecordsOf(s *state.State) (r loop.Records) {
+	r.AuditLog = auditLogRecords(s)
+	for _, campaign := range s.Campaigns() {
+		r.Campaigns = append(r.Campaigns, campaignRecord(s, &campaign))
+		r.Reviews = appendReviews(r.Reviews, campaign.Campaign.Name, s.Reviews(campaign.Campaign.Name))
+	}
+	for _, name := range s.Datasets() {
+		for _, d := range s.DatasetVersions(name) {
+			record := datasetRecord(&d)
+			r.Datasets = append(r.Datasets, record)
+			for _, part := range d.Selection {
+				r.Contents = append(r.Contents, loop.ContentRecord{Dataset: name, Version: d.Version, Campaign: record.Campaign, Round: part.Round,
+					Split: part.Domain.String(), Component: part.Component, Samples: part.Indices.Count()})
+			}
+		}
+	}
+	for _, line := range s.ModelLines() {
+		for _, versions := range [][]state.ModelVersion{line.Sealed, line.Open} {
+			for _, v := range versions {
+				m := loop.ModelRecord{Line: line.Line, Version: v.Version, Outcomes: v.Rows, Sealed: v.Sealed}
+				if v.Sealed {
+					m.At, m.Sequence = new(moment(v.At)), new(v.Sequence)
+				}
+				for _, d := range v.TrainedOn {
+					m.TrainedOn = append(m.TrainedOn, d.String())
+				}
+				r.Models = append(r.Models, m)
+			}
+		}
+	}
+	for _, latest := range s.Policies() {
+		for _, p := range s.PolicyVersions(latest.Policy.Name) {
+			r.Policies = append(r.Policies, loop.PolicyRecord{Policy: p.Policy.Name, Version: p.Policy.Version, Strategy: p.Policy.Strategy,
+				Canary: float64(p.Canary) / 1e6, Author: p.Author, Reason: p.Reason, Document: p.Document, At: moment(p.At)})
+		}
+	}
+	return r
+}
+
+// auditLogRecords returns a function that may be called after the state has changed. For a partial state, which has its
+// own maps, it keeps only the entries of that state's resources: others may be about something private that was deleted.
+func auditLogRecords(s *state.State) func() []loop.AuditLogRecord {
+	entries, partial := s.AuditLog(), s.Partial()
 	return func() (records []loop.AuditLogRecord) {
 		for _, e := range entries {
 			by := &e.Request
+			if partial && !s.Has(by.Kind, by.Name) {
+				continue
+			}
 			records = append(records, loop.AuditLogRecord{At: moment(e.At), Author: by.Author, TokenID: by.TokenID, Role: by.Role,
 				Operation: by.Operation, Kind: by.Kind, Name: by.Name, Reason: by.Reason, Path: by.Path, Command: by.Command})
 		}

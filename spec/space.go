@@ -12,7 +12,7 @@ import (
 // ParseSpace parses a space document. Each factor's shares must sum to 1. A factor that has no shares and depends on no
 // other is uniform.
 func ParseSpace(doc []byte) (loop.Space, error) {
-	d, root, err := open(doc, "name", "description", "owner", "factors", "target", "constraints", "risks", "protected", "derived", "tasks", "approve")
+	d, root, err := open(doc, "name", "description", "owner", "factors", "target", "constraints", "risks", "protected", "derived", "tasks", "approve", "visibility")
 	if err != nil {
 		return loop.Space{}, err
 	}
@@ -21,6 +21,7 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 	root.text("description", &s.Description)
 	root.text("owner", &s.Owner)
 	choose(root, "approve", "an approval mode", &s.Approve, loop.ApproveRequired)
+	choose(root, "visibility", "a visibility", &s.Visibility, "public", "private")
 	for i, n := range root.required().some("factors", loop.MaxFactors) {
 		s.Factors = append(s.Factors, d.readFactor(&s, n, at("factors", i)))
 		d.readGiven(&s, i, n)

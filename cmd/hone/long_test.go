@@ -14,7 +14,7 @@ var longTests = []string{
 	"TestErasedPersonIsInNoFileC35", "TestEveryBodyIsLimited", "TestExperiment", "TestExperimentOnFidelity", "TestFiguresAgreeEverywhere",
 	"TestGateWithReference", "TestHoneworker", "TestHostileTables", "TestImportKilled", "TestKilledAtAnyMoment",
 	"TestMakeKilled", "TestMakeLike", "TestMakeTiltedByAStoredScore", "TestNextRoundFollowsDeployment",
-	"TestOneVerdictEverywhere", "TestOutcomesOfTables", "TestPages", "TestPrivacyC31", "TestProposedRounds",
+	"TestOneVerdictEverywhere", "TestOutcomesOfTables", "TestPages", "TestPrivacyC31", "TestPrivateSpaceC39", "TestProposedRounds",
 	"TestReportOfAServer", "TestRetargetFollowsDependence", "TestRunFailures", "TestRunOnASharedServer",
 	"TestRunResumesAndRepeats", "TestScoresTiltTheNextRound", "TestTheSeedDecidesEverything", "TestTorture",
 	"TestViewsAfterCompaction",

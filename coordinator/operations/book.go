@@ -41,6 +41,9 @@ func New(ctx context.Context) *Book {
 
 // Operation is a running or finished long-running operation.
 type Operation struct {
+	// Space is the space whose data it changes, or "". Only those who see the space see the operation (C39).
+	Space string
+
 	done chan struct{}
 	err  error
 
@@ -49,7 +52,7 @@ type Operation struct {
 }
 
 // Begin returns the running operation with the same ID, or else starts a new one.
-func (b *Book) Begin(as api.Operation, work Work) *Operation {
+func (b *Book) Begin(as api.Operation, space string, work Work) *Operation {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	same := slices.IndexFunc(b.all, func(o *Operation) bool { return o.now.ID == as.ID })
@@ -68,7 +71,7 @@ func (b *Book) Begin(as api.Operation, work Work) *Operation {
 		}
 	}
 	as.State, as.Began = api.OperationRunning, time.Now().UTC()
-	o := &Operation{done: make(chan struct{}), now: as}
+	o := &Operation{Space: space, done: make(chan struct{}), now: as}
 	b.all = append(b.all, o)
 	if b.ctx.Err() != nil {
 		o.end(api.OperationResult{}, errTermEnded)

@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -39,7 +40,7 @@ func (s *State) putSpace(c *PutSpace) Event {
 			}
 		}
 	}
-	if r := s.admitAssets(&space); r != nil {
+	if r := cmp.Or(s.checkVisibility(&space), s.admitAssets(&space)); r != nil {
 		return *r
 	}
 	space.Version = len(versions) + 1

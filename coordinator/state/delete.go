@@ -101,6 +101,8 @@ type Deletion struct {
 	External bool `cbor:"15,keyasint,omitempty"`
 	// Rewritten is 0 until the deletion is purged. A snapshot from before that time may reference the deleted data.
 	Rewritten int64 `cbor:"16,keyasint,omitempty"`
+	// Private lists the private spaces that lost data, so that the record stays as private as they are (C39).
+	Private []string `cbor:"30,keyasint,omitempty"`
 }
 
 // Deleted is the result of Delete.
@@ -146,6 +148,7 @@ func (s *State) delete(c *Delete) Event {
 	if r != nil {
 		return *r
 	}
+	d.Private = s.privateSpacesOf(c, &d)
 	if c.Kind == DeleteSamples { // the last step that can fail
 		withdraw := Revoke{Samples: c.Withdraw.Samples, Imported: c.Withdraw.Imported, Revise: true}
 		if r, refused := s.revoke(&withdraw).(Refused); refused {

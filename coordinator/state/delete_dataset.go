@@ -104,7 +104,11 @@ func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
 	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
 		c := s.campaigns[name]
 		use := func(how string) {
-			if name != except && !c.finished() {
+			switch owner := s.PrivateTo(CampaignKind, name); {
+			case name == except || c.finished():
+			case owner != "" && owner != s.PrivateTo(DatasetKind, v.Name):
+				users = append(users, "a private campaign of "+owner)
+			default:
 				users = append(users, fmt.Sprintf("the %s campaign %s (%s)", c.state(), name, how))
 			}
 		}

@@ -63,6 +63,8 @@ type State struct {
 	void map[uint64]*roaring.Bitmap
 	// assets indexes the changes that import and withdraw assets (C37).
 	assets assetIndex
+	// partial is set in a result of VisibleTo.
+	partial bool
 }
 
 // RememberedKeys is the size of a generation of idempotency keys: a key is kept until at least that many newer keys

@@ -63,7 +63,9 @@ const (
 	SigningOn = 6
 	// Claiming adds claims that are part of a command, the names that a campaign reserves besides NAME and NAME.eval, and
 	// an audit log that is numbered and limited per author.
-	Claiming      = 6
+	Claiming = 6
+	// Privacy adds private spaces.
+	Privacy       = 6
 	LatestVersion = 6
 )
 
@@ -100,6 +102,8 @@ func (c *Command) Needs() int {
 		return TiltingByGates
 	case c.CreateTokens != nil && (c.CreateTokens.Person != nil || slices.ContainsFunc(c.CreateTokens.Tokens, Token.needsSigningOn)), c.EndTokens != nil && c.EndTokens.Session != 0:
 		return SigningOn
+	case c.PutSpace != nil && c.PutSpace.Space.Visibility != "":
+		return Privacy
 	case c.Delete != nil, c.Purge != nil, c.Compact != nil && c.Compact.Forwards:
 		return Deleting
 	case c.Publish != nil && c.Publish.Base != 0:

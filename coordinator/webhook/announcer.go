@@ -160,6 +160,7 @@ func (a *Announcer) lead(ctx context.Context) {
 		if len(a.webhooks()) > 0 {
 			items = seen.note(a.o.Items(ctx), time.Now())
 		}
+		private := a.privateTo(items)
 		a.mu.Lock() // before the state is read: a delivery that is no longer busy has been recorded
 		previous, now := a.endpoints, time.Now()
 		a.endpoints = map[string]*endpoint{}
@@ -170,6 +171,9 @@ func (a *Announcer) lead(ctx context.Context) {
 			}
 			news := slices.DeleteFunc(slices.Clone(items), func(item api.Attention) bool {
 				_, announced := slices.BinarySearch(hook.Announced, item.ID)
+				if owner := private[item.ID]; owner != "" {
+					return announced || owner != hook.Owner
+				}
 				return announced || hook.Owner != "" && strings.TrimSpace(item.Owner) != strings.TrimSpace(hook.Owner)
 			})
 			forget := slices.DeleteFunc(slices.Clone(hook.Announced), func(id string) bool { return !seen.resolved(id, now) })
@@ -180,6 +184,19 @@ func (a *Announcer) lead(ctx context.Context) {
 		}
 		a.mu.Unlock()
 	}
+}
+
+// privateTo returns, by ID, the owner whose webhooks alone get an item, or "" (C39).
+func (a *Announcer) privateTo(items []api.Attention) map[string]string {
+	owners := map[string]string{}
+	a.o.Log.View(func(s *state.State) {
+		for _, item := range items {
+			if owners[item.ID] = s.PrivateTo(state.CampaignKind, item.Campaign); item.Kind == api.AttentionBudget {
+				owners[item.ID] = s.PrivateTo(state.BudgetKind, item.Owner)
+			}
+		}
+	})
+	return owners
 }
 
 func (a *Announcer) webhooks() (all []state.Webhook) {

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -13,7 +14,9 @@ import (
 	"hone/analytics"
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/httpapi/route"
 	"hone/coordinator/replica"
+	"hone/coordinator/state"
 	"hone/gate"
 	"hone/internal/lake"
 	"hone/loop"
@@ -94,6 +97,28 @@ type assetStore struct {
 // workerSource gives the view access to worker data. It is late-bound, because the view is created before the
 // coordinator, which depends on it.
 type workerSource struct{ *coordinator.Coordinator }
+
+// scope limits the view to the spaces that a request's caller may see (C39). Callers share an audience if they see the
+// private spaces of the same owners.
+func (w *workerSource) scope(ctx context.Context) (scope *analytics.Scope) {
+	w.Node().View(func(s *state.State) {
+		var spaces, owners []string
+		all := s.Spaces()
+		for _, v := range all {
+			if owner := s.PrivateTo(route.Space, v.Space.Name); route.AccessOf(ctx).Sees(owner) {
+				spaces, owners = append(spaces, v.Space.Name), append(owners, owner)
+			}
+		}
+		if len(spaces) < len(all) {
+			audience := slices.Compact(slices.Sorted(slices.Values(append(owners, ""))))
+			scope = &analytics.Scope{Audience: fmt.Sprintf("%q", audience), Spaces: spaces, Sequence: s.Sequence(), Records: func() (r loop.Records) {
+				w.Node().View(func(s *state.State) { r = coordinator.RecordsOf(route.Visible(ctx, s)) })
+				return r
+			}}
+		}
+	})
+	return scope
+}
 
 // flightQueries adapts the view to the Flight SQL server. Any node serves these queries from its local view.
 type flightQueries struct {

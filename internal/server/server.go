@@ -176,7 +176,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	memory := budgetOf(o.Memory)
 	memory.heap()
 	workers := new(workerSource)
-	viewing := analytics.Options{Dir: filepath.Join(o.Dir, "analytics"), Cluster: node.Cluster(), Catalogue: node, Parts: store, Machines: workers, Records: workers, Logger: o.Logger}
+	viewing := analytics.Options{Dir: filepath.Join(o.Dir, "analytics"), Cluster: node.Cluster(), Catalogue: node, Parts: store, Machines: workers, Records: workers, Scope: workers.scope, Logger: o.Logger}
 	memory.view(&viewing)
 	view, err := analytics.New(viewing)
 	if err != nil {

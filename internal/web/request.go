@@ -62,8 +62,11 @@ func (r *request) identify() error {
 	case identity.Role == api.RoleAnyone:
 		return api.NewProblem(http.StatusUnauthorized, "sign in first")
 	}
-	// The visitor's own credentials have just been accepted, and what the API shows depends only on the role.
-	r.transport.audience = fmt.Sprintf("%s %q", r.Caller.Role, r.Caller.Owners)
+	// The visitor's own credentials have just been accepted, and what the API shows depends only on the role and the
+	// owners. The exception is the read-only form of a gate's token: a viewer that reads protected and private datasets.
+	if r.Header.Get("Authorization") == "" || r.Caller.Role != api.RoleViewer {
+		r.transport.audience = fmt.Sprintf("%s %q", r.Caller.Role, r.Caller.Owners)
+	}
 	r.node, err = r.API.Node(r.Context())
 	r.API.Stale = err == nil && r.node.Leader == ""
 	return err

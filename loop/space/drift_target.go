@@ -182,7 +182,7 @@ func roundShares(shares []float64) {
 func (s *Space) SameButTarget(other *Space) bool {
 	bare := func(s *Space) Space {
 		b := *s
-		b.Version, b.Owner, b.Description, b.Approve = 0, "", "", ""
+		b.Version, b.Owner, b.Description, b.Approve, b.Visibility = 0, "", "", "", ""
 		b.Factors, b.Classes = append([]Factor(nil), s.Factors...), make([]float64, len(s.Classes))
 		for f := range b.Factors {
 			b.Factors[f].Levels = append([]Level(nil), b.Factors[f].Levels...)

@@ -52,6 +52,9 @@ type Space struct {
 	// Approve is ApproveRequired if each target estimated from observations needs manual approval, and empty
 	// otherwise.
 	Approve string `json:"approve,omitempty"`
+	// Visibility is "private" if only the owner's tokens and operators may see the space and its contents. Otherwise it
+	// is "public" or empty.
+	Visibility string `json:"visibility,omitempty"`
 	// Assets lists the assets that the factors draw from. It is nil without such factors, and until a server has
 	// frozen their queries.
 	Assets *AssetList `json:"assets,omitempty"`

@@ -23,6 +23,9 @@ func (s *Space) Validate() error {
 	if !sample.ValidName(s.Name) {
 		return invalid.Errorf("name", "%q is not a name", s.Name).WithRemedy(sample.NameRemedy)
 	}
+	if s.Visibility != "" && s.Visibility != "public" && (s.Visibility != "private" || s.Owner == "") {
+		return invalid.Errorf("visibility", "a space is either public, or private with an owner").WithRemedy("add owner: NAME, the owner whose tokens may see it")
+	}
 	if len(s.Factors) == 0 {
 		return invalid.Errorf("factors", "a space needs at least one factor")
 	}

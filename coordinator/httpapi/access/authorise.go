@@ -28,6 +28,8 @@ type request struct {
 	client    string
 	operation string
 	logOnly   bool
+	// generates is set for a worker on one of its own routes. It gets the units and assets of private spaces too.
+	generates bool
 	// kind and name identify the first resource that the request changes, for the audit log. Only the handler's
 	// goroutine sets them, before it proposes.
 	kind, name string
@@ -48,6 +50,11 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 		stale := w.Header().Get("Hone-Consistency") != "" // set by Front
 		if p := r.admit(r.failed, route.Roles(op), stale); p != nil {
 			writeRefusal(w, p)
+			return
+		}
+		r.generates = r.who.Role == api.RoleWorker && slices.Contains(route.Roles(op), api.RoleWorker)
+		if err := r.seeNamed(c); err != nil {
+			route.WriteProblem(w, api.ProblemFrom(err))
 			return
 		}
 	}

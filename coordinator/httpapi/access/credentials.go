@@ -125,7 +125,7 @@ func principalOf(t *state.Token, readOnly bool) (principal, reason) {
 	}
 	who.Role, who.Owners, who.judges = api.Role(t.Role), t.Owners, api.Role(t.Role) == api.RoleGate
 	if readOnly {
-		who.Role, who.Owners = api.RoleViewer, nil
+		who.Role = api.RoleViewer
 	}
 	if t.Expires != 0 {
 		who.Expires = route.ToSecond(time.UnixMicro(t.Expires))

@@ -11,6 +11,9 @@
 // and the owner of a resource that the URL names, and attributes the request's commands for the audit log. A handler
 // checks what depends on the body through [route.Access].
 //
+// It also rejects a URL that names something private, and gives handlers the function that says which owners' private
+// resources the caller sees.
+//
 // [Guard.Filter] rejects early what is certain to fail, so that a wrong token costs one hash and one lookup, and no
 // quorum check. Nothing is rate-limited, since a whole fleet may share one address. Filter also registers open
 // requests and sockets, which [Guard.Run] ends when their token does.
@@ -26,5 +29,5 @@
 //
 // # Rules
 //
-// C33.
+// C33, C39.
 package access

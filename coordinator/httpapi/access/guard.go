@@ -224,7 +224,8 @@ func (g *Guard) AdmitReader(ctx context.Context, authorization, client string) (
 	if p := r.admit(failed, []api.Role{api.RoleViewer}, true); p != nil {
 		return nil, nil, p
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	r.auditSearch()
+	ctx, cancel := context.WithCancel(route.WithAccess(ctx, r))
 	if g.o.LogOnly {
 		return ctx, cancel, nil
 	}

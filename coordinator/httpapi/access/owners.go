@@ -115,6 +115,9 @@ func (r *request) own(ctx context.Context, kind route.Kind, name, declared strin
 	if r.kind == "" {
 		r.kind, r.name = kind, name
 	}
+	if _, err := r.see(kind, name); err != nil {
+		return route.Forbidden("the name %s is taken by a private %s; choose another", name, kind)
+	}
 	owners := r.who.Owners
 	if len(owners) == 0 || name == "" {
 		return nil
@@ -190,11 +193,13 @@ func (c *routes) owners(to huma.API) {
 	huma.Register(to, o, route.Handler(c, c.setOwner))
 }
 
-func (c *routes) listOwners(context.Context, *struct{}) (api.OwnershipList, error) {
+func (c *routes) listOwners(ctx context.Context, _ *struct{}) (api.OwnershipList, error) {
 	found := map[api.Ownership]bool{}
 	c.Node.View(func(s *state.State) {
+		visible := route.Visible(ctx, s)
 		add := func(kind route.Kind, name string) {
-			if owner := ownershipOf(s, kind, name).owner(); owner != "" {
+			// A name that is claimed but unused, or whose resource was deleted, may belong to a private space.
+			if owner := ownershipOf(s, kind, name).owner(); owner != "" && (visible.Has(kind, name) || !s.Has(kind, name) && !route.Hidden(ctx, s, state.BudgetKind, owner)) {
 				found[api.Ownership{Kind: kind, Name: name, Owner: owner}] = true
 			}
 		}

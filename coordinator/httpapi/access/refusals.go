@@ -22,9 +22,10 @@ const (
 	wrongRole      reason = "role"
 	wrongOwner     reason = "owner"
 	protectedData  reason = "protected"
+	privateData    reason = "private"
 )
 
-var reasons = []reason{noToken, unknownToken, invalidToken, expiredToken, revokedToken, usedToken, expiredSession, failedSignOn, tokenInURL, wrongRole, wrongOwner, protectedData}
+var reasons = []reason{noToken, unknownToken, invalidToken, expiredToken, revokedToken, usedToken, expiredSession, failedSignOn, tokenInURL, wrongRole, wrongOwner, protectedData, privateData}
 
 // refusal describes a refused request. It has no text that the client chose.
 type refusal struct {

@@ -64,7 +64,7 @@ func (c *routes) createTokens(ctx context.Context, in *route.Body[api.NewTokens]
 var validID = regexp.MustCompile(`^[0-9a-f]{16,64}$`)
 
 // limitable are the roles that can have owners.
-var limitable = []api.Role{api.RoleViewer, api.RoleReviewer, api.RoleTrainer, api.RoleTuner}
+var limitable = []api.Role{api.RoleViewer, api.RoleReviewer, api.RoleTrainer, api.RoleTuner, api.RoleWorker}
 
 func parseToken(n *api.NewToken) (state.Token, error) {
 	t := state.Token{ID: n.ID, Name: n.Name, Role: string(n.Role), Owners: n.Owners}
@@ -80,7 +80,7 @@ func parseToken(n *api.NewToken) (state.Token, error) {
 	case t.Hash == t.ReadOnlyHash:
 		return invalid("read_only_hash", "both hashes are equal, so the read-only form would have all rights", "")
 	case len(n.Owners) > 0 && !slices.Contains(limitable, n.Role):
-		return invalid("owners", "owners cannot limit the role "+t.Role, "only a viewer, reviewer, trainer or tuner has owners")
+		return invalid("owners", "owners cannot limit the role "+t.Role, "only a viewer, reviewer, trainer, tuner or worker has owners")
 	case n.Expires == "" && n.Role == api.RoleNode:
 		return invalid("expires", "a node's token must expire", "")
 	case n.Expires == "":

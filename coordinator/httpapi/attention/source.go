@@ -7,7 +7,6 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/budget"
 	"hone/coordinator/httpapi/campaigns"
 	"hone/coordinator/httpapi/reviews"
 	"hone/coordinator/httpapi/route"
@@ -34,13 +33,13 @@ const (
 	countTimeout = 3 * time.Second
 )
 
-// List returns what needs a person now.
+// List returns what needs a person now, as far as the caller may see it.
 func (o *Source) List(ctx context.Context) []api.Attention {
 	now := time.Now()
 	f, verdicts := Facts{Now: now}, map[string]int{}
 	o.server.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
-		f.Budgets, f.Held = budget.Read(s, now, l.Queued).Statuses, held(s, l, now)
-		for _, c := range s.Campaigns() {
+		f.Budgets, f.Held = route.Budgets(ctx, s, l), held(s, l, now)
+		for _, c := range route.Visible(ctx, s).Campaigns() {
 			name := c.Campaign.Name
 			last, _ := s.Dataset(name, 0)
 			if c.State != state.Running && c.State != state.Paused && (c.State == state.Closed || now.Sub(time.UnixMicro(last.At)) > reviewFor) {

@@ -28,7 +28,7 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 	}
 	var control *campaign
 	out := api.Accuracy{Control: in.Control, Exams: []string{}, Sequence: k.Sequence}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		var usual string
 		if out.Controls, usual = controls(s, k.Campaign); out.Control == "" {
 			out.Control = usual
@@ -82,7 +82,7 @@ func (c *routes) curves(ctx context.Context, k, control *campaign, slice loop.Sl
 	}
 	charted := []loop.Slice{slice}
 	var first *api.Decision
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if len(slice) > 0 {
 			return
 		}

@@ -90,7 +90,7 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 		return at, err
 	}
 	query := loop.ReviewQuery{Campaign: campaign, Rejected: true}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if asked, ok := s.Asked(campaign); ok {
 			query.Space, query.AtLeast = asked.Space, s.Sequence()
 		}
@@ -103,7 +103,7 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 		for i := range rows {
 			kept := rows[i].Digest == digest
 			if kept { // unless it was deleted (C35)
-				c.Node.View(func(s *state.State) { kept = s.References(rows[i].Address.Key) })
+				c.View(ctx, func(s *state.State) { kept = s.References(rows[i].Address.Key) })
 			}
 			if kept {
 				return rows[i].Address, nil

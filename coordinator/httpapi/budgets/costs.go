@@ -57,7 +57,7 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 	}
 	var accounts map[state.Charged]account
 	var sequence uint64
-	c.Node.View(func(s *state.State) { accounts, sequence = accountsOf(s, months, in), s.Sequence() })
+	c.View(ctx, func(s *state.State) { accounts, sequence = accountsOf(s, months, in), s.Sequence() })
 	work := map[string][]budget.Work{}
 	if slices.Contains(out.By, api.BySlice) || slices.Contains(out.By, api.ByCause) {
 		campaigns := map[string][]string{} // by space

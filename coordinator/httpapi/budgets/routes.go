@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -30,11 +29,11 @@ func Register(to huma.API, s *route.Server) {
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/costs", "report-costs", "Report cost by owner, campaign, slice and cause", tag, api.RoleViewer), route.Handler(c, c.costs))
 }
 
-func (c *routes) list(context.Context, *struct{}) (api.BudgetList, error) {
-	var book *budget.Book
-	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) { book = budget.Read(s, time.Now(), l.Queued) })
+func (c *routes) list(ctx context.Context, _ *struct{}) (api.BudgetList, error) {
+	var budgets []budget.Status
+	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) { budgets = route.Budgets(ctx, s, l) })
 	out := api.BudgetList{Budgets: []api.Budget{}}
-	for _, b := range book.Statuses {
+	for _, b := range budgets {
 		terms := api.BudgetTerms{Owner: b.Owner, Limit: api.Micros(b.Micros), Currency: b.Currency, Per: api.PerMonth, GPUHour: b.GPUHour}
 		if b.Yearly {
 			terms.Per = api.PerYear

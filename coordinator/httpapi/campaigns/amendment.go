@@ -24,7 +24,7 @@ func (c *routes) amendRound(ctx context.Context, in *amendment) (api.Proposal, e
 	var from arguments
 	var size, done int
 	var err error
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if p, err = reviewedProposal(s, in.Name, in.Number, in.Body.Digest); err != nil {
 			return
 		}

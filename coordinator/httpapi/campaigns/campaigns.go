@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,7 +63,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	var arms loop.Arms
 	var builtIn *state.PutPolicy // a built-in policy that no campaign has used yet
 	campaign, err := spec.ParseCampaign(in.RawBody, func(name string) (_ *loop.Space, err error) {
-		c.Node.View(func(s *state.State) {
+		c.View(ctx, func(s *state.State) {
 			v, ok := s.Space(name, 0)
 			if !ok {
 				err = route.MissingName("space", name, s.Spaces(), func(v state.SpaceVersion) string { return v.Space.Name })
@@ -73,12 +74,15 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		return space, err
 	})
 	if err == nil {
+		err = c.checkLearnFrom(ctx, &campaign)
+	}
+	if err == nil {
 		err = authoriseCampaign(ctx, &campaign, in.Force)
 	}
 	if err != nil {
 		return api.Put{}, err
 	}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		budget.ApplyPrice(s, &campaign)
 		if err = campaign.Validate(space); err != nil || len(campaign.Make) > 0 { // only now is the price known
 			return
@@ -170,6 +174,18 @@ type campaignDocument struct {
 	Force bool `query:"force" doc:"Create the campaign even if its deadline cannot be met"`
 }
 
+// checkLearnFrom rejects a model line or evaluation set that the caller may not see. Neither has to exist yet.
+func (c *routes) checkLearnFrom(ctx context.Context, campaign *loop.Campaign) (err error) {
+	c.Node.View(func(s *state.State) {
+		for _, from := range campaign.LearnFrom {
+			if set, _, _ := strings.Cut(from.EvalSet, "@"); route.Hidden(ctx, s, route.Model, from.ModelLine) || route.Hidden(ctx, s, route.Dataset, set) {
+				err = route.Forbidden("learn_from: the model line %s or its evaluation set has the name of a private one; choose another", from.ModelLine)
+			}
+		}
+	})
+	return err
+}
+
 // campaignExists reports whether the campaign exists. A request to create it is then a retry, which skips the admission
 // checks.
 func (c *routes) campaignExists(name string) (there bool) {
@@ -207,7 +223,7 @@ func countedDomain(c *loop.Campaign) loop.Domain {
 	return loop.Train
 }
 
-func (c *routes) showCampaign(_ context.Context, in *route.Named) (out api.Campaign, err error) {
+func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Campaign, err error) {
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		campaign, ok := s.Campaign(in.Name)
 		if !ok {
@@ -227,7 +243,8 @@ func (c *routes) showCampaign(_ context.Context, in *route.Named) (out api.Campa
 				out.Hold = space.Space.Describe(campaign.Campaign.Hold)
 			}
 		}
-		if names := l.Endangers(s, &campaign); len(names) > 0 {
+		hidden := func(name string) bool { return route.Hidden(ctx, s, route.Campaign, name) }
+		if names := slices.DeleteFunc(l.Endangers(s, &campaign), hidden); len(names) > 0 {
 			out.Completion = cmp.Or(out.Completion, new(api.Completion))
 			out.Completion.Endangers = strings.Join(names, ",")
 		}

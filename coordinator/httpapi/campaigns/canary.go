@@ -84,7 +84,7 @@ func canaryUsers(s *state.State, users []api.PolicyUser) []api.PolicyUser {
 
 // canaryShare validates a policy submitted as a canary and returns its share in millionths, or 0 if it is not a
 // canary. It rejects a canary that equals the stable version, or that a campaign could not use.
-func (c *routes) canaryShare(policy *loop.Policy, share float64) (uint32, error) {
+func (c *routes) canaryShare(ctx context.Context, policy *loop.Policy, share float64) (uint32, error) {
 	if share == 0 {
 		return 0, nil
 	}
@@ -94,7 +94,7 @@ func (c *routes) canaryShare(policy *loop.Policy, share float64) (uint32, error)
 	}
 	var trials []func() error
 	var err error
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		stable, ok := s.Policy(policy.Name, 0)
 		if !ok {
 			return // the state machine rejects this

@@ -35,7 +35,7 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryOf) (api.CanaryComp
 	out := api.CanaryComparison{Name: in.Name, Campaigns: []api.CanaryTrial{}, Caveat: api.CanaryCaveat}
 	var found []*canaryTrial
 	var err error
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if _, ok := s.Policy(in.Name, in.Version); !ok {
 			err = route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: in.Version})
 			return

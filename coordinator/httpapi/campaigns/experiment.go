@@ -33,7 +33,7 @@ func (c *routes) experiments(to huma.API) {
 func (c *routes) showExperiment(ctx context.Context, in *experimentOf) (api.Experiment, error) {
 	e := api.Experiment{Experiment: in.Name, Arms: []api.ExperimentArm{}}
 	var names []string
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		for _, campaign := range s.Campaigns() {
 			if arm, ok := strings.CutPrefix(campaign.Campaign.Name, in.Name+"."); ok && !strings.Contains(arm, ".") {
 				names = append(names, arm)
@@ -52,7 +52,7 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentOf) (api.Expe
 		e.Arms = append(e.Arms, arm)
 	}
 	source, entries := comparison.Source{Query: c.Queries.Query}, 0
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		describeArms(s, &e)
 		if control, ok := s.Asked(e.Arms[0].Campaign); ok {
 			space, _ := s.Space(control.Space, 0)
@@ -90,7 +90,7 @@ func (c *routes) arm(ctx context.Context, experiment, name string) (api.Experime
 	}
 	a := api.ExperimentArm{Arm: name, Campaign: shown.Name, Policy: shown.Policy, State: shown.State, Round: shown.Round,
 		Requested: shown.Requested, Committed: shown.Committed, Rejected: shown.Rejected, Models: []api.ExperimentModel{}}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if shown.Round == 0 {
 			return
 		}

@@ -46,7 +46,7 @@ func describeArms(s *state.State, e *api.Experiment) {
 func (c *routes) armCost(ctx context.Context, name string) (total, training api.Cost, err error) {
 	var campaign state.Campaign
 	var sequence uint64
-	c.Node.View(func(s *state.State) { campaign, _ = s.Campaign(name); sequence = s.Sequence() })
+	c.View(ctx, func(s *state.State) { campaign, _ = s.Campaign(name); sequence = s.Sequence() })
 	if campaign.Spent.Millis == 0 {
 		return total, training, nil
 	}

@@ -55,7 +55,7 @@ func (c *routes) outlook(ctx context.Context, name string) (o outlook, err error
 	if err != nil {
 		return o, err
 	}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		campaign, ok := s.Campaign(name)
 		if !ok {
 			err = loop.NotFound("campaign", "there is no campaign %q", name)

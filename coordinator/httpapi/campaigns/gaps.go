@@ -43,7 +43,7 @@ func (c *routes) gapsOf(ctx context.Context, in *gapsOf) (out api.Gaps, err erro
 	var query loop.EvidenceQuery
 	var sequence uint64
 	unboosted := 1.0
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		campaign, ok := s.Campaign(in.Name)
 		if !ok {
 			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)

@@ -35,7 +35,7 @@ func (c *routes) pinGates(ctx context.Context, space *loop.Space, campaign *loop
 		if i := slices.IndexFunc(keep, func(r loop.Reference) bool { return r.Dataset == name && (version == 0 || version == r.Version) }); i >= 0 {
 			return keep[i], nil
 		}
-		c.Node.View(func(s *state.State) { r, err = reference(s, campaign, name, version) })
+		c.View(ctx, func(s *state.State) { r, err = reference(s, campaign, name, version) })
 		return r, err
 	})
 	return err

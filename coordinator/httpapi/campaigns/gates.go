@@ -51,7 +51,7 @@ func (c *routes) changeGates(ctx context.Context, in *changeGatesRequest) (api.C
 		Author: in.Body.Author, Reason: in.Body.Reason}
 	var asked *loop.Campaign
 	var space state.SpaceVersion
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Campaign(in.Name); ok {
 			asked = campaign.Campaign
 			space, _ = s.Space(asked.Space, campaign.SpaceVersion)

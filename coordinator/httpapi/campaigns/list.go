@@ -65,14 +65,14 @@ var campaignOrders = route.Orders[listed]{
 	},
 }
 
-func (c *routes) listCampaigns(_ context.Context, in *listQuery) (api.CampaignList, error) {
+func (c *routes) listCampaigns(ctx context.Context, in *listQuery) (api.CampaignList, error) {
 	page, err := route.NewPage(in.ListQuery, "name", campaignOrders)
 	if err != nil {
 		return api.CampaignList{}, err
 	}
 	out, totals := api.CampaignList{Campaigns: []api.CampaignSummary{}}, new(api.CampaignTotals)
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
-		all := s.Campaigns()
+		all := route.Visible(ctx, s).Campaigns()
 		for i := range all {
 			e, asked := newListed(s, l, &all[i]), all[i].Campaign
 			group, place := e.group()
@@ -93,10 +93,10 @@ func (c *routes) listCampaigns(_ context.Context, in *listQuery) (api.CampaignLi
 }
 
 // Summaries returns a summary of every campaign.
-func Summaries(c *route.Server) []api.CampaignSummary {
+func Summaries(ctx context.Context, c *route.Server) []api.CampaignSummary {
 	out := []api.CampaignSummary{}
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
-		for _, campaign := range s.Campaigns() {
+		for _, campaign := range route.Visible(ctx, s).Campaigns() {
 			e := newListed(s, l, &campaign)
 			out = append(out, summary(c, s, l, &e, false))
 		}

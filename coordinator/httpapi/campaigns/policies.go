@@ -80,7 +80,7 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 		return api.PolicyPut{}, err
 	}
 	why := api.Because{Author: in.Author, Reason: in.Reason, Expected: in.Expected}
-	share, err := c.canaryShare(&policy, in.Canary)
+	share, err := c.canaryShare(ctx, &policy, in.Canary)
 	if err != nil {
 		return api.PolicyPut{}, err
 	}
@@ -125,7 +125,7 @@ func (c *routes) newPolicy(ctx context.Context, name string, why api.Because, ch
 	put := event.(state.PolicyPut)
 	out := api.PolicyPut{Put: api.Put{Name: put.Name, Version: put.Version, Created: put.Created}}
 	var trials []func() error
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		v, _ := s.Policy(put.Name, put.Version)
 		out.Canary, out.Campaigns = micro(v.Canary), campaignsBehind(s, put.Name, put.Version)
 		if v.Canary > 0 {
@@ -164,10 +164,10 @@ func campaignsBehind(s *state.State, name string, version int) (users []api.Poli
 	return users
 }
 
-func (c *routes) policyHistory(_ context.Context, in *route.Named) (out api.PolicyHistory, err error) {
+func (c *routes) policyHistory(ctx context.Context, in *route.Named) (out api.PolicyHistory, err error) {
 	out.Name = in.Name
 	var versions []state.PolicyVersion
-	c.Node.View(func(s *state.State) { versions = s.PolicyVersions(in.Name) })
+	c.View(ctx, func(s *state.State) { versions = s.PolicyVersions(in.Name) })
 	if len(versions) == 0 {
 		return out, route.MissingVersion("policy", &route.NamedVersion{Name: in.Name})
 	}
@@ -181,8 +181,8 @@ func (c *routes) policyHistory(_ context.Context, in *route.Named) (out api.Poli
 	return out, nil
 }
 
-func (c *routes) diffPolicy(_ context.Context, in *policyVersions) (out api.PolicyDiff, err error) {
-	c.Node.View(func(s *state.State) {
+func (c *routes) diffPolicy(ctx context.Context, in *policyVersions) (out api.PolicyDiff, err error) {
+	c.View(ctx, func(s *state.State) {
 		b, ok := s.Policy(in.Name, cmp.Or(in.To, len(s.PolicyVersions(in.Name))))
 		if !ok {
 			err = route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: in.To})
@@ -218,8 +218,8 @@ func changes(a, b *state.PolicyVersion) (out []loop.PolicyChange) {
 	return append(out, a.Policy.Changes(b.Policy)...)
 }
 
-func (c *routes) showPolicy(_ context.Context, in *route.NamedVersion) (out api.Definition, err error) {
-	c.Node.View(func(s *state.State) {
+func (c *routes) showPolicy(ctx context.Context, in *route.NamedVersion) (out api.Definition, err error) {
+	c.View(ctx, func(s *state.State) {
 		v, ok := s.Policy(in.Name, in.Version)
 		if !ok {
 			if document := route.BuiltInPolicies[in.Name]; document != "" && in.Version == 0 {
@@ -235,9 +235,9 @@ func (c *routes) showPolicy(_ context.Context, in *route.NamedVersion) (out api.
 	return out, err
 }
 
-func (c *routes) listPolicies(context.Context, *struct{}) (out api.PolicyList, _ error) {
+func (c *routes) listPolicies(ctx context.Context, _ *struct{}) (out api.PolicyList, _ error) {
 	out.Policies = []api.Defined{}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		for _, v := range s.Policies() {
 			out.Policies = append(out.Policies, api.Defined{Name: v.Policy.Name, Version: v.Policy.Version, Owner: v.Policy.Owner})
 		}

@@ -32,7 +32,7 @@ func (c *routes) editPolicy(ctx context.Context, name string, why api.Because, e
 	if err != nil {
 		return api.PolicyEdited{}, err
 	}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		a, _ := s.Policy(name, min(from, out.Version))
 		b, _ := s.Policy(name, out.Version)
 		out.Diff = policyDiff(&a, &b)

@@ -26,7 +26,7 @@ func (c *routes) previewRound(ctx context.Context, in *roundOf) (api.Preview, er
 	var space state.SpaceVersion
 	var policy state.PolicyVersion
 	var err error
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		var ok bool
 		if campaign, ok = s.Campaign(in.Name); !ok {
 			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)

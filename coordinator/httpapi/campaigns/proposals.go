@@ -91,9 +91,9 @@ func latestProposal(s *state.State, name string) *api.Proposal {
 	return &out
 }
 
-func (c *routes) listProposals(_ context.Context, in *route.Named) (out api.ProposalList, err error) {
+func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.ProposalList, err error) {
 	out.Proposals = []api.Proposal{}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		campaign, ok := s.Campaign(in.Name)
 		if !ok {
 			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
@@ -129,7 +129,7 @@ func reviewedProposal(s *state.State, name string, number int, digest loop.Diges
 func (c *routes) ruleProposal(ctx context.Context, in *ruling, approve bool) (api.Proposal, error) {
 	var p state.Proposal
 	var err error
-	c.Node.View(func(s *state.State) { p, err = reviewedProposal(s, in.Name, in.Number, in.Body.Digest) })
+	c.View(ctx, func(s *state.State) { p, err = reviewedProposal(s, in.Name, in.Number, in.Body.Digest) })
 	if err != nil {
 		return api.Proposal{}, err
 	}
@@ -211,7 +211,7 @@ func (c *routes) proposeRound(ctx context.Context, in *steerRequest) (api.Propos
 	if err != nil {
 		return api.Proposal{}, err
 	}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if campaign, previous, err = due(s, in.Name, &models); err == nil && campaign.Campaign.Decide != loop.DecidePropose {
 			err = loop.Conflict("campaign", "campaign %q opens its rounds without approval", in.Name)
 		}

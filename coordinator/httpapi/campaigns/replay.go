@@ -89,7 +89,7 @@ func (c *routes) evidence(ctx context.Context, decided *loop.DecidedRound) (*loo
 		return nil, nil
 	}
 	var deleted bool
-	c.Node.View(func(s *state.State) { deleted = s.EvidenceDeleted(decided.EvidenceKey) })
+	c.View(ctx, func(s *state.State) { deleted = s.EvidenceDeleted(decided.EvidenceKey) })
 	if deleted {
 		return nil, errEvidenceDeleted
 	}
@@ -115,7 +115,7 @@ func (c *routes) evidence(ctx context.Context, decided *loop.DecidedRound) (*loo
 func (c *routes) replayRound(ctx context.Context, in *roundOf) (api.Replay, error) {
 	var from arguments
 	var err error
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(in.Name, in.Number)
 		if !ok {
 			err = loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number)

@@ -34,9 +34,9 @@ func (c *routes) rounds(to huma.API) {
 		"application/json", "The exact bytes of the decision. The same evidence, policy, space and seed give the same bytes"), c.canonicalRound)
 }
 
-func (c *routes) listRounds(_ context.Context, in *route.Named) (out api.RoundList, err error) {
+func (c *routes) listRounds(ctx context.Context, in *route.Named) (out api.RoundList, err error) {
 	out.Rounds = []api.Round{}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		rounds := s.Rounds(in.Name)
 		if _, ok := s.Campaign(in.Name); !ok {
 			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
@@ -63,7 +63,7 @@ func (c *routes) showRound(ctx context.Context, in *roundWait) (api.Round, error
 		var space state.SpaceVersion
 		var ready bool
 		var err error
-		c.Node.View(func(s *state.State) {
+		c.View(ctx, func(s *state.State) {
 			round, ok := s.Round(in.Name, in.Number)
 			if ok {
 				ready = leader.Published(s, in.Name, &round) || leader.Barren(s, in.Name, &round)
@@ -171,7 +171,7 @@ type canonical struct {
 
 func (c *routes) canonicalRound(ctx context.Context, in *roundOf) (*canonical, error) {
 	var out *canonical
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if round, ok := s.Round(in.Name, in.Number); ok {
 			out = &canonical{ContentType: "application/json", Body: round.Decided.Round.Canonical()}
 		}

@@ -67,7 +67,7 @@ func (c *routes) setDeadline(ctx context.Context, in *deadlineRequest) (api.Camp
 		}
 		var asked *loop.Campaign // nil for an unknown campaign, which the state machine reports
 		var standing int64
-		c.Node.View(func(s *state.State) {
+		c.View(ctx, func(s *state.State) {
 			asked, _ = s.Asked(in.Name)
 			_, standing = s.Terms(in.Name)
 		})

@@ -92,7 +92,7 @@ func (c *routes) gather(ctx context.Context, in *simulateIn) (g *simulated, err 
 	if err != nil {
 		return nil, err
 	}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		var ok bool
 		if g.campaign, ok = s.Campaign(in.Name); !ok {
 			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
@@ -215,7 +215,7 @@ func (c *routes) replay(ctx context.Context, g *simulated, rounds int) (api.Simu
 			return api.Simulation{}, err
 		}
 		var then arguments
-		c.Node.View(func(s *state.State) { then, err = argumentsOf(s, g.rounds[i].Decided) })
+		c.View(ctx, func(s *state.State) { then, err = argumentsOf(s, g.rounds[i].Decided) })
 		if err != nil {
 			return api.Simulation{}, err
 		}

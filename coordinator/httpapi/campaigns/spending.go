@@ -27,7 +27,7 @@ type spending struct {
 func (c *routes) spending(ctx context.Context, name string) (*spending, error) {
 	p := &spending{}
 	q := loop.EvidenceQuery{Campaign: name, FirstRound: 1, Timed: true}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		p.campaign, _ = s.Campaign(name)
 		p.rounds, q.AtLeast = s.Rounds(name), s.Sequence()
 	})

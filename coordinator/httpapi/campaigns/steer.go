@@ -99,7 +99,7 @@ func (c *routes) steered(ctx context.Context, name string, err error) (api.Campa
 func (c *routes) extendCampaign(ctx context.Context, in *extension) (api.Campaign, error) {
 	var command state.Command
 	var err error
-	if c.Node.View(func(s *state.State) { command, err = in.command(s) }); err != nil {
+	if c.View(ctx, func(s *state.State) { command, err = in.command(s) }); err != nil {
 		return api.Campaign{}, err
 	}
 	err = c.withinBudgets(ctx, func(b *budget.Book) error { return b.Extend(command.ExtendCampaign) }, func() (err error) {
@@ -232,7 +232,7 @@ func (c *routes) amend(ctx context.Context, name string, expected int, build ver
 		var command state.Command
 		var trial func() error
 		err := loop.NotFound("campaign", "there is no campaign %q", name)
-		c.Node.View(func(s *state.State) {
+		c.View(ctx, func(s *state.State) {
 			if campaign, ok := s.Campaign(name); ok {
 				command, trial, err = build(s, &campaign, cmp.Or(expected, campaign.Version))
 			}

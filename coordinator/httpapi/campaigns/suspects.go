@@ -43,7 +43,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsOf) (api.Suspects, er
 		return api.Suspects{}, err
 	}
 	var remembered []loop.Remembered
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(in.Name, in.Number)
 		if !ok {
 			err = loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number)

@@ -68,7 +68,7 @@ func keysOf(w *leader.Worker, now time.Time) workerKeys {
 	return k
 }
 
-func (c *routes) listWorkers(_ context.Context, in *fleetQuery) (api.Fleet, error) {
+func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, error) {
 	page, err := route.NewPage(in.ListQuery, "health", workerOrders)
 	if err != nil {
 		return api.Fleet{}, err
@@ -98,7 +98,7 @@ func (c *routes) listWorkers(_ context.Context, in *fleetQuery) (api.Fleet, erro
 			out.Totals.Utilisation = new(float64(utilisation) / float64(100*reporting))
 		}
 		out.Total = page.Total
-		reasons := lazyIdleReasons(s, l)
+		reasons := lazyIdleReasons(ctx, s, l)
 		for _, k := range page.Entries() {
 			w, _ := l.Worker(k.name)
 			out.Workers = append(out.Workers, fleetWorker(&w, l, reasons))
@@ -114,8 +114,8 @@ func count(b bool) int {
 	return 0
 }
 
-func (c *routes) showWorker(_ context.Context, in *route.Named) (api.FleetWorker, error) {
-	w, connected := c.worker(in.Name)
+func (c *routes) showWorker(ctx context.Context, in *route.Named) (api.FleetWorker, error) {
+	w, connected := c.worker(ctx, in.Name)
 	if !connected && w.Standing == "" {
 		return api.FleetWorker{}, loop.NotFound("worker", "no worker %q is connected", in.Name)
 	}

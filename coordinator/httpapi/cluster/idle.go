@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 )
@@ -16,9 +18,9 @@ import (
 // idleReason is the reason why a campaign has no work for workers. why is empty if it has work or is about to.
 type idleReason struct{ generator, campaign, why string }
 
-// idleReasons returns a rest for each running or paused campaign.
-func idleReasons(s *state.State, l *coordinator.Leadership) (all []idleReason) {
-	for _, c := range s.Campaigns() {
+// idleReasons returns a reason for each running or paused campaign that the caller may see.
+func idleReasons(ctx context.Context, s *state.State, l *coordinator.Leadership) (all []idleReason) {
+	for _, c := range route.Visible(ctx, s).Campaigns() {
 		now := coordinator.StateOf(s, &c)
 		if now != api.CampaignRunning && now != api.CampaignPaused {
 			continue
@@ -49,8 +51,8 @@ func idleReasons(s *state.State, l *coordinator.Leadership) (all []idleReason) {
 }
 
 // lazyIdleReasons postpones [idleReasons], which visits every campaign, until a worker is found to be idle.
-func lazyIdleReasons(s *state.State, l *coordinator.Leadership) func() []idleReason {
-	return sync.OnceValue(func() []idleReason { return idleReasons(s, l) })
+func lazyIdleReasons(ctx context.Context, s *state.State, l *coordinator.Leadership) func() []idleReason {
+	return sync.OnceValue(func() []idleReason { return idleReasons(ctx, s, l) })
 }
 
 // idle explains why a worker is underutilised. It returns "" if the worker is busy or is about to get work.

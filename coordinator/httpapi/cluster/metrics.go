@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -28,19 +27,24 @@ import (
 // workers, so sums over all nodes count nothing twice.
 func (c *routes) metrics(to huma.API) {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collector{c})
-	page := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/metrics", "metrics", "Get Prometheus metrics", "Status", api.RoleViewer), "text/plain", "The Prometheus text format"),
-		func(context.Context, *struct{}) (*huma.StreamResponse, error) {
+		func(ctx context.Context, _ *struct{}) (*huma.StreamResponse, error) {
+			own := prometheus.NewRegistry()
+			own.MustRegister(collector{c, ctx})
 			return &huma.StreamResponse{Body: func(answer huma.Context) {
 				r, w := humago.Unwrap(answer)
-				page.ServeHTTP(w, r)
+				promhttp.HandlerFor(prometheus.Gatherers{registry, own}, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 			}}, nil
 		})
 }
 
 // collector is a Prometheus collector that reads all values at scrape time.
-type collector struct{ *routes }
+type collector struct {
+	*routes
+	// ctx is that of one scrape. Totals include private campaigns, but labels name only what the caller may see.
+	ctx context.Context
+}
 
 // Describe implements [prometheus.Collector].
 func (g collector) Describe(to chan<- *prometheus.Desc) {
@@ -95,7 +99,10 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 				halted++
 			}
 			if by != nil && campaign.State == state.Running {
-				if staged[campaign.Campaign.Name] = float64(by.Staging.Staged); by.Staging.Full() {
+				if !route.Hidden(g.ctx, s, route.Campaign, campaign.Campaign.Name) {
+					staged[campaign.Campaign.Name] = float64(by.Staging.Staged)
+				}
+				if by.Staging.Full() {
 					full++
 				}
 			}
@@ -119,7 +126,7 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 
 	standings := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}
 	var slots, busy float64
-	for _, w := range g.connected() {
+	for _, w := range g.connected(g.ctx) {
 		standings[cmp.Or(w.Standing, healthyLabel)]++
 		slots, busy = slots+float64(w.Slots), busy+float64(w.Busy)
 	}
@@ -136,7 +143,7 @@ func (g collector) collectBudgets(to chan<- prometheus.Metric) {
 	var budgets []budget.Status
 	var webhooks []state.Webhook
 	g.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
-		budgets, webhooks = budget.Read(s, time.Now(), l.Queued).Statuses, s.Webhooks()
+		budgets, webhooks = route.Budgets(g.ctx, s, l), s.Webhooks()
 	})
 	for _, b := range budgets {
 		budgetLimitMetric.emit(to, float64(b.Micros)/1e6, b.Owner, b.Currency)

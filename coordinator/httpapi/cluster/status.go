@@ -67,8 +67,8 @@ func (c *routes) since(ctx context.Context, atLeast uint64) (uint64, error) {
 	return atLeast, nil
 }
 
-func (c *routes) showStatus(context.Context, *struct{}) (api.Status, error) {
-	summaries := campaigns.Summaries(c.Server)
+func (c *routes) showStatus(ctx context.Context, _ *struct{}) (api.Status, error) {
+	summaries := campaigns.Summaries(ctx, c.Server)
 	out := api.Status{
 		Version: c.Version, Node: c.Node.Name(), Role: "follower", UptimeSeconds: time.Since(c.Started).Seconds(),
 		ViewSequence: c.Queries.Sequence(), Campaigns: summaries,
@@ -85,17 +85,17 @@ func (c *routes) showStatus(context.Context, *struct{}) (api.Status, error) {
 			out.Role, out.Leader = "leader", c.Node.Name()
 		}
 	})
-	out.Workers = c.connected()
+	out.Workers = c.connected(ctx)
 	return out, nil
 }
 
 // connected returns the workers connected to this node, sorted by name. Only the leader has any.
-func (c *routes) connected() []api.Worker {
+func (c *routes) connected(ctx context.Context) []api.Worker {
 	var workers []leader.Worker
 	var reasons []idleReason
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		if l != nil {
-			workers, reasons = l.Workers(), idleReasons(s, l)
+			workers, reasons = l.Workers(), idleReasons(ctx, s, l)
 		}
 	})
 	out := make([]api.Worker, len(workers))

@@ -46,7 +46,7 @@ func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.Wo
 	if !loop.ValidName(in.Name) {
 		return api.Worker{}, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a valid worker name", in.Name)}
 	}
-	now, connected := c.worker(in.Name)
+	now, connected := c.worker(ctx, in.Name)
 	command := state.SteerWorker{Worker: in.Name, To: to}
 	if to == state.WorkerDraining {
 		if !connected {
@@ -68,7 +68,7 @@ func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.Wo
 		return api.Worker{}, err
 	}
 	c.Coordinator.SteeredWorker(in.Name)
-	now, _ = c.worker(in.Name)
+	now, _ = c.worker(ctx, in.Name)
 	return now.Worker, nil
 }
 
@@ -80,11 +80,11 @@ type connected struct {
 
 // worker returns a worker and whether it is connected. A disconnected worker has only its name and any status that
 // a user set.
-func (c *routes) worker(name string) (w connected, is bool) {
+func (c *routes) worker(ctx context.Context, name string) (w connected, is bool) {
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		var k leader.Worker
 		if k, is = l.Worker(name); is {
-			w = connected{fleetWorker(&k, l, lazyIdleReasons(s, l)), k.Process}
+			w = connected{fleetWorker(&k, l, lazyIdleReasons(ctx, s, l)), k.Process}
 			return
 		}
 		w.Worker = api.Worker{Name: name, Generators: []string{}}

@@ -109,7 +109,7 @@ type assetsOf struct {
 // usedAssets lists the assets of a version, with their current licences.
 func (c *routes) usedAssets(ctx context.Context, in *assetsOf) (out api.DatasetAssets, err error) {
 	out.Assets = []api.UsedAsset{}
-	d, err := c.DatasetVersion(in.Name, in.Version)
+	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
 	if err != nil {
 		return out, err
 	}
@@ -140,7 +140,7 @@ func (c *routes) usedAssets(ctx context.Context, in *assetsOf) (out api.DatasetA
 			continue
 		}
 		used := api.UsedAsset{Name: a.Name, Digest: a.Digest, Samples: use.samples, License: a.License, Attribution: a.Attribution, Source: a.Source}
-		c.Node.View(func(s *state.State) {
+		c.View(ctx, func(s *state.State) {
 			used.Withdrawn = s.AssetWithdrawn(a.Digest)
 			for _, name := range use.campaigns {
 				key := [2]string{name, a.License}

@@ -113,8 +113,8 @@ func advisory(d *state.DatasetVersion) string {
 	return strings.Join(all, "; ")
 }
 
-func (c *routes) showDataset(_ context.Context, in *datasetOf) (api.Dataset, error) {
-	d, err := c.DatasetVersion(in.Name, in.Version)
+func (c *routes) showDataset(ctx context.Context, in *datasetOf) (api.Dataset, error) {
+	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
 	return dataset(&d), err
 }
 

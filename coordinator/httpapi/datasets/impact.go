@@ -37,12 +37,12 @@ func (c *routes) impact(ctx context.Context, in *impactOf) (out api.DatasetImpac
 	}
 	var both [2]state.DatasetVersion
 	for i, of := range []*datasetOf{{in.Name, in.Version}, {name, version}} {
-		if both[i], err = c.DatasetVersion(of.Name, of.Version); err != nil {
+		if both[i], err = c.DatasetVersion(ctx, of.Name, of.Version); err != nil {
 			return out, err
 		}
 	}
 	x := &modelComparison{}
-	c.Node.View(func(s *state.State) { err = x.load(s, &both, in.Line) })
+	c.View(ctx, func(s *state.State) { err = x.load(s, &both, in.Line) })
 	if err != nil {
 		return out, err
 	}
@@ -105,7 +105,7 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 	for side := range both {
 		d := &both[side]
 		x.datasets[side] = state.DatasetName{Name: d.Name, Version: d.Version}
-		spaces[side] = spaceOf(s, d)
+		spaces[side] = s.SpaceOf(d)
 	}
 	if spaces[0] != spaces[1] {
 		return &loop.Error{Field: "with", Problem: fmt.Sprintf("%s belongs to space %q, but %s to %q", x.datasets[0], spaces[0], x.datasets[1], spaces[1])}
@@ -167,22 +167,6 @@ func (x *modelComparison) choose() error {
 		x.models[side] = x.models[side][max(0, len(x.models[side])-impactModels):]
 	}
 	return nil
-}
-
-// spaceOf returns the name of the space of a version's samples.
-func spaceOf(s *state.State, d *state.DatasetVersion) string {
-	if d.Import != nil {
-		return d.Import.Space
-	}
-	if len(d.Sources) > 0 {
-		from, _ := s.Dataset(d.Sources[0].Dataset, d.Sources[0].Version)
-		return spaceOf(s, &from)
-	}
-	campaign, _ := s.Campaign(d.Campaign)
-	if campaign.Campaign == nil {
-		return ""
-	}
-	return campaign.Campaign.Space
 }
 
 // boosted adds the slices that the versions' campaigns boosted, translated to the latest space version.

@@ -28,7 +28,7 @@ func (c *routes) why(ctx context.Context, in *digestOf) (out api.Why, err error)
 		return out, err
 	}
 	committed := len(kept)
-	kept, reviews := c.withReviewed(kept, digest)
+	kept, reviews := c.withReviewed(ctx, kept, digest)
 	if len(kept) == 0 {
 		return out, notCommitted("digest", digest)
 	}
@@ -54,9 +54,9 @@ func (c *routes) why(ctx context.Context, in *digestOf) (out api.Why, err error)
 
 // withReviewed returns the verdicts on the samples with a digest, by sample name, and appends to kept those of them
 // that are not committed.
-func (c *routes) withReviewed(kept []loop.KeptSample, digest loop.Digest) ([]loop.KeptSample, map[string]*state.Review) {
+func (c *routes) withReviewed(ctx context.Context, kept []loop.KeptSample, digest loop.Digest) ([]loop.KeptSample, map[string]*state.Review) {
 	reviews, committed := map[string]*state.Review{}, len(kept)
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		for campaign, all := range s.AllReviews() {
 			for i := range all {
 				x := &all[i].Sample
@@ -77,7 +77,7 @@ func (c *routes) withReviewed(kept []loop.KeptSample, digest loop.Digest) ([]loo
 // scoresOf lists the latest scores of a sample of a campaign or imported dataset.
 func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Digest) (scores []api.SampleScore, err error) {
 	var space *loop.Space
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		scored := func(v state.ModelVersion) bool { return v.Scores > 0 }
 		if !slices.ContainsFunc(s.ModelLines(), func(l state.ModelLine) bool { return slices.ContainsFunc(slices.Concat(l.Sealed, l.Open), scored) }) {
 			return // skip the query, which would dominate the request's latency
@@ -124,7 +124,7 @@ func notCommitted(field string, digest loop.Digest) error {
 
 func (c *routes) made(ctx context.Context, k *loop.KeptSample) (out api.Made, err error) {
 	out = api.Made{Campaign: k.Campaign, Round: k.Name.Round, Sample: sampleName(k.Campaign, k.Name)}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		out.Datasets = holding(s, k)
 		out.Models, out.NamedAfter = trainedOn(s, out.Datasets)
 		if d, ok := s.Dataset(k.Campaign, k.Name.Round); ok && k.Imported && contains(d.Advisory, k.Name) {
@@ -162,7 +162,7 @@ func (c *routes) made(ctx context.Context, k *loop.KeptSample) (out api.Made, er
 		out.Assets = append(out.Assets, factor+"="+id.name)
 	}
 	slices.Sort(out.Assets)
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(k.Campaign, k.Name.Round)
 		if !ok {
 			return

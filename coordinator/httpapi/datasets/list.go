@@ -24,13 +24,13 @@ var datasetOrders = route.Orders[*state.DatasetVersion]{
 }
 
 // list returns a page of the versions that all finds.
-func (c *routes) list(q api.ListQuery, all func(*state.State) []state.DatasetVersion) (api.DatasetList, error) {
+func (c *routes) list(ctx context.Context, q api.ListQuery, all func(*state.State) []state.DatasetVersion) (api.DatasetList, error) {
 	page, err := route.NewPage(q, "name", datasetOrders)
 	if err != nil {
 		return api.DatasetList{}, err
 	}
 	out := api.DatasetList{Datasets: []api.Dataset{}}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		versions := all(s)
 		for i := range versions {
 			if d := &versions[i]; page.Matches(d.Name, d.Campaign, d.Split, d.Owner) {
@@ -45,8 +45,8 @@ func (c *routes) list(q api.ListQuery, all func(*state.State) []state.DatasetVer
 	return out, nil
 }
 
-func (c *routes) listDatasets(_ context.Context, in *api.ListQuery) (api.DatasetList, error) {
-	return c.list(*in, func(s *state.State) (latest []state.DatasetVersion) {
+func (c *routes) listDatasets(ctx context.Context, in *api.ListQuery) (api.DatasetList, error) {
+	return c.list(ctx, *in, func(s *state.State) (latest []state.DatasetVersion) {
 		for _, name := range s.Datasets() {
 			d, _ := s.Dataset(name, 0)
 			latest = append(latest, d)
@@ -60,9 +60,9 @@ type versionsQuery struct {
 	api.ListQuery
 }
 
-func (c *routes) listVersions(_ context.Context, in *versionsQuery) (api.DatasetList, error) {
+func (c *routes) listVersions(ctx context.Context, in *versionsQuery) (api.DatasetList, error) {
 	var missing error
-	out, err := c.list(in.ListQuery, func(s *state.State) []state.DatasetVersion {
+	out, err := c.list(ctx, in.ListQuery, func(s *state.State) []state.DatasetVersion {
 		versions := s.DatasetVersions(in.Name)
 		if len(versions) == 0 {
 			missing = route.NoDataset(s, in.Name, 0)

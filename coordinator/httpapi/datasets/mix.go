@@ -35,7 +35,7 @@ func (c *routes) mix(ctx context.Context, what *api.Publish, at operations.At) (
 		return api.Published{}, &loop.Error{Field: "where", Problem: "a filter cannot be combined with several sources", Remedy: "publish the filtered subset first, then mix it"}
 	}
 	for tries := 0; ; tries++ {
-		all, sequence, err := c.mixSources(what)
+		all, sequence, err := c.mixSources(ctx, what)
 		if err != nil {
 			return api.Published{}, err
 		}
@@ -59,13 +59,13 @@ func (c *routes) mix(ctx context.Context, what *api.Publish, at operations.At) (
 }
 
 // mixSources returns the current state of the source versions, and its sequence.
-func (c *routes) mixSources(what *api.Publish) (all []mixSource, sequence uint64, err error) {
+func (c *routes) mixSources(ctx context.Context, what *api.Publish) (all []mixSource, sequence uint64, err error) {
 	for i, text := range what.Sources {
 		name, version, err := route.SplitVersion(fmt.Sprintf("sources[%d]", i), text)
 		if err != nil {
 			return nil, 0, err
 		}
-		from, err := c.DatasetVersion(name, version)
+		from, err := c.DatasetVersion(ctx, name, version)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -82,7 +82,7 @@ func (c *routes) mixSources(what *api.Publish) (all []mixSource, sequence uint64
 		if x.available == 0 {
 			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d has no samples", from.Name, from.Version)}
 		}
-		c.Node.View(func(s *state.State) { x.space = spaceOf(s, &from) })
+		c.Node.View(func(s *state.State) { x.space = s.SpaceOf(&from) })
 		for _, other := range all {
 			switch o := &other.from; {
 			case other.space != x.space:

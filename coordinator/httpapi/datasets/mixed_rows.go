@@ -23,7 +23,7 @@ func (c *routes) origins(ctx context.Context, d *state.DatasetVersion) (*origins
 	o := &origins{}
 	for i := range d.Sources {
 		source := &d.Sources[i].Source
-		from, err := c.DatasetVersion(source.Dataset, source.Version)
+		from, err := c.DatasetVersion(ctx, source.Dataset, source.Version)
 		if err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -15,6 +16,7 @@ import (
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/operations"
 	"hone/coordinator/replica"
+	"hone/coordinator/state"
 	"hone/loop"
 )
 
@@ -46,11 +48,11 @@ func (c *routes) operate(ctx context.Context, in *operate) (api.Operation, error
 }
 
 func (c *routes) showOperation(ctx context.Context, in *operationOf) (api.Operation, error) {
-	book, err := c.Coordinator.Operations()
+	all, err := c.visibleOperations(ctx)
 	if err != nil {
 		return api.Operation{}, err
 	}
-	for _, o := range book.All() {
+	for _, o := range all {
 		if o.Now().ID == in.ID {
 			return awaited(ctx, o, in.Wait)
 		}
@@ -58,16 +60,49 @@ func (c *routes) showOperation(ctx context.Context, in *operationOf) (api.Operat
 	return api.Operation{}, loop.NotFound("id", "there is no operation %q: it ended long ago, or the leader has changed", in.ID)
 }
 
-func (c *routes) listOperations(context.Context, *struct{}) (out api.OperationList, err error) {
-	book, err := c.Coordinator.Operations()
-	if err != nil {
-		return out, err
-	}
-	out.Operations = []api.Operation{}
-	for _, o := range book.All() {
+func (c *routes) listOperations(ctx context.Context, _ *struct{}) (api.OperationList, error) {
+	all, err := c.visibleOperations(ctx)
+	out := api.OperationList{Operations: []api.Operation{}}
+	for _, o := range all {
 		out.Operations = append(out.Operations, o.Now())
 	}
-	return out, nil
+	return out, err
+}
+
+func (c *routes) visibleOperations(ctx context.Context) ([]*operations.Operation, error) {
+	book, err := c.Coordinator.Operations()
+	if err != nil {
+		return nil, err
+	}
+	all := book.All()
+	c.Node.View(func(s *state.State) {
+		all = slices.DeleteFunc(all, func(o *operations.Operation) bool { return route.Hidden(ctx, s, route.Space, o.Space) })
+	})
+	return all, nil
+}
+
+// spaceOf returns the space of an operation's data, or an error if the caller may not see it. It checks every source,
+// because the request may join another caller's operation.
+func (c *routes) spaceOf(ctx context.Context, what *api.Operate) (space string, err error) {
+	c.View(ctx, func(s *state.State) {
+		if what.Import != nil {
+			if space = what.Import.Space; !s.Has(route.Space, space) && s.Partial() {
+				err = loop.NotFound("space", "there is no space %q", space)
+			}
+		}
+		if what.Publish == nil {
+			return
+		}
+		for _, source := range append([]string{what.Publish.From}, what.Publish.Sources...) {
+			name, _, _ := strings.Cut(source, "@")
+			if v, ok := s.Dataset(name, 0); ok {
+				space = s.SpaceOf(&v)
+			} else if name != "" && s.Partial() {
+				err = route.NoDataset(s, name, 0)
+			}
+		}
+	})
+	return space, err
 }
 
 // awaited returns an operation's status once it has finished or the wait has expired.
@@ -101,7 +136,11 @@ func (c *routes) begin(request context.Context, what *api.Operate) (*operations.
 	if err != nil {
 		return nil, err
 	}
-	as, work, err := c.work(what)
+	space, err := c.spaceOf(request, what)
+	if err != nil {
+		return nil, err
+	}
+	as, work, err := c.work(request, what)
 	if err != nil {
 		return nil, err
 	}
@@ -115,8 +154,8 @@ func (c *routes) begin(request context.Context, what *api.Operate) (*operations.
 	// Two owners must not join one operation, because it claims its dataset for one of them.
 	sum := sha256.Sum256(append(text, strings.Join(route.Caller(request).Owners, "\x00")...))
 	as.ID = hex.EncodeToString(sum[:8])
-	return book.Begin(as, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
-		result, err := work(replica.WithRequestOf(ctx, request), at)
+	return book.Begin(as, space, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
+		result, err := work(route.WithAccess(replica.WithRequestOf(ctx, request), route.AccessOf(request)), at)
 		if err != nil {
 			return api.OperationResult{}, c.Problem(ctx, err)
 		}
@@ -137,7 +176,7 @@ func authoriseOperation(ctx context.Context, what *api.Operate) error {
 }
 
 // work returns the function that performs the request. It resolves a source without a version to the latest.
-func (c *routes) work(what *api.Operate) (as api.Operation, work operations.Work, err error) {
+func (c *routes) work(request context.Context, what *api.Operate) (as api.Operation, work operations.Work, err error) {
 	switch p, i, g := what.Publish, what.Import, what.Collect; {
 	case p != nil && i == nil && g == nil:
 		if len(p.Sources) > 0 {
@@ -156,7 +195,7 @@ func (c *routes) work(what *api.Operate) (as api.Operation, work operations.Work
 		if err != nil {
 			return as, nil, err
 		}
-		from, err := c.DatasetVersion(name, version)
+		from, err := c.DatasetVersion(request, name, version)
 		if err != nil {
 			return as, nil, err
 		}

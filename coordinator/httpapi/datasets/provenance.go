@@ -178,7 +178,7 @@ type provenanceOf struct {
 }
 
 func (c *routes) provenance(ctx context.Context, in *provenanceOf) (out api.Provenance, err error) {
-	d, err := c.DatasetVersion(in.Name, in.Version)
+	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
 	if err != nil {
 		return out, err
 	}

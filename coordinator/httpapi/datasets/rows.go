@@ -108,7 +108,7 @@ func (c *routes) addProvenance(ctx context.Context, x *expansion) (err error) {
 func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*expansion, error) {
 	x := &expansion{node: c.Node, version: d, view: c.Samples, objects: c.Objects}
 	if d.Protected() {
-		c.Node.View(func(s *state.State) {
+		c.View(ctx, func(s *state.State) {
 			space, _ := s.Space(d.Import.Space, 0)
 			x.space = space.Space
 		})
@@ -125,7 +125,7 @@ func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*ex
 		return x, err
 	}
 	ok := false
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if campaign, there := s.Campaign(d.Campaign); there {
 			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 			x.space, x.seed, ok = space.Space, campaign.Campaign.Seed, space.Space != nil

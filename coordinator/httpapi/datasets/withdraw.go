@@ -56,7 +56,7 @@ func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Wit
 func (c *routes) find(ctx context.Context, asked *api.Withdraw, command *state.Revoke) error {
 	digests := asked.Digests
 	var sequence uint64
-	c.Node.View(func(s *state.State) { sequence = s.Sequence() })
+	c.View(ctx, func(s *state.State) { sequence = s.Sequence() })
 	kept, err := c.Samples.Kept(ctx, digests, sequence)
 	if err != nil {
 		return err

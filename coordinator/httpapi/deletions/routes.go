@@ -115,7 +115,7 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _
 		return out, err
 	}
 	out.Deletions = []api.Deletion{}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		all, purged := s.Deletions()
 		for i := range all {
 			d := deletion(&all[i], purged)

@@ -58,7 +58,7 @@ func (c *routes) noteTraining(ctx context.Context, in *training) (out api.Traini
 		if err != nil {
 			return out, err
 		}
-		d, err := c.DatasetVersion(name, version)
+		d, err := c.DatasetVersion(ctx, name, version)
 		if err != nil {
 			return out, err
 		}
@@ -67,16 +67,16 @@ func (c *routes) noteTraining(ctx context.Context, in *training) (out api.Traini
 	if _, err := c.Node.Propose(ctx, state.Command{NoteTraining: &command}); err != nil {
 		return out, err
 	}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		v, _ := s.Model(in.Line, in.Version)
 		out.Datasets = datasetNames(v.TrainedOn)
 	})
 	return out, nil
 }
 
-func (c *routes) listModels(context.Context, *struct{}) (out api.ModelList, _ error) {
+func (c *routes) listModels(ctx context.Context, _ *struct{}) (out api.ModelList, _ error) {
 	out.Models = []api.Model{}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		for _, line := range s.ModelLines() {
 			for _, versions := range [][]state.ModelVersion{line.Sealed, line.Open} {
 				for _, v := range versions {

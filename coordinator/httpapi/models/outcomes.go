@@ -34,7 +34,7 @@ func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesOf) (out api
 	var space *loop.Space
 	var sequence uint64
 	partial := ""
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		v, ok := s.Space(in.Space, 0)
 		if !ok {
 			err = route.MissingName("space", in.Space, s.Spaces(), func(v state.SpaceVersion) string { return v.Space.Name })

@@ -84,7 +84,7 @@ func (c *routes) read(ctx context.Context, name string, named []loop.Name) (*que
 	var gating *loop.Gating
 	var reviews []state.Review
 	tilted := map[loop.Name]bool{}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Campaign(name); ok {
 			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 			q.space, q.slices, reviews = space.Space, leader.NewSlices(s, &campaign), s.Reviews(name)
@@ -159,7 +159,7 @@ func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.Revie
 		return nil, fmt.Errorf("the view does not support review: %w", loop.ErrUnavailable)
 	}
 	rows, err := view.ReviewRows(ctx, query)
-	c.Node.View(func(s *state.State) { // kept rejected samples may have been deleted (C35)
+	c.View(ctx, func(s *state.State) { // kept rejected samples may have been deleted (C35)
 		rows = slices.DeleteFunc(rows, func(r loop.ReviewRow) bool { return r.RejectedBy != "" && !s.References(r.Address.Key) })
 	})
 	return rows, err

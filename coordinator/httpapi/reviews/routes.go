@@ -182,7 +182,7 @@ func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, kind 
 		return nil, "", err
 	}
 	query := loop.ReviewQuery{Campaign: in.Name}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Asked(in.Name); ok {
 			query.Space, query.AtLeast, query.Rejected = campaign.Space, s.Sequence(), s.Judge(in.Name, name) != state.JudgedDuplicate
 		}

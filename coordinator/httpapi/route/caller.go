@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"hone/api"
+	"hone/coordinator/state"
 )
 
 // Kind is a kind of resource that can have an owner.
@@ -13,11 +14,11 @@ type Kind = string
 
 // The kinds of resource. The owner of a worker, which may also be a gate machine, is a token's name.
 const (
-	Campaign Kind = "campaign"
-	Space    Kind = "space"
-	Policy   Kind = "policy"
-	Model    Kind = "model"
-	Dataset  Kind = "dataset"
+	Campaign Kind = state.CampaignKind
+	Space    Kind = state.SpaceKind
+	Policy   Kind = state.PolicyKind
+	Model    Kind = state.ModelKind
+	Dataset  Kind = state.DatasetKind
 	Worker   Kind = "worker"
 )
 
@@ -31,6 +32,9 @@ type Access interface {
 	// Own returns an error unless the caller may change the resource. If the resource does not exist yet, the
 	// command that creates it makes it the caller's. declared is the owner that the request gives the resource, or "".
 	Own(ctx context.Context, kind Kind, name, declared string) error
+	// Sees reports whether the caller may see what is private to an owner (C39). Everybody sees the owner "". It takes
+	// no lock.
+	Sees(owner string) bool
 	// ReadProtected returns an error unless the caller may read the records of a protected dataset (C31).
 	ReadProtected(dataset string) error
 	// Redeem uses up the caller's token if it is a one-time token, and returns an error if another holder has done
@@ -56,6 +60,16 @@ func AccessOf(ctx context.Context) Access {
 // Caller returns who sent a request.
 func Caller(ctx context.Context) api.Caller { return AccessOf(ctx).Caller() }
 
+// Visible returns the part of a state that the caller may see (C39).
+func Visible(ctx context.Context, s *state.State) *state.State {
+	return s.VisibleTo(AccessOf(ctx).Sees)
+}
+
+// Hidden reports whether a resource is private, and the caller may not see it.
+func Hidden(ctx context.Context, s *state.State, kind Kind, name string) bool {
+	return !AccessOf(ctx).Sees(s.PrivateTo(kind, name))
+}
+
 // Forbidden returns a problem with status 403.
 func Forbidden(format string, args ...any) *api.Problem {
 	return api.NewProblem(http.StatusForbidden, fmt.Sprintf(format, args...))
@@ -66,5 +80,6 @@ type unrestricted struct{}
 func (unrestricted) Caller() api.Caller                              { return api.Caller{Role: api.RoleOperator} }
 func (unrestricted) Require(api.Role, string) error                  { return nil }
 func (unrestricted) Own(context.Context, Kind, string, string) error { return nil }
+func (unrestricted) Sees(string) bool                                { return true }
 func (unrestricted) ReadProtected(string) error                      { return nil }
 func (unrestricted) Redeem(context.Context, string) error            { return nil }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"slices"
 	"time"
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/budget"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/coordinator/webhook"
@@ -54,12 +56,23 @@ func NewServer(o Options) *Server {
 	return &Server{Options: o, Node: o.Coordinator.Node()}
 }
 
+// View is [replica.Node.View] with the part of the state that the caller may see (C39). A handler reads the node's whole
+// state only for totals and admission, or for a resource that it has already found here or that the URL names.
+func (c *Server) View(ctx context.Context, read func(*state.State)) {
+	c.Node.View(func(s *state.State) { read(Visible(ctx, s)) })
+}
+
+// Budgets returns the status of the budgets that the caller may see. The installation's includes all spending.
+func Budgets(ctx context.Context, s *state.State, l *coordinator.Leadership) []budget.Status {
+	return slices.DeleteFunc(budget.Read(s, time.Now(), l.Queued).Statuses, func(b budget.Status) bool { return Hidden(ctx, s, state.BudgetKind, b.Owner) })
+}
+
 // DatasetVersion returns a version of a dataset, or the latest if version is 0.
-func (c *Server) DatasetVersion(name string, version int) (d state.DatasetVersion, err error) {
-	c.Node.View(func(s *state.State) {
+func (c *Server) DatasetVersion(ctx context.Context, name string, version int) (d state.DatasetVersion, err error) {
+	c.Node.View(func(s *state.State) { // View would filter all resources, for every download
 		var ok bool
-		if d, ok = s.Dataset(name, version); !ok {
-			err = NoDataset(s, name, version)
+		if d, ok = s.Dataset(name, version); !ok || Hidden(ctx, s, Dataset, name) {
+			d, err = state.DatasetVersion{}, NoDataset(Visible(ctx, s), name, version)
 		}
 	})
 	return d, err
@@ -77,7 +90,7 @@ func NoDataset(s *state.State, name string, version int) error {
 
 // ReadableVersion is like [Server.DatasetVersion], for a request that reads the version's records (C31).
 func (c *Server) ReadableVersion(ctx context.Context, name string, version int) (state.DatasetVersion, error) {
-	d, err := c.DatasetVersion(name, version)
+	d, err := c.DatasetVersion(ctx, name, version)
 	if err == nil && d.Protected() {
 		err = AccessOf(ctx).ReadProtected(name)
 	}

@@ -56,7 +56,7 @@ func (c *routes) retarget(ctx context.Context, in *retargetRequest) (out api.Ret
 		return out, err
 	}
 	var old string
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		v, _ := s.Space(in.Name, space.Version)
 		old = v.Document
 	})

@@ -44,7 +44,7 @@ func (c *routes) registerClasses(ctx context.Context, in *classesOf) (out api.Cl
 		return out, err
 	}
 	changed := false
-	c.Node.View(func(s *state.State) { out.Classes, changed = loop.WithClasses(s.Classes(in.Name), in.Body.Classes) })
+	c.View(ctx, func(s *state.State) { out.Classes, changed = loop.WithClasses(s.Classes(in.Name), in.Body.Classes) })
 	if changed {
 		if err := route.AccessOf(ctx).Require(api.RoleTrainer, "number new classes"); err != nil {
 			return out, err
@@ -70,6 +70,9 @@ func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, err
 	if err := route.AccessOf(ctx).Own(ctx, route.Space, space.Name, space.Owner); err != nil {
 		return api.Put{}, err
 	}
+	if space.Visibility == "private" && !route.AccessOf(ctx).Sees(space.Owner) {
+		return api.Put{}, route.Forbidden("only a token that was created with --owner %s, or an operator's, may make its space private", space.Owner)
+	}
 	frozen, err := assets.Freeze(ctx, c.Server, space, in.RawBody)
 	if err != nil {
 		return api.Put{}, err
@@ -94,9 +97,9 @@ func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, err
 	return api.Put{Name: put.Name, Version: put.Version, Created: put.Created, Assets: frozen.Note}, nil
 }
 
-func (c *routes) listSpaces(context.Context, *struct{}) (out api.SpaceList, _ error) {
+func (c *routes) listSpaces(ctx context.Context, _ *struct{}) (out api.SpaceList, _ error) {
 	out.Spaces = []api.Defined{}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		for _, v := range s.Spaces() {
 			out.Spaces = append(out.Spaces, api.Defined{Name: v.Space.Name, Version: v.Space.Version, Owner: v.Space.Owner})
 		}
@@ -104,8 +107,8 @@ func (c *routes) listSpaces(context.Context, *struct{}) (out api.SpaceList, _ er
 	return out, nil
 }
 
-func (c *routes) showSpace(_ context.Context, in *route.NamedVersion) (out api.Definition, err error) {
-	c.Node.View(func(s *state.State) {
+func (c *routes) showSpace(ctx context.Context, in *route.NamedVersion) (out api.Definition, err error) {
+	c.View(ctx, func(s *state.State) {
 		v, ok := s.Space(in.Name, in.Version)
 		if !ok {
 			err = route.MissingVersion("space", in)

@@ -94,9 +94,10 @@ func (a *Auditor) settle(d *dispute, ask Ask, now time.Time, o *Outcome) {
 		if margin > 0 {
 			wrong, right, accepted = right, wrong, !accepted
 		}
-		reason := fmt.Sprintf("its gate %s rejected a sample that %s accepted: %s", rejection.Gate, title(right), rejection.Reason)
+		// Every token sees the reason of a hold, and the gate's own reason may quote a private sample (C39).
+		reason := fmt.Sprintf("its gate %s rejected a sample that %s accepted", rejection.Gate, title(right))
 		if accepted {
-			reason = fmt.Sprintf("its gate %s accepted a sample that %s rejected: %s", rejection.Gate, title(right), rejection.Reason)
+			reason = fmt.Sprintf("its gate %s accepted a sample that %s rejected", rejection.Gate, title(right))
 		}
 		o.Wrong = append(o.Wrong, Finding{Machine: wrong, Gate: rejection.Gate, Reason: reason, Since: a.since(wrong, rejection.Gate, now)})
 		return

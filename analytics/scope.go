@@ -1,0 +1,95 @@
+//go:build duckdb_arrow && cgo
+
+package analytics
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"hone/loop"
+)
+
+// Scope limits a reader to some of the spaces (C39).
+//
+// SQL can name any table of its database, and read its statistics. The queries of a limited reader therefore run on
+// copies of the view that never had the other spaces.
+type Scope struct {
+	// Audience identifies the readers that share copies. They always see the same spaces.
+	Audience string
+	// Spaces are the sorted names of the spaces that the audience sees at Sequence.
+	Spaces   []string
+	Sequence uint64
+	// Records replaces Options.Records.
+	Records func() loop.Records
+}
+
+// scope returns the scope of a context's reader, or nil if it sees everything.
+func (v *View) scope(ctx context.Context) *Scope {
+	if v.o.Scope == nil {
+		return nil
+	}
+	return v.o.Scope(ctx)
+}
+
+// excludes reports whether a space is outside the scope, which may be nil.
+func (s *Scope) excludes(space string) bool {
+	if s == nil {
+		return false
+	}
+	_, found := slices.BinarySearch(s.Spaces, space)
+	return !found
+}
+
+// equal reports whether two scopes of one audience have the same spaces.
+func (s *Scope) equal(other *Scope) bool { return s == nil || slices.Equal(s.Spaces, other.Spaces) }
+
+// layouts returns the layouts of the scope's spaces.
+func (s *Scope) layouts(all map[string]*layout) map[string]*layout {
+	if s == nil {
+		return all
+	}
+	some := maps.Clone(all)
+	maps.DeleteFunc(some, func(space string, _ *layout) bool { return s.excludes(space) })
+	return some
+}
+
+var errScope = errors.New("a space has become private or public")
+
+// matches reports whether a file that has reached the scope's sequence has exactly its spaces. It does not if a space
+// has become private or public since the file was begun.
+func (s *Scope) matches(file *store) bool {
+	return s == nil || slices.Equal(s.Spaces, slices.Sorted(maps.Keys(file.spaces)))
+}
+
+// suffix distinguishes the audience's files.
+func (s *Scope) suffix() string {
+	if s == nil {
+		return ""
+	}
+	return fmt.Sprintf("-%.8x", sha256.Sum256([]byte(s.Audience)))
+}
+
+// skips reports whether a change does not belong in the scope's file. That includes the later changes of a space whose
+// first version the file has skipped: such a file does not match the scope, and is rebuilt.
+func (b *batch) skips(c *loop.Change) bool {
+	var space string
+	switch {
+	case b.scope == nil:
+		return false
+	case c.Space != nil:
+		return b.scope.excludes(c.Space.Name) || c.Space.Version > 1 && b.spaces[c.Space.Name] == nil
+	case c.Round != nil:
+		space = c.Round.Space
+	case c.Part != nil:
+		space = c.Part.Space
+	case c.Replace != nil:
+		space = c.Replace.Part.Space
+	default:
+		return false
+	}
+	return b.scope.excludes(space) || b.spaces[space] == nil
+}

@@ -1,0 +1,78 @@
+//go:build duckdb_arrow && cgo
+
+package analytics
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hone/loop"
+)
+
+type scopeKey struct{}
+
+// C39: an audience's files never have the rows of other spaces, and follow a change of its spaces.
+func TestScopeC39(t *testing.T) {
+	t.Parallel()
+	w, dir := newWorld(t), t.TempDir()
+	var last uint64
+	for _, name := range []string{"closed", "open"} {
+		s := shapes()
+		s.Name = name
+		w.addSpace(s)
+		part := w.addPart(loop.SampleParts, name, w.samples(s, sample(name+"-run", loop.Name{Round: 1}, 0, 0, 0, loop.Absent), sample(name+"-run", loop.Name{Round: 1, Index: 1}, 0, 0, 0, loop.Absent)))
+		last = w.add(loop.Change{Void: &loop.Void{Reference: part, Rows: []uint32{0}}})
+	}
+	v := w.run(dir, func(o *Options) {
+		o.Scope = func(ctx context.Context) *Scope { scope, _ := ctx.Value(scopeKey{}).(*Scope); return scope }
+	}).latest(w)
+	sees := func(spaces ...string) {
+		t.Helper()
+		ctx := context.WithValue(t.Context(), scopeKey{}, &Scope{Audience: "a", Spaces: spaces, Sequence: last, Records: func() loop.Records { return loop.Records{} }})
+		got, err := v.Query(ctx, "SELECT space FROM parts ORDER BY space", 0, 0)
+		if err != nil || strings.NewReplacer("[", "", "]", "").Replace(fmt.Sprint(got.Rows)) != strings.Join(spaces, " ") {
+			t.Errorf("the scope %v has parts of %v: %v", spaces, got.Rows, err)
+		}
+	}
+	sees("open")
+	files, _ := filepath.Glob(filepath.Join(dir, "_copy?-*"))
+	if len(files) != 1 {
+		t.Fatalf("the audience's files: %v", files)
+	}
+	if content, _ := os.ReadFile(files[0]); strings.Contains(string(content), "closed") || !strings.Contains(string(content), "open-run") {
+		t.Error("the file should have only the open space")
+	}
+	for range 2 { // both copies have seen each scope
+		sees("closed", "open")
+		sees("open")
+		sees("closed")
+	}
+	if got, err := v.Query(t.Context(), "SELECT count(*) FROM closed.samples, open.samples", 0, 0); err != nil || fmt.Sprint(got.Rows) != "[[1]]" {
+		t.Errorf("without a scope: %v, %v", got.Rows, err)
+	}
+}
+
+// C35: DuckDB keeps deleted rows in its file and its statistics until the view is rebuilt.
+func TestStorageIsUnreadableC35(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.addSpace(shapes())
+	v := w.run(t.TempDir()).latest(w)
+	const own = "list_filter(current_setting('allowed_paths'), lambda p: p LIKE '%.duckdb')"
+	for _, query := range []string{"FROM read_blob(" + own + ")", "FROM read_csv(" + own + ", ignore_errors = true, encoding = 'latin-1', auto_detect = false, strict_mode = false, columns = {a: 'VARCHAR'})",
+		"FROM pragma_storage_info('spaces')", `FROM system.main."PRAGMA_storage_info" /* */ ('spaces')`, "SELECT stats(name) FROM spaces", "SELECT name.stats\u2003 \u2003() FROM spaces",
+		"FROM query('FROM pragma_' || 'storage_info(''spaces'')')", "FROM enable_logging()"} {
+		if problem := refused(t, v, query).Problem; !strings.Contains(problem, "not allowed here") && !strings.Contains(problem, "hone.duckdb/**") { // the file is gone, so DuckDB tries a folder
+			t.Errorf("%s: %s", query, problem)
+		}
+	}
+	for _, query := range []string{"SELECT 'stats(' AS query", "SELECT 1 AS stats WHERE 'query' IN ('query')", "SELECT count(*) FROM query_table('spaces')"} {
+		if _, err := v.Query(t.Context(), query, 0, 0); err != nil {
+			t.Errorf("%s: %v", query, err)
+		}
+	}
+}

@@ -1,0 +1,195 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"hone/loop"
+)
+
+// The kinds of resource that can be private (C39). BudgetKind is an owner's budget, which has the owner's name.
+const (
+	SpaceKind    = "space"
+	CampaignKind = "campaign"
+	DatasetKind  = "dataset"
+	PolicyKind   = "policy"
+	ModelKind    = "model"
+	BudgetKind   = "budget"
+)
+
+// private is the value of Space.Visibility that hides a space.
+const private = "private"
+
+// PrivateTo returns the owner to whom a resource is private, or "" if everybody may see it or it does not exist (C39).
+//
+// A campaign or dataset is private if its space is. Policies, model lines and budgets are in no space: they are private
+// if their owner has a private space, unless a campaign that others may see depends on them.
+func (s *State) PrivateTo(kind, name string) string {
+	switch kind {
+	case SpaceKind:
+		if v, ok := s.Space(name, 0); ok && v.Space.Visibility == private {
+			return v.Space.Owner
+		}
+	case CampaignKind:
+		if c := s.campaigns[name]; c != nil {
+			return s.PrivateTo(SpaceKind, c.loop.Space)
+		}
+	case DatasetKind:
+		for _, v := range s.datasets[name] {
+			if owner := s.PrivateTo(SpaceKind, s.SpaceOf(v)); owner != "" {
+				return owner
+			}
+		}
+	case PolicyKind:
+		if v, ok := pick(s.policies[name], 0); ok {
+			owner := s.PrivateTo(BudgetKind, cmp.Or(v.Policy.Owner, s.Assigned(kind, name)))
+			return s.unlessShared(owner, func(c *loop.Campaign) bool { return c.Policy == name })
+		}
+	case ModelKind:
+		return s.modelPrivateTo(name)
+	case BudgetKind:
+		for space := range s.spaces {
+			if s.PrivateTo(SpaceKind, space) == name {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+// modelPrivateTo also covers a line without an owner, such as one that an operator's jobs post to.
+func (s *State) modelPrivateTo(line string) string {
+	learns := func(c *loop.Campaign) bool {
+		return slices.ContainsFunc(c.LearnFrom, func(from loop.LearnFrom) bool { return from.ModelLine == line })
+	}
+	owner := s.Assigned(ModelKind, line)
+	if owner != "" {
+		return s.unlessShared(s.PrivateTo(BudgetKind, owner), learns)
+	}
+	for _, c := range s.campaigns {
+		if learns(c.loop) { // any will do: unless all agree, the line is shared
+			return s.unlessShared(s.PrivateTo(SpaceKind, c.loop.Space), learns)
+		}
+	}
+	return ""
+}
+
+// unlessShared returns owner, or "" if a campaign outside that owner's private spaces uses the resource.
+func (s *State) unlessShared(owner string, uses func(*loop.Campaign) bool) string {
+	if owner == "" {
+		return ""
+	}
+	for _, c := range s.campaigns {
+		if uses(c.loop) && s.PrivateTo(SpaceKind, c.loop.Space) != owner {
+			return ""
+		}
+	}
+	return owner
+}
+
+// SpaceOf returns the space of a dataset version's samples.
+func (s *State) SpaceOf(v *DatasetVersion) string {
+	if v.Import != nil {
+		return v.Import.Space
+	}
+	if len(v.Sources) > 0 { // all are of one space, and none can be deleted
+		from, _ := s.Dataset(v.Sources[0].Dataset, v.Sources[0].Version)
+		return s.SpaceOf(&from)
+	}
+	if c := s.campaigns[v.Campaign]; c != nil {
+		return c.loop.Space
+	}
+	return ""
+}
+
+// VisibleTo returns the state without the resources that a reader may not see, or s itself if there are none. sees
+// reports whether the reader may see what is private to an owner.
+//
+// The result shares its data with s, and is valid only while s does not change. It is for describing resources to the
+// reader: totals, admission and the leader's methods need the whole state.
+func (s *State) VisibleTo(sees func(owner string) bool) *State {
+	hidden := func(kind, name string) bool {
+		owner := s.PrivateTo(kind, name)
+		return owner != "" && !sees(owner)
+	}
+	hiddenSpace := func(name string) bool { return hidden(SpaceKind, name) }
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(s.spaces)), hiddenSpace) {
+		return s
+	}
+	v := *s
+	v.spaces, v.classes = without(s.spaces, SpaceKind, hidden), without(s.classes, SpaceKind, hidden)
+	v.campaigns, v.datasets = without(s.campaigns, CampaignKind, hidden), without(s.datasets, DatasetKind, hidden)
+	v.policies, v.models = without(s.policies, PolicyKind, hidden), without(s.models, ModelKind, hidden)
+	v.budgeting.ledger = maps.Clone(s.budgeting.ledger)
+	maps.DeleteFunc(v.budgeting.ledger, func(of Charged, _ Spent) bool { return hidden(CampaignKind, of.Campaign) })
+	v.retention.deletions = slices.DeleteFunc(slices.Clone(s.retention.deletions), func(d Deletion) bool {
+		return slices.ContainsFunc(d.Private, hiddenSpace) || slices.ContainsFunc(d.Models, func(m ModelName) bool { return hidden(ModelKind, m.Line) }) ||
+			slices.ContainsFunc(s.spacesOf(&d), hiddenSpace)
+	})
+	v.partial = true
+	return &v
+}
+
+func without[T any](named map[string]T, kind string, hidden func(kind, name string) bool) map[string]T {
+	kept := maps.Clone(named)
+	maps.DeleteFunc(kept, func(name string, _ T) bool { return hidden(kind, name) })
+	return kept
+}
+
+// Partial reports whether s is a result of [State.VisibleTo] that lacks some space.
+func (s *State) Partial() bool { return s.partial }
+
+// Has reports whether a resource of one of the kinds above exists.
+func (s *State) Has(kind, name string) bool {
+	return kind == SpaceKind && s.spaces[name] != nil || kind == CampaignKind && s.campaigns[name] != nil || kind == DatasetKind && s.datasets[name] != nil ||
+		kind == PolicyKind && s.policies[name] != nil || kind == ModelKind && s.models[name] != nil
+}
+
+// spacesOf returns the spaces of the resources that a deletion names, as far as they still exist.
+func (s *State) spacesOf(d *Deletion) (spaces []string) {
+	if c := s.campaigns[d.Name]; c != nil && (d.Kind == DeleteCampaign || d.Kind == DeleteRejected) {
+		spaces = append(spaces, c.loop.Space)
+	}
+	if d.Kind == DeleteRows {
+		spaces = append(spaces, d.Name)
+	}
+	for _, name := range d.Datasets {
+		if v, ok := s.Dataset(name.Name, name.Version); ok {
+			spaces = append(spaces, s.SpaceOf(&v))
+		}
+	}
+	return spaces
+}
+
+// privateSpacesOf returns the private spaces from which a deletion is about to remove something, sorted.
+func (s *State) privateSpacesOf(c *Delete, d *Deletion) []string {
+	spaces := s.spacesOf(d)
+	for i := range c.Rows {
+		change, _ := s.find(c.Rows[i].Reference)
+		spaces = append(spaces, partOf(change).Space)
+	}
+	slices.Sort(spaces)
+	spaces = slices.DeleteFunc(slices.Compact(spaces), func(name string) bool { return s.PrivateTo(SpaceKind, name) == "" })
+	return append([]string(nil), spaces...) // nil if empty, as after a restore
+}
+
+// checkVisibility rejects the next version of a space if it would publish the space by omission, or hide another
+// owner's unfinished campaign from that owner.
+func (s *State) checkVisibility(next *loop.Space) *Refused {
+	was := s.PrivateTo(SpaceKind, next.Name)
+	if was != "" && next.Visibility == "" {
+		return refused(Conflict, "visibility", "space %q is private, but the document does not say so", next.Name).
+			remedy("add visibility: private, or visibility: public to let every token read it")
+	}
+	if next.Visibility != private || was == next.Owner {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
+		if c := s.campaigns[name]; c.loop.Space == next.Name && c.loop.Owner != "" && c.loop.Owner != next.Owner && !c.finished() {
+			return refused(Conflict, "visibility", "campaign %q of %s uses the space, and would be hidden from its owner", name, c.loop.Owner).
+				remedy("wait until it is done, or have it closed")
+		}
+	}
+	return nil
+}
