@@ -5,6 +5,9 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"testing"
+
+	"hone/loop"
 )
 
 // applyChecked is Apply for all tests. For an entry's first command it also demands that Check changes nothing, and
@@ -15,7 +18,8 @@ func applyChecked(t interface{ Fatalf(string, ...any) }, s *State, e Entry) []Ev
 	}
 	c := e.Commands[0]
 	c.Attribute(Request{Claim: c.Claim})
-	if c.Append == nil && !slices.Contains(checkable, c.By.Command) {
+	repeats := c.ProposeRound != nil && c.ProposeRound.Serial > 20 // a test of the limit, where digests are slow
+	if repeats || c.Append == nil && !slices.Contains(checkable, c.By.Command) {
 		return s.Apply(e)
 	}
 	digest, references, command := s.Digest(), maps.Clone(s.referenced), must(encoding.Marshal(&c))
@@ -28,4 +32,10 @@ func applyChecked(t interface{ Fatalf(string, ...any) }, s *State, e Entry) []Ev
 		t.Fatalf("%s: Check returned %+v, but Apply %+v", c.By.Command, predicted, events[0])
 	}
 	return events
+}
+
+func TestCheckNumbersNoClassesC33(t *testing.T) {
+	s := prepared(t, 10, 1, 1)
+	refusedAs(t, s, Invalid, Command{RegisterClasses: &RegisterClasses{Space: "lab", Classes: []loop.ObjectClass{{}}}})
+	answer[ClassesRegistered](t, s, Command{RegisterClasses: &RegisterClasses{Space: "lab", Classes: []loop.ObjectClass{{Name: "nut"}}}})
 }

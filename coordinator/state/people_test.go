@@ -10,10 +10,10 @@ import (
 )
 
 // signInAt signs a person in for 12 hours, and reports whether the state accepted it.
-func signInAt(s *State, at time.Duration, id, subject, name, role string) bool {
-	t := testToken(id, PersonPrefix+name, role)
-	t.Subject, t.Expires = subject, (at + 12*time.Hour).Microseconds()
-	s.Apply(Entry{At: at.Microseconds(), Commands: []Command{{CreateTokens: &CreateTokens{Person: &t}}}})
+func signInAt(t *testing.T, s *State, at time.Duration, id, subject, name, role string) bool {
+	token := testToken(id, PersonPrefix+name, role)
+	token.Subject, token.Expires = subject, (at + 12*time.Hour).Microseconds()
+	applyChecked(t, s, Entry{At: at.Microseconds(), Commands: []Command{{CreateTokens: &CreateTokens{Person: &token}}}})
 	_, ok := s.Token(id)
 	return ok
 }
@@ -23,15 +23,15 @@ func TestAPersonKeepsTheNameAndOnlyTheLatestEndedToken(t *testing.T) {
 	service := testToken("service", "ann", "viewer")
 	service.Expires = 1
 	s.Apply(Entry{Commands: []Command{{CreateTokens: &CreateTokens{Tokens: []Token{service}}}}})
-	signInAt(s, 1e6, "ann1", "a", "ann", "tuner")
-	signInAt(s, 2e6, "ann2", "a", "ann", "tuner")
+	signInAt(t, s, 1e6, "ann1", "a", "ann", "tuner")
+	signInAt(t, s, 2e6, "ann2", "a", "ann", "tuner")
 	for i := range 3 * maxSignIns {
-		if !signInAt(s, time.Duration(i+1)*day, fmt.Sprint("bob", i), "b", "bob", "tuner") {
+		if !signInAt(t, s, time.Duration(i+1)*day, fmt.Sprint("bob", i), "b", "bob", "tuner") {
 			t.Fatalf("sign-in %d was refused", i)
 		}
 	}
 	s = restored(t, s)
-	if signInAt(s, 400*day, "other", "c", "ann", "tuner") {
+	if signInAt(t, s, 400*day, "other", "c", "ann", "tuner") {
 		t.Error("another person took the name")
 	}
 	var ids []string
@@ -49,21 +49,21 @@ func TestAPersonKeepsTheNameAndOnlyTheLatestEndedToken(t *testing.T) {
 func TestOnePersonCannotFillTheTokens(t *testing.T) {
 	s := New("cluster")
 	for i := range maxSignIns + 1 {
-		if ok := signInAt(s, time.Second, fmt.Sprint(i), "a", fmt.Sprint("name", i), "viewer"); ok != (i < maxSignIns) {
+		if ok := signInAt(t, s, time.Second, fmt.Sprint(i), "a", fmt.Sprint("name", i), "viewer"); ok != (i < maxSignIns) {
 			t.Fatalf("sign-in %d: %t", i, ok)
 		}
 	}
-	if !signInAt(s, time.Second, "bob", "b", "bob", "viewer") || !signInAt(s, 14*time.Hour, "later", "a", "ann", "viewer") {
+	if !signInAt(t, s, time.Second, "bob", "b", "bob", "viewer") || !signInAt(t, s, 14*time.Hour, "later", "a", "ann", "viewer") {
 		t.Error("the limit affects another person, or lasts")
 	}
 }
 
 func TestASignInWithOtherRightsRevokesThePersonsTokensC33(t *testing.T) {
 	s := New("cluster")
-	signInAt(s, 1e6, "old", "a", "maiden-name", "operator")
-	signInAt(s, 2e6, "bob", "b", "bob", "operator")
-	signInAt(s, 3e6, "laptop", "a", "ann", "viewer")
-	signInAt(s, 4e6, "browser", "a", "ann", "viewer")
+	signInAt(t, s, 1e6, "old", "a", "maiden-name", "operator")
+	signInAt(t, s, 2e6, "bob", "b", "bob", "operator")
+	signInAt(t, s, 3e6, "laptop", "a", "ann", "viewer")
+	signInAt(t, s, 4e6, "browser", "a", "ann", "viewer")
 	for id, want := range map[string]bool{"old": false, "bob": true, "laptop": true, "browser": true} {
 		if token, ok := s.Token(id); !ok || token.Active(s.last) != want {
 			t.Errorf("%s: %+v", id, token)

@@ -383,7 +383,11 @@ func (m *machine) enter(t *rapid.T, e Entry) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		answers[i] = applyChecked(t, s, decoded)
+		if s == m.state { // only a leader checks
+			answers[i] = applyChecked(t, s, decoded)
+		} else {
+			answers[i] = s.Apply(decoded)
+		}
 	}
 	if m.state.Time() != max(last, e.At) {
 		t.Fatalf("time went from %d by %d to %d (C24)", last, e.At, m.state.Time())
