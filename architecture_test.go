@@ -64,7 +64,7 @@ func diagram(all map[string][]source) string {
 		imports[folder] = nil
 		for _, s := range files {
 			for _, imported := range s.imports() {
-				if other, ok := own(imported); ok && !s.test && other != "loop" && other != everywhere && other != "fault" {
+				if other, ok := own(imported); ok && !s.test && other != "loop" && other != everywhere && other != waits && other != "fault" {
 					imports[folder] = append(imports[folder], other)
 				}
 			}

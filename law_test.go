@@ -19,6 +19,9 @@ import (
 // everywhere is the package of helpers for slices, which every folder may import.
 const everywhere = "internal/lists"
 
+// waits is the package of cancellable waits, which every folder that is not pure may import.
+const waits = "internal/wait"
+
 // law defines the import rules of each folder, tests included; no other place does. A new folder needs a line here and
 // a row in the table in docs/architecture.md. For a folder without a line, the test fails and suggests one.
 //
@@ -92,7 +95,7 @@ var law = map[string]struct {
 	"internal/gatepool":       {hone: []string{"loop", "api", "gate", "internal/fault", "internal/lake", "internal/leadersocket", "internal/gatepool/audit"}, modules: []string{"*"}},
 	"internal/gatepool/audit": {hone: []string{"loop", "internal/fault"}, pure: true},
 	"internal/leadersocket":   {hone: []string{"loop", "api"}, modules: []string{"github.com/gorilla/websocket"}},
-	"internal/wire":           {hone: []string{"loop"}, modules: []string{"github.com/apache/arrow-go/v18", "github.com/fxamacker/cbor/v2"}},
+	"internal/wire":           {hone: []string{"loop", "internal/flatbuffer"}, modules: []string{"github.com/apache/arrow-go/v18", "github.com/fxamacker/cbor/v2"}},
 
 	"gate": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/annotation", "internal/imagefile", "internal/quality/artifacts", "internal/quality/membership", "internal/quality/neighbours", "internal/quality/fastpng", "internal/quality/fingerprint"}, modules: []string{"*"}},
 
@@ -123,7 +126,10 @@ var law = map[string]struct {
 	"internal/filelock": {},
 	"internal/child":    {hone: []string{"api"}},
 
+	"internal/flatbuffer": {pure: true},
+
 	everywhere: {pure: true},
+	waits:      {},
 
 	"internal/ca": {hone: []string{"loop", "api"}},
 
@@ -132,7 +138,7 @@ var law = map[string]struct {
 	"internal/lake":          {hone: []string{"loop", "spec", "api", "internal/fault", "internal/lake/laketest"}, modules: []string{"*"}},
 	"internal/lake/laketest": {modules: []string{"github.com/minio/minio-go/v7"}},
 
-	"ingest": {hone: []string{"loop", "spec", "api", "internal/fault"}, modules: []string{"*"}},
+	"ingest": {hone: []string{"loop", "spec", "api", "internal/fault", "internal/flatbuffer"}, modules: []string{"*"}},
 
 	"analytics":          {hone: []string{"loop", "spec", "api", "internal/fault", "internal/humanize", "internal/duck", "internal/filelock"}, modules: []string{"*", duckdb}, cgo: true},
 	"internal/tablefile": {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/duck"}, modules: []string{"*", duckdb}, cgo: true},
@@ -236,7 +242,7 @@ func TestImportLaw(t *testing.T) {
 		for _, s := range all[folder] {
 			for _, imported := range s.imports() {
 				if other, ok := own(imported); ok {
-					if other != folder && other != everywhere && !slices.Contains(rule.hone, other) && !slices.Contains(rule.hone, "*") && !(s.test && (allowed(forTests, imported) || slices.Contains(rule.tests, other))) {
+					if other != folder && other != everywhere && (other != waits || rule.pure) && !slices.Contains(rule.hone, other) && !slices.Contains(rule.hone, "*") && !(s.test && (allowed(forTests, imported) || slices.Contains(rule.tests, other))) {
 						t.Errorf("%s imports %s, which the law in law_test.go does not allow it. Siblings never import each other: declare the interface that is needed and let internal/server pass it in", s.path, imported)
 					}
 					continue

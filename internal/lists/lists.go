@@ -1,5 +1,7 @@
 package lists
 
+import "slices"
+
 // Map returns f of each element. The result is never nil.
 func Map[T, U any](s []T, f func(T) U) []U {
 	out := make([]U, len(s))
@@ -39,6 +41,14 @@ func Find[T any](s []T, match func(*T) bool) *T {
 		}
 	}
 	return nil
+}
+
+// First returns a copy of the first element that matches, or the zero value and false.
+func First[T any](s []T, match func(T) bool) (first T, ok bool) {
+	if i := slices.IndexFunc(s, match); i >= 0 {
+		return s[i], true
+	}
+	return first, false
 }
 
 // Count returns the number of elements that match.

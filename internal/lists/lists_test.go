@@ -39,3 +39,13 @@ func TestFloatsAreSummedFromLeftToRight(t *testing.T) {
 		t.Errorf("the sum is %v, want 0", got)
 	}
 }
+
+func TestFirst(t *testing.T) {
+	even := func(n int) bool { return n%2 == 0 }
+	if got, ok := lists.First([]int{3, 4, 1, 2}, even); got != 4 || !ok {
+		t.Errorf("of two matches: %d, %v", got, ok)
+	}
+	if got, ok := lists.First([]int{1}, even); got != 0 || ok {
+		t.Errorf("of no match: %d, %v", got, ok)
+	}
+}
