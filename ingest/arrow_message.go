@@ -9,6 +9,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"hone/internal/flatbuffer"
 )
 
 // maxMetadata bounds the metadata of one Arrow message, in bytes.
@@ -139,23 +141,16 @@ const zstdBuffers = 1
 
 // walk checks a message's metadata and returns the length of its body.
 func (e *messageReader) walk(meta []byte) (int64, error) {
-	message := root(meta)
-	size := int64(0)
-	if at, ok := message.field(3); ok {
-		size = int64(binary.LittleEndian.Uint64(meta[at:]))
-	}
+	message := flatbuffer.Root(meta)
+	size := message.Int64(3)
 	if size < 0 || size > 1<<40 {
 		return 0, e.malformed("a body of %d bytes", size)
 	}
-	kind := byte(0)
-	if at, ok := message.field(1); ok {
-		kind = meta[at]
-	}
-	at, ok := message.field(2)
+	kind := message.Byte(1)
+	header, ok := message.Table(2)
 	if !ok {
 		return 0, e.malformed("no header")
 	}
-	header := table{meta, indirect(meta, at)}
 	spare := len(meta)
 	if err := e.walkMetadata(message, 4, &spare); err != nil {
 		return 0, err
@@ -171,51 +166,48 @@ func (e *messageReader) walk(meta []byte) (int64, error) {
 	case kind == recordHeader:
 		return size, e.walkBatch(header, size, e.maxRows, e.schema)
 	case kind == dictionaryHeader:
-		if at, ok := header.field(2); ok && meta[at] != 0 {
+		if header.Byte(2) != 0 {
 			return 0, e.malformed("delta dictionaries are not accepted (send whole dictionaries, or plain text)")
 		}
-		at, ok := header.field(1)
+		values, ok := header.Table(1)
 		if !ok {
 			return 0, e.malformed("a dictionary without values")
 		}
 		need := batchLayout{nodes: 1, buffers: 3}
-		if e.views[header.int64(0)] {
+		if e.views[header.Int64(0)] {
 			need = batchLayout{nodes: 1, buffers: 2, views: 1}
 		}
 		// Every dictionary value takes some bytes, so the byte budget bounds their number.
-		return size, e.walkBatch(table{meta, indirect(meta, at)}, size, e.allocator.left, need)
+		return size, e.walkBatch(values, size, e.allocator.left, need)
 	}
 	return 0, e.malformed("messages of kind %d are not accepted", kind)
 }
 
-func (e *messageReader) walkSchema(schema table, spare *int) error {
-	if at, ok := schema.field(0); ok && binary.LittleEndian.Uint16(schema.b[at:]) != 0 {
+func (e *messageReader) walkSchema(schema flatbuffer.Table, spare *int) error {
+	if at, ok := schema.Field(0); ok && binary.LittleEndian.Uint16(schema.Bytes[at:]) != 0 {
 		return e.malformed("big-endian numbers are not accepted")
 	}
 	if err := e.walkMetadata(schema, 2, spare); err != nil {
 		return err
 	}
-	at, n := schema.vector(1)
+	_, n := schema.Vector(1)
 	if n > e.columns {
 		return e.malformed("%d columns; at most %d are allowed", n, e.columns)
 	}
 	for i := range n {
-		field := table{schema.b, indirect(schema.b, at+4*i)}
-		name := field.text(0)
+		field := schema.Element(1, i)
+		name := field.Text(0)
 		if *spare -= len(name); *spare < 0 {
 			return e.malformed("the metadata repeats itself")
 		}
-		if _, children := field.vector(5); children > 0 {
+		if _, children := field.Vector(5); children > 0 {
 			return e.malformed("column %s is nested (only text, numbers, booleans and dictionaries of text are accepted)", quote(name))
 		}
 		if err := e.walkMetadata(field, 6, spare); err != nil {
 			return err
 		}
-		kind := byte(0)
-		if at, ok := field.field(2); ok {
-			kind = field.b[at]
-		}
-		at, dictionary := field.field(4)
+		kind := field.Byte(2)
+		encoding, dictionary := field.Table(4)
 		if dictionary && kind != utf8Type && kind != largeUTF8Type && kind != utf8ViewType {
 			return e.malformed("column %s is a dictionary of something other than text", quote(name))
 		}
@@ -223,7 +215,7 @@ func (e *messageReader) walkSchema(schema table, spare *int) error {
 			if e.views == nil {
 				e.views = make(map[int64]bool)
 			}
-			e.views[table{field.b, indirect(field.b, at)}.int64(0)] = true
+			e.views[encoding.Int64(0)] = true
 		}
 		e.schema.add(kind, dictionary)
 	}
@@ -231,11 +223,11 @@ func (e *messageReader) walkSchema(schema table, spare *int) error {
 }
 
 // walkMetadata rejects key-value pairs that share bytes, so that copies of them cannot exceed the message's size.
-func (e *messageReader) walkMetadata(t table, slot int, spare *int) error {
-	at, n := t.vector(slot)
+func (e *messageReader) walkMetadata(t flatbuffer.Table, slot int, spare *int) error {
+	_, n := t.Vector(slot)
 	for i := range n {
-		pair := table{t.b, indirect(t.b, at+4*i)}
-		if *spare -= 8 + len(pair.text(0)) + len(pair.text(1)); *spare < 0 {
+		pair := t.Element(slot, i)
+		if *spare -= 8 + len(pair.Text(0)) + len(pair.Text(1)); *spare < 0 {
 			return e.malformed("the metadata repeats itself")
 		}
 	}
@@ -244,37 +236,31 @@ func (e *messageReader) walkMetadata(t table, slot int, spare *int) error {
 
 // walkBatch checks a record batch's declared lengths against its body, and that it has every node and buffer that the
 // library will read.
-func (e *messageReader) walkBatch(batch table, size, maxRows int64, need batchLayout) error {
-	if at, ok := batch.field(3); ok {
-		compression := table{batch.b, indirect(batch.b, at)}
-		if at, ok := compression.field(0); ok && compression.b[at] > zstdBuffers {
-			return e.malformed("buffers that are compressed by neither lz4 nor zstd")
-		}
+func (e *messageReader) walkBatch(batch flatbuffer.Table, size, maxRows int64, need batchLayout) error {
+	if compression, ok := batch.Table(3); ok && compression.Byte(0) > zstdBuffers {
+		return e.malformed("buffers that are compressed by neither lz4 nor zstd")
 	}
-	rows := int64(0)
-	if at, ok := batch.field(0); ok {
-		rows = int64(binary.LittleEndian.Uint64(batch.b[at:]))
-	}
+	rows := batch.Int64(0)
 	if rows < 0 {
 		return e.malformed("%d rows", rows)
 	}
 	if rows > maxRows {
 		return errTooManyRows
 	}
-	nodes, n := batch.vector(1)
+	nodes, n := batch.Vector(1)
 	if n != need.nodes {
 		return e.malformed("a batch has %d columns, expected %d", n, need.nodes)
 	}
 	for i := range n {
-		node := batch.b[nodes+16*i:]
+		node := batch.Bytes[nodes+16*i:]
 		length, nulls := int64(binary.LittleEndian.Uint64(node)), int64(binary.LittleEndian.Uint64(node[8:]))
 		if length != rows || nulls < 0 || nulls > length {
 			return e.malformed("column %d has %d values and %d nulls in a batch of %d rows", i+1, length, nulls, rows)
 		}
 	}
-	buffers, n := batch.vector(2)
+	buffers, n := batch.Vector(2)
 	for i := range n {
-		buffer := batch.b[buffers+16*i:]
+		buffer := batch.Bytes[buffers+16*i:]
 		offset, length := int64(binary.LittleEndian.Uint64(buffer)), int64(binary.LittleEndian.Uint64(buffer[8:]))
 		if offset < 0 || length < 0 || offset > size || length > size-offset {
 			return e.malformed("buffer %d lies outside of its body", i+1)
@@ -283,13 +269,13 @@ func (e *messageReader) walkBatch(batch table, size, maxRows int64, need batchLa
 			return e.malformed("buffer %d is not aligned to 8 bytes", i+1)
 		}
 	}
-	variadic, count := batch.vector(4)
+	variadic, count := batch.Vector(4)
 	if count != need.views {
 		return e.malformed("%d counts of buffers for %d columns of views", count, need.views)
 	}
 	buffersNeeded := int64(need.buffers)
 	for i := range count {
-		more := int64(binary.LittleEndian.Uint64(batch.b[variadic+8*i:]))
+		more := int64(binary.LittleEndian.Uint64(batch.Bytes[variadic+8*i:]))
 		if more < 0 || more > int64(n) {
 			return e.malformed("a column with %d buffers, of %d", more, n)
 		}
@@ -299,53 +285,4 @@ func (e *messageReader) walkBatch(batch table, size, maxRows int64, need batchLa
 		return e.malformed("%d buffers, expected %d", n, buffersNeeded)
 	}
 	return nil
-}
-
-// table is a FlatBuffers table. Its methods panic on out-of-bounds offsets.
-type table struct {
-	b  []byte
-	at int
-}
-
-func root(b []byte) table { return table{b, indirect(b, 0)} }
-
-// indirect follows the offset stored at position at.
-func indirect(b []byte, at int) int { return at + int(binary.LittleEndian.Uint32(b[at:])) }
-
-// field returns the position of a field, if it is present. An entry that the vtable's size cuts in half counts as
-// present, as in the library: validation must see everything that the library sees.
-func (t table) field(slot int) (int, bool) {
-	vtable := t.at - int(int32(binary.LittleEndian.Uint32(t.b[t.at:])))
-	entry := 4 + 2*slot
-	if entry >= int(binary.LittleEndian.Uint16(t.b[vtable:])) {
-		return 0, false
-	}
-	offset := int(binary.LittleEndian.Uint16(t.b[vtable+entry:]))
-	return t.at + offset, offset != 0
-}
-
-// int64 returns an integer field, or 0 if it is absent.
-func (t table) int64(slot int) int64 {
-	if at, ok := t.field(slot); ok {
-		return int64(binary.LittleEndian.Uint64(t.b[at:]))
-	}
-	return 0
-}
-
-// vector returns the position of a vector's first element, and its length.
-func (t table) vector(slot int) (int, int) {
-	at, ok := t.field(slot)
-	if !ok {
-		return 0, 0
-	}
-	at = indirect(t.b, at)
-	n := int(binary.LittleEndian.Uint32(t.b[at:]))
-	_ = t.b[:at+4+n] // bounds check: every element takes at least one byte
-	return at + 4, n
-}
-
-// text is a string field.
-func (t table) text(slot int) string {
-	at, n := t.vector(slot)
-	return string(t.b[at : at+n])
 }

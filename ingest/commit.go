@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/internal/fault"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -233,9 +234,7 @@ func (c *committer) write(ctx context.Context, space *loop.Space, posts []loop.P
 			return nil, resent, err // the clients retry with the new leader
 		}
 		c.logger.Warn("outcomes not committed yet", "space", space.Name, "posts", len(posts), "error", err)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return nil, resent, fmt.Errorf("commit outcomes: %w: %w", loop.ErrUnavailable, err)
 		}
 	}

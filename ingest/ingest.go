@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"time"
@@ -84,17 +85,15 @@ type Ingest struct {
 
 // New makes an Ingest; see Run and Register.
 func New(o Options) *Ingest {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	o.MaxBody = or(o.MaxBody, maxBody)
-	o.MaxRows = or(o.MaxRows, 1_000_000)
-	o.MaxInFlight = or(o.MaxInFlight, 512<<20)
-	o.MaxMemory = or(o.MaxMemory, 2<<30)
-	o.MaxMistakes = or(o.MaxMistakes, 20)
-	o.Linger = or(o.Linger, 5*time.Millisecond)
-	o.MaxGroup = or(o.MaxGroup, 250_000)
-	o.Patience = or(o.Patience, 20*time.Second)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.MaxBody = cmp.Or(o.MaxBody, maxBody)
+	o.MaxRows = cmp.Or(o.MaxRows, 1_000_000)
+	o.MaxInFlight = cmp.Or(o.MaxInFlight, 512<<20)
+	o.MaxMemory = cmp.Or(o.MaxMemory, 2<<30)
+	o.MaxMistakes = cmp.Or(o.MaxMistakes, 20)
+	o.Linger = cmp.Or(o.Linger, 5*time.Millisecond)
+	o.MaxGroup = cmp.Or(o.MaxGroup, 250_000)
+	o.Patience = cmp.Or(o.Patience, 20*time.Second)
 	in := &Ingest{Options: o, limiter: newMemoryLimiter(&o)}
 	in.committer = committer{
 		parts: o.Parts, log: o.Log, logger: o.Logger, join: o.Join,
@@ -102,13 +101,6 @@ func New(o Options) *Ingest {
 		lanes: map[laneKey]*lane{},
 	}
 	return in
-}
-
-func or[T int | int64 | time.Duration](value, otherwise T) T {
-	if value == 0 {
-		return otherwise
-	}
-	return value
 }
 
 // Run commits posts until ctx is done. It then stops accepting posts, finishes the queued ones within Patience, and

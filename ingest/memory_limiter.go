@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"hone/internal/wait"
 )
 
 // Errors that abort reading a body.
@@ -56,21 +58,15 @@ func (b *body) take(n int64) error {
 		return err
 	}
 	began := time.Now()
-	timeout := time.NewTimer(b.timeout)
-	defer timeout.Stop()
-	for {
-		select {
-		case <-freed:
-		case <-timeout.C:
-			return errBusy
-		case <-b.ctx.Done():
-			return errBusy
-		}
+	ctx, cancel := context.WithTimeout(b.ctx, b.timeout)
+	defer cancel()
+	for wait.For(ctx, freed) {
 		if freed, err = b.limiter.grant(b, n); freed == nil {
 			b.timeout -= time.Since(began)
 			return err
 		}
 	}
+	return errBusy
 }
 
 // grant charges a post n more bytes, or returns a channel that is closed when it should try again.

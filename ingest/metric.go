@@ -8,22 +8,23 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
 // taskOf finds the task that a post names. A post need not name the only task of a space. Where
 // the space declares no task, posts may name any, and taskOf returns nil.
 func taskOf(space *loop.Space, name string) (*loop.Task, *api.Problem) {
-	if len(space.Tasks) == 0 || name == "" && len(space.Tasks) == 1 {
-		return first(space.Tasks), nil
+	switch {
+	case len(space.Tasks) == 0:
+		return nil, nil
+	case name == "" && len(space.Tasks) == 1:
+		return &space.Tasks[0], nil
 	}
 	if task := space.Task(name); task != nil {
 		return task, nil
 	}
-	names := make([]string, len(space.Tasks))
-	for i := range names {
-		names[i] = space.Tasks[i].Name
-	}
+	names := lists.Map(space.Tasks, func(t loop.Task) string { return t.Name })
 	wrong := &mistakes{limit: 1}
 	if name == "" {
 		wrong.add("query.task", nil, "missing: space %q has several tasks (%s)", space.Name, strings.Join(names, ", "))
@@ -33,13 +34,6 @@ func taskOf(space *loop.Space, name string) (*loop.Task, *api.Problem) {
 	p := wrong.problem()
 	p.Status, p.Title = http.StatusUnprocessableEntity, http.StatusText(http.StatusUnprocessableEntity)
 	return nil, p
-}
-
-func first(tasks []loop.Task) *loop.Task {
-	if len(tasks) == 0 {
-		return nil
-	}
-	return &tasks[0]
 }
 
 // metricSet holds a space's metrics, and which of them the rows of one task may have.
@@ -86,10 +80,7 @@ func newMetricSet(space *loop.Space, task *loop.Task) metricSet {
 			at++
 		}
 	}
-	s.none = make([]float64, at)
-	for i := range s.none {
-		s.none[i] = math.NaN()
-	}
+	s.none = slices.Repeat([]float64{math.NaN()}, at)
 	return s
 }
 

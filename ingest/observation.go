@@ -1,12 +1,12 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"math"
 	"net/http"
-	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -32,12 +32,7 @@ const (
 // registerObservations adds POST /v1/observations.
 func (in *Ingest) registerObservations(server huma.API, parameter func(name, description, example string, required bool) *huma.Param) {
 	schemas := server.OpenAPI().Components.Schemas
-	row := huma.SchemaFromType(schemas, reflect.TypeFor[api.ObservationRow]())
-	for _, c := range loop.ObservationColumns {
-		if member := row.Properties[c.Name]; member != nil {
-			member.Description = c.Doc
-		}
-	}
+	row := rowSchema[api.ObservationRow](schemas, loop.ObservationColumns)
 	weight := &huma.Param{Name: "weight", In: "query", Description: "The sampling weight of each observation: 10 if one frame in ten was kept", Example: 10,
 		Schema: &huma.Schema{Type: huma.TypeNumber}}
 	in.add(server, &huma.Operation{
@@ -90,9 +85,7 @@ func readObserved(c huma.Context, now time.Time) (*loop.Post, *loop.Observation,
 	post := &loop.Post{Space: c.Query("space"), Run: c.Query("source"), Key: c.Header("Idempotency-Key")}
 	observed := &loop.Observation{Count: 1, Weight: 1}
 	checkShared(post, wrong, "query.source")
-	if post.Run == "" {
-		post.Run = defaultSource
-	}
+	post.Run = cmp.Or(post.Run, defaultSource)
 	if text := c.Query("weight"); text != "" {
 		w, err := strconv.ParseFloat(text, 64)
 		if err != nil || !(w > 0 && w <= loop.MaxObservedWeight) {
@@ -226,9 +219,7 @@ func (b *builder) endObservation() {
 	d.out.Observed = &seen
 	b.setTexts()
 	b.checkTexts()
-	if d.out.Group == "" {
-		d.out.Group = d.out.Example
-	}
+	d.out.Group = cmp.Or(d.out.Group, d.out.Example)
 	if count := d.raw[countAt]; count.Known {
 		if !(count.Number >= 0 && count.Number <= loop.MaxCount && count.Number == math.Trunc(count.Number)) {
 			b.mistake(countColumn, finite(count.Number), "%v is not a count (a whole number from 0 to %d)", count.Number, int64(loop.MaxCount))

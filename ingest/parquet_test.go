@@ -18,6 +18,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 
 	"hone/api"
+	"hone/internal/flatbuffer"
 )
 
 // parquetFile writes a row group per rows text, as stream does batches.
@@ -114,11 +115,11 @@ func TestLibraryBelievesClaims(t *testing.T) {
 		t.Fatal(err)
 	}
 	meta := b.Bytes()[8:]
-	at, ok := root(meta).field(2)
+	header, ok := flatbuffer.Root(meta).Table(2)
 	if !ok {
 		t.Fatal("no header")
 	}
-	pairs, n := table{meta, indirect(meta, at)}.vector(2)
+	pairs, n := header.Vector(2)
 	if n != 1 {
 		t.Fatalf("%d pairs", n)
 	}

@@ -87,15 +87,7 @@ func unknownParameters(c huma.Context, wrong *mistakes, known ...string) {
 func validVersion(s string) bool { return loop.ValidName("v"+s) && s != "" && len(s) < 63 }
 
 func printable(s string) bool {
-	if !utf8.ValidString(s) {
-		return false
-	}
-	for _, c := range []byte(s) {
-		if c < 0x20 || c == 0x7f {
-			return false
-		}
-	}
-	return true
+	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return r < 0x20 || r == 0x7f })
 }
 
 // assignKey assigns an idempotency key to a post that has none (C22). If the post names a run, the key is derived from

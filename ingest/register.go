@@ -32,12 +32,7 @@ func (in *Ingest) Register(server huma.API) {
 		return &huma.Param{Name: name, In: "query", Description: description, Example: example, Required: required,
 			Schema: &huma.Schema{Type: huma.TypeString, MaxLength: new(maxName)}}
 	}
-	row := huma.SchemaFromType(schemas, reflect.TypeFor[api.OutcomeRow]())
-	for _, c := range loop.OutcomeColumns {
-		if member := row.Properties[c.Name]; member != nil {
-			member.Description = c.Doc
-		}
-	}
+	row := rowSchema[api.OutcomeRow](schemas, loop.OutcomeColumns)
 	row.AdditionalProperties = &huma.Schema{Type: huma.TypeNumber, Nullable: true, Description: "A metric of the post's task"}
 	op := &huma.Operation{
 		OperationID: "post-outcomes",
@@ -72,6 +67,17 @@ func (in *Ingest) Register(server huma.API) {
 	in.add(server, op, in.outcomes)
 	in.registerObservations(server, parameter)
 	in.registerScores(server, parameter)
+}
+
+// rowSchema returns the schema of a row of type T, whose properties are described as the columns are.
+func rowSchema[T any](schemas huma.Registry, columns []loop.OutcomeColumn) *huma.Schema {
+	row := huma.SchemaFromType(schemas, reflect.TypeFor[T]())
+	for _, c := range columns {
+		if member := row.Properties[c.Name]; member != nil {
+			member.Description = c.Doc
+		}
+	}
+	return row
 }
 
 // requestBody describes the encodings of rows, with a row as NDJSON and as CSV.
@@ -309,9 +315,6 @@ type decodeFunc func(io.Reader, *builder) error
 
 // decoder chooses by the content type.
 func decoder(c huma.Context) (decodeFunc, *api.Problem) {
-	refuse := func(detail string) (decodeFunc, *api.Problem) {
-		return nil, api.NewProblem(http.StatusUnsupportedMediaType, detail)
-	}
 	kind, _, err := mime.ParseMediaType(c.Header("Content-Type"))
 	if err != nil {
 		kind = c.Header("Content-Type")
@@ -328,5 +331,5 @@ func decoder(c huma.Context) (decodeFunc, *api.Problem) {
 	case api.JSON:
 		return decodeList, nil
 	}
-	return refuse(strings.TrimPrefix(c.Operation().Path, "/v1/") + " are posted as " + api.NDJSON + ", " + api.Arrow + ", " + api.Parquet + " or " + api.CSV + ", not as " + quote(kind))
+	return nil, api.NewProblem(http.StatusUnsupportedMediaType, strings.TrimPrefix(c.Operation().Path, "/v1/")+" are posted as "+api.NDJSON+", "+api.Arrow+", "+api.Parquet+" or "+api.CSV+", not as "+quote(kind))
 }

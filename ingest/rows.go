@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -119,7 +121,7 @@ type builder struct {
 	maxBytes int64
 }
 
-func (b *builder) unpacked() int64 { return or(b.maxBytes, maxBody) }
+func (b *builder) unpacked() int64 { return cmp.Or(b.maxBytes, maxBody) }
 
 // rowBytes is the size of an outcome without its strings, codes and numbers.
 const rowBytes = int64(unsafe.Sizeof(loop.Outcome{}))
@@ -243,10 +245,7 @@ func (b *builder) text(f int, name string) {
 			quote(name), b.names[f], factor.Levels[0].Low, factor.Levels[len(factor.Levels)-1].High)
 		return
 	}
-	names := make([]string, len(b.space.Factors[f].Levels))
-	for l, level := range b.space.Factors[f].Levels {
-		names[l] = level.Name
-	}
+	names := lists.Map(b.space.Factors[f].Levels, func(l loop.Level) string { return l.Name })
 	b.mistake(b.names[f], name, "%s is not a level of %q%s", quote(name), b.names[f], suggest(name, names))
 }
 
@@ -343,16 +342,12 @@ func (b *builder) end() {
 		if out.Sample.IsZero() {
 			b.mistake(sampleColumn, sample, "%s is not a digest (sha256: and 64 lower-case hex digits)", quote(sample))
 		}
-		if out.Example == "" {
-			out.Example = sample
-		}
+		out.Example = cmp.Or(out.Example, sample)
 	}
 	if out.Example == "" {
 		b.mistake(exampleColumn, nil, "the row names neither an example nor a sample (an example is your own name for the row, such as a file name or an ID)")
 	}
-	if out.Group == "" {
-		out.Group = out.Example
-	}
+	out.Group = cmp.Or(out.Group, out.Example)
 	b.checkTexts()
 	b.deriveCorrect()
 	out.Correct, out.Unseen = d.raw[correctAt].Truth, d.raw[unseenAt].Truth

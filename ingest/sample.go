@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -19,11 +20,7 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 	var known map[loop.Digest]loop.Resolved
 	var placed map[loop.PlacedSample]loop.Resolved
 	if len(b.digests) > 0 {
-		digests := make([]loop.Digest, 0, len(b.digests))
-		for d := range b.digests {
-			digests = append(digests, d)
-		}
-		slices.SortFunc(digests, func(a, b loop.Digest) int { return slices.Compare(a[:], b[:]) })
+		digests := slices.SortedFunc(maps.Keys(b.digests), func(a, b loop.Digest) int { return slices.Compare(a[:], b[:]) })
 		set := evalSet
 		if b.scored {
 			set = loop.AnyTrainingSet
@@ -85,9 +82,7 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 				continue
 			}
 		case out.Sample.IsZero():
-			if out.Origin == "" {
-				out.Origin = loop.Real
-			}
+			out.Origin = cmp.Or(out.Origin, loop.Real)
 			continue
 		case !ok:
 			b.mistake(sampleColumn, out.Sample.String(), "no committed sample of space %q has this digest", b.space.Name)
@@ -131,10 +126,7 @@ func unnamed(out *loop.Outcome) bool {
 // applySample copies the scenario, origin and weight of the referenced sample into an outcome. A conflicting value in
 // the row is a validation error.
 func (b *builder) applySample(out *loop.Outcome, r *loop.Resolved) {
-	origin := r.Origin
-	if origin == "" {
-		origin = loop.Synthetic
-	}
+	origin := cmp.Or(r.Origin, loop.Synthetic)
 	if out.Origin != "" && out.Origin != origin {
 		b.mistake(originColumn, string(out.Origin), "the sample is %s (leave origin out)", origin)
 	}

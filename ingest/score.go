@@ -3,7 +3,6 @@ package ingest
 import (
 	"math"
 	"net/http"
-	"reflect"
 	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -26,12 +25,7 @@ var (
 // registerScores adds POST /v1/scores.
 func (in *Ingest) registerScores(server huma.API, parameter func(name, description, example string, required bool) *huma.Param) {
 	schemas := server.OpenAPI().Components.Schemas
-	row := huma.SchemaFromType(schemas, reflect.TypeFor[api.ScoreRow]())
-	for _, c := range loop.ScoreColumns {
-		if member := row.Properties[c.Name]; member != nil {
-			member.Description = c.Doc
-		}
-	}
+	row := rowSchema[api.ScoreRow](schemas, loop.ScoreColumns)
 	const digest = "sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
 	in.add(server, &huma.Operation{
 		OperationID: "post-scores",

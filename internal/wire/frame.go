@@ -7,6 +7,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -306,16 +307,11 @@ func Decode(b []byte) (Frame, error) {
 		return Frame{}, &loop.Error{Field: "version", Problem: fmt.Sprintf("frame of version %d", f.Version),
 			Remedy: fmt.Sprintf("this end speaks version %d: use equal builds", Version)}
 	}
-	kinds := 0
-	for _, set := range []bool{f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
+	sent := []bool{f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
 		f.Welcome != nil, f.Definition != nil, f.Lease != nil, f.Staged != nil, f.Committed != nil,
 		f.Cards != nil, f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Error != nil,
-		f.Upload != nil, f.Target != nil, f.Waiting != nil, f.Meters != nil} {
-		if set {
-			kinds++
-		}
-	}
-	if kinds != 1 {
+		f.Upload != nil, f.Target != nil, f.Waiting != nil, f.Meters != nil}
+	if kinds := lists.Count(sent, func(set bool) bool { return set }); kinds != 1 {
 		return Frame{}, &loop.Error{Problem: fmt.Sprintf("a frame of %d known kinds; it has exactly one", kinds)}
 	}
 	return f, nil

@@ -3,6 +3,7 @@ package wire
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"sync/atomic"
 
 	"hone/loop"
@@ -38,11 +39,7 @@ func findLayout(count int) *layout {
 	mark := func(column uint64) uint64 { return 0xB5E2_9D46_1FC8_73A0 + column }
 	row := loop.Staged{Index: mark(0), Offset: int64(mark(2)), Length: int64(mark(3))}
 	binary.LittleEndian.PutUint64(row.Digest[:], mark(1))
-	samples := make([]loop.Staged, count)
-	for i := range samples {
-		samples[i] = row
-	}
-	stream, err := writeRows(samples)
+	stream, err := writeRows(slices.Repeat([]loop.Staged{row}, count))
 	if err != nil {
 		return nil
 	}

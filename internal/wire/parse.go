@@ -14,18 +14,14 @@ func GeneratorOf(g loop.Generator) Generator {
 // Parse validates a generator and converts it.
 func (g Generator) Parse() (loop.Generator, error) {
 	out := loop.Generator{Name: g.Name, Version: g.Version, Deterministic: g.Deterministic}
-	return out, checkGenerator(out)
-}
-
-func checkGenerator(g loop.Generator) error {
 	if !loop.ValidName(g.Name) {
-		return &loop.Error{Field: "generator.name", Problem: fmt.Sprintf("%q is not a name", Clip(g.Name))}
+		return out, &loop.Error{Field: "generator.name", Problem: fmt.Sprintf("%q is not a name", Clip(g.Name))}
 	}
 	if g.Version == "" || len(g.Version) > maxVersion {
-		return &loop.Error{Field: "generator.version", Problem: fmt.Sprintf("a version of %d bytes", len(g.Version)),
+		return out, &loop.Error{Field: "generator.version", Problem: fmt.Sprintf("a version of %d bytes", len(g.Version)),
 			Remedy: fmt.Sprintf("1 to %d bytes", maxVersion)}
 	}
-	return nil
+	return out, nil
 }
 
 // Parse validates a hello and converts it.
