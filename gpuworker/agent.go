@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/wait"
 	"hone/internal/wire"
 	"hone/loop"
 )
@@ -154,9 +155,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	o.MaxBackoff = cmp.Or(o.MaxBackoff, 10*time.Second)
 	o.CardsEvery = cmp.Or(o.CardsEvery, 10*time.Second)
 	o.Silence = cmp.Or(o.Silence, 1500*time.Millisecond)
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	client := api.NewWithToken(o.Server, o.Token)
 	switch {
 	case client.Err() != nil:
@@ -202,7 +201,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 			return nil, &loop.Error{Field: "generators", Problem: fmt.Sprintf("generator %q is there twice", name)}
 		}
 		a.generators[g.Describe().Name] = g
-		a.cooldowns[g.Describe().Name] = &cooldown{pause: backoff{min: o.MinBackoff, max: o.MaxBackoff}}
+		a.cooldowns[g.Describe().Name] = &cooldown{pause: wait.Backoff{Min: o.MinBackoff, Max: o.MaxBackoff}}
 	}
 	// Fail early on a hello that the hub would reject.
 	if _, err := a.hello(strings.Repeat("0", 16)).Parse(); err != nil {

@@ -3,6 +3,7 @@ package gpuworker
 import (
 	"time"
 
+	"hone/internal/wait"
 	"hone/internal/wire"
 )
 
@@ -18,9 +19,7 @@ func (a *Agent) watchCards() {
 			a.link.tellCards()
 		}
 		a.mu.Unlock()
-		select {
-		case <-tick.C:
-		case <-a.life.Done():
+		if !wait.For(a.life, tick.C) {
 			return
 		}
 	}

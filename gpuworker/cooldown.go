@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -12,7 +13,7 @@ import (
 // lock guards it.
 type cooldown struct {
 	// pause grows until a unit succeeds.
-	pause backoff
+	pause wait.Backoff
 	// until is the end of the backoff; down is the time until which the generator has no process.
 	until, down time.Time
 	// parked counts the generator's units that wait for the backoff to end.
@@ -36,7 +37,7 @@ func (a *Agent) fails(u loop.Unit, g Generator, err error) {
 	}
 	r := a.cooldowns[g.Describe().Name]
 	if now := time.Now(); now.After(r.until) { // units that fail together count once
-		r.until = now.Add(r.pause.grow())
+		r.until = now.Add(r.pause.Next())
 	}
 	if r.down = down; down.After(r.until) {
 		r.until = down
@@ -70,7 +71,7 @@ func (a *Agent) postpone(t task) bool {
 		left = min(left, a.o.MinBackoff)
 	}
 	a.wg.Go(func() {
-		sleep(a.stop, left)
+		wait.Sleep(a.stop, left)
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		if j.phase == postponed {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math/rand/v2"
 	"time"
 
 	faults "hone/internal/fault"
+	"hone/internal/wait"
 	"hone/internal/wire"
 	"hone/loop"
 )
@@ -54,7 +54,7 @@ type held struct {
 func (a *Agent) deliver(h *held) {
 	u := h.delivery.Unit
 	log := a.o.Logger.With("unit", u.ID())
-	pause := backoff{min: a.o.MinBackoff, max: a.o.MaxBackoff}
+	pause := wait.Backoff{Min: a.o.MinBackoff, Max: a.o.MaxBackoff}
 	rows, err := wire.EncodeRows(h.delivery.Samples)
 	if err != nil {
 		a.forget(h)
@@ -180,9 +180,7 @@ func (a *Agent) await() *link {
 		if ready {
 			return l
 		}
-		select {
-		case <-news:
-		case <-a.life.Done():
+		if !wait.For(a.life, news) {
 			return nil
 		}
 	}
@@ -212,12 +210,10 @@ func (a *Agent) upload(l *link, h *held) (bundle []byte, err error) {
 	defer context.AfterFunc(l.socket.ctx, cancel)()
 	a.queue(h, true)
 	defer a.queue(h, false)
-	select {
-	case a.uploads <- struct{}{}:
-		defer func() { <-a.uploads }()
-	case <-ctx.Done():
+	if !wait.Send(ctx, a.uploads, struct{}{}) {
 		return nil, fmt.Errorf("stage: %w", ctx.Err())
 	}
+	defer func() { <-a.uploads }()
 	if a.tryDirect(ctx, l, h, f) {
 		return nil, nil
 	}
@@ -275,37 +271,10 @@ func (a *Agent) forget(h *held) {
 
 // backOff waits before a delivery is retried, at most a second while the agent is stopping. It reports false if
 // the agent has stopped.
-func (a *Agent) backOff(pause *backoff) bool {
+func (a *Agent) backOff(pause *wait.Backoff) bool {
 	if a.stop.Err() != nil {
-		pause.max = min(pause.max, time.Second)
-		return pause.wait(a.life)
+		pause.Max = min(pause.Max, time.Second)
+		return pause.Wait(a.life)
 	}
-	return pause.wait(a.stop) || a.life.Err() == nil
-}
-
-// backoff is exponential backoff with jitter.
-type backoff struct{ min, max, bound time.Duration }
-
-func (b *backoff) reset() { b.bound = 0 }
-
-// wait sleeps for the next delay. It reports false if ctx is done first.
-func (b *backoff) wait(ctx context.Context) bool { return sleep(ctx, b.grow()) }
-
-// grow doubles the bound, and returns a random delay between half and all of it.
-func (b *backoff) grow() time.Duration {
-	b.bound = min(max(2*b.bound, b.min), b.max)
-	half := b.bound / 2
-	return half + rand.N(half+1)
-}
-
-// sleep waits for the duration. It reports false if ctx is done first.
-func sleep(ctx context.Context, pause time.Duration) bool {
-	t := time.NewTimer(pause)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return pause.Wait(a.stop) || a.life.Err() == nil
 }

@@ -132,9 +132,7 @@ func (d *draft) close(cause error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.closed = true
-	if d.err == nil {
-		d.err = cause
-	}
+	d.err = cmp.Or(d.err, cause)
 }
 
 // complete ends emission and returns an error if it failed or is incomplete.
@@ -172,12 +170,9 @@ func (d *draft) finish() (rows []loop.Staged, size int64, err error) {
 
 // discard removes a draft's remaining files. A draft that was moved into the spool has none.
 func (d *draft) discard() {
+	d.close(errors.New("emitted after Make had returned"))
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.closed = true
-	if d.err == nil {
-		d.err = errors.New("emitted after Make had returned")
-	}
 	_ = d.file.Close()      // closed already, if all went well
 	_ = os.RemoveAll(d.dir) // renamed already, if all went well
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/internal/wait"
 	"hone/internal/wire"
 )
 
@@ -83,9 +84,7 @@ type Hub struct {
 
 // NewHub returns a hub; it starts nothing.
 func NewHub(o HubOptions) *Hub {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.MaxWorkers = cmp.Or(o.MaxWorkers, 20_000)
 	o.Grace = cmp.Or(o.Grace, 10*time.Second)
 	o.Small = min(o.Small, wire.MaxSmall)
@@ -141,11 +140,7 @@ func (h *Hub) Run(ctx context.Context) error {
 		_ = h.o.Dispatcher.Ask(id, 0) // fails only if the session has ended
 	}
 
-	grace := time.NewTimer(h.o.Grace)
-	defer grace.Stop()
-	select {
-	case <-h.idle:
-	case <-grace.C:
+	if !wait.Within(h.o.Grace, h.idle) {
 		h.o.Logger.Warn("deliveries are still being judged; their workers will deliver again", "after", h.o.Grace)
 	}
 	h.mu.Lock()
@@ -238,9 +233,7 @@ func (h *Hub) judged(bytes int) {
 // closeOnce closes a channel unless it is closed already, since Run may close it too. The caller holds the
 // hub's lock.
 func closeOnce(c chan struct{}) {
-	select {
-	case <-c:
-	default:
+	if !wait.Closed(c) {
 		close(c)
 	}
 }
@@ -262,13 +255,11 @@ func (h *Hub) admit(ctx context.Context, s *session) error {
 			return errors.New("another worker of that name is connected; give each worker a name and a directory of its own")
 		}
 		old.socket.end(errReplaced)
-		select {
-		case <-old.left:
-			if s.inherits = ""; errors.Is(context.Cause(old.socket.ctx), errReplaced) {
-				s.inherits = old.id
-			}
-		case <-ctx.Done():
+		if !wait.For(ctx, old.left) {
 			return context.Cause(ctx)
+		}
+		if s.inherits = ""; errors.Is(context.Cause(old.socket.ctx), errReplaced) {
+			s.inherits = old.id
 		}
 	}
 }

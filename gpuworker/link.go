@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hone/internal/leadersocket"
+	"hone/internal/wait"
 	"hone/internal/wire"
 	"hone/loop"
 )
@@ -84,7 +85,7 @@ const maxReconnect = time.Second
 
 // stayConnected reconnects until the agent stops.
 func (a *Agent) stayConnected() {
-	pause := backoff{min: a.o.MinBackoff, max: min(a.o.MaxBackoff, maxReconnect)}
+	pause := wait.Backoff{Min: a.o.MinBackoff, Max: min(a.o.MaxBackoff, maxReconnect)}
 	var warned time.Time // rate-limits warnings by time, since each attempt may fail differently
 	for {
 		began := time.Now()
@@ -101,7 +102,7 @@ func (a *Agent) stayConnected() {
 			return
 		}
 		if time.Since(began) > maxReconnect || errors.Is(err, leadersocket.ErrMoved) {
-			pause.reset() // the connection was healthy, or the new leader is known
+			pause.Reset() // the connection was healthy, or the new leader is known
 			warned = time.Time{}
 		}
 		level := slog.LevelInfo
@@ -109,7 +110,7 @@ func (a *Agent) stayConnected() {
 			level, warned = slog.LevelWarn, time.Now()
 		}
 		a.o.Logger.Log(a.life, level, "not connected; trying again", "server", a.client.Servers.String(), "error", err)
-		if !pause.wait(a.life) {
+		if !pause.Wait(a.life) {
 			return
 		}
 	}

@@ -59,7 +59,7 @@ func (a *Agent) serve(t task) {
 	a.mu.Lock()
 	a.busy[t.unit].phase, a.lasted = spooling, took
 	a.paces.Add(t.generator.Describe().Name, t.expander.paceSettings(t.unit), t.unit.Count, took.Milliseconds(), loading.Milliseconds())
-	a.cooldowns[t.generator.Describe().Name].pause.reset()
+	a.cooldowns[t.generator.Describe().Name].pause.Reset()
 	used := a.usageOf(t.unit)
 	reading := a.meter(t)
 	a.mu.Unlock()
@@ -130,11 +130,9 @@ func (a *Agent) generate(t task, d *draft, spent *unitTimer) error {
 	case <-ctx.Done():
 	}
 	d.close(context.Cause(ctx)) // reject samples emitted from now on
-	timer := time.NewTimer(hangTimeout)
-	defer timer.Stop()
 	select {
 	case <-done:
-	case <-timer.C:
+	case <-time.After(hangTimeout):
 		a.abandon(done)
 	}
 	return context.Cause(ctx)

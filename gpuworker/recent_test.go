@@ -1,11 +1,8 @@
 package gpuworker
 
 import (
-	"context"
 	"slices"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"pgregory.net/rapid"
 )
@@ -31,32 +28,6 @@ func TestBothEndsRememberTheSame(t *testing.T) {
 			if len(hub.known) != len(last) || !slices.Equal(hub.order, last) || !slices.Equal(agent.order, last) {
 				t.Fatalf("known %v, want %v", hub.order, last)
 			}
-		}
-	})
-}
-
-func TestBackoff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := backoff{min: time.Second, max: 10 * time.Second}
-		for _, bound := range []time.Duration{1, 2, 4, 8, 10, 10} {
-			began := time.Now()
-			if !b.wait(t.Context()) {
-				t.Fatal("ended")
-			}
-			if d := time.Since(began); d < bound*time.Second/2 || d > bound*time.Second {
-				t.Errorf("waited %v, want half to all of %d s", d, bound)
-			}
-		}
-		b.reset()
-		began := time.Now()
-		b.wait(t.Context())
-		if d := time.Since(began); d > time.Second {
-			t.Errorf("waited %v after a reset", d)
-		}
-		ctx, cancel := context.WithCancel(t.Context())
-		cancel()
-		if b.wait(ctx) {
-			t.Error("waited for nothing")
 		}
 	})
 }

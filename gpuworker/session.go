@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"hone/internal/lists"
 	"hone/internal/wire"
 	"hone/loop"
 )
@@ -271,10 +272,7 @@ func (s *session) deliver(sent *wire.Delivery) error {
 			s.judging -= len(deliveries)
 			s.mu.Unlock()
 		}
-		later := make([]wire.Answer, len(deliveries))
-		for i := range later {
-			later[i] = wire.Answer{Unit: sent.Made[i].Unit, Problem: "not now"}
-		}
+		later := lists.Map(sent.Made, func(m wire.Made) wire.Answer { return wire.Answer{Unit: m.Unit, Problem: "not now"} })
 		s.socket.post(wire.Frame{Later: later})
 		return nil
 	}

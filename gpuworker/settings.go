@@ -1,6 +1,7 @@
 package gpuworker
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -60,11 +61,7 @@ func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i in
 		if err != nil {
 			return err
 		}
-		took := time.Duration(told.Load())
-		if took == 0 {
-			took = time.Since(*began.Load())
-		}
-		worked += took
+		worked += cmp.Or(time.Duration(told.Load()), time.Since(*began.Load()))
 	}
 	spent.tell(worked)
 	return nil

@@ -1,6 +1,7 @@
 package gpuworker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -155,10 +156,8 @@ func (a *Agent) transfer(ctx context.Context, t *wire.Target, u loop.Unit, body 
 	switch {
 	case t.URL != "":
 		return a.put(ctx, t.URL, body, size)
-	case t.Draft != "" && a.o.Lake != "":
-		return fillDraft(a.o.Lake, a.o.Name, u, t.Draft, body)
 	case t.Draft != "":
-		return fillDraft(t.Dir, a.o.Name, u, t.Draft, body)
+		return fillDraft(cmp.Or(a.o.Lake, t.Dir), a.o.Name, u, t.Draft, body)
 	}
 	return fmt.Errorf("the leader issued no upload target: %s", t.Problem)
 }

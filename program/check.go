@@ -153,11 +153,10 @@ func newChecker(ctx context.Context) *checker {
 func CheckGenerator(ctx context.Context, o Options, space *loop.Space) ([]Finding, error) {
 	x := newChecker(ctx)
 	o.strict = true
-	g, ok := x.open(func() (openedProgram, error) { return OpenGenerator(ctx, o) })
-	if !ok {
-		return x.findings, ctx.Err()
+	generator, err := OpenGenerator(ctx, o)
+	if err != nil {
+		return notStarted(err), ctx.Err()
 	}
-	generator := g.(*Generator)
 	x.idleViolation, x.prints = generator.pool.idleViolation, generator.pool.prints
 	d := generator.Describe()
 	x.passed(checkDescribes, "a description with a version", fmt.Sprintf("version %s, outputs %v, deterministic %v", d.Version, generator.Outputs(), d.Deterministic))
@@ -214,15 +213,8 @@ func (c counted) Make(ctx context.Context, u Unit, emit func(index uint64, membe
 	return complete(done{Samples: &n}, n, asked)
 }
 
-// openedProgram is a generator or gate that was started for a check.
-type openedProgram interface{ Close() error }
-
-// open starts a program, or records why it failed to start.
-func (x *checker) open(start func() (openedProgram, error)) (openedProgram, bool) {
-	t, err := start()
-	if err == nil {
-		return t, true
-	}
+// notStarted returns the findings for a program that failed to start.
+func notStarted(err error) []Finding {
 	f := Finding{Check: checkDescribes, Expected: "that it starts", Got: err.Error()}
 	if b, ok := errors.AsType[*ProtocolViolation](err); ok {
 		f.Expected, f.Got, f.Remedy = b.Expected, b.Got, b.Remedy
@@ -230,8 +222,7 @@ func (x *checker) open(start func() (openedProgram, error)) (openedProgram, bool
 			f.Got += "; standard error ends with:\n" + b.Last
 		}
 	}
-	x.add(f)
-	return nil, false
+	return []Finding{f}
 }
 
 // Parameters of the test unit.

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -15,11 +17,10 @@ import (
 func CheckGate(ctx context.Context, o Options, samples []TestSample) ([]Finding, error) {
 	x := newChecker(ctx)
 	x.names[RuleOutputs], x.names[RuleFiles] = "has the scores it describes", "leaves the samples' files alone"
-	t, ok := x.open(func() (openedProgram, error) { return OpenGate(ctx, o) })
-	if !ok {
-		return x.findings, ctx.Err()
+	g, err := OpenGate(ctx, o)
+	if err != nil {
+		return notStarted(err), ctx.Err()
 	}
-	g := t.(*Gate)
 	g.watched = true
 	x.idleViolation, x.prints = g.pool.idleViolation, g.pool.prints
 	x.passed(checkDescribes, "a description with a version", fmt.Sprintf("version %s, scores %v", g.Version(), g.pool.described.Scores))
@@ -127,7 +128,7 @@ func (x *checker) judges(g *Gate, o Options, samples []TestSample) bool {
 
 func (x *checker) same(samples []TestSample, first map[uint64]judged, others map[string]map[uint64]judged) {
 	const check, expected = "same sample, same verdict", "the same verdict and scores whenever a sample is judged again"
-	for _, where := range sortedKeys(others) {
+	for _, where := range slices.Sorted(maps.Keys(others)) {
 		for _, s := range samples {
 			if a, b := first[s.Index], others[where][s.Index]; a != b {
 				x.add(Finding{Check: check, Expected: expected, Got: fmt.Sprintf("sample %d: %+v, and %+v %s", s.Index, a, b, where),
@@ -155,10 +156,7 @@ func Specimens(ctx context.Context, m Maker, space *loop.Space) ([]TestSample, e
 	if err != nil {
 		return nil, err
 	}
-	var samples []TestSample
-	for i := range u.Samples {
-		s := &u.Samples[i]
-		samples = append(samples, TestSample{Space: space, Index: s.Index, Scenario: s.Scenario, Members: members[s.Index]})
-	}
-	return samples, nil
+	return lists.Map(u.Samples, func(s Sample) TestSample {
+		return TestSample{Space: space, Index: s.Index, Scenario: s.Scenario, Members: members[s.Index]}
+	}), nil
 }

@@ -1,6 +1,10 @@
 package program
 
-import "slices"
+import (
+	"slices"
+
+	"hone/internal/wait"
+)
 
 // Places supplies extra environment variables for each process slot, numbered from 0, such as
 // "CUDA_VISIBLE_DEVICES=1". HONE_SLOT, the slot number, is always set.
@@ -44,10 +48,5 @@ func (p *pool) abandon(failed *process) {
 		p.o.Room.abandon(p.tenant, slot)
 		return
 	}
-	p.spawn(func() { // permanently occupy the slot's semaphore token
-		select {
-		case p.turns <- struct{}{}:
-		case <-p.life.Done():
-		}
-	})
+	p.spawn(func() { wait.Send(p.life, p.turns, struct{}{}) }) // permanently occupy the slot's semaphore token
 }

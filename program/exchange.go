@@ -34,32 +34,16 @@ type exchange struct {
 }
 
 // exchanges routes the messages that name their request. The zero value is ready for use.
-type exchanges struct {
-	mu   sync.Mutex
-	byID map[string]*exchange
-}
+type exchanges struct{ byID sync.Map }
 
-func (all *exchanges) add(x *exchange) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if all.byID == nil {
-		all.byID = make(map[string]*exchange)
-	}
-	all.byID[x.request.id] = x
-}
+func (all *exchanges) add(x *exchange) { all.byID.Store(x.request.id, x) }
 
-func (all *exchanges) remove(x *exchange) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if all.byID[x.request.id] == x {
-		delete(all.byID, x.request.id)
-	}
-}
+func (all *exchanges) remove(x *exchange) { all.byID.CompareAndDelete(x.request.id, x) }
 
 func (all *exchanges) find(id string) *exchange {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	return all.byID[id]
+	found, _ := all.byID.Load(id)
+	x, _ := found.(*exchange)
+	return x
 }
 
 // route handles a notice, or passes a concurrent program's response to its request. It reports false for any other

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -43,7 +44,7 @@ func (g *Gate) Parameters() []loop.GateParameter { return g.pool.described.Param
 func (g *Gate) With(space *loop.Space, setup loop.GateSetup, samples func(parameter string) iter.Seq2[TestSample, error]) (*Gate, error) {
 	with := &Gate{pool: g.pool, watched: g.watched, next: g.next, references: g.references,
 		setup: &gateSetup{Parameters: setup.Parameters, References: map[string]reference{}}}
-	for _, parameter := range sortedKeys(setup.References) {
+	for _, parameter := range slices.Sorted(maps.Keys(setup.References)) {
 		r := setup.References[parameter]
 		entry, _ := g.references.LoadOrStore(fmt.Sprint(r, r.Manifest, space.Name, space.Version, g.fitted(parameter)), new(referenceDir))
 		dir, err := entry.(*referenceDir).get(g.pool.scratch, samples(parameter))

@@ -255,9 +255,5 @@ func complete(end done, asked int, open map[uint64]bool) error {
 }
 
 func gaveUp(f failed) error {
-	reason := f.Error
-	if reason == "" {
-		reason = "without a reason"
-	}
-	return &ProtocolViolation{Rule: RuleMade, Expected: "an answer", Got: "the program says that it failed: " + reason}
+	return &ProtocolViolation{Rule: RuleMade, Expected: "an answer", Got: "the program says that it failed: " + cmp.Or(f.Error, "without a reason")}
 }

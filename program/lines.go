@@ -139,11 +139,8 @@ func (w *outputLog) keep(text string) {
 	if strings.TrimSpace(text) == "" {
 		return
 	}
-	if len(w.last) == lastLines {
-		copy(w.last, w.last[1:])
-		w.last = w.last[:lastLines-1]
-	}
 	w.last = append(w.last, text)
+	w.last = w.last[max(0, len(w.last)-lastLines):]
 }
 
 // end returns the tail, indented for an error message.

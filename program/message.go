@@ -7,11 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -243,16 +247,8 @@ func parse(line []byte, awaited map[string]any) (kind string, err error) {
 
 // oneOf lists the awaited message types that signal progress, for error messages.
 func oneOf(awaited map[string]any) string {
-	s := ""
-	for _, kind := range []string{"description", "sample", "verdict", "done", "usage", "waiting"} {
-		if _, ok := awaited[kind]; ok {
-			if s != "" {
-				s += " or "
-			}
-			s += fmt.Sprintf("%q", kind)
-		}
-	}
-	return s
+	kinds := lists.Filter([]string{"description", "sample", "verdict", "done", "usage", "waiting"}, func(kind string) bool { return awaited[kind] != nil })
+	return strings.Join(lists.Map(kinds, strconv.Quote), " or ")
 }
 
 // check validates a description.
@@ -333,7 +329,7 @@ func (v *verdict) answer() (accepted bool, reason string, scores []loop.Score, e
 	case len(v.Scores) > maxScores:
 		return refuse(fmt.Sprintf("at most %d scores", maxScores), strconv.Itoa(len(v.Scores)), "")
 	}
-	for _, name := range sortedKeys(v.Scores) {
+	for _, name := range slices.Sorted(maps.Keys(v.Scores)) {
 		value := v.Scores[name]
 		if !loop.ValidName(name) || math.IsNaN(value) || math.IsInf(value, 0) {
 			return refuse("finite scores with names", fmt.Sprintf("%s = %v", quoted(name), value), "a letter, then up to 62 letters, digits, '_', '.' or '-'")

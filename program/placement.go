@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"hone/internal/lists"
 )
 
 // placement decides which generator processes stay in GPU memory, which are evicted, and which queued unit runs
@@ -250,12 +252,7 @@ func (s *placement) victims(of *tenant, slot int, taken int64, spare map[*tenant
 	if size == 0 || free >= 0 {
 		return nil, true
 	}
-	var rest []*resident
-	for _, g := range s.residents {
-		if g.stage == resting && g.of != of && s.card(g.slot) == s.card(slot) {
-			rest = append(rest, g)
-		}
-	}
+	rest := lists.Filter(s.residents, func(g *resident) bool { return g.stage == resting && g.of != of && s.card(g.slot) == s.card(slot) })
 	slices.SortStableFunc(rest, func(a, b *resident) int { return a.used.Compare(b.used) })
 	ended := make(map[*tenant]int)
 	for _, g := range rest {

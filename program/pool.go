@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -125,10 +126,7 @@ func openPool(ctx context.Context, o Options) (*pool, error) {
 	o.UnitTimeout = cmp.Or(o.UnitTimeout, 10*time.Minute)
 	o.grace = cmp.Or(o.grace, 5*time.Second)
 	o.linger = cmp.Or(o.linger, 5*time.Second)
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	o.Logger = o.Logger.With("program", o.Name)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler)).With("program", o.Name)
 	switch {
 	case !loop.ValidName(o.Name):
 		return nil, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a name", o.Name), Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
@@ -240,8 +238,8 @@ func (p *pool) acquire(ctx context.Context) (*process, error) {
 		pause := time.Until(p.ready)
 		p.mu.Unlock()
 		if idle == nil {
-			if err := wait(ctx, pause); err != nil {
-				return nil, err
+			if ctx.Err() != nil || pause > 0 && !wait.Sleep(ctx, pause) {
+				return nil, context.Cause(ctx)
 			}
 			return p.start(ctx, anySlot)
 		}
@@ -352,11 +350,8 @@ func (p *pool) watch(process *process) {
 		}
 	}
 	p.mu.Lock()
-	for i, other := range p.idle {
-		if other == process {
-			p.idle = append(p.idle[:i], p.idle[i+1:]...)
-			break
-		}
+	if i := slices.Index(p.idle, process); i >= 0 {
+		p.idle = slices.Delete(p.idle, i, i+1)
 	}
 	p.mu.Unlock()
 	close(process.lost)
@@ -492,18 +487,4 @@ func (p *pool) backoffUntil() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.ready
-}
-
-func wait(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return context.Cause(ctx)
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

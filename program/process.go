@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hone/internal/child"
+	"hone/internal/wait"
 )
 
 // drained is how long the pipes of an exited program may stay open: a detached child (setsid) could hold them
@@ -164,14 +165,8 @@ func (p *process) read(stdout *os.File) {
 // left reports whether other processes of the group outlived this one. It waits briefly, since they may be
 // about to exit.
 func (p *process) left() bool {
-	deadline := time.NewTimer(drained)
-	defer deadline.Stop()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for groupLives(p.cmd.Process.Pid) {
-		select {
-		case <-tick.C:
-		case <-deadline.C:
+	for began := time.Now(); groupLives(p.cmd.Process.Pid); time.Sleep(20 * time.Millisecond) {
+		if time.Since(began) >= drained {
 			return true
 		}
 	}
@@ -179,21 +174,12 @@ func (p *process) left() bool {
 }
 
 // isGone reports whether nothing is left of the process.
-func (p *process) isGone() bool {
-	select {
-	case <-p.gone:
-		return true
-	default:
-		return false
-	}
-}
+func (p *process) isGone() bool { return wait.Closed(p.gone) }
 
 // signal sends s to the process group, which misses descendants that have left it. It does nothing after the
 // process has exited, because the group ID may have been reused.
 func (p *process) signal(s syscall.Signal) {
-	select {
-	case <-p.exited:
-	default:
+	if !wait.Closed(p.exited) {
 		_ = syscall.Kill(-p.cmd.Process.Pid, s)
 	}
 }
@@ -245,20 +231,17 @@ func (p *process) eofError(expected string) error {
 		return new(*p.cut) // each concurrent request gets its own
 	}
 	b := &ProtocolViolation{Rule: RuleAlive, Expected: expected, Remedy: "a program reads standard input until it ends, and ends then"}
-	timer := time.NewTimer(drained)
-	defer timer.Stop()
-	select {
-	case <-p.exited:
-		b.Got = "the end of the program: " + p.cmd.ProcessState.String()
-		switch p.cmd.ProcessState.ExitCode() {
-		case 0:
-		case 126, 127: // the shell could not run the command
-			b.Remedy = "the command is run by /bin/sh in the directory that Hone was started in; a script needs what runs it, as in python3 generator.py"
-		default:
-			b.Remedy = "standard error has the reason, if the program gave one"
-		}
-	case <-timer.C:
+	if !wait.Within(drained, p.exited) {
 		b.Got = "the end of standard output, although the program lives"
+		return b
+	}
+	b.Got = "the end of the program: " + p.cmd.ProcessState.String()
+	switch p.cmd.ProcessState.ExitCode() {
+	case 0:
+	case 126, 127: // the shell could not run the command
+		b.Remedy = "the command is run by /bin/sh in the directory that Hone was started in; a script needs what runs it, as in python3 generator.py"
+	default:
+		b.Remedy = "standard error has the reason, if the program gave one"
 	}
 	return b
 }
@@ -276,11 +259,7 @@ const killTimeout = 10 * time.Second
 
 // awaitGone waits until the process is gone, and abandons it after killTimeout.
 func (p *process) awaitGone() {
-	timer := time.NewTimer(killTimeout)
-	defer timer.Stop()
-	select {
-	case <-p.gone:
-	case <-timer.C:
+	if !wait.Within(killTimeout, p.gone) {
 		p.outputLog.log.Error("a killed process does not exit: it is blocked in the kernel; reboot this machine if this recurs")
 	}
 }
@@ -290,10 +269,10 @@ func (p *process) stop() (e ending) {
 	began := time.Now()
 	p.once.Do(func() { close(p.stopping) })
 	_ = p.stdin.Close()
-	if !p.exits() {
+	if !wait.Within(p.grace, p.exited) {
 		e.signalled = "SIGTERM"
 		p.signal(syscall.SIGTERM)
-		if !p.exits() {
+		if !wait.Within(p.grace, p.exited) {
 			e.signalled = "SIGKILL"
 			p.signal(syscall.SIGKILL)
 		}
@@ -303,30 +282,12 @@ func (p *process) stop() (e ending) {
 	return e
 }
 
-// exits reports whether the process exits within the grace period.
-func (p *process) exits() bool {
-	timer := time.NewTimer(p.grace)
-	defer timer.Stop()
-	select {
-	case <-p.exited:
-		return true
-	case <-timer.C:
-		return false
-	}
-}
-
 // ends waits until the process is gone, or has been stopped and failed to exit in time.
 func (p *process) ends() {
 	select {
 	case <-p.gone:
-		return
 	case <-p.stopping:
-	}
-	timer := time.NewTimer(2*p.grace + killTimeout)
-	defer timer.Stop()
-	select {
-	case <-p.gone:
-	case <-timer.C:
+		wait.Within(2*p.grace+killTimeout, p.gone)
 	}
 }
 

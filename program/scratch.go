@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -134,7 +135,7 @@ func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 	}
 	var members []loop.Member
 	left := int64(loop.MaxSampleBytes)
-	for _, name := range sortedKeys(files) {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
 		path := files[name]
 		if err := checkMember(name); err != nil {
 			return refuse("a member's name", err.Error(), "")
@@ -215,13 +216,4 @@ func kindOf(m fs.FileMode) string {
 	default:
 		return "no plain file"
 	}
-}
-
-func sortedKeys[V any](m map[string]V) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/lists"
 )
 
 // NodeToken is the ID of the derived token with which nodes call each other's API.
@@ -138,12 +139,7 @@ func (a *Authority) PEM() (text []byte) {
 }
 
 // Pins returns the pins for new tokens: the CA's own, then its successor's, if any.
-func (a *Authority) Pins() (pins []api.CAPin) {
-	for _, c := range a.certificates {
-		pins = append(pins, api.PinOf(c))
-	}
-	return pins
-}
+func (a *Authority) Pins() []api.CAPin { return lists.Map(a.certificates, api.PinOf) }
 
 // Key derives a key for a purpose with HKDF. All nodes derive the same one, and it reveals no other.
 func (a *Authority) Key(purpose string) [32]byte {

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"hone/internal/wait"
 )
 
 // handshakeTimeout bounds the time from accepting a connection to the end of its TLS handshake.
@@ -68,23 +70,14 @@ func (l *listener) run() {
 	for l.ctx.Err() == nil {
 		conn, err := l.Listener.Accept()
 		if err != nil {
-			l.deliver(accepted{err: err}) // the caller decides whether to back off or stop
+			wait.Send(l.ctx, l.results, accepted{err: err}) // the caller decides whether to back off or stop
 			continue
 		}
 		go func() {
-			if ready, err := l.negotiate(conn); err != nil || !l.deliver(accepted{conn: ready}) {
+			if ready, err := l.negotiate(conn); err != nil || !wait.Send(l.ctx, l.results, accepted{conn: ready}) {
 				_ = conn.Close()
 			}
 		}()
-	}
-}
-
-func (l *listener) deliver(r accepted) bool {
-	select {
-	case l.results <- r:
-		return true
-	case <-l.ctx.Done():
-		return false
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"hone/internal/lists"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -52,11 +54,7 @@ func (p *Pool) Judge(ctx context.Context, lookup func(string, int) (*loop.Defini
 	for campaign, at := range positions {
 		running.Go(func() { scatter(judged, at, p.run(ctx, jobs[campaign])) })
 	}
-	own := make([]loop.Delivery, len(local))
-	for i, at := range local {
-		own[i] = deliveries[at]
-	}
-	results, err := p.Stage.Judge(ctx, lookup, epoch, own)
+	results, err := p.Stage.Judge(ctx, lookup, epoch, lists.Map(local, func(at int) loop.Delivery { return deliveries[at] }))
 	scatter(judged, local, results)
 	running.Wait()
 	if err != nil || ctx.Err() != nil {
@@ -73,7 +71,6 @@ func scatter(into []loop.Judged, positions []int, results []loop.Judged) {
 
 // Repack writes the packs of judged deliveries again under another epoch, on any machine or else on the server.
 func (p *Pool) Repack(ctx context.Context, epoch uint64, before []loop.Judged) ([]loop.Judged, error) {
-	judged := make([]loop.Judged, 0, len(before))
 	var parts [][]loop.Judged
 	for samples, first, i := 0, 0, 0; i < len(before); i++ {
 		if samples += before[i].Delivery.Unit.Count; i+1 == len(before) || samples+before[i+1].Delivery.Unit.Count > loop.MaxUnit {
@@ -93,10 +90,7 @@ func (p *Pool) Repack(ctx context.Context, epoch uint64, before []loop.Judged) (
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("gate pool: repack: %w", err)
 	}
-	for _, part := range parts {
-		judged = append(judged, part...)
-	}
-	return judged, nil
+	return slices.Concat(parts...), nil
 }
 
 // attempts tracks which judges have had a job. A nil session is the server.
@@ -110,11 +104,7 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 	var a attempts
 	first := p.race(ctx, j, &a, false)
 	if first.err != nil {
-		judged := make([]loop.Judged, len(j.parcels))
-		for i := range judged {
-			judged[i] = loop.Judged{Delivery: j.parcels[i].delivery(), Err: first.err}
-		}
-		return judged
+		return lists.Map(j.parcels, func(sent parcel) loop.Judged { return loop.Judged{Delivery: sent.delivery(), Err: first.err} })
 	}
 	var failed []int
 	for i := range first.judged {
@@ -171,10 +161,7 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, second bool) attem
 			// A cancelled attempt may outlive the race, but only until its judge notices.
 			go func() {
 				judged, err := p.attempt(ctx, s, j)
-				select {
-				case results <- attempt{s, judged, err}:
-				case <-ctx.Done():
-				}
+				wait.Send(ctx, results, attempt{s, judged, err})
 			}()
 		} else if len(running) == 0 {
 			return attempt{err: last}
@@ -269,12 +256,10 @@ func (p *Pool) avoid(s *session, why error) {
 // attempt runs a job on one judge, and verifies and audits a machine's result.
 func (p *Pool) attempt(ctx context.Context, s *session, j *job) ([]loop.Judged, error) {
 	if s == nil {
-		select {
-		case p.serverJobs <- struct{}{}:
-			defer func() { <-p.serverJobs }()
-		case <-ctx.Done():
+		if !wait.Send(ctx, p.serverJobs, struct{}{}) {
 			return nil, ctx.Err()
 		}
+		defer func() { <-p.serverJobs }()
 		out, err := j.runOn(ctx, p.Stage)
 		return out.judged, err
 	}

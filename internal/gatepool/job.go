@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"hone/gate"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -26,12 +27,8 @@ type output struct {
 
 // definition returns the definition of a round, or nil.
 func (j *job) definition(round int) *loop.Definition {
-	for _, d := range j.rounds {
-		if d.Round.Number == round {
-			return d
-		}
-	}
-	return nil
+	d, _ := lists.First(j.rounds, func(d *loop.Definition) bool { return d.Round.Number == round })
+	return d
 }
 
 func (j *job) lookup(campaign string, round int) (*loop.Definition, []string, error) {
@@ -64,10 +61,7 @@ func (j *job) samples() (n int) {
 // part returns the job for some of the deliveries.
 func (j *job) part(positions []int) *job {
 	part := *j
-	part.parcels = make([]parcel, len(positions))
-	for i, at := range positions {
-		part.parcels[i] = j.parcels[at]
-	}
+	part.parcels = lists.Map(positions, func(at int) parcel { return j.parcels[at] })
 	return &part
 }
 
@@ -85,10 +79,7 @@ func (j *job) request() (*request, error) {
 
 // runOn runs the job in this process.
 func (j *job) runOn(ctx context.Context, stage *gate.Stage) (out output, err error) {
-	deliveries := make([]loop.Delivery, len(j.parcels))
-	for i := range j.parcels {
-		deliveries[i] = j.parcels[i].delivery()
-	}
+	deliveries := lists.Map(j.parcels, func(p parcel) loop.Delivery { return p.delivery() })
 	switch {
 	case j.recheck:
 		excerpts := make([]gate.Excerpt, len(deliveries))

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	mathrand "math/rand/v2"
 	"net/http"
 	"sync"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"hone/api"
 	"hone/gate"
 	"hone/internal/leadersocket"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -75,7 +75,8 @@ func (e foreignLake) Unwrap() error { return e.error }
 // and returns nil. It returns an error only if the lake is not the cluster's, or the token is rejected.
 func (m *Machine) Run(ctx context.Context) error {
 	var warned time.Time
-	for pause := minBackoff; ; pause = min(2*pause, maxBackoff) {
+	pause := wait.Backoff{Min: minBackoff, Max: maxBackoff}
+	for {
 		began := time.Now()
 		err := m.connect(ctx)
 		if foreign, ok := errors.AsType[foreignLake](err); ok {
@@ -88,16 +89,14 @@ func (m *Machine) Run(ctx context.Context) error {
 			return nil //nolint:nilerr // cancellation is the normal way to stop
 		}
 		if time.Since(began) > maxBackoff {
-			pause = minBackoff
+			pause.Reset()
 		}
 		level := slog.LevelInfo
 		if time.Since(warned) >= time.Minute {
 			level, warned = slog.LevelWarn, time.Now()
 		}
 		m.o.Logger.Log(ctx, level, "not connected; trying again", "server", m.o.Client.Servers.String(), "error", err)
-		select {
-		case <-time.After(pause/2 + mathrand.N(pause/2)):
-		case <-ctx.Done():
+		if !pause.Wait(ctx) {
 			return nil
 		}
 	}
@@ -165,10 +164,8 @@ func (m *Machine) watch(ctx, stop context.Context, s *socket, cluster string) er
 			if err := s.send(&frame{Drain: true}); err != nil {
 				return err
 			}
-			select {
-			case <-time.After(m.o.Grace):
+			if wait.Sleep(ctx, m.o.Grace) {
 				m.o.Logger.Warn("the grace period is over; the unfinished batches go to another judge")
-			case <-ctx.Done():
 			}
 			return nil
 		case <-ctx.Done():

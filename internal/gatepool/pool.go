@@ -14,6 +14,7 @@ import (
 
 	"hone/gate"
 	"hone/internal/gatepool/audit"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -120,13 +121,11 @@ func (p *Pool) mismatch(s *session) string {
 }
 
 // lacking returns the gates that the server does not have.
-func (p *Pool) lacking(gates []string) (names []string) {
-	for _, name := range gates {
-		if _, has := p.own[name]; !has {
-			names = append(names, name)
-		}
-	}
-	return names
+func (p *Pool) lacking(gates []string) []string {
+	return lists.Filter(gates, func(name string) bool {
+		_, has := p.own[name]
+		return !has
+	})
 }
 
 // eligible returns the machines that may get batches with the gates, in no particular order. The caller holds the

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"hone/internal/lists"
 )
 
 // tree is a JSON object from amd-smi, whose nesting differs between versions.
@@ -71,10 +73,8 @@ func (t tree) at(path ...string) string {
 
 // entryOf is the entry of the GPU with amd-smi's number index, or nil.
 func entryOf(entries []tree, index int) tree {
-	if i := slices.IndexFunc(entries, func(t tree) bool { return number[int](t.at("gpu")) == index }); i >= 0 {
-		return entries[i]
-	}
-	return nil
+	entry, _ := lists.First(entries, func(t tree) bool { return number[int](t.at("gpu")) == index })
+	return entry
 }
 
 // amdGPU is a GPU with the UUID by which the runtime knows it, which is not amd-smi's.

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -156,9 +157,5 @@ func whyNone() string {
 }
 
 func list(cards []Card) string {
-	names := make([]string, len(cards))
-	for i, c := range cards {
-		names[i] = fmt.Sprintf("%d (%s, %s)", c.Index, c.Name, c.ID)
-	}
-	return strings.Join(names, ", ")
+	return strings.Join(lists.Map(cards, func(c Card) string { return fmt.Sprintf("%d (%s, %s)", c.Index, c.Name, c.ID) }), ", ")
 }

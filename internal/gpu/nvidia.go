@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -74,10 +75,8 @@ func query(ctx context.Context, cards []Card, what string, fields ...string) ([]
 
 // rowOf is the row that begins with the UUID of c's whole GPU, or nil.
 func rowOf(rows [][]string, c *Card) []string {
-	if i := slices.IndexFunc(rows, func(row []string) bool { return row[0] == c.Of || !isUUID(row[0]) && !isUUID(c.Of) }); i >= 0 {
-		return rows[i]
-	}
-	return nil
+	row, _ := lists.First(rows, func(row []string) bool { return row[0] == c.Of || !isUUID(row[0]) && !isUUID(c.Of) })
+	return row
 }
 
 var (

@@ -3,8 +3,9 @@ package gpu
 import (
 	"context"
 	"encoding/xml"
-	"slices"
 	"strings"
+
+	"hone/internal/lists"
 )
 
 // report is the output of nvidia-smi -q -x, by the UUID of each GPU. It has what the CSV queries
@@ -70,11 +71,7 @@ func parseReport(out string) report {
 
 // instance is the MIG instance with a number of nvidia-smi -L.
 func (g gpuReport) instance(index int) (instanceReport, bool) {
-	i := slices.IndexFunc(g.Instances, func(in instanceReport) bool { return number[int](in.Index) == index })
-	if i < 0 {
-		return instanceReport{}, false
-	}
-	return g.Instances[i], true
+	return lists.First(g.Instances, func(in instanceReport) bool { return number[int](in.Index) == index })
 }
 
 // instanceMemory is a MIG instance's size and use in MiB, or -1. Compute instances that share the
@@ -82,12 +79,7 @@ func (g gpuReport) instance(index int) (instanceReport, bool) {
 func (g gpuReport) instanceMemory(index int) (size, used int64) {
 	in, _ := g.instance(index)
 	size, used = number[int64](in.Memory.Total), number[int64](in.Memory.Used)
-	sharing := int64(0)
-	for _, other := range g.Instances {
-		if other.GPUInstance == in.GPUInstance {
-			sharing++
-		}
-	}
+	sharing := int64(lists.Count(g.Instances, func(other instanceReport) bool { return other.GPUInstance == in.GPUInstance }))
 	if size > 0 && sharing > 1 {
 		return size / sharing, -1
 	}
