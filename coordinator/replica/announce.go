@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -39,6 +40,13 @@ func (h overHTTP) Join(ctx context.Context, url string, j api.Join) error {
 	return err
 }
 
+// ask returns the status of the node at url, and waits for it no longer than askTimeout.
+func (n *Node) ask(ctx context.Context, url string) (api.Node, error) {
+	ctx, done := context.WithTimeout(ctx, askTimeout)
+	defer done()
+	return n.o.Outside.Others.Node(ctx, url)
+}
+
 // announceEvery is how often a node checks that its registration is up to date.
 const announceEvery = time.Second
 
@@ -60,9 +68,7 @@ func (n *Node) announce(ctx context.Context) error {
 			lastLogged = err.Error()
 			n.o.Logger.Warn("this node is not registered with the cluster yet", "error", err)
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, tick.C) {
 			return context.Cause(ctx)
 		}
 	}
@@ -90,9 +96,7 @@ func (n *Node) awaitAdmission(ctx context.Context) error {
 			lastLogged = err.Error()
 			n.o.Logger.Warn("the cluster has not admitted this node yet", "error", err)
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, tick.C) {
 			return context.Cause(ctx)
 		}
 	}
@@ -162,9 +166,7 @@ func (n *Node) addressInConfiguration(address string) bool {
 // the addresses in raft's configuration are unreachable, and only a leader could update them.
 func (n *Node) discoverPeers(ctx context.Context, urls []string) {
 	for _, url := range urls {
-		ask, done := context.WithTimeout(ctx, askTimeout)
-		said, err := n.o.Outside.Others.Node(ask, url)
-		done()
+		said, err := n.ask(ctx, url)
 		if err == nil && said.Cluster == n.Cluster() && said.Name != n.o.Name && said.Address != "" {
 			n.seen.Store(said.Name, discoveredAddress{said.Address, time.Now()})
 		}

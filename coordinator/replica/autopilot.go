@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/wait"
 )
 
 // pilot implements raft-autopilot's ApplicationIntegration. On the leader it monitors the nodes' health, promotes
@@ -67,12 +68,7 @@ func (p *pilot) start(ctx context.Context) (stop func()) {
 		// Autopilot waits on raft without a timeout of its own.
 		stopped := make(chan struct{})
 		go func() { defer close(stopped); <-started; <-a.Stop() }()
-		timeout := time.NewTimer(p.n.o.ProposeTimeout)
-		defer timeout.Stop()
-		select {
-		case <-stopped:
-		case <-timeout.C:
-		}
+		wait.Within(p.n.o.ProposeTimeout, stopped)
 		p.mu.Lock()
 		p.report = nil
 		p.mu.Unlock()
@@ -169,10 +165,8 @@ func (p *pilot) FetchServerStats(ctx context.Context, servers map[raft.ServerID]
 		asking.Go(func() {
 			said, err := p.n.Self(), error(nil)
 			if string(id) != p.n.o.Name {
-				ask, done := context.WithTimeout(ctx, askTimeout)
-				defer done()
 				// Ignore a replacement instance that has not been admitted yet.
-				if said, err = p.n.o.Outside.Others.Node(ask, known[id].URL); err != nil || said.Cluster != p.n.Cluster() || said.Name != string(id) || said.Instance != known[id].Instance {
+				if said, err = p.n.ask(ctx, known[id].URL); err != nil || said.Cluster != p.n.Cluster() || said.Name != string(id) || said.Instance != known[id].Instance {
 					return
 				}
 			}

@@ -3,11 +3,13 @@ package replica
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -34,15 +36,10 @@ func (m *machine) checkpoint() *api.Checkpoint {
 	m.mu.RLock()
 	p := m.point
 	m.mu.RUnlock()
-	if p == nil {
+	if p == nil || !wait.Closed(p.done) {
 		return nil
 	}
-	select {
-	case <-p.done:
-		return &api.Checkpoint{Index: p.index, Sequence: p.sequence, Digest: p.digest.String()}
-	default:
-		return nil
-	}
+	return &api.Checkpoint{Index: p.index, Sequence: p.sequence, Digest: p.digest.String()}
 }
 
 // Compare is a consistency check: every node computes its state digest at the same log index, and the digests are
@@ -57,14 +54,11 @@ func (n *Node) Compare(ctx context.Context) (api.Verification, error) {
 	if own == nil {
 		return api.Verification{}, fmt.Errorf("verify: a snapshot was restored meanwhile: %w", loop.ErrUnavailable)
 	}
-	select {
-	case <-own.done:
-	case <-ctx.Done():
+	if !wait.For(ctx, own.done) {
 		return api.Verification{}, context.Cause(ctx)
 	}
 	out := api.Verification{Index: own.index, Sequence: own.sequence, Digest: own.digest.String()}
-	var nodes []state.Node
-	n.View(func(s *state.State) { nodes = s.Nodes() })
+	nodes := n.nodes()
 	out.Nodes = make([]api.NodeDigest, len(nodes))
 	var asking sync.WaitGroup
 	for i, who := range nodes {
@@ -72,10 +66,7 @@ func (n *Node) Compare(ctx context.Context) (api.Verification, error) {
 		asking.Go(func() { n.compareWith(ctx, who, own, &out.Nodes[i]) })
 	}
 	asking.Wait()
-	out.Equal = true
-	for _, d := range out.Nodes {
-		out.Equal = out.Equal && (d.Digest == "" || d.Digest == out.Digest)
-	}
+	out.Equal = !slices.ContainsFunc(out.Nodes, func(d api.NodeDigest) bool { return d.Digest != "" && d.Digest != out.Digest })
 	return out, nil
 }
 
@@ -107,9 +98,7 @@ func (n *Node) compareWith(ctx context.Context, who state.Node, own *checkpoint,
 			out.Digest, out.Problem = said.Checkpoint.Digest, ""
 			return
 		}
-		select {
-		case <-again.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, again.C) {
 			return
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"hone/coordinator/state"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -115,12 +115,7 @@ func (n *Node) keepTime(ctx context.Context) error {
 	}
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
+	for wait.For(ctx, tick.C) {
 		_, skew := n.clock.read()
 		if skew == nil || !n.Leading() {
 			continue
@@ -132,6 +127,7 @@ func (n *Node) keepTime(ctx context.Context) error {
 			}
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // voterWithGoodClock returns a voting follower that reports no clock skew, or "".
@@ -141,14 +137,11 @@ func (n *Node) voterWithGoodClock(ctx context.Context) string {
 		return ""
 	}
 	for _, s := range servers {
-		var about state.Node
-		n.View(func(known *state.State) { about, _ = known.Node(string(s.ID)) })
+		about, _ := n.registered(string(s.ID))
 		if s.Suffrage != raft.Voter || about.URL == "" || about.Name == n.o.Name {
 			continue
 		}
-		ask, done := context.WithTimeout(ctx, askTimeout)
-		said, err := n.o.Outside.Others.Node(ask, about.URL)
-		done()
+		said, err := n.ask(ctx, about.URL)
 		if err == nil && said.Leader == n.o.Name && said.Cluster == n.Cluster() && !said.ClockOff {
 			return about.Name
 		}

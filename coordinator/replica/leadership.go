@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -20,12 +21,10 @@ var ErrLostLeadership = errors.New("this node is no longer the leader")
 func (n *Node) leadershipLoop(ctx context.Context, lead func(context.Context) error) error {
 	for {
 		if n.raft.State() != raft.Leader {
-			select {
-			case <-n.raft.LeaderCh():
-				continue
-			case <-ctx.Done():
+			if !wait.For(ctx, n.raft.LeaderCh()) {
 				return context.Cause(ctx)
 			}
+			continue
 		}
 		number := n.raft.CurrentTerm()
 		// Apply all entries of earlier terms before acting as leader.
@@ -45,9 +44,7 @@ func (n *Node) leadershipLoop(ctx context.Context, lead func(context.Context) er
 				return fmt.Errorf("lead: %w", err)
 			}
 			n.o.Logger.Warn("cannot lead yet", "error", err)
-			select {
-			case <-time.After(time.Second): // clock skew does not go away quickly (C24)
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, time.Second) { // clock skew does not go away quickly (C24)
 				return context.Cause(ctx)
 			}
 			continue
@@ -119,12 +116,10 @@ func (f inFlightFuture) Error() error {
 func (n *Node) wait(f raft.Future) error {
 	done := make(chan error, 1)
 	go func() { done <- f.Error() }()
-	timer := time.NewTimer(n.o.ProposeTimeout)
-	defer timer.Stop()
 	select {
 	case err := <-done:
 		return err
-	case <-timer.C:
+	case <-time.After(n.o.ProposeTimeout):
 		return fmt.Errorf("no answer within %v", n.o.ProposeTimeout)
 	}
 }

@@ -96,13 +96,17 @@ func (d *damage) Error() string {
 
 func (d *damage) Unwrap() error { return d.what }
 
+// bounds returns the indices of the first and the last entry.
+func (l *nodeLog) bounds() (first, last uint64, err error) {
+	if first, err = l.FirstIndex(); err == nil {
+		last, err = l.LastIndex()
+	}
+	return first, last, err
+}
+
 // check verifies the whole log, which must follow the newest snapshot without a gap and reach the high-water mark.
 func (l *nodeLog) check() error {
-	first, err := l.FirstIndex()
-	if err != nil {
-		return err
-	}
-	last, err := l.LastIndex()
+	first, last, err := l.bounds()
 	if err != nil {
 		return err
 	}
@@ -313,11 +317,7 @@ func (l *nodeLog) StoreLogs(entries []*raft.Log) error {
 // keeps its old last index, rejects the leader's appends and is sent the snapshot again, forever; the node must then be
 // restarted.
 func (l *nodeLog) DeleteRange(from, to uint64) error {
-	first, err := l.FirstIndex()
-	if err != nil {
-		return err
-	}
-	last, err := l.LastIndex()
+	first, last, err := l.bounds()
 	if err != nil {
 		return err
 	}
@@ -399,11 +399,7 @@ func ReadLog(dir string, entry func(*raft.Log) error) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	first, err := l.FirstIndex()
-	if err != nil {
-		return err
-	}
-	last, err := l.LastIndex()
+	first, last, err := l.bounds()
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 )
 
 // Members returns this node's view of the cluster's membership and health.
@@ -20,17 +21,12 @@ func (n *Node) Members() (api.Cluster, error) {
 	self := n.Self()
 	out := api.Cluster{ID: self.Cluster, Leader: self.Leader, Term: self.Term, Sequence: self.Sequence,
 		Version: n.EncodingVersion(), Members: []api.Member{}}
-	var nodes []state.Node
-	n.View(func(s *state.State) { nodes = s.Nodes() })
-	known := make(map[string]state.Node, len(nodes))
-	for _, about := range nodes {
-		known[about.Name] = about
-	}
+	nodes := n.nodes()
 	voters, healthy := 0, 0
 	for _, s := range servers {
 		name := string(s.ID)
 		m := api.Member{Name: name, Role: "voter", Address: string(s.Address), ContactMillis: -1}
-		if about, ok := known[name]; ok {
+		if about, ok := lists.First(nodes, func(known state.Node) bool { return known.Name == name }); ok {
 			m.Instance, m.URL, m.Address, m.Version, m.Build = about.Instance, about.URL, about.Address, about.Version, about.Build
 		} else {
 			m.Role = "forgotten"

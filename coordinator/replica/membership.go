@@ -12,6 +12,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -21,11 +23,21 @@ func (n *Node) about() state.Node {
 		Version: n.o.MaxVersion, Build: n.o.Build}
 }
 
+// registered returns the node of that name in the replicated state.
+func (n *Node) registered(name string) (node state.Node, ok bool) {
+	n.View(func(s *state.State) { node, ok = s.Node(name) })
+	return node, ok
+}
+
+// nodes returns all nodes in the replicated state.
+func (n *Node) nodes() (all []state.Node) {
+	n.View(func(s *state.State) { all = s.Nodes() })
+	return all
+}
+
 // configuration returns the servers in raft's configuration.
 func (n *Node) configuration() ([]raft.Server, error) {
-	select {
-	case <-n.started:
-	default: // raft is not running yet
+	if !wait.Closed(n.started) { // raft is not running yet
 		return nil, fmt.Errorf("members: the node has not started: %w", loop.ErrUnavailable)
 	}
 	f := n.raft.GetConfiguration()
@@ -36,11 +48,7 @@ func (n *Node) configuration() ([]raft.Server, error) {
 }
 
 func memberOf(servers []raft.Server, name string) (raft.Server, bool) {
-	i := slices.IndexFunc(servers, func(s raft.Server) bool { return string(s.ID) == name })
-	if i < 0 {
-		return raft.Server{}, false
-	}
-	return servers[i], true
+	return lists.First(servers, func(s raft.Server) bool { return string(s.ID) == name })
 }
 
 // Admit registers a node's metadata, and adds a new node as a non-voter, which is promoted once it is stable. It works
@@ -59,8 +67,7 @@ func (n *Node) Admit(ctx context.Context, cluster string, who state.Node) error 
 	if err != nil {
 		return err
 	}
-	var known state.Node
-	n.View(func(s *state.State) { known, _ = s.Node(who.Name) })
+	known, _ := n.registered(who.Name)
 	if known != who && who.Name != n.o.Name {
 		if err := n.checkReachable(ctx, &who); err != nil {
 			return err
@@ -102,9 +109,7 @@ func (n *Node) Admit(ctx context.Context, cluster string, who state.Node) error 
 // leads to this node. A leader that replicated to itself would depose itself, and one that mistook its own health for a
 // peer's would promote a voter that never votes.
 func (n *Node) checkReachable(ctx context.Context, who *state.Node) error {
-	ctx, done := context.WithTimeout(ctx, askTimeout)
-	defer done()
-	said, err := n.o.Outside.Others.Node(ctx, who.URL)
+	said, err := n.ask(ctx, who.URL)
 	switch {
 	case err != nil:
 		return fmt.Errorf("node %s advertises %s, but %s cannot reach it there: start it with a --listen or --advertise HOST that the other nodes can reach (%s): %w", who.Name, who.URL, n.o.Name, err.Error(), loop.ErrUnavailable)
@@ -120,15 +125,11 @@ func (n *Node) takeOverAddress(ctx context.Context, who *state.Node) error {
 	if who.Address == "" {
 		return nil
 	}
-	var others []state.Node
-	n.View(func(s *state.State) { others = s.Nodes() })
-	for _, other := range others {
+	for _, other := range n.nodes() {
 		if other.Name == who.Name || other.Address != who.Address {
 			continue
 		}
-		ask, done := context.WithTimeout(ctx, askTimeout)
-		said, err := n.o.Outside.Others.Node(ask, other.URL)
-		done()
+		said, err := n.ask(ctx, other.URL)
 		if err == nil && said.Name == other.Name && said.Instance == other.Instance && said.Address == other.Address {
 			return nil // the state machine will report the conflict
 		}
@@ -136,8 +137,7 @@ func (n *Node) takeOverAddress(ctx context.Context, who *state.Node) error {
 			return fmt.Errorf("node %s recently used %s, which %s now advertises: give the latter its own --peer-listen or --advertise, or wait: %w", other.Name, other.Address, who.Name, loop.ErrUnavailable)
 		}
 		n.o.Logger.Warn("address reassigned to another node; the previous owner will re-register when it restarts", "node", who.Name, "address", who.Address, "was", other.Name)
-		var now state.Node
-		if n.View(func(s *state.State) { now, _ = s.Node(other.Name) }); now != other {
+		if now, _ := n.registered(other.Name); now != other {
 			return fmt.Errorf("node %s has just changed: %w", other.Name, loop.ErrUnavailable)
 		}
 		other.Address = ""
@@ -154,9 +154,7 @@ func (n *Node) takeOverAddress(ctx context.Context, who *state.Node) error {
 // known address gets its name as a placeholder.
 func (n *Node) freeAddress(servers []raft.Server, address string, depth int) error {
 	for _, s := range servers {
-		var now state.Node
-		var known bool
-		n.View(func(state *state.State) { now, known = state.Node(string(s.ID)) })
+		now, known := n.registered(string(s.ID))
 		if string(s.Address) != address || now.Address == address || !known { // do not re-add a node that is being removed
 			continue
 		}
@@ -212,11 +210,8 @@ func whenVoting(servers []raft.Server) string {
 
 // checkPromotable returns an error if a node is unreachable, is another instance, or lags too far behind to vote.
 func (n *Node) checkPromotable(ctx context.Context, name string) error {
-	var about state.Node
-	n.View(func(s *state.State) { about, _ = s.Node(name) })
-	ctx, done := context.WithTimeout(ctx, askTimeout)
-	defer done()
-	said, err := n.o.Outside.Others.Node(ctx, about.URL)
+	about, _ := n.registered(name)
+	said, err := n.ask(ctx, about.URL)
 	switch {
 	case err != nil:
 		return fmt.Errorf("it does not answer at %s: %w", about.URL, err)
@@ -231,9 +226,7 @@ func (n *Node) checkPromotable(ctx context.Context, name string) error {
 // Lag is how many entries of the leader's log this follower lacks, if that is more than a voter
 // may trail. It is 0 otherwise, and if the leader does not answer.
 func (n *Node) Lag(ctx context.Context, leader *state.Node) uint64 {
-	ctx, done := context.WithTimeout(ctx, askTimeout)
-	defer done()
-	said, err := n.o.Outside.Others.Node(ctx, leader.URL)
+	said, err := n.ask(ctx, leader.URL)
 	if own := n.raft.LastIndex(); err == nil && own+maxTrailing < said.LastIndex {
 		return said.LastIndex - own
 	}
@@ -250,9 +243,7 @@ func (n *Node) Remove(ctx context.Context, name, instance string) error {
 	if err != nil {
 		return err
 	}
-	var known state.Node
-	var registered bool
-	n.View(func(s *state.State) { known, registered = s.Node(name) })
+	known, registered := n.registered(name)
 	member, ok := memberOf(servers, name)
 	if !ok && !registered {
 		return loop.NotFound("node", "no node is called %q", name)
@@ -335,24 +326,19 @@ func (n *Node) Transfer(to string) error {
 
 // Leader returns the leader as far as this node knows, possibly itself; ok is false if it knows of none.
 func (n *Node) Leader() (leader state.Node, ok bool) {
-	select {
-	case <-n.started:
-	default:
+	if !wait.Closed(n.started) {
 		return state.Node{}, false
 	}
 	_, id := n.raft.LeaderWithID()
 	if id == "" {
 		return state.Node{}, false
 	}
-	n.View(func(s *state.State) { leader, ok = s.Node(string(id)) })
-	return leader, ok
+	return n.registered(string(id))
 }
 
 // Verify confirms with a quorum that this node was the leader at the time of the call, for linearizable reads.
 func (n *Node) Verify() error {
-	select {
-	case <-n.started:
-	default:
+	if !wait.Closed(n.started) {
 		return fmt.Errorf("the node has not started: %w", loop.ErrUnavailable)
 	}
 	if err := n.wait(n.raft.VerifyLeader()); err != nil {
@@ -374,9 +360,7 @@ func (n *Node) Self() api.Node {
 	out.Checkpoint = n.machine.checkpoint()
 	_, skew := n.clock.read()
 	out.ClockOff = skew != nil
-	select {
-	case <-n.started:
-	default:
+	if !wait.Closed(n.started) {
 		return out
 	}
 	switch n.raft.State() {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/fault"
 	"hone/internal/filelock"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -108,23 +110,13 @@ type Node struct {
 // New prepares a node in o.Dir, creating the directory and the node's identity on first use. Run opens the log and
 // starts the node.
 func New(o Options) (*Node, error) {
-	if o.ProposeTimeout == 0 {
-		o.ProposeTimeout = 10 * time.Second
-	}
-	if o.Name == "" {
-		o.Name = "n1"
-	}
-	if o.HangAfter == 0 {
-		o.HangAfter = 5 * time.Second
-	}
-	if o.MaxVersion == 0 {
-		o.MaxVersion = state.LatestVersion
-	}
+	o.ProposeTimeout = cmp.Or(o.ProposeTimeout, 10*time.Second)
+	o.Name = cmp.Or(o.Name, "n1")
+	o.HangAfter = cmp.Or(o.HangAfter, 5*time.Second)
+	o.MaxVersion = cmp.Or(o.MaxVersion, state.LatestVersion)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Outside.Now == nil {
 		o.Outside.Now = func() time.Time { return fault.Time(time.Now()) }
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	if o.Outside.Others == nil {
 		o.Outside.Others = overHTTP{}
@@ -337,12 +329,10 @@ func (n *Node) shutdown() error {
 		_ = n.lock.Close() // nothing was written to it
 		done <- err
 	}()
-	timer := time.NewTimer(n.o.ProposeTimeout)
-	defer timer.Stop()
 	select {
 	case err := <-done:
 		return err
-	case <-timer.C:
+	case <-time.After(n.o.ProposeTimeout):
 		return fmt.Errorf("stop raft: the log is not closed after %v: the disk hangs", n.o.ProposeTimeout)
 	}
 }
@@ -354,14 +344,7 @@ func (n *Node) Name() string { return n.o.Name }
 func (n *Node) Founds() bool { return n.fresh && !n.joined }
 
 // Unborn reports whether the node has never been a cluster member: its directory holds only its intended identity.
-func (n *Node) Unborn() bool {
-	select {
-	case <-n.started:
-		return false
-	default:
-		return n.fresh
-	}
-}
+func (n *Node) Unborn() bool { return !wait.Closed(n.started) && n.fresh }
 
 // Cluster returns the ID of the node's cluster.
 func (n *Node) Cluster() (id string) {
@@ -409,9 +392,7 @@ func (n *Node) Changes(ctx context.Context, after uint64, max int) ([]loop.Chang
 		if len(changes) > 0 {
 			return changes, nil
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if !wait.For(ctx, changed) {
 			return nil, context.Cause(ctx)
 		}
 	}
@@ -430,15 +411,5 @@ func (n *Node) notifyMoved() {
 
 // Leading reports whether the node believes that it is the leader.
 func (n *Node) Leading() bool {
-	select {
-	case <-n.stopped:
-		return false
-	default:
-	}
-	select {
-	case <-n.started:
-		return n.raft.State() == raft.Leader
-	default:
-		return false
-	}
+	return !wait.Closed(n.stopped) && wait.Closed(n.started) && n.raft.State() == raft.Leader
 }

@@ -12,6 +12,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -209,9 +210,7 @@ func (n *Node) propose(ctx context.Context) error {
 			continue
 		}
 		for _, e := range pack(group, now) {
-			select {
-			case slots <- struct{}{}:
-			case <-ctx.Done():
+			if !wait.Send(ctx, slots, struct{}{}) {
 				return context.Cause(ctx)
 			}
 			fault.Point("propose-entry")
