@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/internal/quality/artifacts"
 	"hone/loop"
 	"hone/spec"
@@ -77,17 +78,13 @@ func (Artifacts) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, err
 		if err != nil {
 			return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
 		}
-		picture, values := artifacts.New(decoded, bits), make([]float64, len(checks))
-		for i, check := range checks {
-			values[i] = check.score(picture)
-		}
-		return Scored{Values: values}, nil
+		picture := artifacts.New(decoded, bits)
+		return Scored{Values: lists.Map(checks, func(c artifactCheck) float64 { return c.score(picture) })}, nil
 	}
-	plan := Plan{Fit: func(context.Context, *Data) (Scorer, error) { return score, nil }}
-	for _, check := range checks {
-		plan.Checks = append(plan.Checks, check.Check)
-	}
-	return plan, nil
+	return Plan{
+		Checks: lists.Map(checks, func(c artifactCheck) Check { return c.Check }),
+		Fit:    func(context.Context, *Data) (Scorer, error) { return score, nil },
+	}, nil
 }
 
 // chosenArtifactChecks resolves the parameter checks, which is nil if it is not given.

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -173,10 +174,7 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 			return nil
 		})
 	}
-	if err := group.Wait(); err != nil {
-		return err
-	}
-	return ctx.Err()
+	return cmp.Or(group.Wait(), ctx.Err())
 }
 
 // note updates the targets that are near one sample. There are always several.

@@ -96,11 +96,7 @@ func (t *judging) runBatch(ctx context.Context, slots *slots, own *batchable) er
 
 // safeJudgeBatch is safeJudge for a batch.
 func safeJudgeBatch(ctx context.Context, g Batched, samples []*Sample) (verdicts []loop.Verdict, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("panic: %v", p)
-		}
-	}()
+	defer recoverAs(&err)
 	if verdicts, err = g.JudgeBatch(ctx, samples); err == nil && len(verdicts) != len(samples) {
 		err = fmt.Errorf("%d verdicts for %d samples", len(verdicts), len(samples))
 	}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -28,11 +29,7 @@ const roundingSlack = 1e-9
 
 // stratumOf names a stratum, as in "class=7,light=low". It is empty if by is.
 func stratumOf(space *loop.Space, by []int, level func(factor int) string) string {
-	parts := make([]string, len(by))
-	for i, f := range by {
-		parts[i] = space.Factors[f].Name + "=" + level(f)
-	}
-	return strings.Join(parts, ",")
+	return strings.Join(lists.Map(by, func(f int) string { return space.Factors[f].Name + "=" + level(f) }), ",")
 }
 
 func (c *configured) stratum(s *Sample) string {
@@ -62,11 +59,7 @@ func (t strataScores) add(stratum string, values []float64) {
 
 // score calls a scorer and verifies its result.
 func (c *configured) score(ctx context.Context, scorer Scorer, s *Sample) (scored Scored, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("panic: %v", p)
-		}
-	}()
+	defer recoverAs(&err)
 	scored, err = scorer(ctx, s)
 	if err == nil && scored.Reject == "" && (len(scored.Values) != len(c.plan.Checks) || slices.ContainsFunc(scored.Values, func(x float64) bool { return math.IsInf(x, 0) })) {
 		err = fmt.Errorf("expected %d finite scores, got %v", len(c.plan.Checks), scored.Values)
@@ -143,10 +136,7 @@ func (c *configured) reviewedScores(space *loop.Space, reviewed []loop.Reviewed)
 		if r.Gates != "" && !slices.Contains(strings.Split(r.Gates, ","), label) || find(ScoreReview) != 1 && r.RejectedBy != name {
 			continue
 		}
-		values := make([]float64, len(c.plan.Checks))
-		for i, check := range c.plan.Checks {
-			values[i] = find(check.Name)
-		}
+		values := lists.Map(c.plan.Checks, func(check Check) float64 { return find(check.Name) })
 		scores := unjudged
 		if r.RejectedBy == name {
 			scores = appealed

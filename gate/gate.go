@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -78,10 +79,6 @@ func (s *Sample) Use(gate string, used loop.Usage) {
 
 // Member returns the bytes of the member with that extension.
 func (s *Sample) Member(ext string) ([]byte, bool) {
-	for _, m := range s.Members {
-		if m.Ext == ext {
-			return m.Bytes, true
-		}
-	}
-	return nil, false
+	m, ok := lists.First(s.Members, func(m loop.Member) bool { return m.Ext == ext })
+	return m.Bytes, ok
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -30,12 +31,10 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 	if err := d.Validate(); err != nil {
 		return nil, err
 	}
-	select {
-	case s.workerSlots <- struct{}{}:
-		defer func() { <-s.workerSlots }()
-	case <-ctx.Done():
+	if !wait.Send(ctx, s.workerSlots, struct{}{}) {
 		return nil, ctx.Err()
 	}
+	defer func() { <-s.workerSlots }()
 	in, size, err := s.lake.OpenStaged(ctx, d.Worker, d.Unit.ID(), loop.Bundle)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: %w", loop.ErrStagingGone, err)

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"hone/internal/fault"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -76,9 +78,7 @@ func (t *judging) run(ctx context.Context) ([]result, error) {
 	var running sync.WaitGroup
 	at := int64(0)
 	for i, staged := range d.Samples {
-		select {
-		case t.stage.workerSlots <- struct{}{}:
-		case <-ctx.Done():
+		if !wait.Send(ctx, t.stage.workerSlots, struct{}{}) {
 			results[i].err = errAbandoned
 			continue
 		}
@@ -235,14 +235,10 @@ type resources struct {
 }
 
 func (l *resources) acquire(ctx context.Context, s *Sample) error {
-	if !l.hasSlot {
-		select {
-		case l.stage.workerSlots <- struct{}{}:
-			l.hasSlot = true
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	if !l.hasSlot && !wait.Send(ctx, l.stage.workerSlots, struct{}{}) {
+		return ctx.Err()
 	}
+	l.hasSlot = true
 	if l.memory > 0 {
 		return nil
 	}
@@ -293,23 +289,21 @@ func (t *judging) call(ctx context.Context, held *resources, g Gate, s *Sample) 
 // safeJudge converts a gate's panic into an error: a buggy gate must neither crash the server nor reject a sample that
 // it never judged.
 func safeJudge(ctx context.Context, g Gate, s *Sample) (ok bool, reason string, scores []loop.Score, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			ok, err = false, fmt.Errorf("panic: %v", p)
-		}
-	}()
+	defer recoverAs(&err)
 	return g.Judge(ctx, s)
+}
+
+// recoverAs turns a panic into *err. It must be deferred directly.
+func recoverAs(err *error) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("panic: %v", p)
+	}
 }
 
 // maxReason bounds a reason in bytes, because reasons are stored in state and in tables.
 const maxReason = 256
 
 func tidy(reason string) string {
-	if reason == "" {
-		reason = "no reason given"
-	}
-	if len(reason) > maxReason {
-		reason = reason[:maxReason]
-	}
-	return strings.ToValidUTF8(reason, "")
+	reason = cmp.Or(reason, "no reason given")
+	return strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")
 }

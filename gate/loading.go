@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -51,14 +52,7 @@ const (
 	loadRetry = 30 * time.Second
 )
 
-func (l *load) finished() bool {
-	select {
-	case <-l.done:
-		return true
-	default:
-		return false
-	}
-}
+func (l *load) finished() bool { return wait.Closed(l.done) }
 
 // find returns the load of a configured gate. If there is none, it starts one if start is set, and otherwise returns
 // nil.
@@ -85,12 +79,8 @@ func (s *Stage) find(space *loop.Space, c *configured, start bool) *load {
 	s.loads.known[key] = l
 	s.loads.active.Go(func() {
 		defer close(l.done)
-		defer func() {
-			if p := recover(); p != nil {
-				l.err = fmt.Errorf("panic: %v", p)
-			}
-			l.ended = time.Now()
-		}()
+		defer func() { l.ended = time.Now() }()
+		defer recoverAs(&l.err)
 		data := &Data{Space: space, Setup: c.setup, references: s.references, plan: c.plan}
 		if c.plan.Load != nil {
 			l.gate, l.err = c.plan.Load(s.loads.ctx, data)
@@ -124,8 +114,8 @@ func (s *Stage) Load(ctx context.Context, space *loop.Space, names []string, gat
 	return s.load(ctx, space, names, gating, 0)
 }
 
-// load is like Load, but if wait is not 0, it returns loop.ErrGateLoading for a gate that has been loading for longer.
-func (s *Stage) load(ctx context.Context, space *loop.Space, names []string, gating *loop.Gating, wait time.Duration) (*Loaded, error) {
+// load is like Load, but if timeout is not 0, it returns loop.ErrGateLoading for a gate that has been loading for longer.
+func (s *Stage) load(ctx context.Context, space *loop.Space, names []string, gating *loop.Gating, timeout time.Duration) (*Loaded, error) {
 	all, err := s.configure(space, names, gating)
 	if err != nil {
 		return nil, err
@@ -142,7 +132,7 @@ func (s *Stage) load(ctx context.Context, space *loop.Space, names []string, gat
 		if loaded.Gates[i] = all[i].gate; l == nil {
 			continue
 		}
-		if err = l.wait(ctx, wait); err == nil {
+		if err = l.wait(ctx, timeout); err == nil {
 			loaded.Gates[i], err = l.result(space, &all[i], gating, alpha)
 		}
 		if err != nil {
@@ -152,13 +142,13 @@ func (s *Stage) load(ctx context.Context, space *loop.Space, names []string, gat
 	return loaded, nil
 }
 
-func (l *load) wait(ctx context.Context, wait time.Duration) error {
+func (l *load) wait(ctx context.Context, timeout time.Duration) error {
 	if l.finished() {
 		return nil
 	}
 	var expired <-chan time.Time
-	if wait > 0 {
-		expired = time.After(wait - time.Since(l.began))
+	if timeout > 0 {
+		expired = time.After(timeout - time.Since(l.began))
 	}
 	select {
 	case <-l.done:

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -92,10 +93,7 @@ func (c *configured) validate(space *loop.Space) error {
 
 // checkDeclared compares parameter values with their declarations.
 func checkDeclared(gate string, declared []loop.GateParameter, values map[string]any) error {
-	names := make([]string, len(declared))
-	for i, p := range declared {
-		names[i] = p.Name
-	}
+	names := lists.Map(declared, func(p loop.GateParameter) string { return p.Name })
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		i := slices.Index(names, name)
 		if i < 0 {
@@ -163,10 +161,7 @@ func namedFactor(space *loop.Space, field string, value any) (int, error) {
 	if f := space.Factor(name); f >= 0 {
 		return f, nil
 	}
-	known := make([]string, len(space.Factors))
-	for f := range known {
-		known[f] = space.Factors[f].Name
-	}
+	known := lists.Map(space.Factors, func(f loop.Factor) string { return f.Name })
 	return -1, &loop.Error{Field: field, Problem: fmt.Sprintf("space %q has no factor %s", space.Name, jsonText(value)), Remedy: spec.Suggest(name, known)}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/internal/annotation"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -50,10 +51,7 @@ func (s ServerReferences) stream(ctx context.Context, r loop.Reference, space *l
 	var batch []*Sample
 	var positions []int64
 	flush := func() error {
-		digests := make([]loop.Digest, len(batch))
-		for i := range batch {
-			digests[i] = batch[i].Digest
-		}
+		digests := lists.Map(batch, func(s *Sample) loop.Digest { return s.Digest })
 		i := 0
 		for fetched, err := range s.Client.DatasetRows(ctx, r.String(), positions, digests) {
 			if err != nil {
@@ -246,10 +244,7 @@ func (s *Stage) probe(ctx context.Context, space *loop.Space, c *configured, par
 		_, hasImage := annotation.MainImage(sample.Members)
 		members = slices.DeleteFunc(members, func(ext string) bool { _, ok := sample.Member(ext); return ok || ext == anyImage && hasImage })
 		factors = slices.DeleteFunc(factors, func(f int) bool { return sample.Scenario.Codes[f] != loop.Unknown })
-		has = has[:0]
-		for _, m := range sample.Members {
-			has = append(has, m.Ext)
-		}
+		has = lists.Map(sample.Members, func(m loop.Member) string { return m.Ext })
 		if seen++; len(members)+len(factors) == 0 || seen == probeSamples {
 			break
 		}

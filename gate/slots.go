@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -61,10 +62,8 @@ func (s *slots) wait(ctx context.Context, w *waiter) error {
 	})
 	s.waiting = slices.Insert(s.waiting, at, w)
 	s.mu.Unlock()
-	select {
-	case <-w.ready:
+	if wait.For(ctx, w.ready) {
 		return nil
-	case <-ctx.Done():
 	}
 	s.mu.Lock()
 	if at = slices.Index(s.waiting, w); at >= 0 {

@@ -1,10 +1,12 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"runtime"
 	"slices"
 	"strings"
@@ -77,12 +79,8 @@ func New(o Options) *Stage {
 	if o.Gates == nil {
 		o.Gates = BuiltIn()
 	}
-	if o.Workers == 0 {
-		o.Workers = runtime.GOMAXPROCS(0)
-	}
-	if o.PackBytes == 0 {
-		o.PackBytes = DefaultPackBytes
-	}
+	o.Workers = cmp.Or(o.Workers, runtime.GOMAXPROCS(0))
+	o.PackBytes = cmp.Or(o.PackBytes, DefaultPackBytes)
 	s := &Stage{lake: o.Lake, gates: map[string]Gate{}, workerSlots: make(chan struct{}, o.Workers), imageMemory: semaphore.NewWeighted(maxImageBytes), packBytes: o.PackBytes}
 	s.parkedMemory = semaphore.NewWeighted(maxParkedBytes)
 	s.slots, s.latencies.of = map[string]*slots{}, map[[2]string]*latency{}
@@ -121,11 +119,7 @@ func (s *Stage) pick(names []string) ([]Gate, error) {
 	for i, name := range names {
 		g, ok := s.gates[name]
 		if !ok || slices.Contains(names[:i], name) {
-			known := make([]string, 0, len(s.gates))
-			for n := range s.gates {
-				known = append(known, n)
-			}
-			slices.Sort(known)
+			known := slices.Sorted(maps.Keys(s.gates))
 			problem := fmt.Sprintf("there is no gate %q", name)
 			if ok {
 				problem = fmt.Sprintf("gate %q is named twice", name)

@@ -20,6 +20,7 @@ import (
 	"hone/api"
 	"hone/internal/asset/inspect"
 	"hone/internal/asset/source"
+	"hone/internal/lists"
 	"hone/internal/quality/fingerprint"
 	"hone/loop"
 )
@@ -256,11 +257,7 @@ func (b *batch) write(w io.Writer) error {
 		}
 		return err
 	}
-	assets := make([]*loop.Asset, len(b.candidates))
-	for i, c := range b.candidates {
-		assets[i] = &c.asset
-	}
-	list, err := json.Marshal(assets)
+	list, err := json.Marshal(lists.Map(b.candidates, func(c *candidate) *loop.Asset { return &c.asset }))
 	if err == nil {
 		err = entry(api.AssetBatchList, list)
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"hone/internal/humanize"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -88,10 +89,7 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 		case failed == maxAttempts:
 			return err
 		}
-		select {
-		case <-time.After(max(temporary.after, d.Pause<<(failed-1))):
-		case <-limited.Done():
-		}
+		wait.Sleep(limited, max(temporary.after, d.Pause<<(failed-1)))
 	}
 	if err := verify(partial, item.Told.Digest); err != nil {
 		return errors.Join(err, os.RemoveAll(root))
