@@ -90,13 +90,12 @@ func (c *Client) AssetPage(ctx context.Context, q ListQuery) (AssetPage, error) 
 }
 
 // ImportAssets adds a batch of assets to the catalogue. Repeating it changes nothing.
-func (c *Client) ImportAssets(ctx context.Context, batch io.ReadSeeker) (out AssetsImported, err error) {
+func (c *Client) ImportAssets(ctx context.Context, batch io.ReadSeeker) (AssetsImported, error) {
 	open, size, err := reopen(batch)
 	if err != nil {
-		return out, err
+		return AssetsImported{}, err
 	}
-	err = c.call(ctx, request{method: http.MethodPost, path: "/v1/assets", header: http.Header{"Content-Type": {"application/x-tar"}}, body: open, size: size}, &out)
-	return out, err
+	return do[AssetsImported](ctx, c, request{method: http.MethodPost, path: "/v1/assets", header: http.Header{"Content-Type": {"application/x-tar"}}, body: open, size: size})
 }
 
 // WithdrawAssets withdraws assets, and names the samples that contain them.

@@ -33,7 +33,12 @@ func (s Selection) query(pairs ...any) url.Values {
 	for _, predicate := range s.Where {
 		query.Add("where", predicate)
 	}
-	for pair := range slices.Chunk(append(pairs, "at_least", s.AtLeast), 2) {
+	return withOptional(query, append(pairs, "at_least", s.AtLeast)...)
+}
+
+// withOptional adds pairs of a name and a value to query, and returns it. A string, int or uint64 that is zero is left out.
+func withOptional(query url.Values, pairs ...any) url.Values {
+	for pair := range slices.Chunk(pairs, 2) {
 		if value := pair[1]; value != "" && value != 0 && value != uint64(0) {
 			query.Set(fmt.Sprint(pair[0]), fmt.Sprint(pair[1]))
 		}

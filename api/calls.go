@@ -31,11 +31,9 @@ func (c *Client) CreateCampaign(ctx context.Context, document []byte) (Put, erro
 
 // ForceCampaign is like CreateCampaign, but accepts a deadline that cannot be met.
 func (c *Client) ForceCampaign(ctx context.Context, document []byte) (Put, error) {
-	var put Put
 	r := postRequest("/v1/campaigns", documentType, document)
 	r.query = url.Values{"force": {"true"}}
-	err := c.call(ctx, r, &put)
-	return put, err
+	return do[Put](ctx, c, r)
 }
 
 // ShowSpace returns a version of a space, 0 for the latest.
@@ -48,12 +46,7 @@ func (c *Client) ShowPolicy(ctx context.Context, name string, version int) (Defi
 	return get[Definition](ctx, c, segments("v1", "policies", name), atVersion(version))
 }
 
-func atVersion(version int) url.Values {
-	if version == 0 {
-		return nil
-	}
-	return url.Values{"version": {number(version)}}
-}
+func atVersion(version int) url.Values { return withOptional(url.Values{}, "version", version) }
 
 // ListSpaces lists the latest version of every space.
 func (c *Client) ListSpaces(ctx context.Context) ([]Defined, error) {
@@ -345,12 +338,7 @@ func (c *Client) SQLRows(ctx context.Context, query string, atLeast uint64, form
 
 // OutcomeSummary counts the outcomes of a model version in a space. A non-empty task or evalSet filters them.
 func (c *Client) OutcomeSummary(ctx context.Context, line, version, space, task, evalSet string) (OutcomeSummary, error) {
-	query := url.Values{"space": {space}}
-	for name, value := range map[string]string{"task": task, "eval_set": evalSet} {
-		if value != "" {
-			query.Set(name, value)
-		}
-	}
+	query := withOptional(url.Values{"space": {space}}, "task", task, "eval_set", evalSet)
 	return get[OutcomeSummary](ctx, c, segments("v1", "models", line, version, "outcomes"), query)
 }
 
@@ -410,22 +398,14 @@ type OutcomesOptions struct {
 // PostOutcomes posts outcome rows and returns once they are durable. A body that is an io.Seeker is rewound for
 // each attempt; any other body is buffered in memory.
 func (c *Client) PostOutcomes(ctx context.Context, o OutcomesOptions, body io.Reader) (Posted, error) {
-	query := url.Values{"space": {o.Space}, "model": {o.Model}}
-	for name, value := range map[string]string{"task": o.Task, "eval_set": o.EvalSet, "run": o.Run, "observed_by": o.ObservedBy} {
-		if value != "" {
-			query.Set(name, value)
-		}
-	}
+	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}}, "task", o.Task, "eval_set", o.EvalSet, "run", o.Run, "observed_by", o.ObservedBy)
 	return c.postRows(ctx, "/v1/outcomes", query, o.Key, o.Run != "", o.ContentType, body)
 }
 
 // PostScores posts the scores of training samples, rows of [ScoreRow], and returns when they are
 // durable. It reads the body as PostOutcomes does. Task, EvalSet and ObservedBy do not apply.
 func (c *Client) PostScores(ctx context.Context, o OutcomesOptions, body io.Reader) (Posted, error) {
-	query := url.Values{"space": {o.Space}, "model": {o.Model}}
-	if o.Run != "" {
-		query.Set("run", o.Run)
-	}
+	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}}, "run", o.Run)
 	return c.postRows(ctx, "/v1/scores", query, o.Key, o.Run != "", o.ContentType, body)
 }
 
@@ -447,12 +427,7 @@ type ObservationsOptions struct {
 // PostObservations posts observations from deployment and returns once they are durable. It reads the body as
 // PostOutcomes does.
 func (c *Client) PostObservations(ctx context.Context, o ObservationsOptions, body io.Reader) (Posted, error) {
-	query := url.Values{"space": {o.Space}}
-	for name, value := range map[string]string{"source": o.Source, "from": o.From, "until": o.Until} {
-		if value != "" {
-			query.Set(name, value)
-		}
-	}
+	query := withOptional(url.Values{"space": {o.Space}}, "source", o.Source, "from", o.From, "until", o.Until)
 	if o.Weight != 0 {
 		query.Set("weight", strconv.FormatFloat(o.Weight, 'g', -1, 64))
 	}
@@ -472,7 +447,5 @@ func (c *Client) postRows(ctx context.Context, path string, query url.Values, ke
 	if key != "" {
 		header.Set("Idempotency-Key", key)
 	}
-	var posted Posted
-	err = c.call(ctx, request{method: http.MethodPost, path: path, query: query, header: header, body: open, size: size}, &posted)
-	return posted, err
+	return do[Posted](ctx, c, request{method: http.MethodPost, path: path, query: query, header: header, body: open, size: size})
 }

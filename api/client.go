@@ -16,6 +16,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"hone/internal/lists"
 )
 
 // DefaultServer is the URL of a server that listens on the default address.
@@ -168,10 +170,8 @@ func (c *Client) retry(ctx context.Context, try func() error) error {
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(d):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -270,10 +270,7 @@ func combineFailures(failures []serverFailure) error {
 	}
 	var p *Problem
 	if first := failures[0]; len(failures) > 1 {
-		each := make([]string, len(failures))
-		for i, t := range failures {
-			each[i] = t.server + ": " + t.err.Error()
-		}
+		each := lists.Map(failures, func(t serverFailure) string { return t.server + ": " + t.err.Error() })
 		p = NewProblem(http.StatusServiceUnavailable, "no server is available: "+strings.Join(each, "; "))
 		for _, t := range failures { // use the shortest Retry-After
 			if said, ok := errors.AsType[*Problem](t.err); ok && said.RetryAfter > 0 && (p.RetryAfter == 0 || said.RetryAfter < p.RetryAfter) {
@@ -423,16 +420,17 @@ func (t *recordingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func get[T any](ctx context.Context, c *Client, path string, query url.Values) (T, error) {
-	var out T
-	err := c.call(ctx, request{method: http.MethodGet, path: path, query: query}, &out)
+// do sends a request and decodes the JSON of its response.
+func do[T any](ctx context.Context, c *Client, r request) (out T, err error) {
+	err = c.call(ctx, r, &out)
 	return out, err
+}
+func get[T any](ctx context.Context, c *Client, path string, query url.Values) (T, error) {
+	return do[T](ctx, c, request{method: http.MethodGet, path: path, query: query})
 }
 
 func post[T any](ctx context.Context, c *Client, path, contentType string, body []byte) (T, error) {
-	var out T
-	err := c.call(ctx, postRequest(path, contentType, body), &out)
-	return out, err
+	return do[T](ctx, c, postRequest(path, contentType, body))
 }
 
 func postJSON[T any](ctx context.Context, c *Client, path string, body any) (T, error) {

@@ -146,8 +146,7 @@ func (c *Client) RemoveMember(ctx context.Context, name string) (Cluster, error)
 	if at >= 0 {
 		ask.query = url.Values{"instance": {before.Members[at].Instance}}
 	}
-	var out Cluster
-	err = c.call(ctx, ask, &out)
+	out, err := do[Cluster](ctx, c, ask)
 	if errors.Is(err, loop.ErrNotFound) && at >= 0 {
 		return c.Cluster(ctx) // it was removed, but the response was lost
 	}
@@ -166,9 +165,7 @@ func (c *Client) Transfer(ctx context.Context, to string) (Cluster, error) {
 	}
 	ask := postRequest("/v1/cluster/transfer", "application/json", body)
 	ask.query = url.Values{"from": {before.Leader}}
-	var out Cluster
-	err = c.call(ctx, ask, &out)
-	return out, err
+	return do[Cluster](ctx, c, ask)
 }
 
 // ConfirmClock confirms that the leader's clock is correct, even if it disagrees with the log's time.

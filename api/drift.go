@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"math"
-	"net/url"
 	"slices"
 
 	"hone/loop"
@@ -83,12 +82,7 @@ func (d *Drift) AddTogether(space *loop.Space, pairs []loop.PairDrift, slices []
 
 // Any reports whether anything has drifted.
 func (d Drift) Any() bool {
-	for _, s := range d.Slices {
-		if s.Drifted {
-			return true
-		}
-	}
-	return len(d.Drifted)+len(d.Pairs) > 0
+	return len(d.Drifted)+len(d.Pairs) > 0 || slices.ContainsFunc(d.Slices, func(s SliceDrift) bool { return s.Drifted })
 }
 
 // FactorDrift compares a factor.
@@ -159,15 +153,7 @@ type DriftOptions struct {
 
 // Drift compares observations from deployment with a space's target.
 func (c *Client) Drift(ctx context.Context, space string, o DriftOptions) (Drift, error) {
-	query := atVersion(o.Version)
-	if query == nil {
-		query = url.Values{}
-	}
-	for name, value := range map[string]string{"since": o.Since, "source": o.Source} {
-		if value != "" {
-			query.Set(name, value)
-		}
-	}
+	query := withOptional(atVersion(o.Version), "since", o.Since, "source", o.Source)
 	return get[Drift](ctx, c, segments("v1", "spaces", space, "drift"), query)
 }
 

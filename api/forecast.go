@@ -131,10 +131,7 @@ type ForecastPoint struct {
 
 // Forecast estimates the effect of generating more samples in a campaign.
 func (c *Client) Forecast(ctx context.Context, campaign string, ahead Ahead) (Forecast, error) {
-	query := url.Values{}
-	if ahead.Samples > 0 {
-		query.Set("samples", strconv.FormatUint(ahead.Samples, 10))
-	}
+	query := withOptional(url.Values{}, "samples", ahead.Samples)
 	if ahead.Money > 0 {
 		query.Set("money", strconv.FormatFloat(ahead.Money, 'g', -1, 64))
 	}

@@ -104,20 +104,11 @@ func (c *Client) PutPolicy(ctx context.Context, document []byte, why Because) (P
 // PutCanary stores a policy document as a canary. Campaigns that use the policy give it that share of each round.
 func (c *Client) PutCanary(ctx context.Context, document []byte, share float64, why Because) (PolicyPut, error) {
 	r := postRequest("/v1/policies", documentType, document)
-	r.query = url.Values{}
-	for name, value := range map[string]string{"author": why.Author, "reason": why.Reason} {
-		if value != "" {
-			r.query.Set(name, value)
-		}
-	}
-	if why.Expected > 0 {
-		r.query.Set("expected", number(why.Expected))
-	}
+	r.query = withOptional(url.Values{}, "author", why.Author, "reason", why.Reason, "expected", max(0, why.Expected))
 	if share > 0 {
 		r.query.Set("canary", strconv.FormatFloat(share, 'f', -1, 64))
 	}
-	var put PolicyPut
-	return put, c.call(ctx, r, &put)
+	return do[PolicyPut](ctx, c, r)
 }
 
 // PolicyHistory returns every version of a policy and what it changed.
@@ -128,13 +119,7 @@ func (c *Client) PolicyHistory(ctx context.Context, name string) (PolicyHistory,
 // PolicyDiff compares two versions of a policy. If to is 0 it is the latest version; if from is 0 it is the version
 // before to.
 func (c *Client) PolicyDiff(ctx context.Context, name string, from, to int) (PolicyDiff, error) {
-	query := url.Values{}
-	if from > 0 {
-		query.Set("from", number(from))
-	}
-	if to > 0 {
-		query.Set("to", number(to))
-	}
+	query := withOptional(url.Values{}, "from", max(0, from), "to", max(0, to))
 	return get[PolicyDiff](ctx, c, segments("v1", "policies", name, "diff"), query)
 }
 
@@ -222,13 +207,7 @@ const CanaryCaveat = "One model is trained on the samples of both arms, so that 
 // PolicyCanary compares a policy's canary with its stable version. An empty campaign means all campaigns, and
 // version 0 means the latest canary that each campaign ran.
 func (c *Client) PolicyCanary(ctx context.Context, name string, version int, campaign string) (CanaryComparison, error) {
-	query := url.Values{}
-	if version > 0 {
-		query.Set("version", number(version))
-	}
-	if campaign != "" {
-		query.Set("campaign", campaign)
-	}
+	query := withOptional(url.Values{}, "version", max(0, version), "campaign", campaign)
 	return get[CanaryComparison](ctx, c, segments("v1", "policies", name, "canary"), query)
 }
 

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 
 	"hone/loop"
@@ -121,15 +120,7 @@ type VerdictsRecorded struct {
 
 // ReviewQueue returns a page of a campaign's review queue.
 func (c *Client) ReviewQueue(ctx context.Context, campaign string, f ReviewFilter) (ReviewQueue, error) {
-	query := url.Values{}
-	for key, value := range map[string]string{"status": f.Status, "queue": f.Queue, "after": f.After} {
-		if value != "" {
-			query.Set(key, value)
-		}
-	}
-	if f.Limit != 0 {
-		query.Set("limit", strconv.Itoa(f.Limit))
-	}
+	query := withOptional(url.Values{}, "status", f.Status, "queue", f.Queue, "after", f.After, "limit", f.Limit)
 	return get[ReviewQueue](ctx, c, segments("v1", "campaigns", campaign, "review"), query)
 }
 

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -25,12 +26,8 @@ type Sample struct {
 
 // Member returns the bytes of the member with that extension, or nil.
 func (s *Sample) Member(ext string) []byte {
-	for _, m := range s.Members {
-		if m.Ext == ext {
-			return m.Bytes
-		}
-	}
-	return nil
+	m, _ := lists.First(s.Members, func(m loop.Member) bool { return m.Ext == ext })
+	return m.Bytes
 }
 
 func manifestOf(name string, version int) request {

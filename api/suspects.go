@@ -54,9 +54,6 @@ type Failure struct {
 // Suspects lists up to top failures for each slice that round n damps or quarantines. If where is not empty, it
 // lists those of that slice instead, e.g. "light=low & glove=yes".
 func (c *Client) Suspects(ctx context.Context, campaign string, n, top int, where string) (Suspects, error) {
-	query := url.Values{"top": {number(top)}}
-	if where != "" {
-		query.Set("where", where)
-	}
+	query := withOptional(url.Values{"top": {number(top)}}, "where", where)
 	return get[Suspects](ctx, c, segments("v1", "campaigns", campaign, "rounds", number(n), "suspects"), query)
 }
