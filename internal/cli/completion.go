@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/internal/cli/cmdutil"
+	"hone/internal/lists"
 )
 
 // completions are the shell scripts, by shell. Each calls `hone completion words` and falls back to file names if
@@ -63,9 +63,7 @@ func completionCommand() *cli.Command {
 				Hidden:      true,
 				Description: "Example:\n   hone completion words -- campaign sh",
 				Action: func(c *cli.Context) error {
-					for _, word := range Complete(c.App.Commands, c.Args().Slice()) {
-						fmt.Fprintln(c.App.Writer, word)
-					}
+					cmdutil.WriteLines(c.App.Writer, Complete(c.App.Commands, c.Args().Slice()))
 					return nil
 				},
 			},
@@ -104,9 +102,7 @@ func Complete(level []*cli.Command, words []string) []string {
 	case wanting != "":
 		return nil
 	case strings.HasPrefix(last, "-"):
-		for _, flag := range flags {
-			offers = append(offers, "--"+flag.Names()[0])
-		}
+		offers = lists.Map(flags, func(f cli.Flag) string { return "--" + f.Names()[0] })
 	default:
 		offers = names(level)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/internal/cli/cmdutil"
+	"hone/internal/lists"
 	"hone/spec"
 )
 
@@ -73,12 +74,8 @@ func isHelp(option string) bool { return option == "--help" || option == "-help"
 
 // FindCommand returns the command with the given name or alias, or nil.
 func FindCommand(commands []*cli.Command, name string) *cli.Command {
-	for _, c := range commands {
-		if c.HasName(name) {
-			return c
-		}
-	}
-	return nil
+	command, _ := lists.First(commands, func(c *cli.Command) bool { return c.HasName(name) })
+	return command
 }
 
 func names(commands []*cli.Command) []string {

@@ -1,6 +1,7 @@
 package analysiscmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"hone/internal/cli/findings"
 	"hone/internal/cli/tableinput"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/tablefile"
 	"hone/loop"
 )
@@ -31,22 +33,13 @@ func objectiveFlags() []cli.Flag {
 
 // checkObjective rejects flags that do not apply to the chosen objective.
 func checkObjective(c *cli.Context) error {
-	refuse := func(flags []string, why string) error {
-		for _, f := range flags {
-			if c.IsSet(f) {
-				return cmdutil.UsageError("--%s: %s", f, why)
-			}
-		}
-		return nil
-	}
 	switch name := c.String("objective"); name {
 	case objectiveExcess:
-		return refuse([]string{"alpha", "support"}, "it applies only to SliceLine's score; add --objective sliceline")
+		return cmdutil.RejectFlags(c, ": it applies only to SliceLine's score; add --objective sliceline", "alpha", "support")
 	case objectiveSliceLine:
-		if err := refuse([]string{"runs"}, "SliceLine uses single bins only; leave it out, or rank by --objective excess"); err != nil {
-			return err
-		}
-		return refuse([]string{"group", "fdr", "compare"}, "SliceLine's score is not a significance test, and treats rows as independent; leave it out, or rank by --objective excess")
+		const remedy = "; leave it out, or rank by --objective excess"
+		return cmp.Or(cmdutil.RejectFlags(c, ": SliceLine uses single bins only"+remedy, "runs"),
+			cmdutil.RejectFlags(c, ": SliceLine's score is not a significance test, and treats rows as independent"+remedy, "group", "fdr", "compare"))
 	default:
 		return cmdutil.UsageError("--objective is excess or sliceline, not %q", name)
 	}
@@ -96,11 +89,7 @@ func showScores(c *cli.Context, coded *tablefile.Coded, table *findings.Table) e
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
-	total := 0.0
-	for _, e := range rows.Error {
-		total += e
-	}
-	mean := total / float64(max(1, len(rows.Error)))
+	mean := lists.Sum(rows.Error) / float64(max(1, len(rows.Error)))
 	list := make([]ScoredSlice, len(best))
 	for i, s := range best {
 		rate := s.Errors / float64(s.Rows)

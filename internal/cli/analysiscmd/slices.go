@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -16,6 +17,7 @@ import (
 	"hone/internal/cli/findings"
 	"hone/internal/cli/tableinput"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/tablefile"
 	"hone/loop"
 	"hone/spec"
@@ -119,7 +121,7 @@ func errorOf(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 	if given := c.String("error"); given != "" {
 		return given, nil
 	}
-	names := columnNames(t.Columns)
+	names := lists.Map(t.Columns, func(c tablefile.Column) string { return c.Name })
 	why := ""
 	if i := spec.Alike("correct", names); i >= 0 {
 		wrong, others, err := t.Wrong(c.Context, names[i])
@@ -171,19 +173,6 @@ func pairRows(c *cli.Context, t *tablefile.LoadedTable, failed string) (err erro
 
 var tableName = regexp.MustCompile(`(?i)\.(csv|tsv|parquet|jsonl?|ndjson|xlsx|arrow|feather)(\.gz|\.zst)?$`)
 
-func columnNames(columns []tablefile.Column) []string {
-	names := make([]string, len(columns))
-	for i, c := range columns {
-		names[i] = c.Name
-	}
-	return names
-}
-
 func asked(c *cli.Context, flag, column string) bool {
-	for _, name := range cmdutil.SplitList(c.String(flag)) {
-		if strings.EqualFold(name, column) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(cmdutil.SplitList(c.String(flag)), func(name string) bool { return strings.EqualFold(name, column) })
 }

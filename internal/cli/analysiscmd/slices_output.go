@@ -12,6 +12,7 @@ import (
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/findings"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/tablefile"
 	"hone/loop"
 )
@@ -76,9 +77,7 @@ func showSlices(c *cli.Context, coded *tablefile.Coded, a *findings.Answer, sear
 	if a.Comparison != nil && c.String("output") == "json" {
 		all = slices.Insert(all, 0, a.Overall())
 	}
-	for _, note := range all {
-		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(note))
-	}
+	cmdutil.WriteLines(c.App.ErrWriter, all)
 	return nil
 }
 
@@ -124,13 +123,7 @@ func unsearched(coded *tablefile.Coded, rows *loop.Rows) (gaps []string) {
 		}
 	}
 	for f, codes := range rows.Codes {
-		unknown := 0
-		for _, code := range codes {
-			if !code.IsLevel() {
-				unknown++
-			}
-		}
-		if 2*unknown > len(codes) {
+		if unknown := lists.Count(codes, func(code loop.Code) bool { return !code.IsLevel() }); 2*unknown > len(codes) {
 			gaps = append(gaps, fmt.Sprintf("%s is missing in %s of the rows", rows.Space.Factors[f].Name, humanize.Percent(float64(unknown)/float64(len(codes)))))
 		}
 	}
@@ -161,12 +154,8 @@ func notes(c *tablefile.Coded, a *findings.Answer, search loop.Search) []string 
 	if s.Loss {
 		add("The loss is tested by its mean, with its measured variance; for the test only, losses are capped at %.3g (the 99th percentile).", s.Cap)
 	}
-	tests := 0
-	for _, n := range s.Tested {
-		tests += n
-	}
 	add("False discovery rate: at most %s%% of the slices shown are expected to be due to chance (Benjamini-Hochberg, over the %d slices that are testable by Tarone's criterion).",
-		strings.TrimSuffix(strconv.FormatFloat(100*search.FalseDiscovery, 'f', 2, 64), ".00"), tests)
+		strings.TrimSuffix(strconv.FormatFloat(100*search.FalseDiscovery, 'f', 2, 64), ".00"), lists.Sum(s.Tested))
 	if len(s.Findings) > 0 {
 		add("Expected rates for new data have 95%% confidence. They are usually below the observed rates, because the slices that stand out among many are partly selected by chance.")
 	}
@@ -194,9 +183,5 @@ func leftOutNotes(c *tablefile.Coded, add func(format string, args ...any)) {
 }
 
 func factorNames(space *loop.Space) string {
-	names := make([]string, len(space.Factors))
-	for i := range space.Factors {
-		names[i] = space.Factors[i].Name
-	}
-	return strings.Join(names, ", ")
+	return strings.Join(lists.Map(space.Factors, func(f loop.Factor) string { return f.Name }), ", ")
 }

@@ -1,6 +1,7 @@
 package campaigncmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -63,10 +64,7 @@ func CampaignCommand() *cli.Command {
 				Description: "Example:\n   hone campaign list",
 				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					list, err := cmdutil.NewClient(c).Campaigns(c.Context)
-					if err != nil {
-						return err
-					}
-					return cmdutil.Show(c, cmdutil.OrEmpty(list), func(w io.Writer) { WriteCampaigns(w, list) })
+					return cmdutil.ShowList(c, list, err, WriteCampaigns)
 				}),
 			},
 			steerCommand("pause", "stop deciding rounds and assigning work; units in flight finish and are counted", (*api.Client).PauseCampaign),
@@ -130,12 +128,9 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		lines, label = append(lines, label, fmt.Sprintf("%s %s (%s)", humanize.Thousands(u.Amount), u.Name, u.CostText())), ""
 	}
 	lines = append(lines, "owner", c.Owner, "seed", cmdutil.Digits(c.Seed))
-	for i, change := range amendments(c) {
-		name := ""
-		if i == 0 {
-			name = "changed"
-		}
-		lines = append(lines, name, change)
+	label = "changed"
+	for _, a := range c.Amendments {
+		lines, label = append(lines, label, amendment(&a)), ""
 	}
 	cmdutil.WriteFields(w, append(lines, "reasons", strings.Join(c.Reasons, "; "))...)
 	if c.Steered != nil && c.Steered.Halt && c.State == api.CampaignPaused {
@@ -152,11 +147,9 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	} else {
 		add("training", c.Counts)
 	}
-	if c.Evaluation != nil {
-		add("evaluation", *c.Evaluation)
-	}
 	given := c.GivenUp
 	if c.Evaluation != nil {
+		add("evaluation", *c.Evaluation)
 		given += c.Evaluation.GivenUp
 	}
 	if given > 0 {
@@ -188,37 +181,15 @@ func growing(c *api.Campaign) string {
 
 // WriteCampaigns prints a table with one row per campaign.
 func WriteCampaigns(w io.Writer, list []api.CampaignSummary) {
-	heads := []string{"NAME", "STATE", "SPACE", "ROUND", "COMMITTED", "REQUESTED"}
-	rows := make([][]string, len(list))
-	for i, s := range list {
-		rows[i] = []string{s.Name, humanize.CampaignState(s.State, s.Halt), s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds), cmdutil.Digits(s.Committed), cmdutil.Digits(s.Requested)}
-	}
-	for _, more := range []struct {
-		head string
-		of   func(*api.CampaignSummary) string
-	}{
-		{"PRIORITY", func(s *api.CampaignSummary) string { return s.Priority }},
-		{"ENDS", func(s *api.CampaignSummary) string {
-			if s.Completion == nil || s.Completion.Expected == "" {
-				return ""
-			}
-			return cmdutil.UTC(s.Completion.Expected)
-		}},
-		{"DEADLINE", func(s *api.CampaignSummary) string {
-			if s.Deadline == "" || s.Completion == nil || s.Completion.Deadline == "" {
-				return cmdutil.UTC(s.Deadline)
-			}
-			return cmdutil.UTC(s.Deadline) + " " + strings.ReplaceAll(s.Completion.Deadline, "_", " ")
-		}},
-	} {
-		if slices.ContainsFunc(list, func(s api.CampaignSummary) bool { return more.of(&s) != "" }) {
-			heads = append(heads, more.head)
-			for i := range rows {
-				rows[i] = append(rows[i], more.of(&list[i]))
-			}
+	header := []string{"NAME", "STATE", "SPACE", "ROUND", "COMMITTED", "REQUESTED", "PRIORITY", "ENDS", "DEADLINE"}
+	cmdutil.WriteList(w, header, list, func(s api.CampaignSummary) []string {
+		completion, deadline := cmp.Or(s.Completion, new(api.Completion)), cmdutil.UTC(s.Deadline)
+		if deadline != "" && completion.Deadline != "" {
+			deadline += " " + strings.ReplaceAll(completion.Deadline, "_", " ")
 		}
-	}
-	cmdutil.WriteTable(w, heads, rows)
+		return []string{s.Name, humanize.CampaignState(s.State, s.Halt), s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds),
+			cmdutil.Digits(s.Committed), cmdutil.Digits(s.Requested), s.Priority, cmdutil.UTC(completion.Expected), deadline}
+	}, "PRIORITY", "ENDS", "DEADLINE")
 	for _, s := range list {
 		if s.Halt != "" {
 			fmt.Fprintf(w, "\nCampaign %s is %s: %s\n", humanize.Printable(s.Name), humanize.CampaignState(s.State, s.Halt), humanize.Printable(s.Halt))

@@ -18,14 +18,6 @@ import (
 	"hone/spec"
 )
 
-// errEndedShort reports a campaign that ended in a state other than done. It causes exit code 1.
-type errEndedShort struct{ campaign *api.Campaign }
-
-func (e *errEndedShort) Error() string {
-	c := e.campaign
-	return fmt.Sprintf("campaign %s ended %s with %s of %s samples", c.Name, c.State, humanize.Thousands(c.Committed), humanize.Thousands(c.Requested+c.GivenUp))
-}
-
 // steerCommand returns the pause, resume or close command.
 func steerCommand(verb, what string, steer func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error)) *cli.Command {
 	return &cli.Command{
@@ -89,10 +81,8 @@ func extendCommand() *cli.Command {
 					to.Samples = nil
 				}
 			}
-			if now, err = cmdutil.NewClient(c).ExtendCampaign(c.Context, name, to); err != nil {
-				return err
-			}
-			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
+			now, err = cmdutil.NewClient(c).ExtendCampaign(c.Context, name, to)
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
 		}),
 	}
 }
@@ -185,7 +175,7 @@ func watchCampaignCommand() *cli.Command {
 					return err
 				}
 				if now.Ended() && now.State != api.CampaignDone {
-					return &errEndedShort{&now}
+					return fmt.Errorf("campaign %s ended %s with %s of %s samples", now.Name, now.State, humanize.Thousands(now.Committed), humanize.Thousands(now.Requested+now.GivenUp))
 				}
 			}
 			return nil
@@ -242,58 +232,47 @@ func steeredWhy(c *api.Campaign) string {
 	return ""
 }
 
-// amendments describes the changes made to a campaign since its creation.
-func amendments(c *api.Campaign) []string {
-	all := make([]string, len(c.Amendments))
-	for i, a := range c.Amendments {
-		all[i] = fmt.Sprintf("total set to %s samples in %d rounds", humanize.Thousands(a.Samples), a.Rounds)
+// amendment describes one change to a campaign.
+func amendment(a *api.Amendment) (text string) {
+	switch {
+	case a.Deadline == "none":
+		text = "deadline removed"
+	case a.Deadline != "":
+		text = "deadline set to " + cmdutil.UTC(a.Deadline)
+	case a.Priority != "":
+		text = "priority set to " + a.Priority
+	case a.Gates != "":
+		text = "gates set to " + a.Gates
+	case a.Space != "":
+		text = "target set to that of " + a.Space
+	case a.Policy != "":
+		text = "policy set to " + a.Policy
+	default:
+		text = fmt.Sprintf("total set to %s samples in %d rounds", humanize.Thousands(a.Samples), a.Rounds)
 		if a.Money > 0 {
-			all[i] += fmt.Sprintf(", cost limit %.2f", a.Money)
-		}
-		if a.Policy != "" {
-			all[i] = "policy set to " + a.Policy
-		}
-		if a.Space != "" {
-			all[i] = "target set to that of " + a.Space
-		}
-		if a.Gates != "" {
-			all[i] = "gates set to " + a.Gates
-		}
-		if a.Priority != "" {
-			all[i] = "priority set to " + a.Priority
-		}
-		if a.Deadline != "" {
-			all[i] = "deadline set to " + cmdutil.UTC(a.Deadline)
-			if a.Deadline == "none" {
-				all[i] = "deadline removed"
-			}
-		}
-		if a.Author != "" {
-			all[i] += " by " + a.Author
-		}
-		if a.Reason != "" {
-			all[i] += " (" + a.Reason + ")"
+			text += fmt.Sprintf(", cost limit %.2f", a.Money)
 		}
 	}
-	return all
+	if a.Author != "" {
+		text += " by " + a.Author
+	}
+	if a.Reason != "" {
+		text += " (" + a.Reason + ")"
+	}
+	return text
 }
 
 // createCampaign creates a campaign and prints the next steps.
 func createCampaign(c *cli.Context, text []byte) error {
-	var name string
-	err := cmdutil.PutDocument(c, "campaign", text, func(ctx context.Context, text []byte) (api.Put, error) {
-		create := cmdutil.NewClient(c).CreateCampaign
-		if c.Bool("force") {
-			create = cmdutil.NewClient(c).ForceCampaign
-		}
-		put, err := create(ctx, text)
-		name = put.Name
-		return put, err
-	})
-	if err != nil {
+	create := cmdutil.NewClient(c).CreateCampaign
+	if c.Bool("force") {
+		create = cmdutil.NewClient(c).ForceCampaign
+	}
+	put, err := create(c.Context, text)
+	if err := cmdutil.ShowResult(c, put, err, func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "campaign", put) }); err != nil {
 		return err
 	}
-	now, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+	now, err := cmdutil.NewClient(c).Campaign(c.Context, put.Name)
 	if err != nil {
 		return nil //nolint:nilerr // the campaign was created; the rest is only a hint
 	}

@@ -56,17 +56,13 @@ func policyCanaryCommand() *cli.Command {
 func policyPromoteCommand() *cli.Command {
 	return endCanaryCommand("promote", "promote a policy's canary to the stable version",
 		"The canary's content becomes the next version. Campaigns switch to it only through hone campaign policy.", "its samples fail more, at the same price",
-		func(client *api.Client, ctx context.Context, name string, why api.Because) (api.PolicyEdited, error) {
-			return client.PromotePolicy(ctx, name, why)
-		})
+		(*api.Client).PromotePolicy)
 }
 
 func policyWithdrawCommand() *cli.Command {
 	return endCanaryCommand("withdraw", "end a policy's canary",
 		"The stable version's content becomes the next version. Decided rounds and their samples are unchanged.", "the gate rejects half of its samples",
-		func(client *api.Client, ctx context.Context, name string, why api.Because) (api.PolicyEdited, error) {
-			return client.WithdrawPolicy(ctx, name, why)
-		})
+		(*api.Client).WithdrawPolicy)
 }
 
 func endCanaryCommand(verb, usage, description, reason string, end func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error)) *cli.Command {
@@ -114,7 +110,7 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 				if arm.FailureRate != nil {
 					failed = fmt.Sprintf("%s of %d", humanize.Percent(*arm.FailureRate), arm.Evaluated)
 				}
-				rows = append(rows, []string{round, arm.name, cmdutil.Digits(arm.Samples), cmdutil.Digits(arm.Accepted), optional(arm.RejectionRate, humanize.Percent),
+				rows = append(rows, []string{round, arm.name, cmdutil.Digits(arm.Samples), cmdutil.Digits(arm.Accepted), cmdutil.Share(arm.RejectionRate),
 					sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed})
 			}
 		}
@@ -160,14 +156,6 @@ func sampleCost(c *api.Cost) string {
 		text += ", " + c.Text()
 	}
 	return text
-}
-
-// optional formats x, or returns "" if x is nil.
-func optional(x *float64, say func(float64) string) string {
-	if x == nil {
-		return ""
-	}
-	return say(*x)
 }
 
 // canaryOf names the canary that a campaign tries.

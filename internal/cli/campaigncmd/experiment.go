@@ -85,12 +85,7 @@ func createExperiment(c *cli.Context, path string) error {
 	}
 	client := cmdutil.NewClient(c)
 	lookup := func(name string) (*loop.Space, error) {
-		d, err := client.ShowSpace(c.Context, name, 0)
-		if err != nil {
-			return nil, err
-		}
-		space, err := spec.ParseSpace([]byte(d.Document))
-		return &space, err
+		return cmdutil.ShownSpace(c, client, name, 0)
 	}
 	base, err := spec.ParseCampaign(text, lookup)
 	if err != nil {
@@ -172,15 +167,11 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 		}
 		planned := plannedArm{Arm: spec.Arm{Experiment: name, Name: arm, Policy: policy}}
 		if ext := filepath.Ext(policy); ext == ".yaml" || ext == ".yml" || ext == ".json" {
-			text, err := cmdutil.ReadDocument(c, policy)
+			written, err := readPolicy(c, policy)
 			if err != nil {
 				return nil, err
 			}
-			parsed, err := spec.ParsePolicy(text)
-			if err != nil {
-				return nil, cmdutil.InFile(policy, err)
-			}
-			planned.policy, planned.Policy = text, parsed.Name
+			planned.policy, planned.Policy = []byte(written.text), written.Name
 		}
 		arms = append(arms, planned)
 	}
@@ -224,12 +215,10 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 }
 
 func writeExperiment(w io.Writer, e *api.Experiment) {
-	rows := [][]string{}
-	for _, a := range e.Arms {
-		rows = append(rows, []string{a.Arm, a.Policy, a.State, cmdutil.Digits(a.Round), humanize.Thousands(a.Committed), humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted),
-			costText(&a.Training), costText(&a.Cost)})
-	}
-	cmdutil.WriteTable(w, []string{"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES", "TRAINING COST", "TOTAL COST"}, rows)
+	cmdutil.WriteList(w, []string{"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES", "TRAINING COST", "TOTAL COST"}, e.Arms, func(a api.ExperimentArm) []string {
+		return []string{a.Arm, a.Policy, a.State, cmdutil.Digits(a.Round), humanize.Thousands(a.Committed), humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted),
+			costText(&a.Training), costText(&a.Cost)}
+	})
 	separator := "\n"
 	for _, a := range e.Arms {
 		if len(a.Differs) > 0 {
@@ -237,7 +226,7 @@ func writeExperiment(w io.Writer, e *api.Experiment) {
 			separator = ""
 		}
 	}
-	rows = [][]string{}
+	var rows [][]string
 	var verdicts string
 	for _, a := range e.Arms {
 		for _, m := range a.Models {

@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -99,16 +100,8 @@ func explainMade(w io.Writer, r *api.Round) {
 	if more > 0 {
 		fmt.Fprintf(w, "  and %s more: hone round show %s %d\n", humanize.Thousands(more), r.Campaign, r.Round)
 	}
-	writeRest(w, &api.Decision{Components: evaluationOf(r.Decision)})
-}
-
-func evaluationOf(d *api.Decision) (out []api.Component) {
-	for _, k := range d.Components {
-		if k.Domain == loop.Evaluation.String() {
-			out = append(out, k)
-		}
-	}
-	return out
+	evaluation := lists.Filter(r.Decision.Components, func(k api.Component) bool { return k.Domain == loop.Evaluation.String() })
+	writeRest(w, &api.Decision{Components: evaluation})
 }
 
 // significance describes the statistical support for a boost, which its sentence omits.
@@ -181,15 +174,11 @@ func writeRest(w io.Writer, d *api.Decision) {
 }
 
 func writeMemory(w io.Writer, heading string, memory []api.Memory) {
-	said := false
+	memory = lists.Filter(memory, func(m api.Memory) bool { return m.Sentence != "" || m.Quarantined })
+	if len(memory) > 0 {
+		fmt.Fprintf(w, "\n%s:\n", heading)
+	}
 	for _, m := range memory {
-		if m.Sentence == "" && !m.Quarantined {
-			continue
-		}
-		if !said {
-			fmt.Fprintf(w, "\n%s:\n", heading)
-			said = true
-		}
 		state := "damped to " + humanize.Percent(m.Damping)
 		if m.Quarantined {
 			state = "quarantined"

@@ -17,21 +17,17 @@ func writeTilt(w io.Writer, heading string, t *api.Tilt) {
 	}
 	fmt.Fprintln(w)
 	cmdutil.Paragraph(w, "", heading+": "+t.Sentence)
-	var rows [][]string
-	for _, l := range t.Extremes(levels) {
-		rows = append(rows, []string{l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To), fmt.Sprintf("%.0f", 100*l.Rank)})
-	}
 	fmt.Fprintln(w)
-	cmdutil.WriteTable(w, []string{"LEVEL", "UNTILTED", "TILTED", "MEAN SCORE PERCENTILE"}, rows)
+	cmdutil.WriteList(w, []string{"LEVEL", "UNTILTED", "TILTED", "MEAN SCORE PERCENTILE"}, t.Extremes(levels), func(l api.TiltedLevel) []string {
+		return []string{l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To), fmt.Sprintf("%.0f", 100*l.Rank)}
+	})
 	if len(t.Within) == 0 {
 		return
 	}
-	rows = nil
-	for _, l := range t.Within[:min(len(t.Within), strata)] {
-		rows = append(rows, []string{l.Stratum, l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To)})
-	}
 	fmt.Fprintln(w)
-	cmdutil.WriteTable(w, []string{"WITHIN", "FAVOURS MORE THAN OTHERS", "UNTILTED", "TILTED"}, rows)
+	cmdutil.WriteList(w, []string{"WITHIN", "FAVOURS MORE THAN OTHERS", "UNTILTED", "TILTED"}, t.Within[:min(len(t.Within), strata)], func(l api.TiltedLevel) []string {
+		return []string{l.Stratum, l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To)}
+	})
 	if more := len(t.Within) - strata; more > 0 {
 		fmt.Fprintf(w, "and %d more; the SQL table tilts lists them all.\n", more)
 	}

@@ -1,6 +1,7 @@
 package campaigncmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"hone/api"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -98,22 +100,17 @@ func policyHistoryCommand() *cli.Command {
 		Description: "Example:\n   hone policy history careful",
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			history, err := cmdutil.NewClient(c).PolicyHistory(c.Context, name)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, history, func(w io.Writer) {
-				rows := make([][]string, len(history.Versions))
-				for i, v := range history.Versions {
-					by := v.Author
-					if by == "" {
-						by = v.Owner
-					}
-					rows[i] = []string{cmdutil.Digits(v.Version), cmdutil.UTC(v.At), by, summary(i == 0, v.Changes), v.Reason}
-				}
-				cmdutil.WriteTable(w, []string{"VERSION", "PUT", "BY", "CHANGED", "WHY"}, rows)
-			})
+			return cmdutil.ShowResult(c, history, err, writeHistory)
 		}),
 	}
+}
+
+func writeHistory(w io.Writer, history *api.PolicyHistory) {
+	rows := make([][]string, len(history.Versions))
+	for i, v := range history.Versions {
+		rows[i] = []string{cmdutil.Digits(v.Version), cmdutil.UTC(v.At), cmp.Or(v.Author, v.Owner), summary(i == 0, v.Changes), v.Reason}
+	}
+	cmdutil.WriteTable(w, []string{"VERSION", "PUT", "BY", "CHANGED", "WHY"}, rows)
 }
 
 // summary describes a version's changes in one line.
@@ -125,10 +122,7 @@ func summary(first bool, changes []loop.PolicyChange) string {
 	case len(changes) == 0:
 		return "nothing"
 	}
-	parts := make([]string, 0, most+1)
-	for _, c := range changes[:min(most, len(changes))] {
-		parts = append(parts, c.String())
-	}
+	parts := lists.Map(changes[:min(most, len(changes))], loop.PolicyChange.String)
 	if more := len(changes) - most; more > 0 {
 		parts = append(parts, fmt.Sprintf("and %d more", more))
 	}
@@ -166,15 +160,20 @@ func policyDiffCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return cmdutil.Show(c, diff, func(w io.Writer) {
-				if c.Bool("text") {
-					writeText(w, diff.Text)
-				} else {
-					writeChanges(w, diff.Changes, fmt.Sprintf("%s@%d", diff.Name, diff.From), fmt.Sprintf("%s@%d", diff.Name, diff.To))
-				}
-			})
+			return showDiff(c, diff, fmt.Sprintf("%s@%d", diff.Name, diff.From), fmt.Sprintf("%s@%d", diff.Name, diff.To))
 		},
 	}
+}
+
+// showDiff prints the differences between the policies with the labels from and to.
+func showDiff(c *cli.Context, diff api.PolicyDiff, from, to string) error {
+	return cmdutil.Show(c, diff, func(w io.Writer) {
+		if c.Bool("text") {
+			writeText(w, diff.Text)
+		} else {
+			writeChanges(w, diff.Changes, from, to)
+		}
+	})
 }
 
 func writeChanges(w io.Writer, changes []loop.PolicyChange, from, to string) {

@@ -23,25 +23,29 @@ func expiresFlag() cli.Flag {
 
 const keepsDocument = "The command edits the policy document, keeping its comments and order, and creates the next version.\n\n"
 
-// namedSlice parses NAME and --where, and checks that the needed flags are set.
-func namedSlice(c *cli.Context, needed ...string) (policy string, slice map[string]string, reason api.Because, err error) {
-	args, err := cmdutil.Arguments(c, "NAME")
-	if err != nil {
-		return "", nil, reason, err
-	}
-	if err := cmdutil.RequireFlags(c, append([]string{"where"}, needed...)...); err != nil {
-		return "", nil, reason, err
-	}
-	if slice, err = spec.ParsePredicates(c.String("where")); err != nil {
-		return "", nil, reason, cmdutil.UsageError("--where: %v", err)
-	}
-	if day := c.String("expires"); day != "" {
-		if _, err := time.Parse(time.DateOnly, day); err != nil {
-			return "", nil, reason, cmdutil.UsageError("--expires is a day, as in 2030-12-31, not %q", day)
+// sliceAction returns the action of a command that edits the slice --where in the policy NAME. It requires the needed
+// flags too, and prints the result of edit.
+func sliceAction(edit func(c *cli.Context, policy string, slice map[string]string, reason api.Because) (api.PolicyEdited, error), needed ...string) cli.ActionFunc {
+	return cmdutil.OneArg("NAME", func(c *cli.Context, policy string) error {
+		if err := cmdutil.RequireFlags(c, append([]string{"where"}, needed...)...); err != nil {
+			return err
 		}
-	}
-	reason, err = tuning(c)
-	return args[0], slice, reason, err
+		slice, err := spec.ParsePredicates(c.String("where"))
+		if err != nil {
+			return cmdutil.UsageError("--where: %v", err)
+		}
+		if day := c.String("expires"); day != "" {
+			if _, err := time.Parse(time.DateOnly, day); err != nil {
+				return cmdutil.UsageError("--expires is a day, as in 2030-12-31, not %q", day)
+			}
+		}
+		reason, err := tuning(c)
+		if err != nil {
+			return err
+		}
+		edited, err := edit(c, policy, slice, reason)
+		return cmdutil.ShowResult(c, edited, err, writeEdited)
+	})
 }
 
 func pinCommand() *cli.Command {
@@ -52,18 +56,13 @@ func pinCommand() *cli.Command {
 		Description: "The slice gets its own component with this share; other components can still draw from the slice.\nPinning a slice again updates its share.\n" +
 			keepsDocument + "Example:\n   hone policy pin careful --where 'light=low & scale=near' --share 10% --reason \"the night shift begins\" --expires 2030-12-31",
 		Flags: sliceFlags(&cli.StringFlag{Name: "share", Usage: "the slice's `SHARE`, such as 10% or 0.1"}, expiresFlag()),
-		Action: func(c *cli.Context) error {
-			name, slice, reason, err := namedSlice(c, "share", "reason")
-			if err != nil {
-				return err
-			}
+		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
 			share, err := fraction("share", c.String("share"))
 			if err != nil {
-				return err
+				return api.PolicyEdited{}, err
 			}
-			out, err := cmdutil.NewClient(c).PinSlice(c.Context, name, api.Pin{Slice: slice, Share: share, Expires: c.String("expires"), Because: reason})
-			return cmdutil.ShowResult(c, out, err, writeEdited)
-		},
+			return cmdutil.NewClient(c).PinSlice(c.Context, name, api.Pin{Slice: slice, Share: share, Expires: c.String("expires"), Because: reason})
+		}, "share", "reason"),
 	}
 }
 
@@ -74,14 +73,9 @@ func unpinCommand() *cli.Command {
 		ArgsUsage:   "NAME",
 		Description: "The slice gives up its pinned share gradually, over the next rounds.\n" + keepsDocument + "Example:\n   hone policy unpin careful --where 'light=low & scale=near'",
 		Flags:       sliceFlags(),
-		Action: func(c *cli.Context) error {
-			name, slice, reason, err := namedSlice(c)
-			if err != nil {
-				return err
-			}
-			out, err := cmdutil.NewClient(c).UnpinSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
-			return cmdutil.ShowResult(c, out, err, writeEdited)
-		},
+		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
+			return cmdutil.NewClient(c).UnpinSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
+		}),
 	}
 }
 
@@ -93,14 +87,9 @@ func banCommand() *cli.Command {
 		Description: "The base component still draws from the slice, and its rows still count as evidence.\n" + keepsDocument +
 			"Example:\n   hone policy ban careful --where background=metal --reason \"the renderer is broken there\"",
 		Flags: sliceFlags(expiresFlag()),
-		Action: func(c *cli.Context) error {
-			name, slice, reason, err := namedSlice(c, "reason")
-			if err != nil {
-				return err
-			}
-			out, err := cmdutil.NewClient(c).BanSlice(c.Context, name, api.Ban{Slice: slice, Expires: c.String("expires"), Because: reason})
-			return cmdutil.ShowResult(c, out, err, writeEdited)
-		},
+		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
+			return cmdutil.NewClient(c).BanSlice(c.Context, name, api.Ban{Slice: slice, Expires: c.String("expires"), Because: reason})
+		}, "reason"),
 	}
 }
 
@@ -111,14 +100,9 @@ func unbanCommand() *cli.Command {
 		ArgsUsage:   "NAME",
 		Description: keepsDocument + "Example:\n   hone policy unban careful --where background=metal",
 		Flags:       sliceFlags(),
-		Action: func(c *cli.Context) error {
-			name, slice, reason, err := namedSlice(c)
-			if err != nil {
-				return err
-			}
-			out, err := cmdutil.NewClient(c).UnbanSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
-			return cmdutil.ShowResult(c, out, err, writeEdited)
-		},
+		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
+			return cmdutil.NewClient(c).UnbanSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
+		}),
 	}
 }
 

@@ -25,15 +25,10 @@ type writtenPolicy struct {
 }
 
 func readPolicy(c *cli.Context, path string) (writtenPolicy, error) {
-	text, err := cmdutil.ReadDocument(c, path)
-	if err != nil {
-		return writtenPolicy{}, err
-	}
-	policy, err := spec.ParsePolicy(text)
-	if err != nil {
-		return writtenPolicy{}, cmdutil.InFile(path, err)
-	}
-	return writtenPolicy{policy, path, string(text)}, nil
+	return cmdutil.ParseFile(c, path, func(text []byte) (writtenPolicy, error) {
+		policy, err := spec.ParsePolicy(text)
+		return writtenPolicy{policy, path, string(text)}, err
+	})
 }
 
 // storedPolicy fetches NAME[@VERSION].
@@ -87,13 +82,7 @@ func diffPolicyFile(c *cli.Context, args []string) error {
 		return err
 	}
 	diff := api.PolicyDiff{Name: to.Name, From: from.Version, Changes: append([]loop.PolicyChange{}, from.Changes(&to.Policy)...), Text: spec.Unified(from.label, to.label, from.text, to.text)}
-	return cmdutil.Show(c, diff, func(w io.Writer) {
-		if c.Bool("text") {
-			writeText(w, diff.Text)
-		} else {
-			writeChanges(w, diff.Changes, from.label, to.label)
-		}
-	})
+	return showDiff(c, diff, from.label, to.label)
 }
 
 // checkedPolicy is what hone policy check prints.

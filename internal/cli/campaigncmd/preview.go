@@ -24,27 +24,18 @@ func previewCommand() *cli.Command {
 			"be decided now. Changes nothing.\n\n" +
 			"Examples:\n   hone round preview loop\n   hone round preview loop 4 --output json",
 		Action: func(c *cli.Context) error {
-			names := []string{"CAMPAIGN"}
-			if c.NArg() > 1 {
-				names = append(names, "N")
-			}
-			args, err := cmdutil.Arguments(c, names...)
+			name, n, err := optionalRoundArguments(c)
 			if err != nil {
 				return err
 			}
-			n := 0
-			if len(args) == 2 {
-				if n, err = cmdutil.ParseCount("N", args[1]); err != nil {
-					return err
-				}
-			} else {
-				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, args[0])
+			if n == 0 {
+				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 				if err != nil {
 					return err
 				}
 				n = campaign.Round + 1
 			}
-			p, err := cmdutil.NewClient(c).PreviewRound(c.Context, args[0], n)
+			p, err := cmdutil.NewClient(c).PreviewRound(c.Context, name, n)
 			return cmdutil.ShowResult(c, p, err, writePreview)
 		},
 	}
@@ -67,6 +58,10 @@ func writePreview(w io.Writer, p *api.Preview) {
 		cost := api.Cost{Money: m, Currency: p.Price.Currency}
 		price += ": about " + cost.Text()
 	}
+	change := cmdutil.Share(p.Change)
+	if change != "" {
+		change += " of the mixture differs from the previous round's, counting boosts, tilt and replay"
+	}
 	cmdutil.WriteFields(w,
 		"round", fmt.Sprintf("%d of campaign %s", p.Round, p.Campaign),
 		"state", standing,
@@ -74,10 +69,8 @@ func writePreview(w io.Writer, p *api.Preview) {
 		"void", p.Void,
 		"digest", p.Digest.String(),
 		"price", price,
-		"evidence", evidenceOf(p),
-		"change", optional(p.Change, func(x float64) string {
-			return humanize.Percent(x) + " of the mixture differs from the previous round's, counting boosts, tilt and replay"
-		}),
+		"evidence", evidence(&api.Round{Sequence: p.Sequence, Decision: p.Decision}),
+		"change", change,
 		"canary", canaryPrice(p.Decision.Canary),
 	)
 	if p.Round == 1 {
@@ -120,10 +113,6 @@ func proposedBy(p *api.Preview) string {
 	return out
 }
 
-func evidenceOf(p *api.Preview) string {
-	return evidence(&api.Round{Sequence: p.Sequence, Decision: p.Decision})
-}
-
 // minLevelChange is the smallest change in a level's share that is shown.
 const minLevelChange = .002
 
@@ -146,13 +135,10 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 	}
 	slices.SortStableFunc(all, func(a, b moved) int { return cmp.Compare(math.Abs(b.To-b.From), math.Abs(a.To-a.From)) })
 	const most = 16
-	rows := make([][]string, min(len(all), most))
-	for i := range rows {
-		l := all[i]
-		rows[i] = []string{l.factor, l.Level, humanize.Percent(l.From), humanize.Percent(l.To), percentagePoints(l.To - l.From)}
-	}
 	fmt.Fprint(w, "\nShares by factor:\n")
-	cmdutil.WriteTable(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, rows)
+	cmdutil.WriteList(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, all[:min(len(all), most)], func(l moved) []string {
+		return []string{l.factor, l.Level, humanize.Percent(l.From), humanize.Percent(l.To), percentagePoints(l.To - l.From)}
+	})
 	if len(all) > most {
 		fmt.Fprintf(w, "and %d levels that change less (--output json has all)\n", len(all)-most)
 	}

@@ -1,6 +1,7 @@
 package campaigncmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -30,10 +31,7 @@ func proposalCommands() []*cli.Command {
 				"Example:\n   hone round proposals loop",
 			Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
 				list, err := cmdutil.NewClient(c).Proposals(c.Context, campaign)
-				if err != nil {
-					return err
-				}
-				return cmdutil.Show(c, api.ProposalList{Proposals: list}, func(w io.Writer) { writeProposals(w, list) })
+				return cmdutil.ShowResult(c, api.ProposalList{Proposals: list}, err, writeProposals)
 			}),
 		},
 		{
@@ -66,15 +64,11 @@ func digestFlag() cli.Flag {
 // waitingProposal returns the last proposal of the round named by CAMPAIGN N. It need not be pending, which makes
 // repeated commands idempotent.
 func waitingProposal(c *cli.Context) (api.Proposal, error) {
-	args, err := cmdutil.Arguments(c, "CAMPAIGN", "N")
+	campaign, n, err := roundArguments(c)
 	if err != nil {
 		return api.Proposal{}, err
 	}
-	n, err := cmdutil.ParseCount("N", args[1])
-	if err != nil {
-		return api.Proposal{}, err
-	}
-	list, err := cmdutil.NewClient(c).Proposals(c.Context, args[0])
+	list, err := cmdutil.NewClient(c).Proposals(c.Context, campaign)
 	if err != nil {
 		return api.Proposal{}, err
 	}
@@ -85,10 +79,10 @@ func waitingProposal(c *cli.Context) (api.Proposal, error) {
 		}
 	}
 	if last == nil {
-		return api.Proposal{}, loop.NotFound("round", "no round %d of campaign %q is proposed (rounds wait for approval only if the campaign has decide: propose)", n, args[0])
+		return api.Proposal{}, loop.NotFound("round", "no round %d of campaign %q is proposed (rounds wait for approval only if the campaign has decide: propose)", n, campaign)
 	}
 	if seen := strings.TrimPrefix(c.String("digest"), "sha256:"); !strings.HasPrefix(strings.TrimPrefix(last.Digest.String(), "sha256:"), seen) {
-		return api.Proposal{}, loop.Conflict("digest", "the proposal has changed to %s: review it first (hone round preview %s %d)", last.Digest, args[0], n)
+		return api.Proposal{}, loop.Conflict("digest", "the proposal has changed to %s: review it first (hone round preview %s %d)", last.Digest, campaign, n)
 	}
 	return *last, nil
 }
@@ -152,23 +146,18 @@ func amendCommand() *cli.Command {
 				return err
 			}
 			amend.Rule = api.Rule{Digest: p.Digest, Steer: cmdutil.AuditInfo(c)}
-			if p, err = cmdutil.NewClient(c).AmendRound(c.Context, p.Campaign, p.Round, amend); err != nil {
-				return err
-			}
-			return cmdutil.Show(c, p, func(w io.Writer) { writeProposal(w, &p) })
+			p, err = cmdutil.NewClient(c).AmendRound(c.Context, p.Campaign, p.Round, amend)
+			return cmdutil.ShowResult(c, p, err, writeProposal)
 		},
 	}
 }
 
-func writeProposals(w io.Writer, list []api.Proposal) {
-	rows := make([][]string, len(list))
-	for i, p := range list {
-		rows[i] = []string{cmdutil.Digits(p.Serial), cmdutil.Digits(p.Round), cmdutil.UTC(p.At), p.Author, p.Reason, p.State, "", "", p.Digest.String()[:19]}
-		if r := p.Ruling; r != nil {
-			rows[i][6], rows[i][7] = r.Author, r.Reason
-		}
-	}
-	cmdutil.WriteTable(w, []string{"SERIAL", "ROUND", "PROPOSED", "BY", "WHY", "STATE", "RULED BY", "BECAUSE", "DIGEST"}, rows)
+func writeProposals(w io.Writer, list *api.ProposalList) {
+	header := []string{"SERIAL", "ROUND", "PROPOSED", "BY", "WHY", "STATE", "RULED BY", "BECAUSE", "DIGEST"}
+	cmdutil.WriteList(w, header, list.Proposals, func(p api.Proposal) []string {
+		ruling := cmp.Or(p.Ruling, new(api.Ruling))
+		return []string{cmdutil.Digits(p.Serial), cmdutil.Digits(p.Round), cmdutil.UTC(p.At), p.Author, p.Reason, p.State, ruling.Author, ruling.Reason, p.Digest.String()[:19]}
+	})
 }
 
 func writeProposal(w io.Writer, p *api.Proposal) {
@@ -207,20 +196,14 @@ func proposalState(p *api.Proposal) string {
 }
 
 func writeShares(w io.Writer, changes []api.ShareChange) {
-	rows := make([][]string, len(changes))
-	quotas := false
-	for i, s := range changes {
-		rows[i] = []string{s.Name, humanize.Percent(s.From), humanize.Percent(s.To), percentagePoints(s.To - s.From), cmdutil.Digits(s.Quota)}
-		quotas = quotas || s.Quota > 0
-	}
-	header := []string{"SLICE", "FROM", "TO", "CHANGE", "SAMPLES"}
-	if !quotas {
-		header = header[:4]
-		for i := range rows {
-			rows[i] = rows[i][:4]
+	quotas := slices.ContainsFunc(changes, func(s api.ShareChange) bool { return s.Quota > 0 })
+	cmdutil.WriteList(w, []string{"SLICE", "FROM", "TO", "CHANGE", "SAMPLES"}, changes, func(s api.ShareChange) []string {
+		samples := ""
+		if quotas {
+			samples = cmdutil.Digits(s.Quota)
 		}
-	}
-	cmdutil.WriteTable(w, header, rows)
+		return []string{s.Name, humanize.Percent(s.From), humanize.Percent(s.To), percentagePoints(s.To - s.From), samples}
+	}, "SAMPLES")
 }
 
 // minShareChange is the smallest difference between two shares that is shown.

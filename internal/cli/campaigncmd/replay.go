@@ -1,6 +1,7 @@
 package campaigncmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"hone/api"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 func replayCommand() *cli.Command {
@@ -22,49 +24,26 @@ func replayCommand() *cli.Command {
 			"differences and exits with 1. Changes nothing.\n\n" +
 			"Examples:\n   hone round replay loop\n   hone round replay loop 3 --output json",
 		Action: func(c *cli.Context) error {
-			names := []string{"CAMPAIGN"}
-			if c.NArg() > 1 {
-				names = append(names, "N")
-			}
-			args, err := cmdutil.Arguments(c, names...)
+			campaign, n, err := optionalRoundArguments(c)
 			if err != nil {
 				return err
 			}
-			replays := []api.Replay{}
-			replay := func(n int) error {
-				r, err := cmdutil.NewClient(c).ReplayRound(c.Context, args[0], n)
-				replays = append(replays, r)
-				return err
+			rounds := []api.Round{{Round: n}}
+			if n == 0 {
+				if rounds, err = cmdutil.NewClient(c).Rounds(c.Context, campaign); err != nil {
+					return err
+				}
 			}
-			if len(args) == 2 {
-				n, err := cmdutil.ParseCount("N", args[1])
-				if err == nil {
-					err = replay(n)
-				}
-				if err != nil {
+			replays := make([]api.Replay, len(rounds))
+			for i, r := range rounds {
+				if replays[i], err = cmdutil.NewClient(c).ReplayRound(c.Context, campaign, r.Round); err != nil {
 					return err
-				}
-			} else {
-				rounds, err := cmdutil.NewClient(c).Rounds(c.Context, args[0])
-				if err != nil {
-					return err
-				}
-				for _, r := range rounds {
-					if err := replay(r.Round); err != nil {
-						return err
-					}
 				}
 			}
 			if err := cmdutil.Show(c, api.ReplayList{Replays: replays}, func(w io.Writer) { writeReplays(w, replays) }); err != nil {
 				return err
 			}
-			differ := 0
-			for _, r := range replays {
-				if !r.Identical {
-					differ++
-				}
-			}
-			if differ > 0 {
+			if differ := lists.Count(replays, func(r api.Replay) bool { return !r.Identical }); differ > 0 {
 				return fmt.Errorf("%s of %d did not replay identically", cmdutil.Counted(differ, "round"), len(replays))
 			}
 			return nil
@@ -97,14 +76,7 @@ func writeReplays(w io.Writer, replays []api.Replay) {
 		}
 		fmt.Fprintf(w, ": no share differs by more than %s.\n", strconv.FormatFloat(r.ShareDistance, 'g', 3, 64))
 		for _, d := range r.Differences {
-			fmt.Fprintf(w, "  %s: was %s, is %s\n", humanize.Printable(d.Field), humanize.Printable(orNothing(d.Was)), humanize.Printable(orNothing(d.Is)))
+			fmt.Fprintf(w, "  %s: was %s, is %s\n", humanize.Printable(d.Field), humanize.Printable(cmp.Or(d.Was, "nothing")), humanize.Printable(cmp.Or(d.Is, "nothing")))
 		}
 	}
-}
-
-func orNothing(text string) string {
-	if text == "" {
-		return "nothing"
-	}
-	return text
 }

@@ -51,18 +51,33 @@ func RoundCommand() *cli.Command {
 	}
 }
 
-func namedRound(c *cli.Context) (api.Round, error) {
+// roundArguments parses the arguments CAMPAIGN N.
+func roundArguments(c *cli.Context) (campaign string, n int, err error) {
 	args, err := cmdutil.Arguments(c, "CAMPAIGN", "N")
 	if err != nil {
-		return api.Round{}, err
+		return "", 0, err
 	}
-	n, err := cmdutil.ParseCount("N", args[1])
+	n, err = cmdutil.ParseCount("N", args[1])
+	return args[0], n, err
+}
+
+// optionalRoundArguments parses the arguments CAMPAIGN [N]. Without N, n is 0.
+func optionalRoundArguments(c *cli.Context) (campaign string, n int, err error) {
+	if c.NArg() > 1 {
+		return roundArguments(c)
+	}
+	_, err = cmdutil.Arguments(c, "CAMPAIGN")
+	return c.Args().First(), 0, err
+}
+
+func namedRound(c *cli.Context) (api.Round, error) {
+	campaign, n, err := roundArguments(c)
 	if err != nil {
 		return api.Round{}, err
 	}
-	r, err := cmdutil.NewClient(c).Round(c.Context, args[0], n, 0)
+	r, err := cmdutil.NewClient(c).Round(c.Context, campaign, n, 0)
 	if err == nil && r.Decision == nil {
-		err = fmt.Errorf("the server sent round %d of %s without its decision", n, args[0])
+		err = fmt.Errorf("the server sent round %d of %s without its decision", n, campaign)
 	}
 	return r, err
 }

@@ -15,7 +15,6 @@ import (
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/loop"
-	"hone/spec"
 )
 
 func policySimulateCommand() *cli.Command {
@@ -43,17 +42,14 @@ Example:
 			if n := c.Int("rounds"); c.IsSet("rounds") && (n < 1 || n > api.MaxSimulated) {
 				return cmdutil.UsageError("--rounds must be from 1 to %d, not %d", api.MaxSimulated, n)
 			}
-			text, err := cmdutil.ReadDocument(c, path)
+			// Validate locally first, to report errors as FILE:LINE:COLUMN.
+			policy, err := readPolicy(c, path)
 			if err != nil {
 				return err
 			}
-			// Validate locally first, to report errors as FILE:LINE:COLUMN.
-			if _, err := spec.ParsePolicy(text); err != nil {
-				return cmdutil.InFile(path, err)
-			}
 			var s api.Simulation
 			err = cmdutil.WithElapsed(c, "simulating", func(ctx context.Context) (err error) {
-				s, err = cmdutil.NewClient(c).Simulate(ctx, c.String("campaign"), api.Simulate{Policy: string(text), Rounds: c.Int("rounds"), Replay: c.Bool("replay")})
+				s, err = cmdutil.NewClient(c).Simulate(ctx, c.String("campaign"), api.Simulate{Policy: policy.text, Rounds: c.Int("rounds"), Replay: c.Bool("replay")})
 				return err
 			})
 			return cmdutil.ShowResult(c, s, err, writeSimulation)
@@ -232,12 +228,12 @@ func costHeader(s *api.Simulation) []string {
 	return nil
 }
 
-func movedCost(s *api.Simulation, time, money *api.Move) []string {
+func movedCost(s *api.Simulation, seconds, money *api.Move) []string {
 	switch {
 	case money != nil:
 		return []string{amount(money.From, s.Currency), amount(money.To, s.Currency)}
-	case time != nil:
-		return []string{humanize.Seconds(time.From), humanize.Seconds(time.To)}
+	case seconds != nil:
+		return []string{humanize.Seconds(seconds.From), humanize.Seconds(seconds.To)}
 	}
 	return nil
 }

@@ -38,13 +38,8 @@ func SpaceRetargetCommand() *cli.Command {
 			by := cmdutil.AuditInfo(c)
 			out, err := cmdutil.NewClient(c).Retarget(c.Context, name, api.Retarget{Since: c.String("since"), Source: c.String("source"), Approve: c.Bool("approve"),
 				Because: api.Because{Author: by.Author, Reason: by.Reason}})
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, out, func(w io.Writer) {
-				for line := range strings.Lines(out.Diff) {
-					fmt.Fprintln(w, humanize.Printable(strings.TrimRight(line, "\r\n")))
-				}
+			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.Retargeted) {
+				writeText(w, out.Diff)
 				if out.Note != "" {
 					cmdutil.Paragraph(w, "", out.Note)
 				}
@@ -83,10 +78,8 @@ func adoptSpaceCommand() *cli.Command {
 			if name, _, _ := strings.Cut(now.Space, "@"); name != space {
 				return cmdutil.UsageError("campaign %s uses space %s, not %s", campaign, name, space)
 			}
-			if now, err = cmdutil.NewClient(c).AdoptSpace(c.Context, campaign, api.AdoptSpace{Version: version, Steer: cmdutil.AuditInfo(c)}); err != nil {
-				return err
-			}
-			return cmdutil.Show(c, now, func(w io.Writer) { writeCampaign(w, &now) })
+			now, err = cmdutil.NewClient(c).AdoptSpace(c.Context, campaign, api.AdoptSpace{Version: version, Steer: cmdutil.AuditInfo(c)})
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
 		}),
 	}
 }

@@ -27,30 +27,21 @@ func suspectsCommand() *cli.Command {
 			&cli.StringFlag{Name: "where", Usage: "list this `SLICE` instead, even if it is not damped, such as 'light=low & glove=yes'"},
 		},
 		Action: func(c *cli.Context) error {
-			names := []string{"CAMPAIGN"}
-			if c.NArg() > 1 {
-				names = append(names, "N")
-			}
-			args, err := cmdutil.Arguments(c, names...)
+			name, n, err := optionalRoundArguments(c)
 			if err != nil {
 				return err
 			}
 			if top := c.Int("top"); top < 1 || top > 1000 {
 				return cmdutil.UsageError("--top must be from 1 to 1000, not %d", top)
 			}
-			n := 0
-			if len(args) == 2 {
-				if n, err = cmdutil.ParseCount("N", args[1]); err != nil {
-					return err
-				}
-			} else {
-				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, args[0])
+			if n == 0 {
+				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 				if err != nil {
 					return err
 				}
 				n = max(campaign.Round, 1)
 			}
-			s, err := cmdutil.NewClient(c).Suspects(c.Context, args[0], n, c.Int("top"), c.String("where"))
+			s, err := cmdutil.NewClient(c).Suspects(c.Context, name, n, c.Int("top"), c.String("where"))
 			return cmdutil.ShowResult(c, s, err, writeSuspects)
 		},
 	}

@@ -1,6 +1,7 @@
 package cmdutil
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/worker"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -120,6 +122,15 @@ func RequireFlags(c *cli.Context, flags ...string) error {
 	return nil
 }
 
+// RejectFlags returns a usage error for the first of the flags that is set. The message continues with problem after
+// the flag's name.
+func RejectFlags(c *cli.Context, problem string, flags ...string) error {
+	if flag, ok := lists.First(flags, c.IsSet); ok {
+		return UsageError("--%s%s", flag, problem)
+	}
+	return nil
+}
+
 // ReadDocument reads a file, or stdin for "-".
 func ReadDocument(c *cli.Context, path string) ([]byte, error) {
 	r := c.App.Reader
@@ -206,10 +217,7 @@ func AuditFlags() []cli.Flag {
 
 // AuditInfo returns the author and reason from the flags. The author defaults to the login name.
 func AuditInfo(c *cli.Context) api.Steer {
-	author := c.String("author")
-	if author == "" {
-		author = os.Getenv("USER")
-	}
+	author := cmp.Or(c.String("author"), os.Getenv("USER"))
 	if author == "" {
 		if u, err := user.Current(); err == nil {
 			author = u.Username
@@ -254,13 +262,7 @@ func RejectNamePrefix(what, command string) error {
 
 // SplitList splits a comma-separated list. Unlike SplitNames, it returns nil for an empty list.
 func SplitList(names string) []string {
-	var out []string
-	for name := range strings.SplitSeq(names, ",") {
-		if name = strings.TrimSpace(name); name != "" {
-			out = append(out, name)
-		}
-	}
-	return out
+	return lists.Filter(lists.Map(strings.Split(names, ","), strings.TrimSpace), func(name string) bool { return name != "" })
 }
 
 // ParseFile parses the document in a file, or stdin for "-". An error of parse is prefixed with the path.

@@ -1,7 +1,6 @@
 package cmdutil
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -32,15 +31,6 @@ func PutCommand(what, more string, flags []cli.Flag, put func(c *cli.Context, te
 	}
 }
 
-// PutDocument uploads a document with put and prints the resulting version. what names the kind of document.
-func PutDocument(c *cli.Context, what string, text []byte, put func(context.Context, []byte) (api.Put, error)) error {
-	made, err := put(c.Context, text)
-	if err != nil {
-		return err
-	}
-	return Show(c, made, func(w io.Writer) { WritePut(w, what, &made) })
-}
-
 // WritePut prints the version that an upload created or found unchanged.
 func WritePut(w io.Writer, what string, made *api.Put) {
 	change := "created"
@@ -67,10 +57,7 @@ func ShowCommand(what string) *cli.Command {
 				get = NewClient(c).ShowPolicy
 			}
 			d, err := get(c.Context, name, version)
-			if err != nil {
-				return err
-			}
-			return Show(c, d, func(w io.Writer) {
+			return ShowResult(c, d, err, func(w io.Writer, d *api.Definition) {
 				fmt.Fprintln(w, strings.TrimSuffix(d.Document, "\n"))
 			})
 		}),
@@ -90,10 +77,7 @@ func ListCommand(what string) *cli.Command {
 				get = NewClient(c).ListPolicies
 			}
 			list, err := get(c.Context)
-			if err != nil {
-				return err
-			}
-			return Show(c, OrEmpty(list), func(w io.Writer) {
+			return ShowList(c, list, err, func(w io.Writer, list []api.Defined) {
 				WriteList(w, []string{"NAME", "VERSION", "OWNER"}, list, func(d api.Defined) []string {
 					return []string{d.Name, Digits(d.Version), d.Owner}
 				})

@@ -103,7 +103,7 @@ func ExitCode(ctx context.Context, err error, stderr io.Writer) int {
 		return ExitUsage
 	}
 	switch {
-	case errors.Is(err, loop.ErrNotFound), isGone(err):
+	case errors.Is(err, loop.ErrNotFound), IsGone(err):
 		return ExitNotFound
 	case errors.Is(err, loop.ErrConflict):
 		return ExitConflict
@@ -116,8 +116,8 @@ func ExitCode(ctx context.Context, err error, stderr io.Writer) int {
 	return ExitFailure
 }
 
-// isGone reports whether the server has answered that something was deleted.
-func isGone(err error) bool {
+// IsGone reports whether the server responded that the resource has been deleted.
+func IsGone(err error) bool {
 	problem, ok := errors.AsType[*api.Problem](err)
 	return ok && problem.Status == http.StatusGone
 }

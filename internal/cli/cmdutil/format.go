@@ -39,6 +39,13 @@ func Paragraph(w io.Writer, indent, text string) {
 	}
 }
 
+// WriteLines prints each text on a line of its own, with control characters escaped.
+func WriteLines(w io.Writer, texts []string) {
+	for _, text := range texts {
+		fmt.Fprintln(w, humanize.Printable(text))
+	}
+}
+
 // Share formats a fraction as a percentage, or returns "" if x is nil.
 func Share(x *float64) string {
 	if x == nil {

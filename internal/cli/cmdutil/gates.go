@@ -1,6 +1,7 @@
 package cmdutil
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -66,9 +67,4 @@ func CalibrationFields(all []api.GateStatus) (fields []string) {
 }
 
 // StratumName names the only stratum of a gate "all".
-func StratumName(stratum string) string {
-	if stratum == "" {
-		return "all"
-	}
-	return stratum
-}
+func StratumName(stratum string) string { return cmp.Or(stratum, "all") }

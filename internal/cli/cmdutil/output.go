@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 // Values of --output.
@@ -47,6 +49,11 @@ func ShowResult[T any](c *cli.Context, result T, err error, plain func(io.Writer
 	return Show(c, result, func(w io.Writer) { plain(w, &result) })
 }
 
+// ShowList is [ShowResult] for a list. In JSON and YAML, a nil list is printed as an empty one.
+func ShowList[T any](c *cli.Context, list []T, err error, plain func(io.Writer, []T)) error {
+	return ShowResult(c, OrEmpty(list), err, func(w io.Writer, list *[]T) { plain(w, *list) })
+}
+
 // writeJSON writes value on one line, so that the last line of output is always a complete result.
 func writeJSON(w io.Writer, value any) error {
 	encoder := json.NewEncoder(w)
@@ -56,7 +63,19 @@ func writeJSON(w io.Writer, value any) error {
 
 // WriteTable prints a table without borders, which suits both readers and tools such as cut and awk. Numeric columns are
 // right-aligned.
-func WriteTable(w io.Writer, header []string, rows [][]string) {
+//
+// The columns named in optional are left out if all their cells are empty. This modifies header and rows.
+func WriteTable(w io.Writer, header []string, rows [][]string, optional ...string) {
+	for _, name := range optional {
+		column := slices.Index(header, name)
+		if slices.ContainsFunc(rows, func(row []string) bool { return row[column] != "" }) {
+			continue
+		}
+		header = slices.Delete(header, column, column+1)
+		for i := range rows {
+			rows[i] = slices.Delete(rows[i], column, column+1)
+		}
+	}
 	t := table.NewWriter()
 	style := table.StyleDefault
 	style.Options = table.OptionsNoBordersAndSeparators
@@ -72,28 +91,18 @@ func WriteTable(w io.Writer, header []string, rows [][]string) {
 	}
 	t.SetColumnConfigs(columns)
 	t.AppendHeader(cells(header))
-	for _, r := range rows {
-		t.AppendRow(cells(r))
-	}
+	t.AppendRows(lists.Map(rows, cells))
 	fmt.Fprintln(w, t.Render())
 }
 
 // WriteList prints a table with one row per item.
-func WriteList[T any](w io.Writer, header []string, items []T, row func(T) []string) {
-	rows := make([][]string, len(items))
-	for i, item := range items {
-		rows[i] = row(item)
-	}
-	WriteTable(w, header, rows)
+func WriteList[T any](w io.Writer, header []string, items []T, row func(T) []string, optional ...string) {
+	WriteTable(w, header, lists.Map(items, row), optional...)
 }
 
 func cells(row []string) table.Row {
-	out := make(table.Row, len(row))
-	for i, s := range row {
-		// Escape line breaks and control sequences, so that a cell cannot forge output.
-		out[i] = humanize.Printable(s)
-	}
-	return out
+	// Escape line breaks and control sequences, so that a cell cannot forge output.
+	return lists.Map(row, func(s string) any { return humanize.Printable(s) })
 }
 
 func numeric(rows [][]string, column int) bool {

@@ -12,6 +12,7 @@ import (
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/deletecmd"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 // DatasetCommand returns `hone dataset`.
@@ -26,23 +27,16 @@ func DatasetCommand() *cli.Command {
 				ArgsUsage:   "[NAME]",
 				Description: "Example:\n   hone dataset list",
 				Action: func(c *cli.Context) error {
-					list := cmdutil.NewClient(c).Datasets
-					if c.NArg() > 0 {
-						args, err := cmdutil.Arguments(c, "NAME")
-						if err != nil {
-							return err
-						}
-						versions, err := cmdutil.NewClient(c).DatasetVersions(c.Context, args[0])
-						if err != nil {
-							return err
-						}
-						return cmdutil.Show(c, cmdutil.OrEmpty(versions), func(w io.Writer) { writeDatasets(w, versions) })
+					if c.NArg() == 0 {
+						datasets, err := cmdutil.NewClient(c).Datasets(c.Context)
+						return cmdutil.ShowList(c, datasets, err, writeDatasets)
 					}
-					datasets, err := list(c.Context)
+					args, err := cmdutil.Arguments(c, "NAME")
 					if err != nil {
 						return err
 					}
-					return cmdutil.Show(c, cmdutil.OrEmpty(datasets), func(w io.Writer) { writeDatasets(w, datasets) })
+					versions, err := cmdutil.NewClient(c).DatasetVersions(c.Context, args[0])
+					return cmdutil.ShowList(c, versions, err, writeDatasets)
 				},
 			},
 			{
@@ -124,11 +118,9 @@ func sourcesIn(d *api.Dataset) []api.Source {
 
 // sourcesOf formats the sources of a mixed version.
 func sourcesOf(d *api.Dataset) string {
-	var all []string
-	for _, source := range sourcesIn(d) {
-		all = append(all, fmt.Sprintf("%s samples of %s", humanize.Thousands(source.Samples), source.Dataset))
-	}
-	return strings.Join(all, ", ")
+	return strings.Join(lists.Map(sourcesIn(d), func(source api.Source) string {
+		return fmt.Sprintf("%s samples of %s", humanize.Thousands(source.Samples), source.Dataset)
+	}), ", ")
 }
 
 // originOf describes the origin of an imported version.

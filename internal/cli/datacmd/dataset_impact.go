@@ -31,10 +31,7 @@ func datasetImpactCommand() *cli.Command {
 				return err
 			}
 			d, err := cmdutil.RetryingClient(c).DatasetImpactOn(c.Context, name, version, with, c.String("model"), c.String("eval-set"))
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, d, func(w io.Writer) { writeImpact(w, &d, c.Bool("all")) })
+			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.DatasetImpact) { writeImpact(w, d, c.Bool("all")) })
 		},
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/api"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
 )
@@ -27,10 +28,7 @@ func retireDatasetCommand() *cli.Command {
 				return cmdutil.UsageError("a version of %s is required, such as %s@1", name, name)
 			}
 			d, err := cmdutil.NewClient(c).RetireDataset(c.Context, name, version, cmdutil.AuditInfo(c))
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, d, func(w io.Writer) {
+			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.Dataset) {
 				fmt.Fprintf(w, "dataset %s@%d: %s\n", d.Name, d.Version, humanize.Printable(d.Advisory))
 			})
 		}),

@@ -1,10 +1,12 @@
 package datacmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -65,11 +67,7 @@ Examples:
 			&cli.StringSliceFlag{Name: "as", Usage: "rename a member, as in `png=image.png`, to match the samples that it will be mixed with"},
 			&cli.StringSliceFlag{Name: "members", Usage: "treat only these `WORDS` as member names in a folder: with seg, x.seg.png is the member seg.png of x; '' for none", DefaultText: "inferred from the folder"},
 		}, tableinput.ReadingFlags()...),
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "PATH")
-			if err != nil {
-				return err
-			}
+		Action: cmdutil.OneArg("PATH", func(c *cli.Context, path string) error {
 			if err := cmdutil.RequireFlags(c, "space", "name"); err != nil {
 				return err
 			}
@@ -90,7 +88,7 @@ Examples:
 				}
 				as[name] = to
 			}
-			source, err := importing.Open(c.Context, args[0], i.Space, importing.Options{Root: c.String("root"), Path: c.String("path"), ID: c.String("id"),
+			source, err := importing.Open(c.Context, path, i.Space, importing.Options{Root: c.String("root"), Path: c.String("path"), ID: c.String("id"),
 				Ignore: tableinput.Ignored(c), Members: memberWords(c), As: as, Read: ExampleTable(c, i.Space)})
 			if misfit, ok := errors.AsType[*importing.Misfit](err); ok {
 				return cmdutil.UsageError("%v", misfit)
@@ -99,9 +97,7 @@ Examples:
 				return err
 			}
 			defer source.Close()
-			for _, note := range source.Notes {
-				fmt.Fprintln(c.App.ErrWriter, humanize.Printable(note))
-			}
+			cmdutil.WriteLines(c.App.ErrWriter, source.Notes)
 			out, err := runImport(c, i, source, working)
 			if err != nil {
 				return err
@@ -115,7 +111,7 @@ Examples:
 				writeImported(w, out)
 				cmdutil.WarnOfShared(w, &out.Dataset, out.Shared)
 			})
-		},
+		}),
 	}
 }
 
@@ -225,29 +221,18 @@ func writeImported(w io.Writer, m *importing.Result) {
 		fmt.Fprintln(w, "Only the files were stored: no example names, no factors and no rows in SQL.")
 		return
 	}
-	rows := make([][]string, len(m.Factors))
-	for f, x := range m.Factors {
-		rows[f] = []string{x.Name, humanize.Percent(x.Rate), UnlistedText(x.Unlisted)}
-	}
-	cmdutil.WriteTable(w, []string{"FACTOR", "KNOWN", "NO LEVEL"}, rows)
-	for _, note := range m.Notes {
-		fmt.Fprintln(w, humanize.Printable(note))
-	}
+	cmdutil.WriteList(w, []string{"FACTOR", "KNOWN", "NO LEVEL"}, m.Factors, func(f importing.Factor) []string {
+		return []string{f.Name, humanize.Percent(f.Rate), UnlistedText(f.Unlisted)}
+	})
+	cmdutil.WriteLines(w, m.Notes)
 }
 
 const maxUnlistedShown = 3
 
 // UnlistedText lists the most frequent values that match no level.
 func UnlistedText(unlisted map[string]int64) string {
-	values := make([]string, 0, len(unlisted))
-	for v := range unlisted {
-		values = append(values, v)
-	}
-	slices.SortFunc(values, func(a, b string) int {
-		if unlisted[a] != unlisted[b] {
-			return int(unlisted[b] - unlisted[a])
-		}
-		return strings.Compare(a, b)
+	values := slices.SortedFunc(maps.Keys(unlisted), func(a, b string) int {
+		return cmp.Or(cmp.Compare(unlisted[b], unlisted[a]), strings.Compare(a, b))
 	})
 	var shown []string
 	for _, v := range values[:min(len(values), maxUnlistedShown)] {

@@ -97,15 +97,7 @@ func readScenarios(c *cli.Context, path string, space *loop.Space) ([]loop.Reque
 	if !request.IsList(path, start) {
 		return scenarioTable(c, path, space)
 	}
-	text, err := cmdutil.ReadDocument(c, path)
-	if err != nil {
-		return nil, err
-	}
-	samples, err := spec.ParseScenarios(text, space)
-	if err != nil {
-		return nil, cmdutil.InFile(path, err)
-	}
-	return samples, nil
+	return cmdutil.ParseFile(c, path, func(text []byte) ([]loop.Request, error) { return spec.ParseScenarios(text, space) })
 }
 
 // startOf returns the first bytes of a file or of standard input without consuming them.

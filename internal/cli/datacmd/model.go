@@ -66,10 +66,7 @@ func ModelCommand() *cli.Command {
 					return err
 				}
 				m, err := cmdutil.NewClient(c).NoteTraining(c.Context, line, version, c.Args().Tail()...)
-				if err != nil {
-					return err
-				}
-				return cmdutil.Show(c, m, func(w io.Writer) {
+				return cmdutil.ShowResult(c, m, err, func(w io.Writer, m *api.Training) {
 					fmt.Fprintf(w, "%s@%s was trained on %s\n", line, version, strings.Join(m.Datasets, ", "))
 				})
 			},
@@ -79,10 +76,7 @@ func ModelCommand() *cli.Command {
 			Description: "Example:\n   hone model list",
 			Action: cmdutil.NoArgs(func(c *cli.Context) error {
 				models, err := cmdutil.NewClient(c).Models(c.Context)
-				if err != nil {
-					return err
-				}
-				return cmdutil.Show(c, cmdutil.OrEmpty(models), func(w io.Writer) { writeModels(w, models) })
+				return cmdutil.ShowList(c, models, err, writeModels)
 			}),
 		}},
 	}

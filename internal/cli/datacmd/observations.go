@@ -2,8 +2,6 @@ package datacmd
 
 import (
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -31,10 +29,7 @@ func ObservationsCommand() *cli.Command {
 				&cli.StringFlag{Name: "until", Usage: "the end of the observation window; a `DAY` is inclusive", DefaultText: "now"},
 				&cli.Float64Flag{Name: "weight", Usage: "count each row as `N` observations: 10 if one frame in ten was kept", DefaultText: "1"},
 				&cli.StringFlag{Name: "key", Usage: "the Idempotency-`KEY`; a file pushed twice under one key counts once", DefaultText: "the window, or else the file's content"},
-			}, tableinput.ColumnFlags(loop.ObservationColumns), []cli.Flag{
-				&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated; '*' skips all unrecognized columns"},
-				&cli.StringFlag{Name: "format", Usage: "the `FORMAT` of standard input, if it cannot be detected: " + strings.Join(tableinput.RowFormats, ", ")},
-			}, tableinput.ReadingFlags()),
+			}, pushFlags(loop.ObservationColumns)),
 			Description: "FILE is " + tableinput.Formats + ".\n\n" +
 				"It has one column per known factor, and one row per observation or per combination with its count.\n" +
 				"Alternatively it has the columns factor, level and count. An empty value means unknown. A value that\n" +
@@ -51,11 +46,10 @@ func pushObservations(c *cli.Context, path string) error {
 	if err := cmdutil.RequireFlags(c, "space"); err != nil {
 		return err
 	}
-	if format := c.String("format"); format != "" && !slices.Contains(tableinput.RowFormats, format) {
-		return cmdutil.UsageError("--format is %s, not %q", strings.Join(tableinput.RowFormats, ", "), format)
+	if err := checkFormat(c); err != nil {
+		return err
 	}
-	client := cmdutil.NewClient(c)
-	client.Patience = time.Minute // keep retrying rather than fail the post
+	client := cmdutil.RetryingClient(c) // keep retrying rather than fail the post
 	o := api.ObservationsOptions{Space: c.String("space"), Source: c.String("source"), From: c.String("from"), Until: c.String("until"),
 		Weight: c.Float64("weight"), Key: c.String("key")}
 	space, err := cmdutil.ShownSpace(c, client, o.Space, 0)

@@ -2,7 +2,6 @@ package datacmd
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -31,10 +30,7 @@ func OutcomesCommand() *cli.Command {
 				&cli.StringFlag{Name: "key", Usage: "the Idempotency-`KEY`; a file pushed twice under one key counts once"},
 				&cli.StringFlag{Name: "observed-by", Usage: "also count the examples as observations from `SOURCE`, once across all models; they must be real and representative of deployment"},
 				&cli.StringFlag{Name: "score", Usage: "post sample scores instead of outcomes, from the `COLUMN` that rates each training sample's usefulness"},
-			}, tableinput.ColumnFlags(loop.OutcomeColumns), []cli.Flag{
-				&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated; '*' skips all unrecognized columns"},
-				&cli.StringFlag{Name: "format", Usage: "the `FORMAT` of standard input, if it cannot be detected: " + strings.Join(tableinput.RowFormats, ", ")},
-			}, tableinput.ReadingFlags()),
+			}, pushFlags(loop.OutcomeColumns)),
 			Description: "FILE is " + tableinput.Formats + ".\n\n" +
 				"It has one row per evaluated example. One column names the example, one says whether the model was\n" +
 				"correct (or holds a metric of its task), and columns named after factors give the scenario; an empty\n" +

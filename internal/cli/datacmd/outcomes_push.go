@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -26,16 +25,15 @@ func pushOutcomes(c *cli.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	if format := c.String("format"); format != "" && !slices.Contains(tableinput.RowFormats, format) {
-		return cmdutil.UsageError("--format is %s, not %q", strings.Join(tableinput.RowFormats, ", "), format)
+	if err := checkFormat(c); err != nil {
+		return err
 	}
 	for _, flag := range []string{"task", "eval-set", "observed-by", "correct", "loss", "unseen"} {
 		if c.IsSet("score") && c.IsSet(flag) {
 			return cmdutil.UsageError("--%s applies to outcomes, and --score posts sample scores: push them separately", flag)
 		}
 	}
-	client := cmdutil.NewClient(c)
-	client.Patience = time.Minute // keep retrying rather than fail the post
+	client := cmdutil.RetryingClient(c) // keep retrying rather than fail the post
 	o := api.OutcomesOptions{Space: c.String("space"), Model: c.String("model"), Task: c.String("task"), EvalSet: c.String("eval-set"),
 		Run: c.String("run"), Key: c.String("key"), ObservedBy: c.String("observed-by"), ContentType: api.NDJSON}
 	space, err := cmdutil.ShownSpace(c, client, o.Space, 0)
@@ -68,6 +66,21 @@ func pushOutcomes(c *cli.Context, path string) error {
 		return err
 	}
 	return showPosted(c, posted)
+}
+
+// pushFlags returns the flags that say how to read a table with the given columns.
+func pushFlags(columns []loop.OutcomeColumn) []cli.Flag {
+	return slices.Concat(tableinput.ColumnFlags(columns), []cli.Flag{
+		&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated; '*' skips all unrecognized columns"},
+		&cli.StringFlag{Name: "format", Usage: "the `FORMAT` of standard input, if it cannot be detected: " + strings.Join(tableinput.RowFormats, ", ")},
+	}, tableinput.ReadingFlags())
+}
+
+func checkFormat(c *cli.Context) error {
+	if format := c.String("format"); format != "" && !slices.Contains(tableinput.RowFormats, format) {
+		return cmdutil.UsageError("--format is %s, not %q", strings.Join(tableinput.RowFormats, ", "), format)
+	}
+	return nil
 }
 
 // printWarnings prints a server's warnings, which it sends one per line.

@@ -34,21 +34,17 @@ func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
 		fmt.Fprintf(w, "\nIt was evaluated on only part of its evaluation set: %s", humanize.Printable(s.Partial))
 	}
 	fmt.Fprint(w, "\n\n")
-	var rows [][]string
 	if len(s.Sets) > 1 {
-		for _, s := range s.Sets {
-			rows = append(rows, []string{cmp.Or(s.EvalSet, "(none)"), s.Task, humanize.Thousands(s.Rows), cmdutil.Share(s.Rate)})
-		}
-		cmdutil.WriteTable(w, []string{"evaluation set", "task", "rows", "fails"}, rows)
+		cmdutil.WriteList(w, []string{"evaluation set", "task", "rows", "fails"}, s.Sets, func(s api.SetSummary) []string {
+			return []string{cmp.Or(s.EvalSet, "(none)"), s.Task, humanize.Thousands(s.Rows), cmdutil.Share(s.Rate)}
+		})
 		fmt.Fprintln(w, "\nThe figures below cover all of them; select one with --eval-set and --task.")
 		fmt.Fprintln(w)
-		rows = nil
 	}
-	for _, f := range s.Factors {
-		rows = append(rows, []string{f.Factor, shareOf(f.Known, s.Rows), shareOf(f.Absent, s.Rows), shareOf(f.Unknown, s.Rows),
-			cmdutil.Share(f.KnownRate), cmdutil.Share(f.UnknownRate)})
-	}
-	cmdutil.WriteTable(w, []string{"factor", "known", "absent", "unknown", "fails where known", "fails where unknown"}, rows)
+	cmdutil.WriteList(w, []string{"factor", "known", "absent", "unknown", "fails where known", "fails where unknown"}, s.Factors, func(f api.FactorSummary) []string {
+		return []string{f.Factor, shareOf(f.Known, s.Rows), shareOf(f.Absent, s.Rows), shareOf(f.Unknown, s.Rows),
+			cmdutil.Share(f.KnownRate), cmdutil.Share(f.UnknownRate)}
+	})
 	for _, f := range s.Factors {
 		beyond := func(side string, n int64, rate *float64) {
 			if n > 0 {
@@ -58,7 +54,7 @@ func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
 		beyond("below its first", f.Below, f.BelowRate)
 		beyond("above its last", f.Above, f.AboveRate)
 	}
-	rows = nil
+	var rows [][]string
 	for _, m := range s.Metrics {
 		mean := ""
 		if m.Mean != nil {

@@ -12,6 +12,7 @@ import (
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/deletecmd"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -123,10 +124,7 @@ func writeWhy(w io.Writer, x *api.Why) {
 			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n", m.Campaign, m.Round, humanize.Printable(m.Slice))
 		}
 	}
-	scores := make([]string, len(x.Scores))
-	for i, s := range x.Scores {
-		scores[i] = fmt.Sprintf("%.4g by %s", s.Score, s.Model)
-	}
+	scores := lists.Map(x.Scores, func(s api.SampleScore) string { return fmt.Sprintf("%.4g by %s", s.Score, s.Model) })
 	if len(scores) > 0 {
 		cmdutil.Paragraph(w, "", "Scores: "+strings.Join(scores, ", "))
 	}

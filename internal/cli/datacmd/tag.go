@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -205,15 +206,8 @@ func writeApplied(w io.Writer, a *taggedImages) {
 func roughly(x float64) string { return fmt.Sprintf("%.0f%%", 100*x) }
 
 func namesIn(c *cli.Context, flag string) []string {
-	names := []string{}
-	for _, list := range c.StringSlice(flag) {
-		for _, name := range cmdutil.SplitList(list) {
-			if name != "none" {
-				names = append(names, name)
-			}
-		}
-	}
-	return names
+	names := cmdutil.SplitList(strings.Join(c.StringSlice(flag), ","))
+	return cmdutil.OrEmpty(slices.DeleteFunc(names, func(name string) bool { return name == "none" }))
 }
 
 // runTagger runs the embedded Python tagger and decodes its result. The tagger interacts with the user directly,

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -110,12 +111,8 @@ func (w *writer) factor(f int) {
 		return
 	}
 	texts := shareTexts(shares)
-	if texts == nil || dependence != nil { // list the levels without shares
-		names := make([]string, len(w.levels[f]))
-		for l, name := range w.levels[f] {
-			names[l] = humanize.YAMLText(name)
-		}
-		w.line("    levels: [%s]", strings.Join(names, ", "))
+	if len(texts) == 0 || dependence != nil { // list the levels without shares
+		w.line("    levels: [%s]", strings.Join(lists.Map(w.levels[f], humanize.YAMLText), ", "))
 		if dependence != nil {
 			w.given(f)
 		}
@@ -161,10 +158,7 @@ func (w *writer) given(f int) {
 
 // set formats a set of levels as a YAML list.
 func (w *writer) set(s loop.LevelSet) string {
-	names := make([]string, len(s.Levels))
-	for i, l := range s.Levels {
-		names[i] = w.level(s.Factor, l)
-	}
+	names := lists.Map(s.Levels, func(l int) string { return w.level(s.Factor, l) })
 	return "[" + strings.Join(names, ", ") + "]"
 }
 
@@ -193,12 +187,7 @@ func (w *writer) constraints() {
 }
 
 func (w *writer) associations() {
-	var left []loop.Association
-	for _, a := range w.found.Associations {
-		if w.root(a.A) != w.root(a.B) {
-			left = append(left, a)
-		}
-	}
+	left := lists.Filter(w.found.Associations, func(a loop.Association) bool { return w.root(a.A) != w.root(a.B) })
 	if len(left) == 0 {
 		return
 	}
@@ -222,11 +211,7 @@ func (w *writer) root(f int) int {
 }
 
 func shareTexts(shares []float64) []string {
-	var texts []string
-	for _, s := range shares {
-		texts = append(texts, strconv.FormatFloat(s, 'f', -1, 64))
-	}
-	return texts
+	return lists.Map(shares, func(s float64) string { return strconv.FormatFloat(s, 'f', -1, 64) })
 }
 
 // edgeText formats a bin edge as package spec does in bin names.

@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -64,9 +65,7 @@ func NameOf(path string) string {
 		}
 		return '-'
 	}, base), "-_")
-	if len(name) > 63 {
-		name = name[:63]
-	}
+	name = name[:min(len(name), 63)]
 	if !loop.ValidName(name) {
 		return "space"
 	}
@@ -108,9 +107,7 @@ func levelNames(f *loop.Factor) []string {
 		if len(name) > 120 {
 			name = strings.ToValidUTF8(name[:120], "")
 		}
-		if name == "" {
-			name = "blank"
-		}
+		name = cmp.Or(name, "blank")
 		if validateNames("a", loop.Level{Name: name}) != nil {
 			name += " value"
 		}
@@ -133,11 +130,7 @@ func (d *Draft) Document() (string, error) {
 	}
 	w.order, w.tree = w.found.Order, make([]*loop.Dependence, len(d.Columns))
 	if d.Dependence {
-		rows := d.Rows
-		if d.FieldRows != nil {
-			rows = d.FieldRows
-		}
-		w.tree, w.order = rows.Tree(&w.found)
+		w.tree, w.order = cmp.Or(d.FieldRows, d.Rows).Tree(&w.found)
 	}
 	w.write()
 	text := w.String()

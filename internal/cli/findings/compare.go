@@ -2,6 +2,7 @@ package findings
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"hone/internal/humanize"
@@ -64,10 +65,5 @@ func paired(p loop.Paired, loss bool) string {
 }
 
 func isLoss(errors []float64) bool {
-	for _, e := range errors {
-		if e != 0 && e != 1 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(errors, func(e float64) bool { return e != 0 && e != 1 })
 }

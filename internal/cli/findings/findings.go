@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -101,10 +102,7 @@ func Search(t *Table, search loop.Search) (Answer, error) {
 	}
 	// If the leak is the true cause, its failures hide the smaller slices of the other rows.
 	if len(leaked) > 0 {
-		conditions := make([]string, len(leaked))
-		for i := range leaked {
-			conditions[i] = leaked[i].SQL
-		}
+		conditions := lists.Map(leaked, func(f Finding) string { return f.SQL })
 		_, err := a.add(t, a.Searched.Where(outside), search, Failing, func(f *Finding) {
 			f.Sentence += " Rows of the findings with a warning are not counted."
 			f.SQL += " AND (" + strings.Join(conditions, " OR ") + ") IS NOT TRUE"
@@ -185,11 +183,7 @@ func (a *Answer) reportLeaks(t *Table, leaks []loop.Leak, search loop.Search) (o
 
 // Names returns the names of a leak's factors.
 func Names(space *loop.Space, leak loop.Leak) []string {
-	names := make([]string, len(leak.Factors))
-	for i, f := range leak.Factors {
-		names[i] = space.Factors[f].Name
-	}
-	return names
+	return lists.Map(leak.Factors, func(f int) string { return space.Factors[f].Name })
 }
 
 // Warning returns the warning that a leak may be a by-product of the outcome.

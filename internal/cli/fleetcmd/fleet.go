@@ -17,6 +17,7 @@ import (
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/draft"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -96,10 +97,7 @@ Example:
 				f.WhatIf = append(f.WhatIf, change)
 			}
 			answers, err := simulateFleets(c, &f)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, answers, func(w io.Writer) { writeFleets(w, answers) })
+			return cmdutil.ShowList(c, answers, err, writeFleets)
 		}),
 	}
 }
@@ -153,16 +151,10 @@ func writeFleets(w io.Writer, answers []fleet.Answer) {
 		there, loading, making := 0.0, 0.0, 0.0
 		for j := range a.Pools {
 			p := &a.Pools[j]
-			there, loading, making = there+sum(p.There), loading+sum(p.Loading), making+sum(p.Making)
-		}
-		promised := 0
-		for j := range a.Campaigns {
-			if a.Campaigns[j].Deadline > 0 {
-				promised++
-			}
+			there, loading, making = there+lists.Sum(p.There), loading+lists.Sum(p.Loading), making+lists.Sum(p.Making)
 		}
 		missed := ""
-		if promised > 0 {
+		if promised := lists.Count(a.Campaigns, func(c fleet.CampaignAnswer) bool { return c.Deadline > 0 }); promised > 0 {
 			missed = fmt.Sprintf("%d of %d", a.Missed, promised)
 		}
 		cost := ""
@@ -197,18 +189,15 @@ func writeFleets(w io.Writer, answers []fleet.Answer) {
 func writeEnds(w io.Writer, answers []fleet.Answer) {
 	const most = 20
 	first := answers[0].Campaigns
-	order := make([]int, len(first))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortStableFunc(order, func(a, b int) int {
-		if (first[a].Deadline > 0) == (first[b].Deadline > 0) {
-			return 0
-		} else if first[a].Deadline > 0 {
-			return -1
+	var order, undated []int // campaigns with a deadline come first
+	for i := range first {
+		if first[i].Deadline > 0 {
+			order = append(order, i)
+		} else {
+			undated = append(undated, i)
 		}
-		return 1
-	})
+	}
+	order = append(order, undated...)
 	header := []string{"CAMPAIGN", "DUE"}
 	for i := range answers {
 		header = append(header, answers[i].Name)
@@ -234,13 +223,6 @@ func writeEnds(w io.Writer, answers []fleet.Answer) {
 	if more := len(order) - most; more > 0 {
 		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.Counted(more, "more campaign"))
 	}
-}
-
-func sum(of []float64) (all float64) {
-	for _, x := range of {
-		all += x
-	}
-	return all
 }
 
 // bars draws a sparkline of a pool's busy GPUs, with one character per cell seconds.

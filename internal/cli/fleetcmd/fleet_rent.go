@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/worker"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -47,30 +48,22 @@ Example:
 			if len(pools) == 0 {
 				return fmt.Errorf("%s: no pool is rented: add \"rented: true\" to the on-demand pools", path)
 			}
-			can := make([]api.Rentable, len(pools))
-			for i := range pools {
-				p := &pools[i]
-				can[i] = api.Rentable{Name: p.Name, Type: p.Type, Count: p.Count, Price: p.Price, Preemptions: p.Preemptions}
-			}
+			can := lists.Map(pools, func(p spec.FleetPool) api.Rentable {
+				return api.Rentable{Name: p.Name, Type: p.Type, Count: p.Count, Price: p.Price, Preemptions: p.Preemptions}
+			})
 			if c.Bool("url") {
 				_, err := fmt.Fprintln(c.App.Writer, api.MachinesURL(cmp.Or(worker.Servers(c), worker.Client(c).Servers.Turn()[0]), can, patience))
 				return err
 			}
 			m, err := cmdutil.NewClient(c).Machines(c.Context, can, patience)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, m, func(w io.Writer) { writeMachines(w, can, &m) })
+			return cmdutil.ShowResult(c, m, err, func(w io.Writer, m *api.Machines) { writeMachines(w, can, m) })
 		}),
 	}
 }
 
 func writeMachines(w io.Writer, pools []api.Rentable, m *api.Machines) {
-	var rows [][]string
-	for i := range pools {
-		p := &pools[i]
-		rows = append(rows, []string{p.Name, p.Type, strconv.FormatFloat(p.Price, 'f', -1, 64), cmdutil.Digits(m.There[p.Name]), cmdutil.Digits(m.Wanted[p.Name]), "of " + cmdutil.Digits(p.Count)})
-	}
-	cmdutil.WriteTable(w, []string{"POOL", "TYPE", "PRICE", "THERE", "WANTED", ""}, rows)
+	cmdutil.WriteList(w, []string{"POOL", "TYPE", "PRICE", "THERE", "WANTED", ""}, pools, func(p api.Rentable) []string {
+		return []string{p.Name, p.Type, strconv.FormatFloat(p.Price, 'f', -1, 64), cmdutil.Digits(m.There[p.Name]), cmdutil.Digits(m.Wanted[p.Name]), "of " + cmdutil.Digits(p.Count)}
+	})
 	fmt.Fprintf(w, "\nThe recommended machines cost %.2f an hour.\n", m.Cost)
 }

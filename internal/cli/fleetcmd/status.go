@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -25,11 +24,8 @@ func StatusCommand() *cli.Command {
 		Description: "Example:\n   hone status --server http://127.0.0.1:7070",
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			s, err := cmdutil.NewClient(c).Status(c.Context)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, s, func(w io.Writer) {
-				writeStatus(w, &s)
+			return cmdutil.ShowResult(c, s, err, func(w io.Writer, s *api.Status) {
+				writeStatus(w, s)
 				if list, err := cmdutil.NewClient(c).Attention(c.Context); err == nil { // older servers have no such list
 					writeAttention(w, list.Items)
 				}
@@ -56,10 +52,6 @@ func writeStatus(w io.Writer, s *api.Status) {
 		}
 	}
 	fmt.Fprintln(w)
-	if len(s.Workers) == 0 {
-		fmt.Fprintln(w, "no worker is connected")
-		return
-	}
 	writeWorkers(w, s.Workers)
 }
 
@@ -107,31 +99,20 @@ func writeAttention(w io.Writer, items []api.Attention) {
 }
 
 func writeWorkers(w io.Writer, workers []api.Worker) {
-	heads := []string{"WORKER", "TYPE", "BUSY", "GENERATORS", "COMMITTED", "REJECTED", "PER SECOND"}
+	if len(workers) == 0 {
+		fmt.Fprintln(w, "no worker is connected")
+		return
+	}
+	header := []string{"WORKER", "TYPE", "BUSY", "GENERATORS", "COMMITTED", "REJECTED", "PER SECOND", "LOADING", "POOL"}
 	loads := slices.ContainsFunc(workers, func(w api.Worker) bool { return w.Loading > 0 })
-	if loads {
-		heads = append(heads, "LOADING")
-	}
-	pools := slices.ContainsFunc(workers, func(w api.Worker) bool { return w.Pool != nil })
-	if pools {
-		heads = append(heads, "POOL")
-	}
-	rows := make([][]string, len(workers))
-	for i, k := range workers {
-		rate := ""
-		if k.Rate > 0 {
-			rate = strconv.FormatFloat(k.Rate, 'f', 1, 64)
-		}
-		rows[i] = []string{k.Name, k.Type, fmt.Sprintf("%d of %d", k.Busy, k.Slots), strings.Join(k.Generators, " "),
-			cmdutil.Digits(k.Committed), cmdutil.Digits(k.Rejected), rate}
+	cmdutil.WriteList(w, header, workers, func(k api.Worker) []string {
+		loading := ""
 		if loads {
-			rows[i] = append(rows[i], humanize.Seconds(k.Loading))
+			loading = humanize.Seconds(k.Loading)
 		}
-		if pools {
-			rows[i] = append(rows[i], poolName(k.Pool))
-		}
-	}
-	cmdutil.WriteTable(w, heads, rows)
+		return []string{k.Name, k.Type, fmt.Sprintf("%d of %d", k.Busy, k.Slots), strings.Join(k.Generators, " "),
+			cmdutil.Digits(k.Committed), cmdutil.Digits(k.Rejected), perSecond(k.Rate), loading, poolName(k.Pool)}
+	}, "LOADING", "POOL")
 	writeWorkerStatuses(w, workers)
 }
 

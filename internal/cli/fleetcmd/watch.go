@@ -15,6 +15,7 @@ import (
 	"hone/internal/cli/campaigncmd"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/wait"
 )
 
 // WatchCommand returns `hone watch`.
@@ -40,7 +41,7 @@ func WatchCommand() *cli.Command {
 			show := watchScreen(c.App.Writer, os.Getenv("NO_COLOR") == "")
 			switch {
 			case c.String("output") != cmdutil.OutputTable:
-				show = watchAnswers(c)
+				show = func(v *liveView) error { return cmdutil.Show(c, v, nil) }
 			case !cmdutil.IsTerminal(c.App.Writer):
 				show = watchLines(c.App.Writer)
 			default:
@@ -53,9 +54,7 @@ func WatchCommand() *cli.Command {
 				if err := show(view); err != nil {
 					return err
 				}
-				select {
-				case <-tick.C:
-				case <-c.Context.Done():
+				if !wait.For(c.Context, tick.C) {
 					return nil // Ctrl-C is the normal way to exit
 				}
 				if err := view.refresh(c.Context, time.Now()); err != nil && c.Context.Err() == nil {
@@ -162,11 +161,6 @@ func (p *rateWindow) rate() float64 {
 	}
 	last := len(p.at) - 1
 	return float64(p.count[last]-p.count[0]) / p.at[last].Sub(p.at[0]).Seconds()
-}
-
-// watchAnswers prints each refresh as JSON or YAML.
-func watchAnswers(c *cli.Context) func(*liveView) error {
-	return func(v *liveView) error { return cmdutil.Show(c, v, nil) }
 }
 
 // watchLines prints a line for each campaign that has changed.

@@ -2,6 +2,7 @@ package fleetcmd
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"hone/api"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -91,24 +93,11 @@ func (v *liveView) boostRows(c *api.Campaign) string {
 	if !ok || round.Decision == nil {
 		return ""
 	}
-	var boosts []api.Component
-	for _, k := range round.Decision.Components {
-		if k.Domain == loop.Train.String() && k.Reason != nil {
-			boosts = append(boosts, k)
-		}
-	}
+	boosts := lists.Filter(round.Decision.Components, func(k api.Component) bool { return k.Domain == loop.Train.String() && k.Reason != nil })
 	if len(boosts) == 0 {
 		return ""
 	}
-	slices.SortStableFunc(boosts, func(a, b api.Component) int {
-		switch {
-		case a.Share > b.Share:
-			return -1
-		case a.Share < b.Share:
-			return 1
-		}
-		return 0
-	})
+	slices.SortStableFunc(boosts, func(a, b api.Component) int { return cmp.Compare(b.Share, a.Share) })
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, ROUND %d: %d BOOSTS\n", c.Name, round.Round, len(boosts))
 	for _, k := range boosts[:min(len(boosts), watchedBoosts)] {
@@ -193,17 +182,8 @@ func drawn(f *frame, width, height int, colour bool) string {
 	if len(lines) > height {
 		lines = append(lines[:height-1], fmt.Sprintf("and %d more lines: enlarge the window", len(lines)-height+1))
 	}
-	var b strings.Builder
-	b.WriteString("\x1b[H")
-	for i, line := range lines {
-		b.WriteString(line)
-		b.WriteString("\x1b[K") // erase the rest of the previous line
-		if i < len(lines)-1 {
-			b.WriteByte('\n')
-		}
-	}
-	b.WriteString("\x1b[J")
-	return b.String()
+	const home, eraseLine, eraseBelow = "\x1b[H", "\x1b[K", "\x1b[J" // erasing removes the rest of the previous frame
+	return home + strings.Join(lines, eraseLine+"\n") + eraseLine + eraseBelow
 }
 
 // coloured colours line j of part i.

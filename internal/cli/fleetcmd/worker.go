@@ -1,6 +1,7 @@
 package fleetcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -34,13 +35,7 @@ automatic decision.`,
 					if err != nil {
 						return err
 					}
-					return cmdutil.Show(c, s.Workers, func(w io.Writer) {
-						if len(s.Workers) == 0 {
-							fmt.Fprintln(w, "no worker is connected")
-							return
-						}
-						writeWorkers(w, s.Workers)
-					})
+					return cmdutil.Show(c, s.Workers, func(w io.Writer) { writeWorkers(w, s.Workers) })
 				}),
 			},
 			{
@@ -80,15 +75,8 @@ func steerWorkerCommand(verb, what string, steer func(*api.Client, context.Conte
 		Flags:       cmdutil.AuditFlags(),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			now, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, now, func(w io.Writer) {
-				standing := now.Standing
-				if standing == "" {
-					standing = "free"
-				}
-				fmt.Fprintf(w, "worker %s is %s; it generates %s\n", now.Name, standing, cmdutil.Counted(now.Busy, "unit"))
+			return cmdutil.ShowResult(c, now, err, func(w io.Writer, now *api.Worker) {
+				fmt.Fprintf(w, "worker %s is %s; it generates %s\n", now.Name, cmp.Or(now.Standing, "free"), cmdutil.Counted(now.Busy, "unit"))
 			})
 		}),
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
@@ -67,14 +68,11 @@ func writeHolds(w io.Writer, k shownWorker) {
 	if len(k.Holds) == 0 {
 		return
 	}
-	rows, doubtful := make([][]string, len(k.Holds)), false
-	for i, h := range k.Holds {
-		rows[i] = []string{cmdutil.UTC(h.Since), cmdutil.UTC(h.Until), h.Generator, h.Doubtful.String(), h.Why}
-		doubtful = doubtful || h.Doubtful != "0"
-	}
 	fmt.Fprintln(w)
-	cmdutil.WriteTable(w, []string{"HELD SINCE", "UNTIL", "GENERATOR", "DOUBTFUL", "WHY"}, rows)
-	if doubtful {
+	cmdutil.WriteList(w, []string{"HELD SINCE", "UNTIL", "GENERATOR", "DOUBTFUL", "WHY"}, k.Holds, func(h shownHold) []string {
+		return []string{cmdutil.UTC(h.Since), cmdutil.UTC(h.Until), h.Generator, h.Doubtful.String(), h.Why}
+	})
+	if slices.ContainsFunc(k.Holds, func(h shownHold) bool { return h.Doubtful != "0" }) {
 		fmt.Fprintf(w, "\nDoubtful samples passed the gates while the worker was already suspect. To list them:\n"+
 			"   hone sql \"SELECT campaign, digest FROM doubtful WHERE worker = '%s'\"\n", humanize.Printable(k.Name))
 	}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/gate"
+	"hone/internal/lists"
 	"hone/internal/quality/fingerprint"
 	"hone/loop"
 )
@@ -43,10 +44,8 @@ type verdict struct {
 }
 
 func (v *verdict) score(name string) (float64, bool) {
-	if i := slices.IndexFunc(v.scores, func(s loop.Score) bool { return s.Name == name }); i >= 0 {
-		return v.scores[i].Value, true
-	}
-	return 0, false
+	s, ok := lists.First(v.scores, func(s loop.Score) bool { return s.Name == name })
+	return s.Value, ok
 }
 
 // Run judges the examples, up to parallel at a time. progress is called with the number of examples started.

@@ -16,6 +16,7 @@ import (
 
 	"hone/internal/cli/importing/folder"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -138,17 +139,15 @@ var mediaFile = regexp.MustCompile(`(?i)^\S+\.(png|jpe?g|webp|tiff?|wav|flac|mp[
 // noteUnmatchedFactors adds a note if some factors have no column while unused columns remain that may correspond to
 // them.
 func (s *Source) noteUnmatchedFactors(have []string, space *loop.Space, o *Options) {
-	var lacking, left []string
+	var lacking []string
 	for i := range space.Factors {
 		if !slices.ContainsFunc(have, func(c string) bool { return spec.FactorOf(space, c) == &space.Factors[i] }) {
 			lacking = append(lacking, space.Factors[i].Name)
 		}
 	}
-	for _, c := range have {
-		if c != o.Path && c != o.ID && spec.FactorOf(space, c) == nil && !slices.Contains(o.Ignore, c) {
-			left = append(left, c)
-		}
-	}
+	left := lists.Filter(have, func(c string) bool {
+		return c != o.Path && c != o.ID && spec.FactorOf(space, c) == nil && !slices.Contains(o.Ignore, c)
+	})
 	if len(lacking) > 0 && len(left) > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("No column matches these factors: %s. These columns match no factor and go into label.json: %s. To map a column to a factor: --rename %s",
 			abbreviate(lacking), abbreviate(left), humanize.ShellWord(left[0]+"="+lacking[0])))

@@ -84,8 +84,7 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 		e.Seconds = float64(samples) / e.Rate / float64(e.Slots)
 	}
 	if pricePerHour > 0 {
-		price := e.SlotHours * pricePerHour
-		e.Price = &price
+		e.Price = new(e.SlotHours * pricePerHour)
 	}
 	return e, nil
 }

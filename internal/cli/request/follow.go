@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/wait"
 	"hone/spec"
 )
 
@@ -53,9 +54,7 @@ func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error
 		if ended, err := f.ended(ctx, &c); ended || err != nil {
 			return c, err
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, tick.C) {
 			return c, ctx.Err()
 		}
 	}

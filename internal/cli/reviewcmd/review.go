@@ -12,6 +12,8 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/lists"
+	"hone/internal/report"
 	"hone/loop"
 )
 
@@ -65,18 +67,10 @@ Examples:
 	}
 }
 
-// rejectFlags returns a usage error if one of the flags is set.
-func rejectFlags(c *cli.Context, problem string, flags ...string) error {
-	if i := slices.IndexFunc(flags, c.IsSet); i >= 0 {
-		return cmdutil.UsageError("--%s %s", flags[i], problem)
-	}
-	return nil
-}
-
 func record(c *cli.Context, campaign string, samples []string) error {
 	by := cmdutil.AuditInfo(c)
 	v := api.Verdicts{Samples: samples, Verdict: loop.ReviewVerdict(c.String("verdict")), Author: by.Author, Reason: by.Reason, Overrule: c.Bool("overrule")}
-	if err := rejectFlags(c, "is for listing; --verdict applies to the samples that you name", "queue", "status", "limit", "sheet", "save"); err != nil {
+	if err := cmdutil.RejectFlags(c, " is for listing; --verdict applies to the samples that you name", "queue", "status", "limit", "sheet", "save"); err != nil {
 		return err
 	}
 	switch err := v.Verdict.Validate(); {
@@ -88,10 +82,7 @@ func record(c *cli.Context, campaign string, samples []string) error {
 		return cmdutil.UsageError("the verdict %s needs a --reason", v.Verdict)
 	}
 	out, err := cmdutil.NewClient(c).RecordVerdicts(c.Context, campaign, v)
-	if err != nil {
-		return err
-	}
-	return cmdutil.Show(c, out, func(w io.Writer) {
+	return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.VerdictsRecorded) {
 		fmt.Fprintf(w, "Recorded %s for %s", v.Verdict, cmdutil.Counted(out.Recorded, "sample"))
 		if out.Duplicates > 0 {
 			fmt.Fprintf(w, "; %d already had that verdict", out.Duplicates)
@@ -107,7 +98,7 @@ func record(c *cli.Context, campaign string, samples []string) error {
 }
 
 func list(c *cli.Context, campaign string, samples []string) error {
-	if err := cmp.Or(rejectFlags(c, "needs --verdict", "overrule", "reason"), checkSheet(c.String("sheet"))); err != nil {
+	if err := cmp.Or(cmdutil.RejectFlags(c, " needs --verdict", "overrule", "reason"), checkSheet(c.String("sheet"))); err != nil {
 		return err
 	}
 	client := cmdutil.NewClient(c)
@@ -118,7 +109,7 @@ func list(c *cli.Context, campaign string, samples []string) error {
 		}
 		return cmdutil.ShowResult(c, q, err, writeQueue)
 	}
-	if err := rejectFlags(c, "filters the queue, and cannot be used with named samples", "queue", "status", "limit"); err != nil {
+	if err := cmdutil.RejectFlags(c, " filters the queue, and cannot be used with named samples", "queue", "status", "limit"); err != nil {
 		return err
 	}
 	items := make([]api.ReviewItem, len(samples))
@@ -128,10 +119,7 @@ func list(c *cli.Context, campaign string, samples []string) error {
 			return err
 		}
 	}
-	if err := download(c, client, campaign, items); err != nil {
-		return err
-	}
-	return cmdutil.Show(c, items, func(w io.Writer) { writeItems(w, items) })
+	return cmdutil.ShowList(c, items, download(c, client, campaign, items), writeItems)
 }
 
 // readQueue reads pages until it has --limit samples.
@@ -168,15 +156,13 @@ func writeQueue(w io.Writer, q *api.ReviewQueue) {
 	if n := q.Queues[api.QueueTilt]; n > 0 {
 		fmt.Fprintf(w, "--queue tilt has %s of tilted rounds\n", cmdutil.Counted(n, "further sample"))
 	}
-	var rows [][]string
-	for _, s := range q.Slices {
-		rows = append(rows, []string{s.Slice, cmdutil.Digits(s.Round), cmdutil.Digits(s.Queued), cmdutil.Digits(s.Reviewed), cmdutil.Digits(s.Accepted), strings.ReplaceAll(s.SignOff, "_", " ")})
-	}
-	if len(rows) > 0 {
+	if len(q.Slices) > 0 {
 		fmt.Fprintln(w)
-		cmdutil.WriteTable(w, []string{"SLICE", "ROUND", "QUEUED", "REVIEWED", "ACCEPTED", "SIGN-OFF"}, rows)
+		cmdutil.WriteList(w, []string{"SLICE", "ROUND", "QUEUED", "REVIEWED", "ACCEPTED", "SIGN-OFF"}, q.Slices, func(s api.SliceReview) []string {
+			return []string{s.Slice, cmdutil.Digits(s.Round), cmdutil.Digits(s.Queued), cmdutil.Digits(s.Reviewed), cmdutil.Digits(s.Accepted), strings.ReplaceAll(s.SignOff, "_", " ")}
+		})
 	}
-	rows = nil
+	var rows [][]string
 	for i := range q.Items {
 		item := &q.Items[i]
 		note := strings.Join(item.Why, "; ")
@@ -201,16 +187,9 @@ func writeQueue(w io.Writer, q *api.ReviewQueue) {
 func writeItems(w io.Writer, items []api.ReviewItem) {
 	for i := range items {
 		item := &items[i]
-		var scenario, scores, files []string
-		for _, fact := range factsOf(item) {
-			scenario = append(scenario, fact.Name+"="+fact.Value)
-		}
-		for _, name := range slices.Sorted(maps.Keys(item.Scores)) {
-			scores = append(scores, fmt.Sprintf("%s=%.4g", name, item.Scores[name]))
-		}
-		for _, f := range item.Files {
-			files = append(files, f.Member)
-		}
+		scenario := lists.Map(factsOf(item), func(fact report.Fact) string { return fact.Name + "=" + fact.Value })
+		scores := lists.Map(slices.Sorted(maps.Keys(item.Scores)), func(name string) string { return fmt.Sprintf("%s=%.4g", name, item.Scores[name]) })
+		files := lists.Map(item.Files, func(f api.ReviewFile) string { return f.Member })
 		if item.Withdrawn {
 			files = []string{"none: the sample is withdrawn"}
 		}

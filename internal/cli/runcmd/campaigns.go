@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"github.com/goccy/go-yaml"
@@ -72,15 +71,10 @@ func (r *run) documents(name string, seed int) ([][]byte, error) {
 
 // find returns a campaign, if it exists.
 func (r *run) find(ctx context.Context, name string) (c api.Campaign, found bool, err error) {
-	if c, err = r.client.Campaign(ctx, name); errors.Is(err, loop.ErrNotFound) && !deleted(err) {
+	if c, err = r.client.Campaign(ctx, name); errors.Is(err, loop.ErrNotFound) && !cmdutil.IsGone(err) {
 		return c, false, nil
 	}
 	return c, err == nil, err
-}
-
-func deleted(err error) bool {
-	problem, ok := errors.AsType[*api.Problem](err)
-	return ok && problem.Status == http.StatusGone
 }
 
 // define runs the project's setup, and submits its space and policy. It does so once in a run.

@@ -10,6 +10,8 @@ import (
 	"hone/api"
 	"hone/internal/cli/request"
 	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -44,9 +46,7 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 			round, reported = c.Round, time.Now()
 		}
 		state = c.State
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, tick.C) {
 			return ctx.Err()
 		}
 	}
@@ -147,12 +147,7 @@ func (r *run) missingRound(ctx context.Context, campaign string) (int, error) {
 		return 0, err
 	}
 	models, err := r.client.Models(ctx)
-	sealed := 0
-	for _, m := range models {
-		if m.ModelLine == campaign && m.Sealed {
-			sealed++
-		}
-	}
+	sealed := lists.Count(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Sealed })
 	if sealed >= c.Round && (c.Ended() || sealed >= c.Rounds) {
 		return 0, err
 	}

@@ -11,7 +11,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/renameio/v2"
+
 	"hone/api"
+	"hone/internal/cli/cmdutil"
 	"hone/loop"
 )
 
@@ -76,13 +79,10 @@ func (r *run) chooseEntry(ctx context.Context) error {
 func (r *run) saveEntry() error {
 	r.history = append(slices.DeleteFunc(r.history, func(e entry) bool { return e.Server == r.remote && e.Name == r.entry.Name }), r.entry)
 	text, err := json.Marshal(r.history)
-	if err == nil {
-		err = os.WriteFile(historyFile+".new", text, 0o644)
-	}
 	if err != nil {
 		return err
 	}
-	return os.Rename(historyFile+".new", historyFile)
+	return renameio.WriteFile(historyFile, text, 0o644)
 }
 
 // checkSources stops a run whose sources were edited while it ran: the next training job would differ from the last.
@@ -105,7 +105,7 @@ func (r *run) freeName(ctx context.Context) (string, error) {
 		taken := slices.ContainsFunc(r.history, func(e entry) bool { return e.Server == r.remote && e.Name == name })
 		for _, campaign := range r.campaignsOf(name) {
 			_, found, err := r.find(ctx, campaign)
-			if err != nil && !deleted(err) {
+			if err != nil && !cmdutil.IsGone(err) {
 				return "", err
 			}
 			taken = taken || found || err != nil
@@ -125,7 +125,7 @@ func (r *run) pause(ctx context.Context, name string) error {
 			if found = found || exists; exists && c.State == api.CampaignRunning {
 				_, err = r.client.PauseCampaign(ctx, campaign, api.Steer{Author: author, Reason: "the project was edited"})
 			}
-			if err != nil && !deleted(err) && !errors.Is(err, loop.ErrConflict) { // it may just have ended
+			if err != nil && !cmdutil.IsGone(err) && !errors.Is(err, loop.ErrConflict) { // it may just have ended
 				return err
 			}
 		}

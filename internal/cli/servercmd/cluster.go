@@ -16,6 +16,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/cli/accesscmd"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/lists"
 	"hone/internal/server"
 	"hone/loop"
 )
@@ -75,15 +76,11 @@ Example:
 				Description: "Without NODE, the node with the most up-to-date log becomes the leader.\n\n" +
 					"Example:\n   hone cluster transfer n2",
 				Action: func(c *cli.Context) error {
-					to := ""
-					if c.NArg() > 0 {
-						args, err := cmdutil.Arguments(c, "NODE")
-						if err != nil {
-							return err
-						}
-						to = args[0]
+					if c.NArg() > 1 {
+						_, err := cmdutil.Arguments(c, "NODE")
+						return err
 					}
-					if _, err := cmdutil.NewClient(c).Transfer(c.Context, to); err != nil {
+					if _, err := cmdutil.NewClient(c).Transfer(c.Context, c.Args().First()); err != nil {
 						return err
 					}
 					cluster, err := cmdutil.NewClient(c).Cluster(c.Context)
@@ -100,10 +97,7 @@ Example:
    hone cluster verify`,
 				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					v, err := cmdutil.NewClient(c).Verify(c.Context)
-					if err != nil {
-						return err
-					}
-					if err := cmdutil.Show(c, v, func(w io.Writer) { writeVerification(w, &v) }); err != nil {
+					if err := cmdutil.ShowResult(c, v, err, writeVerification); err != nil {
 						return err
 					}
 					if !v.Equal {
@@ -285,12 +279,8 @@ func warnOfTokens(w io.Writer, tokens []state.Token) {
 	if len(tokens) == 0 {
 		return
 	}
-	described := make([]api.TokenInfo, len(tokens))
-	for i := range tokens {
-		described[i] = access.Describe(&tokens[i])
-	}
 	fmt.Fprintln(w, "Warning: these tokens are valid again, even if they were revoked after the snapshot. Revoke those again with hone token revoke:")
-	accesscmd.WriteTokens(w, described)
+	accesscmd.WriteTokens(w, lists.Map(tokens, func(t state.Token) api.TokenInfo { return access.Describe(&t) }))
 	fmt.Fprintln(w, "Start the node with --ca and the old cluster's ca.key. With --secure alone, run hone token recover; with neither, it requires no tokens.")
 }
 

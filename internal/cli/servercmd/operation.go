@@ -26,19 +26,14 @@ Example:
    hone operation list`,
 			Action: cmdutil.NoArgs(func(c *cli.Context) error {
 				operations, err := cmdutil.NewClient(c).Operations(c.Context)
-				if err != nil {
-					return err
-				}
-				return cmdutil.Show(c, cmdutil.OrEmpty(operations), func(w io.Writer) { writeOperations(w, operations, time.Now()) })
+				return cmdutil.ShowList(c, operations, err, func(w io.Writer, list []api.Operation) { writeOperations(w, list, time.Now()) })
 			}),
 		}},
 	}
 }
 
 func writeOperations(w io.Writer, operations []api.Operation, now time.Time) {
-	rows := make([][]string, len(operations))
-	for i := range operations {
-		o := &operations[i]
+	cmdutil.WriteList(w, []string{"OPERATION", "DATASET", "STATE", "DONE", "TOOK", "PROBLEM"}, operations, func(o api.Operation) []string {
 		end, done := now, humanize.Thousands(o.Done)
 		if o.Ended != nil {
 			end = *o.Ended
@@ -50,7 +45,6 @@ func writeOperations(w io.Writer, operations []api.Operation, now time.Time) {
 		if o.Problem != nil {
 			problem = o.Problem.Detail
 		}
-		rows[i] = []string{o.Kind, o.Dataset, o.State, done, end.Sub(o.Began).Round(time.Second).String(), humanize.Printable(problem)}
-	}
-	cmdutil.WriteTable(w, []string{"OPERATION", "DATASET", "STATE", "DONE", "TOOK", "PROBLEM"}, rows)
+		return []string{o.Kind, o.Dataset, o.State, done, end.Sub(o.Began).Round(time.Second).String(), humanize.Printable(problem)}
+	})
 }

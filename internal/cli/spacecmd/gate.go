@@ -13,6 +13,7 @@ import (
 	"hone/examples/shapes"
 	"hone/gate"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/program"
 )
@@ -78,54 +79,48 @@ Examples:
 }
 
 func builtInGates() string {
-	var names []string
-	for _, g := range gate.BuiltIn() {
-		names = append(names, g.Name())
-	}
-	return strings.Join(names, ", ")
+	return strings.Join(lists.Map(gate.BuiltIn(), gate.Gate.Name), ", ")
 }
 
 // checkBuiltInGate reports the files that a built-in gate requires and its verdicts on the samples.
 func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSample) ([]program.Finding, error) {
-	for _, g := range gate.BuiltIn() {
-		if g.Name() != name {
-			continue
-		}
-		needs := "no particular file"
-		if g, ok := g.(interface{ Members() []string }); ok {
-			needs = strings.Join(g.Members(), ", ")
-		}
-		if len(samples) > 0 { // apply the default parameters
-			stage := gate.New(gate.Options{Gates: []gate.Gate{g}})
-			loaded, err := stage.Load(ctx, samples[0].Space, []string{name}, nil)
-			stage.Close()
-			if err != nil {
-				return nil, err
-			}
-			g = loaded.Gates[0]
-		}
-		accepted, problem, began := 0, "", time.Now()
-		for _, s := range samples {
-			ok, reason, _, err := g.Judge(ctx, &gate.Sample{Space: s.Space, Name: loop.Name{Index: s.Index}, Scenario: s.Scenario, Members: s.Members})
-			switch {
-			case err != nil:
-				return nil, err
-			case ok:
-				accepted++
-			case problem == "":
-				problem = reason
-			}
-		}
-		f := program.Finding{Check: "accepts valid samples", OK: accepted > 0, Expected: "that some samples pass", Got: fmt.Sprintf("%d of %d samples accepted", accepted, len(samples))}
-		if !f.OK {
-			f.Got += "; the first for: " + problem
-			f.Remedy = fmt.Sprintf("have the generator produce %s for every sample, or leave %s out of the campaign's gates", needs, name)
-		}
-		rate := float64(len(samples)) / time.Since(began).Seconds()
-		return []program.Finding{{Check: "demands", OK: true, Expected: "for information", Got: needs + " in every sample"}, f,
-			{Check: "speed", OK: true, Expected: "for information", Got: fmt.Sprintf("%.0f samples/s", rate)}}, nil
+	g, ok := lists.First(gate.BuiltIn(), func(g gate.Gate) bool { return g.Name() == name })
+	if !ok {
+		return nil, cmdutil.UsageError("there is no built-in gate %q; there are %s", name, builtInGates())
 	}
-	return nil, cmdutil.UsageError("there is no built-in gate %q; there are %s", name, builtInGates())
+	needs := "no particular file"
+	if g, ok := g.(interface{ Members() []string }); ok {
+		needs = strings.Join(g.Members(), ", ")
+	}
+	if len(samples) > 0 { // apply the default parameters
+		stage := gate.New(gate.Options{Gates: []gate.Gate{g}})
+		loaded, err := stage.Load(ctx, samples[0].Space, []string{name}, nil)
+		stage.Close()
+		if err != nil {
+			return nil, err
+		}
+		g = loaded.Gates[0]
+	}
+	accepted, problem, began := 0, "", time.Now()
+	for _, s := range samples {
+		ok, reason, _, err := g.Judge(ctx, &gate.Sample{Space: s.Space, Name: loop.Name{Index: s.Index}, Scenario: s.Scenario, Members: s.Members})
+		switch {
+		case err != nil:
+			return nil, err
+		case ok:
+			accepted++
+		case problem == "":
+			problem = reason
+		}
+	}
+	f := program.Finding{Check: "accepts valid samples", OK: accepted > 0, Expected: "that some samples pass", Got: fmt.Sprintf("%d of %d samples accepted", accepted, len(samples))}
+	if !f.OK {
+		f.Got += "; the first for: " + problem
+		f.Remedy = fmt.Sprintf("have the generator produce %s for every sample, or leave %s out of the campaign's gates", needs, name)
+	}
+	rate := float64(len(samples)) / time.Since(began).Seconds()
+	return []program.Finding{{Check: "demands", OK: true, Expected: "for information", Got: needs + " in every sample"}, f,
+		{Check: "speed", OK: true, Expected: "for information", Got: fmt.Sprintf("%.0f samples/s", rate)}}, nil
 }
 
 // testSamples generates samples for checking a gate.

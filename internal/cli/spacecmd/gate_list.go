@@ -11,6 +11,8 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/lists"
+	"hone/loop"
 )
 
 func gateListCommand() *cli.Command {
@@ -38,24 +40,17 @@ func gateListCommand() *cli.Command {
 func writeGates(w io.Writer, list *api.GateList) {
 	// An older server reports no gate as its own.
 	pooled := len(list.Pool.Machines) > 0 || list.Pool.Machines != nil && slices.ContainsFunc(list.Gates, func(g api.Gate) bool { return !g.Server })
-	header, rows := []string{"GATE", "NEEDS", "PARAMETERS"}, make([][]string, len(list.Gates))
-	for i := range list.Gates {
-		g := &list.Gates[i]
-		var parameters []string
-		for _, p := range g.Parameters {
-			parameters = append(parameters, p.Name)
+	cmdutil.WriteList(w, []string{"GATE", "NEEDS", "PARAMETERS", "SERVED BY"}, list.Gates, func(g api.Gate) []string {
+		parameters, by := lists.Map(g.Parameters, func(p loop.GateParameter) string { return p.Name }), ""
+		if pooled {
+			by = servedBy(&g)
 		}
-		if rows[i] = []string{g.Name, strings.Join(g.Members, ", "), strings.Join(parameters, ", ")}; pooled {
-			rows[i] = append(rows[i], servedBy(g))
-		}
+		return []string{g.Name, strings.Join(g.Members, ", "), strings.Join(parameters, ", "), by}
+	}, "SERVED BY")
+	if pooled {
+		fmt.Fprintln(w)
+		writeGatePool(w, &list.Pool)
 	}
-	if !pooled {
-		cmdutil.WriteTable(w, header, rows)
-		return
-	}
-	cmdutil.WriteTable(w, append(header, "SERVED BY"), rows)
-	fmt.Fprintln(w)
-	writeGatePool(w, &list.Pool)
 }
 
 func servedBy(g *api.Gate) string {
@@ -70,13 +65,10 @@ func servedBy(g *api.Gate) string {
 }
 
 func writeGatePool(w io.Writer, pool *api.GatePool) {
-	rows := make([][]string, len(pool.Machines))
-	for i := range pool.Machines {
-		m := &pool.Machines[i]
-		rows[i] = []string{m.Name, cmp.Or(m.Standing, "active"), cmdutil.Digits(m.Slots), cmdutil.Digits(m.Busy), cmdutil.Digits(m.Judged), cmdutil.Digits(m.Rejected), m.Why}
-	}
-	if len(rows) > 0 {
-		cmdutil.WriteTable(w, []string{"MACHINE", "STATE", "SLOTS", "BUSY", "JUDGED", "REJECTED", "WHY"}, rows)
+	if len(pool.Machines) > 0 {
+		cmdutil.WriteList(w, []string{"MACHINE", "STATE", "SLOTS", "BUSY", "JUDGED", "REJECTED", "WHY"}, pool.Machines, func(m api.GateMachine) []string {
+			return []string{m.Name, cmp.Or(m.Standing, "active"), cmdutil.Digits(m.Slots), cmdutil.Digits(m.Busy), cmdutil.Digits(m.Judged), cmdutil.Digits(m.Rejected), m.Why}
+		})
 		fmt.Fprintln(w)
 	}
 	fmt.Fprintf(w, "Gate slots: %d active, %d wanted. Samples at the gates: %d.\n", pool.Slots, pool.Wanted, pool.Queued)

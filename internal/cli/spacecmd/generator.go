@@ -15,6 +15,7 @@ import (
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/worker"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/program"
 )
@@ -154,16 +155,10 @@ func (b builtIn) Make(ctx context.Context, u program.Unit, emit func(index uint6
 
 // showFindings prints the findings and returns an error if any check failed.
 func showFindings(c *cli.Context, findings []program.Finding) error {
-	failed := 0
-	for _, f := range findings {
-		if !f.OK {
-			failed++
-		}
-	}
 	if err := cmdutil.Show(c, findings, func(w io.Writer) { writeFindings(w, findings) }); err != nil {
 		return err
 	}
-	if failed > 0 {
+	if failed := lists.Count(findings, func(f program.Finding) bool { return !f.OK }); failed > 0 {
 		return fmt.Errorf("%d of %d checks failed", failed, len(findings))
 	}
 	return nil

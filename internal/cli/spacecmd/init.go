@@ -19,6 +19,7 @@ import (
 	root "hone"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -61,9 +62,7 @@ Examples:
 			if err != nil {
 				return err
 			}
-			for _, f := range files {
-				out.Files = append(out.Files, f.name)
-			}
+			out.Files = lists.Map(files, func(f starterFile) string { return f.name })
 			if err := writeStarter(out.Dir, files); err != nil {
 				return err
 			}

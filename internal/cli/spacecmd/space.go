@@ -1,8 +1,11 @@
 package spacecmd
 
 import (
+	"io"
+
 	"github.com/urfave/cli/v2"
 
+	"hone/api"
 	"hone/internal/cli/campaigncmd"
 	"hone/internal/cli/cmdutil"
 )
@@ -27,5 +30,6 @@ func SpaceCommand() *cli.Command {
 }
 
 func putSpace(c *cli.Context, text []byte) error {
-	return cmdutil.PutDocument(c, "space", text, cmdutil.NewClient(c).PutSpace)
+	put, err := cmdutil.NewClient(c).PutSpace(c.Context, text)
+	return cmdutil.ShowResult(c, put, err, func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "space", put) })
 }

@@ -13,6 +13,7 @@ import (
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/draft"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -47,9 +48,7 @@ func spaceCheckCommand() *cli.Command {
 				return err
 			}
 			out := draft.Examine(&space, &census)
-			for _, scenario := range drawn {
-				out.Drawn = append(out.Drawn, scenarioFields(&space, scenario))
-			}
+			out.Drawn = lists.Map(drawn, func(scenario loop.Scenario) map[string]any { return scenarioFields(&space, scenario) })
 			return cmdutil.Show(c, out, func(w io.Writer) { writeCheck(w, &space, &out, drawn) })
 		}),
 	}
@@ -74,21 +73,16 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 		"constraints", fmt.Sprintf("%d; they accept %s of the target distribution and %s of uniform draws",
 			out.Constraints, humanize.Percent(out.Acceptance.Target), humanize.Percent(out.Acceptance.Uniform)))
 	fmt.Fprintln(w)
-	rows := make([][]string, len(out.Factors))
-	for i, f := range out.Factors {
-		shares := make([]string, len(f.Levels))
-		for l, level := range f.Levels {
-			shares[l] = level.Name + " " + humanize.Percent(level.Share)
-		}
+	cmdutil.WriteList(w, []string{"FACTOR", "KIND", "LEVELS", "IN DEPLOYMENT"}, out.Factors, func(f draft.Factor) []string {
+		shares := lists.Map(f.Levels, func(l draft.Level) string { return l.Name + " " + humanize.Percent(l.Share) })
 		if f.Absent > 0 {
 			shares = append(shares, "absent "+humanize.Percent(f.Absent))
 		}
 		if len(shares) > 8 {
 			shares = append(slices.Clone(shares[:7]), fmt.Sprintf("and %d more", len(shares)-7))
 		}
-		rows[i] = []string{f.Name, aboutFactor(&f), cmdutil.Digits(len(f.Levels)), strings.Join(shares, ", ")}
-	}
-	cmdutil.WriteTable(w, []string{"FACTOR", "KIND", "LEVELS", "IN DEPLOYMENT"}, rows)
+		return []string{f.Name, aboutFactor(&f), cmdutil.Digits(len(f.Levels)), strings.Join(shares, ", ")}
+	})
 	writeSpaceExtras(w, s)
 	for _, warning := range out.Warnings {
 		fmt.Fprintf(w, "\nwarning: %s\n", warning)
@@ -97,18 +91,13 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 		return
 	}
 	fmt.Fprintf(w, "\n%d scenarios, drawn from the target distribution:\n\n", len(drawn))
-	header := make([]string, len(s.Factors))
-	for f := range header {
-		header[f] = s.Factors[f].Name
-	}
-	rows = make([][]string, len(drawn))
-	for i, scenario := range drawn {
-		rows[i] = make([]string, len(header))
-		for f := range header {
-			rows[i][f] = scenarioText(s, scenario, f)
+	header := lists.Map(s.Factors, func(f loop.Factor) string { return f.Name })
+	cmdutil.WriteList(w, header, drawn, func(scenario loop.Scenario) (row []string) {
+		for f := range s.Factors {
+			row = append(row, scenarioText(s, scenario, f))
 		}
-	}
-	cmdutil.WriteTable(w, header, rows)
+		return row
+	})
 }
 
 // aboutFactor describes a factor's kind and modifiers.

@@ -15,6 +15,7 @@ import (
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/tableinput"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -187,10 +188,7 @@ func writeRetargetHint(w io.Writer, d *api.Drift, how string, apart bool) {
 	var all []string
 	for i := range d.Factors {
 		if f := &d.Factors[i]; f.Drifted && !f.OnlyNew {
-			shares := make([]string, len(f.Levels))
-			for l, level := range f.Levels {
-				shares[l] = level.Level + " " + humanize.Percent(level.Next)
-			}
+			shares := lists.Map(f.Levels, func(l api.LevelDrift) string { return l.Level + " " + humanize.Percent(l.Next) })
 			all = append(all, f.Factor+": "+strings.Join(shares, ", "))
 		}
 	}
@@ -239,28 +237,12 @@ func writeJointDrift(w io.Writer, d *api.Drift, all bool) {
 // driftGrid prints rows of labels (headed by of) followed by shares. It omits empty optional columns.
 func driftGrid(w io.Writer, of []string, rows [][]string) {
 	head := append(of, "target", "observed", "difference", "requested", "made", "evaluated")
-	for c := len(head) - 1; c >= len(of)+3; c-- {
-		if slices.ContainsFunc(rows, func(row []string) bool { return row[c] != "" }) {
-			continue
-		}
-		head = slices.Delete(head, c, c+1)
-		for i := range rows {
-			rows[i] = slices.Delete(rows[i], c, c+1)
-		}
-	}
-	cmdutil.WriteTable(w, head, rows)
+	cmdutil.WriteTable(w, head, rows, "requested", "made", "evaluated")
 }
 
 // uses returns the requested, made and evaluated cells of a driftGrid row.
-func uses(u api.Uses) (cells []string) {
-	for _, share := range []*float64{u.Requested, u.Made, u.Evaluated} {
-		if share == nil {
-			cells = append(cells, "")
-		} else {
-			cells = append(cells, humanize.Percent(*share))
-		}
-	}
-	return cells
+func uses(u api.Uses) []string {
+	return []string{cmdutil.Share(u.Requested), cmdutil.Share(u.Made), cmdutil.Share(u.Evaluated)}
 }
 
 // minNewShare is the share above which a value that matches no level counts as drift and gets its own row.

@@ -1,6 +1,7 @@
 package spacecmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +14,6 @@ import (
 	"hone/internal/cli/draft"
 	"hone/internal/cli/findings"
 	"hone/internal/cli/tableinput"
-	"hone/internal/humanize"
 	"hone/internal/tablefile"
 	"hone/loop"
 )
@@ -78,9 +78,7 @@ func writeNew(path, text string) error {
 
 func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 	d = &draft.Draft{From: c.String("from"), Field: c.String("field"), Name: c.String("name"), Dependence: c.Bool("dependence")}
-	if d.Name == "" {
-		d.Name = draft.NameOf(d.From)
-	}
+	d.Name = cmp.Or(d.Name, draft.NameOf(d.From))
 	if !loop.ValidName(d.Name) {
 		return nil, cmdutil.UsageError("--name: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'", d.Name)
 	}
@@ -110,9 +108,7 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 			delete(drop, f)
 		}
 	}
-	for _, note := range slices.Concat(d.Warnings, coded.Notes) {
-		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(note))
-	}
+	cmdutil.WriteLines(c.App.ErrWriter, slices.Concat(d.Warnings, coded.Notes))
 	for f := range coded.Space.Factors {
 		if reason := draft.Unsuitable(coded.Columns[f].Type, &coded.Space.Factors[f]); reason != "" {
 			drop[f] = reason

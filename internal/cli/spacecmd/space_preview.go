@@ -1,6 +1,7 @@
 package spacecmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -74,10 +75,7 @@ Examples:
 			if err != nil {
 				return err
 			}
-			to := c.String("to")
-			if to == "" {
-				to = space.Name + "-preview.html"
-			}
+			to := cmp.Or(c.String("to"), space.Name+"-preview.html")
 			// Open the file first, so that no samples are generated if it cannot be written.
 			file, err := renameio.NewPendingFile(to, renameio.WithPermissions(0o644))
 			if err != nil {
@@ -121,12 +119,7 @@ Examples:
 	}
 }
 
-func whereOf(c *cli.Context) string {
-	if where := c.String("where"); where != "" {
-		return where
-	}
-	return "all of deployment"
-}
+func whereOf(c *cli.Context) string { return cmp.Or(c.String("where"), "all of deployment") }
 
 // makePreview generates the samples as a worker would, in one unit. Their seeds derive from names that no campaign
 // can have.

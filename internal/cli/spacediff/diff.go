@@ -9,6 +9,7 @@ import (
 
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -76,46 +77,29 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 		return slices.IndexFunc(d.Shares, func(s shareDiff) bool { return s.Factor == x.Factor }) - slices.IndexFunc(d.Shares, func(s shareDiff) bool { return s.Factor == y.Factor })
 	})
 	before, after := constraintsOf(a), constraintsOf(b)
-	for _, c := range before {
-		if !slices.Contains(after, c) {
-			d.Removed = append(d.Removed, c)
-		}
-	}
-	for _, c := range after {
-		if !slices.Contains(before, c) {
-			d.Added = append(d.Added, c)
-		}
-	}
+	d.Removed = append(d.Removed, lists.Filter(before, func(c string) bool { return !slices.Contains(after, c) })...)
+	d.Added = append(d.Added, lists.Filter(after, func(c string) bool { return !slices.Contains(before, c) })...)
 	return d, nil
 }
 
 // constraintsOf formats the constraints of a space.
 func constraintsOf(s *loop.Space) []string {
-	sets := func(all []loop.LevelSet) string {
-		parts := make([]string, len(all))
-		for i, set := range all {
-			names := make([]string, len(set.Levels))
-			for l, level := range set.Levels {
-				names[l] = s.Factors[set.Factor].Levels[level].Name
-			}
-			parts[i] = s.Factors[set.Factor].Name + "=" + strings.Join(names, "|")
-		}
-		return strings.Join(parts, " ∧ ")
+	set := func(set loop.LevelSet) string {
+		factor := &s.Factors[set.Factor]
+		return factor.Name + "=" + strings.Join(lists.Map(set.Levels, func(l int) string { return factor.Levels[l].Name }), "|")
 	}
-	all := make([]string, len(s.Constraints))
-	for i, c := range s.Constraints {
+	return lists.Map(s.Constraints, func(c loop.Constraint) string {
+		when, then := strings.Join(lists.Map(c.When, set), " ∧ "), strings.Join(lists.Map(c.Then, set), " ∧ ")
 		switch {
 		case len(c.Then) == 0 && len(c.When) == 1:
-			all[i] = sets(c.When) + " is retired"
+			return when + " is retired"
 		case len(c.Then) == 0:
-			all[i] = "never " + sets(c.When)
+			return "never " + when
 		case len(c.When) == 0:
-			all[i] = "always " + sets(c.Then)
-		default:
-			all[i] = sets(c.Then) + " where " + sets(c.When)
+			return "always " + then
 		}
-	}
-	return all
+		return then + " where " + when
+	})
 }
 
 // Write prints d as text.
@@ -148,12 +132,10 @@ func Write(w io.Writer, d *Diff) {
 		fmt.Fprintf(w, "only in %s: %s\n", d.B, humanize.Printable(c))
 	}
 	if len(d.Slices) > 0 {
-		rows = nil
-		for _, s := range d.Slices {
-			rows = append(rows, []string{s.Name, cmdutil.Share(&s.A), cmdutil.Share(s.B), strings.Join(s.By, ", ")})
-		}
 		fmt.Fprintln(w)
-		cmdutil.WriteTable(w, []string{"slice", d.A, d.B, "used by"}, rows)
+		cmdutil.WriteList(w, []string{"slice", d.A, d.B, "used by"}, d.Slices, func(s sliceDiff) []string {
+			return []string{s.Name, cmdutil.Share(&s.A), cmdutil.Share(s.B), strings.Join(s.By, ", ")}
+		})
 	}
 	if len(d.Campaigns) > 0 {
 		fmt.Fprintf(w, "\nCampaigns that follow %s: %s\n", d.A, strings.Join(d.Campaigns, ", "))

@@ -49,9 +49,7 @@ const longFile = 16 << 20
 
 // PrintNotes prints the reader's notes about how it parsed a table.
 func PrintNotes(w io.Writer, f *tablefile.TableFile) {
-	for _, note := range f.Notes() {
-		fmt.Fprintln(w, humanize.Printable(note))
-	}
+	cmdutil.WriteLines(w, f.Notes())
 }
 
 // longTable is the row count from which encoding and searching a table is slow.

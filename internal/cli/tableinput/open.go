@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/internal/cli/cmdutil"
+	"hone/internal/lists"
 	"hone/internal/tablefile"
 	"hone/loop"
 )
@@ -66,9 +67,5 @@ func Open(c *cli.Context, path string) (*tablefile.LoadedTable, error) {
 
 // LeftOut lists the columns that are not used as factors, each with its reason.
 func LeftOut(left []tablefile.LeftOut) string {
-	reasons := make([]string, len(left))
-	for i, l := range left {
-		reasons[i] = l.Column + ": " + l.Reason
-	}
-	return strings.Join(reasons, "; ")
+	return strings.Join(lists.Map(left, func(l tablefile.LeftOut) string { return l.Column + ": " + l.Reason }), "; ")
 }

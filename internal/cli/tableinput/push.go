@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -16,7 +15,6 @@ import (
 	"hone/api"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/outcomes"
-	"hone/internal/humanize"
 	"hone/internal/tablefile"
 	"hone/loop"
 )
@@ -117,9 +115,7 @@ func OpenRows(ctx context.Context, path string, stdin io.Reader, dir string, spa
 
 // PrintMemberNotes prints the reader's notes about a table that concern the given members.
 func PrintMemberNotes(w io.Writer, table *tablefile.TableFile, members []tablefile.Member) {
-	for _, note := range table.NotesOf(members) {
-		fmt.Fprintln(w, humanize.Printable(note))
-	}
+	cmdutil.WriteLines(w, table.NotesOf(members))
 }
 
 // taskMetrics returns the metrics that a task's rows may have. If the task is ambiguous it returns all metrics,
@@ -139,11 +135,7 @@ const ignoreRest = "*"
 
 // Ignored returns the columns named by --ignore.
 func Ignored(c *cli.Context) []string {
-	var names []string
-	for _, list := range c.StringSlice("ignore") {
-		names = append(names, cmdutil.SplitList(list)...)
-	}
-	return names
+	return cmdutil.SplitList(strings.Join(c.StringSlice("ignore"), ","))
 }
 
 func save(path string, r io.Reader) error {

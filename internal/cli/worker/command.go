@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,10 +76,7 @@ Examples:
 			if err := client.Err(); err != nil {
 				return err
 			}
-			dir := c.String("data")
-			if dir == "" {
-				dir = "hone-worker-" + c.String("name")
-			}
+			dir := cmp.Or(c.String("data"), "hone-worker-"+c.String("name"))
 			notice, err := noticeOf(c)
 			if err != nil {
 				return err

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"hone/internal/wait"
 )
 
 // notice polls a cloud's metadata endpoint for preemption notices. It recognises the provider from the response
@@ -107,9 +109,7 @@ func (n *notice) await(ctx context.Context, given bool) bool {
 		if n.noticed == given {
 			return true
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, tick.C) {
 			return false
 		}
 	}

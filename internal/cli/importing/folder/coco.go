@@ -246,25 +246,18 @@ func (c *COCO) Len() int { return len(c.images) }
 
 // Columns returns the keys of the records.
 func (c *COCO) Columns() []string {
-	var columns []string
+	columns := map[string]any{}
 	for _, image := range c.images {
-		for key := range image {
-			if !slices.Contains(columns, key) {
-				columns = append(columns, key)
-			}
-		}
+		maps.Copy(columns, image)
 	}
-	slices.Sort(columns)
-	return append(columns, cocoAnnotations)
+	return append(slices.Sorted(maps.Keys(columns)), cocoAnnotations)
 }
 
 // Record returns the fields of image i and its annotations. It adds the category name and the keypoint names to each
 // annotation.
 func (c *COCO) Record(i int) (map[string]any, error) {
 	record := make(map[string]any, len(c.images[i])+1)
-	for key, value := range c.images[i] {
-		record[key] = value
-	}
+	maps.Copy(record, c.images[i])
 	annotations := []map[string]json.RawMessage{}
 	for _, text := range c.byImage[normalizeID(record["id"])] {
 		var a map[string]json.RawMessage

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/text/unicode/norm"
+
+	"hone/internal/lists"
 )
 
 // Files resolves the file names in annotations. Annotations often refer to an image without its folder, with
@@ -72,7 +74,7 @@ func (x Files) Find(name, from string) (string, error) {
 			return strings.Contains(fold(path.Base(from)), fold(path.Base(path.Dir(file)))+".")
 		},
 	} {
-		if some := slices.DeleteFunc(slices.Clone(best), func(file string) bool { return !near(file) }); len(some) > 0 {
+		if some := lists.Filter(best, near); len(some) > 0 {
 			best = some
 		}
 	}
