@@ -5,6 +5,7 @@ from __future__ import annotations
 import email.utils
 import html
 import json
+import logging
 import re
 import time
 from collections.abc import Mapping
@@ -12,6 +13,28 @@ from dataclasses import dataclass
 from typing import Any
 
 __all__ = ["HoneError", "Mistake", "Unavailable"]
+
+
+def printable(text: str) -> str:
+    r"""Removes the control characters that a terminal would obey, except line breaks and tabs.
+
+    Text from the server, such as the reason for retiring a dataset, is written by other users.
+
+    >>> printable("old\x1b[2J\x9b\r\a")
+    'old[2J'
+    """
+    return re.sub(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]", "", text)
+
+
+def _printable_record(record: logging.LogRecord) -> bool:
+    """Filters every message of the package's logger. A harmless record keeps its format and arguments."""
+    message = record.getMessage()
+    if printable(message) != message:
+        record.msg, record.args = printable(message), ()
+    return True
+
+
+logging.getLogger("hone").addFilter(_printable_record)
 
 
 @dataclass(frozen=True)
@@ -31,7 +54,7 @@ class Mistake:
 
     def __str__(self) -> str:
         text = f"{self.field}: {self.problem}" if self.field else self.problem
-        return f"{text} ({self.remedy})" if self.remedy else text
+        return printable(f"{text} ({self.remedy})" if self.remedy else text)
 
 
 class HoneError(Exception):
@@ -46,7 +69,7 @@ class HoneError(Exception):
         self, detail: str, *, status: int = 0, mistakes: list[Mistake] | None = None, rows: list[int] | None = None
     ) -> None:
         super().__init__(detail)
-        self.detail = detail
+        self.detail = printable(detail)
         """What is wrong, in a sentence."""
         self.status = status
         """The HTTP status of the response; 0 if the error arose in this package."""
