@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -89,7 +90,7 @@ func objectsLost(t *testing.T, random *rand.Rand) (lost int) {
 	}
 	with(func(ctx context.Context, l *lake.Lake) {
 		for _, object := range put {
-			if l.Verify(ctx, object.Key) != nil {
+			if b, err := l.ReadRange(ctx, object.Key, 0, object.Bytes); err != nil || sha256.Sum256(b) != object.Digest {
 				lost++
 			}
 		}

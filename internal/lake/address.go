@@ -102,20 +102,6 @@ func (l *Lake) Addresses(ctx context.Context, key string) iter.Seq2[loop.Address
 	}
 }
 
-// addressedPacks returns the keys of the packs that an address object references.
-func (l *Lake) addressedPacks(ctx context.Context, key string) (packs []string, err error) {
-	seen := map[string]bool{}
-	for a, err := range l.Addresses(ctx, key) {
-		if err != nil {
-			return nil, err
-		}
-		if !seen[a.Key] {
-			seen[a.Key], packs = true, append(packs, a.Key)
-		}
-	}
-	return packs, nil
-}
-
 type addressReader struct {
 	in    *bufio.Reader
 	packs []string

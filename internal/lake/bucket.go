@@ -248,25 +248,12 @@ func (b *bucket) versioned(ctx context.Context) bool {
 
 func (b *bucket) invalidate(key string) { b.cache.forget(key) }
 
-func (b *bucket) list(ctx context.Context, folder string, last uint64, yield func(loop.Object, error) bool) error {
+func (b *bucket) walk(ctx context.Context, folder string, each func(path string, file stored) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // stops the listing on an early return
-	for of := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/"}) {
-		if of.Err != nil {
-			return b.mapError(of.Err)
-		}
-		name, isFolder := strings.CutSuffix(strings.TrimPrefix(of.Key, b.prefix+folder+"/"), "/")
-		if epoch, err := strconv.ParseUint(name, 10, 64); err != nil || epoch > last || !isFolder {
-			continue
-		}
-		for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: of.Key, Recursive: true}) {
-			if o.Err != nil {
-				return b.mapError(o.Err)
-			}
-			k, err := ParseKey(strings.TrimPrefix(o.Key, b.prefix))
-			if err == nil && !yield(loop.Object{Key: k.String(), Digest: k.Digest, Bytes: o.Size}, nil) {
-				return errStopListing
-			}
+	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}) {
+		if o.Err != nil || !each(strings.TrimPrefix(o.Key, b.prefix), stored{o.Size, o.LastModified}) {
+			return b.mapError(o.Err)
 		}
 	}
 	return ctx.Err()

@@ -4,7 +4,7 @@ import (
 	linked "container/list"
 	"context"
 	"errors"
-	"io/fs"
+	"maps"
 	"slices"
 	"sync"
 	"syscall"
@@ -49,31 +49,21 @@ type cacheEntry struct {
 // are evicted first.
 func newCache(l *Lake, limit int64) (*cache, error) {
 	c := &cache{lake: l, limit: limit, full: limit, known: map[string]*cacheEntry{}}
-	type found struct {
-		key  string
-		size int64
-		at   time.Time
-	}
-	var all []found
+	found := map[string]stored{}
 	for _, kind := range kinds {
-		err := fs.WalkDir(l.root.FS(), kind.folder, func(path string, file fs.DirEntry, err error) error {
-			if err != nil || !file.Type().IsRegular() {
-				return ignoring(err, fs.ErrNotExist)
+		err := directory{l}.walk(context.Background(), kind.folder, func(path string, file stored) bool {
+			if _, foreign := ParseKey(path); foreign == nil {
+				found[path] = file
 			}
-			info, err := file.Info()
-			if k, notAKey := ParseKey(path); err == nil && notAKey == nil && kinds[k.Kind] == kind {
-				all = append(all, found{path, info.Size(), info.ModTime()})
-			}
-			return ignoring(err, fs.ErrNotExist)
+			return true
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
-	slices.SortFunc(all, func(a, b found) int { return a.at.Compare(b.at) })
-	for _, f := range all {
-		h := c.pin(f.key)
-		c.sized(h, f.size)
+	for _, key := range slices.SortedFunc(maps.Keys(found), func(a, b string) int { return found[a].at.Compare(found[b].at) }) {
+		h := c.pin(key)
+		c.sized(h, found[key].bytes)
 		c.unpin(h)
 	}
 	return c, nil

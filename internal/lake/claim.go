@@ -1,6 +1,7 @@
 package lake
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,17 +44,10 @@ func (l *Lake) Claim(ctx context.Context, cluster string) error {
 func (l *Lake) Confirm(ctx context.Context, cluster string) error {
 	owner, err := l.store.owner(ctx)
 	if err == nil && owner == "" {
-		err = l.unownedError(ctx, cluster)
+		err = cmp.Or(l.checkEmpty(ctx, cluster),
+			loop.Conflict("lake", "the lake is empty, but cluster %s already has one: check that the volume is mounted and that --lake matches the other nodes (default: DATA/lake)", cluster))
 	}
 	return l.checkOwner(cluster, owner, err)
-}
-
-// unownedError returns Confirm's error for a lake without an owner.
-func (l *Lake) unownedError(ctx context.Context, cluster string) error {
-	if err := l.checkEmpty(ctx, cluster); err != nil {
-		return err
-	}
-	return loop.Conflict("lake", "the lake is empty, but cluster %s already has one: check that the volume is mounted and that --lake matches the other nodes (default: DATA/lake)", cluster)
 }
 
 // checkEmpty returns an error if an unowned lake contains objects.
@@ -70,9 +64,7 @@ func (l *Lake) checkEmpty(ctx context.Context, cluster string) error {
 }
 
 func (l *Lake) checkOwner(cluster, owner string, err error) error {
-	switch {
-	case err != nil || owner == cluster:
-	default:
+	if err == nil && owner != cluster {
 		err = loop.Conflict("lake", "it is the lake of cluster %q, not of %s: use another lake; or join that cluster with --join and an empty --data; or, if that cluster is gone, restore it from a snapshot: hone cluster restore", owner, cluster)
 	}
 	if err != nil {

@@ -2,21 +2,17 @@ package lake
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"hone/loop"
 )
-
-// readDirBatch is how many directory entries are read at a time.
-const readDirBatch = 1024
 
 // Objects streams the objects of a folder (packs, parts, manifests or evidence) whose epoch is at most last, in no
 // particular order. It skips foreign files and objects deleted during the listing. An error is yielded last.
@@ -26,58 +22,28 @@ func (l *Lake) Objects(ctx context.Context, folder string, last uint64) iter.Seq
 			yield(loop.Object{}, &loop.Error{Field: "kind", Problem: fmt.Sprintf("there are no objects of kind %q", folder)})
 			return
 		}
-		if err := l.store.list(ctx, folder, last, yield); err != nil && !errors.Is(err, errStopListing) {
-			yield(loop.Object{}, fmt.Errorf("lake: list %s: %w", folder, err))
-		}
-	}
-}
-
-// listOne yields a file if it is a lake object.
-func listOne(path string, file fs.DirEntry, yield func(loop.Object, error) bool) error {
-	k, notAKey := ParseKey(path)
-	if notAKey != nil || !file.Type().IsRegular() {
-		return nil //nolint:nilerr // a foreign file is skipped
-	}
-	info, err := file.Info()
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err == nil && !yield(loop.Object{Key: k.String(), Digest: k.Digest, Bytes: info.Size()}, nil) {
-		return errStopListing
-	}
-	return err
-}
-
-// errStopListing ends a listing when the consumer breaks out of its loop.
-var errStopListing = errors.New("enough")
-
-// forEachEntry calls each for every entry of a directory. A missing directory counts as empty.
-func (l *Lake) forEachEntry(ctx context.Context, path string, each func(fs.DirEntry) error) error {
-	dir, err := l.root.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	for {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		entries, err := dir.ReadDir(readDirBatch)
-		for _, e := range entries {
-			if err := each(e); err != nil {
-				return err
-			}
-		}
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
+		err := l.walk(ctx, folder, func(path string, file stored) bool {
+			k, foreign := ParseKey(path)
+			return foreign != nil || k.Epoch > last || yield(loop.Object{Key: path, Digest: k.Digest, Bytes: file.bytes}, nil)
+		})
 		if err != nil {
-			return err
+			yield(loop.Object{}, err)
 		}
 	}
+}
+
+// stored describes a file of the directory or the bucket.
+type stored struct {
+	bytes int64
+	at    time.Time
+}
+
+// walk calls each for the files below a top-level folder of the directory or bucket, until it returns false.
+func (l *Lake) walk(ctx context.Context, folder string, each func(path string, file stored) bool) error {
+	if err := l.store.walk(ctx, folder, each); err != nil {
+		return fmt.Errorf("lake: list %s: %w", folder, err)
+	}
+	return ctx.Err()
 }
 
 // Delete removes an object; deleting a missing object succeeds. It does not check whether the object is referenced: C18
@@ -103,47 +69,63 @@ func (l *Lake) Packs(ctx context.Context, key string) (packs []string, err error
 			err = fmt.Errorf("lake: packs of %s: %w", key, err)
 		}
 	}()
-	switch k, _ := ParseKey(key); k.Kind {
-	case ManifestDelta:
-		return l.bases(ctx, key)
-	case Addresses, AddressDelta:
-		if packs, err = l.addressedPacks(ctx, key); err != nil {
+	k, _ := ParseKey(key)
+	if k.Kind == ManifestDelta || k.Kind == Addresses || k.Kind == AddressDelta {
+		if packs, err = l.bases(ctx, key); err != nil {
 			return nil, err
 		}
-		bases, err := l.bases(ctx, key)
-		return append(packs, bases...), err
+	}
+	seen := map[string]bool{}
+	err = l.listed(ctx, key, func(_ uint32, _ string, a loop.Address) {
+		if !seen[a.Key] {
+			a.Key = strings.Clone(a.Key)
+			seen[a.Key], packs = true, append(packs, a.Key)
+		}
+	})
+	return packs, err
+}
+
+// listed calls each for every row of a part of samples, or of an address object, whose rows have no campaign. A manifest's
+// delta has no such rows. The strings are valid only during the call, because the next batch reuses their memory.
+func (l *Lake) listed(ctx context.Context, key string, each func(row uint32, campaign string, a loop.Address)) error {
+	switch k, _ := ParseKey(key); k.Kind {
+	case ManifestDelta:
+		return nil
+	case Addresses, AddressDelta:
+		for a, err := range l.Addresses(ctx, key) {
+			if err != nil {
+				return err
+			}
+			each(0, "", a)
+		}
+		return nil
 	default: // a part
 	}
 	reader, err := l.openPart(ctx, key)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer reader.ParquetReader().Close()
-	column := reader.ParquetReader().MetaData().Schema.ColumnIndexByName("pack")
-	if column < 0 {
-		return nil, &loop.Error{Field: "key", Problem: "it is not a part of samples"}
+	at := reader.ParquetReader().MetaData().Schema.ColumnIndexByName
+	columns := []int{at("campaign"), at("pack"), at("offset"), at("length")}
+	if slices.Contains(columns, -1) {
+		return &loop.Error{Field: "key", Problem: "it is not a part of samples"}
 	}
-	batches, err := reader.GetRecordReader(ctx, []int{column}, nil)
+	batches, err := reader.GetRecordReader(ctx, columns, nil)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer batches.Release()
-	seen := map[string]bool{}
-	for {
+	for row := uint32(0); ; {
 		batch, err := batches.Read()
-		if errors.Is(err, io.EOF) {
-			return packs, nil
-		}
 		if err != nil {
-			return nil, err
+			return ignoring(err, io.EOF)
 		}
-		names := batch.Column(0).(*array.String)
-		for i := range names.Len() {
-			if name := names.Value(i); !seen[name] {
-				name = strings.Clone(name) // the next batch reuses this memory
-				seen[name] = true
-				packs = append(packs, name)
-			}
+		campaigns, packs := batch.Column(0).(*array.String), batch.Column(1).(*array.String)
+		offsets, lengths := batch.Column(2).(*array.Int64), batch.Column(3).(*array.Int64)
+		for i := range packs.Len() {
+			each(row, campaigns.Value(i), loop.Address{Key: packs.Value(i), Offset: offsets.Value(i), Length: lengths.Value(i)})
+			row++
 		}
 	}
 }

@@ -3,7 +3,9 @@ package lake
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -49,7 +51,7 @@ func (l *Lake) WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseA
 	if err != nil {
 		return manifest, addresses, false, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
-	full := newHashingWriter()
+	full := &draft{ctx: ctx, sum: sha256.New(), out: bufio.NewWriter(io.Discard)} // only hashed and counted
 	manifest, addresses, err = l.putManifest(ctx, epoch, name, rows, ManifestDelta, AddressDelta, func(lines, places io.Writer) error {
 		err := errors.Join(writeHeader(lines, deltaHeader{DeltaFormat, name, rows, baseManifest}), writeHeader(places, deltaHeader{DeltaFormat, "", rows, baseAddresses}))
 		if err != nil {
@@ -80,7 +82,7 @@ func (l *Lake) WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseA
 	if err != nil {
 		return manifest, addresses, false, err
 	}
-	manifest.Digest, manifest.Bytes = full.digest(), full.size
+	manifest.Digest, manifest.Bytes = loop.Digest(full.sum.Sum(nil)), full.size
 	return manifest, addresses, true, nil
 }
 
@@ -282,40 +284,25 @@ func (l *Lake) bases(ctx context.Context, key string) (keys []string, err error)
 	return keys, nil
 }
 
-// expandedManifest reads the full manifest that a delta stands for.
-type expandedManifest struct {
-	files chain
-	lines cursor[[]byte]
-	// rest is the unread part of the current line.
-	rest []byte
-}
-
+// expand returns the full manifest that a delta stands for. Closing it ends the goroutine that writes it.
 func (l *Lake) expand(ctx context.Context, key string) (io.ReadCloser, error) {
-	m := &expandedManifest{files: chain{ctx: ctx, lake: l}}
-	header, lines, err := m.files.manifest(key)
-	var first bytes.Buffer
-	if err == nil {
-		err = writeHeader(&first, header)
-	}
+	open := chain{ctx: ctx, lake: l}
+	header, lines, err := open.manifest(key)
 	if err != nil {
-		m.files.close()
+		open.close()
 		return nil, err
 	}
-	m.lines, m.rest = lines, first.Bytes()
-	return m, nil
-}
-
-func (m *expandedManifest) Read(p []byte) (n int, err error) {
-	for n < len(p) && err == nil {
-		copied := copy(p[n:], m.rest)
-		if n, m.rest = n+copied, m.rest[copied:]; len(m.rest) == 0 {
-			m.rest, err = m.lines()
+	r, w := io.Pipe()
+	go func() {
+		defer open.close()
+		out := bufio.NewWriterSize(w, 1<<16)
+		err := writeHeader(out, header)
+		for line := []byte(nil); err == nil; {
+			if line, err = lines(); err == nil {
+				_, err = out.Write(line)
+			}
 		}
-	}
-	return n, err
-}
-
-func (m *expandedManifest) Close() error {
-	m.files.close()
-	return nil
+		w.CloseWithError(cmp.Or(out.Flush(), err)) // io.EOF after the last line
+	}()
+	return r, nil
 }

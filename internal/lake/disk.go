@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"sync"
 )
 
@@ -120,7 +121,7 @@ func (d *directories) ensure(path string) error {
 	if ready {
 		return nil
 	}
-	parent := parentOf(path)
+	parent := filepath.Dir(path)
 	if parent != "." {
 		if err := d.ensure(parent); err != nil {
 			return err
@@ -141,13 +142,4 @@ func (d *directories) make(parent, path string) error {
 		return err
 	}
 	return d.sync(parent)
-}
-
-func parentOf(path string) string {
-	for i := len(path) - 1; i >= 0; i-- {
-		if path[i] == '/' {
-			return path[:i]
-		}
-	}
-	return "."
 }

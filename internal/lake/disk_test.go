@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -89,7 +88,7 @@ func (d *brittle) syncDir(path string) error {
 	}
 	d.mu.Lock()
 	for name := range d.volatile {
-		if parentOf(name) == path {
+		if filepath.Dir(name) == path {
 			delete(d.volatile, name)
 		}
 	}
@@ -110,7 +109,7 @@ func (d *brittle) lost(path string) []string {
 	if !d.synced[path] {
 		lost = append(lost, "the bytes of "+path)
 	}
-	for p := path; p != "."; p = parentOf(p) {
+	for p := path; p != "."; p = filepath.Dir(p) {
 		if d.volatile[p] {
 			lost = append(lost, "the name of "+p)
 		}
@@ -328,8 +327,5 @@ func TestDirectorySyncsCoalesce(t *testing.T) {
 	}
 	if len(dirs.turns) != 0 {
 		t.Errorf("%d turns are left", len(dirs.turns))
-	}
-	if !strings.HasPrefix("packs/1/ab", parentOf("packs/1/ab")) || parentOf("packs") != "." {
-		t.Error("parentOf is wrong")
 	}
 }

@@ -20,7 +20,7 @@ import (
 // tarBlock is the size of a tar header.
 const tarBlock = 512
 
-// Erase stores a copy of a pack without some of its samples (C35). Each is replaced by a file of zeros, named
+// Erase stores a copy of a pack without some of its samples or assets (C35). Each is replaced by a file of zeros, named
 // erased-OFFSET.zeros, of the same size, so that the copy is a valid tar and the other samples keep their offsets.
 func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error) {
 	from, err := l.verified(ctx, pack)
@@ -32,8 +32,12 @@ func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []l
 	return l.Put(ctx, Pack, epoch, 0, func(to io.Writer) error {
 		at := int64(0)
 		for _, s := range samples {
-			if s.Offset < at || s.Length < tarBlock || s.Length > loop.MaxSampleBytes || s.Offset%tarBlock != 0 || s.Length%tarBlock != 0 {
+			if s.Length < tarBlock || s.Offset%tarBlock != 0 || s.Length%tarBlock != 0 {
 				return fmt.Errorf("bytes %d+%d of %s are not a sample", s.Offset, s.Length, pack)
+			}
+			overlap := max(0, at-s.Offset) // an erased sample may be unused too
+			if s.Offset, s.Length = s.Offset+overlap, s.Length-overlap; s.Length <= 0 {
+				continue
 			}
 			if _, err := io.CopyN(to, from, s.Offset-at); err != nil {
 				return err
@@ -42,10 +46,10 @@ func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []l
 				return err
 			}
 			entry := tar.NewWriter(to) // not closed, which would end the archive
-			if err := entry.WriteHeader(&tar.Header{Name: fmt.Sprintf("erased-%d.zeros", s.Offset), Size: s.Length - tarBlock, Mode: 0o644, Format: tar.FormatUSTAR}); err != nil {
+			if err := entry.WriteHeader(&tar.Header{Name: fmt.Sprintf("erased-%d.zeros", s.Offset), Size: s.Length - tarBlock, Mode: 0o644, Format: tar.FormatUSTAR | tar.FormatGNU}); err != nil {
 				return err
 			}
-			if _, err := entry.Write(make([]byte, s.Length-tarBlock)); err != nil {
+			if _, err := io.CopyN(entry, zeros{}, s.Length-tarBlock); err != nil {
 				return err
 			}
 			at = s.Offset + s.Length
@@ -53,6 +57,14 @@ func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []l
 		_, err := io.Copy(to, from)
 		return err
 	})
+}
+
+// zeros is an endless reader of zero bytes.
+type zeros struct{}
+
+func (zeros) Read(p []byte) (int, error) {
+	clear(p)
+	return len(p), nil
 }
 
 // Forward sets the function that returns the current key of a pack that Erase may have replaced. ReadRange follows it,
@@ -76,13 +88,13 @@ func forwardPacks(keys *array.String, forwarded func(string) string) arrow.Array
 // purgedPath is the file in which a bucket's cache records the last purge that it has followed.
 const purgedPath = "purged"
 
-// PurgeCache empties the local cache of a bucket, unless it has done so for this purge before (C35).
+// PurgeCache empties the local cache of a bucket, unless it has done so since the deletion with this number was purged (C35).
 func (l *Lake) PurgeCache(purge uint64) error {
 	b, ok := l.store.(*bucket)
 	if !ok || purge == 0 {
 		return nil
 	}
-	text := strconv.FormatUint(purge, 10)
+	text := "deletion " + strconv.FormatUint(purge, 10)
 	last, err := l.root.ReadFile(purgedPath)
 	if err = ignoring(err, fs.ErrNotExist); err != nil || string(last) == text {
 		return err

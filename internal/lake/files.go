@@ -3,7 +3,6 @@ package lake
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"io"
 	"io/fs"
 	"os"
@@ -78,11 +77,10 @@ func (f *Files) Remove(ctx context.Context, name string) error {
 }
 
 // Any returns the name of some file in or below a folder, or "" if there is none.
-func (f *Files) Any(ctx context.Context, folder string) (string, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // stops the rest of the listing
-	for o := range f.bucket.client.ListObjectsIter(ctx, f.bucket.name, minio.ListObjectsOptions{Prefix: f.bucket.prefix + folder + "/", Recursive: true, MaxKeys: 1}) {
-		return o.Key, errors.Join(f.bucket.mapError(o.Err))
-	}
-	return "", nil
+func (f *Files) Any(ctx context.Context, folder string) (name string, _ error) {
+	err := f.bucket.walk(ctx, folder, func(path string, _ stored) bool {
+		name = f.bucket.prefix + path
+		return false
+	})
+	return name, err
 }

@@ -4,16 +4,15 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"iter"
 	"math"
 	"strconv"
 
+	"hone/api"
 	"hone/loop"
 )
 
@@ -112,21 +111,6 @@ func writeRows(manifest io.Writer, name string, rows int64, samples iter.Seq2[lo
 	return nil
 }
 
-// hashingWriter computes the digest and the size of what is written to it.
-type hashingWriter struct {
-	sum  hash.Hash
-	size int64
-}
-
-func newHashingWriter() *hashingWriter { return &hashingWriter{sum: sha256.New()} }
-
-func (w *hashingWriter) Write(p []byte) (int, error) {
-	w.size += int64(len(p))
-	return w.sum.Write(p)
-}
-
-func (w *hashingWriter) digest() loop.Digest { return loop.Digest(w.sum.Sum(nil)) }
-
 func writeHeader(w io.Writer, header any) error {
 	b, err := json.Marshal(header)
 	if err != nil {
@@ -161,17 +145,7 @@ func compareNames(a, b loop.Name) int {
 		cmp.Compare(a.Component, b.Component), cmp.Compare(a.Index, b.Index))
 }
 
-// manifestLine is a row as JSON; appendManifestRow writes the same by hand.
-type manifestLine struct {
-	Round     int         `json:"round"`
-	Component int         `json:"component"`
-	Index     uint64      `json:"index"`
-	Attempt   int         `json:"attempt"`
-	Digest    loop.Digest `json:"digest"`
-	Weight    float64     `json:"importance_weight"`
-	Split     string      `json:"split"`
-}
-
+// appendManifestRow writes an api.ManifestRow as encoding/json would, but faster.
 func appendManifestRow(b []byte, r loop.ManifestRow) []byte {
 	b = append(b, `{"round":`...)
 	b = strconv.AppendInt(b, int64(r.Name.Round), 10)
@@ -184,28 +158,16 @@ func appendManifestRow(b []byte, r loop.ManifestRow) []byte {
 	b = append(b, `,"digest":"`...)
 	b = append(b, r.Digest.String()...)
 	b = append(b, `","importance_weight":`...)
-	b = appendFloat(b, r.Weight)
+	weight, _ := json.Marshal(r.Weight) // checkManifestRow has rejected what JSON cannot hold
+	b = append(b, weight...)
 	b = append(b, `,"split":"`...)
 	b = append(b, r.Split...)
 	return append(b, "\"}\n"...)
 }
 
-// appendFloat writes a float as encoding/json and JavaScript do.
-func appendFloat(b []byte, x float64) []byte {
-	format := byte('f')
-	if abs := math.Abs(x); abs != 0 && (abs < 1e-6 || abs >= 1e21) {
-		format = 'e'
-	}
-	b = strconv.AppendFloat(b, x, format, -1, 64)
-	if n := len(b); format == 'e' && n >= 4 && b[n-4] == 'e' && b[n-3] == '-' && b[n-2] == '0' {
-		b = append(b[:n-2], b[n-1]) // e-07 is e-7
-	}
-	return b
-}
-
 // parseManifestRow parses a line. It does not validate the row.
 func parseManifestRow(line []byte) (loop.ManifestRow, error) {
-	var l manifestLine
+	var l api.ManifestRow
 	if json.Unmarshal(line, &l) != nil {
 		return loop.ManifestRow{}, errNotCanonical
 	}
@@ -214,9 +176,7 @@ func parseManifestRow(line []byte) (loop.ManifestRow, error) {
 		Digest: l.Digest, Weight: l.Weight, Split: l.Split}, nil
 }
 
-var (
-	errNotCanonical error = &loop.Error{Field: "line", Problem: "it is not in canonical form"}
-)
+var errNotCanonical error = &loop.Error{Field: "line", Problem: "it is not in canonical form"}
 
 // readLine reads one line, including its newline, into memory that the next call reuses.
 func readLine(in *bufio.Reader) ([]byte, error) {

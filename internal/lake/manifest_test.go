@@ -16,6 +16,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"hone/api"
 	"hone/loop"
 )
 
@@ -100,7 +101,7 @@ func TestManifestRowIsJSON(t *testing.T) {
 		r := loop.ManifestRow{Weight: math.Abs(rapid.Float64().Draw(t, "weight")), Split: rapid.SampledFrom([]string{"train", "probe", "evaluation"}).Draw(t, "split"),
 			Name: loop.Name{Round: rapid.IntRange(1, 1e9).Draw(t, "round"), Component: rapid.IntRange(0, 1e9).Draw(t, "component"),
 				Index: rapid.Uint64Range(0, loop.MaxQuota-1).Draw(t, "index"), Attempt: rapid.IntRange(0, loop.MaxAttempt).Draw(t, "attempt")}}
-		want, err := json.Marshal(manifestLine{r.Name.Round, r.Name.Component, r.Name.Index, r.Name.Attempt, r.Digest, r.Weight, r.Split})
+		want, err := json.Marshal(api.ManifestRow{Round: r.Name.Round, Component: r.Name.Component, Index: r.Name.Index, Attempt: r.Name.Attempt, Digest: r.Digest, Weight: r.Weight, Split: r.Split})
 		if err != nil {
 			t.Fatal(err)
 		}

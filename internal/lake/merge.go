@@ -253,9 +253,9 @@ func (m *mergeWriter) write(run arrow.RecordBatch, part *loop.Added) error {
 			columns[i] = run.Column(at[0])
 			columns[i].Retain()
 		case f.Name == loop.SequenceColumn:
-			columns[i] = repeated(array.NewUint64Builder(memory.DefaultAllocator), part.Reference, n)
+			columns[i] = repeated(f.Type, part.Reference, n)
 		case f.Name == loop.AtColumn:
-			columns[i] = repeated(array.NewInt64Builder(memory.DefaultAllocator), part.At, n)
+			columns[i] = repeated(f.Type, part.At, n)
 		default:
 			columns[i] = array.MakeArrayOfNull(memory.DefaultAllocator, f.Type, n)
 		}
@@ -268,14 +268,7 @@ func (m *mergeWriter) write(run arrow.RecordBatch, part *loop.Added) error {
 }
 
 // repeated returns a column with n copies of value.
-func repeated[T any](b interface {
-	array.Builder
-	Append(T)
-}, value T, n int) arrow.Array {
-	defer b.Release()
-	b.Reserve(n)
-	for range n {
-		b.Append(value)
-	}
-	return b.NewArray()
+func repeated[T int64 | uint64](kind arrow.DataType, value T, n int) arrow.Array {
+	values := memory.NewBufferBytes(arrow.GetBytes(slices.Repeat([]T{value}, n)))
+	return array.MakeFromData(array.NewData(kind, n, []*memory.Buffer{nil, values}, nil, 0, 0))
 }

@@ -24,7 +24,7 @@ func (l *Lake) Path(ctx context.Context, key string) (path string, done func(), 
 	return filepath.Join(l.dir, filepath.FromSlash(key)), done, nil
 }
 
-// OpenObject opens an object for reading and returns its size. It does not verify the digest; Read and Verify do. For
+// OpenObject opens an object for reading and returns its size. It does not verify the digest. For
 // the delta of a manifest it returns the full manifest, and the size -1.
 func (l *Lake) OpenObject(ctx context.Context, key string) (io.ReadCloser, int64, error) {
 	if k, _ := ParseKey(key); k.Kind == ManifestDelta {
@@ -77,26 +77,6 @@ func (l *Lake) regular(path string) (*os.File, int64, error) {
 	return f, opened.Size(), nil
 }
 
-// Read reads a whole object into memory and compares its digest with its key.
-func (l *Lake) Read(ctx context.Context, key string) ([]byte, error) {
-	f, size, err := l.object(ctx, key)
-	if err != nil {
-		return nil, fmt.Errorf("lake: read: %w", err)
-	}
-	defer f.Close()
-	if err := ctx.Err(); err != nil {
-		return nil, fmt.Errorf("lake: read %s: %w", key, err)
-	}
-	b := make([]byte, size)
-	if _, err := io.ReadFull(f, b); err != nil {
-		return nil, fmt.Errorf("lake: read %s: %w", key, err)
-	}
-	if k, _ := ParseKey(key); sha256.Sum256(b) != k.Digest {
-		return nil, fmt.Errorf("lake: read %s: %w", key, l.corrupt(key))
-	}
-	return b, nil
-}
-
 // ReadRange reads length bytes of an object from offset, without verifying them. A caller that reads a sample checks
 // the sample's own digest.
 func (l *Lake) ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error) {
@@ -108,15 +88,6 @@ func (l *Lake) ReadRange(ctx context.Context, key string, offset, length int64) 
 		return nil, fmt.Errorf("lake: read range of %s: %w", key, err)
 	}
 	return b, nil
-}
-
-// Verify reads a whole object and compares its digest with its key.
-func (l *Lake) Verify(ctx context.Context, key string) error {
-	f, err := l.verified(ctx, key)
-	if err != nil {
-		return fmt.Errorf("lake: verify %s: %w", key, err)
-	}
-	return f.Close()
 }
 
 // verified checks an object's digest against its key and returns the file, positioned at the start.

@@ -372,3 +372,22 @@ func ReadAddresses(r io.Reader) (rows int64, _ iter.Seq2[loop.Address, error], _
 }
 
 var errTrailing error = &loop.Error{Field: "rows", Problem: "more rows than the header declares"}
+
+// Read reads a whole object into memory and compares its digest with its key.
+func (l *Lake) Read(ctx context.Context, key string) ([]byte, error) {
+	f, err := l.verified(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(f)
+}
+
+// Verify reads a whole object and compares its digest with its key.
+func (l *Lake) Verify(ctx context.Context, key string) error {
+	f, err := l.verified(ctx, key)
+	if err != nil {
+		return fmt.Errorf("lake: verify %s: %w", key, err)
+	}
+	return f.Close()
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -61,10 +60,11 @@ func (l *Lake) PutSnapshot(ctx context.Context, at time.Time, write func(io.Writ
 
 // Snapshots returns the times of the stored snapshots, newest first.
 func (l *Lake) Snapshots(ctx context.Context) (times []time.Time, err error) {
-	err = l.walk(ctx, snapshotFolder, func(path string, _ int64) {
+	err = l.walk(ctx, snapshotFolder, func(path string, _ stored) bool {
 		if at, err := time.Parse(snapshotLayout, strings.TrimPrefix(path, snapshotFolder+"/")); err == nil {
 			times = append(times, at)
 		}
+		return true
 	})
 	slices.SortFunc(times, func(a, b time.Time) int { return b.Compare(a) })
 	return times, err
@@ -81,30 +81,4 @@ func (l *Lake) OpenSnapshot(ctx context.Context, at time.Time) (io.ReadCloser, e
 // DeleteSnapshot removes a snapshot; deleting a missing one succeeds.
 func (l *Lake) DeleteSnapshot(ctx context.Context, at time.Time) error {
 	return l.store.remove(ctx, SnapshotPath(at))
-}
-
-// walk calls each for every file below a top-level folder of the directory or bucket. It skips files that are deleted
-// meanwhile.
-func (l *Lake) walk(ctx context.Context, folder string, each func(path string, bytes int64)) error {
-	if b, ok := l.store.(*bucket); ok {
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel() // stops the listing on an early return
-		for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}) {
-			if o.Err != nil {
-				return fmt.Errorf("lake: list %s: %w", folder, b.mapError(o.Err))
-			}
-			each(strings.TrimPrefix(o.Key, b.prefix), o.Size)
-		}
-		return ctx.Err()
-	}
-	return l.forEachEntry(ctx, folder, func(e fs.DirEntry) error {
-		if e.IsDir() {
-			return l.walk(ctx, folder+"/"+e.Name(), each)
-		}
-		info, err := e.Info()
-		if err == nil {
-			each(folder+"/"+e.Name(), info.Size())
-		}
-		return ignoring(err, fs.ErrNotExist)
-	})
 }

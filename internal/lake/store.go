@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"math"
-	"strconv"
 
 	"hone/loop"
 )
@@ -25,8 +24,8 @@ type store interface {
 	read(ctx context.Context, key string, offset, length int64) ([]byte, error)
 	// invalidate reports that the object's local file does not match its key.
 	invalidate(key string)
-	// list yields the objects of a folder that were put under an epoch up to last.
-	list(ctx context.Context, folder string, last uint64, yield func(loop.Object, error) bool) error
+	// walk is like [Lake.walk]. It skips files that are deleted meanwhile, and a missing folder is empty.
+	walk(ctx context.Context, folder string, each func(path string, file stored) bool) error
 	// remove removes an object; removing a missing object succeeds.
 	remove(ctx context.Context, key string) error
 	// versioned reports whether removed objects keep using storage until they are expired externally.
@@ -87,18 +86,16 @@ func (l directory) invalidate(string) {}
 
 func (l directory) versioned(context.Context) bool { return false }
 
-func (l directory) list(ctx context.Context, folder string, last uint64, yield func(loop.Object, error) bool) error {
-	return l.forEachEntry(ctx, folder, func(e fs.DirEntry) error {
-		if epoch, err := strconv.ParseUint(e.Name(), 10, 64); err == nil && epoch <= last && e.IsDir() {
-			return l.forEachEntry(ctx, folder+"/"+e.Name(), func(hh fs.DirEntry) error {
-				if !hh.IsDir() {
-					return nil
-				}
-				under := folder + "/" + e.Name() + "/" + hh.Name()
-				return l.forEachEntry(ctx, under, func(file fs.DirEntry) error { return listOne(under+"/"+file.Name(), file, yield) })
-			})
+func (l directory) walk(ctx context.Context, folder string, each func(path string, file stored) bool) error {
+	return fs.WalkDir(l.root.FS(), folder, func(path string, file fs.DirEntry, err error) error {
+		if err != nil || !file.Type().IsRegular() {
+			return errors.Join(ignoring(err, fs.ErrNotExist), ctx.Err())
 		}
-		return nil
+		info, err := file.Info()
+		if err == nil && !each(path, stored{info.Size(), info.ModTime()}) {
+			return fs.SkipAll
+		}
+		return ignoring(err, fs.ErrNotExist)
 	})
 }
 

@@ -1,9 +1,9 @@
 package lake
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -41,28 +41,21 @@ func (l *Lake) WriteTables(ctx context.Context, sequence uint64, parts []loop.Ad
 
 // tables returns the view definitions for parts stored below the prefix at.
 func tables(at string, parts []loop.Added) string {
-	type of struct {
-		space string
-		kind  loop.PartKind
-	}
-	byTable := map[of][]loop.Part{}
+	byTable := map[string][]loop.Part{}
 	for i := range parts {
 		p := parts[i].Part
-		byTable[of{p.Space, p.Kind}] = append(byTable[of{p.Space, p.Kind}], p)
+		table := p.Space + " " + string(p.Kind)
+		byTable[table] = append(byTable[table], p)
 	}
-	all := make([]of, 0, len(byTable))
-	for t := range byTable {
-		all = append(all, t)
-	}
-	slices.SortFunc(all, func(a, b of) int { return cmp.Or(cmp.Compare(a.space, b.space), cmp.Compare(a.kind, b.kind)) })
 	var s strings.Builder
-	for _, t := range all {
-		fmt.Fprintf(&s, "\nCREATE SCHEMA IF NOT EXISTS %s;\nCREATE OR REPLACE VIEW %s.%s AS", api.SQLName(t.space), api.SQLName(t.space), api.SQLName(string(t.kind)))
-		for i, once := range splitDuplicates(byTable[t]) {
+	for _, table := range slices.Sorted(maps.Keys(byTable)) {
+		t := &byTable[table][0]
+		fmt.Fprintf(&s, "\nCREATE SCHEMA IF NOT EXISTS %s;\nCREATE OR REPLACE VIEW %s.%s AS", api.SQLName(t.Space), api.SQLName(t.Space), api.SQLName(string(t.Kind)))
+		for i, once := range splitDuplicates(byTable[table]) {
 			if i > 0 {
 				s.WriteString("\nUNION ALL BY NAME")
 			}
-			s.WriteString(read(at, t.kind, once))
+			s.WriteString(read(at, t.Kind, once))
 		}
 		s.WriteString(";\n")
 	}

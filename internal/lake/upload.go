@@ -72,24 +72,19 @@ func (b *bucket) presign(ctx context.Context, key string, size int64) (string, e
 // Uploaded lists, by worker, the units whose bundles are staged in the bucket. It is empty for a lake in a directory,
 // where direct uploads are ordinary staged files.
 func (l *Lake) Uploaded(ctx context.Context) (map[string][]loop.Unit, error) {
-	b, ok := l.store.(*bucket)
-	if !ok {
+	if _, ok := l.store.(*bucket); !ok {
 		return nil, nil
 	}
 	units := make(map[string][]loop.Unit)
-	prefix := b.prefix + "staging/"
-	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
-		if o.Err != nil {
-			return nil, fmt.Errorf("lake: list the bucket's staging area: %w", b.mapError(o.Err))
-		}
+	return units, l.walk(ctx, "staging", func(path string, _ stored) bool {
 		// Skip foreign objects.
-		if parts := strings.Split(strings.TrimPrefix(o.Key, prefix), "/"); len(parts) == 3 && loop.ValidName(parts[0]) && parts[2] == loop.Bundle {
-			if u, err := loop.ParseUnit(parts[1]); err == nil {
-				units[parts[0]] = append(units[parts[0]], u)
+		if parts := strings.Split(path, "/"); len(parts) == 4 && loop.ValidName(parts[1]) && parts[3] == loop.Bundle {
+			if u, err := loop.ParseUnit(parts[2]); err == nil {
+				units[parts[1]] = append(units[parts[1]], u)
 			}
 		}
-	}
-	return units, ctx.Err()
+		return true
+	})
 }
 
 // SweepUploaded removes a unit's bundle from the bucket, if there is one. It is separate from Sweep because it costs a

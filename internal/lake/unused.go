@@ -1,0 +1,69 @@
+package lake
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/RoaringBitmap/roaring/v2"
+
+	"hone/loop"
+)
+
+// Unused returns, by campaign, the ranges of packs that hold samples to which nothing refers: those withdrawn before they
+// were published, and second copies (C35). lists are the parts of samples and the address objects that refer to packs,
+// each with its void rows in ascending order. Only packs that a part names, and whose epoch is at most last, are
+// examined; those without any sample in use only if whole is set.
+func (l *Lake) Unused(ctx context.Context, lists []loop.Part, last uint64, whole bool) (map[string][]loop.Address, error) {
+	// used holds the tar blocks in use, by current key.
+	used, campaigns := map[string]*roaring.Bitmap{}, map[string]string{}
+	for _, list := range lists {
+		var named, pack string
+		err := l.listed(ctx, list.Object.Key, func(row uint32, campaign string, a loop.Address) {
+			if a.Key != named {
+				named = strings.Clone(a.Key)
+				if pack = l.forwarded(named); used[pack] == nil {
+					used[pack] = roaring.New()
+				}
+			}
+			if campaign != "" && campaigns[pack] == "" {
+				campaigns[pack] = strings.Clone(campaign)
+			}
+			if _, void := slices.BinarySearch(list.Void, row); !void {
+				used[pack].AddRange(uint64(a.Offset/tarBlock), uint64((a.Offset+a.Length+tarBlock-1)/tarBlock))
+			}
+		})
+		if err != nil {
+			return nil, fmt.Errorf("lake: read %s: %w", list.Object.Key, err)
+		}
+	}
+	unused := map[string][]loop.Address{}
+	for pack, err := range l.Objects(ctx, "packs", last) {
+		if err != nil {
+			return nil, err
+		}
+		blocks, campaign := used[pack.Key], campaigns[pack.Key]
+		if campaign == "" || blocks.IsEmpty() && !whole {
+			continue
+		}
+		blocks.Add(uint32(pack.Bytes/tarBlock - 2)) // two empty blocks end a tar
+		next := int64(0)
+		for block := range roaring.Values(blocks) {
+			a := loop.Address{Key: pack.Key, Offset: next, Length: int64(block)*tarBlock - next}
+			if next = int64(block+1) * tarBlock; a.Length == 0 {
+				continue
+			}
+			first, err := l.ReadRange(ctx, a.Key, a.Offset, tarBlock)
+			if err != nil {
+				return nil, err
+			}
+			if h, err := tar.NewReader(bytes.NewReader(first)).Next(); err != nil || !strings.HasPrefix(h.Name, "erased-") || h.Size != a.Length-tarBlock {
+				unused[campaign] = append(unused[campaign], a)
+			}
+		}
+	}
+	return unused, nil
+}
