@@ -32,6 +32,7 @@ type AssetsImported struct {
 type WithdrawAssets struct {
 	Digests []loop.Digest `json:"digests" minItems:"1" maxItems:"10000"`
 	Samples bool          `json:"samples,omitempty" doc:"Also withdraw every sample that contains one of the assets"`
+	Delete  bool          `json:"delete,omitempty" doc:"Also delete the assets' contents and thumbnails, which the next garbage collection purges. This needs a reason"`
 	DryRun  bool          `json:"dry_run,omitempty" doc:"Only name the samples"`
 	Steer
 }

@@ -14,7 +14,7 @@ type Delete struct {
 	Steer
 	DryRun bool   `json:"dry_run,omitempty" doc:"Change nothing, and report what would be deleted. Only a dry run may omit the reason"`
 	Expect *int64 `json:"expect,omitempty" doc:"The count that a dry run reported. If the count is different now, nothing is deleted"`
-	ID     string `json:"id,omitempty" maxLength:"128" doc:"An idempotency key: a request with the id of an earlier deletion returns that deletion"`
+	ID     string `json:"id,omitempty" maxLength:"128" doc:"An idempotency key: a repeated request returns the earlier deletion. Another request with that id is refused"`
 }
 
 // DeleteDataset is the body of POST /v1/datasets/NAME/delete.
@@ -50,13 +50,15 @@ const MaxErased = 10_000
 
 // Deletion is the record of a deletion, or the result of a dry run.
 type Deletion struct {
-	Number int       `json:"number,omitempty" doc:"Deletions are numbered from 1. Omitted in a dry run"`
-	DryRun bool      `json:"dry_run,omitempty"`
-	Kind   string    `json:"kind" enum:"dataset,campaign,rejected,rows,samples,seal"`
-	Name   string    `json:"name,omitempty" doc:"The dataset, campaign or model version; for rows, the space"`
-	Author string    `json:"author,omitempty"`
-	Reason string    `json:"reason,omitempty"`
-	At     time.Time `json:"deleted_at,omitzero"`
+	Number int  `json:"number,omitempty" doc:"Deletions are numbered from 1. Omitted in a dry run"`
+	DryRun bool `json:"dry_run,omitempty"`
+	// Repeated is set if the request had the ID of this earlier deletion, and deleted nothing more.
+	Repeated bool      `json:"repeated,omitempty" doc:"The request had the id of this earlier deletion, and found nothing more to delete"`
+	Kind     string    `json:"kind" enum:"dataset,campaign,rejected,rows,samples,seal"`
+	Name     string    `json:"name,omitempty" doc:"The dataset, campaign or model version; for rows, the space. Deleted assets have the kind samples and the name assets"`
+	Author   string    `json:"author,omitempty"`
+	Reason   string    `json:"reason,omitempty"`
+	At       time.Time `json:"deleted_at,omitzero"`
 
 	Datasets    []string `json:"datasets,omitempty" example:"loop@3" doc:"The deleted dataset versions; for samples, the versions that lose samples"`
 	Samples     int64    `json:"samples" doc:"The samples whose bytes are deleted"`

@@ -23,6 +23,10 @@ type Collection interface {
 	Packs(ctx context.Context, key string) ([]string, error)
 	// Delete removes an object. Deleting a missing object succeeds.
 	Delete(ctx context.Context, key string) error
+	// Erase stores a copy of a pack in which the given samples are overwritten.
+	Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error)
+	// Unused returns, by campaign, the ranges of packs up to an epoch to which no live row of lists refers.
+	Unused(ctx context.Context, lists []loop.Part, last uint64, whole bool) (map[string][]loop.Address, error)
 	// Versioned reports whether deleted objects still use storage.
 	Versioned(ctx context.Context) bool
 	// StagingWorkers lists the workers that may have staged data.
@@ -77,17 +81,17 @@ func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (
 	}
 	var purged *state.Purge
 	if len(deletions) > 0 && !dryRun {
-		if err := t.purge(ctx, deletions); err != nil {
+		if err := t.purge(ctx, deletions, out.Epoch-1); err != nil {
 			return out, fmt.Errorf("collect: %w", err)
 		}
 		t.c.node.View(func(s *state.State) {
 			purged = &state.Purge{Through: deletions[len(deletions)-1].Number, Since: s.Time()}
 		})
 	}
-	if out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, dryRun); err != nil {
+	if out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, false, dryRun); err != nil {
 		return out, fmt.Errorf("collect: %w", err)
 	}
-	left, err := t.sweepAbandonedImports(ctx, dryRun)
+	left, err := t.sweepAbandonedImports(ctx, importTimeout, dryRun)
 	if err != nil {
 		return out, fmt.Errorf("collect: %w", err)
 	}
@@ -136,8 +140,8 @@ func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (
 // by the import request, which in this case never came.
 const importTimeout = 24 * time.Hour
 
-// sweepAbandonedImports deletes the staged data of abandoned imports, and returns the number of units.
-func (t *term) sweepAbandonedImports(ctx context.Context, dryRun bool) (units int64, err error) {
+// sweepAbandonedImports deletes the staged data of imports that have been idle for that long, and returns the number of units.
+func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dryRun bool) (units int64, err error) {
 	select {
 	case t.c.importing <- struct{}{}:
 		defer func() { <-t.c.importing }()
@@ -159,7 +163,7 @@ func (t *term) sweepAbandonedImports(ctx context.Context, dryRun bool) (units in
 		}
 	}
 	for _, u := range staged {
-		if time.Since(latest[u.Campaign]) < importTimeout {
+		if time.Since(latest[u.Campaign]) < idle {
 			continue
 		}
 		if !dryRun {

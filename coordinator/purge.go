@@ -15,12 +15,6 @@ import (
 	"hone/loop"
 )
 
-// Eraser is the extension of [Collection] that purging an erasure needs. Package lake implements it.
-type Eraser interface {
-	// Erase stores a copy of a pack in which the given samples are overwritten.
-	Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error)
-}
-
 // deleteAttempts bounds the lookups of one deletion.
 const deleteAttempts = 8
 
@@ -61,6 +55,11 @@ func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*sta
 		if d.Kind == state.DeleteRejected {
 			t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.RecountKept(d.Name) })
 		}
+		if d.Kind == state.DeleteSamples {
+			if err := t.sweepCopies(ctx, time.Minute); err != nil {
+				c.log.WarnContext(ctx, "cannot sweep staging after an erasure; garbage collection will retry", "error", err)
+			}
+		}
 		c.log.InfoContext(ctx, "deleted", "deletion", d.Number, "kind", d.Kind, "name", d.Name, "samples", d.Samples, "rows", d.Rows, "author", d.Author)
 		return d, nil
 	}
@@ -69,10 +68,22 @@ func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*sta
 
 // purge replaces every pack and part that holds data of the deletions, so that collection can delete it (C35). Each
 // replacement is one log entry, and the state records what remains, so the next collection continues after a failure.
-func (t *term) purge(ctx context.Context, deletions []state.Deletion) error {
+// last is the latest closed epoch.
+func (t *term) purge(ctx context.Context, deletions []state.Deletion, last uint64) error {
+	var erased time.Time // of the latest erasure
+	for i := range deletions {
+		if deletions[i].Kind == state.DeleteSamples {
+			erased = time.UnixMicro(deletions[i].At)
+		}
+	}
+	if !erased.IsZero() {
+		if err := t.sweepCopies(ctx, time.Since(erased)); err != nil {
+			return fmt.Errorf("purge staged copies: %w", err)
+		}
+	}
 	for _, step := range []func() error{
-		func() error { return t.erasePacks(ctx) },
-		func() error { return t.rewriteParts(ctx, deletions) },
+		func() error { return t.erasePacks(ctx, !erased.IsZero(), last) },
+		func() error { return t.rewriteParts(ctx, deletions, !erased.IsZero()) },
 	} {
 		// A concurrent revoke or seal voids more rows. The repetition skips what is done.
 		err := step()
@@ -86,21 +97,49 @@ func (t *term) purge(ctx context.Context, deletions []state.Deletion) error {
 	return nil
 }
 
-// erasePacks rewrites the packs that have erased samples.
-func (t *term) erasePacks(ctx context.Context) error {
+// sweepCopies removes what is staged and may be a copy of an erased sample: the units of which some index is settled,
+// and the files of imports that have been idle for that long. A worker or an importer that is alive stages them again.
+func (t *term) sweepCopies(ctx context.Context, idle time.Duration) error {
+	staged, err := t.everStaged(ctx)
+	_, _, unswept := t.sweepSettled(ctx, staged, true, false)
+	_, failed := t.sweepAbandonedImports(ctx, idle, false)
+	return errors.Join(err, unswept, failed)
+}
+
+// Unused returns, by campaign, where the lake holds samples that no row and no dataset version refers to: those that
+// were withdrawn before they were published, and second copies. whole includes the packs that have no other sample.
+// Once a pack's epoch is closed, nothing can refer to such a sample again (C18).
+func (c *Coordinator) Unused(ctx context.Context, last uint64, whole bool) (map[string][]loop.Address, error) {
+	var lists []loop.Part
+	c.node.View(func(s *state.State) { lists = s.SampleLists() })
+	return c.o.Collection.Unused(ctx, lists, last, whole)
+}
+
+// erasePacks rewrites the packs that have erased samples or deleted assets. With unused, it also removes all unused
+// samples up to an epoch: no query finds them, but they may be about the same person.
+func (t *term) erasePacks(ctx context.Context, unused bool, last uint64) error {
+	ranges := map[string][]loop.Address{}
+	if unused {
+		found, err := t.c.Unused(ctx, last, false)
+		if err != nil {
+			return err
+		}
+		for _, a := range slices.Concat(slices.Collect(maps.Values(found))...) {
+			ranges[a.Key] = append(ranges[a.Key], a)
+		}
+	}
 	var erasing map[string][]loop.Address
 	t.c.node.View(func(s *state.State) { erasing = s.Erasing() })
-	eraser, ok := t.c.o.Collection.(Eraser)
-	if !ok && len(erasing) > 0 {
-		return errors.New("the lake cannot erase samples")
+	for pack, samples := range erasing {
+		ranges[pack] = append(ranges[pack], samples...)
 	}
-	for _, pack := range slices.Sorted(maps.Keys(erasing)) {
+	for _, pack := range slices.Sorted(maps.Keys(ranges)) {
 		_, err := t.c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
-			rewritten, err := eraser.Erase(ctx, epoch, pack, erasing[pack])
+			rewritten, err := t.c.o.Collection.Erase(ctx, epoch, pack, ranges[pack])
 			if errors.Is(err, fs.ErrNotExist) { // its dataset was deleted and collected
 				err = nil
 			}
-			return state.Command{Purge: &state.Purge{Pack: pack, Rewritten: rewritten.Key, Erased: len(erasing[pack])}}, err
+			return state.Command{Purge: &state.Purge{Pack: pack, Rewritten: rewritten.Key, Erased: len(erasing[pack]), Unused: erasing[pack] == nil}}, err
 		})
 		if err != nil {
 			return err
@@ -112,7 +151,7 @@ func (t *term) erasePacks(ctx context.Context) error {
 // rewriteParts rewrites the parts that are older than the last deletion and have void rows. That includes rows that
 // were void before, such as those of a repeated post: no query finds them, but they may be about the same person. It
 // also rewrites the parts that name a replaced pack, so that SQL shows where the samples are.
-func (t *term) rewriteParts(ctx context.Context, deletions []state.Deletion) error {
+func (t *term) rewriteParts(ctx context.Context, deletions []state.Deletion, erased bool) error {
 	if _, err := t.c.node.Propose(ctx, state.Command{Purge: &state.Purge{}}); err != nil {
 		return err
 	}
@@ -124,7 +163,6 @@ func (t *term) rewriteParts(ctx context.Context, deletions []state.Deletion) err
 	var shelves []state.Shelf
 	t.c.node.View(func(s *state.State) { shelves = s.Shelves() })
 	unlock()
-	erased := slices.ContainsFunc(deletions, func(d state.Deletion) bool { return d.Kind == state.DeleteSamples })
 	for _, shelf := range shelves {
 		for _, part := range shelf.Parts {
 			forwards := erased && shelf.Kind == loop.SampleParts

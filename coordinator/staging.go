@@ -133,7 +133,7 @@ func (t *term) sweepPeriodically(ctx context.Context) error {
 		staged, err := t.everStaged(ctx)
 		if err == nil && len(staged) > 0 {
 			if err = t.c.node.Barrier(); err == nil {
-				_, _, err = t.sweepSettled(ctx, staged, false)
+				_, _, err = t.sweepSettled(ctx, staged, false, false)
 			}
 		}
 		if err != nil && ctx.Err() == nil {
@@ -175,10 +175,10 @@ func (t *term) everStaged(ctx context.Context) (staged []stagedUnit, err error) 
 	return staged, err
 }
 
-// sweepSettled removes those of the staged units that have no open index, and counts both kinds.
-func (t *term) sweepSettled(ctx context.Context, staged []stagedUnit, dryRun bool) (swept, kept int64, err error) {
+// sweepSettled removes those of the staged units that have no open index or, if partly is set, some settled one, and counts both kinds.
+func (t *term) sweepSettled(ctx context.Context, staged []stagedUnit, partly, dryRun bool) (swept, kept int64, err error) {
 	for _, s := range staged {
-		if _, standing := t.unitStatus(s.unit); standing.Fresh > 0 { // a unit of an unknown round is never accepted
+		if _, standing := t.unitStatus(s.unit); standing.Fresh == s.unit.Count || standing.Fresh > 0 && !partly { // a unit of an unknown round is never accepted
 			kept++
 			continue
 		}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,6 +30,7 @@ type loads struct {
 type load struct {
 	done  chan struct{}
 	began time.Time
+	setup loop.GateSetup
 	used  time.Time // guarded by loads.mu
 	// earlier is the error of the attempt that this one repeats. It stays in force until this one succeeds, so that
 	// retries do not reset the campaign's circuit breaker.
@@ -67,7 +70,7 @@ func (s *Stage) find(space *loop.Space, c *configured, start bool) *load {
 		l.used = now
 		return l
 	}
-	l := &load{done: make(chan struct{}), began: now, used: now}
+	l := &load{done: make(chan struct{}), began: now, setup: c.setup, used: now}
 	if failed := s.loads.known[key]; failed != nil {
 		l.earlier = errors.New(failed.err.Error())
 	}
@@ -93,6 +96,22 @@ func (s *Stage) find(space *loop.Space, c *configured, start bool) *load {
 }
 
 func (c *configured) needsReference() bool { return len(c.explicit) < len(c.plan.Checks) }
+
+// Forget drops what the gates have loaded from a dataset version, NAME@VERSION, that was deleted or lost samples (C35).
+// A gate that is used again loads the remaining samples. A gate that keeps copies itself has such a method too.
+func (s *Stage) Forget(dataset string) (err error) {
+	for _, g := range s.gates {
+		if own, ok := g.(interface{ Forget(dataset string) error }); ok {
+			err = errors.Join(err, own.Forget(dataset))
+		}
+	}
+	s.loads.mu.Lock()
+	defer s.loads.mu.Unlock()
+	maps.DeleteFunc(s.loads.known, func(_ string, l *load) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(l.setup.References)), func(r loop.Reference) bool { return r.String() == dataset })
+	})
+	return err
+}
 
 // Close cancels the loading of references, and waits for it to stop.
 func (s *Stage) Close() {

@@ -95,7 +95,7 @@ func (s *assetSupply) list(ctx context.Context, space *loop.Space) (cache.List, 
 	return list, nil
 }
 
-// refresh fetches new withdrawals. The caller holds the lock.
+// refresh fetches new withdrawals, and removes withdrawn assets from the cache (C35). The caller holds the lock.
 func (s *assetSupply) refresh(ctx context.Context, cluster string) error {
 	if s.withdrawn == nil || s.cluster != cluster {
 		s.withdrawn, s.withdrawals, s.cluster = map[loop.Digest]bool{}, 0, cluster
@@ -111,8 +111,10 @@ func (s *assetSupply) refresh(ctx context.Context, cluster string) error {
 			s.withdrawn[digest] = true
 		}
 	}
-	s.withdrawals += len(news.Withdrawals)
-	return nil
+	if s.withdrawals += len(news.Withdrawals); s.withdrawals == 0 {
+		return nil
+	}
+	return s.cache.Drop(s.withdrawn) // each time, because another unit may have been using them
 }
 
 // makeWithAssets has the generator make the parts of a unit whose samples contain assets. It splits the parts further,

@@ -40,27 +40,40 @@ func (g *Gate) Parameters() []loop.GateParameter { return g.pool.described.Param
 
 // With returns a gate that shares g's processes, and sends a campaign's parameters with every sample; samples of
 // different setups must therefore not share a message. It first writes each reference to a directory, which lasts
-// until g is closed. samples streams the dataset of a parameter, with scenarios in space.
+// until g is closed or forgets it. samples streams the dataset of a parameter, with scenarios in space.
 func (g *Gate) With(space *loop.Space, setup loop.GateSetup, samples func(parameter string) iter.Seq2[TestSample, error]) (*Gate, error) {
 	with := &Gate{pool: g.pool, watched: g.watched, next: g.next, references: g.references,
 		setup: &gateSetup{Parameters: setup.Parameters, References: map[string]reference{}}}
 	for _, parameter := range slices.Sorted(maps.Keys(setup.References)) {
 		r := setup.References[parameter]
-		entry, _ := g.references.LoadOrStore(fmt.Sprint(r, r.Manifest, space.Name, space.Version, g.fitted(parameter)), new(referenceDir))
+		entry, _ := g.references.LoadOrStore(fmt.Sprint(r, r.Manifest, space.Name, space.Version, g.fitted(parameter)), &referenceDir{dataset: r.String()})
 		dir, err := entry.(*referenceDir).get(g.pool.scratch, samples(parameter))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", parameter, err)
 		}
 		with.setup.References[parameter] = reference{Dataset: r.String(), Manifest: r.Manifest.String(), Dir: dir}
-		with.warmUp = setup.Key()
+		with.warmUp += setup.Key() + dir
 	}
 	return with, nil
 }
 
+// Forget removes the directories of a dataset version, NAME@VERSION. A later call of [Gate.With] writes new ones.
+func (g *Gate) Forget(dataset string) (err error) {
+	for _, entry := range g.references.Range {
+		if r := entry.(*referenceDir); r.dataset == dataset {
+			r.mu.Lock()
+			err, r.path = errors.Join(err, removeAll(r.path)), ""
+			r.mu.Unlock()
+		}
+	}
+	return err
+}
+
 // referenceDir is a directory that is written once, however many setups name its dataset.
 type referenceDir struct {
-	mu   sync.Mutex
-	path string
+	dataset string
+	mu      sync.Mutex
+	path    string
 }
 
 func (r *referenceDir) get(scratch *scratch, samples iter.Seq2[TestSample, error]) (string, error) {

@@ -11,7 +11,8 @@ import (
 var longTests = []string{
 	"TestAlignmentReport", "TestAssetsC37", "TestBadMachine", "TestCanaryByCommands", "TestComparisonChoosesTheSet",
 	"TestComparisonPairsExamples", "TestDeleteDatasetsAndCampaignsC35", "TestDemoQuick",
-	"TestErasedPersonIsInNoFileC35", "TestEveryBodyIsLimited", "TestExperiment", "TestExperimentOnFidelity", "TestFiguresAgreeEverywhere",
+	"TestErasedPersonIsInNoFileC35", "TestErasureReachesEveryStateC35",
+	"TestEveryBodyIsLimited", "TestExperiment", "TestExperimentOnFidelity", "TestFiguresAgreeEverywhere",
 	"TestGateWithReference", "TestHoneworker", "TestHostileTables", "TestImportKilled", "TestKilledAtAnyMoment",
 	"TestMakeKilled", "TestMakeLike", "TestMakeTiltedByAStoredScore", "TestNextRoundFollowsDeployment",
 	"TestOneVerdictEverywhere", "TestOutcomesOfTables", "TestPages", "TestPrivacyC31", "TestPrivateSpaceC39", "TestProposedRounds",

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -370,4 +371,14 @@ func (l *Lake) Delete(_ context.Context, key string) error {
 	defer l.Mu.Unlock()
 	delete(l.Bytes, key)
 	return nil
+}
+
+// Erase fails: the tests of erasure use a real lake.
+func (l *Lake) Erase(context.Context, uint64, string, []loop.Address) (loop.Object, error) {
+	return loop.Object{}, errors.ErrUnsupported
+}
+
+// Unused fails, like Erase.
+func (l *Lake) Unused(context.Context, []loop.Part, uint64, bool) (map[string][]loop.Address, error) {
+	return nil, errors.ErrUnsupported
 }

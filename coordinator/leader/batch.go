@@ -57,6 +57,12 @@ func (l *Leader) Complete(s *state.State, c *state.Commit, deliveries []*Deliver
 	}
 	for i, d := range deliveries {
 		c.Deliveries[i].Doubted = s.Version() >= state.Halting && !d.poison && len(d.Judged.Rejected) > 0 && l.machines.Worse(d.Worker, l.generatorOf(d.Unit.Campaign))
+		// A reason may quote its sample, and cannot be erased from the log (C35).
+		if len(d.Judged.Rejected) > 0 && !s.NeedsReasons(d.Unit, len(d.Judged.Samples) > 0) {
+			for r := range c.Deliveries[i].Rejected {
+				c.Deliveries[i].Rejected[r].Reason = ""
+			}
+		}
 	}
 	c.Meters, c.Awaited = l.readings(s, maps.Keys(by)), l.awaited(s, deliveries)
 }

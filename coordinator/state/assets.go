@@ -14,8 +14,8 @@ func (AssetsChanged) event() {}
 
 // assetIndex is derived from the catalogue's asset changes.
 type assetIndex struct {
-	// lastList is the key of the last import's list.
-	lastList string
+	// lists are the keys of the imports' lists, oldest first.
+	lists []string
 	// withdrawals lists the withdrawals in order, and withdrawn tells for each of their assets whether its samples
 	// are withdrawn too.
 	withdrawals []*loop.AssetWithdrawal
@@ -35,7 +35,7 @@ func (s *State) changeAssets(c *loop.AssetChange) Event {
 		if r := s.admit("pack", &in.Pack); r != nil {
 			return *r
 		}
-		if in.List.Key != s.assets.lastList {
+		if n := len(s.assets.lists); n == 0 || in.List.Key != s.assets.lists[n-1] {
 			s.add(loop.Change{Assets: c})
 		}
 	case len(out.Digests) == 0 || len(out.Digests) > loop.MaxWithdrawnAssets:
@@ -60,7 +60,7 @@ func (s *State) changeAssets(c *loop.AssetChange) Event {
 func (s *State) deriveAssets(c *loop.AssetChange) {
 	if in := c.Import; in != nil {
 		s.reference(in.Pack.Key)
-		s.assets.lastList = s.reference(in.List.Key)
+		s.assets.lists = append(s.assets.lists, s.reference(in.List.Key))
 	}
 	if out := c.Withdrawal; out != nil {
 		if s.assets.withdrawn == nil {
@@ -86,6 +86,9 @@ func (s *State) admitAssets(space *loop.Space) *Refused {
 
 // AssetWithdrawals returns all withdrawals of assets, oldest first. They are shared and must not be modified.
 func (s *State) AssetWithdrawals() []*loop.AssetWithdrawal { return slices.Clip(s.assets.withdrawals) }
+
+// AssetLists returns the keys of the lists of all imports of assets. The slice must not be modified.
+func (s *State) AssetLists() []string { return slices.Clip(s.assets.lists) }
 
 // AssetWithdrawn reports whether the asset with a digest is withdrawn.
 func (s *State) AssetWithdrawn(d loop.Digest) bool {

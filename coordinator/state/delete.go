@@ -27,6 +27,8 @@ const (
 	DeleteSamples DeletionKind = "samples"
 	// DeleteSeal reopens a model version; Name is LINE@VERSION.
 	DeleteSeal DeletionKind = "seal"
+	// DeleteAssets deletes the contents and thumbnails of withdrawn assets.
+	DeleteAssets DeletionKind = "assets"
 )
 
 // Delete removes data from the state and from all views, and closes the lake's epoch (C35). The bytes stay in the lake
@@ -54,6 +56,10 @@ type Delete struct {
 	Erased    []ErasedRows   `cbor:"12,keyasint,omitempty"`
 	Addresses []loop.Address `cbor:"13,keyasint,omitempty"`
 	Kept      []string       `cbor:"14,keyasint,omitempty"`
+	// Quoting names the campaigns that lose verdicts, and whose state may have a gate's reason that quotes a sample.
+	Quoting []string `cbor:"15,keyasint,omitempty"`
+	// Assets are the assets whose bytes lie at Addresses.
+	Assets []loop.Digest `cbor:"16,keyasint,omitempty"`
 }
 
 // DeletedRows are rows of the part that the change Reference added. Outcomes and scores are listed by model version.
@@ -97,12 +103,14 @@ type Deletion struct {
 	Bytes    uint64      `cbor:"13,keyasint,omitempty"`
 	// Rows counts the deleted outcomes, scores and observations.
 	Rows uint64 `cbor:"14,keyasint,omitempty"`
-	// External is set if the data came from outside Hone and may be personal, so that no node may keep a copy.
+	// External is set if the data may be personal, so that no node may keep a copy in the files of its view.
 	External bool `cbor:"15,keyasint,omitempty"`
 	// Rewritten is 0 until the deletion is purged. A snapshot from before that time may reference the deleted data.
 	Rewritten int64 `cbor:"16,keyasint,omitempty"`
 	// Private lists the private spaces that lost data, so that the record stays as private as they are (C39).
 	Private []string `cbor:"30,keyasint,omitempty"`
+	// Assets are the deleted assets.
+	Assets []loop.Digest `cbor:"17,keyasint,omitempty"`
 }
 
 // Deleted is the result of Delete.
@@ -166,7 +174,7 @@ func (s *State) delete(c *Delete) Event {
 		change.Campaign = c.Name
 	case DeleteRejected:
 		s.dropKept(c.Name, func(string) bool { return true })
-	case DeleteSamples:
+	case DeleteSamples, DeleteAssets:
 		s.erase(c, &d)
 	case DeleteSeal:
 		s.unseal(d.Models[0])
@@ -201,6 +209,7 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 		if r = s.checkDeleteCampaign(c.Name, &d); r != nil {
 			return d, r
 		}
+		d.External = s.version >= ErasingEverywhere // earlier logs must replay as they were applied
 		if campaign, _ := s.Campaign(c.Name); samples != campaign.Total.Committed {
 			r = refused(Stale, "rows", "%d rows, but campaign %q has %d samples", samples, c.Name, campaign.Total.Committed)
 		}
@@ -214,6 +223,8 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 		d.External = true
 	case DeleteSamples:
 		r = s.checkErase(c, &d)
+	case DeleteAssets:
+		d.Assets, r = c.Assets, s.checkAddresses(c.Addresses, loop.MaxAssetBytes+tarBlock)
 	case DeleteSeal:
 		r = s.checkUnseal(c.Name, &d)
 	default:
@@ -334,20 +345,25 @@ func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
 		}
 		d.Datasets = append(d.Datasets, x.Dataset)
 	}
-	for _, a := range c.Addresses {
+	d.External = true
+	return s.checkAddresses(c.Addresses, loop.MaxSampleBytes)
+}
+
+// checkAddresses rejects an address that is not that of whole tar entries of at most limit bytes.
+func (s *State) checkAddresses(all []loop.Address, limit int64) *Refused {
+	for _, a := range all {
 		if _, r := s.finalKey("addresses", a.Key); r != nil {
 			return r
 		}
 		// Garbage collection would fail on such an address for ever.
-		if a.Offset < 0 || a.Length <= 0 || a.Length > loop.MaxSampleBytes || (a.Offset|a.Length)%tarBlock != 0 {
+		if a.Offset < 0 || a.Length <= 0 || a.Length > limit || (a.Offset|a.Length)%tarBlock != 0 {
 			return refused(Invalid, "addresses", "bytes %d+%d of %s are not a sample", a.Offset, a.Length, a.Key)
 		}
 	}
-	d.External = true
 	return nil
 }
 
-// erase records erased samples in their versions, and schedules their packs for rewriting.
+// erase records erased samples in their versions, and schedules their packs, or those of assets, for rewriting.
 func (s *State) erase(c *Delete, d *Deletion) {
 	for _, x := range c.Erased {
 		versions := slices.Clone(s.datasets[x.Dataset.Name]) // copy-on-write, as in advise
@@ -364,6 +380,36 @@ func (s *State) erase(c *Delete, d *Deletion) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
 		s.dropKept(name, func(key string) bool { return slices.Contains(c.Kept, key) })
+		if slices.Contains(c.Quoting, name) {
+			s.ownCampaign(name).eraseReasons()
+		}
+	}
+}
+
+// erasedReason replaces the reasons of gates in the state of a campaign that has lost verdicts.
+const erasedReason = "the reason was erased; the table verdicts has those of the remaining samples"
+
+// eraseReasons removes all reasons that gates gave from an owned campaign. The state does not know which samples they
+// quote.
+func (c *campaign) eraseReasons() {
+	if c.streak.Rejected > 0 {
+		c.streak.Reason = erasedReason
+	}
+	if c.steered.Halt {
+		c.steered.Reason = "its gates rejected every sample: " + erasedReason
+	}
+	for n := range c.rounds {
+		for i := range c.rounds[n].components {
+			k := c.ownRound(n + 1).own(i)
+			before := k.reasons
+			k.reasons = nil
+			for _, x := range before {
+				if x.gate != "" {
+					x.reason = erasedReason
+				}
+				k.abandonedFor(x.gate, x.reason).merge(&x.indices)
+			}
+		}
 	}
 }
 

@@ -66,6 +66,13 @@ func (s *State) reject(k *component, d *Delivered, r *Rejected) {
 	k.reject(name.Index, name.Attempt, c.loop.MaxAttempts, r.Gate, r.Reason)
 }
 
+// NeedsReasons reports whether the state may keep the reasons of a unit's rejections: to explain an index that has used
+// its last attempt, or a halt before any sample is accepted. accepts is set if the unit has accepted samples too.
+func (s *State) NeedsReasons(u loop.Unit, accepts bool) bool {
+	c := s.campaigns[u.Campaign]
+	return c != nil && (u.Attempt+1 >= c.loop.MaxAttempts || !accepts && !c.accepted())
+}
+
 // halts is a circuit breaker. It pauses each campaign of a commit whose gates have rejected all of the first samples,
 // or every sample of a dataset version, and refunds the attempts of the rejected samples.
 func (s *State) halts(commit *Commit) (halted []Halted) {

@@ -63,6 +63,24 @@ func (s *State) PackLists() []string {
 	return keys
 }
 
+// SampleLists returns the objects that give the address of every sample in use: the catalogue's sample parts, with their
+// void rows, and the address objects of the dataset versions that have samples without a live row.
+func (s *State) SampleLists() (lists []loop.Part) {
+	for space := range s.spaces {
+		for _, added := range s.Parts(loop.SampleParts, space) {
+			lists = append(lists, added.Part)
+		}
+	}
+	for _, versions := range s.datasets {
+		for _, v := range versions {
+			if v.Protected() || v.Revoked() > 0 {
+				lists = append(lists, loop.Part{Object: v.Addresses})
+			}
+		}
+	}
+	return lists
+}
+
 // reference increments the reference count of a key and returns the interned key.
 func (s *State) reference(key string) string {
 	r, ok := s.referenced[key]

@@ -57,6 +57,8 @@ type Purge struct {
 	Through int `cbor:"4,keyasint,omitempty"`
 	// Since is the time of a state that no longer referenced any of their data.
 	Since int64 `cbor:"5,keyasint,omitempty"`
+	// Unused is set if Pack has no erased samples, and was rewritten without those that no row and no version refers to.
+	Unused bool `cbor:"6,keyasint,omitempty"`
 }
 
 // Purged is the result of Purge.
@@ -98,13 +100,16 @@ func (s *State) purge(c *Purge) Event {
 func (s *State) forward(c *Purge) Event {
 	r := &s.retention
 	switch pending := r.erasing[c.Pack]; {
-	case pending == nil:
+	case r.forwarded[c.Pack] != "", pending == nil && !c.Unused:
 		return Purged{}
 	case len(pending) != c.Erased:
 		return *refused(Stale, "erased", "%d samples of %s are erased by now, not %d", len(pending), c.Pack, c.Erased)
 	}
 	if c.Rewritten != "" {
-		// A pack with erased samples belongs to a closed epoch, so forwarding has no cycles.
+		// Only a pack of a closed epoch is forwarded, so forwarding has no cycles.
+		if epoch, refusal := s.finalKey("pack", c.Pack); refusal != nil || epoch == s.epoch {
+			return *refused(Invalid, "pack", "%q is not a pack of a closed epoch", c.Pack)
+		}
 		if epoch, refusal := s.finalKey("rewritten", c.Rewritten); refusal != nil {
 			return *refusal
 		} else if epoch < s.epoch {
@@ -157,9 +162,13 @@ func (s *State) DeletionByID(id string) (Deletion, bool) {
 	return Deletion{}, false
 }
 
-// LastPurge returns the sequence of the last purge of external data, or 0. A node must discard the views and caches
-// that it built before.
-func (s *State) LastPurge() uint64 { return s.retention.rebuilt }
+// AssetDeletion returns the deletion that removed an asset's bytes, or nil.
+func (s *State) AssetDeletion(asset loop.Digest) *Deletion {
+	if i := slices.IndexFunc(s.retention.deletions, func(d Deletion) bool { return slices.Contains(d.Assets, asset) }); i >= 0 {
+		return &s.retention.deletions[i]
+	}
+	return nil
+}
 
 // Erasing returns, for each pack that must be rewritten, its erased samples. The slices must not be modified.
 func (s *State) Erasing() map[string][]loop.Address { return maps.Clone(s.retention.erasing) }

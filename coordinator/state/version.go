@@ -65,8 +65,10 @@ const (
 	// an audit log that is numbered and limited per author.
 	Claiming = 6
 	// Privacy adds private spaces.
-	Privacy       = 6
-	LatestVersion = 6
+	Privacy = 6
+	// ErasingEverywhere adds the deletion of assets and of gates' reasons, and the purge of unused samples.
+	ErasingEverywhere = 6
+	LatestVersion     = 6
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
@@ -104,6 +106,8 @@ func (c *Command) Needs() int {
 		return SigningOn
 	case c.PutSpace != nil && c.PutSpace.Space.Visibility != "":
 		return Privacy
+	case c.Delete != nil && (c.Delete.Kind == DeleteAssets || len(c.Delete.Assets)+len(c.Delete.Quoting) > 0), c.Purge != nil && c.Purge.Unused:
+		return ErasingEverywhere
 	case c.Delete != nil, c.Purge != nil, c.Compact != nil && c.Compact.Forwards:
 		return Deleting
 	case c.Publish != nil && c.Publish.Base != 0:

@@ -82,5 +82,7 @@ func RunGateMachine(ctx context.Context, o GateMachineOptions) (err error) {
 	if err != nil {
 		return err
 	}
-	return machine.Run(ctx)
+	return runInOrder(ctx, machine.Run, func(ctx context.Context) error {
+		return followDeletions(ctx, machineFollowsEvery, o.Client.Deletions, stage, store, o.Logger)
+	})
 }

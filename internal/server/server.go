@@ -50,6 +50,8 @@ type Options struct {
 
 	// Maintenance schedules snapshots and garbage collection.
 	Maintenance coordinator.Maintenance
+	// DefaultCollection leaves the interval of garbage collection to the data directory: see collectsByDefault.
+	DefaultCollection bool
 
 	Peers  PeerOptions
 	Listen string
@@ -109,6 +111,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	defer unlock()
 	if err := keepPrivate(o.Dir); err != nil {
 		o.Logger.Warn("other users of this machine may be able to read the data directory", "data", o.Dir, "error", err)
+	}
+	if collects, err := collectsByDefault(o.Dir); err != nil {
+		return err
+	} else if collects && o.DefaultCollection {
+		o.Maintenance.CollectEvery = defaultCollectEvery
 	}
 	var secure *nodeTLS
 	if wantsTLS {
@@ -246,7 +253,9 @@ func Run(ctx context.Context, o Options) (err error) {
 		},
 		func(ctx context.Context) error { return store.Keep(ctx, node.Cluster()) },
 		func(ctx context.Context) error { return describeLake(ctx, coord, store, o.Logger) },
-		func(ctx context.Context) error { return purgeCache(ctx, node, store, o.Logger) },
+		func(ctx context.Context) error {
+			return followDeletions(ctx, nodeFollowsEvery, localDeletions(node), stage, store, o.Logger)
+		},
 		func(ctx context.Context) error { return secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
 		first.run,
 		guard.Run,

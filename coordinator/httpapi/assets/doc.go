@@ -5,5 +5,5 @@
 //
 // # Rules guarded here
 //
-// C16 (the server hashes what it stores), C17, C18, C37.
+// C16 (the server hashes what it stores), C17, C18, C35, C37.
 package assets

@@ -69,7 +69,7 @@ type listOf struct {
 	From    int64  `query:"from" minimum:"0" doc:"The first byte to return. Use it to resume a download"`
 }
 
-// find returns the assets with a digest: at least one, or an error.
+// find returns the assets with a digest whose bytes are not deleted: at least one, or an error.
 func (c *routes) find(ctx context.Context, text string) ([]loop.StoredAsset, error) {
 	digest, err := loop.ParseDigest(text)
 	if err != nil {
@@ -79,6 +79,11 @@ func (c *routes) find(ctx context.Context, text string) ([]loop.StoredAsset, err
 	if err == nil && len(found) == 0 {
 		err = loop.NotFound("digest", "there is no asset %s", digest)
 	}
+	c.Node.View(func(s *state.State) {
+		if d := s.AssetDeletion(digest); d != nil {
+			err = api.NewProblem(http.StatusGone, fmt.Sprintf("asset %s was deleted: %s", digest, d.Reason))
+		}
+	})
 	return found, err
 }
 
@@ -149,21 +154,26 @@ func (c *routes) send(ctx context.Context, at loop.Address, from int64, contentT
 
 // ReadList calls each with the assets of a space's version, in the order of their slots.
 func ReadList(ctx context.Context, objects route.Objects, list *loop.AssetList, each func(*loop.ListedAsset)) error {
-	object, _, err := objects.OpenObject(ctx, list.Key)
+	n, err := readLines(ctx, objects, list.Key, each)
+	if err == nil && n != list.Rows {
+		return fmt.Errorf("read %s: %d assets, expected %d", list.Key, n, list.Rows)
+	}
+	return err
+}
+
+// readLines calls each with the lines of a list of assets, and counts them.
+func readLines[T any](ctx context.Context, objects route.Objects, key string, each func(*T)) (n int64, _ error) {
+	object, _, err := objects.OpenObject(ctx, key)
 	if err != nil {
-		return fmt.Errorf("open the list of assets: %w", err)
+		return 0, fmt.Errorf("open the list of assets: %w", err)
 	}
 	defer object.Close()
-	n := int64(0)
-	for a, err := range api.DecodeLines[loop.ListedAsset](object) {
+	for a, err := range api.DecodeLines[T](object) {
 		if err != nil {
-			return fmt.Errorf("read %s: %w", list.Key, err)
+			return 0, fmt.Errorf("read %s: %w", key, err)
 		}
 		each(&a)
 		n++
 	}
-	if n != list.Rows {
-		return fmt.Errorf("read %s: %d assets, expected %d", list.Key, n, list.Rows)
-	}
-	return nil
+	return n, nil
 }

@@ -2,8 +2,10 @@ package assets
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
+	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
@@ -28,7 +30,15 @@ func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAsse
 		return out, loop.NotFound("digests", "there is no asset %s", w.Digests[i])
 	}
 	if !in.Body.DryRun {
+		if in.Body.Delete && strings.TrimSpace(w.Reason) == "" {
+			return out, &loop.Error{Field: "reason", Problem: "a deletion needs a reason", Remedy: "say why, without naming a person: the reason is kept"}
+		}
 		if _, err := c.Node.Propose(ctx, state.Command{ChangeAssets: &loop.AssetChange{Withdrawal: w}}); err != nil {
+			return out, err
+		}
+	}
+	if in.Body.Delete && !in.Body.DryRun {
+		if err := c.delete(ctx, w); err != nil {
 			return out, err
 		}
 	}
@@ -54,6 +64,41 @@ func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAsse
 	slices.Sort(out.Versions)
 	out.Versions = slices.Compact(out.Versions)
 	return out, err
+}
+
+// tarBlock is the size of an entry's header in a pack, and the alignment of entries.
+const tarBlock = 512
+
+// delete deletes the bytes of withdrawn assets, unless an earlier request has (C35). It reads the lists of all imports,
+// because the view knows only the latest copy of an asset that was imported twice.
+func (c *routes) delete(ctx context.Context, w *loop.AssetWithdrawal) error {
+	command, wanted := &state.Delete{ID: rand.Text(), Kind: state.DeleteAssets, Author: w.Author, Reason: w.Reason}, map[loop.Digest]bool{}
+	var lists []string
+	c.Node.View(func(s *state.State) {
+		lists = s.AssetLists()
+		command.Assets = slices.DeleteFunc(slices.Clone(w.Digests), func(d loop.Digest) bool { return s.AssetDeletion(d) != nil })
+	})
+	if len(command.Assets) == 0 {
+		return nil
+	}
+	for _, digest := range command.Assets {
+		wanted[digest] = true
+	}
+	for _, list := range lists {
+		_, err := readLines(ctx, c.Objects, list, func(a *loop.StoredAsset) {
+			for _, at := range []loop.Address{a.Content, a.Thumbnail} {
+				if wanted[a.Digest] && at.Length > 0 {
+					command.Bytes += uint64(at.Length)
+					command.Addresses = append(command.Addresses, loop.Address{Key: at.Key, Offset: at.Offset - tarBlock, Length: tarBlock + (at.Length+tarBlock-1)/tarBlock*tarBlock})
+				}
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	_, err := c.Coordinator.Delete(ctx, false, func() (*state.Delete, error) { return command, nil })
+	return err
 }
 
 type withdrawalsAfter struct {

@@ -51,6 +51,8 @@ type campaign struct {
 	report.Source
 	// created distinguishes it from a deleted campaign of the same name.
 	created int64
+	// deletions counts the cluster's deletions. No result from before one is served after it (C35).
+	deletions int
 	// latest is the latest round, or nil.
 	latest *loop.Round
 	// samples and outcomes change whenever the rows of the campaign's samples and verdicts, or of its outcomes, do.
@@ -64,7 +66,8 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 		return nil, loop.NotFound("campaign", "there is no campaign %q", name)
 	}
 	space, _ := s.Space(found.Campaign.Space, found.SpaceVersion)
-	k := &campaign{created: found.At, Source: report.Source{Query: c.Queries.Query, Campaign: found.Campaign, Space: space.Space, Sequence: s.Sequence()}}
+	deletions, _ := s.Deletions()
+	k := &campaign{created: found.At, deletions: len(deletions), Source: report.Source{Query: c.Queries.Query, Campaign: found.Campaign, Space: space.Space, Sequence: s.Sequence()}}
 	if round, ok := s.Round(name, found.Round); ok {
 		k.latest = &round.Decided.Round
 	}
@@ -133,7 +136,7 @@ func (k *campaign) from(table string, in loop.Slice) string {
 // type. compute may use k.Schema.
 func summary[T any](ctx context.Context, c *routes, k *campaign, now resultcache.Revision, atLeast uint64, parameters []any, compute func(context.Context) (T, error)) (T, error) {
 	var none T
-	key := fmt.Sprintf("%T %q %d %d %#v", none, k.Campaign.Name, k.created, k.Space.Version, parameters)
+	key := fmt.Sprintf("%T %q %d %d %d %#v", none, k.Campaign.Name, k.created, k.deletions, k.Space.Version, parameters)
 	return resultcache.Get(ctx, &c.results, key, now, atLeast, func(ctx context.Context) (T, error) {
 		schema, known := c.schemas.Load(k.Space.Name)
 		if !known {

@@ -1,7 +1,8 @@
 // Package deletions serves the routes that delete datasets, campaigns and rows, erase samples, and take back seals
 // (C35).
 //
-// A handler only finds what a request means: rows of parts through the view, and rows of manifests through the lake.
+// A handler only finds what a request means: rows of parts through the view, rows of manifests through the
+// versions' selections or the lake, and samples without a row in their packs.
 // Package state decides whether the deletion is allowed and applies it atomically, and garbage collection removes the
 // bytes later. A dry run takes the same path, without the log entry.
 //

@@ -1,7 +1,6 @@
 package deletions
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -18,135 +17,102 @@ type eraseRequest struct {
 }
 
 func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, error) {
-	var search *search
-	return c.delete(ctx, &in.Body.Delete, state.DeleteSamples, "", func(command *state.Delete) error {
-		if search == nil {
-			digests, err := c.selected(ctx, &in.Body)
-			if err != nil {
+	asked := &in.Body
+	if byCondition := asked.Where != "" || asked.Space != ""; byCondition == (len(asked.Digests) > 0) {
+		return api.Deletion{}, &loop.Error{Field: "digests", Problem: "samples are selected either by digest or by a condition", Remedy: "give digests, or space and where"}
+	}
+	return c.delete(ctx, &asked.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
+		s := &search{routes: c, command: command, asked: asked, wanted: map[loop.Digest]bool{}, present: map[loop.Digest]bool{}, erased: map[loop.Digest]bool{}, addresses: map[loop.Address]bool{}}
+		if s.digests = asked.Digests; len(s.digests) == 0 {
+			if s.digests, err = s.matching(ctx); err != nil {
 				return err
 			}
-			search = newSearch(c, digests)
 		}
-		return search.complete(ctx, command)
+		return s.complete(ctx)
 	})
 }
 
-// selected returns the digests that a request selects.
-func (c *routes) selected(ctx context.Context, asked *api.Erase) (digests []loop.Digest, err error) {
-	if byCondition := asked.Where != "" || asked.Space != ""; byCondition == (len(asked.Digests) > 0) {
-		return nil, &loop.Error{Field: "digests", Problem: "samples are selected either by digest or by a condition", Remedy: "give digests, or space and where"}
-	} else if !byCondition {
-		return asked.Digests, nil
-	}
-	if err := checkCondition(asked.Where); err != nil {
-		return nil, err
-	}
-	rows, err := c.query(ctx, asked.Space, loop.SampleParts, "SELECT DISTINCT digest FROM %s WHERE %s", asked.Where)
-	if err != nil {
-		return nil, err
-	}
-	if len(rows) == 0 {
-		return nil, loop.NotFound("where", "no samples of space %q match the condition; nothing was erased", asked.Space)
-	}
-	for _, row := range rows {
-		digest, err := loop.ParseDigest(text(row[0]))
-		if err != nil {
-			return nil, err
-		}
-		digests = append(digests, digest)
-	}
-	return digests, nil
-}
-
-// search finds every trace of some samples. The view knows the committed ones. Only manifests know protected samples,
-// and those that were withdrawn after they were published.
+// search finds every trace of some samples, and adds them to a command. The view knows the committed samples and the
+// rejected ones. Only manifests know protected samples, and those that were withdrawn after they were published. Only
+// packs know those that were withdrawn earlier, and second copies.
 type search struct {
 	*routes
+	asked   *api.Erase
+	command *state.Delete
 	digests []loop.Digest
-	wanted  map[loop.Digest]bool
-	// list is the digests as a SQL list.
-	list string
-	// manifests caches the result of inManifest for a repeated search.
-	manifests map[state.DatasetName][]occurrence
+	// present holds the wanted digests whose bytes exist, and erased those that an earlier deletion has erased.
+	wanted, present, erased map[loop.Digest]bool
+	addresses               map[loop.Address]bool
 }
 
-// occurrence is a sample in a dataset version.
-type occurrence struct {
-	row     uint64
-	digest  loop.Digest
-	name    loop.Name
-	address loop.Address
-}
-
-func newSearch(c *routes, digests []loop.Digest) *search {
-	s := &search{routes: c, digests: digests, wanted: map[loop.Digest]bool{}, manifests: map[state.DatasetName][]occurrence{}}
-	texts := make([]string, len(digests))
-	for i, d := range digests {
-		s.wanted[d], texts[i] = true, api.SQLText(d.String())
-	}
-	s.list = "(" + strings.Join(texts, ", ") + ")"
-	return s
-}
-
-// traces collects what a search has found.
-type traces struct {
-	*state.Delete
-	// present holds the digests whose bytes exist, and erased those that an earlier deletion has erased.
-	present, erased map[loop.Digest]bool
-	addresses       map[loop.Address]bool
-}
-
-func (t *traces) add(digest loop.Digest, a loop.Address) {
-	if t.present[digest] = true; !t.addresses[a] {
-		t.addresses[a], t.Addresses = true, append(t.Addresses, a)
+func (s *search) add(digest loop.Digest, a loop.Address) {
+	if s.present[digest] = true; !s.addresses[a] {
+		s.addresses[a], s.command.Addresses = true, append(s.command.Addresses, a)
 	}
 }
 
-// complete adds all traces of the samples to a command.
-func (s *search) complete(ctx context.Context, command *state.Delete) error {
-	t := &traces{command, map[loop.Digest]bool{}, map[loop.Digest]bool{}, map[loop.Address]bool{}}
+// versions returns all dataset versions. They must be read after the view, so that a sample that is withdrawn meanwhile
+// is found in one or the other.
+func (s *search) versions() (all []state.DatasetVersion) {
+	s.Node.View(func(now *state.State) {
+		for _, name := range now.Datasets() {
+			all = append(all, now.DatasetVersions(name)...)
+		}
+	})
+	return all
+}
+
+var errErased = loop.Conflict("digests", "all of these samples are already erased")
+
+// complete adds all traces of the samples to the command.
+func (s *search) complete(ctx context.Context) error {
+	command, texts := s.command, []string{"NULL"}
+	for _, d := range s.digests {
+		s.wanted[d], texts = true, append(texts, api.SQLText(d.String()))
+	}
+	var spaces []state.SpaceVersion
+	s.Node.View(func(now *state.State) { spaces = now.Spaces() })
+	for _, space := range spaces {
+		if err := s.inTables(ctx, space.Space.Name, "("+strings.Join(texts, ", ")+")"); err != nil {
+			return err
+		}
+	}
+	if len(s.digests) == 0 && len(command.Rows) == 0 {
+		return loop.NotFound("where", "no samples of space %q match the condition; nothing was erased", s.asked.Space)
+	} else if len(s.digests) == 0 { // only rejections whose bytes were not kept
+		return nil
+	}
 	committed, err := s.Samples.Kept(ctx, s.digests, s.Node.Sequence())
 	if err != nil {
 		return err
 	}
-	makers, importedRows := map[string]bool{}, map[uint64][]uint64{}
+	live, importedRows := map[place]bool{}, map[uint64][]uint64{}
 	for _, k := range committed {
-		if makers[k.Campaign] = true; !k.Imported {
+		for _, index := range []uint64{k.Name.Index, loop.MaxQuota} {
+			live[place{k.Campaign, loop.Name{Domain: k.Name.Domain, Round: k.Name.Round, Component: k.Name.Component, Index: index}}] = true
+		}
+		if !k.Imported {
 			command.Withdraw.Samples = append(command.Withdraw.Samples, state.RevokedSample{Campaign: k.Campaign, Name: k.Name, Reference: k.Reference, Row: k.Row})
 		} else {
 			importedRows[k.Reference] = append(importedRows[k.Reference], uint64(k.Row))
+			command.Withdraw.Imported = append(command.Withdraw.Imported, state.ImportedSample{Dataset: k.Campaign, Name: k.Name})
 		}
 	}
 	for _, reference := range slices.Sorted(maps.Keys(importedRows)) {
 		command.Rows = append(command.Rows, state.DeletedRows{Reference: reference, Rows: state.IndicesOf(importedRows[reference]...)})
 	}
-	var spaces []state.SpaceVersion
-	var versions []state.DatasetVersion
-	s.Node.View(func(now *state.State) {
-		spaces = now.Spaces()
-		for _, name := range now.Datasets() {
-			versions = append(versions, now.DatasetVersions(name)...)
-		}
-	})
-	for _, space := range spaces {
-		if err := s.inTables(ctx, space.Space.Name, t); err != nil {
+	for _, v := range s.versions() {
+		if err := s.inVersion(ctx, &v, live); err != nil {
 			return err
 		}
 	}
-	for i := range versions {
-		if v := &versions[i]; mayHold(v, makers) {
-			if err := s.inVersion(ctx, v, t); err != nil {
-				return err
-			}
-		}
+	if err := s.findMissing(ctx); err != nil {
+		return err
 	}
-	if i := slices.IndexFunc(s.digests, func(d loop.Digest) bool { return !t.present[d] && !t.erased[d] }); i >= 0 {
-		return loop.NotFound("digests", "there is no sample %s; nothing was erased", s.digests[i])
+	if len(s.present) == 0 && len(command.Rows) == 0 {
+		return errErased
 	}
-	if len(t.present) == 0 && len(command.Rows) == 0 {
-		return loop.Conflict("digests", "all of these samples are already erased")
-	}
-	command.Samples = uint64(len(t.present))
+	command.Samples = uint64(len(s.present))
 	// Rows and versions may name one pack by its old and its new key.
 	sizes := map[loop.Address]bool{}
 	s.Node.View(func(now *state.State) {
@@ -159,10 +125,41 @@ func (s *search) complete(ctx context.Context, command *state.Delete) error {
 	return nil
 }
 
-// inTables adds the traces in a space's tables.
-func (s *search) inTables(ctx context.Context, space string, t *traces) error {
+// findMissing looks for the digests that have no trace so far in the places that are expensive to read, and returns an
+// error if one is not there either.
+func (s *search) findMissing(ctx context.Context) error {
+	unknown := func(d loop.Digest) bool { return !s.present[d] && !s.erased[d] }
+	for _, v := range s.versions() {
+		if v.Erased() > 0 && slices.ContainsFunc(s.digests, unknown) {
+			found, err := s.inManifest(ctx, &v, func(o occurrence) bool { return v.ErasureOf(o.row) != nil })
+			if err != nil {
+				return err
+			}
+			for _, o := range found {
+				s.erased[o.digest] = true
+			}
+		}
+	}
+	if !slices.ContainsFunc(s.digests, unknown) {
+		return nil
+	}
+	unused, err := s.unused(ctx)
+	for _, o := range unused {
+		if s.wanted[o.digest] { // every purge of an erasure removes all unused samples, so it needs no address
+			s.present[o.digest] = true
+		}
+	}
+	if i := slices.IndexFunc(s.digests, unknown); i >= 0 && err == nil {
+		return loop.NotFound("digests", "there is no sample %s; nothing was erased. If a worker is still delivering it, repeat the request when it is committed", s.digests[i])
+	}
+	return err
+}
+
+// inTables adds the traces in a space's tables. list is the digests as a SQL list.
+func (s *search) inTables(ctx context.Context, space, list string) error {
+	command := s.command
 	for _, table := range []loop.PartKind{loop.SampleParts, loop.VerdictParts} {
-		rows, err := s.query(ctx, space, table, `SELECT DISTINCT digest, pack, "offset", _length FROM %s WHERE %s ORDER BY ALL`, "digest IN "+s.list)
+		rows, err := s.query(ctx, space, table, `SELECT DISTINCT digest, pack, "offset", _length FROM %s WHERE %s ORDER BY ALL`, "digest IN "+list)
 		if err != nil {
 			return err
 		}
@@ -173,92 +170,58 @@ func (s *search) inTables(ctx context.Context, space string, t *traces) error {
 			}
 			a := loop.Address{Key: text(row[1]), Offset: int64(number(row[2])), Length: int64(number(row[3]))}
 			if table == loop.SampleParts {
-				t.add(digest, a)
+				s.add(digest, a)
 				continue
 			}
 			s.Node.View(func(now *state.State) {
-				if t.erased[digest] = true; now.References(a.Key) { // the whole pack of rejected samples goes
-					t.present[digest], t.Kept, t.Bytes = true, append(t.Kept, a.Key), t.Bytes+uint64(a.Length)
+				if s.erased[digest] = true; now.References(a.Key) { // the whole pack of rejected samples goes
+					s.present[digest], command.Kept, command.Bytes = true, append(command.Kept, a.Key), command.Bytes+uint64(a.Length)
 				}
 			})
 		}
 	}
-	if err := s.addRows(ctx, t.Delete, space, loop.OutcomeParts, "sample IN "+s.list); err != nil {
-		return err
-	}
-	return s.addRows(ctx, t.Delete, space, loop.ScoreParts, "sample IN "+s.list)
-}
-
-// mayHold reports whether a version may hold one of the samples. makers are the campaigns and imported datasets that
-// have a row of one.
-func mayHold(v *state.DatasetVersion, makers map[string]bool) bool {
-	return v.Protected() || v.Revoked() > 0 || makers[cmp.Or(v.Campaign, v.Name)] ||
-		slices.ContainsFunc(v.Sources, func(m state.Mixed) bool { return makers[cmp.Or(m.Campaign, m.Dataset)] })
-}
-
-// inVersion adds the traces in a dataset version.
-func (s *search) inVersion(ctx context.Context, v *state.DatasetVersion, t *traces) (err error) {
-	name := state.DatasetName{Name: v.Name, Version: v.Version}
-	found, cached := s.manifests[name]
-	if !cached {
-		if found, err = s.inManifest(ctx, v); err != nil {
-			return fmt.Errorf("search %s: %w", name, err)
+	// A gate's reason may quote the sample, even if its bytes were not kept.
+	rejected := "digest IN " + list
+	if space == s.asked.Space {
+		attempts, err := s.attempts(ctx)
+		if err != nil {
+			return err
 		}
-		s.manifests[name] = found
+		rejected += fmt.Sprintf(" OR (_reference << 32) + _row IN (SELECT (_reference << 32) + _row FROM %s samples WHERE (%s\n))", attempts, s.asked.Where)
 	}
+	quoting, err := s.query(ctx, space, loop.VerdictParts, "SELECT DISTINCT campaign FROM %s WHERE %s ORDER BY ALL", rejected)
+	for _, row := range quoting {
+		command.Quoting = append(command.Quoting, text(row[0]))
+	}
+	if len(quoting) > 0 && err == nil {
+		err = s.addRows(ctx, command, space, loop.VerdictParts, rejected)
+	}
+	for _, table := range []loop.PartKind{loop.OutcomeParts, loop.ScoreParts} {
+		if err == nil {
+			err = s.addRows(ctx, command, space, table, "sample IN "+list)
+		}
+	}
+	return err
+}
+
+// inVersion adds the traces in a dataset version. live are the places of the wanted samples that are committed. It reads
+// the manifest only if the version has samples that the view does not know.
+func (s *search) inVersion(ctx context.Context, v *state.DatasetVersion, live map[place]bool) (err error) {
 	var rows []uint64
+	var found []occurrence
+	if v.Protected() || v.Revoked() > v.Erased() {
+		found, err = s.inManifest(ctx, v, func(o occurrence) bool { return s.wanted[o.digest] && v.ErasureOf(o.row) == nil })
+	} else {
+		rows = rowsAt(v, live)
+	}
 	for _, o := range found {
-		if v.ErasureOf(o.row) != nil {
-			t.erased[o.digest] = true
-			continue
-		}
-		rows = append(rows, o.row)
-		t.add(o.digest, o.address)
-		if v.Import != nil {
-			t.Withdraw.Imported = append(t.Withdraw.Imported, state.ImportedSample{Dataset: v.Name, Name: o.name})
+		s.add(o.digest, o.address)
+		if rows = append(rows, o.row); v.Protected() {
+			s.command.Withdraw.Imported = append(s.command.Withdraw.Imported, state.ImportedSample{Dataset: v.Name, Name: o.name})
 		}
 	}
 	if len(rows) > 0 {
-		t.Erased = append(t.Erased, state.ErasedRows{Dataset: name, Rows: state.IndicesOf(rows...)})
+		s.command.Erased = append(s.command.Erased, state.ErasedRows{Dataset: state.DatasetName{Name: v.Name, Version: v.Version}, Rows: state.IndicesOf(rows...)})
 	}
-	return nil
-}
-
-// inManifest returns the rows of a version that have one of the digests.
-func (s *search) inManifest(ctx context.Context, v *state.DatasetVersion) (found []occurrence, err error) {
-	manifest, _, err := s.Objects.OpenObject(ctx, v.Manifest.Key)
-	if err != nil {
-		return nil, err
-	}
-	defer manifest.Close()
-	n := uint64(0)
-	for row, err := range api.DecodeManifest(manifest) {
-		if err != nil {
-			return nil, err
-		}
-		if s.wanted[row.Digest] {
-			domain, _ := loop.ParseDomain(row.Split)
-			found = append(found, occurrence{row: n, digest: row.Digest, name: loop.Name{Domain: domain, Round: row.Round, Component: row.Component, Index: row.Index, Attempt: row.Attempt}})
-		}
-		n++
-	}
-	if n != v.Samples {
-		return nil, fmt.Errorf("the manifest has %d rows of %d", n, v.Samples)
-	}
-	if len(found) == 0 {
-		return nil, nil
-	}
-	n, next := 0, found
-	for a, err := range s.Objects.Addresses(ctx, v.Addresses.Key) {
-		if err != nil {
-			return nil, err
-		}
-		if n == next[0].row {
-			if next[0].address, next = a, next[1:]; len(next) == 0 {
-				return found, nil
-			}
-		}
-		n++
-	}
-	return nil, fmt.Errorf("the address object has %d rows of %d", n, v.Samples)
+	return err
 }

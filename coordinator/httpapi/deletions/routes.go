@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -48,19 +48,6 @@ func Register(to huma.API, s *route.Server) {
 
 // delete runs a deletion. find completes the command, and is called again if its result has become stale.
 func (c *routes) delete(ctx context.Context, asked *api.Delete, kind state.DeletionKind, name string, find func(*state.Delete) error) (api.Deletion, error) {
-	var earlier state.Deletion
-	var repeated bool
-	var purged int
-	c.Node.View(func(s *state.State) {
-		earlier, repeated = s.DeletionByID(asked.ID)
-		_, purged = s.Deletions()
-	})
-	// The record of a dataset version's deletion has the name NAME@VERSION.
-	if repeated && (earlier.Kind != kind || earlier.Name != name && !strings.HasPrefix(earlier.Name, name+"@")) {
-		return api.Deletion{}, &loop.Error{Field: "id", Problem: fmt.Sprintf("deletion %d has this id", earlier.Number), Remedy: "give each request an id of its own"}
-	} else if repeated {
-		return deletion(&earlier, purged), nil
-	}
 	id, reason := cmp.Or(asked.ID, rand.Text()), asked.Reason
 	if asked.DryRun {
 		reason = cmp.Or(reason, "dry run")
@@ -71,34 +58,67 @@ func (c *routes) delete(ctx context.Context, asked *api.Delete, kind state.Delet
 			return api.Deletion{}, err
 		}
 	}
+	var repeated *api.Deletion
 	d, err := c.Coordinator.Delete(ctx, asked.DryRun, func() (*state.Delete, error) {
 		command := &state.Delete{ID: id, Kind: kind, Name: name, Author: asked.Author, Reason: reason}
 		c.Node.View(func(s *state.State) { command.Published = s.PublishedVersions() })
-		if err := find(command); err != nil || asked.Expect == nil {
-			return command, err
-		}
-		var planned state.Deletion
-		var refusal *state.Refused
-		c.Node.View(func(s *state.State) { planned, refusal = s.CheckDelete(command) })
-		if now := deletion(&planned, 0).Count; refusal == nil && now != *asked.Expect {
-			return nil, loop.Conflict("expect", "the data has changed since the dry run, which counted %d: the count is %d now; nothing was deleted", *asked.Expect, now)
-		}
-		return command, nil
+		err := find(command)
+		c.Node.View(func(s *state.State) {
+			planned, refusal := s.CheckDelete(command)
+			if earlier, ok := s.DeletionByID(id); ok {
+				if err == nil && refusal != nil {
+					err = *refusal
+				}
+				repeated, err = repetition(s, command, &earlier, &planned, err)
+			} else if now := Describe(&planned, 0).Count; err == nil && refusal == nil && asked.Expect != nil && now != *asked.Expect {
+				err = loop.Conflict("expect", "the data has changed since the dry run, which counted %d: the count is %d now; nothing was deleted", *asked.Expect, now)
+			}
+		})
+		return command, err
 	})
-	if err != nil {
+	if repeated != nil {
+		return *repeated, nil
+	} else if err != nil {
 		return api.Deletion{}, err
 	}
-	out := deletion(&d, 0)
+	if !asked.DryRun && kind != state.DeleteSeal && kind != state.DeleteRejected {
+		// Queries may lag the view. After this one, none shows the deleted rows. The deletion stands even if it fails.
+		_, _ = c.Queries.Query(ctx, "SELECT 1", d.Sequence)
+	}
+	out := Describe(&d, 0)
 	if asked.DryRun {
 		out.DryRun, out.Number, out.At, out.Reason = true, 0, time.Time{}, asked.Reason
 	}
 	return out, nil
 }
 
-// deletion converts a record to its API form. purged is the number of purged deletions.
-func deletion(d *state.Deletion, purged int) api.Deletion {
+// repetition judges a request that has the ID of an earlier deletion, and always returns an error. A condition is never
+// stored, so the request counts as a retry if it agrees with the record and finds nothing left to delete: then repeated
+// is the response. failure is why the request would fail without its ID.
+func repetition(s *state.State, asked *state.Delete, earlier, planned *state.Deletion, failure error) (repeated *api.Deletion, _ error) {
+	name := asked.Name
+	if asked.Version != 0 {
+		name = state.DatasetName{Name: name, Version: asked.Version}.String()
+	}
+	nothing := errors.Is(failure, loop.ErrNotFound) || errors.Is(failure, errErased) || asked.Kind == state.DeleteSeal && failure != nil || asked.Kind == state.DeleteRejected && planned.Samples == 0
+	if _, refused := errors.AsType[*loop.Error](failure); failure != nil && !refused && !nothing {
+		return nil, failure
+	}
+	if nothing && earlier.Kind == asked.Kind && earlier.Name == name && earlier.Reason == asked.Reason {
+		_, purged := s.Deletions()
+		out := Describe(earlier, purged)
+		repeated, out.Repeated = &out, true
+	}
+	return repeated, &loop.Error{Field: "id", Problem: fmt.Sprintf("deletion %d has this id, but this request asks for more or for something else; nothing was deleted", earlier.Number), Remedy: "give each request an id of its own"}
+}
+
+// Describe converts a record to its API form. purged is the number of purged deletions.
+func Describe(d *state.Deletion, purged int) api.Deletion {
 	out := api.Deletion{Number: d.Number, Kind: string(d.Kind), Name: d.Name, Author: d.Author, Reason: d.Reason, At: time.UnixMicro(d.At).UTC(),
 		Samples: int64(d.Samples), Bytes: int64(d.Bytes), Rows: int64(d.Rows), Evidence: len(d.Evidence), Purged: d.Number <= purged}
+	if d.Kind == state.DeleteAssets { // released clients know no further kind
+		out.Kind, out.Name = string(state.DeleteSamples), "assets"
+	}
 	for _, v := range d.Datasets {
 		out.Datasets = append(out.Datasets, v.String())
 	}
@@ -118,7 +138,7 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _
 	c.View(ctx, func(s *state.State) {
 		all, purged := s.Deletions()
 		for i := range all {
-			d := deletion(&all[i], purged)
+			d := Describe(&all[i], purged)
 			d.InSnapshots = !oldest.IsZero() && all[i].Kind != state.DeleteSeal && (!d.Purged || oldest.UnixMicro() < all[i].Rewritten)
 			out.Deletions = append(out.Deletions, d)
 		}

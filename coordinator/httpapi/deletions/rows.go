@@ -17,11 +17,6 @@ import (
 // query runs a query on the current rows of one of a space's tables. format has a verb for the table, and one for the
 // condition.
 func (c *routes) query(ctx context.Context, space string, table loop.PartKind, format, where string) ([][]any, error) {
-	var exists bool
-	c.Node.View(func(s *state.State) { _, exists = s.Space(space, 0) })
-	if !exists {
-		return nil, loop.NotFound("space", "there is no space %q", space)
-	}
 	sequence := c.Node.Sequence()
 	schema, err := c.schemaOf(ctx, space, sequence)
 	if err != nil {
@@ -43,6 +38,10 @@ func (c *routes) query(ctx context.Context, space string, table loop.PartKind, f
 func (c *routes) schemaOf(ctx context.Context, space string, sequence uint64) (string, error) {
 	if schema, ok := c.schemas.Load(space); ok {
 		return schema.(string), nil
+	}
+	var exists bool
+	if c.Node.View(func(s *state.State) { _, exists = s.Space(space, 0) }); !exists {
+		return "", loop.NotFound("space", "there is no space %q", space)
 	}
 	schema, err := api.Schema(ctx, c.Queries.Query, space, sequence)
 	if err == nil {

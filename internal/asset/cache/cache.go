@@ -216,16 +216,34 @@ func (c *Cache) unpin(held map[string]*entry) {
 // evict removes idle assets until the rest is within the budget. The caller holds the lock.
 func (c *Cache) evict() error {
 	for c.used > c.budget && c.idle.Len() > 0 {
-		e := c.idle.Remove(c.idle.Front()).(*entry)
-		delete(c.entries, e.key)
-		if c.used -= e.size; e.name == "" {
-			continue
-		}
-		if err := os.RemoveAll(filepath.Join(c.dir, e.name)); err != nil {
+		if err := c.remove(c.idle.Front().Value.(*entry)); err != nil {
 			return fmt.Errorf("evict an asset: %w", err)
 		}
 	}
 	return nil
+}
+
+// remove removes an idle asset. The caller holds the lock.
+func (c *Cache) remove(e *entry) error {
+	c.idle.Remove(e.place)
+	delete(c.entries, e.key)
+	if c.used -= e.size; e.name == "" {
+		return nil
+	}
+	return os.RemoveAll(filepath.Join(c.dir, e.name))
+}
+
+// Drop removes the assets with these digests, except those that are in use.
+func (c *Cache) Drop(digests map[loop.Digest]bool) (err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for key, e := range c.entries {
+		text, _, _ := strings.Cut(key, "-")
+		if digest, _ := loop.ParseDigest("sha256:" + text); digests[digest] && e.users == 0 {
+			err = errors.Join(err, c.remove(e))
+		}
+	}
+	return err
 }
 
 // load makes sure that a pinned asset is on disk and intact.

@@ -140,3 +140,18 @@ func TestBadContentLeavesNothing(t *testing.T) {
 	}
 	s.use(t, c, "ab")
 }
+
+// C35: a withdrawn asset leaves the disk, and the others stay.
+func TestDropC35(t *testing.T) {
+	s := new(server)
+	c := s.open(t, t.TempDir(), 2)
+	withdrawn, other := s.use(t, c, "a"), s.use(t, c, "b")
+	if err := c.Drop(map[loop.Digest]bool{s.samples("a")[0][0].Digest: true}); err != nil {
+		t.Fatal(err)
+	}
+	for path, stays := range map[string]bool{withdrawn: false, other: true} {
+		if _, err := os.Stat(path); (err == nil) != stays {
+			t.Errorf("%s must stay: %t; %v", path, stays, err)
+		}
+	}
+}

@@ -96,7 +96,8 @@ func withdrawCommand() *cli.Command {
 		Description: `New versions of spaces leave the assets out, and running campaigns draw others with the same levels.
 A name stands for every content that it has had. A withdrawal is final.
 With --samples, campaigns also replace every sample that contains the assets; published versions keep
-their bytes, and carry an advisory.
+their bytes, and carry an advisory. With --delete, the assets can no longer be downloaded, and hone lake gc
+removes their files and thumbnails from the lake.
 
 Examples:
    hone asset withdraw bottles/green --dry-run
@@ -104,6 +105,7 @@ Examples:
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "where", Usage: whereUsage + ", including replaced ones"},
 			&cli.BoolFlag{Name: "samples", Usage: "also withdraw every sample that contains one of the assets"},
+			&cli.BoolFlag{Name: "delete", Usage: "also delete the assets' files and thumbnails; needs --reason"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only name the samples"},
 		}, cmdutil.AuditFlags()...),
 		Action: func(c *cli.Context) error {
@@ -115,7 +117,7 @@ Examples:
 			if err != nil {
 				return err
 			}
-			asked := api.WithdrawAssets{Digests: digests, Samples: c.Bool("samples"), DryRun: c.Bool("dry-run"), Steer: cmdutil.AuditInfo(c)}
+			asked := api.WithdrawAssets{Digests: digests, Samples: c.Bool("samples"), Delete: c.Bool("delete"), DryRun: c.Bool("dry-run"), Steer: cmdutil.AuditInfo(c)}
 			out, err := client.WithdrawAssets(c.Context, asked)
 			if err != nil {
 				return err
@@ -174,6 +176,9 @@ func writeWithdrawn(w io.Writer, asked *api.WithdrawAssets, out *api.AssetsWithd
 		fmt.Fprintf(w, "%s and %s withdrawn\n", assets, samples)
 	default:
 		fmt.Fprintf(w, "%s withdrawn; %s kept (--samples withdraws samples too)\n", assets, samples)
+	}
+	if asked.Delete && !asked.DryRun {
+		fmt.Fprintln(w, "The assets are deleted. To remove their bytes from the lake now: hone lake gc --replace-snapshots")
 	}
 	if len(out.Versions) > 0 {
 		fmt.Fprintf(w, "advisory on %s\n", strings.Join(out.Versions, ", "))

@@ -84,10 +84,10 @@ func EraseCommand() *cli.Command {
 		ArgsUsage: "[DIGEST...]",
 		Flags: flags(
 			&cli.StringFlag{Name: "space", Usage: "the `SPACE` that --where refers to"},
-			&cli.StringFlag{Name: "where", Usage: "erase the samples that match this SQL `CONDITION` on the table samples; it is not stored"}),
-		Description: "Every sample with the same content is erased, with the outcomes and scores that name it. Versions keep\n" +
-			"their manifests and record what is gone, and readers skip it. Campaigns generate replacements, as\n" +
-			"after hone sample withdraw. hone lake gc then removes the bytes.\n\n" +
+			&cli.StringFlag{Name: "where", Usage: "erase the samples that match this SQL `CONDITION` on the tables samples and verdicts; it is not stored"}),
+		Description: "Every sample with the same content is erased, whether it is committed, withdrawn or rejected, with its\n" +
+			"verdicts and the outcomes and scores that name it. Versions keep their manifests and record what is gone,\n" +
+			"and readers skip it. Campaigns generate replacements, as after hone sample withdraw. hone lake gc then removes the bytes.\n\n" +
 			"Example:\n   hone sample erase --space shapes --where \"example LIKE 'patient-17/%'\" --reason \"request 2041\"",
 		Action: func(c *cli.Context) error {
 			erase := api.Erase{Space: c.String("space"), Where: c.String("where")}

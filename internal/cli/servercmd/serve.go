@@ -62,7 +62,7 @@ Examples:
 			&cli.Float64Flag{Name: "staging-limit", Value: leader.DefaultStagingLimit >> 30, Usage: "lease no units of a campaign while its staged and leased samples have `GIB` (backpressure)"},
 			&cli.DurationFlag{Name: "snapshot-every", Usage: "store a snapshot of the state in the lake every `TIME`, such as 1h, for hone cluster restore --latest", DefaultText: "never"},
 			&cli.IntFlag{Name: "snapshot-keep", Value: 24, Usage: "keep the newest `N` snapshots in the lake, and all objects that they reference"},
-			&cli.DurationFlag{Name: "gc-every", Usage: "garbage-collect the lake every `TIME`, such as 24h", DefaultText: "never"},
+			&cli.DurationFlag{Name: "gc-every", Usage: "garbage-collect the lake every `TIME`; 0 for never", DefaultText: "24h; never in a data directory from an earlier release"},
 			&cli.Float64Flag{Name: "memory", Usage: "use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)", DefaultText: "the machine's memory or cgroup limit, up to 4"},
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:7070", Usage: "serve HTTP on `HOST:PORT`", EnvVars: []string{"HONE_LISTEN"}},
 			&cli.StringFlag{Name: "flight", Usage: "also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", DefaultText: "disabled"},
@@ -111,8 +111,8 @@ Examples:
 			}
 			return server.Run(c.Context, server.Options{
 				Dir: c.String("data"), AuditLog: c.String("audit-log"), Lake: c.String("lake"), StagingLimit: int64(staging * (1 << 30)), NoDirectUploads: c.Bool("no-direct-uploads"), LakeCopies: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
-				Maintenance: maintenance,
-				Logger:      worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
+				Maintenance: maintenance, DefaultCollection: !c.IsSet("gc-every"),
+				Logger: worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
 					Processes: c.Int("gate-slots"), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
 				},
 				TLS: secure, PassEnv: c.StringSlice("pass-env"),
