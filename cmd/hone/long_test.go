@@ -18,7 +18,7 @@ var longTests = []string{
 	"TestOneVerdictEverywhere", "TestOutcomesOfTables", "TestPages", "TestPrivacyC31", "TestPrivateSpaceC39", "TestProposedRounds",
 	"TestReportOfAServer", "TestRetargetFollowsDependence", "TestRunFailures", "TestRunOnASharedServer",
 	"TestRunResumesAndRepeats", "TestScoresTiltTheNextRound", "TestTheSeedDecidesEverything", "TestTorture",
-	"TestViewsAfterCompaction",
+	"TestTwoTeamsAcrossFailovers", "TestViewsAfterCompaction",
 }
 
 // selectByLength runs only the long tests if HONE_LONG is set, and otherwise only the others, unless the command line
