@@ -68,7 +68,9 @@ func TestTwoTeamsAcrossFailovers(t *testing.T) {
 	noError(t, os.WriteFile(folder+"/"+person+".txt", []byte("the record of "+person), 0o600))
 	g.output(private.token, "import", folder, "--space", "hushspace", "--name", "hushpeople")
 	g.wants(200, private.token, "POST /v1/outcomes?space=hushspace&model=hushnet@1&eval_set=hushpeople@1", `[{"example":"`+person+`","correct":false}]`)
-	g.wants(200, private.token, "GET /v1/sql?q=FROM+hushspace.outcomes", "", person) // builds a copy of the view
+	g.await("a copy of the view with the person", func() bool {
+		return strings.Contains(g.wants(200, private.token, "GET /v1/sql?q=FROM+hushspace.outcomes", ""), person)
+	})
 	const samples = 600
 	for _, x := range []*team{public, private} {
 		g.wants(200, g.client.Token, "POST /v1/budgets", fmt.Sprintf(`{"owner":%q,"limit_micros":10000000000,"currency":"USD","per":"month"}`, x.owner))

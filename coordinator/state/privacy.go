@@ -169,6 +169,9 @@ func (s *State) privateSpacesOf(c *Delete, d *Deletion) []string {
 		change, _ := s.find(c.Rows[i].Reference)
 		spaces = append(spaces, partOf(change).Space)
 	}
+	if d.Kind == DeleteSamples && d.Name == "" && len(spaces) == 0 { // samples without a row may be of any space
+		spaces = slices.Collect(maps.Keys(s.spaces))
+	}
 	slices.Sort(spaces)
 	spaces = slices.DeleteFunc(slices.Compact(spaces), func(name string) bool { return s.PrivateTo(SpaceKind, name) == "" })
 	return append([]string(nil), spaces...) // nil if empty, as after a restore

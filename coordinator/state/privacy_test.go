@@ -61,4 +61,7 @@ func TestDeletionStaysPrivateC39(t *testing.T) {
 	if s = restored(t, s); s.DeletionOf("photos", 1) == nil || s.VisibleTo(outsider).DeletionOf("photos", 1) != nil {
 		t.Error("only those who see the space may learn of the deletion")
 	}
+	if erase := deletion(DeleteSamples, ""); len(s.privateSpacesOf(erase.Delete, &Deletion{Kind: DeleteSamples})) != 1 {
+		t.Error("an erasure that finds no row may concern a private space")
+	}
 }
