@@ -178,6 +178,8 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, second bool) attem
 				for _, slow := range running[:at] {
 					p.avoid(slow, errors.New("another judge finished its batch first"))
 				}
+				// Backups that are cancelled now have given no opinion, so they remain available for a second one.
+				a.tried = slices.DeleteFunc(a.tried, func(s *session) bool { return slices.Contains(running[at+1:], s) })
 				return r
 			}
 			if errors.Is(r.err, errUndecided) {
