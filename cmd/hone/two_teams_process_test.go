@@ -29,7 +29,7 @@ for line in sys.stdin:
     print(json.dumps({"type": "done", "samples": len(unit["samples"])}), flush=True)
 `
 
-// Two teams share a secure cluster whose leader is killed again and again. The public team finds nothing of the private
+// C39: two teams share a secure cluster whose leader is killed six times. The public team finds nothing of the private
 // one on any leader, both pay what their generators made, and an erased person is in no file.
 func TestTwoTeamsAcrossFailovers(t *testing.T) {
 	if _, err := exec.LookPath("python3"); err != nil || testing.Short() {

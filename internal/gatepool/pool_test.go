@@ -221,7 +221,7 @@ func TestLenientMachineIsHeld(t *testing.T) {
 	w.start("m1", 8, &textGate{})
 	w.start("m2", 6, &textGate{})
 	w.expect("2+1 by m1", w.deliver("a bad c"))
-	if len(w.held) != 1 || w.held["lenient"] != "its gate text accepted a sample that m1 rejected: it is bad" || w.Capacity([]string{"text"}, "g").Slots != 14 {
+	if len(w.held) != 1 || w.held["lenient"] != "its gate text accepted a sample that m1 rejected" || w.Capacity([]string{"text"}, "g").Slots != 14 {
 		t.Errorf("held are %v", w.held)
 	}
 }
