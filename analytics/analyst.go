@@ -257,9 +257,10 @@ func (a *analyst) acquire(ctx context.Context, scope *Scope, atLeast uint64, com
 }
 
 // lendCurrent lends the current replica if it has applied atLeast and is up to date or within QueryLimits.Lag.
-// Otherwise it returns nil.
+// No lag is allowed behind a deletion (C35). Otherwise it returns nil.
 func (a *analyst) lendCurrent(scope *Scope, atLeast uint64, comments bool) (*replicaRef, error) {
 	latest := a.v.reached()
+	atLeast = max(atLeast, min(latest, a.v.follower.deleted.Load()))
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r := a.current

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hone/loop"
@@ -55,6 +56,8 @@ type follower struct {
 	store *store
 	// rows is the number of rows in the last batch of changes.
 	rows int64
+	// deleted is the sequence of the latest deletion that the follower has read.
+	deleted atomic.Uint64
 
 	// The last failed batch covered the sequences (good, suspect]. In that range changes are applied one at a time, to
 	// get as far as possible. failures counts the failures at the same change. rebuilt is set if a failure at failedAt
@@ -142,6 +145,11 @@ func (f *follower) advance(ctx context.Context) error {
 	}
 	changes = limitRows(changes)
 	f.rows = rowsIn(changes)
+	for i := range changes {
+		if changes[i].Deleted != nil {
+			f.deleted.Store(max(f.deleted.Load(), changes[i].Sequence))
+		}
+	}
 	if err := f.apply(ctx, changes); err != nil {
 		if ctx.Err() != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"hone/loop"
 )
@@ -74,5 +75,22 @@ func TestStorageIsUnreadableC35(t *testing.T) {
 		if _, err := v.Query(t.Context(), query, 0, 0); err != nil {
 			t.Errorf("%s: %v", query, err)
 		}
+	}
+}
+
+// C35: every audience's copy follows a deletion at once, however much it may lag otherwise.
+func TestNoCopyLagsBehindADeletionC35(t *testing.T) {
+	t.Parallel()
+	w, s := newWorld(t), shapes()
+	w.addSpace(s)
+	part := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent)))
+	v := w.run(t.TempDir(), func(o *Options) { o.Queries.Lag = time.Hour }).latest(w)
+	for _, want := range []string{"[[1]]", "[[0]]"} {
+		if got, err := v.Query(t.Context(), "SELECT count(*) FROM shapes.samples", 0, 0); err != nil || fmt.Sprint(got.Rows) != want {
+			t.Errorf("%v samples, want %s: %v", got.Rows, want, err)
+		}
+		w.add(loop.Change{Void: &loop.Void{Reference: part, Rows: []uint32{0}}})
+		w.add(loop.Change{Deleted: &loop.Deleted{}})
+		v.latest(w)
 	}
 }

@@ -145,12 +145,15 @@ func New(o Options) (*View, error) {
 	return v, nil
 }
 
+// leastMemory is what a follower needs: DuckDB allocates several buffers of 32 MiB to read a list of assets of any size.
+const leastMemory = 128 << 20
+
 func (v *View) newFollower(name string, memory int64, most int) *follower {
 	return &follower{
 		path: filepath.Join(v.o.Dir, name), cluster: v.o.Cluster, catalogue: v.o.Catalogue, parts: v.o.Parts,
 		batch: v.o.Batch, logger: v.o.Logger, threads: &threads{most: most}, much: idleCheckpointBytes, quiet: checkpointIdleTime,
 		settings: url.Values{
-			"memory_limit":                 {kibibytes(memory)},
+			"memory_limit":                 {kibibytes(max(memory, leastMemory))},
 			"threads":                      {"1"},
 			"max_vacuum_tasks":             {strconv.Itoa(maxVacuumTasks)},
 			"preserve_insertion_order":     {"false"},

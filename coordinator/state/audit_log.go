@@ -3,6 +3,7 @@ package state
 import (
 	"reflect"
 	"slices"
+	"strconv"
 )
 
 // Request attributes a command to the API request that caused it. If the command changes the state, Apply adds the
@@ -63,11 +64,14 @@ func (l *auditLog) append(e AuditEntry) {
 }
 
 // audit adds a change to the audit log. An author's changes displace only that author's own.
-func (s *State) audit(by *Request, index uint64) {
+func (s *State) audit(by *Request, index uint64, result Event) {
 	l, e := &s.auditLog, AuditEntry{At: s.last, Request: *by}
 	author, shared := by.verified(), s.version < Claiming // older builds have one limit for all authors
 	if !shared {
 		e.Index, e.Number = index, 1
+		if d, ok := result.(Deleted); ok && by.Kind == "" { // the deletion's record says what it removed
+			e.Request.Kind, e.Request.Name = "deletion", strconv.Itoa(d.Number)
+		}
 		if n := len(l.entries); n > 0 {
 			e.Number += l.entries[n-1].Number
 		}
@@ -109,6 +113,9 @@ func (c *Command) Attribute(r Request) {
 	}
 	if c.SetBudget != nil { // its path does not say whose budget it is
 		r.Kind, r.Name = "budget", c.SetBudget.Budget.Owner
+	}
+	if c.PutSpace != nil && c.PutSpace.Space.Visibility != "" && r.Reason == "" {
+		r.Reason = "visibility: " + c.PutSpace.Space.Visibility
 	}
 	c.By, c.Claim, r.Claim = &r, r.Claim, nil
 }

@@ -65,3 +65,14 @@ func TestDeletionStaysPrivateC39(t *testing.T) {
 		t.Error("an erasure that finds no row may concern a private space")
 	}
 }
+
+func TestAuditLogNamesVisibilityAndDeletionsC39(t *testing.T) {
+	s := claiming(t)
+	for _, c := range []Command{spaceOf("lab", "vision", "private"), deletion(DeleteRows, "lab")} {
+		c.Attribute(Request{})
+		apply(t, s, c)
+	}
+	if log := s.AuditLog(); len(log) != 2 || log[0].Request.Reason != "visibility: private" || log[1].Request.Kind != "deletion" || log[1].Request.Name != "1" {
+		t.Errorf("%+v", log)
+	}
+}

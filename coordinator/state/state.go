@@ -95,7 +95,7 @@ func (s *State) Apply(e Entry) []Event {
 	for i := range e.Commands {
 		events[i] = s.applyClaiming(&e.Commands[i])
 		if by := e.Commands[i].By; by != nil && changed(events[i]) {
-			s.audit(by, e.Index)
+			s.audit(by, e.Index, events[i])
 		}
 	}
 	return events

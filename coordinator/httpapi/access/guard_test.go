@@ -239,6 +239,7 @@ func TestADeletionsIDDoesNotConfirmAnotherDeletion(t *testing.T) {
 		}
 		f.Propose(state.Command{Delete: &state.Delete{ID: "once", Kind: state.DeleteDataset, Name: "a", Version: 1, Reason: "old"}})
 		tuner := f.token(api.RoleTuner, time.Hour).Encode()
+		f.View.Tables = map[string]api.Table{"SELECT 1": {}}
 		const body = `{"id":"once","version":1,"reason":"old"}`
 		f.wants(200, tuner, "POST /v1/datasets/a/delete", body)
 		f.wants(422, tuner, "POST /v1/datasets/b/delete", body)
@@ -281,8 +282,8 @@ func TestSigningOutEndsOnlyThatSessionC33(t *testing.T) {
 	})
 }
 
-func TestAViewerMayHaveOwnersButAWorkerNot(t *testing.T) {
-	for role, valid := range map[api.Role]bool{api.RoleViewer: true, api.RoleWorker: false} {
+func TestViewersAndWorkersMayHaveOwnersButGatesNot(t *testing.T) {
+	for role, valid := range map[api.Role]bool{api.RoleViewer: true, api.RoleWorker: true, api.RoleGate: false} {
 		_, err := parseToken(&api.NewToken{ID: api.GenerateToken().ID, Name: "ann", Role: role, Owners: []string{"vision"}, Hash: "01", ReadOnlyHash: "02"})
 		if (err == nil) != valid {
 			t.Errorf("%s: %v", role, err)

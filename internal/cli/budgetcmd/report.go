@@ -38,7 +38,7 @@ Example:
 // writeReport prints all digits of times and amounts, so that the printed rows also sum to the total.
 func writeReport(w io.Writer, r *api.CostReport) {
 	if len(r.Rows) == 0 {
-		fmt.Fprintf(w, "nothing was spent in the period %s\n", r.Period)
+		fmt.Fprintf(w, "nothing was spent in the period %s by the campaigns that you may see\n", r.Period)
 		return
 	}
 	var rows [][]string
