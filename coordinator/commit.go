@@ -118,6 +118,7 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 	}
 	var readings []state.Meter
 	put := func(epoch uint64) (state.Command, error) {
+		batch = t.dropErased(batch)
 		packed, err := t.packed(ctx, epoch, batch)
 		if err != nil {
 			return state.Command{}, err

@@ -19,6 +19,8 @@ type delivery struct {
 	// at is its index in the request that it arrived in.
 	request *deliveryRequest
 	at      int
+	// deletions is the number of deletions when it last had an open index.
+	deletions int
 }
 
 // answer sets the delivery's final response. Later calls are ignored.
@@ -29,6 +31,8 @@ type deliveryRequest struct {
 	of *inbox
 	// answered is called once every delivery has a response.
 	answered func([]loop.Answer)
+	// deliveries are as the worker sent them, and are never modified.
+	deliveries []loop.Delivery
 
 	mu      sync.Mutex
 	answers []loop.Answer
@@ -76,9 +80,9 @@ func newInbox() *inbox {
 	return &inbox{came: make(chan struct{}, 1), open: make(map[*deliveryRequest]bool), of: make(map[string]int)}
 }
 
-// newRequest registers a request of n deliveries.
-func (b *inbox) newRequest(n int, answered func([]loop.Answer)) *deliveryRequest {
-	p := &deliveryRequest{of: b, answered: answered, answers: make([]loop.Answer, n), said: make([]bool, n), left: n}
+// newRequest registers a request.
+func (b *inbox) newRequest(deliveries []loop.Delivery, answered func([]loop.Answer)) *deliveryRequest {
+	p := &deliveryRequest{of: b, answered: answered, deliveries: deliveries, answers: make([]loop.Answer, len(deliveries)), said: make([]bool, len(deliveries)), left: len(deliveries)}
 	b.mu.Lock()
 	over := b.over
 	b.open[p] = true
@@ -93,6 +97,16 @@ func (b *inbox) close(p *deliveryRequest) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.open, p)
+}
+
+// deliveries returns those of all requests that await a response.
+func (b *inbox) deliveries() (all []loop.Delivery) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for p := range b.open {
+		all = append(all, p.deliveries...)
+	}
+	return all
 }
 
 // put queues deliveries for the gates.
@@ -182,7 +196,7 @@ func (c *Coordinator) Deliver(session string, deliveries []loop.Delivery, staged
 		answered(answers)
 		return
 	}
-	p := t.inbox.newRequest(len(deliveries), answered)
+	p := t.inbox.newRequest(slices.Clone(deliveries), answered)
 	came := make([]delivery, len(deliveries))
 	valid := make([]*delivery, 0, len(deliveries))
 	for i := range deliveries {
@@ -218,9 +232,10 @@ func (t *term) queue(deliveries []*delivery) {
 func (t *term) partition(deliveries []*delivery) (open, settled []*delivery) {
 	open = make([]*delivery, 0, len(deliveries))
 	t.c.node.View(func(s *state.State) {
+		deletions, _ := s.Deletions()
 		for _, d := range deliveries {
 			if _, known := s.Round(d.Unit.Campaign, d.Unit.Round); known && s.JudgeUnit(d.Unit).Fresh > 0 {
-				open = append(open, d)
+				open, d.deletions = append(open, d), len(deletions)
 			} else {
 				settled = append(settled, d)
 			}

@@ -201,7 +201,7 @@ func (c *Coordinator) Fail(_ context.Context, id string, unit loop.Unit, problem
 		return errSessionEnded
 	}
 	if sentBack != nil { // it bypasses the gates, and the response is discarded
-		d := &delivery{Delivery: *sentBack, request: t.inbox.newRequest(1, func([]loop.Answer) {})}
+		d := &delivery{Delivery: *sentBack, request: t.inbox.newRequest([]loop.Delivery{sentBack.Delivery}, func([]loop.Answer) {})}
 		go func() {
 			select {
 			case t.judged <- []*delivery{d}:

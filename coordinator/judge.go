@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -99,10 +100,17 @@ func gatherMore[T any](ctx context.Context, from <-chan T, linger time.Duration,
 }
 
 func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
-	if batch = t.applyBreaker(batch); len(batch) == 0 {
+	// The batch is registered before dropErased reads the state, so that no erasure misses both.
+	gating, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	all, done := batch, make(chan struct{})
+	t.atGates.Store(&all, func() { cancel(loop.ErrRerouted); <-done })
+	defer t.atGates.Delete(&all)
+	defer close(done)
+	if batch = t.applyBreaker(t.dropErased(batch)); len(batch) == 0 {
 		return
 	}
-	judged, err := t.pass(ctx, t.c.node.Epoch(), batch)
+	judged, err := t.pass(gating, t.c.node.Epoch(), batch)
 	if err != nil {
 		if ctx.Err() == nil {
 			t.c.log.Error("the gate stage failed", "deliveries", len(batch), "error", err)
@@ -143,6 +151,9 @@ func (t *term) pass(ctx context.Context, epoch uint64, batch []*delivery) (judge
 	}
 	by := &gateLookup{t: t, of: make(map[string]gating)}
 	answers, err := t.c.o.Gates.Judge(ctx, by.lookup, epoch, deliveries)
+	if err != nil && errors.Is(context.Cause(ctx), loop.ErrRerouted) { // see interruptErased
+		answers, err = slices.Repeat([]loop.Judged{{Err: loop.ErrRerouted}}, len(batch)), nil
+	}
 	if err == nil && len(answers) != len(batch) {
 		err = fmt.Errorf("%d answers for %d deliveries", len(answers), len(batch))
 	}
@@ -175,9 +186,7 @@ func (t *term) unjudged(d *delivery, err error) {
 			t.c.log.Warn("cannot read a direct upload; the worker will send it through the leader", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 			t.sweep(t.ctx, d) // a damaged copy must not hide the next one
 		}
-		var standing loop.Standing
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { standing = l.Gone(s, &d.Delivery, now) })
-		d.answer(loop.Answer{Standing: standing})
+		t.gone(d)
 	case errors.Is(err, loop.ErrGateLoading):
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.GateLoading(s, &d.Delivery, err, now) })
 		t.retryLater(d, false, err)
@@ -190,6 +199,13 @@ func (t *term) unjudged(d *delivery, err error) {
 		t.c.log.Error("delivery not judged", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 		t.unknown(d, fmt.Errorf("judge: %w", err))
 	}
+}
+
+// gone responds to a delivery whose bytes are no longer staged.
+func (t *term) gone(d *delivery) {
+	var standing loop.Standing
+	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { standing = l.Gone(s, &d.Delivery, now) })
+	d.answer(loop.Answer{Standing: standing})
 }
 
 // refuse rejects a delivery as a whole. Its unit is retried on another worker.

@@ -99,7 +99,9 @@ func (t *term) purge(ctx context.Context, deletions []state.Deletion, last uint6
 
 // sweepCopies removes what is staged and may be a copy of an erased sample: the units of which some index is settled,
 // and the files of imports that have been idle for that long. A worker or an importer that is alive stages them again.
+// It also takes erased deliveries from the gates.
 func (t *term) sweepCopies(ctx context.Context, idle time.Duration) error {
+	t.interruptErased()
 	staged, err := t.everStaged(ctx)
 	_, _, unswept := t.sweepSettled(ctx, staged, true, false)
 	_, failed := t.sweepAbandonedImports(ctx, idle, false)

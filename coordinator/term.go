@@ -42,6 +42,8 @@ type term struct {
 	operations *operations.Book
 	// failing maps each scheduled job to whether its last run failed.
 	failing sync.Map
+	// atGates maps each batch that is being judged, a *[]*delivery, to a func() that interrupts it and waits.
+	atGates sync.Map
 
 	// mu guards the fields below. Lock order: take mu before reading the state, or a deadlock is possible.
 	mu     sync.Mutex

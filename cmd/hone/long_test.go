@@ -11,7 +11,7 @@ import (
 var longTests = []string{
 	"TestAlignmentReport", "TestAssetsC37", "TestBadMachine", "TestCanaryByCommands", "TestComparisonChoosesTheSet",
 	"TestComparisonPairsExamples", "TestDeleteDatasetsAndCampaignsC35", "TestDemoQuick",
-	"TestErasedPersonIsInNoFileC35", "TestErasureReachesEveryStateC35",
+	"TestEraseBehindASlowGateC35", "TestErasedPersonIsInNoFileC35", "TestErasureReachesEveryStateC35",
 	"TestEveryBodyIsLimited", "TestExperiment", "TestExperimentOnFidelity", "TestFiguresAgreeEverywhere",
 	"TestGateWithReference", "TestHoneworker", "TestHostileTables", "TestImportKilled", "TestKilledAtAnyMoment",
 	"TestMakeKilled", "TestMakeLike", "TestMakeTiltedByAStoredScore", "TestNextRoundFollowsDeployment",

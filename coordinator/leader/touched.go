@@ -77,6 +77,9 @@ func (t *Touched) command(c *state.Command, event state.Event) {
 		for i := range c.Delete.Withdraw.Samples {
 			t.campaign(c.Delete.Withdraw.Samples[i].Campaign, true)
 		}
+		for i := range c.Delete.Unjudged {
+			t.campaign(c.Delete.Unjudged[i].Unit.Campaign, true)
+		}
 	case state.ModelSealed:
 		t.All = true
 	case state.PolicyPut:

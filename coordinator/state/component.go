@@ -189,6 +189,18 @@ func (k *component) spare(index uint64, attempt, spared int) {
 	k.spared.move(k.generation, index, k.spared.of(index), spared)
 }
 
+// skip moves a sample to its next attempt if it is fresh. The skipped attempt does not count towards the limit (C35).
+func (k *component) skip(index uint64, attempt int) {
+	switch {
+	case k.judge(index, attempt) != JudgedFresh:
+	case attempt >= loop.MaxAttempt:
+		k.abandon(index, "erased at the last attempt")
+	default:
+		k.setAttempt(index, attempt, attempt+1)
+		k.spared.move(k.generation, index, k.spared.of(index), k.spared.of(index)+1)
+	}
+}
+
 // rejectLast abandons a rejected fresh sample.
 func (k *component) rejectLast(index uint64, attempt int, gate, reason string) {
 	k.rejected++

@@ -60,6 +60,15 @@ type Delete struct {
 	Quoting []string `cbor:"15,keyasint,omitempty"`
 	// Assets are the assets whose bytes lie at Addresses.
 	Assets []loop.Digest `cbor:"16,keyasint,omitempty"`
+	// Unjudged are the delivered or staged units that hold an erased sample.
+	Unjudged []UnjudgedUnit `cbor:"17,keyasint,omitempty"`
+}
+
+// UnjudgedUnit is a unit whose open indices all move to their next attempt, so that no delivery of it is judged or
+// stored any more. Open is their number at the lookup.
+type UnjudgedUnit struct {
+	Unit loop.Unit `cbor:"1,keyasint"`
+	Open int       `cbor:"2,keyasint"`
 }
 
 // DeletedRows are rows of the part that the change Reference added. Outcomes and scores are listed by model version.
@@ -345,6 +354,14 @@ func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
 		}
 		d.Datasets = append(d.Datasets, x.Dataset)
 	}
+	for _, x := range c.Unjudged {
+		if err := x.Unit.Validate(); err != nil {
+			return invalid(err)
+		}
+		if x.Open == 0 || s.JudgeUnit(x.Unit).Fresh != x.Open {
+			return refused(Stale, "unjudged", "samples of unit %s were judged meanwhile", x.Unit.ID())
+		}
+	}
 	d.External = true
 	return s.checkAddresses(c.Addresses, loop.MaxSampleBytes)
 }
@@ -371,6 +388,13 @@ func (s *State) erase(c *Delete, d *Deletion) {
 		own := *versions[i]
 		own.Erasures = append(slices.Clip(own.Erasures), Erasure{d.Number, c.Reason, x.Rows})
 		versions[i], s.datasets[x.Dataset.Name] = &own, versions
+	}
+	for _, x := range c.Unjudged {
+		u := x.Unit
+		k := s.ownComponent(u.Campaign, u.Round, u.Domain, u.Component)
+		for i := range u.Count {
+			k.skip(u.Name(i).Index, u.Attempt)
+		}
 	}
 	for _, a := range c.Addresses {
 		a.Key = s.Forwarded(a.Key)

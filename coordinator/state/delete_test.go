@@ -39,6 +39,32 @@ func afterRoundOne(t *testing.T) (s *State, samples, outcomes uint64) {
 	return s, samples, outcomes
 }
 
+// C35: the erasure of an unjudged unit makes its deliveries stale, and uses up none of its attempts.
+func TestEraseUnjudgedC35(t *testing.T) {
+	s := prepared(t, 8, 2, 2)
+	answer[RoundOpened](t, s, openRound(testRound("c", 1, 4), nil, []uint64{4}))
+	erasure := func(attempt, open int) Command {
+		c := deletion(DeleteSamples, "")
+		u := unit("c", 1, 0, 0, 0, 4)
+		u.Attempt = attempt
+		c.Delete.Unjudged = []UnjudgedUnit{{u, open}, {u, open}} // two workers have it
+		return c
+	}
+	answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 1)))
+	refusedAs(t, s, Stale, erasure(0, 4)) // the committed sample may be the wanted one
+	for attempt := range 3 {
+		answer[Deleted](t, s, erasure(attempt, 3))
+	}
+	for _, s := range []*State{restored(t, s), s} {
+		if got := s.JudgeUnit(unit("c", 1, 0, 0, 0, 4)); got != (loop.Standing{Duplicate: 1, Stale: 3}) {
+			t.Errorf("the erased unit is delivered again: %+v", got)
+		}
+		if k := s.component("c", 1, loop.Train, 0); k.open.count != 3 || k.attempt(1) != 3 || k.spared.of(1) != 3 {
+			t.Errorf("%d indices are open, at attempt %d, of which %d do not count", k.open.count, k.attempt(1), k.spared.of(1))
+		}
+	}
+}
+
 // C35: deleted rows leave the counts and the evidence, and no round opens from evidence that counted them.
 func TestDeleteRowsC35(t *testing.T) {
 	s, _, outcomes := afterRoundOne(t)

@@ -106,7 +106,7 @@ func (c *Command) Needs() int {
 		return SigningOn
 	case c.PutSpace != nil && c.PutSpace.Space.Visibility != "":
 		return Privacy
-	case c.Delete != nil && (c.Delete.Kind == DeleteAssets || len(c.Delete.Assets)+len(c.Delete.Quoting) > 0), c.Purge != nil && c.Purge.Unused:
+	case c.Delete != nil && (c.Delete.Kind == DeleteAssets || len(c.Delete.Assets)+len(c.Delete.Quoting)+len(c.Delete.Unjudged) > 0), c.Purge != nil && c.Purge.Unused:
 		return ErasingEverywhere
 	case c.Delete != nil, c.Purge != nil, c.Compact != nil && c.Compact.Forwards:
 		return Deleting

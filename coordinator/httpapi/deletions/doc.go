@@ -2,7 +2,7 @@
 // (C35).
 //
 // A handler only finds what a request means: rows of parts through the view, rows of manifests through the
-// versions' selections or the lake, and samples without a row in their packs.
+// versions' selections or the lake, samples without a row in their packs, and unjudged ones at the leader.
 // Package state decides whether the deletion is allowed and applies it atomically, and garbage collection removes the
 // bytes later. A dry run takes the same path, without the log entry.
 //

@@ -2,6 +2,7 @@ package deletions
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,7 +22,9 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 	if byCondition := asked.Where != "" || asked.Space != ""; byCondition == (len(asked.Digests) > 0) {
 		return api.Deletion{}, &loop.Error{Field: "digests", Problem: "samples are selected either by digest or by a condition", Remedy: "give digests, or space and where"}
 	}
-	return c.delete(ctx, &asked.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
+	// Count before the search, so that a sample that is committed meanwhile is counted or examined.
+	inFlight := c.Coordinator.InFlight(asked.Space)
+	d, err := c.delete(ctx, &asked.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
 		s := &search{routes: c, command: command, asked: asked, wanted: map[loop.Digest]bool{}, present: map[loop.Digest]bool{}, erased: map[loop.Digest]bool{}, addresses: map[loop.Address]bool{}}
 		if s.digests = asked.Digests; len(s.digests) == 0 {
 			if s.digests, err = s.matching(ctx); err != nil {
@@ -30,11 +33,16 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 		}
 		return s.complete(ctx)
 	})
+	if inFlight > 0 && (errors.Is(err, loop.ErrNotFound) || errors.Is(err, errErased)) {
+		err = loop.NotFound("where", "no samples of space %q match the condition; nothing was erased. Samples in flight were not examined: %d; repeat the request when they are judged", asked.Space, inFlight)
+	}
+	d.InFlight = inFlight
+	return d, err
 }
 
 // search finds every trace of some samples, and adds them to a command. The view knows the committed samples and the
 // rejected ones. Only manifests know protected samples, and those that were withdrawn after they were published. Only
-// packs know those that were withdrawn earlier, and second copies.
+// packs know those that were withdrawn earlier, and second copies. Only the leader knows those that no gate has judged.
 type search struct {
 	*routes
 	asked   *api.Erase
@@ -65,10 +73,14 @@ func (s *search) versions() (all []state.DatasetVersion) {
 var errErased = loop.Conflict("digests", "all of these samples are already erased")
 
 // complete adds all traces of the samples to the command.
-func (s *search) complete(ctx context.Context) error {
+func (s *search) complete(ctx context.Context) (err error) {
 	command, texts := s.command, []string{"NULL"}
 	for _, d := range s.digests {
 		s.wanted[d], texts = true, append(texts, api.SQLText(d.String()))
+	}
+	// Search these first: a sample that is judged meanwhile is in the view, or makes the command stale.
+	if command.Unjudged, err = s.Coordinator.Unjudged(ctx, s.wanted, s.present); err != nil {
+		return err
 	}
 	var spaces []state.SpaceVersion
 	s.Node.View(func(now *state.State) { spaces = now.Spaces() })
@@ -150,7 +162,7 @@ func (s *search) findMissing(ctx context.Context) error {
 		}
 	}
 	if i := slices.IndexFunc(s.digests, unknown); i >= 0 && err == nil {
-		return loop.NotFound("digests", "there is no sample %s; nothing was erased. If a worker is still delivering it, repeat the request when it is committed", s.digests[i])
+		return loop.NotFound("digests", "there is no sample %s; nothing was erased. If a worker has not delivered it yet, repeat the request when it has", s.digests[i])
 	}
 	return err
 }
