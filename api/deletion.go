@@ -68,7 +68,7 @@ type Deletion struct {
 	Evidence    int      `json:"evidence,omitempty" doc:"The evidence objects that counted those model versions and are deleted too. Their rounds cannot be replayed"`
 	Count       int64    `json:"count" doc:"The sum of dataset versions, samples and rows; see expect"`
 	Purged      bool     `json:"purged" doc:"Whether a garbage collection has completed since"`
-	InFlight    int64    `json:"in_flight,omitempty" doc:"For an erasure by condition: the leased or staged samples of the space, which it did not examine. Repeat the request when they are judged"`
+	Unexamined  string   `json:"unexamined,omitempty" doc:"For an erasure by condition: the samples of the space that it could not examine, and what to do about them"`
 	InSnapshots bool     `json:"in_snapshots,omitempty" doc:"In the list of deletions: whether a snapshot in the lake is older than the purge, and so may keep the data"`
 }
 

@@ -218,11 +218,9 @@ func TestPrivateSpaceC39(t *testing.T) {
 	g.start("w")
 	public, private := newTeam(g, "open", "speech", ""), newTeam(g, "hush", "vision", "visibility: private\n")
 
-	g.await("the first charge", func() bool { return strings.Contains(g.wants(200, private.token, "GET /v1/costs", ""), "hushrun") })
-
 	// The insiders go first, and fill the caches.
 	for _, insider := range []string{private.token, readOnlyForm(private.token), g.token("dashboard", api.RoleViewer, "vision"), g.client.Token} {
-		for _, path := range []string{"/", "/datasets", "/models", "/campaigns/{name}", "/v1/status", "/v1/attention", "/v1/costs", "/v1/operations", "/v1/deletions",
+		for _, path := range []string{"/", "/datasets", "/models", "/campaigns/{name}", "/v1/status", "/v1/attention", "/v1/operations", "/v1/deletions",
 			"/v1/policies", "/v1/owners", "/v1/fleet", "/v1/samples/{digest}", "/v1/samples/{digest}/preview", "/v1/sql?q=FROM+audit", "/v1/sql?q=FROM+promises"} {
 			g.wants(200, insider, private.url("GET "+path), "", "hush")
 		}

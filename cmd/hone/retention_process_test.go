@@ -129,6 +129,7 @@ func erasePerson(s signals, lake string, nodes map[string]string) {
 
 	byName, byGroup := "example LIKE '"+person+"%'", `"group" = '`+person+`'`
 	s.try("", 0, "erased from both@1, field@1, field@2, real@1, secret@1 samples 1", "sample", "erase", "--space", "shapes", "--where", byName, "--dry-run")
+	s.try("", 0, "only for identical samples: secret;", "sample", "erase", "--space", "shapes", "--where", byName, "--dry-run")
 	s.try("", cmdutil.ExitUsage, "pass --yes", "sample", "erase", digest, "--reason", "request 7")
 	s.try("", 0, "rows 2 of models net@1 evidence 1 object", "sample", "erase", digest, "--reason", "request 7", "--yes")
 	s.try("", 0, "rows 7", "outcomes", "delete", "--space", "shapes", "--where", byGroup, "--reason", "request 7", "--yes")

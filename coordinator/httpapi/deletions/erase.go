@@ -22,8 +22,7 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 	if byCondition := asked.Where != "" || asked.Space != ""; byCondition == (len(asked.Digests) > 0) {
 		return api.Deletion{}, &loop.Error{Field: "digests", Problem: "samples are selected either by digest or by a condition", Remedy: "give digests, or space and where"}
 	}
-	// Count before the search, so that a sample that is committed meanwhile is counted or examined.
-	inFlight := c.Coordinator.InFlight(asked.Space)
+	unexamined := c.unexamined(asked.Space) // before the search, so that a sample that is committed meanwhile is counted or examined
 	d, err := c.delete(ctx, &asked.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
 		s := &search{routes: c, command: command, asked: asked, wanted: map[loop.Digest]bool{}, present: map[loop.Digest]bool{}, erased: map[loop.Digest]bool{}, addresses: map[loop.Address]bool{}}
 		if s.digests = asked.Digests; len(s.digests) == 0 {
@@ -33,11 +32,28 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 		}
 		return s.complete(ctx)
 	})
-	if inFlight > 0 && (errors.Is(err, loop.ErrNotFound) || errors.Is(err, errErased)) {
-		err = loop.NotFound("where", "no samples of space %q match the condition; nothing was erased. Samples in flight were not examined: %d; repeat the request when they are judged", asked.Space, inFlight)
+	if unexamined != "" && (errors.Is(err, loop.ErrNotFound) || errors.Is(err, errErased)) {
+		err = loop.NotFound("where", "no samples of space %q match the condition; nothing was erased. %s", asked.Space, unexamined)
 	}
-	d.InFlight = inFlight
+	d.Unexamined = unexamined
 	return d, err
+}
+
+// unexamined describes the samples of a space that a condition cannot select, because they have no row.
+func (c *routes) unexamined(space string) string {
+	var notes []string
+	c.Node.View(func(s *state.State) {
+		protected := slices.DeleteFunc(s.Datasets(), func(name string) bool {
+			return !slices.ContainsFunc(s.DatasetVersions(name), func(v state.DatasetVersion) bool { return v.Protected() && v.Import.Space == space })
+		})
+		if len(protected) > 0 {
+			notes = append(notes, fmt.Sprintf("Protected datasets were searched only for identical samples: %s; erase their other samples by digest.", strings.Join(protected, ", ")))
+		}
+	})
+	if inFlight := c.Coordinator.InFlight(space); inFlight > 0 {
+		notes = append(notes, fmt.Sprintf("Samples in flight were not examined: %d; repeat the request when they are judged.", inFlight))
+	}
+	return strings.Join(notes, " ")
 }
 
 // search finds every trace of some samples, and adds them to a command. The view knows the committed samples and the

@@ -69,8 +69,8 @@ func write(w io.Writer, d *api.Deletion) {
 		evidence = cmdutil.Counted(d.Evidence, "object") + "; their rounds can no longer be replayed"
 	}
 	cmdutil.WriteFields(w, verb, what, versions, abridged(d.Datasets), "samples", samples, "rows", rows, "of models", abridged(d.Models), "evidence", evidence)
-	if d.InFlight > 0 {
-		fmt.Fprintf(w, "Samples in flight were not examined: %d; repeat the request when they are judged.\n", d.InFlight)
+	if d.Unexamined != "" {
+		fmt.Fprintln(w, d.Unexamined)
 	}
 	if !d.DryRun {
 		fmt.Fprintln(w, "The bytes stay in the lake until garbage collection. To remove them now: hone lake gc --replace-snapshots")

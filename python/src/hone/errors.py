@@ -127,7 +127,7 @@ def problem(status: int, content_type: str, body: bytes, headers: Mapping[str, s
             wrong = document.get("rows")
             rows = [row for row in wrong if isinstance(row, int)] if isinstance(wrong, list) else []
     if not detail:
-        detail = _foreign(status, body.decode("utf-8", "replace").strip(), named.get("location", ""))
+        detail = _foreign(status, printable(body.decode("utf-8", "replace")).strip(), named.get("location", ""))
     if status not in (429, 502, 503, 504):
         return HoneError(detail, status=status, mistakes=mistakes, rows=rows)
     error = Unavailable(detail, status=status, mistakes=mistakes, rows=rows)
