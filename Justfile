@@ -121,6 +121,10 @@ dispatch *args:
     cd bench/peers && go build -o ../../.peers .
     go run -tags {{tags}} ./bench dispatch --peers ./.peers {{args}}
 
+# Measure each operation on campaigns of 500,000 and 5 million samples; needs 20 GB of disk. E.g. `just scale --samples 50000`.
+scale *args:
+    go run -tags {{tags}} ./bench scale {{args}}
+
 # Measure the gates' speed and accuracy, e.g. `just gates --part bytes`: a few minutes per part.
 gates *args:
     go run -tags {{tags}} ./bench gates {{args}}

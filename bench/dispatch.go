@@ -31,6 +31,8 @@ type dispatchOptions struct {
 	// hone is the product's binary.
 	hone   string
 	cycles []cycle
+	// nodes is the size of a cluster; 0 means three.
+	nodes int
 	// unit is the number of samples per unit, and payload the bytes per sample.
 	unit, payload int
 	seconds       time.Duration

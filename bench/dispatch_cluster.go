@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,7 @@ const (
 	secure cycle = "secure"
 )
 
-// cluster is three nodes, each a separate process.
+// cluster is several nodes, each a separate process.
 type cluster struct {
 	cycle  cycle
 	client *api.Client
@@ -51,7 +52,7 @@ type node struct {
 // startWithin is the timeout for a node to start or catch up.
 const startWithin = time.Minute
 
-// start starts three empty nodes and waits until all are voters.
+// start starts empty nodes and waits until all are voters.
 func (o *dispatchOptions) start(ctx context.Context, of cycle) (_ *cluster, err error) {
 	dir, err := os.MkdirTemp(o.dir, string(of)+"-")
 	if err != nil {
@@ -75,7 +76,7 @@ func (o *dispatchOptions) start(ctx context.Context, of cycle) (_ *cluster, err 
 		}
 		scheme, token = "https://", authority.Token(ca.NodeToken).Encode()
 	}
-	for i := range 3 {
+	for i := range cmp.Or(o.nodes, 3) {
 		http, peer, err := freePorts()
 		if err != nil {
 			return nil, err
@@ -158,7 +159,7 @@ func (n *node) kill() {
 
 // settled waits until all nodes vote and are healthy.
 func (c *cluster) settled(ctx context.Context) error {
-	return until(ctx, startWithin, "three nodes vote", func() bool {
+	return until(ctx, startWithin, "all nodes vote", func() bool {
 		cluster, err := c.client.Cluster(ctx)
 		if err != nil {
 			return false

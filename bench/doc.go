@@ -34,6 +34,9 @@
 //
 // lineage measures the latency of tracing one of ten million samples to its causes.
 //
+// scale measures the CPU time, memory and disk of each operation on a campaign of millions of samples, at several
+// sizes; see docs/capacity.md.
+//
 // schedule compares the scheduler's makespan and cost with a lower bound and with baseline schedulers. Fleets are
 // simulated in virtual time, with the leader's scheduler.
 //

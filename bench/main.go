@@ -36,7 +36,7 @@ func main() {
 			}
 			return nil
 		},
-		Commands: []*cli.Command{decisionCommand(), acceptCommand(), scheduleCommand(), dispatchCommand(), workerCommand(), loaderCommand(), analyticsCommand(), lineageCommand(), realCommand(), gates.Command(writeGates), webCommand(), coreNodeCommand()},
+		Commands: []*cli.Command{decisionCommand(), acceptCommand(), scheduleCommand(), dispatchCommand(), workerCommand(), loaderCommand(), analyticsCommand(), lineageCommand(), scaleCommand(), realCommand(), gates.Command(writeGates), webCommand(), coreNodeCommand()},
 	}
 	if err := app.RunContext(ctx, os.Args); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)

@@ -1,0 +1,148 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+)
+
+// scaleOptions are the flags of bench scale.
+type scaleOptions struct {
+	dispatchOptions
+	sizes []int
+	skip  []string
+	// python is an interpreter, and source the directory that holds the package hone.
+	python, source string
+	format         string
+	timeout        time.Duration
+}
+
+func scaleCommand() *cli.Command {
+	var names []string
+	for _, s := range scaleSteps[1:] {
+		names = append(names, s.name)
+	}
+	return &cli.Command{
+		Name:  "scale",
+		Usage: "measure CPU time, memory and disk of each operation on a large campaign, at several sizes",
+		Description: `For each size, new servers and one worker run a campaign of 64-byte samples in ten rounds, with the
+duplicates gate. The leader is killed in the sixth round. The counts are checked, and then each
+operation is measured once. Figures go to stderr as they are measured, and the table to stdout.
+It needs Linux. docs/capacity.md describes the method.`,
+		UsageText: "bench scale --samples 500000,5000000\n" +
+			"bench scale --samples 50000 --nodes 3 --skip export,log_scores",
+		Flags: []cli.Flag{
+			&cli.IntSliceFlag{Name: "samples", Usage: "the campaign's size, repeatable", Value: cli.NewIntSlice(500_000, 5_000_000)},
+			&cli.IntFlag{Name: "nodes", Usage: "servers in the cluster", Value: 1},
+			&cli.StringSliceFlag{Name: "skip", Usage: "a `STEP` to leave out, with those that need it, repeatable: " + strings.Join(names, ", ")},
+			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
+			&cli.StringFlag{Name: "python", Usage: "the `FILE` of a Python interpreter", Value: "python3"},
+			&cli.StringFlag{Name: "python-path", Usage: "the `DIR` that holds the Python package hone", Value: "python/src"},
+			&cli.StringFlag{Name: "format", Usage: "the export's `LAYOUT`", Value: "webdataset"},
+			&cli.StringFlag{Name: "dir", Usage: "write the data under `DIR`; it is deleted after each size", DefaultText: "the temporary directory"},
+			&cli.DurationFlag{Name: "timeout", Usage: "the `TIME` after which a step counts as failed", Value: time.Hour},
+		},
+		Action: func(c *cli.Context) (err error) {
+			o := &scaleOptions{dispatchOptions: dispatchOptions{log: os.Stderr, hone: c.String("hone"), nodes: c.Int("nodes")},
+				sizes: c.IntSlice("samples"), python: c.String("python"), format: c.String("format"), timeout: c.Duration("timeout")}
+			if c.NArg() > 0 {
+				return fmt.Errorf("scale takes no argument, got %q", c.Args().First())
+			}
+			if o.nodes < 1 || slices.Min(o.sizes) < 100 {
+				return errors.New("--nodes must be at least 1, and --samples at least 100")
+			}
+			if c.IsSet("skip") {
+				if o.skip, err = chosenOf("skip", c.StringSlice("skip"), names); err != nil {
+					return err
+				}
+			}
+			if o.source, err = filepath.Abs(c.String("python-path")); err != nil {
+				return err
+			}
+			if o.dir, err = os.MkdirTemp(c.String("dir"), "hone-scale-"); err != nil {
+				return err
+			}
+			defer os.RemoveAll(o.dir)
+			if err := o.build(c.Context); err != nil {
+				return err
+			}
+			return o.run(c.Context, os.Stdout)
+		},
+	}
+}
+
+// run measures each size and prints the table, even if a step fails.
+func (o *scaleOptions) run(ctx context.Context, w io.Writer) (failed error) {
+	columns := make([][]scaleRow, len(o.sizes))
+	for i, size := range o.sizes {
+		r := &scaleRun{scaleOptions: o, size: size}
+		if err := r.run(ctx); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("%d samples: %w", size, err))
+		}
+		if columns[i] = r.rows; ctx.Err() != nil {
+			break
+		}
+	}
+	_, err := fmt.Fprintf(w, "%s · --nodes %d\n\n%s", machineAndDate(), o.nodes, scaleTable(o.sizes, columns))
+	return errors.Join(failed, err)
+}
+
+// scaleRow is the cost of one operation at one size: a figure for each of scaleFigures. Trailing ones may be missing.
+type scaleRow struct {
+	operation string
+	figures   []float64
+}
+
+var scaleFigures = []string{"CPU s", "peak MiB", "disk MiB"}
+
+// scaleTable formats a row per operation. Each figure has a column per size, and one for the ratio of the last size's
+// to the first's. A cell is empty if its step failed.
+func scaleTable(sizes []int, columns [][]scaleRow) string {
+	header := []string{"operation"}
+	for _, name := range scaleFigures {
+		for _, size := range sizes {
+			header = append(header, name+", "+strconv.Itoa(size))
+		}
+		if len(sizes) > 1 {
+			header = append(header, "ratio")
+		}
+	}
+	var rows [][]string
+	for _, first := range slices.Concat(columns...) {
+		if slices.ContainsFunc(rows, func(row []string) bool { return row[0] == first.operation }) {
+			continue
+		}
+		row := []string{first.operation}
+		for f := range scaleFigures {
+			values, cells := make([]float64, len(sizes)), make([]string, len(sizes))
+			for i, column := range columns {
+				for _, r := range column {
+					if r.operation == first.operation && f < len(r.figures) {
+						values[i], cells[i] = r.figures[f], figure(r.figures[f])
+					}
+				}
+			}
+			row = append(row, cells...)
+			switch last := len(sizes) - 1; {
+			case last == 0:
+			case values[0] > 0 && cells[last] != "":
+				row = append(row, strconv.FormatFloat(values[last]/values[0], 'f', 1, 64))
+			default:
+				row = append(row, "")
+			}
+		}
+		rows = append(rows, row)
+	}
+	var b strings.Builder
+	writeMarkdown(&b, header, rows)
+	return b.String()
+}

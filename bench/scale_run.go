@@ -1,0 +1,200 @@
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"hone/api"
+	"hone/gpuworker"
+	"hone/loop"
+)
+
+// scaleRun is the benchmark at one size.
+type scaleRun struct {
+	*scaleOptions
+	size    int
+	cluster *cluster
+	client  *api.Client
+	// data holds the nodes' directories and the lake, and urls lists the nodes.
+	data, urls string
+	servers    processMeter
+	rows       []scaleRow
+	// rounds and revisions count the published versions, and samples is the size of the latest.
+	rounds, revisions, samples int
+	// digests are samples that a step's preparation has looked up.
+	digests []loop.Digest
+}
+
+// run starts the servers and a worker, and measures each step. A failed step ends only the steps that need it.
+func (r *scaleRun) run(ctx context.Context) (failed error) {
+	o := r.dispatchOptions
+	o.dir = filepath.Join(r.dir, "run")
+	r.data = o.dir
+	if err := os.Mkdir(r.data, 0o700); err != nil {
+		return err
+	}
+	defer os.RemoveAll(r.data)
+	c, err := o.start(ctx, product)
+	if err != nil {
+		return err
+	}
+	defer c.stop()
+	var urls []string
+	for _, n := range c.nodes {
+		urls = append(urls, n.url)
+		r.servers.add(n.process.Process.Pid)
+	}
+	r.cluster, r.client, r.urls = c, c.client, strings.Join(urls, ",")
+	agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{Server: r.urls, Name: "w", Slots: 2, Dir: filepath.Join(r.data, "worker"),
+		Generators: []gpuworker.Generator{hexGenerator{}}, MaxBackoff: time.Second})
+	if err != nil {
+		return err
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	running.Go(func() { stop(agent.Run(ctx)) })
+	running.Go(func() { r.servers.poll(ctx, 200*time.Millisecond) })
+
+	var done []string
+	for _, s := range scaleSteps {
+		if slices.Contains(r.skip, s.name) || s.needs != "" && !slices.Contains(done, s.needs) {
+			continue
+		}
+		if err := r.measure(ctx, s); err != nil {
+			fmt.Fprintf(r.log, "%d samples, %s: failed: %v\n", r.size, s.operation, err)
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", s.name, err))
+		} else {
+			done = append(done, s.name)
+		}
+		if ctx.Err() != nil {
+			return errors.Join(failed, context.Cause(ctx))
+		}
+	}
+	return failed
+}
+
+// measure runs a step, and records the servers' cost and that of the step's client process.
+func (r *scaleRun) measure(ctx context.Context, s scaleStep) error {
+	ctx, cancel := context.WithTimeout(ctx, r.timeout)
+	defer cancel()
+	unmeasured := func(do func(*scaleRun, context.Context) error) error {
+		if do == nil {
+			return nil
+		}
+		if err := do(r, ctx); err != nil {
+			return err
+		}
+		return r.servers.settle(ctx, r.nodes)
+	}
+	if err := unmeasured(s.prepare); err != nil {
+		return err
+	}
+	r.servers.reset()
+	before, _ := r.servers.read()
+	began := time.Now()
+	var client []float64
+	var err error
+	if s.client != nil {
+		client, err = r.measureClient(ctx, s.client(r))
+	} else {
+		err = s.do(r, ctx)
+	}
+	took := time.Since(began)
+	if err := errors.Join(err, r.servers.settle(ctx, r.nodes)); err != nil {
+		return err
+	}
+	after, peak := r.servers.read()
+	cpu := (after - before).Seconds()
+	r.record(s.operation, took, cpu, peak, diskMiB(r.data))
+	if s.needs == "" {
+		r.record(s.operation+": a million samples (µs per sample)", took, cpu*1e6/float64(r.size))
+	}
+	if client != nil {
+		r.record(s.operation+": the client", took, client...)
+	}
+	return unmeasured(s.check)
+}
+
+func (r *scaleRun) record(operation string, took time.Duration, figures ...float64) {
+	r.rows = append(r.rows, scaleRow{operation, figures})
+	line := fmt.Sprintf("%d samples, %s:", r.size, operation)
+	for i, f := range figures {
+		line += fmt.Sprintf(" %s %s,", figure(f), scaleFigures[i])
+	}
+	fmt.Fprintf(r.log, "%s in %.1f s\n", line, took.Seconds())
+}
+
+// measureClient runs a command, and returns its CPU seconds, its peak memory and the size of what it has exported.
+func (r *scaleRun) measureClient(ctx context.Context, args []string) ([]float64, error) {
+	defer os.RemoveAll(r.exported())
+	var meter processMeter
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	state, err := r.command(ctx, args, func(pid int) {
+		meter.add(pid)
+		go meter.poll(ctx, 20*time.Millisecond)
+	})
+	if err != nil {
+		return nil, err
+	}
+	_, peak := meter.read()
+	return []float64{(state.UserTime() + state.SystemTime()).Seconds(), peak, diskMiB(r.exported())}, nil
+}
+
+// exported is the directory for an export and its metadata.
+func (r *scaleRun) exported() string { return filepath.Join(r.dir, "export") }
+
+// command runs a client of the servers to its end.
+func (r *scaleRun) command(ctx context.Context, args []string, started func(pid int)) (*os.ProcessState, error) {
+	c := exec.CommandContext(ctx, args[0], args[1:]...)
+	c.Env = append(os.Environ(), "HONE_SERVER="+r.urls, "HONE_TOKEN=", "HONE_TOKEN_FILE=", "PYTHONPATH="+r.source)
+	var stderr strings.Builder
+	c.Stderr = &stderr
+	if err := c.Start(); err != nil {
+		return nil, err
+	}
+	started(c.Process.Pid)
+	if err := c.Wait(); err != nil {
+		return nil, fmt.Errorf("%s: %w\n%s", filepath.Base(args[0]), err, stderr.String())
+	}
+	return c.ProcessState, nil
+}
+
+// cli runs a command of hone.
+func (r *scaleRun) cli(ctx context.Context, args ...string) error {
+	_, err := r.command(ctx, append([]string{r.hone}, args...), func(int) {})
+	return err
+}
+
+// hexGenerator makes samples of 64 hexadecimal digits. One attempt in a thousand repeats a fixed text, which the
+// duplicates gate must reject; the first ten indices never do, so that steps can name them.
+type hexGenerator struct{}
+
+func (hexGenerator) Describe() loop.Generator { return maker }
+
+func (hexGenerator) Make(_ context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
+	for _, s := range work.Samples {
+		seed := s.Seed
+		if seed%1000 == 0 && s.Name.Index >= 10 && s.Name.Attempt == 0 {
+			seed = 0
+		}
+		sum := sha256.Sum256(binary.BigEndian.AppendUint64(nil, seed))
+		if err := emit(s.Name.Index, []loop.Member{{Ext: "text.txt", Bytes: hex.AppendEncode(nil, sum[:])}}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
