@@ -13,11 +13,13 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"hone/internal/wait"
 	"hone/internal/wire"
 	"hone/loop"
 )
@@ -29,6 +31,8 @@ const (
 	uploadStall     = 3 * uploadHeartbeat
 	// firstRetry and longestRetry bound the exponential backoff of direct uploads after a failure.
 	firstRetry, longestRetry = time.Minute, time.Hour
+	// putAttempts is how often a PUT is tried before the direct upload counts as failed.
+	putAttempts = 3
 )
 
 // errNotShared means that the lake is a directory which this machine does not see. This is normal.
@@ -113,7 +117,7 @@ func (a *Agent) uploadDirectly(ctx context.Context, l *link, h *held, bundle io.
 	defer l.targets.Delete(unit.ID())
 	l.socket.post(wire.Frame{Upload: &wire.Upload{Unit: unit.ID(), Size: h.size}})
 
-	body := &progressReader{ctx: ctx, in: io.NewSectionReader(bundle, 0, h.size)}
+	body := &progressReader{ctx: ctx, in: bundle}
 	done := make(chan error, 1)
 	ticker := time.NewTicker(uploadHeartbeat)
 	defer ticker.Stop()
@@ -152,12 +156,18 @@ func (l *link) target(t *wire.Target) {
 	}
 }
 
-func (a *Agent) transfer(ctx context.Context, t *wire.Target, u loop.Unit, body io.Reader, size int64) error {
+func (a *Agent) transfer(ctx context.Context, t *wire.Target, u loop.Unit, body io.ReaderAt, size int64) error {
 	switch {
 	case t.URL != "":
-		return a.put(ctx, t.URL, body, size)
+		backoff := wait.Backoff{Min: 200 * time.Millisecond, Max: time.Second}
+		for attempt := 1; ; attempt++ {
+			transient, err := a.put(ctx, t.URL, io.NewSectionReader(body, 0, size), size)
+			if !transient || attempt == putAttempts || !backoff.Wait(ctx) {
+				return err
+			}
+		}
 	case t.Draft != "":
-		return fillDraft(cmp.Or(a.o.Lake, t.Dir), a.o.Name, u, t.Draft, body)
+		return fillDraft(cmp.Or(a.o.Lake, t.Dir), a.o.Name, u, t.Draft, io.NewSectionReader(body, 0, size))
 	}
 	return fmt.Errorf("the leader issued no upload target: %s", t.Problem)
 }
@@ -165,29 +175,34 @@ func (a *Agent) transfer(ctx context.Context, t *wire.Target, u loop.Unit, body 
 // errorCode finds the code in an S3 error document, whose other fields may repeat the signature.
 var errorCode = regexp.MustCompile(`<Code>(\w{1,64})</Code>`)
 
+// transientStatuses are the responses that object stores ask their clients to retry.
+var transientStatuses = []int{http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError,
+	http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
+
 // put uploads to a presigned URL. It sends no token and follows no redirect, and its errors omit the URL's query, which
-// is a credential.
-func (a *Agent) put(ctx context.Context, presigned string, body io.Reader, size int64) error {
+// is a credential. transient reports whether it failed in a way that a retry may fix.
+func (a *Agent) put(ctx context.Context, presigned string, body io.Reader, size int64) (transient bool, _ error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPut, presigned, body)
 	if invalid, ok := errors.AsType[*url.Error](err); ok {
-		return fmt.Errorf("the upload URL: %w", invalid.Err)
+		return false, fmt.Errorf("the upload URL: %w", invalid.Err)
 	} else if err != nil {
-		return err
+		return false, err
 	}
 	request.ContentLength = size
 	response, err := a.o.Transport.RoundTrip(request)
 	if err != nil {
-		return fmt.Errorf("PUT to %s: %w", request.URL.Host, err)
+		return true, fmt.Errorf("PUT to %s: %w", request.URL.Host, err)
 	}
 	defer response.Body.Close()
 	document, _ := io.ReadAll(io.LimitReader(response.Body, 4<<10)) // only for the message
 	if response.StatusCode/100 == 2 {
-		return nil
+		return false, nil
 	}
+	transient = slices.Contains(transientStatuses, response.StatusCode)
 	if code := errorCode.FindSubmatch(document); code != nil {
-		return fmt.Errorf("PUT to %s: %s: %s", request.URL.Host, response.Status, code[1])
+		return transient || string(code[1]) == "RequestTimeout", fmt.Errorf("PUT to %s: %s: %s", request.URL.Host, response.Status, code[1])
 	}
-	return fmt.Errorf("PUT to %s: %s", request.URL.Host, response.Status)
+	return transient, fmt.Errorf("PUT to %s: %s", request.URL.Host, response.Status)
 }
 
 // fillDraft writes a bundle into the empty file that the leader has just created in the worker's staging area, and
@@ -226,14 +241,14 @@ func fillDraft(dir, worker string, u loop.Unit, draft string, body io.Reader) (e
 // progressReader records that bytes were read, and fails once its context is done.
 type progressReader struct {
 	ctx      context.Context
-	in       io.Reader
+	in       io.ReaderAt
 	advanced atomic.Bool
 }
 
-func (r *progressReader) Read(p []byte) (int, error) {
+func (r *progressReader) ReadAt(p []byte, offset int64) (int, error) {
 	if err := r.ctx.Err(); err != nil {
 		return 0, err
 	}
 	r.advanced.Store(true)
-	return r.in.Read(p)
+	return r.in.ReadAt(p, offset)
 }

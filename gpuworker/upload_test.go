@@ -162,6 +162,48 @@ func TestDirectUploadsC19(t *testing.T) {
 	}
 }
 
+// A transient error of the store is retried with the whole bundle, a bounded number of times; other errors are not.
+func TestTransientUploadErrorsAreRetried(t *testing.T) {
+	const disconnect = 0
+	for name, c := range map[string]struct {
+		status, failures int
+		code             string
+		requests         int
+		stored           bool
+	}{
+		"an internal error":   {http.StatusInternalServerError, 1, "InternalError", 2, true},
+		"throttling":          {http.StatusServiceUnavailable, 2, "SlowDown", 3, true},
+		"an idle connection":  {http.StatusBadRequest, 1, "RequestTimeout", 2, true},
+		"a closed connection": {disconnect, 1, "", 2, true},
+		"an outage":           {http.StatusBadGateway, 9, "", putAttempts, false},
+		"a denied request":    {http.StatusForbidden, 9, "AccessDenied", 1, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			const bundle = "the bytes of a bundle"
+			var requests atomic.Int32
+			u := units(1, 5)[0]
+			target, _ := presigning(t, func(w http.ResponseWriter, r *http.Request) {
+				if got, err := io.ReadAll(r.Body); string(got) != bundle {
+					t.Errorf("the store got %q, %v", got, err)
+				}
+				if int(requests.Add(1)) > c.failures {
+					return
+				}
+				if c.status == disconnect {
+					panic(http.ErrAbortHandler)
+				}
+				http.Error(w, "<Error><Code>"+c.code+"</Code></Error>", c.status)
+			}).issue("w1", u)
+			a := &Agent{o: AgentOptions{Transport: &http.Transport{DisableKeepAlives: true}}}
+			err := a.transfer(t.Context(), &wire.Target{URL: target.URL}, u, strings.NewReader(bundle), int64(len(bundle)))
+			if (err == nil) != c.stored || int(requests.Load()) != c.requests {
+				t.Errorf("%d requests, want %d: %v", requests.Load(), c.requests, err)
+			}
+		})
+	}
+}
+
 // A direct upload survives a failover, unless the next leader does not offer direct uploads, like an older build.
 func TestDirectUploadAfterFailover(t *testing.T) {
 	for _, offered := range []bool{true, false} {
