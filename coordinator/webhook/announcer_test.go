@@ -207,6 +207,29 @@ func TestUsersTextMentionsNobody(t *testing.T) {
 	}
 }
 
+// lastQuery is an endpoint that accepts every message, and records the query of its URL.
+type lastQuery string
+
+func (q *lastQuery) RoundTrip(r *http.Request) (*http.Response, error) {
+	*q = lastQuery(r.URL.RawQuery)
+	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+}
+
+// Only Discord is asked to confirm a message. The other URLs stay as they are, since some are signed.
+func TestDiscordConfirmsMessages(t *testing.T) {
+	for _, c := range []struct{ format, query, want string }{
+		{api.WebhookDiscord, "", "wait=true"},
+		{api.WebhookDiscord, "?wait=false&thread_id=7", "thread_id=7&wait=true"},
+		{api.WebhookTeams, "?sv=1&sig=a%2fb", "sv=1&sig=a%2fb"},
+	} {
+		var got lastQuery
+		to := &state.Endpoint{URL: "http://localhost/hook" + c.query, Format: c.format, Secret: testSecret}
+		if _, err := New(Options{Transport: &got}).send(t.Context(), to, &message{}); err != nil || string(got) != c.want {
+			t.Errorf("%s%s: the query is %q, want %q; %v", c.format, c.query, got, c.want, err)
+		}
+	}
+}
+
 // The expected value is that of the Python package standardwebhooks.
 func TestSignature(t *testing.T) {
 	key, err := signingKey(testSecret)

@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"hone/api"
 	"hone/coordinator/state"
 	"hone/loop"
 )
@@ -70,6 +71,11 @@ func (a *Announcer) send(ctx context.Context, to *state.Endpoint, m *message) (r
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.URL, bytes.NewReader(body))
 	if err != nil {
 		return 0, errors.New("its URL is invalid")
+	}
+	if to.Format == api.WebhookDiscord { // without wait, Discord acknowledges a message that it then fails to save
+		query := request.URL.Query()
+		query.Set("wait", "true")
+		request.URL.RawQuery = query.Encode()
 	}
 	timestamp := strconv.FormatInt(now.Unix(), 10)
 	request.Header = http.Header{"Content-Type": {"application/json"}, "User-Agent": {"hone"},
