@@ -1,29 +1,46 @@
-# Gate machines, scaled by KEDA. Before you apply it, replace "hone" by an image with your gate programs.
-# They use the secret "hone-lake" of servers.yaml, and KEDA the authentication "hone-keda" of scaling.yaml.
-#
-#     hone token create gates --role gate > token
-#     kubectl create secret generic hone-gates --from-file=token
+# Generated from deploy/chart by "just manifests"; edit a copy. Replace the image "hone" with yours, and any
+# "default" in a URL with your namespace. docs/fleet.md shows how to create the secrets.
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: hone-gates
   labels: {app: hone-gates}
 spec:
-  # No "replicas": each "kubectl apply" would reset the number that KEDA or "kubectl scale" has set.
+  # No "replicas": each update would reset the number that KEDA or "kubectl scale" has set.
+  # An old pod stops before its replacement starts, because the cluster may have no room for both.
+  strategy:
+    rollingUpdate: {maxSurge: 0, maxUnavailable: 100%}
   selector:
     matchLabels: {app: hone-gates}
   template:
     metadata:
-      labels: {app: hone-gates}
+      labels:
+        app: hone-gates
     spec:
-      # --grace below is a few seconds less.
-      terminationGracePeriodSeconds: 30
-      # The pod's own process 1 then reaps the orphans of gate programs.
+      automountServiceAccountToken: false
+      # The pod's own process 1 then reaps the orphans of generators and gate programs.
       shareProcessNamespace: true
-      securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      # --grace below is five seconds less.
+      terminationGracePeriodSeconds: 30
       containers:
         - name: gates
-          image: hone
+          image: "hone"
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+          resources:
+            limits:
+              memory: 6Gi
+            requests:
+              cpu: "8"
+              memory: 6Gi
           env:
             - name: NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -45,9 +62,6 @@ spec:
             - --slots=8
             - --grace=25s
             # - --gate-cmd=sharp=python3 gate.py
-          resources:
-            requests: {cpu: "8", memory: 6Gi}
-            limits: {memory: 6Gi}
           volumeMounts:
             - {name: data, mountPath: /data}
       volumes:
@@ -61,7 +75,6 @@ metadata:
 spec:
   scaleTargetRef:
     name: hone-gates
-  # Machines audit each other. With gates that the servers have too, 0 is enough.
   minReplicaCount: 2
   maxReplicaCount: 32
   pollingInterval: 15
@@ -69,10 +82,9 @@ spec:
   triggers:
     - type: metrics-api
       metadata:
-        # Replace "default" by the servers' namespace.
+        # KEDA runs in another namespace, so this URL names that of the servers.
         url: https://hone.default.svc:7070/v1/gates
         valueLocation: pool.wanted_slots
-        # The same as --slots.
         targetValue: "8"
         authMode: bearer
       authenticationRef: {name: hone-keda}

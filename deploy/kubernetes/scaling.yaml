@@ -1,9 +1,6 @@
-# Autoscaling: KEDA starts workers when their generator has work, and scales to zero when it has
-# none. There is one worker per 500 samples; set that to about ten minutes of one worker's output.
-#
-# KEDA needs a token, and must trust the cluster's CA: mount ca.pem under /custom/ca in its operator.
-#
-#     kubectl create secret generic hone-keda --from-literal=token="$(hone token create keda --role viewer)"
+# Generated from deploy/chart by "just manifests"; edit a copy. Replace the image "hone" with yours, and any
+# "default" in a URL with your namespace. docs/fleet.md shows how to create the secrets.
+---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:
@@ -18,7 +15,7 @@ spec:
   triggers:
     - type: metrics-api
       metadata:
-        # Replace "default" with the servers' namespace.
+        # KEDA runs in another namespace, so this URL names that of the servers.
         url: https://hone.default.svc:7070/v1/demand?generator=shapes
         valueLocation: samples
         targetValue: "500"

@@ -1,31 +1,51 @@
-# Workers with one GPU each. Before you apply this, replace the image "hone" with one that has your
-# generator, and the generator "shapes" (built in, needs no GPU) with yours.
-#
-#     hone token create gpus --role worker > token
-#     kubectl create secret generic hone-worker --from-file=token
+# Generated from deploy/chart by "just manifests"; edit a copy. Replace the image "hone" with yours, and any
+# "default" in a URL with your namespace. docs/fleet.md shows how to create the secrets.
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: hone-worker
   labels: {app: hone-worker}
 spec:
-  # No "replicas": each "kubectl apply" would reset the number that KEDA or "kubectl scale" has set.
+  # No "replicas": each update would reset the number that KEDA or "kubectl scale" has set.
+  # An old pod stops before its replacement starts, because the cluster may have no room for both.
+  strategy:
+    rollingUpdate: {maxSurge: 0, maxUnavailable: 100%}
   selector:
     matchLabels: {app: hone-worker}
   template:
     metadata:
-      labels: {app: hone-worker}
+      labels:
+        app: hone-worker
     spec:
-      # The time that a pod has before it is killed. --grace below is a few seconds less.
-      terminationGracePeriodSeconds: 30
-      # The pod's own process 1 then reaps the orphans of generators.
+      automountServiceAccountToken: false
+      # The pod's own process 1 then reaps the orphans of generators and gate programs.
       shareProcessNamespace: true
-      securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
       tolerations:
-        - {key: nvidia.com/gpu, operator: Exists, effect: NoSchedule}
+        - effect: NoSchedule
+          key: nvidia.com/gpu
+          operator: Exists
+      # --grace below is five seconds less.
+      terminationGracePeriodSeconds: 30
       containers:
         - name: worker
-          image: hone
+          image: "hone"
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+          resources:
+            limits:
+              memory: 8Gi
+              nvidia.com/gpu: "1"
+            requests:
+              cpu: "2"
+              memory: 8Gi
           env:
             - name: NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -35,11 +55,11 @@ spec:
               value: https://hone.$(NAMESPACE).svc:7070
             - name: HONE_TOKEN
               valueFrom: {secretKeyRef: {name: hone-worker, key: token}}
-            # The image may have no user 1000. PyTorch and vLLM need a name, and a home for their caches.
-            - {name: USER, value: hone}
-            - {name: HOME, value: /cache}
-            # "graphics" is for EGL and Vulkan.
+            # The image may have no user 1000, but PyTorch and vLLM need a name, and a home for their caches.
+            # The capability "graphics" is for EGL and Vulkan.
+            - {name: HOME, value: "/cache"}
             - {name: NVIDIA_DRIVER_CAPABILITIES, value: "compute,utility,graphics,video"}
+            - {name: USER, value: "hone"}
           # GKE mounts the driver under /usr/local/nvidia and sets no paths. A shell appends them,
           # because "env" would replace those of your image.
           command:
@@ -57,9 +77,6 @@ spec:
             - --grace=25s
             - --gpus=all
             # - --generator-cmd=parts=python3 generator.py
-          resources:
-            requests: {cpu: "2", memory: 8Gi}
-            limits: {memory: 8Gi, nvidia.com/gpu: "1"}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: cache, mountPath: /cache}
