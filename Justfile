@@ -65,6 +65,14 @@ torture time="60m":
 secure:
     HONE_SECURE=1 go test -tags {{tags}} -timeout 30m -run 'TestFirstTaskOnASecureCluster|TestMigrationToTLS' -v ./cmd/hone
 
+# Test the chart on a real Kubernetes control plane and the Ray script on a real Ray, on loopback; needs Linux and micromamba.
+orchestrators *args:
+    .ci/orchestrators {{args}}
+
+# Generate deploy/kubernetes from the Helm chart.
+manifests:
+    .ci/manifests
+
 # Run the deterministic cluster simulation with fault injection, seed after seed; a failing seed prints how to reproduce it.
 simulate time="10m":
     HONE_SIMULATION={{time}} go test -timeout 0 -run 'TestSimulation$' -v ./internal/testing/simulation

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"hone/api"
@@ -184,39 +183,5 @@ PartitionName=all Nodes=HOST Default=YES MaxTime=INFINITE State=UP
 	}
 	if len(logs) != 2 {
 		t.Errorf("%d logs", len(logs))
-	}
-}
-
-// The script for Ray has workers wherever Ray places them, and drains them when it is ended.
-func TestRayWorkers(t *testing.T) {
-	s := newSite(t, "ray", "python3")
-	s.env = append(s.env, "RAY_USAGE_STATS_ENABLED=0", "RAY_ADDRESS=127.0.0.1:6399")
-	if err := s.run("ray", "get-auth-token", "--generate"); err != nil {
-		t.Log(err) // older versions have none
-	}
-	s.commands["ray"] = func() *exec.Cmd {
-		return s.on("ray", "start", "--head", "--block", "--node-ip-address=127.0.0.1", "--port=6399", "--num-cpus=2", "--include-dashboard=false")
-	}
-	s.start("ray")
-	s.await("Ray", func() bool { return s.run("ray", "status") == nil })
-	script, err := filepath.Abs("../../deploy/ray/workers.py")
-	if err != nil {
-		t.Fatal(err)
-	}
-	workers := launch(t, s.dir, "workers", s.on("python3", script, "--workers", "2", "--", "--verbose"), nil)
-	s.await("both workers", func() bool { return len(s.workers()) == 2 || !workers.alive() })
-	s.made(200)
-	if err := workers.cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	if code := workers.wait(s.ctx, t); code != 0 {
-		t.Errorf("the script ends with %d", code)
-	}
-	if left := s.workers(); len(left) > 0 {
-		t.Errorf("%d workers are left", len(left))
-	}
-	s.mourned["ray"] = true
-	if err := s.run("ray", "stop"); err != nil {
-		t.Error(err)
 	}
 }
