@@ -30,6 +30,8 @@ type Leader interface {
 	GatesChanged()
 	// UsedGates returns the gates that existing campaigns name.
 	UsedGates() []string
+	// Epoch returns the open lake epoch.
+	Epoch() uint64
 }
 
 // Lake tells the size of an object, to confirm that a machine's packs are in the leader's lake.

@@ -154,6 +154,14 @@ func TestMachineWithACopyOfTheLake(t *testing.T) {
 	}
 }
 
+// C18: garbage collection may delete a pack before the leader looks for it. That is not the machine's fault.
+func TestCollectedPackIsNotBlamedOnTheMachine(t *testing.T) {
+	w := newWorld(t, 0)
+	w.collections = 1
+	w.run(w.newMachine("m1", 1, packsElsewhere{w.lake, openLake(t)}, &textGate{}))
+	w.expect("1+0 by m1", w.deliver("a"))
+}
+
 func TestMachineWithAnotherClustersLake(t *testing.T) {
 	w := newWorld(t, 0)
 	m := w.newMachine("m1", 1, w.lake, &textGate{})

@@ -47,7 +47,9 @@ func (p *Pool) verify(ctx context.Context, s *session, j *job, r *response) ([]l
 		if key, err := lake.ParseKey(pack.Key); err != nil || key != (lake.Key{Kind: lake.Pack, Epoch: j.epoch, Digest: pack.Digest}) {
 			return nil, fmt.Errorf("invalid response: %q is not the key of a pack of epoch %d with digest %s", pack.Key, j.epoch, pack.Digest)
 		}
-		if size, err := p.o.Lake.Size(ctx, pack.Key); err != nil {
+		if size, err := p.o.Lake.Size(ctx, pack.Key); err != nil && p.o.Leader.Epoch() > j.epoch {
+			continue // garbage collection may have deleted it; a pack of a closed epoch is written again before its commit (C18)
+		} else if err != nil {
 			return nil, fmt.Errorf("the leader cannot find its pack, so its --lake may be a copy: %w", err)
 		} else if size != pack.Bytes {
 			return nil, fmt.Errorf("invalid response: pack %s has %d bytes, not %d", pack.Key, size, pack.Bytes)

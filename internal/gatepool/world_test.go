@@ -32,6 +32,8 @@ type world struct {
 	changed *sync.Cond
 	held    map[string]string
 	used    []string
+	// collections counts the epochs that were closed.
+	collections uint64
 }
 
 // textGate rejects the samples whose text is "bad".
@@ -82,6 +84,7 @@ func openLake(t *testing.T) *lake.Lake {
 
 func (w *world) AdmitGateMachine() (context.Context, error) { return w.t.Context(), nil }
 func (w *world) UsedGates() []string                        { return w.used }
+func (w *world) Epoch() uint64                              { return epoch + w.collections }
 
 func (w *world) GateMachineStanding(name, _ string) (standing, reason string) {
 	w.mu.Lock()
