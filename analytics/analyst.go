@@ -120,7 +120,7 @@ func (v *View) ask(ctx context.Context, query string, atLeast uint64, put func(c
 
 // whenReached calls do as a registered read, once the view has applied atLeast.
 func (v *View) whenReached(ctx context.Context, atLeast uint64, do func(context.Context) error) error {
-	if err := v.waitToAsk(ctx, atLeast); err != nil {
+	if err := v.Wait(ctx, atLeast); err != nil {
 		return fmt.Errorf("query: %w", err)
 	}
 	ctx, leave, err := v.enter(ctx)
@@ -178,8 +178,13 @@ func (v *View) runOnce(ctx context.Context, k *ticket, s statement, atLeast uint
 	scope := v.scope(ctx)
 	a := v.analyst(scope)
 	r, err := a.acquire(ctx, scope, atLeast, s.wantsComments())
+	if ctx.Err() == nil {
+		v.mu.Lock()
+		v.copyTrouble, v.copyFailed = err, time.Now()
+		v.mu.Unlock()
+	}
 	if err != nil {
-		return err
+		return &HeldError{err}
 	}
 	defer a.release(r)
 	told, err := v.liveFor(&s, scope)
@@ -189,6 +194,7 @@ func (v *View) runOnce(ctx context.Context, k *ticket, s statement, atLeast uint
 	limited, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
 	q := request{Path: r.path, Unlink: r.linked, Text: s.text, First: s.first, Limits: v.o.Queries, Live: told, Comments: s.wantsComments()}
+	q.Limits.Disk = min(q.Limits.Disk, v.spare()/int64(2*q.Limits.AtOnce)) // an equal share for each slot of the limiter
 	err = k.run(limited, func(ctx context.Context) error { return put(ctx, k, q, r.sequence) })
 	broken, isBroken := errors.AsType[*brokenError](err)
 	switch {
@@ -308,8 +314,15 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 		file = 1 - a.current.file
 	}
 	old := a.replicas[file]
-	a.mu.Unlock()
 	f := a.followers[file]
+	growth := fileSize(a.v.follower.path)
+	if old == nil || old.users == 0 { // otherwise the running queries keep the old file
+		growth -= fileSize(f.path)
+	}
+	a.mu.Unlock()
+	if spare := a.v.spare(); growth > spare {
+		return nil, fmt.Errorf("the view's copy needs %d MiB more, and may take only half of the %d MiB that are free on the disk of --data", growth>>20+1, spare>>19)
+	}
 	if old != nil {
 		if err := a.reclaim(ctx, old, f); err != nil {
 			return nil, fmt.Errorf("update the view's copy: %w", err)
@@ -336,7 +349,7 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 		err = errors.Join(err, f.close())
 	})
 	if err != nil {
-		return nil, fmt.Errorf("copy: %w", &HeldError{err})
+		return nil, fmt.Errorf("update the view's copy: %w", err)
 	}
 	next := &replica{file: file, sequence: reached, made: time.Now(), scope: scope, drained: make(chan struct{}), commented: comments}
 	a.mu.Lock()
@@ -347,6 +360,14 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	}
 	a.replicas[file], a.current = next, next
 	return a.lend(next)
+}
+
+// fileSize returns 0 for a missing file.
+func fileSize(path string) int64 {
+	if info, err := os.Stat(path); err == nil {
+		return info.Size()
+	}
+	return 0
 }
 
 // follow applies changes to a file until it reaches the sequence, which must exist in the catalogue.

@@ -68,8 +68,8 @@
 // itself from the first change. Reads wait meanwhile, so they remain monotonic. A
 // view that has fallen behind the catalogue's retention continues, and serves reads
 // once it has applied the changes that replace the ones it missed. If a rebuild does
-// not help, the view stalls: it retries with exponential backoff, logs each failure,
-// and includes the last one in the errors of reads that time out.
+// not help, the view stalls: it retries with exponential backoff and logs each failure.
+// Every read that needs newer rows then fails with a [HeldError], and [View.Failure] reports the cause.
 //
 // After a purge, the view deletes all its files and rebuilds itself, because they
 // keep the bytes of deleted rows (C35).

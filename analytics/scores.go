@@ -87,7 +87,8 @@ func (r *evidenceReader) gateScores(ctx context.Context, q *loop.EvidenceQuery) 
 	if s.Scored == 0 && s.Unscored > 0 { // generating the remaining rounds untilted would hide a mistyped name
 		var known string
 		err := r.conn.QueryRowContext(ctx, "SELECT coalesce(string_agg(DISTINCT name, ', ' ORDER BY name), 'none') FROM (SELECT unnest(json_keys("+scores+")) AS name"+own+")").Scan(&known)
-		return cmp.Or(err, fmt.Errorf("tilt_by: no sample has the score %s (their scores: %s); close the campaign, and create one with another tilt_by", name, known))
+		return cmp.Or(err, error(&loop.Error{Field: "tilt_by", Problem: fmt.Sprintf("no sample has the score %s (their scores: %s)", name, known),
+			Remedy: "close the campaign, and create one with another tilt_by"}))
 	}
 	most, greatest := r.subsample(s.Scored)
 	err := r.scoreRows(ctx, &s, fmt.Sprintf("SELECT _digest, %s AS _value%s%s AND _value IS NOT NULL AND _digest <= %d::UBIGINT ORDER BY ALL LIMIT %d", value, r.levelCodes(), own, greatest, most))

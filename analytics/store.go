@@ -187,12 +187,7 @@ func (s *store) transact(ctx context.Context, f func(*sql.Conn) error) error {
 }
 
 // walSize returns the size of DuckDB's write-ahead log, in bytes.
-func (s *store) walSize() int64 {
-	if info, err := os.Stat(s.path + ".wal"); err == nil {
-		return info.Size()
-	}
-	return 0
-}
+func (s *store) walSize() int64 { return fileSize(s.path + ".wal") }
 
 // checkpoint moves the contents of the WAL into the tables.
 func (s *store) checkpoint(ctx context.Context) error {

@@ -9,6 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -16,6 +18,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"hone/api"
 )
 
 // Options configure a View. Zero values mean the defaults.
@@ -44,6 +48,9 @@ type Options struct {
 	Records Records
 	// Scope returns the scope of the reader that a context belongs to, or nil if it sees everything. It may be nil.
 	Scope func(context.Context) *Scope
+	// Space returns the free and total bytes of the disk of Dir, or zeros if they are unknown. It may be nil. Analysts'
+	// queries leave half of the free space to others, such as the Raft log.
+	Space func() (free, capacity int64)
 	// Logger defaults to discarding all output.
 	Logger *slog.Logger
 	// Queries limits the resources of analysts' queries.
@@ -55,7 +62,7 @@ type QueryLimits struct {
 	// Memory limits DuckDB's memory for one query, in bytes; default 200 MiB. On Linux the query's process cannot
 	// allocate more than twice this plus 512 MiB.
 	Memory int64
-	// Disk limits the spill files of a query's sorts and joins, in bytes; default 1 GiB.
+	// Disk limits the spill files of a query's sorts and joins, in bytes; default 1 GiB. See also Options.Space.
 	Disk int64
 	// Time is the timeout of one query; default 30 s.
 	Time time.Duration
@@ -68,8 +75,8 @@ type QueryLimits struct {
 	AtOnce int
 	// Lag is the maximum staleness of a query's result relative to the view; default 1 s. A negative value allows none.
 	Lag time.Duration
-	// Hold is how long a query waits for a stalled view, as when the disk is full; default 5 s. If the view is only
-	// lagging, the query waits until its context ends.
+	// Hold is how long the view may fail, as when the disk is full, before reads stop waiting for it; default 5 s. See
+	// [HeldError].
 	Hold time.Duration
 }
 
@@ -97,7 +104,12 @@ type View struct {
 	highest  uint64
 	advanced chan struct{} // closed and replaced when sequence changes
 	trouble  error         // the last failure to advance, nil after a success
-	nudge    func()        // interrupts the wait for changes
+	// failing is when the view first failed after it last reached a new sequence, or zero.
+	failing time.Time
+	// copyTrouble is why the last query could not get a copy, at copyFailed; nil after a success.
+	copyTrouble error
+	copyFailed  time.Time
+	nudge       func() // interrupts the wait for changes
 	// waiting counts the readers that wait for a sequence; called is signalled when one starts to wait.
 	waiting int
 	called  chan struct{}
@@ -109,6 +121,8 @@ type View struct {
 	page int
 	// crowd is the number of outcomes per scenario above which DuckDB preaggregates them for evidence.
 	crowd float64
+	// hungAfter is how long a reader waits for the next transaction before the view counts as failing.
+	hungAfter time.Duration
 }
 
 // New returns a view. It starts no goroutine and touches no file; Run does.
@@ -136,7 +150,7 @@ func New(o Options) (*View, error) {
 	q.AtOnce = cmp.Or(q.AtOnce, 2)
 	q.Lag = cmp.Or(q.Lag, time.Second)
 	q.Hold = cmp.Or(q.Hold, 5*time.Second)
-	v := &View{o: o, opened: make(chan struct{}), advanced: make(chan struct{}), nudge: func() {}, page: 1 << 19, crowd: 4}
+	v := &View{o: o, opened: make(chan struct{}), advanced: make(chan struct{}), nudge: func() {}, page: 1 << 19, crowd: 4, hungAfter: time.Minute}
 	v.called = make(chan struct{}, 1)
 	v.life, v.end = context.WithCancelCause(context.Background())
 	v.follower = v.newFollower("_view.duckdb", o.Memory, o.Threads)
@@ -289,7 +303,12 @@ func (v *View) gather(ctx context.Context, long time.Duration) {
 func (v *View) publish(sequence uint64, trouble error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.trouble = trouble
+	if sequence > v.highest || sequence == v.highest && trouble == nil { // a rebuild has not helped until it gets this far
+		v.failing = time.Time{}
+	}
+	if v.trouble = trouble; trouble != nil {
+		v.failing = cmp.Or(v.failing, time.Now())
+	}
 	v.sequence = sequence
 	v.highest = max(v.highest, sequence)
 	close(v.advanced)
@@ -324,8 +343,7 @@ func (v *View) reached() uint64 {
 	return v.highest
 }
 
-// Wait blocks until the view has applied the sequence. If the context ends first, the error includes the view's
-// sequence and the failure that stalls it, if any.
+// Wait blocks until the view has applied the sequence. Like every read, it returns a [HeldError] if the view is stalled.
 func (v *View) Wait(ctx context.Context, sequence uint64) error {
 	_, err := v.wait(ctx, sequence)
 	return err
@@ -344,12 +362,17 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 	for {
 		v.mu.Lock()
 		at, want, advanced, closed := v.sequence, max(sequence, v.highest), v.advanced, v.closed
+		trouble, patience := v.trouble, v.o.Queries.Hold-time.Since(v.failing)
 		v.mu.Unlock()
 		switch {
 		case closed:
 			return 0, ErrClosed
 		case at >= want:
 			return at, nil
+		case trouble == nil:
+			patience = v.hungAfter
+		case patience <= 0:
+			return 0, &HeldError{trouble}
 		}
 		if !waits {
 			waits = true
@@ -359,11 +382,14 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 		case <-advanced:
 		case <-v.life.Done():
 			return 0, ErrClosed
+		case <-time.After(patience):
+			v.mu.Lock()
+			if v.advanced == advanced && v.trouble == nil {
+				v.trouble, v.failing = fmt.Errorf("the view has applied no change for %v: check the node's access to the lake", patience), time.Now()
+			}
+			v.mu.Unlock()
 		case <-ctx.Done():
 			err := fmt.Errorf("analytics: at sequence %d, waiting for %d: %w", at, want, ctx.Err())
-			v.mu.Lock()
-			trouble := v.trouble
-			v.mu.Unlock()
 			if trouble != nil {
 				err = fmt.Errorf("%w; the view is stalled by: %w", err, trouble)
 			}
@@ -372,29 +398,41 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 	}
 }
 
-// HeldError means that queries cannot be served because the view is stalled: it fails to follow the catalogue.
+// HeldError means that a read cannot be served because the view is stalled: it has failed to follow the catalogue for
+// QueryLimits.Hold, or a reader has waited a minute for its next transaction. A view that only lags makes readers wait.
 type HeldError struct{ Reason error }
 
 func (e *HeldError) Error() string { return "new rows cannot be read: " + e.Reason.Error() }
 
-func (e *HeldError) Unwrap() error { return e.Reason }
+// Unwrap makes every route respond with the cause and status 503, so that a training job outlasts a short outage.
+func (e *HeldError) Unwrap() []error {
+	return []error{api.NewProblem(http.StatusServiceUnavailable, e.Error()), e.Reason}
+}
 
-// waitToAsk waits for the sequence. It returns a HeldError if the view is still failing after QueryLimits.Hold.
-func (v *View) waitToAsk(ctx context.Context, sequence uint64) error {
-	for {
-		limited, cancel := context.WithTimeout(ctx, v.o.Queries.Hold)
-		_, err := v.wait(limited, sequence)
-		cancel()
-		if err == nil || ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
-			return err
-		}
-		v.mu.Lock()
-		trouble := v.trouble
-		v.mu.Unlock()
-		if trouble != nil {
-			return &HeldError{trouble}
+// copyFailureLasts is how long a query's failure to get a copy is reported. Only another query could show its end.
+const copyFailureLasts = 2 * time.Minute
+
+// Failure says why the view or its copy for analysts cannot be updated, or returns "".
+func (v *View) Failure() string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	switch {
+	case v.trouble != nil && time.Since(v.failing) >= v.o.Queries.Hold:
+		return "the view cannot be updated: " + v.trouble.Error()
+	case v.copyTrouble != nil && time.Since(v.copyFailed) < copyFailureLasts:
+		return "SQL queries fail: " + v.copyTrouble.Error()
+	}
+	return ""
+}
+
+// spare returns how many bytes analysts' queries may add to the disk: half of its free space.
+func (v *View) spare() int64 {
+	if v.o.Space != nil {
+		if free, capacity := v.o.Space(); capacity > 0 {
+			return free / 2
 		}
 	}
+	return math.MaxInt64
 }
 
 // await registers a reader that waits for changes, until end is called.

@@ -21,6 +21,9 @@ func Open(path, settings string) (*sql.DB, error) {
 		return nil, err
 	}
 	first := []string{"SET GLOBAL TimeZone = 'UTC'"}
+	if most := values.Get("max_temp_directory_size"); most != "" { // DuckDB reports the DSN's value, but does not enforce it
+		first = append(first, "SET GLOBAL max_temp_directory_size = '"+most+"'")
+	}
 	if values.Get("lock_configuration") == "true" {
 		values.Del("lock_configuration")
 		first = append(first, "SET GLOBAL lock_configuration = true")
