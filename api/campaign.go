@@ -194,7 +194,7 @@ type CampaignSummary struct {
 	Deadline   string      `json:"deadline,omitempty" format:"date-time" doc:"When all samples are due. Omitted if there is no deadline"`
 	Completion *Completion `json:"completion,omitempty" doc:"Estimated completion time, as in Campaign"`
 	Partial    string      `json:"partial,omitempty" doc:"As in Campaign: model versions that it learns from and that were evaluated on only part of their evaluation set"`
-	Halt       string      `json:"halt,omitempty" doc:"Why the campaign is stalled although no user paused it: no samples pass its gates, the gates cannot run, or no worker has its generator"`
+	Halt       string      `json:"halt,omitempty" doc:"Why the campaign is stalled although no user paused it: for example, no worker has its generator, the gates cannot run, or the next round cannot open"`
 
 	Progress *CampaignProgress `json:"progress,omitempty" doc:"Only with the parameter progress"`
 }

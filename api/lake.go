@@ -42,10 +42,12 @@ type Disk struct {
 	Lake []DiskUse `json:"lake" doc:"The lake's folders: packs (samples), parts (rows), manifests, evidence, snapshots and staging"`
 	Node []DiskUse `json:"node" doc:"This node's data directory: raft (log and snapshots), analytics (the view) and cache (copies of a bucket's objects)"`
 	// Free and Capacity are 0 if the operating system does not report them.
-	Free       int64     `json:"free_bytes,omitempty" doc:"Available space on the file system of this node's data directory"`
-	Capacity   int64     `json:"capacity_bytes,omitempty" doc:"The size of that file system"`
-	Snapshot   time.Time `json:"latest_snapshot,omitzero" doc:"The time of the state in the lake's latest snapshot"`
-	MeasuredAt time.Time `json:"measured_at" doc:"When the files were counted. A large lake is counted less often, but at least every six hours"`
+	Free         int64     `json:"free_bytes,omitempty" doc:"Available space on the file system of this node's data directory"`
+	Capacity     int64     `json:"capacity_bytes,omitempty" doc:"The size of that file system"`
+	LakeFree     int64     `json:"lake_free_bytes,omitempty" doc:"Available space on the file system of the lake"`
+	LakeCapacity int64     `json:"lake_capacity_bytes,omitempty" doc:"The size of that file system. Omitted for a bucket"`
+	Snapshot     time.Time `json:"latest_snapshot,omitzero" doc:"The time of the state in the lake's latest snapshot"`
+	MeasuredAt   time.Time `json:"measured_at" doc:"When the files were counted. A large lake is counted less often, but at least every six hours"`
 }
 
 // DiskUse is the size of the files of one kind.

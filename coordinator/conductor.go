@@ -90,7 +90,7 @@ func (c *conductor) run(ctx context.Context) error {
 		news := c.news
 		switch {
 		case err != nil:
-			c.t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Stuck(c.name, err) })
+			c.t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.Stuck(c.name, err, now) })
 			wakes, news = time.After(pause), nil
 			pause = min(2*pause, maxRetryAfter)
 		default:
@@ -120,7 +120,10 @@ const pollEvery = time.Second / 4
 func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 	var step leader.Step
 	look := func(models *leader.Models) {
-		c.t.withLeader(func(_ *leader.Leader, s *state.State, now time.Time) { step = c.next.Next(s, models, now) })
+		c.t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+			step = c.next.Next(s, models, now)
+			l.Stepping(c.name, step.Action, now)
+		})
 	}
 	look(nil)
 	if step.Action == leader.FindModels {

@@ -19,7 +19,7 @@ func (c *Coordinator) Promises() (all []loop.Promise) {
 	c.View(func(s *state.State, l *Leadership) {
 		for _, campaign := range s.Campaigns() {
 			name := campaign.Campaign.Name
-			ends := l.Completion(s, name)
+			ends := l.Completion(s, &campaign)
 			p := loop.Promise{Campaign: name, Priority: campaign.Campaign.Priority.String(), Expected: known(ends.Expected), Earliest: known(ends.Earliest), Latest: known(ends.Latest)}
 			if campaign.Deadline > 0 {
 				p.Deadline = known(time.UnixMicro(campaign.Deadline))

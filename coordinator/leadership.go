@@ -41,6 +41,18 @@ func (l *Leadership) Obstacles(s *state.State, campaign *loop.Campaign) *leader.
 	return &o
 }
 
+// Stalled says why a campaign makes no progress although no user paused it, or returns "". A follower knows only of the
+// campaigns that were paused because of their gates.
+func (l *Leadership) Stalled(s *state.State, campaign *state.Campaign) string {
+	switch {
+	case campaign.Steered.Halt:
+		return campaign.Steered.Reason
+	case l == nil:
+		return ""
+	}
+	return l.l.Stalled(s, campaign, time.Now())
+}
+
 // Queued returns the number of a campaign's samples that await the gates; 0 on a follower.
 func (l *Leadership) Queued(campaign string) uint64 {
 	if l == nil {
@@ -58,15 +70,16 @@ func (l *Leadership) Delivered() leader.Delivered {
 }
 
 // Completion returns a campaign's ETA, or whether a finished campaign met its deadline. The ETA is the zero value on a
-// follower and while it is unknown.
-func (l *Leadership) Completion(s *state.State, campaign string) leader.Completion {
-	if ended, ok := leader.Ended(s, campaign); ok {
-		return ended
+// follower, while it is unknown, and while the campaign is stalled.
+func (l *Leadership) Completion(s *state.State, campaign *state.Campaign) leader.Completion {
+	c, ended := leader.Ended(s, campaign.Campaign.Name)
+	if !ended && l != nil {
+		c = l.l.Completion(s, campaign.Campaign.Name, time.Now())
 	}
-	if l == nil {
+	if !c.Expected.IsZero() && l.Stalled(s, campaign) != "" {
 		return leader.Completion{}
 	}
-	return l.l.Completion(s, campaign, time.Now())
+	return c
 }
 
 // Possible returns the earliest deadline that a campaign with a deadline can meet; zero if unknown.

@@ -274,7 +274,7 @@ func (t *term) report(ctx context.Context) error {
 		}
 		for _, pause := range pauses {
 			_, err := t.c.node.Propose(ctx, state.Command{SteerCampaign: pause})
-			t.c.log.Warn("pausing a campaign whose generator or gate keeps failing", "campaign", pause.Campaign, "why", pause.Reason,
+			t.c.log.Warn("pausing a campaign that keeps failing", "campaign", pause.Campaign, "why", pause.Reason,
 				"remedy", "remove the cause, then: hone campaign resume "+pause.Campaign, "error", err)
 		}
 		if len(readings) == 0 {

@@ -86,7 +86,8 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 		}
 	}
 	if len(appearances) < neighbours.K {
-		return nil, fmt.Errorf("%s has only %d usable images: %w", r, len(appearances), problem)
+		return nil, &loop.Error{Field: "tilt_by", Problem: fmt.Sprintf("%s has only %d usable images: %v", r, len(appearances), problem),
+			Remedy: "give the gate likeness another reference"}
 	}
 	return likeness{real: neighbours.NewReal(appearances)}, nil
 }
@@ -96,7 +97,7 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 // A sample without a readable image scores NaN, and so does one that is alone.
 func (s *Stage) Likeness(ctx context.Context, space *loop.Space, gating *loop.Gating, samples iter.Seq2[[]byte, error]) ([]float64, error) {
 	if _, builtIn := s.gates[loop.LikenessGate].(likeness); !builtIn {
-		return nil, errors.New("a program replaces the built-in gate likeness, so tilt_by must name one of its scores, as likeness.SCORE")
+		return nil, &loop.Error{Field: "tilt_by", Problem: "a program replaces the built-in gate likeness", Remedy: "name one of its scores, as likeness.SCORE"}
 	}
 	loaded, err := s.Load(ctx, space, []string{loop.LikenessGate}, gating)
 	if err != nil {

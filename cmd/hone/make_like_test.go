@@ -100,11 +100,7 @@ func TestMakeTiltedByAStoredScore(t *testing.T) {
 	const noise = "(SELECT median((scores->>'artifacts.noise')::DOUBLE) FROM shapes.samples WHERE campaign = '%s' AND round %s 1)"
 	s.holds(noise+" > "+noise+" AND "+noise+" < "+noise, "high", ">", "high", "=", "low", ">", "low", "=")
 
-	s.put(shapes.SpaceDocument, nil, []string{"{name: typo, space: shapes, generator: shapes, policy: p, samples: 20, rounds: 2, gates: [artifacts], tilt_by: artifacts.nose}"})
-	s.await("that the campaign names the scores", func() bool {
-		waiting := s.look("typo").Waiting
-		return strings.Contains(waiting, "no sample has the score artifacts.nose") && strings.Contains(waiting, "artifacts.noise")
-	})
+	s.expect("make --space shapes --generator shapes --gates artifacts --tilt-by artifacts.nose -n 600", cmdutil.ExitConflict, "no sample has the score artifacts.nose", "artifacts.noise")
 }
 
 func TestMakeLikeRefusesBeforeItCreatesAnything(t *testing.T) {

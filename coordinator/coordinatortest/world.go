@@ -32,6 +32,8 @@ type World struct {
 	View  *View
 	o     coordinator.Options
 	Log   strings.Builder
+	// Problems says, for each part of the node, why it fails, or "".
+	Problems map[string]string
 
 	// Outside is the node's environment. Start sets its Carry hook to apply Lose.
 	Outside replica.Outside
@@ -55,7 +57,7 @@ func In(t *testing.T, o coordinator.Options, test func(t *testing.T, w *World)) 
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(23 * time.Hour)
-		w := &World{T: t, Dir: dir, Lake: NewLake(), o: o}
+		w := &World{T: t, Dir: dir, Lake: NewLake(), o: o, Problems: map[string]string{"view": ""}}
 		w.Gates = &Gates{Lake: w.Lake}
 		w.Start()
 		defer func() {
@@ -90,8 +92,9 @@ func (w *World) Start() {
 		Objects: w.Lake, Samples: w.View, Queries: w.View, Logger: o.Logger, Version: "test", Started: time.Now(),
 		Responses: httpapi.NewRequestLog(o.Logger).Responses,
 		Refusals:  func() map[string]uint64 { return map[string]uint64{"role": 0} },
+		Problems:  func() map[string]string { return w.Problems },
 		Disk: func() *api.Disk {
-			return &api.Disk{Lake: []api.DiskUse{{Kind: "packs"}}, Node: []api.DiskUse{{Kind: "raft"}}, Capacity: 1}
+			return &api.Disk{Lake: []api.DiskUse{{Kind: "packs"}}, Node: []api.DiskUse{{Kind: "raft"}}, Capacity: 1, LakeCapacity: 1}
 		}})
 	ctx, cancel := context.WithCancel(w.T.Context())
 	done := make(chan error, 1)

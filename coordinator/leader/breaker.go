@@ -55,7 +55,7 @@ func MaxKept(slots int) int { return 30 + 3*slots }
 // too long, or keeps too many.
 func (l *Leader) recordUnjudged(s *state.State, from *session, u loop.Unit, why error, now time.Time) (hopeless bool) {
 	campaign := u.Campaign
-	l.failures[campaign] = failure{u, why.Error()}
+	l.recordFailure(u, why.Error(), now)
 	l.recordExhausted(campaign, why.Error())
 	b := l.breakers[campaign]
 	if b == nil {

@@ -75,6 +75,7 @@ func (l *Leader) Committed(s *state.State, d *Delivery, standing loop.Standing, 
 	committed, took := standing.Fresh-standing.Rejected, time.Duration(d.Millis)*time.Millisecond
 	if known := l.campaignInfos[d.Unit.Campaign]; known != nil {
 		known.throughput.add(committed, took, now)
+		known.progress = progress{at: now}
 	}
 	if from := l.sessions[d.Session]; from != nil {
 		from.throughput.add(committed, took, now)
@@ -97,7 +98,7 @@ func (l *Leader) Committed(s *state.State, d *Delivery, standing loop.Standing, 
 func (l *Leader) Refused(s *state.State, d *Delivery, why string, now time.Time) {
 	l.dequeue(s, d)
 	l.forget(d)
-	l.failures[d.Unit.Campaign] = failure{d.Unit, why}
+	l.recordFailure(d.Unit, why, now)
 	l.schedule.Failed(d.Unit, d.Worker, now)
 	l.wants.Hand = true
 }

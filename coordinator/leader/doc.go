@@ -13,6 +13,7 @@
 //	Fail, Unknown ───▶ failures: poison samples, faulty workers, unavailable gates
 //	Report ──────────▶ meters: generator time used, and each campaign's remaining budget
 //	Conduct, Next ───▶ a campaign's next step: open, propose, deduplicate, publish, check stopping conditions, give up, wait
+//	Stalled ─────────▶ why a campaign makes no progress
 //
 // After each call the caller performs the actions in [Leader.Wants], and it calls [Leader.Tick] at the time given by
 // [Leader.Due]. Functions that take a state but no leader ([Published], [Unsealed], [EvidenceQuery]) depend only on

@@ -44,31 +44,31 @@ func (l *Leader) recordExhausted(campaign, problem string) bool {
 	_, detail, found := strings.Cut(problem, quotaMarker)
 	if known := l.campaignInfos[campaign]; found && known != nil {
 		detail, _, _ = strings.Cut(detail, "\n") // the program's standard error follows
-		known.exhausted = summarise(quotaMarker+detail) + "; add credit or raise the limit, then resume the campaign"
+		known.pause = summarise(quotaMarker+detail) + "; add credit or raise the limit, then resume the campaign"
 	}
 	return found
 }
 
-// Pauses returns commands that pause each campaign whose generator or gate has exhausted a quota, and each whose
-// generator has failed every unit for Patience.Failing, or for a fifth of that if the campaign has no sample yet.
+// Pauses returns commands that pause each campaign whose generator or gate has exhausted a quota or whose tilt_by is
+// invalid, and each whose generator has failed every unit for Patience.Failing, or for a fifth of that if the campaign has no sample yet.
 // Failures do not pause a campaign while a worker that has not failed is generating one of its units, nor for its last
 // few samples if others have succeeded: those are abandoned individually (C4).
 func (l *Leader) Pauses(s *state.State, now time.Time) (pauses []*state.SteerCampaign) {
 	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
 		known := l.campaignInfos[name]
-		f, exhausted := known.failing, known.exhausted
-		if f == nil && exhausted == "" {
+		f, reason := known.failing, known.pause
+		if f == nil && reason == "" {
 			continue
 		}
-		known.exhausted = "" // if the command is lost, the next call to the service sets it again
+		known.pause = "" // if the command is lost, the next failure sets it again
 		steered, _ := s.Steered(name)
-		if steered.To == state.Paused || steered.To == state.Closed || len(known.open) == 0 {
+		if steered.To == state.Paused || steered.To == state.Closed || len(known.open) == 0 && (reason == "" || l.steps[name].trouble == "") {
 			known.failing = nil
 			l.schedule.Forgive(name)
 			continue
 		}
-		if exhausted != "" {
-			pauses = append(pauses, &state.SteerCampaign{Campaign: name, To: state.Paused, Author: state.Hone, Version: steered.Version(), Reason: exhausted})
+		if reason != "" {
+			pauses = append(pauses, &state.SteerCampaign{Campaign: name, To: state.Paused, Author: state.Hone, Version: steered.Version(), Reason: reason})
 			continue
 		}
 		patience := l.o.Patience.Failing

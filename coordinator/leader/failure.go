@@ -33,7 +33,7 @@ func (l *Leader) Fail(s *state.State, id string, u loop.Unit, problem string, no
 		return nil, true
 	}
 	l.note("unit failed", "worker", from.worker.Name, "unit", u.ID(), "problem", problem)
-	l.failures[u.Campaign] = failure{u, problem}
+	l.recordFailure(u, problem, now)
 	l.failed(from, u.Campaign, now)
 	l.Unfinished(s, id, u, now)
 	delete(from.making, u)

@@ -71,8 +71,8 @@ type Leader struct {
 	breakers map[string]*breaker // by campaign
 	// failures holds the last failed unit of each campaign.
 	failures map[string]failure
-	// troubles holds the error of each campaign's last step, until a step succeeds.
-	troubles map[string]string
+	// steps has the campaigns whose step is in progress or has failed.
+	steps map[string]stepStatus
 	// kept counts each campaign's kept rejected samples, including those whose commit is in flight.
 	kept map[string]state.Kept
 	// outputs counts sessions by generator and declared output files. unfits holds, by campaign, why its generator
@@ -111,7 +111,7 @@ func New(o Options) *Leader {
 		o: o, schedule: schedule.New(o.Schedule),
 		sessions: make(map[string]*session), workers: make(map[string]*session), gpuUsers: make(map[string]*session), absent: make(map[string]time.Time),
 		campaignInfos: make(map[string]*campaignInfo), places: make(map[schedule.Place]*place), wanting: make(map[string]bool),
-		stagingFull: make(map[string]bool), meters: newMeters(), breakers: make(map[string]*breaker), failures: make(map[string]failure), troubles: make(map[string]string),
+		stagingFull: make(map[string]bool), meters: newMeters(), breakers: make(map[string]*breaker), failures: make(map[string]failure), steps: make(map[string]stepStatus),
 		kept:    make(map[string]state.Kept),
 		outputs: make(map[string]map[string]int), unfits: make(map[string]string), machines: health.New(o.Health),
 	}
@@ -202,17 +202,6 @@ func (l *Leader) Tick(s *state.State, now time.Time) []schedule.Grant {
 	l.wants.Hand = true
 	return expired
 }
-
-// Stuck records why a campaign's last step failed, for status queries.
-func (l *Leader) Stuck(campaign string, why error) {
-	if text := why.Error(); l.troubles[campaign] != text {
-		l.troubles[campaign] = text
-		l.note("cannot advance campaign; retrying", "campaign", campaign, "error", why)
-	}
-}
-
-// Unstuck records that a campaign's last step succeeded.
-func (l *Leader) Unstuck(campaign string) { delete(l.troubles, campaign) }
 
 // Adopt puts a plan into effect.
 func (l *Leader) Adopt(p schedule.Plan, now time.Time) {

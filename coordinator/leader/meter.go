@@ -136,6 +136,7 @@ func (l *Leader) Report(s *state.State, now time.Time) []state.Meter {
 	maps.DeleteFunc(l.meters.used, func(key workerUnit, _ int64) bool { return s.JudgeUnit(key.unit).Fresh == 0 })
 	for _, known := range l.campaignInfos { // the gates' throughput may have become known
 		l.throttle(s, known)
+		l.excuseIdle(s, known, now)
 		if now.After(known.rateLimit.until) {
 			known.rateLimit = rateLimit{}
 		}

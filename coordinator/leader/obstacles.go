@@ -38,7 +38,7 @@ type Obstacles struct {
 func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	name := campaign.Name
 	f := l.failures[name]
-	o := Obstacles{InFlight: l.InFlight(s, name), Unfit: l.unfits[name], Trouble: l.troubles[name], Spent: l.meters.spent[name],
+	o := Obstacles{InFlight: l.InFlight(s, name), Unfit: l.unfits[name], Trouble: l.steps[name].trouble, Spent: l.meters.spent[name],
 		Failed: f.unit, Problem: f.problem, Maker: l.has(campaign.Generator), Ungated: l.missingGate(s, name)}
 	o.Staging = l.Staging(name)
 	if known := l.campaignInfos[name]; known != nil {

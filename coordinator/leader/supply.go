@@ -32,8 +32,9 @@ type campaignInfo struct {
 	failing *failing
 	// rateLimit is zero unless its generator has recently waited for an outside service.
 	rateLimit rateLimit
-	// exhausted is the reason to pause it because a service's quota is used up, or "".
-	exhausted string
+	// pause is the reason to pause it because of an error that no retry fixes, or "".
+	pause    string
+	progress progress
 	// sticky are the sticky factors of the space of round stickyRound.
 	sticky      []int
 	stickyRound int

@@ -34,6 +34,20 @@ groups:
         annotations:
           summary: The data disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free.
           remedy: hone status shows the usage by kind; hone lake gc deletes unreferenced objects.
+      - alert: HoneLakeAlmostFull
+        expr: min(hone_lake_free_bytes{job="hone"} / hone_lake_capacity_bytes{job="hone"}) < 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of the lake has {{ $value | humanizePercentage }} free.
+          remedy: hone lake gc deletes unreferenced objects.
+      - alert: HoneNodeFailing
+        expr: hone_node_failing{job="hone"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The {{ $labels.part }} of {{ $labels.instance }} cannot be written.
+          remedy: Check the node's free space and its access to the lake; its log has the cause.
       - alert: HoneMaintenanceFailing
         expr: max by (task) (hone_maintenance_failing{job="hone"}) > 0
         for: 30m
@@ -70,8 +84,8 @@ groups:
         for: 20m # longer than an autoscaler needs to start the first worker
         labels: {severity: warning}
         annotations:
-          summary: A campaign requests samples, but none are generated.
-          remedy: hone campaign show NAME
+          summary: A campaign makes no progress.
+          remedy: hone status names the campaign and the cause.
       - alert: HoneGatesSaturated
         expr: max(hone_campaigns_staging_full{job="hone"}) > 0
         for: 30m

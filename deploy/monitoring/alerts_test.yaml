@@ -70,6 +70,33 @@ tests:
             exp_annotations:
               summary: The data disk of n1 has 5% free.
               remedy: hone status shows the usage by kind; hone lake gc deletes unreferenced objects.
+  - name: the lake fills up
+    interval: 1m
+    input_series:
+      - {series: 'hone_lake_free_bytes{job="hone", instance="n1"}', values: 20x19 5x20}
+      - {series: 'hone_lake_capacity_bytes{job="hone", instance="n1"}', values: 100x40}
+    alert_rule_test:
+      - {alertname: HoneLakeAlmostFull, eval_time: 19m}
+      - alertname: HoneLakeAlmostFull
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: The disk of the lake has 5% free.
+              remedy: hone lake gc deletes unreferenced objects.
+  - name: the view fails briefly, and then for good
+    interval: 1m
+    input_series:
+      - {series: 'hone_node_failing{job="hone", instance="n1", part="view"}', values: 1x3 0 1x20}
+    alert_rule_test:
+      - {alertname: HoneNodeFailing, eval_time: 7m}
+      - alertname: HoneNodeFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: hone, instance: n1, part: view}
+            exp_annotations:
+              summary: The view of n1 cannot be written.
+              remedy: Check the node's free space and its access to the lake; its log has the cause.
   - name: snapshots fail, and garbage collection works
     interval: 1m
     input_series:
@@ -137,8 +164,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: A campaign requests samples, but none are generated.
-              remedy: hone campaign show NAME
+              summary: A campaign makes no progress.
+              remedy: hone status names the campaign and the cause.
   - name: the staging limit stays reached
     interval: 1m
     input_series:

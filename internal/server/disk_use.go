@@ -17,6 +17,7 @@ import (
 type diskMeter struct {
 	ctx    context.Context // ends with the server
 	dir    string
+	lakeAt string // a directory, or the URL of a bucket, whose free space is unknown
 	lake   *lake.Lake
 	logger *slog.Logger
 
@@ -54,6 +55,7 @@ func (m *diskMeter) Usage() *api.Disk {
 	}
 	disk := *m.last
 	disk.Free, disk.Capacity = freeSpace(m.dir)
+	disk.LakeFree, disk.LakeCapacity = freeSpace(m.lakeAt)
 	return &disk
 }
 

@@ -184,6 +184,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	memory.heap()
 	workers := new(workerSource)
 	viewing := analytics.Options{Dir: filepath.Join(o.Dir, "analytics"), Cluster: node.Cluster(), Catalogue: node, Parts: store, Machines: workers, Records: workers, Scope: workers.scope, Logger: o.Logger}
+	viewing.Space = func() (int64, int64) { return freeSpace(o.Dir) }
 	memory.view(&viewing)
 	view, err := analytics.New(viewing)
 	if err != nil {
@@ -193,7 +194,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	stage := gate.New(gate.Options{Lake: store, Gates: allGates, References: gate.ServerReferences{Client: self}, LoadWait: loadWait})
 	defer stage.Close()
 	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Authorise: boundNames{}.Authorise, Cluster: node.Cluster(), Logger: o.Logger})
-	disk := &diskMeter{ctx: ctx, dir: o.Dir, lake: store, logger: o.Logger}
+	disk := &diskMeter{ctx: ctx, dir: o.Dir, lakeAt: cmp.Or(o.Lake, filepath.Join(o.Dir, "lake")), lake: store, logger: o.Logger}
 	coord := coordinator.New(coordinator.Options{
 		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Assets: view, Logger: o.Logger, Build: buildinfo.Version(),
 		Auditor: stage, Comparer: stage, Packs: store,
@@ -212,12 +213,12 @@ func Run(ctx context.Context, o Options) (err error) {
 	mux, requests := http.NewServeMux(), httpapi.NewRequestLog(o.Logger)
 	guard, first := newGuard(coord, secure, o.Dir, o.AuditLog, o.Logger), newFirstToken(secure, coord, o.Dir, url, o.Logger)
 	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies(), guard.Authorise)
-	waiting := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Logger: o.Logger}))
+	waiting := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Problems: nodeProblems(view, disk), Logger: o.Logger}))
 	announcer := webhook.New(webhook.Options{Leader: coord, Log: node, Items: waiting.List, Logger: o.Logger})
 	httpapi.Register(routes, httpapi.Options{
 		Webhooks:    announcer,
 		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{view}, Assets: assetStore{view, store},
-		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage,
+		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage, Problems: nodeProblems(view, disk),
 	})
 	guard.Register(routes)
 	intake.Register(routes)

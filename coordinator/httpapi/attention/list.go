@@ -21,6 +21,9 @@ type Facts struct {
 	Budgets   []budget.Status
 	Campaigns []Campaign
 	Held      []Held
+	// Problems says, for each part of Node, why it fails, or "".
+	Node     string
+	Problems map[string]string
 }
 
 // Campaign is a campaign with what it waits for.
@@ -31,7 +34,7 @@ type Campaign struct {
 	Rejections int
 	// SignOff counts the samples whose verdicts the next round waits for, and Flagged those that gates have queued.
 	SignOff, Flagged int
-	// Stalled says which worker or gate it lacks.
+	// Stalled says why it makes no progress.
 	Stalled    string
 	Completion leader.Completion
 }
@@ -61,6 +64,11 @@ func List(f *Facts) []api.Attention {
 	for i := range f.Campaigns {
 		items = append(items, f.Campaigns[i].items(f.Now)...)
 	}
+	for part, problem := range f.Problems {
+		if problem != "" {
+			items = append(items, api.Attention{Kind: api.AttentionStalled, ID: id(api.AttentionStalled, "", f.Node, part), Command: "hone status", Summary: "On node " + f.Node + ", " + problem})
+		}
+	}
 	for _, h := range f.Held {
 		items = append(items, api.Attention{Kind: api.AttentionWorker, ID: id(api.AttentionWorker, h.Name), Worker: h.Name, Since: route.RFC3339(h.At),
 			Command: "hone worker show " + h.Name, Summary: "Worker " + h.Name + " is held" + because(h.Author, h.Reason)})
@@ -84,7 +92,7 @@ func (c *Campaign) items(now time.Time) (items []api.Attention) {
 	if c.State == state.Paused {
 		add(api.AttentionPaused, "campaign show", "is paused"+because(c.Steered.Author, c.Steered.Reason), c.Steered.At).Since = route.RFC3339(c.Steered.At)
 	}
-	if c.State == state.Running && c.Stalled != "" {
+	if c.State != state.Paused && c.Stalled != "" {
 		add(api.AttentionStalled, "campaign show", "is stalled: "+c.Stalled)
 	}
 	if verb := c.lateness(now); verb != "" {

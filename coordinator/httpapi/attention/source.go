@@ -7,7 +7,6 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/httpapi/campaigns"
 	"hone/coordinator/httpapi/reviews"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
@@ -36,13 +35,13 @@ const (
 // List returns what needs a person now, as far as the caller may see it.
 func (o *Source) List(ctx context.Context) []api.Attention {
 	now := time.Now()
-	f, verdicts := Facts{Now: now}, map[string]int{}
+	f, verdicts := Facts{Now: now, Node: o.server.Node.Name(), Problems: o.server.Problems()}, map[string]int{}
 	o.server.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		f.Budgets, f.Held = route.Budgets(ctx, s, l), held(s, l, now)
 		for _, c := range route.Visible(ctx, s).Campaigns() {
 			name := c.Campaign.Name
 			last, _ := s.Dataset(name, 0)
-			if c.State != state.Running && c.State != state.Paused && (c.State == state.Closed || now.Sub(time.UnixMicro(last.At)) > reviewFor) {
+			if c.State != state.Running && c.State != state.Paused && (c.State == state.Closed || now.Sub(time.UnixMicro(last.At)) > reviewFor) && l.Stalled(s, &c) == "" {
 				o.flagged.Delete(name)
 				continue
 			}
@@ -60,12 +59,12 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 }
 
 func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) Campaign {
-	out, name := Campaign{Campaign: *c}, c.Campaign.Name
+	out, name := Campaign{Campaign: *c, Stalled: l.Stalled(s, c)}, c.Campaign.Name
 	if c.State != state.Running {
 		return out
 	}
-	if out.Stalled = campaigns.WhyHalted(c, l.Obstacles(s, c.Campaign)); c.Deadline != 0 {
-		out.Completion = l.Completion(s, name)
+	if c.Deadline != 0 {
+		out.Completion = l.Completion(s, c)
 	}
 	if p, _, ok := s.Proposed(name); ok && p.Ruling == nil {
 		out.Proposal = &p

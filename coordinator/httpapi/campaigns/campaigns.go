@@ -236,7 +236,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			Generator: campaign.Campaign.Generator, GeneratorVersion: campaign.Campaign.GeneratorVersion, Settings: campaign.Campaign.Settings, Gates: campaign.Campaign.Gates, Owner: campaign.Campaign.Owner, Seed: campaign.Campaign.Seed,
 			Document: campaign.Document, Sequence: s.Sequence(), Version: campaign.Version, Samples: campaign.Campaign.Samples, Money: campaign.Campaign.Money,
 			Spent: float64(campaign.Spent.Millis) / 1000, Loading: float64(campaign.Spent.Loading) / 1000, Usage: usageOf(&campaign),
-			Priority: campaign.Campaign.Priority.String(), Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, in.Name)),
+			Priority: campaign.Campaign.Priority.String(), Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, &campaign)),
 		}
 		if space, ok := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); ok {
 			if out.SettingsFor = campaign.Campaign.SettingsFor.Describe(space.Space); len(campaign.Campaign.Hold) > 0 {
@@ -287,7 +287,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		}
 		var flight [3]uint64
 		by := l.Obstacles(s, campaign.Campaign)
-		if out.Halt = WhyHalted(&campaign, by); by != nil {
+		if out.Halt = l.Stalled(s, &campaign); by != nil {
 			flight = by.InFlight
 			if staging := api.Staging(by.Staging); staging.Staged+staging.Leased > 0 {
 				out.Staging = &staging

@@ -109,8 +109,8 @@ func summary(c *route.Server, s *state.State, l *coordinator.Leadership, e *list
 	obstacles, models := l.Obstacles(s, asked), c.Coordinator.KnownModels(asked.Name)
 	out := api.CampaignSummary{
 		Name: asked.Name, State: e.state, Space: asked.Space, Requested: e.requested, Committed: e.committed, Round: e.Round, Rounds: asked.Rounds,
-		Deadline: formatDeadline(e.Deadline), Completion: completion(l.Completion(s, asked.Name)),
-		Halt: WhyHalted(e.Campaign, obstacles), Partial: judgedInPart(s, asked, models),
+		Deadline: formatDeadline(e.Deadline), Completion: completion(l.Completion(s, e.Campaign)),
+		Halt: l.Stalled(s, e.Campaign), Partial: judgedInPart(s, asked, models),
 	}
 	if asked.Priority != loop.PriorityNormal {
 		out.Priority = asked.Priority.String()

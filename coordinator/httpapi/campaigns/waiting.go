@@ -26,6 +26,8 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 		return "the units in flight, and then to be resumed"
 	case campaign.State == state.Paused:
 		return "a user to resume it"
+	case by.Trouble != "":
+		return "another try, since this failed: " + by.Trouble
 	case campaign.State == state.Closed && campaign.Total.Pending > 0:
 		return "the units in flight"
 	case campaign.State == state.Closed:
@@ -37,8 +39,6 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 		return "a gate machine: " + by.Ungated
 	case by.Unfit != "" && campaign.Total.Pending > 0:
 		return "a suitable worker: " + by.Unfit
-	case by.Trouble != "":
-		return "another try, since this failed: " + by.Trouble
 	case by.RateLimit != "" && inFlight:
 		return "a service that limits the rate of its generator: " + by.RateLimit
 	case by.Spent && campaign.Total.Pending > 0:
@@ -99,26 +99,6 @@ func waitingForApproval(s *state.State, name string) string {
 			text += " (" + p.Ruling.Reason + ")"
 		}
 		return text
-	}
-	return ""
-}
-
-// WhyHalted explains why a campaign is stalled although no user paused it, so that lists can show this prominently.
-// by is nil on a node that is not the leader.
-func WhyHalted(campaign *state.Campaign, by *leader.Obstacles) string {
-	switch {
-	case campaign.Steered.Halt:
-		return campaign.Steered.Reason
-	case by == nil || campaign.State != state.Running || campaign.Total.Pending == 0:
-		return ""
-	case by.Ungated != "":
-		return by.Ungated
-	case by.Unfit != "":
-		return by.Unfit
-	case by.Unjudged != "":
-		return "its gates cannot run: " + by.Unjudged
-	case !by.Maker:
-		return "no connected worker has generator " + campaign.Campaign.Generator
 	}
 	return ""
 }

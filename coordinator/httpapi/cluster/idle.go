@@ -25,17 +25,13 @@ func idleReasons(ctx context.Context, s *state.State, l *coordinator.Leadership)
 		if now != api.CampaignRunning && now != api.CampaignPaused {
 			continue
 		}
-		by := l.Obstacles(s, c.Campaign)
+		by, stalled := l.Obstacles(s, c.Campaign), l.Stalled(s, &c)
 		r := idleReason{generator: c.Campaign.Generator, campaign: c.Campaign.Name}
 		switch inFlight := by.InFlight[0] + by.InFlight[1] + by.InFlight[2]; {
 		case now == api.CampaignPaused:
 			r.why = "is paused"
-		case by.Ungated != "":
-			r.why = "is stalled: " + by.Ungated
-		case by.Unfit != "":
-			r.why = "is stalled: " + by.Unfit
-		case by.Unjudged != "":
-			r.why = "is stalled, because its gates cannot run: " + by.Unjudged
+		case stalled != "":
+			r.why = "is stalled: " + stalled
 		case by.Spent:
 			r.why = "has spent its money"
 		case c.Total.Pending == 0:

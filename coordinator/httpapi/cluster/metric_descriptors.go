@@ -20,6 +20,12 @@ var (
 		"Available space on the file system of the node's data directory.")
 	diskCapacityMetric = newMetric("hone_disk_capacity_bytes", prometheus.GaugeValue, everyNode,
 		"Size of the file system of the node's data directory.")
+	lakeFreeMetric = newMetric("hone_lake_free_bytes", prometheus.GaugeValue, everyNode,
+		"Available space on the file system of the lake. A bucket has no such metric.")
+	lakeCapacityMetric = newMetric("hone_lake_capacity_bytes", prometheus.GaugeValue, everyNode,
+		"Size of the file system of the lake.")
+	nodeFailingMetric = newMetric("hone_node_failing", prometheus.GaugeValue, everyNode,
+		"1 if a part of the node fails, otherwise 0, by part: view (it or its copy for SQL cannot be updated), disk or lake (less than 64 MiB are free).", "part")
 	lakeBytesMetric = newMetric("hone_lake_bytes", prometheus.GaugeValue, leaderOnly,
 		"Size of the lake's files, by folder.", "kind")
 	nodesMetric = newMetric("hone_nodes", prometheus.GaugeValue, leaderOnly,
@@ -33,7 +39,7 @@ var (
 	campaignsMetric = newMetric("hone_campaigns", prometheus.GaugeValue, leaderOnly,
 		"Number of campaigns, by state: running, paused, done, done_short or closed.", "state")
 	campaignsHaltedMetric = newMetric("hone_campaigns_halted", prometheus.GaugeValue, leaderOnly,
-		"Number of campaigns that are stalled although no user paused them.")
+		"Number of campaigns that make no progress although no user paused them: the stalled ones, and those paused because of their gates.")
 	samplesOwedMetric = newMetric("hone_samples_owed", prometheus.GaugeValue, leaderOnly,
 		"Backlog: number of uncommitted samples in the open rounds of running campaigns, by generator.", "generator")
 	samplesCommittedMetric = newMetric("hone_samples_committed", prometheus.GaugeValue, leaderOnly,

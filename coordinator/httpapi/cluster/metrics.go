@@ -17,7 +17,6 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/budget"
-	"hone/coordinator/httpapi/campaigns"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
@@ -66,6 +65,9 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 		}
 	}
 	g.collectDisk(to, leads)
+	for part, problem := range g.Problems() {
+		nodeFailingMetric.emit(to, map[bool]float64{true: 1}[problem != ""], part)
+	}
 	if g.Refusals != nil {
 		for reason, count := range g.Refusals() {
 			refusalsMetric.emit(to, float64(count), reason)
@@ -95,7 +97,7 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 				owed[campaign.Campaign.Generator] += float64(campaign.Total.Pending)
 			}
 			by := l.Obstacles(s, campaign.Campaign)
-			if campaigns.WhyHalted(&campaign, by) != "" {
+			if l.Stalled(s, &campaign) != "" {
 				halted++
 			}
 			if by != nil && campaign.State == state.Running {
@@ -172,6 +174,10 @@ func (g collector) collectDisk(to chan<- prometheus.Metric, leads bool) {
 	if disk.Capacity > 0 {
 		diskFreeMetric.emit(to, float64(disk.Free))
 		diskCapacityMetric.emit(to, float64(disk.Capacity))
+	}
+	if disk.LakeCapacity > 0 {
+		lakeFreeMetric.emit(to, float64(disk.LakeFree))
+		lakeCapacityMetric.emit(to, float64(disk.LakeCapacity))
 	}
 	if leads {
 		for _, use := range disk.Lake {

@@ -31,6 +31,8 @@ type Options struct {
 	Refusals func() map[string]uint64
 	// Disk returns the cached disk usage, or nil. It may be nil.
 	Disk func() *api.Disk
+	// Problems says, for each part of this node, why it fails, or "". The default reports no parts.
+	Problems func() map[string]string
 	// Webhooks sends the announcements. If it is nil, webhooks can be stored, but nothing is sent.
 	Webhooks *webhook.Announcer
 	// Version is the build version.
@@ -52,6 +54,9 @@ type Server struct {
 func NewServer(o Options) *Server {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Problems == nil {
+		o.Problems = func() map[string]string { return nil }
 	}
 	return &Server{Options: o, Node: o.Coordinator.Node()}
 }

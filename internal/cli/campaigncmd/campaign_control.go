@@ -126,6 +126,9 @@ func HaltRemedy(c *api.Campaign) string {
 		return fmt.Sprintf("To audit the version again, change the parameters of gate privacy and resume the campaign; or close it without that version:\n"+
 			"   hone campaign gates %[1]s --gates ...\n   hone campaign resume %[1]s\n   hone campaign close %[1]s", campaign)
 	}
+	if c.Steered != nil && !c.Steered.Halt {
+		return "To continue, remove the cause and resume the campaign:\n   hone campaign resume " + campaign
+	}
 	return fmt.Sprintf("To continue, fix the generator and restart its workers, or change the gates; then resume the campaign.\n"+
 		"Every sample's attempts are reset:\n   hone campaign gates %s --gates NAME,...\n   hone campaign resume %s", campaign, campaign)
 }
@@ -201,6 +204,8 @@ func WatchLine(at time.Time, c *api.Campaign) string {
 	}
 	if c.Waiting != "" {
 		fmt.Fprintf(&b, "; waits for %s", c.Waiting)
+	} else if c.Halt != "" {
+		fmt.Fprintf(&b, "; %s", c.Halt)
 	}
 	return humanize.Printable(b.String())
 }
@@ -221,6 +226,8 @@ func stateSince(c *api.Campaign) string {
 // steeredWhy returns the reason given for the campaign's state, or the stop condition that ended it early.
 func steeredWhy(c *api.Campaign) string {
 	switch n := len(c.Amendments); {
+	case c.Halt != "" && c.Waiting == "":
+		return c.Halt
 	case c.Steered != nil && c.Steered.To == c.State:
 		if c.Steered.Halt {
 			return "" // shown under "waiting for" instead

@@ -64,6 +64,9 @@ func diskFields(d *api.Disk) []string {
 	if time.Since(d.MeasuredAt) > time.Minute {
 		lake += ", as of " + cmdutil.UTC(d.MeasuredAt.Format(time.RFC3339))
 	}
+	if d.LakeCapacity > 0 {
+		lake += ", " + humanize.Size(d.LakeFree) + " free"
+	}
 	if d.Capacity > 0 {
 		node += ", " + humanize.Size(d.Free) + " free"
 	}

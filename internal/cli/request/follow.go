@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/internal/wait"
+	"hone/loop"
 	"hone/spec"
 )
 
@@ -34,12 +35,16 @@ type Follower struct {
 // pollInterval is the time between polls of the campaign.
 const pollInterval = 500 * time.Millisecond
 
+// maxStall is how long Follow waits for a stalled campaign.
+const maxStall = 5 * time.Minute
+
 // Follow returns when the campaign will generate nothing more: its dataset is published, a user has closed it, or the
-// server has halted it because no samples pass its gates. The returned campaign tells which.
+// server has paused it. The returned campaign tells which. A campaign that is stalled for maxStall is an error, unless it
+// waits for a worker.
 func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error) {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	told := ""
+	told, moved := "", time.Now()
 	for {
 		c, err := f.Server.Campaign(ctx, name)
 		if err != nil {
@@ -54,15 +59,20 @@ func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error
 		if ended, err := f.ended(ctx, &c); ended || err != nil {
 			return c, err
 		}
+		if c.Halt == "" || strings.HasPrefix(c.Waiting, api.WaitsForWorker) {
+			moved = time.Now()
+		} else if time.Since(moved) >= maxStall {
+			return c, loop.Conflict("", "campaign %s is stalled: %s\nThe server keeps trying. Repeat the command to follow it again, or end it: hone campaign close %[1]s", c.Name, c.Halt)
+		}
 		if !wait.For(ctx, tick.C) {
 			return c, ctx.Err()
 		}
 	}
 }
 
-// Halted reports whether the server has paused a campaign because nothing passes its gates.
+// Halted reports whether the server has paused a campaign, for a cause that only a person can remove.
 func Halted(c *api.Campaign) bool {
-	return c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Halt
+	return c.State == api.CampaignPaused && c.Steered != nil && (c.Steered.Halt || c.Steered.Author == "hone")
 }
 
 func (f *Follower) ended(ctx context.Context, c *api.Campaign) (bool, error) {
@@ -86,6 +96,8 @@ func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 	case strings.HasPrefix(c.Waiting, api.WaitsForAnother):
 		_, problem, _ := strings.Cut(c.Waiting, ": ")
 		return fmt.Sprintf(unitFailed+" (hone campaign close %s would end that): %s", c.Name, problem)
+	case c.Halt != "" && c.Waiting == "":
+		return "Stalled: " + c.Halt + "."
 	case c.Waiting != "" && c.Waiting != "its first round" && c.Waiting != fmt.Sprintf("round %d to be published", max(1, c.Round)) &&
 		c.Waiting != fmt.Sprintf("the evidence of round %d", c.Round):
 		return "Waiting for " + c.Waiting + "."

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -74,12 +75,29 @@ func TestFollowTellsWhatKeepsACampaign(t *testing.T) {
 // A campaign that will make nothing more is not waited for.
 func TestFollowEnds(t *testing.T) {
 	for name, c := range map[string]api.Campaign{
-		"closed": {State: api.CampaignClosed},
-		"halted": {State: api.CampaignPaused, Steered: &api.Steered{Halt: true}},
+		"closed":               {State: api.CampaignClosed},
+		"halted":               {State: api.CampaignPaused, Steered: &api.Steered{Halt: true}},
+		"paused by the server": {State: api.CampaignPaused, Steered: &api.Steered{Author: "hone"}},
 	} {
 		f := Follower{Server: &script{states: []api.Campaign{c}}, At: func(int64) {}, Note: func(text string) { t.Errorf("%s: told %s", name, text) }}
 		if got, err := f.Follow(t.Context(), "c"); err != nil || got.State != c.State {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 	}
+}
+
+// A stalled campaign is followed for five minutes, but a worker is waited for without a limit.
+func TestFollowGivesUpOnAStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for waiting, givesUp := range map[string]bool{"": true, api.WaitsForWorker + "shapes": false} {
+			stalled := api.Campaign{Name: "c", State: api.CampaignRunning, Halt: "its gates cannot run", Waiting: waiting}
+			s := &script{states: append(slices.Repeat([]api.Campaign{stalled}, int(2*maxStall/pollInterval)), api.Campaign{State: api.CampaignDone})}
+			notes := 0
+			f := Follower{Server: s, At: func(int64) {}, Note: func(string) { notes++ }}
+			_, err := f.Follow(t.Context(), "c")
+			if (err != nil) != givesUp || givesUp && !strings.Contains(err.Error(), stalled.Halt) || notes != 1 {
+				t.Errorf("waiting for %q: %v, after %d notes", waiting, err, notes)
+			}
+		}
+	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/cli/request"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
@@ -133,7 +134,7 @@ func (r *run) create(ctx context.Context, name string, seed int) error {
 			if _, err := r.client.CreateCampaign(ctx, documents[i]); err != nil {
 				return r.refused(err)
 			}
-		case c.State == api.CampaignPaused && c.Steered != nil && (c.Steered.Halt || c.Steered.Author == author):
+		case request.Halted(&c), c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author:
 			if _, err := r.client.ResumeCampaign(ctx, campaign, api.Steer{Author: author}); err != nil {
 				return err
 			}

@@ -1,0 +1,147 @@
+package leader
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// How long a campaign may make no progress before it is stalled.
+const (
+	// stepFailsFor: its steps between rounds keep failing.
+	stepFailsFor = 10 * time.Second
+	// stepRunsFor: one step does not return. A step may read every sample, so each adds stepPerSample.
+	stepRunsFor, stepPerSample = 10 * time.Minute, 60 * time.Microsecond
+	// unitsFailFor: its units keep failing, at the generator, the gates or the lake.
+	unitsFailFor = time.Minute
+	// rateLimitedFor: its generator waits for an outside service.
+	rateLimitedFor = 5 * time.Minute
+	// idleFor: the cause is unknown. untimedIdleFor applies instead until its first commit.
+	idleFor, untimedIdleFor = 15 * time.Minute, time.Hour
+	// slowUnits extends the limits on units for a slow generator, to this many times the duration of a unit.
+	slowUnits = 5
+)
+
+// stepStatus describes a campaign's steps since the last one that succeeded.
+type stepStatus struct {
+	// action is the step in progress, which began at began.
+	action Action
+	began  time.Time
+	// trouble is the error of the last step. The first step failed at firstFailure.
+	trouble                   string
+	firstFailure, lastFailure time.Time
+}
+
+// progress describes a campaign's units since the last commit.
+type progress struct {
+	// at is the time of that commit or, if later, when the campaign last had a good reason to commit nothing.
+	at time.Time
+	// firstFailure and lastFailure are zero if no unit has failed since.
+	firstFailure, lastFailure time.Time
+}
+
+// stepNames completes the sentence "it has been ... for an hour".
+var stepNames = map[Action]string{FindModels: "looking up its models", Weigh: "checking its stopping conditions", Publish: "publishing a version",
+	Open: "opening a round", Propose: "proposing a round", GiveUp: "ending", Deduplicate: "checking for duplicates"}
+
+// Stepping records that a campaign begins a step.
+func (l *Leader) Stepping(campaign string, action Action, now time.Time) {
+	step := l.steps[campaign]
+	step.action, step.began = action, now
+	l.steps[campaign] = step
+}
+
+// Stuck records why a campaign's last step failed. No retry fixes an invalid tilt_by, so [Leader.Pauses] pauses that
+// campaign.
+func (l *Leader) Stuck(campaign string, why error, now time.Time) {
+	last := l.steps[campaign]
+	if last.trouble != why.Error() {
+		l.note("cannot advance campaign; retrying", "campaign", campaign, "error", why)
+	}
+	l.steps[campaign] = stepStatus{trouble: why.Error(), firstFailure: cmp.Or(last.firstFailure, now), lastFailure: now}
+	if invalid, ok := errors.AsType[*loop.Error](why); ok && invalid.Field == "tilt_by" && l.campaignInfos[campaign] != nil {
+		l.campaignInfos[campaign].pause = fmt.Sprintf("%.250s", invalid) // fits a reason
+	}
+}
+
+// Unstuck records that a campaign's last step succeeded.
+func (l *Leader) Unstuck(campaign string) { delete(l.steps, campaign) }
+
+// recordFailure records that a unit could not be generated, judged or stored.
+func (l *Leader) recordFailure(u loop.Unit, problem string, now time.Time) {
+	l.failures[u.Campaign] = failure{u, problem}
+	if known := l.campaignInfos[u.Campaign]; known != nil {
+		known.progress.firstFailure, known.progress.lastFailure = cmp.Or(known.progress.firstFailure, now), now
+	}
+}
+
+// excuseIdle restarts the clock of a campaign that is not expected to commit: it has no open round, is paused, lacks a
+// worker, or its workers serve other campaigns first.
+func (l *Leader) excuseIdle(s *state.State, known *campaignInfo, now time.Time) {
+	c, p := known.campaign, &known.progress
+	if steered, _ := s.Steered(c.Name); len(known.open) == 0 || p.at.IsZero() || steered.To == state.Paused || !l.has(c.Generator) {
+		*p = progress{at: now}
+	} else if p.lastFailure.IsZero() && l.InFlight(s, c.Name) == [3]uint64{} && l.busy(c.Generator) {
+		p.at = now
+	}
+}
+
+// busy reports whether a worker that has a generator is working on a unit.
+func (l *Leader) busy(generator string) bool {
+	for _, from := range l.sessions {
+		if len(from.making)+len(from.judging) > 0 && slices.ContainsFunc(from.worker.Generators, func(g loop.Generator) bool { return g.Name == generator }) {
+			return true
+		}
+	}
+	return false
+}
+
+// Stalled says why a campaign makes no progress, or returns "" if it does, if it is paused, or if it waits for training,
+// for a person or for its turn. Status, the attention list, webhooks, metrics and ETAs all depend on this one answer.
+func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) string {
+	name := c.Campaign.Name
+	step, known := l.steps[name], l.campaignInfos[name]
+	switch took := now.Sub(step.began); {
+	case c.State == state.Paused:
+		return ""
+	case step.lastFailure.Sub(step.firstFailure) >= stepFailsFor:
+		return step.trouble
+	case stepNames[step.action] != "" && took >= stepRunsFor+time.Duration(c.Total.Committed)*stepPerSample:
+		return fmt.Sprintf("it has been %s for %d min; check the leader's access to the lake", stepNames[step.action], took/time.Minute)
+	case c.State != state.Running || c.Total.Pending == 0 || known == nil:
+		return ""
+	}
+	by := l.Obstacles(s, c.Campaign)
+	switch {
+	case by.Ungated != "" || by.Unfit != "":
+		return cmp.Or(by.Ungated, by.Unfit)
+	case by.Unjudged != "":
+		return "its gates cannot run: " + by.Unjudged
+	case !by.Maker:
+		return "no connected worker has generator " + c.Campaign.Generator
+	}
+	p, unit, limit := known.progress, known.unitTime, untimedIdleFor
+	if made := c.Total.Committed + c.Total.Rejected; made > 0 { // a new leader has timed no unit, but knows the time per sample
+		unit, limit = max(unit, time.Duration(c.Spent.Millis/made)*time.Millisecond), idleFor
+	}
+	idle := now.Sub(cmp.Or(p.at, now))
+	if known.failing != nil { // the problem includes the generator's output
+		by.Problem = summarise(by.Problem)
+	}
+	nothing := fmt.Sprintf("no sample was committed for %d min", idle/time.Minute)
+	switch failing := p.lastFailure.Sub(p.firstFailure) >= unitsFailFor && (known.failing == nil || !l.newWorkerIsTrying(name, known.failing)); {
+	case idle < slowUnits*unit:
+	case by.RateLimit != "" && idle >= rateLimitedFor:
+		return nothing + ", because a service limits the rate of its generator: " + by.RateLimit
+	case failing || !p.lastFailure.IsZero() && idle >= limit:
+		return nothing + "; the last failure: " + by.Problem
+	case idle >= limit:
+		return fmt.Sprintf("%s, and no error was reported (%d samples are in flight, %d of them at the gates)", nothing, by.InFlight[0]+by.InFlight[1]+by.InFlight[2], known.queued)
+	}
+	return ""
+}
