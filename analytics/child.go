@@ -162,7 +162,7 @@ func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Co
 	if err == nil {
 		return r
 	}
-	if de, ok := errors.AsType[*duckdb.Error](err); ok && strings.Contains(de.Msg, "max_temp_directory_size") && de.Type == duckdb.ErrorTypeOutOfMemory {
+	if de, ok := errors.AsType[*duckdb.Error](err); ok && strings.Contains(de.Msg, "limit was set by the 'max_temp_directory_size'") {
 		return response{Refusal: &loop.Error{Field: "query", Problem: fmt.Sprintf("it needs more than its %d MiB of memory and %d MiB of disk", q.Limits.Memory>>20, q.Limits.Disk>>20),
 			Remedy: "query less data at a time, or aggregate earlier"}}
 	} else if ok {
