@@ -16,7 +16,6 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/examples/shapes"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/datacmd"
 	"hone/internal/report"
