@@ -51,11 +51,11 @@ func TestProbes(t *testing.T) {
 		if got := says(follower); got != "[200 200 503 503]" {
 			t.Errorf("a follower: %s", got)
 		}
-		ahead.Store(100_000)
+		ahead.Store(1)
 		if got := says(follower); got != "[200 503 503 503]" {
-			t.Errorf("a follower that is far behind: %s", got)
+			t.Errorf("a follower that lacks a committed entry: %s", got)
 		}
-		ahead.Store(100)
+		go func() { replicatest.Pass(200 * time.Millisecond); c.Put(1) }()
 		if got := says(follower); got != "[200 200 503 503]" {
 			t.Errorf("a follower that trails a busy leader: %s", got)
 		}
@@ -75,7 +75,7 @@ func TestProbes(t *testing.T) {
 	})
 }
 
-// longerLogs makes the other nodes report more log entries than they have.
+// longerLogs makes the other nodes report more committed entries than they have.
 type longerLogs struct {
 	replica.Others
 	by *atomic.Uint64
@@ -83,7 +83,7 @@ type longerLogs struct {
 
 func (l longerLogs) Node(ctx context.Context, url string) (api.Node, error) {
 	node, err := l.Others.Node(ctx, url)
-	node.LastIndex += l.by.Load()
+	node.Applied += l.by.Load()
 	return node, err
 }
 

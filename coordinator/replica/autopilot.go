@@ -23,6 +23,8 @@ type pilot struct {
 	n *Node
 
 	mu sync.Mutex
+	// term ends with this node's leadership.
+	term context.Context
 	// report is autopilot's latest state; nil unless this node is the leader.
 	report *autopilot.State
 	// lastContact is when each node last responded in this term.
@@ -56,6 +58,7 @@ func (p *pilot) start(ctx context.Context) (stop func()) {
 		return func() {}
 	}
 	p.mu.Lock()
+	p.term = ctx
 	p.lastContact, p.said = map[raft.ServerID]contact{}, map[raft.ServerID]api.Node{}
 	p.mu.Unlock()
 	logger := hclog.New(&hclog.LoggerOptions{Name: "raft", Level: hclog.Warn, Output: newRaftLog(p.n.o.Logger), DisableTime: true})
@@ -150,7 +153,8 @@ func (p *pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 	return known
 }
 
-// FetchServerStats asks every node for its replication progress.
+// FetchServerStats asks every node for its replication progress. Autopilot ends ctx after half of pilotEvery, so the
+// requests outlive it, and the next call reports the responses of slower nodes.
 func (p *pilot) FetchServerStats(ctx context.Context, servers map[raft.ServerID]*autopilot.Server) map[raft.ServerID]*autopilot.ServerStats {
 	known := make(map[raft.ServerID]state.Node, len(servers))
 	p.n.View(func(s *state.State) {
@@ -158,27 +162,33 @@ func (p *pilot) FetchServerStats(ctx context.Context, servers map[raft.ServerID]
 			known[id], _ = s.Node(string(id))
 		}
 	})
-	var mu sync.Mutex
-	stats := make(map[raft.ServerID]*autopilot.ServerStats)
+	p.mu.Lock()
+	term := p.term
+	p.mu.Unlock()
 	var asking sync.WaitGroup
 	for id := range servers {
 		asking.Go(func() {
 			said, err := p.n.Self(), error(nil)
 			if string(id) != p.n.o.Name {
 				// Ignore a replacement instance that has not been admitted yet.
-				if said, err = p.n.ask(ctx, known[id].URL); err != nil || said.Cluster != p.n.Cluster() || said.Name != string(id) || said.Instance != known[id].Instance {
+				if said, err = p.n.ask(term, known[id].URL); err != nil || said.Cluster != p.n.Cluster() || said.Name != string(id) || said.Instance != known[id].Instance {
 					return
 				}
 			}
-			mu.Lock()
-			stats[id] = statsOf(said)
-			mu.Unlock()
 			p.mu.Lock()
 			p.lastContact[id], p.said[id] = contact{said.Instance, time.Now()}, said
 			p.mu.Unlock()
 		})
 	}
-	asking.Wait()
+	ctx, answered := context.WithCancel(ctx)
+	go func() { defer answered(); asking.Wait() }()
+	<-ctx.Done()
+	stats := make(map[raft.ServerID]*autopilot.ServerStats)
+	for id := range servers {
+		if said, _, ok := p.heard(string(id)); ok && said.Instance == known[id].Instance {
+			stats[id] = statsOf(said)
+		}
+	}
 	return stats
 }
 

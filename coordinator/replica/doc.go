@@ -21,6 +21,9 @@
 // pending, its disk is hung. Heartbeats would continue and prevent a failover, so the leader transfers leadership or
 // exits. Heartbeats are handled in raft's main loop, never on its fast path.
 //
+// A follower starts a pre-vote when the leader has been silent for its lease of 500 ms. The candidates then take turns
+// by name, so that the first election succeeds.
+//
 // # Failures
 //
 // A proposal succeeds, is rejected with a *loop.Error (wrapped in loop.ErrNotFound or loop.ErrConflict where

@@ -223,16 +223,6 @@ func (n *Node) checkPromotable(ctx context.Context, name string) error {
 	return nil
 }
 
-// Lag is how many entries of the leader's log this follower lacks, if that is more than a voter
-// may trail. It is 0 otherwise, and if the leader does not answer.
-func (n *Node) Lag(ctx context.Context, leader *state.Node) uint64 {
-	said, err := n.ask(ctx, leader.URL)
-	if own := n.raft.LastIndex(); err == nil && own+maxTrailing < said.LastIndex {
-		return said.LastIndex - own
-	}
-	return 0
-}
-
 // Remove removes a node permanently; it can rejoin only with an empty directory. The removal is rejected if the
 // remaining healthy voters would not be a quorum. A leader that is asked to remove itself transfers leadership, and
 // leaves the removal to the next leader. If instance is set and another instance now has the name, Remove does nothing.
@@ -334,21 +324,6 @@ func (n *Node) Leader() (leader state.Node, ok bool) {
 		return state.Node{}, false
 	}
 	return n.registered(string(id))
-}
-
-// Verify confirms with a quorum that this node was the leader at the time of the call, for linearizable reads.
-func (n *Node) Verify() error {
-	if !wait.Closed(n.started) {
-		return fmt.Errorf("the node has not started: %w", loop.ErrUnavailable)
-	}
-	if err := n.wait(n.raft.VerifyLeader()); err != nil {
-		return fmt.Errorf("%w: %w", err, loop.ErrUnavailable)
-	}
-	// A re-elected leader may not yet have applied the entries committed while it was deposed.
-	if n.serving.Load() != n.raft.CurrentTerm() {
-		return fmt.Errorf("this node was just elected and is not serving yet: %w", loop.ErrUnavailable)
-	}
-	return nil
 }
 
 // Self returns this node's own status.

@@ -91,12 +91,20 @@ type Node struct {
 	joined    bool
 	fresh     bool
 	seen      sync.Map // node name → discoveredAddress
+	addresses sync.Map // node name → its registered peer address, as last read from the state
 	pilot     *pilot
 	proposals chan proposal
 	// serving is the Raft term in which this node is the leader and has applied all earlier entries, or 0.
 	serving atomic.Uint64
-	// moved is signalled when the leader changes or is lost.
+	// moved is signalled when the leader changes, is lost, goes silent or is heard again.
 	moved chan struct{}
+	// leaderSilent and lost are the findings of detectSilence.
+	leaderSilent atomic.Bool
+	lost         atomic.Pointer[lostLeader]
+	// verifications numbers the calls of Verify. confirmed maps each peer's raft.ServerID to the latest call that it has
+	// confirmed.
+	verifications atomic.Uint64
+	confirmed     sync.Map
 	// removing serialises removals, because each checks that the remaining voters have a quorum.
 	removing sync.Mutex
 	// inFlight counts the proposed entries whose futures have not resolved.
@@ -229,7 +237,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if n.machine.replayed, err = n.log.LastIndex(); err != nil {
 		return fmt.Errorf("open log: %w", err)
 	}
-	n.raft, err = raft.NewRaft(config, n.machine, n.log, n.log, snapshots, wire)
+	n.raft, err = raft.NewRaft(config, n.machine, n.log, n.log, snapshots, electionTransport{confirmingTransport{wire, n}, n})
 	if err != nil {
 		if broken := n.machine.failed(); broken != nil {
 			return broken // raft's own error says only that no snapshot could be restored
@@ -262,9 +270,9 @@ func (n *Node) config(logger hclog.Logger) *raft.Config {
 	config.TrailingLogs = fault.Number("trailing-logs", 4096)
 	config.SnapshotThreshold = fault.Number("snapshot-threshold", config.SnapshotThreshold)
 	config.SnapshotInterval = time.Duration(fault.Number("snapshot-seconds", uint64(config.SnapshotInterval/time.Second))) * time.Second
-	// Each follower detects a lost leader after a random one to two timeouts, and with pre-vote the failover happens
-	// when the last of them does. Heartbeats queue behind log writes, so shorter timeouts would mistake a slow disk for
-	// a dead leader.
+	// A follower notices a lost leader after leaderLease (detectSilence); these timeouts pace the heartbeats and repeated
+	// elections. Heartbeats queue behind log writes, so a shorter lease would mistake a slow disk for a dead node.
+	config.LeaderLeaseTimeout = leaderLease
 	config.HeartbeatTimeout = 750 * time.Millisecond
 	config.ElectionTimeout = 750 * time.Millisecond
 	if !n.o.clustered() {
@@ -304,6 +312,7 @@ func (n *Node) Run(ctx context.Context, lead func(ctx context.Context) error) (e
 	group.Go(func() error { return n.announce(ctx) })
 	group.Go(func() error { return n.watchdog(ctx) })
 	group.Go(func() error { return n.keepTime(ctx) })
+	group.Go(func() error { return n.detectSilence(ctx) })
 	err = group.Wait()
 	if broken := n.machine.failed(); broken != nil {
 		return broken
@@ -398,8 +407,8 @@ func (n *Node) Changes(ctx context.Context, after uint64, max int) ([]loop.Chang
 	}
 }
 
-// Moved returns a channel that is signalled when this node sees the leader change or disappear. It supports a single
-// reader.
+// Moved returns a channel that is signalled when this node sees the leader change or disappear, and when
+// [Node.LeaderSilent] changes. It supports a single reader.
 func (n *Node) Moved() <-chan struct{} { return n.moved }
 
 func (n *Node) notifyMoved() {

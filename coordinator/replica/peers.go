@@ -19,7 +19,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"hone/api"
-	"hone/coordinator/state"
 )
 
 // Peers configures the Raft transport between nodes.
@@ -92,12 +91,16 @@ type namedTransport struct {
 }
 
 func (t namedTransport) at(id raft.ServerID, joined raft.ServerAddress) raft.ServerAddress {
+	// A heartbeat must not wait for the state's lock: an entry that is slow to apply would cause an election.
+	if m := t.n.machine; m.mu.TryRLock() {
+		known, _ := m.state.Node(string(id))
+		m.mu.RUnlock()
+		t.n.addresses.Store(id, known.Address)
+	}
 	address := string(joined)
-	t.n.View(func(s *state.State) {
-		if known, ok := s.Node(string(id)); ok && known.Address != "" {
-			address = known.Address
-		}
-	})
+	if known, ok := t.n.addresses.Load(id); ok && known != "" {
+		address = known.(string)
+	}
 	if seen, ok := t.n.seen.Load(string(id)); ok && time.Since(seen.(discoveredAddress).at) < discoveryTTL {
 		address = seen.(discoveredAddress).address
 	}

@@ -289,3 +289,23 @@ func TestCertificatesRefused(t *testing.T) {
 		listener.Close()
 	}
 }
+
+// A request to a peer does not wait while an entry is applied, or a slow entry would stop the heartbeats.
+func TestPeersAreAddressedDuringApply(t *testing.T) {
+	n, err := New(Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.machine.mu.Lock()
+	defer n.machine.mu.Unlock()
+	at := make(chan raft.ServerAddress, 1)
+	go func() { at <- namedTransport{n: n}.at("n2", "host:1") }()
+	select {
+	case got := <-at:
+		if got != "n2@host:1" {
+			t.Errorf("got %s", got)
+		}
+	case <-time.After(10 * time.Second):
+		t.Error("the request waits for the state")
+	}
+}

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 
@@ -43,7 +42,7 @@ func (c *routes) probes(to huma.API) {
 				_, _ = io.WriteString(to.BodyWriter(), Healthy)
 			}}, nil
 		})
-	huma.Register(to, route.Operation(http.MethodGet, "/readyz", "ready", "Readiness probe: this node leads, or has caught up with the leader", "Status", api.RoleAnyone), route.Handler(c, c.ready))
+	huma.Register(to, route.Operation(http.MethodGet, "/readyz", "ready", "Readiness probe: this node leads, or votes and has caught up with the leader", "Status", api.RoleAnyone), route.Handler(c, c.ready))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/demand", "demand", "Get the backlog for a generator's workers", "Workers", api.RoleViewer), route.Handler(c, c.demand))
 }
 
@@ -51,8 +50,8 @@ func (c *routes) ready(ctx context.Context, in *readiness) (api.Node, error) {
 	_, leads := c.Coordinator.LeadsSince()
 	leader, elsewhere := c.Coordinator.Elsewhere()
 	if elsewhere && !in.leads { // a rolling restart must not stop the next node before this one can count towards the quorum
-		if lag := c.Node.Lag(ctx, &leader); lag > 0 {
-			return api.Node{}, api.NewProblem(http.StatusServiceUnavailable, fmt.Sprintf("node %s is catching up: %d log entries behind the leader", c.Node.Name(), lag))
+		if err := c.Node.CheckReady(ctx, &leader); err != nil {
+			return api.Node{}, api.NewProblem(http.StatusServiceUnavailable, err.Error())
 		}
 	}
 	switch {
