@@ -87,8 +87,8 @@ const (
 	// soon.
 	maxElectionPause = time.Second
 	// silence is how long a server may stay silent during a request before the client probes the other nodes for a
-	// new leader.
-	silence = 2 * time.Second
+	// new leader. An election has usually ended by then.
+	silence = 600 * time.Millisecond
 	// maxResponse bounds a JSON response, in bytes.
 	maxResponse = 1 << 30
 	// largeBody is the size in bytes above which a body is sent with Expect: 100-continue, so that it is not

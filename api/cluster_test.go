@@ -492,7 +492,7 @@ func TestSilentLeader(t *testing.T) {
 		asked    map[string]int
 		alias    string // what the others append to the leader's name
 	}{
-		"is deposed":                 {"", 1500 * time.Millisecond, time.Hour, 2 * time.Second, 3 * time.Second, map[string]int{"n1": 1, "n2": 1}, ""},
+		"is deposed":                 {"", 550 * time.Millisecond, time.Hour, 550 * time.Millisecond, time.Second, map[string]int{"n1": 1, "n2": 1}, ""},
 		"is deposed late":            {"", 10 * time.Second, time.Hour, 10 * time.Second, 13 * time.Second, map[string]int{"n1": 1, "n2": 1}, ""},
 		"is deposed while it speaks": {`{"node`, 5 * time.Second, time.Hour, 5 * time.Second, 8 * time.Second, map[string]int{"n1": 1, "n2": 1}, ""},
 		"is only slow":               {"", 0, 20 * time.Second, 20 * time.Second, 20 * time.Second, map[string]int{"n1": 1}, ""},

@@ -28,8 +28,6 @@ type LeaderWatch struct {
 	pause time.Duration
 	// activity counts activity from the server, so that activity during a probe is not missed.
 	activity uint64
-	// unresponsive is true if, since its last activity, the server was probed and did not confirm that it leads.
-	unresponsive bool
 }
 
 // Vigil is the former name of [LeaderWatch].
@@ -83,7 +81,7 @@ func (v *LeaderWatch) reset(wait bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.activity++
-	v.pause, v.unresponsive = 0, false
+	v.pause = 0
 	v.timer.Stop()
 	if wait && v.ctx.Err() == nil {
 		v.timer.Reset(v.silence)
@@ -93,17 +91,16 @@ func (v *LeaderWatch) reset(wait bool) {
 // probe probes one other server for the leader. Each call probes the next server.
 func (v *LeaderWatch) probe() {
 	v.mu.Lock()
-	activity, unresponsive := v.activity, v.unresponsive
+	activity := v.activity
 	v.mu.Unlock()
-	leader, unresponsive := v.client.otherLeader(v.ctx, v.server, unresponsive)
+	leader := v.client.otherLeader(v.ctx, v.server)
 	v.mu.Lock()
 	still := v.activity == activity && v.ctx.Err() == nil
-	over := still && leader != "" && unresponsive
+	over := still && leader != ""
 	switch {
 	case over:
 		v.end()
 	case still:
-		v.unresponsive = unresponsive
 		v.pause = min(max(2*v.pause, minProbePause), maxProbePause)
 		v.timer.Reset(v.pause/2 + rand.N(v.pause/2+1))
 	}
@@ -114,23 +111,18 @@ func (v *LeaderWatch) probe() {
 }
 
 // otherLeader probes one of the other servers, in rotation, and returns the leader if that is not the watched server.
-// The reported leader may be the watched server under another name, or the report may be out of date. So elsewhere
-// also probes the watched server, unless it is known to be unresponsive: a server that is merely busy with the
-// request responds quickly. The second result reports whether it is unresponsive.
-func (c *Client) otherLeader(ctx context.Context, watched string, unresponsive bool) (leader string, _ bool) {
+// The reported leader may be the watched server under another name, or the report may be out of date. So otherLeader
+// then also probes the watched server: one that is merely busy with the request responds quickly.
+func (c *Client) otherLeader(ctx context.Context, watched string) string {
 	others := slices.DeleteFunc(c.Servers.Turn(), func(s string) bool { return s == watched })
 	if len(others) == 0 {
-		return "", unresponsive
+		return ""
 	}
-	said := make(chan string, 1)
-	if !unresponsive {
-		go func() { said <- c.leaderOf(ctx, watched, selfTimeout) }()
+	leader := c.leaderOf(ctx, others[c.probes.Add(1)%uint64(len(others))], probeTimeout)
+	if leader == "" || leader == watched || c.leaderOf(ctx, watched, selfTimeout) == watched {
+		return ""
 	}
-	leader = c.leaderOf(ctx, others[c.probes.Add(1)%uint64(len(others))], probeTimeout)
-	if leader == watched {
-		leader = ""
-	}
-	return leader, unresponsive || <-said != watched
+	return leader
 }
 
 // leaderOf returns the leader according to a server, which may be that server, or "" if it names none in time.

@@ -27,8 +27,8 @@ func (c *Coordinator) notifyMoved() {
 	c.moved = make(chan struct{})
 }
 
-// watchLeader runs until ctx ends. When another node becomes leader it calls notifyMoved and, the first time, closes
-// ready.
+// watchLeader runs until ctx ends. When another node becomes leader, or is heard again after a silence, it calls
+// notifyMoved and, the first time, closes ready.
 func (c *Coordinator) watchLeader(ctx context.Context) {
 	known := ""
 	for {
@@ -36,7 +36,7 @@ func (c *Coordinator) watchLeader(ctx context.Context) {
 		changed := c.node.Changed()
 		leader, ok := c.Elsewhere()
 		switch {
-		case !ok:
+		case !ok || c.node.LeaderSilent():
 			known = ""
 		case leader.URL != known:
 			known = leader.URL

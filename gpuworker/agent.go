@@ -74,7 +74,7 @@ type AgentOptions struct {
 	PingEvery, PongWithin, WriteWithin time.Duration
 	// Silence is the heartbeat timeout: after this long without hearing from the leader, the agent asks the other
 	// servers who leads, and disconnects only if another node does. It must exceed the hub's BeatEvery. Default
-	// 1.5 s.
+	// 1.2 s.
 	Silence time.Duration
 }
 
@@ -154,7 +154,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	o.MinBackoff = cmp.Or(o.MinBackoff, 100*time.Millisecond)
 	o.MaxBackoff = cmp.Or(o.MaxBackoff, 10*time.Second)
 	o.CardsEvery = cmp.Or(o.CardsEvery, 10*time.Second)
-	o.Silence = cmp.Or(o.Silence, 1500*time.Millisecond)
+	o.Silence = cmp.Or(o.Silence, 1200*time.Millisecond)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	client := api.NewWithToken(o.Server, o.Token)
 	switch {

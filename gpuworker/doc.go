@@ -39,8 +39,9 @@
 //
 // The agent is given the nodes of a cluster. A follower responds with 307, for the websocket and for staging,
 // and the agent follows the redirect. A session ends with its leadership term. If the leader is killed, the
-// connection breaks at once and the agent tries the other nodes after a short, jittered backoff. A paused or
-// partitioned leader only goes silent, so the hub sends a one-way heartbeat every second, and after 1.5 s
+// connection breaks at once and the agent tries the other nodes after a short, jittered backoff. A follower
+// holds the request during the election, so the backoff does not delay the failover. A paused or partitioned
+// leader only goes silent, so the hub sends a one-way heartbeat every second, and after 1.2 s
 // without one the agent asks the other nodes who leads ([api.LeaderWatch]). It disconnects only if another node
 // leads, so a slow leader keeps its workers. The agent continues its units and announces them to the next
 // leader, which does not lease them to other workers (C2, C9). A leader sends its cluster ID; units made for

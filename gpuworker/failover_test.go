@@ -32,7 +32,9 @@ type ensemble struct {
 	mu      sync.Mutex
 	leader  string // whom the others name
 	endTerm context.CancelCauseFunc
-	members map[string]*member
+	// election, if set, is closed by elect. Until then the followers hold requests.
+	election chan struct{}
+	members  map[string]*member
 	// since is when the leader was elected; joins are when workers joined it.
 	since time.Time
 	joins []time.Duration
@@ -99,6 +101,12 @@ func inEnsemble(t *testing.T, units []loop.Unit, test func(e *ensemble)) {
 func (e *ensemble) whenLeading(m *member, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		e.mu.Lock()
+		election := e.election
+		e.mu.Unlock()
+		if election != nil {
+			<-election
+		}
+		e.mu.Lock()
 		leader := e.leader
 		if leader != m.name {
 			e.asked++
@@ -122,6 +130,10 @@ func (e *ensemble) elect(name string) {
 	defer e.mu.Unlock()
 	if e.endTerm != nil {
 		e.endTerm(errDeposed)
+	}
+	if e.election != nil {
+		defer close(e.election)
+		e.election = nil
 	}
 	term, end := context.WithCancelCause(e.ctx)
 	e.leader, e.endTerm, e.since, e.joins = name, end, time.Now(), nil
@@ -278,9 +290,8 @@ func (e *ensemble) joined(n int, within time.Duration) (last time.Duration) {
 	}
 }
 
-// However a leader is lost, its workers are with the next one within a second and
-// a half of its election and three of the loss, and not long after a node that
-// does not answer was the one to ask.
+// The workers of a killed or deposed leader are with the next one as soon as it is elected. Those of a leader that goes
+// silent take at most 1.7 s from the loss, or half a second from the election.
 func TestFailover(t *testing.T) {
 	const workers, rounds = 6, 12
 	faults := map[string]func(e *ensemble, m *member){
@@ -304,7 +315,13 @@ func TestFailover(t *testing.T) {
 				e.joined(workers, 5*time.Second)
 				rng := rand.New(rand.NewPCG(1, 2))
 				names := []string{"n1", "n2", "n3"}
-				var most, mostAfter time.Duration
+				afterLoss, afterElection := 700*time.Millisecond, 10*time.Millisecond
+				switch name {
+				case "stopped", "cut off":
+					afterLoss, afterElection = 1700*time.Millisecond, 500*time.Millisecond
+				case "deposed": // unlike TCP, a pipe has no buffer and no half-close, so the close handshake times out
+					afterLoss = linger + 100*time.Millisecond
+				}
 				for i := range rounds {
 					old, next := e.members[names[i%3]], names[(i+1+rng.IntN(2))%3]
 					if next == old.name {
@@ -313,22 +330,24 @@ func TestFailover(t *testing.T) {
 					time.Sleep(time.Duration(rng.Int64N(int64(3 * time.Second))))
 					lost := time.Now()
 					fault(e, old)
-					// The others take a while to notice, and to agree.
-					time.Sleep(time.Duration(rng.Int64N(int64(2 * time.Second))))
+					// The others notice the silence, and then take a while to agree.
+					time.Sleep(200 * time.Millisecond)
+					e.mu.Lock()
+					e.election = make(chan struct{})
+					e.mu.Unlock()
+					time.Sleep(300*time.Millisecond + time.Duration(rng.Int64N(int64(1500*time.Millisecond))))
 					e.elect(next)
 					elected := time.Since(lost)
 					after := e.joined(workers, 10*time.Second)
-					most, mostAfter = max(most, elected+after), max(mostAfter, after)
+					if elected+after > afterLoss && after > afterElection {
+						t.Errorf("with the next leader only %v after the loss, %v after the election", elected+after, after)
+					}
 					e.back(old)
 					if names[(i+1)%3] != next { // back to who is next to fail
 						e.elect(names[(i+1)%3])
 						e.joined(workers, 10*time.Second)
 					}
 					time.Sleep(30 * time.Second) // what a stopped hub still has to say
-				}
-				t.Logf("with the next leader at most %v after the loss, %v after the election", most, mostAfter)
-				if most > 3*time.Second+200*time.Millisecond || mostAfter > 2*time.Second {
-					t.Errorf("with the next leader only %v after the loss, %v after the election", most, mostAfter)
 				}
 				for _, stop := range stops {
 					stop()

@@ -100,6 +100,8 @@ func isRead(r *http.Request) bool {
 }
 
 // lead serves the request if this node leads, or else sends it to the leader. It waits until either is possible.
+// It also waits while the leader is silent: a client that was sent to a dead leader would back off, and miss the end of
+// the election.
 func (f *front) lead(w http.ResponseWriter, r *http.Request) {
 	patience := time.NewTimer(leaderTimeout)
 	defer patience.Stop()
@@ -116,7 +118,7 @@ func (f *front) lead(w http.ResponseWriter, r *http.Request) {
 			if f.read(w, r) {
 				return
 			}
-		} else if leader, ok := f.coordinator.Elsewhere(); ok && r.Header.Get(relayedBy) == "" {
+		} else if leader, ok := f.coordinator.Elsewhere(); ok && !f.node.LeaderSilent() && r.Header.Get(relayedBy) == "" {
 			if !followsRedirects(r) {
 				f.relay.serve(w, r, leader)
 			} else {

@@ -107,6 +107,35 @@ func TestLeaderRouting(t *testing.T) {
 	})
 }
 
+// A follower does not send clients to a leader that has gone silent. It holds their requests until the leader is heard
+// again or another is elected.
+func TestLeaderRoutingDuringSilence(t *testing.T) {
+	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
+		ask := fronts(c)
+		c.Grow(3)
+		leader, follower := c.Leader().Name(), c.Follower().Name()
+		afterSilence := func() (to string, took time.Duration) {
+			began := time.Now()
+			replicatest.Pass(220 * time.Millisecond)
+			a := ask(t.Context(), follower, "POST", "/v1/spaces")
+			if a.Code == http.StatusOK {
+				return a.Body.String(), time.Since(began)
+			}
+			return strings.TrimSuffix(strings.TrimPrefix(a.Header().Get("Location"), "http://"), "/v1/spaces"), time.Since(began)
+		}
+		c.Network.Sever(leader, follower)
+		time.AfterFunc(250*time.Millisecond, c.Network.Heal)
+		if to, took := afterSilence(); to != leader || took < 250*time.Millisecond || took > time.Second {
+			t.Errorf("the leader %s was silent for 250 ms; the request went to %q after %v", leader, to, took)
+		}
+		replicatest.Pass(5 * time.Second)
+		c.Network.Part(leader)
+		if to, took := afterSilence(); to != c.AwaitLeader(leader).Name() || took > 700*time.Millisecond {
+			t.Errorf("the leader %s was lost; the request went to %q after %v", leader, to, took)
+		}
+	})
+}
+
 // A node that stops while a request is waiting returns an error: an empty 200 would acknowledge a write that was never
 // proposed.
 func TestLeaderRoutingOnStoppingNode(t *testing.T) {

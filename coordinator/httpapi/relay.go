@@ -117,9 +117,10 @@ func (p *relay) serve(w http.ResponseWriter, r *http.Request, leader state.Node)
 
 var errLeaderMoved = errors.New("the leader has changed")
 
-// again tells the client that the outcome of its request is unknown, and that it should retry.
+// again tells the client that the outcome of its request is unknown, and that it should retry. The client need not
+// wait, because this node holds the next request during an election.
 func (p *relay) again(w http.ResponseWriter, leader state.Node, err error) {
-	w.Header().Set("Retry-After", "1")
+	w.Header().Set("Retry-After", "0")
 	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable,
 		fmt.Sprintf("node %s got no response from the leader, node %s (%v); retry the request", p.name, leader.Name, err)))
 }

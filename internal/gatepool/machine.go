@@ -61,7 +61,7 @@ const (
 	// minBackoff and maxBackoff bound the pause between attempts to connect.
 	minBackoff, maxBackoff = 50 * time.Millisecond, time.Second
 	// leaderSilence is how long the leader may be silent before the other nodes are asked who leads.
-	leaderSilence = 1500 * time.Millisecond
+	leaderSilence = 1200 * time.Millisecond
 	// confirmEvery is how often a connected machine checks that the cluster still owns the lake.
 	confirmEvery = 5 * time.Second
 )

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Elsewhere", "Reached", "Request", "hang_up", "send"]
 
-SILENCE = 2.0  # seconds of silence before other nodes are asked who leads
+SILENCE = 0.6  # seconds of silence before other nodes are asked who leads; an election has usually ended by then
 LOOKS = 1.0  # seconds between such leader checks
 CONNECTING = 5.0  # connect timeout, in seconds
 STALLED = 30.0  # idle timeout in the middle of a request or a response, in seconds
