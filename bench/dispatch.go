@@ -41,7 +41,9 @@ type dispatchOptions struct {
 	window        int
 	repeat        int
 	times         int
-	idle          int
+	// clusters are the numbers of nodes in the part failover.
+	clusters []int
+	idle     int
 	// idleFor is how long workers idle before memory is read, and how long CPU time is then measured.
 	idleFor time.Duration
 	// peers is the binary of bench/peers, and kinds are the queues to compare with.
@@ -71,7 +73,7 @@ peak compares it with the cycle product.
 The disk's fsync rate is measured before and after each part.`,
 		UsageText: "bench dispatch --part gate --rate 1000 --seconds 30\n" +
 			"bench dispatch --part peak --connections 8,1000 --repeat 5 --output json\n" +
-			"bench dispatch --part failover --times 100",
+			"bench dispatch --part failover --nodes 3,5 --times 100",
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "part", Usage: "a `PART` to run, repeatable: " + strings.Join(dispatchNames(), ", ") + " (default: all)"},
 			&cli.StringSliceFlag{Name: "cycle", Usage: "a `CYCLE` to measure, repeatable: product, core, secure (default: the first two)"},
@@ -86,6 +88,7 @@ The disk's fsync rate is measured before and after each part.`,
 			&cli.IntFlag{Name: "window", Usage: "units in flight across all workers in the part peak", Value: 4000},
 			&cli.IntFlag{Name: "repeat", Usage: "interleaved runs of each configuration in the part peak", Value: 3},
 			&cli.IntFlag{Name: "times", Usage: "how often the leader is killed", Value: 100},
+			&cli.IntSliceFlag{Name: "nodes", Usage: "nodes of the cluster in the part failover, repeatable", Value: cli.NewIntSlice(3, 5)},
 			&cli.IntFlag{Name: "idle", Usage: "how many workers are idle", Value: 10_000},
 			&cli.DurationFlag{Name: "idle-for", Usage: "idle `TIME` before memory is read; stacks shrink at garbage collection, which runs at least every 2 minutes", Value: 10 * time.Second},
 			&cli.StringFlag{Name: "peers", Usage: "also run the program of bench/peers, built to `FILE`: its runs are interleaved with Hone's"},
@@ -130,11 +133,14 @@ func readDispatch(c *cli.Context) (*dispatchOptions, []dispatchPart, error) {
 			return nil, nil, fmt.Errorf("--connections %d: 1 to 10000", n)
 		}
 	}
+	if n := slices.Min(c.IntSlice("nodes")); n < 3 {
+		return nil, nil, fmt.Errorf("--nodes %d: a failover needs at least 3", n)
+	}
 	o := &dispatchOptions{
 		log: os.Stderr, dir: c.String("dir"), hone: c.String("hone"), unit: c.Int("unit-size"), payload: c.Int("payload"),
 		seconds: c.Duration("seconds"), rate: c.Int("rate"), connections: c.IntSlice("connections"), window: c.Int("window"),
 		repeat: c.Int("repeat"), times: c.Int("times"), idle: c.Int("idle"), idleFor: c.Duration("idle-for"), profile: c.String("profile"),
-		peers: c.String("peers"), kinds: c.StringSlice("peer"),
+		peers: c.String("peers"), kinds: c.StringSlice("peer"), clusters: c.IntSlice("nodes"),
 	}
 	names, err := chosenOf("cycle", c.StringSlice("cycle"), []string{string(product), string(core), string(secure)})
 	if err != nil {

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,8 +18,8 @@ import (
 	"hone/loop"
 )
 
-// failoverPart repeatedly kills the leader with SIGKILL and measures how long no unit is acknowledged. It uses real
-// workers and default settings.
+// failoverPart repeatedly kills the leader with SIGKILL and measures the time until a unit is acknowledged
+// again, and until one is that the new leader has leased. It uses real workers and default settings.
 type failoverPart struct{}
 
 func (failoverPart) name() string { return "failover" }
@@ -27,14 +29,24 @@ const (
 	failoverWorkers = 8
 	failoverSlots   = 2
 	failoverUnit    = 50 * time.Millisecond
-	// stray is how long messages from a killed leader may still arrive.
-	stray = 100 * time.Millisecond
-	// flows is how long acknowledgements must have resumed before the next step.
+	// flows is how long units must have flowed before the next kill.
 	flows = time.Second
 )
 
-func (failoverPart) run(ctx context.Context, o *dispatchOptions) (_ []measure, err error) {
-	cluster, err := o.start(ctx, product)
+func (p failoverPart) run(ctx context.Context, o *dispatchOptions) (all []measure, err error) {
+	for _, size := range o.clusters {
+		found, err := p.runOn(ctx, o, size)
+		if all = append(all, found...); err != nil {
+			return all, fmt.Errorf("%d nodes: %w", size, err)
+		}
+	}
+	return all, nil
+}
+
+func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ []measure, err error) {
+	sized := *o
+	sized.nodes = size
+	cluster, err := sized.start(ctx, product)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +54,7 @@ func (failoverPart) run(ctx context.Context, o *dispatchOptions) (_ []measure, e
 	if err := cluster.work(ctx, o.unit); err != nil {
 		return nil, err
 	}
-	acks := &acknowledgements{units: make(map[string]bool)}
+	acks := &acknowledgements{units: make(map[string]bool), begun: make(map[string]time.Time)}
 	working, rest := context.WithCancel(ctx)
 	defer rest()
 	var agents errgroup.Group
@@ -53,31 +65,32 @@ func (failoverPart) run(ctx context.Context, o *dispatchOptions) (_ []measure, e
 	for i := range failoverWorkers {
 		name := fmt.Sprintf("w%d", i)
 		agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{Server: strings.Join(servers, ","), Name: name, Slots: failoverSlots, Type: "bench",
-			Dir: filepath.Join(o.dir, "failover-"+name), Generators: []gpuworker.Generator{slow{o.payload}}, Logger: slog.New(listener{acks: acks})})
+			Dir: filepath.Join(o.dir, fmt.Sprintf("failover-%d-%s", size, name)), Generators: []gpuworker.Generator{slow{o.payload, acks}}, Logger: slog.New(listener{acks: acks})})
 		if err != nil {
 			return nil, err
 		}
 		agents.Go(func() error { return agent.Run(working) })
 	}
-	if err := until(ctx, startWithin, "units are acknowledged", func() bool { return acks.after(time.Time{}) }); err != nil {
+	if _, _, err := acks.await(ctx); err != nil {
 		return nil, err
 	}
-	var gaps []time.Duration
-	for i := range o.times {
+	var gaps, leased []time.Duration
+	for i, resumed := 0, time.Now(); i < o.times; i++ {
+		time.Sleep(flows - time.Since(resumed))
 		leader, err := cluster.leader(ctx)
 		if err != nil {
 			return nil, err
 		}
-		killed := time.Now()
+		killed := acks.reset()
 		leader.kill()
-		err = until(ctx, startWithin, "units are acknowledged again", func() bool { return acks.after(killed.Add(stray)) })
-		if err != nil {
+		var first time.Time
+		if first, resumed, err = acks.await(ctx); err != nil {
 			return nil, fmt.Errorf("after %s was killed: %w", leader.name, err)
 		}
-		time.Sleep(flows)
-		gaps = append(gaps, acks.gap(killed))
-		fmt.Fprintf(o.log, "failover %d of %d: %v without an acknowledgement\n", i+1, o.times, gaps[i].Round(time.Millisecond))
-		if err := errors.Join(leader.start(ctx), cluster.settled(ctx)); err != nil {
+		gaps, leased = append(gaps, first.Sub(killed)), append(leased, resumed.Sub(killed))
+		fmt.Fprintf(o.log, "%d nodes, failover %d of %d: a unit is acknowledged after %v, a newly leased one after %v\n",
+			size, i+1, o.times, gaps[i].Round(time.Millisecond), leased[i].Round(time.Millisecond))
+		if err := cluster.restart(ctx, leader); err != nil {
 			return nil, err
 		}
 	}
@@ -91,24 +104,47 @@ func (failoverPart) run(ctx context.Context, o *dispatchOptions) (_ []measure, e
 	}
 	deliveries, units := acks.count()
 	lost := max(0, units*o.unit-int(committed))
-	measures := []measure{{Name: "failover/times", Value: float64(len(gaps)), Unit: "leaders",
+	name := fmt.Sprintf("failover/%d nodes/", size)
+	measures := []measure{{Name: name + "times", Value: float64(len(gaps)), Unit: "leaders",
 		Note: fmt.Sprintf("kill -9 of the leader; %d workers of %d slots, units of %v; defaults as shipped", failoverWorkers, failoverSlots, failoverUnit)},
-		measure{Name: "failover/lost", Value: float64(lost), Unit: "samples", Note: "acknowledged, and not counted by the cluster"}.goal(lost == 0, "0"),
-		{Name: "failover/again", Value: float64(deliveries-units) / float64(len(gaps)), Unit: "units per leader", Note: "made twice, and counted once"}}
-	for _, m := range quantiles("failover/gap", gaps) {
-		if m.Name == "failover/gap/p99" {
-			m = m.goal(m.Value <= 3000, "<= 3000 ms")
-		}
-		measures = append(measures, m)
-	}
-	return measures, nil
+		measure{Name: name + "lost", Value: float64(lost), Unit: "samples", Note: "acknowledged, and not counted by the cluster"}.goal(lost == 0, "0"),
+		{Name: name + "again", Value: float64(deliveries-units) / float64(len(gaps)), Unit: "units per leader", Note: "made twice, and counted once"}}
+	return slices.Concat(measures, failoverTimes(name+"gap", gaps, "until a unit is acknowledged"),
+		failoverTimes(name+"leased", leased, "until a unit of the new leader is leased, made and acknowledged")), nil
 }
 
-// acknowledgements records the commits that agents have logged.
+// failoverTimes summarises the times from the kills until an event.
+func failoverTimes(name string, taken []time.Duration, until string) []measure {
+	quick := len(slices.DeleteFunc(slices.Clone(taken), func(d time.Duration) bool { return d >= time.Second }))
+	return []measure{quantile(name+"/p50", taken, .5), quantile(name+"/p95", taken, .95), quantile(name+"/max", taken, 1),
+		measure{Name: name + "/under 1 s", Value: float64(quick), Unit: "leaders", Note: until}.goal(100*quick >= 95*len(taken), ">= 95 %")}
+}
+
+// restart starts a killed node, and waits until the cluster is healthy and the node has replayed its log.
+func (c *cluster) restart(ctx context.Context, n *node) error {
+	if err := errors.Join(n.start(ctx), c.settled(ctx)); err != nil {
+		return err
+	}
+	leader, err := c.client.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	return until(ctx, startWithin, n.name+" has applied the log", func() bool {
+		about, err := c.node(ctx, n)
+		return err == nil && about.Sequence >= leader.Sequence
+	})
+}
+
+// acknowledgements records the connections and commits that agents have logged.
 type acknowledgements struct {
-	mu    sync.Mutex
-	at    []time.Time
-	units map[string]bool
+	mu         sync.Mutex
+	deliveries int
+	units      map[string]bool
+	// begun is when the generation of each unacknowledged unit began.
+	begun map[string]time.Time
+	// connected is when the first worker connected since reset. first is the first acknowledgement after that, and leased
+	// the first of a unit that was begun after that. Workers finish the lost leader's units long before the election.
+	connected, first, leased time.Time
 }
 
 // listener is a slog.Handler that records the commit of one unit.
@@ -130,11 +166,22 @@ func (l listener) WithAttrs(attrs []slog.Attr) slog.Handler {
 }
 
 func (l listener) Handle(_ context.Context, r slog.Record) error {
-	if r.Message == "committed" {
-		l.acks.mu.Lock()
-		defer l.acks.mu.Unlock()
-		l.acks.at = append(l.acks.at, time.Now())
-		l.acks.units[l.unit] = true
+	a := l.acks
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch r.Message {
+	case "connected":
+		a.connected = cmp.Or(a.connected, r.Time)
+	case "committed":
+		a.deliveries++
+		a.units[l.unit] = true
+		if !a.connected.IsZero() {
+			a.first = cmp.Or(a.first, r.Time)
+			if a.begun[l.unit].After(a.connected) {
+				a.leased = cmp.Or(a.leased, r.Time)
+			}
+		}
+		delete(a.begun, l.unit)
 	}
 	return nil
 }
@@ -144,39 +191,40 @@ func (l listener) Handle(_ context.Context, r slog.Record) error {
 func (a *acknowledgements) count() (deliveries, units int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return len(a.at), len(a.units)
+	return a.deliveries, len(a.units)
 }
 
-// after reports whether any unit was acknowledged after t.
-func (a *acknowledgements) after(t time.Time) bool {
+// reset starts the measurement of a failover, and returns the time.
+func (a *acknowledgements) reset() time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return len(a.at) > 0 && a.at[len(a.at)-1].After(t)
+	a.connected, a.first, a.leased = time.Time{}, time.Time{}, time.Time{}
+	return time.Now()
 }
 
-// gap returns the time from since to the end of the longest pause in acknowledgements.
-func (a *acknowledgements) gap(since time.Time) time.Duration {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	last, longest, end := since, time.Duration(0), since
-	for _, t := range a.at {
-		if t.Before(since) {
-			continue
-		}
-		if t.Sub(last) > longest {
-			longest, end = t.Sub(last), t
-		}
-		last = t
-	}
-	return end.Sub(since)
+// await waits until units flow over a new connection.
+func (a *acknowledgements) await(ctx context.Context) (first, leased time.Time, err error) {
+	err = until(ctx, startWithin, "units are leased and acknowledged", func() bool {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		first, leased = a.first, a.leased
+		return !leased.IsZero()
+	})
+	return first, leased, err
 }
 
 // slow is a generator that takes failoverUnit per unit.
-type slow struct{ payload int }
+type slow struct {
+	payload int
+	acks    *acknowledgements
+}
 
 func (slow) Describe() loop.Generator { return maker }
 
 func (g slow) Make(ctx context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
+	g.acks.mu.Lock()
+	g.acks.begun[work.Unit.ID()] = time.Now()
+	g.acks.mu.Unlock()
 	select {
 	case <-time.After(failoverUnit):
 	case <-ctx.Done():

@@ -14,12 +14,12 @@ func quantiles(name string, taken []time.Duration) []measure {
 	if len(taken) == 0 {
 		return nil
 	}
-	sorted := slices.Clone(taken)
-	slices.Sort(sorted)
-	line := func(what string, at float64) measure {
-		return measure{Name: name + "/" + what, Value: sorted[int(math.Ceil(at*float64(len(sorted))))-1].Seconds() * 1000, Unit: "ms"}
-	}
-	return []measure{line("p50", .5), line("p99", .99), line("max", 1)}
+	return []measure{quantile(name+"/p50", taken, .5), quantile(name+"/p99", taken, .99), quantile(name+"/max", taken, 1)}
+}
+
+func quantile(name string, taken []time.Duration, at float64) measure {
+	sorted := slices.Sorted(slices.Values(taken))
+	return measure{Name: name, Value: sorted[int(math.Ceil(at*float64(len(sorted))))-1].Seconds() * 1000, Unit: "ms"}
 }
 
 // syncs repeatedly appends 4 KiB to a file and syncs it, which bounds the rate of sequential durable writes. The disk

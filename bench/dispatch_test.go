@@ -1,6 +1,7 @@
 package main
 
 import (
+	"log/slog"
 	"slices"
 	"testing"
 	"time"
@@ -23,15 +24,20 @@ func TestQuantiles(t *testing.T) {
 	}
 }
 
-// The silence that counts is the longest since the kill, whenever the last words of
-// the dead leader were read.
-func TestGap(t *testing.T) {
-	start := time.Unix(0, 0)
-	a := &acknowledgements{units: map[string]bool{}}
-	for _, ms := range []int{-5000, -10, 20, 40, 1900, 1950, 2600} {
-		a.at = append(a.at, start.Add(time.Duration(ms)*time.Millisecond))
+// A failover ends with acknowledgements over a new connection, not with the last ones of the killed leader. A unit that
+// was made before the connection is not newly leased.
+func TestFailoverTimes(t *testing.T) {
+	at := func(ms int64) time.Time { return time.UnixMilli(ms) }
+	a := &acknowledgements{units: map[string]bool{}, begun: map[string]time.Time{"stray": at(-60), "kept": at(10), "new": at(610)}}
+	for _, e := range []struct {
+		ms            int64
+		message, unit string
+	}{{20, "committed", "stray"}, {600, "connected", ""}, {620, "committed", "kept"}, {650, "connected", ""}, {680, "committed", "new"}} {
+		if err := (listener{a, e.unit}).Handle(t.Context(), slog.Record{Time: at(e.ms), Message: e.message}); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if gap := a.gap(start); gap != 1900*time.Millisecond {
-		t.Errorf("a gap of %v", gap)
+	if first, leased, err := a.await(t.Context()); err != nil || !first.Equal(at(620)) || !leased.Equal(at(680)) {
+		t.Errorf("%d ms and %d ms, %v", first.UnixMilli(), leased.UnixMilli(), err)
 	}
 }
