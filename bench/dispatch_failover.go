@@ -117,7 +117,7 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 func failoverTimes(name string, taken []time.Duration, until string) []measure {
 	quick := len(slices.DeleteFunc(slices.Clone(taken), func(d time.Duration) bool { return d >= time.Second }))
 	return []measure{quantile(name+"/p50", taken, .5), quantile(name+"/p95", taken, .95), quantile(name+"/max", taken, 1),
-		measure{Name: name + "/under 1 s", Value: float64(quick), Unit: "leaders", Note: until}.goal(100*quick >= 95*len(taken), ">= 95 %")}
+		measure{Name: name + "/under 1 s", Value: float64(quick), Unit: "leaders", Note: until}.goal(100*quick >= 95*len(taken), ">= 95 %%")}
 }
 
 // restart starts a killed node, and waits until the cluster is healthy and the node has replayed its log.

@@ -26,9 +26,9 @@ func (l *latency) set(request, response time.Duration) {
 }
 
 func (l *latency) carry(rpc func() error) error {
-	time.Sleep(time.Duration(l.request.Load()))
+	replicatest.Pass(time.Duration(l.request.Load()))
 	err := rpc()
-	time.Sleep(time.Duration(l.response.Load()))
+	replicatest.Pass(time.Duration(l.response.Load()))
 	return err
 }
 
