@@ -24,18 +24,9 @@ def ahead(source: Generator[T, None, None], *, items: int, size: Callable[[T], i
     threading.Thread(target=reader.run, name="hone-dataset", daemon=True).start()
     try:
         while (item := reader.take()) is not None:
-            yield item.value
+            yield item[0]
     finally:
         reader.stop()
-
-
-class _Item(Generic[T]):
-    """An item with its size. The wrapper leaves None free to mark the end."""
-
-    __slots__ = ("size", "value")
-
-    def __init__(self, value: T, size: int) -> None:
-        self.value, self.size = value, size
 
 
 class _Reader(Generic[T]):
@@ -43,14 +34,14 @@ class _Reader(Generic[T]):
         self._source, self._items, self._size, self._most = source, items, size, most
         self._pid = os.getpid()
         self._changed = threading.Condition()
-        self._ready: deque[_Item[T] | BaseException | None] = deque()  # None marks the end
+        self._ready: deque[tuple[T, int] | BaseException | None] = deque()  # an item and its size; None marks the end
         self._bytes = 0
         self._stopped = False
 
     def run(self) -> None:
         try:
             for value in self._source:
-                if not self._put(_Item(value, self._size(value))):
+                if not self._put((value, self._size(value))):
                     return
             self._put(None)
         except BaseException as error:
@@ -63,23 +54,22 @@ class _Reader(Generic[T]):
             self._stopped = True
             self._changed.notify_all()
 
-    def take(self) -> _Item[T] | None:
+    def take(self) -> tuple[T, int] | None:
         if os.getpid() != self._pid:  # after a fork there is no reader thread
             raise HoneError("this iteration was started in another process: start a new iteration in this one")
         with self._changed:
-            while not self._ready:
-                self._changed.wait()
+            self._changed.wait_for(lambda: self._ready)
             item = self._ready.popleft()
-            if isinstance(item, _Item):
-                self._bytes -= item.size
+            if isinstance(item, tuple):
+                self._bytes -= item[1]
             self._changed.notify_all()
         if isinstance(item, BaseException):
             raise item
         return item
 
-    def _put(self, item: _Item[T] | BaseException | None) -> bool:
+    def _put(self, item: tuple[T, int] | BaseException | None) -> bool:
         """Queues an item, blocking while the buffer is full. Returns whether the consumer still wants more."""
-        size = item.size if isinstance(item, _Item) else 0
+        size = item[1] if isinstance(item, tuple) else 0
         with self._changed:
             while not self._stopped and self._ready and self._full(size):
                 self._changed.wait()

@@ -426,19 +426,15 @@ class Client:
         self, method: str, path: str, query: dict[str, str] | None, body: bytes | None, patience: float | None = None
     ) -> Any:
         headers = {"Content-Type": "application/json"} if body is not None else {}
-        request = Request(method, _target(path, query), body, headers)
 
         def attempt() -> Any:
-            connection, answer = self._try_servers(request)
-            try:
-                return json.loads(answer.read())
-            except (http.client.HTTPException, OSError) as error:
-                raise Unavailable(f"{method} {path}: the response was truncated: {error}") from None
-            except (ValueError, RecursionError) as error:
-                raise HoneError(f"{method} {path}: malformed response: {error}") from None
-            finally:
-                answer.close()
-                connection.close()
+            with self.stream(method, path, query=query, body=body, headers=headers, patience=0) as answer:
+                try:
+                    return json.loads(answer.read())
+                except (http.client.HTTPException, OSError) as error:
+                    raise Unavailable(f"{method} {path}: the response was truncated: {error}") from None
+                except (ValueError, RecursionError) as error:
+                    raise HoneError(f"{method} {path}: malformed response: {error}") from None
 
         return patiently(attempt, self.patience if patience is None else patience)
 
@@ -461,14 +457,11 @@ class Client:
         ...     header = body.readline()
         """
         request = Request(method, _target(path, query), body, headers or {})
-        connection, answer = patiently(
-            lambda: self._try_servers(request), self.patience if patience is None else patience
-        )
+        reached = patiently(lambda: self._try_servers(request), self.patience if patience is None else patience)
         try:
-            yield answer
+            yield reached[1]
         finally:
-            answer.close()
-            connection.close()
+            hang_up(reached)
 
     def _try_servers(self, request: Request) -> Reached:
         """Tries each server at most once, following redirects, until one responds."""

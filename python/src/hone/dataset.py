@@ -7,11 +7,11 @@ import io
 import json
 import logging
 import operator
-import threading
+import struct
 import time
-from collections import Counter
 from collections.abc import Callable, Generator, Iterator, Sequence
-from typing import Any, SupportsIndex, overload
+from itertools import accumulate, islice
+from typing import IO, Any, SupportsIndex, overload
 from urllib.parse import quote
 
 from .ahead import ahead
@@ -19,9 +19,10 @@ from .bundle import Torn, read_samples, sample_digest
 from .client import Client
 from .collate import collate, introduce
 from .errors import HoneError, Unavailable
-from .manifest import Row, Rows, lines, read_manifest
+from .manifest import CHUNK, Row, Rows, lines, read_manifest
 from .patience import patiently, pauses
 from .sample import Sample
+from .spool import Spool
 from .training import lessons
 
 __all__ = ["Dataset", "Sample", "dataset", "versions_of"]
@@ -32,6 +33,7 @@ BATCH = 512  # samples per request; the server's limit
 AHEAD = 256 << 20  # maximum bytes prefetched
 BATCHES = 4  # batches prefetched, in addition to their samples
 BUFFER = 1 << 18
+SPAN = struct.Struct("<QQ")  # the start and end of a line in a spool
 
 
 def dataset(name: str, *, server: str | None = None, client: Client | None = None) -> Dataset:
@@ -59,6 +61,9 @@ class Dataset:
     >>> data = hone.dataset("parts-first@1")                                    # doctest: +SKIP
     >>> len(data), sum(data.weights())                                          # doctest: +SKIP
     (1500, 1498.7)
+
+    The manifest of a version with more than 4,096 samples is kept in a temporary file (``TMPDIR``), 61 bytes per
+    sample. Processes that multiprocessing starts share the file; other pickled copies hold their rows in memory.
 
     It is also a sequence, so PyTorch's DataLoader, samplers and ``random_split`` accept it. Each batch is fetched in
     one request and, without a ``collate_fn``, built by :func:`collate`:
@@ -94,10 +99,12 @@ class Dataset:
         erased = {row for erasure in found.get("erased", {}).get("erasures", ()) for row in erasure["rows"]}
         self.erased: int = len(erased)
         """The number of samples whose bytes were erased. They are left out, and :attr:`advisory` says why."""
+        samples = len(self.rows)
         if erased:
-            self.rows = self.rows.picked(row for row in range(len(self.rows)) if row not in erased)
+            self.rows = self.rows.picked(row for row in range(samples) if row not in erased)
         self._client = client
         self._shown = _ScenarioCache(client, f"{path}/{self.version}/rows", found["manifest_sha256"], not self.campaign)
+        self._shown.spool.expect(samples)  # now, so that processes that start later share the file
         self._trains = found["split"] != "evaluation"
         if self._trains:
             lessons.opened(f"{self.name}@{self.version}", self._shown, real=found.get("origin") == "real")
@@ -158,22 +165,16 @@ class Dataset:
             return self
         if not isinstance(previous, Dataset):
             raise TypeError(f"since({previous!r}): pass the previous round's hone.Dataset, or None in the first round")
-        old, new = ([row.digest for row in data.rows] for data in (previous, self))
-        if new[: len(old)] == old:
-            return self[len(old) :]
+        old, new = ((row.digest for row in data.rows) for data in (previous, self))
+        if len(previous) <= len(self) and all(map(operator.eq, old, new)):
+            return self[len(previous) :]
         log.warning(
             "%r does not start with the samples of %r, because some were withdrawn, erased, mixed or reordered: do not "
             "append results for the new samples to the earlier ones, but look them up by the digests in data.rows",
             self,
             previous,
         )
-        left = Counter(old)  # several samples may have the same digest
-        places = []
-        for place, digest in enumerate(new):
-            left[digest] -= 1
-            if left[digest] < 0:
-                places.append(place)
-        return self._with(self.rows.picked(places))
+        return self._with(self.rows.without(previous.rows))
 
     def shard(self, number: int, of: int, *, even: bool = False) -> Dataset:
         """One of ``of`` disjoint shards, for one rank of a distributed job or one loader process.
@@ -244,19 +245,21 @@ class Dataset:
                     spent += pause
                     time.sleep(pause)
 
-    def _batch(self, rows: Rows) -> Iterator[Sample]:
-        body = json.dumps({"dataset": f"{self.name}@{self.version}", "rows": rows.numbers()}).encode()
+    def _batch(self, wanted: Rows) -> Iterator[Sample]:
+        rows, numbers = list(wanted), wanted.numbers()
+        body = json.dumps({"dataset": f"{self.name}@{self.version}", "rows": numbers}).encode()
         headers = {"Content-Type": "application/json"}
         with self._client.stream("POST", "/v1/samples", body=body, headers=headers, patience=0) as tar:
             count = 0
-            for key, members in read_samples(io.BufferedReader(_ChunkReader(tar), BUFFER)):
+            for key, members in read_samples(_buffered(tar)):
                 if count == len(rows):
                     raise HoneError(f"samples: the server sent more than the {len(rows)} requested")
                 row, digest = rows[count], sample_digest(members)
                 if digest != row.digest:
                     raise HoneError(f"samples: requested {row.digest}, but received {digest}")
-                count += 1
-                yield Sample(key, members, row, self._shown)
+                sample = Sample(key, members, row, self._shown)
+                sample._number, count = numbers[count], count + 1
+                yield sample
             if count < len(rows):
                 raise Torn(f"the server sent {count} of the {len(rows)} samples requested")
 
@@ -276,44 +279,69 @@ class _ChunkReader(io.RawIOBase):
         return len(portion)
 
 
+def _buffered(answer: IO[bytes]) -> IO[bytes]:
+    return io.BufferedReader(_ChunkReader(answer), BUFFER)
+
+
 def _size(sample: Sample) -> int:
     return sum(map(len, sample.members.values()))
 
 
 class _ScenarioCache:
-    """The scenarios of a version's samples, one JSON line each, all fetched on first use."""
+    """The scenarios of a version's samples, all fetched on first use.
+
+    The spool holds a byte that is 1 once it is complete, then a SPAN for each row, then a JSON object for each row.
+    """
 
     def __init__(self, client: Client, path: str, digest: str, imported: bool) -> None:
         self._client, self._path, self._digest, self.imported = client, path, digest, imported
-        self._lines: dict[tuple[str, int, int, int], bytes] = {}
-        self._lock = threading.Lock()
+        self.spool, self._loaded = Spool(), False
 
-    def __reduce__(self) -> tuple[Callable[..., _ScenarioCache], tuple[tuple[str, float, str], str, str, bool]]:
-        return _shown_here, (self._client.made_of(), self._path, self._digest, self.imported)
+    def __reduce__(self) -> tuple[Any, ...]:
+        arguments = self._client.made_of(), self._path, self._digest, self.imported
+        return _shown_here, arguments, {"spool": self.spool} if self.spool.inheritable() else None
 
     def load(self) -> None:
-        """Fetches the lines, unless they are loaded already."""
-        with self._lock:
-            if not self._lines:
-                self._lines = patiently(self._ask, self._client.patience)
+        """Fetches the scenarios, unless this or another process has done so."""
+        if not self._loaded:
+            with self.spool.locked():
+                if self.spool.read(0, 1) != b"\1":
+                    patiently(self._download, self._client.patience)
+            self._loaded = True
 
-    def by(self, row: Row) -> dict[str, Any]:
+    def by(self, row: Row, number: int | None = None) -> dict[str, Any]:
         self.load()
-        described: dict[str, Any] = json.loads(self._lines[row.split, row.round, row.component, row.index])
+        number = self._numbers[row] if number is None else number
+        start, end = SPAN.unpack(self.spool.read(1 + number * SPAN.size, SPAN.size))
+        described: dict[str, Any] = json.loads(self.spool.read(start, end - start))
         return described
 
-    def _ask(self) -> dict[tuple[str, int, int, int], bytes]:
-        shown, promised = {}, -1
+    @functools.cached_property
+    def _numbers(self) -> dict[Row, int]:
+        """For samples that an earlier release pickled, without their row numbers."""
+        rows = _manifest(self._client, self._path.removesuffix("rows") + "manifest", self._digest)
+        return {row: number for number, row in enumerate(rows)}
+
+    def _download(self) -> None:
         with self._client.stream("GET", self._path, patience=0) as body:
-            for line in lines(body):
-                row = json.loads(line)
-                if promised < 0:
-                    promised = row["samples"]
-                else:
-                    shown[row["split"], row["round"], row["component"], row["index"]] = line
-        if len(shown) < promised or promised < 0:
-            raise Torn(f"the response was truncated after {len(shown)} of {max(promised, 0)} rows")
-        return shown
+            source, count = lines(_buffered(body)), 0
+            header = json.loads(next(source, b"{}"))
+            if not header:
+                raise Torn("the response was truncated before its first row")
+            if header["manifest_sha256"] != self._digest:
+                raise HoneError(f"GET {self._path}: this is another version than the one that was opened")
+            promised = header["samples"]
+            self.spool.expect(promised)
+            end = 1 + promised * SPAN.size
+            while chunk := list(islice(source, min(CHUNK, promised - count))):
+                if not self.imported:  # all that is needed follows the manifest's fields and the provenance
+                    chunk = [b"{" + line[max(1, line.find(b'"scenario":{')) :] for line in chunk]
+                starts = list(accumulate(map(len, chunk), initial=end))
+                self.spool.write(1 + count * SPAN.size, b"".join(map(SPAN.pack, starts, starts[1:])))
+                end, count = self.spool.write(end, b"".join(chunk)), count + len(chunk)
+        if count < promised:
+            raise Torn(f"the response was truncated after {count} of {promised} rows")
+        self.spool.write(0, b"\1")
 
 
 @functools.lru_cache(maxsize=2)
@@ -328,7 +356,7 @@ def _manifest(client: Client, path: str, digest: str) -> Rows:
 
     def attempt() -> tuple[str, Rows]:
         with client.stream("GET", path, patience=0) as body:
-            return read_manifest(body)
+            return read_manifest(_buffered(body))
 
     actual, rows = patiently(attempt, client.patience)
     if actual != digest:

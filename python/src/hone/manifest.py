@@ -6,17 +6,27 @@ import hashlib
 import http.client
 import json
 import random
+import struct
 from array import array
+from collections import Counter
 from collections.abc import Iterable, Iterator, MutableSequence, Sequence
-from dataclasses import dataclass
-from typing import IO, overload
+from dataclasses import asdict, dataclass
+from itertools import compress, islice
+from operator import itemgetter
+from typing import IO, Any, overload
 
 from .bundle import Torn
 from .errors import HoneError
+from .spool import Spool
 
 __all__ = ["Row", "Rows", "lines", "read_manifest"]
 
 DIGEST = "sha256:"
+RECORD = struct.Struct("<IIQI32sdB")  # the fields of a Row, with the digest's bytes and the split's number
+CHUNK = 1000  # rows that are decoded, read or written together
+PARTS = 8  # passes of a comparison by digest; each holds that share of the digests in memory
+
+_name = itemgetter("round", "component", "index", "attempt")
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,32 +53,40 @@ class Row:
 class Rows(Sequence[Row]):
     """The rows of a version, or a reordered subset of them.
 
-    Storage is columnar, about 65 bytes per row: as objects, ten million rows would take 3 GB in every process.
+    A row is a record of 61 bytes in a :class:`Spool`. A reordered subset keeps 4 bytes per row in memory.
     """
 
     def __init__(self) -> None:
-        self._round, self._component, self._attempt = array("I"), array("I"), array("I")
-        self._index, self._weight, self._split = array("Q"), array("d"), array("B")
-        self._digest = bytearray()
-        self._splits: list[str] = []
+        self._spool = Spool()
+        self._splits: dict[str, int] = {}
         self._order: Sequence[int] = range(0)
         self._numbers: Sequence[int] = range(0)  # the manifest row numbers, which differ from positions in a subset
 
     def append(self, row: Row) -> None:
         """Appends a row. Valid only before any selection."""
-        digest = bytes.fromhex(row.digest.removeprefix(DIGEST))
-        if len(digest) != hashlib.sha256().digest_size or not row.digest.startswith(DIGEST):
-            raise ValueError(f"{row.digest!r} is not a digest")
-        if row.split not in self._splits:
-            self._splits.append(row.split)
-        self._digest += digest
-        self._round.append(row.round)
-        self._component.append(row.component)
-        self._attempt.append(row.attempt)
-        self._index.append(row.index)
-        self._weight.append(row.importance_weight)
-        self._split.append(self._splits.index(row.split))
-        self._order = self._numbers = range(len(self._round))
+        self._extend([asdict(row)])
+
+    def _extend(self, rows: list[dict[str, Any]]) -> None:
+        records = []
+        for row in rows:
+            digest = bytes.fromhex(row["digest"][len(DIGEST) :])
+            if len(digest) != 32 or not row["digest"].startswith(DIGEST):
+                raise ValueError(f"{row['digest']!r} is not a digest")
+            split = self._splits.setdefault(row["split"], len(self._splits))
+            records.append(RECORD.pack(*_name(row), digest, row["importance_weight"], split))
+        self._spool.append(b"".join(records))
+        self._order = self._numbers = range(len(self._order) + len(rows))
+
+    def _records(self) -> Iterator[tuple[Any, ...]]:
+        order, size = self._order, RECORD.size
+        step = CHUNK if isinstance(order, range) and order.step == 1 else 1
+        for at in range(0, len(order), step):
+            yield from RECORD.iter_unpack(self._spool.read(order[at] * size, min(step, len(order) - at) * size))
+
+    def __iter__(self) -> Iterator[Row]:
+        splits = list(self._splits)
+        for round, component, index, attempt, digest, weight, split in self._records():
+            yield Row(round, component, index, attempt, DIGEST + digest.hex(), weight, splits[split])
 
     def __len__(self) -> int:
         return len(self._order)
@@ -80,16 +98,7 @@ class Rows(Sequence[Row]):
     def __getitem__(self, at: int | slice) -> Row | Rows:
         if isinstance(at, slice):
             return self._ordered(self._order[at])
-        i = self._order[at]
-        return Row(
-            round=self._round[i],
-            component=self._component[i],
-            index=self._index[i],
-            attempt=self._attempt[i],
-            digest=DIGEST + self._digest[32 * i : 32 * i + 32].hex(),
-            importance_weight=self._weight[i],
-            split=self._splits[self._split[i]],
-        )
+        return next(iter(self._ordered([self._order[at]])))
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Rows) and len(self) == len(other) and all(map(Row.__eq__, self, other))
@@ -97,14 +106,25 @@ class Rows(Sequence[Row]):
     __hash__ = None  # type: ignore[assignment]
 
     def __getstate__(self) -> dict[str, object]:
-        """Pickles only the selected rows."""
-        own = self
-        if self._order != range(len(self._round)):
-            own = Rows()
-            for row in self:
-                own.append(row)
-            own._numbers = array("I", self.numbers())
-        return own.__dict__
+        """Pickles only the selected rows, unless the receiver can share the file."""
+        if self._spool.inheritable():
+            return self.__dict__
+        spool = Spool()
+        for record in self._records():
+            spool.append(RECORD.pack(*record))
+        numbers = self._numbers
+        if self._order != range(len(numbers)):
+            numbers = array("I", map(numbers.__getitem__, self._order))
+        return self.__dict__ | {"_spool": spool, "_order": range(len(self)), "_numbers": numbers}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        self.__dict__.update(state)
+        if "_digest" in state:  # an earlier release pickled columns
+            state["_digest"] = (digest for (digest,) in struct.iter_unpack("32s", state["_digest"]))
+            columns = ("_round", "_component", "_index", "_attempt", "_digest", "_weight", "_split")
+            self._spool = Spool(b"".join(map(RECORD.pack, *(state[name] for name in columns))))
+            self._splits = {split: number for number, split in enumerate(state["_splits"])}
+            self.__dict__ = {name: value for name, value in vars(self).items() if name not in columns}
 
     def numbers(self) -> list[int]:
         """The number of each row in the manifest, from 0."""
@@ -112,11 +132,23 @@ class Rows(Sequence[Row]):
 
     def weights(self) -> list[float]:
         """The importance weight of each row."""
-        return [self._weight[i] for i in self._order]
+        return [record[5] for record in self._records()]
 
     def picked(self, places: Iterable[int]) -> Rows:
         """The rows at these positions, in the given order."""
-        return self._ordered(array("I", [self._order[place] for place in places]))
+        return self._ordered(array("I", map(self._order.__getitem__, places)))
+
+    def without(self, others: Rows) -> Rows:
+        """The rows that remain if each of ``others`` removes the first row with its digest."""
+        kept = bytearray(len(self))
+        for part in range(PARTS):
+            left = Counter(record[4] for record in others._records() if record[4][0] % PARTS == part)
+            for place, record in enumerate(self._records()):
+                if record[4][0] % PARTS == part:
+                    kept[place] = left[record[4]] == 0
+                    if not kept[place]:
+                        left[record[4]] -= 1
+        return self.picked(compress(range(len(self)), kept))
 
     def shuffled(self, seed: int) -> Rows:
         """The same rows in an order determined by the seed."""
@@ -141,21 +173,22 @@ def lines(body: IO[bytes]) -> Iterator[bytes]:
 
 def read_manifest(body: IO[bytes]) -> tuple[str, Rows]:
     """The digest of a manifest's bytes, and its rows. Raises Torn if it is truncated."""
-    hashed = hashlib.sha256()
-    rows = Rows()
-    promised = -1
-    for number, line in enumerate(lines(body)):
-        hashed.update(line)
+    hashed, rows, promised, source = hashlib.sha256(), Rows(), -1, lines(body)
+    while chunk := list(islice(source, 1 if promised < 0 else CHUNK)):
+        hashed.update(b"".join(chunk))
         try:
-            document = json.loads(line)
-            if number > 0:
-                rows.append(Row(**document))
-            elif document["hone"] != "manifest/1":
-                raise ValueError(f"{document['hone']!r} is not a format that this package reads")
+            documents = json.loads(b"[%s]" % b",".join(chunk))  # one call is three times faster than one per line
+            if len(documents) != len(chunk):
+                raise ValueError("a line must have one JSON object")
+            if promised >= 0:
+                rows._extend(documents)
+            elif documents[0]["hone"] != "manifest/1":
+                raise ValueError(f"{documents[0]['hone']!r} is not a format that this package reads")
             else:
-                promised = int(document["rows"])
-        except (ValueError, TypeError, KeyError, RecursionError) as error:
-            raise HoneError(f"line {number + 1} is not a valid manifest line: {error}") from error
+                rows._spool.expect(promised := int(documents[0]["rows"]))
+        except (ValueError, TypeError, KeyError, RecursionError, struct.error) as error:
+            where = "line 1" if promised < 0 else f"one of lines {len(rows) + 2} to {len(rows) + 1 + len(chunk)}"
+            raise HoneError(f"{where} is not a valid manifest line: {error}") from error
     if len(rows) < promised or promised < 0:
         raise Torn(f"the response was truncated after {len(rows)} of {max(promised, 0)} rows")
     return "sha256:" + hashed.hexdigest(), rows

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import hashlib
 import http.client
+import io
 import json
 import logging
 import re
 import threading
-import time
 import uuid
 from collections import Counter, deque
-from dataclasses import dataclass, replace
+from collections.abc import Callable, MutableSequence
+from dataclasses import dataclass, field, replace
+from itertools import chain
 from typing import IO
 
 from .client import Client
@@ -31,13 +33,22 @@ TOO_LARGE = 413  # from the server, or a proxy in front of it
 class Batch:
     """Rows that are posted together, once."""
 
-    places: list[int]
-    """The position of each row in the run, from 0."""
+    places: MutableSequence[int]
+    """The position of each row in the run, counted from ``first``."""
     rows: list[bytes]
     task: str
     eval_set: str
     scores: bool = False
     """Whether the rows are sample scores, and not outcomes."""
+    first: int = 0
+    spooled: list[Callable[[], bytes]] = field(default_factory=list)
+    """In place of ``rows``: functions that each read several lines from a spool."""
+
+    def body(self) -> bytes:
+        """The rows as NDJSON."""
+        text = io.BytesIO()
+        text.writelines(chain((row + b"\n" for row in self.rows), (read() for read in self.spooled)))
+        return text.getvalue()
 
     def cut(self, start: int, end: int | None) -> Batch:
         """A slice of the batch."""
@@ -57,6 +68,7 @@ class Posting:
         self._changed = threading.Condition(threading.RLock())
         self._queue: deque[Batch] = deque()
         self._waiting = 0  # rows in the queue
+        self._answers = 0  # posts that the server has acknowledged or rejected
         self._bodies: Counter[str] = Counter()  # how often batches of the same content were posted, by its digest
         self._process = uuid.uuid4().hex
         self._closed = self._sealed_before = False
@@ -68,36 +80,40 @@ class Posting:
     def _post_all(self) -> None:
         while True:
             with self._changed:
-                while not self._queue and not self._closed:
-                    self._changed.wait()
+                self._changed.wait_for(lambda: self._queue or self._closed)
                 if self._closed:
                     return
                 batch = self._queue[0]
-            posted, waiting = 0, [batch]
+            waiting = [batch]
             while waiting:
                 part = waiting.pop()
                 refusal = self._post(part)
                 if refusal is _UNDONE:
                     return
-                if refusal is None:
-                    posted += len(part.rows)
-                elif refusal.status == TOO_LARGE and len(part.rows) > 1:
-                    half = len(part.rows) // 2
-                    waiting += [part.cut(half, None), part.cut(0, half)]
-                else:
-                    with self._changed:
-                        left = self._drop_invalid_rows(part, refusal)
-                    waiting += [left] if left.rows else []
-            with self._changed:
-                self._queue.popleft()
-                if (
-                    batch.scores
-                ):  # scores do not count against the queue limit, or they would cause outcomes to be dropped
-                    self.posted_scores += posted
-                else:
-                    self._waiting -= len(batch.rows)
-                    self.posted += posted
-                self._changed.notify_all()
+                if refusal and part.spooled:
+                    part = replace(part, rows=part.body().splitlines(), spooled=[])
+                with self._changed:
+                    if refusal is None and part.scores:
+                        self.posted_scores += len(part.places)
+                    elif refusal is None:
+                        self.posted += len(part.places)
+                    elif refusal.status == TOO_LARGE and len(part.rows) > 1:
+                        half = len(part.rows) // 2
+                        waiting += [part.cut(half, None), part.cut(0, half)]
+                    elif (left := self._drop_invalid_rows(part, refusal)).rows:
+                        waiting.append(left)
+                    if not waiting:
+                        self._queue.popleft()
+                        self._waiting -= 0 if batch.scores else len(batch.rows)  # or scores would displace outcomes
+                    self._answers += 1
+                    self._changed.notify_all()
+
+    def _wait(self, done: Callable[[], bool], timeout: float, *, idle: bool = True) -> bool:
+        """Waits for ``done``, with the lock held. If ``idle``, each answer of the server restarts the timeout."""
+        seen = self._answers
+        while self._changed.wait_for(lambda: done() or (idle and seen != self._answers), timeout) and not done():  # noqa: B023
+            seen = self._answers
+        return done()
 
     def _drop_invalid_rows(self, batch: Batch, error: HoneError) -> Batch:
         """The rejected batch without its invalid rows; empty if the error names no rows."""
@@ -112,7 +128,7 @@ class Posting:
         query |= {"eval_set": batch.eval_set, "observed_by": "" if batch.scores else self._observer}
         path = "/v1/scores" if batch.scores else "/v1/outcomes"
         query = {name: value for name, value in query.items() if value}
-        body = b"\n".join(batch.rows) + b"\n"
+        body = batch.body()
         headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": self._key(batch, body)}
         for pause in pauses():
             try:
@@ -128,10 +144,7 @@ class Posting:
             except Exception as error:  # a bug here must not kill the thread: close() would wait in vain
                 return HoneError(f"a batch was not posted: {type(error).__name__}: {error}")
             with self._changed:
-                deadline = time.monotonic() + wait
-                while not self._closed and (left := deadline - time.monotonic()) > 0:
-                    self._changed.wait(left)
-                if self._closed:
+                if self._changed.wait_for(lambda: self._closed, wait):
                     return _UNDONE
         raise AssertionError("the backoff sequence is infinite")
 
@@ -184,11 +197,8 @@ def _with_run_positions(error: HoneError, batch: Batch) -> HoneError:
             return mistake
         text = batch.rows[int(number) - 1].decode()
         shown = text if len(text) <= 200 else text[:200] + "..."
-        return replace(
-            mistake,
-            field=f"{'score' if batch.scores else 'row'} {batch.places[int(number) - 1] + 1} of the run{comma}{column}",
-            problem=f"{mistake.problem} in {shown}",
-        )
+        where = f"{'score' if batch.scores else 'row'} {batch.first + batch.places[int(number) - 1] + 1} of the run"
+        return replace(mistake, field=f"{where}{comma}{column}", problem=f"{mistake.problem} in {shown}")
 
     mistakes = [place(mistake) for mistake in error.mistakes]
     detail = error.detail

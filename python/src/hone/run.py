@@ -7,9 +7,11 @@ import logging
 import os
 import threading
 import time
+from array import array
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from types import TracebackType
 from typing import Any
 from urllib.parse import quote
@@ -21,8 +23,9 @@ from .frame import lines
 from .posting import Batch, Posting
 from .ranks import Ranks, group, process
 from .rows import encode, is_frame
-from .score_rows import Scored, score_lines
+from .score_rows import Scored, score_chunks, score_line
 from .siblings import Siblings
+from .spool import Spool
 from .training import TrainedOn, lessons, named
 from .versions import check_version
 
@@ -30,7 +33,7 @@ __all__ = ["Run"]
 
 log = logging.getLogger("hone")
 
-AT_EXIT = 10.0  # seconds to flush a run that was never closed
+AT_EXIT = 10.0  # timeout for flushing a run that was never closed, in seconds
 OPEN = 16  # batches filled at once, one per task and evaluation set
 FRAME = 10_000  # rows of a table that are posted together
 SCORES = 50_000  # scores that are posted together: the server looks their samples up in one scan
@@ -50,16 +53,17 @@ class Run(Posting):
     :meth:`log_scores` the scores of training samples.
 
     Leaving the block seals the model version: its outcomes are complete, and the campaigns that learn from it proceed.
-    Only this step waits for the server (up to a minute) and may raise, so save your model before it. A block that ends
-    in an exception stops posting without sealing.
+    Only this step waits for the server and may raise, so save your model before it. It waits as long as the server
+    acknowledges posts, and gives up after a minute without one. A block that ends in an exception posts for at most ten
+    more seconds, and does not seal.
 
     **It never interrupts training.** :meth:`log` does not raise and does not wait for the server. A background thread
     posts batches of ``batch`` rows, and retries with jittered exponential backoff while no server responds. At most
-    ``queue`` rows are buffered. When the queue is full, ``log`` applies backpressure for up to ``block`` seconds; then
-    it warns once (on the logger ``hone``), and from then on drops overflowing rows immediately and counts them in
-    :attr:`dropped`. A row that the server rejects affects no other row; the first rejections are logged with their
-    position, column and remedy. Dropped and rejected rows raise a :class:`HoneError` only in :meth:`seal` and
-    :meth:`close`; it gives the row count with which the rest can be sealed.
+    ``queue`` rows are buffered. When the queue is full, ``log`` applies backpressure. After ``block`` seconds without
+    an acknowledged post it warns once (on the logger ``hone``), and from then on drops overflowing rows immediately and
+    counts them in :attr:`dropped`. A row that the server rejects affects no other row; the first rejections are logged
+    with their position, column and remedy. Dropped and rejected rows raise a :class:`HoneError` only in :meth:`seal`
+    and :meth:`close`; it gives the row count with which the rest can be sealed.
 
     **Every example counts once.** A job may be killed at any row, restarted, and log its examples again: in any order,
     in batches of any size, and even from a retrained model, provided that it is meant as the same version. Duplicates
@@ -124,7 +128,8 @@ class Run(Posting):
         self._task, self._eval_set = task or "", eval_set or ""
         self._trained_on = None if trained_on is None else named(trained_on)
         self._scored_data: list[str] = []
-        self._recorded = False
+        self._spool = Spool()  # the lines of scores
+        self._recorded = self._failed = False
         self._size, self._queue_limit, self._block = batch, queue, block
         self._open: dict[tuple[str, str], Batch] = {}  # by task and evaluation set, the oldest first
         self._thread: threading.Thread | None = None
@@ -195,8 +200,7 @@ class Run(Posting):
                     self._waiting += len(rows)
                     self._changed.notify_all()
         except Exception as error:  # includes errors from the table's own conversions
-            wrong = error if isinstance(error, HoneError) else HoneError(f"{type(error).__name__}: {error}")
-            self._reject_rows(max(1, len(frame) if hasattr(frame, "__len__") else 1), wrong)
+            self._reject_rows(max(1, len(frame) if hasattr(frame, "__len__") else 1), error)
 
     def log_scores(self, samples: Scored, scores: Any) -> None:
         """Logs a score for each training sample, higher being more useful; only ranks matter.
@@ -207,7 +211,8 @@ class Run(Posting):
         Like :meth:`log` it raises nothing: rejected scores, such as NaN, come up in :meth:`seal`.
 
         A sample that is listed several times in one call, as for each of its objects, gets the mean of its scores. A
-        later call replaces a sample's score. Both log a warning.
+        later call replaces a sample's score. Both log a warning. Scores wait in a temporary file (``TMPDIR``) of
+        about 130 bytes each, and take 8 bytes of memory each until they are posted.
 
         >>> run.log_scores(data, hone.usefulness(embeddings, real_embeddings=real))  # doctest: +SKIP
         """
@@ -216,7 +221,7 @@ class Run(Posting):
             return
         self._find_group()
         try:
-            encoded, missing, constant = score_lines(samples, scores)
+            batches, missing, constant = self._spool_scores(samples, scores)
         except Exception as error:  # includes errors from the scores' own conversions
             detail = error.detail if isinstance(error, HoneError) else f"{type(error).__name__}: {error}"
             with self._changed:
@@ -224,49 +229,63 @@ class Run(Posting):
                 self._refuse(1, HoneError(f"log_scores: {detail}"), scores=True)
             return
         self._scored_data += versions_of(samples)
-        if constant:
-            log.warning("all %d scores of %s are equal: they will tilt nothing", len(encoded), self.model)
+        count = sum(len(batch.places) for batch in batches)
+        if constant and count > 1:
+            log.warning("all %d scores of %s are equal: they will tilt nothing", count, self.model)
         with self._changed:
-            first, self.scores = self.scores, self.scores + len(encoded) + len(missing)
+            first, self.scores = self.scores, self.scores + count + len(missing)
             if missing:
                 wrong = HoneError(f"score {first + missing[0] + 1} of the run is NaN, infinite or None")
                 self._refuse(len(missing), wrong, scores=True)
-            places = sorted(set(range(first, self.scores)) - {first + at for at in missing})
-            whole = Batch(places, encoded, "", "", scores=True)
-            if encoded and self._start(0):
-                self._queue.extend(whole.cut(at, at + SCORES) for at in range(0, len(encoded), SCORES))
+            if batches and self._start(0):
+                self._queue.extend(replace(batch, first=first) for batch in batches)
                 self._changed.notify_all()
 
+    def _spool_scores(self, samples: Scored, scores: Any) -> tuple[list[Batch], Sequence[int], bool]:
+        """Batches of the finite scores, the positions of the others, and whether all scores are equal."""
+        batches: list[Batch] = []
+        missing, distinct, spool, count = array("Q"), set[object](), self._spool, 0
+        for rows, values in score_chunks(samples, scores):
+            missing.extend(at for at, value in enumerate(values, count) if value is None)
+            if len(distinct) < 2:
+                distinct |= set(values) - {None}
+            if places := [at for at, value in enumerate(values, count) if value is not None]:
+                if not batches or len(batches[-1].places) + len(places) > SCORES:
+                    batches.append(Batch(array("Q"), [], "", "", scores=True))
+                text = b"".join(score_line(rows[at - count], values[at - count]) + b"\n" for at in places)
+                spool.expect(self.scores + count)
+                batches[-1].places.extend(places)
+                batches[-1].spooled.append(partial(spool.read, *spool.append(text)))
+            count += len(rows)
+        return batches, missing, len(distinct) == 1
+
     def flush(self, timeout: float = 60.0) -> None:
-        """Waits until all logged rows are acknowledged or rejected. Raises :class:`Unavailable` on timeout.
+        """Waits until all logged rows are acknowledged or rejected.
+
+        Raises :class:`Unavailable` once the server has answered no post for ``timeout`` seconds, as :meth:`close` and
+        :meth:`seal` do. There is no limit on the total time.
 
         >>> run.flush()                                                         # doctest: +SKIP
         """
         if os.getpid() != self._pid:
             return
-        deadline = time.monotonic() + timeout
         with self._changed:
             while self._open:
                 self._cut(next(iter(self._open)), bounded=False)
-            while self._queue:
-                left = deadline - time.monotonic()
-                if left <= 0:
-                    raise Unavailable(
-                        f"{self._waiting} of {self.rows} rows"
-                        + (f" and {self.scores - self.posted_scores} scores" if self.scores else "")
-                        + f" of {self.model} were not delivered in {timeout:g} s"
-                        + (f": {self._last.detail}" if self._last else "")
-                    )
-                self._changed.wait(left)
+            if not self._wait(lambda: not self._queue, timeout, idle=not self._failed):
+                raise Unavailable(
+                    f"{self._waiting} of {self.rows} rows"
+                    + (f" and {self.scores - self.posted_scores} scores" if self.scores else "")
+                    + f" of {self.model} were not delivered in {timeout:g} s"
+                    + (f": {self._last.detail}" if self._last else "")
+                )
 
     def close(self, timeout: float = 60.0) -> None:
         """Flushes and stops posting, without sealing. Raises if a row was dropped or rejected.
 
         >>> run.close()                                                         # doctest: +SKIP
         """
-        if os.getpid() != self._pid:
-            return
-        if self._closed:
+        if os.getpid() != self._pid or self._closed:
             return
         try:
             self.flush(timeout)
@@ -289,7 +308,7 @@ class Run(Posting):
         """
         if os.getpid() != self._pid or self._sealed:
             return
-        deadline = time.monotonic() + timeout
+        patience = max(AT_EXIT, timeout)
         self._find_group()
         siblings, self._siblings = self._siblings, None
         try:
@@ -304,7 +323,7 @@ class Run(Posting):
             if siblings:
                 siblings.leave()
             raise
-        self._record_training_data(max(AT_EXIT, deadline - time.monotonic()))
+        self._record_training_data(patience)
         shares = [self.rows if rows is None else rows]
         ranks = self._ranks
         if siblings and rows is None:
@@ -316,7 +335,7 @@ class Run(Posting):
             if rows is None and ranks.of > 1:
                 body.update(rank=ranks.number, ranks=ranks.of, job=ranks.job)
             started = ranks.started if "ranks" in body else None
-            answer = self._declare(body, started, max(AT_EXIT, deadline - time.monotonic()))
+            answer = self._declare(body, started, patience)
         self._sealed = True
         if shares:
             self._warn_about_seal(answer)
@@ -372,6 +391,7 @@ class Run(Posting):
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         if kind is not None:
+            self._failed = True  # an interrupted job must not wait for a long queue
             try:
                 self.close(AT_EXIT)
             except HoneError as mistake:
@@ -404,9 +424,7 @@ class Run(Posting):
         try:
             line = encode(row)
         except Exception as error:  # includes errors from a value's own conversion
-            self._reject_rows(
-                1, error if isinstance(error, HoneError) else HoneError(f"{type(error).__name__}: {error}")
-            )
+            self._reject_rows(1, error)
             return
         with self._changed:
             # While this thread waits for queue space, another may open a batch or close the run.
@@ -436,8 +454,9 @@ class Run(Posting):
             self._thread.start()
         return True
 
-    def _reject_rows(self, rows: int, error: HoneError) -> None:
+    def _reject_rows(self, rows: int, cause: Exception) -> None:
         """Counts rows that cannot be posted, and records their position and the error."""
+        error = cause if isinstance(cause, HoneError) else HoneError(f"{type(cause).__name__}: {cause}")
         with self._changed:
             first = self.rows + 1
             self.rows += rows
@@ -454,9 +473,7 @@ class Run(Posting):
             return bounded and self._waiting + len(batch.rows) > self._queue_limit
 
         if not self.dropped:
-            deadline = time.monotonic() + self._block
-            while full() and (left := deadline - time.monotonic()) > 0:
-                self._changed.wait(left)
+            self._wait(lambda: not full(), self._block)
         if self._closed or full():
             self.dropped += len(batch.rows)
             self._warn_drop(self._last.detail if self._last else f"the server is slower than {self._queue_limit} rows")
@@ -501,7 +518,7 @@ class Run(Posting):
 
     def _stop(self) -> None:
         with self._changed:
-            self._closed = True
+            self._closed, self._spool = True, Spool()  # frees the file
             self._changed.notify_all()
         atexit.unregister(self._at_exit)
         if self._thread is not None:

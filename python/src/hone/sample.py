@@ -16,8 +16,8 @@ class Shown(Protocol):
 
     imported: bool
 
-    def by(self, row: Row) -> dict[str, Any]:
-        """The description of one sample, given its manifest row."""
+    def by(self, row: Row, number: int | None = None) -> dict[str, Any]:
+        """The description of one sample, given its manifest row and, if it is known, the row's number."""
 
 
 class Sample:
@@ -29,7 +29,8 @@ class Sample:
     'low'
     """
 
-    __slots__ = ("_shown", "key", "members", "row")
+    __slots__ = ("_number", "_shown", "key", "members", "row")
+    _number: int  # of its row in the manifest; set by the Dataset
 
     def __init__(self, key: str, members: dict[str, bytes], row: Row, shown: Shown | None = None) -> None:
         self.key = key
@@ -90,7 +91,8 @@ class Sample:
     def scenario(self) -> dict[str, Any]:
         """The sample's level name or number for each factor. Absent factors are omitted.
 
-        The first access fetches the scenarios of the whole dataset, about 300 bytes per sample.
+        The first access downloads the scenarios of the whole dataset into a temporary file, which DataLoader workers
+        share.
         """
         return Known(self._described()["scenario"])
 
@@ -109,7 +111,7 @@ class Sample:
     def _described(self) -> dict[str, Any]:
         if self._shown is None:
             raise HoneError("this sample was not read from a server, so its scenario is unknown")
-        return self._shown.by(self.row)
+        return self._shown.by(self.row, getattr(self, "_number", None))
 
     def __repr__(self) -> str:
         return f"hone.Sample({self.key!r}, {sorted(self.members)})"
