@@ -45,7 +45,9 @@ type Lake struct {
 	limit int64
 	root  *os.Root
 	disk  disk
-	dirs  *directories
+	// resolved is dir without symbolic links.
+	resolved string
+	dirs     *directories
 	// drafts numbers this process's drafts; session distinguishes them from those of other processes.
 	drafts  atomic.Uint64
 	session string
@@ -82,11 +84,15 @@ func open(o Options, on func(*os.Root) disk) (_ *Lake, err error) {
 	if err := mkdirAllSync(dir); err != nil {
 		return nil, err
 	}
+	resolved, err := filepath.EvalSymlinks(dir)
+	if err != nil {
+		return nil, err
+	}
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, err
 	}
-	l := &Lake{dir: dir, limit: o.StageLimit, root: root, disk: on(root), forwarded: func(key string) string { return key }}
+	l := &Lake{dir: dir, resolved: resolved, limit: o.StageLimit, root: root, disk: on(root), forwarded: func(key string) string { return key }}
 	l.at, l.store = dir, directory{l}
 	l.dirs = &directories{disk: l.disk, ready: map[string]bool{}, turns: map[string]*turn{}}
 	l.session = strconv.FormatInt(int64(os.Getpid()), 36) + "-" + strconv.FormatInt(time.Now().UnixNano(), 36)

@@ -64,6 +64,9 @@ func (l directory) put(_ context.Context, draft string, key Key, size int64) err
 func (l directory) hold(context.Context, string) (done func(), err error) { return func() {}, nil }
 
 func (l directory) read(ctx context.Context, key string, offset, length int64) ([]byte, error) {
+	if b := readDirect(l.resolved+"/"+key, offset, length); b != nil {
+		return b, ctx.Err()
+	}
 	f, size, err := l.regular(key)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package datasets
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"net/http"
@@ -97,13 +98,15 @@ func (c *routes) located(ctx context.Context, digests []loop.Digest) ([]loop.Add
 func (c *routes) send(ctx context.Context, samples []loop.Address) *huma.StreamResponse {
 	return &huma.StreamResponse{Body: func(answer huma.Context) {
 		answer.SetHeader("Content-Type", tarType)
+		to := bufio.NewWriterSize(answer.BodyWriter(), 1<<16)
+		defer to.Flush() //nolint:errcheck // it fails if the client has disconnected
 		for _, at := range samples {
 			bytes, err := c.Objects.ReadRange(ctx, at.Key, at.Offset, at.Length)
 			if err != nil && ctx.Err() == nil {
 				c.Logger.Error("cannot read sample", "pack", at.Key, "offset", at.Offset, "error", err)
 			}
 			if err == nil {
-				_, err = answer.BodyWriter().Write(bytes) // fails if the client has disconnected
+				_, err = to.Write(bytes) // fails if the client has disconnected
 			}
 			if err != nil {
 				// The status has been sent, so the only way to report the error is to abort the connection.
@@ -111,6 +114,6 @@ func (c *routes) send(ctx context.Context, samples []loop.Address) *huma.StreamR
 			}
 		}
 		// Two empty blocks end a tar.
-		_, _ = answer.BodyWriter().Write(make([]byte, 1024))
+		_, _ = to.Write(make([]byte, 1024))
 	}}
 }
