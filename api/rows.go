@@ -3,7 +3,6 @@ package api
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +10,8 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+
+	gojson "github.com/goccy/go-json"
 )
 
 // Rows streams the rows of a dataset version in order, starting at row from (counted from 0). The sequence ends at
@@ -102,5 +103,5 @@ func (s *rowStream) decode(to any) error {
 	if err != nil {
 		return &truncatedError{err} // discard the partial line
 	}
-	return json.Unmarshal(line, to)
+	return gojson.Unmarshal(line, to)
 }

@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
+
+	"pgregory.net/rapid"
 
 	"hone/api"
 )
@@ -108,6 +111,46 @@ func TestRowsOfAnotherSpace(t *testing.T) {
 	if n != 1 || err == nil || !strings.Contains(err.Error(), "the space is now lab@2") {
 		t.Errorf("%d rows, then %v", n, err)
 	}
+}
+
+// Rows and manifests decode to the values that encoding/json gives, whatever their text and numbers.
+func TestRowsDecodeLikeEncodingJSON(t *testing.T) {
+	var line []byte
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, "{\"hone\":\"rows/1\",\"samples\":2}\n%s\n{}\n", line)
+	}))
+	defer server.Close()
+	rapid.Check(t, func(t *rapid.T) {
+		text := rapid.String()
+		texts := rapid.MapOf(text, text)
+		row := api.Row{ManifestRow: rapid.Make[api.ManifestRow]().Draw(t, "manifest"), MadeBy: rapid.Make[api.MadeBy]().Draw(t, "made by"),
+			Seed: rapid.Uint64().Draw(t, "seed"), Example: text.Draw(t, "example"), Erased: rapid.Bool().Draw(t, "erased"), Assets: texts.Draw(t, "assets")}
+		row.Scenario = rapid.MapOf(text, rapid.OneOf(text.AsAny(), rapid.Float64().AsAny(), rapid.Just[any](nil))).Draw(t, "scenario")
+		row.Levels = texts.Draw(t, "levels")
+		line, _ = json.Marshal(row)
+		want := make([]api.Row, 2)
+		if err := json.Unmarshal(line, &want[0]); err != nil {
+			t.Fatal(err)
+		}
+		_, rows, err := api.New(server.URL).Rows(t.Context(), "d", 1, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []api.Row
+		for r, err := range rows {
+			if got = append(got, r); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Fatalf("%+v\nwant %+v", got, want)
+		}
+		for r, err := range api.DecodeManifest(strings.NewReader("{}\n" + string(line))) {
+			if err != nil || r != row.ManifestRow {
+				t.Fatalf("%+v, %v", r, err)
+			}
+		}
+	})
 }
 
 func TestRowsOfAnotherFormat(t *testing.T) {

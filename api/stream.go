@@ -11,7 +11,10 @@ import (
 	"io"
 	"iter"
 	"net/http"
+	"strconv"
 	"strings"
+
+	gojson "github.com/goccy/go-json"
 
 	"hone/internal/lists"
 	"hone/loop"
@@ -139,7 +142,7 @@ func DecodeManifest(r io.Reader) iter.Seq2[ManifestRow, error] {
 // decodeLine decodes line n of a manifest, of which the first is the header.
 func decodeLine(n int, line []byte, row *ManifestRow) error {
 	if n > 1 {
-		return json.Unmarshal(line, row)
+		return gojson.Unmarshal(line, row)
 	}
 	var header map[string]json.RawMessage
 	if err := json.Unmarshal(line, &header); err != nil {
@@ -157,13 +160,7 @@ func (c *Client) Samples(ctx context.Context, digests []loop.Digest) iter.Seq2[S
 // DatasetSamples is like Samples for consecutive rows of a dataset version (NAME@VERSION), starting at row. digests
 // are those rows' digests. It saves the server a lookup by digest.
 func (c *Client) DatasetSamples(ctx context.Context, dataset string, row int64, digests []loop.Digest) iter.Seq2[Sample, error] {
-	return c.samples(ctx, digests, func(from, to int) Wanted {
-		w := Wanted{Dataset: dataset}
-		for i := from; i < to; i++ {
-			w.Rows = append(w.Rows, row+int64(i))
-		}
-		return w
-	})
+	return c.DatasetRows(ctx, dataset, lists.Tabulate(len(digests), func(i int) int64 { return row + int64(i) }), digests)
 }
 
 // DatasetRows is like DatasetSamples for arbitrary rows of the manifest, in any order.
@@ -226,7 +223,7 @@ func (c *Client) fetch(ctx context.Context, asked Wanted, wanted []loop.Digest, 
 // extension, and share the name before the first dot.
 func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 	return func(yield func(Sample, error) bool) {
-		entries := tar.NewReader(bufio.NewReaderSize(r, 1<<16))
+		entries := bufio.NewReaderSize(r, 1<<16)
 		var key string
 		var members []loop.Member
 		flush := func() bool {
@@ -243,7 +240,7 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 			return yield(s, nil)
 		}
 		for {
-			header, err := entries.Next()
+			header, err := nextHeader(entries)
 			if errors.Is(err, io.EOF) {
 				flush()
 				return
@@ -264,12 +261,44 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 			if len(members) > 0 && (k != key || ext <= members[len(members)-1].Ext) && !flush() {
 				return
 			}
-			var content bytes.Buffer
-			if _, err := io.Copy(&content, entries); err != nil {
+			content, err := readMember(entries, header.Size)
+			if err != nil {
 				yield(Sample{}, &truncatedError{fmt.Errorf("samples: %q: %w", header.Name, err)})
 				return
 			}
-			key, members = k, append(members, loop.Member{Ext: ext, Bytes: content.Bytes()})
+			key, members = k, append(members, loop.Member{Ext: ext, Bytes: content})
 		}
 	}
+}
+
+const tarBlock = 512
+
+// nextHeader reads the header of a tar's next entry. It parses the plain USTAR headers that Hone writes, for which
+// archive/tar takes ten times as long, and leaves all others to that package.
+func nextHeader(r *bufio.Reader) (*tar.Header, error) {
+	if b, err := r.Peek(tarBlock); err == nil && b[156] == tar.TypeReg && string(b[257:263]) == "ustar\x00" && b[345] == 0 {
+		size, badSize := strconv.ParseUint(string(b[124:135]), 8, 63)
+		stated, badSum := strconv.ParseUint(string(b[148:154]), 8, 63)
+		sum := func(b []byte) uint64 { return lists.SumOf(b, func(c byte) uint64 { return uint64(c) }) }
+		if badSize == nil && badSum == nil && b[135] == 0 && stated == sum(b)-sum(b[148:156])+8*' ' {
+			name, _, _ := bytes.Cut(b[:100], []byte{0})
+			header := &tar.Header{Typeflag: tar.TypeReg, Name: string(name), Size: int64(size)}
+			_, err = r.Discard(tarBlock)
+			return header, err
+		}
+	}
+	return tar.NewReader(r).Next()
+}
+
+// readMember reads the content of a tar entry, and skips its padding.
+func readMember(r *bufio.Reader, size int64) ([]byte, error) {
+	content := make([]byte, size)
+	_, err := io.ReadFull(r, content)
+	if err == nil {
+		_, err = r.Discard(int(-size & (tarBlock - 1)))
+	}
+	if errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	return content, err
 }

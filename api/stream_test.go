@@ -183,6 +183,40 @@ func FuzzDecodeManifest(f *testing.F) {
 }
 
 // TestDecodeSamplesRefuses what is no plain file of a sample.
+// Tars of any dialect decode to their members; a damaged header or a cut within an entry is an error.
+func TestDecodeSamplesOfOtherTars(t *testing.T) {
+	var b bytes.Buffer
+	w := tar.NewWriter(&b)
+	var want []loop.Member
+	for i, format := range []tar.Format{tar.FormatUSTAR, tar.FormatPAX, tar.FormatGNU, tar.FormatUSTAR, tar.FormatUSTAR} {
+		m := loop.Member{Ext: string(rune('a' + i)), Bytes: bytes.Repeat([]byte{'x'}, []int{1, 513, 7, 512, 0}[i])}
+		h := &tar.Header{Name: "key." + m.Ext, Size: int64(len(m.Bytes)), Format: format}
+		if format == tar.FormatPAX {
+			h.PAXRecords = map[string]string{"comment": "an extended header"}
+		}
+		if err := w.WriteHeader(h); err != nil {
+			t.Fatal(err)
+		}
+		_, _ = w.Write(m.Bytes)
+		want = append(want, m)
+	}
+	_ = w.Close()
+	digest, _ := loop.SampleDigest(want)
+	decode := func(b []byte) (s Sample, err error) {
+		for s, err = range DecodeSamples(bytes.NewReader(b)) {
+		}
+		return s, err
+	}
+	if s, err := decode(b.Bytes()); err != nil || s.Digest != digest {
+		t.Errorf("%+v, %v", s, err)
+	}
+	for name, broken := range map[string][]byte{"name": flip(b.Bytes(), 1), "header": b.Bytes()[:100], "content": b.Bytes()[:512], "padding": b.Bytes()[:600]} {
+		if s, err := decode(broken); err == nil {
+			t.Errorf("%s: %+v", name, s)
+		}
+	}
+}
+
 func TestDecodeSamplesRefuses(t *testing.T) {
 	for _, h := range []tar.Header{
 		{Name: "key.a", Typeflag: tar.TypeSymlink, Linkname: "/etc/passwd"},

@@ -312,10 +312,9 @@ func (e *Export) fetch(ctx context.Context, rows *listing, to *sharder, until in
 func (e *Export) fetchFrom(ctx context.Context, rows *listing, to *sharder, until int64) error {
 	for place := to.first; place < until; {
 		batch := make([]api.Row, min(api.MaxWanted, until-place))
-		numbers, digests := make([]int64, len(batch)), make([]loop.Digest, len(batch))
+		numbers, digests := rows.order[place:][:len(batch)], make([]loop.Digest, len(batch))
 		for i := range batch {
 			var err error
-			numbers[i] = rows.number(place + int64(i))
 			if batch[i], err = rows.row(numbers[i]); err != nil {
 				return err
 			}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/api"
 	"hone/internal/chat"
 	"hone/loop"
 )
@@ -21,8 +22,9 @@ var trainerKeys = []string{messagesKey, "prompt", "completion", "chosen", "rejec
 
 // jsonLines writes a shard with one JSON object per sample, as Hugging Face's `datasets` and TRL read it.
 type jsonLines struct {
-	to *json.Encoder
-	e  *Export
+	to       *json.Encoder
+	e        *Export
+	metadata func(*api.Row) []byte
 	// features holds the types inferred so far, by key.
 	features map[string]*feature
 }
@@ -30,7 +32,7 @@ type jsonLines struct {
 func beginJSONLines(to io.Writer, e *Export) shardWriter {
 	encoder := json.NewEncoder(to)
 	encoder.SetEscapeHTML(false)
-	return &jsonLines{to: encoder, e: e, features: make(map[string]*feature)}
+	return &jsonLines{to: encoder, e: e, metadata: metadataEncoder(&e.header), features: make(map[string]*feature)}
 }
 
 func (w *jsonLines) write(group []entry, _ []string) error {
@@ -46,9 +48,7 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 			}
 			observe(w.features, key, featureOf("json", value))
 		}
-		if values[metadataKey], err = json.Marshal(newMetadata(&w.e.header, x.row)); err != nil {
-			return err
-		}
+		values[metadataKey] = w.metadata(x.row)
 		if timestamp.Match(values[metadataKey]) { // a level or an example's name is a date
 			w.features[metadataKey] = &feature{Type: anyJSON}
 		}

@@ -122,14 +122,10 @@ func (g *grouping) numberOf(set ShardSet) int32 {
 // note adds the next row of the manifest.
 func (g *grouping) note(set ShardSet) { g.of = append(g.of, g.numberOf(set)) }
 
-// sort groups the export positions by set, and keeps the order within each. A nil order is manifest order.
+// sort groups the export positions by set, and keeps the order within each.
 func (g *grouping) sort(order []int64) []int64 {
 	rows := make([][]int64, len(g.number))
-	for place := range g.of {
-		row := int64(place)
-		if order != nil {
-			row = order[place]
-		}
+	for _, row := range order {
 		rows[g.of[row]] = append(rows[g.of[row]], row)
 	}
 	return slices.Concat(rows...)

@@ -1,14 +1,17 @@
 package export
 
 import (
-	"bytes"
+	"bufio"
 	"context"
-	"encoding/json"
 	"fmt"
 	"iter"
 	"os"
+	"slices"
+
+	gojson "github.com/goccy/go-json"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -18,7 +21,7 @@ type listing struct {
 	file *partial
 	// offsets[n] is the file offset of row n; the last entry is the end of the file.
 	offsets []int64
-	// order maps export positions to row numbers; nil means manifest order.
+	// order maps export positions to row numbers.
 	order []int64
 }
 
@@ -48,12 +51,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 	}()
 	seen := newFactorCover(&header)
 	sets := newGrouping(header.Levels[e.o.ShardBy])
-	var lines bytes.Buffer
-	write := func() error {
-		defer lines.Reset()
-		_, err := l.file.Write(lines.Bytes())
-		return err
-	}
+	lines := bufio.NewWriterSize(l.file.file, writeBuffer)
 	n := int64(0)
 	for row, err := range rows {
 		if err != nil {
@@ -80,15 +78,14 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 		if e.o.ShardBy != "" {
 			sets.note(e.setOf(&row))
 		}
-		if err := json.NewEncoder(&lines).Encode(&row); err != nil {
+		text, err := gojson.Marshal(&row)
+		if err == nil {
+			_, err = lines.Write(text)
+		}
+		if err != nil {
 			return nil, err
 		}
-		l.offsets = append(l.offsets, l.file.bytes+int64(lines.Len()))
-		if lines.Len() > 1<<20 {
-			if err := write(); err != nil {
-				return nil, err
-			}
-		}
+		l.offsets = append(l.offsets, l.offsets[n]+int64(len(text)))
 		n++
 	}
 	if n < e.dataset.Samples {
@@ -96,33 +93,14 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 	}
 	if e.o.Order == OrderShuffled {
 		l.order = shuffled(n, uint64(e.o.OrderSeed), seen.all())
+	} else {
+		l.order = lists.Tabulate(int(n), func(i int) int64 { return int64(i) })
 	}
 	if e.o.ShardBy != "" {
 		l.order = sets.sort(l.order)
 	}
-	if len(e.erased) > 0 {
-		l.skip(e.erased)
-	}
-	return l, write()
-}
-
-// skip removes rows from the export order.
-func (l *listing) skip(rows map[int64]bool) {
-	order := make([]int64, 0, len(l.offsets))
-	for place := range int64(len(l.offsets) - 1) {
-		if number := l.number(place); !rows[number] {
-			order = append(order, number)
-		}
-	}
-	l.order = order
-}
-
-// number returns the manifest row number of the sample at an export position.
-func (l *listing) number(place int64) int64 {
-	if l.order == nil {
-		return place
-	}
-	return l.order[place]
+	l.order = slices.DeleteFunc(l.order, func(number int64) bool { return e.erased[number] })
+	return l, lines.Flush()
 }
 
 // row reads a row by its manifest row number.
@@ -131,7 +109,7 @@ func (l *listing) row(number int64) (row api.Row, err error) {
 	if _, err := l.file.file.ReadAt(line, l.offsets[number]); err != nil {
 		return row, err
 	}
-	return row, json.Unmarshal(line, &row)
+	return row, gojson.Unmarshal(line, &row)
 }
 
 func (l *listing) discard() { l.file.discard() }

@@ -2,60 +2,89 @@ package export
 
 import (
 	"encoding/json"
+	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"hone/api"
 	"hone/loop"
 )
 
-// metadata is a sample's row with the same JSON fields for every sample of a version, as typed readers require. Absent
-// and unknown values are null.
-type metadata struct {
-	Round     int                `json:"round"`
-	Component int                `json:"component"`
-	Index     uint64             `json:"index"`
-	Attempt   int                `json:"attempt"`
-	Digest    loop.Digest        `json:"digest"`
-	Weight    jsonFloat          `json:"importance_weight"`
-	Split     string             `json:"split"`
-	Key       string             `json:"key"`
-	Seed      Seed               `json:"seed"`
-	Example   string             `json:"example,omitempty"`
-	Generator *string            `json:"generator,omitempty"`
-	Settings  *string            `json:"settings,omitempty"`
-	Gates     *string            `json:"gates,omitempty"`
-	Scenario  map[string]any     `json:"scenario"`
-	Levels    map[string]*string `json:"levels,omitempty"`
-	Labels    map[string]*string `json:"labels,omitempty"`
+// metadataEncoder returns a function that encodes a sample's row with the same JSON fields for every sample of a
+// version, as typed readers require. Absent and unknown values are null. The result is valid until the next call.
+func metadataEncoder(h *api.RowsHeader) func(*api.Row) []byte {
+	factors, labels := slices.Sorted(slices.Values(factorNames(h))), slices.Sorted(slices.Values(h.Labels))
+	numeric := slices.DeleteFunc(slices.Clone(factors), func(name string) bool {
+		return !slices.Contains(h.Factors, api.RowFactor{Name: name, Kind: loop.Numeric})
+	})
+	var b []byte
+	return func(row *api.Row) []byte {
+		b = fmt.Appendf(b[:0], `{"round":%d,"component":%d,"index":%d,"attempt":%d,"digest":"%s"`, row.Round, row.Component, row.Index, row.Attempt, row.Digest.String())
+		b = appendValue(append(b, `,"importance_weight":`...), row.Weight)
+		b = appendText(append(b, `,"split":`...), row.Split)
+		b = appendText(append(b, `,"key":`...), row.Key)
+		b = strconv.AppendInt(append(b, `,"seed":`...), int64(Seed(row.Seed)), 10)
+		if row.Example != "" {
+			b = appendText(append(b, `,"example":`...), row.Example)
+		}
+		if h.Provenance {
+			b = appendText(append(b, `,"generator":`...), row.Generator)
+			b = appendText(append(b, `,"settings":`...), row.Settings)
+			b = appendText(append(b, `,"gates":`...), row.Gates)
+		}
+		b = appendObject(append(b, `,"scenario":`...), factors, row.Scenario)
+		if len(numeric) > 0 {
+			b = appendObject(append(b, `,"levels":`...), numeric, row.Levels)
+		}
+		if len(labels) > 0 {
+			b = appendObject(append(b, `,"labels":`...), labels, row.Labels)
+		}
+		b = append(b, '}')
+		return b
+	}
 }
 
-func newMetadata(h *api.RowsHeader, row *api.Row) *metadata {
-	m := &metadata{Round: row.Round, Component: row.Component, Index: row.Index, Attempt: row.Attempt, Digest: row.Digest, Weight: jsonFloat(row.Weight),
-		Split: row.Split, Key: row.Key, Seed: Seed(row.Seed), Example: row.Example,
-		Scenario: make(map[string]any, len(h.Factors)), Levels: map[string]*string{}, Labels: map[string]*string{}}
-	if h.Provenance {
-		m.Generator, m.Settings, m.Gates = &row.Generator, &row.Settings, &row.Gates
-	}
-	known := func(of map[string]string, name string) *string {
-		if text, ok := of[name]; ok {
-			return &text
+// appendObject appends an object with the given keys, and null for those that values lacks.
+func appendObject[V any](b []byte, keys []string, values map[string]V) []byte {
+	b = append(b, '{')
+	for i, key := range keys {
+		if i > 0 {
+			b = append(b, ',')
 		}
-		return nil
-	}
-	for _, f := range h.Factors {
-		value := row.Scenario[f.Name]
-		if x, numeric := value.(float64); numeric {
-			value = jsonFloat(x)
-		}
-		m.Scenario[f.Name] = value
-		if f.Kind == loop.Numeric {
-			m.Levels[f.Name] = known(row.Levels, f.Name)
+		b = append(appendText(b, key), ':')
+		if value, ok := values[key]; ok {
+			b = appendValue(b, value)
+		} else {
+			b = append(b, "null"...)
 		}
 	}
-	for _, label := range h.Labels {
-		m.Labels[label] = known(row.Labels, label)
+	return append(b, '}')
+}
+
+// appendValue appends a value that was decoded from JSON, so encoding it cannot fail.
+func appendValue(b []byte, value any) []byte {
+	var text []byte
+	switch value := value.(type) {
+	case string:
+		return appendText(b, value)
+	case float64:
+		text, _ = jsonFloat(value).MarshalJSON()
+	default:
+		text, _ = json.Marshal(value)
 	}
-	return m
+	return append(b, text...)
+}
+
+// appendText appends a string as encoding/json does, which it calls only if a character may need an escape.
+func appendText(b []byte, s string) []byte {
+	if strings.ContainsFunc(s, func(c rune) bool {
+		return c < ' ' || c > '~' || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&'
+	}) {
+		text, _ := json.Marshal(s)
+		return append(b, text...)
+	}
+	return append(append(append(b, '"'), s...), '"')
 }
 
 // jsonFloat is a float64 that is encoded as 2.0 rather than 2, because readers that infer types from the first samples

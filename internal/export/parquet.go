@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -198,99 +199,64 @@ func memberColumn(member string, taken map[string]bool) string {
 	return ""
 }
 
+// valueColumn returns a column whose builder has the type B, and whose value is null where of reports false.
+func valueColumn[B interface{ Append(T) }, T any](name string, kind arrow.DataType, of func(*api.Row) (T, bool)) parquetColumn {
+	return parquetColumn{name: name, kind: kind, put: func(to array.Builder, row *api.Row) {
+		if value, ok := of(row); ok {
+			any(to).(B).Append(value)
+		} else {
+			to.AppendNull()
+		}
+	}}
+}
+
 // rowColumns returns the columns for a sample's metadata.
 func rowColumns(h *api.RowsHeader) []parquetColumn {
-	text := func(name string, of func(*api.Row) string) parquetColumn {
-		return parquetColumn{name: name, kind: arrow.BinaryTypes.String, put: func(to array.Builder, row *api.Row) {
-			to.(*array.StringBuilder).Append(of(row))
-		}}
-	}
-	whole := func(name string, of func(*api.Row) int) parquetColumn {
-		return parquetColumn{name: name, kind: arrow.PrimitiveTypes.Int32, put: func(to array.Builder, row *api.Row) {
-			to.(*array.Int32Builder).Append(int32(of(row)))
-		}}
-	}
-	large := func(name string, of func(*api.Row) uint64) parquetColumn {
-		return parquetColumn{name: name, kind: arrow.PrimitiveTypes.Uint64, put: func(to array.Builder, row *api.Row) {
-			to.(*array.Uint64Builder).Append(of(row))
-		}}
+	text := func(name string, of func(*api.Row) (string, bool)) parquetColumn {
+		return valueColumn[*array.StringBuilder](name, arrow.BinaryTypes.String, of)
 	}
 	free := func(name string) string { // avoids a clash with a factor or label, for names that not every space reserves
-		same := func(other string) bool { return strings.EqualFold(other, name) }
-		if slices.ContainsFunc(h.Labels, same) || slices.ContainsFunc(h.Factors, func(f api.RowFactor) bool { return same(f.Name) }) {
+		if slices.ContainsFunc(append(factorNames(h), h.Labels...), func(other string) bool { return strings.EqualFold(other, name) }) {
 			return "sample_" + name
 		}
 		return name
 	}
+	types := arrow.PrimitiveTypes
 	columns := []parquetColumn{
-		text("digest", func(r *api.Row) string { return r.Digest.String() }),
-		text(free("key"), func(r *api.Row) string { return r.Key }),
-		whole("round", func(r *api.Row) int { return r.Round }),
-		whole("component", func(r *api.Row) int { return r.Component }),
-		large("index", func(r *api.Row) uint64 { return r.Index }),
-		whole("attempt", func(r *api.Row) int { return r.Attempt }),
-		large("seed", func(r *api.Row) uint64 { return r.Seed }),
-		{name: "importance_weight", kind: arrow.PrimitiveTypes.Float64, put: func(to array.Builder, row *api.Row) {
-			to.(*array.Float64Builder).Append(row.Weight)
-		}},
-		text("split", func(r *api.Row) string { return r.Split }),
+		text("digest", func(r *api.Row) (string, bool) { return r.Digest.String(), true }),
+		text(free("key"), func(r *api.Row) (string, bool) { return r.Key, true }),
+		valueColumn[*array.Int32Builder]("round", types.Int32, func(r *api.Row) (int32, bool) { return int32(r.Round), true }),
+		valueColumn[*array.Int32Builder]("component", types.Int32, func(r *api.Row) (int32, bool) { return int32(r.Component), true }),
+		valueColumn[*array.Uint64Builder]("index", types.Uint64, func(r *api.Row) (uint64, bool) { return r.Index, true }),
+		valueColumn[*array.Int32Builder]("attempt", types.Int32, func(r *api.Row) (int32, bool) { return int32(r.Attempt), true }),
+		valueColumn[*array.Uint64Builder]("seed", types.Uint64, func(r *api.Row) (uint64, bool) { return r.Seed, true }),
+		valueColumn[*array.Float64Builder]("importance_weight", types.Float64, func(r *api.Row) (float64, bool) { return r.Weight, true }),
+		text("split", func(r *api.Row) (string, bool) { return r.Split, true }),
 	}
 	if h.Campaign == "" { // imported samples
-		columns = append(columns, text("example", func(r *api.Row) string { return r.Example }))
+		columns = append(columns, text("example", func(r *api.Row) (string, bool) { return r.Example, true }))
 	}
 	if h.Provenance {
-		columns = append(columns, text("generator", func(r *api.Row) string { return r.Generator }),
-			text(free("settings"), func(r *api.Row) string { return r.Settings }), text(free("gates"), func(r *api.Row) string { return r.Gates }))
+		columns = append(columns, text("generator", func(r *api.Row) (string, bool) { return r.Generator, true }),
+			text(free("settings"), func(r *api.Row) (string, bool) { return r.Settings, true }), text(free("gates"), func(r *api.Row) (string, bool) { return r.Gates, true }))
 	}
 	for _, f := range h.Factors {
-		unknown := func(to array.Builder, row *api.Row) bool {
-			value, there := row.Scenario[f.Name]
-			if there && value == nil {
-				to.AppendNull()
-			}
-			return there && value == nil
-		}
-		level := parquetColumn{name: f.Name, kind: arrow.BinaryTypes.String, put: func(to array.Builder, row *api.Row) {
-			if !unknown(to, row) {
-				appendLevel(to, row.Scenario[f.Name])
-			}
-		}}
+		name := f.Name
 		if f.Kind == loop.Numeric {
-			columns = append(columns, parquetColumn{name: f.Name, kind: arrow.PrimitiveTypes.Float64, put: func(to array.Builder, row *api.Row) {
-				if x, ok := row.Scenario[f.Name].(float64); ok {
-					to.(*array.Float64Builder).Append(x)
-					return
-				}
-				to.AppendNull()
-			}})
-			level.name += "__level"
-			level.put = func(to array.Builder, row *api.Row) {
-				if l, ok := row.Levels[f.Name]; ok {
-					appendLevel(to, l)
-				} else if !unknown(to, row) {
-					appendLevel(to, nil)
-				}
-			}
+			name += "__level"
+			columns = append(columns, valueColumn[*array.Float64Builder](f.Name, types.Float64, func(r *api.Row) (float64, bool) {
+				x, ok := r.Scenario[f.Name].(float64)
+				return x, ok
+			}))
 		}
-		columns = append(columns, level)
+		columns = append(columns, text(name, func(r *api.Row) (string, bool) { // null if the factor is unknown
+			value, applies := r.Scenario[f.Name]
+			level, _ := value.(string)
+			return cmp.Or(r.Levels[f.Name], level, loop.AbsentName), !applies || value != nil
+		}))
 	}
 	for _, label := range h.Labels {
-		columns = append(columns, parquetColumn{name: label, kind: arrow.BinaryTypes.String, put: func(to array.Builder, row *api.Row) {
-			if l, ok := row.Labels[label]; ok {
-				appendLevel(to, l)
-				return
-			}
-			to.AppendNull()
-		}})
+		columns = append(columns, text(label, func(r *api.Row) (string, bool) { return r.Labels[label], r.Labels[label] != "" }))
 	}
 	return columns
-}
-
-// appendLevel appends a level's name, or loop.AbsentName if the scenario omits the factor.
-func appendLevel(to array.Builder, level any) {
-	name, ok := level.(string)
-	if !ok {
-		name = loop.AbsentName
-	}
-	to.(*array.StringBuilder).Append(name)
 }

@@ -1,6 +1,8 @@
 package export
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -53,6 +55,9 @@ const (
 	groupBytes   = 32 << 20
 )
 
+// writeBuffer is the size of a write to a shard or the listing, in bytes.
+const writeBuffer = 256 << 10
+
 var (
 	// errNameClash means that a member's name collides with another column or with Hone's metadata member.
 	errNameClash = errors.New("duplicate column or member name")
@@ -74,6 +79,7 @@ type sharder struct {
 	members []string
 
 	file    *partial // nil between shards
+	buffer  *bufio.Writer
 	writer  shardWriter
 	set     ShardSet
 	bytes   int64 // size of the current shard's samples
@@ -116,7 +122,8 @@ func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
 func (w *sharder) begin(set ShardSet) (err error) {
 	w.set, w.bytes, w.samples, w.own, w.late = set, 0, 0, nil, false
 	if w.file, err = create(filepath.Split(w.e.target.path(w.e.target.shardName(w.number, set)))); err == nil {
-		w.writer = w.e.target.format.begin(w.file, w.e)
+		w.buffer = bufio.NewWriterSize(w.file, writeBuffer)
+		w.writer = w.e.target.format.begin(w.buffer, w.e)
 	}
 	return err
 }
@@ -147,7 +154,7 @@ func (w *sharder) end(ctx context.Context) error {
 		return errLateMember
 	}
 	s, err := w.writer.end()
-	if err != nil {
+	if err := cmp.Or(err, w.buffer.Flush()); err != nil {
 		return err
 	}
 	digest, err := w.file.commit()

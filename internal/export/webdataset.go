@@ -1,7 +1,6 @@
 package export
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 
@@ -16,16 +15,17 @@ const metadataMember = "hone.json"
 // webDataset writes a shard in WebDataset layout: the members of a sample are
 // adjacent and named KEY.EXT, with canonical headers, without a time or owner.
 type webDataset struct {
-	to      io.Writer
-	e       *Export
-	begun   bool
-	entries []byte
+	to       io.Writer
+	e        *Export
+	begun    bool
+	entries  []byte
+	metadata func(*api.Row) []byte
 	// features holds the member types inferred so far.
 	features map[string]*feature
 }
 
 func beginWebDataset(to io.Writer, e *Export) shardWriter {
-	return &webDataset{to: to, e: e, features: make(map[string]*feature)}
+	return &webDataset{to: to, e: e, metadata: metadataEncoder(&e.header), features: make(map[string]*feature)}
 }
 
 func (w *webDataset) write(group []entry, _ []string) error {
@@ -51,15 +51,11 @@ func (w *webDataset) add(row *api.Row, s *api.Sample) error {
 			w.e.noteSurrogate(row.Key, m.Ext, "The tar keeps it, and `datasets` cannot load it: use --format jsonl or parquet")
 		}
 	}
-	metadata, err := json.Marshal(newMetadata(&w.e.header, row))
-	if err != nil {
-		return err
-	}
 	entries, _, err := loop.AppendSample(w.entries[:0], row.Key, s.Members)
 	if err != nil {
 		return err
 	}
-	if w.entries, _, err = loop.AppendSample(entries, row.Key, []loop.Member{{Ext: metadataMember, Bytes: metadata}}); err != nil {
+	if w.entries, _, err = loop.AppendSample(entries, row.Key, []loop.Member{{Ext: metadataMember, Bytes: w.metadata(row)}}); err != nil {
 		return err
 	}
 	_, err = w.to.Write(w.entries)
