@@ -22,15 +22,15 @@ import (
 
 // Committed yields the committed samples of a selection in manifest order (round, component, index), from one snapshot
 // that has applied s.AtLeast. A duplicate name ends the iteration with an error (I2). An error is always the last item.
-// The loop body must not read from the view.
-func (v *View) Committed(ctx context.Context, s loop.Selection) iter.Seq2[loop.CommittedSample, error] {
+// The loop body must not read from the view. If indices are given, only the samples with those indices are read.
+func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint64) iter.Seq2[loop.CommittedSample, error] {
 	return func(yield func(loop.CommittedSample, error) bool) {
 		_, err := v.read(ctx, s.AtLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 			l := spaces[s.Space]
 			if l == nil {
 				return loop.NotFound("space", "%q is not a space", s.Space)
 			}
-			pages, err := committedPages(ctx, conn, l, &s, v.page)
+			pages, err := committedPages(ctx, conn, l, &s, indices, v.page)
 			if err != nil {
 				return err
 			}
@@ -63,7 +63,11 @@ func (v *View) Committed(ctx context.Context, s loop.Selection) iter.Seq2[loop.C
 }
 
 // committedPages returns SQL conditions that split a selection, in order, into pages of at most size samples.
-func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Selection, size int) (pages []string, err error) {
+func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Selection, indices []uint64, size int) (pages []string, err error) {
+	if len(indices) > 0 {
+		list := strings.ReplaceAll(strings.Trim(fmt.Sprint(indices), "[]"), " ", ", ")
+		return []string{fmt.Sprintf(`round BETWEEN %d AND %d AND "index" IN (%s)`, s.FirstRound, s.LastRound, list)}, nil
+	}
 	rows, err := conn.QueryContext(ctx, `SELECT round::BIGINT, component::BIGINT, ("index" // ?)::BIGINT, count(*) FROM `+l.table("samples")+`
 		WHERE campaign = ? AND split = ? AND round BETWEEN ? AND ? GROUP BY ALL ORDER BY ALL`, size, s.Campaign, s.Domain.String(), s.FirstRound, s.LastRound)
 	if err != nil {

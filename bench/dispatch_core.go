@@ -169,7 +169,7 @@ func (noView) Evidence(context.Context, loop.EvidenceQuery) (loop.Evidence, uint
 	return loop.Evidence{}, 0, errNoView
 }
 
-func (noView) Committed(context.Context, loop.Selection) iter.Seq2[loop.CommittedSample, error] {
+func (noView) Committed(context.Context, loop.Selection, ...uint64) iter.Seq2[loop.CommittedSample, error] {
 	return func(yield func(loop.CommittedSample, error) bool) { yield(loop.CommittedSample{}, errNoView) }
 }
 

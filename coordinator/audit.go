@@ -87,7 +87,7 @@ func (c *conductor) audit(ctx context.Context, wanted loop.Selection) (*audited,
 	if err != nil {
 		return nil, err
 	}
-	samples := countSelected(frozen.Select(c.name, wanted.Domain, wanted.FirstRound, wanted.LastRound))
+	samples := state.Count(frozen.Select(c.name, wanted.Domain, wanted.FirstRound, wanted.LastRound))
 	// Beyond the limit, samples are taken at equal intervals. The interval changes with each version.
 	limit, seen := min(samples, p.Limit()), uint64(0)
 	if limit < samples && p.last >= p.first {
@@ -121,13 +121,6 @@ func (c *conductor) audit(ctx context.Context, wanted loop.Selection) (*audited,
 }
 
 var errAuditStale = errors.New("the samples or gates changed during the audit")
-
-func countSelected(selection []state.Selected) (n uint64) {
-	for _, s := range selection {
-		n += s.Indices.Count()
-	}
-	return n
-}
 
 // readSamples yields the bytes of the selected samples that take accepts. It lists their addresses first, at 32 bytes
 // each, because a long read of the view would delay its writer.

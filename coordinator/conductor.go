@@ -71,6 +71,10 @@ type conductor struct {
 	audits map[loop.Domain]*auditProgress
 	// duplicates holds the index of the campaign's fingerprints for this term.
 	duplicates leader.Deduplicator
+	// reviseAfter is the earliest start of the next revised version.
+	reviseAfter time.Time
+	// ended is set if the campaign had ended when it last had nothing to do.
+	ended bool
 }
 
 // retryAfter is the initial backoff after a failed step; it doubles up to maxRetryAfter.
@@ -86,7 +90,7 @@ func (c *conductor) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		var wakes <-chan time.Time
+		var wakes, idle <-chan time.Time
 		news := c.news
 		switch {
 		case err != nil:
@@ -98,6 +102,9 @@ func (c *conductor) run(ctx context.Context) error {
 			c.t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Unstuck(c.name) })
 			switch action {
 			case leader.Wait:
+				if c.ended && c.duplicates.Len() > 0 {
+					idle = time.After(keepIndex)
+				}
 			case leader.WaitBriefly:
 				wakes = time.After(pollEvery)
 			default:
@@ -107,11 +114,16 @@ func (c *conductor) run(ctx context.Context) error {
 		select {
 		case <-news:
 		case <-wakes:
+		case <-idle:
+			c.duplicates = leader.Deduplicator{}
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}
 }
+
+// keepIndex is how long the index of an ended campaign stays in memory after a change, in case a review goes on.
+const keepIndex = time.Hour
 
 // pollEvery is the polling interval for a campaign that waits for an event outside the log.
 const pollEvery = time.Second / 4
@@ -142,7 +154,7 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 		if found, err := c.revokeLate(ctx, &step.Campaign); found || err != nil {
 			return step.Action, err
 		}
-		return step.Action, c.publish(ctx, &step.Campaign, step.Domain, step.Revises)
+		return c.publishStep(ctx, &step)
 	case leader.Open:
 		if moved, err := c.t.follow(ctx, &step.Campaign); moved || err != nil {
 			return step.Action, err
@@ -160,11 +172,9 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 		}
 		c.t.c.log.Info("campaign ended", "campaign", c.name, "why", cmp.Or(step.GiveUp.Reason, "closed"), "given_up", event.(state.GivenUp).Indices)
 	default: // there is nothing to do
-		if now := step.Campaign.State; now == state.Done || now == state.DoneShort || now == state.Closed {
+		now := step.Campaign.State
+		if c.ended = now == state.Done || now == state.DoneShort || now == state.Closed; c.ended {
 			clear(c.audits) // release the protected records
-		}
-		if now := step.Campaign.State; now == state.Done || now == state.DoneShort || now == state.Closed {
-			c.duplicates = leader.Deduplicator{} // release the index
 		}
 	}
 	return step.Action, nil

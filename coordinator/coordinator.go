@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/operations"
 	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
+	"hone/coordinator/state"
 	"hone/loop"
 )
 
@@ -39,8 +40,9 @@ type PartWriter interface {
 
 // DeltaWriter is an optional extension of [PartWriter]. Package lake implements it.
 type DeltaWriter interface {
-	// WriteDelta is like WriteManifest, but stores the difference from the two objects with the given keys, if it can.
-	WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseAddresses, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, isDelta bool, err error)
+	// WriteDelta is like WriteManifest, but copies rows from the two objects with the given keys; samples yields only the
+	// other rows. It stores nothing if those objects are damaged.
+	WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseAddresses, name string, rows int64, copies []state.Copied, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, stored bool, err error)
 }
 
 // Staging holds the bytes that workers upload for the gates (C19). Package lake implements it.
@@ -55,7 +57,8 @@ type View interface {
 	// Evidence waits for q.AtLeast, and returns the evidence and the sequence at which it was read.
 	Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidence, uint64, error)
 	// Committed yields samples in the order of (round, component, index).
-	Committed(ctx context.Context, s loop.Selection) iter.Seq2[loop.CommittedSample, error]
+	// If indices are given, it may omit the samples with other indices.
+	Committed(ctx context.Context, s loop.Selection, indices ...uint64) iter.Seq2[loop.CommittedSample, error]
 	// Fingerprints yields the fingerprints of committed samples, in the order that the query defines.
 	Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error]
 	// Named finds the rows of a campaign's committed samples.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"hone/coordinator/leader"
@@ -17,7 +18,10 @@ import (
 // campaign's own goroutine and holds no lock, so it does not delay other campaigns.
 func (c *conductor) deduplicate(ctx context.Context, pass *leader.Pass) error {
 	began, d := time.Now(), &c.duplicates
-	rebuild := d.Begin(pass)
+	rebuild := d.Begin(pass, func(name loop.Name) (withdrawn bool) {
+		c.t.c.node.View(func(s *state.State) { withdrawn = s.Judge(c.name, name) != state.JudgedDuplicate })
+		return withdrawn
+	})
 	if rebuild {
 		if err := c.eachFingerprint(ctx, pass.Kept, d.Keep); err != nil {
 			return err
@@ -61,16 +65,21 @@ func (c *conductor) eachFingerprint(ctx context.Context, q loop.FingerprintQuery
 	return nil
 }
 
-// rejectDuplicates completes a command with the duplicates' rows and verdicts, and proposes it. A compaction moves
-// rows and makes the command stale; they are then looked up again, without repeating the pass.
+// rejectDuplicates completes a command with the duplicates' rows and verdicts, and proposes it. A compaction or
+// a revoke makes the command stale; the rows are then looked up again, without repeating the pass. So a sample that is
+// withdrawn during the pass may still have matched another, as if it had been withdrawn just afterwards.
 func (c *conductor) rejectDuplicates(ctx context.Context, space string, command *state.Deduplicate, duplicates []leader.Duplicate) (state.Deduplicated, error) {
 	node := c.t.c.node
 	for {
-		sequence := node.Sequence()
+		var sequence uint64
+		node.View(func(s *state.State) {
+			now, _ := s.Campaign(c.name)
+			sequence, command.LastRevoke = s.Sequence(), now.LastRevoke
+			duplicates = slices.DeleteFunc(duplicates, func(d leader.Duplicate) bool { return s.Judge(c.name, d.Name) != state.JudgedDuplicate })
+		})
 		event, err := node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 			sent := *command
 			err := c.locate(ctx, epoch, space, &sent, duplicates)
-			command.Samples = sent.Samples
 			return state.Command{Deduplicate: &sent}, err
 		})
 		if err == nil {
@@ -78,7 +87,8 @@ func (c *conductor) rejectDuplicates(ctx context.Context, space string, command 
 		}
 		var now state.Campaign
 		node.View(func(s *state.State) { now, _ = s.Campaign(c.name) })
-		if !errors.Is(err, replica.ErrStale) || len(duplicates) == 0 || now.LastRevoke != command.LastRevoke || node.Sequence() == sequence {
+		moved := errors.Is(err, replica.ErrStale) && len(duplicates) > 0 && node.Sequence() != sequence
+		if ctx.Err() != nil || !moved && now.LastRevoke == command.LastRevoke {
 			return state.Deduplicated{}, err
 		}
 	}

@@ -135,6 +135,9 @@ func TestWithdrawnSampleMatchesNothing(t *testing.T) {
 		if c := w.Show("c"); c.Committed != 100 || c.Rejected != 0 {
 			t.Errorf("%+v", c.Counts)
 		}
+		if slices.ContainsFunc(w.View.Scanned[1:], func(q loop.FingerprintQuery) bool { return q.After == 0 }) {
+			t.Errorf("the withdrawal made the leader read all fingerprints again: %+v", w.View.Scanned)
+		}
 	})
 }
 

@@ -36,7 +36,7 @@ func (c *Coordinator) likeness(ctx context.Context, q *loop.EvidenceQuery) (loop
 	if space.Space == nil || c.o.Comparer == nil {
 		return out, errors.New("this server cannot compare the samples with real images")
 	}
-	total := countSelected(frozen.Select(q.Campaign, loop.Train, 1, q.LastRound))
+	total := state.Count(frozen.Select(q.Campaign, loop.Train, 1, q.LastRound))
 	wanted := loop.Selection{Space: q.Space, Campaign: q.Campaign, Domain: loop.Train, FirstRound: 1, LastRound: q.LastRound, AtLeast: q.AtLeast}
 	var names []loop.Name
 	seen := uint64(0)

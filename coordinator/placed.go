@@ -66,15 +66,20 @@ func sourcePlaces(samples []loop.PlacedSample, round int, selection []state.Sele
 			wanted[s.Place.Index] = s
 		}
 	}
-	own, position := make(map[loop.PlacedSample]loop.PlacedSample, len(wanted)), uint64(0)
-	for of, index := range names(selection) {
-		if len(own) == len(wanted) {
-			break
+	own, left, end := make(map[loop.PlacedSample]loop.PlacedSample, len(wanted)), slices.Sorted(maps.Keys(wanted)), uint64(0)
+	for _, of := range selection {
+		position := end
+		end += of.Indices.Count()
+		for index := range of.Indices.All() {
+			if len(left) == 0 || left[0] >= end {
+				break
+			}
+			if position == left[0] {
+				s := wanted[position]
+				own[s], left = loop.PlacedSample{Digest: s.Digest, Place: loop.Place{Round: of.Round, Component: of.Component, Index: index}}, left[1:]
+			}
+			position++
 		}
-		if s, ok := wanted[position]; ok {
-			own[s] = loop.PlacedSample{Digest: s.Digest, Place: loop.Place{Round: of.Round, Component: of.Component, Index: index}}
-		}
-		position++
 	}
 	return own
 }

@@ -3,14 +3,63 @@ package coordinator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"iter"
+	"time"
 
-	"hone/coordinator/operations"
+	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/fault"
 	"hone/loop"
 )
+
+// publishStep executes a step that publishes, and returns the action that decides when the next step begins.
+func (c *conductor) publishStep(ctx context.Context, step *leader.Step) (leader.Action, error) {
+	began := time.Now()
+	if step.Revises == 0 {
+		done := make(chan struct{})
+		c.t.publishing.Store(c.name, done)
+		defer close(done)
+	} else if began.Before(c.reviseAfter) {
+		return leader.WaitBriefly, nil
+	}
+	err := c.publish(ctx, &step.Campaign, step.Domain, step.Revises)
+	if step.Revises != 0 {
+		c.reviseAfter = time.Now().Add(revisionPause * time.Since(began))
+	}
+	var overtaken bool
+	c.t.c.node.View(func(s *state.State) {
+		now, _ := s.Campaign(c.name)
+		overtaken = now.LastRevoke != step.Campaign.LastRevoke || s.Deduplication(c.name).Due()
+	})
+	if overtaken { // the failure is no fault, and needs no backoff
+		err = nil
+	}
+	return leader.Publish, err
+}
+
+// revisionPause is the pause after a revised version, as a multiple of the time that it took. The rejections during the
+// pause share the next version, so that a long review takes at most a fifth of a core.
+const revisionPause = 4
+
+// maxVerdictDelay bounds the wait of AwaitPublishing, well below the timeouts of clients.
+const maxVerdictDelay = time.Minute
+
+// AwaitPublishing waits while a version of the campaign's latest round is being written. A reviewer's rejection waits for
+// that, because it would make the version stale (C32).
+func (c *Coordinator) AwaitPublishing(ctx context.Context, campaign string) {
+	t, err := c.leading()
+	if err != nil {
+		return
+	}
+	if done, ok := t.publishing.Load(campaign); ok {
+		select {
+		case <-done.(chan struct{}):
+		case <-time.After(maxVerdictDelay):
+		case <-ctx.Done():
+		}
+	}
+}
 
 // publish makes the latest round's dataset version: all training samples so
 // far, or this round's evaluation samples (C26). If revises is not 0, it publishes
@@ -52,16 +101,23 @@ func (c *conductor) publish(ctx context.Context, campaign *state.Campaign, domai
 		}
 		command.Sequence = frozen.Sequence()
 		command.Selection = frozen.Select(name, domain, wanted.FirstRound, wanted.LastRound)
-		wanted.AtLeast = command.Sequence
+		var now state.Campaign // no older than the snapshot
+		var unchecked bool
+		t.c.node.View(func(s *state.State) {
+			now, _ = s.Campaign(name)
+			unchecked = s.Deduplication(name).Due()
+		})
+		if unchecked || now.LastRevoke != campaign.LastRevoke {
+			return state.Command{}, errOvertaken
+		}
+		command.Checked = campaign.Total.Pending > 0 && t.c.node.EncodingVersion() >= state.PublishingUnderReview
 		if audit != nil {
-			var now state.Campaign // no older than the snapshot
-			t.c.node.View(func(s *state.State) { now, _ = s.Campaign(name) })
-			if err := audit.current(&now, countSelected(command.Selection)); err != nil {
+			if err := audit.current(&now, state.Count(command.Selection)); err != nil {
 				return state.Command{}, err
 			}
 			command.Audit = &audit.Audit
 		}
-		err = t.writeManifest(ctx, frozen, epoch, wanted, command.Selection, &command, func(int64, int64) {})
+		err = t.writeManifest(ctx, frozen, epoch, wanted.Space, &command, func(int64, int64) {})
 		fault.Point("publish-written")
 		return state.Command{Publish: &command}, err
 	})
@@ -72,60 +128,7 @@ func (c *conductor) publish(ctx context.Context, campaign *state.Campaign, domai
 	return nil
 }
 
-// writeManifest writes the manifest and the addresses of the samples that the command selects. The view must yield
-// exactly the samples that state has committed, in the same order; if the two disagree, nothing is published.
-func (t *term) writeManifest(ctx context.Context, frozen *state.Frozen, epoch uint64, wanted loop.Selection, committed []state.Selected, command *state.Publish, at operations.At) (err error) {
-	rows := countSelected(command.Selection)
-	expected, stop := iter.Pull2(names(committed))
-	defer stop()
-	selected := selector(command.Selection)
-	packs, named := make(map[string]bool), t.c.node.EncodingVersion() < state.PacksInLake
-	var broken error
-	written := int64(0)
-	samples := func(yield func(loop.ManifestRow, loop.Address) bool) {
-		for sample, err := range t.c.o.View.Committed(ctx, wanted) {
-			if err != nil {
-				broken = err
-				return
-			}
-			of, index, ok := expected()
-			if n := sample.Row.Name; !ok || of.Round != n.Round || of.Domain != n.Domain || of.Component != n.Component || index != n.Index {
-				broken = fmt.Errorf("the view has sample %s, which state has not committed at this place", sample.Row.Name.Key())
-				return
-			}
-			if !selected(of, index) {
-				continue
-			}
-			if named && !packs[sample.Address.Key] {
-				packs[sample.Address.Key] = true
-				command.Packs = append(command.Packs, sample.Address.Key)
-			}
-			if !yield(sample.Row, sample.Address) {
-				return
-			}
-			written++
-			at(written, int64(rows))
-		}
-		if of, index, ok := expected(); ok {
-			broken = fmt.Errorf("the view lacks index %d of round %d, %s component %d, which state has committed", index, of.Round, of.Domain, of.Component)
-		}
-	}
-	base, hasBase := frozen.DeltaBase(command.Name, command.Version)
-	// The versions of an evaluation set share no samples.
-	if deltas, ok := t.c.o.Parts.(DeltaWriter); ok && hasBase && wanted.Domain == loop.Train {
-		var isDelta bool
-		command.Manifest, command.Addresses, isDelta, err = deltas.WriteDelta(ctx, epoch, base.Manifest.Key, base.Addresses.Key, command.Name, int64(rows), samples)
-		if isDelta {
-			command.Base = base.Version
-		}
-	} else {
-		command.Manifest, command.Addresses, err = t.c.o.Parts.WriteManifest(ctx, epoch, command.Name, int64(rows), samples)
-	}
-	if broken != nil {
-		return broken
-	}
-	return err
-}
+var errOvertaken = errors.New("samples were withdrawn or replaced meanwhile")
 
 // selector returns a membership test for a selection. It must be called in the selection's order.
 func selector(of []state.Selected) func(in *state.Selected, index uint64) bool {
@@ -137,18 +140,5 @@ func selector(of []state.Selected) func(in *state.Selected, index uint64) bool {
 			of = of[1:]
 		}
 		return len(of) > 0 && of[0].Indices.Contains(index)
-	}
-}
-
-// names iterates over the samples of a selection, in order.
-func names(of []state.Selected) iter.Seq2[*state.Selected, uint64] {
-	return func(yield func(*state.Selected, uint64) bool) {
-		for i := range of {
-			for index := range of[i].Indices.All() {
-				if !yield(&of[i], index) {
-					return
-				}
-			}
-		}
 	}
 }

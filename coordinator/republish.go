@@ -84,8 +84,6 @@ func (p *republication) publish(ctx context.Context) (latest state.DatasetVersio
 	if len(p.From.Selection) == 0 {
 		return latest, false, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d holds no sample", p.From.Name, p.From.Version)}
 	}
-	first, last := p.From.Selection[0], p.From.Selection[len(p.From.Selection)-1]
-	wanted := loop.Selection{Space: p.Space, Campaign: p.From.Campaign, Domain: first.Domain, FirstRound: first.Round, LastRound: last.Round}
 	command := state.Publish{Name: p.Name, Campaign: p.From.Campaign, Owner: p.Owner, Reason: p.Reason}
 	frozen, err := p.t.c.node.Snapshot()
 	if err != nil {
@@ -93,7 +91,6 @@ func (p *republication) publish(ctx context.Context) (latest state.DatasetVersio
 	}
 	latest, _ = frozen.Dataset(p.Name, 0)
 	from, _ := frozen.Dataset(p.From.Name, p.From.Version) // its advisory may have grown
-	committed := frozen.Select(p.From.Campaign, wanted.Domain, wanted.FirstRound, wanted.LastRound)
 	command.Sequence, p.epoch = frozen.Sequence(), frozen.Epoch()
 	p.sequence, p.latest = command.Sequence, latest.Version
 	command.ExpectedLatest = frozen.LastVersion(p.Name)
@@ -101,8 +98,7 @@ func (p *republication) publish(ctx context.Context) (latest state.DatasetVersio
 	if command.Selection, revoked, err = p.selection(&from); err != nil {
 		return latest, false, 0, err
 	}
-	wanted.AtLeast = command.Sequence
-	if err := p.t.writeManifest(ctx, frozen, p.epoch, wanted, committed, &command, p.at); err != nil {
+	if err := p.t.writeManifest(ctx, frozen, p.epoch, p.Space, &command, p.at); err != nil {
 		return latest, false, 0, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
 	if latest.Version == 0 || latest.Manifest.Digest != command.Manifest.Digest {

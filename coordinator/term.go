@@ -40,6 +40,8 @@ type term struct {
 	plans chan *schedule.Problem
 	// operations are the term's long-running operations.
 	operations *operations.Book
+	// publishing maps each campaign that is publishing a round to a channel that is closed afterwards.
+	publishing sync.Map
 	// failing maps each scheduled job to whether its last run failed.
 	failing sync.Map
 	// atGates maps each batch that is being judged, a *[]*delivery, to a func() that interrupts it and waits.

@@ -2,23 +2,39 @@ package coordinator
 
 import (
 	"context"
-	"errors"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
 
-	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
 )
 
+// Manifests looks up single rows of manifests. Package lake implements it.
+type Manifests interface {
+	// Rows returns the rows that have the given names, whatever their attempts. The names are in the manifest's order.
+	Rows(ctx context.Context, key string, names []loop.Name) ([]loop.ManifestRow, error)
+}
+
+// WithdrawnRows returns the numbers and the contents of the rows that were withdrawn after a version was published.
+func WithdrawnRows(ctx context.Context, manifests Manifests, v *state.DatasetVersion) (numbers []uint64, _ []loop.ManifestRow, _ error) {
+	var names []loop.Name
+	for number, name := range v.Advised() {
+		numbers, names = append(numbers, number), append(names, name)
+	}
+	if len(names) == 0 {
+		return nil, nil, nil
+	}
+	rows, err := manifests.Rows(ctx, v.Manifest.Key, names)
+	return numbers, rows, err
+}
+
 // Withdrawn resolves the digests whose samples were withdrawn after the evaluation set was published;
 // loop.AnyTrainingSet stands for every dataset version. The set still contains them (C13), so a job that reads it
 // posts their outcomes or scores too. These are stored as usual but add no evidence, because a withdrawn sample's
 // scenario is unknown.
-func Withdrawn(ctx context.Context, n *replica.Node, open func(ctx context.Context, key string) (io.ReadCloser, int64, error), space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error) {
+func Withdrawn(ctx context.Context, n *replica.Node, manifests Manifests, space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error) {
 	var sets []state.DatasetVersion
 	var latest state.SpaceVersion
 	n.View(func(s *state.State) {
@@ -41,29 +57,15 @@ func Withdrawn(ctx context.Context, n *replica.Node, open func(ctx context.Conte
 	for _, d := range digests {
 		asked[d] = true
 	}
-	search := func(set *state.DatasetVersion) (err error) {
-		manifest, _, err := open(ctx, set.Manifest.Key)
-		if err != nil {
-			return err
-		}
-		defer func() { err = errors.Join(err, manifest.Close()) }()
-		for row, err := range api.DecodeManifest(manifest) {
-			if err != nil {
-				return err
-			}
-			if asked[row.Digest] {
-				domain, _ := loop.ParseDomain(row.Split)
-				found[row.Digest] = withdrawnSample(latest.Space, row.Digest, domain, row.Weight)
-			}
-		}
-		return nil
-	}
 	for i := len(sets) - 1; i >= 0 && len(found) < len(asked); i-- {
-		if sets[i].Revoked() == 0 {
-			continue
-		}
-		if err := search(&sets[i]); err != nil {
+		_, rows, err := WithdrawnRows(ctx, manifests, &sets[i])
+		if err != nil {
 			return nil, err
+		}
+		for _, row := range rows {
+			if asked[row.Digest] {
+				found[row.Digest] = withdrawnSample(latest.Space, row.Digest, row.Name.Domain, row.Weight)
+			}
 		}
 	}
 	return found, nil

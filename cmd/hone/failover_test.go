@@ -197,7 +197,7 @@ type blank struct {
 func (b blank) Evidence(context.Context, loop.EvidenceQuery) (loop.Evidence, uint64, error) {
 	return loop.Evidence{}, b.node.Sequence(), nil
 }
-func (blank) Committed(context.Context, loop.Selection) iter.Seq2[loop.CommittedSample, error] {
+func (blank) Committed(context.Context, loop.Selection, ...uint64) iter.Seq2[loop.CommittedSample, error] {
 	return func(yield func(loop.CommittedSample, error) bool) {
 		yield(loop.CommittedSample{}, errors.New("this view shows nothing"))
 	}

@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"hone/api"
 	"hone/loop"
 )
 
@@ -231,6 +232,25 @@ func (l *Lake) OpenObject(_ context.Context, key string) (io.ReadCloser, int64, 
 		return nil, 0, fs.ErrNotExist
 	}
 	return io.NopCloser(bytes.NewReader(content)), int64(len(content)), nil
+}
+
+// Rows looks up rows of a manifest.
+func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) (rows []loop.ManifestRow, _ error) {
+	manifest, _, err := l.OpenObject(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	for row, err := range api.DecodeManifest(manifest) {
+		if err != nil {
+			return nil, err
+		}
+		domain, _ := loop.ParseDomain(row.Split)
+		if name := (loop.Name{Domain: domain, Round: row.Round, Component: row.Component, Index: row.Index}); slices.Contains(names, name) {
+			name.Attempt = row.Attempt
+			rows = append(rows, loop.ManifestRow{Name: name, Digest: row.Digest, Weight: row.Weight, Split: row.Split})
+		}
+	}
+	return rows, nil
 }
 
 // Addresses reads an address object.

@@ -119,7 +119,7 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 }
 
 // Committed yields the samples of a selection in their order.
-func (v *View) Committed(ctx context.Context, s loop.Selection) iter.Seq2[loop.CommittedSample, error] {
+func (v *View) Committed(ctx context.Context, s loop.Selection, _ ...uint64) iter.Seq2[loop.CommittedSample, error] {
 	return func(yield func(loop.CommittedSample, error) bool) {
 		if err := v.await(ctx, s.AtLeast); err != nil {
 			yield(loop.CommittedSample{}, err)

@@ -80,7 +80,7 @@ func TestOutcomesOfWithdrawn(t *testing.T) {
 		_, rows := w.rowsOfVersion("c.eval@1")
 		digests := []loop.Digest{rows[0].Digest, {1}}
 		find := func() map[loop.Digest]loop.Resolved {
-			found, err := coordinator.Withdrawn(t.Context(), w.Node, w.Lake.OpenObject, "lab", "c.eval@1", digests)
+			found, err := coordinator.Withdrawn(t.Context(), w.Node, w.Lake, "lab", "c.eval@1", digests)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -19,6 +19,8 @@ type Conductor struct {
 	weighed string
 	// ending is when the campaign was first seen to be closed or out of budget.
 	ending time.Time
+	// settled is when the latest round was first seen to lack only the replacements of rejected samples.
+	settled time.Time
 }
 
 // Conduct returns a Conductor for a campaign.
@@ -76,7 +78,7 @@ type Proposal struct {
 // Next returns the campaign's next step. models is nil on the first call; see FindModels.
 func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 	for _, more := s.Round(c.name, c.round+1); more; _, more = s.Round(c.name, c.round+1) {
-		c.round++
+		c.round, c.settled = c.round+1, time.Time{}
 	}
 	c.l.afford(s, c.name)
 	steered, exists := s.Steered(c.name)
@@ -86,7 +88,7 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 	}
 	round, _ := s.Round(c.name, c.round)
 	unchecked := s.Deduplication(c.name)
-	if !exists || c.round > 0 && !round.Terminal && steered.To != state.Closed && !spent && unchecked.Partial == 0 {
+	if !exists || c.round > 0 && !settled(s, c.name, &round) && steered.To != state.Closed && !spent && unchecked.Partial == 0 {
 		return Step{}
 	}
 	campaign, exists := s.Campaign(c.name)
@@ -98,7 +100,7 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 		step.Round = &round
 	}
 	switch {
-	case unchecked.Partial != 0, unchecked.Due() && round.Terminal && campaign.Total.Pending == 0:
+	case unchecked.Partial != 0:
 		step.Action, step.Pass = Deduplicate, passOf(s, &campaign)
 		return step
 	case campaign.State == state.Closed && campaign.Total.Pending > 0:
@@ -111,21 +113,46 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 		return step
 	case c.round == 0:
 		return c.decide(s, &step, models)
-	case !round.Terminal || campaign.Total.Pending > 0:
+	case !Settled(s, &campaign):
 		return step // a revoke may have opened an index of an earlier round, too
 	}
-	if steered.Withheld {
-		return step // until a user resumes or closes the campaign (C31)
+	pending := campaign.Total.Pending > 0
+	// The next round comes before the replacements of rejected samples, and before revised versions (C32).
+	owed := Unpublished(s, c.name, &round)
+	if len(owed) == 0 && !steered.Withheld && (!pending && !unchecked.Due() || Published(s, c.name, &round)) {
+		if next := c.proceed(s, step, models, now); next.Action != Wait {
+			return next
+		}
 	}
-	if owed := Unpublished(s, c.name, &round); len(owed) > 0 {
+	if pending && c.settled.IsZero() {
+		c.settled = now
+	}
+	switch {
+	case pending && (len(owed) == 0 || campaign.State != state.Running || campaign.Round >= campaign.Campaign.Rounds):
+		// The last version is complete.
+	case pending && now.Sub(c.settled) < ReplacementGrace:
+		step.Action = WaitBriefly
+	case unchecked.Due():
+		step.Action, step.Pass = Deduplicate, passOf(s, &campaign)
+	case steered.Withheld: // until a user resumes or closes the campaign (C31)
+	case len(owed) > 0:
 		// Publish the training set last, so that a model trained on it is newer than all of the round's versions.
 		step.Action, step.Domain = Publish, owed[len(owed)-1]
-		return step
+	default:
+		if v, ok := s.Unrevised(c.name); ok {
+			step.Action, step.Domain, step.Revises = Publish, v.Selection[0].Domain, v.Version
+		}
 	}
-	if v, ok := s.Unrevised(c.name); ok {
-		step.Action, step.Domain, step.Revises = Publish, v.Advisory[0].Domain, v.Version
-		return step
-	}
+	return step
+}
+
+// ReplacementGrace is how long a round's training version waits for the replacements of samples that reviewers have
+// rejected. Those that are still missing then are in its revision, and in the next version (C32).
+const ReplacementGrace = 30 * time.Second
+
+// proceed returns the step towards the round after a published one, or a step that waits.
+func (c *Conductor) proceed(s *state.State, step Step, models *Models, now time.Time) Step {
+	campaign, round := step.Campaign, *step.Round
 	// A finished campaign resumes if it is extended.
 	if campaign.State != state.Running || campaign.Round >= campaign.Campaign.Rounds {
 		return step

@@ -53,7 +53,7 @@ type Deduplicator struct {
 	// An ID in the index is a sample's index, combined with the position in groups of the rest of its name.
 	groups    []loop.Name
 	positions map[loop.Name]uint64
-	// If complete is set, the index holds exactly the samples that were kept as of checked and lastRevoke.
+	// If complete is set, the index holds the samples that were kept up to checked, and some that were withdrawn since.
 	complete            bool
 	checked, lastRevoke uint64
 
@@ -65,6 +65,8 @@ type Deduplicator struct {
 	// found lists the duplicates that are not yet recorded, and bySplit counts all of the pass.
 	found   []match
 	bySplit map[split]uint64
+	// sent is how many of found the last command took.
+	sent int
 }
 
 // PassStats counts the samples of a pass. Truncated counts the searches that reached their step limit.
@@ -94,13 +96,14 @@ func (d *Duplicate) Reason() string {
 	return fmt.Sprintf("a near duplicate of %s: %d of %d bits differ", d.Kept.Key(), d.Distance, fingerprint.HashBits)
 }
 
-// Begin starts a pass. It reports whether the index must be rebuilt from Pass.Kept: in a new term, or after a user has
-// withdrawn samples.
-func (d *Deduplicator) Begin(p *Pass) (rebuild bool) {
-	if !d.complete || d.checked != p.Kept.Through || d.lastRevoke != p.lastRevoke {
-		*d = Deduplicator{positions: map[loop.Name]uint64{}, lastRevoke: p.lastRevoke}
+// Begin starts a pass. It reports whether the index must be rebuilt from Pass.Kept, as in a new term. withdrawn reports
+// whether a sample is no longer committed; such a sample matches nothing.
+func (d *Deduplicator) Begin(p *Pass, withdrawn func(loop.Name) bool) (rebuild bool) {
+	if !d.complete || d.checked != p.Kept.Through {
+		*d = Deduplicator{positions: map[loop.Name]uint64{}}
 		rebuild = p.Kept.Through > 0
 	}
+	d.lastRevoke, d.index.Removed = p.lastRevoke, func(id uint64) bool { return withdrawn(d.name(id)) }
 	d.complete, d.pass, d.stats, d.found, d.bySplit = false, p, PassStats{}, nil, map[split]uint64{}
 	return rebuild
 }
@@ -148,6 +151,9 @@ func (d *Deduplicator) Check(sample loop.Fingerprinted) error {
 	return nil
 }
 
+// Len returns the number of fingerprints in the index.
+func (d *Deduplicator) Len() int { return d.index.Len() }
+
 // Stats returns the counts of the current pass.
 func (d *Deduplicator) Stats() PassStats { return d.stats }
 
@@ -158,7 +164,8 @@ func (d *Deduplicator) Next(limit int) (state.Deduplicate, []Duplicate) {
 	if len(d.found) == d.stats.Duplicates { // the first command
 		command.Halt = d.collapse()
 	}
-	duplicates := make([]Duplicate, min(limit, len(d.found)))
+	d.sent = min(limit, len(d.found))
+	duplicates := make([]Duplicate, d.sent)
 	for i := range duplicates {
 		duplicates[i] = d.duplicate(d.found[i])
 	}
@@ -167,7 +174,7 @@ func (d *Deduplicator) Next(limit int) (state.Deduplicate, []Duplicate) {
 
 // Recorded notes that a command from Next was applied.
 func (d *Deduplicator) Recorded(command *state.Deduplicate, event state.Deduplicated) {
-	d.found, d.lastRevoke = d.found[len(command.Samples):], event.LastRevoke
+	d.found, d.lastRevoke = d.found[d.sent:], event.LastRevoke
 	if !command.More {
 		d.complete, d.checked, d.found = true, command.Through, nil
 	}

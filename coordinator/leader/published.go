@@ -48,9 +48,21 @@ func Unpublished(s *state.State, campaign string, round *state.Round) (owed []lo
 	return owed
 }
 
-// Published reports whether a round is terminal and all its dataset versions exist.
+// Settled reports whether a campaign's rounds lack no samples but the replacements of those that reviewers have rejected,
+// which do not delay the next round (C32).
+func Settled(s *state.State, campaign *state.Campaign) bool {
+	return campaign.Total.Pending == 0 || campaign.Total.Pending == s.Replacing(campaign.Campaign.Name, 1, campaign.Round)
+}
+
+// settled is Settled for one round. It is cheap while the round is being generated.
+func settled(s *state.State, campaign string, round *state.Round) bool {
+	n, pending := round.Decided.Round.Number, round.Total.Pending
+	return round.Terminal || pending <= uint64(len(s.Reviews(campaign))) && pending == s.Replacing(campaign, n, n)
+}
+
+// Published reports whether a round is settled and all its dataset versions exist.
 func Published(s *state.State, campaign string, round *state.Round) bool {
-	return round.Terminal && !Barren(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
+	return (round.Terminal || settled(s, campaign, round) && teaches(s, campaign, round)) && !Barren(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
 }
 
 // Barren reports whether a round will never have its dataset versions: it ended without samples, because its campaign

@@ -59,7 +59,7 @@ func (c *Conductor) weigh(s *state.State, campaign *state.Campaign, models *Mode
 			w.news = true
 		}
 	}
-	w.of = fmt.Sprint(campaign.Version, campaign.Round, campaign.Total.Committed, w.progress.Day, w.Query.Models)
+	w.of = fmt.Sprint(campaign.Version, campaign.Round, campaign.Total.Committed+campaign.Total.Pending, w.progress.Day, w.Query.Models)
 	if w.of == c.weighed || !w.news && asked.Money == 0 {
 		return nil
 	}

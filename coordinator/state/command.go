@@ -456,9 +456,15 @@ type Publish struct {
 	// Audit is the version's membership-inference audit, if its campaign has one (C31).
 	Audit *loop.Audit `cbor:"16,keyasint,omitempty"`
 	// Base, if not 0, is the dataset's version that Manifest and Addresses are deltas of. The manifest's digest and size
-	// are then those of the full manifest, not of the object under its key.
+	// are then those of the full manifest, not of the object under its key. See also [BaseRevised].
 	Base int `cbor:"60,keyasint,omitempty"`
+	// Checked states that no sample awaited the check for duplicates at Sequence (C28). Replacements that were committed
+	// since are not selected, so they do not make the command stale.
+	Checked bool `cbor:"61,keyasint,omitempty"`
 }
+
+// BaseRevised is the Base of a revision that is stored as a delta of the version that it revises.
+const BaseRevised = -1
 
 // Source is the selection that a mixed version takes from one dataset version. The mixed manifest lists the first
 // source's samples as round 1, component 0, the second's as round 2, and so on, each in selection order.

@@ -275,14 +275,33 @@ func TestRetentionAgainstModelC35(t *testing.T) {
 	})
 }
 
+// C26: a revision is a delta of the version that it revises, or of an earlier revision of that version. Garbage
+// collection keeps its base.
+func TestBaseOfARevisionC26(t *testing.T) {
+	s := prepared(t, 8, 2, 2)
+	s.version = PublishingUnderReview
+	upTo := func(round int) []Selected { return []Selected{{Round: round}} }
+	s.datasets["c"] = []*DatasetVersion{{Name: "c", Version: 1, Selection: upTo(1), Revised: 1}, {Name: "c", Version: 2, Selection: upTo(2)}}
+	s.datasets["c.revised"] = []*DatasetVersion{{Name: "c.revised", Version: 1, Selection: upTo(1), Base: BaseRevised, Manifest: loop.Object{Key: "delta"}}}
+	for revises, want := range map[int]DatasetName{1: {"c.revised", 1}, 2: {"c", 2}} {
+		base, number := (&Frozen{*s}).DeltaBase(&Publish{Name: "c.revised", Version: 2, Revises: revises})
+		if got := (DatasetName{base.Name, base.Version}); got != want || (number == BaseRevised) != (want.Name == "c") {
+			t.Errorf("the revision of c@%d has the base %s (%d)", revises, got, number)
+		}
+	}
+	if !slices.Contains(s.PackLists(), "delta") {
+		t.Error("garbage collection does not read the bases of the revision")
+	}
+}
+
 // C26: a reader follows few deltas, a row is stored few times, and a delta keeps the objects of a deleted base.
 func TestDeltaBaseC26(t *testing.T) {
 	s := prepared(t, 8, 2, 2)
 	s.version = Deltas
 	depth, stored := map[int]int{}, 0
 	for n := 1; n <= 2000; n++ {
-		base, ok := (&Frozen{*s}).DeltaBase("c", n)
-		if stored += n - base.Version; ok {
+		base, number := (&Frozen{*s}).DeltaBase(&Publish{Name: "c", Version: n})
+		if stored += n - base.Version; number != 0 {
 			depth[n] = depth[base.Version] + 1
 		}
 		s.datasets["c"] = append(s.datasets["c"], &DatasetVersion{Name: "c", Version: n, Base: base.Version, Manifest: loop.Object{Key: fmt.Sprint("manifest ", n)}})

@@ -134,7 +134,7 @@ func (s *State) checkDeduplicate(d *Deduplicate) (map[uint64]map[uint32]bool, *R
 // subset or mixture selects only from published versions.
 func (s *State) checkDeduplicated(p *Publish) *Refused {
 	own := p.Name == p.Campaign || p.Name == loop.EvaluationSet(p.Campaign) || p.Revises != 0
-	if own && s.Deduplication(p.Campaign).Due() {
+	if own && !p.Checked && s.Deduplication(p.Campaign).Due() {
 		return refused(Stale, "selection", "campaign %q has samples that are not yet checked for duplicates", p.Campaign)
 	}
 	return nil

@@ -28,11 +28,21 @@ func (s Indices) Count() uint64 { return s.set.count }
 // Contains reports whether index is in the set.
 func (s Indices) Contains(index uint64) bool { return s.set.contains(index) }
 
+// Between counts the indices in [from, to).
+func (s Indices) Between(from, to uint64) uint64 { return s.set.between(from, to) }
+
 // All iterates over the indices in ascending order.
 func (s Indices) All() iter.Seq[uint64] { return s.set.all() }
 
 // Equal reports whether two sets hold the same indices.
 func (s Indices) Equal(t Indices) bool { return s.set.equal(&t.set) }
+
+// without returns the indices that are not in t.
+func (s Indices) without(t Indices) Indices {
+	rest := s.set.clone()
+	rest.subtract(&t.set)
+	return Indices{rest}
+}
 
 // MarshalCBOR writes a byte string in the portable roaring format. Equal sets have equal encodings, however they were
 // built (I6).

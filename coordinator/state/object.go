@@ -40,8 +40,8 @@ func (s *State) Referenced() iter.Seq[string] {
 
 // PackLists returns the keys of the objects that reference packs on the state's behalf: the catalogue's sample parts,
 // and the address objects of dataset versions with revoked samples. The sample parts cover all other samples of a
-// version. It includes the deltas whose base version is deleted, which reference that version's objects. A listed pack
-// may have been rewritten: see [State.Forwarded].
+// version. It includes the deltas whose base version is deleted or of another dataset, which reference that version's
+// objects. A listed pack may have been rewritten: see [State.Forwarded].
 func (s *State) PackLists() []string {
 	var keys []string
 	for piece := range s.changes.pieces(0) {

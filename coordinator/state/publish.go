@@ -45,6 +45,10 @@ func (s *State) publish(c *Publish) Event {
 		Sequence: c.Sequence, At: s.last, Selection: c.Selection, Split: split,
 		Sources: sources, Owner: c.Owner, Reason: c.Reason, Audit: c.Audit, Base: c.Base,
 	}
+	if c.Checked && c.Name == c.Campaign { // it may lack replacements (C32)
+		now, _ := s.Campaign(c.Campaign)
+		version.Revise = now.Domains[loop.Train].Committed+now.Domains[loop.Train].Pending > version.Samples
+	}
 	s.datasets[c.Name] = append(versions, version)
 	s.referenceDataset(version)
 	s.noteRevised(c)
@@ -160,8 +164,12 @@ func (s *State) admitManifest(c *Publish) *Refused {
 	if c.Base == 0 {
 		return s.admit("manifest", &c.Manifest)
 	}
-	if _, ok := s.Dataset(c.Name, c.Base); !ok {
-		return refused(Stale, "base", "there is no dataset %s@%d", c.Name, c.Base)
+	base := DatasetName{c.Name, c.Base}
+	if c.Base == BaseRevised {
+		base = revisedBy(c)
+	}
+	if _, ok := s.Dataset(base.Name, base.Version); !ok {
+		return refused(Stale, "base", "there is no dataset %s", base)
 	}
 	return s.admitKey("manifest.key", c.Manifest.Key)
 }
@@ -169,20 +177,35 @@ func (s *State) admitManifest(c *Publish) *Refused {
 // deltaRadix is how many consecutive versions are stored as deltas of their predecessors.
 const deltaRadix = 32
 
-// DeltaBase returns the version that a dataset's new version should be stored as a delta of (C26). That is usually the
-// previous one. Every 32nd version goes back 32, every 1,024th 1,024, and so on. So a reader follows at most 31 deltas, and a
-// row is stored once, for each base-32 digit of the version's number.
-func (f *Frozen) DeltaBase(name string, version int) (DatasetVersion, bool) {
+// DeltaBase returns the version that a command's version should be stored as a delta of, and the value for its Base, or
+// 0 (C26). That is usually the previous version. Every 32nd version goes back 32, every 1,024th 1,024, and so on. So a
+// reader follows at most 31 deltas, and a row is stored once, for each base-32 digit of the version's number. A revision
+// uses the revised version, unless the usual base is a later revision of the same rounds.
+func (f *Frozen) DeltaBase(c *Publish) (base DatasetVersion, number int) {
 	step := 1
-	for version > 0 && version%(step*deltaRadix) == 0 {
+	for c.Version > 0 && c.Version%(step*deltaRadix) == 0 {
 		step *= deltaRadix
 	}
-	for _, v := range slices.Backward(f.state.datasets[name]) {
-		if v.Version <= version-step && f.state.version >= Deltas {
-			return *v, true
+	for _, v := range slices.Backward(f.state.datasets[c.Name]) {
+		if v.Version <= c.Version-step && f.state.version >= Deltas {
+			base, number = *v, v.Version
+			break
 		}
 	}
-	return DatasetVersion{}, false
+	if c.Revises != 0 && f.state.version >= PublishingUnderReview {
+		name := revisedBy(c)
+		if v, ok := f.state.Dataset(name.Name, name.Version); ok && (v.Revised == 0 || lastRound(base.Selection) != lastRound(v.Selection)) {
+			return v, BaseRevised
+		}
+	}
+	return base, number
+}
+
+func lastRound(selection []Selected) int {
+	if len(selection) == 0 {
+		return 0
+	}
+	return selection[len(selection)-1].Round
 }
 
 // owner identifies what a dataset belongs to. campaign is empty for imported and mixed datasets.

@@ -91,6 +91,23 @@ func (s *State) Reviews(campaign string) []Review {
 	return nil
 }
 
+// Replacing counts the open indices of the rounds first to last whose samples reviewers have rejected (C32). It omits
+// those of an unpublished evaluation set, because no later version would have them.
+func (s *State) Replacing(campaign string, first, last int) uint64 {
+	open := map[loop.Name]bool{}
+	for _, r := range s.Reviews(campaign) {
+		name := r.Sample.Name
+		if !r.Withdrew() || name.Round < first || name.Round > last || !s.component(campaign, name.Round, name.Domain, name.Component).open.contains(name.Index) {
+			continue
+		}
+		if _, published := s.Dataset(loop.EvaluationSet(campaign), name.Round); published || name.Domain != loop.Evaluation {
+			name.Attempt = 0
+			open[name] = true
+		}
+	}
+	return uint64(len(open))
+}
+
 // LatestReviews indexes the verdicts that are not overruled by sample.
 func LatestReviews(reviews []Review) map[loop.Name]*Review {
 	latest := make(map[loop.Name]*Review, len(reviews))

@@ -152,6 +152,18 @@ func (s *set) common(t *set) (n uint64) {
 	return n
 }
 
+// between counts the indices in [from, to).
+func (s *set) between(from, to uint64) (n uint64) {
+	for to = min(to, uint64(len(s.leaves))*leafBits); from < to; {
+		end := min(to, (from/64+1)*64)
+		if l := s.leaves[from/leafBits]; l != nil {
+			n += uint64(bits.OnesCount64(l.words[from%leafBits/64] >> (from % 64) << (64 - (end - from))))
+		}
+		from = end
+	}
+	return n
+}
+
 // next returns the smallest index that is at least from.
 func (s *set) next(from uint64) (index uint64, ok bool) {
 	for i := from / leafBits; i < uint64(len(s.leaves)); i++ {

@@ -68,7 +68,10 @@ const (
 	Privacy = 6
 	// ErasingEverywhere adds the deletion of assets and of gates' reasons, and the purge of unused samples.
 	ErasingEverywhere = 6
-	LatestVersion     = 6
+	// PublishingUnderReview adds revisions that are deltas of the revised version, and versions that do not wait for the
+	// replacements of rejected samples.
+	PublishingUnderReview = 6
+	LatestVersion         = 6
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
@@ -108,6 +111,8 @@ func (c *Command) Needs() int {
 		return Privacy
 	case c.Delete != nil && (c.Delete.Kind == DeleteAssets || len(c.Delete.Assets)+len(c.Delete.Quoting)+len(c.Delete.Unjudged) > 0), c.Purge != nil && c.Purge.Unused:
 		return ErasingEverywhere
+	case c.Publish != nil && (c.Publish.Base == BaseRevised || c.Publish.Checked):
+		return PublishingUnderReview
 	case c.Delete != nil, c.Purge != nil, c.Compact != nil && c.Compact.Forwards:
 		return Deleting
 	case c.Publish != nil && c.Publish.Base != 0:

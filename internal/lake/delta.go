@@ -2,7 +2,6 @@ package lake
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -11,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"os"
 
 	"hone/loop"
 )
@@ -34,117 +34,83 @@ type deltaHeader struct {
 
 const copyPrefix, copyFormat = `{"copy":`, copyPrefix + "[%d,%d]}\n"
 
+// Copied is a run of Count rows that a new manifest takes unchanged from its base. It begins at row Row of the new
+// manifest, and at row From of the base. Package state declares the same type.
+type Copied = struct{ Row, From, Count int64 }
+
 // WriteDelta is like WriteManifest, but stores only what differs from the manifest and the address object with the
-// given keys. The returned manifest has the key of its delta, and the digest and size of the full manifest. If a base
-// is missing or damaged, WriteDelta stores full objects, and isDelta is false.
-func (l *Lake) WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseAddresses, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, isDelta bool, err error) {
+// given keys: copies lists the rows that they have, in order, and samples yields the others. The returned manifest has
+// the key of its delta, and the digest and size of the full manifest, for which the copied rows are hashed but not
+// parsed. If a base is missing or damaged, WriteDelta stores nothing, and stored is false.
+func (l *Lake) WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseAddresses, name string, rows int64, copies []Copied, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, stored bool, err error) {
 	open := chain{ctx: ctx, lake: l, verify: true}
 	defer open.close()
-	var base baseRows
-	if _, base.lines, err = open.manifest(baseManifest); err == nil {
-		_, base.addresses, err = open.addresses(baseAddresses)
+	_, base, err := open.manifest(baseManifest)
+	if err == nil {
+		_, _, err = open.addresses(baseAddresses)
 	}
 	if errors.Is(err, ErrCorrupt) || errors.Is(err, fs.ErrNotExist) {
-		manifest, addresses, err = l.WriteManifest(ctx, epoch, name, rows, samples)
-		return manifest, addresses, false, err
-	}
-	if err != nil {
+		return manifest, addresses, false, nil
+	} else if err != nil {
 		return manifest, addresses, false, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
-	full := &draft{ctx: ctx, sum: sha256.New(), out: bufio.NewWriter(io.Discard)} // only hashed and counted
+	sum := &draft{ctx: ctx, sum: sha256.New(), out: bufio.NewWriter(io.Discard)} // only hashed and counted
 	manifest, addresses, err = l.putManifest(ctx, epoch, name, rows, ManifestDelta, AddressDelta, func(lines, places io.Writer) error {
-		err := errors.Join(writeHeader(lines, deltaHeader{DeltaFormat, name, rows, baseManifest}), writeHeader(places, deltaHeader{DeltaFormat, "", rows, baseAddresses}))
+		w := &deltaWriter{lines: lines, places: places, full: bufio.NewWriterSize(sum, 1<<16), base: base, copies: copies}
+		err := errors.Join(writeHeader(lines, deltaHeader{DeltaFormat, name, rows, baseManifest}), writeHeader(places, deltaHeader{DeltaFormat, "", rows, baseAddresses}),
+			writeHeader(w.full, ManifestHeader{ManifestFormat, name, rows}), w.copy())
 		if err != nil {
 			return err
 		}
-		own := &addressWriter{out: places, packs: map[string]int{}}
-		sameLines, samePlaces := copies{out: lines}, copies{out: places}
-		err = writeRows(full, name, rows, samples, func(row *loop.ManifestRow, line []byte, address loop.Address) error {
-			found, err := base.seek(row.Name, line)
-			if err != nil {
-				return err
-			}
-			if found && bytes.Equal(base.line, line) {
-				err = sameLines.add(base.read - 1)
-			} else if err = sameLines.flush(); err == nil {
-				_, err = lines.Write(line)
-			}
-			if err != nil {
-				return err
-			}
-			if found && base.address == address {
-				return samePlaces.add(base.read - 1)
-			}
-			return errors.Join(samePlaces.flush(), own.write(address))
+		own, fresh := &addressWriter{out: places, packs: map[string]int{}}, rows
+		for _, run := range copies {
+			fresh -= run.Count
+		}
+		err = writeRows(io.MultiWriter(lines, w.full), fresh, samples, func(a loop.Address) error {
+			w.written++
+			return errors.Join(own.write(a), w.copy())
 		})
-		return errors.Join(err, sameLines.flush(), samePlaces.flush())
+		if err == nil && w.written != rows {
+			err = &loop.Error{Field: "copies", Problem: fmt.Sprintf("only %d of %d rows are in order", w.written, rows)}
+		}
+		return errors.Join(err, w.full.Flush())
 	})
 	if err != nil {
 		return manifest, addresses, false, err
 	}
-	manifest.Digest, manifest.Bytes = loop.Digest(full.sum.Sum(nil)), full.size
+	manifest.Digest, manifest.Bytes = loop.Digest(sum.sum.Sum(nil)), sum.size
 	return manifest, addresses, true, nil
 }
 
-// baseRows is a position in the base of a delta that is being written.
-type baseRows struct {
-	lines     cursor[[]byte]
-	addresses cursor[loop.Address]
-	// line and address are the last of the rows that were read. pending means that seek has not passed it yet.
-	line    []byte
-	address loop.Address
-	read    int64
-	pending bool
+// deltaWriter writes the copies of a manifest's delta and of its addresses.
+type deltaWriter struct {
+	lines, places io.Writer
+	// full receives the full manifest.
+	full   *bufio.Writer
+	base   cursor[[]byte]
+	copies []Copied
+	// written counts the rows of the new manifest, and read those of the base.
+	written, read int64
 }
 
-// seek advances to the base's row for a sample's index, and reports whether there is one. line is the sample's new row.
-func (b *baseRows) seek(name loop.Name, line []byte) (found bool, err error) {
-	for {
-		if !b.pending {
-			if b.line, err = b.lines(); errors.Is(err, io.EOF) {
-				return false, nil
-			} else if err != nil {
-				return false, err
-			}
-			if b.address, err = b.addresses(); err != nil {
-				return false, err
-			}
-			b.read++
+// copy writes the copies that begin at the current row.
+func (w *deltaWriter) copy() error {
+	for ; len(w.copies) > 0 && w.copies[0].Row == w.written && w.copies[0].From >= w.read; w.copies = w.copies[1:] {
+		run := w.copies[0]
+		if _, err := fmt.Fprintf(io.MultiWriter(w.lines, w.places), copyFormat, run.From, run.Count); err != nil {
+			return err
 		}
-		order := 0
-		if !bytes.Equal(b.line, line) { // most rows are equal, and parsing is slow
-			row, err := parseManifestRow(b.line)
+		for w.written += run.Count; w.read < run.From+run.Count; w.read++ {
+			line, err := w.base()
+			if err == nil && w.read >= run.From {
+				_, err = w.full.Write(line)
+			}
 			if err != nil {
-				return false, err
+				return fmt.Errorf("row %d of the base: %w", w.read, err)
 			}
-			order = compareNames(row.Name, name)
-		}
-		if b.pending = order > 0; order >= 0 {
-			return order == 0, nil
 		}
 	}
-}
-
-// copies coalesces consecutive rows of a base into copy lines.
-type copies struct {
-	out          io.Writer
-	first, count int64
-}
-
-func (c *copies) add(row int64) (err error) {
-	if c.count == 0 || row != c.first+c.count {
-		err, c.first = c.flush(), row
-	}
-	c.count++
-	return err
-}
-
-func (c *copies) flush() (err error) {
-	if c.count > 0 {
-		_, err = fmt.Fprintf(c.out, copyFormat, c.first, c.count)
-	}
-	c.count = 0
-	return err
+	return nil
 }
 
 // cursor returns the next row of an object, or io.EOF after the last. A row is valid until the next call.
@@ -196,7 +162,7 @@ type chain struct {
 	ctx    context.Context
 	lake   *Lake
 	verify bool
-	files  []io.Closer
+	files  []*os.File
 }
 
 // maxChain bounds the deltas that one object depends on, and with them the open files of a reader.
@@ -207,7 +173,7 @@ func (c *chain) open(key string) (in *bufio.Reader, delta *deltaHeader, err erro
 	if len(c.files) > 2*maxChain {
 		return nil, nil, fmt.Errorf("%s: too many deltas depend on each other: %w", key, ErrCorrupt)
 	}
-	var f io.ReadCloser
+	var f *os.File
 	if c.verify {
 		f, err = c.lake.verified(c.ctx, key)
 	} else {

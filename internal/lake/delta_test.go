@@ -2,8 +2,10 @@ package lake
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,6 +23,7 @@ func TestDeltasEqualFullManifests(t *testing.T) {
 		samples := map[int]entry{}
 		var manifest, addresses loop.Object
 		var chain []string
+		var before []entry
 		for version := range rapid.IntRange(2, 4).Draw(t, "versions") {
 			for _, i := range rapid.SliceOfN(rapid.IntRange(0, 20), 0, 12).Draw(t, "changed") {
 				e := entry{manifestRow(loop.Train, 1+i/8, 0, uint64(i%8)), loop.Address{Key: packKey(rapid.ByteMax(2).Draw(t, "pack")), Offset: int64(i) * 1024, Length: 1024}}
@@ -36,12 +39,14 @@ func TestDeltasEqualFullManifests(t *testing.T) {
 			}
 			full, fullAddresses, err := l.WriteManifest(ctx, 1, "loop", int64(len(entries)), pairs(entries))
 			if version == 0 || err != nil {
-				manifest, addresses = full, fullAddresses
+				manifest, addresses, before = full, fullAddresses, entries
 				continue
 			}
 			chain = slices.Insert(chain, 0, manifest.Key)
 			var isDelta bool
-			manifest, addresses, isDelta, err = l.WriteDelta(ctx, 1, manifest.Key, addresses.Key, "loop", int64(len(entries)), pairs(entries))
+			copies, fresh := difference(before, entries)
+			before = entries
+			manifest, addresses, isDelta, err = l.WriteDelta(ctx, 1, manifest.Key, addresses.Key, "loop", int64(len(entries)), copies, pairs(fresh))
 			if err != nil || !isDelta || manifest.Digest != full.Digest || manifest.Bytes != full.Bytes || manifest.Rows != full.Rows {
 				t.Fatalf("the delta is %+v (%v, %v), the full manifest %+v", manifest, isDelta, err, full)
 			}
@@ -65,6 +70,71 @@ func TestDeltasEqualFullManifests(t *testing.T) {
 			}
 		}
 	})
+}
+
+// difference returns the runs of rows that next shares with base, and its other rows.
+func difference(base, next []entry) (copies []Copied, fresh []entry) {
+	rows := map[entry]int64{}
+	for i, e := range base {
+		rows[e] = int64(i)
+	}
+	for i, e := range next {
+		from, shared := rows[e]
+		switch last := len(copies) - 1; {
+		case !shared:
+			fresh = append(fresh, e)
+		case last >= 0 && copies[last].Row+copies[last].Count == int64(i) && copies[last].From+copies[last].Count == from:
+			copies[last].Count++
+		default:
+			copies = append(copies, Copied{Row: int64(i), From: from, Count: 1})
+		}
+	}
+	return copies, fresh
+}
+
+// C26: single rows are found in a manifest and through its deltas, and each is that of the version that was asked.
+func TestRowsOfDeltas(t *testing.T) {
+	l, ctx, random := unsynced(t), t.Context(), rand.New(rand.NewPCG(1, 2))
+	var entries []entry
+	var manifest, addresses loop.Object
+	for round := 1; round <= 4; round++ {
+		before := entries
+		entries = slices.DeleteFunc(slices.Clone(before), func(entry) bool { return random.IntN(round*round) == 5 })
+		for i := range entries {
+			if random.IntN(100) == 0 {
+				entries[i].row.Name.Attempt++
+			}
+		}
+		for i := range 3000 / round / round {
+			entries = append(entries, entry{manifestRow(loop.Train, round, i/1000, uint64(i%1000)), loop.Address{Key: packKey(0), Length: 1024}})
+		}
+		var err error
+		if copies, fresh := difference(before, entries); round == 1 {
+			manifest, addresses, err = l.WriteManifest(ctx, 1, "loop", int64(len(entries)), pairs(entries))
+		} else {
+			manifest, addresses, _, err = l.WriteDelta(ctx, 1, manifest.Key, addresses.Key, "loop", int64(len(entries)), copies, pairs(fresh))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, step := range []int{1, 7, 100, 701, len(entries) - 1} {
+			for first := range min(step, 40) {
+				var names []loop.Name
+				var want []loop.ManifestRow
+				for i := first; i < len(entries); i += step {
+					name := entries[i].row.Name
+					name.Attempt = 0
+					names, want = append(names, name), append(want, entries[i].row)
+				}
+				if got, err := l.Rows(ctx, manifest.Key, names); err != nil || !slices.Equal(got, want) {
+					t.Fatalf("version %d, every %dth row from %d: the rows differ (%v)", round, step, first, err)
+				}
+			}
+		}
+	}
+	if _, err := l.Rows(ctx, manifest.Key, []loop.Name{{Round: 9}}); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("a missing row gives %v", err)
+	}
 }
 
 // unsynced opens a lake that does not wait for the disk.
@@ -91,15 +161,15 @@ type unsyncedFile struct{ file }
 
 func (unsyncedFile) Sync() error { return nil }
 
-// C26: the bytes of a delta are a contract, and hold only the rows that its base lacks. A damaged base does not stop
-// publishing.
+// C26: the bytes of a delta are a contract, and hold only the rows that its base lacks. A damaged base is not
+// used.
 func TestDeltaGolden(t *testing.T) {
 	l, ctx, entries := unsynced(t), t.Context(), threeEntries()
 	base, baseAddresses, err := l.WriteManifest(ctx, 1, "loop", 2, pairs(entries[:2]))
 	if err != nil {
 		t.Fatal(err)
 	}
-	manifest, addresses, _, err := l.WriteDelta(ctx, 1, base.Key, baseAddresses.Key, "loop", 3, pairs(entries))
+	manifest, addresses, _, err := l.WriteDelta(ctx, 1, base.Key, baseAddresses.Key, "loop", 3, []Copied{{Count: 2}}, pairs(entries[2:]))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,8 +192,7 @@ func TestDeltaGolden(t *testing.T) {
 	if _, err := io.ReadAll(expanded); err == nil {
 		t.Error("the delta of a truncated base reads without error")
 	}
-	full, _, isDelta, err := l.WriteDelta(ctx, 1, manifest.Key, addresses.Key, "loop", 3, pairs(entries))
-	if k, _ := ParseKey(full.Key); err != nil || isDelta || k.Kind != Manifest || full.Digest != manifest.Digest {
-		t.Errorf("after damage to its base, a version is stored as %+v (%v, %v)", full, isDelta, err)
+	if next, _, stored, err := l.WriteDelta(ctx, 1, manifest.Key, addresses.Key, "loop", 3, []Copied{{Count: 3}}, pairs(nil)); err != nil || stored {
+		t.Errorf("after damage to its base, a delta is stored as %+v (%v)", next, err)
 	}
 }

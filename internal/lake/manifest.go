@@ -11,8 +11,8 @@ import (
 	"iter"
 	"math"
 	"strconv"
+	"strings"
 
-	"hone/api"
 	"hone/loop"
 )
 
@@ -44,10 +44,10 @@ const maxLine = 1 << 12
 func (l *Lake) WriteManifest(ctx context.Context, epoch uint64, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, err error) {
 	return l.putManifest(ctx, epoch, name, rows, Manifest, Addresses, func(lines, places io.Writer) error {
 		addresses, err := newAddressWriter(places, rows)
-		if err != nil {
+		if err := errors.Join(err, writeHeader(lines, ManifestHeader{ManifestFormat, name, rows})); err != nil {
 			return err
 		}
-		return writeRows(lines, name, rows, samples, func(_ *loop.ManifestRow, _ []byte, a loop.Address) error { return addresses.write(a) })
+		return writeRows(lines, rows, samples, addresses.write)
 	})
 }
 
@@ -84,11 +84,8 @@ func (l *Lake) putManifest(ctx context.Context, epoch uint64, name string, rows 
 	return manifest, addresses, nil
 }
 
-// writeRows validates the samples, writes their full manifest, and calls each with every row and its line.
-func writeRows(manifest io.Writer, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address], each func(*loop.ManifestRow, []byte, loop.Address) error) error {
-	if err := writeHeader(manifest, ManifestHeader{ManifestFormat, name, rows}); err != nil {
-		return err
-	}
+// writeRows validates the samples, writes their lines, and calls each with the address of every one.
+func writeRows(manifest io.Writer, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address], each func(loop.Address) error) error {
 	var line []byte
 	var last loop.ManifestRow
 	n := int64(0)
@@ -100,7 +97,7 @@ func writeRows(manifest io.Writer, name string, rows int64, samples iter.Seq2[lo
 		if _, err := manifest.Write(line); err != nil {
 			return err
 		}
-		if err := each(&last, line, address); err != nil {
+		if err := each(address); err != nil {
 			return fmt.Errorf("row %d: %w", n, err)
 		}
 		n++
@@ -165,15 +162,26 @@ func appendManifestRow(b []byte, r loop.ManifestRow) []byte {
 	return append(b, "\"}\n"...)
 }
 
-// parseManifestRow parses a line. It does not validate the row.
-func parseManifestRow(line []byte) (loop.ManifestRow, error) {
-	var l api.ManifestRow
-	if json.Unmarshal(line, &l) != nil {
+// parseManifestRow parses a canonical line, several times as fast as encoding/json. It does not validate the row.
+func parseManifestRow(line []byte) (r loop.ManifestRow, _ error) {
+	rest := strings.TrimSuffix(string(line), "}\n")
+	value := func(key string) (text string) {
+		text, rest, _ = strings.Cut(rest, ",")
+		return strings.Trim(strings.TrimPrefix(text, key), `"`)
+	}
+	var errs [6]error
+	r.Name.Round, errs[0] = strconv.Atoi(value(`{"round":`))
+	r.Name.Component, errs[1] = strconv.Atoi(value(`"component":`))
+	r.Name.Index, errs[2] = strconv.ParseUint(value(`"index":`), 10, 64)
+	r.Name.Attempt, errs[3] = strconv.Atoi(value(`"attempt":`))
+	r.Digest, errs[4] = loop.ParseDigest(value(`"digest":`))
+	r.Weight, errs[5] = strconv.ParseFloat(value(`"importance_weight":`), 64)
+	if errors.Join(errs[:]...) != nil {
 		return loop.ManifestRow{}, errNotCanonical
 	}
-	domain, _ := loop.ParseDomain(l.Split)
-	return loop.ManifestRow{Name: loop.Name{Domain: domain, Round: l.Round, Component: l.Component, Index: l.Index, Attempt: l.Attempt},
-		Digest: l.Digest, Weight: l.Weight, Split: l.Split}, nil
+	r.Name.Domain, _ = loop.ParseDomain(value(`"split":`))
+	r.Split = r.Name.Domain.String()
+	return r, nil
 }
 
 var errNotCanonical error = &loop.Error{Field: "line", Problem: "it is not in canonical form"}

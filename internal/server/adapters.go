@@ -58,7 +58,7 @@ func (v currentView) Resolve(ctx context.Context, space, evalSet string, digests
 		return known, err
 	}
 	unknown := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool { _, ok := known[d]; return ok })
-	withdrawn, err := coordinator.Withdrawn(ctx, v.node, v.lake.OpenObject, space, evalSet, unknown)
+	withdrawn, err := coordinator.Withdrawn(ctx, v.node, v.lake, space, evalSet, unknown)
 	maps.Copy(known, withdrawn)
 	return known, err
 }

@@ -181,7 +181,7 @@ func due(s *state.State, name string, models *leader.Models) (campaign state.Cam
 	if !ok {
 		return campaign, nil, nil
 	}
-	if !leader.Published(s, name, &round) || campaign.Total.Pending > 0 {
+	if !leader.Published(s, name, &round) || !leader.Settled(s, &campaign) {
 		return campaign, &round, loop.Conflict("round", "round %d is still being generated", campaign.Round)
 	}
 	if lines := leader.Unsealed(s, &campaign, &round, models); len(lines) > 0 {

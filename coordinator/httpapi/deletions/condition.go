@@ -40,11 +40,8 @@ func (s *search) matching(ctx context.Context) ([]loop.Digest, error) {
 		// The samples of a mixture are in its sources too.
 		if err == nil && v.Campaign != "" && v.Revoked() > v.Erased() {
 			var found []occurrence
-			found, err = s.inManifest(ctx, &v, func(o occurrence) (withdrawn bool) {
-				s.Node.View(func(now *state.State) { withdrawn = now.Judge(o.campaign, o.name) != state.JudgedDuplicate })
-				return withdrawn && v.ErasureOf(o.row) == nil
-			})
-			published = append(published, found...)
+			found, err = s.withdrawn(ctx, &v)
+			published = append(published, slices.DeleteFunc(found, func(o occurrence) bool { return v.ErasureOf(o.row) != nil })...)
 		}
 	}
 	if err == nil {
@@ -81,14 +78,14 @@ func (s *search) match(ctx context.Context, from string, strict bool) error {
 
 // matchWithdrawn is like match for samples without a row. It derives their columns from their names (I4).
 func (s *search) matchWithdrawn(ctx context.Context, attempts string, all []occurrence) error {
-	rows, samplers := map[string]map[string]any{}, map[place]*loop.Sampler{}
+	rows, samplers := map[string]map[string]any{}, map[component]*loop.Sampler{}
 	for _, o := range all {
 		var d loop.Definition
 		s.Node.View(func(now *state.State) { d, _ = now.Definition(o.campaign, o.name.Round) })
 		if d.Space.Name != s.asked.Space {
 			continue
 		}
-		round, err := place{o.campaign, loop.Name{Round: o.name.Round}}, error(nil)
+		round, err := component{o.campaign, loop.Name{Round: o.name.Round}}, error(nil)
 		if samplers[round] == nil {
 			if samplers[round], err = loop.NewSampler(&d.Space, &d.Round); err != nil {
 				return err

@@ -1,6 +1,7 @@
 package deletions
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,11 +115,10 @@ func (s *search) complete(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	live, importedRows := map[place]bool{}, map[uint64][]uint64{}
+	live, importedRows := map[component][]uint64{}, map[uint64][]uint64{}
 	for _, k := range committed {
-		for _, index := range []uint64{k.Name.Index, loop.MaxQuota} {
-			live[place{k.Campaign, loop.Name{Domain: k.Name.Domain, Round: k.Name.Round, Component: k.Name.Component, Index: index}}] = true
-		}
+		in := component{k.Campaign, loop.Name{Domain: k.Name.Domain, Round: k.Name.Round, Component: k.Name.Component}}
+		live[in] = append(live[in], k.Name.Index)
 		if !k.Imported {
 			command.Withdraw.Samples = append(command.Withdraw.Samples, state.RevokedSample{Campaign: k.Campaign, Name: k.Name, Reference: k.Reference, Row: k.Row})
 		} else {
@@ -128,6 +128,9 @@ func (s *search) complete(ctx context.Context) (err error) {
 	}
 	for _, reference := range slices.Sorted(maps.Keys(importedRows)) {
 		command.Rows = append(command.Rows, state.DeletedRows{Reference: reference, Rows: state.IndicesOf(importedRows[reference]...)})
+	}
+	for _, indices := range live {
+		slices.Sort(indices)
 	}
 	for _, v := range s.versions() {
 		if err := s.inVersion(ctx, &v, live); err != nil {
@@ -159,12 +162,14 @@ func (s *search) findMissing(ctx context.Context) error {
 	unknown := func(d loop.Digest) bool { return !s.present[d] && !s.erased[d] }
 	for _, v := range s.versions() {
 		if v.Erased() > 0 && slices.ContainsFunc(s.digests, unknown) {
-			found, err := s.inManifest(ctx, &v, func(o occurrence) bool { return v.ErasureOf(o.row) != nil })
+			found, err := s.withdrawn(ctx, &v)
 			if err != nil {
 				return err
 			}
 			for _, o := range found {
-				s.erased[o.digest] = true
+				if v.ErasureOf(o.row) != nil {
+					s.erased[o.digest] = true
+				}
 			}
 		}
 	}
@@ -232,15 +237,24 @@ func (s *search) inTables(ctx context.Context, space, list string) error {
 	return err
 }
 
-// inVersion adds the traces in a dataset version. live are the places of the wanted samples that are committed. It reads
-// the manifest only if the version has samples that the view does not know.
-func (s *search) inVersion(ctx context.Context, v *state.DatasetVersion, live map[place]bool) (err error) {
+// inVersion adds the traces in a dataset version. live are the indices of the wanted samples that are committed. It reads
+// only those rows of the manifest that the view does not know.
+func (s *search) inVersion(ctx context.Context, v *state.DatasetVersion, live map[component][]uint64) (err error) {
 	var rows []uint64
 	var found []occurrence
-	if v.Protected() || v.Revoked() > v.Erased() {
-		found, err = s.inManifest(ctx, v, func(o occurrence) bool { return s.wanted[o.digest] && v.ErasureOf(o.row) == nil })
+	if v.Protected() {
+		found, err = s.inManifest(ctx, v, func(o occurrence) bool { return s.wanted[o.digest] })
 	} else {
-		rows = rowsAt(v, live)
+		found, err = s.withdrawn(ctx, v)
+		// A withdrawn row holds an earlier attempt than the committed one.
+		rows = slices.DeleteFunc(rowsAt(v, live), func(row uint64) bool {
+			_, withdrawn := slices.BinarySearchFunc(found, row, func(o occurrence, row uint64) int { return cmp.Compare(o.row, row) })
+			return withdrawn
+		})
+	}
+	found = slices.DeleteFunc(found, func(o occurrence) bool { return !s.wanted[o.digest] || v.ErasureOf(o.row) != nil })
+	if err == nil {
+		err = s.locate(ctx, v, found)
 	}
 	for _, o := range found {
 		s.add(o.digest, o.address)

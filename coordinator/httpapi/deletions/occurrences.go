@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
 )
@@ -23,37 +24,43 @@ type occurrence struct {
 	address  loop.Address
 }
 
-// place names a committed sample of a campaign or an imported dataset, without its attempt.
-type place struct {
+// component names a component of a campaign's round, or of an imported version.
+type component struct {
 	maker string
 	name  loop.Name
 }
 
-// rowsAt returns the rows of a version that are at the places and not erased. It needs no manifest, whose order is that
-// of the selections. A place with the index loop.MaxQuota must mark each component that has other places.
-func rowsAt(v *state.DatasetVersion, places map[place]bool) (rows []uint64) {
+// rowsAt returns the rows of a version that hold the given indices, which must ascend. It needs no manifest, whose order
+// is that of the selections.
+func rowsAt(v *state.DatasetVersion, indices map[component][]uint64) (rows []uint64) {
 	sources, end := v.Sources, uint64(0)
 	if len(sources) == 0 {
 		sources = []state.Mixed{{Source: state.Source{Dataset: v.Name, Campaign: v.Campaign, Selection: v.Selection}}}
 	}
 	for _, from := range sources {
 		for _, x := range from.Selection {
-			at, row := place{cmp.Or(from.Campaign, from.Dataset), loop.Name{Domain: x.Domain, Round: x.Round, Component: x.Component, Index: loop.MaxQuota}}, end
-			if end += x.Indices.Count(); !places[at] {
-				continue
-			}
-			for at.name.Index = range x.Indices.All() {
-				if places[at] && v.ErasureOf(row) == nil {
+			row, last := end, uint64(0)
+			end += x.Indices.Count()
+			for _, index := range indices[component{cmp.Or(from.Campaign, from.Dataset), loop.Name{Domain: x.Domain, Round: x.Round, Component: x.Component}}] {
+				if row, last = row+x.Indices.Between(last, index), index; x.Indices.Contains(index) {
 					rows = append(rows, row)
 				}
-				row++
 			}
 		}
 	}
 	return rows
 }
 
-// inManifest returns the rows of a version that want accepts.
+// withdrawn returns the samples that were withdrawn after a version was published, without their addresses.
+func (c *routes) withdrawn(ctx context.Context, v *state.DatasetVersion) (all []occurrence, _ error) {
+	numbers, rows, err := coordinator.WithdrawnRows(ctx, c.Objects, v)
+	for i, row := range rows {
+		all = append(all, occurrence{row: numbers[i], digest: row.Digest, campaign: v.Campaign, name: row.Name})
+	}
+	return all, err
+}
+
+// inManifest reads the whole manifest of a version, and returns the rows that want accepts, without their addresses.
 func (c *routes) inManifest(ctx context.Context, v *state.DatasetVersion, want func(occurrence) bool) (found []occurrence, err error) {
 	manifest, _, err := c.Objects.OpenObject(ctx, v.Manifest.Key)
 	if err != nil {
@@ -75,22 +82,27 @@ func (c *routes) inManifest(ctx context.Context, v *state.DatasetVersion, want f
 	if n != v.Samples {
 		return nil, fmt.Errorf("%s has %d rows of %d", v.Manifest.Key, n, v.Samples)
 	}
-	if len(found) == 0 {
-		return nil, nil
+	return found, nil
+}
+
+// locate sets the addresses of occurrences in a version, whose rows must ascend.
+func (c *routes) locate(ctx context.Context, v *state.DatasetVersion, next []occurrence) error {
+	if len(next) == 0 {
+		return nil
 	}
-	n, next := 0, found
+	n := uint64(0)
 	for a, err := range c.Objects.Addresses(ctx, v.Addresses.Key) {
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if n == next[0].row {
 			if next[0].address, next = a, next[1:]; len(next) == 0 {
-				return found, nil
+				return nil
 			}
 		}
 		n++
 	}
-	return nil, fmt.Errorf("%s has %d rows of %d", v.Addresses.Key, n, v.Samples)
+	return fmt.Errorf("%s has %d rows of %d", v.Addresses.Key, n, v.Samples)
 }
 
 // unused reads and hashes the samples that nothing refers to.

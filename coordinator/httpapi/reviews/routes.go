@@ -233,6 +233,9 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.Verdict
 		if err != nil {
 			return out, err
 		}
+		if command.Verdict != loop.ReviewAccept {
+			c.Coordinator.AwaitPublishing(ctx, in.Name)
+		}
 		event, err := c.Node.Propose(ctx, state.Command{RecordReviews: command})
 		if errors.Is(err, replica.ErrStale) && tries < 3 && ctx.Err() == nil { // compaction moved the rows
 			continue

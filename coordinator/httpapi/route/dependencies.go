@@ -6,6 +6,7 @@ import (
 	"iter"
 
 	"hone/api"
+	"hone/coordinator"
 	"hone/loop"
 )
 
@@ -42,6 +43,7 @@ type Staging interface {
 
 // Objects reads the objects of the lake.
 type Objects interface {
+	coordinator.Manifests
 	OpenObject(ctx context.Context, key string) (io.ReadCloser, int64, error)
 	ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error)
 	// Addresses yields the addresses of a manifest's samples, in row order.

@@ -14,6 +14,10 @@ import (
 // any size; a trie keeps dividing them. A node is a leaf if and only if at most leafSize hashes have its prefix, so the
 // shape does not depend on the order of insertion.
 type Index struct {
+	// Removed, if not nil, reports whether the fingerprint with an ID no longer counts. It is called only for matches, so
+	// removing one costs nothing. A removed fingerprint still counts towards MaxSteps.
+	Removed func(id uint64) bool
+
 	entries chunks[entry]
 	// digests is an open-addressing table of entry numbers. Entries are numbered from 1.
 	digests []uint32
@@ -46,7 +50,7 @@ const MaxSteps = 2048
 // Len returns the number of fingerprints.
 func (x *Index) Len() int { return int(x.entries.count) }
 
-// Add adds a fingerprint, unless the index has its digest.
+// Add adds a fingerprint, unless the index has its digest and that is not removed.
 func (x *Index) Add(f *Fingerprint, id uint64) {
 	if 4*(x.Len()+1) > 3*len(x.digests) {
 		x.digests = make([]uint32, max(16, 2*len(x.digests)))
@@ -54,17 +58,26 @@ func (x *Index) Add(f *Fingerprint, id uint64) {
 			*x.slot(&x.entries.at(n + 1).digest) = n + 1
 		}
 	}
-	slot := x.slot(&f.Digest)
+	slot, added := x.slot(&f.Digest), entry{hash: f.Hash, id: id, digest: f.Digest, tone: f.Tone}
 	if *slot != 0 {
-		return
+		old := x.entries.at(*slot)
+		if !x.removed(old) {
+			return
+		}
+		if old.hash == f.Hash { // a trie cannot separate equal entries
+			*old = added
+			return
+		}
 	}
-	*slot = x.entries.add(entry{hash: f.Hash, id: id, digest: f.Digest, tone: f.Tone})
+	*slot = x.entries.add(added)
 	if f.Near {
 		for trie := range blocks {
 			x.insert(&x.roots[trie], trie, 0, *slot)
 		}
 	}
 }
+
+func (x *Index) removed(e *entry) bool { return x.Removed != nil && x.Removed(e.id) }
 
 // slot returns the slot that has a digest's entry, or else the free slot for it.
 func (x *Index) slot(d *Digest) *uint32 {
@@ -140,7 +153,7 @@ func (x *Index) Search(f *Fingerprint) Match {
 	if x.Len() == 0 {
 		return Match{}
 	}
-	if n := *x.slot(&f.Digest); n != 0 {
+	if n := *x.slot(&f.Digest); n != 0 && !x.removed(x.entries.at(n)) {
 		return Match{Found: true, ID: x.entries.at(n).id, Exact: true}
 	}
 	if !f.Near {
@@ -186,7 +199,7 @@ func (x *Index) nearest(f *Fingerprint, l *leaf) (best *entry, compared int) {
 		}
 		compared++
 		e := x.entries.at(n)
-		if f.Hash.Distance(&e.hash) > int(f.Distance) || !f.near(&e.hash, e.tone) {
+		if f.Hash.Distance(&e.hash) > int(f.Distance) || !f.near(&e.hash, e.tone) || x.removed(e) {
 			continue
 		}
 		if best == nil || cmp.Or(f.Hash.Distance(&e.hash)-f.Hash.Distance(&best.hash), bytes.Compare(e.digest[:], best.digest[:])) < 0 {

@@ -103,3 +103,21 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+// A removed fingerprint matches nothing, however often its content is added and removed again.
+func TestRemovedFingerprintMatchesNothing(t *testing.T) {
+	current := uint64(0)
+	index := Index{Removed: func(id uint64) bool { return id < current }}
+	f := Fingerprint{Digest: Digest{1}, Near: true, Hash: Hash{1, 2, 3, 4}, Distance: 4}
+	near := f
+	near.Digest, near.Hash[3] = Digest{2}, 5
+	for ; current < 3*leafSize; current++ {
+		if index.Search(&f).Found || index.Search(&near).Found {
+			t.Fatalf("fingerprint %d matches after its removal", current-1)
+		}
+		index.Add(&f, current)
+		if exact, similar := index.Search(&f), index.Search(&near); !exact.Exact || !similar.Found || exact.ID != current || similar.ID != current {
+			t.Fatalf("%+v and %+v, after adding %d", exact, similar, current)
+		}
+	}
+}

@@ -58,7 +58,7 @@ func (c *conductor) deduplicate(pass *leader.Pass) {
 				}
 			}
 		}
-		if c.duplicates.Begin(pass) {
+		if c.duplicates.Begin(pass, func(name loop.Name) bool { return t.n.state.Judge(c.name, name) != state.JudgedDuplicate }) {
 			t.w.meet("an index of fingerprints is rebuilt", true)
 			each(pass.Kept, c.duplicates.Keep)
 		}

@@ -1,0 +1,92 @@
+package coordinator
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"hone/coordinator/operations"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// writeManifest writes the manifest and the addresses of the samples that the command selects. It reads from the view
+// only the samples that an earlier version lacks (C26). space is the campaign's.
+func (t *term) writeManifest(ctx context.Context, frozen *state.Frozen, epoch uint64, space string, command *state.Publish, at operations.At) (err error) {
+	rows := int64(state.Count(command.Selection))
+	r := &selectionReader{t: t, ctx: ctx, space: space, command: command, at: at}
+	base, number := frozen.DeltaBase(command)
+	// The versions of an evaluation set share no samples.
+	if copies, fresh := base.Difference(command.Selection); len(copies) > 0 {
+		if deltas, ok := t.c.o.Parts.(DeltaWriter); ok {
+			var stored bool
+			r.selection = fresh
+			command.Manifest, command.Addresses, stored, err = deltas.WriteDelta(ctx, epoch, base.Manifest.Key, base.Addresses.Key, command.Name, rows, copies, r.samples)
+			if stored || err != nil {
+				command.Base = number
+				return cmp.Or(r.err, err)
+			}
+		}
+	}
+	if r.selection = command.Selection; t.c.node.EncodingVersion() < state.PacksInLake {
+		r.packs = map[string]bool{}
+	}
+	command.Manifest, command.Addresses, err = t.c.o.Parts.WriteManifest(ctx, epoch, command.Name, rows, r.samples)
+	return cmp.Or(r.err, err)
+}
+
+// selectionReader reads selected samples of a command's campaign from the view.
+type selectionReader struct {
+	t         *term
+	ctx       context.Context
+	space     string
+	command   *state.Publish
+	selection []state.Selected
+	at        operations.At
+	// packs, if not nil, holds the packs that were added to the command.
+	packs map[string]bool
+	// err is why samples ended early.
+	err error
+}
+
+// fewSamples is the largest number of a round's samples that are looked up by index, instead of reading the round.
+const fewSamples = 1024
+
+// samples yields the selected samples in order, a round at a time. If the view lacks one, nothing is published.
+func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) bool) {
+	done, total := int64(0), int64(state.Count(r.selection))
+	for rest := r.selection; len(rest) > 0; {
+		first, n := rest[0], 1
+		for n < len(rest) && rest[n].Round == first.Round {
+			n++
+		}
+		selected, lacking := selector(rest[:n]), state.Count(rest[:n])
+		var indices []uint64
+		for i := 0; i < n && lacking <= fewSamples; i++ {
+			indices = slices.AppendSeq(indices, rest[i].Indices.All())
+		}
+		round := loop.Selection{Space: r.space, Campaign: r.command.Campaign, Domain: first.Domain, FirstRound: first.Round, LastRound: first.Round, AtLeast: r.command.Sequence}
+		for sample, err := range r.t.c.o.View.Committed(r.ctx, round, indices...) {
+			if r.err = err; err != nil {
+				return
+			}
+			if name := sample.Row.Name; !selected(&state.Selected{Round: name.Round, Component: name.Component}, name.Index) {
+				continue
+			}
+			if pack := sample.Address.Key; r.packs != nil && !r.packs[pack] {
+				r.packs[pack], r.command.Packs = true, append(r.command.Packs, pack)
+			}
+			if !yield(sample.Row, sample.Address) {
+				return
+			}
+			done, lacking = done+1, lacking-1
+			r.at(done, total)
+		}
+		if lacking > 0 {
+			r.err = fmt.Errorf("the view lacks %d %s samples of round %d, which state has committed", lacking, first.Domain, first.Round)
+			return
+		}
+		rest = rest[n:]
+	}
+}

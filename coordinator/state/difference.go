@@ -1,0 +1,101 @@
+package state
+
+import (
+	"iter"
+	"slices"
+
+	"hone/loop"
+)
+
+// Copied is a run of Count rows that a new version takes unchanged from its base. It begins at row Row of the new
+// version, and at row From of the base. Package lake declares the same type.
+type Copied = struct{ Row, From, Count int64 }
+
+// Difference splits a selection of the version's campaign into the runs of rows that the version already has, and the
+// other samples. A sample without an advisory is still committed with the same attempt (C13), so no row is read. Every
+// sample is fresh for the zero version.
+func (v *DatasetVersion) Difference(selection []Selected) (copies []Copied, fresh []Selected) {
+	var next Copied
+	add := func(count uint64) {
+		if last := len(copies) - 1; last >= 0 && copies[last].Row+copies[last].Count == next.Row && copies[last].From+copies[last].Count == next.From {
+			copies[last].Count += int64(count)
+		} else if count > 0 {
+			copies = append(copies, Copied{next.Row, next.From, int64(count)})
+		}
+		next.Row, next.From = next.Row+int64(count), next.From+int64(count)
+	}
+	base := v.Selection
+	for _, x := range selection {
+		var old Indices
+		for ; len(base) > 0 && compareSelected(base[0], x) < 0; base = base[1:] {
+			next.From += int64(base[0].Indices.Count())
+		}
+		if len(base) > 0 && compareSelected(base[0], x) == 0 {
+			old, base = base[0].Indices, base[1:]
+		}
+		valid := old.without(indicesAt(v.Advisory, x))
+		added := x.Indices.without(valid)
+		kept := x.Indices.without(added)
+		if added.Count() > 0 {
+			fresh = append(fresh, Selected{Round: x.Round, Domain: x.Domain, Component: x.Component, Indices: added})
+		}
+		changed, from := old.without(kept), uint64(0)
+		changed.set.merge(&added.set)
+		for index := range changed.All() {
+			add(kept.set.between(from, index))
+			if from = index; added.Contains(index) {
+				next.Row++
+			}
+			if old.Contains(index) {
+				next.From++
+			}
+		}
+		add(kept.set.between(from, kept.set.end()))
+	}
+	return copies, fresh
+}
+
+// Advised yields the row number and the manifest's name, without the attempt, of each sample that was revoked after the
+// version was published. It reads no manifest: the rows are in the order of the selections.
+func (v *DatasetVersion) Advised() iter.Seq2[uint64, loop.Name] {
+	sources := v.Sources
+	if len(sources) == 0 {
+		sources = []Mixed{{Source: Source{Selection: v.Selection}, Advisory: v.Advisory}}
+	}
+	return func(yield func(uint64, loop.Name) bool) {
+		var end uint64
+		for i, source := range sources {
+			first := end
+			for _, x := range source.Selection {
+				row, from := end, uint64(0)
+				end += x.Indices.Count()
+				for index := range indicesAt(source.Advisory, x).All() {
+					row, from = row+x.Indices.set.between(from, index), index
+					name := loop.Name{Domain: x.Domain, Round: x.Round, Component: x.Component, Index: index}
+					if len(v.Sources) > 0 { // see Source
+						name = loop.Name{Domain: x.Domain, Round: i + 1, Index: row - first}
+					}
+					if !yield(row, name) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+// Count returns the number of samples in a selection.
+func Count(selection []Selected) (n uint64) {
+	for _, x := range selection {
+		n += x.Indices.Count()
+	}
+	return n
+}
+
+// indicesAt returns a selection's indices in the component of x.
+func indicesAt(selection []Selected, x Selected) Indices {
+	if at, ok := slices.BinarySearchFunc(selection, x, compareSelected); ok {
+		return selection[at].Indices
+	}
+	return Indices{}
+}

@@ -1,0 +1,114 @@
+package lake
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"slices"
+
+	"hone/loop"
+)
+
+// Rows returns the rows of a manifest that have the given names, whatever their attempts. The names must be in the
+// manifest's order, and the manifest must have them all. Rows are found by binary search, so the cost depends on their
+// number, and hardly on the manifest's size. Rows does not verify the objects' digests.
+func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) ([]loop.ManifestRow, error) {
+	open := chain{ctx: ctx, lake: l}
+	defer open.close()
+	s := search{ctx: ctx, names: names, rows: make([]loop.ManifestRow, len(names)), in: bufio.NewReaderSize(nil, maxLine)}
+	missing := make([]int, len(names))
+	for i := range missing {
+		missing[i] = i
+	}
+	// A row that a delta lacks is a copy from its base.
+	for at := key; len(missing) > 0; {
+		if at == "" {
+			return nil, fmt.Errorf("lake: %s lacks sample %s: %w", key, names[missing[0]].Key(), ErrCorrupt)
+		}
+		_, delta, err := open.open(at)
+		if err == nil {
+			err = s.inFile(open.files[len(open.files)-1], missing)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("lake: search %s: %w", at, err)
+		}
+		missing = slices.DeleteFunc(missing, func(i int) bool { return !s.rows[i].Digest.IsZero() })
+		if at = ""; delta != nil {
+			at = delta.Base
+		}
+	}
+	return s.rows, nil
+}
+
+// search finds rows in the files of a manifest. Its methods take the wanted rows as positions in names.
+type search struct {
+	ctx   context.Context
+	names []loop.Name
+	rows  []loop.ManifestRow
+	in    *bufio.Reader
+	file  io.ReaderAt
+}
+
+func (s *search) inFile(f *os.File, wanted []int) error {
+	size, err := f.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	s.file = f
+	return s.between(0, size, wanted)
+}
+
+// between searches the lines that begin after the offset low, and not after high.
+func (s *search) between(low, high int64, wanted []int) error {
+	if len(wanted) == 0 || low >= high {
+		return s.ctx.Err()
+	}
+	compare := func(i int, name loop.Name) int { return compareNames(s.names[i], name) }
+	if high-low <= maxLine*int64(len(wanted)) && high-low <= 64*maxLine { // reading on is cheaper than seeking
+		return s.scan(low, high, func(row loop.ManifestRow, _ int64) bool {
+			if at, ok := slices.BinarySearchFunc(wanted, row.Name, compare); ok {
+				s.rows[wanted[at]] = row
+			}
+			return true
+		})
+	}
+	middle, split, right := low+(high-low)/2, len(wanted), high
+	err := s.scan(middle, high, func(row loop.ManifestRow, offset int64) bool {
+		split, _ = slices.BinarySearchFunc(wanted, row.Name, compare)
+		right = offset
+		return false
+	})
+	if err == nil {
+		err = s.between(low, middle, wanted[:split])
+	}
+	if err == nil {
+		err = s.between(max(middle, right-1), high, wanted[split:])
+	}
+	return err
+}
+
+// scan calls each, until it returns false, with the rows whose lines begin after the offset low, and not after high. It
+// skips the header, which begins at 0, and copies.
+func (s *search) scan(low, high int64, each func(row loop.ManifestRow, offset int64) bool) error {
+	s.in.Reset(io.NewSectionReader(s.file, low, math.MaxInt64-low))
+	for offset := low; offset <= high; {
+		line, err := readLine(s.in)
+		if errors.Is(err, io.ErrUnexpectedEOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if offset > low && !bytes.HasPrefix(line, []byte(copyPrefix)) {
+			if row, err := parseManifestRow(line); err != nil || !each(row, offset) {
+				return err
+			}
+		}
+		offset += int64(len(line))
+	}
+	return nil
+}
