@@ -99,7 +99,10 @@ func TestMakeTiltedByAStoredScore(t *testing.T) {
 	const noise = "(SELECT median((scores->>'artifacts.noise')::DOUBLE) FROM shapes.samples WHERE campaign = '%s' AND round %s 1)"
 	s.holds(noise+" > "+noise+" AND "+noise+" < "+noise, "high", ">", "high", "=", "low", ">", "low", "=")
 
-	s.expect("make --space shapes --generator shapes --gates artifacts --tilt-by artifacts.nose -n 600", cmdutil.ExitConflict, "no sample has the score artifacts.nose", "artifacts.noise")
+	code, _, stderr := hone(t, "", strings.Fields("make --space shapes --generator shapes --gates artifacts --tilt-by artifacts.nose -n 600 --server "+s.server)...)
+	if code != cmdutil.ExitConflict || !strings.Contains(stderr, "no sample has the score artifacts.nose") || !strings.Contains(stderr, "artifacts.noise") {
+		t.Errorf("a mistyped score: exit code %d, %s", code, stderr)
+	}
 }
 
 func TestMakeLikeRefusesBeforeItCreatesAnything(t *testing.T) {
