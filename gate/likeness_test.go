@@ -2,6 +2,7 @@ package gate
 
 import (
 	"crypto/sha256"
+	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -33,6 +34,20 @@ func TestLikenessRefusesUnfitReferences(t *testing.T) {
 		if _, _, err := c.pin("likeness", `{"reference":"`+dataset+`"}`); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v; want %s", dataset, err, says)
 		}
+	}
+}
+
+// Erasures may leave too few references. No retry helps then, and the error says so by naming tilt_by.
+func TestLikenessWithErasedReferences(t *testing.T) {
+	c := newClinic(t)
+	stage, gating, err := c.pin("likeness", `{"reference":"others"}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.data["others"] = c.data["others"][:1]
+	_, err = stage.Likeness(t.Context(), c.space, gating, nil)
+	if invalid, ok := errors.AsType[*loop.Error](err); !ok || invalid.Field != "tilt_by" {
+		t.Errorf("%v", err)
 	}
 }
 

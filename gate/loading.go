@@ -180,9 +180,11 @@ func (l *load) wait(ctx context.Context, timeout time.Duration) error {
 }
 
 // result returns the gate of a finished load. Its error is plain text, so that it is not mistaken for an invalid
-// delivery.
+// delivery, unless it is about tilt_by: that error pauses the campaign.
 func (l *load) result(space *loop.Space, c *configured, gating *loop.Gating, alpha float64) (Gate, error) {
-	if l.err != nil {
+	if invalid, ok := errors.AsType[*loop.Error](l.err); ok && invalid.Field == "tilt_by" {
+		return nil, invalid
+	} else if l.err != nil {
 		return nil, errors.New(l.err.Error())
 	}
 	if c.plan.Load != nil {
