@@ -31,7 +31,8 @@ type scaleStep struct {
 
 // scaleSteps are run in this order.
 var scaleSteps = []scaleStep{
-	{name: "generate", operation: "generating", do: (*scaleRun).generate, check: (*scaleRun).checkCounts},
+	{name: "generate", operation: "generating", do: (*scaleRun).generate},
+	{name: "sql", operation: "the first SQL query, which copies the view", needs: "generate", do: (*scaleRun).query, check: (*scaleRun).checkCounts},
 	{name: "restart", operation: "restart and first query", needs: "generate", do: (*scaleRun).restart},
 	// The first round after a restart also loads the duplicates index.
 	{name: "first-round", operation: "a round of 100, after the restart", needs: "restart", do: (*scaleRun).furtherRound},
@@ -61,7 +62,7 @@ var scaleSteps = []scaleStep{
 			if err := r.cli(ctx, "lake", "gc"); err != nil {
 				return err
 			}
-			return r.query(ctx)
+			return r.caughtUp(ctx)
 		}},
 }
 
@@ -114,7 +115,7 @@ func (r *scaleRun) generate(ctx context.Context) error {
 	if r.samples != r.size {
 		return fmt.Errorf("the last version has %d samples", r.samples)
 	}
-	return r.query(ctx)
+	return r.caughtUp(ctx)
 }
 
 // evaluate seals a model version with one outcome, which the next round waits for.
@@ -184,21 +185,41 @@ func (r *scaleRun) restart(ctx context.Context) error {
 
 // published waits for a version, and notes its size.
 func (r *scaleRun) published(ctx context.Context, name string, version int) error {
-	for {
+	return r.await(ctx, fmt.Sprintf("%s@%d is not published", name, version), func() error {
 		d, err := r.client.Dataset(ctx, name, version)
 		if err == nil {
 			r.samples = int(d.Samples)
+		}
+		return err
+	})
+}
+
+// await retries until try succeeds. It polls slowly, because its requests count towards the servers' CPU time.
+func (r *scaleRun) await(ctx context.Context, problem string, try func() error) error {
+	for {
+		err := try()
+		if err == nil {
 			return nil
 		}
 		select {
 		case <-time.After(250 * time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("%s@%d is not published: %w", name, version, err)
+			return fmt.Errorf("%s: %w", problem, err)
 		}
 	}
 }
 
-// query waits until the leader's view has caught up.
+// caughtUp waits until the leader's view has applied every change.
+func (r *scaleRun) caughtUp(ctx context.Context) error {
+	return r.await(ctx, "the view does not catch up", func() error {
+		status, err := r.client.Status(ctx)
+		if err == nil && status.ViewSequence < status.Sequence {
+			err = fmt.Errorf("it has applied %d of %d changes", status.ViewSequence, status.Sequence)
+		}
+		return err
+	})
+}
+
 func (r *scaleRun) query(ctx context.Context) error {
 	_, err := r.sql(ctx, "SELECT count(*) FROM s.samples")
 	return err
@@ -293,7 +314,7 @@ func (r *scaleRun) postScores(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.query(ctx)
+	return r.caughtUp(ctx)
 }
 
 func pythonStep(name string) func(*scaleRun) []string {
