@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -61,11 +62,12 @@ var errAbandoned = errors.New("abandoned")
 // with the lowest index.
 func (t *judging) run(ctx context.Context) ([]result, error) {
 	d := t.delivery
-	in, size, err := t.bundle(ctx)
+	bundle, size, err := t.bundle(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer in.Close()
+	defer bundle.Close()
+	in := bufio.NewReaderSize(bundle, int(min(size, 32<<10))) // saves a system call per small sample
 	if last := d.Samples[len(d.Samples)-1]; last.Offset+last.Length > size {
 		return nil, t.unreadable(&loop.Error{Field: fmt.Sprintf("samples[%d]", len(d.Samples)-1),
 			Problem: fmt.Sprintf("bytes %d+%d of a bundle of %d", last.Offset, last.Length, size), Remedy: "stage the whole bundle before it is delivered"})
@@ -75,26 +77,40 @@ func (t *judging) run(ctx context.Context) ([]result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results := make([]result, len(d.Samples))
-	var running sync.WaitGroup
-	at := int64(0)
-	for i, staged := range d.Samples {
-		if !wait.Send(ctx, t.stage.workerSlots, struct{}{}) {
-			results[i].err = errAbandoned
-			continue
+	// The goroutine that has taken the next index from turn waits for a worker slot and reads, so a delivery has one place
+	// in the queue for slots.
+	turn, at := make(chan int, 1), int64(0)
+	turn <- 0
+	// step judges the next sample, and reports whether there was one.
+	step := func() bool {
+		i := <-turn
+		if i == len(results) || ctx.Err() != nil || !wait.Send(ctx, t.stage.workerSlots, struct{}{}) {
+			turn <- i
+			return false
 		}
-		b, err := readStaged(in, at, staged)
-		if err != nil {
-			<-t.stage.workerSlots
-			results[i].err = t.unreadable(err)
+		held := &resources{stage: t.stage, hasSlot: true}
+		defer held.release()
+		b, err := readStaged(in, at, d.Samples[i])
+		at = d.Samples[i].Offset + d.Samples[i].Length
+		turn <- i + 1
+		if results[i].err = t.unreadable(err); err == nil {
+			results[i] = t.judge(ctx, held, i, b)
+		}
+		if results[i].err != nil {
 			cancel()
-			continue
 		}
-		at = staged.Offset + staged.Length
+		return true
+	}
+	// Goroutines are reused, because growing a new one's stack costs more than a cheap gate. A sample that waits for a
+	// slotted gate keeps its goroutine, so each then needs its own.
+	goroutines := len(results)
+	if t.slots == 0 {
+		goroutines = min(goroutines, cap(t.stage.workerSlots))
+	}
+	var running sync.WaitGroup
+	for range goroutines {
 		running.Go(func() {
-			held := &resources{stage: t.stage, hasSlot: true}
-			defer held.release()
-			if results[i] = t.judge(ctx, held, i, b); results[i].err != nil {
-				cancel()
+			for step() {
 			}
 		})
 	}

@@ -230,6 +230,7 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 // record fills in everything but addresses and packs, and returns the bytes of the accepted
 // samples, parallel to Samples.
 func record(j *loop.Judged, results []result) (accepted [][]byte) {
+	j.Verdicts, j.Samples = slices.Grow(j.Verdicts, len(results)), slices.Grow(j.Samples, len(results))
 	for i := range results {
 		r := &results[i]
 		j.Verdicts = append(j.Verdicts, r.verdict)

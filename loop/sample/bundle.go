@@ -152,7 +152,7 @@ func readHeader(b []byte, offset int) (name string, size int, refusal *invalid.E
 			return "", 0, invalid.Errorf("sample", "%q has more than %d bytes", name, MaxSampleBytes)
 		}
 	}
-	if name == "" || string(appendHeader(nil, name, size)) != string(block) {
+	if name == "" || string(appendHeader(make([]byte, 0, tarBlock), name, size)) != string(block) {
 		return "", 0, invalid.Errorf("sample", "the header of %q is not canonical", name).
 			WithRemedy("USTAR, mode 0644, owner 0, group 0, time 0, no names")
 	}
