@@ -271,7 +271,7 @@ func (l *Lake) writePart(ctx context.Context, epoch uint64, fields []field, rows
 func newPartWriter(w io.Writer, schema *arrow.Schema, fields []field) (*pqarrow.FileWriter, error) {
 	options := []parquet.WriterProperty{
 		parquet.WithCompression(compress.Codecs.Zstd),
-		parquet.WithCompressionLevel(3),
+		parquet.WithCompressionLevel(1), // most bytes are digests, in which a higher level finds nothing
 		parquet.WithDictionaryDefault(false),
 		parquet.WithMaxRowGroupLength(rowGroup),
 		parquet.WithVersion(parquet.V2_6),
