@@ -17,14 +17,16 @@ import (
 )
 
 // maxPartRows bounds the rows of one part of samples. enoughRows amortises the cost of writing a part, syncing it and
-// loading it into every node's view, so a batch of that size does not wait for more.
+// loading it into every node's view, so a batch of that size does not wait for more. Large units that can wait do
+// so until bulkRows, from which a part is rarely compacted (see mergedBelow).
 const (
 	maxPartRows = 8192
 	enoughRows  = 1024
+	bulkRows    = 4096
 )
 
-// bulkInterval is the interval between the commits of deliveries that can wait: see [leader.Leader.CanWait]. Their
-// bytes bypass the leader, whose cost is therefore mostly per commit.
+// bulkInterval is the interval between the commits of deliveries that can wait: see [leader.Leader.CanWait]. Each
+// commit costs a part, a log entry and a transaction in every view.
 const bulkInterval = 2 * time.Second
 
 // commit is the group commit loop: it batches judged deliveries of one space version into a part and a log entry.
@@ -64,7 +66,11 @@ func (t *term) commit(ctx context.Context) error {
 		case more:
 			gatherMore(ctx, t.judged, t.c.o.Linger, take)
 		}
-		for len(rest) == 0 && rows < enoughRows && time.Since(last) < bulkInterval && ctx.Err() == nil && t.canWait(batch) {
+		wanted := enoughRows
+		if batch[0].Unit.Count >= leader.LargeUnit {
+			wanted = bulkRows
+		}
+		for len(rest) == 0 && rows < wanted && time.Since(last) < bulkInterval && ctx.Err() == nil && t.canWait(batch) {
 			gatherMore(ctx, t.judged, bulkInterval/8, func(judged []*delivery) bool { take(judged); return false })
 		}
 		last = time.Now()

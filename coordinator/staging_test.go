@@ -200,21 +200,28 @@ func (g *remoteGates) Judge(ctx context.Context, lookup func(string, int) (*loop
 	return judged, err
 }
 
-// Deliveries whose bytes bypass the leader share a commit every two seconds, but a campaign's last ones do not wait.
+// Direct uploads share a commit every two seconds if gate machines judge them or their units are large, but a campaign's
+// last ones do not wait.
 func TestDirectUploadsShareCommits(t *testing.T) {
-	for direct, want := range map[bool][2]int{true: {5, 7}, false: {20, 20}} {
-		gates := new(remoteGates)
-		inWorld(t, coordinator.Options{Gates: gates}, func(t *testing.T, w *world) {
+	for _, c := range []struct {
+		direct, pooled    bool
+		unit, least, most int
+	}{{true, true, 10, 5, 7}, {false, true, 10, 20, 20}, {true, false, 50, 20, 20}, {true, false, 512, 5, 7}} {
+		gates, options := new(remoteGates), coordinator.Options{}
+		if c.pooled {
+			options.Gates = gates
+		}
+		inWorld(t, options, func(t *testing.T, w *world) {
 			gates.Gates = w.Gates
 			w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
 			w.Must("POST", "/v1/policies", coordinatortest.PolicyDocument)
-			w.Must("POST", "/v1/campaigns", document("c", 200, 10, ""))
+			w.Must("POST", "/v1/campaigns", document("c", 20*c.unit, c.unit, ""))
 			ann := w.Join("ann")
 			var mu sync.Mutex
 			commits, units := map[time.Time]bool{}, 0
 			for next := w.Next(ann, 1); len(next) > 0; units++ {
 				d := coordinatortest.Made("ann", next[0])
-				d.Direct, next = direct, w.Next(ann, 1)
+				d.Direct, next = c.direct, w.Next(ann, 1)
 				w.Stage("ann", d.Unit)
 				w.Coord.Deliver(ann, []loop.Delivery{d}, func() {}, func([]loop.Answer) {
 					mu.Lock()
@@ -225,8 +232,8 @@ func TestDirectUploadsShareCommits(t *testing.T) {
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if n := len(commits); n < want[0] || n > want[1] || w.Show("c").Committed != 200 {
-				t.Errorf("direct %v: %d commits of %d units; %+v", direct, n, units, w.Show("c").Counts)
+			if n := len(commits); n < c.least || n > c.most || w.Show("c").Committed != uint64(20*c.unit) {
+				t.Errorf("%+v: %d commits of %d units; %+v", c, n, units, w.Show("c").Counts)
 			}
 		})
 	}

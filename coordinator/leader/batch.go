@@ -20,7 +20,11 @@ type Batch struct {
 
 // BatchOf builds the Batch for judged deliveries.
 func BatchOf(deliveries []*Delivery) (b Batch) {
-	packs := make(map[string]bool)
+	packs, rows := make(map[string]bool), 0
+	for _, d := range deliveries {
+		rows += len(d.Judged.Samples)
+	}
+	b.Samples = slices.Grow(b.Samples, rows)
 	for _, d := range deliveries {
 		delivered := state.Delivered{Worker: d.Worker, Unit: d.Unit, Gates: d.Gatings,
 			FirstRow: uint32(len(b.Samples)), FirstVerdict: uint32(len(b.Verdicts))}

@@ -75,14 +75,19 @@ func (l *Leader) limitStaging(campaign string) {
 	}
 }
 
-// CanWait reports whether judged deliveries may wait for a larger commit. That needs direct uploads that gate machines
-// have judged, more samples of each campaign on their way, and no lease that depends on the commit.
+// LargeUnit is the number of samples from which the 64 units that a worker may hold fill a part that needs no compaction.
+// Waiting for such a part therefore never stops a worker.
+const LargeUnit = 64
+
+// CanWait reports whether judged deliveries may wait for a larger commit. That needs direct uploads that are large
+// units or that gate machines have judged, more samples of each campaign on their way, and no lease that depends on the
+// commit.
 func (l *Leader) CanWait(batch []*Delivery) bool {
 	samples := make(map[string]uint64)
 	for _, d := range batch {
 		j, from := &d.Judged, l.sessions[d.Session]
 		pooled := len(j.Samples) > 0 && j.Samples[0].Judge != ""
-		if !d.Direct || !pooled || from == nil || !from.known || len(from.doubts) > 0 || l.schedule.Rests(d.Unit.Campaign) {
+		if !d.Direct || !pooled && d.Unit.Count < LargeUnit || from == nil || !from.known || len(from.doubts) > 0 || l.schedule.Rests(d.Unit.Campaign) {
 			return false
 		}
 		samples[d.Unit.Campaign] += uint64(d.Unit.Count)
