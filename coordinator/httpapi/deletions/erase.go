@@ -3,6 +3,7 @@ package deletions
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -91,9 +92,9 @@ var errErased = loop.Conflict("digests", "all of these samples are already erase
 
 // complete adds all traces of the samples to the command.
 func (s *search) complete(ctx context.Context) (err error) {
-	command, texts := s.command, []string{"NULL"}
+	command := s.command
 	for _, d := range s.digests {
-		s.wanted[d], texts = true, append(texts, api.SQLText(d.String()))
+		s.wanted[d] = true
 	}
 	// Search these first: a sample that is judged meanwhile is in the view, or makes the command stale.
 	if command.Unjudged, err = s.Coordinator.Unjudged(ctx, s.wanted, s.present); err != nil {
@@ -102,7 +103,7 @@ func (s *search) complete(ctx context.Context) (err error) {
 	var spaces []state.SpaceVersion
 	s.Node.View(func(now *state.State) { spaces = now.Spaces() })
 	for _, space := range spaces {
-		if err := s.inTables(ctx, space.Space.Name, "("+strings.Join(texts, ", ")+")"); err != nil {
+		if err := s.inTables(ctx, space.Space.Name); err != nil {
 			return err
 		}
 	}
@@ -188,11 +189,29 @@ func (s *search) findMissing(ctx context.Context) error {
 	return err
 }
 
-// inTables adds the traces in a space's tables. list is the digests as a SQL list.
-func (s *search) inTables(ctx context.Context, space, list string) error {
+// naming returns the SQL condition that a table's row names one of the samples. Where the table has the column _digest,
+// that is compared first, so that the other rows' digests are not read.
+func (s *search) naming(table loop.PartKind) string {
+	texts, prefixes := []string{"NULL"}, []string{"NULL"}
+	for _, d := range s.digests {
+		texts, prefixes = append(texts, api.SQLText(d.String())), append(prefixes, fmt.Sprintf("%d::UBIGINT", binary.BigEndian.Uint64(d[:])))
+	}
+	column := "digest"
+	if table == loop.OutcomeParts || table == loop.ScoreParts {
+		column = "sample"
+	}
+	condition := fmt.Sprintf("%s IN (%s)", column, strings.Join(texts, ", "))
+	if table == loop.SampleParts || table == loop.ScoreParts {
+		return fmt.Sprintf("_digest IN (%s) AND %s", strings.Join(prefixes, ", "), condition)
+	}
+	return condition
+}
+
+// inTables adds the traces in a space's tables.
+func (s *search) inTables(ctx context.Context, space string) error {
 	command := s.command
 	for _, table := range []loop.PartKind{loop.SampleParts, loop.VerdictParts} {
-		rows, err := s.query(ctx, space, table, `SELECT DISTINCT digest, pack, "offset", _length FROM %s WHERE %s ORDER BY ALL`, "digest IN "+list)
+		rows, err := s.query(ctx, space, table, `SELECT DISTINCT digest, pack, "offset", _length FROM %s WHERE %s ORDER BY ALL`, s.naming(table))
 		if err != nil {
 			return err
 		}
@@ -214,7 +233,7 @@ func (s *search) inTables(ctx context.Context, space, list string) error {
 		}
 	}
 	// A gate's reason may quote the sample, even if its bytes were not kept.
-	rejected := "digest IN " + list
+	rejected := s.naming(loop.VerdictParts)
 	if space == s.asked.Space {
 		attempts, err := s.attempts(ctx)
 		if err != nil {
@@ -231,7 +250,7 @@ func (s *search) inTables(ctx context.Context, space, list string) error {
 	}
 	for _, table := range []loop.PartKind{loop.OutcomeParts, loop.ScoreParts} {
 		if err == nil {
-			err = s.addRows(ctx, command, space, table, "sample IN "+list)
+			err = s.addRows(ctx, command, space, table, s.naming(table))
 		}
 	}
 	return err
