@@ -1,3 +1,3 @@
 // Package humanize formats numbers and untrusted text for human readers, consistently across command output, messages
-// and HTML pages.
+// and HTML pages. It also reads the shares that users type.
 package humanize

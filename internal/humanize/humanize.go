@@ -2,8 +2,10 @@ package humanize
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Thousands formats 12345 as 12,345.
@@ -14,6 +16,36 @@ func Thousands[T int | int64 | uint64](n T) string {
 	}
 	return s
 }
+
+// Plural returns the form of a regular noun that follows the number n.
+func Plural[T int | int64 | uint64 | float64](n T, noun string) string {
+	if n == 1 {
+		return noun
+	}
+	if stem, ok := strings.CutSuffix(noun, "y"); ok && strings.TrimRight(stem, "aeiou") == stem {
+		return stem + "ies"
+	}
+	return noun + "s"
+}
+
+// Optional formats value, or returns "" if it is empty or zero. It is for the parts of a text that may be absent.
+func Optional[T comparable](format string, value T) string {
+	if value == *new(T) {
+		return ""
+	}
+	return fmt.Sprintf(format, value)
+}
+
+// Few returns the first most items, followed by "and N more" if there are others.
+func Few(items []string, most int) []string {
+	if len(items) <= most {
+		return items
+	}
+	return append(items[:most:most], fmt.Sprintf("and %d more", len(items)-most))
+}
+
+// Clip returns at most the first limit bytes of s, as valid UTF-8: a character that the cut splits is dropped.
+func Clip(s string, limit int) string { return strings.ToValidUTF8(s[:min(len(s), limit)], "") }
 
 // Percent formats a fraction as a percentage: three significant digits from 1% up, two below.
 func Percent(x float64) string {
@@ -96,4 +128,32 @@ func ShellWord(s string) string {
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
+// UTC formats a server timestamp to the second. It uses UTC, marked by Z, like the dates in documents and in all
+// server messages.
+func UTC(at string) string {
+	t, err := time.Parse(time.RFC3339Nano, at)
+	if err != nil {
+		return at
+	}
+	return t.UTC().Format("2006-01-02 15:04:05Z")
+}
+
+// ParseShare reads a share such as 10% or 0.1. The caller checks its range.
+func ParseShare(text string) (float64, error) {
+	number, isPercentage := strings.CutSuffix(strings.TrimSpace(text), "%")
+	share, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
+	if isPercentage {
+		share /= 100
+	}
+	return share, err
+}
+
+// Edge formats a bin edge as package spec does in bin names.
+func Edge(v float64) string {
+	if size := math.Abs(v); size != 0 && (size < 1e-6 || size >= 1e15) {
+		return strconv.FormatFloat(v, 'g', -1, 64)
+	}
+	return strconv.FormatFloat(v, 'f', -1, 64)
 }

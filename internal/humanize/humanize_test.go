@@ -1,6 +1,39 @@
 package humanize
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
+
+func TestWords(t *testing.T) {
+	for _, c := range [][2]string{
+		{Plural(1, "copy"), "copy"},
+		{Plural(0, "copy"), "copies"},
+		{Plural(1.5, "day"), "days"},
+		{Optional(" by %s", "ann"), " by ann"},
+		{Optional(" in round %d", 0), ""},
+		{strings.Join(Few([]string{"a", "b"}, 2), ", "), "a, b"},
+		{strings.Join(Few([]string{"a", "b", "c"}, 1), ", "), "a, and 2 more"},
+		{Clip("añb", 2), "a"},
+		{Clip("añb", 9), "añb"},
+		{UTC("2026-03-01T01:30:00.5+02:00"), "2026-02-28 23:30:00Z"},
+		{UTC(""), ""},
+		{Edge(1e6), "1000000"},
+		{Edge(1e-7), "1e-07"},
+	} {
+		if c[0] != c[1] {
+			t.Errorf("%q, want %q", c[0], c[1])
+		}
+	}
+}
+
+func TestParseShare(t *testing.T) {
+	for text, want := range map[string]float64{"25%": .25, " 25 % ": .25, ".25": .25, "": 0, "%": 0, "a quarter": 0} {
+		if got, err := ParseShare(text); got != want || (err != nil) != (want == 0) {
+			t.Errorf("%q: %v, %v; want %v", text, got, err, want)
+		}
+	}
+}
 
 func TestNumbers(t *testing.T) {
 	for got, want := range map[string]string{
