@@ -14,6 +14,7 @@ import (
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
 	"hone/internal/ca"
+	"hone/internal/lists"
 )
 
 // auditLine is a line of the audit file. Its keys are promised to log shippers in docs/security.md.
@@ -78,10 +79,9 @@ func (g *Guard) writeChanges() (err error) {
 	from, _ := slices.BinarySearchFunc(changes, g.written, func(e state.AuditEntry, l *auditLine) int {
 		return cmp.Or(time.UnixMicro(e.At).Compare(l.Time), cmp.Compare(e.Number, l.Number), -1)
 	})
-	var lines []auditLine
-	for _, e := range changes[from:] {
-		lines = append(lines, auditLine{Time: time.UnixMicro(e.At).UTC(), Event: "change", Index: e.Index, Number: e.Number, Request: e.Request})
-	}
+	lines := lists.Map(changes[from:], func(e state.AuditEntry) auditLine {
+		return auditLine{Time: time.UnixMicro(e.At).UTC(), Event: "change", Index: e.Index, Number: e.Number, Request: e.Request}
+	})
 	if len(lines) == 0 {
 		return nil
 	}

@@ -15,6 +15,8 @@ import (
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -127,14 +129,7 @@ func starting() *api.Problem {
 	return api.NewProblem(http.StatusServiceUnavailable, "the node is still starting, and cannot check this token yet")
 }
 
-func (g *Guard) started() bool {
-	select {
-	case <-g.o.Coordinator.Ready():
-		return true
-	default:
-		return false
-	}
-}
+func (g *Guard) started() bool { return wait.Closed(g.o.Coordinator.Ready()) }
 
 // refuse records a refusal, and returns p unless refusals are only logged.
 func (r *request) refuse(why reason, token string, p *api.Problem) *api.Problem {
@@ -162,11 +157,7 @@ func (r *request) describe() string {
 
 // JoinRoles lists roles for a message.
 func JoinRoles(roles []api.Role, separator string) string {
-	names := make([]string, len(roles))
-	for i, role := range roles {
-		names[i] = string(role)
-	}
-	return strings.Join(names, separator)
+	return strings.Join(lists.Map(roles, func(role api.Role) string { return string(role) }), separator)
 }
 
 // clip bounds client-supplied text that enters the state.

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"crypto/subtle"
 	"encoding/base64"
 	"net/http"
@@ -144,20 +145,12 @@ func (g *Guard) ended(c credential) bool {
 // exists.
 func unauthenticated(why reason) *api.Problem {
 	const ask = "; an operator creates one with hone token create, or with single sign-on run hone login"
-	var detail string
-	switch why {
-	case noToken:
-		detail = "this server requires a token: set HONE_TOKEN or HONE_TOKEN_FILE" + ask
-	case expiredToken:
-		detail = "the token has expired" + ask
-	case revokedToken:
-		detail = "the token was revoked" + ask
-	case usedToken:
-		detail = "the token works once, and a node has joined with it" + ask
-	case expiredSession:
-		detail = "the session has expired or was signed out; sign in again"
-	default:
-		detail = "the token is not valid on this cluster" + ask
+	details := map[reason]string{
+		noToken:        "this server requires a token: set HONE_TOKEN or HONE_TOKEN_FILE" + ask,
+		expiredToken:   "the token has expired" + ask,
+		revokedToken:   "the token was revoked" + ask,
+		usedToken:      "the token works once, and a node has joined with it" + ask,
+		expiredSession: "the session has expired or was signed out; sign in again",
 	}
-	return api.NewProblem(http.StatusUnauthorized, detail)
+	return api.NewProblem(http.StatusUnauthorized, cmp.Or(details[why], "the token is not valid on this cluster"+ask))
 }

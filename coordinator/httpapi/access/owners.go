@@ -187,10 +187,9 @@ func (r *request) bind(ctx context.Context, worker string) error {
 }
 
 func (c *routes) owners(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/owners", "list-owners", "List the owners of resources", tag, api.RoleViewer), route.Handler(c, c.listOwners))
-	o := route.Operation(http.MethodPost, "/v1/owners", "set-owner", "Assign a resource to an owner", tag, api.RoleOperator)
-	o.Description = "An owner that the resource's own document names takes precedence, and cannot be changed here."
-	huma.Register(to, o, route.Handler(c, c.setOwner))
+	route.Add(to, c, c.listOwners, route.Operation(http.MethodGet, "/v1/owners", "list-owners", "List the owners of resources", tag, api.RoleViewer))
+	route.Add(to, c, c.setOwner, route.Operation(http.MethodPost, "/v1/owners", "set-owner", "Assign a resource to an owner", tag, api.RoleOperator),
+		"An owner that the resource's own document names takes precedence, and cannot be changed here.")
 }
 
 func (c *routes) listOwners(ctx context.Context, _ *struct{}) (api.OwnershipList, error) {

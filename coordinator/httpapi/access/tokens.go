@@ -29,13 +29,11 @@ type revokeRequest struct {
 }
 
 func (c *routes) tokens(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/tokens", createTokens, "Register tokens by their hashes", tag, api.RoleOperator)
-	o.Description = "All are registered, or none. A token that is registered already stays as it is, even if it was revoked."
-	huma.Register(to, o, route.Handler(c, c.createTokens))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/tokens", "list-tokens", "List tokens", tag, api.RoleOperator), route.Handler(c, c.listTokens))
-	o = route.Operation(http.MethodPost, "/v1/tokens/{token}/revoke", "revoke-token", "Revoke a token", tag, api.RoleOperator)
-	o.Description = "Its read-only form and its browser sessions end with it, and its connections are closed within about a second."
-	huma.Register(to, o, route.Handler(c, c.revokeToken))
+	route.Add(to, c, c.createTokens, route.Operation(http.MethodPost, "/v1/tokens", createTokens, "Register tokens by their hashes", tag, api.RoleOperator),
+		"All are registered, or none. A token that is registered already stays as it is, even if it was revoked.")
+	route.Add(to, c, c.listTokens, route.Operation(http.MethodGet, "/v1/tokens", "list-tokens", "List tokens", tag, api.RoleOperator))
+	route.Add(to, c, c.revokeToken, route.Operation(http.MethodPost, "/v1/tokens/{token}/revoke", "revoke-token", "Revoke a token", tag, api.RoleOperator),
+		"Its read-only form and its browser sessions end with it, and its connections are closed within about a second.")
 }
 
 var errNoTokens = loop.Conflict("", "this server has no authentication, and so no tokens: start it with --secure")

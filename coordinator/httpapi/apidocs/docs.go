@@ -212,11 +212,10 @@ func (d *docs) curl(r *docsRoute, o *huma.Operation) string {
 		// Show the content type that is easiest to type.
 		body := r.Bodies[len(r.Bodies)-1]
 		fmt.Fprintf(&b, " -X %s -H 'Content-Type: %s'", r.Method, body.Kind)
-		switch {
-		case body.Kind == "application/json":
+		if body.Kind == "application/json" {
 			fmt.Fprintf(&b, " \\\n  -d '%s'", compact(body.Example))
-		default:
-			fmt.Fprintf(&b, " --data-binary @FILE")
+		} else {
+			b.WriteString(" --data-binary @FILE")
 		}
 		b.WriteString(" \\\n ")
 	}

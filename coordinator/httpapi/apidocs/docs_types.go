@@ -121,7 +121,7 @@ func (d *docs) example(s *huma.Schema, depth int) string {
 	case s.Type == huma.TypeObject:
 		return "{}"
 	case s.Type == huma.TypeInteger, s.Type == huma.TypeNumber:
-		return strconv.FormatFloat(max(1, deref(s.Minimum)), 'f', -1, 64)
+		return strconv.FormatFloat(max(1, *cmp.Or(s.Minimum, new(0.0))), 'f', -1, 64)
 	case s.Type == huma.TypeBoolean:
 		return "true"
 	case s.Format == "date-time":
@@ -138,13 +138,6 @@ func (d *docs) objectExample(s *huma.Schema, ref string, depth int) string {
 		members = append(members, `"...":`+d.example(of, depth+1))
 	}
 	return "{" + strings.Join(members, ",") + "}"
-}
-
-func deref(f *float64) float64 {
-	if f == nil {
-		return 0
-	}
-	return *f
 }
 
 func indented(text string) string {

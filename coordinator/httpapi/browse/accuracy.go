@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/httpapi/campaigns"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/internal/report"
 	"hone/loop"
 )
@@ -134,9 +135,5 @@ func controls(s *state.State, of *loop.Campaign) (names []string, usual string) 
 func (k *campaign) exams(ctx context.Context) ([]string, error) {
 	table, err := k.Query(ctx, fmt.Sprintf(`SELECT split_part(eval_set, '@', 1) FROM %s.examined WHERE campaign = %s AND entry = 0 AND eval_set <> '' GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT %d`,
 		api.SQLName(k.Schema), api.SQLText(k.Campaign.Name), maxChoices), k.Sequence)
-	names := []string{}
-	for _, row := range table.Rows {
-		names = append(names, text(row[0]))
-	}
-	return names, err
+	return lists.Map(table.Rows, func(row []any) string { return text(row[0]) }), err
 }

@@ -16,6 +16,7 @@ import (
 	"hone/coordinator/httpapi/reviews"
 	"hone/coordinator/state"
 	"hone/internal/report"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -126,12 +127,10 @@ func (c *routes) picture(ctx context.Context, digest, campaign string, how repor
 	if found := c.pictures.get(key); found != nil {
 		return found, nil
 	}
-	select {
-	case c.pictures.decoding <- struct{}{}:
-		defer func() { <-c.pictures.decoding }()
-	case <-ctx.Done():
+	if !wait.Send(ctx, c.pictures.decoding, struct{}{}) {
 		return nil, fmt.Errorf("other samples are being drawn: %w", loop.ErrUnavailable)
 	}
+	defer func() { <-c.pictures.decoding }()
 	entries, err := c.Objects.ReadRange(ctx, at.Key, at.Offset, at.Length)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", digest, err)

@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/internal/report"
 	"hone/internal/resultcache"
 	"hone/loop"
@@ -34,12 +35,12 @@ func Register(to huma.API, s *route.Server) {
 	get := func(path, id, summary, tag string) huma.Operation {
 		return route.Operation(http.MethodGet, path, id, summary, tag, api.RoleViewer)
 	}
-	huma.Register(to, get("/v1/campaigns/{name}/rates", "campaign-rates", "Get a campaign's throughput over time, by class", "Campaigns"), route.Handler(c, c.rates))
-	huma.Register(to, get("/v1/campaigns/{name}/pass-rates", "campaign-pass-rates", "Get a campaign's pass rates by gate", "Campaigns"), route.Handler(c, c.passRates))
-	huma.Register(to, get("/v1/campaigns/{name}/coverage", "campaign-coverage", "Compare a campaign's samples with its target, by two factors", "Campaigns"), route.Handler(c, c.coverage))
-	huma.Register(to, get("/v1/campaigns/{name}/accuracy", "campaign-accuracy", "Get the accuracy of a campaign's models, by version and slice", "Campaigns"), route.Handler(c, c.accuracy))
-	huma.Register(to, get("/v1/campaigns/{name}/samples", "list-samples", "List a campaign's samples, newest first", "Samples"), route.Handler(c, c.list))
-	huma.Register(to, get("/v1/samples/{digest}/preview", "sample-preview", "Describe a sample's image, labels and text", "Samples"), route.Handler(c, c.preview))
+	route.Add(to, c, c.rates, get("/v1/campaigns/{name}/rates", "campaign-rates", "Get a campaign's throughput over time, by class", "Campaigns"))
+	route.Add(to, c, c.passRates, get("/v1/campaigns/{name}/pass-rates", "campaign-pass-rates", "Get a campaign's pass rates by gate", "Campaigns"))
+	route.Add(to, c, c.coverage, get("/v1/campaigns/{name}/coverage", "campaign-coverage", "Compare a campaign's samples with its target, by two factors", "Campaigns"))
+	route.Add(to, c, c.accuracy, get("/v1/campaigns/{name}/accuracy", "campaign-accuracy", "Get the accuracy of a campaign's models, by version and slice", "Campaigns"))
+	route.Add(to, c, c.list, get("/v1/campaigns/{name}/samples", "list-samples", "List a campaign's samples, newest first", "Samples"))
+	route.Add(to, c, c.preview, get("/v1/samples/{digest}/preview", "sample-preview", "Describe a sample's image, labels and text", "Samples"))
 	o := route.Streams(get("/v1/samples/{digest}/thumbnail", "sample-thumbnail", "Draw a sample's image with its labels", "Samples"), pngType,
 		"A PNG, or a JPEG if the image is opaque and fills a thumbnail of at most 512 pixels")
 	o.Responses["200"].Content[jpegType] = o.Responses["200"].Content[pngType]
@@ -120,10 +121,7 @@ func (k *campaign) factor(field, name string) (int, error) {
 	if f := k.Space.Factor(name); f >= 0 {
 		return f, nil
 	}
-	names := make([]string, len(k.Space.Factors))
-	for f := range names {
-		names[f] = k.Space.Factors[f].Name
-	}
+	names := lists.Map(k.Space.Factors, func(f loop.Factor) string { return f.Name })
 	return 0, &loop.Error{Field: field, Problem: fmt.Sprintf("space %q has no factor %q", k.Space.Name, name), Remedy: spec.Suggest(name, names)}
 }
 

@@ -15,7 +15,7 @@ import (
 
 // amendRound recomputes a proposed round from the same evidence with a user's pins and bans, and proposes the
 // result in its place.
-func (c *routes) amendRound(ctx context.Context, in *amendment) (api.Proposal, error) {
+func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (api.Proposal, error) {
 	pins, bans := overrides(&in.Body, in.Body.Pins), overrides(&in.Body, in.Body.Bans)
 	if len(pins)+len(bans) == 0 {
 		return api.Proposal{}, &loop.Error{Field: "pins", Problem: "the amendment is empty", Remedy: "name a slice and its share under pins, or a slice under bans"}

@@ -32,17 +32,14 @@ func (t *armTotals) yield(price *loop.Price) api.CanaryYield {
 		out.Effective = t.effective / float64(t.samples)
 	}
 	if judged := t.accepted + t.rejected; judged > 0 {
-		rate := float64(t.rejected) / float64(judged)
-		out.RejectionRate = &rate
+		out.RejectionRate = new(float64(t.rejected) / float64(judged))
 	}
 	if t.measured > 0 && t.accepted > 0 && t.millis > 0 {
 		// Assume that rejected samples took as long as accepted ones.
-		cost := costOf(price, t.millis/t.measured*float64(t.accepted+t.rejected)/float64(t.accepted))
-		out.Cost = &cost
+		out.Cost = new(costOf(price, t.millis/t.measured*float64(t.accepted+t.rejected)/float64(t.accepted)))
 	}
 	if t.evaluated > 0 {
-		rate := t.failed / t.evaluated
-		out.FailureRate = &rate
+		out.FailureRate = new(t.failed / t.evaluated)
 	}
 	return out
 }
@@ -55,7 +52,6 @@ func compared(stable, canary *armTotals, price *loop.Price) api.CanaryArms {
 			"evaluate on samples of the mixture (evaluation.mixture in the campaign), or wait for more rounds", stable.evaluated, canary.evaluated, comparison.MinGroups)
 		return out
 	}
-	above := loop.Contrast(canary.failed, canary.evaluated, stable.failed, stable.evaluated)
-	out.Above = &above
+	out.Above = new(loop.Contrast(canary.failed, canary.evaluated, stable.failed, stable.evaluated))
 	return out
 }

@@ -18,8 +18,9 @@ import (
 	"hone/coordinator/httpapi/assets"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
-	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/wait"
 	"hone/loop"
 	"hone/spec"
 )
@@ -36,12 +37,10 @@ learn_from: [{model_line: detector}]
 `
 
 func (c *routes) campaigns(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodPost, "/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner), route.Handler(c, c.createCampaign))
+	route.Add(to, c, c.createCampaign, route.Operation(http.MethodPost, "/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner))
 	route.DescribeDocumentBody(to, "/v1/campaigns", "campaign", campaignExample)
-	list := route.Operation(http.MethodGet, "/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer)
-	list.Description = listDescription
-	huma.Register(to, list, route.Handler(c, c.listCampaigns))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns", api.RoleViewer), route.Handler(c, c.showCampaign))
+	route.Add(to, c, c.listCampaigns, route.Operation(http.MethodGet, "/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer), listDescription)
+	route.Add(to, c, c.showCampaign, route.Operation(http.MethodGet, "/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns", api.RoleViewer))
 	c.steer(to)
 }
 
@@ -140,10 +139,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		return err
 	})
 	if err != nil {
-		if errors.Is(err, replica.ErrStale) {
-			err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
-		}
-		return api.Put{}, err
+		return api.Put{}, route.StaleAsConflict(err)
 	}
 	created := event.(state.CampaignCreated)
 	if gates, ok := c.Gates.(route.ConfigurableGates); ok && created.Created {
@@ -155,12 +151,10 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 // withinBudgets makes a change if the budgets admit it. Such changes take turns, so two cannot reserve the same money
 // (C36).
 func (c *routes) withinBudgets(ctx context.Context, admit func(*budget.Book) error, change func() error) (err error) {
-	select {
-	case c.admitting <- struct{}{}:
-		defer func() { <-c.admitting }()
-	case <-ctx.Done():
+	if !wait.Send(ctx, c.admitting, struct{}{}) {
 		return ctx.Err()
 	}
+	defer func() { <-c.admitting }()
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) { err = admit(budget.Read(s, time.Now(), l.Queued)) })
 	if err != nil {
 		return err
@@ -304,10 +298,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Evaluation = &evaluation
 		}
 		for _, a := range campaign.Abandoned {
-			by := ""
-			if a.Gate != "" {
-				by = fmt.Sprintf(" by gate %q", a.Gate)
-			}
+			by := humanize.Optional(" by gate %q", a.Gate)
 			out.Reasons = append(out.Reasons, fmt.Sprintf("round %d, %s component %d: %d samples abandoned%s: %s",
 				a.Round, a.Domain, a.Component, a.Indices.Count(), by, a.Reason))
 		}

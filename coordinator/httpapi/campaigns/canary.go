@@ -19,11 +19,10 @@ import (
 
 // canaries adds the routes that compare, promote and withdraw a canary policy.
 func (c *routes) canaries(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/policies/{name}/canary", "policy-canary", "Compare a policy's canary with its stable version", "Policies", api.RoleViewer)
-	o.Description = "Reports on the latest canary of each campaign: samples per arm, gate rejections, cost per sample, slices " +
-		"that only one arm boosts, and the models' failure rate on each arm's evaluation samples. It cannot show " +
-		"which arm improved a model, because one model is trained on both. Use an experiment for that."
-	huma.Register(to, o, route.Handler(c, c.policyCanary))
+	route.Add(to, c, c.policyCanary, route.Operation(http.MethodGet, "/v1/policies/{name}/canary", "policy-canary", "Compare a policy's canary with its stable version", "Policies", api.RoleViewer),
+		"Reports on the latest canary of each campaign: samples per arm, gate rejections, cost per sample, slices",
+		"that only one arm boosts, and the models' failure rate on each arm's evaluation samples. It cannot show",
+		"which arm improved a model, because one model is trained on both. Use an experiment for that.")
 	for _, end := range []struct {
 		verb, id, summary, description string
 		of                             func(s *state.State, canary *state.PolicyVersion) state.PolicyVersion

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -214,10 +215,7 @@ func (c *routes) counts(ctx context.Context, query string, sequence uint64) (map
 
 // of returns the SQL condition for the campaign's samples of a split in the compared rounds.
 func (k *canaryTrial) of(split string) string {
-	numbers := make([]string, len(k.rounds))
-	for i := range k.rounds {
-		numbers[i] = strconv.Itoa(k.rounds[i].Decided.Round.Number)
-	}
+	numbers := lists.Map(k.rounds, func(r state.Round) string { return strconv.Itoa(r.Decided.Round.Number) })
 	return fmt.Sprintf("campaign = %s AND split = '%s' AND round IN (%s)", api.SQLText(k.campaign.Name), split, strings.Join(numbers, ", "))
 }
 

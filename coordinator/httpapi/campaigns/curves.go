@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/httpapi/route"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -28,11 +29,7 @@ func newCurves(o *outlook, entry int) *curves {
 	k := &curves{outlook: o, entry: entry, line: line, latest: make([]int64, len(o.slices))}
 	// The extra curve is the fallback: see outcomes.
 	for range len(o.slices) + 1 {
-		points := make([]api.ForecastPoint, len(o.sealed[line]))
-		for i, version := range o.sealed[line] {
-			points[i].ModelVersion = version
-		}
-		k.points = append(k.points, points)
+		k.points = append(k.points, lists.Map(o.sealed[line], func(version string) api.ForecastPoint { return api.ForecastPoint{ModelVersion: version} }))
 	}
 	return k
 }
@@ -112,10 +109,7 @@ func (k *curves) samples(ctx context.Context, queries route.Queries, schema stri
 
 // judged selects the outcomes of the line's sealed versions that the campaign learns from.
 func (k *curves) judged(schema string) *api.JudgedBy {
-	var versions []string
-	for _, version := range k.sealed[k.line] {
-		versions = append(versions, api.SQLText(version))
-	}
+	versions := lists.Map(k.sealed[k.line], api.SQLText)
 	return &api.JudgedBy{Schema: schema, Campaign: k.campaign, Entry: k.entry, Where: "model_version IN (" + strings.Join(versions, ", ") + ")"}
 }
 

@@ -26,8 +26,7 @@ type experimentOf struct {
 }
 
 func (c *routes) experiments(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/experiments/{name}", "show-experiment", "Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer),
-		route.Handler(c, c.showExperiment))
+	route.Add(to, c, c.showExperiment, route.Operation(http.MethodGet, "/v1/experiments/{name}", "show-experiment", "Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer))
 }
 
 func (c *routes) showExperiment(ctx context.Context, in *experimentOf) (api.Experiment, error) {

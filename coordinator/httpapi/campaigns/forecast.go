@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -28,8 +29,8 @@ const (
 )
 
 func (c *routes) forecasts(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}/forecast", "forecast-campaign",
-		"Forecast the effect of more samples, by slice", "Campaigns", api.RoleViewer), route.Handler(c, c.forecast))
+	route.Add(to, c, c.forecast, route.Operation(http.MethodGet, "/v1/campaigns/{name}/forecast", "forecast-campaign",
+		"Forecast the effect of more samples, by slice", "Campaigns", api.RoleViewer))
 }
 
 // outlook is the part of the state that a forecast needs.
@@ -55,22 +56,11 @@ func (c *routes) outlook(ctx context.Context, name string) (o outlook, err error
 	if err != nil {
 		return o, err
 	}
-	c.View(ctx, func(s *state.State) {
-		campaign, ok := s.Campaign(name)
-		if !ok {
-			err = loop.NotFound("campaign", "there is no campaign %q", name)
-			return
-		}
-		o.campaign, o.sequence = campaign.Campaign, s.Sequence()
-		if v, ok := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); ok {
-			o.space = v.Space
-		}
+	err = c.viewCampaign(ctx, name, func(s *state.State, campaign *state.Campaign, space *loop.Space) {
+		o.campaign, o.space, o.sequence = campaign.Campaign, space, s.Sequence()
 		for _, from := range o.campaign.LearnFrom {
-			sealed, versions := models.Sealed(s, from.ModelLine), []string{}
-			for _, v := range sealed[max(0, len(sealed)-forecastVersions):] {
-				versions = append(versions, v.Version)
-			}
-			o.sealed[from.ModelLine] = versions
+			sealed := models.Sealed(s, from.ModelLine)
+			o.sealed[from.ModelLine] = lists.Map(sealed[max(0, len(sealed)-forecastVersions):], func(v state.ModelVersion) string { return v.Version })
 		}
 		o.slices = append([]loop.Slice{nil}, Boosted(s.Rounds(name))...)
 	})
@@ -109,20 +99,19 @@ func Boosted(rounds []state.Round) []loop.Slice {
 			}
 		}
 	}
-	slices.SortStableFunc(found, func(a, b spent) int {
-		switch {
-		case a.first && !b.first:
-			return -1
-		case b.first && !a.first:
-			return 1
-		}
-		return cmp.Compare(b.samples, a.samples)
-	})
-	var out []loop.Slice
-	for _, f := range found[:min(len(found), forecastSlices)] {
-		out = append(out, f.slice)
+	slices.SortStableFunc(found, func(a, b spent) int { return cmp.Or(trueFirst(a.first, b.first), cmp.Compare(b.samples, a.samples)) })
+	return lists.Map(found[:min(len(found), forecastSlices)], func(f spent) loop.Slice { return f.slice })
+}
+
+// trueFirst is a comparison that sorts true before false.
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
 	}
-	return out
+	return 1
 }
 
 func (c *routes) forecast(ctx context.Context, in *forecastOf) (api.Forecast, error) {

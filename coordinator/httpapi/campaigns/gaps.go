@@ -17,6 +17,7 @@ import (
 	"hone/coordinator/httpapi/spaces"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -24,10 +25,9 @@ import (
 const maxGaps = 10
 
 func (c *routes) gaps(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/campaigns/{name}/gaps", "campaign-gaps", "Find a campaign's data gaps", "Campaigns", api.RoleViewer)
-	o.Description = "Lists under-represented scenarios, combinations on which the model fails, and rare but costly slices. The " +
-		"deployment distribution is estimated from observations or, where they are few, from the space's target."
-	huma.Register(to, o, route.Handler(c, c.gapsOf))
+	route.Add(to, c, c.gapsOf, route.Operation(http.MethodGet, "/v1/campaigns/{name}/gaps", "campaign-gaps", "Find a campaign's data gaps", "Campaigns", api.RoleViewer),
+		"Lists under-represented scenarios, combinations on which the model fails, and rare but costly slices. The",
+		"deployment distribution is estimated from observations or, where they are few, from the space's target.")
 }
 
 type gapsOf struct {
@@ -43,15 +43,9 @@ func (c *routes) gapsOf(ctx context.Context, in *gapsOf) (out api.Gaps, err erro
 	var query loop.EvidenceQuery
 	var sequence uint64
 	unboosted := 1.0
-	c.View(ctx, func(s *state.State) {
-		campaign, ok := s.Campaign(in.Name)
-		if !ok {
-			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
-			return
-		}
-		version, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
-		space, sequence = version.Space, s.Sequence()
-		query = leader.EvidenceQuery(s, &campaign, &loop.Policy{Window: 1}, &models)
+	err = c.viewCampaign(ctx, in.Name, func(s *state.State, campaign *state.Campaign, its *loop.Space) {
+		space, sequence = its, s.Sequence()
+		query = leader.EvidenceQuery(s, campaign, &loop.Policy{Window: 1}, &models)
 		unboosted = unboostedPart(s.Rounds(in.Name))
 	})
 	if err != nil {
@@ -210,13 +204,11 @@ func (g *gapQueries) failing(ctx context.Context, out *api.Gaps, e *loop.Evidenc
 
 // deployment returns each slice's share of deployment.
 func (g *gapQueries) deployment(ctx context.Context, some []loop.Slice) ([]float64, error) {
-	shares, each := make([]float64, len(some)), make([]string, 0, len(some))
+	shares := make([]float64, len(some))
 	if len(some) == 0 {
 		return shares, nil
 	}
-	for _, slice := range some {
-		each = append(each, spaces.CountsOf(g.space, slice, "_things"))
-	}
+	each := lists.Map(some, func(slice loop.Slice) string { return spaces.CountsOf(g.space, slice, "_things") })
 	answer, err := g.queries.Query(ctx, "SELECT "+strings.Join(each, ", ")+" FROM "+g.schema+"._things", g.atLeast)
 	if err != nil {
 		return nil, err

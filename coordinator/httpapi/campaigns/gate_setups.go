@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
 )
@@ -57,7 +58,7 @@ func reference(s *state.State, campaign *loop.Campaign, name string, version int
 	if d.Retired != nil && !slices.Contains(referencesOf(s.Gating(campaign.Name)), r) {
 		return r, &loop.Error{Problem: retired(&d), Remedy: "name another dataset or version"}
 	}
-	if space := spaceOfDataset(s, &d); space != campaign.Space {
+	if space := s.SpaceOf(&d); space != campaign.Space {
 		return r, &loop.Error{Problem: fmt.Sprintf("%s belongs to space %q, but the campaign to %q", r, space, campaign.Space),
 			Remedy: "import the data with --space " + campaign.Space}
 	}
@@ -66,24 +67,8 @@ func reference(s *state.State, campaign *loop.Campaign, name string, version int
 
 func retired(d *state.DatasetVersion) string {
 	text := fmt.Sprintf("%s@%d is retired", d.Name, d.Version)
-	if d.Retired.Reason != "" {
-		text += ": " + d.Retired.Reason
-	}
+	text += humanize.Optional(": %s", d.Retired.Reason)
 	return text
-}
-
-func spaceOfDataset(s *state.State, d *state.DatasetVersion) string {
-	if d.Import != nil {
-		return d.Import.Space
-	}
-	if len(d.Sources) > 0 { // all sources have the same space
-		source, _ := s.Dataset(d.Sources[0].Dataset, d.Sources[0].Version)
-		return spaceOfDataset(s, &source)
-	}
-	if asked, ok := s.Asked(d.Campaign); ok {
-		return asked.Space
-	}
-	return ""
 }
 
 // referencesOf lists the references of all gates, in a fixed order.
@@ -151,8 +136,6 @@ func amendedGates(a *state.Amendment) string {
 		}
 	}
 	text := cmp.Or(strings.Join(gates, ", "), "none")
-	if a.FalseRejections != 0 {
-		text += fmt.Sprintf(", with false_rejections %g", a.FalseRejections)
-	}
+	text += humanize.Optional(", with false_rejections %g", a.FalseRejections)
 	return text
 }

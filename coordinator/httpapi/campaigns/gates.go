@@ -14,20 +14,13 @@ import (
 	"hone/loop"
 )
 
-type changeGatesRequest struct {
-	Name string `path:"name" doc:"The campaign" example:"loop"`
-	Body api.ChangeGates
-}
-
 func (c *routes) gates(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/gates", "change-gates", "Replace a campaign's gates", "Campaigns", api.RoleTuner)
-	o.Description = "The new gates apply to all uncommitted samples, including those being checked. Samples that earlier gates " +
-		"rejected keep their verdict."
-	huma.Register(to, o, route.Handler(c, c.changeGates))
-	o = route.Operation(http.MethodGet, "/v1/gates", "list-gates", "List gates, their requirements and the gate machines", "Campaigns", api.RoleViewer)
-	o.Description = "A gate rejects every sample that lacks one of its required members. A campaign is rejected if its generator " +
-		"declares that it does not produce such a member. An autoscaler of gate machines polls pool.wanted_slots."
-	huma.Register(to, o, route.Handler(c, c.listGates))
+	route.Add(to, c, c.changeGates, route.Operation(http.MethodPost, "/v1/campaigns/{name}/gates", "change-gates", "Replace a campaign's gates", "Campaigns", api.RoleTuner),
+		"The new gates apply to all uncommitted samples, including those being checked. Samples that earlier gates",
+		"rejected keep their verdict.")
+	route.Add(to, c, c.listGates, route.Operation(http.MethodGet, "/v1/gates", "list-gates", "List gates, their requirements and the gate machines", "Campaigns", api.RoleViewer),
+		"A gate rejects every sample that lacks one of its required members. A campaign is rejected if its generator",
+		"declares that it does not produce such a member. An autoscaler of gate machines polls pool.wanted_slots.")
 }
 
 func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
@@ -46,7 +39,7 @@ func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
 	return out, nil
 }
 
-func (c *routes) changeGates(ctx context.Context, in *changeGatesRequest) (api.Campaign, error) {
+func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.ChangeGates]) (api.Campaign, error) {
 	command := state.ChangeGates{Campaign: in.Name, Version: in.Body.Version, Gates: in.Body.Gates, FalseRejections: in.Body.FalseRejections,
 		Author: in.Body.Author, Reason: in.Body.Reason}
 	var asked *loop.Campaign

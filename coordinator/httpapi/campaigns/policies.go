@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -45,33 +46,30 @@ type edit[T any] struct {
 
 // policies adds the routes that manage policies.
 func (c *routes) policies(to huma.API) {
-	described := func(method, path, id, summary, description string) huma.Operation {
-		o := route.Operation(method, path, id, summary, "Policies", api.RoleTuner)
-		o.Description = description
-		return o
+	post := func(path, id, summary string) huma.Operation {
+		return route.Operation(http.MethodPost, path, id, summary, "Policies", api.RoleTuner)
 	}
-	huma.Register(to, described(http.MethodPost, "/v1/policies", "put-policy", "Create or update a policy",
-		"Campaigns keep their current version. With canary, each of them gives that share of its next rounds to this version, until any newer version is stored."), route.Handler(c, c.putPolicy))
+	route.Add(to, c, c.putPolicy, post("/v1/policies", "put-policy", "Create or update a policy"),
+		"Campaigns keep their current version. With canary, each of them gives that share of its next rounds to this version, until any newer version is stored.")
 	route.DescribeDocumentBody(to, "/v1/policies", "policy", policyExample)
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/policies", "list-policies", "List policies", "Policies", api.RoleViewer), route.Handler(c, c.listPolicies))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/policies/{name}", "show-policy", "Get a policy's document", "Policies", api.RoleViewer), route.Handler(c, c.showPolicy))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/policies/{name}/history", "policy-history", "List a policy's versions", "Policies", api.RoleViewer), route.Handler(c, c.policyHistory))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/policies/{name}/diff", "diff-policy", "Compare two versions of a policy", "Policies", api.RoleViewer), route.Handler(c, c.diffPolicy))
-	huma.Register(to, described(http.MethodPost, "/v1/policies/{name}/rollback", "rollback-policy", "Roll a policy back to an older version",
-		"The older version's document and settings become the next version. No version is ever deleted."), route.Handler(c, c.rollbackPolicy))
+	route.Add(to, c, c.listPolicies, route.Operation(http.MethodGet, "/v1/policies", "list-policies", "List policies", "Policies", api.RoleViewer))
+	route.Add(to, c, c.showPolicy, route.Operation(http.MethodGet, "/v1/policies/{name}", "show-policy", "Get a policy's document", "Policies", api.RoleViewer))
+	route.Add(to, c, c.policyHistory, route.Operation(http.MethodGet, "/v1/policies/{name}/history", "policy-history", "List a policy's versions", "Policies", api.RoleViewer))
+	route.Add(to, c, c.diffPolicy, route.Operation(http.MethodGet, "/v1/policies/{name}/diff", "diff-policy", "Compare two versions of a policy", "Policies", api.RoleViewer))
+	route.Add(to, c, c.rollbackPolicy, post("/v1/policies/{name}/rollback", "rollback-policy", "Roll a policy back to an older version"),
+		"The older version's document and settings become the next version. No version is ever deleted.")
 	const keeps = "The edit creates the next version of the policy's document, preserving comments and order. Campaigns keep their version until they are switched."
-	huma.Register(to, described(http.MethodPost, "/v1/policies/{name}/pin", "pin-slice", "Pin a slice",
-		"A pinned slice gets exactly its share of every training mixture, regardless of the evidence. Pinning it again changes the share. "+keeps), route.Handler(c, c.pinSlice))
-	huma.Register(to, described(http.MethodPost, "/v1/policies/{name}/unpin", "unpin-slice", "Unpin a slice", keeps), route.Handler(c, c.unpinSlice))
-	huma.Register(to, described(http.MethodPost, "/v1/policies/{name}/ban", "ban-slice", "Ban a slice",
-		"A banned slice and its sub-slices are never boosted or probed. Its rows still count as evidence. "+keeps), route.Handler(c, c.banSlice))
-	huma.Register(to, described(http.MethodPost, "/v1/policies/{name}/unban", "unban-slice", "Unban a slice", keeps), route.Handler(c, c.unbanSlice))
+	route.Add(to, c, c.pinSlice, post("/v1/policies/{name}/pin", "pin-slice", "Pin a slice"),
+		"A pinned slice gets exactly its share of every training mixture, regardless of the evidence. Pinning it again changes the share.", keeps)
+	route.Add(to, c, c.unpinSlice, post("/v1/policies/{name}/unpin", "unpin-slice", "Unpin a slice"), keeps)
+	route.Add(to, c, c.banSlice, post("/v1/policies/{name}/ban", "ban-slice", "Ban a slice"),
+		"A banned slice and its sub-slices are never boosted or probed. Its rows still count as evidence.", keeps)
+	route.Add(to, c, c.unbanSlice, post("/v1/policies/{name}/unban", "unban-slice", "Unban a slice"), keeps)
 
 	c.canaries(to)
 
-	adopt := route.Operation(http.MethodPost, "/v1/campaigns/{name}/policy", "adopt-policy", "Switch a campaign to a policy version", "Campaigns", api.RoleTuner)
-	adopt.Description = "Takes effect from the next round. Rounds already decided keep their version. The request is idempotent."
-	huma.Register(to, adopt, route.Handler(c, c.adoptPolicy))
+	route.Add(to, c, c.adoptPolicy, route.Operation(http.MethodPost, "/v1/campaigns/{name}/policy", "adopt-policy", "Switch a campaign to a policy version", "Campaigns", api.RoleTuner),
+		"Takes effect from the next round. Rounds already decided keep their version. The request is idempotent.")
 }
 
 func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.PolicyPut, error) {
@@ -236,11 +234,10 @@ func (c *routes) showPolicy(ctx context.Context, in *route.NamedVersion) (out ap
 }
 
 func (c *routes) listPolicies(ctx context.Context, _ *struct{}) (out api.PolicyList, _ error) {
-	out.Policies = []api.Defined{}
 	c.View(ctx, func(s *state.State) {
-		for _, v := range s.Policies() {
-			out.Policies = append(out.Policies, api.Defined{Name: v.Policy.Name, Version: v.Policy.Version, Owner: v.Policy.Owner})
-		}
+		out.Policies = lists.Map(s.Policies(), func(v state.PolicyVersion) api.Defined {
+			return api.Defined{Name: v.Policy.Name, Version: v.Policy.Version, Owner: v.Policy.Owner}
+		})
 	})
 	return out, nil
 }

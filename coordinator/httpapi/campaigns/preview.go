@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -47,8 +48,7 @@ func (c *routes) previewRound(ctx context.Context, in *roundOf) (api.Preview, er
 	}
 	out := api.Preview{Campaign: in.Name, Round: in.Number, Standing: "imagined"}
 	if proposed {
-		p := proposalAnswer(in.Name, space.Space, &last)
-		out.Proposal = &p
+		out.Proposal = new(proposalAnswer(in.Name, space.Space, &last))
 	}
 	if void != nil {
 		out.Void = void.Problem
@@ -103,7 +103,7 @@ func checkPreviewable(campaign *state.Campaign, number int) error {
 
 func sliceChanges(space *loop.Space, before, next *loop.Round) []api.ShareChange {
 	shift := before.Shift(next)
-	out := shareChanges(space, shift)
+	out := append([]api.ShareChange{}, shareChanges(space, shift)...)
 	for i := range next.Components {
 		c := &next.Components[i]
 		for j := range shift {
@@ -111,9 +111,6 @@ func sliceChanges(space *loop.Space, before, next *loop.Round) []api.ShareChange
 				out[j].Quota += c.Quota
 			}
 		}
-	}
-	if out == nil {
-		out = []api.ShareChange{}
 	}
 	return out
 }
@@ -183,9 +180,7 @@ func (c *routes) price(ctx context.Context, name string, r *loop.Round) api.Pric
 		c.Logger.Warn("cannot read generation times", "campaign", name, "error", err)
 		return p
 	}
-	for i := range spent.made {
-		p.Measured += spent.made[i].Accepted
-	}
+	p.Measured = lists.SumOf(spent.made, func(m loop.Made) int64 { return m.Accepted })
 	if p.Measured > 0 && spent.now.Millis > 0 {
 		cost := spent.cost(spent.now.Millis / float64(p.Measured) * float64(p.Training+p.Evaluation))
 		p.GPUSeconds, p.Money, p.Currency = &cost.GPUSeconds, cost.Money, cost.Currency

@@ -1,9 +1,8 @@
 package campaigns
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 
@@ -12,44 +11,40 @@ import (
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
-	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
-type ruling struct {
+type roundRequest[T any] struct {
 	Name   string `path:"name" doc:"The campaign" example:"loop"`
 	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
-	Body   api.Rule
-}
-
-type amendment struct {
-	Name   string `path:"name" doc:"The campaign" example:"loop"`
-	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
-	Body   api.Amend
+	Body   T
 }
 
 func (c *routes) proposals(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}/proposals", "list-proposals", "List a campaign's proposals and their states", "Rounds", api.RoleViewer), route.Handler(c, c.listProposals))
-	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/propose", "propose-round", "Request a new proposal for the next round", "Rounds", api.RoleTuner)
-	o.Description = "Recomputes the round without earlier amendments, and replaces any waiting proposal."
-	huma.Register(to, o, route.Handler(c, c.proposeRound))
-	o = route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/preview", "preview-round", "Preview the next round and its changes", "Rounds", api.RoleViewer)
+	route.Add(to, c, c.listProposals, route.Operation(http.MethodGet, "/v1/campaigns/{name}/proposals", "list-proposals", "List a campaign's proposals and their states", "Rounds", api.RoleViewer))
+	route.Add(to, c, c.proposeRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/propose", "propose-round", "Request a new proposal for the next round", "Rounds", api.RoleTuner),
+		"Recomputes the round without earlier amendments, and replaces any waiting proposal.")
+	o := route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/preview", "preview-round", "Preview the next round and its changes", "Rounds", api.RoleViewer)
 	o.Description = "Returns the waiting proposal or, if there is none, a dry run that is not stored."
 	o.Errors = append(o.Errors, http.StatusConflict)
 	huma.Register(to, o, route.Handler(c, c.previewRound))
 	o = route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/approve", "approve-round", "Approve and open a proposed round", "Rounds", api.RoleTuner)
 	o.Description = "Opens exactly the round with the given digest. The request is idempotent."
-	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *ruling) (api.Proposal, error) { return c.ruleProposal(ctx, in, true) }))
+	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
+		return c.ruleProposal(ctx, in, true)
+	}))
 	o = route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/reject", "reject-round", "Reject a proposed round", "Rounds", api.RoleTuner)
 	o.Description = "The campaign then waits for new evidence, another policy, or a request for a new proposal. The request is " +
 		"idempotent."
-	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *ruling) (api.Proposal, error) { return c.ruleProposal(ctx, in, false) }))
-	o = route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/amend", "amend-round", "Change the shares of a proposed round", "Rounds", api.RoleTuner)
-	o.Description = "Recomputes the round from the same evidence, adding these pins and bans to those of earlier amendments. " +
-		"They apply to this round only. The result replaces the proposal and needs approval. The request is " +
-		"idempotent."
-	huma.Register(to, o, route.Handler(c, c.amendRound))
+	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
+		return c.ruleProposal(ctx, in, false)
+	}))
+	route.Add(to, c, c.amendRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/amend", "amend-round", "Change the shares of a proposed round", "Rounds", api.RoleTuner),
+		"Recomputes the round from the same evidence, adding these pins and bans to those of earlier amendments.",
+		"They apply to this round only. The result replaces the proposal and needs approval. The request is",
+		"idempotent.")
 }
 
 // proposalAnswer converts a proposal to its API form. It needs the space to name the slices.
@@ -87,22 +82,12 @@ func latestProposal(s *state.State, name string) *api.Proposal {
 	}
 	campaign, _ := s.Campaign(name)
 	space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
-	out := proposalAnswer(name, space.Space, &p)
-	return &out
+	return new(proposalAnswer(name, space.Space, &p))
 }
 
 func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.ProposalList, err error) {
-	out.Proposals = []api.Proposal{}
-	c.View(ctx, func(s *state.State) {
-		campaign, ok := s.Campaign(in.Name)
-		if !ok {
-			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
-			return
-		}
-		space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
-		for _, p := range s.Proposals(in.Name) {
-			out.Proposals = append(out.Proposals, proposalAnswer(in.Name, space.Space, &p))
-		}
+	err = c.viewCampaign(ctx, in.Name, func(s *state.State, _ *state.Campaign, space *loop.Space) {
+		out.Proposals = lists.Map(s.Proposals(in.Name), func(p state.Proposal) api.Proposal { return proposalAnswer(in.Name, space, &p) })
 	})
 	return out, err
 }
@@ -126,7 +111,7 @@ func reviewedProposal(s *state.State, name string, number int, digest loop.Diges
 	return p, loop.Conflict("digest", "%s is not the proposal for round %d, which is %s: review that first", digest, number, all[len(all)-1].Digest)
 }
 
-func (c *routes) ruleProposal(ctx context.Context, in *ruling, approve bool) (api.Proposal, error) {
+func (c *routes) ruleProposal(ctx context.Context, in *roundRequest[api.Rule], approve bool) (api.Proposal, error) {
 	var p state.Proposal
 	var err error
 	c.View(ctx, func(s *state.State) { p, err = reviewedProposal(s, in.Name, in.Number, in.Body.Digest) })
@@ -140,11 +125,8 @@ func (c *routes) ruleProposal(ctx context.Context, in *ruling, approve bool) (ap
 
 // proposal returns the current state of a proposal.
 func (c *routes) proposal(name string, serial int, err error) (out api.Proposal, _ error) {
-	if errors.Is(err, replica.ErrStale) {
-		err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
-	}
 	if err != nil {
-		return out, err
+		return out, route.StaleAsConflict(err)
 	}
 	c.Node.View(func(s *state.State) {
 		campaign, _ := s.Campaign(name)
@@ -194,15 +176,10 @@ func due(s *state.State, name string, models *leader.Models) (campaign state.Cam
 }
 
 // proposeRound recomputes the next round at a user's request, and proposes it.
-func (c *routes) proposeRound(ctx context.Context, in *steerRequest) (api.Proposal, error) {
+func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Proposal, error) {
 	next := leader.Proposal{Author: state.Hone, Reason: "a user requested a new proposal"}
 	if in.Body != nil {
-		if in.Body.Author != "" {
-			next.Author = in.Body.Author
-		}
-		if in.Body.Reason != "" {
-			next.Reason = in.Body.Reason
-		}
+		next.Author, next.Reason = cmp.Or(in.Body.Author, next.Author), cmp.Or(in.Body.Reason, next.Reason)
 	}
 	var campaign state.Campaign
 	var previous *state.Round

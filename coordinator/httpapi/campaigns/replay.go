@@ -22,10 +22,9 @@ import (
 const maxDifferences = 20
 
 func (c *routes) replays(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/replay", "replay-round", "Recompute a past round and compare the result", "Rounds", api.RoleViewer)
-	o.Description = "Uses the round's evidence object, space and policy versions, previous round, budget and seed. The same " +
-		"build on the same architecture must produce the same bytes. No state is changed."
-	huma.Register(to, o, route.Handler(c, c.replayRound))
+	route.Add(to, c, c.replayRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/replay", "replay-round", "Recompute a past round and compare the result", "Rounds", api.RoleViewer),
+		"Uses the round's evidence object, space and policy versions, previous round, budget and seed. The same",
+		"build on the same architecture must produce the same bytes. No state is changed.")
 }
 
 // arguments are the inputs of a round's decision, except for its evidence.

@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -28,23 +29,15 @@ type roundWait struct {
 }
 
 func (c *routes) rounds(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds", api.RoleViewer), route.Handler(c, c.listRounds))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}", "show-round", "Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer), route.Handler(c, c.showRound))
+	route.Add(to, c, c.listRounds, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds", api.RoleViewer))
+	route.Add(to, c, c.showRound, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}", "show-round", "Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer))
 	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round", "Download a round's canonical bytes", "Rounds", api.RoleViewer),
 		"application/json", "The exact bytes of the decision. The same evidence, policy, space and seed give the same bytes"), c.canonicalRound)
 }
 
 func (c *routes) listRounds(ctx context.Context, in *route.Named) (out api.RoundList, err error) {
-	out.Rounds = []api.Round{}
-	c.View(ctx, func(s *state.State) {
-		rounds := s.Rounds(in.Name)
-		if _, ok := s.Campaign(in.Name); !ok {
-			err = loop.NotFound("campaign", "there is no campaign %q", in.Name)
-			return
-		}
-		for i := range rounds {
-			out.Rounds = append(out.Rounds, roundAnswer(s, in.Name, &rounds[i]))
-		}
+	err = c.viewCampaign(ctx, in.Name, func(s *state.State, _ *state.Campaign, _ *loop.Space) {
+		out.Rounds = lists.Map(s.Rounds(in.Name), func(r state.Round) api.Round { return roundAnswer(s, in.Name, &r) })
 	})
 	return out, err
 }

@@ -1,9 +1,13 @@
 package campaigns
 
 import (
+	"context"
+
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/coordinator/httpapi/route"
+	"hone/coordinator/state"
+	"hone/loop"
 )
 
 // routes is the receiver of the package's handlers.
@@ -13,6 +17,25 @@ type routes struct {
 	simulating chan struct{}
 	// admitting is a semaphore that is held from a check against the budgets until the change is applied (C36).
 	admitting chan struct{}
+}
+
+// campaignRequest is a request with a body about the campaign that the path names.
+type campaignRequest[T any] struct {
+	Name string `path:"name" doc:"The campaign" example:"loop"`
+	Body T
+}
+
+// viewCampaign calls read with a campaign and its space, or returns an error if the caller sees no such campaign.
+func (c *routes) viewCampaign(ctx context.Context, name string, read func(*state.State, *state.Campaign, *loop.Space)) error {
+	err := loop.NotFound("campaign", "there is no campaign %q", name)
+	c.View(ctx, func(s *state.State) {
+		if campaign, ok := s.Campaign(name); ok {
+			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+			read(s, &campaign, space.Space)
+			err = nil
+		}
+	})
+	return err
 }
 
 // Register adds the routes for policies, campaigns and rounds.

@@ -15,22 +15,12 @@ import (
 	"hone/loop"
 )
 
-type priorityRequest struct {
-	Name string `path:"name" doc:"The campaign" example:"loop"`
-	Body api.Prioritise
-}
-
-type deadlineRequest struct {
-	Name string `path:"name" doc:"The campaign" example:"loop"`
-	Body api.SetDeadline
-}
-
 // terms adds the routes that set a campaign's priority and deadline.
 func (c *routes) terms(to huma.API) {
 	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/priority", "prioritise-campaign", "Set a campaign's priority", "Campaigns", api.RoleTuner)
 	o.Description = "Applies to leases from now on; units in flight finish. It does not change which samples the campaign " +
 		"generates."
-	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *priorityRequest) (api.Campaign, error) {
+	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *campaignRequest[api.Prioritise]) (api.Campaign, error) {
 		priority, err := loop.ParsePriority(in.Body.Priority)
 		if err == nil {
 			err = authoriseTerms(ctx, priority, false)
@@ -40,10 +30,9 @@ func (c *routes) terms(to huma.API) {
 		}
 		return c.changeTerms(ctx, &state.ChangeTerms{Campaign: in.Name, Version: in.Body.Version, Priority: &priority, Author: in.Body.Author, Reason: in.Body.Reason})
 	}))
-	o = route.Operation(http.MethodPost, "/v1/campaigns/{name}/deadline", "set-deadline", "Set a campaign's deadline", "Campaigns", api.RoleTuner)
-	o.Description = "Unless forced, a deadline that cannot be met is rejected, and the error names the earliest feasible one. A " +
-		"campaign that misses its deadline keeps running."
-	huma.Register(to, o, route.Handler(c, c.setDeadline))
+	route.Add(to, c, c.setDeadline, route.Operation(http.MethodPost, "/v1/campaigns/{name}/deadline", "set-deadline", "Set a campaign's deadline", "Campaigns", api.RoleTuner),
+		"Unless forced, a deadline that cannot be met is rejected, and the error names the earliest feasible one. A",
+		"campaign that misses its deadline keeps running.")
 }
 
 // authoriseTerms reserves for operators the terms that take workers from others' campaigns.
@@ -54,7 +43,7 @@ func authoriseTerms(ctx context.Context, priority loop.Priority, force bool) err
 	return route.AccessOf(ctx).Require(api.RoleOperator, "set the priority high or force a deadline, which takes workers from other campaigns")
 }
 
-func (c *routes) setDeadline(ctx context.Context, in *deadlineRequest) (api.Campaign, error) {
+func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDeadline]) (api.Campaign, error) {
 	if err := authoriseTerms(ctx, loop.PriorityNormal, in.Body.Force); err != nil {
 		return api.Campaign{}, err
 	}

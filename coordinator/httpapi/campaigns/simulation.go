@@ -1,6 +1,7 @@
 package campaigns
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,8 @@ import (
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/internal/wait"
 	"hone/loop"
 	"hone/spec"
 )
@@ -25,11 +28,6 @@ const (
 	// simulatePast is the number of recent rounds that the evidence rows may have been drawn from.
 	simulatePast = 32
 )
-
-type simulateIn struct {
-	Name string `path:"name" doc:"The campaign" example:"loop"`
-	Body api.Simulate
-}
 
 func (c *routes) simulations(to huma.API) {
 	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/simulate", "simulate-policy", "Simulate what another policy would decide", "Campaigns", api.RoleViewer)
@@ -50,19 +48,17 @@ type simulated struct {
 	past      []*loop.Sampler
 }
 
-func (c *routes) simulate(ctx context.Context, in *simulateIn) (api.Simulation, error) {
+func (c *routes) simulate(ctx context.Context, in *campaignRequest[api.Simulate]) (api.Simulation, error) {
 	g, err := c.gather(ctx, in)
 	if err != nil {
 		return api.Simulation{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, simulationTimeout)
 	defer cancel()
-	select {
-	case c.simulating <- struct{}{}:
-		defer func() { <-c.simulating }()
-	case <-ctx.Done():
+	if !wait.Send(ctx, c.simulating, struct{}{}) {
 		return api.Simulation{}, tooLong(ctx)
 	}
+	defer func() { <-c.simulating }()
 	run := c.next
 	if in.Body.Replay {
 		run = c.replay
@@ -82,7 +78,7 @@ func tooLong(ctx context.Context) error {
 }
 
 // gather reads the state and parses the candidate policy.
-func (c *routes) gather(ctx context.Context, in *simulateIn) (g *simulated, err error) {
+func (c *routes) gather(ctx context.Context, in *campaignRequest[api.Simulate]) (g *simulated, err error) {
 	candidate, err := spec.ParsePolicy([]byte(in.Body.Policy))
 	if err != nil {
 		return nil, err
@@ -122,9 +118,7 @@ func (c *routes) gather(ctx context.Context, in *simulateIn) (g *simulated, err 
 
 // next simulates future rounds, all from the current evidence.
 func (c *routes) next(ctx context.Context, g *simulated, rounds int) (api.Simulation, error) {
-	if rounds == 0 {
-		rounds = api.SimulatedRounds
-	}
+	rounds = cmp.Or(rounds, api.SimulatedRounds)
 	name := g.campaign.Campaign.Name
 	if len(g.query.Models) == 0 {
 		return api.Simulation{}, loop.Conflict("campaign", "campaign %q has no evidence: no model version that it learns from is sealed, so every policy would generate only the base; post outcomes and seal the version", name)
@@ -197,9 +191,7 @@ func (g *simulated) budget(number int, decided uint64) loop.Budget {
 
 // replay recomputes past rounds, each from its own evidence and from the candidate's previous round.
 func (c *routes) replay(ctx context.Context, g *simulated, rounds int) (api.Simulation, error) {
-	if rounds == 0 {
-		rounds = api.MaxSimulated
-	}
+	rounds = cmp.Or(rounds, api.MaxSimulated)
 	if len(g.rounds) == 0 {
 		return api.Simulation{}, loop.Conflict("campaign", "campaign %q has decided no round yet: there is nothing to replay", g.campaign.Campaign.Name)
 	}
@@ -290,11 +282,9 @@ func learned(g *simulated, e *loop.Evidence) []loop.Learned {
 	if e != nil && len(e.Learned) > 0 {
 		return e.Learned
 	}
-	var out []loop.Learned
-	for _, l := range g.campaign.Campaign.LearnFrom {
-		out = append(out, loop.Learned{ModelLine: l.ModelLine, EvalSet: l.EvalSet, Task: l.Task, Importance: 1})
-	}
-	return out
+	return lists.Map(g.campaign.Campaign.LearnFrom, func(l loop.LearnFrom) loop.Learned {
+		return loop.Learned{ModelLine: l.ModelLine, EvalSet: l.EvalSet, Task: l.Task, Importance: 1}
+	})
 }
 
 // named adds the names of the campaign, the policies and the models to a response.

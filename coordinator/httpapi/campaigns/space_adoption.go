@@ -14,21 +14,15 @@ import (
 	"hone/coordinator/state"
 )
 
-type adoptSpaceRequest struct {
-	Name string `path:"name" doc:"The campaign" example:"loop"`
-	Body api.AdoptSpace
-}
-
 func (c *routes) spaceAdoption(to huma.API) {
-	adopt := route.Operation(http.MethodPost, "/v1/campaigns/{name}/space", "adopt-space", "Switch a campaign to another version of its space", "Campaigns", api.RoleTuner)
-	adopt.Description = "Takes effect from the next round. The version may differ from the current one only in its target. Rounds " +
-		"already decided keep their version. The request is idempotent."
-	huma.Register(to, adopt, route.Handler(c, c.adoptSpace))
+	route.Add(to, c, c.adoptSpace, route.Operation(http.MethodPost, "/v1/campaigns/{name}/space", "adopt-space", "Switch a campaign to another version of its space", "Campaigns", api.RoleTuner),
+		"Takes effect from the next round. The version may differ from the current one only in its target. Rounds",
+		"already decided keep their version. The request is idempotent.")
 }
 
 // adoptSpace switches a campaign to another version of its space, provided that its next round can be decided with
 // that version.
-func (c *routes) adoptSpace(ctx context.Context, in *adoptSpaceRequest) (api.Campaign, error) {
+func (c *routes) adoptSpace(ctx context.Context, in *campaignRequest[api.AdoptSpace]) (api.Campaign, error) {
 	return c.amend(ctx, in.Name, in.Body.Expected, func(s *state.State, campaign *state.Campaign, seen int) (_ state.Command, decide func() error, _ error) {
 		space, ok := s.Space(campaign.Campaign.Space, in.Body.Version)
 		if !ok {

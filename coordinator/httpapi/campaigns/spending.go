@@ -69,8 +69,7 @@ func metered(c *loop.Campaign, spent state.Spent) api.Cost {
 func costOf(price *loop.Price, millis float64) api.Cost {
 	out := api.Cost{GPUSeconds: millis / 1000}
 	if price.Known() {
-		money := price.Of(millis)
-		out.Money, out.Currency = &money, price.Currency
+		out.Money, out.Currency = new(price.Of(millis)), price.Currency
 	}
 	return out
 }
@@ -81,8 +80,7 @@ func (p *spending) ahead(samples uint64) *api.Cost {
 	if p.now.Samples == 0 || !(p.now.Millis > 0) {
 		return nil
 	}
-	cost := p.cost(p.now.Millis / float64(p.now.Samples) * float64(samples))
-	return &cost
+	return new(p.cost(p.now.Millis / float64(p.now.Samples) * float64(samples)))
 }
 
 // buys estimates how many training samples an amount of money buys, including their evaluation samples.

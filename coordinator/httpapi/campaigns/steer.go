@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"reflect"
 	"time"
@@ -17,14 +16,9 @@ import (
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/wait"
 	"hone/loop"
 )
-
-// steerRequest is a request to pause, resume or close a campaign. It may have no body.
-type steerRequest struct {
-	Name string `path:"name" doc:"The campaign" example:"loop"`
-	Body *api.Steer
-}
 
 type extension struct {
 	Name string `path:"name" doc:"The campaign" example:"loop"`
@@ -45,7 +39,7 @@ func (c *routes) steer(to huma.API) {
 	} {
 		o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/"+r.verb, r.verb+"-campaign", r.summary, "Campaigns", api.RoleTuner)
 		o.Description = r.description
-		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *steerRequest) (api.Campaign, error) {
+		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Campaign, error) {
 			command := state.SteerCampaign{Campaign: in.Name, To: r.to}
 			if in.Body != nil {
 				command.Author, command.Reason = in.Body.Author, in.Body.Reason
@@ -65,9 +59,8 @@ func (c *routes) steer(to huma.API) {
 			return c.steered(ctx, in.Name, steer())
 		}))
 	}
-	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/extend", "extend-campaign", "Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner)
-	o.Description = "The values are totals: later rounds share the remaining samples. A finished campaign starts running again."
-	huma.Register(to, o, route.Handler(c, c.extendCampaign))
+	route.Add(to, c, c.extendCampaign, route.Operation(http.MethodPost, "/v1/campaigns/{name}/extend", "extend-campaign", "Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner),
+		"The values are totals: later rounds share the remaining samples. A finished campaign starts running again.")
 
 	c.gates(to)
 	c.terms(to)
@@ -85,10 +78,7 @@ func (c *routes) steer(to huma.API) {
 // response reflects the change.
 func (c *routes) steered(ctx context.Context, name string, err error) (api.Campaign, error) {
 	if err != nil {
-		if errors.Is(err, replica.ErrStale) {
-			err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
-		}
-		return api.Campaign{}, err
+		return api.Campaign{}, route.StaleAsConflict(err)
 	}
 	c.Coordinator.Steered(name)
 	return c.showCampaign(ctx, &route.Named{Name: name})
@@ -195,9 +185,7 @@ func (c *routes) watchCampaign(ctx context.Context, in *route.Named) (*huma.Stre
 					return
 				}
 			}
-			select {
-			case <-rest.C:
-			case <-ctx.Done():
+			if !wait.For(ctx, rest.C) {
 				return
 			}
 			select {

@@ -28,12 +28,11 @@ type suspectsOf struct {
 }
 
 func (c *routes) suspectRoutes(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/suspects", "round-suspects",
-		"List failures that may be mislabelled", "Rounds", api.RoleViewer)
-	o.Description = "Covers the slices that the round quarantines or damps because more samples have not helped, and those " +
-		"forecast to be unlearnable. For each it lists failures of the newest sealed model version, one per group, " +
-		"highest loss first, with the references needed to inspect them."
-	huma.Register(to, o, route.Handler(c, c.suspects))
+	route.Add(to, c, c.suspects, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/suspects", "round-suspects",
+		"List failures that may be mislabelled", "Rounds", api.RoleViewer),
+		"Covers the slices that the round quarantines or damps because more samples have not helped, and those",
+		"forecast to be unlearnable. For each it lists failures of the newest sealed model version, one per group,",
+		"highest loss first, with the references needed to inspect them.")
 }
 
 // suspects is read-only and, like a forecast, is computed from the analytics tables.
@@ -145,13 +144,7 @@ func (o *outlook) unlearnable(ctx context.Context, queries route.Queries, schema
 func damped(memory []loop.Remembered) []loop.Remembered {
 	held := slices.DeleteFunc(slices.Clone(memory), func(r loop.Remembered) bool { return !r.Quarantined && !(r.Damping < 1) })
 	slices.SortStableFunc(held, func(a, b loop.Remembered) int {
-		switch {
-		case a.Quarantined && !b.Quarantined:
-			return -1
-		case b.Quarantined && !a.Quarantined:
-			return 1
-		}
-		return cmp.Compare(a.Damping, b.Damping)
+		return cmp.Or(trueFirst(a.Quarantined, b.Quarantined), cmp.Compare(a.Damping, b.Damping))
 	})
 	return held
 }

@@ -12,36 +12,29 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 )
 
-type sealRequest struct {
+type versionRequest[T any] struct {
 	Line    string `path:"line" doc:"The model line" example:"detector"`
 	Version string `path:"version" doc:"The model version" example:"7"`
-	Body    api.Seal
-}
-
-type training struct {
-	Line    string `path:"line" doc:"The model line" example:"detector"`
-	Version string `path:"version" doc:"The model version" example:"7"`
-	Body    api.Training
+	Body    T
 }
 
 func (c *routes) models(to huma.API) {
-	seal := route.Operation(http.MethodPost, "/v1/models/{line}/{version}/seal", "seal-model", "Seal a model version", "Models", api.RoleTrainer)
-	seal.Description = "Closes the version to further outcomes and advances the campaigns that learn from its line. rows is the " +
-		"total over all posts. If examples were posted again, for example by a restarted job, rows may be the number " +
-		"of distinct examples; the last row of each then counts. In a distributed evaluation each process sends its " +
-		"rank and the number of ranks, and the last one seals the version. A version with outcomes for only part of a " +
-		"published evaluation set is still sealed, and is marked by the field partial."
-	huma.Register(to, seal, route.Handler(c, c.sealModel))
-	trained := route.Operation(http.MethodPost, "/v1/models/{line}/{version}/trained-on", "note-training", "Record a model version's training datasets", "Models", api.RoleTrainer)
-	trained.Description = "Links samples to the models trained on them, and enables comparing the models of two dataset versions. It " +
-		"can be called at any time, including after sealing, and by several processes."
-	huma.Register(to, trained, route.Handler(c, c.noteTraining))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/models", "list-models", "List model versions", "Models", api.RoleViewer), route.Handler(c, c.listModels))
+	route.Add(to, c, c.sealModel, route.Operation(http.MethodPost, "/v1/models/{line}/{version}/seal", "seal-model", "Seal a model version", "Models", api.RoleTrainer),
+		"Closes the version to further outcomes and advances the campaigns that learn from its line. rows is the",
+		"total over all posts. If examples were posted again, for example by a restarted job, rows may be the number",
+		"of distinct examples; the last row of each then counts. In a distributed evaluation each process sends its",
+		"rank and the number of ranks, and the last one seals the version. A version with outcomes for only part of a",
+		"published evaluation set is still sealed, and is marked by the field partial.")
+	route.Add(to, c, c.noteTraining, route.Operation(http.MethodPost, "/v1/models/{line}/{version}/trained-on", "note-training", "Record a model version's training datasets", "Models", api.RoleTrainer),
+		"Links samples to the models trained on them, and enables comparing the models of two dataset versions. It",
+		"can be called at any time, including after sealing, and by several processes.")
+	route.Add(to, c, c.listModels, route.Operation(http.MethodGet, "/v1/models", "list-models", "List model versions", "Models", api.RoleViewer))
 }
 
-func (c *routes) sealModel(ctx context.Context, in *sealRequest) (api.Model, error) {
+func (c *routes) sealModel(ctx context.Context, in *versionRequest[api.Seal]) (api.Model, error) {
 	v, err := c.Coordinator.Seal(ctx, &coordinator.Sealing{Line: in.Line, Version: in.Version, Seal: in.Body})
 	if err != nil {
 		return api.Model{}, err
@@ -51,7 +44,7 @@ func (c *routes) sealModel(ctx context.Context, in *sealRequest) (api.Model, err
 	return out, nil
 }
 
-func (c *routes) noteTraining(ctx context.Context, in *training) (out api.Training, err error) {
+func (c *routes) noteTraining(ctx context.Context, in *versionRequest[api.Training]) (out api.Training, err error) {
 	command := state.NoteTraining{Line: in.Line, Version: in.Version}
 	for i, text := range in.Body.Datasets {
 		name, version, err := route.SplitVersion(fmt.Sprintf("datasets[%d]", i), text)
@@ -69,7 +62,7 @@ func (c *routes) noteTraining(ctx context.Context, in *training) (out api.Traini
 	}
 	c.View(ctx, func(s *state.State) {
 		v, _ := s.Model(in.Line, in.Version)
-		out.Datasets = datasetNames(v.TrainedOn)
+		out.Datasets = lists.Map(v.TrainedOn, state.DatasetName.String)
 	})
 	return out, nil
 }
@@ -88,15 +81,6 @@ func (c *routes) listModels(ctx context.Context, _ *struct{}) (out api.ModelList
 	return out, nil
 }
 
-// datasetNames formats dataset versions as NAME@VERSION.
-func datasetNames(datasets []state.DatasetName) []string {
-	all := make([]string, len(datasets))
-	for i, d := range datasets {
-		all[i] = d.String()
-	}
-	return all
-}
-
 // model converts a model version to its API form.
 func model(line string, v *state.ModelVersion) api.Model {
 	m := api.Model{ModelLine: line, Version: v.Version, Rows: int64(v.Rows), Scores: int64(v.Scores), Sealed: v.Sealed, Sequence: v.Sequence, WaitsFor: coordinator.AwaitedRanks(v)}
@@ -105,6 +89,6 @@ func model(line string, v *state.ModelVersion) api.Model {
 		parts[i] = fmt.Sprintf("%s: %d of %d examples", p.EvalSet, p.Examples, p.Of)
 	}
 	m.Partial = strings.Join(parts, ", ")
-	m.TrainedOn = strings.Join(datasetNames(v.TrainedOn), ", ")
+	m.TrainedOn = strings.Join(lists.Map(v.TrainedOn, state.DatasetName.String), ", ")
 	return m
 }

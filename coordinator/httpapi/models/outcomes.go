@@ -26,8 +26,7 @@ type outcomesOf struct {
 }
 
 func (c *routes) outcomes(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/models/{line}/{version}/outcomes", "summarise-outcomes", "Summarise a model version's outcomes", "Models", api.RoleViewer)
-	huma.Register(to, o, route.Handler(c, c.summariseOutcomes))
+	route.Add(to, c, c.summariseOutcomes, route.Operation(http.MethodGet, "/v1/models/{line}/{version}/outcomes", "summarise-outcomes", "Summarise a model version's outcomes", "Models", api.RoleViewer))
 }
 
 func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesOf) (out api.OutcomeSummary, err error) {

@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -182,10 +183,7 @@ func (q *queue) addUncalibrated(e *entry, gate string, strata map[string]*stratu
 	if err != nil {
 		return err
 	}
-	words := make([]string, len(of.By))
-	for i, factor := range of.By {
-		words[i] = factor + "=" + levels[factor]
-	}
+	words := lists.Map(of.By, func(factor string) string { return factor + "=" + levels[factor] })
 	why := gate + " asks for a review"
 	if calibrated {
 		why = strings.TrimSuffix(gate+" had no threshold for "+strings.Join(words, ","), " for ")

@@ -1,6 +1,7 @@
 package reviews
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -30,12 +32,11 @@ var memberTypes = map[string]string{".png": "image/png", ".jpg": "image/jpeg", "
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
 	const queue, tag = "/v1/campaigns/{name}/review", "Review"
-	huma.Register(to, route.Operation(http.MethodGet, queue, "review-queue", "List a campaign's review queue", tag, api.RoleViewer), route.Handler(c, c.list))
-	record := route.Operation(http.MethodPost, queue, "record-verdicts", "Record a verdict on samples", tag, api.RoleReviewer)
-	record.Description = "All verdicts and withdrawals take effect together, or none does. Repeating a verdict changes nothing. " +
-		"If a sample has another verdict, or was withdrawn meanwhile, the status is 409, and the problem names the sample and the other reviewer."
-	huma.Register(to, record, route.Handler(c, c.record))
-	huma.Register(to, route.Operation(http.MethodGet, queue+"/{sample}", "review-item", "Get a sample for review", tag, api.RoleViewer), route.Handler(c, c.show))
+	route.Add(to, c, c.list, route.Operation(http.MethodGet, queue, "review-queue", "List a campaign's review queue", tag, api.RoleViewer))
+	route.Add(to, c, c.record, route.Operation(http.MethodPost, queue, "record-verdicts", "Record a verdict on samples", tag, api.RoleReviewer),
+		"All verdicts and withdrawals take effect together, or none does. Repeating a verdict changes nothing.",
+		"If a sample has another verdict, or was withdrawn meanwhile, the status is 409, and the problem names the sample and the other reviewer.")
+	route.Add(to, c, c.show, route.Operation(http.MethodGet, queue+"/{sample}", "review-item", "Get a sample for review", tag, api.RoleViewer))
 	files := route.Streams(route.Operation(http.MethodGet, queue+"/{sample}/files", "review-files", "Download a committed or kept sample", tag, api.RoleViewer), tarType,
 		"A tar of the sample's members, named KEY.EXT; or, with member, that member's bytes")
 	content := files.Responses["200"].Content
@@ -208,10 +209,7 @@ func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, kind 
 	if at = slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == in.Member }); at < 0 {
 		return nil, "", loop.NotFound("member", "%s has no member %q", name.Key(), in.Member)
 	}
-	if kind = memberTypes[path.Ext("."+in.Member)]; kind == "" {
-		kind = binaryType
-	}
-	return members[at].Bytes, kind, nil
+	return members[at].Bytes, cmp.Or(memberTypes[path.Ext("."+in.Member)], binaryType), nil
 }
 
 type recordRequest struct {
@@ -244,11 +242,8 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.Verdict
 			return out, err
 		}
 		recorded := event.(state.ReviewsRecorded)
-		out = api.VerdictsRecorded{Recorded: recorded.Recorded, Duplicates: len(names) - recorded.Recorded, Withdrawn: len(recorded.Revoked.Reopened), Versions: []string{}}
-		for _, v := range recorded.Revoked.Advisories {
-			out.Versions = append(out.Versions, v.String())
-		}
-		return out, nil
+		return api.VerdictsRecorded{Recorded: recorded.Recorded, Duplicates: len(names) - recorded.Recorded, Withdrawn: len(recorded.Revoked.Reopened),
+			Versions: lists.Map(recorded.Revoked.Advisories, state.DatasetName.String)}, nil
 	}
 }
 

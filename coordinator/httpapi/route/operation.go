@@ -71,11 +71,14 @@ const (
 // Body wraps a response body for huma.
 type Body[T any] struct{ Body T }
 
-// Handler adapts a function to a huma handler, and converts its error to a problem document. c is a [Server], or
-// a type that embeds one. The caller's token replaces the author that the input states.
-func Handler[I, O any](c interface {
+// problems is a [Server], or a type that embeds one.
+type problems interface {
 	Problem(context.Context, error) error
-}, f func(context.Context, *I) (O, error)) func(context.Context, *I) (*Body[O], error) {
+}
+
+// Handler adapts a function to a huma handler, and converts its error to a problem document. The caller's token
+// replaces the author that the input states.
+func Handler[I, O any](c problems, f func(context.Context, *I) (O, error)) func(context.Context, *I) (*Body[O], error) {
 	return func(ctx context.Context, in *I) (*Body[O], error) {
 		if name := Caller(ctx).Name; name != "" {
 			setAuthor(reflect.ValueOf(in), name)
@@ -86,4 +89,11 @@ func Handler[I, O any](c interface {
 		}
 		return &Body[O]{out}, nil
 	}
+}
+
+// Add registers a route whose handler returns a JSON body; see [Handler]. The parts of its description are joined by
+// spaces.
+func Add[I, O any](to huma.API, c problems, f func(context.Context, *I) (O, error), o huma.Operation, description ...string) {
+	o.Description = strings.Join(description, " ")
+	huma.Register(to, o, Handler(c, f))
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"hone/api"
+	"hone/coordinator/replica"
 	"hone/loop"
 	"hone/spec"
 )
@@ -64,4 +65,12 @@ func MissingName[T any](what, name string, known []T, nameOf func(T) string) err
 		remedy = suggestion + "; " + remedy
 	}
 	return &loop.Error{Field: what, Problem: fmt.Sprintf("there is no %s %q", what, name), Remedy: remedy}
+}
+
+// StaleAsConflict marks the error of a command that another change has overtaken as a conflict, and keeps any other.
+func StaleAsConflict(err error) error {
+	if errors.Is(err, replica.ErrStale) {
+		return fmt.Errorf("%w: %w", loop.ErrConflict, err)
+	}
+	return err
 }

@@ -28,11 +28,10 @@ type observedOf struct {
 }
 
 func (c *routes) drifts(to huma.API) {
-	o := route.Operation(http.MethodGet, "/v1/spaces/{name}/drift", "space-drift", "Compare deployment observations with the target", "Spaces", api.RoleViewer)
-	o.Description = "A factor has drifted if its observed shares differ significantly from the target. The test is " +
-		"anytime-valid: if the target is correct, the probability of ever reporting drift is at most 5%, however " +
-		"often it is run. The rows of a group count as one item."
-	huma.Register(to, o, route.Handler(c, c.drift))
+	route.Add(to, c, c.drift, route.Operation(http.MethodGet, "/v1/spaces/{name}/drift", "space-drift", "Compare deployment observations with the target", "Spaces", api.RoleViewer),
+		"A factor has drifted if its observed shares differ significantly from the target. The test is",
+		"anytime-valid: if the target is correct, the probability of ever reporting drift is at most 5%, however",
+		"often it is run. The rows of a group count as one item.")
 }
 
 func (c *routes) drift(ctx context.Context, in *observedOf) (api.Drift, error) {

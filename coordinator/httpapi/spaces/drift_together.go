@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -28,7 +29,7 @@ func (c *routes) together(ctx context.Context, space *loop.Space, in *observedOf
 	}
 	// Scale the weights to at most 1, as in observed.
 	things := "WITH t AS MATERIALIZED (SELECT *, _things / max(_things / _counted) OVER () AS n FROM " + api.SQLName(schema) + "._things WHERE " + where + ")\n"
-	var pairs, each []string
+	var pairs []string
 	cells := 0
 	for g := range space.Factors {
 		for f := range g {
@@ -60,9 +61,7 @@ func (c *routes) together(ctx context.Context, space *loop.Space, in *observedOf
 		}
 	}
 	notableSlices := c.notableSlices(space)
-	for _, slice := range notableSlices {
-		each = append(each, CountsOf(space, slice, "n"))
-	}
+	each := lists.Map(notableSlices, func(slice loop.Slice) string { return CountsOf(space, slice, "n") })
 	var some []loop.SliceSighting
 	if len(each) > 0 {
 		answer, err := c.Queries.Query(ctx, things+"SELECT "+strings.Join(each, ", ")+" FROM t", atLeast)

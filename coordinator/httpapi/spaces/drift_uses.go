@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -44,10 +45,7 @@ func (c *routes) usesOf(ctx context.Context, space *loop.Space, schema string, a
 	if len(of) == 0 {
 		return uses, nil
 	}
-	var each []string
-	for _, slice := range of {
-		each = append(each, CountsOf(space, slice, "1"))
-	}
+	each := lists.Map(of, func(slice loop.Slice) string { return CountsOf(space, slice, "1") })
 	counts := ", " + strings.Join(each, ", ") + " FROM " + api.SQLName(schema)
 	answer, err := c.Queries.Query(ctx, "SELECT 1"+counts+".samples WHERE split = 'train' UNION ALL SELECT 2"+counts+".outcomes ORDER BY 1", atLeast)
 	if err != nil {

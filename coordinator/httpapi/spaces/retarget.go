@@ -1,6 +1,7 @@
 package spaces
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,28 +11,21 @@ import (
 
 	"hone/api"
 	"hone/coordinator/httpapi/route"
-	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/spec"
 )
 
-type retargetRequest struct {
-	Name string `path:"name" doc:"The space" example:"shapes"`
-	Body api.Retarget
-}
-
 func (c *routes) retargets(to huma.API) {
-	o := route.Operation(http.MethodPost, "/v1/spaces/{name}/retarget", "retarget-space", "Update the target to the observed distribution", "Spaces", api.RoleTuner)
-	o.Description = "Creates the next version of the space, in which drifted factors have their observed shares, shrunk towards " +
-		"the old ones if observations are few. If the dependence of two factors has drifted, the later factor is " +
-		"conditioned on the earlier one. The rest of the document is unchanged. Campaigns that follow the target use " +
-		"the new one from their next round. If the space has approve: required, nothing is stored until a user " +
-		"approves the change."
-	huma.Register(to, o, route.Handler(c, c.retarget))
+	route.Add(to, c, c.retarget, route.Operation(http.MethodPost, "/v1/spaces/{name}/retarget", "retarget-space", "Update the target to the observed distribution", "Spaces", api.RoleTuner),
+		"Creates the next version of the space, in which drifted factors have their observed shares, shrunk towards",
+		"the old ones if observations are few. If the dependence of two factors has drifted, the later factor is",
+		"conditioned on the earlier one. The rest of the document is unchanged. Campaigns that follow the target use",
+		"the new one from their next round. If the space has approve: required, nothing is stored until a user",
+		"approves the change.")
 }
 
-func (c *routes) retarget(ctx context.Context, in *retargetRequest) (out api.Retargeted, err error) {
+func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (out api.Retargeted, err error) {
 	space, sequence, err := c.latestSpace(in.Name, 0)
 	if err != nil {
 		return out, err
@@ -75,16 +69,10 @@ func (c *routes) retarget(ctx context.Context, in *retargetRequest) (out api.Ret
 	if out.Waits = space.Approve == loop.ApproveRequired && !in.Body.Approve; out.Waits {
 		return out, nil
 	}
-	why := in.Body.Reason
-	if why == "" {
-		why = fmt.Sprintf("deployment as observed from %s to %s", drift.answer.From, drift.answer.Until)
-	}
+	why := cmp.Or(in.Body.Reason, fmt.Sprintf("deployment as observed from %s to %s", drift.answer.From, drift.answer.Until))
 	event, err := c.Node.Propose(ctx, state.Command{PutSpace: &state.PutSpace{Space: *next, Document: string(document), Next: space.Version + 1, Author: in.Body.Author, Reason: why}})
-	if errors.Is(err, replica.ErrStale) {
-		err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
-	}
 	if err != nil {
-		return api.Retargeted{}, err
+		return api.Retargeted{}, route.StaleAsConflict(err)
 	}
 	put := event.(state.SpacePut)
 	out.Version, out.Created = put.Version, put.Created

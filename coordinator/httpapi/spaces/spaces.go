@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/httpapi/assets"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -24,22 +25,21 @@ factors:
 
 // spaces adds the routes that manage spaces.
 func (c *routes) spaces(to huma.API) {
-	huma.Register(to, route.Operation(http.MethodPost, "/v1/spaces", "put-space", "Create or update a space", "Spaces", api.RoleTuner), route.Handler(c, c.putSpace))
+	route.Add(to, c, c.putSpace, route.Operation(http.MethodPost, "/v1/spaces", "put-space", "Create or update a space", "Spaces", api.RoleTuner))
 	route.DescribeDocumentBody(to, "/v1/spaces", "space", spaceExample)
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/spaces", "list-spaces", "List spaces", "Spaces", api.RoleViewer), route.Handler(c, c.listSpaces))
-	huma.Register(to, route.Operation(http.MethodGet, "/v1/spaces/{name}", "show-space", "Get a space's document", "Spaces", api.RoleViewer), route.Handler(c, c.showSpace))
-	classes := route.Operation(http.MethodPost, "/v1/spaces/{name}/classes", "register-classes", "Assign numbers to object classes", "Spaces", api.RoleViewer)
-	classes.Description = "Appends the classes and keypoints that are new to the space. Numbers never change, so all COCO and YOLO " +
-		"exports of a space agree. Send an empty list to read the classes."
-	huma.Register(to, classes, route.Handler(c, c.registerClasses))
+	route.Add(to, c, c.listSpaces, route.Operation(http.MethodGet, "/v1/spaces", "list-spaces", "List spaces", "Spaces", api.RoleViewer))
+	route.Add(to, c, c.showSpace, route.Operation(http.MethodGet, "/v1/spaces/{name}", "show-space", "Get a space's document", "Spaces", api.RoleViewer))
+	route.Add(to, c, c.registerClasses, route.Operation(http.MethodPost, "/v1/spaces/{name}/classes", "register-classes", "Assign numbers to object classes", "Spaces", api.RoleViewer),
+		"Appends the classes and keypoints that are new to the space. Numbers never change, so all COCO and YOLO",
+		"exports of a space agree. Send an empty list to read the classes.")
 }
 
-type classesOf struct {
+type spaceRequest[T any] struct {
 	Name string `path:"name" doc:"The space" example:"shapes"`
-	Body api.Classes
+	Body T
 }
 
-func (c *routes) registerClasses(ctx context.Context, in *classesOf) (out api.Classes, err error) {
+func (c *routes) registerClasses(ctx context.Context, in *spaceRequest[api.Classes]) (out api.Classes, err error) {
 	if _, _, err := c.latestSpace(in.Name, 0); err != nil {
 		return out, err
 	}
@@ -98,11 +98,10 @@ func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, err
 }
 
 func (c *routes) listSpaces(ctx context.Context, _ *struct{}) (out api.SpaceList, _ error) {
-	out.Spaces = []api.Defined{}
 	c.View(ctx, func(s *state.State) {
-		for _, v := range s.Spaces() {
-			out.Spaces = append(out.Spaces, api.Defined{Name: v.Space.Name, Version: v.Space.Version, Owner: v.Space.Owner})
-		}
+		out.Spaces = lists.Map(s.Spaces(), func(v state.SpaceVersion) api.Defined {
+			return api.Defined{Name: v.Space.Name, Version: v.Space.Version, Owner: v.Space.Owner}
+		})
 	})
 	return out, nil
 }
