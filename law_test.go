@@ -185,7 +185,7 @@ var law = map[string]struct {
 	"internal/cli/outcomes":   {hone: []string{"loop", "api"}},
 	"internal/cli/draft":      {hone: []string{"loop", "spec", "api", "internal/humanize"}},
 	// internal/cli/worker is wiring, like internal/server, for two programs.
-	"internal/cli/worker":           {hone: []string{"api", "examples/shapes", "internal/child", "internal/gpu", "gpuworker", "loop", "program"}, modules: []string{"github.com/urfave/cli/v2"}},
+	"internal/cli/worker":           {hone: []string{"api", "examples/shapes", "internal/child", "internal/gpu", "internal/humanize", "gpuworker", "loop", "program"}, modules: []string{"github.com/urfave/cli/v2"}},
 	"cmd/honeworker":                {hone: []string{"api", "internal/cli/worker"}, modules: []string{"github.com/urfave/cli/v2"}},
 	"internal/cli/request":          {hone: []string{"loop", "spec", "api", "internal/humanize"}},
 	"internal/cli/importing":        {hone: []string{"loop", "spec", "api", "internal/humanize", "internal/cli/importing/folder", "internal/annotation", "internal/imagefile", "internal/quality/neighbours"}, modules: []string{"golang.org/x/image/", "golang.org/x/sync/"}},

@@ -18,6 +18,7 @@ import (
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/worker"
 	"hone/internal/server"
+	"hone/internal/wait"
 )
 
 // Command returns `hone demo`.
@@ -185,11 +186,7 @@ func (d *demo) makeDir() (err error) {
 
 // campaigns submits the demo's documents, runs both training jobs to completion and returns the result.
 func (d *demo) campaigns(ctx context.Context) (*Result, error) {
-	documents, err := d.documents()
-	if err != nil {
-		return nil, err
-	}
-	if err := documents.put(ctx, d.client); err != nil {
+	if err := d.submit(ctx); err != nil {
 		return nil, err
 	}
 	arms := []string{ArmLoop, ArmUniform}
@@ -251,9 +248,7 @@ func (d *demo) watch(ctx context.Context) error {
 		if !running {
 			return nil
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, tick.C) {
 			return context.Cause(ctx)
 		}
 	}

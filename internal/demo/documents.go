@@ -14,13 +14,6 @@ import (
 	"hone/internal/lists"
 )
 
-// demoDocuments are the documents that the demo submits, written as a user would write them.
-type demoDocuments struct {
-	space     []byte
-	policies  [][]byte
-	campaigns [][]byte
-}
-
 const policyDocument = `# The demo's {{.Name}} policy: every setting it does not name has its default.
 name: {{.Name}}
 strategy: {{.Name}}
@@ -62,34 +55,43 @@ evaluation:
 gates: [format, blank]
 `
 
-func (d *demo) documents() (demoDocuments, error) {
-	out := demoDocuments{space: shapes.SpaceDocument}
+// submit stores the demo's space and policies, and creates its campaigns.
+func (d *demo) submit(ctx context.Context) error {
+	if _, err := d.client.PutSpace(ctx, shapes.SpaceDocument); err != nil {
+		return fmt.Errorf("put space: %w", err)
+	}
 	for _, strategy := range []string{"hone", "uniform"} {
 		policy, err := fill(policyDocument, map[string]any{"Name": strategy, "Rows": shapes.MinimumRows, "Support": shapes.MinimumSupport})
-		if err != nil {
-			return out, err
+		if err == nil {
+			_, err = d.client.PutPolicy(ctx, policy, api.Because{})
 		}
-		out.policies = append(out.policies, policy)
+		if err != nil {
+			return fmt.Errorf("put policy: %w", err)
+		}
 	}
-	var pinned []string
-	for _, slice := range shapes.Learnable() {
-		predicates := lists.Map(slices.Sorted(maps.Keys(slice)), func(factor string) string { return factor + ": " + slice[factor] })
-		pinned = append(pinned, strings.Join(predicates, ", "))
-	}
-	exam, err := fill(examDocument, map[string]any{"Seed": d.seed + shapes.ExamSeed, "Target": d.size.ExamTarget, "Pinned": pinned, "Count": d.size.Pinned})
-	if err != nil {
-		return out, err
-	}
-	out.campaigns = append(out.campaigns, exam)
+	pinned := lists.Map(shapes.Learnable(), func(slice map[string]string) string {
+		return strings.Join(lists.Map(slices.Sorted(maps.Keys(slice)), func(factor string) string { return factor + ": " + slice[factor] }), ", ")
+	})
+	err := d.create(ctx, examDocument, map[string]any{"Seed": d.seed + shapes.ExamSeed, "Target": d.size.ExamTarget, "Pinned": pinned, "Count": d.size.Pinned})
 	for _, arm := range []struct{ name, policy string }{{ArmLoop, "hone"}, {ArmUniform, "uniform"}} {
-		document, err := fill(armDocument, map[string]any{"Name": arm.name, "Policy": arm.policy, "Seed": d.seed,
-			"Samples": d.size.Rounds * d.size.Samples, "Rounds": d.size.Rounds})
-		if err != nil {
-			return out, err
+		if err == nil {
+			err = d.create(ctx, armDocument, map[string]any{"Name": arm.name, "Policy": arm.policy, "Seed": d.seed,
+				"Samples": d.size.Rounds * d.size.Samples, "Rounds": d.size.Rounds})
 		}
-		out.campaigns = append(out.campaigns, document)
 	}
-	return out, nil
+	return err
+}
+
+// create creates a campaign from the template of its document.
+func (d *demo) create(ctx context.Context, document string, with any) error {
+	campaign, err := fill(document, with)
+	if err == nil {
+		_, err = d.client.CreateCampaign(ctx, campaign)
+	}
+	if err != nil {
+		return fmt.Errorf("create campaign: %w", err)
+	}
+	return nil
 }
 
 func fill(document string, with any) ([]byte, error) {
@@ -100,21 +102,4 @@ func fill(document string, with any) ([]byte, error) {
 	var b bytes.Buffer
 	err = t.Execute(&b, with)
 	return b.Bytes(), err
-}
-
-func (o demoDocuments) put(ctx context.Context, client *api.Client) error {
-	if _, err := client.PutSpace(ctx, o.space); err != nil {
-		return fmt.Errorf("put space: %w", err)
-	}
-	for _, policy := range o.policies {
-		if _, err := client.PutPolicy(ctx, policy, api.Because{}); err != nil {
-			return fmt.Errorf("put policy: %w", err)
-		}
-	}
-	for _, campaign := range o.campaigns {
-		if _, err := client.CreateCampaign(ctx, campaign); err != nil {
-			return fmt.Errorf("create campaign: %w", err)
-		}
-	}
-	return nil
 }

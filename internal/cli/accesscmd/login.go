@@ -17,6 +17,7 @@ import (
 	"hone/internal/ca"
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/worker"
+	"hone/internal/wait"
 )
 
 // LoginCommand returns `hone login`.
@@ -76,9 +77,7 @@ func login(c *cli.Context) error {
 	fmt.Fprintf(c.App.ErrWriter, "confirm the code %q at this address:\n", begun.UserCode)
 	launch(c, begun.URL)
 	for interval := max(begun.Interval, 1); ; { // the provider ends a flow that has expired
-		select {
-		case <-time.After(time.Duration(interval) * time.Second):
-		case <-c.Context.Done():
+		if !wait.Sleep(c.Context, time.Duration(interval)*time.Second) {
 			return c.Context.Err()
 		}
 		switch step, err := client.SignOn(c.Context, api.SignOn{Flow: begun.Flow}); {

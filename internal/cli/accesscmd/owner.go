@@ -38,11 +38,8 @@ Examples:
 
 func listOwners(c *cli.Context) error {
 	owners, err := cmdutil.NewClient(c).Owners(c.Context)
-	if err != nil {
-		return err
-	}
-	return cmdutil.Show(c, api.OwnershipList{Owners: cmdutil.OrEmpty(owners)}, func(w io.Writer) {
-		cmdutil.WriteList(w, []string{"KIND", "NAME", "OWNER"}, owners, func(o api.Ownership) []string {
+	return cmdutil.ShowResult(c, api.OwnershipList{Owners: cmdutil.OrEmpty(owners)}, err, func(w io.Writer, list *api.OwnershipList) {
+		cmdutil.WriteList(w, []string{"KIND", "NAME", "OWNER"}, list.Owners, func(o api.Ownership) []string {
 			return []string{o.Kind, o.Name, o.Owner}
 		})
 	})

@@ -177,10 +177,7 @@ func applyTokens(c *cli.Context, path string) error {
 		return &loop.Error{Field: path, Problem: problem, Remedy: "hone token create NAME --role ROLE --save FILE writes such a file"}
 	}
 	registered, err := cmdutil.NewClient(c).CreateTokens(c.Context, tokens...)
-	if err != nil {
-		return err
-	}
-	return showTokens(c, registered)
+	return showTokens(c, registered, err)
 }
 
 func recoverToken(c *cli.Context) error {
@@ -199,10 +196,7 @@ func recoverToken(c *cli.Context) error {
 
 func listTokens(c *cli.Context) error {
 	tokens, err := cmdutil.NewClient(c).Tokens(c.Context)
-	if err != nil {
-		return err
-	}
-	return showTokens(c, slices.DeleteFunc(tokens, func(t api.TokenInfo) bool { return t.State != "active" && !c.Bool("all") }))
+	return showTokens(c, slices.DeleteFunc(tokens, func(t api.TokenInfo) bool { return t.State != "active" && !c.Bool("all") }), err)
 }
 
 func revokeToken(c *cli.Context, nameOrID string) error {
@@ -214,14 +208,11 @@ func revokeToken(c *cli.Context, nameOrID string) error {
 		nameOrID = token.ID
 	}
 	revoked, err := cmdutil.NewClient(c).RevokeToken(c.Context, nameOrID, api.Steer{Reason: c.String("reason")})
-	if err != nil {
-		return err
-	}
-	return showTokens(c, revoked)
+	return showTokens(c, revoked, err)
 }
 
-func showTokens(c *cli.Context, tokens []api.TokenInfo) error {
-	return cmdutil.Show(c, api.TokenList{Tokens: cmdutil.OrEmpty(tokens)}, func(w io.Writer) { WriteTokens(w, tokens) })
+func showTokens(c *cli.Context, tokens []api.TokenInfo, err error) error {
+	return cmdutil.ShowResult(c, api.TokenList{Tokens: cmdutil.OrEmpty(tokens)}, err, func(w io.Writer, list *api.TokenList) { WriteTokens(w, list.Tokens) })
 }
 
 // WriteTokens prints a table of tokens.

@@ -34,21 +34,15 @@ func writeGaps(w io.Writer, g *api.Gaps) {
 	if len(g.Sources) > 0 {
 		deployment = "as observed (source: " + humanize.Printable(strings.Join(g.Sources, ", ")) + ")"
 	}
-	samples := "training samples"
-	if g.Samples == 1 {
-		samples = "training sample"
-	}
-	fmt.Fprintf(w, "Deployment is %s. Campaign %s has %s %s", deployment, g.Campaign, humanize.Thousands(g.Samples), samples)
+	fmt.Fprintf(w, "Deployment is %s. Campaign %s has %s training %s", deployment, g.Campaign, humanize.Thousands(g.Samples), humanize.Plural(g.Samples, "sample"))
 	if g.Boosted > 0 {
 		fmt.Fprintf(w, ", %s of them for failing slices", humanize.Percent(g.Boosted))
 	}
 	fmt.Fprintf(w, ".\n\nWhich scenarios are under-represented?\n")
-	var rows [][]string
-	for _, u := range g.Underrepresented {
-		rows = append(rows, []string{"  " + humanize.Printable(u.Name), humanize.Percent(u.Deployment), cmdutil.Share(u.Made), cmdutil.Share(u.Evaluated)})
-	}
-	if len(rows) > 0 {
-		cmdutil.WriteTable(w, []string{"  slice", "deployment", "made", "evaluated"}, rows)
+	if len(g.Underrepresented) > 0 {
+		cmdutil.WriteList(w, []string{"  slice", "deployment", "made", "evaluated"}, g.Underrepresented, func(u api.Underrepresented) []string {
+			return []string{"  " + humanize.Printable(u.Name), humanize.Percent(u.Deployment), cmdutil.Share(u.Made), cmdutil.Share(u.Evaluated)}
+		})
 	} else if g.Samples > 0 || g.Examples > 0 {
 		fmt.Fprintln(w, "  None: every scenario seen in deployment has enough samples.")
 	} else {
@@ -56,10 +50,7 @@ func writeGaps(w io.Writer, g *api.Gaps) {
 	}
 	fmt.Fprintf(w, "\nWhich combinations break the model?\n")
 	for i, b := range g.Breaking {
-		line := b.Sentence
-		if b.Of != "" {
-			line = b.Of + ": " + line
-		}
+		line := humanize.Optional("%s: ", b.Of) + b.Sentence
 		if b.Uncertain {
 			line += " Less certain."
 		}
@@ -76,7 +67,7 @@ func writeGaps(w io.Writer, g *api.Gaps) {
 		fmt.Fprintln(w, "  None known.")
 		return
 	}
-	rows = nil
+	var rows [][]string
 	for _, k := range g.Costly {
 		risk := ""
 		if k.Risk >= 1.1 || k.Risk <= .9 {

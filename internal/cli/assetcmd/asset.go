@@ -39,10 +39,7 @@ func listCommand() *cli.Command {
 			&cli.StringFlag{Name: "where", Usage: whereUsage, DefaultText: "all"},
 			&cli.UintFlag{Name: "limit", Value: 100, Usage: "list at most `N` assets; 0 lists all"},
 		},
-		Action: func(c *cli.Context) error {
-			if _, err := cmdutil.Arguments(c); err != nil {
-				return err
-			}
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			client := cmdutil.NewClient(c)
 			status, err := client.Status(c.Context)
 			if err != nil {
@@ -65,7 +62,7 @@ func listCommand() *cli.Command {
 				all = append(all, a)
 			}
 			return cmdutil.Show(c, all, func(w io.Writer) { writeAssets(w, all) })
-		},
+		}),
 	}
 }
 
@@ -119,10 +116,7 @@ Examples:
 			}
 			asked := api.WithdrawAssets{Digests: digests, Samples: c.Bool("samples"), Delete: c.Bool("delete"), DryRun: c.Bool("dry-run"), Steer: cmdutil.AuditInfo(c)}
 			out, err := client.WithdrawAssets(c.Context, asked)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, out, func(w io.Writer) { writeWithdrawn(w, &asked, &out) })
+			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.AssetsWithdrawn) { writeWithdrawn(w, &asked, out) })
 		},
 	}
 }
@@ -180,7 +174,5 @@ func writeWithdrawn(w io.Writer, asked *api.WithdrawAssets, out *api.AssetsWithd
 	if asked.Delete && !asked.DryRun {
 		fmt.Fprintln(w, "The assets are deleted. To remove their bytes from the lake now: hone lake gc --replace-snapshots")
 	}
-	if len(out.Versions) > 0 {
-		fmt.Fprintf(w, "advisory on %s\n", strings.Join(out.Versions, ", "))
-	}
+	cmdutil.WriteOptional(w, "advisory on %s\n", out.Versions...)
 }

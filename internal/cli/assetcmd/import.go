@@ -56,7 +56,7 @@ Examples:
 			&cli.DurationFlag{Name: "timeout", Value: 30 * time.Minute, Usage: "give up a download after `TIME`"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "check the assets, and import nothing"},
 		},
-		Action: runImport,
+		Action: cmdutil.OneArg("FOLDER|ARCHIVE|TABLE|FILE", runImport),
 	}
 }
 
@@ -97,11 +97,7 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 	return o, license.CheckList("--allow-license", o.Allowed)
 }
 
-func runImport(c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "FOLDER|ARCHIVE|TABLE|FILE")
-	if err != nil {
-		return err
-	}
+func runImport(c *cli.Context, path string) error {
 	o, err := importOptions(c)
 	if err != nil {
 		return err
@@ -111,12 +107,12 @@ func runImport(c *cli.Context) error {
 		return err
 	}
 	defer os.RemoveAll(scratch)
-	items, unknown, err := findItems(c, args[0], scratch)
+	items, unknown, err := findItems(c, path, scratch)
 	if err != nil {
 		return err
 	}
 	if len(items) == 0 {
-		return &loop.Error{Field: args[0], Problem: "it has no file of a known format", Remedy: "--kind imports files of any format"}
+		return &loop.Error{Field: path, Problem: "it has no file of a known format", Remedy: "--kind imports files of any format"}
 	}
 	bar := cmdutil.NewProgressBar(c.App.ErrWriter, "assets", int64(len(items)))
 	var received atomic.Int64

@@ -69,17 +69,13 @@ samples score higher. Every asset is tested, and about one in twenty listed asse
 Example:
    hone asset rank picks`,
 		Flags: []cli.Flag{&cli.UintFlag{Name: "top", Value: 20, Usage: "show at most `N` assets in each list"}},
-		Action: func(c *cli.Context) error {
-			args, err := cmdutil.Arguments(c, "CAMPAIGN")
-			if err != nil {
-				return err
-			}
-			ranking, err := rank(c, cmdutil.NewClient(c), args[0])
+		Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+			ranking, err := rank(c, cmdutil.NewClient(c), campaign)
 			if err != nil {
 				return err
 			}
 			return cmdutil.Show(c, ranking, func(w io.Writer) { ranking.write(w, int(min(c.Uint("top"), math.MaxInt32))) })
-		},
+		}),
 	}
 }
 
@@ -173,12 +169,10 @@ func (r *Ranking) write(w io.Writer, top int) {
 			fmt.Fprintln(w)
 		}
 		fmt.Fprintf(w, "%s: %s of %s with %s.\n", list.what, humanize.Thousands(len(list.effects)), humanize.Thousands(list.tested), list.with)
-		var rows [][]string
-		for _, e := range list.effects[:min(top, len(list.effects))] {
-			rows = append(rows, []string{e.Factor, humanize.Printable(e.Name), humanize.Thousands(e.Samples), humanize.Percent(e.Mean), humanize.Percent(e.Expected), fmt.Sprintf("%.2g", e.Q)})
-		}
-		if len(rows) > 0 {
-			cmdutil.WriteTable(w, []string{"factor", "asset", "samples", list.mean, list.expected, "q"}, rows)
+		if shown := list.effects[:min(top, len(list.effects))]; len(shown) > 0 {
+			cmdutil.WriteList(w, []string{"factor", "asset", "samples", list.mean, list.expected, "q"}, shown, func(e Effect) []string {
+				return []string{e.Factor, humanize.Printable(e.Name), humanize.Thousands(e.Samples), humanize.Percent(e.Mean), humanize.Percent(e.Expected), fmt.Sprintf("%.2g", e.Q)}
+			})
 		}
 	}
 }

@@ -88,9 +88,7 @@ func setWebhook(c *cli.Context, name, url string) (err error) {
 	}
 	return cmdutil.Show(c, shown, func(w io.Writer) {
 		fmt.Fprintf(w, "webhook %s is set; try it: hone webhook test %[1]s\n", shown.Name)
-		if shown.Secret != "" {
-			fmt.Fprintf(w, "its signing secret, which is not shown again: %s\n", shown.Secret)
-		}
+		cmdutil.WriteOptional(w, "its signing secret, which is not shown again: %s\n", shown.Secret)
 	})
 }
 

@@ -67,8 +67,7 @@ func extendCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			rounds := int(n)
-			to.Samples, to.Rounds = &samples, &rounds
+			to.Samples, to.Rounds = &samples, new(int(n))
 			if text := c.String("money"); text != "" {
 				money, err := strconv.ParseFloat(text, 64)
 				if strings.HasPrefix(text, "+") {
@@ -216,11 +215,7 @@ func stateSince(c *api.Campaign) string {
 	if word := humanize.CampaignState(c.State, c.Halt); s == nil || s.To != word {
 		return word
 	}
-	out := c.State + " since " + cmdutil.UTC(s.At)
-	if s.Author != "" {
-		out += " by " + s.Author
-	}
-	return out
+	return c.State + " since " + cmdutil.UTC(s.At) + humanize.Optional(" by %s", s.Author)
 }
 
 // steeredWhy returns the reason given for the campaign's state, or the stop condition that ended it early.
@@ -256,17 +251,9 @@ func amendment(a *api.Amendment) (text string) {
 		text = "policy set to " + a.Policy
 	default:
 		text = fmt.Sprintf("total set to %s samples in %d rounds", humanize.Thousands(a.Samples), a.Rounds)
-		if a.Money > 0 {
-			text += fmt.Sprintf(", cost limit %.2f", a.Money)
-		}
+		text += humanize.Optional(", cost limit %.2f", a.Money)
 	}
-	if a.Author != "" {
-		text += " by " + a.Author
-	}
-	if a.Reason != "" {
-		text += " (" + a.Reason + ")"
-	}
-	return text
+	return text + humanize.Optional(" by %s", a.Author) + humanize.Optional(" (%s)", a.Reason)
 }
 
 // createCampaign creates a campaign and prints the next steps.

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -87,10 +88,7 @@ func deadlineOf(c *api.Campaign) string {
 	case api.DeadlineMissed:
 		text += ", will be missed"
 	}
-	if c.Completion.Possible != "" {
-		text += "; earliest feasible deadline: " + cmdutil.UTC(c.Completion.Possible)
-	}
-	return text
+	return text + humanize.Optional("; earliest feasible deadline: %s", cmdutil.UTC(c.Completion.Possible))
 }
 
 // endOf formats a campaign's estimated completion time (ETA).

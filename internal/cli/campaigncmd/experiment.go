@@ -127,19 +127,13 @@ func createExperiment(c *cli.Context, path string) error {
 				return fmt.Errorf("arm %s: %w", arm.Name, err)
 			}
 		}
-		put, err := client.CreateCampaign(c.Context, arm.document)
-		if err != nil {
+		if made[i], err = client.CreateCampaign(c.Context, arm.document); err != nil {
 			return fmt.Errorf("arm %s: %w", arm.Name, err)
 		}
-		made[i] = put
 	}
 	return cmdutil.Show(c, made, func(w io.Writer) {
 		for i, put := range made {
-			change := "created"
-			if !put.Created {
-				change = "unchanged"
-			}
-			fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, change, arms[i].Policy, humanize.Thousands(base.Samples), cmdutil.Counted(base.Rounds, "round"))
+			fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, cmdutil.Change(&put), arms[i].Policy, humanize.Thousands(base.Samples), cmdutil.Counted(base.Rounds, "round"))
 			for _, l := range base.LearnFrom {
 				fmt.Fprintf(w, "   train %s.%s on %s@ROUND, evaluate it on %s@ROUND\n", l.ModelLine, arms[i].Name, put.Name, loop.EvaluationSet(put.Name))
 			}
@@ -255,8 +249,7 @@ func writeExperiment(w io.Writer, e *api.Experiment) {
 		fmt.Fprintln(w, verdicts)
 	}
 	for _, note := range e.Notes {
-		fmt.Fprintln(w)
-		cmdutil.Paragraph(w, "", note)
+		cmdutil.NewParagraph(w, note)
 	}
 	for _, u := range e.Uneven {
 		fmt.Fprintf(w, "\nNot directly comparable: %s.\n", humanize.Printable(u))

@@ -155,21 +155,14 @@ func writeRest(w io.Writer, d *api.Decision) {
 		fmt.Fprintf(w, "\nThe base, which is drawn from the whole space, keeps %s of the mixture, %s samples.\n", humanize.Percent(share), humanize.Thousands(base))
 	}
 	if replay != nil {
-		fmt.Fprintln(w)
-		cmdutil.Paragraph(w, "", fmt.Sprintf("Replay, %s samples: %s", humanize.Thousands(replayed), replay.Sentence))
+		cmdutil.NewParagraph(w, fmt.Sprintf("Replay, %s samples: %s", humanize.Thousands(replayed), replay.Sentence))
 	}
 	if coverage != nil {
-		fmt.Fprintln(w)
-		cmdutil.Paragraph(w, "", "Coverage: "+coverage.Sentence)
+		cmdutil.NewParagraph(w, "Coverage: "+coverage.Sentence)
 	}
 	if evaluation > 0 {
-		for i, what := range sources {
-			sources[i] = humanize.Thousands(made[what]) + " " + what
-		}
-		if len(sources) > 6 {
-			sources = append(sources[:6], fmt.Sprintf("and %d more", len(sources)-6))
-		}
-		fmt.Fprintf(w, "For evaluation, never for training: %s.\n", humanize.Printable(strings.Join(sources, ", ")))
+		counted := lists.Map(sources, func(what string) string { return humanize.Thousands(made[what]) + " " + what })
+		fmt.Fprintf(w, "For evaluation, never for training: %s.\n", humanize.Printable(strings.Join(humanize.Few(counted, 6), ", ")))
 	}
 }
 

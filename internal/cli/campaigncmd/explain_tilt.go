@@ -15,8 +15,7 @@ func writeTilt(w io.Writer, heading string, t *api.Tilt) {
 	if t == nil {
 		return
 	}
-	fmt.Fprintln(w)
-	cmdutil.Paragraph(w, "", heading+": "+t.Sentence)
+	cmdutil.NewParagraph(w, heading+": "+t.Sentence)
 	fmt.Fprintln(w)
 	cmdutil.WriteList(w, []string{"LEVEL", "UNTILTED", "TILTED", "MEAN SCORE PERCENTILE"}, t.Extremes(levels), func(l api.TiltedLevel) []string {
 		return []string{l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To), fmt.Sprintf("%.0f", 100*l.Rank)}
@@ -54,17 +53,12 @@ func writeTwins(w io.Writer, twins []api.Twin) {
 	if len(twins) == 0 {
 		return
 	}
-	var rows [][]string
-	for _, t := range twins {
-		name, synthetic := t.Name, "no rows"
-		if t.Of != "" {
-			name += " (" + t.Of + ")"
-		}
+	fmt.Fprint(w, "\nTwin test: does the generator reproduce the failures on real examples?\n\n")
+	cmdutil.WriteList(w, []string{"SLICE", "REAL FAILURES", "SYNTHETIC FAILURES", "VERDICT"}, twins, func(t api.Twin) []string {
+		synthetic := "no rows"
 		if t.SyntheticRows > 0 {
 			synthetic = fmt.Sprintf("%s of %.0f", humanize.Percent(t.SyntheticRate), t.SyntheticRows)
 		}
-		rows = append(rows, []string{name, fmt.Sprintf("%s of %.0f", humanize.Percent(t.RealRate), t.RealRows), synthetic, t.Verdict})
-	}
-	fmt.Fprint(w, "\nTwin test: does the generator reproduce the failures on real examples?\n\n")
-	cmdutil.WriteTable(w, []string{"SLICE", "REAL FAILURES", "SYNTHETIC FAILURES", "VERDICT"}, rows)
+		return []string{t.Name + humanize.Optional(" (%s)", t.Of), fmt.Sprintf("%s of %.0f", humanize.Percent(t.RealRate), t.RealRows), synthetic, t.Verdict}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -104,8 +105,7 @@ func writeBought(w io.Writer, f *api.Forecast) {
 		if len(s.Slice) > 0 || s.Gain == nil || s.Now == nil || s.Then == nil || f.Cost == nil {
 			continue
 		}
-		fmt.Fprintln(w)
-		cmdutil.Paragraph(w, "", fmt.Sprintf("The next %s buy about %.2f points: from %s to %s failures of %s (%.2f to %.2f points less).", f.Cost.Text(),
+		cmdutil.NewParagraph(w, fmt.Sprintf("The next %s buy about %.2f points: from %s to %s failures of %s (%.2f to %.2f points less).", f.Cost.Text(),
 			100*s.Gain.Expected, humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected), s.Learned(), 100*s.Gain.Lower, 100*s.Gain.Upper))
 	}
 }
@@ -133,8 +133,7 @@ func writeUnlearnable(w io.Writer, list []api.SliceForecast, most int) {
 		if s.Outlook != loop.Unlearnable {
 			continue
 		}
-		fmt.Fprintln(w)
-		cmdutil.Paragraph(w, "", s.Sentence)
+		cmdutil.NewParagraph(w, s.Sentence)
 		for _, e := range s.Examples[:min(len(s.Examples), most)] {
 			fmt.Fprintf(w, "   %s\n", humanize.Printable(strings.Join(strings.Fields(e.EvalSet+" "+e.Example+" "+cmp.Or(e.URI, e.Sample)), " ")))
 		}
@@ -142,20 +141,17 @@ func writeUnlearnable(w io.Writer, list []api.SliceForecast, most int) {
 }
 
 func writeForecastGrid(w io.Writer, list []api.SliceForecast) {
-	lines := map[string]bool{}
-	for _, s := range list {
-		lines[s.Learned()] = true
-	}
+	mixed := slices.ContainsFunc(list, func(s api.SliceForecast) bool { return s.Learned() != list[0].Learned() })
 	rows := make([][]string, len(list))
 	for i, s := range list {
 		name := s.Name
-		if len(lines) > 1 {
+		if mixed {
 			name += " (" + s.Learned() + ")"
 		}
 		rows[i] = []string{name, cmdutil.Digits(s.Samples), "", "+" + cmdutil.Digits(s.More), "", "", string(s.Outlook)}
 		if s.Now != nil && s.Then != nil && s.Best != nil {
 			rows[i][2], rows[i][4] = humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected)
-			rows[i][5] = fmt.Sprintf("%s (%s to %s)", humanize.Percent(s.Best.Expected), humanize.Percent(s.Best.Lower), humanize.Percent(s.Best.Upper))
+			rows[i][5] = cmdutil.Interval(s.Best.Expected, s.Best.Lower, s.Best.Upper)
 		}
 	}
 	cmdutil.WriteTable(w, []string{"SLICE", "SAMPLES", "FAILS NOW", "MORE", "THEN", "AFTER 1,000 TARGETED", "OUTLOOK"}, rows)
@@ -176,8 +172,7 @@ func writeOutlook(c *cli.Context, w io.Writer, name string) {
 		return
 	}
 	if text := spentText(f.Spent); text != "" {
-		fmt.Fprintln(w)
-		cmdutil.Paragraph(w, "", text)
+		cmdutil.NewParagraph(w, text)
 	}
 	var shown []api.SliceForecast
 	for _, s := range f.Slices {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -122,11 +121,7 @@ func summary(first bool, changes []loop.PolicyChange) string {
 	case len(changes) == 0:
 		return "nothing"
 	}
-	parts := lists.Map(changes[:min(most, len(changes))], loop.PolicyChange.String)
-	if more := len(changes) - most; more > 0 {
-		parts = append(parts, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(parts, "; ")
+	return strings.Join(humanize.Few(lists.Map(changes, loop.PolicyChange.String), most), "; ")
 }
 
 func policyDiffCommand() *cli.Command {
@@ -227,11 +222,7 @@ func policyRollbackCommand() *cli.Command {
 
 // fraction parses a share such as 10% or .1.
 func fraction(flag, s string) (float64, error) {
-	number, percent := strings.CutSuffix(strings.TrimSpace(s), "%")
-	share, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
-	if percent {
-		share /= 100
-	}
+	share, err := humanize.ParseShare(s)
 	if err != nil || !(share > 0 && share < 1) {
 		return 0, cmdutil.UsageError("--%s is a share, as in 10%% or 0.1, not %q", flag, s)
 	}

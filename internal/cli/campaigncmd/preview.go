@@ -58,10 +58,7 @@ func writePreview(w io.Writer, p *api.Preview) {
 		cost := api.Cost{Money: m, Currency: p.Price.Currency}
 		price += ": about " + cost.Text()
 	}
-	change := cmdutil.Share(p.Change)
-	if change != "" {
-		change += " of the mixture differs from the previous round's, counting boosts, tilt and replay"
-	}
+	change := humanize.Optional("%s of the mixture differs from the previous round's, counting boosts, tilt and replay", cmdutil.Share(p.Change))
 	cmdutil.WriteFields(w,
 		"round", fmt.Sprintf("%d of campaign %s", p.Round, p.Campaign),
 		"state", standing,
@@ -106,11 +103,7 @@ func proposedBy(p *api.Preview) string {
 	if p.Standing != "proposed" || p.Proposal == nil {
 		return ""
 	}
-	out := cmdutil.UTC(p.Proposal.At) + " by " + p.Proposal.Author
-	if p.Proposal.Reason != "" {
-		out += ": " + p.Proposal.Reason
-	}
-	return out
+	return cmdutil.UTC(p.Proposal.At) + " by " + p.Proposal.Author + humanize.Optional(": %s", p.Proposal.Reason)
 }
 
 // minLevelChange is the smallest change in a level's share that is shown.
@@ -158,11 +151,7 @@ func writeGuards(w io.Writer, round int, g *api.Guards) {
 		"evidence", "at least "+humanize.Thousands(g.MinimumRows)+" rows, or no slice is boosted",
 	)
 	for _, p := range g.Protected {
-		text := fmt.Sprintf("%s is protected by the space: at least %s", p.Name, humanize.Percent(p.Share))
-		if p.Reason != "" {
-			text += " (" + p.Reason + ")"
-		}
-		cmdutil.Paragraph(w, "  ", text+".")
+		cmdutil.Paragraph(w, "  ", fmt.Sprintf("%s is protected by the space: at least %s%s.", p.Name, humanize.Percent(p.Share), humanize.Optional(" (%s)", p.Reason)))
 	}
 	for _, o := range g.Pins {
 		cmdutil.Paragraph(w, "  ", fmt.Sprintf("Pinned at %s: %s.", humanize.Percent(o.Share), o.Describe()))

@@ -132,7 +132,7 @@ func amendCommand() *cli.Command {
 				return cmdutil.UsageError("%s needs --share or --ban, and not both (see %s --help)", c.Command.HelpName, c.Command.HelpName)
 			}
 			override := loop.Override{Slice: slice}
-			amend := api.Amend{}
+			var amend api.Amend
 			if c.Bool("ban") {
 				amend.Bans = []loop.Override{override}
 			} else {
@@ -185,14 +185,7 @@ func proposalState(p *api.Proposal) string {
 	if r == nil {
 		return "waiting for approval"
 	}
-	out := p.State + " at " + cmdutil.UTC(r.At)
-	if r.Author != "" {
-		out += " by " + r.Author
-	}
-	if r.Reason != "" {
-		out += ": " + r.Reason
-	}
-	return out
+	return p.State + " at " + cmdutil.UTC(r.At) + humanize.Optional(" by %s", r.Author) + humanize.Optional(": %s", r.Reason)
 }
 
 func writeShares(w io.Writer, changes []api.ShareChange) {

@@ -134,8 +134,5 @@ func evidence(r *api.Round) string {
 
 // ofWhichFailed returns the clause that gives the failure rate of a decision's evidence, or "" if it is not known.
 func ofWhichFailed(d *api.Decision) string {
-	if rate := humanize.FailureRate(d.FailureRate); rate != "" {
-		return ", of which " + rate + " failed"
-	}
-	return ""
+	return humanize.Optional(", of which %s failed", humanize.FailureRate(d.FailureRate))
 }

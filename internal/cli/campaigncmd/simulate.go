@@ -112,10 +112,7 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 		rows = append(rows, []string{"cost", amount(t.Money.From, s.Currency), amount(t.Money.To, s.Currency), proportion(*t.Money)})
 	}
 	for _, y := range of.Yields {
-		what := fmt.Sprintf("yield of round %d: samples that are hard for %s", of.Round, y.ModelLine)
-		if y.Task != "" {
-			what += " at " + y.Task
-		}
+		what := fmt.Sprintf("yield of round %d: samples that are hard for %s", of.Round, y.ModelLine) + humanize.Optional(" at %s", y.Task)
 		row := []string{what, "not known", "not known", ""}
 		if y.From != nil {
 			row[1] = cmdutil.Interval(y.From.Expected, y.From.Lower, y.From.Upper)
@@ -138,8 +135,7 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 	}
 	cmdutil.WriteTable(w, []string{"", now, s.Candidate, "CHANGE"}, rows)
 	if len(of.Yields) > 0 {
-		fmt.Fprintln(w)
-		cmdutil.Paragraph(w, "", "Yield is the share of the round's samples that today's model would get wrong. A higher yield means more samples to learn from; it says nothing of the accuracy of the next model.")
+		cmdutil.NewParagraph(w, "Yield is the share of the round's samples that today's model would get wrong. A higher yield means more samples to learn from; it says nothing of the accuracy of the next model.")
 	}
 }
 
@@ -185,12 +181,11 @@ func writeMovedSlices(w io.Writer, s *api.Simulation) {
 		}
 	}
 	fmt.Fprint(w, "\nSamples by slice (FAILS: the newest model's failure rate, given at least 30 rows; ALL: including samples from other components):\n\n")
-	rows := [][]string{}
-	for _, k := range list[:min(most, len(list))] {
-		rows = append(rows, append([]string{k.Name, fails[k.Name], cmdutil.Whole(k.Quota.From), cmdutil.Whole(k.Quota.To), change(k.Quota), cmdutil.Whole(k.Samples.From), cmdutil.Whole(k.Samples.To)},
-			movedCost(s, k.Seconds, k.Money)...))
-	}
-	cmdutil.WriteTable(w, append([]string{"SLICE", "FAILS", "OWN", "WOULD BE", "CHANGE", "ALL", "WOULD BE"}, costHeader(s)...), rows)
+	header := append([]string{"SLICE", "FAILS", "OWN", "WOULD BE", "CHANGE", "ALL", "WOULD BE"}, costHeader(s)...)
+	cmdutil.WriteList(w, header, list[:min(most, len(list))], func(k api.SimulatedSlice) []string {
+		return append([]string{k.Name, fails[k.Name], cmdutil.Whole(k.Quota.From), cmdutil.Whole(k.Quota.To), change(k.Quota), cmdutil.Whole(k.Samples.From), cmdutil.Whole(k.Samples.To)},
+			movedCost(s, k.Seconds, k.Money)...)
+	})
 	if more := len(list) - most; more > 0 {
 		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.Counted(more, "more slice"))
 	}

@@ -99,10 +99,7 @@ func failureName(f *api.Failure) string {
 	if f.Made != "" && f.Example == f.Sample {
 		return f.Made
 	}
-	if f.Object != "" {
-		return f.Example + "/" + f.Object
-	}
-	return f.Example
+	return f.Example + humanize.Optional("/%s", f.Object)
 }
 
 // failureLocation returns the URI posted with a failure, or else the sample's path on the server.

@@ -33,11 +33,15 @@ func PutCommand(what, more string, flags []cli.Flag, put func(c *cli.Context, te
 
 // WritePut prints the version that an upload created or found unchanged.
 func WritePut(w io.Writer, what string, made *api.Put) {
-	change := "created"
-	if !made.Created {
-		change = "unchanged"
+	fmt.Fprintf(w, "%s %s@%d %s\n%s", what, made.Name, made.Version, Change(made), made.Assets)
+}
+
+// Change returns the word for the effect of a put.
+func Change(made *api.Put) string {
+	if made.Created {
+		return "created"
 	}
-	fmt.Fprintf(w, "%s %s@%d %s\n%s", what, made.Name, made.Version, change, made.Assets)
+	return "unchanged"
 }
 
 // ShowCommand returns the show subcommand for what, which is "space" or "policy".

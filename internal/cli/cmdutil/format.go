@@ -82,3 +82,15 @@ func Difference(x float64) string {
 	}
 	return ""
 }
+
+// NewParagraph writes an empty line, and then text as a [Paragraph].
+func NewParagraph(w io.Writer, text string) {
+	fmt.Fprintln(w)
+	Paragraph(w, "", text)
+}
+
+// WriteOptional writes format with the texts, separated by commas, as its one argument. Without any text it writes
+// nothing.
+func WriteOptional(w io.Writer, format string, texts ...string) {
+	fmt.Fprint(w, humanize.Optional(format, strings.Join(texts, ", ")))
+}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
@@ -134,25 +133,15 @@ func WriteFields(w io.Writer, pairs ...string) {
 	}
 }
 
-// UTC formats a server timestamp to the second. It uses UTC, marked by Z, like the dates in documents and in all
-// server messages.
-func UTC(at string) string {
-	t, err := time.Parse(time.RFC3339Nano, at)
-	if err != nil {
-		return at
-	}
-	return t.UTC().Format("2006-01-02 15:04:05Z")
-}
+// UTC is [humanize.UTC].
+func UTC(at string) string { return humanize.UTC(at) }
 
 // ClockLayout is the layout for a time of day in UTC.
 const ClockLayout = "15:04:05Z"
 
 // Counted formats a number with a noun whose plural ends in s.
 func Counted[T int | int64 | uint64](n T, one string) string {
-	if n != 1 {
-		one += "s"
-	}
-	return Digits(n) + " " + one
+	return Digits(n) + " " + humanize.Plural(n, one)
 }
 
 // Digits formats n in decimal, without separators.

@@ -45,9 +45,7 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 		set += ", but different examples of it: not paired"
 	}
 	cmdutil.WriteFields(w, d.A, "trained "+strings.Join(d.Models[0], ", "), d.B, "trained "+strings.Join(d.Models[1], ", "), "evaluation set", set)
-	if d.Verdict != "" {
-		fmt.Fprintf(w, "\n%s\n", d.Verdict)
-	}
+	cmdutil.WriteOptional(w, "\n%s\n", d.Verdict)
 	fmt.Fprintln(w)
 	same, more := 0, 0
 	var rows [][]string
@@ -74,7 +72,6 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 		fmt.Fprint(w, " (--all shows them)\n")
 	}
 	for _, note := range d.Notes {
-		fmt.Fprintln(w)
-		cmdutil.Paragraph(w, "", note)
+		cmdutil.NewParagraph(w, note)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"hone/internal/cli/importing"
 	"hone/internal/cli/tableinput"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/tablefile"
 	"hone/loop"
 	"hone/spec"
@@ -234,12 +235,6 @@ func UnlistedText(unlisted map[string]int64) string {
 	values := slices.SortedFunc(maps.Keys(unlisted), func(a, b string) int {
 		return cmp.Or(cmp.Compare(unlisted[b], unlisted[a]), strings.Compare(a, b))
 	})
-	var shown []string
-	for _, v := range values[:min(len(values), maxUnlistedShown)] {
-		shown = append(shown, fmt.Sprintf("%q %s×", v, humanize.Thousands(unlisted[v])))
-	}
-	if n := len(values) - len(shown); n > 0 {
-		shown = append(shown, fmt.Sprintf("and %d more", n))
-	}
-	return strings.Join(shown, ", ")
+	counted := lists.Map(values, func(v string) string { return fmt.Sprintf("%q %s×", v, humanize.Thousands(unlisted[v])) })
+	return strings.Join(humanize.Few(counted, maxUnlistedShown), ", ")
 }

@@ -117,7 +117,6 @@ func writeGateTilt(w io.Writer, t *report.GateTilt, campaign string) {
 		sentences = append(sentences, "To see real images beside early and late samples: hone report "+campaign)
 	}
 	for _, sentence := range sentences {
-		fmt.Fprintln(w)
-		cmdutil.Paragraph(w, "", humanize.Printable(sentence))
+		cmdutil.NewParagraph(w, humanize.Printable(sentence))
 	}
 }

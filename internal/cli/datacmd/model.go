@@ -44,9 +44,7 @@ func ModelCommand() *cli.Command {
 				printWarnings(c, sealed.Warning)
 				return cmdutil.Show(c, sealed, func(w io.Writer) {
 					fmt.Fprintf(w, "%s@%s sealed with %d rows at sequence %d\n", sealed.ModelLine, sealed.Version, sealed.Rows, sealed.Sequence)
-					if sealed.Partial != "" {
-						fmt.Fprintf(w, "It was evaluated on only part of its evaluation set: %s\n", sealed.Partial)
-					}
+					cmdutil.WriteOptional(w, "It was evaluated on only part of its evaluation set: %s\n", sealed.Partial)
 				})
 			}),
 		}, deletecmd.UnsealCommand(), {

@@ -30,9 +30,7 @@ func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
 	if s.URIs > 0 {
 		fmt.Fprintf(w, "; %s with a uri", humanize.Thousands(s.URIs))
 	}
-	if s.Partial != "" {
-		fmt.Fprintf(w, "\nIt was evaluated on only part of its evaluation set: %s", humanize.Printable(s.Partial))
-	}
+	cmdutil.WriteOptional(w, "\nIt was evaluated on only part of its evaluation set: %s", humanize.Printable(s.Partial))
 	fmt.Fprint(w, "\n\n")
 	if len(s.Sets) > 1 {
 		cmdutil.WriteList(w, []string{"evaluation set", "task", "rows", "fails"}, s.Sets, func(s api.SetSummary) []string {
@@ -54,17 +52,15 @@ func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
 		beyond("below its first", f.Below, f.BelowRate)
 		beyond("above its last", f.Above, f.AboveRate)
 	}
-	var rows [][]string
-	for _, m := range s.Metrics {
-		mean := ""
-		if m.Mean != nil {
-			mean = strings.TrimSpace(fmt.Sprintf("%.4g %s", *m.Mean, m.Unit))
-		}
-		rows = append(rows, []string{m.Metric, shareOf(m.Measured, s.Rows), mean, shareOf(m.Failures, m.Measured)})
-	}
-	if len(rows) > 0 {
+	if len(s.Metrics) > 0 {
 		fmt.Fprintln(w)
-		cmdutil.WriteTable(w, []string{"metric", "measured", "mean", "fails"}, rows)
+		cmdutil.WriteList(w, []string{"metric", "measured", "mean", "fails"}, s.Metrics, func(m api.MetricSummary) []string {
+			mean := ""
+			if m.Mean != nil {
+				mean = strings.TrimSpace(fmt.Sprintf("%.4g %s", *m.Mean, m.Unit))
+			}
+			return []string{m.Metric, shareOf(m.Measured, s.Rows), mean, shareOf(m.Failures, m.Measured)}
+		})
 	}
 }
 

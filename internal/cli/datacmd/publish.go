@@ -3,7 +3,6 @@ package datacmd
 import (
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -72,13 +71,9 @@ func mixture(typed []string) (map[string]float64, error) {
 	mix := map[string]float64{}
 	for _, text := range typed {
 		name, value, _ := strings.Cut(text, "=")
-		number, percent := strings.CutSuffix(strings.TrimSpace(value), "%")
-		share, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
+		share, err := humanize.ParseShare(value)
 		if err != nil || name == "" {
 			return nil, cmdutil.UsageError("--mix is NAME=SHARE, such as real=30%%, not %q", text)
-		}
-		if percent {
-			share /= 100
 		}
 		mix[strings.TrimSpace(name)] = share
 	}

@@ -60,10 +60,7 @@ func SampleCommand() *cli.Command {
 						w.Digests = append(w.Digests, digest)
 					}
 					out, err := cmdutil.NewClient(c).Withdraw(c.Context, w)
-					if err != nil {
-						return err
-					}
-					return cmdutil.Show(c, out, func(to io.Writer) {
+					return cmdutil.ShowResult(c, out, err, func(to io.Writer, out *api.Withdrawn) {
 						switch out.Samples {
 						case 0:
 							fmt.Fprintln(to, "Nothing changed: all were already withdrawn")
@@ -75,9 +72,7 @@ func SampleCommand() *cli.Command {
 						if out.Samples > len(w.Digests) {
 							cmdutil.Paragraph(to, "", "Several samples had the same bytes (--only selects among them): "+strings.Join(out.Names, ", "))
 						}
-						if len(out.Versions) > 0 {
-							fmt.Fprintf(to, "Published versions that contain one and now have an advisory: %s\n", strings.Join(out.Versions, ", "))
-						}
+						cmdutil.WriteOptional(to, "Published versions that contain one and now have an advisory: %s\n", out.Versions...)
 					})
 				},
 			},

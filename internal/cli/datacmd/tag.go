@@ -135,11 +135,8 @@ func tagLearn(c *cli.Context, dataset string) error {
 	if c.IsSet("encoder") {
 		options["encoders"] = namesIn(c, "encoder")
 	}
-	var answer learntTaggers
-	if err := runTagger(c, "learn", options, &answer); err != nil {
-		return err
-	}
-	return cmdutil.Show(c, answer, func(w io.Writer) {
+	answer, err := runTagger[learntTaggers](c, "learn", options)
+	return cmdutil.ShowResult(c, answer, err, func(w io.Writer, answer *learntTaggers) {
 		var rows [][]string
 		for _, f := range answer.Factors {
 			rows = append(rows, []string{f.Factor, humanize.Percent(f.Right), f.View, strings.Join(f.Levels, ", ")})
@@ -151,22 +148,16 @@ func tagLearn(c *cli.Context, dataset string) error {
 
 func tagCheck(c *cli.Context, pictures string) error {
 	options := map[string]any{"pictures": pictures, "tagger": c.String("tagger"), "column": c.String("column"), "count": c.Int("count"), "terminal": c.Bool("terminal"), "port": c.Int("port")}
-	var answer checkedImages
-	if err := runTagger(c, "check", options, &answer); err != nil {
-		return err
-	}
-	return cmdutil.Show(c, answer, func(w io.Writer) {
+	answer, err := runTagger[checkedImages](c, "check", options)
+	return cmdutil.ShowResult(c, answer, err, func(w io.Writer, answer *checkedImages) {
 		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n", answer.Checked, humanize.ShellWord(pictures))
 	})
 }
 
 func tagApply(c *cli.Context, pictures string) error {
 	options := map[string]any{"pictures": pictures, "tagger": c.String("tagger"), "column": c.String("column"), "tags": c.String("tags"), "observations": c.String("observations"), "things": c.Int("things")}
-	var answer taggedImages
-	if err := runTagger(c, "apply", options, &answer); err != nil {
-		return err
-	}
-	return cmdutil.Show(c, answer, func(w io.Writer) { writeApplied(w, &answer) })
+	answer, err := runTagger[taggedImages](c, "apply", options)
+	return cmdutil.ShowResult(c, answer, err, writeApplied)
 }
 
 func writeApplied(w io.Writer, a *taggedImages) {
@@ -194,9 +185,7 @@ func writeApplied(w io.Writer, a *taggedImages) {
 	for _, f := range a.Unclear {
 		fmt.Fprintf(w, "%s has no shares: its level could be identified in only %d checked images.\n", f.Factor, f.Checked)
 	}
-	if a.Tags != "" {
-		fmt.Fprintf(w, "Tags are in %s.\n", humanize.Printable(a.Tags))
-	}
+	cmdutil.WriteOptional(w, "Tags are in %s.\n", humanize.Printable(a.Tags))
 	if a.Observations != "" {
 		fmt.Fprintf(w, "To use this for drift detection and targets: hone observations push %s --space %s --source NAME\n", humanize.ShellWord(a.Observations), cmp.Or(a.Space, "SPACE"))
 	}
@@ -212,10 +201,10 @@ func namesIn(c *cli.Context, flag string) []string {
 
 // runTagger runs the embedded Python tagger and decodes its result. The tagger interacts with the user directly,
 // through standard error and the terminal.
-func runTagger(c *cli.Context, function string, options map[string]any, answer any) error {
+func runTagger[T any](c *cli.Context, function string, options map[string]any) (answer T, _ error) {
 	dir, err := os.MkdirTemp("", "hone-tag-")
 	if err != nil {
-		return err
+		return answer, err
 	}
 	defer os.RemoveAll(dir)
 	for _, source := range []fs.FS{root.Python, root.Tagger} {
@@ -224,16 +213,16 @@ func runTagger(c *cli.Context, function string, options map[string]any, answer a
 			err = os.CopyFS(dir, below)
 		}
 		if err != nil {
-			return fmt.Errorf("tag: %w", err)
+			return answer, fmt.Errorf("tag: %w", err)
 		}
 	}
 	arguments, err := json.Marshal(options)
 	if err != nil {
-		return err
+		return answer, err
 	}
 	python, err := pythonForTags(c)
 	if err != nil {
-		return err
+		return answer, err
 	}
 	// Put the embedded sources first in sys.path: a starter project has a copy of the package without the tagger.
 	const start = "import sys; sys.path.insert(0, sys.argv.pop(1)); from hone.tag.__main__ import main; main()"
@@ -248,11 +237,12 @@ func runTagger(c *cli.Context, function string, options map[string]any, answer a
 	program.Stdin, program.Stdout, program.Stderr = c.App.Reader, &out, c.App.ErrWriter
 	if err := program.Run(); err != nil {
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() > 0 {
-			return cmdutil.SilentExit(exit.ExitCode())
+			return answer, cmdutil.SilentExit(exit.ExitCode())
 		}
-		return fmt.Errorf("tag: %s: %w", python, err)
+		return answer, fmt.Errorf("tag: %s: %w", python, err)
 	}
-	return json.Unmarshal(out.Bytes(), answer)
+	err = json.Unmarshal(out.Bytes(), &answer)
+	return answer, err
 }
 
 // pythonForTags finds a Python with the tagger's dependencies: HONE_PYTHON, the interpreter of the environment

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cli/cmdutil"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -131,9 +132,7 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 			break
 		}
 		v.Samples++
-		for _, m := range s.Members {
-			v.Bytes += int64(len(m.Bytes))
-		}
+		v.Bytes += lists.SumOf(s.Members, func(m loop.Member) int64 { return int64(len(m.Bytes)) })
 	}
 	return v, nil
 }

@@ -2,7 +2,6 @@ package draft
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 
@@ -98,9 +97,9 @@ func (w *writer) factor(f int) {
 		w.line("    when: {%s: %s}", humanize.YAMLText(w.names[when.Factor]), w.set(*when))
 	}
 	if factor.Kind == loop.Numeric {
-		edges := []string{edgeText(factor.Levels[0].Low)}
+		edges := []string{humanize.Edge(factor.Levels[0].Low)}
 		for _, l := range factor.Levels {
-			edges = append(edges, edgeText(l.High))
+			edges = append(edges, humanize.Edge(l.High))
 		}
 		w.line("    edges: [%s]", strings.Join(edges, ", "))
 		if dependence != nil {
@@ -166,7 +165,7 @@ func (w *writer) set(s loop.LevelSet) string {
 func (w *writer) level(f, l int) string {
 	if w.Rows.Space.Factors[f].Kind == loop.Numeric {
 		bin := w.Rows.Space.Factors[f].Levels[l]
-		return humanize.YAMLText("[" + edgeText(bin.Low) + "," + edgeText(bin.High) + ")")
+		return humanize.YAMLText("[" + humanize.Edge(bin.Low) + "," + humanize.Edge(bin.High) + ")")
 	}
 	return humanize.YAMLText(w.levels[f][l])
 }
@@ -212,12 +211,4 @@ func (w *writer) root(f int) int {
 
 func shareTexts(shares []float64) []string {
 	return lists.Map(shares, func(s float64) string { return strconv.FormatFloat(s, 'f', -1, 64) })
-}
-
-// edgeText formats a bin edge as package spec does in bin names.
-func edgeText(v float64) string {
-	if size := math.Abs(v); size != 0 && (size < 1e-6 || size >= 1e15) {
-		return strconv.FormatFloat(v, 'g', -1, 64)
-	}
-	return strconv.FormatFloat(v, 'f', -1, 64)
 }

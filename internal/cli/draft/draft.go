@@ -104,10 +104,7 @@ func levelNames(f *loop.Factor) []string {
 	names, taken := make([]string, len(f.Levels)), make(map[string]bool)
 	for l, level := range f.Levels {
 		name := strings.TrimSpace(humanize.Printable(strings.ToValidUTF8(level.Name, "?")))
-		if len(name) > 120 {
-			name = strings.ToValidUTF8(name[:120], "")
-		}
-		name = cmp.Or(name, "blank")
+		name = cmp.Or(humanize.Clip(name, 120), "blank")
 		if validateNames("a", loop.Level{Name: name}) != nil {
 			name += " value"
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -110,7 +111,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 
 // median returns the median of the measured (non-zero) times, or the default and false if there are none.
 func median(seconds []float64) (float64, bool) {
-	known := slices.DeleteFunc(slices.Clone(seconds), func(s float64) bool { return s == 0 })
+	known := lists.Filter(seconds, func(s float64) bool { return s != 0 })
 	if len(known) == 0 {
 		return defaultSampleSeconds, false
 	}

@@ -8,6 +8,7 @@ import (
 
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 // Limits of the text output; JSON has everything.
@@ -26,10 +27,7 @@ func (r *Report) Write(w io.Writer) {
 			reasons = append(reasons, []string{g.Gate, strconv.Itoa(reason.Samples), reason.Reason, reason.Example})
 		}
 		if more := g.Reasons[min(len(g.Reasons), maxReasons):]; len(more) > 0 {
-			n := 0
-			for _, reason := range more {
-				n += reason.Samples
-			}
+			n := lists.SumOf(more, func(r Reason) int { return r.Samples })
 			reasons = append(reasons, []string{g.Gate, strconv.Itoa(n), cmdutil.Counted(len(more), "other reason"), ""})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/gate"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -87,15 +88,10 @@ type Change struct {
 
 // Report summarises the trial, and evaluates each rule on its own.
 func (t *Trial) Report(rules []Rule) (*Report, error) {
-	r := &Report{Samples: len(t.samples)}
-	for _, s := range t.samples {
-		if slices.ContainsFunc(s.verdicts, func(v verdict) bool { return !v.accepted }) {
-			r.Rejected++
-		}
-	}
-	for i := range t.gates {
-		r.Gates = append(r.Gates, t.gateReport(i))
-	}
+	r := &Report{Samples: len(t.samples), Gates: lists.Tabulate(len(t.gates), t.gateReport)}
+	r.Rejected = lists.Count(t.samples, func(s *judged) bool {
+		return slices.ContainsFunc(s.verdicts, func(v verdict) bool { return !v.accepted })
+	})
 	for _, rule := range rules {
 		change, err := t.change(rule)
 		if err != nil {

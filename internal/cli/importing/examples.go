@@ -17,7 +17,7 @@ type Example struct {
 
 // Count returns the number of examples, without reading their members.
 func (s *Source) Count() (n int64, err error) {
-	for _, err := range s.examples() {
+	for _, err := range s.examples {
 		if err != nil {
 			return 0, err
 		}
@@ -30,7 +30,7 @@ func (s *Source) Count() (n int64, err error) {
 func (s *Source) Examples(space *loop.Space, keep func(name string) bool) iter.Seq2[Example, error] {
 	return func(yield func(Example, error) bool) {
 		i := &Import{Space: space, factors: make([]Factor, len(space.Factors))}
-		for x, err := range s.examples() {
+		for x, err := range s.examples {
 			if err != nil {
 				yield(Example{}, err)
 				return

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -48,18 +47,16 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 		return err
 	}
 	s.noteSplits(f.Examples)
-	s.examples = func() iter.Seq2[*labelledExample, error] {
-		return func(yield func(*labelledExample, error) bool) {
-			for i := range f.Examples {
-				e := &f.Examples[i]
-				x := &labelledExample{id: e.Name, where: humanize.Printable(filepath.Join(s.name, filepath.FromSlash(e.Name))), files: e.Files, values: levels.Of(e.Name)}
-				err := s.readSidecar(x, e.Description(), space, o.Ignore)
-				if err == nil && yolo != nil {
-					err = s.nameClasses(x, yolo)
-				}
-				if !yield(x, err) {
-					return
-				}
+	s.examples = func(yield func(*labelledExample, error) bool) {
+		for i := range f.Examples {
+			e := &f.Examples[i]
+			x := &labelledExample{id: e.Name, where: humanize.Printable(filepath.Join(s.name, filepath.FromSlash(e.Name))), files: e.Files, values: levels.Of(e.Name)}
+			err := s.readSidecar(x, e.Description(), space, o.Ignore)
+			if err == nil && yolo != nil {
+				err = s.nameClasses(x, yolo)
+			}
+			if !yield(x, err) {
+				return
 			}
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"image"
 	"image/png"
 	"io/fs"
-	"iter"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -192,12 +191,10 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 		}
 		examples = append(examples, &labelledExample{id: path, where: path, files: []folder.File{{Path: file(i), Ext: "image.png"}}})
 	}
-	s.examples = func() iter.Seq2[*labelledExample, error] {
-		return func(yield func(*labelledExample, error) bool) {
-			for _, x := range examples {
-				if !yield(x, nil) {
-					return
-				}
+	s.examples = func(yield func(*labelledExample, error) bool) {
+		for _, x := range examples {
+			if !yield(x, nil) {
+				return
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -160,12 +161,9 @@ func (i *Import) addError(err error) {
 
 // validate checks every example without reading its members' contents, and counts samples, bytes and factor values.
 func (i *Import) validate(ctx context.Context) error {
-	i.factors = make([]Factor, len(i.Space.Factors))
-	for f := range i.factors {
-		i.factors[f] = Factor{Name: i.Space.Factors[f].Name, Unlisted: map[string]int64{}}
-	}
+	i.factors = lists.Map(i.Space.Factors, func(f loop.Factor) Factor { return Factor{Name: f.Name, Unlisted: map[string]int64{}} })
 	seen := map[string]bool{}
-	for x, err := range i.source.examples() {
+	for x, err := range i.source.examples {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -262,7 +260,7 @@ func (i *Import) scenario(x *labelledExample, tally bool) map[string]any {
 func (i *Import) send(ctx context.Context, uploaded bool, read func(samples, of int64)) error {
 	i.first, i.count, i.request.Units = 0, 0, nil
 	read(0, i.samples)
-	for x, err := range i.source.examples() {
+	for x, err := range i.source.examples {
 		if err == nil {
 			err = i.add(x)
 		}

@@ -72,7 +72,7 @@ func surveyed(t *testing.T, layout map[string]string, name string, options Optio
 	if err := i.validate(t.Context()); err != nil {
 		return nil, i, err
 	}
-	for x, err := range i.source.examples() {
+	for x, err := range i.source.examples {
 		if err != nil {
 			t.Fatal(err)
 		}

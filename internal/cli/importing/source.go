@@ -91,19 +91,17 @@ type Misfit struct{ problem string }
 func (m *Misfit) Error() string { return m.problem }
 
 // renamed wraps examples so that their members are renamed according to as.
-func renamed(examples func() iter.Seq2[*labelledExample, error], as map[string]string) func() iter.Seq2[*labelledExample, error] {
-	return func() iter.Seq2[*labelledExample, error] {
-		return func(yield func(*labelledExample, error) bool) {
-			for x, err := range examples() {
-				if err == nil {
-					x.files = slices.Clone(x.files)
-					for i, f := range x.files {
-						x.files[i].Ext = cmp.Or(as[f.Ext], f.Ext)
-					}
+func renamed(examples iter.Seq2[*labelledExample, error], as map[string]string) iter.Seq2[*labelledExample, error] {
+	return func(yield func(*labelledExample, error) bool) {
+		for x, err := range examples {
+			if err == nil {
+				x.files = slices.Clone(x.files)
+				for i, f := range x.files {
+					x.files[i].Ext = cmp.Or(as[f.Ext], f.Ext)
 				}
-				if !yield(x, err) {
-					return
-				}
+			}
+			if !yield(x, err) {
+				return
 			}
 		}
 	}
@@ -116,9 +114,9 @@ type Source struct {
 	name string
 	// root contains all files. Neither a symbolic link nor ".." can escape it.
 	root *os.Root
-	// examples yields the same examples in the same order on every call. A *loop.Error concerns one example, and
+	// examples yields the same examples in the same order in every iteration. A *loop.Error concerns one example, and
 	// iteration continues; any other error is fatal.
-	examples func() iter.Seq2[*labelledExample, error]
+	examples iter.Seq2[*labelledExample, error]
 	// LeftOut lists the folder's files that belong to no example. Notes tell the user about guesses that may be wrong.
 	LeftOut, Notes []string
 	// words collects the name parts before the file type in a table's file names, such as seg in x.seg.png. It holds at

@@ -101,17 +101,15 @@ func (s *Source) openRecords(have []string, records iter.Seq2[record, error], sp
 			break
 		}
 	}
-	s.examples = func() iter.Seq2[*labelledExample, error] {
-		return func(yield func(*labelledExample, error) bool) {
-			row := 0
-			for r, err := range records {
-				var x *labelledExample
-				if row++; err == nil {
-					x, err = s.example(r, row, space, *o)
-				}
-				if !yield(x, err) {
-					return
-				}
+	s.examples = func(yield func(*labelledExample, error) bool) {
+		row := 0
+		for r, err := range records {
+			var x *labelledExample
+			if row++; err == nil {
+				x, err = s.example(r, row, space, *o)
+			}
+			if !yield(x, err) {
+				return
 			}
 		}
 	}

@@ -112,10 +112,7 @@ func measureLatest(ctx context.Context, server Measurer, schema, made string, at
 }
 
 func float(cell any) float64 {
-	number, ok := cell.(json.Number)
-	if !ok {
-		return 0
-	}
+	number, _ := cell.(json.Number)
 	x, _ := number.Float64() // the server sends valid numbers
 	return x
 }

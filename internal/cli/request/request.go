@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -93,9 +94,7 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 			d.Gates = append(d.Gates, name)
 		}
 	}
-	for _, s := range samples {
-		d.Make = append(d.Make, wanted{space.Names(s.Slice), s.Count})
-	}
+	d.Make = lists.Map(samples, func(s loop.Request) wanted { return wanted{space.Names(s.Slice), s.Count} })
 	if o.TiltBy != "" {
 		d.TiltBy, d.Hold, d.Samples, d.Make = o.TiltBy, d.Make[0].Where, d.Make[0].Count, nil
 		d.FirstSamples = max(minFirstSamples, d.Samples/20)

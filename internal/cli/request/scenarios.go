@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -81,11 +82,7 @@ func wantedRows(text []byte) (list []byte, rows, uncounted []int, err error) {
 		if err := decoder.Decode(&r); err != nil {
 			return nil, nil, nil, fmt.Errorf("row %d: %w", row, err)
 		}
-		for name, value := range r {
-			if value == nil {
-				delete(r, name)
-			}
-		}
+		maps.DeleteFunc(r, func(_ string, value any) bool { return value == nil })
 		if len(r) == 0 {
 			continue
 		}

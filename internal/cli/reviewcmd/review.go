@@ -91,9 +91,7 @@ func record(c *cli.Context, campaign string, samples []string) error {
 			fmt.Fprintf(w, "; %d withdrawn", out.Withdrawn)
 		}
 		fmt.Fprintln(w)
-		if len(out.Versions) > 0 {
-			fmt.Fprintf(w, "Published versions that now have an advisory: %s\n", strings.Join(out.Versions, ", "))
-		}
+		cmdutil.WriteOptional(w, "Published versions that now have an advisory: %s\n", out.Versions...)
 	})
 }
 

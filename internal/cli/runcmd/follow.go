@@ -66,11 +66,7 @@ func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) stri
 			return text + " is generated; waiting for the training job"
 		}
 	}
-	text += fmt.Sprintf(", %s of %s samples", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
-	if c.Waiting != "" {
-		text += "; waiting for " + c.Waiting
-	}
-	return text
+	return text + fmt.Sprintf(", %s of %s samples", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested)) + humanize.Optional("; waiting for %s", c.Waiting)
 }
 
 // failure returns the error for a campaign that cannot deliver its samples, or nil.

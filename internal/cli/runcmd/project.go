@@ -16,6 +16,7 @@ import (
 
 	"hone/internal/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -154,11 +155,8 @@ func withKeys(document []byte, replace bool, items ...yaml.MapItem) ([]byte, err
 }
 
 // gateFlags returns the gate programs in the form of --gate-cmd.
-func (p *project) gateFlags() (flags []string) {
-	for _, name := range slices.Sorted(maps.Keys(p.Gates)) {
-		flags = append(flags, name+"="+p.Gates[name])
-	}
-	return flags
+func (p *project) gateFlags() []string {
+	return lists.Map(slices.Sorted(maps.Keys(p.Gates)), func(name string) string { return name + "=" + p.Gates[name] })
 }
 
 // withRemedy adds the remedy to an error whose output shows that a Python package is missing.

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"hone/internal/lists"
 )
 
 // sources holds the digests of a project's documents and scripts, by path. Other files do not count, because the
@@ -73,10 +75,9 @@ func (s sources) fingerprint() string {
 
 // edited returns one of the files that have changed since they were read, or "".
 func (s sources) edited() string {
-	for _, name := range slices.Sorted(maps.Keys(s)) {
-		if text, err := os.ReadFile(name); err != nil || sha256.Sum256(text) != s[name] {
-			return name
-		}
-	}
-	return ""
+	name, _ := lists.First(slices.Sorted(maps.Keys(s)), func(name string) bool {
+		text, err := os.ReadFile(name)
+		return err != nil || sha256.Sum256(text) != s[name]
+	})
+	return name
 }

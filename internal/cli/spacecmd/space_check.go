@@ -92,11 +92,8 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 	}
 	fmt.Fprintf(w, "\n%d scenarios, drawn from the target distribution:\n\n", len(drawn))
 	header := lists.Map(s.Factors, func(f loop.Factor) string { return f.Name })
-	cmdutil.WriteList(w, header, drawn, func(scenario loop.Scenario) (row []string) {
-		for f := range s.Factors {
-			row = append(row, scenarioText(s, scenario, f))
-		}
-		return row
+	cmdutil.WriteList(w, header, drawn, func(scenario loop.Scenario) []string {
+		return lists.Tabulate(len(s.Factors), func(f int) string { return scenarioText(s, scenario, f) })
 	})
 }
 
@@ -106,9 +103,7 @@ func aboutFactor(f *draft.Factor) string {
 	if f.Scale != "" && f.Scale != loop.Linear {
 		words += ", " + string(f.Scale)
 	}
-	if f.Given != "" {
-		words += ", given " + f.Given
-	}
+	words += humanize.Optional(", given %s", f.Given)
 	if f.Pin != "" {
 		words += ", pinned"
 	}
@@ -136,11 +131,7 @@ func writeSpaceExtras(w io.Writer, s *loop.Space) {
 	for _, t := range s.Tasks {
 		metrics := make([]string, len(t.Metrics))
 		for i, m := range t.Metrics {
-			metrics[i] = m.Name
-			if m.Unit != "" {
-				metrics[i] += " in " + m.Unit
-			}
-			metrics[i] += ", " + string(m.Better) + " is better"
+			metrics[i] = m.Name + humanize.Optional(" in %s", m.Unit) + ", " + string(m.Better) + " is better"
 			if m.Fail != nil {
 				metrics[i] += fmt.Sprintf(", fails beyond %g", *m.Fail)
 			}

@@ -68,13 +68,7 @@ func showDrift(c *cli.Context) (drift api.Drift, err error) {
 		nothing = field + " has no values for any factor of " + name
 		drift, err = fieldDrift(c, name, version, field)
 	} else {
-		if source := c.String("source"); source != "" {
-			nothing += " by " + source
-		}
-		if since := c.String("since"); since != "" {
-			nothing += " since " + since
-		}
-		nothing += " (post some with hone observations push)"
+		nothing += humanize.Optional(" by %s", c.String("source")) + humanize.Optional(" since %s", c.String("since")) + " (post some with hone observations push)"
 		drift, err = cmdutil.NewClient(c).Drift(c.Context, name, api.DriftOptions{Since: c.String("since"), Source: c.String("source"), Version: version})
 	}
 	if err != nil {
@@ -148,30 +142,21 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, how string) {
 		fmt.Fprintln(w)
 	}
 	writeJointDrift(w, d, all)
-	if len(steady) > 0 {
-		fmt.Fprintf(w, "No drift detected: %s\n", strings.Join(steady, ", "))
-	}
+	cmdutil.WriteOptional(w, "No drift detected: %s\n", steady...)
 	strange := newValues(d)
-	if strange != "" {
-		fmt.Fprintf(w, "Values that the space lacks: %s\n", strange)
-	}
+	cmdutil.WriteOptional(w, "Values that the space lacks: %s\n", strange)
 	for _, f := range d.Factors {
 		if advice := adviseLevels(&f); advice != "" {
 			fmt.Fprintln(w, humanize.Printable(advice))
 		}
 	}
-	if len(d.Unobserved) > 0 {
-		fmt.Fprintf(w, "Not observed, so drift cannot be detected: %s\n", strings.Join(d.Unobserved, ", "))
-	}
+	cmdutil.WriteOptional(w, "Not observed, so drift cannot be detected: %s\n", d.Unobserved...)
 	writeRetargetHint(w, d, how, len(steady)+len(d.Unobserved) > 0 || strange != "")
 }
 
 // adviseLevels suggests how to extend a factor if a notable share of observed values matches no level.
 func adviseLevels(f *api.FactorDrift) string {
-	share := 0.0
-	for _, v := range f.New {
-		share += v.Things / f.Things
-	}
+	share := lists.SumOf(f.New, func(v api.NewValue) float64 { return v.Things / f.Things })
 	if share <= minNewShare {
 		return ""
 	}

@@ -109,10 +109,7 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 		if err := json.Unmarshal(line, &r); err != nil {
 			return nil, &loop.Error{Field: rows.Place(row), Problem: err.Error()}
 		}
-		n := 1.0
-		if r.Count != nil {
-			n = *r.Count
-		}
+		n := *cmp.Or(r.Count, new(1.0))
 		if n < 0 {
 			return nil, &loop.Error{Field: rows.Place(row), Problem: fmt.Sprintf("%v is not a valid count", n)}
 		}

@@ -14,6 +14,7 @@ import (
 	"hone/internal/cli/draft"
 	"hone/internal/cli/findings"
 	"hone/internal/cli/tableinput"
+	"hone/internal/lists"
 	"hone/internal/tablefile"
 	"hone/loop"
 )
@@ -122,9 +123,7 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 			d.Columns = append(d.Columns, column.Name)
 		}
 	}
-	for _, l := range left {
-		d.Left = append(d.Left, draft.LeftOut{Column: l.Column, Reason: l.Reason})
-	}
+	d.Left = lists.Map(left, func(l tablefile.LeftOut) draft.LeftOut { return draft.LeftOut{Column: l.Column, Reason: l.Reason} })
 	d.Rows = coded.Without(drop)
 	if d.Field != "" {
 		field, err := t.CodeField(c.Context, coded)

@@ -18,6 +18,7 @@ import (
 	"hone/internal/cli/cmdutil"
 	"hone/internal/cli/worker"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/report"
 	"hone/loop"
 	"hone/program"
@@ -165,9 +166,7 @@ func contactOf(space *loop.Space, scenario loop.Scenario, members []loop.Member)
 	for i, level := range space.Derive(scenario.Codes) {
 		sample.Facts = append(sample.Facts, report.Fact{Name: space.Derived[i].Name, Value: space.Derived[i].Levels[level]})
 	}
-	for _, m := range members {
-		sample.Files = append(sample.Files, m.Ext+" "+humanize.Size(int64(len(m.Bytes))))
-	}
+	sample.Files = lists.Map(members, func(m loop.Member) string { return m.Ext + " " + humanize.Size(int64(len(m.Bytes))) })
 	var err error
 	if sample.Picture, sample.Width, sample.Height, err = report.Thumbnail(members, thumbnailSize); err != nil {
 		sample.Problem = err.Error()

@@ -116,11 +116,7 @@ func Write(w io.Writer, d *Diff) {
 			name = ""
 		}
 		factor = s.Factor
-		level := s.Level
-		if s.Was != "" {
-			level += " (was " + s.Was + ")"
-		}
-		rows = append(rows, []string{name, level, cmdutil.Share(s.A), cmdutil.Share(s.B)})
+		rows = append(rows, []string{name, s.Level + humanize.Optional(" (was %s)", s.Was), cmdutil.Share(s.A), cmdutil.Share(s.B)})
 	}
 	if len(rows) > 0 {
 		cmdutil.WriteTable(w, []string{"factor", "level", d.A, d.B}, rows)

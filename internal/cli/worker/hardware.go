@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/internal/gpu"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -99,8 +100,7 @@ func typeOf(cards []gpu.Card) string {
 			names = append(names, name)
 		}
 	}
-	name := strings.Join(names, " + ")
-	return strings.ToValidUTF8(name[:min(len(name), most)], "")
+	return humanize.Clip(strings.Join(names, " + "), most)
 }
 
 // largest returns the memory of the largest GPU in MiB, or 0 if there is none.

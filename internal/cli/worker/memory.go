@@ -13,6 +13,7 @@ import (
 
 	"hone/gpuworker"
 	"hone/internal/gpu"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/program"
 )
@@ -118,22 +119,14 @@ func RoomToTry(ctx context.Context) (*program.Room, error) {
 type asOne struct{ *hardware }
 
 func (a asOne) Sizes() []int64 {
-	most := int64(0)
-	for _, size := range a.hardware.Sizes() {
-		most = max(most, size)
-	}
-	return []int64{most}
+	return []int64{slices.Max(append(a.hardware.Sizes(), 0))}
 }
 
 func (a asOne) Taken(ctx context.Context) (program.Taken, error) {
 	taken, err := a.hardware.Taken(ctx)
-	sum := int64(0)
-	for _, mib := range taken.Cards {
-		if mib < 0 {
-			sum = -1
-			break
-		}
-		sum += mib
+	sum := lists.Sum(taken.Cards)
+	if slices.ContainsFunc(taken.Cards, func(mib int64) bool { return mib < 0 }) {
+		sum = -1
 	}
 	taken.Cards = []int64{sum}
 	return taken, err
