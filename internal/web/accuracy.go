@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/internal/report"
 	"hone/loop"
 )
@@ -162,11 +163,7 @@ func thin[T any](list []T, n int) []T {
 	if len(list) <= n {
 		return list
 	}
-	out := make([]T, n)
-	for i := range out {
-		out[i] = list[i*(len(list)-1)/(n-1)]
-	}
-	return out
+	return lists.Tabulate(n, func(i int) T { return list[i*(len(list)-1)/(n-1)] })
 }
 
 // compareOrigins names the difference between two failure rates, if their intervals do not overlap.

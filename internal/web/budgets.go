@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/lists"
 )
 
 type budgetsView struct {
@@ -60,13 +61,11 @@ func loadBudgets(r *request) (page, error) {
 	v.Totals, v.Pager = report.Totals, r.pager(pageSize, len(report.Rows))
 	// Amounts in different currencies do not add up, but generator time does.
 	v.ShareOf = "time"
-	weight, whole := func(c api.CostRow) float64 { return float64(c.Millis) }, 0.0
+	weight := func(c api.CostRow) float64 { return float64(c.Millis) }
 	if len(report.Totals) == 1 && report.Totals[0].Cost > 0 {
 		v.ShareOf, weight = "cost", func(c api.CostRow) float64 { return float64(c.Cost) }
 	}
-	for _, total := range report.Totals {
-		whole += weight(total)
-	}
+	whole := lists.SumOf(report.Totals, weight)
 	for _, c := range report.Rows[min(r.offset(), len(report.Rows)):v.Pager.Last] {
 		v.Costs = append(v.Costs, costRow{CostRow: c, Name: cmp.Or(c.Campaign, c.Owner, c.Cause), Share: weight(c) / whole})
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -27,11 +28,7 @@ type campaignView struct {
 // limit says what holds a campaign back, and where to deal with it.
 type limit struct{ Icon, Tone, Text, Link, URL string }
 
-func loadCampaign(r *request) (page, error) {
-	f, err := r.openCampaign()
-	if err != nil {
-		return page{}, err
-	}
+func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	space, err := f.space()
 	if err != nil {
 		return page{}, err
@@ -58,10 +55,7 @@ func loadCampaign(r *request) (page, error) {
 }
 
 func (v *campaignView) addFilters(space *loop.Space) {
-	factors := make([]string, len(space.Factors))
-	for i := range factors {
-		factors[i] = space.Factors[i].Name
-	}
+	factors := lists.Map(space.Factors, func(f loop.Factor) string { return f.Name })
 	v.Filters = map[string]filters{}
 	if t := v.Throughput.Value; t != nil {
 		v.Filters["throughput"] = v.r.filters("throughput", newChoice("by", "By", t.By, factors), newChoice("window", "Last", v.r.query("window"), nil,

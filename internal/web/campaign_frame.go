@@ -52,6 +52,17 @@ func (r *request) openCampaign() (*campaignFrame, error) {
 	return f, nil
 }
 
+// ofCampaign adapts the loader of one of a campaign's views, which gets the campaign that the path names.
+func ofCampaign(load func(*request, *campaignFrame) (page, error)) func(*request) (page, error) {
+	return func(r *request) (page, error) {
+		f, err := r.openCampaign()
+		if err != nil {
+			return page{}, err
+		}
+		return load(r, f)
+	}
+}
+
 // slowParts starts loading a view's deferred parts, and those of the frame.
 func (f *campaignFrame) slowParts() *slowParts {
 	slow := f.r.slowParts()

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 // link is an entry of the navigation bar, or of the components "crumbs", "tabs" and "segments".
@@ -119,9 +120,5 @@ type empty struct{ Title, Text, Command string }
 
 // command returns a hone command line with its arguments quoted for a shell.
 func command(arguments ...string) string {
-	line := "hone"
-	for _, a := range arguments {
-		line += " " + humanize.ShellWord(a)
-	}
-	return line
+	return strings.Join(append([]string{"hone"}, lists.Map(arguments, humanize.ShellWord)...), " ")
 }

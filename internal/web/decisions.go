@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/resultcache"
 	"hone/loop"
 	"hone/spec"
@@ -50,11 +51,7 @@ type shareChange struct {
 	Actions  []form
 }
 
-func loadDecisions(r *request) (page, error) {
-	f, err := r.openCampaign()
-	if err != nil {
-		return page{}, err
-	}
+func loadDecisions(r *request, f *campaignFrame) (_ page, err error) {
 	v := decisionsView{campaignFrame: f, CanPreview: f.Round < f.Rounds && f.State != api.CampaignClosed}
 	if v.Overrides, err = f.policy(); err != nil {
 		return page{}, err
@@ -183,11 +180,7 @@ func (r *request) postedSlice() (map[string]string, error) {
 // postedShare reads the [shareField], which is like the flag --share.
 func (r *request) postedShare() (float64, error) {
 	typed := r.PostFormValue("share")
-	number, isPercentage := strings.CutSuffix(strings.TrimSpace(typed), "%")
-	share, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
-	if isPercentage {
-		share /= 100
-	}
+	share, err := humanize.ParseShare(typed)
 	if err != nil || !(share > 0 && share < 1) {
 		return 0, &loop.Error{Field: "share", Problem: fmt.Sprintf("%q is not a share between 0 and 100%%", typed), Remedy: "for example 10% or 0.1"}
 	}

@@ -76,12 +76,12 @@ func remember[T any](ctx context.Context, r *request, now resultcache.Revision, 
 
 // upToDate is like [remember], for a result that needs no SQL and that a visitor may just have changed: a first paint
 // gets it as of the given sequence, and only updates may lag.
-func upToDate[T any](r *request, sequence uint64, key []any, get func(context.Context) (T, error)) (T, error) {
+func upToDate[T any](ctx context.Context, r *request, sequence uint64, key []any, get func(context.Context) (T, error)) (T, error) {
 	atLeast := sequence
 	if r.Live {
 		atLeast = 0
 	}
-	return resultcache.Get(r.Context(), r.results, resultKey[T](r, key), asOf(sequence), atLeast, get)
+	return resultcache.Get(ctx, r.results, resultKey[T](r, key), asOf(sequence), atLeast, get)
 }
 
 func resultKey[T any](r *request, key []any) string {

@@ -33,11 +33,7 @@ type examplesView struct {
 // current is like [remember], for a result that the visitor may just have changed: a first paint gets it as of the
 // node's sequence, so that it never shows an erased example.
 func current[T any](ctx context.Context, r *request, key []any, get func(context.Context) (T, error)) (T, error) {
-	atLeast := r.node.Sequence
-	if r.Live {
-		atLeast = 0
-	}
-	return resultcache.Get(ctx, r.results, resultKey[T](r, key), asOf(r.node.Sequence), atLeast, get)
+	return upToDate(ctx, r, r.node.Sequence, key, get)
 }
 
 // tables returns the tables of a space, with its latest version.

@@ -3,9 +3,9 @@ package web
 import (
 	"context"
 	"net/url"
-	"slices"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -89,16 +89,11 @@ func loadFleet(r *request) (page, error) {
 }
 
 // worstMachines returns the first gate machines, beginning with those that have a standing.
-func worstMachines(all []api.GateMachine) (worst []api.GateMachine) {
+func worstMachines(all []api.GateMachine) []api.GateMachine {
 	const most = 8
-	for _, healthy := range []bool{false, true} {
-		for _, m := range all {
-			if (m.Standing == "") == healthy && len(worst) < most {
-				worst = append(worst, m)
-			}
-		}
-	}
-	return worst
+	unhealthy := lists.Filter(all, func(m api.GateMachine) bool { return m.Standing != "" })
+	others := lists.Filter(all, func(m api.GateMachine) bool { return m.Standing == "" })
+	return first(append(unhealthy, others...), most)
 }
 
 func loadWorker(r *request) (page, error) {
@@ -107,8 +102,7 @@ func loadWorker(r *request) (page, error) {
 	row := newWorkerRow(w)
 	if w.Connected == "" { // holds also apply to gate machines
 		gates, _ := r.API.GateList(r.Context()) // without it, the worker's page or error stands
-		if i := slices.IndexFunc(gates.Pool.Machines, func(m api.GateMachine) bool { return m.Name == name }); i >= 0 {
-			m := gates.Pool.Machines[i]
+		if m, ok := lists.First(gates.Pool.Machines, func(m api.GateMachine) bool { return m.Name == name }); ok {
 			w.Name, w.Standing, w.Why = name, m.Standing, m.Why
 			row, err = workerRow{FleetWorker: w, Status: standingBadge(m.Standing), GateMachine: true}, nil
 		}

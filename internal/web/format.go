@@ -161,12 +161,7 @@ func duration(d time.Duration) string {
 }
 
 // plural formats a count with a regular noun, such as "3 workers".
-func plural(n float64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return count(n) + " " + noun
-}
+func plural(n float64, noun string) string { return count(n) + " " + humanize.Plural(n, noun) }
 
 // few joins a list. Of a long one it keeps the first two entries and the last.
 func few(names []string) string {

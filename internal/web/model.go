@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/internal/comparison"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -124,10 +125,7 @@ func (v *modelView) addChoices(control string, others []string) {
 		set = versions[0]
 	}
 	choices := []choice{newChoice("set", "On", set, v.sets), newChoice("vs", "Compare with", control, others, option{Text: "no other model"})}
-	var tasks []string
-	for _, task := range v.request.Space.Tasks {
-		tasks = append(tasks, task.Name)
-	}
+	tasks := lists.Map(v.request.Space.Tasks, func(task loop.Task) string { return task.Name })
 	if len(tasks) > 1 {
 		choices = append(choices, newChoice("task", "Task", v.r.query("task"), tasks, option{Text: "all tasks together"}))
 	}

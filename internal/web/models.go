@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/internal/comparison"
+	"hone/internal/lists"
 	"hone/internal/resultcache"
 )
 
@@ -44,11 +45,9 @@ type modelAccuracy struct {
 }
 
 func linked(all []comparison.Accuracy) []modelAccuracy {
-	out := make([]modelAccuracy, len(all))
-	for i, a := range all {
-		out[i] = modelAccuracy{a, modelURL(a.Model, url.Values{"set": {a.Set}}), modelURL(a.Model, url.Values{"set": {a.Set}, "result": {"wrong"}})}
-	}
-	return out
+	return lists.Map(all, func(a comparison.Accuracy) modelAccuracy {
+		return modelAccuracy{a, modelURL(a.Model, url.Values{"set": {a.Set}}), modelURL(a.Model, url.Values{"set": {a.Set}, "result": {"wrong"}})}
+	})
 }
 
 // models returns all model versions, the latest first.
@@ -86,11 +85,8 @@ func (r *request) evaluated(ctx context.Context, models []modelRow) ([]compariso
 	})
 }
 
-func modelNames(models []modelRow) (names []string) {
-	for i := range models {
-		names = append(names, models[i].Name)
-	}
-	return names
+func modelNames(models []modelRow) []string {
+	return lists.Map(models, func(m modelRow) string { return m.Name })
 }
 
 func loadModels(r *request) (page, error) {

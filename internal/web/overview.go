@@ -1,11 +1,13 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/report"
 )
 
@@ -14,11 +16,7 @@ const pageSize = 25
 
 // listQuery returns the page of a list that the URL selects. standard is the sort key if it names none.
 func (r *request) listQuery(standard string) api.ListQuery {
-	q := api.ListQuery{Search: r.query("q"), Sort: r.query("sort"), Offset: r.offset(), Limit: pageSize}
-	if q.Sort == "" {
-		q.Sort = standard
-	}
-	return q
+	return api.ListQuery{Search: r.query("q"), Sort: cmp.Or(r.query("sort"), standard), Offset: r.offset(), Limit: pageSize}
 }
 
 type overview struct {
@@ -64,9 +62,7 @@ func loadOverview(r *request) (page, error) {
 	}
 	v.States = r.segments("state", link{Text: "All", Count: v.All}, link{Text: "Running", URL: api.CampaignRunning, Count: t.Running},
 		link{Text: "Paused", URL: api.CampaignPaused, Count: t.Paused}, link{Text: "Ended", URL: api.CampaignEnded, Count: t.Ended})
-	for _, c := range list.Campaigns {
-		v.Campaigns = append(v.Campaigns, newCampaignRow(c))
-	}
+	v.Campaigns = lists.Map(list.Campaigns, newCampaignRow)
 	r.loadAccuracies(v.Campaigns)
 	return page{Title: "Overview", JSON: "/v1/campaigns?progress=true", Command: command("status"), Data: v}, nil
 }
@@ -128,24 +124,15 @@ func campaignBadge(state, halt string) badge {
 }
 
 // limitText names a campaign's bottleneck, to follow "limited by".
-func limitText(limit string) string {
-	switch limit {
-	case api.LimitWorkers:
-		return "the number of workers"
-	case api.LimitNoWorker:
-		return "the lack of a worker with its generator"
-	case api.LimitMemory:
-		return "GPU memory"
-	case api.LimitOthers:
-		return "other campaigns"
-	case api.LimitDeadlines:
-		return "other campaigns' deadlines"
-	case api.LimitMoney:
-		return "its spending limit"
-	case api.LimitGates:
-		return "gate throughput"
-	case api.LimitLoading:
-		return "generator load time"
-	}
-	return limit
+func limitText(limit string) string { return cmp.Or(limitTexts[limit], limit) }
+
+var limitTexts = map[string]string{
+	api.LimitWorkers:   "the number of workers",
+	api.LimitNoWorker:  "the lack of a worker with its generator",
+	api.LimitMemory:    "GPU memory",
+	api.LimitOthers:    "other campaigns",
+	api.LimitDeadlines: "other campaigns' deadlines",
+	api.LimitMoney:     "its spending limit",
+	api.LimitGates:     "gate throughput",
+	api.LimitLoading:   "generator load time",
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/lists"
 )
 
 // view is a page of the UI.
@@ -75,12 +76,7 @@ func (p *page) Sections() []link {
 	if p.Script == loginScript {
 		return nil
 	}
-	out := make([]link, len(sections))
-	for i, s := range sections {
-		s.Current = s.Text == p.section
-		out[i] = s
-	}
-	return out
+	return lists.Map(sections, func(s link) link { return link{Text: s.Text, URL: s.URL, Current: s.Text == p.section} })
 }
 
 // load runs a view's function.

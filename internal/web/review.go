@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -37,11 +38,7 @@ var queueNames = []link{
 // toReview returns the number of samples without a verdict in all queues.
 func toReview(q *api.ReviewQueue) int { return q.Pending + q.Queues[api.QueueTilt] }
 
-func loadReview(r *request) (page, error) {
-	f, err := r.openCampaign()
-	if err != nil {
-		return page{}, err
-	}
+func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 	v, filter := reviewView{campaignFrame: f}, api.ReviewFilter{Queue: r.query("queue"), After: r.query("after"), Limit: reviewPage}
 	v.Queue, err = f.queue(filter)
 	if at := slices.IndexFunc(queueNames, func(q link) bool { return v.Queue.Queues[q.URL] > 0 }); filter.Queue == "" && at >= 0 {
@@ -78,7 +75,7 @@ func loadReview(r *request) (page, error) {
 
 // queue returns a page of the campaign's review queue.
 func (f *campaignFrame) queue(filter api.ReviewFilter) (api.ReviewQueue, error) {
-	return upToDate(f.r, f.Sequence, []any{f.Name, f.Verdicts, filter}, func(ctx context.Context) (api.ReviewQueue, error) {
+	return upToDate(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, filter}, func(ctx context.Context) (api.ReviewQueue, error) {
 		return f.r.API.ReviewQueue(ctx, f.Name, filter)
 	})
 }
@@ -139,10 +136,7 @@ func (v *reviewView) open(after string) error {
 
 // coming returns the page of the queue as tiles.
 func (v *reviewView) coming(ctx context.Context, after, current string) (gallery, error) {
-	digests := make([]loop.Digest, len(v.Queue.Items))
-	for i := range digests {
-		digests[i] = v.Queue.Items[i].Digest
-	}
+	digests := lists.Map(v.Queue.Items, func(item api.ReviewItem) loop.Digest { return item.Digest })
 	how, _ := v.r.thumbnailOptions() // show reports the error
 	how.Campaign = v.Name
 	g, err := v.r.tiles(ctx, digests, how)

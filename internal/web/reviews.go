@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -25,10 +26,7 @@ func loadReviews(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	names := make([]string, len(list.Campaigns))
-	for i := range names {
-		names[i] = list.Campaigns[i].Name
-	}
+	names := lists.Map(list.Campaigns, func(c api.CampaignSummary) string { return c.Name })
 	v, slow := reviewsView{Pager: r.pager(pageSize, list.Total)}, r.slowParts()
 	v.Rows.load(slow, func(ctx context.Context) ([]reviewsRow, error) {
 		// An acceptance advances the log, but not the sequence.
@@ -48,13 +46,8 @@ func (r *request) reviewRows(ctx context.Context, campaigns []string) (rows []re
 			return nil, err
 		}
 		queue.Pending = toReview(&queue)
-		row := reviewsRow{ReviewQueue: queue}
-		for _, slice := range queue.Slices {
-			if slice.SignOff == "waiting" {
-				row.Awaited++
-			}
-		}
-		rows = append(rows, row)
+		awaited := lists.Count(queue.Slices, func(s api.SliceReview) bool { return s.SignOff == "waiting" })
+		rows = append(rows, reviewsRow{ReviewQueue: queue, Awaited: awaited})
 	}
 	return rows, nil
 }

@@ -33,7 +33,7 @@ type sampleFact struct{ Name, Value, URL string }
 
 // item returns a sample by its name.
 func (f *campaignFrame) item(key string) (api.ReviewItem, error) {
-	return upToDate(f.r, f.Sequence, []any{f.Name, f.Verdicts, key}, func(ctx context.Context) (api.ReviewItem, error) {
+	return upToDate(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, key}, func(ctx context.Context) (api.ReviewItem, error) {
 		return f.r.API.ReviewItem(ctx, f.Name, key)
 	})
 }
@@ -120,11 +120,7 @@ type lineage struct {
 	Copies int
 }
 
-func loadSample(r *request) (page, error) {
-	f, err := r.openCampaign()
-	if err != nil {
-		return page{}, err
-	}
+func loadSample(r *request, f *campaignFrame) (page, error) {
 	item, err := f.item(r.PathValue("sample"))
 	if err != nil {
 		return page{}, err

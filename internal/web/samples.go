@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/internal/resultcache"
 	"hone/loop"
 )
@@ -65,11 +66,7 @@ type tile struct {
 	Note   string
 }
 
-func loadSamples(r *request) (page, error) {
-	f, err := r.openCampaign()
-	if err != nil {
-		return page{}, err
-	}
+func loadSamples(r *request, f *campaignFrame) (page, error) {
 	space, err := f.space()
 	if err != nil {
 		return page{}, err
@@ -160,18 +157,12 @@ func (f *campaignFrame) gallery(ctx context.Context, filter api.SampleFilter, ho
 	if err != nil {
 		return gallery{}, err
 	}
-	digests := make([]loop.Digest, len(list.Samples))
-	for i := range digests {
-		digests[i] = list.Samples[i].Digest
-	}
+	digests := lists.Map(list.Samples, func(s api.ListedSample) loop.Digest { return s.Digest })
 	g, err := f.r.tiles(ctx, digests, how)
 	g.Matching, g.Next = list.Matching, list.Next
 	for i := range g.Tiles {
 		s := &list.Samples[i]
-		var levels []string
-		for f := range space.Factors {
-			levels = append(levels, s.Levels[space.Factors[f].Name])
-		}
+		levels := lists.Map(space.Factors, func(f loop.Factor) string { return s.Levels[f.Name] })
 		g.Tiles[i].Sample, g.Tiles[i].URL, g.Tiles[i].Caption = s.Sample, f.r.forward(f.SampleURL(s.Sample), displayParameters...), caption(space, levels)
 	}
 	return g, err

@@ -39,11 +39,7 @@ const sliceSamples = 12
 // maxRealSets bounds the evaluation sets that are searched for real failures.
 const maxRealSets = 8
 
-func loadSlice(r *request) (page, error) {
-	f, err := r.openCampaign()
-	if err != nil {
-		return page{}, err
-	}
+func loadSlice(r *request, f *campaignFrame) (page, error) {
 	slice, selection := r.slice(), api.Selection{Where: r.where()}
 	space, err := f.space()
 	if err != nil {

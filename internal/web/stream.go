@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/wait"
 )
 
 const eventStream = "text/event-stream"
@@ -51,9 +52,7 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
 		if writeEvent(w, send) != nil || control.Flush() != nil || next.kind == eventReload || r.Method == http.MethodHead {
 			return
 		}
-		select {
-		case <-time.After(time.Until(t.end)):
-		case <-r.Context().Done():
+		if !wait.Sleep(r.Context(), time.Until(t.end)) {
 			return
 		}
 		t, last = h.ticks.current(), next
