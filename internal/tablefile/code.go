@@ -3,6 +3,7 @@
 package tablefile
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -15,7 +16,6 @@ import (
 	"hone/internal/duck"
 	"hone/internal/humanize"
 	"hone/loop"
-	"hone/spec"
 )
 
 // Selection chooses the columns of a table that become factors, and defines the error of a row.
@@ -193,18 +193,10 @@ func (t *LoadedTable) column(flag, name string) (string, error) {
 		return "", nil
 	}
 	known := t.names()
-	if slices.Contains(known, name) {
-		return name, nil
+	if column, err := columnAmong(flag, name, known); err == nil {
+		return column, nil
 	}
-	if i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); i >= 0 {
-		return known[i], nil
-	}
-	e := expression{flag: flag, known: known}
-	refusal := e.refuse(fmt.Sprintf("there is no column %q", name))
-	if near := spec.Suggest(name, known); strings.HasPrefix(near, "did you mean") {
-		refusal.Remedy = near + " T" + refusal.Remedy[1:]
-	}
-	return "", refusal
+	return "", noColumn("--"+flag, name, known, Spelled(known))
 }
 
 // maxLoss is the largest allowed loss of a row. It keeps sums of squares from overflowing.
@@ -274,31 +266,22 @@ func (t *LoadedTable) factors(ctx context.Context, relation string, profiles []p
 func (t *LoadedTable) read(ctx context.Context, relation string, c *Coded, factors []coded, e *expression, group string) error {
 	c.Space = &loop.Space{Name: "rows"}
 	c.Codes = make([][]loop.Code, len(factors))
-	var query strings.Builder
-	query.WriteString("SELECT ")
-	if e.text == "" {
-		query.WriteString("0::DOUBLE")
-	} else {
-		query.WriteString(e.text)
-	}
-	if group == "" {
-		query.WriteString(", NULL::VARCHAR")
-	} else {
-		query.WriteString(", " + ident(group) + "::VARCHAR")
+	columns := []string{cmp.Or(e.text, "0::DOUBLE"), "NULL::VARCHAR"}
+	if group != "" {
+		columns[1] = ident(group) + "::VARCHAR"
 		c.Group = []uint32{}
 	}
 	for _, f := range factors {
 		c.Columns = append(c.Columns, f.column)
 		c.Space.Factors = append(c.Space.Factors, f.factor)
-		query.WriteString(", (" + f.code + ")::USMALLINT")
+		columns = append(columns, "("+f.code+")::USMALLINT")
 	}
 	if t.paired {
-		query.WriteString(", " + baselineColumn)
+		columns = append(columns, baselineColumn)
 	}
-	query.WriteString(" FROM " + relation)
 	groups := make(map[string]uint32)
 	alone := uint32(0)
-	err := duck.ReadArrow(ctx, t.conn, query.String(), nil, func(b arrow.RecordBatch) error {
+	err := duck.ReadArrow(ctx, t.conn, "SELECT "+strings.Join(columns, ", ")+" FROM "+relation, nil, func(b arrow.RecordBatch) error {
 		errors, ok := b.Column(0).(*array.Float64)
 		names, ok2 := b.Column(1).(*array.String)
 		if !ok || !ok2 {

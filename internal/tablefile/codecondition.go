@@ -3,6 +3,7 @@
 package tablefile
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"hone/internal/duck"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -22,8 +24,8 @@ func spelled(name string) string {
 }
 
 // levelCondition returns a function that renders predicates as SQL, for a column whose values are the levels.
-func (p *profile) levelCondition(levels []loop.Level, values []counted) func(loop.Predicate) string {
-	column, text := spelled(p.Name), func(l int) string { return literal(values[l].value) }
+func (p *profile) levelCondition(levels []loop.Level, values []phrase) func(loop.Predicate) string {
+	column, text := spelled(p.Name), func(l int) string { return literal(values[l].text) }
 	switch {
 	case p.sort == temporal || p.sort == hourly:
 		plain := column
@@ -51,7 +53,7 @@ func (p *profile) binCondition(edges []float64) func(loop.Predicate) string {
 		column += "::DOUBLE"
 	}
 	return func(q loop.Predicate) string {
-		return fmt.Sprintf("%s >= %s AND %[1]s < %[3]s", column, number(edges[q.Level]), number(edges[q.Last()+1]))
+		return fmt.Sprintf("%s >= %s AND %[1]s < %[3]s", column, humanize.Edge(edges[q.Level]), humanize.Edge(edges[q.Last()+1]))
 	}
 }
 
@@ -116,12 +118,9 @@ func (c *Coded) Examples(ctx context.Context, condition string, unknown bool, n 
 		}
 		values = append(values, literal(column.Name), value)
 	}
-	name, position := "NULL", "NULL"
+	name, position := "NULL", cmp.Or(t.rowSQL, "NULL")
 	if c.identifier != "" {
 		name = ident(c.identifier) + "::VARCHAR"
-	}
-	if t.rowSQL != "" {
-		position = t.rowSQL
 	}
 	rows, err := t.conn.QueryContext(ctx, fmt.Sprintf("SELECT %[1]s, _hone_at, json_object(%[3]s)::VARCHAR FROM (SELECT *, %[2]s::BIGINT AS _hone_at FROM evals WHERE (%[4]s) AND %[5]s ORDER BY %[6]s DESC, _hone_at LIMIT %[7]d)",
 		name, position, strings.Join(values, ", "), condition, failed, excess, n))

@@ -132,10 +132,7 @@ func (t *LoadedTable) modelRows(ctx context.Context, column, value string) (stri
 	if err != nil {
 		return "", err
 	}
-	names := make([]string, len(values))
-	for i, v := range values {
-		names[i] = v.value
-	}
+	names := lists.Map(values, func(v phrase) string { return v.text })
 	if !slices.Contains(names, value) {
 		return "", &loop.Error{Field: "--compare", Problem: fmt.Sprintf("no row has %s=%s", column, value), Remedy: spec.Suggest(value, names)}
 	}

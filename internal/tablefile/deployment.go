@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -61,10 +62,7 @@ func (t *LoadedTable) alignField(ctx context.Context, f *TableFile) error {
 			if len(words) > manyLevels {
 				continue
 			}
-			levels := make([]string, len(words))
-			for i, w := range words {
-				levels[i] = w.value
-			}
+			levels := lists.Map(words, func(w phrase) string { return w.text })
 			if c.sql, err = f.level(ctx, c, levels); err != nil {
 				return err
 			}

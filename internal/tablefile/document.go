@@ -112,12 +112,12 @@ func objectTable(members []jsonMember, top bool) nestedTable {
 		return nestedTable{}
 	}
 	by := make(map[string]json.RawMessage)
-	lists, objects := 0, 0
+	arrays, objects := 0, 0
 	for _, m := range members {
 		by[m.name] = m.value
 		switch m.value[0] {
 		case '[':
-			lists++
+			arrays++
 		case '{':
 			objects++
 		}
@@ -125,12 +125,12 @@ func objectTable(members []jsonMember, top bool) nestedTable {
 	d := &document{}
 	switch names, rows := listOf(by["columns"]), listOf(by["data"]); {
 	case names != nil && (rows != nil || string(by["data"]) == "[]") && (len(rows) == 0 || rows[0][0] != '{'):
-		d.names = cellsOf(names)
+		d.names = lists.Map(names, cellOf)
 		for _, r := range rows {
-			cells := cellsOf(listOf(r))
+			cells := lists.Map(listOf(r), cellOf)
 			d.rows = append(d.rows, append(cells, make([]string, max(0, len(names)-len(cells)))...)[:len(names)])
 		}
-	case lists == len(members):
+	case arrays == len(members):
 		lengths, plain := map[int]bool{}, 0
 		for i, m := range members {
 			cells := listOf(m.value)
@@ -138,11 +138,11 @@ func objectTable(members []jsonMember, top bool) nestedTable {
 				plain++
 			}
 			d.names = append(d.names, m.name)
-			for r, cell := range cellsOf(cells) {
+			for r, cell := range lists.Map(cells, cellOf) {
 				d.set(r, i, cell, len(members))
 			}
 		}
-		if plain == 0 || len(lengths) > 1 && (plain < lists || !top) || lists == 1 && !top {
+		if plain == 0 || len(lengths) > 1 && (plain < arrays || !top) || arrays == 1 && !top {
 			return nestedTable{}
 		}
 	case objects == len(members) && (objects > 1 && shareKeys(members) || objects == 1 && top && numbered(members[0].value) && !holdsObjects(members[0].value)):
@@ -236,10 +236,6 @@ func keyedColumns(members []jsonMember) *document {
 		}
 	}
 	return d
-}
-
-func cellsOf(list []json.RawMessage) []string {
-	return lists.Map(list, cellOf)
 }
 
 // cellOf returns a JSON value as text, and "" for null.

@@ -79,11 +79,3 @@ func roundBetween(low, high float64) float64 {
 
 // double formats a number as an SQL DOUBLE literal.
 func double(v float64) string { return strconv.FormatFloat(v, 'e', -1, 64) }
-
-// number formats an edge for display.
-func number(v float64) string {
-	if size := math.Abs(v); size != 0 && (size < 1e-6 || size >= 1e15) {
-		return strconv.FormatFloat(v, 'g', -1, 64)
-	}
-	return strconv.FormatFloat(v, 'f', -1, 64)
-}

@@ -3,6 +3,7 @@
 package tablefile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -121,10 +122,7 @@ func (b *bookLines) look(book *excelize.File, sheet string) (err error) {
 
 func (b *bookLines) next() (line, error) {
 	if !b.rows.Next() {
-		if err := b.rows.Error(); err != nil {
-			return line{}, err
-		}
-		return line{}, io.EOF
+		return line{}, cmp.Or(b.rows.Error(), io.EOF)
 	}
 	cells, err := b.rows.Columns(excelize.Options{RawCellValue: true})
 	if err != nil {

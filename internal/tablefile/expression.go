@@ -13,7 +13,6 @@ import (
 	"hone/internal/duck"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/spec"
 )
 
 // expression is a user-supplied SQL expression over the columns of a table.
@@ -56,10 +55,7 @@ func (t *LoadedTable) expression(ctx context.Context, flag, text string) (expres
 	}
 	for _, ref := range refs {
 		if !slices.ContainsFunc(e.known, func(name string) bool { return strings.EqualFold(name, ref) }) {
-			refusal := e.refuse(fmt.Sprintf("there is no column %q", ref))
-			if near := spec.Suggest(ref, e.known); strings.HasPrefix(near, "did you mean") {
-				refusal.Remedy = near + " T" + refusal.Remedy[1:]
-			}
+			refusal := noColumn("--"+e.flag, ref, e.known, Spelled(e.known))
 			refusal.Remedy += "; a string is written " + literal(ref)
 			return e, refusal
 		}
@@ -165,9 +161,7 @@ func (t *LoadedTable) references(ctx context.Context, text string) ([]string, er
 	return names, nil
 }
 
-func (t *LoadedTable) names() []string {
-	return columnNames(t.Columns)
-}
+func (t *LoadedTable) names() []string { return columnNames(t.Columns) }
 
 func columnNames(columns []Column) []string {
 	return lists.Map(columns, func(c Column) string { return c.Name })

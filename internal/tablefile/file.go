@@ -3,6 +3,7 @@
 package tablefile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -141,10 +143,7 @@ func (f *TableFile) Column(name string) *FileColumn {
 	if at >= 0 {
 		return &f.Columns[at]
 	}
-	if at = slices.IndexFunc(f.tags, func(c FileColumn) bool { return c.Name == name }); at >= 0 {
-		return &f.tags[at]
-	}
-	return nil
+	return lists.Find(f.tags, func(c *FileColumn) bool { return c.Name == name })
 }
 
 // Notes returns sentences for the user about skipped parts of the file and about debatable inferences.
@@ -162,9 +161,7 @@ func (f *TableFile) Notes() []string {
 func (s *fileStore) read(ctx context.Context, relation, path string, r Reading) (*TableFile, error) {
 	f := &TableFile{Name: r.Name, store: s, relation: relation, missing: missingIn(r), seen: make(map[string]map[string]int),
 		noneIsLevel: r.noneIsLevel && !slices.Contains(r.Keep, "None")}
-	if f.Name == "" {
-		f.Name = path
-	}
+	f.Name = cmp.Or(f.Name, path)
 	files, err := tableFiles(ctx, s.conn, path)
 	if err != nil {
 		return nil, err

@@ -419,3 +419,10 @@ func TestRename(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingTemporaryDirectoryIsAnError(t *testing.T) {
+	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "absent"))
+	if _, err := OpenTableFile(t.Context(), "rows.csv", Reading{}); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v, want an error that the directory does not exist", err)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -152,7 +153,7 @@ func (l *grid) headerAt(width int) int {
 
 // empty reports whether a column is blank in all lines read ahead.
 func (l *grid) empty(column int) bool {
-	return !slices.ContainsFunc(l.head, func(r line) bool { return column < len(r.cells) && strings.TrimSpace(r.cells[column]) != "" })
+	return !slices.ContainsFunc(l.head, func(r line) bool { return r.cell(column) != "" })
 }
 
 var (
@@ -188,7 +189,7 @@ func isUnitsLine(first line, rows []line) bool {
 		if !unitCell.MatchString(c) || truthCell.MatchString(c) {
 			return false
 		}
-		numbers := lists.Count(rows, func(r line) bool { return i < len(r.cells) && numberCell.MatchString(strings.TrimSpace(r.cells[i])) })
+		numbers := lists.Count(rows, func(r line) bool { return numberCell.MatchString(r.cell(i)) })
 		if numbers*10 < len(rows)*9 {
 			// In a text column, a word may be an ordinary value.
 			if c != "" && !strings.ContainsAny(c, "[(") && c != "-" {
@@ -301,12 +302,7 @@ func (l *grid) close() {
 	}
 }
 
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return strconv.Itoa(n) + " " + noun + "s"
-}
+func plural(n int, noun string) string { return strconv.Itoa(n) + " " + humanize.Plural(n, noun) }
 
 func are(n int) string {
 	if n == 1 {

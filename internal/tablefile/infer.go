@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -192,6 +193,8 @@ type phrase struct {
 	rows int64
 }
 
+func (p *phrase) fields() []any { return []any{&p.text, &p.rows} }
+
 // sample returns distinct strings of the column, most frequent first. If the column mixes numbers with other strings,
 // it returns only the other strings. whole reports whether the sample has all distinct values.
 func (f *TableFile) sample(ctx context.Context, l *columnScan) (sample []phrase, whole bool, err error) {
@@ -203,30 +206,15 @@ func (f *TableFile) sample(ctx context.Context, l *columnScan) (sample []phrase,
 	if l.distinct > 2*manyLevels {
 		from = "(SELECT k FROM " + from + where + " LIMIT 20000)"
 	}
-	rows, err := f.store.conn.QueryContext(ctx, "SELECT k, count(*) FROM "+from+where+" GROUP BY k ORDER BY count(*) DESC, k LIMIT "+fmt.Sprint(2*manyLevels+1))
-	if err != nil {
-		return nil, false, err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var t phrase
-		if err := rows.Scan(&t.text, &t.rows); err != nil {
-			return nil, false, err
-		}
-		sample = append(sample, t)
-	}
-	return sample, l.distinct <= 2*manyLevels && len(sample) <= 2*manyLevels && (l.numbers == 0 || l.numbers == l.known), rows.Err()
+	sample, err = queryAll(ctx, f.store.conn, "SELECT k, count(*) FROM "+from+where+" GROUP BY k ORDER BY count(*) DESC, k LIMIT "+fmt.Sprint(2*manyLevels+1), (*phrase).fields)
+	return sample, l.distinct <= 2*manyLevels && len(sample) <= 2*manyLevels && (l.numbers == 0 || l.numbers == l.known), err
 }
 
 // choices returns the candidate interpretations of the sample, most likely first.
 func (f *TableFile) choices(l *columnScan, sample []phrase) []choice {
 	some := sample[:min(len(sample), sampleSize)]
 	known := l.raw
-	var choices []choice
-	choices = append(choices, booleans(known, some, l)...)
-	choices = append(choices, numbersIn(known, some, l, f.comma)...)
-	choices = append(choices, dates(known, some, l)...)
-	return append(choices, times(known, some)...)
+	return slices.Concat(booleans(known, some, l), numbersIn(known, some, l, f.comma), dates(known, some, l), times(known, some))
 }
 
 // count sets matched to the number of rows that each choice parses, and returns the number of rows with a placeholder
@@ -282,12 +270,8 @@ func (f *TableFile) asDeclared(ctx context.Context, l *columnScan, choices []cho
 }
 
 func missingAmong(sample []phrase, words []string) string {
-	for _, s := range sample {
-		if slices.Contains(words, strings.ToLower(s.text)) {
-			return s.text
-		}
-	}
-	return ""
+	found, _ := lists.First(sample, func(s phrase) bool { return slices.Contains(words, strings.ToLower(s.text)) })
+	return found.text
 }
 
 func usual(sample []phrase) string {

@@ -257,10 +257,8 @@ func (o *OutcomeNames) unrecognised(f *TableFile, columns []*FileColumn, has fun
 		known = append(known, c.Name)
 	}
 	called := func(words []string) *FileColumn {
-		if i := slices.IndexFunc(columns, func(c *FileColumn) bool { return calledAfter(c.Name, words) }); i >= 0 {
-			return columns[i]
-		}
-		return nil
+		found, _ := lists.First(columns, func(c *FileColumn) bool { return calledAfter(c.Name, words) })
+		return found
 	}
 	// The unmapped outcome columns, in reverse order: an id column is suggested for example only if
 	// it fits nothing else.

@@ -30,23 +30,14 @@ func tableFiles(ctx context.Context, conn *sql.Conn, path string) ([]string, err
 	case !strings.ContainsAny(path, "*?["):
 		return nil, err
 	}
-	rows, failed := conn.QueryContext(ctx, "SELECT file FROM glob("+literal(path)+") ORDER BY file")
+	files, failed := queryAll(ctx, conn, "SELECT file FROM glob("+literal(path)+") ORDER BY file", oneText)
 	if failed != nil {
 		return nil, plain(failed)
 	}
-	defer rows.Close()
-	var files []string
-	for rows.Next() {
-		var file string
-		if err := rows.Scan(&file); err != nil {
-			return nil, err
-		}
-		files = append(files, file)
-	}
-	if rows.Err() == nil && len(files) == 0 {
+	if len(files) == 0 {
 		return nil, err
 	}
-	return files, rows.Err()
+	return files, nil
 }
 
 // The formats of a table's file.

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -279,45 +280,30 @@ func (p *profile) numbersClasses(values int) bool {
 	return p.sort == integral && !p.quantity && values > 2 && (p.low == 0 || p.low == 1) && int(p.high-p.low)+1 == values && !quantityName.MatchString(p.Name)
 }
 
-// counted is a value and how many rows have it.
-type counted struct {
-	value string
-	rows  int64
-}
-
-func (t *LoadedTable) distinct(ctx context.Context, relation, value, order string) ([]counted, error) {
-	rows, err := t.conn.QueryContext(ctx, fmt.Sprintf("SELECT (%s)::VARCHAR, count(*) FROM %s WHERE %[1]s IS NOT NULL GROUP BY %[1]s ORDER BY %[3]s",
-		value, relation, order))
+func (t *LoadedTable) distinct(ctx context.Context, relation, value, order string) ([]phrase, error) {
+	values, err := queryAll(ctx, t.conn, fmt.Sprintf("SELECT (%s)::VARCHAR, count(*) FROM %s WHERE %[1]s IS NOT NULL GROUP BY %[1]s ORDER BY %[3]s",
+		value, relation, order), (*phrase).fields)
 	if err != nil {
 		return nil, fmt.Errorf("levels: %w", err)
 	}
-	defer rows.Close()
-	var values []counted
-	for rows.Next() {
-		var v counted
-		if err := rows.Scan(&v.value, &v.rows); err != nil {
-			return nil, err
-		}
-		values = append(values, v)
-	}
-	return values, rows.Err()
+	return values, nil
 }
 
 // named makes each value a level.
-func (t *LoadedTable) named(c coded, p *profile, values []counted, spell func(string) string) (coded, string, error) {
+func (t *LoadedTable) named(c coded, p *profile, values []phrase, spell func(string) string) (coded, string, error) {
 	if spell == nil {
 		spell = func(value string) string { return value }
 	}
 	if len(values) == 1 {
-		return c, fmt.Sprintf("it is always %q", clip(spell(values[0].value))), nil
+		return c, fmt.Sprintf("it is always %q", clip(spell(values[0].text))), nil
 	}
 	if len(values) > loop.MaxLevels {
 		return c, fmt.Sprintf("%d different values", len(values)), nil
 	}
 	quoted := make([]string, len(values))
 	for i, v := range values {
-		quoted[i] = literal(v.value)
-		c.factor.Levels = append(c.factor.Levels, loop.Level{Name: spell(v.value)})
+		quoted[i] = literal(v.text)
+		c.factor.Levels = append(c.factor.Levels, loop.Level{Name: spell(v.text)})
 	}
 	c.condition = p.levelCondition(c.factor.Levels, values)
 	c.enum = "ENUM (" + strings.Join(quoted, ", ") + ")"
@@ -424,7 +410,7 @@ func (t *LoadedTable) binned(ctx context.Context, relation string, c coded, p *p
 	var code strings.Builder
 	code.WriteString("CASE WHEN " + p.value + " IS NOT NULL THEN 0")
 	for i := range last {
-		c.factor.Levels = append(c.factor.Levels, loop.Level{Name: "[" + number(edges[i]) + "," + number(edges[i+1]) + ")", Low: edges[i], High: edges[i+1]})
+		c.factor.Levels = append(c.factor.Levels, loop.Level{Name: "[" + humanize.Edge(edges[i]) + "," + humanize.Edge(edges[i+1]) + ")", Low: edges[i], High: edges[i+1]})
 		if i > 0 {
 			fmt.Fprintf(&code, " + (%s >= %s)::UTINYINT", p.value, double(edges[i]))
 		}

@@ -3,6 +3,7 @@
 package tablefile
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -144,10 +145,7 @@ func arrowBatches(ctx context.Context, f *os.File, format string) (b *batches, e
 		}
 		b.schema, b.next = r.Schema(), func() (arrow.RecordBatch, error) {
 			if !r.Next() {
-				if r.Err() != nil {
-					return nil, r.Err()
-				}
-				return nil, io.EOF
+				return nil, cmp.Or(r.Err(), io.EOF)
 			}
 			r.RecordBatch().Retain()
 			return r.RecordBatch(), nil

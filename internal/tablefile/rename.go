@@ -46,9 +46,14 @@ func columnAmong(flag, name string, names []string) (string, error) {
 			return names[i], nil
 		}
 	}
-	refusal := &loop.Error{Field: flag, Problem: fmt.Sprintf("there is no column %q", name), Remedy: "the columns are " + list(names)}
+	return "", noColumn(flag, name, names, names)
+}
+
+// noColumn refuses a name that is not among names. The remedy lists them as shown.
+func noColumn(flag, name string, names, shown []string) *loop.Error {
+	refusal := &loop.Error{Field: flag, Problem: fmt.Sprintf("there is no column %q", name), Remedy: "the columns are " + list(shown)}
 	if near := spec.Suggest(name, names); strings.HasPrefix(near, "did you mean") {
 		refusal.Remedy = near + " T" + refusal.Remedy[1:]
 	}
-	return "", refusal
+	return refusal
 }

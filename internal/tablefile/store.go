@@ -25,8 +25,8 @@ type fileStore struct {
 // bigFile is the file size from which a table is kept on disk instead of in memory.
 const bigFile = 64 << 20
 
-func newFileStore(ctx context.Context, path string) (s *fileStore, err error) {
-	s = &fileStore{}
+func newFileStore(ctx context.Context, path string) (_ *fileStore, err error) {
+	s := &fileStore{}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.Close())
@@ -95,18 +95,26 @@ func describe(ctx context.Context, conn *sql.Conn, table string) ([]Column, erro
 
 // describeQuery lists the columns that a query gives.
 func describeQuery(ctx context.Context, conn *sql.Conn, query string) ([]Column, error) {
-	rows, err := conn.QueryContext(ctx, "SELECT column_name, column_type FROM (DESCRIBE "+query+")")
+	return queryAll(ctx, conn, "SELECT column_name, column_type FROM (DESCRIBE "+query+")", func(c *Column) []any { return []any{&c.Name, &c.Type} })
+}
+
+// queryAll returns the rows of a query. fields says where the columns of a row go.
+func queryAll[T any](ctx context.Context, conn *sql.Conn, query string, fields func(*T) []any) ([]T, error) {
+	rows, err := conn.QueryContext(ctx, query)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
-	var columns []Column
+	var all []T
 	for rows.Next() {
-		var c Column
-		if err := rows.Scan(&c.Name, &c.Type); err != nil {
+		var row T
+		if err := rows.Scan(fields(&row)...); err != nil {
 			return nil, err
 		}
-		columns = append(columns, c)
+		all = append(all, row)
 	}
-	return columns, rows.Err()
+	return all, rows.Err()
 }
+
+// oneText is the fields of a row that has one string.
+func oneText(text *string) []any { return []any{text} }

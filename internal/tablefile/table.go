@@ -143,10 +143,10 @@ func (t *LoadedTable) Wrong(ctx context.Context, name string) (expression string
 	}
 	var failed []string
 	for _, v := range values {
-		if passed, ok := verdict(v.value); !ok {
-			others = append(others, clip(v.value))
+		if passed, ok := verdict(v.text); !ok {
+			others = append(others, clip(v.text))
 		} else if !passed {
-			failed = append(failed, v.value)
+			failed = append(failed, v.text)
 		}
 	}
 	switch {

@@ -49,21 +49,9 @@ func (f *TableFile) findTags(ctx context.Context, l *columnScan, c *FileColumn) 
 	if elements == "" {
 		return nil
 	}
-	rows, err := f.store.conn.QueryContext(ctx, fmt.Sprintf("SELECT tag FROM (SELECT unnest(list_distinct(%s)) AS tag FROM %s) WHERE tag <> '' GROUP BY tag ORDER BY count(*) DESC, tag LIMIT %d",
-		elements, f.relation, maxVocabulary+1))
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	var tags []string
-	for rows.Next() {
-		var tag string
-		if err := rows.Scan(&tag); err != nil {
-			return err
-		}
-		tags = append(tags, tag)
-	}
-	if err := rows.Err(); err != nil || len(tags) == 0 {
+	tags, err := queryAll(ctx, f.store.conn, fmt.Sprintf("SELECT tag FROM (SELECT unnest(list_distinct(%s)) AS tag FROM %s) WHERE tag <> '' GROUP BY tag ORDER BY count(*) DESC, tag LIMIT %d",
+		elements, f.relation, maxVocabulary+1), oneText)
+	if err != nil || len(tags) == 0 {
 		return err
 	}
 	if l.said.kind == "" && (len(tags) > maxVocabulary || slices.ContainsFunc(tags, func(tag string) bool { return len(tag) > 60 })) {
