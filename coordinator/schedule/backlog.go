@@ -7,7 +7,7 @@ import (
 
 // backlog is the pending work of one generator, with one lane per campaign, ordered by [claim.before].
 type backlog struct {
-	lanes laneHeap
+	lanes heapOf[*lane]
 	of    map[string]*lane // by campaign
 }
 
@@ -52,30 +52,9 @@ func (s *Schedule) from(l *lane, w *worker) (*queue, uint64) {
 	return q, s.piece(w, q, s.size(w, q.track))
 }
 
-// laneHeap orders lanes by the scheduling order of their campaigns.
-type laneHeap []*lane
-
-func (h laneHeap) Len() int           { return len(h) }
-func (h laneHeap) Less(i, j int) bool { return h[i].claim.before(h[j].claim) }
-func (h laneHeap) Swap(i, j int) {
-	h[i], h[j] = h[j], h[i]
-	h[i].at, h[j].at = i, j
-}
-
-func (h *laneHeap) Push(x any) {
-	l := x.(*lane)
-	l.at = len(*h)
-	*h = append(*h, l)
-}
-
-func (h *laneHeap) Pop() any {
-	last := len(*h) - 1
-	l := (*h)[last]
-	(*h)[last] = nil
-	*h = (*h)[:last]
-	l.at = -1
-	return l
-}
+// precedes orders lanes by the scheduling order of their campaigns.
+func (b *lane) precedes(other *lane) bool { return b.claim.before(other.claim) }
+func (b *lane) moved(to int)              { b.at = to }
 
 // reorder repositions a campaign's lane after its sort key has changed.
 func (s *Schedule) reorder(c *claim) {

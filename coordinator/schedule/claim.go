@@ -88,7 +88,7 @@ type fairShare struct {
 	// given is the virtual time: the slot milliseconds that an always active campaign would have received.
 	given float64
 	// open holds the claims that are unfinished in the simulation, earliest finish first.
-	open claimHeap
+	open heapOf[*claim]
 }
 
 // pass advances the simulation by d with the given number of slots.
@@ -229,29 +229,9 @@ func (s *Schedule) markUrgent() {
 	}
 }
 
-// claimHeap orders claims by virtual finish time.
-type claimHeap []*claim
-
-func (h claimHeap) Len() int { return len(h) }
-func (h claimHeap) Less(i, j int) bool {
-	return cmp.Or(cmp.Compare(h[i].finish, h[j].finish), cmp.Compare(h[i].campaign, h[j].campaign)) < 0
-}
-func (h claimHeap) Swap(i, j int) {
-	h[i], h[j] = h[j], h[i]
-	h[i].at, h[j].at = i, j
+// precedes orders claims by virtual finish time.
+func (c *claim) precedes(other *claim) bool {
+	return cmp.Or(cmp.Compare(c.finish, other.finish), cmp.Compare(c.campaign, other.campaign)) < 0
 }
 
-func (h *claimHeap) Push(x any) {
-	c := x.(*claim)
-	c.at = len(*h)
-	*h = append(*h, c)
-}
-
-func (h *claimHeap) Pop() any {
-	last := len(*h) - 1
-	c := (*h)[last]
-	(*h)[last] = nil
-	*h = (*h)[:last]
-	c.at = -1
-	return c
-}
+func (c *claim) moved(to int) { c.at = to }

@@ -10,14 +10,14 @@ import (
 type lane struct {
 	claim  *claim
 	of     *generator
-	groups []*group
+	groups heapOf[*group]
 	by     map[string]*group
 	at     int // index in its backlog; -1 if absent
 }
 
 type group struct {
 	avoid  string
-	queues queueHeap
+	queues heapOf[*queue]
 	at     int
 }
 
@@ -60,9 +60,9 @@ func (b *lane) add(q *queue) {
 		heap.Fix(&g.queues, q.at)
 	}
 	if g.at < 0 {
-		heap.Push(b, g)
+		heap.Push(&b.groups, g)
 	} else {
-		heap.Fix(b, g.at)
+		heap.Fix(&b.groups, g.at)
 	}
 }
 
@@ -72,67 +72,25 @@ func (b *lane) remove(q *queue) {
 	q.lane, q.group = nil, nil
 	heap.Remove(&g.queues, q.at)
 	if len(g.queues) > 0 {
-		heap.Fix(b, g.at)
+		heap.Fix(&b.groups, g.at)
 		return
 	}
 	// heap.Remove would compare the empty group, which has no first queue. So swap it to the end by hand and fix the
 	// position of its replacement.
 	at, last := g.at, len(b.groups)-1
-	b.Swap(at, last)
-	b.Pop()
+	b.groups.Swap(at, last)
+	b.groups.Pop()
 	if at < last {
-		heap.Fix(b, at)
+		heap.Fix(&b.groups, at)
 	}
 	delete(b.by, q.avoid)
 }
 
-func (b *lane) Len() int           { return len(b.groups) }
-func (b *lane) Less(i, j int) bool { return b.groups[i].queues[0].before(b.groups[j].queues[0]) }
-func (b *lane) Swap(i, j int) {
-	b.groups[i], b.groups[j] = b.groups[j], b.groups[i]
-	b.groups[i].at, b.groups[j].at = i, j
-}
+func (g *group) precedes(other *group) bool { return g.queues[0].before(other.queues[0]) }
+func (g *group) moved(to int)               { g.at = to }
 
-// Push implements heap.Interface; callers use add.
-func (b *lane) Push(x any) {
-	g := x.(*group)
-	g.at = len(b.groups)
-	b.groups = append(b.groups, g)
-}
-
-// Pop implements heap.Interface; callers use remove.
-func (b *lane) Pop() any {
-	last := len(b.groups) - 1
-	g := b.groups[last]
-	b.groups[last] = nil
-	b.groups = b.groups[:last]
-	g.at = -1
-	return g
-}
-
-type queueHeap []*queue
-
-func (h queueHeap) Len() int           { return len(h) }
-func (h queueHeap) Less(i, j int) bool { return h[i].before(h[j]) }
-func (h queueHeap) Swap(i, j int) {
-	h[i], h[j] = h[j], h[i]
-	h[i].at, h[j].at = i, j
-}
-
-func (h *queueHeap) Push(x any) {
-	q := x.(*queue)
-	q.at = len(*h)
-	*h = append(*h, q)
-}
-
-func (h *queueHeap) Pop() any {
-	last := len(*h) - 1
-	q := (*h)[last]
-	(*h)[last] = nil
-	*h = (*h)[:last]
-	q.at = -1
-	return q
-}
+func (q *queue) precedes(other *queue) bool { return q.before(other) }
+func (q *queue) moved(to int)               { q.at = to }
 
 // queue enqueues a span of pending indices at the front or the back of its track.
 func (s *Schedule) queue(t *track, sp span, avoid string, first bool) {

@@ -101,7 +101,7 @@ type Schedule struct {
 	spare       []*lease     // released leases, for reuse
 	out         []loop.Lease // buffer for the results of Next
 	deadline    leaseHeap
-	timers      timerHeap
+	timers      heapOf[timer]
 	fleetView   fleetView
 	// ending means that some campaign was in its tail, with all samples leased, at or since the last review.
 	ending bool

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"container/heap"
 	"time"
 )
@@ -15,24 +16,11 @@ type timer struct {
 	avoid string
 }
 
-type timerHeap []timer
+func (t timer) precedes(other timer) bool {
+	return cmp.Or(t.at.Compare(other.at), cmp.Compare(t.order, other.order)) < 0
+}
 
-func (h timerHeap) Len() int { return len(h) }
-func (h timerHeap) Less(i, j int) bool {
-	if c := h[i].at.Compare(h[j].at); c != 0 {
-		return c < 0
-	}
-	return h[i].order < h[j].order
-}
-func (h timerHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *timerHeap) Push(x any)   { *h = append(*h, x.(timer)) }
-func (h *timerHeap) Pop() any {
-	last := len(*h) - 1
-	t := (*h)[last]
-	(*h)[last] = timer{}
-	*h = (*h)[:last]
-	return t
-}
+func (timer) moved(int) {}
 
 // advance moves the schedule's clock forward and fires the timers that are due.
 func (s *Schedule) advance(now time.Time) {
