@@ -1,6 +1,7 @@
 package shapes
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"math/rand/v2"
@@ -25,15 +26,9 @@ type LearnerOptions struct {
 }
 
 func (o LearnerOptions) withDefaults() LearnerOptions {
-	if o.Steps == 0 {
-		o.Steps = 250
-	}
-	if o.Batch == 0 {
-		o.Batch = 256
-	}
-	if o.Rate == 0 {
-		o.Rate = .002
-	}
+	o.Steps = cmp.Or(o.Steps, 250)
+	o.Batch = cmp.Or(o.Batch, 256)
+	o.Rate = cmp.Or(o.Rate, .002)
 	return o
 }
 

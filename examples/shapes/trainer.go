@@ -2,6 +2,7 @@ package shapes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,9 +80,7 @@ type Progress struct {
 // same idempotency keys (C22), and leaves sealed versions unchanged. If ctx ends, it returns the context's error.
 func RunTrainer(ctx context.Context, o TrainerOptions) ([]Score, error) {
 	o.Learner.Seed = o.Seed
-	if o.Wait == 0 {
-		o.Wait = 30 * time.Second
-	}
+	o.Wait = cmp.Or(o.Wait, 30*time.Second)
 	t := &trainer{TrainerOptions: o, learner: NewLearner(o.Learner), known: map[position]bool{}, sealed: map[string]bool{}}
 	scores, err := t.run(ctx)
 	if err != nil {
@@ -121,9 +120,7 @@ func (t *trainer) run(ctx context.Context) ([]Score, error) {
 		return nil, err
 	}
 	t.space, _, _ = strings.Cut(campaign.Space, "@")
-	if t.Rounds == 0 {
-		t.Rounds = campaign.Rounds
-	}
+	t.Rounds = cmp.Or(t.Rounds, campaign.Rounds)
 	models, err := t.Client.Models(ctx)
 	if err != nil {
 		return nil, err

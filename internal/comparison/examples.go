@@ -58,10 +58,9 @@ func (r *Request) Inspect(ctx context.Context) (Set, error) {
 		return Set{}, err
 	}
 	set := &sets[0]
-	var each []string
-	for _, m := range r.models() {
-		each = append(each, "SELECT count(*) = count(DISTINCT _example) AND bool_and(_group = _example) AS simple, bit_xor(_example) AS examples FROM ("+r.identified(m, set)+")")
-	}
+	each := lists.Map(r.models(), func(m Model) string {
+		return "SELECT count(*) = count(DISTINCT _example) AND bool_and(_group = _example) AS simple, bit_xor(_example) AS examples FROM (" + r.identified(m, set) + ")"
+	})
 	table, err := r.Query(ctx, "SELECT bool_and(simple) AND count(DISTINCT examples) = 1 FROM ("+strings.Join(each, " UNION ALL ")+")", r.Sequence)
 	set.simple = err == nil && table.Rows[0][0] == true
 	return *set, err

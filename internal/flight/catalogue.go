@@ -15,6 +15,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"hone/api"
+	"hone/internal/lists"
+	"hone/internal/wait"
 )
 
 // table returns a result built from columns of strings.
@@ -39,9 +41,7 @@ func single(ctx context.Context, batch arrow.RecordBatch) (*arrow.Schema, <-chan
 	of, chunks := batch.Schema(), make(chan flight.StreamChunk)
 	go func() {
 		defer close(chunks)
-		select {
-		case chunks <- flight.StreamChunk{Data: batch}:
-		case <-ctx.Done():
+		if !wait.Send(ctx, chunks, flight.StreamChunk{Data: batch}) {
 			batch.Release()
 		}
 	}()
@@ -128,11 +128,7 @@ func (s *server) DoGetTables(ctx context.Context, request flightsql.GetTables) (
 	query := "SELECT catalog, schema, name, kind FROM " + s.tables() + catalogFilter(request.GetCatalog()) +
 		like("schema", request.GetDBSchemaFilterPattern()) + like("name", request.GetTableNameFilterPattern())
 	if kinds := request.GetTableTypes(); len(kinds) > 0 {
-		texts := make([]string, len(kinds))
-		for i := range kinds {
-			texts[i] = api.SQLText(kinds[i])
-		}
-		query += " AND kind IN (" + strings.Join(texts, ", ") + ")"
+		query += " AND kind IN (" + strings.Join(lists.Map(kinds, api.SQLText), ", ") + ")"
 	}
 	all, err := s.queryStrings(ctx, query+" ORDER BY ALL", 4)
 	if err != nil {

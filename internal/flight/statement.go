@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -169,10 +170,7 @@ func (s *server) rows(ctx context.Context, query string, parameters []byte) (*ar
 		}
 		_, _ = io.Copy(io.Discard, from)
 		if err = errors.Join(err, <-ended); err != nil {
-			select {
-			case chunks <- flight.StreamChunk{Err: s.problem(err)}:
-			case <-ctx.Done():
-			}
+			wait.Send(ctx, chunks, flight.StreamChunk{Err: s.problem(err)})
 		}
 		end()
 	}()

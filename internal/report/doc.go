@@ -13,7 +13,7 @@
 // [Gather] uses only the server's public API, largely through SQL, and every response reflects the campaign's sequence
 // or a later one. [Numbers] holds all of a report's data, and the page is rendered from it alone. Charts are SVG;
 // colours and sizes are in page.css. A [ContactSheet] lays out samples next to their scenarios. Output goes to the
-// caller's writer; the package touches no files.
+// caller's writer; only [Save] writes a file.
 //
 // The server's dashboard routes compute single parts of a report with a [Source], and show samples with [Draw] and
 // [Preview]. The web UI draws [Chart], and takes a campaign's accuracy and worst slice from [KeyFigures]. So a live

@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/internal/annotation"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
 	"hone/loop/statistics"
@@ -128,11 +129,9 @@ FROM main.components WHERE campaign = %[1]s AND split = 'train' AND round > 1 GR
 SELECT factor, level, avg(untilted) AS before, before + sum(n * (tilted - untilted)) / any_value(total) AS after
 FROM main.tilts JOIN later USING (round) WHERE campaign = %[1]s AND stratum = %[2]s GROUP BY factor, level
 HAVING abs(after - before) >= 0.01 ORDER BY round(abs(after - before), 6) DESC, factor, level LIMIT 200`, api.SQLText(q.arm.Name), api.SQLText(q.arm.space.Describe(nil)))
-	moved := []MovedLevel{}
-	for _, r := range table {
-		moved = append(moved, MovedLevel{r.text(0), r.text(1), math.Round(r.number(2)*1e4) / 1e4, math.Round(r.number(3)*1e4) / 1e4})
-	}
-	return moved, err
+	return lists.Map(table, func(r row) MovedLevel {
+		return MovedLevel{r.text(0), r.text(1), math.Round(r.number(2)*1e4) / 1e4, math.Round(r.number(3)*1e4) / 1e4}
+	}), err
 }
 
 // imageSet is a list of images in random order.

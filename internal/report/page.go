@@ -28,14 +28,14 @@ var pageLayout = template.Must(template.New("report").Funcs(template.FuncMap{
 	"percent":   humanize.Percent,
 	"state":     humanize.CampaignState,
 	"thousands": thousandsOf,
-	"plural":    func(n any, one string) string { return thousandsOf(n) + " " + one + plurality(n) },
+	"plural":    pluralOf,
 	"duration":  humanize.Seconds,
 	"money":     moneyText,
 	"heat":      HeatClass,
 	"times":     ratioText,
 	"outlook":   outlookClass,
 	"link":      webLink,
-	"moment":    timestampText,
+	"moment":    humanize.UTC,
 	"join":      func(texts []string) string { return strings.Join(texts, ", ") },
 	"drifted": func(d api.Drift, drifted bool) []api.FactorDrift {
 		return slices.DeleteFunc(slices.Clone(d.Factors), func(f api.FactorDrift) bool { return f.Drifted != drifted })
@@ -109,8 +109,7 @@ func newPage(n *Numbers) *page {
 		s := &n.Accuracy[i]
 		if i == 0 {
 			low, high := accuracyRange(s)
-			c := newLineChart(s, 900, 260, low, high, control)
-			p.Overall = &c
+			p.Overall = new(newLineChart(s, 900, 260, low, high, control))
 			continue
 		}
 		p.Charts = append(p.Charts, newLineChart(s, 300, 150, 0, 1, control))
@@ -139,9 +138,7 @@ func (p *page) tiles(control string) {
 	case n.Campaign.Committed < n.Campaign.Requested:
 		note = "of " + humanize.Thousands(n.Campaign.Requested) + " requested"
 	}
-	if n.Verdict != "" {
-		p.Headline = n.Verdict + ". "
-	}
+	p.Headline = humanize.Optional("%s. ", n.Verdict)
 	key := KeyFigures(curvesOf(n.Accuracy))
 	if all := key.Overall; all != nil {
 		clause, compare := change(all.Campaign)

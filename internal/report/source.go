@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -36,11 +37,10 @@ func (s *Source) PassRates(ctx context.Context, in loop.Slice) ([]api.PassRate, 
 }
 
 // charted returns the whole space, followed by the slices.
-func (s *Source) charted(slices []loop.Slice) (out []SliceAccuracy) {
-	for _, in := range append([]loop.Slice{nil}, slices...) {
-		out = append(out, SliceAccuracy{Name: s.Space.Describe(in), Slice: s.Space.Names(in), in: in})
-	}
-	return out
+func (s *Source) charted(slices []loop.Slice) []SliceAccuracy {
+	return lists.Map(append([]loop.Slice{nil}, slices...), func(in loop.Slice) SliceAccuracy {
+		return SliceAccuracy{Name: s.Space.Describe(in), Slice: s.Space.Names(in), in: in}
+	})
 }
 
 // arms returns the campaign and its control, which may be nil.

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
-	"strings"
-	"time"
 
 	"hone/internal/humanize"
 	"hone/loop"
@@ -43,22 +41,17 @@ func thousandsOf(n any) string {
 	return fmt.Sprint(n)
 }
 
-func plurality(n any) string {
-	if fmt.Sprint(n) == "1" {
-		return ""
+// pluralOf is [plural] for templates, whose integers have any type.
+func pluralOf(n any, noun string) string {
+	if fmt.Sprint(n) != "1" {
+		noun += "s"
 	}
-	return "s"
+	return thousandsOf(n) + " " + noun
 }
 
 // plural formats a count and a noun in singular or plural.
-func plural[T int | int64 | uint64](n T, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	if strings.HasSuffix(one, "y") {
-		return humanize.Thousands(n) + " " + strings.TrimSuffix(one, "y") + "ies"
-	}
-	return humanize.Thousands(n) + " " + one + "s"
+func plural[T int | int64 | uint64](n T, noun string) string {
+	return humanize.Thousands(n) + " " + humanize.Plural(n, noun)
 }
 
 // webLink returns uri if it is an HTTP or HTTPS URL, and "" otherwise. Other user-supplied URIs are shown as text, not
@@ -69,13 +62,4 @@ func webLink(uri string) string {
 		return ""
 	}
 	return uri
-}
-
-// timestampText reformats an RFC 3339 time for display, to the second.
-func timestampText(at string) string {
-	t, err := time.Parse(time.RFC3339Nano, at)
-	if err != nil {
-		return at
-	}
-	return t.UTC().Format("2006-01-02 15:04:05Z")
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/internal/humanize"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -172,10 +173,7 @@ func (c *Cache) pin(ctx context.Context, wanted map[string]*loop.Asset) (map[str
 		}
 		released := c.released
 		c.mu.Unlock()
-		select {
-		case <-released:
-		case <-ctx.Done():
-		}
+		wait.For(ctx, released)
 		c.mu.Lock()
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -248,12 +246,10 @@ func (c *Cache) Drop(digests map[loop.Digest]bool) (err error) {
 
 // load makes sure that a pinned asset is on disk and intact.
 func (c *Cache) load(ctx context.Context, e *entry, a *loop.Asset) (err error) {
-	select {
-	case e.turn <- struct{}{}:
-		defer func() { <-e.turn }()
-	case <-ctx.Done():
+	if !wait.Send(ctx, e.turn, struct{}{}) {
 		return context.Cause(ctx)
 	}
+	defer func() { <-e.turn }()
 	if e.verified {
 		return nil
 	}

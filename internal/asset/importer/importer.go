@@ -16,6 +16,7 @@ import (
 	"hone/internal/asset/inspect"
 	"hone/internal/asset/license"
 	"hone/internal/asset/source"
+	"hone/internal/lists"
 	"hone/internal/quality/fingerprint"
 	"hone/loop"
 )
@@ -97,14 +98,8 @@ func Import(ctx context.Context, items []source.Item, o *Options) (Result, error
 		return x.out, err
 	}
 	// Models come first: the files that they refer to are no assets of their own.
-	var models, others []source.Item
-	for _, item := range items {
-		if inspect.Kind(item.Path) == "model" {
-			models = append(models, item)
-		} else {
-			others = append(others, item)
-		}
-	}
+	models := lists.Filter(items, func(item source.Item) bool { return inspect.Kind(item.Path) == "model" })
+	others := lists.Filter(items, func(item source.Item) bool { return inspect.Kind(item.Path) != "model" })
 	done := 0
 	for _, group := range [][]source.Item{models, others} {
 		for some := range slices.Chunk(group, chunk) {

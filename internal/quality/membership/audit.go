@@ -6,6 +6,8 @@ import (
 	"sort"
 
 	"gonum.org/v1/gonum/stat/distuv"
+
+	"hone/internal/lists"
 )
 
 // FalsePositives is the false-positive rate at which attacks are compared.
@@ -64,10 +66,7 @@ func Audit(members, holdout []Record, radius float64) Result {
 		return -r.Margin
 	}
 	sorted := func(records []Record, score func(Record) float64) []float64 {
-		scores := make([]float64, len(records))
-		for i, r := range records {
-			scores[i] = score(r)
-		}
+		scores := lists.Map(records, score)
 		slices.Sort(scores)
 		return scores
 	}
