@@ -21,6 +21,15 @@ const judges = 4
 // two or three packs and parts a second rather than a hundred, each of which every node's view has to read.
 const spacing = 16
 
+// batchSpacing returns the minimum interval between partial batches. There is none in the first second after a failover
+// or restart: workers reconnect one by one, and each gets new leases only when one of its units has been judged.
+func (t *term) batchSpacing() time.Duration {
+	if t.since > 0 && time.Since(t.began) < time.Second {
+		return 0
+	}
+	return spacing * t.c.o.Linger
+}
+
 // judge runs deliveries through the gates in batches of up to a pack. The first delivery after an idle period waits
 // only for Linger.
 func (t *term) judge(ctx context.Context) error {
@@ -51,7 +60,7 @@ func (t *term) judge(ctx context.Context) error {
 		}
 		batch := t.inbox.take(t.rank)
 		if len(batch) > 0 {
-			next = time.Now().Add(spacing * t.c.o.Linger)
+			next = time.Now().Add(t.batchSpacing())
 		}
 		group.Go(func() error {
 			t.judgeBatch(ctx, batch)

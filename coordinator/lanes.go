@@ -239,7 +239,7 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, why delay) {
 	if lane.waiting[campaigns[0]] = waiting[n:]; n == len(waiting) {
 		delete(lane.waiting, campaigns[0])
 	}
-	lane.running, lane.next = append(lane.running, batch), now.Add(spacing*t.c.o.Linger/time.Duration(c.Machines))
+	lane.running, lane.next = append(lane.running, batch), now.Add(t.batchSpacing()/time.Duration(c.Machines))
 	return batch, noDelay
 }
 

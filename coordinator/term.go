@@ -20,8 +20,9 @@ import (
 type term struct {
 	c   *Coordinator
 	ctx context.Context
-	// since is the sequence that the term began with.
+	// since is the sequence that the term began with, and began the time.
 	since uint64
+	began time.Time
 	// inbox receives deliveries, and judged carries the gates' results, in batches of one space version.
 	inbox  *inbox
 	lanes  *lanes
@@ -69,7 +70,7 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 		load.Capacity = lanes.pool.Capacity
 	}
 	return &term{
-		c: c, ctx: ctx,
+		c: c, ctx: ctx, began: time.Now(),
 		inbox: newInbox(), lanes: lanes, judged: make(chan []*delivery),
 		reserveNeeded: make(chan struct{}, 1), armed: make(chan struct{}, 1), offered: make(chan struct{}, 1), holds: make(chan struct{}, 1),
 		plans: make(chan *schedule.Problem, 1), operations: operations.New(ctx),

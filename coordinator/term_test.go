@@ -535,3 +535,23 @@ func TestShownWhileCommitting(t *testing.T) {
 		w.Ends("c", "done", api.Counts{Requested: 200, Committed: 200})
 	})
 }
+
+// A new leader commits a redelivered unit, and leases and commits a new one, with no delay but Linger before and after
+// the gates.
+func TestNewLeaderLeasesAtOnce(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.Campaign("name: c\nseed: 7\nsamples: 100000\n")
+		held := w.Next(w.Join("ann"), 3)
+		w.Restart()
+		began, ann := time.Now(), w.Join("ann", held...)
+		w.Accepted(ann, "ann", held[0])
+		leased := w.Next(ann, 1)
+		if len(leased) == 0 {
+			t.Fatal("nothing is leased")
+		}
+		w.Accepted(ann, "ann", leased[0])
+		if took := time.Since(began); took > 110*time.Millisecond {
+			t.Errorf("two commits and a lease took %v", took)
+		}
+	})
+}
