@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"math/bits"
 )
 
 // Index is a set of fingerprints, each with an ID that the caller chooses. The zero value is empty. It is not safe for
@@ -39,8 +40,12 @@ type entry struct {
 // link refers to a node if it is positive, and to a leaf if it is negative. 0 is an empty subtree.
 type link int32
 
-// leaf holds entry numbers, followed by zeros. It fills one cache line.
-type leaf [leafSize]uint32
+// leaf holds entry numbers, followed by zeros, and the last word of each entry's hash. That word alone rules out most
+// entries, so a search need not load them: in a large index, each would be a cache miss.
+type leaf struct {
+	entries [leafSize]uint32
+	words   [leafSize]uint64
+}
 
 const leafSize = 16
 
@@ -98,14 +103,14 @@ func (x *Index) insert(at *link, trie, depth int, n uint32) {
 		*at = -link(x.leaves.add(leaf{}))
 	}
 	l := x.leaves.at(uint32(-*at))
-	for i := range l {
-		if l[i] == 0 {
-			l[i] = n
+	for i := range l.entries {
+		if l.entries[i] == 0 {
+			l.entries[i], l.words[i] = n, e.hash[3]
 			return
 		}
 	}
 	// Split the full leaf. It becomes the child on the side of its first entry.
-	full := *l
+	full := l.entries
 	*l = leaf{}
 	var children [2]link
 	children[x.entries.at(full[0]).bit(trie, depth)] = *at
@@ -193,11 +198,13 @@ func (x *Index) Search(f *Fingerprint) Match {
 // nearest returns the entry of a leaf that matches f best, or nil, and the number of entries. Ties go to the lower
 // digest, because the order within a leaf is that of insertion.
 func (x *Index) nearest(f *Fingerprint, l *leaf) (best *entry, compared int) {
-	for _, n := range l {
+	for i, n := range &l.entries {
 		if n == 0 {
 			break
 		}
-		compared++
+		if compared++; bits.OnesCount64(f.Hash[3]^l.words[i]) > int(f.Distance) {
+			continue
+		}
 		e := x.entries.at(n)
 		if f.Hash.Distance(&e.hash) > int(f.Distance) || !f.near(&e.hash, e.tone) || x.removed(e) {
 			continue
