@@ -28,6 +28,8 @@ type Index struct {
 	leaves chunks[leaf]
 	// queue is Search's buffer.
 	queue []branch
+	// loaded is never read. Adding to it loads leaves into the cache, since Go has no prefetch instruction.
+	loaded uint64
 }
 
 type entry struct {
@@ -150,6 +152,8 @@ type branch struct {
 	at               link
 	trie             uint8
 	depth, differing uint16
+	// steps counts the nodes that descend has visited for it.
+	steps uint16
 }
 
 // Search returns a fingerprint that f matches (see [Fingerprint.Matches]), preferring an exact copy. It visits
@@ -173,7 +177,11 @@ func (x *Index) Search(f *Fingerprint) Match {
 		if steps >= MaxSteps {
 			return Match{Truncated: true}
 		}
+		if next == blocks {
+			x.descend(&query, x.queue[next:])
+		}
 		b := x.queue[next]
+		steps += int(b.steps)
 		trie, block := int(b.trie), uint16(blockStart[b.trie+1]-blockStart[b.trie])
 		for ; b.at > 0; b.depth, steps = b.depth+1, steps+1 {
 			children, bit := x.nodes.at(uint32(b.at)), query.bit(trie, int(b.depth))
@@ -193,6 +201,26 @@ func (x *Index) Search(f *Fingerprint) Match {
 		steps += compared
 	}
 	return Match{}
+}
+
+// descend moves branches that differ in one bit down to their leaves, or to the end of their block, before which they
+// cannot divide. It advances all of them in turn, so that the processor overlaps their cache misses.
+func (x *Index) descend(query *entry, branches []branch) {
+	for moved := true; moved; {
+		moved = false
+		for i := range branches {
+			b := &branches[i]
+			if bit := blockStart[b.trie] + int(b.depth); b.at > 0 && bit < blockStart[b.trie+1] {
+				b.at, b.depth, b.steps, moved = x.nodes.at(uint32(b.at))[query.hash[0]>>bit&1], b.depth+1, b.steps+1, true
+			}
+		}
+	}
+	for _, b := range branches {
+		if b.at < 0 {
+			l := x.leaves.at(uint32(-b.at))
+			x.loaded += uint64(l.entries[0]) + l.words[0] + l.words[leafSize/2]
+		}
+	}
 }
 
 // nearest returns the entry of a leaf that matches f best, or nil, and the number of entries. Ties go to the lower
