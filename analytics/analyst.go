@@ -123,6 +123,9 @@ func (v *View) whenReached(ctx context.Context, atLeast uint64, do func(context.
 	if err := v.Wait(ctx, atLeast); err != nil {
 		return fmt.Errorf("query: %w", err)
 	}
+	if err := v.WaitPurged(ctx, 0); err != nil { // copying the new file is cheaper than building another
+		return fmt.Errorf("query: %w", err)
+	}
 	ctx, leave, err := v.enter(ctx)
 	if err != nil {
 		return err
@@ -333,14 +336,16 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	}
 	if f.scope = scope; scope != nil {
 		sequence = max(sequence, scope.Sequence)
+	} else if err := a.v.seed(ctx, f); err != nil && ctx.Err() == nil {
+		a.v.o.Logger.Warn("cannot copy the view's file; applying its changes instead", "file", filepath.Base(f.path), "reason", err)
 	}
 	var reached uint64
 	var err error
 	atLowPriority(func() { // posts and decisions have priority
-		reached, err = a.follow(ctx, f, sequence)
+		reached, err = a.v.follow(ctx, f, sequence)
 		if err == nil && !scope.matches(f.store) {
 			if err = f.rebuild(ctx, errScope); err == nil {
-				reached, err = a.follow(ctx, f, sequence)
+				reached, err = a.v.follow(ctx, f, sequence)
 			}
 		}
 		if err == nil && comments {
@@ -371,7 +376,7 @@ func fileSize(path string) int64 {
 }
 
 // follow applies changes to a file until it reaches the sequence, which must exist in the catalogue.
-func (a *analyst) follow(ctx context.Context, f *follower, sequence uint64) (uint64, error) {
+func (v *View) follow(ctx context.Context, f *follower, sequence uint64) (uint64, error) {
 	if err := f.open(ctx); err != nil {
 		return 0, err
 	}
@@ -390,7 +395,7 @@ func (a *analyst) follow(ctx context.Context, f *follower, sequence uint64) (uin
 		select {
 		case <-ctx.Done():
 			return 0, ctx.Err()
-		case <-time.After(a.v.o.Pause):
+		case <-time.After(v.o.Pause):
 		}
 	}
 	return f.store.sequence, nil

@@ -22,6 +22,8 @@ var ErrBehind = errors.New("behind the retained catalogue")
 
 // apply applies consecutive changes and stores the last one's sequence, in one transaction (C20).
 func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []loop.Change) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
 	spaces := maps.Clone(s.spaces)
 	sequence, whole := s.sequence, s.whole
 	if err := s.setVacuum(ctx, changes); err != nil {
@@ -49,7 +51,7 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 		if err := b.flush(ctx); err != nil {
 			return err
 		}
-		return b.exec(ctx, `UPDATE _view SET sequence = ?, whole = ?, purged = ?`, sequence, whole, changes[0].Purged)
+		return b.exec(ctx, `UPDATE _view SET sequence = ?, whole = ?, purged = ?, tainted = ?`, sequence, whole, changes[0].Purged, s.tainted.Load())
 	})
 	if err != nil {
 		return fmt.Errorf("apply: %w", err)
@@ -326,7 +328,7 @@ func (b *batch) replace(ctx context.Context, c *loop.Change) error {
 		return b.renumber(ctx, l.table(string(r.Part.Kind)), c)
 	}
 	// The file may have some, all or none of the rows, so delete them by the sequence that first added them.
-	if err := b.exec(ctx, `DELETE FROM `+l.table(string(r.Part.Kind))+` WHERE `+sequenceColumn+` BETWEEN ? AND ?`, r.First, r.Last); err != nil {
+	if err := b.removeAdded(ctx, l, r.Part.Kind, r.First, r.Last); err != nil {
 		return err
 	}
 	return b.part(ctx, c, &r.Part, r.First)
@@ -363,7 +365,11 @@ func (b *batch) void(ctx context.Context, v *loop.Void) error {
 	if err != nil {
 		return err
 	}
-	return b.exec(ctx, `DELETE FROM `+l.table(kind)+` WHERE _reference = ? AND _row IN (SELECT unnest(?::UINTEGER[]))`, v.Reference, v.Rows)
+	const voided = `_reference = ? AND _row IN (SELECT unnest(?::UINTEGER[]))`
+	if err := b.tally(ctx, l, loop.PartKind(kind), -1, voided, v.Reference, v.Rows); err != nil {
+		return err
+	}
+	return b.exec(ctx, `DELETE FROM `+l.table(kind)+` WHERE `+voided, v.Reference, v.Rows)
 }
 
 // deleted removes what a deletion has taken out of the catalogue, if it is present (C35).
@@ -379,9 +385,9 @@ func (b *batch) deleted(ctx context.Context, d *loop.Deleted) (err error) {
 		}
 	}
 	for _, l := range sorted(b.spaces) {
-		if d.Space == l.space {
+		if d.Space == l.space && err == nil {
+			err = b.removeAdded(ctx, l, d.Kind, d.First, d.Last)
 			exec(`DELETE FROM parts WHERE kind = ? AND space = ? AND _first BETWEEN ? AND ?`, string(d.Kind), d.Space, d.First, d.Last)
-			exec(`DELETE FROM `+l.table(string(d.Kind))+` WHERE `+sequenceColumn+` BETWEEN ? AND ?`, d.First, d.Last)
 		}
 		if d.Outcomes {
 			exec(`DELETE FROM evaluated_on e WHERE space = ? AND NOT EXISTS (FROM `+l.table(string(loop.OutcomeParts))+` o

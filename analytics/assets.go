@@ -151,25 +151,18 @@ func (v *View) Assets(ctx context.Context, digests []loop.Digest, atLeast uint64
 	}
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
 		found = nil
-		rows, err := conn.QueryContext(ctx, `SELECT name, digest, license, coalesce(attribution, ''), coalesce(source, ''), _content.key, _content."offset", _content.length,
-			coalesce(_thumbnail."offset", 0), coalesce(_thumbnail.length, 0) FROM asset_versions WHERE digest `+where+` ORDER BY name, digest`, arg)
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
-		for rows.Next() {
+		return eachRow(ctx, conn, `SELECT name, digest, license, coalesce(attribution, ''), coalesce(source, ''), _content.key, _content."offset", _content.length,
+			coalesce(_thumbnail."offset", 0), coalesce(_thumbnail.length, 0) FROM asset_versions WHERE digest `+where+` ORDER BY name, digest`, []any{arg}, func(rows *sql.Rows) error {
 			var a loop.StoredAsset
 			var digest string
 			if err := rows.Scan(&a.Name, &digest, &a.License, &a.Attribution, &a.Source, &a.Content.Key, &a.Content.Offset, &a.Content.Length, &a.Thumbnail.Offset, &a.Thumbnail.Length); err != nil {
 				return err
 			}
-			if a.Digest, err = loop.ParseDigest(digest); err != nil {
-				return err
-			}
+			a.Digest, err = loop.ParseDigest(digest)
 			a.Thumbnail.Key = a.Content.Key
 			found = append(found, a)
-		}
-		return errors.Join(rows.Err(), rows.Close())
+			return err
+		})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find assets: %w", err)
@@ -224,11 +217,8 @@ func (v *View) Containing(ctx context.Context, assets []loop.Digest, campaign st
 			if total += n; n == 0 {
 				continue
 			}
-			rows, err := conn.QueryContext(ctx, keptColumns(l)+having+fmt.Sprintf(` ORDER BY campaign, round, split, component, "index" LIMIT %d`, limit-len(kept)), texts(assets), campaign)
-			if err != nil {
-				return err
-			}
-			if kept, err = scanKept(rows, kept); err != nil {
+			if err := eachRow(ctx, conn, keptColumns(l)+having+fmt.Sprintf(` ORDER BY campaign, round, split, component, "index" LIMIT %d`, limit-len(kept)),
+				[]any{texts(assets), campaign}, appendKept(&kept)); err != nil {
 				return err
 			}
 		}

@@ -22,6 +22,10 @@
 // on timeout. DuckDB's own settings limit neither the memory nor the time of a
 // single expression.
 //
+// A copy that is far behind is replaced by the view's own file, which is cheaper than
+// inserting the rows again. [View.OwnQuery] runs the server's own SQL without a copy. The
+// table _tallies has the totals of each campaign, so that no one has to count its samples.
+//
 // A reader with a [Scope] has its own pair of copies, _copy0-HASH.duckdb and _copy1-HASH.duckdb,
 // which have only the spaces that it may see (C39).
 //
@@ -71,8 +75,10 @@
 // not help, the view stalls: it retries with exponential backoff and logs each failure.
 // Every read that needs newer rows then fails with a [HeldError], and [View.Failure] reports the cause.
 //
-// After a purge, the view deletes all its files and rebuilds itself, because they
-// keep the bytes of deleted rows (C35).
+// After a purge, the view replaces all its files, because they keep the bytes of deleted
+// rows (C35). It deletes the copies at once, and builds _next.duckdb in the background.
+// Internal reads use the old file until then; analysts' queries wait. If the old file has
+// missed a deletion, or the new one cannot be built beside it, the view rebuilds itself.
 //
 // Invalid SQL yields a [loop.Error] with DuckDB's own message. A query that exceeds
 // a limit or crashes its process also yields a [loop.Error]. After [View.Run] has

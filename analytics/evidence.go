@@ -26,11 +26,7 @@ import (
 // its group has number 0.
 func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidence, uint64, error) {
 	var evidence loop.Evidence
-	sequence, err := v.read(ctx, q.AtLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		l := spaces[q.Space]
-		if l == nil {
-			return loop.NotFound("space", "%q is not a space", q.Space)
-		}
+	sequence, err := v.readSpace(ctx, q.Space, q.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		space := l.current
 		if q.SpaceVersion != 0 {
 			if space = l.versions[q.SpaceVersion]; space == nil {

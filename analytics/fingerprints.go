@@ -122,19 +122,10 @@ func (v *View) Named(ctx context.Context, space, campaign string, names []loop.N
 		first, last = min(first, name.Round), max(last, name.Round)
 	}
 	var kept []loop.KeptSample
-	_, err := v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		l := spaces[space]
-		if l == nil {
-			return loop.NotFound("space", "%q is not a space", space)
-		}
-		rows, err := conn.QueryContext(ctx, keptColumns(l)+` SEMI JOIN (SELECT unnest(?::BIGINT[]) AS round, unnest(?::VARCHAR[]) AS split, unnest(?::BIGINT[]) AS component,
+	_, err := v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
+		return eachRow(ctx, conn, keptColumns(l)+` SEMI JOIN (SELECT unnest(?::BIGINT[]) AS round, unnest(?::VARCHAR[]) AS split, unnest(?::BIGINT[]) AS component,
 			unnest(?::UBIGINT[]) AS "index", unnest(?::BIGINT[]) AS attempt) USING (round, split, component, "index", attempt)
-			WHERE campaign = ? AND round BETWEEN ? AND ?`, rounds, splits, components, indices, attempts, campaign, first, last)
-		if err != nil {
-			return err
-		}
-		kept, err = scanKept(rows, nil)
-		return err
+			WHERE campaign = ? AND round BETWEEN ? AND ?`, []any{rounds, splits, components, indices, attempts, campaign, first, last}, appendKept(&kept))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find samples by name: %w", err)

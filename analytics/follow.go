@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,7 +46,8 @@ type follower struct {
 	threads   *threads
 	// scope, if set, limits the file to some spaces.
 	scope *Scope
-	// purging, if set, is called before the file follows a purge.
+	// purging, if set, is called before the file follows a purge. The caller then replaces a tainted file; otherwise the
+	// follower rebuilds it at once.
 	purging func(context.Context) error
 	// The WAL is checkpointed when it has at least much bytes and no change arrives for the duration quiet.
 	much  int64
@@ -106,8 +108,7 @@ func (f *follower) behind() bool {
 // may have been merged and deleted since its change was read; the next attempt finds its replacement.
 const attempts = 3
 
-// errPurged is the reason for a rebuild after a purge. DuckDB only marks rows as deleted, and keeps their bytes in the
-// file (C35).
+// errPurged is the reason for a new file after a purge (C35).
 var errPurged = errors.New("deleted rows were purged from the lake")
 
 // advance waits for the next changes and applies them, or rebuilds the file if necessary. After an error the caller
@@ -134,14 +135,17 @@ func (f *follower) advance(ctx context.Context) error {
 		return fmt.Errorf("changes after %d: %w", after, err)
 	}
 	if len(changes) > 0 && changes[0].Purged != f.store.purged {
+		f.store.tainted.Store(after > 0)
 		if f.purging != nil {
 			if err := f.purging(ctx); err != nil {
 				return err
 			}
 		}
-		if after > 0 {
-			return f.rebuild(ctx, errPurged)
-		}
+	}
+	// A purge takes the notices of deleted rows out of the catalogue, so a file that has missed one cannot continue.
+	missed := func(c loop.Change) bool { return c.Whole != 0 && c.Sequence <= c.Purged }
+	if f.store.tainted.Load() && (f.purging == nil || slices.ContainsFunc(changes, missed)) {
+		return f.rebuild(ctx, errPurged)
 	}
 	changes = limitRows(changes)
 	f.rows = rowsIn(changes)
@@ -184,8 +188,11 @@ func (f *follower) next(ctx context.Context, after uint64, limit int) ([]loop.Ch
 	if err == nil || ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
 		return changes, err
 	}
-	if err := f.store.checkpoint(ctx); err != nil && ctx.Err() == nil {
-		f.logger.Warn("checkpoint of the view failed; a later change will retry it", "file", filepath.Base(f.path), "error", err)
+	if f.store.checkpointing.TryLock() { // or else the file is being copied
+		if err := f.store.checkpoint(ctx); err != nil && ctx.Err() == nil {
+			f.logger.Warn("checkpoint of the view failed; a later change will retry it", "file", filepath.Base(f.path), "error", err)
+		}
+		f.store.checkpointing.Unlock()
 	}
 	return f.catalogue.Changes(ctx, after, limit)
 }
@@ -285,10 +292,18 @@ func (f *follower) rebuild(ctx context.Context, reason error) error {
 	f.logger.Warn("rebuilding the view", "file", filepath.Base(f.path), "at", f.store.sequence, "reason", reason)
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	return f.reopen(ctx, func() error { return nil })
+}
+
+// reopen deletes the file, calls provide, and opens the file that is then in its place. The caller holds mu.
+func (f *follower) reopen(ctx context.Context, provide func() error) error {
 	// Delete the file even if it does not close cleanly.
 	_ = f.store.db.Close()
 	f.store = nil
 	if err := removeFile(f.path); err != nil {
+		return err
+	}
+	if err := provide(); err != nil {
 		return err
 	}
 	s, _, err := openStore(ctx, f.path, f.settings, f.cluster)

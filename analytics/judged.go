@@ -133,11 +133,7 @@ ON CONFLICT DO UPDATE SET first_post = least(first_post, excluded.first_post)`, 
 // Judged returns the model versions that a campaign is judged by, among the sealed versions of the lines that it learns
 // from. It waits until the view has applied atLeast. The campaign need not have a round yet.
 func (v *View) Judged(ctx context.Context, c *loop.Campaign, sealed map[string][]string, atLeast uint64) (judged []loop.JudgedModel, err error) {
-	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		l := spaces[c.Space]
-		if l == nil {
-			return loop.NotFound("space", "%q is not a space", c.Space)
-		}
+	_, err = v.readSpace(ctx, c.Space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		var versions []string
 		for line, of := range sealed {
 			for _, version := range of {
@@ -149,19 +145,14 @@ func (v *View) Judged(ctx context.Context, c *loop.Campaign, sealed map[string][
 		}
 		slices.Sort(versions)
 		// A version without posted outcomes gets the empty evaluation set.
-		rows, err := conn.QueryContext(ctx, `WITH v(model_line, model_version) AS (VALUES `+strings.Join(versions, ", ")+`),
+		return eachRow(ctx, conn, `WITH v(model_line, model_version) AS (VALUES `+strings.Join(versions, ", ")+`),
 learned AS (SELECT * FROM main.learned_from WHERE campaign <> `+literal(c.Name)+` UNION ALL `+learning(c.Name, l.current, c.LearnFrom)+`),
 evaluated AS (SELECT * FROM main.evaluated_on SEMI JOIN v USING (model_line, model_version)
 	UNION ALL SELECT `+literal(c.Space)+`, model_line, model_version, '', NULL FROM v ANTI JOIN main.evaluated_on USING (model_line, model_version)),
 m AS (`+campaignModels("learned", "evaluated")+`)
 SELECT model_line, model_version, bool_and(made = campaign), list_distinct(list(
 	CASE eval_set WHEN '' THEN '`+loop.NoEvalSet+`' ELSE split_part(eval_set, '@', 1) END ORDER BY eval_set) FILTER (made = campaign))::VARCHAR[]
-FROM m WHERE campaign = `+literal(c.Name)+` GROUP BY ALL ORDER BY ALL`)
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
-		for rows.Next() {
+FROM m WHERE campaign = `+literal(c.Name)+` GROUP BY ALL ORDER BY ALL`, nil, func(rows *sql.Rows) error {
 			var one loop.JudgedModel
 			var whole bool
 			var sets []any
@@ -176,8 +167,8 @@ FROM m WHERE campaign = `+literal(c.Name)+` GROUP BY ALL ORDER BY ALL`)
 				slices.Sort(one.EvalSets)
 			}
 			judged = append(judged, one)
-		}
-		return rows.Err()
+			return nil
+		})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find the models that campaign %s is judged by: %w", c.Name, err)

@@ -4,7 +4,7 @@ package analytics
 
 import (
 	"context"
-	"errors"
+	"database/sql"
 
 	"hone/loop"
 )
@@ -24,21 +24,14 @@ func (r *evidenceReader) made(ctx context.Context, q *loop.EvidenceQuery) error 
 	for _, s := range q.Sliced {
 		slice[place{s.Domain.String(), s.Round, s.Component}] = s.Slice
 	}
-	// Milliseconds are floats. Rounding each to microseconds makes the sum independent of the order.
-	rows, err := r.conn.QueryContext(ctx, `WITH
-	s AS (SELECT split, round, component, "index", millis FROM `+r.layout.table("samples")+` WHERE campaign = $1 AND round BETWEEN $2 AND $3),
-	v AS (SELECT split, round, component, "index" FROM `+r.layout.table("verdicts")+` WHERE campaign = $1 AND round BETWEEN $2 AND $3)
-SELECT split, round, component, count(*) FILTER (kind = 0), count(*) FILTER (kind = 1), count(DISTINCT "index") FILTER (kind = 2), coalesce(sum(micros), 0)::BIGINT
+	const own = ` WHERE campaign = $1 AND round BETWEEN $2 AND $3`
+	err := eachRow(ctx, r.conn, `SELECT split, round, component, sum(accepted)::BIGINT AS a, sum(rejected)::BIGINT AS r, sum(abandoned)::BIGINT, sum(micros)::BIGINT
 FROM (
-	SELECT split, round, component, "index", 0 AS kind, round(millis * 1000)::BIGINT AS micros FROM s
-	UNION ALL SELECT *, 1, 0 FROM v
-	UNION ALL SELECT *, 2, 0 FROM v ANTI JOIN s USING (split, round, component, "index")
-) GROUP BY split, round, component`, q.Campaign, q.FirstRound, q.LastRound)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	for rows.Next() {
+	SELECT split, round, component, if(kind = 'samples', n, 0) AS accepted, if(kind = 'samples', 0, n) AS rejected, 0 AS abandoned, if(kind = 'samples', micros, 0) AS micros
+	FROM _tallies`+own+` AND space = $4
+	UNION ALL SELECT split, round, component, 0, 0, count(DISTINCT "index"), 0 FROM (FROM `+r.layout.table("verdicts")+own+`) v
+	ANTI JOIN (FROM `+r.layout.table("samples")+own+`) s USING (split, round, component, "index") GROUP BY ALL
+) GROUP BY split, round, component HAVING a + r > 0`, []any{q.Campaign, q.FirstRound, q.LastRound, r.layout.space}, func(rows *sql.Rows) error {
 		var p place
 		var m loop.Made
 		if err := rows.Scan(&p.split, &p.round, &p.component, &m.Accepted, &m.Rejected, &m.Abandoned, &m.Millis); err != nil {
@@ -48,10 +41,11 @@ FROM (
 			m.Millis = 0
 		}
 		r.evidence.AddMade(m)
-	}
+		return nil
+	})
 	for i := range r.evidence.Made {
 		m := &r.evidence.Made[i]
 		m.Millis = (m.Millis + 500) / 1000
 	}
-	return errors.Join(rows.Err(), rows.Close())
+	return err
 }

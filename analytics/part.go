@@ -120,18 +120,21 @@ func (b *batch) flush(ctx context.Context) error {
 	}
 	first := b.incoming[0].change.Sequence
 	b.incoming = nil
-	judged := map[*layout]bool{}
+	filled := map[[2]string]*loop.Part{} // a part of each table
 	for _, s := range inserts {
 		if err := b.insert(ctx, s); err != nil {
 			return fmt.Errorf("%s: %w", named(s.parts), err)
 		}
-		if s.parts[0].part.Kind == loop.OutcomeParts {
-			judged[b.spaces[s.parts[0].part.Space]] = true
-		}
+		part := s.parts[0].part
+		filled[[2]string{part.Space, string(part.Kind)}] = part
 	}
-	for l := range judged {
-		if err := b.evaluated(ctx, l, first); err != nil {
-			return fmt.Errorf("evaluation sets: %w", err)
+	for _, part := range filled {
+		err := b.tally(ctx, b.spaces[part.Space], part.Kind, 1, "_reference >= ?::UBIGINT", first)
+		if err == nil && part.Kind == loop.OutcomeParts {
+			err = b.evaluated(ctx, b.spaces[part.Space], first)
+		}
+		if err != nil {
+			return fmt.Errorf("summarise the new %s: %w", part.Kind, err)
 		}
 	}
 	b.release()

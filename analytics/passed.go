@@ -5,7 +5,6 @@ package analytics
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"time"
 
@@ -19,13 +18,9 @@ func (v *View) PassedBy(ctx context.Context, machine string, since, until time.T
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		passed = nil
 		for _, l := range sorted(spaces) {
-			rows, err := conn.QueryContext(ctx, `SELECT campaign, split, round, component, "index", attempt, _reference, _row FROM `+l.table("samples")+`
+			if err := eachRow(ctx, conn, keptColumns(l)+`
 				WHERE `+ident(l.named("judge"))+` = ? AND epoch_us(committed_at) >= ? AND epoch_us(committed_at) < ? AND attempt < ? LIMIT ?`,
-				machine, since.UnixMicro(), until.UnixMicro(), loop.MaxAttempt, limit-len(passed))
-			if err != nil {
-				return err
-			}
-			if passed, err = scanPassed(rows, passed); err != nil {
+				[]any{machine, since.UnixMicro(), until.UnixMicro(), loop.MaxAttempt, limit - len(passed)}, appendKept(&passed)); err != nil {
 				return err
 			}
 		}
@@ -35,18 +30,4 @@ func (v *View) PassedBy(ctx context.Context, machine string, since, until time.T
 		return nil, fmt.Errorf("find the samples of gate machine %s: %w", machine, err)
 	}
 	return passed, nil
-}
-
-func scanPassed(rows *sql.Rows, passed []loop.KeptSample) ([]loop.KeptSample, error) {
-	defer rows.Close()
-	for rows.Next() {
-		var k loop.KeptSample
-		var split string
-		if err := rows.Scan(&k.Campaign, &split, &k.Name.Round, &k.Name.Component, &k.Name.Index, &k.Name.Attempt, &k.Reference, &k.Row); err != nil {
-			return nil, err
-		}
-		k.Name.Domain, _ = loop.ParseDomain(split)
-		passed = append(passed, k)
-	}
-	return passed, errors.Join(rows.Err(), rows.Close())
 }

@@ -5,7 +5,6 @@ package analytics
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -91,20 +90,14 @@ func (l *layout) posted(ctx context.Context, conn *sql.Conn, line, version strin
 			known += " OR " + ident(c.values()) + " IS NOT NULL"
 		}
 	}
-	rows, err := conn.QueryContext(ctx, `SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(DISTINCT hash(`+l.key(ident)+`)), coalesce(bool_or(example = sample), false),
-		coalesce(bool_or(_source = 'mixture'), false), bool_or(`+several+`), NOT bool_or(`+known+`) FROM `+l.table("outcomes")+` WHERE `+ofVersion+` GROUP BY ALL ORDER BY ALL`, line, version)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	for rows.Next() {
+	err = eachRow(ctx, conn, `SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(DISTINCT hash(`+l.key(ident)+`)), coalesce(bool_or(example = sample), false),
+		coalesce(bool_or(_source = 'mixture'), false), bool_or(`+several+`), NOT bool_or(`+known+`) FROM `+l.table("outcomes")+` WHERE `+ofVersion+` GROUP BY ALL ORDER BY ALL`, []any{line, version}, func(rows *sql.Rows) error {
 		set := postedSet{PostedSet: loop.PostedSet{Space: l.space}}
-		if err := rows.Scan(&set.Task, &set.EvalSet, &set.Rows, &set.distinct, &set.Unnamed, &set.Mixture, &set.several, &set.Factorless); err != nil {
-			return nil, err
-		}
+		err := rows.Scan(&set.Task, &set.EvalSet, &set.Rows, &set.distinct, &set.Unnamed, &set.Mixture, &set.several, &set.Factorless)
 		sets = append(sets, set)
-	}
-	return sets, errors.Join(rows.Err(), rows.Close())
+		return err
+	})
+	return sets, err
 }
 
 // examples counts the distinct examples of a set, and the maximum number of outcomes per example.
@@ -169,11 +162,7 @@ func replaced(ctx context.Context, conn *sql.Conn, from, key string, args []any,
 // comparing key columns. For a post of scores it counts the scores that are not yet stored.
 func (v *View) Unposted(ctx context.Context, post *loop.PostRows, atLeast uint64) (n int, err error) {
 	p := &post.Post
-	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		l := spaces[p.Space]
-		if l == nil {
-			return loop.NotFound("space", "%q is not a space", p.Space)
-		}
+	_, err = v.readSpace(ctx, p.Space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		if post.Kind() == loop.ScoreParts {
 			n, err = l.unscored(ctx, conn, post)
 			return err

@@ -6,7 +6,6 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -22,11 +21,7 @@ func selected(l *layout, s *loop.Selection) (from string, args []any) {
 // MadeRuns returns, in order, the runs of a selection's committed samples that share generator and gate versions. If
 // all samples share them, as is usual, there is one run, with round 0.
 func (v *View) MadeRuns(ctx context.Context, s loop.Selection) (runs []loop.MadeRun, err error) {
-	_, err = v.read(ctx, s.AtLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		l := spaces[s.Space]
-		if l == nil {
-			return loop.NotFound("space", "%q is not a space", s.Space)
-		}
+	_, err = v.readSpace(ctx, s.Space, s.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		from, args := selected(l, &s)
 		versions := "coalesce(generator, '') AS g, coalesce(" + ident(l.named("gates")) + ", '') AS v"
 		if runs, err = scanRuns(ctx, conn, fmt.Sprintf("SELECT DISTINCT 0, 0, 0, %d, %s%s LIMIT 2", int64(math.MaxInt64), versions, from), args); err != nil || len(runs) < 2 {
@@ -44,47 +39,33 @@ func (v *View) MadeRuns(ctx context.Context, s loop.Selection) (runs []loop.Made
 }
 
 func scanRuns(ctx context.Context, conn *sql.Conn, query string, args []any) (runs []loop.MadeRun, err error) {
-	rows, err := conn.QueryContext(ctx, query, args...)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	for rows.Next() {
+	err = eachRow(ctx, conn, query, args, func(rows *sql.Rows) error {
 		var r loop.MadeRun
-		if err := rows.Scan(&r.Round, &r.Component, &r.First, &r.Last, &r.Generator, &r.Gates); err != nil {
-			return nil, err
-		}
+		err := rows.Scan(&r.Round, &r.Component, &r.First, &r.Last, &r.Generator, &r.Gates)
 		runs = append(runs, r)
-	}
-	return runs, errors.Join(rows.Err(), rows.Close())
+		return err
+	})
+	return runs, err
 }
 
 // Shared finds train/evaluation leakage. It calls each with the samples of a selection whose digest or content also
 // occurs in the other split of the space. It calls begin first, and again if the read is retried.
 func (v *View) Shared(ctx context.Context, s loop.Selection, begin func(), each func(loop.SharedSample)) error {
-	_, err := v.read(ctx, s.AtLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		l := spaces[s.Space]
-		if l == nil {
-			return loop.NotFound("space", "%q is not a space", s.Space)
-		}
+	_, err := v.readSpace(ctx, s.Space, s.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		from, args := selected(l, &s)
-		rows, err := conn.QueryContext(ctx, `WITH own AS NOT MATERIALIZED (SELECT round, component, "index", _digest, _content`+from+`),
+		begin()
+		return eachRow(ctx, conn, `WITH own AS NOT MATERIALIZED (SELECT round, component, "index", _digest, _content`+from+`),
 other AS NOT MATERIALIZED (SELECT campaign || CASE WHEN example IS NOT NULL THEN '@' || round WHEN split = 'train' THEN '' ELSE '`+loop.EvaluationSet("")+`' END AS name, _digest, _content
 	FROM `+l.table("samples")+` WHERE (split = 'train') <> ?)
 SELECT round, component, "index", name FROM own JOIN (SELECT DISTINCT name, _digest FROM other SEMI JOIN own USING (_digest)) USING (_digest)
-UNION SELECT round, component, "index", name FROM own JOIN (SELECT DISTINCT name, _content FROM other WHERE _content IS NOT NULL) USING (_content)`, append(args, s.Domain == loop.Train)...)
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
-		for begin(); rows.Next(); {
+UNION SELECT round, component, "index", name FROM own JOIN (SELECT DISTINCT name, _content FROM other WHERE _content IS NOT NULL) USING (_content)`, append(args, s.Domain == loop.Train), func(rows *sql.Rows) error {
 			var one loop.SharedSample
 			if err := rows.Scan(&one.Place.Round, &one.Place.Component, &one.Place.Index, &one.With); err != nil {
 				return err
 			}
 			each(one)
-		}
-		return errors.Join(rows.Err(), rows.Close())
+			return nil
+		})
 	})
 	if err != nil {
 		return fmt.Errorf("shared content: %w", err)

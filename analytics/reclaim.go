@@ -49,7 +49,7 @@ func (a *analyst) free(ctx context.Context, old *replica, path string, shared bo
 	case <-timeout.C:
 		err := errors.New("the file system does not support hard links")
 		if !shared {
-			err = detach(ctx, path, old.drained)
+			err = copyFile(ctx, path, path, old.drained) // the queries keep the original
 		}
 		if err == nil {
 			return nil
@@ -66,15 +66,14 @@ func (a *analyst) free(ctx context.Context, old *replica, path string, shared bo
 	}
 }
 
-// detach replaces the file at path with a copy, leaving the original to the queries' hard links. It stops early if the
-// last query ends, because the original is then free.
-func detach(ctx context.Context, path string, drained <-chan struct{}) error {
-	from, err := os.Open(path)
+// copyFile atomically replaces the file at path with a copy of source. If drained is closed first, it changes nothing.
+func copyFile(ctx context.Context, source, path string, drained <-chan struct{}) error {
+	from, err := os.Open(source)
 	if err != nil {
 		return err
 	}
 	defer from.Close()
-	next := filepath.Join(filepath.Dir(path), queryDir+"copy")
+	next := filepath.Join(filepath.Dir(path), queryDir+filepath.Base(path))
 	to, err := os.OpenFile(next, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -93,7 +92,7 @@ func detach(ctx context.Context, path string, drained <-chan struct{}) error {
 	if !errors.Is(err, io.EOF) {
 		return errors.Join(err, to.Close())
 	}
-	if err := to.Close(); err != nil {
+	if err := errors.Join(to.Sync(), to.Close()); err != nil {
 		return err
 	}
 	return os.Rename(next, path)

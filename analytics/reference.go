@@ -203,7 +203,8 @@ var viewTable = sqlTable{name: "_view", comment: "Internal: this file's position
 	{name: "cluster", kind: "VARCHAR", comment: "Internal: the cluster whose catalogue the file follows."},
 	{name: "sequence", kind: "UBIGINT", comment: "Internal: the last applied change."},
 	{name: "whole", kind: "UBIGINT", comment: "Internal: the sequence from which the file is complete."},
-	{name: "purged", kind: "UBIGINT", comment: "Internal: the last purge of deleted data before the file was begun."},
+	{name: "purged", kind: "UBIGINT", comment: "Internal: the last purge of deleted data that the file knows of."},
+	{name: "tainted", kind: "BOOLEAN", comment: "Internal: whether the file was begun before that purge."},
 }}
 
 // sharedTables belong to no space.
@@ -311,6 +312,7 @@ var sharedTables = append([]sqlTable{
 		{name: "added_at", kind: "TIMESTAMPTZ", comment: "When it was added."},
 		{name: "_first", kind: "UBIGINT", comment: "Internal: the sequence of the first change whose rows it contains."},
 	}},
+	talliesTable,
 }, assetTables...)
 
 // campaignModelsView documents the view campaign_models; see campaignModels.

@@ -114,7 +114,9 @@ func tablesOfPage(types map[string]string) string {
 	list(&sampleAssetsView, "")
 	out.WriteString("## Tables of all spaces\n\n")
 	for _, t := range slices.Concat(sharedTables, []sqlTable{assetsView, campaignModelsView}) {
-		list(&t, "")
+		if t.name != talliesTable.name {
+			list(&t, "")
+		}
 	}
 	out.WriteString("## Campaigns, datasets, models, policies\n\n")
 	for _, t := range recordTables {

@@ -5,7 +5,6 @@ package analytics
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -37,8 +36,12 @@ func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loo
 		}
 		found := make(map[loop.Digest]loop.Resolved, len(left))
 		var makers map[loop.Digest]string
-		err := v.resolve(ctx, space, `FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest) q JOIN (SELECT * FROM %s`+among+`) s ON s.digest = q.digest`,
-			preferSet, slices.Concat([]any{texts(left)}, args, preferred(evalSet)), func(one *loop.Resolved, maker string) {
+		// The join with the prefixes comes first, and its condition makes DuckDB push a Bloom filter into the scan. The
+		// scan then decompresses the other columns only for the rows that match.
+		err := v.resolve(ctx, space, `FROM (WITH _found AS MATERIALIZED (SELECT s.* FROM (SELECT * FROM %s`+among+`) s
+			JOIN (FROM (SELECT DISTINCT unnest(string_split(?, ', ')::UBIGINT[]) AS _prefix) WHERE _prefix IS NOT NULL) q ON s._digest = q._prefix)
+			FROM _found WHERE digest IN (SELECT unnest(?::VARCHAR[]))) s`,
+			preferSet, slices.Concat(args, []any{digestPrefixes(left), texts(left)}, preferred(evalSet)), func(one *loop.Resolved, maker string) {
 				if first, ok := found[one.Digest]; !ok {
 					found[one.Digest], makers[one.Digest] = *one, maker
 				} else if maker == makers[one.Digest] && (one.Domain == loop.Train) == (first.Domain == loop.Train) && (one.Example == "" || one.Place.Round == first.Place.Round) {
@@ -48,8 +51,7 @@ func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loo
 		maps.Copy(resolved, found)
 		return err
 	}
-	// Try the set's round first: a thousand lookups take 0.06 s within one round, regardless of the table's size, but a
-	// second among ten million samples.
+	// Try the set's round first: lookups within one round take the same time, regardless of the table's size.
 	if round, err := strconv.Atoi(version); err == nil {
 		if err := look(` WHERE round = ? AND (campaign = ? AND (example IS NOT NULL OR split = 'train') OR campaign = ? AND split = 'evaluation')`, round, set, campaign); err != nil {
 			return nil, fmt.Errorf("resolve: %w", err)
@@ -125,26 +127,16 @@ func (v *View) Examples(ctx context.Context, space, set string, version int, exa
 // resolve calls each with the samples s that the clause from yields, sorted by order and then by name. It calls begin
 // first, and again if the read is retried.
 func (v *View) resolve(ctx context.Context, space, from, order string, args []any, each func(one *loop.Resolved, campaign string), begin func()) error {
-	_, err := v.read(ctx, 0, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		l := spaces[space]
-		if l == nil {
-			return loop.NotFound("space", "%q is not a space", space)
-		}
+	_, err := v.readSpace(ctx, space, 0, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		r := newResolver(l)
-		rows, err := conn.QueryContext(ctx, r.query(fmt.Sprintf(from, l.table("samples")), order), args...)
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
 		begin()
-		for rows.Next() {
+		return eachRow(ctx, conn, r.query(fmt.Sprintf(from, l.table("samples")), order), args, func(rows *sql.Rows) error {
 			one, err := r.scan(rows)
-			if err != nil {
-				return err
+			if err == nil {
+				each(&one, r.campaign)
 			}
-			each(&one, r.campaign)
-		}
-		return errors.Join(rows.Err(), rows.Close())
+			return err
+		})
 	})
 	return err
 }

@@ -3,6 +3,7 @@
 package analytics
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -11,6 +12,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"hone/loop"
 )
@@ -34,31 +37,43 @@ var reviewsTable = sqlTable{name: "reviews", comment: "Reviewers' verdicts on sa
 	{name: "reviewed_at", kind: "TIMESTAMPTZ", comment: "When the verdict was recorded."},
 }}
 
-// ReviewRows returns the rows from which a campaign's review queue is derived, from one snapshot (C32).
+// ReviewRows returns the rows from which a campaign's review queue is derived, from one snapshot (C32). The score
+// of each flag must be GATE.review or GATE.suspected_label.
 func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop.ReviewRow, err error) {
-	_, err = v.read(ctx, q.AtLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
+	_, err = v.readSpace(ctx, q.Space, q.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		found = nil
-		l := spaces[q.Space]
-		if l == nil {
-			return loop.NotFound("space", "%q is not a space", q.Space)
-		}
 		read := func(flag int, query string, args ...any) error {
-			rows, err := conn.QueryContext(ctx, query, args...)
-			if err == nil {
-				found, err = scanReviewRows(rows, flag, found)
-			}
-			return err
+			return eachRow(ctx, conn, query, args, func(rows *sql.Rows) error {
+				r, err := scanReviewRow(rows, flag)
+				found = append(found, r)
+				return err
+			})
 		}
 		const shared = `SELECT split::VARCHAR, round, component, "index", attempt, digest, pack, "offset", _length, coalesce(scores::VARCHAR, '{}'), _reference, _row, `
 		gates := ident(l.named("gates"))
 		committed := shared + `coalesce(` + gates + `, ''), '', '' FROM ` + l.table("samples") + ` s `
+		placed, ranked := "", ""
 		if len(q.Places) > 0 {
-			if err := read(-1, committed+`SEMI JOIN (VALUES `+placeValues(q.Places)+`) p(r, d, c, i)
-				ON s.round = p.r AND s.split::VARCHAR = p.d AND s.component = p.c AND s."index" = p.i WHERE campaign = ?`, q.Campaign); err != nil {
+			last := slices.MaxFunc(q.Places, func(a, b loop.Name) int { return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Index, b.Index)) })
+			placed = `SEMI JOIN (VALUES ` + placeValues(q.Places) + `) p(r, d, c, i) ON s.round = p.r AND s.split::VARCHAR = p.d AND s.component = p.c AND s."index" = p.i `
+			if q.Only { // the first condition lets DuckDB skip row groups
+				ranked = fmt.Sprintf(` AND round <= %d AND (round < %[1]d OR "index" <= %d)`, last.Round, last.Index)
+			}
+			if err := read(-1, committed+placed+`WHERE campaign = ?`, q.Campaign); err != nil {
+				return err
+			}
+		}
+		named, flagged := found, q.Only
+		if len(q.Flags) > 0 && !q.Only {
+			if err := conn.QueryRowContext(ctx, `SELECT coalesce(sum(flagged), 0) > 0 FROM _tallies WHERE kind = 'samples' AND campaign = ?`, q.Campaign).Scan(&flagged); err != nil {
 				return err
 			}
 		}
 		for i, f := range q.Flags {
+			has := func(r loop.ReviewRow) bool { return slices.Contains(r.Scores, loop.Score{Name: f.Score, Value: 1}) }
+			if !flagged || q.Only && !slices.ContainsFunc(named, has) {
+				continue
+			}
 			strata := []string{"true"}
 			for _, factor := range f.By {
 				c := l.holder(factor)
@@ -75,7 +90,7 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			}
 			const order = `round, "index", split, component`
 			if err := read(i, committed+`JOIN (SELECT _reference AS _at, _row AS _in, row_number() OVER (PARTITION BY `+strings.Join(strata, ", ")+` ORDER BY `+order+`) AS _rank
-				FROM `+l.table("samples")+` WHERE campaign = $1 AND (contains(scores::VARCHAR, $2 || ':1,') OR suffix(scores::VARCHAR, $2 || ':1}'))
+				FROM `+l.table("samples")+` WHERE campaign = $1`+ranked+` AND (contains(scores::VARCHAR, $2 || ':1,') OR suffix(scores::VARCHAR, $2 || ':1}'))
 				AND ($3 = '' OR contains(',' || `+gates+` || ',', ',' || $3 || ',')) QUALIFY _rank <= `+fmt.Sprint(f.PerStratum)+`) k ON s._reference = k._at AND s._row = k._in
 				ORDER BY k._rank, `+order+` LIMIT `+fmt.Sprint(f.Total), q.Campaign, string(name), f.Gate); err != nil {
 				return err
@@ -84,12 +99,25 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 		if !q.Rejected {
 			return nil
 		}
-		return read(-1, shared+`coalesce(_gates, ''), gate, reason FROM `+l.table("verdicts")+` WHERE campaign = ? AND pack IS NOT NULL`, q.Campaign)
+		if !q.Only {
+			placed = ""
+		}
+		return read(-1, shared+`coalesce(_gates, ''), gate, reason FROM `+l.table("verdicts")+` s `+placed+`WHERE campaign = ? AND pack IS NOT NULL`, q.Campaign)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read the review queue: %w", err)
 	}
 	return found, nil
+}
+
+// MayBeFlagged returns the names of the campaigns, of all spaces, whose gates may have flagged samples for review.
+func (v *View) MayBeFlagged(ctx context.Context, atLeast uint64) ([]string, error) {
+	var campaigns duckdb.Composite[[]string]
+	_, err := v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
+		return conn.QueryRowContext(ctx, `SELECT coalesce(list(campaign), []) FROM (SELECT campaign FROM _tallies WHERE kind = 'samples' AND flagged <> 0
+			GROUP BY ALL HAVING sum(flagged) > 0)`).Scan(&campaigns)
+	})
+	return campaigns.Get(), err
 }
 
 // placeValues returns SQL rows of the names' round, split, component and index.
@@ -101,25 +129,19 @@ func placeValues(names []loop.Name) string {
 	return strings.Join(rows, ", ")
 }
 
-func scanReviewRows(rows *sql.Rows, flag int, found []loop.ReviewRow) ([]loop.ReviewRow, error) {
-	defer rows.Close()
-	for rows.Next() {
-		r := loop.ReviewRow{Flag: flag}
-		var split, digest, text string
-		err := rows.Scan(&split, &r.Name.Round, &r.Name.Component, &r.Name.Index, &r.Name.Attempt, &digest, &r.Address.Key, &r.Address.Offset, &r.Address.Length,
-			&text, &r.Reference, &r.Row, &r.Gates, &r.RejectedBy, &r.Reason)
-		if err != nil {
-			return nil, err
-		}
-		var scores map[string]float64
-		r.Digest, err = loop.ParseDigest(digest)
-		if err := errors.Join(err, r.Name.Domain.UnmarshalText([]byte(split)), json.Unmarshal([]byte(text), &scores)); err != nil {
-			return nil, err
-		}
-		for _, name := range slices.Sorted(maps.Keys(scores)) {
-			r.Scores = append(r.Scores, loop.Score{Name: name, Value: scores[name]})
-		}
-		found = append(found, r)
+func scanReviewRow(rows *sql.Rows, flag int) (loop.ReviewRow, error) {
+	r := loop.ReviewRow{Flag: flag}
+	var split, digest, text string
+	err := rows.Scan(&split, &r.Name.Round, &r.Name.Component, &r.Name.Index, &r.Name.Attempt, &digest, &r.Address.Key, &r.Address.Offset, &r.Address.Length,
+		&text, &r.Reference, &r.Row, &r.Gates, &r.RejectedBy, &r.Reason)
+	if err != nil {
+		return r, err
 	}
-	return found, errors.Join(rows.Err(), rows.Close())
+	var scores map[string]float64
+	r.Digest, err = loop.ParseDigest(digest)
+	err = errors.Join(err, r.Name.Domain.UnmarshalText([]byte(split)), json.Unmarshal([]byte(text), &scores))
+	for _, name := range slices.Sorted(maps.Keys(scores)) {
+		r.Scores = append(r.Scores, loop.Score{Name: name, Value: scores[name]})
+	}
+	return r, err
 }

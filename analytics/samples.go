@@ -137,28 +137,19 @@ func committedBatch(b arrow.RecordBatch, domain loop.Domain, each func(loop.Comm
 // Imported returns up to limit samples of an imported version in index order, starting at from, and the space version
 // whose codes they use. It waits until the view has applied atLeast.
 func (v *View) Imported(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (of *loop.Space, samples []loop.ImportedSample, err error) {
-	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		l := spaces[space]
-		if l == nil {
-			return loop.NotFound("space", "%q is not a space", space)
-		}
+	_, err = v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		of, samples = l.current, nil
 		r := newResolver(l)
-		rows, err := conn.QueryContext(ctx, r.query(`FROM (SELECT * FROM `+l.table("samples")+` WHERE campaign = ? AND round = ? AND "index" >= ?
-			ORDER BY "index" LIMIT ?) s`, ""), set, version, from, limit)
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
-		for rows.Next() {
+		return eachRow(ctx, conn, r.query(`FROM (SELECT * FROM `+l.table("samples")+` WHERE campaign = ? AND round = ? AND "index" >= ?
+			ORDER BY "index" LIMIT ?) s`, ""), []any{set, version, from, limit}, func(rows *sql.Rows) error {
 			one, err := r.scan(rows)
 			if err != nil {
 				return err
 			}
 			content, _ := loop.ParseDigest(r.content) // zero for NULL
 			samples = append(samples, loop.ImportedSample{Index: one.Place.Index, Content: content, Digest: one.Digest, Example: one.Example, Scenario: one.Scenario, Values: one.Values})
-		}
-		return errors.Join(rows.Err(), rows.Close())
+			return nil
+		})
 	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("imported: %w", err)
@@ -184,11 +175,7 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 				query, args = `SELECT digest, pack, "offset", _length FROM `+l.table("samples")+` WHERE _digest = `+digestPrefixes(digests)+
 					`::UBIGINT AND digest || '' = `+literal(digests[0].String())+` ORDER BY _sequence, _row`, nil
 			}
-			rows, err := conn.QueryContext(ctx, query, args...)
-			if err != nil {
-				return err
-			}
-			if err := scanAddresses(rows, located); err != nil {
+			if err := eachRow(ctx, conn, query, args, addAddress(located)); err != nil {
 				return err
 			}
 		}
@@ -205,11 +192,8 @@ func (v *View) Kept(ctx context.Context, digests []loop.Digest, atLeast uint64) 
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		kept = nil
 		for _, l := range sorted(spaces) {
-			rows, err := conn.QueryContext(ctx, keptColumns(l)+` WHERE _digest IN (`+digestPrefixes(digests)+`) AND digest IN (SELECT unnest(?::VARCHAR[])) ORDER BY _sequence, _row`, texts(digests))
-			if err != nil {
-				return err
-			}
-			if kept, err = scanKept(rows, kept); err != nil {
+			if err := eachRow(ctx, conn, keptColumns(l)+` WHERE _digest IN (`+digestPrefixes(digests)+`) AND digest IN (SELECT unnest(?::VARCHAR[])) ORDER BY _sequence, _row`,
+				[]any{texts(digests)}, appendKept(&kept)); err != nil {
 				return err
 			}
 		}
@@ -230,47 +214,40 @@ func digestPrefixes(digests []loop.Digest) string {
 	return strings.Join(all, ", ")
 }
 
-// keptColumns returns the SELECT and FROM clauses whose rows scanKept reads.
+// keptColumns returns the SELECT and FROM clauses whose rows appendKept reads.
 func keptColumns(l *layout) string {
 	return `SELECT digest, campaign, split, round, component, "index", attempt, _reference, _row, origin IS NOT NULL,
 		coalesce(generator, ''), coalesce(` + ident(l.named("gates")) + `, ''), coalesce(worker, ''), coalesce(millis, 0) FROM ` + l.table("samples")
 }
 
-func scanKept(rows *sql.Rows, kept []loop.KeptSample) ([]loop.KeptSample, error) {
-	defer rows.Close()
-	for rows.Next() {
+func appendKept(kept *[]loop.KeptSample) func(*sql.Rows) error {
+	return func(rows *sql.Rows) error {
 		var k loop.KeptSample
 		var digest, split string
 		err := rows.Scan(&digest, &k.Campaign, &split, &k.Name.Round, &k.Name.Component, &k.Name.Index, &k.Name.Attempt, &k.Reference, &k.Row, &k.Imported, &k.Generator, &k.Gates, &k.Worker, &k.Millis)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if k.Digest, err = loop.ParseDigest(digest); err != nil {
-			return nil, err
-		}
+		k.Digest, err = loop.ParseDigest(digest)
 		k.Name.Domain, _ = loop.ParseDomain(split)
-		kept = append(kept, k)
+		*kept = append(*kept, k)
+		return err
 	}
-	return kept, errors.Join(rows.Err(), rows.Close())
 }
 
-func scanAddresses(rows *sql.Rows, into map[loop.Digest]loop.Address) error {
-	defer rows.Close()
-	for rows.Next() {
+func addAddress(into map[loop.Digest]loop.Address) func(*sql.Rows) error {
+	return func(rows *sql.Rows) error {
 		var digest string
 		var a loop.Address
 		if err := rows.Scan(&digest, &a.Key, &a.Offset, &a.Length); err != nil {
 			return err
 		}
 		d, err := loop.ParseDigest(digest)
-		if err != nil {
-			return err
-		}
 		if _, ok := into[d]; !ok {
 			into[d] = a
 		}
+		return err
 	}
-	return errors.Join(rows.Err(), rows.Close())
 }
 
 func sorted(spaces map[string]*layout) []*layout {

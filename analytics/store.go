@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
@@ -28,8 +30,13 @@ type store struct {
 	// whole is the sequence from which the file is complete. It is set if the file fell so far behind that the
 	// catalogue compacted changes that the file had not applied.
 	whole uint64
-	// purged is the catalogue's last purge before the file was begun (C35).
-	purged uint64
+	// purged is the last purge that the file knows of. tainted is set if the file was begun before it, and so may keep the
+	// bytes of purged rows (C35).
+	purged  uint64
+	tainted atomic.Bool
+	// writing is held during a transaction that applies changes, and checkpointing while no other goroutine may
+	// checkpoint.
+	writing, checkpointing sync.Mutex
 	// bulk is set while the merging of row groups is disabled.
 	bulk bool
 }
@@ -117,7 +124,7 @@ func (s *store) create(ctx context.Context, cluster string) error {
 				return err
 			}
 		}
-		_, err := conn.ExecContext(ctx, `INSERT INTO _view VALUES (?, ?, 0, 0, 0)`, format, cluster)
+		_, err := conn.ExecContext(ctx, `INSERT INTO _view VALUES (?, ?, 0, 0, 0, false)`, format, cluster)
 		return err
 	})
 }
@@ -131,9 +138,11 @@ func (s *store) load(ctx context.Context, cluster string) error {
 	if gotFormat != format || gotCluster != cluster {
 		return fmt.Errorf("%w: format %d of cluster %q", errDamaged, gotFormat, gotCluster)
 	}
-	if err := s.db.QueryRowContext(ctx, `SELECT sequence, whole, purged FROM _view`).Scan(&s.sequence, &s.whole, &s.purged); err != nil {
+	var tainted bool
+	if err := s.db.QueryRowContext(ctx, `SELECT sequence, whole, purged, tainted FROM _view`).Scan(&s.sequence, &s.whole, &s.purged, &tainted); err != nil {
 		return err
 	}
+	s.tainted.Store(tainted)
 	rows, err := s.db.QueryContext(ctx, `SELECT schema, document::VARCHAR FROM spaces ORDER BY sequence`)
 	if err != nil {
 		return err
@@ -184,6 +193,21 @@ func (s *store) transact(ctx context.Context, f func(*sql.Conn) error) error {
 		}
 	}
 	return err
+}
+
+// eachRow runs a query, and calls scan at each of its rows.
+func eachRow(ctx context.Context, conn *sql.Conn, query string, args []any, scan func(*sql.Rows) error) error {
+	rows, err := conn.QueryContext(ctx, query, args...)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		if err := scan(rows); err != nil {
+			return err
+		}
+	}
+	return errors.Join(rows.Err(), rows.Close())
 }
 
 // walSize returns the size of DuckDB's write-ahead log, in bytes.

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/loop"
 )
 
 // Options configure a View. Zero values mean the defaults.
@@ -89,6 +90,10 @@ type View struct {
 	o        Options
 	follower *follower
 	queries  queryLimiter
+	// own is a semaphore that admits one OwnQuery at a time.
+	own chan struct{}
+	// rewrite is set while the file's replacement is built. Only Run's goroutine uses it.
+	rewrite *rewrite
 
 	// opened is closed when reads may begin; life is cancelled when they must end.
 	opened chan struct{}
@@ -114,6 +119,7 @@ type View struct {
 	waiting int
 	called  chan struct{}
 	closed  bool
+	tainted bool // as the file, at sequence
 	reads   sync.WaitGroup
 
 	// page is the number of samples that Committed reads at a time. DuckDB materializes each result, and a version may
@@ -151,7 +157,7 @@ func New(o Options) (*View, error) {
 	q.Lag = cmp.Or(q.Lag, time.Second)
 	q.Hold = cmp.Or(q.Hold, 5*time.Second)
 	v := &View{o: o, opened: make(chan struct{}), advanced: make(chan struct{}), nudge: func() {}, page: 1 << 19, crowd: 4, hungAfter: time.Minute}
-	v.called = make(chan struct{}, 1)
+	v.called, v.own = make(chan struct{}, 1), make(chan struct{}, 1)
 	v.life, v.end = context.WithCancelCause(context.Background())
 	v.follower = v.newFollower("_view.duckdb", o.Memory, o.Threads)
 	v.queries.atOnce, v.analysts = q.AtOnce, map[string]*analyst{}
@@ -195,7 +201,8 @@ func (v *View) Run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, v.close(), lock.Close()) }()
 	left, _ := filepath.Glob(filepath.Join(v.o.Dir, queryDir+"*")) // left by queries that were killed with their server
-	for _, dir := range left {
+	next, _ := filepath.Glob(filepath.Join(v.o.Dir, nextFile+"*"))
+	for _, dir := range append(left, next...) {
 		if err := os.RemoveAll(dir); err != nil {
 			return fmt.Errorf("analytics: %w", err)
 		}
@@ -261,9 +268,17 @@ func (o *Options) gather(last, since time.Duration, n uint64, rows int64) time.D
 var errNudge = errors.New("a read hit a fatal error in the view")
 
 // advance runs one step of the follower. A reader that hits a fatal error interrupts the wait, and the file is rebuilt.
+// The end of a rewrite interrupts it too.
 func (v *View) advance(ctx context.Context, gather time.Duration) error {
+	before := v.follower.store
+	if err := v.replaceTainted(ctx); err != nil || v.follower.store != before {
+		return err
+	}
 	step, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	if v.rewrite != nil {
+		defer context.AfterFunc(v.rewrite.ended, func() { cancel(errPurged) })()
+	}
 	v.mu.Lock()
 	v.nudge = func() { cancel(errNudge) }
 	v.mu.Unlock()
@@ -274,6 +289,8 @@ func (v *View) advance(ctx context.Context, gather time.Duration) error {
 	if ctx.Err() == nil && errors.Is(context.Cause(step), errNudge) && v.follower.store != nil {
 		v.publish(0, errNudge)
 		return v.follower.rebuild(ctx, errNudge)
+	} else if errors.Is(context.Cause(step), errPurged) {
+		return nil
 	}
 	return err
 }
@@ -309,7 +326,7 @@ func (v *View) publish(sequence uint64, trouble error) {
 	if v.trouble = trouble; trouble != nil {
 		v.failing = cmp.Or(v.failing, time.Now())
 	}
-	v.sequence = sequence
+	v.sequence, v.tainted = sequence, v.follower.store != nil && v.follower.store.tainted.Load()
 	v.highest = max(v.highest, sequence)
 	close(v.advanced)
 	v.advanced = make(chan struct{})
@@ -482,6 +499,16 @@ func (v *View) read(ctx context.Context, atLeast uint64, f func(context.Context,
 			return sequence, err
 		}
 	}
+}
+
+// readSpace is read for the tables of one space.
+func (v *View) readSpace(ctx context.Context, space string, atLeast uint64, f func(context.Context, *sql.Conn, *layout) error) (uint64, error) {
+	return v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
+		if spaces[space] == nil {
+			return loop.NotFound("space", "%q is not a space", space)
+		}
+		return f(ctx, conn, spaces[space])
+	})
 }
 
 // errEarlier means that the view is being rebuilt, and a snapshot would be older than an earlier one.

@@ -41,6 +41,8 @@ type world struct {
 	// taken are changes that a replacement has taken out, whole is the last of those.
 	taken map[uint64]bool
 	whole uint64
+	// purged is the sequence of the last purge.
+	purged uint64
 	// asked counts the calls of Path by key.
 	asked  map[string]int
 	sought chan struct{} // closed and replaced by each call of Path
@@ -93,6 +95,7 @@ func (w *world) retained(all []loop.Change, after uint64, limit int) (changes []
 		if c.Sequence != after+1 {
 			c.Whole = w.whole
 		}
+		c.Purged = w.purged
 		if changes = append(changes, c); len(changes) == limit {
 			break
 		}

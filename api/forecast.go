@@ -19,6 +19,8 @@ type Forecast struct {
 	// the campaign ever boosted, most recent first.
 	Slices []SliceForecast `json:"slices"`
 	Flat   []FlatSlice     `json:"flat" doc:"Slices where more samples do not help: damped, quarantined, or forecast not to improve"`
+
+	Generators []MadeCount `json:"generator_versions,omitempty" doc:"The campaign's committed samples by the generator's version, most first"`
 }
 
 // Cost is generator time and, if the campaign has a price, money.

@@ -129,11 +129,29 @@ func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (
 		out.Kinds = append(out.Kinds, of)
 	}
 	if purged != nil {
+		t.awaitView(ctx) // a view that has applied every deletion keeps serving decisions while it is rewritten
 		if _, err := t.c.node.Propose(ctx, state.Command{Purge: purged}); err != nil {
 			return out, fmt.Errorf("collect: record the purge: %w", err)
 		}
+		t.awaitView(ctx)
 	}
 	return out, nil
+}
+
+// PurgedView is an optional extension of [View]. Package analytics implements it.
+type PurgedView interface {
+	// WaitPurged waits until the view has applied a sequence, and has removed the files that keep purged data.
+	WaitPurged(ctx context.Context, sequence uint64) error
+}
+
+// awaitView waits until this node's view has followed all purges. A stalled view does not fail the collection: it
+// removes its files when it recovers.
+func (t *term) awaitView(ctx context.Context) {
+	if view, ok := t.c.o.View.(PurgedView); ok {
+		if err := view.WaitPurged(ctx, t.c.node.Sequence()); err != nil && ctx.Err() == nil {
+			t.c.log.Warn("the view has not followed the purge yet", "error", err)
+		}
+	}
 }
 
 // importTimeout is how long an import may stage nothing before it counts as abandoned. Staged data is normally swept

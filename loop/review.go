@@ -50,6 +50,10 @@ type ReviewQuery struct {
 	Flags  []ReviewFlag
 	// Rejected selects the rejected attempts whose bytes were kept.
 	Rejected bool
+	// Only says that the caller needs no more than the rows at Places, and their positions in the order of each flag. A
+	// view may then omit other rejected attempts, the flags that none of those rows has, and flagged samples that follow
+	// them.
+	Only bool
 }
 
 // ReviewFlag selects committed samples whose score Score is 1. In each stratum it takes the first by round, index,

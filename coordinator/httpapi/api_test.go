@@ -28,6 +28,7 @@ func TestRoutes(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound + "gates: [blank]\n")
 		w.Work(w.Join("ann"), "ann")
+		w.View.Set(func(v *coordinatortest.View) { v.Tables = map[string]api.Table{"_tallies": {}} })
 		digest := coordinatortest.SampleDigest("c", loop.Name{Round: 1, Index: 17})
 		other := coordinatortest.SampleDigest("c", loop.Name{Round: 1, Index: 3})
 		unknown := loop.Digest{1}

@@ -141,11 +141,20 @@ func (t flightQueries) Shapes(ctx context.Context, queries []string) (columns, p
 	return t.view.Shapes(ctx, queries, t.since())
 }
 
-// queries adapts the view to the HTTP API's SQL endpoint.
-type queries struct{ *analytics.View }
+// queries adapts the view to the HTTP API. own is set for the SQL that routes write themselves.
+type queries struct {
+	*analytics.View
+	own bool
+}
 
 func (q queries) Query(ctx context.Context, query string, atLeast uint64) (api.Table, error) {
-	answer, err := q.View.Query(ctx, query, atLeast, 0)
+	run := q.OwnQuery
+	if !q.own {
+		run = func(ctx context.Context, query string, atLeast uint64) (analytics.Answer, error) {
+			return q.View.Query(ctx, query, atLeast, 0)
+		}
+	}
+	answer, err := run(ctx, query, atLeast)
 	if held, ok := errors.AsType[*analytics.HeldError](err); ok && ctx.Err() == nil {
 		return api.Table{}, api.NewProblem(http.StatusInsufficientStorage, held.Error()) // not retryable: a retry would wait in vain
 	}

@@ -217,7 +217,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	announcer := webhook.New(webhook.Options{Leader: coord, Log: node, Items: waiting.List, Logger: o.Logger})
 	httpapi.Register(routes, httpapi.Options{
 		Webhooks:    announcer,
-		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{view}, Assets: assetStore{view, store},
+		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{View: view}, OwnQueries: queries{View: view, own: true}, Assets: assetStore{view, store},
 		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage, Problems: nodeProblems(view, disk),
 	})
 	guard.Register(routes)

@@ -50,9 +50,10 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 	})
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
+	count := reviews.Flagged(ctx, o.server)
 	for i := range f.Campaigns {
 		if c := &f.Campaigns[i].Campaign; len(c.Campaign.Gates) > 0 && c.Total.Committed > 0 {
-			f.Campaigns[i].Flagged = o.countFlagged(ctx, c, verdicts[c.Campaign.Name])
+			f.Campaigns[i].Flagged = o.countFlagged(ctx, c, verdicts[c.Campaign.Name], count)
 		}
 	}
 	return List(&f)
@@ -107,7 +108,7 @@ type flagCount struct {
 }
 
 // countFlagged queries the view only if the campaign has changed. If the view does not respond, the last count stands.
-func (o *Source) countFlagged(ctx context.Context, c *state.Campaign, verdicts int) int {
+func (o *Source) countFlagged(ctx context.Context, c *state.Campaign, verdicts int, count func(string) (int, error)) int {
 	name := c.Campaign.Name
 	stored, _ := o.flagged.Load(name)
 	last, known := stored.(flagCount)
@@ -115,7 +116,7 @@ func (o *Source) countFlagged(ctx context.Context, c *state.Campaign, verdicts i
 	if known && last.verdicts == verdicts && last.version == c.Version && (last.committed == c.Total.Committed || arriving) || ctx.Err() != nil {
 		return last.n
 	}
-	n, err := reviews.Flagged(ctx, o.server, name)
+	n, err := count(name)
 	if err != nil {
 		o.server.Logger.Debug("cannot count a review queue", "campaign", name, "error", err)
 		return last.n

@@ -1,6 +1,7 @@
 package campaigns
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -76,13 +77,31 @@ func (k *curves) outcomes(ctx context.Context, queries route.Queries, schema str
 	return nil
 }
 
-// samples counts how many samples of each slice every version could learn from.
+// samples counts how many samples of each slice every version could learn from, as [api.JudgedBy.Learned] defines it.
+// The totals come from the view's tallies, and are exact. In a large campaign, each slice's share of a component is
+// that among its first k.counted indices.
 func (k *curves) samples(ctx context.Context, queries route.Queries, schema string) error {
-	var each []string
+	var in []string
 	for i, slice := range k.slices {
-		each = append(each, fmt.Sprintf("SELECT %d, learned_by, count(*), count(*) FILTER (WHERE round = (SELECT max(round) FROM s)) FROM s WHERE %s GROUP BY ALL", i, api.InSlice(k.space, slice)))
+		in = append(in, fmt.Sprintf("CASE WHEN %s THEN %d END", api.InSlice(k.space, slice), i))
 	}
-	table, err := queries.Query(ctx, "WITH s AS ("+k.judged(schema).Learned()+")\n"+strings.Join(each, "\nUNION ALL "), k.sequence)
+	// In t, the slice -1 has the samples that were not counted one by one.
+	table, err := queries.Query(ctx, fmt.Sprintf(`WITH counted AS (
+	SELECT round, component, committed_at, slice, count(*) AS n FROM (
+		SELECT round, component, committed_at, unnest([%[1]s]) AS slice FROM %[2]s.samples WHERE campaign = %[3]s AND split = 'train' AND "index" < %[4]d
+	) WHERE slice IS NOT NULL GROUP BY ALL
+), t AS (
+	SELECT round, component, model_version, slice, sum(n) AS n FROM (
+		FROM counted UNION ALL SELECT round, component, committed_at, -1, -n FROM counted WHERE slice = 0
+		UNION ALL SELECT round, component, committed_at, -1, n FROM main._tallies WHERE kind = 'samples' AND campaign = %[3]s AND split = 'train'
+	) s ASOF LEFT JOIN (%[5]s) v ON s.committed_at <= v.first_post GROUP BY ALL
+), shares AS (
+	SELECT round, component, slice, sum(n) / max(sum(n)) OVER (PARTITION BY round, component) AS share FROM counted GROUP BY round, component, slice
+)
+SELECT slice, model_version, round(sum(n))::BIGINT, round(sum(if(round = (SELECT max(round) FROM counted), n, 0)))::BIGINT FROM (
+	SELECT round, model_version, slice, n FROM t WHERE slice >= 0
+	UNION ALL SELECT round, model_version, shares.slice, n * share FROM t JOIN shares USING (round, component) WHERE t.slice = -1
+) GROUP BY slice, model_version`, strings.Join(in, ", "), api.SQLName(schema), api.SQLText(k.campaign.Name), cmp.Or(k.counted, loop.MaxQuota), k.judged(schema).Versions()), k.sequence)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,9 @@ const (
 	forecastVersions = 32
 	// forecastExamples is the number of failures listed for an unlearnable slice.
 	forecastExamples = 6
+	// A forecast reads the factors of about countedSamples samples, and of at least countedEach of each component.
+	countedSamples = 50_000
+	countedEach    = 64
 )
 
 func (c *routes) forecasts(to huma.API) {
@@ -42,6 +45,8 @@ type outlook struct {
 	sequence uint64
 	// more is how many more samples the forecast assumes.
 	more uint64
+	// counted is how many indices of each component are counted one by one: see curves.samples. 0 means all.
+	counted uint64
 }
 
 type forecastOf struct {
@@ -62,7 +67,14 @@ func (c *routes) outlook(ctx context.Context, name string) (o outlook, err error
 			sealed := models.Sealed(s, from.ModelLine)
 			o.sealed[from.ModelLine] = lists.Map(sealed[max(0, len(sealed)-forecastVersions):], func(v state.ModelVersion) string { return v.Version })
 		}
-		o.slices = append([]loop.Slice{nil}, Boosted(s.Rounds(name))...)
+		rounds, components := s.Rounds(name), 0
+		o.slices = append([]loop.Slice{nil}, Boosted(rounds)...)
+		for i := range rounds {
+			components += len(rounds[i].Decided.Round.Components)
+		}
+		if campaign.Total.Committed > countedSamples {
+			o.counted = uint64(max(countedEach, countedSamples/components))
+		}
 	})
 	return o, err
 }
@@ -133,7 +145,7 @@ func (c *routes) forecast(ctx context.Context, in *forecastOf) (api.Forecast, er
 			return api.Forecast{}, err
 		}
 	}
-	out := api.Forecast{Campaign: in.Name, More: o.more, Cost: spent.ahead(o.more), Sequence: o.sequence, Spent: spent.total(), Slices: []api.SliceForecast{}}
+	out := api.Forecast{Campaign: in.Name, More: o.more, Cost: spent.ahead(o.more), Sequence: o.sequence, Spent: spent.total(), Generators: spent.generators, Slices: []api.SliceForecast{}}
 	var sliced []loop.Slice
 	schema := ""
 	for entry := range o.campaign.LearnFrom {
@@ -144,14 +156,14 @@ func (c *routes) forecast(ctx context.Context, in *forecastOf) (api.Forecast, er
 					return api.Forecast{}, err
 				}
 			}
-			if err := curves.ask(ctx, c.Queries, schema); err != nil {
+			if err := curves.ask(ctx, c.OwnQueries, schema); err != nil {
 				return api.Forecast{}, fmt.Errorf("forecast of %s: %w", in.Name, err)
 			}
 		}
 		for i := range o.slices {
 			forecast := curves.forecast(i)
 			if forecast.Outlook == loop.Unlearnable {
-				if forecast.Examples, _, err = curves.failures(ctx, c.Queries, schema, o.slices[i], forecastExamples); err != nil {
+				if forecast.Examples, _, err = curves.failures(ctx, c.OwnQueries, schema, o.slices[i], forecastExamples); err != nil {
 					return api.Forecast{}, fmt.Errorf("forecast of %s: %w", in.Name, err)
 				}
 			}
@@ -182,7 +194,7 @@ func (o *outlook) lines() []string {
 
 // schema returns the SQL schema that has the tables of the campaign's space.
 func (c *routes) schema(ctx context.Context, o *outlook) (string, error) {
-	schema, err := api.Schema(ctx, c.Queries.Query, o.space.Name, o.sequence)
+	schema, err := api.Schema(ctx, c.OwnQueries.Query, o.space.Name, o.sequence)
 	if err != nil {
 		return "", fmt.Errorf("tables of %s: %w", o.campaign.Name, err)
 	}

@@ -1,6 +1,7 @@
 package campaigns
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -21,32 +22,49 @@ type spending struct {
 	// the empty slice.
 	made []loop.Made
 	now  loop.Progress
+	// generators counts the committed samples by the generator's version, most first.
+	generators []api.MadeCount
 }
 
 // spending queries the view for the campaign's generation times, if it has committed samples.
 func (c *routes) spending(ctx context.Context, name string) (*spending, error) {
-	p := &spending{}
-	q := loop.EvidenceQuery{Campaign: name, FirstRound: 1, Timed: true}
+	p, sequence := &spending{}, uint64(0)
 	c.View(ctx, func(s *state.State) {
 		p.campaign, _ = s.Campaign(name)
-		p.rounds, q.AtLeast = s.Rounds(name), s.Sequence()
+		p.rounds, sequence = s.Rounds(name), s.Sequence()
 	})
 	if p.campaign.Total.Committed == 0 {
 		return p, nil
 	}
-	q.Space, q.SpaceVersion, q.LastRound = p.campaign.Campaign.Space, p.campaign.SpaceVersion, len(p.rounds)
+	table, err := c.OwnQueries.Query(ctx, `SELECT if(split = 'train', round, 0), component, generator, sum(if(kind = 'samples', n, 0)), sum(if(kind = 'samples', 0, n)),
+		sum(if(kind = 'samples', micros, 0)) FROM main._tallies WHERE campaign = `+api.SQLText(name)+` GROUP BY ALL HAVING sum(n) > 0`, sequence)
+	if err != nil {
+		return nil, fmt.Errorf("cost of campaign %s: %w", name, err)
+	}
+	sliced := map[[2]int64]loop.Slice{}
 	for i := range p.rounds {
 		round := &p.rounds[i].Decided.Round
 		for j := range round.Components {
 			if k := &round.Components[j]; k.Domain == loop.Train && len(k.Slice) > 0 {
-				q.Sliced = append(q.Sliced, loop.Sliced{Round: round.Number, Domain: k.Domain, Component: k.Number, Slice: k.Slice})
+				sliced[[2]int64{int64(round.Number), int64(k.Number)}] = k.Slice
 			}
 		}
 	}
-	evidence, _, err := c.Samples.Evidence(ctx, q)
-	if err != nil {
-		return nil, fmt.Errorf("cost of campaign %s: %w", name, err)
+	var evidence loop.Evidence
+	byGenerator := map[string]int64{}
+	for _, row := range table.Rows {
+		evidence.AddMade(loop.Made{Slice: sliced[[2]int64{integer(row[0]), integer(row[1])}], Accepted: integer(row[3]), Rejected: integer(row[4]), Millis: integer(row[5])})
+		byGenerator[fmt.Sprint(row[2])] += integer(row[3])
 	}
+	for i := range evidence.Made {
+		evidence.Made[i].Millis = (evidence.Made[i].Millis + 500) / 1000 // the tallies have microseconds
+	}
+	for _, generator := range slices.Sorted(maps.Keys(byGenerator)) {
+		if n := byGenerator[generator]; n > 0 {
+			p.generators = append(p.generators, api.MadeCount{MadeBy: api.MadeBy{Generator: generator}, Samples: n})
+		}
+	}
+	slices.SortStableFunc(p.generators, func(a, b api.MadeCount) int { return cmp.Compare(b.Samples, a.Samples) })
 	p.made, p.now = evidence.Made, leader.ProgressOf(&p.campaign, leader.Day(time.Now()))
 	leader.Spend(&p.now, p.campaign.Campaign, p.made, p.campaign.Spent)
 	return p, nil

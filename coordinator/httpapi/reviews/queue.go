@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"hone/api"
 	"hone/coordinator/httpapi/route"
@@ -19,6 +20,8 @@ import (
 // Rows is the extension of [route.Samples] that review needs. The view in package analytics implements it.
 type Rows interface {
 	ReviewRows(ctx context.Context, q loop.ReviewQuery) ([]loop.ReviewRow, error)
+	// MayBeFlagged lists at least the campaigns whose gates have flagged samples.
+	MayBeFlagged(ctx context.Context, atLeast uint64) ([]string, error)
 }
 
 // Strata is an optional extension of [route.Gates] for calibrated gates. The stage in package gate implements it.
@@ -77,10 +80,10 @@ func (e *entry) queuedFor() []string {
 	return e.queues
 }
 
-// read derives a campaign's queue. It also looks up the named samples, which need not be queued.
+// read derives a campaign's queue. With names, it derives only the entries of those samples, which need not be queued.
 func (c *routes) read(ctx context.Context, name string, named []loop.Name) (*queue, error) {
 	q := &queue{routes: c, campaign: name, entries: map[loop.Name]*entry{}, samplers: map[int]*loop.Sampler{}}
-	query := loop.ReviewQuery{Campaign: name, Places: slices.Clone(named), Rejected: true}
+	query := loop.ReviewQuery{Campaign: name, Rejected: true}
 	var gates []string
 	var gating *loop.Gating
 	var reviews []state.Review
@@ -118,6 +121,9 @@ func (c *routes) read(ctx context.Context, name string, named []loop.Name) (*que
 		query.Flags = append(query.Flags,
 			loop.ReviewFlag{Score: gate + uncalibratedScore, Gate: of.Label, By: of.By, PerStratum: max(of.Needed, spotCheck), Total: maxFlagged},
 			loop.ReviewFlag{Score: gate + suspectedLabelScore, PerStratum: maxFlagged, Total: maxFlagged})
+	}
+	if len(named) > 0 {
+		query.Places, query.Only = named, true
 	}
 	rows, err := c.rows(ctx, query)
 	if err != nil {
@@ -285,9 +291,25 @@ func compareNames(a, b loop.Name) int {
 	return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Domain, b.Domain), cmp.Compare(a.Component, b.Component), cmp.Compare(a.Index, b.Index), cmp.Compare(a.Attempt, b.Attempt))
 }
 
-// Flagged counts the samples of a campaign that its gates have queued for review, and that have no verdict.
-func Flagged(ctx context.Context, s *route.Server, campaign string) (n int, err error) {
-	q, err := (&routes{s}).read(ctx, campaign, nil)
+// Flagged returns a function that counts the samples of a campaign that its gates have queued for review, and that have
+// no verdict. The campaigns without flagged samples share one query.
+func Flagged(ctx context.Context, s *route.Server) func(campaign string) (int, error) {
+	candidates := sync.OnceValues(func() ([]string, error) {
+		if view, ok := s.Samples.(Rows); ok {
+			return view.MayBeFlagged(ctx, s.Node.Sequence())
+		}
+		return nil, nil
+	})
+	return func(campaign string) (int, error) {
+		if names, err := candidates(); !slices.Contains(names, campaign) {
+			return 0, err
+		}
+		return (&routes{s}).flagged(ctx, campaign)
+	}
+}
+
+func (c *routes) flagged(ctx context.Context, campaign string) (n int, err error) {
+	q, err := c.read(ctx, campaign, nil)
 	if err != nil {
 		return 0, err
 	}

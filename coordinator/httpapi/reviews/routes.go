@@ -182,7 +182,7 @@ func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, kind 
 	if err != nil {
 		return nil, "", err
 	}
-	query := loop.ReviewQuery{Campaign: in.Name}
+	query := loop.ReviewQuery{Campaign: in.Name, Places: []loop.Name{name}, Only: true}
 	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Asked(in.Name); ok {
 			query.Space, query.AtLeast, query.Rejected = campaign.Space, s.Sequence(), s.Judge(in.Name, name) != state.JudgedDuplicate
@@ -190,9 +190,6 @@ func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, kind 
 	})
 	if query.Space == "" {
 		return nil, "", noCampaign(in.Name)
-	}
-	if !query.Rejected {
-		query.Places = []loop.Name{name}
 	}
 	rows, err := c.rows(ctx, query)
 	if err != nil {

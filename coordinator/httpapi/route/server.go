@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -25,6 +26,9 @@ type Options struct {
 	Queries     Queries
 	Assets      Assets
 	Logger      *slog.Logger
+	// OwnQueries runs SQL that has no user's expression, without a sandbox and without hiding private spaces. The
+	// default is Queries.
+	OwnQueries Queries
 	// Responses returns the number of HTTP responses by status. It may be nil.
 	Responses func() map[int]uint64
 	// Refusals returns the number of refused requests by reason. It may be nil.
@@ -58,6 +62,7 @@ func NewServer(o Options) *Server {
 	if o.Problems == nil {
 		o.Problems = func() map[string]string { return nil }
 	}
+	o.OwnQueries = cmp.Or(o.OwnQueries, o.Queries)
 	return &Server{Options: o, Node: o.Coordinator.Node()}
 }
 

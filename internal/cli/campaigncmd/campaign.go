@@ -49,11 +49,14 @@ func CampaignCommand() *cli.Command {
 					if err != nil {
 						return err
 					}
-					shown := cmdutil.ShownCampaign{Campaign: campaign, Generators: cmdutil.GeneratorsOf(c, &campaign)}
-					return cmdutil.Show(c, shown, func(w io.Writer) {
+					forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, api.Ahead{})
+					if err != nil { // the campaign is shown all the same
+						defer fmt.Fprintf(c.App.ErrWriter, "hone: no forecast: %v\n", err)
+					}
+					return cmdutil.Show(c, cmdutil.ShownCampaign{Campaign: campaign, Generators: forecast.Generators}, func(w io.Writer) {
 						writeCampaign(w, &campaign)
-						cmdutil.WarnOfVersions(w, shown.Generators)
-						writeOutlook(c, w, campaign.Name)
+						cmdutil.WarnOfVersions(w, forecast.Generators)
+						writeOutlook(w, &forecast)
 					})
 				}),
 			},

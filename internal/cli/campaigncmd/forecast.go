@@ -163,14 +163,8 @@ const (
 	shownFailures = 3
 )
 
-// writeOutlook prints the forecast in `campaign show`. It is best effort: a missing learning curve or a failed
-// request does not fail the command.
-func writeOutlook(c *cli.Context, w io.Writer, name string) {
-	f, err := cmdutil.NewClient(c).Forecast(c.Context, name, api.Ahead{})
-	if err != nil {
-		fmt.Fprintf(c.App.ErrWriter, "hone: no forecast: %v\n", err)
-		return
-	}
+// writeOutlook prints the forecast in `campaign show`. It omits slices without a learning curve.
+func writeOutlook(w io.Writer, f *api.Forecast) {
 	if text := spentText(f.Spent); text != "" {
 		cmdutil.NewParagraph(w, text)
 	}
@@ -181,7 +175,7 @@ func writeOutlook(c *cli.Context, w io.Writer, name string) {
 		}
 	}
 	if len(shown) > 0 {
-		fmt.Fprintf(w, "\nExpected gain from the next %s (extrapolation; details: hone campaign forecast %s):\n\n", aheadText(&f), f.Campaign)
+		fmt.Fprintf(w, "\nExpected gain from the next %s (extrapolation; details: hone campaign forecast %s):\n\n", aheadText(f), f.Campaign)
 		writeForecastGrid(w, shown)
 	}
 	writeFlat(w, f.Flat)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -28,26 +27,6 @@ type ShownDataset struct {
 	api.Dataset
 	Made       []api.MadeCount `json:"made,omitempty"`
 	GateSetups []api.GateSetup `json:"gate_setups,omitempty"`
-}
-
-// GeneratorsOf counts a campaign's samples by the generator's version. It returns nothing if
-// queries fail: the campaign is shown all the same.
-func GeneratorsOf(c *cli.Context, campaign *api.Campaign) (counts []api.MadeCount) {
-	if campaign.Round == 0 {
-		return nil
-	}
-	space, _, _ := strings.Cut(campaign.Space, "@")
-	schema, err := api.Schema(c.Context, NewClient(c).SQL, space, campaign.Sequence)
-	if err != nil {
-		return nil
-	}
-	table, _ := NewClient(c).SQL(c.Context, fmt.Sprintf("SELECT generator, count(*) AS n FROM %s.samples WHERE campaign = %s GROUP BY ALL ORDER BY n DESC, generator",
-		api.SQLName(schema), api.SQLText(campaign.Name)), campaign.Sequence)
-	for _, row := range table.Rows {
-		n, _ := strconv.ParseInt(fmt.Sprint(row[1]), 10, 64)
-		counts = append(counts, api.MadeCount{MadeBy: api.MadeBy{Generator: fmt.Sprint(row[0])}, Samples: n})
-	}
-	return counts
 }
 
 // ProvenanceOf fetches a version's provenance. An older server lacks the endpoint, which is not an error.

@@ -1,0 +1,91 @@
+//go:build duckdb_arrow && cgo
+
+package analytics
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+)
+
+// DuckDB cannot remove a value from a file. It only marks a row as deleted. If the row group or the whole table is
+// rewritten, the value stays in free blocks, and as a column's minimum or maximum in metadata blocks that are in use. So
+// a purge needs a new file (C35). The view builds it in the background, and uses the tainted file until then.
+
+// nextFile is the file that replaces a tainted one.
+const nextFile = "_next.duckdb"
+
+// rewrite is the building of nextFile. err is set before ended is cancelled.
+type rewrite struct {
+	ended context.Context
+	err   error
+}
+
+// replaceTainted starts a rewrite if the view's file is tainted, and switches to the result of one that has ended. Only
+// Run calls it.
+func (v *View) replaceTainted(ctx context.Context) error {
+	f, next := v.follower, filepath.Join(v.o.Dir, nextFile)
+	tainted := f.store != nil && f.store.tainted.Load()
+	switch r := v.rewrite; {
+	case r == nil && tainted:
+		return v.beginRewrite(ctx)
+	case r == nil || r.ended.Err() == nil:
+		return nil
+	case !tainted: // the view was rebuilt meanwhile
+	case r.err != nil: // as when the disk has no room for two files
+		v.rewrite = nil
+		return errors.Join(removeFile(next), f.rebuild(ctx, errors.Join(errPurged, r.err)))
+	default:
+		v.rewrite = nil
+		f.lockExclusive(ctx)
+		defer f.mu.Unlock()
+		return f.reopen(ctx, func() error { return os.Rename(next, f.path) })
+	}
+	v.rewrite = nil
+	return removeFile(next)
+}
+
+func (v *View) beginRewrite(ctx context.Context) error {
+	ctx, leave, err := v.enter(ctx)
+	if err != nil {
+		return err
+	}
+	ended, end := context.WithCancel(context.Background())
+	r, f := &rewrite{ended: ended}, v.newFollower(nextFile, v.o.Memory/2, v.o.Threads)
+	v.rewrite = r
+	v.o.Logger.Info("rewriting the view in the background", "reason", errPurged)
+	go func() {
+		defer leave()
+		defer end()
+		atLowPriority(func() {
+			// The second pass applies what has arrived during the first, so that readers hardly wait after the switch.
+			for pass := 0; pass < 2 && r.err == nil; pass++ {
+				_, r.err = v.follow(ctx, f, v.reached())
+			}
+			r.err = errors.Join(r.err, f.close())
+		})
+	}()
+	return nil
+}
+
+// WaitPurged is like [View.Wait], but also waits until the view has removed the files that keep purged data.
+func (v *View) WaitPurged(ctx context.Context, sequence uint64) error {
+	for {
+		if err := v.Wait(ctx, sequence); err != nil {
+			return err
+		}
+		v.mu.Lock()
+		tainted, advanced := v.tainted, v.advanced
+		v.mu.Unlock()
+		if !tainted {
+			return nil
+		}
+		select {
+		case <-advanced:
+		case <-v.life.Done():
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}

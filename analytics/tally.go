@@ -1,0 +1,46 @@
+//go:build duckdb_arrow && cgo
+
+package analytics
+
+import (
+	"context"
+	"fmt"
+
+	"hone/loop"
+)
+
+// talliesTable aggregates the tables samples and verdicts of all spaces, so that the totals of a campaign cost a row per
+// commit and component instead of a row per sample. It changes in the same transaction as they do.
+var talliesTable = sqlTable{name: "_tallies", comment: "Internal: sums over samples and verdicts, by commit. A removal adds negative rows.", columns: []sqlColumn{
+	{name: "space", kind: "VARCHAR", comment: "Internal: the space of the rows."},
+	{name: "kind", kind: "VARCHAR", comment: "Internal: their table, samples or verdicts."},
+	campaignColumn, roundColumn, splitColumn, componentColumn, generatorColumn,
+	{name: "committed_at", kind: "TIMESTAMPTZ", comment: "Internal: when they were committed or rejected."},
+	{name: loop.SequenceColumn, kind: "UBIGINT", comment: "Internal: the sequence of the change that first added them."},
+	{name: "n", kind: "BIGINT", comment: "Internal: their number."},
+	{name: "micros", kind: "BIGINT", comment: "Internal: their generation time, in microseconds."},
+	{name: "flagged", kind: "BIGINT", comment: "Internal: how many may have a score that asks for a review."},
+}}
+
+// mayBeFlagged is true at least for the samples with a score GATE.review or GATE.suspected_label of 1.
+const mayBeFlagged = `contains(scores::VARCHAR, '.review":1') OR contains(scores::VARCHAR, '.suspected_label":1')`
+
+// tally adds the rows of a table that match a condition to the tallies, or subtracts them if sign is -1. Milliseconds are
+// floats: rounding each to microseconds makes the sum independent of the order.
+func (b *batch) tally(ctx context.Context, l *layout, kind loop.PartKind, sign int, where string, args ...any) error {
+	at := map[loop.PartKind]string{loop.SampleParts: "committed_at", loop.VerdictParts: "judged_at"}[kind]
+	if at == "" {
+		return nil
+	}
+	return b.exec(ctx, fmt.Sprintf(`INSERT INTO _tallies SELECT %s, '%s', campaign, round, split, component, generator, %s, _sequence,
+		%[4]d * count(*), %[4]d * coalesce(sum(round(millis * 1000)::BIGINT), 0), %[4]d * count(*) FILTER (%[5]s) FROM %[6]s WHERE %[7]s GROUP BY ALL`,
+		literal(l.space), kind, at, sign, mayBeFlagged, l.table(string(kind)), where), args...)
+}
+
+// removeAdded deletes the rows that the changes first to last have added to a table, with their tallies.
+func (b *batch) removeAdded(ctx context.Context, l *layout, kind loop.PartKind, first, last uint64) error {
+	if err := b.exec(ctx, `DELETE FROM _tallies WHERE space = ? AND kind = ? AND _sequence BETWEEN ? AND ?`, l.space, string(kind), first, last); err != nil {
+		return err
+	}
+	return b.exec(ctx, `DELETE FROM `+l.table(string(kind))+` WHERE _sequence BETWEEN ? AND ?`, first, last)
+}
