@@ -76,7 +76,7 @@ var law = map[string]struct {
 	"coordinator/coordinatortest":     {hone: []string{"loop", "api", "coordinator", "coordinator/httpapi", "coordinator/state", "coordinator/schedule", "coordinator/replica"}},
 
 	"coordinator/httpapi":                 {hone: []string{"coordinator/httpapi/assets", "coordinator/httpapi/attention", "coordinator/httpapi/budgets", "api", "coordinator", "coordinator/coordinatortest", "coordinator/httpapi/apidocs", "coordinator/httpapi/browse", "coordinator/httpapi/campaigns", "coordinator/httpapi/cluster", "coordinator/httpapi/datasets", "coordinator/httpapi/deletions", "coordinator/httpapi/models", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/httpapi/spaces", "coordinator/replica", "coordinator/replica/replicatest", "coordinator/schedule", "coordinator/state", "internal/fault", "loop", "spec"}, tests: []string{"coordinator/leader"}, modules: []string{"*"}},
-	"coordinator/httpapi/route":           {hone: []string{"coordinator/budget", "coordinator/webhook", "api", "coordinator", "coordinator/replica", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"coordinator/httpapi/route":           {hone: []string{"coordinator/operations", "coordinator/budget", "coordinator/webhook", "api", "coordinator", "coordinator/replica", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/route/routetest": {hone: []string{"api"}},
 	"coordinator/httpapi/access":          {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/replica", "coordinator/state", "internal/ca", "internal/sso", "loop"}, tests: []string{"coordinator/coordinatortest", "coordinator/httpapi"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/apidocs":         {hone: []string{"api", "coordinator/httpapi/route"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
@@ -86,7 +86,7 @@ var law = map[string]struct {
 	"coordinator/httpapi/attention":       {hone: []string{"api", "coordinator", "coordinator/budget", "coordinator/httpapi/campaigns", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/leader", "coordinator/state", "coordinator/webhook", "internal/humanize", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/models":          {hone: []string{"api", "coordinator", "coordinator/httpapi/route", "coordinator/httpapi/route/routetest", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/reviews":         {hone: []string{"api", "coordinator/httpapi/route", "coordinator/leader", "coordinator/replica", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
-	"coordinator/httpapi/deletions":       {hone: []string{"api", "coordinator/httpapi/route", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"coordinator/httpapi/deletions":       {hone: []string{"coordinator/operations", "api", "coordinator/httpapi/route", "coordinator/state", "loop"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/browse":          {hone: []string{"api", "coordinator/httpapi/campaigns", "coordinator/httpapi/reviews", "coordinator/httpapi/route", "coordinator/state", "internal/report", "internal/resultcache", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/datasets":        {hone: []string{"internal/comparison", "coordinator/httpapi/assets", "internal/asset/license", "api", "coordinator", "coordinator/httpapi/route", "coordinator/operations", "coordinator/replica", "coordinator/state", "loop", "loop/statistics", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"coordinator/httpapi/cluster":         {hone: []string{"coordinator/budget", "api", "coordinator", "coordinator/httpapi/campaigns", "coordinator/httpapi/route", "coordinator/leader", "coordinator/schedule", "coordinator/state", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2", "github.com/prometheus/"}},
@@ -115,7 +115,7 @@ var law = map[string]struct {
 
 	"program": {hone: []string{"api", "loop", "internal/child", "internal/annotation", "internal/filelock"}, modules: []string{"*"}},
 
-	"coordinator/httpapi/assets": {hone: []string{"api", "coordinator/httpapi/route", "coordinator/state", "internal/asset/license", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
+	"coordinator/httpapi/assets": {hone: []string{"coordinator/operations", "api", "coordinator/httpapi/route", "coordinator/state", "internal/asset/license", "loop", "spec"}, modules: []string{"github.com/danielgtaylor/huma/v2"}},
 	"internal/asset/license":     {hone: []string{"loop"}, modules: []string{"github.com/github/go-spdx/v2/"}},
 	"internal/asset/inspect":     {hone: []string{"loop", "internal/imagefile", "internal/quality/fingerprint"}, modules: []string{"golang.org/x/image/", "github.com/mewkiz/flac", "golang.org/x/text/"}},
 	"internal/asset/source":      {hone: []string{"loop", "internal/humanize", "internal/asset/inspect"}, modules: []string{"golang.org/x/text/"}},

@@ -101,7 +101,7 @@ func (c *Client) ImportAssets(ctx context.Context, batch io.ReadSeeker) (AssetsI
 
 // WithdrawAssets withdraws assets, and names the samples that contain them.
 func (c *Client) WithdrawAssets(ctx context.Context, w WithdrawAssets) (AssetsWithdrawn, error) {
-	return postJSON[AssetsWithdrawn](ctx, c, "/v1/assets/withdraw", w)
+	return postLong(ctx, c, "/v1/assets/withdraw", w, func(r OperationResult) *AssetsWithdrawn { return r.Withdrawn })
 }
 
 // AssetWithdrawals returns the withdrawals of assets, except the first skip.

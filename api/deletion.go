@@ -109,28 +109,30 @@ func (d Delete) identified() Delete {
 	return d
 }
 
+func deleted(r OperationResult) *Deletion { return r.Deleted }
+
 // DeleteDataset deletes one or all versions of a dataset.
 func (c *Client) DeleteDataset(ctx context.Context, name string, d DeleteDataset) (Deletion, error) {
 	d.Delete = d.identified()
-	return postJSON[Deletion](ctx, c, segments("v1", "datasets", name, "delete"), d)
+	return postLong(ctx, c, segments("v1", "datasets", name, "delete"), d, deleted)
 }
 
 // DeleteCampaign deletes a finished campaign with its samples and datasets.
 func (c *Client) DeleteCampaign(ctx context.Context, name string, d DeleteCampaign) (Deletion, error) {
 	d.Delete = d.identified()
-	return postJSON[Deletion](ctx, c, segments("v1", "campaigns", name, "delete"), d)
+	return postLong(ctx, c, segments("v1", "campaigns", name, "delete"), d, deleted)
 }
 
 // DeleteRows deletes the outcomes, scores or observations that match a condition.
 func (c *Client) DeleteRows(ctx context.Context, d DeleteRows) (Deletion, error) {
 	d.Delete = d.identified()
-	return postJSON[Deletion](ctx, c, "/v1/outcomes/delete", d)
+	return postLong(ctx, c, "/v1/outcomes/delete", d, deleted)
 }
 
 // Erase erases samples from every dataset version, with the outcomes and scores that name them.
 func (c *Client) Erase(ctx context.Context, e Erase) (Deletion, error) {
 	e.Delete = e.identified()
-	return postJSON[Deletion](ctx, c, "/v1/samples/erase", e)
+	return postLong(ctx, c, "/v1/samples/erase", e, deleted)
 }
 
 // UnsealModel takes back the seal of a model version that no round has used.

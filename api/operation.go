@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -34,10 +35,11 @@ const (
 // Operation is a long-running operation. The server continues it even if no client waits.
 type Operation struct {
 	ID      string     `json:"id" doc:"Derived from the request, so an identical request joins the running operation"`
-	Kind    string     `json:"kind" enum:"publish,import,collect"`
+	Kind    string     `json:"kind" enum:"publish,import,collect" doc:"Deletions and withdrawals of assets have the kind collect, and a request"`
+	Request string     `json:"request,omitempty" example:"erase-samples" doc:"The ID of the route that started a deletion or a withdrawal of assets"`
 	Dataset string     `json:"dataset,omitempty" doc:"The dataset being published or imported"`
 	State   string     `json:"state" enum:"running,done,failed"`
-	Done    int64      `json:"done" doc:"Samples processed, or lake objects scanned"`
+	Done    int64      `json:"done" doc:"Samples processed, lake objects scanned, or queries of a deletion's search"`
 	Of      int64      `json:"of,omitempty" doc:"The total, once it is known"`
 	Began   time.Time  `json:"began_at"`
 	Ended   *time.Time `json:"ended_at,omitempty"`
@@ -51,6 +53,9 @@ type OperationResult struct {
 	Published *Published `json:"published,omitempty"`
 	Imported  *Imported  `json:"imported,omitempty"`
 	Collected *Collected `json:"collected,omitempty"`
+
+	Deleted   *Deletion        `json:"deleted,omitempty"`
+	Withdrawn *AssetsWithdrawn `json:"withdrawn,omitempty"`
 }
 
 // OperationList is the response to GET /v1/operations.
@@ -60,7 +65,7 @@ type OperationList struct {
 
 // Operations lists running and recently finished operations.
 func (c *Client) Operations(ctx context.Context) ([]Operation, error) {
-	list, err := get[OperationList](ctx, c, operationsPath, nil)
+	list, err := get[OperationList](ctx, c, operationsPath, url.Values{"all": {"true"}})
 	return list.Operations, err
 }
 
@@ -72,30 +77,56 @@ const pollInterval = time.Second
 // Operate starts an operation, or joins an identical running one, and waits for it to finish. The server continues
 // if ctx ends. After a leader change, Operate restarts the operation on the new leader.
 func (c *Client) Operate(ctx context.Context, o Operate) (OperationResult, error) {
+	return c.operate(ctx, operationsPath, o, nil)
+}
+
+// postLong is postJSON for a route that runs as an operation. field selects the operation's result.
+func postLong[T any](ctx context.Context, c *Client, path string, body any, field func(OperationResult) *T) (out T, err error) {
+	result, err := c.operate(ctx, path, body, &out)
+	if polled := field(result); polled != nil {
+		out = *polled
+	}
+	return out, err
+}
+
+// operate posts a request that starts an operation, and waits for its end. If the route responds with the result and not
+// with an operation, it decodes that into direct.
+func (c *Client) operate(ctx context.Context, path string, body, direct any) (OperationResult, error) {
+	encoded, err := json.Marshal(body)
+	if err != nil {
+		return OperationResult{}, fmt.Errorf("POST %s: %w", path, err)
+	}
+	begin := postRequest(path, "application/json", encoded)
+	if direct == nil {
+		begin.query = url.Values{"wait": {pollInterval.String()}}
+	} else {
+		begin.header.Set("Prefer", "respond-async")
+	}
 	var now Operation
 	var other error // a request error; follow has already retried it
-	err := c.retry(ctx, func() error {
-		now, other = c.follow(ctx, o)
+	err = c.retry(ctx, func() error {
+		now, other = c.follow(ctx, begin, direct)
 		if now.Problem != nil {
 			return now.Problem
 		}
 		return nil
 	})
-	return now.Result, errors.Join(other, err)
+	return now.Result, cmp.Or(other, err)
 }
 
 // follow starts or joins an operation and polls until it ends.
-func (c *Client) follow(ctx context.Context, o Operate) (Operation, error) {
+func (c *Client) follow(ctx context.Context, begin request, direct any) (Operation, error) {
 	wait := url.Values{"wait": {pollInterval.String()}}
-	body, err := json.Marshal(o)
-	if err != nil {
-		return Operation{}, fmt.Errorf("POST %s: %w", operationsPath, err)
-	}
-	begin := postRequest(operationsPath, "application/json", body)
-	begin.query = wait
 	for {
 		var now Operation
-		if err := c.call(ctx, begin, &now); err != nil {
+		response, err := do[json.RawMessage](ctx, c, begin)
+		if err == nil {
+			err = json.Unmarshal(response, &now)
+		}
+		if err == nil && now.State == "" && direct != nil {
+			err = json.Unmarshal(response, direct)
+		}
+		if err != nil {
 			return now, err
 		}
 		for now.State == OperationRunning {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"hone/api"
 	"hone/coordinator/replica"
@@ -31,6 +32,8 @@ type View struct {
 	BeforeScan func(context.Context, loop.FingerprintQuery) error
 	// Tables maps substrings of queries to their results.
 	Tables map[string]api.Table
+	// QueryTime is how long each query takes.
+	QueryTime time.Duration
 }
 
 // Set changes the fake under its lock, so it is safe while the coordinator runs.
@@ -254,7 +257,15 @@ func (v *View) Imported(ctx context.Context, space, set string, version int, fro
 }
 
 // Query stands in for analysts' SQL.
-func (v *View) Query(_ context.Context, query string, atLeast uint64) (api.Table, error) {
+func (v *View) Query(ctx context.Context, query string, atLeast uint64) (api.Table, error) {
+	var takes time.Duration
+	if v.Set(func(v *View) { takes = v.QueryTime }); takes > 0 {
+		select {
+		case <-time.After(takes):
+		case <-ctx.Done():
+			return api.Table{}, ctx.Err()
+		}
+	}
 	switch query {
 	case "select 1":
 		return api.Table{Columns: []string{"1"}, Rows: [][]any{{1}}, Sequence: max(atLeast, v.Sequence())}, nil

@@ -39,10 +39,18 @@ func New(ctx context.Context) *Book {
 	return b
 }
 
+// Audience says who may see an operation (C39).
+type Audience struct {
+	// Space is the space whose data it changes, or "". Only those who see the space see the operation.
+	Space string
+	// Private limits it to operators, and to the token named Caller.
+	Private bool
+	Caller  string
+}
+
 // Operation is a running or finished long-running operation.
 type Operation struct {
-	// Space is the space whose data it changes, or "". Only those who see the space see the operation (C39).
-	Space string
+	Audience
 
 	done chan struct{}
 	err  error
@@ -52,7 +60,7 @@ type Operation struct {
 }
 
 // Begin returns the running operation with the same ID, or else starts a new one.
-func (b *Book) Begin(as api.Operation, space string, work Work) *Operation {
+func (b *Book) Begin(as api.Operation, audience Audience, work Work) *Operation {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	same := slices.IndexFunc(b.all, func(o *Operation) bool { return o.now.ID == as.ID })
@@ -71,14 +79,14 @@ func (b *Book) Begin(as api.Operation, space string, work Work) *Operation {
 		}
 	}
 	as.State, as.Began = api.OperationRunning, time.Now().UTC()
-	o := &Operation{Space: space, done: make(chan struct{}), now: as}
+	o := &Operation{Audience: audience, done: make(chan struct{}), now: as}
 	b.all = append(b.all, o)
 	if b.ctx.Err() != nil {
 		o.end(api.OperationResult{}, errTermEnded)
 		return o
 	}
 	b.working.Go(func() {
-		result, err := work(b.ctx, o.at)
+		result, err := work(context.WithValue(b.ctx, operationKey{}, o), o.at)
 		if err != nil && b.ctx.Err() != nil {
 			err = errTermEnded
 		}
@@ -100,6 +108,17 @@ func (b *Book) All() []*Operation {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.all)
+}
+
+type operationKey struct{}
+
+// Advance adds to the progress of the operation that ctx belongs to, if any. It is for work without a known total.
+func Advance(ctx context.Context, done int) {
+	if o, ok := ctx.Value(operationKey{}).(*Operation); ok {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		o.now.Done += int64(done)
+	}
 }
 
 func (o *Operation) at(done, of int64) {

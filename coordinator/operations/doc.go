@@ -6,6 +6,8 @@
 // operation joins it. A client that disconnects does not cancel the operation. The most recent finished operations are
 // kept, so that clients can fetch their results.
 //
+// [Audience] limits who sees an operation, and [Advance] reports progress from deep within its work.
+//
 // [Together] runs the parts of a search in parallel.
 //
 // # Failures

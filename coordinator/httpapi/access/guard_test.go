@@ -243,6 +243,13 @@ func TestADeletionsIDDoesNotConfirmAnotherDeletion(t *testing.T) {
 		const body = `{"id":"once","version":1,"reason":"old"}`
 		f.wants(200, tuner, "POST /v1/datasets/a/delete", body)
 		f.wants(422, tuner, "POST /v1/datasets/b/delete", body)
+
+		// C39: only the caller and operators see the operations of these requests.
+		for token, want := range map[string]int{tuner: 2, f.token(api.RoleOperator, time.Hour).Encode(): 2, f.token(api.RoleTuner, time.Hour, "other").Encode(): 0} {
+			if list := f.wants(200, token, "GET /v1/operations?all=true", ""); strings.Count(list, `"request":"delete-dataset"`) != want {
+				f.T.Errorf("want %d deletions in %s", want, list)
+			}
+		}
 	})
 }
 

@@ -31,8 +31,9 @@ func Register(to huma.API, s *route.Server) {
 	huma.Register(to, o, route.Handler(c, c.importAssets))
 	route.Add(to, c, c.list, route.Operation(http.MethodGet, "/v1/assets", "list-assets", "List assets", tag, api.RoleViewer),
 		"For any other condition, query the table assets.")
-	route.Add(to, c, c.withdraw, route.Operation(http.MethodPost, "/v1/assets/withdraw", "withdraw-assets", "Withdraw assets, and name or withdraw their samples", tag, api.RoleOperator),
-		"New versions of spaces leave the assets out, and running campaigns draw others with the same levels. A withdrawal is final.")
+	o = route.Operation(http.MethodPost, "/v1/assets/withdraw", "withdraw-assets", "Withdraw assets, and name or withdraw their samples", tag, api.RoleOperator)
+	o.Description = "New versions of spaces leave the assets out, and running campaigns draw others with the same levels. A withdrawal is final."
+	route.RegisterLong(to, s, o, func(r *api.OperationResult) **api.AssetsWithdrawn { return &r.Withdrawn }, c.withdraw)
 	route.Add(to, c, c.withdrawals, route.Operation(http.MethodGet, "/v1/assets/withdrawals", "list-asset-withdrawals", "List the withdrawals of assets", tag, api.RoleViewer, api.RoleWorker))
 	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/assets/{digest}/content", "asset-content", "Download an asset", tag, api.RoleViewer, api.RoleWorker),
 		"application/octet-stream", "The asset's file or, if it has several, a tar of them"), c.content)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/coordinator/operations"
 	"hone/coordinator/state"
 	"hone/loop"
 )
@@ -56,6 +57,7 @@ func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAsse
 	}
 	err = c.Coordinator.RevokeContaining(ctx, w, "", func(kept []loop.KeptSample, revoked state.Revoked) {
 		name(kept)
+		operations.Advance(ctx, len(kept))
 		out.Samples += int64(len(kept))
 		for _, v := range revoked.Advisories {
 			out.Versions = append(out.Versions, fmt.Sprintf("%s@%d", v.Name, v.Version))

@@ -2,9 +2,6 @@ package datasets
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -15,7 +12,6 @@ import (
 	"hone/api"
 	"hone/coordinator/httpapi/route"
 	"hone/coordinator/operations"
-	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
 )
@@ -60,11 +56,18 @@ func (c *routes) showOperation(ctx context.Context, in *operationOf) (api.Operat
 	return api.Operation{}, loop.NotFound("id", "there is no operation %q: it ended long ago, or the leader has changed", in.ID)
 }
 
-func (c *routes) listOperations(ctx context.Context, _ *struct{}) (api.OperationList, error) {
+type operationsOf struct {
+	All bool `query:"all" doc:"Also list deletions and withdrawals of assets, without their results"`
+}
+
+func (c *routes) listOperations(ctx context.Context, in *operationsOf) (api.OperationList, error) {
 	all, err := c.visibleOperations(ctx)
 	out := api.OperationList{Operations: []api.Operation{}}
 	for _, o := range all {
-		out.Operations = append(out.Operations, o.Now())
+		if now := o.Now(); in.All || !o.Private { // released clients would take it for a garbage collection
+			now.Result.Deleted, now.Result.Withdrawn = nil, nil
+			out.Operations = append(out.Operations, now)
+		}
 	}
 	return out, err
 }
@@ -74,9 +77,11 @@ func (c *routes) visibleOperations(ctx context.Context) ([]*operations.Operation
 	if err != nil {
 		return nil, err
 	}
-	all := book.All()
+	all, caller := book.All(), route.Caller(ctx)
 	c.Node.View(func(s *state.State) {
-		all = slices.DeleteFunc(all, func(o *operations.Operation) bool { return route.Hidden(ctx, s, route.Space, o.Space) })
+		all = slices.DeleteFunc(all, func(o *operations.Operation) bool {
+			return route.Hidden(ctx, s, route.Space, o.Space) || o.Private && o.Caller != caller.Name && caller.Role != api.RoleOperator
+		})
 	})
 	return all, nil
 }
@@ -132,10 +137,6 @@ func runOperation[T any](ctx context.Context, c *routes, what api.Operate, of fu
 
 // begin starts the requested operation, or joins an identical running one.
 func (c *routes) begin(request context.Context, what *api.Operate) (*operations.Operation, error) {
-	book, err := c.Coordinator.Operations()
-	if err != nil {
-		return nil, err
-	}
 	space, err := c.spaceOf(request, what)
 	if err != nil {
 		return nil, err
@@ -147,20 +148,7 @@ func (c *routes) begin(request context.Context, what *api.Operate) (*operations.
 	if err := authoriseOperation(request, what); err != nil {
 		return nil, err
 	}
-	text, err := json.Marshal(what)
-	if err != nil {
-		return nil, err
-	}
-	// Two owners must not join one operation, because it claims its dataset for one of them.
-	sum := sha256.Sum256(append(text, strings.Join(route.Caller(request).Owners, "\x00")...))
-	as.ID = hex.EncodeToString(sum[:8])
-	return book.Begin(as, space, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
-		result, err := work(route.WithAccess(replica.WithRequestOf(ctx, request), route.AccessOf(request)), at)
-		if err != nil {
-			return api.OperationResult{}, c.Problem(ctx, err)
-		}
-		return result, nil
-	}), nil
+	return c.Begin(request, as, operations.Audience{Space: space}, what, work)
 }
 
 // authoriseOperation checks what depends on the kind of operation. A kind that it does not know needs an operator.

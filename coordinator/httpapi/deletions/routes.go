@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -19,11 +18,7 @@ import (
 )
 
 // routes is the receiver of the package's handlers.
-type routes struct {
-	*route.Server
-	// schemas caches the result of schemaOf by space.
-	schemas sync.Map
-}
+type routes struct{ *route.Server }
 
 // Register adds the routes for deletions.
 func Register(to huma.API, s *route.Server) {
@@ -33,14 +28,15 @@ func Register(to huma.API, s *route.Server) {
 		o.Description = description
 		return o
 	}
-	huma.Register(to, post("/v1/datasets/{name}/delete", "delete-dataset", "Delete a dataset or one of its versions", api.RoleTuner,
-		"Refused while an unfinished campaign or a mixture uses the version. Its number is never used again, and requests for it get 410."), route.Handler(c, c.deleteDataset))
-	huma.Register(to, post("/v1/campaigns/{name}/delete", "delete-campaign", "Delete a finished campaign", api.RoleTuner,
-		"Deletes its rounds, samples, verdicts and datasets. Outcomes and scores stay, and so does its cost. The name is never used again."), route.Handler(c, c.deleteCampaign))
-	huma.Register(to, post("/v1/outcomes/delete", "delete-outcomes", "Delete outcomes, scores or observations", api.RoleOperator,
-		"Also deletes the evidence of the rounds that learned from the affected model versions."), route.Handler(c, c.deleteRows))
-	huma.Register(to, post("/v1/samples/erase", "erase-samples", "Erase samples", api.RoleOperator,
-		"Erases their bytes and rows, and the outcomes and scores that name them. Dataset versions keep their manifests, and record which rows are erased."), route.Handler(c, c.erase))
+	result := func(r *api.OperationResult) **api.Deletion { return &r.Deleted }
+	route.RegisterLong(to, s, post("/v1/datasets/{name}/delete", "delete-dataset", "Delete a dataset or one of its versions", api.RoleTuner,
+		"Refused while an unfinished campaign or a mixture uses the version. Its number is never used again, and requests for it get 410."), result, c.deleteDataset)
+	route.RegisterLong(to, s, post("/v1/campaigns/{name}/delete", "delete-campaign", "Delete a finished campaign", api.RoleTuner,
+		"Deletes its rounds, samples, verdicts and datasets. Outcomes and scores stay, and so does its cost. The name is never used again."), result, c.deleteCampaign)
+	route.RegisterLong(to, s, post("/v1/outcomes/delete", "delete-outcomes", "Delete outcomes, scores or observations", api.RoleOperator,
+		"Also deletes the evidence of the rounds that learned from the affected model versions."), result, c.deleteRows)
+	route.RegisterLong(to, s, post("/v1/samples/erase", "erase-samples", "Erase samples", api.RoleOperator,
+		"Erases their bytes and rows, and the outcomes and scores that name them. Dataset versions keep their manifests, and record which rows are erased."), result, c.erase)
 	huma.Register(to, post("/v1/models/{line}/{version}/unseal", "unseal-model", "Take back a model version's seal", api.RoleTrainer,
 		"Refused once a round has been decided from the version. A pending proposal that uses it can no longer be approved."), route.Handler(c, c.unseal))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/deletions", "list-deletions", "List deletions", "Deletions", api.RoleViewer), route.Handler(c, c.list))
@@ -82,8 +78,8 @@ func (c *routes) delete(ctx context.Context, asked *api.Delete, kind state.Delet
 		return api.Deletion{}, err
 	}
 	if !asked.DryRun && kind != state.DeleteSeal && kind != state.DeleteRejected {
-		// Queries may lag the view. After this one, none shows the deleted rows. The deletion stands even if it fails.
-		_, _ = c.Queries.Query(ctx, "SELECT 1", d.Sequence)
+		// Queries may lag the view. Once the view has the deletion, none shows the deleted rows. The deletion stands even if this fails.
+		_, _ = c.OwnQueries.Query(ctx, "SELECT 1", d.Sequence)
 	}
 	out := Describe(&d, 0)
 	if asked.DryRun {

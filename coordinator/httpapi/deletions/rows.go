@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/coordinator/operations"
 	"hone/coordinator/state"
 	"hone/loop"
 )
@@ -17,6 +18,7 @@ import (
 // query runs a query on the current rows of one of a space's tables. format has a verb for the table, and one for the
 // condition.
 func (c *routes) query(ctx context.Context, space string, table loop.PartKind, format, where string) ([][]any, error) {
+	defer operations.Advance(ctx, 1)
 	sequence := c.Node.Sequence()
 	schema, err := c.schemaOf(ctx, space, sequence)
 	if err != nil {
@@ -34,20 +36,13 @@ func (c *routes) query(ctx context.Context, space string, table loop.PartKind, f
 	return answer.Rows, err
 }
 
-// schemaOf returns the SQL schema of a space. It never changes, and each query starts a process.
+// schemaOf returns the SQL schema of a space.
 func (c *routes) schemaOf(ctx context.Context, space string, sequence uint64) (string, error) {
-	if schema, ok := c.schemas.Load(space); ok {
-		return schema.(string), nil
-	}
 	var exists bool
 	if c.Node.View(func(s *state.State) { _, exists = s.Space(space, 0) }); !exists {
 		return "", loop.NotFound("space", "there is no space %q", space)
 	}
-	schema, err := api.Schema(ctx, c.Queries.Query, space, sequence)
-	if err == nil {
-		c.schemas.Store(space, schema)
-	}
-	return schema, err
+	return api.Schema(ctx, c.OwnQueries.Query, space, sequence)
 }
 
 // checkCondition rejects a blank condition, rather than take it for all rows.

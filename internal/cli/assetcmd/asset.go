@@ -109,11 +109,12 @@ Examples:
 			if c.IsSet("where") == (c.NArg() > 0) {
 				return cmdutil.UsageError("%s needs either names or --where (see %s --help)", c.Command.HelpName, c.Command.HelpName)
 			}
-			client := cmdutil.NewClient(c)
+			client, progress := cmdutil.OperationClient(c)
 			digests, err := chosen(c, client)
 			if err != nil {
 				return err
 			}
+			defer progress.Close()
 			asked := api.WithdrawAssets{Digests: digests, Samples: c.Bool("samples"), Delete: c.Bool("delete"), DryRun: c.Bool("dry-run"), Steer: cmdutil.AuditInfo(c)}
 			out, err := client.WithdrawAssets(c.Context, asked)
 			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.AssetsWithdrawn) { writeWithdrawn(w, &asked, out) })

@@ -1,6 +1,7 @@
 package cmdutil
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -40,7 +41,8 @@ func (o *OperationProgress) at(now api.Operation) {
 		o.bar.Set(now.Done)
 	case now.Done > 0 && time.Since(o.told) >= PlainEvery:
 		o.told = time.Now()
-		fmt.Fprintf(o.c.App.ErrWriter, "%s objects scanned\n", humanize.Thousands(now.Done))
+		unit := map[string]string{"": "objects scanned", "withdraw-assets": "samples withdrawn"}[now.Request]
+		fmt.Fprintln(o.c.App.ErrWriter, humanize.Thousands(now.Done), cmp.Or(unit, "queries done"))
 	}
 }
 

@@ -24,7 +24,8 @@ func flags(own ...cli.Flag) []cli.Flag {
 
 // run performs a deletion through send. Unless the user passed --yes, it first shows a dry run and asks.
 func run(c *cli.Context, send func(*api.Client, api.Delete) (api.Deletion, error)) error {
-	client, asked := cmdutil.RetryingClient(c), api.Delete{Steer: cmdutil.AuditInfo(c), DryRun: c.Bool("dry-run")}
+	client, _ := cmdutil.OperationClient(c) // a deletion has no total, and so no progress bar to close
+	asked := api.Delete{Steer: cmdutil.AuditInfo(c), DryRun: c.Bool("dry-run")}
 	if !asked.DryRun && strings.TrimSpace(asked.Reason) == "" {
 		return cmdutil.UsageError("--reason is required; it is kept, so it should not name a person")
 	}
@@ -43,6 +44,9 @@ func run(c *cli.Context, send func(*api.Client, api.Delete) (api.Deletion, error
 		asked.Expect = &plan.Count
 	}
 	d, err := send(client, asked)
+	if c.Context.Err() != nil && !asked.DryRun {
+		fmt.Fprintln(c.App.ErrWriter, "Interrupted. The deletion continues on the server: hone operation list shows its progress, and hone lake deletions its result.")
+	}
 	return cmdutil.ShowResult(c, d, err, write)
 }
 

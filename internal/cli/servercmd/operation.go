@@ -1,6 +1,7 @@
 package servercmd
 
 import (
+	"cmp"
 	"io"
 	"time"
 
@@ -18,9 +19,9 @@ func OperationCommand() *cli.Command {
 		Usage: "list long-running operations",
 		Subcommands: []*cli.Command{{
 			Name:  "list",
-			Usage: "list running and recently finished publish, import and garbage collection operations",
+			Usage: "list running and recently finished operations, such as imports, deletions and garbage collection",
 			Description: `Operations continue on the server if the command is interrupted or loses its connection. Run the
-same command again to reattach.
+same command again to reattach, unless it is a deletion.
 
 Example:
    hone operation list`,
@@ -45,6 +46,6 @@ func writeOperations(w io.Writer, operations []api.Operation, now time.Time) {
 		if o.Problem != nil {
 			problem = o.Problem.Detail
 		}
-		return []string{o.Kind, o.Dataset, o.State, done, end.Sub(o.Began).Round(time.Second).String(), humanize.Printable(problem)}
+		return []string{cmp.Or(o.Request, o.Kind), o.Dataset, o.State, done, end.Sub(o.Began).Round(time.Second).String(), humanize.Printable(problem)}
 	})
 }

@@ -1,0 +1,105 @@
+package route
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/operations"
+	"hone/coordinator/replica"
+)
+
+// Begin starts an operation with the permissions of a request, or joins the running one that has the same key.
+func (c *Server) Begin(request context.Context, as api.Operation, audience operations.Audience, key any, work operations.Work) (*operations.Operation, error) {
+	book, err := c.Coordinator.Operations()
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(key)
+	if err != nil {
+		return nil, err
+	}
+	// Two owners must not join one operation, because it claims its dataset for one of them.
+	sum := sha256.Sum256(append(text, strings.Join(Caller(request).Owners, "\x00")...))
+	as.ID = hex.EncodeToString(sum[:8])
+	return book.Begin(as, audience, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
+		ctx = WithRequestID(WithAccess(replica.WithRequestOf(ctx, request), AccessOf(request)), RequestID(request))
+		result, err := work(ctx, at)
+		if err != nil {
+			return api.OperationResult{}, c.Problem(ctx, err)
+		}
+		return result, nil
+	}), nil
+}
+
+// asyncAfter is how long a client that prefers an asynchronous response waits for the result.
+const asyncAfter = time.Second
+
+type asyncKey struct{}
+
+// accepted is the response 202. It is an error because huma lets only errors change the type of a response's body.
+type accepted struct{ api.Operation } //nolint:errname // see above
+
+func (*accepted) Error() string  { return "the operation is still running" }
+func (*accepted) GetStatus() int { return http.StatusAccepted }
+
+// accepting passes the response 202 on to huma.
+type accepting struct{ *Server }
+
+func (c accepting) Problem(ctx context.Context, err error) error {
+	if running, ok := errors.AsType[*accepted](err); ok {
+		return running
+	}
+	return c.Server.Problem(ctx, err)
+}
+
+// RegisterLong adds a route whose handler f runs as an operation, and so continues if the client disconnects. field is
+// where the operation keeps the result. Only the caller and operators see the operation: its result and its errors may
+// name any space, or quote a condition (C35, C39).
+func RegisterLong[I, O any](to huma.API, c *Server, o huma.Operation, field func(*api.OperationResult) **O, f func(context.Context, *I) (O, error)) {
+	o.Responses = map[string]*huma.Response{"202": {Description: "Only with the header Prefer: respond-async. The operation is still running",
+		Content: map[string]*huma.MediaType{"application/json": {Schema: to.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Operation](), true, "")}}}}
+	o.Middlewares = append(o.Middlewares, func(h huma.Context, next func(huma.Context)) {
+		next(huma.WithValue(h, asyncKey{}, strings.Contains(h.Header("Prefer"), "respond-async")))
+	})
+	huma.Register(to, o, Handler(accepting{c}, func(ctx context.Context, in *I) (out O, err error) {
+		caller := Caller(ctx)
+		key := []any{o.OperationID, caller.Name, in}
+		// A deletion without an ID is no retry. It must also find the rows that arrived after the earlier request's search.
+		if id := reflect.ValueOf(in).Elem().FieldByName("Body").FieldByName("ID"); id.IsValid() && id.IsZero() {
+			key = append(key, rand.Text())
+		}
+		running, err := c.Begin(ctx, api.Operation{Kind: "collect", Request: o.OperationID}, operations.Audience{Private: true, Caller: caller.Name}, key,
+			func(ctx context.Context, _ operations.At) (result api.OperationResult, _ error) {
+				out, err := f(ctx, in)
+				*field(&result) = &out
+				return result, err
+			})
+		if err != nil {
+			return out, err
+		}
+		within, cancel := ctx, context.CancelFunc(func() {})
+		if async, _ := ctx.Value(asyncKey{}).(bool); async {
+			within, cancel = context.WithTimeout(ctx, asyncAfter)
+		}
+		defer cancel()
+		switch result, err := running.Wait(within); {
+		case err == nil:
+			return **field(&result), nil
+		case within.Err() != nil && ctx.Err() == nil:
+			return out, &accepted{running.Now()}
+		default:
+			return out, err
+		}
+	}))
+}
