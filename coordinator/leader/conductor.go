@@ -86,9 +86,9 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 	if steered.To != state.Closed && !spent {
 		c.ending = time.Time{}
 	}
-	round, _ := s.Round(c.name, c.round)
+	round, started := s.Round(c.name, c.round) // not after the campaign is deleted
 	unchecked := s.Deduplication(c.name)
-	if !exists || c.round > 0 && !settled(s, c.name, &round) && steered.To != state.Closed && !spent && unchecked.Partial == 0 {
+	if !exists || started && !settled(s, c.name, &round) && steered.To != state.Closed && !spent && unchecked.Partial == 0 {
 		return Step{}
 	}
 	campaign, exists := s.Campaign(c.name)
