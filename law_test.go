@@ -104,7 +104,7 @@ var law = map[string]struct {
 
 	"internal/chat": {pure: true},
 
-	"internal/quality/fingerprint": {modules: []string{"golang.org/x/text/"}, pure: true},
+	"internal/quality/fingerprint": {modules: []string{"golang.org/x/text/", "golang.org/x/sys/cpu"}, pure: true},
 
 	"internal/quality/fastpng": {modules: []string{"github.com/klauspost/compress/"}, pure: true},
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"math/bits"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -66,7 +67,8 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 
 // fingerprintPages returns SQL conditions that split the samples, in order, into pages of at most size.
 func fingerprintPages(ctx context.Context, conn *sql.Conn, from string, size int) (pages []string, err error) {
-	block := fmt.Sprintf(`((%s) // %d)`, passPosition, size)
+	// A block has the largest power of two that fits a page, because dividing 128 bits is slow.
+	block := fmt.Sprintf(`((%s) >> %d)`, passPosition, bits.Len(uint(size))-1)
 	rows, err := conn.QueryContext(ctx, `SELECT min(round), max(round), block::VARCHAR, count(*) FROM (SELECT round, `+block+` AS block`+from+`) GROUP BY block ORDER BY block`)
 	if err != nil {
 		return nil, err

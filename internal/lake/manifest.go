@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -152,11 +153,15 @@ func appendManifestRow(b []byte, r loop.ManifestRow) []byte {
 	b = strconv.AppendUint(b, r.Name.Index, 10)
 	b = append(b, `,"attempt":`...)
 	b = strconv.AppendInt(b, int64(r.Name.Attempt), 10)
-	b = append(b, `,"digest":"`...)
-	b = append(b, r.Digest.String()...)
+	b = append(b, `,"digest":"sha256:`...)
+	b = hex.AppendEncode(b, r.Digest[:])
 	b = append(b, `","importance_weight":`...)
-	weight, _ := json.Marshal(r.Weight) // checkManifestRow has rejected what JSON cannot hold
-	b = append(b, weight...)
+	if r.Weight >= 1e-6 && r.Weight < 1e21 { // encoding/json uses no exponent
+		b = strconv.AppendFloat(b, r.Weight, 'f', -1, 64)
+	} else {
+		weight, _ := json.Marshal(r.Weight) // checkManifestRow has rejected what JSON cannot hold
+		b = append(b, weight...)
+	}
 	b = append(b, `,"split":"`...)
 	b = append(b, r.Split...)
 	return append(b, "\"}\n"...)

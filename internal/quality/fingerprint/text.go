@@ -107,14 +107,31 @@ func minHash(characters []rune, salt uint64) (h Hash) {
 	}
 	slices.Sort(shingles)
 	shingles = slices.Compact(shingles)
-	for bit := range HashBits {
-		seed, least := mix(salt*HashBits+uint64(bit)), uint64(math.MaxUint64)
+	for first := uint64(0); first < HashBits; first += lanes {
+		var values [lanes]uint64
+		for i := range values {
+			values[i] = mix(salt*HashBits + first + uint64(i))
+		}
+		minima(shingles, &values)
+		for i, least := range values {
+			h[first/64] |= least & 1 << (first%64 + uint64(i))
+		}
+	}
+	return h
+}
+
+// lanes is the number of bits of a MinHash that are computed together.
+const lanes = 4
+
+// minimaGeneric replaces each seed by the least hash of a shingle under that seed.
+func minimaGeneric(shingles []uint64, seeds *[lanes]uint64) {
+	for i, seed := range seeds {
+		least := uint64(math.MaxUint64)
 		for _, s := range shingles {
 			least = min(least, mix(s^seed))
 		}
-		h[bit/64] |= least & 1 << (bit % 64)
+		seeds[i] = least
 	}
-	return h
 }
 
 // normalise lowers the case, and replaces each run of punctuation and spaces between words by one space.
