@@ -60,6 +60,7 @@ func TestUsageIsAHardStop(t *testing.T) {
 		if c := w.Show("c"); c.State != "done_short" {
 			t.Errorf("%s, waits for %q", c.State, c.Waiting)
 		}
+		w.View.Set(func(v *coordinatortest.View) { v.Tables = map[string]api.Table{"_tallies": {}} })
 		if f := asked[api.Forecast](w, "GET", "/v1/campaigns/c/forecast", ""); f.Spent == nil || f.Spent.Text() != "0.0026 EUR" {
 			t.Errorf("%+v", f.Spent)
 		}
