@@ -250,7 +250,8 @@ func (r *scaleRun) checkCounts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	row, err := r.sql(ctx, "SELECT count(*)::VARCHAR, count(DISTINCT digest)::VARCHAR FROM s.samples")
+	// Millions of whole digests exceed the memory of a query; distinct prefixes imply distinct digests.
+	row, err := r.sql(ctx, "SELECT count(*)::VARCHAR, count(DISTINCT _digest)::VARCHAR FROM s.samples")
 	if err != nil {
 		return err
 	}

@@ -110,9 +110,7 @@ func datasetRecord(d *state.DatasetVersion) loop.DatasetRecord {
 	if d.Import != nil {
 		r.Origin = string(d.Import.Origin)
 	}
-	for _, a := range d.Advisory {
-		r.Revoked += a.Indices.Count()
-	}
+	r.Revoked = d.Revoked()
 	return r
 }
 

@@ -94,6 +94,12 @@ func TestRejectionDoesNotDelayTheNextRoundC32(t *testing.T) {
 		if second, revised := w.samplesOf("c", 2), w.samplesOf("c.revised", 1); second != 200 || revised != 100 {
 			t.Errorf("c@2 has %d samples, and c.revised@1 has %d", second, revised)
 		}
+		revised := func() string { return asked[api.Dataset](w, "GET", "/v1/datasets/c/1", "").Revised }
+		before := revised()
+		w.reject("r1-t0-i6-a0")
+		if w.Work(s, "ann"); before != "c.revised@1" || revised() != "" {
+			t.Errorf("c@1 names the revision %q, and %q after a withdrawal that it lacks", before, revised())
+		}
 	})
 }
 

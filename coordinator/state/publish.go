@@ -352,6 +352,8 @@ func (s *State) advise(of source, names []loop.Name, c *Revoke, advised map[Data
 			// Each training version holds all earlier rounds, so only the latest is revised.
 			if c.Revise && of.campaign != "" && (dataset == of.campaign && i == len(versions)-1 || dataset == loop.EvaluationSet(of.campaign)) {
 				own.Revise = true
+			} else if s.version >= PublishingUnderReview {
+				own.Revised = 0 // that version lacks this replacement
 			}
 			advised[DatasetName{v.Name, v.Version}] = true
 			// A snapshot or a reader may share the version and the slice, so replace both.

@@ -249,7 +249,7 @@ type DatasetVersion struct {
 	// Retired is nil unless the version is retired.
 	Retired *Retired
 	// Revise is set while replacements for withdrawn samples are still to be published. Revised is the version of the
-	// dataset [RevisedSet] that contains them, or 0.
+	// dataset [RevisedSet] that contains all of them, or 0.
 	Revise  bool
 	Revised int
 	// Audit is nil unless the version was audited. It is shared and must not be modified.

@@ -46,6 +46,7 @@ func run(c *cli.Context, send func(*api.Client, api.Delete) (api.Deletion, error
 	d, err := send(client, asked)
 	if c.Context.Err() != nil && !asked.DryRun {
 		fmt.Fprintln(c.App.ErrWriter, "Interrupted. The deletion continues on the server: hone operation list shows its progress, and hone lake deletions its result.")
+		fmt.Fprintln(c.App.ErrWriter, "If the leader fails first, nothing is deleted: repeat the command unless the deletion is listed.")
 	}
 	return cmdutil.ShowResult(c, d, err, write)
 }
