@@ -109,7 +109,8 @@ func newPage(n *Numbers) *page {
 		s := &n.Accuracy[i]
 		if i == 0 {
 			low, high := accuracyRange(s)
-			p.Overall = new(newLineChart(s, 900, 260, low, high, control))
+			overall := newLineChart(s, 900, 260, low, high, control)
+			p.Overall = &overall
 			continue
 		}
 		p.Charts = append(p.Charts, newLineChart(s, 300, 150, 0, 1, control))

@@ -82,7 +82,8 @@ func latestProposal(s *state.State, name string) *api.Proposal {
 	}
 	campaign, _ := s.Campaign(name)
 	space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
-	return new(proposalAnswer(name, space.Space, &p))
+	answer := proposalAnswer(name, space.Space, &p)
+	return &answer
 }
 
 func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.ProposalList, err error) {

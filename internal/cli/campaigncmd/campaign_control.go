@@ -67,7 +67,8 @@ func extendCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			to.Samples, to.Rounds = &samples, new(int(n))
+			rounds := int(n)
+			to.Samples, to.Rounds = &samples, &rounds
 			if text := c.String("money"); text != "" {
 				money, err := strconv.ParseFloat(text, 64)
 				if strings.HasPrefix(text, "+") {
