@@ -88,7 +88,7 @@ func TestTwoTeamsAcrossFailovers(t *testing.T) {
 		g.await("more samples", func() bool { return made(public)+made(private) >= kill*samples/5 })
 		failOver()
 	}
-	g.wants(200, private.token, "GET /v1/costs", "", "hushbilled")
+	g.await("a cost of the private campaign", func() bool { return strings.Contains(g.wants(200, private.token, "GET /v1/costs", ""), "hushbilled") })
 	findsNothing(g, public.token, private, public)
 
 	everywhere := []string{g.data("lake")}
