@@ -124,7 +124,7 @@ bench *args:
 real *args:
     go run -tags {{tags}} ./bench real {{args}}
 
-# Measure dispatch on three nodes, compared with other job queues: 40 minutes on two cores, mostly failovers.
+# Measure dispatch on three nodes, compared with other job queues, and failover on three and five.
 dispatch *args:
     cd bench/peers && go build -o ../../.peers .
     go run -tags {{tags}} ./bench dispatch --peers ./.peers {{args}}
