@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -117,6 +118,9 @@ func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit fun
 	return err
 }
 
+// completeTraceback matches a Python traceback up to its exception. The generator may still be writing the log's last one.
+var completeTraceback = regexp.MustCompile(`Traceback \(most recent call last\):\r?\n([ \t].*\n)+\S.*\n`)
+
 // generatorFailed adds the end of the generator's output to an error: its last traceback, or its last lines.
 func (r *run) generatorFailed(cause error) error {
 	const most = 4 << 10
@@ -127,8 +131,10 @@ func (r *run) generatorFailed(cause error) error {
 	defer f.Close()
 	_, _ = f.Seek(-most, io.SeekEnd) // a shorter file is read from its start
 	end, _ := io.ReadAll(io.LimitReader(f, most))
-	end = bytes.TrimSpace(end[max(0, bytes.LastIndex(end, []byte("Traceback (most recent call last)"))):])
-	if len(end) == 0 {
+	if all := completeTraceback.FindAllIndex(end, -1); len(all) > 0 {
+		end = end[all[len(all)-1][0]:]
+	}
+	if end = bytes.TrimSpace(end); len(end) == 0 {
 		return cause
 	}
 	return fmt.Errorf("%w\nThe end of %s:\n%s", cause, r.path(generatorLog), end)
