@@ -127,9 +127,6 @@ func TestTwoNodes(t *testing.T) {
 // A node may come to where another was that has moved since: raft itself keeps the
 // address that each joined with.
 func TestFormerAddress(t *testing.T) {
-	if testing.Short() { // as under the race detector in CI
-		t.Skip("raft 1.8.0 has a data race when a peer's address changes: updateLastAppended reads the peer without its lock")
-	}
 	replicatest.InCluster(t, 5, func(t *testing.T, c *replicatest.Cluster) {
 		leader := c.Leader()
 		var followers []string
