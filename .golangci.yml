@@ -1,5 +1,5 @@
 # Configuration of golangci-lint v2; .ci/lint installs the pinned version. Only the linters listed here are enabled.
-# Import and purity rules are in law_test.go, so that `go test` alone enforces them.
+# Import and purity rules are in imports_test.go and purity_test.go, so that `go test` alone enforces them.
 version: "2"
 
 run:

@@ -21,7 +21,7 @@ test *args:
 
 # Run the integration tests that the README's command leaves out: the manual's pages, the demo, crashes and a short chaos test.
 long *args:
-    CI=1 HONE_LONG=1 go test -count 1 -timeout 20m -tags {{tags}} {{args}} ./cmd/hone
+    CI=1 HONE_LONG=1 go test -count 1 -timeout 20m -tags {{tags}} {{args}} ./tests/integration
 
 # Run the pinned linter, which is installed on first use.
 lint *args:
@@ -51,19 +51,19 @@ race *args:
 
 # Crash test: SIGKILL the server, workers and training job at nine points per repetition, and verify each run from the disk alone.
 kill times="20":
-    HONE_KILLS={{times}} go test -tags {{tags}} -timeout 60m -run TestKilled -v ./cmd/hone
+    HONE_KILLS={{times}} go test -tags {{tags}} -timeout 60m -run TestKilled -v ./tests/integration
 
 # Import assets, generate a campaign from them on two workers, withdraw one, and compare the named samples with their bytes.
 assets count="10000":
-    HONE_ASSETS={{count}} go test -tags {{tags}} -timeout 30m -run TestAssetsC37 -v ./cmd/hone
+    HONE_ASSETS={{count}} go test -tags {{tags}} -timeout 30m -run TestAssetsC37 -v ./tests/integration
 
 # Chaos test: three servers, ten workers and clients as real processes, with an independent checker; network partitions and power loss need root.
 torture time="60m":
-    HONE_TORTURE={{time}} go test -tags {{tags}} -timeout 3h -run 'TestTorture$' -v ./cmd/hone
+    HONE_TORTURE={{time}} go test -tags {{tags}} -timeout 3h -run 'TestTorture$' -v ./tests/integration
 
 # Do the first task on a secure cluster in network namespaces, which need root, with the leader killed; move a running cluster to TLS and to a new CA.
 secure:
-    HONE_SECURE=1 go test -tags {{tags}} -timeout 30m -run 'TestFirstTaskOnASecureCluster|TestMigrationToTLS' -v ./cmd/hone
+    HONE_SECURE=1 go test -tags {{tags}} -timeout 30m -run 'TestFirstTaskOnASecureCluster|TestMigrationToTLS' -v ./tests/integration
 
 # Test the chart on a real Kubernetes control plane and the Ray script on a real Ray, on loopback; needs Linux and micromamba.
 orchestrators *args:
@@ -75,7 +75,7 @@ manifests:
 
 # Run the deterministic cluster simulation with fault injection, seed after seed; a failing seed prints how to reproduce it.
 simulate time="10m":
-    HONE_SIMULATION={{time}} go test -timeout 0 -run 'TestSimulation$' -v ./internal/testing/simulation
+    HONE_SIMULATION={{time}} go test -timeout 0 -run 'TestSimulation$' -v ./tests/simulation
 
 # Simulate days of healthy workers, none of which may be held, and measure how soon faulty ones are; a few minutes.
 machines days="10000":
@@ -83,7 +83,7 @@ machines days="10000":
 
 # Check that client histories are linearizable across leader failovers.
 histories times="100":
-    HONE_HISTORIES={{times}} go test -timeout 0 -run TestLinearizable -v ./coordinator/httpapi
+    HONE_HISTORIES={{times}} go test -timeout 0 -run TestLinearizable -v ./server/httpapi
 
 # Check the loop's confidence intervals, tests and searches against ground truth, with enough data to detect one point of difference.
 statistics:

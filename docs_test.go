@@ -75,7 +75,7 @@ func TestPictures(t *testing.T) {
 		}
 		return text
 	}
-	const script = "internal/web/browser/screenshots.js"
+	const script = "server/web/browser/screenshots.js"
 	written := map[string]bool{}
 	for _, found := range screenshot.FindAllSubmatch(read(script), -1) {
 		written[string(found[1])] = true

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/internal/ca"
 	"hone/loop"
+	"hone/server/ca"
 )
 
 // cycle selects how a delivery is processed: by the full product, or by the coordinator alone.

@@ -18,11 +18,11 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/httpapi"
 	"hone/coordinator/replica"
 	"hone/gpuworker"
-	"hone/internal/lake"
+	"hone/lake"
 	"hone/loop"
+	"hone/server/httpapi"
 )
 
 // coreNodeCommand is a node of the core cycle; the benchmark starts three of them.

@@ -19,7 +19,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
-	"hone/internal/lake"
+	"hone/lake"
 	"hone/loop"
 )
 

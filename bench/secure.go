@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/internal/server"
+	"hone/server"
 )
 
 // maxSecureCost is the share of throughput that TLS and tokens may cost.

@@ -11,8 +11,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // auditor audits the campaigns that have the gate blank. Its upper limit is the number of samples over 1000.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // parts are the parts of samples that the catalogue holds.

@@ -10,9 +10,9 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 func (w *world) round(name string, n int) (r api.Round) {

@@ -8,10 +8,10 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // C9: a worker that connects has had its last word about what is settled and what it

@@ -12,9 +12,9 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/internal/quality/fingerprint"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // setContent makes samples with the same content exact copies. If content returns "", the sample is unique.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // What a round is to be decided from is asked for entry by entry, by the versions

@@ -9,8 +9,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 const twoHundred = "seed: 7\nsamples: 200\nrounds: 1\nlearn_from: [{model_line: net}]\n"

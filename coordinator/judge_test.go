@@ -11,10 +11,10 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/coordinator/leader"
 	"hone/coordinator/schedule"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // What a loss of power brings back of a staging area that was swept is swept when

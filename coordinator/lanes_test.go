@@ -16,9 +16,9 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/gate"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // slowGate accepts every sample after a latency, in virtual time.

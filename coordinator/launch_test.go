@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
+	"hone/tests/coordinatortest"
 )
 
 // A rank of a launch that died does not count for the next launch of the same name.

@@ -7,8 +7,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // A machine that makes nothing good, and delivers before the others, waits for them, and is held

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // byName judges a campaign by the versions that are called after it; foreign ones were

@@ -7,7 +7,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
+	"hone/tests/coordinatortest"
 )
 
 // A generator that dies at one sample costs this one, which is named; all others are made. One

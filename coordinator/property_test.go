@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // fleet is workers that do everything that workers do, in an order that a seed

@@ -9,10 +9,10 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // C32, C18: a campaign keeps rejected samples up to its limit, whatever the gates write. Garbage collection deletes

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // outcomes is what a view would find of model versions.

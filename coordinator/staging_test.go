@@ -11,8 +11,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // bucket holds the direct uploads of the worker ann. Authorising an upload performs it.

@@ -9,8 +9,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // stalled asserts that campaign c, the status, the attention list and the metrics all report a stall with this cause and

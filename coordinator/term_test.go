@@ -11,12 +11,12 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/coordinator/replica"
 	"hone/coordinator/replica/replicatest"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // An ordinary campaign ends exact, and its dataset is published (I2, I3).

@@ -8,8 +8,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // When a stopping condition holds, the campaign ends with exactly its decided rounds, and reports the condition. A

@@ -9,8 +9,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
 	"hone/loop"
+	"hone/tests/coordinatortest"
 )
 
 // paidByToken creates a campaign in which a token costs a millionth, and time nothing.

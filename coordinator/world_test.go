@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"hone/coordinator"
-	"hone/coordinator/coordinatortest"
+	"hone/tests/coordinatortest"
 )
 
 // world is a [coordinatortest.World] of which some tests here ask more.

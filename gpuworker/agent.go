@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/gpuworker/wire"
 	"hone/internal/wait"
-	"hone/internal/wire"
 	"hone/loop"
 )
 

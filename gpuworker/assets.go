@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/internal/asset/cache"
+	"hone/gpuworker/assetcache"
 	"hone/loop"
 )
 
@@ -29,8 +29,8 @@ type assetSupply struct {
 	client *api.Client
 
 	mu    sync.Mutex
-	cache *cache.Cache // opened at the first use
-	lists []assetList  // most recently fetched last
+	cache *assetcache.Cache // opened at the first use
+	lists []assetList       // most recently fetched last
 	// withdrawn holds the assets of the first withdrawals of a cluster.
 	withdrawn   map[loop.Digest]bool
 	withdrawals int
@@ -39,7 +39,7 @@ type assetSupply struct {
 
 type assetList struct {
 	digest loop.Digest
-	cache.List
+	assetcache.List
 }
 
 // drawnSamples are the samples of a unit that can be made, with their assets.
@@ -54,7 +54,7 @@ func (a *Agent) draw(ctx context.Context, t task, w *Work, skip func(index uint6
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.cache == nil {
-		if s.cache, err = cache.Open(filepath.Join(a.o.Dir, "assets"), a.o.AssetCache, s.client.AssetContent); err != nil {
+		if s.cache, err = assetcache.Open(filepath.Join(a.o.Dir, "assets"), a.o.AssetCache, s.client.AssetContent); err != nil {
 			s.cache = nil
 			return out, err
 		}
@@ -82,7 +82,7 @@ func (a *Agent) draw(ctx context.Context, t task, w *Work, skip func(index uint6
 }
 
 // list returns the list of assets of a space. The caller holds the lock.
-func (s *assetSupply) list(ctx context.Context, space *loop.Space) (cache.List, error) {
+func (s *assetSupply) list(ctx context.Context, space *loop.Space) (assetcache.List, error) {
 	if i := slices.IndexFunc(s.lists, func(l assetList) bool { return l.digest == space.Assets.Digest }); i >= 0 {
 		return s.lists[i].List, nil
 	}
@@ -90,7 +90,7 @@ func (s *assetSupply) list(ctx context.Context, space *loop.Space) (cache.List, 
 	if err := s.client.SpaceAssets(ctx, space, &lines); err != nil {
 		return nil, fmt.Errorf("fetch the list of assets: %w", err)
 	}
-	list := cache.ParseList(lines.Bytes())
+	list := assetcache.ParseList(lines.Bytes())
 	s.lists = append(slices.Delete(s.lists, 0, max(0, len(s.lists)+1-keptLists)), assetList{space.Assets.Digest, list})
 	return list, nil
 }

@@ -3,8 +3,8 @@ package gpuworker
 import (
 	"time"
 
+	"hone/gpuworker/wire"
 	"hone/internal/wait"
-	"hone/internal/wire"
 )
 
 // watchCards periodically reads GPU telemetry and sends it to the leader.

@@ -8,9 +8,9 @@ import (
 	"io/fs"
 	"time"
 
+	"hone/gpuworker/wire"
 	faults "hone/internal/fault"
 	"hone/internal/wait"
-	"hone/internal/wire"
 	"hone/loop"
 )
 

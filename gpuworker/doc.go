@@ -1,5 +1,5 @@
 // Package gpuworker implements both ends of the worker websocket: the [Hub] on the server and the [Agent] on a
-// GPU machine. The frame format is in internal/wire.
+// GPU machine. The frame format is in gpuworker/wire.
 //
 //	            Dispatcher, Receiver                       Generator
 //	                    ▲                                      ▲

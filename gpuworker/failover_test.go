@@ -17,7 +17,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"hone/internal/wire"
+	"hone/gpuworker/wire"
 	"hone/loop"
 )
 

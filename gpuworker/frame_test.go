@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"testing"
 
-	"hone/internal/wire"
+	"hone/gpuworker/wire"
 	"hone/loop"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/internal/wire"
+	"hone/gpuworker/wire"
 	"hone/loop"
 )
 

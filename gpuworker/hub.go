@@ -12,8 +12,8 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/gpuworker/wire"
 	"hone/internal/wait"
-	"hone/internal/wire"
 )
 
 // Subprotocol is the websocket subprotocol of both ends. A peer that does not offer it is rejected during the

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"hone/internal/wire"
+	"hone/gpuworker/wire"
 	"hone/loop"
 )
 

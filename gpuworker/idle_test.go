@@ -16,7 +16,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"hone/internal/wire"
+	"hone/gpuworker/wire"
 	"hone/loop"
 )
 

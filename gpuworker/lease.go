@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"hone/internal/wire"
+	"hone/gpuworker/wire"
 	"hone/loop"
 )
 

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"hone/gpuworker/wire"
 	"hone/internal/leadersocket"
 	"hone/internal/wait"
-	"hone/internal/wire"
 	"hone/loop"
 )
 

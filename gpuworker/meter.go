@@ -3,7 +3,7 @@ package gpuworker
 import (
 	"time"
 
-	"hone/internal/wire"
+	"hone/gpuworker/wire"
 	"hone/loop"
 )
 

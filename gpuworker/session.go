@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
+	"hone/gpuworker/wire"
 	"hone/internal/lists"
-	"hone/internal/wire"
 	"hone/loop"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/gpuworker/wire"
 	"hone/internal/leadersocket"
-	"hone/internal/wire"
 	"hone/loop"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"hone/internal/wire"
+	"hone/gpuworker/wire"
 	"hone/loop"
 )
 

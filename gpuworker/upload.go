@@ -19,8 +19,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hone/gpuworker/wire"
 	"hone/internal/wait"
-	"hone/internal/wire"
 	"hone/loop"
 )
 

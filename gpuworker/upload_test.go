@@ -17,7 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hone/internal/wire"
+	"hone/gpuworker/wire"
 	"hone/loop"
 )
 

@@ -1,7 +1,7 @@
 // Command gonames writes a Go program that uses every exported name of the public packages in every way that its type
 // allows. Package released keeps the output for the last release: if that stops compiling, users' programs break too.
 //
-//	go run ./.ci/gonames internal/testing/released
+//	go run ./.ci/gonames tests/released
 package main
 
 import (

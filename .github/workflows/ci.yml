@@ -27,5 +27,5 @@ jobs:
       - uses: actions/cache@v4 # the pinned linter and Python tools, installed once
         with:
           path: ~/.cache/hone-ci
-          key: hone-ci-${{ runner.os }}-${{ hashFiles('.ci/lint', 'go.mod', 'python/requirements-dev.txt', 'bench/**/requirements.txt', 'internal/web/browser/package-lock.json') }}
+          key: hone-ci-${{ runner.os }}-${{ hashFiles('.ci/lint', 'go.mod', 'python/requirements-dev.txt', 'bench/**/requirements.txt', 'server/web/browser/package-lock.json') }}
       - run: bash .ci/run

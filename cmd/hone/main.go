@@ -1,19 +1,11 @@
+// Command hone is Hone's main binary: server, worker, demo and command-line client. The commands are in package cli,
+// and the server's wiring is in package server.
 package main
 
 import (
-	"context"
 	"os"
-	"os/signal"
-	"syscall"
 
-	"hone/internal/cli"
+	"hone/cli"
 )
 
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// Let a second Ctrl-C kill the process without a graceful shutdown.
-	context.AfterFunc(ctx, stop)
-	code := cli.Run(ctx, os.Args, os.Stdin, os.Stdout, os.Stderr)
-	stop()
-	os.Exit(code)
-}
+func main() { os.Exit(cli.Main()) }

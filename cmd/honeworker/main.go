@@ -17,7 +17,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/internal/cli/worker"
+	"hone/cli/worker"
+	"hone/internal/usage"
 )
 
 func main() {
@@ -31,7 +32,7 @@ func main() {
 	stop()
 	if err != nil {
 		fmt.Fprintln(app.ErrWriter, "honeworker: "+err.Error())
-		if _, ok := errors.AsType[*worker.Misuse](err); ok {
+		if _, ok := errors.AsType[*usage.Error](err); ok {
 			os.Exit(2)
 		}
 		os.Exit(1)

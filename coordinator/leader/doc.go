@@ -2,7 +2,7 @@
 // and when a campaign ends. It is pure and deterministic. Time and the replicated state are arguments; commands,
 // leases, responses and log lines are results. It has no goroutines, clock, locks or I/O.
 //
-// Two packages drive it: the coordinator, with real workers, gates and objects, and internal/testing/simulation, with
+// Two packages drive it: the coordinator, with real workers, gates and objects, and tests/simulation, with
 // simulated ones, in virtual time and with fault injection. So the simulation tests the production code.
 //
 // # Overview

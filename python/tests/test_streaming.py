@@ -173,7 +173,7 @@ def test_a_torn_download_of_scenarios_starts_again(server: Server) -> None:
 
 
 def test_pickles_of_the_released_package_load(server: Server, tmp_path: Path) -> None:
-    with ZipFile(ROOT / "internal/testing/released/testdata/python.zip") as archive:
+    with ZipFile(ROOT / "tests/released/testdata/python.zip") as archive:
         archive.extractall(tmp_path)
     job = "import hone, os, pickle; d = hone.dataset('made').shuffle(1)[:9]; os.write(1, pickle.dumps((d, [*d])))"
     environment = {**os.environ, "PYTHONPATH": str(tmp_path), "HONE_SERVER": server.url}

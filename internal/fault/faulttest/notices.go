@@ -4,7 +4,7 @@ package faulttest
 type test struct{ folder, test string }
 
 // simulation is the deterministic simulation, which runs seeds until an invariant is violated.
-var simulation = test{"internal/testing/simulation", "TestSimulation"}
+var simulation = test{"tests/simulation", "TestSimulation"}
 
 // notices maps each injected bug to the test that must fail while it is enabled.
 var notices = map[string]test{
@@ -19,7 +19,7 @@ var notices = map[string]test{
 	"count duplicates":                           {"coordinator/state", "TestTraceReferencesByDigest"},
 	"delete a key of the open epoch":             {"coordinator", "TestCommitWhileCollecting"},
 	"forget a committed index's attempt":         {"coordinator/state", "TestTraceRevokedSampleRevived"},
-	"forget a sync":                              {"internal/lake", "TestDurableWhenReturned"},
+	"forget a sync":                              {"lake", "TestDurableWhenReturned"},
 	"forget keys on restart":                     {"coordinator/state", "TestTraceIdempotencyKeys"},
 	"forget what a worker held that left":        simulation,
 	"go on making what cannot be judged":         simulation,
@@ -28,9 +28,9 @@ var notices = map[string]test{
 	"iterate a map in Apply":                     simulation,
 	"judge by the round that is open":            {"coordinator/state", "TestTraceLateExtension"},
 	"lease below reserved too early":             {"coordinator", "TestRestartWithinReconnectWindow"},
-	"commit what a gate machine answers":         {"internal/gatepool", "TestInvalidResponses"},
+	"commit what a gate machine answers":         {"gate/gatepool", "TestInvalidResponses"},
 	"keep what a held gate machine passed":       simulation,
-	"trust every gate machine":                   {"internal/gatepool", "TestLenientMachineIsHeld"},
+	"trust every gate machine":                   {"gate/gatepool", "TestLenientMachineIsHeld"},
 	"lease of a paused campaign":                 simulation,
 	"lease on credit":                            {"coordinator", "TestMoneyIsAHardStop"},
 	"lease to a machine that makes nothing good": {"coordinator", "TestBadWorkersAreHeld"},
@@ -40,11 +40,11 @@ var notices = map[string]test{
 	"let evidence go backwards":                  {"coordinator/state", "TestOpenRoundExpectations"},
 	"publish revoked samples":                    {"coordinator/state", "TestTracePublishOfRevokedSample"},
 	"report a timed-out proposal as failed":      {"coordinator", "TestLostTerm"},
-	"read without asking the others":             {"coordinator/httpapi", "TestLeaderRouting"},
+	"read without asking the others":             {"server/httpapi", "TestLeaderRouting"},
 	"reserve whole blocks only":                  simulation,
 	"reuse an index after failover":              simulation,
 	"revoke without the attempt":                 {"coordinator/state", "TestTraceResentRevoke"},
-	"settle a unit by what a deposed leader has": {"coordinator/httpapi", "TestDeposedLeaderSettlesNothing"},
+	"settle a unit by what a deposed leader has": {"server/httpapi", "TestDeposedLeaderSettlesNothing"},
 	"skip the void bitmap":                       {"analytics", "TestVoid"},
 	"sum the readings of a meter":                {"coordinator/state", "TestMeters"},
 	"try for ever what nobody can make":          simulation,

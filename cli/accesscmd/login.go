@@ -1,0 +1,113 @@
+package accesscmd
+
+import (
+	"cmp"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/worker"
+	"hone/internal/usage"
+	"hone/internal/wait"
+	"hone/server/ca"
+)
+
+// LoginCommand returns `hone login`.
+func LoginCommand() *cli.Command {
+	return &cli.Command{
+		Name: "login", Usage: "sign in through your organisation's identity provider", Action: cmdutil.NoArgs(login),
+		Description: `Confirm the sign-in in a browser on any machine. The token is saved in ~/.config/hone/token. Commands
+and Python use it unless HONE_TOKEN or HONE_TOKEN_FILE is set, or they are given another server.
+Only the first sign-in needs --server and --pin.
+
+Example:
+   hone login --server hone.example.com:7070`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "pin", Usage: "trust the cluster's CA with this `PIN`, which hone token show prints; a public certificate needs none"},
+			&cli.BoolFlag{Name: "no-browser", Usage: "only print the address"},
+		},
+	}
+}
+
+// LogoutCommand returns `hone logout`.
+func LogoutCommand() *cli.Command {
+	return &cli.Command{
+		Name: "logout", Usage: "revoke and delete the token that hone login saved", Description: "Example:\n   hone logout",
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			text, err := os.ReadFile(api.LoginPath())
+			if err != nil {
+				return fmt.Errorf("you are not signed in: %w", err)
+			}
+			if err = api.NewWithToken("", strings.TrimSpace(string(text))).SignOut(c.Context); err != nil {
+				err = fmt.Errorf("the token could not be revoked, so a copy works until it expires: %w", err)
+			}
+			return errors.Join(err, os.Remove(api.LoginPath()))
+		}),
+	}
+}
+
+func login(c *cli.Context) error {
+	server := worker.Servers(c)
+	known, _ := api.ParseToken(api.LoginToken(server)) // without one, there are no servers and pins
+	if server == "" && len(known.Servers) == 0 {
+		return usage.Errorf("the first sign-in needs --server, and --pin unless the server has a public certificate")
+	}
+	if pin, err := hex.DecodeString(c.String("pin")); err == nil && len(pin) == len(api.CAPin{}) {
+		known.Pins = []api.CAPin{api.CAPin(pin)}
+	} else if c.IsSet("pin") {
+		return usage.Errorf("--pin must be the 64 hexadecimal digits that hone token show prints")
+	}
+	client := api.NewWithToken(server, known.Encode())
+	client.Token, client.Patience = "", 10*time.Second
+	begun, err := client.SignOn(c.Context, api.SignOn{})
+	if err != nil {
+		return err
+	}
+	if !strings.HasPrefix(begun.URL, "http") { // the opener would also start programs
+		return fmt.Errorf("the identity provider's address %q is not a web page", begun.URL)
+	}
+	fmt.Fprintf(c.App.ErrWriter, "confirm the code %q at this address:\n", begun.UserCode)
+	launch(c, begun.URL)
+	for interval := max(begun.Interval, 1); ; { // the provider ends a flow that has expired
+		if !wait.Sleep(c.Context, time.Duration(interval)*time.Second) {
+			return c.Context.Err()
+		}
+		switch step, err := client.SignOn(c.Context, api.SignOn{Flow: begun.Flow}); {
+		case err != nil:
+			return err
+		case step.Token != "":
+			return saveLogin(c, api.NewWithToken(client.Servers.String(), step.Token))
+		case step.SlowDown:
+			interval += 5 // RFC 8628, 3.5
+		}
+	}
+}
+
+// saveLogin saves the client's token, with the nodes' addresses. Behind a proxy it has only the proxy's, and no pins.
+func saveLogin(c *cli.Context, client *api.Client) error {
+	token, invalid := api.ParseToken(client.Token)
+	cluster, err := client.GenerateToken(c.Context)
+	if err := cmp.Or(invalid, err, os.MkdirAll(filepath.Dir(api.LoginPath()), 0o700)); err != nil {
+		return err
+	}
+	// The given addresses come first: they may be the only ones that this machine can reach.
+	given := strings.Split(client.Servers.String(), ",")
+	token.Pins, token.Servers = cluster.Pins, append(given, slices.DeleteFunc(cluster.Servers, func(s string) bool { return slices.Contains(given, s) })...)
+	if err := ca.WriteSecret(api.LoginPath(), []byte(token.Encode()+"\n")); err != nil {
+		return err
+	}
+	fmt.Fprintf(c.App.ErrWriter, "signed in: commands use %s until hone logout; the token is in %s\n", given[0], api.LoginPath())
+	if other, _ := api.EnvToken(); other != "" {
+		fmt.Fprintln(c.App.ErrWriter, "unset HONE_TOKEN and HONE_TOKEN_FILE, which take precedence")
+	}
+	return nil
+}

@@ -1,0 +1,114 @@
+package accesscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/child"
+	"hone/internal/usage"
+)
+
+// OpenCommand returns `hone open`.
+func OpenCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "open",
+		Usage:     "open the web UI in a browser, signed in with your token",
+		ArgsUsage: "[PATH]",
+		Description: `Prints the address and opens it. On a secure cluster the address has a sign-in code, which works
+once and for a minute.
+
+Browsers do not know the cluster's CA. Unless the server has a public certificate, this command
+therefore keeps running: it forwards a port on 127.0.0.1 to the cluster, and checks the pin. The
+port adds no credentials, so other users of this machine gain nothing from it.
+
+Examples:
+   hone open
+   hone open campaigns/loop`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "no-browser", Usage: "only print the address"},
+			&cli.IntFlag{Name: "port", Usage: "forward from this `PORT`, for example one that ssh -L reaches", DefaultText: "a free one"},
+		},
+		Action: open,
+	}
+}
+
+func open(c *cli.Context) error {
+	if c.NArg() > 1 {
+		return usage.Errorf("open takes at most one PATH, such as campaigns/loop")
+	}
+	page := "/" + strings.TrimLeft(c.Args().First(), "/")
+	client := cmdutil.NewClient(c)
+	who, err := client.Whoami(c.Context)
+	if err != nil {
+		return err
+	}
+	server := client.Servers.Turn()[0] // the one that has just answered
+	if who.Name == "" && who.Role != api.RoleAnyone {
+		launch(c, server+page)
+		return nil
+	}
+	code, err := client.SignInCode(c.Context)
+	if err != nil {
+		return err
+	}
+	login := "/login?" + url.Values{"next": {page}}.Encode() + "#" + code.Code
+	if client.TLSConfig() == nil || hasPublicCertificate(c.Context, server) {
+		launch(c, server+login)
+		return nil
+	}
+	listener, err := new(net.ListenConfig).Listen(c.Context, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Int("port"))))
+	if err != nil {
+		return fmt.Errorf("--port: %w", err)
+	}
+	forwarding := &http.Server{Handler: newForwarder(client), ReadHeaderTimeout: 10 * time.Second}
+	defer context.AfterFunc(c.Context, func() { _ = forwarding.Close() })() // open pages just lose their connection
+	fmt.Fprintf(c.App.ErrWriter, "forwarding to %s as %s until you press Ctrl-C\n", client.Servers, who.Name)
+	launch(c, "http://"+listener.Addr().String()+login)
+	if err := forwarding.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		return fmt.Errorf("forward: %w", err)
+	}
+	return nil
+}
+
+// hasPublicCertificate reports whether the system's CAs, and so presumably the browser's, certify a server.
+func hasPublicCertificate(ctx context.Context, server string) bool {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	client := api.New(server)
+	client.Patience = 0
+	_, err := client.CA(ctx)
+	return err == nil && strings.HasPrefix(server, "https:")
+}
+
+// launch prints an address, and opens it if there is a browser.
+func launch(c *cli.Context, address string) {
+	fmt.Fprintln(c.App.Writer, address)
+	if c.Bool("no-browser") {
+		return
+	}
+	opener := []string{"xdg-open"}
+	switch runtime.GOOS {
+	case "darwin":
+		opener = []string{"open"}
+	case "windows":
+		opener = []string{"rundll32", "url.dll,FileProtocolHandler"}
+	}
+	browser := child.Command(context.WithoutCancel(c.Context), opener[0], append(opener[1:], address)...)
+	if err := browser.Start(); err != nil {
+		fmt.Fprintf(c.App.ErrWriter, "no browser was started (%v); open the address yourself\n", err)
+		return
+	}
+	go func() { _ = browser.Wait() }() // the address is printed in any case
+}

@@ -1,0 +1,239 @@
+package accesscmd
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goccy/go-yaml"
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/worker"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/server/ca"
+	"hone/server/httpapi/access"
+)
+
+// nodeTokenLifetime is the default for a token that hands out the CA's key.
+const nodeTokenLifetime = time.Hour
+
+// TokenCommand returns `hone token`.
+func TokenCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "token",
+		Usage: "create, list and revoke the tokens of a secure cluster",
+		Description: `A token is one string with the nodes' addresses, the pin of their CA and a secret. Clients read it
+from HONE_TOKEN, or from the file that HONE_TOKEN_FILE names. The first operator's token is in
+operator.token, in the first node's --data.`,
+		Subcommands: []*cli.Command{
+			{
+				Name: "create", Usage: "create a token and print it, once", ArgsUsage: "NAME", Action: cmdutil.OneArg("NAME", createToken),
+				Description: `NAME is recorded as the author of the token's changes. To replace a token without downtime, create
+another with the same name, role and owners, and then revoke the first by its ID.
+
+Every role may read. A reviewer also records verdicts; a trainer posts outcomes and seals models;
+a tuner does both, and manages spaces, policies, campaigns and datasets. worker, gate and node are
+for hone work, hone gate work and hone serve --join. An operator may do everything.
+
+Examples:
+   hone token create gpus --role worker
+   hone token create ann --role tuner --owner perception --expires 90d`,
+				Flags: []cli.Flag{
+					&cli.StringFlag{Name: "role", Usage: "the token's `ROLE`: " + access.JoinRoles(api.Roles(), ", ")},
+					&cli.StringSliceFlag{Name: "owner", Usage: "allow changes only to what belongs to `OWNER`, and reading its private spaces; repeatable; new resources belong to the first"},
+					&cli.StringFlag{Name: "expires", Usage: "expire after or at `TIME`, such as 12h, 90d or 2030-01-31T18:00Z", DefaultText: "never; 1h for a node"},
+					&cli.StringFlag{Name: "save", Usage: "append the token's hashes to `FILE` for hone token apply, instead of registering it"},
+				},
+			},
+			{
+				Name: "list", Usage: "list the active tokens", Action: cmdutil.NoArgs(listTokens),
+				Description: "Example:\n   hone token list --all",
+				Flags:       []cli.Flag{&cli.BoolFlag{Name: "all", Usage: "also list expired, used and revoked tokens"}},
+			},
+			{
+				Name: "show", Usage: "show who the server takes you for", Action: cmdutil.NoArgs(showToken),
+				Description: "Example:\n   hone token show",
+			},
+			{
+				Name: "revoke", Usage: "revoke a token, and close its connections", ArgsUsage: "NAME|ID", Action: cmdutil.OneArg("NAME|ID", revokeToken),
+				Description: `A NAME revokes all tokens of that name. A revoked token cannot be restored.
+
+Example:
+   hone token revoke gpus --reason "the machines were returned"`,
+				Flags: []cli.Flag{&cli.StringFlag{Name: "reason", Usage: "the `REASON` to record with the change"}},
+			},
+			{
+				Name: "apply", Usage: "register the tokens whose hashes a file lists", ArgsUsage: "FILE", Action: cmdutil.OneArg("FILE", applyTokens),
+				Description: `For configuration management: the file has no secrets, and applying it again changes nothing. It
+does not revoke tokens that the file lacks, and does not restore revoked ones.
+
+Examples:
+   hone token create gpus --role worker --save tokens.yaml
+   hone token apply tokens.yaml`,
+			},
+			{
+				Name: "recover", Usage: "create an operator's token with the CA's key, if all are lost", Action: cmdutil.NoArgs(recoverToken),
+				Description: `Run it on any node's machine while the cluster is running. The token is named operator.
+
+Example:
+   hone token recover --data ./hone-data`,
+				Flags: []cli.Flag{&cli.StringFlag{Name: "data", Value: "./hone-data", Usage: "read the CA's key from the node's data `DIR`"}},
+			},
+		},
+	}
+}
+
+func createToken(c *cli.Context, name string) (err error) {
+	asked := api.NewToken{Name: name, Role: api.Role(c.String("role")), Owners: c.StringSlice("owner")}
+	if !slices.Contains(api.Roles(), asked.Role) {
+		return usage.Errorf("--role must be one of %s", access.JoinRoles(api.Roles(), ", "))
+	}
+	if asked.Expires, err = expiry(c.String("expires"), asked.Role); err != nil {
+		return err
+	}
+	return issue(c, cmdutil.NewClient(c), asked)
+}
+
+// expiry converts --expires to a timestamp, or "" for never.
+func expiry(text string, role api.Role) (string, error) {
+	now := time.Now()
+	at := now.Add(nodeTokenLifetime)
+	if text == "" && role != api.RoleNode {
+		return "", nil
+	} else if text != "" {
+		deadline, err := loop.ParseDeadline(text)
+		if problem, ok := errors.AsType[*loop.Error](err); ok {
+			problem.Field = "--expires"
+		}
+		if err != nil {
+			return "", usage.Errorf("%v", err)
+		}
+		if at = time.UnixMicro(deadline.By(now.UnixMicro())); !at.After(now) {
+			return "", usage.Errorf("--expires: %s has passed", text)
+		}
+	}
+	return at.UTC().Format(time.RFC3339), nil
+}
+
+// issued is a new token, with its secret.
+type issued struct {
+	api.NewToken
+	Token string `json:"token"`
+}
+
+// issue generates a token, registers or saves its hashes, and prints it.
+func issue(c *cli.Context, client *api.Client, asked api.NewToken) error {
+	token, err := client.GenerateToken(c.Context)
+	if err != nil {
+		return err
+	}
+	hash, readOnly := token.Hash(), token.ReadOnly().Hash()
+	asked.ID, asked.Hash, asked.ReadOnlyHash = token.ID, hex.EncodeToString(hash[:]), hex.EncodeToString(readOnly[:])
+	if path := c.String("save"); path != "" {
+		err = save(path, asked)
+	} else {
+		_, err = client.CreateTokens(c.Context, asked)
+	}
+	if err != nil {
+		return err
+	}
+	return cmdutil.Show(c, issued{asked, token.Encode()}, func(w io.Writer) { fmt.Fprintln(w, token.Encode()) })
+}
+
+// save appends a token's hashes to a YAML list.
+func save(path string, t api.NewToken) error {
+	item, err := json.Marshal(t)
+	if err != nil {
+		return err
+	}
+	file, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(file, "\n- %s\n", item) // the file may not end with a line break
+	return errors.Join(err, file.Close())
+}
+
+func applyTokens(c *cli.Context, path string) error {
+	text, err := cmdutil.ReadDocument(c, path)
+	if err != nil {
+		return err
+	}
+	var tokens []api.NewToken
+	if err := yaml.UnmarshalWithOptions(text, &tokens, yaml.Strict()); err != nil || len(tokens) == 0 {
+		problem := "it lists no tokens"
+		if err != nil {
+			problem = yaml.FormatError(err, false, false) // without the source, which may be a secret
+		}
+		return &loop.Error{Field: path, Problem: problem, Remedy: "hone token create NAME --role ROLE --save FILE writes such a file"}
+	}
+	registered, err := cmdutil.NewClient(c).CreateTokens(c.Context, tokens...)
+	return showTokens(c, registered, err)
+}
+
+func recoverToken(c *cli.Context) error {
+	authority, err := ca.Load(ca.Path(c.String("data")))
+	if err != nil {
+		return &loop.Error{Field: "--data", Problem: err.Error(), Remedy: "pass the data directory of a secure server, as a user who can read it"}
+	}
+	proof := authority.Token(access.RecoveryToken)
+	proof.Pins, proof.Servers = authority.Pins(), []string{"https://127.0.0.1:7070"}
+	text, _ := os.ReadFile(filepath.Join(c.String("data"), "operator.token")) // it is only a hint of the addresses
+	if first, err := api.ParseToken(string(text)); err == nil {
+		proof.Servers = first.Servers
+	}
+	return issue(c, api.NewWithToken(worker.Servers(c), proof.Encode()), api.NewToken{Name: "operator", Role: api.RoleOperator})
+}
+
+func listTokens(c *cli.Context) error {
+	tokens, err := cmdutil.NewClient(c).Tokens(c.Context)
+	return showTokens(c, slices.DeleteFunc(tokens, func(t api.TokenInfo) bool { return t.State != "active" && !c.Bool("all") }), err)
+}
+
+func revokeToken(c *cli.Context, nameOrID string) error {
+	if api.IsToken(nameOrID) { // a leaked token, which must not enter a URL
+		token, err := api.ParseToken(nameOrID)
+		if err != nil {
+			return err
+		}
+		nameOrID = token.ID
+	}
+	revoked, err := cmdutil.NewClient(c).RevokeToken(c.Context, nameOrID, api.Steer{Reason: c.String("reason")})
+	return showTokens(c, revoked, err)
+}
+
+func showTokens(c *cli.Context, tokens []api.TokenInfo, err error) error {
+	return cmdutil.ShowResult(c, api.TokenList{Tokens: cmdutil.OrEmpty(tokens)}, err, func(w io.Writer, list *api.TokenList) { WriteTokens(w, list.Tokens) })
+}
+
+// WriteTokens prints a table of tokens.
+func WriteTokens(w io.Writer, tokens []api.TokenInfo) {
+	cmdutil.WriteList(w, []string{"NAME", "ID", "ROLE", "OWNERS", "STATE", "CREATED", "EXPIRES"}, tokens, func(t api.TokenInfo) []string {
+		return []string{t.Name, t.ID, string(t.Role), strings.Join(t.Owners, ","), t.State, t.Created, t.Expires}
+	})
+}
+
+func showToken(c *cli.Context) error {
+	client, pin := cmdutil.NewClient(c), ""
+	who, err := client.Whoami(c.Context)
+	if err != nil {
+		return err
+	}
+	if token, _ := api.ParseToken(client.Token); len(token.Pins) > 0 {
+		pin = hex.EncodeToString(token.Pins[0][:])
+	}
+	return cmdutil.Show(c, who, func(w io.Writer) {
+		cmdutil.WriteFields(w, "name", who.Name, "id", who.TokenID, "role", string(who.Role), "owners", strings.Join(who.Owners, ", "),
+			"expires", who.Expires, "authentication", who.Authentication, "pin", pin)
+	})
+}

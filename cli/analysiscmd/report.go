@@ -1,0 +1,119 @@
+package analysiscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/usage"
+	"hone/server/report"
+)
+
+// ReportCommand returns `hone report`.
+func ReportCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "report",
+		Usage:     "write an HTML report on a campaign",
+		ArgsUsage: "CAMPAIGN",
+		Description: `Writes one self-contained file for sharing or printing. It covers accuracy by round and slice, how
+the budget was spent and why, damped and seemingly unlearnable slices, coverage, gates, alignment
+with real data, cost, the forecast for more samples, and the newest samples of boosted slices.
+
+With --output json or yaml, prints the report's data instead, and writes a file only if --to is
+given. -o is --output if it names a format, and otherwise --to.
+
+Examples:
+   hone report loop --to report.html --control uniform --eval-set test
+   hone report loop --price-per-hour 2.50
+   hone report loop --output json`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "to", Aliases: []string{"file"}, Usage: "write `FILE`; - is stdout", Value: "report.html"},
+			&cli.StringFlag{Name: "control", Usage: "compare with `CAMPAIGN`", DefaultText: "the control of its experiment, if any"},
+			&cli.StringFlag{Name: "exam", Aliases: []string{"eval-set"}, Usage: "measure accuracy on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
+			&cli.Float64Flag{Name: "price-per-hour", Usage: "the price `X` of one hour of generation, for reporting costs", DefaultText: "the campaign's price, if any"},
+			&cli.StringFlag{Name: "o", Usage: "--output if `VALUE` is table, json or yaml, and otherwise --to"},
+			&cli.StringFlag{Name: "output", Usage: "the output `FORMAT`: table, json or yaml", Value: cmdutil.OutputTable},
+		},
+		Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+			if err := resolveShortFlag(c); err != nil {
+				return err
+			}
+			o := report.Options{Campaign: campaign, Control: c.String("control"), Exam: c.String("exam"), Price: c.Float64("price-per-hour"), Now: time.Now()}
+			if !(o.Price >= 0 && o.Price <= 1e9) {
+				return usage.Errorf("--price-per-hour %v: 0 or more", o.Price)
+			}
+			client := cmdutil.NewClient(c)
+			if !c.IsSet("control") {
+				o.Control = experimentControl(c.Context, client, o.Campaign)
+			}
+			numbers, err := report.Gather(c.Context, client, o)
+			if mismatch, ok := errors.AsType[*report.Mismatch](err); ok {
+				return usage.Errorf("--control %v", mismatch)
+			}
+			if err != nil {
+				return err
+			}
+			plain := c.String("output") == cmdutil.OutputTable
+			if plain || c.IsSet("to") {
+				if err := putReport(c, numbers); err != nil {
+					return err
+				}
+			}
+			if plain {
+				return nil
+			}
+			return cmdutil.Show(c, numbers, nil)
+		}),
+	}
+}
+
+// resolveShortFlag passes -o on. It names a format, as in other commands, or else the file, as it does in released
+// scripts.
+func resolveShortFlag(c *cli.Context) error {
+	switch value := c.String("o"); {
+	case !c.IsSet("o"):
+		return nil
+	case slices.Contains([]string{cmdutil.OutputTable, "json", "yaml"}, value):
+		return c.Set("output", value)
+	case slices.Contains([]string{"csv", "ndjson", "parquet", "arrow"}, value):
+		return usage.Errorf("-o %s: the formats of a report are table, json and yaml; to write a file of that name, use --to", value)
+	default:
+		return c.Set("to", value)
+	}
+}
+
+// experimentControl returns the control of the experiment that a campaign is an arm of, or "".
+func experimentControl(ctx context.Context, client *api.Client, campaign string) string {
+	name := strings.TrimSuffix(campaign, filepath.Ext(campaign)) + ".control"
+	if name == campaign || filepath.Ext(campaign) == "" {
+		return ""
+	}
+	arm, err := client.Campaign(ctx, campaign)
+	control, err2 := client.Campaign(ctx, name)
+	space, _, _ := strings.Cut(arm.Space, "@")
+	if err != nil || err2 != nil || !strings.HasPrefix(control.Space, space+"@") {
+		return "" // Gather reports a server that does not respond
+	}
+	return name
+}
+
+// putReport writes the report to the destination given by --to.
+func putReport(c *cli.Context, n *report.Numbers) error {
+	path := c.String("to")
+	if path == "-" {
+		return n.WriteHTML(c.App.Writer)
+	}
+	if err := report.Save(path, n); err != nil {
+		return err
+	}
+	fmt.Fprintf(c.App.ErrWriter, "wrote %s\n", path)
+	return nil
+}

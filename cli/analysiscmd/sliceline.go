@@ -1,0 +1,122 @@
+package analysiscmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/findings"
+	"hone/cli/tablefile"
+	"hone/cli/tableinput"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+// Values of --objective.
+const (
+	objectiveExcess    = "excess"
+	objectiveSliceLine = "sliceline"
+)
+
+func objectiveFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "objective", Usage: "rank slices by `OBJECTIVE`: excess (failures beyond chance) or sliceline (the SliceLine score)", Value: objectiveExcess},
+		&cli.Float64Flag{Name: "alpha", Usage: "with sliceline: weight a slice's error by `A` and its size by 1-A", Value: .95},
+		&cli.IntFlag{Name: "support", Usage: "with sliceline: require at least `N` rows per slice", DefaultText: "1% of the rows, at least 32"},
+	}
+}
+
+// checkObjective rejects flags that do not apply to the chosen objective.
+func checkObjective(c *cli.Context) error {
+	switch name := c.String("objective"); name {
+	case objectiveExcess:
+		return cmdutil.RejectFlags(c, ": it applies only to SliceLine's score; add --objective sliceline", "alpha", "support")
+	case objectiveSliceLine:
+		const remedy = "; leave it out, or rank by --objective excess"
+		return cmp.Or(cmdutil.RejectFlags(c, ": SliceLine uses single bins only"+remedy, "runs"),
+			cmdutil.RejectFlags(c, ": SliceLine's score is not a significance test, and treats rows as independent"+remedy, "group", "fdr", "compare"))
+	default:
+		return usage.Errorf("--objective is excess or sliceline, not %q", name)
+	}
+}
+
+// objective returns the SliceLine parameters from the flags.
+func objective(c *cli.Context, rows int) loop.Objective {
+	o := loop.Objective{Alpha: c.Float64("alpha"), Support: max(32, rows/100), Top: c.Int("top")}
+	if c.IsSet("support") {
+		o.Support = c.Int("support")
+	}
+	if c.IsSet("order") {
+		o.Depth = c.Int("order")
+	}
+	return o
+}
+
+// ScoredSlice is the JSON form of a slice ranked by its SliceLine score.
+type ScoredSlice struct {
+	Slice  map[string]string `json:"slice"`
+	N      int               `json:"n"`
+	Errors float64           `json:"errors"`
+	Rate   float64           `json:"rate"`
+	Lift   float64           `json:"lift"`
+	Score  float64           `json:"score"`
+}
+
+// showScores prints the slices with the highest SliceLine scores.
+func showScores(c *cli.Context, coded *tablefile.Coded, table *findings.Table) error {
+	screened, leaks := table.Screen()
+	for _, leak := range leaks {
+		warning := findings.Warning(findings.Names(coded.Space, leak), leak)
+		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(warning+" It is not ranked unless --factors names it."))
+	}
+	for _, l := range screened.Left {
+		coded.Left = append(coded.Left, tablefile.LeftOut(l))
+	}
+	rows := screened.Searched
+	if len(rows.Codes) == 0 {
+		return fmt.Errorf("no column is usable as a factor: %s", tableinput.LeftOut(coded.Left))
+	}
+	o := objective(c, len(rows.Error))
+	if c.IsSet("order") && o.Depth < 1 {
+		return usage.Errorf("--order: %d conditions: 1 or more", o.Depth)
+	}
+	best, err := rows.Best(o)
+	if err != nil {
+		return tableinput.FlagError(err)
+	}
+	mean := lists.Sum(rows.Error) / float64(max(1, len(rows.Error)))
+	list := make([]ScoredSlice, len(best))
+	for i, s := range best {
+		rate := s.Errors / float64(s.Rows)
+		list[i] = ScoredSlice{rows.Space.Names(s.Slice), s.Rows, s.Errors, rate, rate / mean, s.Score}
+	}
+	err = cmdutil.Show(c, list, func(w io.Writer) {
+		if len(best) == 0 {
+			fmt.Fprintf(w, "No slice of at least %d rows has a score above 0.\n", o.Support)
+			return
+		}
+		cells := make([][]string, len(best))
+		for i, s := range best {
+			cells[i] = []string{decimals(s.Score), rows.Space.Describe(s.Slice), cmdutil.Digits(s.Rows), strconv.FormatFloat(s.Errors, 'g', 6, 64), decimals(list[i].Rate), decimals(list[i].Lift)}
+		}
+		cmdutil.WriteTable(w, []string{"SCORE", "SLICE", "ROWS", "ERRORS", "MEAN", "LIFT"}, cells)
+	})
+	if err != nil {
+		return err
+	}
+	note := func(format string, args ...any) {
+		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(fmt.Sprintf(format, args...)))
+	}
+	note("%s, mean error %.4g; %s: %s.", cmdutil.Counted(len(rows.Error), "row"), mean, cmdutil.Counted(len(rows.Codes), "factor"), factorNames(rows.Space))
+	leftOutNotes(coded, note)
+	note("SliceLine's score (alpha %v, support %d): a trade-off between a slice's error and its size. It is not a significance test: some slices may be due to chance, and they overlap.", o.Alpha, o.Support)
+	return nil
+}
+
+func decimals(x float64) string { return strconv.FormatFloat(x, 'f', 4, 64) }

@@ -1,0 +1,179 @@
+package analysiscmd
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/findings"
+	"hone/cli/tablefile"
+	"hone/cli/tableinput"
+	"hone/coordinator/operations"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/spec"
+)
+
+// SlicesCommand returns `hone slices`.
+func SlicesCommand() *cli.Command {
+	search := loop.DefaultSearch()
+	return &cli.Command{
+		Name:      "slices",
+		Usage:     "find the slices where a model fails in a table of evaluation results; needs no server",
+		ArgsUsage: "FILE",
+		Flags: append(append(tableinput.SelectionFlags(),
+			&cli.IntFlag{Name: "order", Usage: "search for conjunctions of up to `N` conditions", Value: search.Order, DefaultText: fmt.Sprintf("%d; unlimited with sliceline", search.Order)},
+			&cli.IntFlag{Name: "runs", Usage: "let a condition span up to `N` adjacent bins of a numeric column; not with sliceline", Value: search.Runs},
+			&cli.StringFlag{Name: "compare", Usage: "find regressions against a `BASELINE`: another file, COLUMN=BASELINE,MODEL for rows of this file, or an expression for the baseline's error"},
+			&cli.StringFlag{Name: "example", Usage: "with --compare: the `COLUMNS` that identify an example", DefaultText: "a column that is unique for each model"},
+			&cli.IntFlag{Name: "top", Usage: "show the top `N` slices", Value: search.Slices},
+			&cli.Float64Flag{Name: "fdr", Usage: "control the false discovery rate at `Q`", Value: search.FalseDiscovery}), objectiveFlags()...),
+		Description: "FILE is " + tableinput.Formats + ".\n\n" +
+			"It has one row per evaluated example. Columns become factors, numeric columns are binned (a\n" +
+			"condition may span adjacent bins: speed=[40,60)), and a list column becomes one factor per tag.\n" +
+			"--error is a DuckDB SQL expression: a condition, a 0/1 value, or a non-negative loss, which is\n" +
+			"tested by its mean. It defaults to the column correct, if there is one.\n\n" +
+			"Rows from the same clip, image or patient are correlated: pass that column to --group, and slices\n" +
+			"are tested with their effective sample size. Each slice after the first is tested on the rows that\n" +
+			"the slices above it do not cover. A significant slice is listed as less certain if it may not\n" +
+			"replicate on a new table of the same size (\"again\" below 0.7 in JSON).\n\n" +
+			"--objective sliceline ranks by the exact SliceLine score (Sagadeeva and Boehm, SIGMOD 2021) instead\n" +
+			"of a significance test, for comparison with other tools.\n\n" +
+			"Examples:\n   hone slices evals.parquet --error 'correct = false' --group clip\n" +
+			"   hone slices new.csv --compare old.csv\n   hone slices benchmark.csv --compare model=small,large\n" +
+			"   hone slices evals.parquet --error 'correct = false' --objective sliceline --alpha 0.95 --support 100 --top 10",
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
+			if err := checkObjective(c); err != nil {
+				return err
+			}
+			search.Order, search.Slices, search.FalseDiscovery = c.Int("order"), c.Int("top"), c.Float64("fdr")
+			search.Runs = c.Int("runs")
+			if err := search.Validate(); err != nil && c.String("objective") != objectiveSliceLine {
+				return tableinput.FlagError(err)
+			}
+			return searchTable(c, path, search)
+		}),
+	}
+}
+
+// searchTable reads a table, searches it for slices and prints the result.
+func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
+	t, err := tableinput.Open(c, path)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, t.Close()) }()
+	coded, err := codeTable(c, t)
+	if err != nil {
+		return tableinput.FlagError(err)
+	}
+	coded.Each = operations.Together(runtime.GOMAXPROCS(0))
+	table := &findings.Table{Rows: &coded.Rows, All: coded.All, Describe: coded.Describe, Condition: coded.Condition,
+		Asked: func(column string) bool { return asked(c, "factors", column) }}
+	if len(coded.Codes) == 0 {
+		return fmt.Errorf("%s: no column is usable as a factor: %s", path, tableinput.LeftOut(coded.Left))
+	}
+	tableinput.AnnounceStep(c.App.ErrWriter, len(coded.Error), "looking for slices")
+	var answer findings.Answer
+	switch {
+	case c.String("objective") == objectiveSliceLine:
+		return showScores(c, coded, table)
+	case c.String("compare") != "":
+		answer, err = findings.Compare(table, coded.Baseline, search)
+	default:
+		answer, err = findings.Search(table, search)
+	}
+	if err != nil {
+		return tableinput.FlagError(err)
+	}
+	return showSlices(c, coded, &answer, search)
+}
+
+// codeTable encodes the table's columns as factors, after pairing its rows with the baseline if there is one.
+func codeTable(c *cli.Context, t *tablefile.LoadedTable) (coded *tablefile.Coded, err error) {
+	s := tableinput.Selection(c)
+	if s.Error, err = errorOf(c, t); err != nil {
+		return nil, err
+	}
+	if c.String("compare") != "" {
+		if err := pairRows(c, t, s.Error); err != nil {
+			return nil, err
+		}
+	} else if c.IsSet("example") {
+		return nil, usage.Errorf("--example names the columns by which --compare pairs rows; add --compare, or use --group")
+	}
+	s.Search = c.String("objective") != objectiveSliceLine
+	s.AutoGroup = s.Search
+	return t.Code(c.Context, s)
+}
+
+// errorOf returns the --error expression, or else one derived from the table's column "correct".
+func errorOf(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
+	if given := c.String("error"); given != "" {
+		return given, nil
+	}
+	names := lists.Map(t.Columns, func(c tablefile.Column) string { return c.Name })
+	why := ""
+	if i := spec.Alike("correct", names); i >= 0 {
+		wrong, others, err := t.Wrong(c.Context, names[i])
+		if wrong != "" || err != nil {
+			return wrong, err
+		}
+		if len(others) > 0 {
+			why = fmt.Sprintf("; %s has values that mean neither right nor wrong: %s", names[i], strings.Join(others, ", "))
+		}
+	}
+	for _, name := range names {
+		if why == "" && verdictName.MatchString(name) {
+			if wrong, _, err := t.Wrong(c.Context, name); wrong != "" && err == nil {
+				why = "; try --error " + humanize.ShellWord(wrong)
+			}
+		}
+	}
+	return "", usage.Errorf("%s needs --error, an expression over the columns %s%s", c.Command.HelpName, strings.Join(tablefile.Spelled(names), ", "), why)
+}
+
+// verdictName matches the names that evaluation tools give to a column that says whether the model was right.
+var verdictName = regexp.MustCompile(`(?i)(^|[_ .-])(correct|pass|passed|success|ok|result|verdict|status|match|acc|scores?)($|[_ .-])`)
+
+// twoModels matches COLUMN=BASELINE,MODEL.
+var twoModels = regexp.MustCompile(`^([^=]+)=([^,']+),([^,']+)$`)
+
+// pairRows pairs the table's rows with those of the baseline that --compare names.
+func pairRows(c *cli.Context, t *tablefile.LoadedTable, failed string) (err error) {
+	said := c.String("compare")
+	b := tablefile.Baseline{Error: said, Example: cmdutil.SplitList(c.String("example"))}
+	files, _ := filepath.Glob(said) // an SQL expression need not be a valid glob
+	if _, missing := os.Stat(said); missing == nil || len(files) > 0 || tableName.MatchString(said) {
+		if b.Table, err = tableinput.Open(c, said); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, b.Table.Close()) }()
+		if b.Error, err = errorOf(c, b.Table); err != nil {
+			return err
+		}
+	} else if m := twoModels.FindStringSubmatch(said); m != nil && t.Has(strings.TrimSpace(m[1])) {
+		b.Column, b.Value, b.Model, b.Error = strings.TrimSpace(m[1]), strings.TrimSpace(m[2]), strings.TrimSpace(m[3]), failed
+	}
+	note, err := t.Pair(c.Context, b)
+	if note != "" {
+		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(note))
+	}
+	return err
+}
+
+var tableName = regexp.MustCompile(`(?i)\.(csv|tsv|parquet|jsonl?|ndjson|xlsx|arrow|feather)(\.gz|\.zst)?$`)
+
+func asked(c *cli.Context, flag, column string) bool {
+	return slices.ContainsFunc(cmdutil.SplitList(c.String(flag)), func(name string) bool { return strings.EqualFold(name, column) })
+}

@@ -1,0 +1,187 @@
+package analysiscmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/findings"
+	"hone/cli/tablefile"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// slice is the JSON form of a finding.
+type slice struct {
+	Slice      map[string]string `json:"slice"`
+	N          int               `json:"n"`
+	EffectiveN float64           `json:"effective_n"`
+	Failures   float64           `json:"failures"`
+	Rate       float64           `json:"rate"`
+	Expected   float64           `json:"expected"`
+	Lower      float64           `json:"lower"`
+	Upper      float64           `json:"upper"`
+	Lift       float64           `json:"lift"`
+	Q          float64           `json:"q"`
+	Again      float64           `json:"again"`
+	Sentence   string            `json:"sentence"`
+
+	Name     string              `json:"name"`
+	Kind     findings.Kind       `json:"kind"`
+	SQL      string              `json:"sql"`
+	Examples []tablefile.Example `json:"examples"`
+	// Elsewhere is the rate of the rows outside the slice.
+	Elsewhere float64 `json:"elsewhere"`
+	// Baseline is set for a regression, which has no expected rate, interval or lift.
+	Baseline *baseline `json:"baseline,omitempty"`
+}
+
+// baseline is the baseline's failure rate in a slice, and the numbers of rows where the model did worse and
+// better.
+type baseline struct {
+	Rate   float64 `json:"rate"`
+	Worse  int     `json:"worse"`
+	Better int     `json:"better"`
+}
+
+// examplesShown is how many rows illustrate a finding.
+const examplesShown = 3
+
+// showSlices prints the findings, and the notes on stderr.
+func showSlices(c *cli.Context, coded *tablefile.Coded, a *findings.Answer, search loop.Search) error {
+	list := []slice{}
+	for _, f := range slices.Concat(a.Findings, a.Uncertain) {
+		examples, err := coded.Examples(c.Context, f.SQL, f.Kind == findings.Unknown, examplesShown)
+		if err != nil {
+			return err
+		}
+		s := slice{f.Space.Names(f.Slice), f.Rows, f.Effective, f.Failures, f.Rate, f.Expected, f.Lower, f.Upper, f.Lift, f.Q, f.Again, f.Sentence, f.Name, f.Kind, f.SQL, examples, f.Elsewhere, nil}
+		if p := f.Paired; p != nil {
+			s.Baseline = &baseline{p.Baseline, p.Worse, p.Better}
+		}
+		list = append(list, s)
+	}
+	for _, l := range a.Left {
+		coded.Left = append(coded.Left, tablefile.LeftOut(l))
+	}
+	if err := cmdutil.Show(c, list, func(w io.Writer) { writeSlices(w, coded, a, list) }); err != nil {
+		return err
+	}
+	all := notes(coded, a, search)
+	if a.Comparison != nil && c.String("output") == "json" {
+		all = slices.Insert(all, 0, a.Overall())
+	}
+	cmdutil.WriteLines(c.App.ErrWriter, all)
+	return nil
+}
+
+func writeSlices(w io.Writer, coded *tablefile.Coded, a *findings.Answer, list []slice) {
+	none := "No slice fails significantly more often"
+	if a.Comparison != nil {
+		fmt.Fprintln(w, a.Overall())
+		none = "No slice stands out as a regression"
+	}
+	for i, s := range list {
+		if i == len(a.Findings) {
+			fmt.Fprintln(w, "Less certain; these may not replicate on new data of the same size:")
+		}
+		fmt.Fprintf(w, "%2d. %s\n    SQL: %s\n", i+1, humanize.Printable(s.Sentence), humanize.Printable(s.SQL))
+		var names []string
+		for _, e := range s.Examples {
+			if e.Name != "" {
+				names = append(names, e.Name)
+			}
+		}
+		if len(names) > 0 {
+			fmt.Fprintf(w, "    Examples: %s\n", humanize.Printable(strings.Join(names, ", ")))
+		}
+	}
+	if len(list) > 0 {
+		return
+	}
+	if gaps := unsearched(coded, a.Searched); len(gaps) > 0 {
+		fmt.Fprintf(w, "%s among the columns that were searched. The cause may be in these columns:\n", none)
+		for _, gap := range gaps {
+			fmt.Fprintln(w, "  "+humanize.Printable(gap))
+		}
+	} else {
+		fmt.Fprintln(w, none+".")
+	}
+}
+
+// unsearched lists the columns that could hide a finding: those left out, and those unknown in most rows.
+func unsearched(coded *tablefile.Coded, rows *loop.Rows) (gaps []string) {
+	for _, l := range coded.Left {
+		if !l.Redundant {
+			gaps = append(gaps, l.Column+" was left out: "+l.Reason)
+		}
+	}
+	for f, codes := range rows.Codes {
+		if unknown := lists.Count(codes, func(code loop.Code) bool { return !code.IsLevel() }); 2*unknown > len(codes) {
+			gaps = append(gaps, fmt.Sprintf("%s is missing in %s of the rows", rows.Space.Factors[f].Name, humanize.Percent(float64(unknown)/float64(len(codes)))))
+		}
+	}
+	return gaps
+}
+
+// notes describes the searched and skipped columns, the false discovery control, and the search's statistical
+// power.
+func notes(c *tablefile.Coded, a *findings.Answer, search loop.Search) []string {
+	rows, s, notes := a.Searched, &a.Survey, slices.Clone(c.Notes)
+	add := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
+	rate := fmt.Sprintf("%s of them failures", humanize.Percent(s.Rate))
+	if s.Loss {
+		rate = fmt.Sprintf("mean loss %.3g", s.Rate)
+	}
+	if s.Groups > 0 {
+		rate += fmt.Sprintf(", in %s (correlation within a group %.2g)", cmdutil.Counted(s.Groups, "group"), s.Correlation)
+	}
+	add("%s, %s; %s.", cmdutil.Counted(s.Rows, "row"), rate, strings.TrimSuffix(cmdutil.Counted(len(rows.Codes), "factor")+": "+factorNames(rows.Space), ": "))
+	leftOutNotes(c, add)
+	if s.Order < search.Order {
+		add("Searched up to %d conditions only: %d factors make too many triples for %d rows. Select the ones that matter with --factors.", s.Order, len(rows.Codes), s.Rows)
+	}
+	if a.Comparison != nil {
+		add("Each slice is tested by the sign of the paired difference (McNemar's test), at a false discovery rate of %g%%.", 100*search.FalseDiscovery)
+		return notes
+	}
+	if s.Loss {
+		add("The loss is tested by its mean, with its measured variance; for the test only, losses are capped at %.3g (the 99th percentile).", s.Cap)
+	}
+	add("False discovery rate: at most %s%% of the slices shown are expected to be due to chance (Benjamini-Hochberg, over the %d slices that are testable by Tarone's criterion).",
+		strings.TrimSuffix(strconv.FormatFloat(100*search.FalseDiscovery, 'f', 2, 64), ".00"), lists.Sum(s.Tested))
+	if len(s.Findings) > 0 {
+		add("Expected rates for new data have 95%% confidence. They are usually below the observed rates, because the slices that stand out among many are partly selected by chance.")
+	}
+	for _, d := range s.Detectable {
+		if d.Rows > s.Rows {
+			add("Detection limit: a slice that fails %g times as often needs %d rows for 80%% power, which is more than the table has.", d.Lift, d.Rows)
+		} else {
+			add("Detection limit: a slice that fails %g times as often is detected with 80%% power from %d rows (%s); smaller slices may be missed.", d.Lift, d.Rows, humanize.Percent(d.Share))
+		}
+	}
+	if len(s.Detectable) > 0 {
+		add("About %s like these would halve those sizes.", cmdutil.Counted(s.More, "more row"))
+	}
+	return notes
+}
+
+// leftOutNotes reports the skipped rows and columns, with reasons.
+func leftOutNotes(c *tablefile.Coded, add func(format string, args ...any)) {
+	if c.Unknown > 0 {
+		add("%d more rows are left out: their error is unknown or not finite.", c.Unknown)
+	}
+	for _, l := range c.Left {
+		add("Left out: %s: %s.", l.Column, l.Reason)
+	}
+}
+
+func factorNames(space *loop.Space) string {
+	return strings.Join(lists.Map(space.Factors, func(f loop.Factor) string { return f.Name }), ", ")
+}

@@ -1,0 +1,221 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/accesscmd"
+	"hone/cli/analysiscmd"
+	"hone/cli/assetcmd"
+	"hone/cli/budgetcmd"
+	"hone/cli/campaigncmd"
+	"hone/cli/cmdutil"
+	"hone/cli/datacmd"
+	"hone/cli/demo"
+	"hone/cli/fleetcmd"
+	"hone/cli/reviewcmd"
+	"hone/cli/runcmd"
+	"hone/cli/servercmd"
+	"hone/cli/spacecmd"
+	"hone/cli/sqlcmd"
+	"hone/cli/worker"
+	"hone/internal/usage"
+)
+
+// CommandGroup is a section of `hone --help` and of docs/cli.md.
+type CommandGroup struct {
+	Title    string
+	Commands []*cli.Command
+}
+
+// CommandGroups returns all top-level commands, in the order of the help.
+func CommandGroups() []CommandGroup {
+	return []CommandGroup{
+		{"Start", []*cli.Command{
+			spacecmd.InitCommand(),
+			runcmd.Command(),
+			demo.Command(),
+		}},
+		{"Analyze", []*cli.Command{
+			analysiscmd.SlicesCommand(),
+			analysiscmd.GapsCommand(),
+			analysiscmd.ReportCommand(),
+			sqlcmd.Command(),
+		}},
+		{"Define", []*cli.Command{
+			spacecmd.SpaceCommand(),
+			assetcmd.Command(),
+			campaigncmd.PolicyCommand(),
+			spacecmd.GeneratorCommand(),
+			spacecmd.GateCommand(servercmd.GateWorkCommand()),
+			spacecmd.SchemaCommand(),
+		}},
+		{"Run", []*cli.Command{
+			campaigncmd.CampaignCommand(),
+			campaigncmd.RoundCommand(),
+			campaigncmd.ExperimentCommand(),
+			datacmd.MakeCommand(),
+			fleetcmd.WatchCommand(),
+			accesscmd.OpenCommand(),
+		}},
+		{"Data", []*cli.Command{
+			datacmd.OutcomesCommand(),
+			datacmd.ObservationsCommand(),
+			datacmd.ModelCommand(),
+			datacmd.DatasetCommand(),
+			datacmd.SampleCommand(),
+			reviewcmd.Command(),
+			datacmd.ImportCommand(),
+			datacmd.TagCommand(),
+		}},
+		{"Operate", []*cli.Command{
+			servercmd.ServeCommand(),
+			worker.Command(),
+			fleetcmd.WorkerCommand(),
+			fleetcmd.StatusCommand(),
+			budgetcmd.BudgetCommand(),
+			budgetcmd.WebhookCommand(),
+			fleetcmd.FleetCommand(),
+			servercmd.ClusterCommand(),
+			accesscmd.LoginCommand(),
+			accesscmd.LogoutCommand(),
+			accesscmd.TokenCommand(),
+			accesscmd.OwnerCommand(),
+			servercmd.LakeCommand(),
+			servercmd.OperationCommand(),
+			completionCommand(),
+			versionCommand(),
+		}},
+	}
+}
+
+// groupedHelpTemplate returns the library's help template with the commands listed by group. The library's
+// own categories are sorted alphabetically and indent commands further, which breaks scripts that read the help.
+func groupedHelpTemplate(groups []CommandGroup) string {
+	var sections []string
+	for _, g := range groups {
+		section := "\n  " + g.Title + ":"
+		for _, c := range g.Commands {
+			section += fmt.Sprintf("\n   %-12s %s", c.Name, c.Usage)
+		}
+		sections = append(sections, section)
+	}
+	return strings.Replace(cli.AppHelpTemplate, `{{template "visibleCommandCategoryTemplate" .}}`, strings.Join(sections, "\n"), 1)
+}
+
+// Run executes a command line and returns the exit code.
+func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	app := NewApp(stdin, stdout, stderr)
+	args, err := reorderArgs(app, args)
+	if err == nil {
+		err = app.RunContext(ctx, args)
+	}
+	return cmdutil.ExitCode(ctx, err, app.ErrWriter)
+}
+
+// NewApp returns the root command with all subcommands.
+func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
+	groups := CommandGroups()
+	app := &cli.App{
+		Name:  "hone",
+		Usage: "generate the synthetic data that a model needs next (active learning)",
+		Description: "Start with `hone init DIR` and `hone run DIR`.\nOther commands find the server through --server or HONE_SERVER.\n" +
+			"For help on a command, run: hone help COMMAND\n\n" +
+			"Results go to stdout, in the format set by --output; progress and notes go to stderr.\n" +
+			"Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 conflict,\n" +
+			"6 server unavailable, 130 interrupted.",
+		CustomAppHelpTemplate: groupedHelpTemplate(groups),
+		Flags:                 append(CommonFlags(), &cli.BoolFlag{Name: "version", Usage: "print the version, like hone version", DisableDefaultText: true}),
+		Reader:                stdin,
+		Writer:                stdout,
+		ErrWriter:             stderr,
+		HideVersion:           true,
+		HideHelpCommand:       true,
+		// Flag values such as commands and conditions may contain commas.
+		DisableSliceFlagSeparator: true,
+		// ExitCode handles errors, so the library must not exit.
+		ExitErrHandler: func(*cli.Context, error) {},
+		OnUsageError:   cmdutil.OnUsageError,
+		Action: func(c *cli.Context) error {
+			if c.Bool("version") {
+				return FindCommand(c.App.Commands, "version").Action(c)
+			}
+			return cli.ShowAppHelp(c)
+		},
+	}
+	for _, g := range groups {
+		app.Commands = append(app.Commands, g.Commands...)
+	}
+	for _, c := range app.Commands {
+		prepare(c, "")
+	}
+	return app
+}
+
+// offlineCommands do not contact a server. They accept --server and --stale like all commands, because those flags
+// may appear anywhere, but hide them from their help.
+var offlineCommands = []string{
+	"init", "slices", "schema", "space init", "space check", "space preview", "fleet simulate", "generator check", "gate check",
+	"tag check", "tag apply", "completion bash", "completion zsh", "completion fish", "cluster restore", "version",
+}
+
+// prepare adds the common flags and error handling to c and its subcommands. path is the path of c's parent.
+func prepare(c *cli.Command, path string) {
+	path = strings.TrimSpace(path + " " + c.Name)
+	c.OnUsageError = cmdutil.OnUsageError
+	c.HideHelpCommand = true
+	for _, sub := range c.Subcommands {
+		prepare(sub, path)
+	}
+	if len(c.Subcommands) > 0 {
+		c.Action = func(c *cli.Context) error { return cli.ShowSubcommandHelp(c) }
+		return
+	}
+	for _, f := range CommonFlags() {
+		_, has := LookupFlag(c.Flags, f.Names()[0])
+		serves := c.Name == "serve" || c.Name == "demo" || path == "run" // they are the server
+		if !has && !(serves && f.Names()[0] != "output") {
+			switch f := f.(type) {
+			case *cli.StringFlag:
+				f.Hidden = f.Name == "server" && slices.Contains(offlineCommands, path)
+			case *cli.BoolFlag: // --stale
+				f.Hidden = path == "work" || path == "gate work" || path == "worker run" || slices.Contains(offlineCommands, path)
+			}
+			c.Flags = append(c.Flags, f)
+		}
+	}
+	for _, f := range c.Flags {
+		if b, ok := f.(*cli.BoolFlag); ok {
+			b.DisableDefaultText = true // boolean flags are always off by default
+		}
+	}
+	action := c.Action
+	c.Action = func(c *cli.Context) error {
+		switch c.String("output") {
+		case cmdutil.OutputTable, cmdutil.OutputJSON, cmdutil.OutputYAML:
+			return action(c)
+		}
+		if path != "sql" {
+			return usage.Errorf("--output is table, json or yaml, not %q", c.String("output"))
+		}
+		if sqlcmd.StreamFormats[c.String("output")] == "" {
+			return usage.Errorf("--output is table, json, yaml, csv, ndjson, parquet or arrow, not %q", c.String("output"))
+		}
+		return action(c)
+	}
+}
+
+// CommonFlags returns the flags that every command accepts, at any position.
+func CommonFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "server", Usage: "the server's `URL`; for a cluster, the nodes' URLs, comma-separated", Value: api.DefaultServer, EnvVars: []string{"HONE_SERVER"}},
+		&cli.BoolFlag{Name: "stale", Usage: "allow stale reads: any node may respond, even if it lags behind the leader"},
+		cmdutil.OutputFlag(),
+	}
+}

@@ -1,0 +1,281 @@
+package importer
+
+import (
+	"archive/tar"
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/cli/asset/inspect"
+	"hone/cli/asset/source"
+	"hone/internal/lists"
+	"hone/internal/quality/fingerprint"
+	"hone/loop"
+)
+
+// candidate is an item that has been opened.
+type candidate struct {
+	item  source.Item
+	asset loop.Asset
+	// files lists the asset's files, and refers those that a model refers to, by their paths in the item's root. The
+	// asset names them relative to the directory base, and has them with the edits applied.
+	files, refers []string
+	base          string
+	edits         map[string][]inspect.Edit
+	thumbnail     []byte
+	fingerprint   *fingerprint.Fingerprint
+	replaces      bool
+	note          string
+	// gate and reason are set if it is rejected.
+	gate, reason string
+}
+
+func (c *candidate) reject(gate string, err error) *candidate {
+	if invalid, ok := errors.AsType[*loop.Error](err); ok {
+		err = &loop.Error{Problem: invalid.Problem, Remedy: invalid.Remedy}
+	}
+	c.gate, c.reason = gate, err.Error()
+	return c
+}
+
+// read opens, measures and hashes the item. It returns the extent of a model, and -1 for anything else.
+func (c *candidate) read() (extent float64, err error) {
+	root, err := os.OpenRoot(c.item.Root)
+	if err != nil {
+		return 0, err
+	}
+	defer root.Close()
+	a, extent := &c.asset, -1.0
+	c.base = path.Dir(c.item.Path)
+	switch info, err := root.Stat(c.item.Path); {
+	case err != nil:
+		return 0, fmt.Errorf("it is no file within %s: %w", c.item.Root, errors.Unwrap(err))
+	case info.IsDir():
+		if err := c.readDirectory(root.FS()); err != nil {
+			return 0, err
+		}
+	case !info.Mode().IsRegular():
+		return 0, errors.New("it is not a plain file")
+	default:
+		report, err := inspect.Open(root.FS(), c.item.Path)
+		if report != nil { // the textures of a rejected model are no assets either
+			c.refers = report.Refers
+		}
+		if err != nil {
+			return 0, err
+		}
+		c.edits, c.files, c.thumbnail, c.fingerprint = report.Edits, append([]string{c.item.Path}, report.Refers...), report.Thumbnail, report.Fingerprint
+		if a.Kind, a.Format = cmp.Or(a.Kind, report.Kind), report.Format; report.Kind == "model" {
+			extent = report.Extent
+		}
+		c.note = report.Note
+		for key, value := range report.Attributes {
+			a.Attributes[key] = cmp.Or(a.Attributes[key], value)
+		}
+		if c.fingerprint != nil {
+			a.Fingerprint = c.fingerprint.Encode()
+		}
+		if file, err := root.Open(c.item.Path); err == nil {
+			if err := errors.Join(source.Verify(file, c.item.Told.Digest), file.Close()); err != nil {
+				return 0, err
+			}
+		}
+	}
+	if a.Kind == "" {
+		return 0, errors.New("its format is unknown: --kind, or a column kind, imports it unopened")
+	}
+	for _, name := range c.files {
+		for c.base != "." && !strings.HasPrefix(name, c.base+"/") {
+			c.base = path.Dir(c.base)
+		}
+	}
+	a.File, a.Files = strings.TrimPrefix(c.item.Path, c.base+"/"), len(c.files)
+	if err := c.sum(); err != nil {
+		return 0, err
+	}
+	return extent, a.Validate()
+}
+
+// sum sets the size and digest of the content.
+func (c *candidate) sum() error {
+	sum := &countingHash{Hash: sha256.New()}
+	err := c.writeContent(sum)
+	c.asset.Bytes, c.asset.Digest = sum.n, loop.Digest(sum.Sum(nil))
+	return err
+}
+
+// readDirectory makes one asset of a directory, such as a checkpoint with its configuration. Each file of a known
+// format other than text must open.
+func (c *candidate) readDirectory(root fs.FS) error {
+	folder, _ := fs.Sub(root, c.item.Path) // the path is valid
+	c.edits = map[string][]inspect.Edit{}
+	err := fs.WalkDir(root, c.item.Path, func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case err == nil && strings.HasPrefix(d.Name(), ".") && d.IsDir():
+			return fs.SkipDir
+		case err != nil || d.IsDir() || strings.HasPrefix(d.Name(), "."):
+			return err
+		case len(c.files) == loop.MaxAssetFiles || !loop.ValidAssetPath(name):
+			return fmt.Errorf("it has more than %d files, or one with an unusable name", loop.MaxAssetFiles)
+		}
+		if info, err := fs.Stat(root, name); err != nil || !info.Mode().IsRegular() {
+			return fmt.Errorf("%s is not a plain file within the folder", name)
+		}
+		if c.files = append(c.files, name); inspect.Kind(name) == "" || inspect.Kind(name) == "text" {
+			return nil
+		}
+		report, err := inspect.Open(folder, strings.TrimPrefix(name, c.item.Path+"/"))
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		for edited, edits := range report.Edits {
+			c.edits[path.Join(c.item.Path, edited)] = edits
+		}
+		if report.Kind == "checkpoint" {
+			c.asset.Kind = cmp.Or(c.asset.Kind, report.Kind)
+		}
+		return nil
+	})
+	if err == nil && len(c.files) < 2 {
+		err = errors.New("it is a directory with fewer than two files: name the file itself")
+	}
+	c.asset.Format = "directory"
+	return err
+}
+
+// countingHash counts the bytes that it hashes.
+type countingHash struct {
+	hash.Hash
+	n int64
+}
+
+func (h *countingHash) Write(p []byte) (int, error) {
+	h.n += int64(len(p))
+	return h.Hash.Write(p)
+}
+
+// writeContent writes the asset's file, or a tar of its files that depends only on their names and bytes.
+func (c *candidate) writeContent(w io.Writer) error {
+	root, err := os.OpenRoot(c.item.Root)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	archive := tar.NewWriter(w)
+	add := func(name string) error {
+		file, err := root.Open(name)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		info, err := file.Stat()
+		if err != nil {
+			return err
+		}
+		var pieces []io.Reader
+		to, size, done := w, info.Size(), int64(0)
+		for _, e := range c.edits[name] {
+			pieces = append(pieces, io.NewSectionReader(file, done, e.From-done), strings.NewReader(e.Text))
+			size, done = size+int64(len(e.Text))-(e.To-e.From), e.To
+		}
+		if len(c.files) > 1 {
+			to, err = archive, archive.WriteHeader(&tar.Header{Name: strings.TrimPrefix(name, c.base+"/"), Size: size, Mode: 0o644})
+		}
+		if err == nil {
+			_, err = io.Copy(to, io.MultiReader(append(pieces, io.NewSectionReader(file, done, info.Size()-done))...))
+		}
+		return err
+	}
+	for _, name := range c.files {
+		if err := add(name); err != nil {
+			return err
+		}
+	}
+	if len(c.files) == 1 {
+		return nil
+	}
+	return archive.Close()
+}
+
+// batchBytes is the size at which a batch is uploaded. A larger asset has a batch of its own.
+const batchBytes = 64 << 20
+
+// batch holds the candidates of one upload.
+type batch struct {
+	candidates []*candidate
+	bytes      int64
+}
+
+func (b *batch) fits(c *candidate) bool {
+	return len(b.candidates) < api.MaxAssetBatch && b.bytes+c.asset.Bytes <= batchBytes
+}
+
+func (b *batch) add(c *candidate) {
+	b.candidates = append(b.candidates, c)
+	b.bytes += c.asset.Bytes
+}
+
+// upload writes the batch to a temporary file, so that the client can send it again, and posts it.
+func (b *batch) upload(ctx context.Context, client *api.Client) error {
+	file, err := os.CreateTemp("", "hone-assets-")
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if err := os.Remove(file.Name()); err != nil { // so that not even a kill leaves it behind
+		return err
+	}
+	buffered := bufio.NewWriterSize(file, 1<<16)
+	if err := cmp.Or(b.write(buffered), buffered.Flush()); err != nil {
+		return err
+	}
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	_, err = client.ImportAssets(ctx, file)
+	return err
+}
+
+func (b *batch) write(w io.Writer) error {
+	out := tar.NewWriter(w)
+	entry := func(name string, content []byte) error {
+		err := out.WriteHeader(&tar.Header{Name: name, Size: int64(len(content))})
+		if err == nil {
+			_, err = out.Write(content)
+		}
+		return err
+	}
+	list, err := json.Marshal(lists.Map(b.candidates, func(c *candidate) *loop.Asset { return &c.asset }))
+	if err == nil {
+		err = entry(api.AssetBatchList, list)
+	}
+	if err != nil {
+		return err
+	}
+	for i, c := range b.candidates {
+		if err := out.WriteHeader(&tar.Header{Name: strconv.Itoa(i), Size: c.asset.Bytes}); err != nil {
+			return err
+		}
+		if err := cmp.Or(c.writeContent(out), out.Flush()); err != nil {
+			return fmt.Errorf("read asset %q again, which may have changed meanwhile: %w", c.asset.Name, err)
+		}
+		if c.thumbnail != nil {
+			if err := entry(strconv.Itoa(i)+api.ThumbnailSuffix, c.thumbnail); err != nil {
+				return err
+			}
+		}
+	}
+	return out.Close()
+}

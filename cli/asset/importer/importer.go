@@ -1,0 +1,311 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"runtime"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"hone/api"
+	"hone/cli/asset/inspect"
+	"hone/cli/asset/source"
+	"hone/internal/license"
+	"hone/internal/lists"
+	"hone/internal/quality/fingerprint"
+	"hone/loop"
+)
+
+// Options configure an import.
+type Options struct {
+	Client     *api.Client
+	Downloader *source.Downloader
+	// Defaults has the kind, source, licence and attribution of items without their own, and tags and attributes for
+	// all. Its Name is a prefix of every name.
+	Defaults loop.Asset
+	// Allowed, unless empty, lists the licences that assets may have.
+	Allowed []string
+	// MinExtent and MaxExtent bound the longest side of a model, in metres.
+	MinExtent, MaxExtent float64
+	// KeepSimilar accepts near duplicates of images and texts.
+	KeepSimilar bool
+	// DryRun uploads nothing.
+	DryRun bool
+	// Progress, if set, is called with the number of finished items.
+	Progress func(items int)
+}
+
+// The gates of assets.
+const (
+	GateOpens     = "opens"
+	GateLicense   = "license"
+	GateScale     = "scale"
+	GateDuplicate = "duplicate"
+)
+
+// Rejection is an item that a gate rejected.
+type Rejection struct {
+	Name   string `json:"name"`
+	Gate   string `json:"gate"`
+	Reason string `json:"reason"`
+}
+
+// Result counts the items of an import.
+type Result struct {
+	// Imported includes Replaced, the assets that took the place of another with their name.
+	Imported  int         `json:"imported"`
+	Replaced  int         `json:"replaced"`
+	Unchanged int         `json:"unchanged"`
+	Bytes     int64       `json:"bytes"`
+	Rejected  []Rejection `json:"rejected"`
+	// Notes name the imported assets that were not decoded in full, and say why.
+	Notes []string `json:"notes,omitempty"`
+	// Parts holds the paths of the files that belong to models.
+	Parts map[string]bool `json:"-"`
+}
+
+// importer is one import.
+type importer struct {
+	o   *Options
+	out Result
+	// catalogue holds the assets by name, and named the name of each content, including those of this import.
+	catalogue map[string]loop.Asset
+	named     map[loop.Digest]string
+	withdrawn map[loop.Digest]bool
+	// similar holds fingerprints, whose IDs index names.
+	similar fingerprint.Index
+	names   []string
+	seen    map[string]bool
+	batch   batch
+}
+
+// chunk is how many items are opened between two comparisons; downloads is how many are fetched at a time.
+const (
+	chunk     = 64
+	downloads = 4
+)
+
+// Import imports items. After an error, the result counts what was imported before it.
+func Import(ctx context.Context, items []source.Item, o *Options) (Result, error) {
+	x := &importer{o: o, out: Result{Rejected: []Rejection{}, Parts: map[string]bool{}}, catalogue: map[string]loop.Asset{},
+		named: map[loop.Digest]string{}, withdrawn: map[loop.Digest]bool{}, seen: map[string]bool{}}
+	if err := x.load(ctx); err != nil {
+		return x.out, err
+	}
+	// Models come first: the files that they refer to are no assets of their own.
+	models := lists.Filter(items, func(item source.Item) bool { return inspect.Kind(item.Path) == "model" })
+	others := lists.Filter(items, func(item source.Item) bool { return inspect.Kind(item.Path) != "model" })
+	done := 0
+	for _, group := range [][]source.Item{models, others} {
+		for some := range slices.Chunk(group, chunk) {
+			if err := x.importSome(ctx, some); err != nil {
+				return x.out, err
+			}
+			if done += len(some); o.Progress != nil {
+				o.Progress(done)
+			}
+		}
+	}
+	err := x.flush(ctx)
+	return x.out, err
+}
+
+// load reads the catalogue.
+func (x *importer) load(ctx context.Context) error {
+	status, err := x.o.Client.Status(ctx)
+	if err != nil {
+		return err
+	}
+	withdrawals, err := x.o.Client.AssetWithdrawals(ctx, 0)
+	if err != nil {
+		return err
+	}
+	for _, w := range withdrawals.Withdrawals {
+		for _, d := range w.Digests {
+			x.withdrawn[d] = true
+		}
+	}
+	for a, err := range x.o.Client.Assets(ctx, "NOT withdrawn", 0, status.Sequence) {
+		if err != nil {
+			return fmt.Errorf("read the catalogue: %w", err)
+		}
+		x.remember(&a.Asset)
+	}
+	return nil
+}
+
+func (x *importer) remember(a *loop.Asset) {
+	if old, ok := x.catalogue[a.Name]; ok {
+		delete(x.named, old.Digest)
+	}
+	x.catalogue[a.Name], x.named[a.Digest] = *a, a.Name
+	if f, err := fingerprint.Decode(a.Fingerprint); err == nil {
+		x.similar.Add(&f, uint64(len(x.names)))
+		x.names = append(x.names, a.Name)
+	}
+}
+
+func (x *importer) importSome(ctx context.Context, items []source.Item) error {
+	opened := make([]*candidate, len(items))
+	var group errgroup.Group
+	group.SetLimit(min(runtime.GOMAXPROCS(0), 8))
+	if items[0].URL != "" {
+		group.SetLimit(downloads)
+	}
+	for i, item := range items {
+		if !item.Found || !x.out.Parts[item.Path] {
+			group.Go(func() error { opened[i] = x.open(ctx, item); return ctx.Err() })
+		}
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	for _, c := range opened {
+		if c == nil {
+			continue
+		}
+		for _, name := range c.refers {
+			x.out.Parts[name] = true
+		}
+		if !x.admit(c) {
+			c.discard()
+			continue
+		}
+		if !x.batch.fits(c) {
+			if err := x.flush(ctx); err != nil {
+				return err
+			}
+		}
+		x.batch.add(c)
+	}
+	return nil
+}
+
+// describe applies the defaults to what an item's source says.
+func (x *importer) describe(item *source.Item) loop.Asset {
+	told, defaults := &item.Told, &x.o.Defaults
+	a := loop.Asset{Name: defaults.Name + told.Name, Kind: cmp.Or(told.Kind, defaults.Kind), Source: cmp.Or(told.Source, defaults.Source),
+		License: cmp.Or(told.License, defaults.License), Attribution: cmp.Or(told.Attribution, defaults.Attribution),
+		Tags: slices.Compact(slices.Sorted(slices.Values(slices.Concat(told.Tags, defaults.Tags)))), Attributes: map[string]string{}}
+	maps.Copy(a.Attributes, defaults.Attributes)
+	maps.Copy(a.Attributes, told.Attributes)
+	return a
+}
+
+// open applies the gates that need no other item. It only reads the importer's fields.
+func (x *importer) open(ctx context.Context, item source.Item) *candidate {
+	c := &candidate{item: item, asset: x.describe(&item)}
+	a := &c.asset
+	if err := cmp.Or(item.Err, loop.ValidateAssetName(a.Name)); err != nil {
+		return c.reject(GateOpens, err)
+	}
+	var err error
+	if a.License, err = license.Normalise(a.License); err != nil {
+		return c.reject(GateLicense, err)
+	}
+	if len(x.o.Allowed) > 0 && !license.Allowed(a.License, x.o.Allowed) {
+		return c.reject(GateLicense, fmt.Errorf("its licence %s is not among --allow-license", a.License))
+	}
+	if item.URL != "" {
+		// Without a checksum, the same URL stands for the same file. A query may select the file, but is not stored.
+		old, ok := x.catalogue[a.Name]
+		if ok && (old.Digest == item.Told.Digest || item.Told.Digest.IsZero() && old.Source == item.URL) && describes(a, &old) {
+			c.asset = old
+			return c
+		}
+		if err := x.o.Downloader.Fetch(ctx, &c.item); err != nil {
+			return c.reject(GateOpens, err)
+		}
+	}
+	extent, err := c.read()
+	if err != nil {
+		return c.reject(GateOpens, err)
+	}
+	// Earlier releases stored models without edits. Such content stays the same asset, above all if it is withdrawn.
+	if unedited := *c; len(c.edits) > 0 {
+		if unedited.edits = nil; unedited.sum() == nil && (x.withdrawn[unedited.asset.Digest] || x.named[unedited.asset.Digest] != "") {
+			c = &unedited
+		}
+	}
+	if extent >= 0 && (extent < x.o.MinExtent || extent > x.o.MaxExtent) {
+		return c.reject(GateScale, fmt.Errorf("it measures %.4g m, not %g to %g (--extent): is its unit the metre?", extent, x.o.MinExtent, x.o.MaxExtent))
+	}
+	return c
+}
+
+// describes reports whether an asset has everything that told says.
+func describes(told, a *loop.Asset) bool {
+	for key, value := range told.Attributes {
+		if a.Attributes[key] != value {
+			return false
+		}
+	}
+	return cmp.Or(told.Kind, a.Kind) == a.Kind && slices.Equal(told.Tags, a.Tags) && told.Source == a.Source && told.License == a.License && told.Attribution == a.Attribution
+}
+
+// admit compares a candidate with the catalogue and the earlier items, and reports whether it must be uploaded.
+func (x *importer) admit(c *candidate) bool {
+	a := &c.asset
+	old, exists := x.catalogue[a.Name]
+	switch {
+	case c.gate != "":
+	case x.seen[a.Name]:
+		c.reject(GateOpens, errors.New("an earlier item has its name: give each its own in a column name"))
+	case x.withdrawn[a.Digest]:
+		c.reject(GateDuplicate, errors.New("its content has been withdrawn"))
+	case exists && old.Digest == a.Digest:
+		if describes(a, &old) && len(a.Attributes) == len(old.Attributes) && a.File == old.File {
+			x.seen[a.Name] = true
+			x.out.Unchanged++
+			return false
+		}
+	case x.named[a.Digest] != "":
+		c.reject(GateDuplicate, fmt.Errorf("it is a copy of %s", x.named[a.Digest]))
+	case c.fingerprint != nil && !x.o.KeepSimilar:
+		if m := x.similar.Search(c.fingerprint); m.Found && x.names[m.ID] != a.Name {
+			c.reject(GateDuplicate, fmt.Errorf("it is a near duplicate of %s (--keep-similar accepts it)", x.names[m.ID]))
+		}
+	}
+	if c.gate != "" {
+		x.out.Rejected = append(x.out.Rejected, Rejection{a.Name, c.gate, c.reason})
+		return false
+	}
+	if c.note != "" {
+		x.out.Notes = append(x.out.Notes, a.Name+": "+c.note)
+	}
+	c.replaces, x.seen[a.Name] = exists, true
+	x.remember(a)
+	return true
+}
+
+// flush uploads the batch.
+func (x *importer) flush(ctx context.Context) error {
+	if len(x.batch.candidates) > 0 && !x.o.DryRun {
+		if err := x.batch.upload(ctx, x.o.Client); err != nil {
+			return err
+		}
+	}
+	for _, c := range x.batch.candidates {
+		if x.out.Imported++; c.replaces {
+			x.out.Replaced++
+		}
+		if !x.o.DryRun {
+			c.discard()
+		}
+	}
+	x.out.Bytes += x.batch.bytes
+	x.batch = batch{}
+	return nil
+}
+
+// discard removes the candidate's download, if it has one. A failure only wastes space.
+func (c *candidate) discard() {
+	if c.item.URL != "" && c.item.Root != "" {
+		_ = os.RemoveAll(c.item.Root)
+	}
+}

@@ -1,0 +1,180 @@
+package assetcmd
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+// Command returns `hone asset`.
+func Command() *cli.Command {
+	return &cli.Command{
+		Name:  "asset",
+		Usage: "manage the models, images and documents that generators use",
+		Description: `A factor of a space draws assets by a query, and the generator gets their local paths; see docs/assets.md.
+
+Example:
+   hone asset import ./models --license CC0-1.0`,
+		Subcommands: []*cli.Command{importCommand(), listCommand(), rankCommand(), withdrawCommand()},
+	}
+}
+
+const whereUsage = "select assets by an SQL `CONDITION` on the table assets"
+
+func listCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "list",
+		Usage:       "list assets",
+		Description: "Example:\n   hone asset list --where \"kind = 'model' AND attributes['material'] = 'glass'\"",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "where", Usage: whereUsage, DefaultText: "all"},
+			&cli.UintFlag{Name: "limit", Value: 100, Usage: "list at most `N` assets; 0 lists all"},
+		},
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			client := cmdutil.NewClient(c)
+			status, err := client.Status(c.Context)
+			if err != nil {
+				return err
+			}
+			where, limit := "true", int(min(c.Uint("limit"), 1<<30))
+			if c.IsSet("where") {
+				where = c.String("where")
+			}
+			all := []api.CatalogueAsset{}
+			for a, err := range client.Assets(c.Context, where, limit+min(limit, 1), status.Sequence) {
+				if err != nil {
+					return err
+				}
+				if len(all) == limit && limit > 0 {
+					defer fmt.Fprintln(c.App.ErrWriter, "There are more; --limit 0 lists all.")
+					break
+				}
+				a.Fingerprint = nil
+				all = append(all, a)
+			}
+			return cmdutil.Show(c, all, func(w io.Writer) { writeAssets(w, all) })
+		}),
+	}
+}
+
+func writeAssets(w io.Writer, all []api.CatalogueAsset) {
+	if len(all) == 0 {
+		fmt.Fprintln(w, "no assets")
+		return
+	}
+	var rows [][]string
+	for _, a := range all {
+		words := slices.Clone(a.Tags)
+		for _, name := range slices.Sorted(maps.Keys(a.Attributes)) {
+			words = append(words, name+"="+a.Attributes[name])
+		}
+		if a.Withdrawn {
+			a.Name += " (withdrawn)"
+		}
+		rows = append(rows, []string{humanize.Printable(a.Name), a.Kind, humanize.Size(a.Bytes), a.License, humanize.Printable(strings.Join(words, " "))})
+	}
+	cmdutil.WriteTable(w, []string{"asset", "kind", "size", "licence", "tags and attributes"}, rows)
+}
+
+func withdrawCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "withdraw",
+		Usage:     "stop using assets, and name or withdraw their samples",
+		ArgsUsage: "[NAME|DIGEST]...",
+		Description: `New versions of spaces leave the assets out, and running campaigns draw others with the same levels.
+A name stands for every content that it has had. A withdrawal is final.
+With --samples, campaigns also replace every sample that contains the assets; published versions keep
+their bytes, and carry an advisory. With --delete, the assets can no longer be downloaded, and hone lake gc
+removes their files and thumbnails from the lake.
+
+Examples:
+   hone asset withdraw bottles/green --dry-run
+   hone asset withdraw --where "license = 'CC-BY-NC-4.0'" --samples --reason "not for commercial use"`,
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "where", Usage: whereUsage + ", including replaced ones"},
+			&cli.BoolFlag{Name: "samples", Usage: "also withdraw every sample that contains one of the assets"},
+			&cli.BoolFlag{Name: "delete", Usage: "also delete the assets' files and thumbnails; needs --reason"},
+			&cli.BoolFlag{Name: "dry-run", Usage: "only name the samples"},
+		}, cmdutil.AuditFlags()...),
+		Action: func(c *cli.Context) error {
+			if c.IsSet("where") == (c.NArg() > 0) {
+				return usage.Errorf("%s needs either names or --where (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+			}
+			client, progress := cmdutil.OperationClient(c)
+			digests, err := chosen(c, client)
+			if err != nil {
+				return err
+			}
+			defer progress.Close()
+			asked := api.WithdrawAssets{Digests: digests, Samples: c.Bool("samples"), Delete: c.Bool("delete"), DryRun: c.Bool("dry-run"), Steer: cmdutil.AuditInfo(c)}
+			out, err := client.WithdrawAssets(c.Context, asked)
+			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.AssetsWithdrawn) { writeWithdrawn(w, &asked, out) })
+		},
+	}
+}
+
+// chosen returns the digests of the assets that the arguments or --where select.
+func chosen(c *cli.Context, client *api.Client) (digests []loop.Digest, err error) {
+	status, err := client.Status(c.Context)
+	if err != nil {
+		return nil, err
+	}
+	missing := map[string]bool{}
+	var texts []string
+	for _, arg := range c.Args().Slice() {
+		missing[arg], texts = true, append(texts, api.SQLText(arg))
+	}
+	where := "(\n" + c.String("where") + "\n)"
+	if len(texts) > 0 {
+		where = fmt.Sprintf("name IN (%s) OR digest IN (%[1]s)", strings.Join(texts, ", "))
+	}
+	for a, err := range api.QueryRows[loop.Asset](c.Context, client, "SELECT name, digest FROM (SELECT *, digest IN (SELECT digest FROM main.asset_withdrawals) AS withdrawn FROM main.asset_versions) assets WHERE "+where+" ORDER BY digest", status.Sequence) {
+		if err != nil {
+			return nil, err
+		}
+		delete(missing, a.Name)
+		delete(missing, a.Digest.String())
+		digests = append(digests, a.Digest)
+	}
+	switch digests = slices.Compact(digests); {
+	case len(missing) > 0:
+		return nil, loop.NotFound("asset", "there is no asset %q; hone asset list shows them", slices.Min(slices.Collect(maps.Keys(missing))))
+	case len(digests) == 0:
+		return nil, loop.NotFound("--where", "no asset matches")
+	case len(digests) > loop.MaxWithdrawnAssets:
+		return nil, &loop.Error{Field: "--where", Problem: fmt.Sprintf("%d assets match; at most %d can be withdrawn at once", len(digests), loop.MaxWithdrawnAssets)}
+	}
+	return digests, nil
+}
+
+func writeWithdrawn(w io.Writer, asked *api.WithdrawAssets, out *api.AssetsWithdrawn) {
+	for _, s := range out.Named {
+		fmt.Fprintln(w, s.Name, s.Digest)
+	}
+	if left := out.Samples - int64(len(out.Named)); left > 0 {
+		fmt.Fprintf(w, "and %s more\n", humanize.Thousands(left))
+	}
+	assets, samples := cmdutil.Counted(len(asked.Digests), "asset"), cmdutil.Counted(out.Samples, "sample")
+	switch {
+	case asked.DryRun:
+		fmt.Fprintf(w, "%s in %s; nothing was withdrawn\n", assets, samples)
+	case asked.Samples:
+		fmt.Fprintf(w, "%s and %s withdrawn\n", assets, samples)
+	default:
+		fmt.Fprintf(w, "%s withdrawn; %s kept (--samples withdraws samples too)\n", assets, samples)
+	}
+	if asked.Delete && !asked.DryRun {
+		fmt.Fprintln(w, "The assets are deleted. To remove their bytes from the lake now: hone lake gc --replace-snapshots")
+	}
+	cmdutil.WriteOptional(w, "advisory on %s\n", out.Versions...)
+}

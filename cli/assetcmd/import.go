@@ -1,0 +1,243 @@
+package assetcmd
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/asset/importer"
+	"hone/cli/asset/source"
+	"hone/cli/cmdutil"
+	"hone/cli/tablefile"
+	"hone/internal/humanize"
+	"hone/internal/license"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+func importCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "import",
+		Usage:     "check assets and add them to the catalogue",
+		ArgsUsage: "FOLDER|ARCHIVE|TABLE|FILE",
+		Description: `An asset must open, have a licence and a plausible size, and be no duplicate. The others are imported
+even if some are rejected; the exit code is then 1, unless all of those are duplicates.
+A table has a column path or url, and optionally name, sha256, kind, tags, source, license and
+attribution; its other columns become attributes. This command downloads the URLs, never the server.
+Repeating an import resumes it, and updates what has changed.
+
+Examples:
+   hone asset import ./models --license CC-BY-4.0 --attribution "Scan Lab" --tag scanned
+   hone asset import downloads.csv --allow-license 'CC0-1.0,CC-BY-4.0'`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "license", Aliases: []string{"licence"}, Usage: "the SPDX `EXPRESSION` of assets without their own, such as CC0-1.0 or LicenseRef-internal"},
+			&cli.StringFlag{Name: "attribution", Usage: "the credit `TEXT` of assets without their own"},
+			&cli.StringFlag{Name: "source", Usage: "where assets without their own source came from, as `TEXT`"},
+			&cli.StringFlag{Name: "kind", Usage: "the `KIND` of assets without their own, which also admits unknown formats: " + strings.Join(loop.AssetKinds, ", "), DefaultText: "by format"},
+			&cli.StringSliceFlag{Name: "tag", Usage: "give all assets a `TAG`; repeatable"},
+			&cli.StringSliceFlag{Name: "attribute", Usage: "give all assets an attribute, as `NAME=VALUE`; repeatable"},
+			&cli.StringFlag{Name: "prefix", Usage: "begin every name with `TEXT`, such as kitchen/"},
+			&cli.StringFlag{Name: "allow-license", Usage: "reject assets without one of these comma-separated `LICENCES`, in which * matches any text", DefaultText: "any licence"},
+			&cli.StringFlag{Name: "extent", Value: "0.001..1000", Usage: "reject models whose longest side is outside this `RANGE` of metres"},
+			&cli.BoolFlag{Name: "keep-similar", Usage: "accept near duplicates of images and texts"},
+			&cli.Float64Flag{Name: "max-size", Value: 8, Usage: "give up a download after `GIB`"},
+			&cli.DurationFlag{Name: "timeout", Value: 30 * time.Minute, Usage: "give up a download after `TIME`"},
+			&cli.BoolFlag{Name: "dry-run", Usage: "check the assets, and import nothing"},
+		},
+		Action: cmdutil.OneArg("FOLDER|ARCHIVE|TABLE|FILE", runImport),
+	}
+}
+
+func importOptions(c *cli.Context) (*importer.Options, error) {
+	o := &importer.Options{Client: cmdutil.RetryingClient(c), Allowed: cmdutil.SplitList(c.String("allow-license")), KeepSimilar: c.Bool("keep-similar"), DryRun: c.Bool("dry-run"),
+		Defaults: loop.Asset{Name: c.String("prefix"), Kind: c.String("kind"), Tags: c.StringSlice("tag"), Attributes: map[string]string{},
+			Source: c.String("source"), License: c.String("license"), Attribution: c.String("attribution")}}
+	for _, pair := range c.StringSlice("attribute") {
+		name, value, ok := strings.Cut(pair, "=")
+		if !ok || name == "" {
+			return nil, usage.Errorf("--attribute is NAME=VALUE, not %q", pair)
+		}
+		o.Defaults.Attributes[name] = value
+	}
+	low, high, _ := strings.Cut(c.String("extent"), "..")
+	var errs [2]error
+	o.MinExtent, errs[0] = strconv.ParseFloat(low, 64)
+	o.MaxExtent, errs[1] = strconv.ParseFloat(high, 64)
+	switch size := c.Float64("max-size"); {
+	case errors.Join(errs[:]...) != nil || !(o.MinExtent <= o.MaxExtent):
+		return nil, usage.Errorf("--extent is LOW..HIGH in metres, such as 0.01..5, not %q", c.String("extent"))
+	case c.IsSet("kind") && !slices.Contains(loop.AssetKinds, o.Defaults.Kind):
+		return nil, usage.Errorf("--kind is one of %s, not %q", strings.Join(loop.AssetKinds, ", "), o.Defaults.Kind)
+	case !(size > 0 && size <= loop.MaxAssetBytes>>30) || c.Duration("timeout") <= 0:
+		return nil, usage.Errorf("--max-size is above 0 and at most %d, and --timeout more than 0s", loop.MaxAssetBytes>>30)
+	}
+	if c.IsSet("license") {
+		if _, err := license.Normalise(o.Defaults.License); err != nil {
+			return nil, err
+		}
+	}
+	kept, err := os.UserCacheDir()
+	if err != nil {
+		kept = os.TempDir()
+	}
+	o.Downloader = &source.Downloader{Client: http.DefaultClient, Dir: filepath.Join(kept, "hone", "downloads"),
+		MaxBytes: int64(c.Float64("max-size") * (1 << 30)), Timeout: c.Duration("timeout"), Stall: 30 * time.Second, Pause: time.Second}
+	return o, license.CheckList("--allow-license", o.Allowed)
+}
+
+func runImport(c *cli.Context, path string) error {
+	o, err := importOptions(c)
+	if err != nil {
+		return err
+	}
+	scratch, err := os.MkdirTemp("", "hone-assets-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	items, unknown, err := findItems(c, path, scratch)
+	if err != nil {
+		return err
+	}
+	if len(items) == 0 {
+		return &loop.Error{Field: path, Problem: "it has no file of a known format", Remedy: "--kind imports files of any format"}
+	}
+	bar := cmdutil.NewProgressBar(c.App.ErrWriter, "assets", int64(len(items)))
+	var received atomic.Int64
+	o.Progress = func(n int) { bar.Set(int64(n)) }
+	o.Downloader.Received = func(n int64) {
+		const every = 256 << 20
+		if now := received.Add(n); now/every > (now-n)/every {
+			bar.Note("%s downloaded", humanize.Size(now))
+		}
+	}
+	log.SetOutput(io.Discard) // the FLAC library logs a request for test files for every frame at 24 kHz
+	result, err := importer.Import(c.Context, items, o)
+	bar.Close()
+	if err != nil {
+		fmt.Fprintf(c.App.ErrWriter, "Stopped after importing %s; the same command continues.\n", cmdutil.Counted(result.Imported, "asset"))
+		return err
+	}
+	unknown = slices.DeleteFunc(unknown, func(name string) bool { return result.Parts[name] })
+	if len(unknown) > 0 {
+		fmt.Fprintf(c.App.ErrWriter, "Skipped %s of unknown formats, such as %s; --kind imports them.\n", cmdutil.Counted(len(unknown), "file"), humanize.Printable(unknown[0]))
+	}
+	if err := cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, &result, o.DryRun) }); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(result.Rejected, func(r importer.Rejection) bool { return r.Gate != importer.GateDuplicate }) {
+		return cmdutil.SilentExit(1)
+	}
+	return nil
+}
+
+// findItems lists the items at a path. It may write to scratch.
+func findItems(c *cli.Context, path, scratch string) (items []source.Item, unknown []string, err error) {
+	info, err := os.Stat(path)
+	switch {
+	case strings.Contains(path, "://"):
+		return []source.Item{source.Row("", 1, map[string]string{"url": path})}, nil, nil
+	case err != nil:
+		return nil, nil, err
+	case info.IsDir():
+	case source.IsArchive(path):
+		if err := source.Unpack(c.Context, path, scratch); err != nil {
+			return nil, nil, err
+		}
+		path = scratch
+	case slices.Contains([]string{".csv", ".tsv", ".json", ".jsonl", ".ndjson", ".parquet", ".xlsx", ".arrow"}, strings.ToLower(filepath.Ext(path))):
+		items, err = readTable(c, path, scratch)
+		return items, nil, err
+	default:
+		return []source.Item{source.Row(filepath.Dir(path), 1, map[string]string{"path": filepath.Base(path)})}, nil, nil
+	}
+	return source.Folder(path, os.DirFS(path), c.IsSet("kind"))
+}
+
+// readTable returns an item for each row.
+func readTable(c *cli.Context, path, scratch string) (items []source.Item, err error) {
+	// Only an empty cell is missing: N/A must not become the default licence, and NA may be Namibia.
+	table, err := tablefile.OpenTableFile(c.Context, path, tablefile.Reading{Keep: tablefile.MissingWords[1:]})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, table.Close()) }()
+	if table.Rows == 0 {
+		return nil, &loop.Error{Field: path, Problem: "the table has no rows", Remedy: "add a row for each asset"}
+	}
+	var names []string
+	var members []tablefile.Member
+	for _, column := range table.Columns {
+		names, members = append(names, column.Name), append(members, tablefile.Member{Name: column.Name, Column: column.Name, As: tablefile.AsWritten})
+	}
+	if !source.HasFiles(names) {
+		return nil, &loop.Error{Field: path, Problem: "the table has no column path or url", Remedy: "its columns are " + humanize.Printable(strings.Join(names, ", "))}
+	}
+	converted := filepath.Join(scratch, "rows.ndjson")
+	if _, err := table.Write(c.Context, converted, members); err != nil {
+		return nil, err
+	}
+	rows, err := os.Open(converted)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for values, err := range api.DecodeLines[map[string]json.RawMessage](rows) {
+		if err != nil {
+			return nil, err
+		}
+		row := make(map[string]string, len(values))
+		for name, value := range values {
+			var text string // stays empty for null
+			if json.Unmarshal(value, &text) != nil {
+				text = string(value)
+			}
+			// In these columns, such a word can only mean that there is no value.
+			if !slices.Contains([]string{"url", "sha256", "kind"}, strings.ToLower(name)) || !slices.Contains(tablefile.MissingWords, text) {
+				row[name] = text
+			}
+		}
+		items = append(items, source.Row(filepath.Dir(path), len(items)+1, row))
+	}
+	return items, nil
+}
+
+// shownRejections bounds the rejections that are printed for each gate.
+const shownRejections = 20
+
+func writeResult(w io.Writer, r *importer.Result, dryRun bool) {
+	shown := map[string]int{}
+	for _, rejected := range r.Rejected {
+		switch shown[rejected.Gate]++; {
+		case shown[rejected.Gate] <= shownRejections:
+			fmt.Fprintf(w, "rejected %s (%s): %s\n", humanize.Printable(rejected.Name), rejected.Gate, humanize.Printable(rejected.Reason))
+		case shown[rejected.Gate] == shownRejections+1:
+			fmt.Fprintf(w, "rejected more (%s): --output json lists all\n", rejected.Gate)
+		}
+	}
+	for _, note := range r.Notes {
+		fmt.Fprintf(w, "note on %s\n", humanize.Printable(note))
+	}
+	verb := "imported"
+	if dryRun {
+		verb = "would be imported"
+	}
+	fmt.Fprintf(w, "%s %s (%s)", cmdutil.Counted(r.Imported, "asset"), verb, humanize.Size(r.Bytes))
+	if r.Replaced > 0 {
+		fmt.Fprintf(w, ", %s of them in place of earlier ones with their names", humanize.Thousands(r.Replaced))
+	}
+	fmt.Fprintf(w, ", %s unchanged, %s rejected\n", humanize.Thousands(r.Unchanged), humanize.Thousands(len(r.Rejected)))
+}

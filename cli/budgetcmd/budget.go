@@ -1,0 +1,140 @@
+package budgetcmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+)
+
+// BudgetCommand returns `hone budget`.
+func BudgetCommand() *cli.Command {
+	owner := func() cli.Flag {
+		return &cli.StringFlag{Name: "owner", Usage: "the `OWNER` of the campaigns that the budget limits", DefaultText: "the whole installation"}
+	}
+	return &cli.Command{
+		Name:  "budget",
+		Usage: "limit and report spending by owner",
+		Subcommands: []*cli.Command{
+			{
+				Name:      "set",
+				Usage:     "create or change the budget of an owner or of the installation",
+				ArgsUsage: "AMOUNT",
+				Flags: append([]cli.Flag{owner(),
+					&cli.StringFlag{Name: "per", Usage: "the `PERIOD` of the amount: month or year", DefaultText: "unchanged"},
+					&cli.StringFlag{Name: "currency", Usage: "the `CURRENCY`, such as USD", DefaultText: "that of the existing budgets"},
+					&cli.Float64Flag{Name: "gpu-hour", Usage: "the minimum `PRICE` of new campaigns; with 0, those without a price are refused", DefaultText: "unchanged"},
+				}, cmdutil.AuditFlags()...),
+				Description: `Periods are calendar months or years in UTC, and what was spent earlier in the period counts. A
+campaign that would exceed a budget is refused or paused.
+
+Examples:
+   hone budget set 2000000 --per year --currency USD --gpu-hour 2.50
+   hone budget set 40000 --per month --owner perception`,
+				Action: cmdutil.OneArg("AMOUNT", setBudget),
+			},
+			{
+				Name:        "list",
+				Usage:       "list the budgets, with what is spent, reserved and forecast",
+				Description: "Example:\n   hone budget list",
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
+					list, err := cmdutil.NewClient(c).Budgets(c.Context)
+					return cmdutil.ShowResult(c, list, err, writeBudgets)
+				}),
+			},
+			{
+				Name:        "delete",
+				Usage:       "remove a budget; the record of what was spent stays",
+				Flags:       []cli.Flag{owner()},
+				Description: "Example:\n   hone budget delete --owner perception",
+				Action:      cmdutil.NoArgs(deleteBudget),
+			},
+			reportCommand(),
+		},
+	}
+}
+
+// decimal matches an amount with up to six decimals, and optional separators of thousands.
+var decimal = regexp.MustCompile(`^(\d{1,13}|[1-9]\d{0,2}(?:[,_]\d{3}){1,4})(?:\.(\d{1,6}))?$`)
+
+// parseAmount reads an amount exactly.
+func parseAmount(text string) (api.Micros, error) {
+	if parts := decimal.FindStringSubmatch(text); parts != nil {
+		digits := strings.NewReplacer(",", "", "_", "").Replace(parts[1]) + (parts[2] + "000000")[:6]
+		if micros, err := strconv.ParseUint(digits, 10, 64); err == nil && micros > 0 && micros <= 1e18 {
+			return api.Micros(micros), nil
+		}
+	}
+	return 0, usage.Errorf("%q is not an amount above 0 and up to 10^12, such as 40000 or 12.50", text)
+}
+
+func setBudget(c *cli.Context, amount string) (err error) {
+	terms := api.BudgetTerms{Owner: strings.TrimSpace(c.String("owner")), Per: c.String("per"), Currency: c.String("currency"), GPUHour: c.Float64("gpu-hour")}
+	if terms.Limit, err = parseAmount(amount); err != nil {
+		return err
+	}
+	client := cmdutil.NewClient(c)
+	list, err := client.Budgets(c.Context)
+	if err != nil {
+		return err
+	}
+	for _, old := range list.Budgets {
+		if terms.Currency = cmp.Or(terms.Currency, old.Currency); old.Owner != terms.Owner {
+			continue
+		}
+		if terms.Per = cmp.Or(terms.Per, old.Per); !c.IsSet("gpu-hour") {
+			terms.GPUHour = old.GPUHour
+		}
+	}
+	switch {
+	case terms.Per != api.PerMonth && terms.Per != api.PerYear:
+		return usage.Errorf("the budget needs --per month or --per year")
+	case terms.Currency == "":
+		return usage.Errorf("the first budget needs --currency, such as USD")
+	}
+	list, err = client.SetBudget(c.Context, api.SetBudget{BudgetTerms: terms, Steer: cmdutil.AuditInfo(c)})
+	return cmdutil.ShowResult(c, list, err, writeBudgets)
+}
+
+func deleteBudget(c *cli.Context) error {
+	client, owner := cmdutil.NewClient(c), c.String("owner")
+	list, err := client.Budgets(c.Context)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(list.Budgets, func(b api.Budget) bool { return b.Owner == owner }) {
+		return fmt.Errorf("%s has no budget (hone budget list)", humanize.Printable(cmp.Or(owner, "the installation")))
+	}
+	list, err = client.DeleteBudget(c.Context, owner)
+	return cmdutil.ShowResult(c, list, err, writeBudgets)
+}
+
+// digits formats an amount for a numeric column.
+func digits(m api.Micros) string { return strings.ReplaceAll(m.In(""), ",", "") }
+
+func writeBudgets(w io.Writer, list *api.BudgetList) {
+	if len(list.Budgets) == 0 {
+		fmt.Fprintln(w, "no budget is set")
+		return
+	}
+	var rows [][]string
+	var uncounted []string
+	for _, b := range list.Budgets {
+		rows = append(rows, []string{cmp.Or(b.Owner, "(installation)"), b.Period, digits(b.Limit), digits(b.Spent), digits(b.Reserved), digits(b.Available), digits(b.Forecast), b.Currency})
+		uncounted = append(uncounted, b.Uncounted...)
+	}
+	cmdutil.WriteTable(w, []string{"OWNER", "PERIOD", "LIMIT", "SPENT", "RESERVED", "AVAILABLE", "FORECAST", "CURRENCY"}, rows)
+	if slices.Sort(uncounted); len(uncounted) > 0 {
+		fmt.Fprintf(w, "\nRunning but not counted, for lack of a price in %s: %s\n", list.Budgets[0].Currency, strings.Join(slices.Compact(uncounted), ", "))
+	}
+}

@@ -1,0 +1,66 @@
+package budgetcmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+)
+
+func reportCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "report",
+		Usage: "report cost by owner, campaign, slice and cause",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "period", Usage: "the `PERIOD`: a month (2027-03), a year (2027) or all", DefaultText: "this month"},
+			&cli.StringFlag{Name: "by", Usage: "group by these `DIMENSIONS`: owner, campaign, slice, cause", Value: "owner,campaign"},
+			&cli.StringFlag{Name: "owner", Usage: "report only on the campaigns of this `OWNER`"},
+			&cli.StringFlag{Name: "campaign", Usage: "report only on this `CAMPAIGN`"},
+		},
+		Description: `The rows sum to the total exactly. The report needs no budget; campaigns without a price show only
+their generator time.
+
+Example:
+   hone budget report --period 2027 --by owner,cause`,
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			r, err := cmdutil.NewClient(c).Costs(c.Context, api.CostQuery{Period: c.String("period"), By: strings.Join(cmdutil.SplitList(c.String("by")), ","),
+				Owner: c.String("owner"), Campaign: c.String("campaign")})
+			return cmdutil.ShowResult(c, r, err, writeReport)
+		}),
+	}
+}
+
+// writeReport prints all digits of times and amounts, so that the printed rows also sum to the total.
+func writeReport(w io.Writer, r *api.CostReport) {
+	if len(r.Rows) == 0 {
+		fmt.Fprintf(w, "nothing was spent in the period %s by the campaigns that you may see\n", r.Period)
+		return
+	}
+	var rows [][]string
+	add := func(labels []string, of *api.CostRow) {
+		cost := fmt.Sprintf("%d.%06d", of.Cost/1e6, of.Cost%1e6)
+		if of.Cost == 0 && of.Currency == "" {
+			cost = "" // it has no price
+		}
+		rows = append(rows, append(labels, fmt.Sprintf("%d.%03d", of.Millis/1000, of.Millis%1000), cost, of.Currency))
+	}
+	for i := range r.Rows {
+		row := &r.Rows[i]
+		var labels []string
+		for _, by := range r.By {
+			labels = append(labels, cmp.Or(map[string]string{api.ByOwner: row.Owner, api.ByCampaign: row.Campaign, api.BySlice: row.Slice, api.ByCause: row.Cause}[by], "(none)"))
+		}
+		add(labels, row)
+	}
+	for i := range r.Totals {
+		labels := make([]string, len(r.By))
+		labels[0] = "total, " + r.Period
+		add(labels, &r.Totals[i])
+	}
+	cmdutil.WriteTable(w, append(strings.Fields(strings.ToUpper(strings.Join(r.By, " "))), "SECONDS", "COST", "CURRENCY"), rows)
+}

@@ -1,0 +1,127 @@
+package budgetcmd
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+)
+
+// WebhookCommand returns `hone webhook`.
+func WebhookCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "webhook",
+		Usage: "announce what needs a person to a chat tool",
+		Subcommands: []*cli.Command{
+			{
+				Name:      "set",
+				Usage:     "create or replace a webhook",
+				ArgsUsage: "NAME URL|-",
+				Flags: []cli.Flag{
+					&cli.StringFlag{Name: "format", Usage: "the `FORMAT` of messages: json, slack, discord, teams or google-chat", Value: api.WebhookJSON},
+					&cli.StringFlag{Name: "owner", Usage: "announce only what concerns this `OWNER`"},
+				},
+				Description: `With -, the URL is read from standard input, which keeps it out of the shell's history. Messages are
+signed with the secret in HONE_WEBHOOK_SECRET, or else with a new one, which is printed once.
+
+Example:
+   hone webhook set team - --format slack < url.txt`,
+				Action: cmdutil.TwoArgs("NAME", "URL", setWebhook),
+			},
+			{
+				Name:        "list",
+				Usage:       "list the webhooks and their failures",
+				Description: "Example:\n   hone webhook list",
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
+					list, err := cmdutil.NewClient(c).Webhooks(c.Context)
+					return cmdutil.ShowResult(c, list, err, writeWebhooks)
+				}),
+			},
+			{
+				Name:        "test",
+				Usage:       "have the leader send a test message",
+				ArgsUsage:   "NAME",
+				Description: "Example:\n   hone webhook test team",
+				Action:      cmdutil.OneArg("NAME", testWebhook),
+			},
+			{
+				Name:        "delete",
+				Usage:       "remove a webhook",
+				ArgsUsage:   "NAME",
+				Description: "Example:\n   hone webhook delete team",
+				Action:      cmdutil.OneArg("NAME", deleteWebhook),
+			},
+		},
+	}
+}
+
+func setWebhook(c *cli.Context, name, url string) (err error) {
+	put := api.PutWebhook{URL: url, Secret: os.Getenv("HONE_WEBHOOK_SECRET"), Format: c.String("format"), Owner: c.String("owner")}
+	if put.URL == "-" {
+		text, err := cmdutil.ReadDocument(c, "-")
+		if err != nil {
+			return err
+		}
+		put.URL = strings.TrimSpace(string(text))
+	}
+	var shown struct {
+		api.Webhook
+		Secret string `json:"secret,omitempty"`
+	}
+	if put.Secret == "" {
+		key := make([]byte, 32)
+		_, _ = rand.Read(key) // it never fails
+		put.Secret = "whsec_" + base64.StdEncoding.EncodeToString(key)
+		shown.Secret = put.Secret
+	}
+	if shown.Webhook, err = cmdutil.NewClient(c).PutWebhook(c.Context, name, put); err != nil {
+		return err
+	}
+	return cmdutil.Show(c, shown, func(w io.Writer) {
+		fmt.Fprintf(w, "webhook %s is set; try it: hone webhook test %[1]s\n", shown.Name)
+		cmdutil.WriteOptional(w, "its signing secret, which is not shown again: %s\n", shown.Secret)
+	})
+}
+
+func testWebhook(c *cli.Context, name string) error {
+	hook, err := cmdutil.NewClient(c).TestWebhook(c.Context, name)
+	if err != nil {
+		return err
+	}
+	if hook.Problem != "" {
+		return fmt.Errorf("webhook %s did not take the test message: %s", hook.Name, hook.Problem)
+	}
+	return cmdutil.Show(c, hook, func(w io.Writer) { fmt.Fprintf(w, "webhook %s acknowledged the test message\n", hook.Name) })
+}
+
+func deleteWebhook(c *cli.Context, name string) error {
+	client := cmdutil.NewClient(c)
+	list, err := client.Webhooks(c.Context)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(list.Webhooks, func(w api.Webhook) bool { return w.Name == name }) {
+		return fmt.Errorf("there is no webhook %q (hone webhook list)", name)
+	}
+	list, err = client.DeleteWebhook(c.Context, name)
+	return cmdutil.ShowResult(c, list, err, writeWebhooks)
+}
+
+func writeWebhooks(w io.Writer, list *api.WebhookList) {
+	if len(list.Webhooks) == 0 {
+		fmt.Fprintln(w, "no webhook is set")
+		return
+	}
+	cmdutil.WriteList(w, []string{"WEBHOOK", "FORMAT", "OWNER", "LAST DELIVERY", "PENDING", "PROBLEM"}, list.Webhooks, func(h api.Webhook) []string {
+		return []string{h.Name, h.Format, h.Owner, cmp.Or(cmdutil.UTC(h.Delivered), "never"), cmdutil.Digits(h.Pending), h.Problem}
+	})
+}

@@ -1,0 +1,201 @@
+package campaigncmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/deletecmd"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// CampaignCommand returns `hone campaign`.
+func CampaignCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "campaign",
+		Usage: "create, inspect and control campaigns (requests for samples)",
+		Subcommands: []*cli.Command{
+			{
+				Name:      "create",
+				Usage:     "create a campaign from a YAML or JSON file, and start it",
+				ArgsUsage: "FILE|-",
+				Description: "Submitting the same document again has no effect. A campaign pauses automatically if none of its\n" +
+					"samples pass its gates; hone gate list shows the files that each gate requires.\n\n" +
+					"Example:\n   hone campaign create examples/campaign.yaml",
+				Flags: []cli.Flag{ForceFlag()},
+				Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
+					text, err := cmdutil.ReadDocument(c, path)
+					if err != nil {
+						return err
+					}
+					return createCampaign(c, text)
+				}),
+			},
+			{
+				Name:      "show",
+				Usage:     "show a campaign and its sample counts",
+				ArgsUsage: "NAME",
+				Description: "At all times, requested = committed + abandoned + in flight + pending.\n\n" +
+					"Example:\n   hone campaign show loop --output json",
+				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+					campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+					if err != nil {
+						return err
+					}
+					forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, api.Ahead{})
+					if err != nil { // the campaign is shown all the same
+						defer fmt.Fprintf(c.App.ErrWriter, "hone: no forecast: %v\n", err)
+					}
+					return cmdutil.Show(c, cmdutil.ShownCampaign{Campaign: campaign, Generators: forecast.Generators}, func(w io.Writer) {
+						writeCampaign(w, &campaign)
+						cmdutil.WarnOfVersions(w, forecast.Generators)
+						writeOutlook(w, &forecast)
+					})
+				}),
+			},
+			campaignForecastCommand(),
+			{
+				Name:        "list",
+				Usage:       "list the campaigns",
+				Description: "Example:\n   hone campaign list",
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
+					list, err := cmdutil.NewClient(c).Campaigns(c.Context)
+					return cmdutil.ShowList(c, list, err, WriteCampaigns)
+				}),
+			},
+			steerCommand("pause", "stop deciding rounds and assigning work; units in flight finish and are counted", (*api.Client).PauseCampaign),
+			steerCommand("resume", "resume a paused campaign", (*api.Client).ResumeCampaign),
+			steerCommand("close", "end a campaign permanently; units in flight may still count, the rest is given up", (*api.Client).CloseCampaign),
+			extendCommand(),
+			gatesCommand(),
+			prioritizeCommand(),
+			deadlineCommand(),
+			adoptCommand(),
+			adoptSpaceCommand(),
+			watchCampaignCommand(),
+			deletecmd.CampaignCommand(),
+		},
+	}
+}
+
+func stagingOf(s *api.Staging) string {
+	if s == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s staged, about %s leased; the limit is %s", humanize.Size(s.Staged), humanize.Size(s.Leased), humanize.Size(s.Limit))
+}
+
+func writeCampaign(w io.Writer, c *api.Campaign) {
+	lines := []string{
+		"campaign", c.Name,
+		"state", stateSince(c),
+		"why", steeredWhy(c),
+		"waiting for", c.Waiting,
+		"staging", stagingOf(c.Staging),
+		"partial evaluation", c.Partial,
+		"proposed", proposed(c.Proposal),
+		"round", fmt.Sprintf("%d of %d", c.Round, c.Rounds) + growing(c),
+		"priority", unlessNormal(c.Priority),
+		"deadline", deadlineOf(c),
+		"ends", endOf(c.Completion),
+		"limited by", limitOf(c),
+		"space", c.Space,
+		"policy", c.Policy,
+		"canary", canaryOf(c),
+		"generator", strings.TrimSuffix(c.Generator+"@"+c.GeneratorVersion, "@"),
+		"settings", loop.Settings(c.Settings).String(),
+		"other settings", strings.Join(c.SettingsFor, "; "),
+		"holds", c.Hold,
+		"gates", strings.Join(c.Gates, ", "),
+	}
+	lines = slices.Concat(lines, cmdutil.SetupFields(c.GateSetups), cmdutil.CalibrationFields(c.GateStatus))
+	if c.FalseRejections != 0 {
+		lines = append(lines, "false rejections", fmt.Sprint(c.FalseRejections))
+	}
+	for _, reference := range c.RetiredReferences {
+		lines = append(lines, "warning", "the gates keep using a retired reference until hone campaign gates replaces it: "+reference)
+	}
+	lines = append(lines, "took", generatorTime(c))
+	if c.Cost != nil && c.Cost.Money != nil {
+		lines = append(lines, "cost", c.Cost.Text())
+	}
+	label := "used"
+	for _, u := range c.Usage {
+		lines, label = append(lines, label, fmt.Sprintf("%s %s (%s)", humanize.Thousands(u.Amount), u.Name, u.CostText())), ""
+	}
+	lines = append(lines, "owner", c.Owner, "seed", cmdutil.Digits(c.Seed))
+	label = "changed"
+	for _, a := range c.Amendments {
+		lines, label = append(lines, label, amendment(&a)), ""
+	}
+	cmdutil.WriteFields(w, append(lines, "reasons", strings.Join(c.Reasons, "; "))...)
+	if c.Steered != nil && c.Steered.Halt && c.State == api.CampaignPaused {
+		fmt.Fprintf(w, "\n%s\n", HaltRemedy(c))
+	}
+	fmt.Fprintln(w)
+	rows := [][]string{}
+	add := func(name string, n api.Counts) {
+		rows = append(rows, []string{name, cmdutil.Digits(n.Requested), cmdutil.Digits(n.Committed), cmdutil.Digits(n.Abandoned), cmdutil.Digits(n.InFlight),
+			cmdutil.Digits(n.Pending), cmdutil.Digits(n.Rejected), cmdutil.Digits(n.Replaced)})
+	}
+	if c.Samples == 0 && c.Evaluation == nil {
+		add("evaluation", c.Counts) // the campaign has no training samples
+	} else {
+		add("training", c.Counts)
+	}
+	given := c.GivenUp
+	if c.Evaluation != nil {
+		add("evaluation", *c.Evaluation)
+		given += c.Evaluation.GivenUp
+	}
+	if given > 0 {
+		defer fmt.Fprintf(w, "\n%s more had been requested when the campaign was closed, and will not be generated.\n", humanize.Thousands(given))
+	}
+	cmdutil.WriteTable(w, []string{"SAMPLES", "REQUESTED", "COMMITTED", "ABANDONED", "IN FLIGHT", "PENDING", "REJECTED", "REPLACED"}, rows)
+	fmt.Fprint(w, Endangered(c))
+}
+
+// generatorTime formats a campaign's total generator time and the part spent loading.
+func generatorTime(c *api.Campaign) string {
+	if c.Spent == 0 {
+		return ""
+	}
+	text := humanize.Seconds(c.Spent) + " of generator time"
+	if c.Loading > 0 {
+		text += ", " + humanize.Seconds(c.Loading) + " of it loading"
+	}
+	return text
+}
+
+// growing describes the growth of a campaign's rounds, if any.
+func growing(c *api.Campaign) string {
+	if c.FirstSamples == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", growing from %s samples in the first", humanize.Thousands(c.FirstSamples))
+}
+
+// WriteCampaigns prints a table with one row per campaign.
+func WriteCampaigns(w io.Writer, list []api.CampaignSummary) {
+	header := []string{"NAME", "STATE", "SPACE", "ROUND", "COMMITTED", "REQUESTED", "PRIORITY", "ENDS", "DEADLINE"}
+	cmdutil.WriteList(w, header, list, func(s api.CampaignSummary) []string {
+		completion, deadline := cmp.Or(s.Completion, new(api.Completion)), cmdutil.UTC(s.Deadline)
+		if deadline != "" && completion.Deadline != "" {
+			deadline += " " + strings.ReplaceAll(completion.Deadline, "_", " ")
+		}
+		return []string{s.Name, humanize.CampaignState(s.State, s.Halt), s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds),
+			cmdutil.Digits(s.Committed), cmdutil.Digits(s.Requested), s.Priority, cmdutil.UTC(completion.Expected), deadline}
+	}, "PRIORITY", "ENDS", "DEADLINE")
+	for _, s := range list {
+		if s.Halt != "" {
+			fmt.Fprintf(w, "\nCampaign %s is %s: %s\n", humanize.Printable(s.Name), humanize.CampaignState(s.State, s.Halt), humanize.Printable(s.Halt))
+		}
+	}
+}

@@ -1,0 +1,313 @@
+package campaigncmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/examples/shapes"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/spec"
+)
+
+// steerCommand returns the pause, resume or close command.
+func steerCommand(verb, what string, steer func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error)) *cli.Command {
+	return &cli.Command{
+		Name:      verb,
+		Usage:     what,
+		ArgsUsage: "NAME",
+		Description: fmt.Sprintf("Repeating the command has no effect.\n\n"+
+			"Example:\n   hone campaign %s loop --reason \"the GPUs are needed elsewhere\"", verb),
+		Flags: cmdutil.AuditFlags(),
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			now, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
+		}),
+	}
+}
+
+func extendCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "extend",
+		Usage:     "change a campaign's total samples, rounds or cost limit",
+		ArgsUsage: "NAME",
+		Description: "A number with a sign is relative to the current value. Later rounds share the remaining samples, and\n" +
+			"a finished campaign restarts. The totals cannot go below what past rounds have already decided. If\n" +
+			"the sample count is derived from money, future rounds are planned like the first until their actual\n" +
+			"cost is known.\n\n" +
+			"Examples:\n   hone campaign extend loop --samples +6000 --rounds +4\n   hone campaign extend loop --samples 12000 --rounds 8\n   hone campaign extend loop --money +200 --rounds +2",
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "samples", Usage: "`N` training samples in total, or +N more"},
+			&cli.StringFlag{Name: "rounds", Usage: "`N` rounds in total, or +N more"},
+			&cli.StringFlag{Name: "money", Usage: "a cost limit of `X` in total, or +X more; the campaign must have a price"},
+		}, cmdutil.AuditFlags()...),
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			if !c.IsSet("samples") && !c.IsSet("rounds") && !c.IsSet("money") {
+				return usage.Errorf("%s needs --samples, --rounds or --money (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+			}
+			now, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+			if err != nil {
+				return err
+			}
+			// Send absolute values with the expected version, which makes a retry idempotent.
+			to := api.Extend{Steer: cmdutil.AuditInfo(c), Version: now.Version}
+			samples, err := adjusted("--samples", c.String("samples"), now.Samples)
+			if err != nil {
+				return err
+			}
+			n, err := adjusted("--rounds", c.String("rounds"), uint64(now.Rounds))
+			if err != nil {
+				return err
+			}
+			rounds := int(n)
+			to.Samples, to.Rounds = &samples, &rounds
+			if text := c.String("money"); text != "" {
+				money, err := strconv.ParseFloat(text, 64)
+				if strings.HasPrefix(text, "+") {
+					money += now.Money
+				}
+				if err != nil || !(money > 0 && money <= loop.MaxMoney) {
+					return usage.Errorf("--money is an amount above 0, or one to add as in +200, not %q", text)
+				}
+				if to.Money = &money; !c.IsSet("samples") {
+					to.Samples = nil
+				}
+			}
+			now, err = cmdutil.NewClient(c).ExtendCampaign(c.Context, name, to)
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
+		}),
+	}
+}
+
+func gatesCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "gates",
+		Usage:     "change a campaign's gates, even while it runs",
+		ArgsUsage: "NAME",
+		Description: "The new gates apply to all samples that are not yet committed. hone gate list shows the available\n" +
+			"gates, their parameters and the files that each requires. A gate that is given by name only has no\n" +
+			"parameters afterwards. A dataset that is named without a version is pinned to its latest.\n\n" +
+			"Example:\n   hone campaign gates loop --gates format,visible --reason \"blank images were accepted\"",
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "gates", Usage: "the complete new list of `GATES`, " + cmdutil.GatesUsage + "; '' for none"},
+			cmdutil.FalseRejectionsFlag("unchanged"),
+		}, cmdutil.AuditFlags()...),
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			if !c.IsSet("gates") {
+				return usage.Errorf("%s needs --gates, the complete new list of gates (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+			}
+			names, setups, err := spec.ParseGates(c.String("gates"))
+			if err != nil {
+				return usage.Errorf("--%v", err)
+			}
+			change := api.ChangeGates{Gates: names, Parameters: map[string]map[string]any{}, FalseRejections: c.Float64("false-rejections"), Steer: cmdutil.AuditInfo(c)}
+			for _, setup := range api.NewGateSetups(setups) {
+				change.Parameters[setup.Gate] = setup.Parameters
+			}
+			now, err := cmdutil.NewClient(c).ChangeGates(c.Context, name, change)
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
+		}),
+	}
+}
+
+// HaltRemedy explains how to recover a campaign that was paused automatically because none of its samples pass its
+// gates.
+func HaltRemedy(c *api.Campaign) string {
+	campaign := c.Name
+	if c.Steered != nil && c.Steered.Withheld {
+		return fmt.Sprintf("To audit the version again, change the parameters of gate privacy and resume the campaign; or close it without that version:\n"+
+			"   hone campaign gates %[1]s --gates ...\n   hone campaign resume %[1]s\n   hone campaign close %[1]s", campaign)
+	}
+	if c.Steered != nil && !c.Steered.Halt {
+		return "To continue, remove the cause and resume the campaign:\n   hone campaign resume " + campaign
+	}
+	return fmt.Sprintf("To continue, fix the generator and restart its workers, or change the gates; then resume the campaign.\n"+
+		"Every sample's attempts are reset:\n   hone campaign gates %s --gates NAME,...\n   hone campaign resume %s", campaign, campaign)
+}
+
+// adjusted applies a flag value to now: N replaces it, and +N or -N changes it.
+func adjusted(flag, s string, now uint64) (uint64, error) {
+	if s == "" {
+		return now, nil
+	}
+	number, sign := s, byte(0)
+	if s[0] == '+' || s[0] == '-' {
+		number, sign = s[1:], s[0]
+	}
+	n, err := strconv.ParseUint(number, 10, 40)
+	switch {
+	case err != nil:
+		return 0, usage.Errorf("%s is a number, or a number to add as in +6000, not %q", flag, s)
+	case sign == '+':
+		return now + n, nil
+	case sign == '-' && n > now:
+		return 0, usage.Errorf("%s %s would be negative: the current value is %d", flag, s, now)
+	case sign == '-':
+		return now - n, nil
+	}
+	return n, nil
+}
+
+func watchCampaignCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "watch",
+		Usage:     "print a line whenever a campaign changes, until it ends",
+		ArgsUsage: "NAME",
+		Description: "Exits with 0 if the campaign ends as done, and with 1 if it ends as done_short or closed.\n\n" +
+			"Example:\n   hone campaign watch loop --output json",
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			if _, err := cmdutil.NewClient(c).Campaign(c.Context, name); err != nil {
+				return err
+			}
+			// Keep watching across a server restart.
+			patient := cmdutil.NewClient(c)
+			patient.Patience = watchTimeout
+			for now, err := range patient.WatchCampaign(c.Context, name) {
+				if err != nil {
+					return err
+				}
+				if err := cmdutil.Show(c, now, func(w io.Writer) { fmt.Fprintln(w, WatchLine(time.Now(), &now)) }); err != nil {
+					return err
+				}
+				if now.Ended() && now.State != api.CampaignDone {
+					return fmt.Errorf("campaign %s ended %s with %s of %s samples", now.Name, now.State, humanize.Thousands(now.Committed), humanize.Thousands(now.Requested+now.GivenUp))
+				}
+			}
+			return nil
+		}),
+	}
+}
+
+// watchTimeout is how long watch retries an unreachable server.
+const watchTimeout = time.Minute
+
+// WatchLine summarises a campaign in one line.
+func WatchLine(at time.Time, c *api.Campaign) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s  %-10s  round %d of %d  %s of %s committed", at.UTC().Format(cmdutil.ClockLayout), humanize.CampaignState(c.State, c.Halt), c.Round, c.Rounds,
+		humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
+	for _, n := range []struct {
+		what  string
+		count uint64
+	}{{"in flight", c.InFlight}, {"rejected", c.Rejected}, {"abandoned", c.Abandoned}, {"given up", c.GivenUp}} {
+		if n.count > 0 {
+			fmt.Fprintf(&b, ", %s %s", humanize.Thousands(n.count), n.what)
+		}
+	}
+	if c.Waiting != "" {
+		fmt.Fprintf(&b, "; waits for %s", c.Waiting)
+	} else if c.Halt != "" {
+		fmt.Fprintf(&b, "; %s", c.Halt)
+	}
+	return humanize.Printable(b.String())
+}
+
+// stateSince formats a campaign's state and, if a user set it, the time and author.
+func stateSince(c *api.Campaign) string {
+	s := c.Steered
+	if word := humanize.CampaignState(c.State, c.Halt); s == nil || s.To != word {
+		return word
+	}
+	return c.State + " since " + cmdutil.UTC(s.At) + humanize.Optional(" by %s", s.Author)
+}
+
+// steeredWhy returns the reason given for the campaign's state, or the stop condition that ended it early.
+func steeredWhy(c *api.Campaign) string {
+	switch n := len(c.Amendments); {
+	case c.Halt != "" && c.Waiting == "":
+		return c.Halt
+	case c.Steered != nil && c.Steered.To == c.State:
+		if c.Steered.Halt {
+			return "" // shown under "waiting for" instead
+		}
+		return c.Steered.Reason
+	case n > 0 && strings.HasPrefix(c.State, api.CampaignDone) && strings.HasPrefix(c.Amendments[n-1].Reason, "until["):
+		return c.Amendments[n-1].Reason
+	}
+	return ""
+}
+
+// amendment describes one change to a campaign.
+func amendment(a *api.Amendment) (text string) {
+	switch {
+	case a.Deadline == "none":
+		text = "deadline removed"
+	case a.Deadline != "":
+		text = "deadline set to " + cmdutil.UTC(a.Deadline)
+	case a.Priority != "":
+		text = "priority set to " + a.Priority
+	case a.Gates != "":
+		text = "gates set to " + a.Gates
+	case a.Space != "":
+		text = "target set to that of " + a.Space
+	case a.Policy != "":
+		text = "policy set to " + a.Policy
+	default:
+		text = fmt.Sprintf("total set to %s samples in %d rounds", humanize.Thousands(a.Samples), a.Rounds)
+		text += humanize.Optional(", cost limit %.2f", a.Money)
+	}
+	return text + humanize.Optional(" by %s", a.Author) + humanize.Optional(" (%s)", a.Reason)
+}
+
+// createCampaign creates a campaign and prints the next steps.
+func createCampaign(c *cli.Context, text []byte) error {
+	create := cmdutil.NewClient(c).CreateCampaign
+	if c.Bool("force") {
+		create = cmdutil.NewClient(c).ForceCampaign
+	}
+	put, err := create(c.Context, text)
+	if err := cmdutil.ShowResult(c, put, err, func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "campaign", put) }); err != nil {
+		return err
+	}
+	now, err := cmdutil.NewClient(c).Campaign(c.Context, put.Name)
+	if err != nil {
+		return nil //nolint:nilerr // the campaign was created; the rest is only a hint
+	}
+	if fmt.Fprint(c.App.ErrWriter, Endangered(&now)); c.String("output") == cmdutil.OutputTable {
+		writeNext(c.App.ErrWriter, &now)
+	}
+	return nil
+}
+
+// WorkerOf returns the command line that starts a worker for a generator.
+func WorkerOf(generator string) string {
+	if generator == shapes.GeneratorName {
+		return "hone work"
+	}
+	return fmt.Sprintf("hone work --generator-cmd %s=\"CMD ...\"", generator)
+}
+
+// writeNext prints a new campaign's status and the commands to run next.
+func writeNext(w io.Writer, c *api.Campaign) {
+	switch {
+	case c.Ended():
+		fmt.Fprintf(w, "It is %s.\n", humanize.CampaignState(c.State, c.Halt))
+	case c.Waiting != "":
+		fmt.Fprintf(w, "It waits for %s.\n", humanize.Printable(c.Waiting))
+	default:
+		fmt.Fprintln(w, "Its samples are being generated.")
+	}
+	if generator, ok := strings.CutPrefix(c.Waiting, api.WaitsForWorker); ok {
+		fmt.Fprintf(w, "Start one:     %s\n", WorkerOf(generator))
+	}
+	if c.Rounds > 1 {
+		if c.Samples == 0 {
+			fmt.Fprintf(w, "Evaluate:      each round is published as %s@ROUND; seal a model evaluated on it, and the next round is decided\n", loop.EvaluationSet(c.Name))
+		} else {
+			fmt.Fprintf(w, "Train on it:   each round is published as %s@ROUND; seal the model trained on it, and the next round is decided\n", c.Name)
+		}
+	}
+	if deadline := deadlineOf(c); strings.Contains(deadline, ",") {
+		fmt.Fprintf(w, "Its deadline:  %s\n", deadline)
+	}
+	fmt.Fprintf(w, "Follow it:     hone campaign watch %s\n", c.Name)
+}

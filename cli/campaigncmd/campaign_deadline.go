@@ -1,0 +1,141 @@
+package campaigncmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// WhenUsage describes the format of a deadline in a flag's help.
+const WhenUsage = "a date and time with its zone, such as 2030-12-31T18:00Z, or a duration from now, such as 2h or 3d"
+
+// ForceFlag returns the flag --force, which accepts a deadline that cannot be met.
+func ForceFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "force", Usage: "accept a deadline that cannot be met"}
+}
+
+func prioritizeCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "prioritise",
+		Aliases:   []string{"prioritize"},
+		Usage:     "set a campaign's scheduling priority",
+		ArgsUsage: "NAME low|normal|high",
+		Description: "Workers serve campaigns of higher priority before campaigns of lower priority.\n\n" +
+			"Example:\n   hone campaign prioritise loop high --reason \"the demo is tomorrow\"",
+		Flags: cmdutil.AuditFlags(),
+		Action: cmdutil.TwoArgs("NAME", "PRIORITY", func(c *cli.Context, name, priority string) error {
+			now, err := cmdutil.NewClient(c).PrioritiseCampaign(c.Context, name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)})
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
+		}),
+	}
+}
+
+func deadlineCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "deadline",
+		Usage:     "set or remove a campaign's deadline",
+		ArgsUsage: "NAME WHEN|none",
+		Description: "WHEN is " + WhenUsage + ".\n" +
+			"A deadline that cannot be met is rejected, and the error gives the earliest feasible one.\nA campaign that misses its deadline keeps running.\n\n" +
+			"Examples:\n   hone campaign deadline loop 3d\n   hone campaign deadline loop none",
+		Flags: append([]cli.Flag{ForceFlag()}, cmdutil.AuditFlags()...),
+		Action: cmdutil.TwoArgs("NAME", "WHEN", func(c *cli.Context, name, when string) error {
+			now, err := SetDeadline(c.Context, cmdutil.NewClient(c), name, when, c.Bool("force"), cmdutil.AuditInfo(c))
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
+		}),
+	}
+}
+
+// SetDeadline sends an absolute time, because a relative one would shift on a retry.
+func SetDeadline(ctx context.Context, to *api.Client, campaign, when string, force bool, by api.Steer) (api.Campaign, error) {
+	if when != "none" {
+		deadline, err := loop.ParseDeadline(when)
+		if err != nil {
+			return api.Campaign{}, err
+		}
+		when = time.UnixMicro(deadline.By(time.Now().UnixMicro())).UTC().Format(time.RFC3339)
+	}
+	return to.SetDeadline(ctx, campaign, api.SetDeadline{Deadline: when, Force: force, Steer: by})
+}
+
+// deadlineOf formats a campaign's deadline and whether the campaign meets it.
+func deadlineOf(c *api.Campaign) string {
+	if c.Deadline == "" {
+		return ""
+	}
+	text := cmdutil.UTC(c.Deadline)
+	switch {
+	case c.Completion == nil:
+		return text
+	case c.Ended() && c.Completion.Deadline == api.DeadlineKept:
+		return text + ", met"
+	case c.Ended() && c.Completion.Deadline == api.DeadlineMissed:
+		return text + ", missed"
+	}
+	switch c.Completion.Deadline {
+	case api.DeadlineKept:
+		return text + ", on track"
+	case api.DeadlineAtRisk:
+		text += ", at risk"
+	case api.DeadlineMissed:
+		text += ", will be missed"
+	}
+	return text + humanize.Optional("; earliest feasible deadline: %s", cmdutil.UTC(c.Completion.Possible))
+}
+
+// endOf formats a campaign's estimated completion time (ETA).
+func endOf(c *api.Completion) string {
+	if c == nil || c.Expected == "" {
+		return ""
+	}
+	if c.Earliest == c.Latest {
+		return cmdutil.UTC(c.Expected)
+	}
+	return fmt.Sprintf("%s; 90%% interval %s to %s", cmdutil.UTC(c.Expected), cmdutil.UTC(c.Earliest), cmdutil.UTC(c.Latest))
+}
+
+// Endangered returns a warning if a campaign puts other campaigns' deadlines at risk, and "" otherwise.
+func Endangered(c *api.Campaign) string {
+	if c.Completion == nil || c.Completion.Endangers == "" {
+		return ""
+	}
+	return fmt.Sprintf("Warning: because of %s, these campaigns may miss their deadlines: %s. Add workers, or: hone campaign prioritize %[1]s low\n",
+		c.Name, strings.ReplaceAll(c.Completion.Endangers, ",", ", "))
+}
+
+// limits describes each bottleneck that can slow a campaign.
+var limits = map[string]string{
+	api.LimitWorkers:   "the number of workers that have its generator",
+	api.LimitNoWorker:  "no connected worker has its generator",
+	api.LimitMemory:    "workers have too little memory for its generator",
+	api.LimitOthers:    "campaigns that are more urgent, or smaller",
+	api.LimitDeadlines: "campaigns with closer deadlines",
+	api.LimitMoney:     "its money",
+	api.LimitGates:     "gates, which are slower than the workers",
+	api.LimitLoading:   "loading its generator",
+}
+
+// limitOf returns the bottleneck of a campaign that is generating samples. A waiting campaign reports its own
+// reason.
+func limitOf(c *api.Campaign) string {
+	if c.Completion == nil || c.Waiting != "" {
+		return ""
+	}
+	return limits[c.Completion.Limit]
+}
+
+// unlessNormal returns the priority, or "" if it is the default.
+func unlessNormal(priority string) string {
+	if priority == loop.PriorityNormal.String() {
+		return ""
+	}
+	return priority
+}

@@ -1,0 +1,195 @@
+package campaigncmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+func canaryFlag() cli.Flag {
+	return &cli.StringFlag{Name: "canary", Usage: "submit the version as a canary, which campaigns try on this `SHARE` of every round (10% or 0.1) alongside their current version"}
+}
+
+// writeCanaryPut lists the campaigns that will try a new canary, and the next commands to run.
+func writeCanaryPut(w io.Writer, made *api.PolicyPut) {
+	for _, user := range made.Campaigns {
+		fmt.Fprintf(w, "campaign %s follows %s@%d, and will try this version on %s of each round from its next one on\n", user.Campaign, made.Name, user.Version, humanize.Percent(made.Canary))
+	}
+	if len(made.Campaigns) == 0 {
+		fmt.Fprintf(w, "no campaign that follows %s has rounds left, so the canary is not in use yet\n", made.Name)
+	}
+	fmt.Fprintf(w, "compare: hone policy canary %[1]s; then: hone policy promote %[1]s, or hone policy withdraw %[1]s\n", made.Name)
+}
+
+func policyCanaryCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "canary",
+		Usage:     "compare a canary with the stable version of its policy",
+		ArgsUsage: "NAME[@VERSION]",
+		Description: "hone policy put --canary 10% starts a canary: campaigns that use the policy then decide that share\n" +
+			"of each round with the canary, and the rest with their current version. For each campaign, this\n" +
+			"command compares the two arms by sample count, gate rejections, cost per sample, the slices that\n" +
+			"only one arm boosts, and the models' failure rate on each arm's evaluation samples.\n\n" +
+			"Both arms train the same model, so the comparison cannot show which arm improved it; use hone\n" +
+			"experiment create for that. VERSION defaults to the latest canary that a campaign tried.\n\n" +
+			"Examples:\n   hone policy canary careful\n   hone policy canary careful@5 --campaign loop",
+		Flags: []cli.Flag{&cli.StringFlag{Name: "campaign", Usage: "show only this `CAMPAIGN`", DefaultText: "all"}},
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, versioned string) error {
+			name, version, err := cmdutil.ParseVersioned(versioned)
+			if err != nil {
+				return err
+			}
+			out, err := cmdutil.NewClient(c).PolicyCanary(c.Context, name, version, c.String("campaign"))
+			return cmdutil.ShowResult(c, out, err, writeComparison)
+		}),
+	}
+}
+
+func policyPromoteCommand() *cli.Command {
+	return endCanaryCommand("promote", "promote a policy's canary to the stable version",
+		"The canary's content becomes the next version. Campaigns switch to it only through hone campaign policy.", "its samples fail more, at the same price",
+		(*api.Client).PromotePolicy)
+}
+
+func policyWithdrawCommand() *cli.Command {
+	return endCanaryCommand("withdraw", "end a policy's canary",
+		"The stable version's content becomes the next version. Decided rounds and their samples are unchanged.", "the gate rejects half of its samples",
+		(*api.Client).WithdrawPolicy)
+}
+
+func endCanaryCommand(verb, usage, description, reason string, end func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error)) *cli.Command {
+	return &cli.Command{
+		Name:        verb,
+		Usage:       usage,
+		ArgsUsage:   "NAME",
+		Description: fmt.Sprintf("%s\n\nExample:\n   hone policy %s careful --reason %q", description, verb, reason),
+		Flags:       tuningFlags(),
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			why, err := tuning(c)
+			if err != nil {
+				return err
+			}
+			out, err := end(cmdutil.NewClient(c), c.Context, name, why)
+			return cmdutil.ShowResult(c, out, err, writeEdited)
+		}),
+	}
+}
+
+func writeComparison(w io.Writer, out *api.CanaryComparison) {
+	if len(out.Campaigns) == 0 {
+		fmt.Fprintf(w, "No campaign has tried a canary of policy %s: hone policy put FILE --canary 10%%\n", out.Name)
+		return
+	}
+	for i := range out.Campaigns {
+		t := &out.Campaigns[i]
+		state := "has ended"
+		if t.Running {
+			state = "is running"
+		}
+		fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; the canary %[7]s.\n", t.Campaign, out.Name, t.Canary, humanize.Percent(t.Share), len(t.Rounds), t.Stable, state)
+		if len(t.Rounds) == 0 {
+			fmt.Fprint(w, "Its next round will be the first with two arms.\n\n")
+			continue
+		}
+		fmt.Fprintln(w)
+		var rows [][]string
+		add := func(round string, arms *api.CanaryArms) {
+			for _, arm := range []struct {
+				name string
+				*api.CanaryYield
+			}{{"stable", &arms.Stable}, {"canary", &arms.Canary}} {
+				failed := ""
+				if arm.FailureRate != nil {
+					failed = fmt.Sprintf("%s of %d", humanize.Percent(*arm.FailureRate), arm.Evaluated)
+				}
+				rows = append(rows, []string{round, arm.name, cmdutil.Digits(arm.Samples), cmdutil.Digits(arm.Accepted), cmdutil.Share(arm.RejectionRate),
+					sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed})
+			}
+		}
+		for j := range t.Rounds {
+			add(cmdutil.Digits(t.Rounds[j].Round), &t.Rounds[j].CanaryArms)
+		}
+		if len(t.Rounds) > 1 {
+			add("all", &t.Together)
+		}
+		cmdutil.WriteTable(w, []string{"ROUND", "ARM", "SAMPLES", "ACCEPTED", "REJECTED", "COST EACH", "EFFECTIVE", "FAILED"}, rows)
+		fmt.Fprintln(w)
+		for _, r := range t.Rounds {
+			for _, only := range []struct {
+				arm   string
+				names []string
+			}{{"the stable version", r.OnlyStable}, {"the canary", r.OnlyCanary}} {
+				if len(only.names) > 0 {
+					cmdutil.Paragraph(w, "", fmt.Sprintf("In round %d only %s boosts %s.", r.Round, only.arm, strings.Join(only.names, ", ")))
+				}
+			}
+		}
+		if a := t.Together.Above; a != nil {
+			cmdutil.Paragraph(w, "", fmt.Sprintf("The models fail on %s of the canary's samples and on %s of the stable version's: a difference of %s percentage points (95%% confidence interval %s to %s). "+
+				"A higher rate means that the arm finds more failures.", humanize.Percent(*t.Together.Canary.FailureRate), humanize.Percent(*t.Together.Stable.FailureRate),
+				signed(a.Expected), signed(a.Lower), signed(a.Upper)))
+		} else {
+			cmdutil.Paragraph(w, "", "The failure rates of the two arms cannot be compared: "+t.Together.Refused+".")
+		}
+		fmt.Fprintln(w)
+	}
+	cmdutil.Paragraph(w, "", out.Caveat)
+}
+
+func signed(x float64) string { return fmt.Sprintf("%+.1f", 100*x) }
+
+// sampleCost formats the cost of an accepted sample: GPU time, and money if known.
+func sampleCost(c *api.Cost) string {
+	if c == nil {
+		return ""
+	}
+	text := strconv.FormatFloat(c.GPUSeconds, 'g', 3, 64) + " s"
+	if c.Money != nil {
+		text += ", " + c.Text()
+	}
+	return text
+}
+
+// canaryOf names the canary that a campaign tries.
+func canaryOf(c *api.Campaign) string {
+	if c.Canary == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s on %s of each round", c.Canary.Policy, humanize.Percent(c.Canary.Share))
+}
+
+// writeCanaryArm prints the tilt, memory and notes of a decision's canary arm, but not its components.
+func writeCanaryArm(w io.Writer, k *api.CanaryArm) {
+	if k == nil {
+		return
+	}
+	writeTilt(w, "Tilt of the canary's arm", k.Tilt)
+	writeMemory(w, "Damped or quarantined in the canary's arm", k.Memory)
+	writeNotes(w, "Notes on the canary's arm", humanize.Notes(k.Notes, k.Tilt != nil))
+}
+
+func writeNotes(w io.Writer, heading string, notes []string) {
+	if len(notes) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\n%s:\n", heading)
+	for _, n := range notes {
+		cmdutil.Paragraph(w, "  ", n)
+	}
+}
+
+// canaryPrice describes the canary's share of a round.
+func canaryPrice(k *api.CanaryArm) string {
+	if k == nil {
+		return ""
+	}
+	return fmt.Sprintf("version %d of the policy decides %s of the training samples; the guard rails below are those of the stable version", k.PolicyVersion, humanize.Thousands(k.Quota))
+}

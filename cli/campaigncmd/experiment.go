@@ -1,0 +1,266 @@
+package campaigncmd
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/spec"
+)
+
+// controlArm names the arm that uses the base document's policy.
+const controlArm = "control"
+
+// ExperimentCommand returns `hone experiment`.
+func ExperimentCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "experiment",
+		Usage: "compare policies, generator settings or held factors in otherwise identical campaigns",
+		Subcommands: []*cli.Command{
+			{
+				Name:      "create",
+				Usage:     "create one campaign per arm: the control from FILE, the others with a change",
+				ArgsUsage: "FILE|-",
+				Flags: []cli.Flag{
+					&cli.StringSliceFlag{Name: "arm", Usage: "add an arm as `ARM=POLICY`, where POLICY is a policy name or a file to submit; repeatable"},
+					&cli.StringSliceFlag{Name: "set", Usage: "give an arm's training samples a generator setting, as `ARM:NAME=VALUE`; repeatable"},
+					&cli.StringSliceFlag{Name: "where", Usage: "limit an arm's --set to a slice, as `ARM:SLICE`; repeatable"},
+					&cli.StringSliceFlag{Name: "hold", Usage: "keep a factor at one level in an arm's training samples, as `ARM:FACTOR=LEVEL`; repeatable"},
+					&cli.StringFlag{Name: "name", Usage: "the experiment's `NAME`, instead of the campaign name in FILE"},
+				},
+				Description: `FILE is a campaign document. Each arm becomes the campaign NAME.ARM, with its own dataset NAME.ARM,
+evaluation set NAME.ARM.eval and model lines (line L in FILE becomes L.ARM). All arms share the
+budget, rounds, seed and evaluation settings, so any difference is due to the arm's change. An arm
+that only --set or --hold names keeps the control's policy. No arm tries a canary. Repeating the
+command has no effect.
+
+Examples:
+   hone experiment create campaign.yaml --arm hone=hone --arm bolder=bolder.yaml
+   hone experiment create campaign.yaml --set final:fidelity=final --hold day:light=day`,
+				Action: cmdutil.OneArg("FILE", createExperiment),
+			},
+			{
+				Name:      "show",
+				Usage:     "compare the arms' samples, cost and accuracy",
+				ArgsUsage: "NAME",
+				Flags:     []cli.Flag{&cli.StringFlag{Name: "eval-set", Usage: "compare on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"}},
+				Description: `Compares each arm's newest sealed model version with the control's, on the same examples of one
+evaluation set. A positive gain means that the arm's model is more accurate. The 95% confidence
+intervals account for correlation within groups, but not for training seeds.
+
+Example:
+   hone experiment show shapes-first`,
+				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+					e, err := cmdutil.NewClient(c).ExperimentOn(c.Context, name, c.String("eval-set"))
+					return cmdutil.ShowResult(c, e, err, writeExperiment)
+				}),
+			},
+		},
+	}
+}
+
+// plannedArm is an arm before it is created.
+type plannedArm struct {
+	spec.Arm
+	spec.Variation
+	policy   []byte // the document to submit; nil if the policy is given by name
+	document []byte
+}
+
+func createExperiment(c *cli.Context, path string) error {
+	if !c.IsSet("arm") && !c.IsSet("set") && !c.IsSet("hold") {
+		return usage.Errorf("%s needs --arm, --set or --hold (see %[1]s --help)", c.Command.HelpName)
+	}
+	text, err := cmdutil.ReadDocument(c, path)
+	if err != nil {
+		return err
+	}
+	client := cmdutil.NewClient(c)
+	lookup := func(name string) (*loop.Space, error) {
+		return cmdutil.ShownSpace(c, client, name, 0)
+	}
+	base, err := spec.ParseCampaign(text, lookup)
+	if err != nil {
+		return cmdutil.InFile(path, err)
+	}
+	if len(base.Make) > 0 || base.Samples == 0 {
+		return fmt.Errorf("%s: the campaign generates a fixed list of samples and uses no policy, so there is nothing to compare", path)
+	}
+	arms, err := planArms(c, &base)
+	if err != nil {
+		return err
+	}
+	if arms, err = varyArms(c, arms); err != nil {
+		return err
+	}
+	// Validate every arm before creating any.
+	for i := range arms {
+		if arms[i].document, err = arms[i].Document(text, &base); err != nil {
+			return err
+		}
+		if arms[i].document, err = arms[i].Apply(arms[i].document); err != nil {
+			return err
+		}
+		if _, err := spec.ParseCampaign(arms[i].document, lookup); err != nil {
+			return fmt.Errorf("arm %s: %w", arms[i].Name, err)
+		}
+		if arms[i].policy == nil {
+			if _, err := client.ShowPolicy(c.Context, arms[i].Policy, 0); err != nil {
+				return fmt.Errorf("arm %s: %w", arms[i].Name, err)
+			}
+		}
+	}
+	// Only the server knows which settings the workers offer. The arms that it may refuse go first, so that no control
+	// runs alone.
+	made := make([]api.Put, len(arms))
+	for i, arm := range slices.Backward(arms) {
+		if arm.policy != nil {
+			if _, err := client.PutPolicy(c.Context, arm.policy, api.Because{}); err != nil {
+				return fmt.Errorf("arm %s: %w", arm.Name, err)
+			}
+		}
+		if made[i], err = client.CreateCampaign(c.Context, arm.document); err != nil {
+			return fmt.Errorf("arm %s: %w", arm.Name, err)
+		}
+	}
+	return cmdutil.Show(c, made, func(w io.Writer) {
+		for i, put := range made {
+			fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, cmdutil.Change(&put), arms[i].Policy, humanize.Thousands(base.Samples), cmdutil.Counted(base.Rounds, "round"))
+			for _, l := range base.LearnFrom {
+				fmt.Fprintf(w, "   train %s.%s on %s@ROUND, evaluate it on %s@ROUND\n", l.ModelLine, arms[i].Name, put.Name, loop.EvaluationSet(put.Name))
+			}
+		}
+		fmt.Fprintf(w, "\nCompare them: hone experiment show %s\n", arms[0].Experiment)
+	})
+}
+
+// planArms reads --arm; the control comes first.
+func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
+	name := base.Name
+	if c.IsSet("name") {
+		name = c.String("name")
+	}
+	arms := []plannedArm{{Arm: spec.Arm{Experiment: name, Name: controlArm, Policy: base.Policy}}}
+	for _, flag := range c.StringSlice("arm") {
+		arm, policy, ok := strings.Cut(flag, "=")
+		switch {
+		case !ok || policy == "" || !loop.ValidName(arm) || strings.Contains(arm, "."):
+			return nil, usage.Errorf("--arm %q is not ARM=POLICY, with an ARM of letters, digits, '_' and '-'", flag)
+		case arm == "eval":
+			return nil, usage.Errorf("--arm: %s.eval would be an evaluation set; choose another name for the arm", name)
+		case slices.ContainsFunc(arms, func(a plannedArm) bool { return a.Name == arm }):
+			return nil, usage.Errorf("--arm: there are two arms %s (%s is the unchanged campaign from FILE)", arm, controlArm)
+		}
+		planned := plannedArm{Arm: spec.Arm{Experiment: name, Name: arm, Policy: policy}}
+		if ext := filepath.Ext(policy); ext == ".yaml" || ext == ".yml" || ext == ".json" {
+			written, err := readPolicy(c, policy)
+			if err != nil {
+				return nil, err
+			}
+			planned.policy, planned.Policy = []byte(written.text), written.Name
+		}
+		arms = append(arms, planned)
+	}
+	return arms, nil
+}
+
+// varyArms reads --set, --hold and --where, and adds the arms that only they name.
+func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
+	for _, flag := range []string{"set", "hold", "where"} {
+		for _, value := range c.StringSlice(flag) {
+			name, text, _ := strings.Cut(value, ":")
+			key, setting, ok := strings.Cut(text, "=")
+			if !ok || !loop.ValidName(name) || strings.Contains(name, ".") || name == "eval" || name == controlArm {
+				return nil, usage.Errorf("--%s %q is not ARM:NAME=VALUE, with an ARM of letters, digits, '_' and '-' other than eval and %s", flag, value, controlArm)
+			}
+			at := slices.IndexFunc(arms, func(a plannedArm) bool { return a.Name == name })
+			if at < 0 {
+				at, arms = len(arms), append(arms, plannedArm{Arm: spec.Arm{Experiment: arms[0].Experiment, Name: name, Policy: arms[0].Policy}})
+			}
+			to, pairs := &arms[at].Settings, map[string]string{key: setting}
+			if flag != "set" {
+				var err error
+				if pairs, err = spec.ParsePredicates(text); err != nil {
+					return nil, usage.Errorf("--%s %q: %v", flag, value, err)
+				}
+				to = map[string]*map[string]string{"hold": &arms[at].Hold, "where": &arms[at].Where}[flag]
+			}
+			if flag == "where" && len(arms[at].Settings) == 0 {
+				return nil, usage.Errorf("--where %q limits a setting, but arm %s has no --set", value, name)
+			}
+			for key, value := range *to {
+				if _, twice := pairs[key]; twice {
+					return nil, usage.Errorf("--%s gives arm %s two values for %s", flag, name, key)
+				}
+				pairs[key] = value
+			}
+			*to = pairs
+		}
+	}
+	return arms, nil
+}
+
+func writeExperiment(w io.Writer, e *api.Experiment) {
+	cmdutil.WriteList(w, []string{"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES", "TRAINING COST", "TOTAL COST"}, e.Arms, func(a api.ExperimentArm) []string {
+		return []string{a.Arm, a.Policy, a.State, cmdutil.Digits(a.Round), humanize.Thousands(a.Committed), humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted),
+			costText(&a.Training), costText(&a.Cost)}
+	})
+	separator := "\n"
+	for _, a := range e.Arms {
+		if len(a.Differs) > 0 {
+			fmt.Fprintf(w, "%s%s: %s\n", separator, a.Arm, humanize.Printable(strings.Join(a.Differs, "; ")))
+			separator = ""
+		}
+	}
+	var rows [][]string
+	var verdicts string
+	for _, a := range e.Arms {
+		for _, m := range a.Models {
+			row := []string{a.Arm, strings.Join(strings.Fields(m.Model+" "+m.Task+" "+m.Metric), " "), m.EvalSet, humanize.Thousands(m.Rows), "", "", ""}
+			for i, of := range []*loop.Interval{m.Accuracy, nil, m.Yield} {
+				if of != nil {
+					row[4+i] = cmdutil.Interval(of.Expected, of.Lower, of.Upper)
+				}
+			}
+			if m.Difference != nil {
+				row[5] = cmdutil.Gain(*m.Difference)
+			}
+			if m.Verdict != "" {
+				verdicts += "\n" + strings.TrimPrefix(m.Task+": ", ": ") + m.Verdict
+			}
+			rows = append(rows, row)
+		}
+	}
+	if len(rows) == 0 {
+		fmt.Fprint(w, "\nNo arm has a sealed model version yet.\n")
+	} else {
+		fmt.Fprint(w, "\nThe newest models (YIELD: the failure rate on evaluation samples drawn from the arm's own mixture):\n\n")
+		cmdutil.WriteTable(w, []string{"ARM", "MODEL", "EVALUATION SET", "ROWS", "ACCURACY", "GAIN OVER THE CONTROL", "YIELD"}, rows)
+	}
+	if verdicts != "" {
+		fmt.Fprintln(w, verdicts)
+	}
+	for _, note := range e.Notes {
+		cmdutil.NewParagraph(w, note)
+	}
+	for _, u := range e.Uneven {
+		fmt.Fprintf(w, "\nNot directly comparable: %s.\n", humanize.Printable(u))
+	}
+}
+
+// costText formats a cost as money or, without a price, as generator time.
+func costText(c *api.Cost) string {
+	if c.Money == nil {
+		return humanize.Seconds(c.GPUSeconds)
+	}
+	return c.Text()
+}

@@ -1,0 +1,182 @@
+package campaigncmd
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// explain prints a round's decision in prose: the boosted slices and their reasons, the rest of the mixture, and
+// the slices that were damped or quarantined.
+func explain(w io.Writer, r *api.Round) {
+	d := r.Decision
+	if d.Strategy == loop.StrategyMake {
+		explainMade(w, r)
+		return
+	}
+	fmt.Fprintf(w, "Round %d of campaign %s, by strategy %s.\n", r.Round, r.Campaign, d.Strategy)
+	switch {
+	case d.Evidence.IsZero() && d.EvidenceRows == 0:
+		fmt.Fprintln(w, "There was no evidence yet, so no slice could be boosted.")
+	case d.EvidenceRows == 0:
+		fmt.Fprintf(w, "Decided from the sample scores posted up to log position %d; there were no outcomes.\n", r.Sequence)
+	default:
+		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).\n", humanize.Thousands(d.EvidenceRows), ofWhichFailed(d), r.Sequence)
+	}
+	if r.Round > 1 && d.KL > 0 {
+		cmdutil.Paragraph(w, "", fmt.Sprintf("The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %s nats, not counting tilt and replay).",
+			humanize.Percent(d.Step), strconv.FormatFloat(d.KL, 'g', 3, 64)))
+	}
+	if k := d.Canary; k != nil {
+		moved := ""
+		if r.Round > 1 && d.EvidenceRows > 0 {
+			moved = fmt.Sprintf("That applies to version %d; the canary's arm moved %s of the way (%s nats). ", d.PolicyVersion, humanize.Percent(k.Step), strconv.FormatFloat(k.KL, 'g', 3, 64))
+		}
+		cmdutil.Paragraph(w, "", fmt.Sprintf("%sThe round has two arms: %s training samples are decided by the canary (policy version %d, strategy %s), and the rest by version %d. Shares refer to the whole mixture.",
+			moved, humanize.Thousands(k.Quota), k.PolicyVersion, k.Strategy, d.PolicyVersion))
+	}
+	writeMoved(w, d)
+	if d.Effective > 0 {
+		cmdutil.Paragraph(w, "", fmt.Sprintf("If training reweights them to the deployment distribution, 100 of these samples count as much as %.0f drawn from it (the effective sample size).", 100*d.Effective))
+	}
+	boosts := 0
+	for i := range d.Components {
+		k := &d.Components[i]
+		if k.Domain != loop.Train.String() || len(k.Slice) == 0 {
+			continue
+		}
+		if boosts++; boosts == 1 {
+			fmt.Fprint(w, "\nBoosted slices:\n")
+		}
+		arm := ""
+		if d.Canary != nil {
+			arm = ", in the " + armOf(k) + " arm"
+		}
+		fmt.Fprintf(w, "\n  %s: %s of the mixture, %s samples%s\n", humanize.Printable(k.Name), humanize.Percent(k.Share), humanize.Thousands(k.Quota), arm)
+		if k.Reason != nil {
+			cmdutil.Paragraph(w, "    ", k.Reason.Sentence)
+			if k.Reason.Value > 0 {
+				cmdutil.Paragraph(w, "    ", significance(k.Reason))
+			}
+		}
+		if k.Accepted > 0 && k.Accepted < 1 {
+			cmdutil.Paragraph(w, "    ", fmt.Sprintf("The constraints accept %s of its draws.", humanize.Percent(k.Accepted)))
+		}
+	}
+	if boosts == 0 {
+		fmt.Fprint(w, "\nNo slice was boosted.\n")
+	}
+	writeRest(w, d)
+	writeTilt(w, "Tilt", d.Tilt)
+	writeAdvice(w, d.Advice)
+	writeTwins(w, d.Twins)
+	writeMemory(w, "Damped or quarantined", d.Memory)
+	writeNotes(w, "Notes", humanize.Notes(d.Notes, d.Tilt != nil))
+	writeCanaryArm(w, d.Canary)
+}
+
+// explainMade explains a round of a fixed request (hone make).
+func explainMade(w io.Writer, r *api.Round) {
+	const most = 20
+	fmt.Fprintf(w, "Round %d of campaign %s generates a fixed list of samples; nothing was decided from evidence.\n\n", r.Round, r.Campaign)
+	more := 0
+	for i := range r.Decision.Components {
+		k := &r.Decision.Components[i]
+		switch {
+		case k.Domain != loop.Train.String():
+		case i >= most:
+			more++
+		default:
+			fmt.Fprintf(w, "  %s: %s samples\n", humanize.Printable(k.Name), humanize.Thousands(k.Quota))
+		}
+	}
+	if more > 0 {
+		fmt.Fprintf(w, "  and %s more: hone round show %s %d\n", humanize.Thousands(more), r.Campaign, r.Round)
+	}
+	evaluation := lists.Filter(r.Decision.Components, func(k api.Component) bool { return k.Domain == loop.Evaluation.String() })
+	writeRest(w, &api.Decision{Components: evaluation})
+}
+
+// significance describes the statistical support for a boost, which its sentence omits.
+func significance(e *loop.Reason) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Based on a smoothed rate of %s in outcomes that count as %s independent ones (they are weighted, and earlier models are discounted): %s standard deviations above the rest",
+		humanize.Percent(e.Rate), strconv.FormatFloat(e.Support, 'f', 0, 64), strconv.FormatFloat(e.Z, 'f', 1, 64))
+	if e.Groups != e.Rows {
+		fmt.Fprintf(&b, "; the newest model's rows form %s groups", humanize.Thousands(e.Groups))
+	}
+	if e.Q > 0 {
+		fmt.Fprintf(&b, "; q-value %s", strconv.FormatFloat(e.Q, 'g', 2, 64))
+	}
+	b.WriteByte('.')
+	return b.String()
+}
+
+// writeRest describes the components that are not boosts: base, replay, coverage and evaluation.
+func writeRest(w io.Writer, d *api.Decision) {
+	var share float64
+	var base, evaluation, replayed uint64
+	var sources []string
+	var coverage, replay *loop.Reason
+	made := map[string]uint64{}
+	for _, k := range d.Components {
+		switch {
+		case k.Replay && k.Domain == loop.Train.String():
+			replay, replayed = k.Reason, replayed+k.Quota
+		case k.Rows > 0 && k.Domain == loop.Train.String():
+			coverage = k.Reason
+		case k.Domain == loop.Train.String() && len(k.Slice) == 0:
+			share += k.Share
+			base += k.Quota
+		case k.Domain == loop.Evaluation.String():
+			evaluation += k.Quota
+			// All components drawn from the mixture count as one source.
+			what := "from the " + k.Source
+			if loop.Source(k.Source) == loop.SourceProbe {
+				what = "to probe " + k.Name
+			}
+			if loop.Source(k.Source) == loop.SourcePinned {
+				what = "of " + k.Name
+			}
+			if made[what] == 0 {
+				sources = append(sources, what)
+			}
+			made[what] += k.Quota
+		}
+	}
+	if base > 0 {
+		fmt.Fprintf(w, "\nThe base, which is drawn from the whole space, keeps %s of the mixture, %s samples.\n", humanize.Percent(share), humanize.Thousands(base))
+	}
+	if replay != nil {
+		cmdutil.NewParagraph(w, fmt.Sprintf("Replay, %s samples: %s", humanize.Thousands(replayed), replay.Sentence))
+	}
+	if coverage != nil {
+		cmdutil.NewParagraph(w, "Coverage: "+coverage.Sentence)
+	}
+	if evaluation > 0 {
+		counted := lists.Map(sources, func(what string) string { return humanize.Thousands(made[what]) + " " + what })
+		fmt.Fprintf(w, "For evaluation, never for training: %s.\n", humanize.Printable(strings.Join(humanize.Few(counted, 6), ", ")))
+	}
+}
+
+func writeMemory(w io.Writer, heading string, memory []api.Memory) {
+	memory = lists.Filter(memory, func(m api.Memory) bool { return m.Sentence != "" || m.Quarantined })
+	if len(memory) > 0 {
+		fmt.Fprintf(w, "\n%s:\n", heading)
+	}
+	for _, m := range memory {
+		state := "damped to " + humanize.Percent(m.Damping)
+		if m.Quarantined {
+			state = "quarantined"
+		}
+		fmt.Fprintf(w, "  %s: %s; since round %[4]d it has received %[3]s samples, including this round's\n", humanize.Printable(m.Name), state, humanize.Thousands(m.Samples), m.Since)
+		cmdutil.Paragraph(w, "    ", m.Sentence)
+	}
+}

@@ -1,0 +1,64 @@
+package campaigncmd
+
+import (
+	"fmt"
+	"io"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+// writeTilt shows which levels the sample scores moved up or down, and why.
+func writeTilt(w io.Writer, heading string, t *api.Tilt) {
+	const levels, strata = 6, 12
+	if t == nil {
+		return
+	}
+	cmdutil.NewParagraph(w, heading+": "+t.Sentence)
+	fmt.Fprintln(w)
+	cmdutil.WriteList(w, []string{"LEVEL", "UNTILTED", "TILTED", "MEAN SCORE PERCENTILE"}, t.Extremes(levels), func(l api.TiltedLevel) []string {
+		return []string{l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To), fmt.Sprintf("%.0f", 100*l.Rank)}
+	})
+	if len(t.Within) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	cmdutil.WriteList(w, []string{"WITHIN", "FAVOURS MORE THAN OTHERS", "UNTILTED", "TILTED"}, t.Within[:min(len(t.Within), strata)], func(l api.TiltedLevel) []string {
+		return []string{l.Stratum, l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To)}
+	})
+	if more := len(t.Within) - strata; more > 0 {
+		fmt.Fprintf(w, "and %d more; the SQL table tilts lists them all.\n", more)
+	}
+}
+
+// writeAdvice shows the ranges that look too narrow, each with the edited lines of the space's document.
+func writeAdvice(w io.Writer, a *api.Advice) {
+	if a == nil {
+		return
+	}
+	fmt.Fprint(w, "\nAdvice on the space:\n\n")
+	for _, n := range a.Narrow {
+		cmdutil.Paragraph(w, "  ", n.Sentence)
+		for _, e := range n.Edits {
+			fmt.Fprintf(w, "    line %d:  %s\n", e.Line, humanize.Printable(e.Text))
+		}
+		fmt.Fprintln(w)
+	}
+	cmdutil.Paragraph(w, "  ", a.Apply)
+}
+
+// writeTwins shows the gap between real and synthetic failure rates, by slice.
+func writeTwins(w io.Writer, twins []api.Twin) {
+	if len(twins) == 0 {
+		return
+	}
+	fmt.Fprint(w, "\nTwin test: does the generator reproduce the failures on real examples?\n\n")
+	cmdutil.WriteList(w, []string{"SLICE", "REAL FAILURES", "SYNTHETIC FAILURES", "VERDICT"}, twins, func(t api.Twin) []string {
+		synthetic := "no rows"
+		if t.SyntheticRows > 0 {
+			synthetic = fmt.Sprintf("%s of %.0f", humanize.Percent(t.SyntheticRate), t.SyntheticRows)
+		}
+		return []string{t.Name + humanize.Optional(" (%s)", t.Of), fmt.Sprintf("%s of %.0f", humanize.Percent(t.RealRate), t.RealRows), synthetic, t.Verdict}
+	})
+}

@@ -1,0 +1,184 @@
+package campaigncmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+func campaignForecastCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "forecast",
+		Usage:     "forecast the gain from more samples or money, by slice",
+		ArgsUsage: "NAME",
+		Flags: []cli.Flag{
+			&cli.Uint64Flag{Name: "samples", Usage: "forecast the effect of `N` more training samples", DefaultText: "1000"},
+			&cli.Float64Flag{Name: "money", Usage: "forecast the effect of spending `X` more; the campaign must have a price", DefaultText: "the cost of the samples"},
+		},
+		Description: `Fits the learning curve err(n) = c + a·n^-b to the campaign's sealed model versions, for every slice
+that the campaign has boosted, and extrapolates it with 90% intervals. MORE is the slice's number of
+additional samples under the latest round's mixture; THEN is its predicted failure rate afterwards.
+
+A slice has plateaued if even 1,000 samples of it alone would remove less than 5% of its failures,
+or less than 0.5% of its rows. Costs are based on the samples so far and on the price in the
+campaign document.
+
+Examples:
+   hone campaign forecast loop
+   hone campaign forecast loop --money 100`,
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			ahead := api.Ahead{Samples: c.Uint64("samples"), Money: c.Float64("money")}
+			switch {
+			case c.IsSet("samples") && c.IsSet("money"):
+				return usage.Errorf("%s takes --samples or --money, not both", c.Command.HelpName)
+			case c.IsSet("samples") && (ahead.Samples < 1 || ahead.Samples >= loop.MaxQuota):
+				return usage.Errorf("--samples must be from 1 to %d, not %d", loop.MaxQuota-1, ahead.Samples)
+			case c.IsSet("money") && !(ahead.Money > 0 && ahead.Money <= 1e12):
+				return usage.Errorf("--money must be above 0, not %v", ahead.Money)
+			}
+			forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, ahead)
+			return cmdutil.ShowResult(c, forecast, err, writeForecast)
+		}),
+	}
+}
+
+func writeForecast(w io.Writer, f *api.Forecast) {
+	if text := spentText(f.Spent); text != "" {
+		cmdutil.Paragraph(w, "", text)
+		fmt.Fprintln(w)
+	}
+	if len(f.Slices) == 0 {
+		fmt.Fprintf(w, "Campaign %s learns from no model line, so there is no curve to extrapolate.\n", humanize.Printable(f.Campaign))
+		return
+	}
+	fmt.Fprintf(w, "Expected gain from the next %s if current trends continue (extrapolation, 90%% intervals).\n\n", aheadText(f))
+	writeForecastGrid(w, f.Slices)
+	writeBought(w, f)
+	writeFlat(w, f.Flat)
+	writeUnlearnable(w, f.Slices, len(f.Slices))
+}
+
+// aheadText describes a forecast's horizon.
+func aheadText(f *api.Forecast) string {
+	text := humanize.Thousands(f.More) + " samples"
+	if f.Cost != nil {
+		text += ", about " + f.Cost.Text() + ","
+	}
+	return text
+}
+
+// spentText describes what a campaign has spent, and whether money or samples limit it.
+func spentText(s *api.Spent) string {
+	if s == nil {
+		return ""
+	}
+	text := costText(&s.Cost)
+	if s.Most > 0 {
+		most := api.Cost{Money: &s.Most, Currency: s.Currency}
+		text += " of " + most.Text()
+	}
+	if s.Money != nil {
+		text += " (" + humanize.Seconds(s.GPUSeconds) + " of generator time)"
+	} else {
+		text += " of generator time"
+	}
+	text += fmt.Sprintf(" went into %s training and %s evaluation samples", humanize.Thousands(s.Samples), humanize.Thousands(s.Evaluation))
+	if s.Pays != nil && s.Left != nil && *s.Left > 0 {
+		text += fmt.Sprintf("; the remaining budget pays for about %s more training samples, and the campaign requests %s: %s", humanize.Thousands(*s.Pays), humanize.Thousands(*s.Left),
+			map[string]string{"money": "money is the limit", "samples": "the sample count is the limit"}[s.Binds])
+	}
+	return text + "."
+}
+
+// writeBought prints the overall gain that the money is expected to buy, for each model line.
+func writeBought(w io.Writer, f *api.Forecast) {
+	for _, s := range f.Slices {
+		if len(s.Slice) > 0 || s.Gain == nil || s.Now == nil || s.Then == nil || f.Cost == nil {
+			continue
+		}
+		cmdutil.NewParagraph(w, fmt.Sprintf("The next %s buy about %.2f points: from %s to %s failures of %s (%.2f to %.2f points less).", f.Cost.Text(),
+			100*s.Gain.Expected, humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected), s.Learned(), 100*s.Gain.Lower, 100*s.Gain.Upper))
+	}
+}
+
+// writeFlat lists the slices that have plateaued, with their past cost and the saving per round.
+func writeFlat(w io.Writer, list []api.FlatSlice) {
+	for i, s := range list {
+		if i == 0 {
+			fmt.Fprint(w, "\nThese slices have not improved with more samples:\n")
+		}
+		text := fmt.Sprintf("%s: %s.", s.Name, s.Why)
+		if s.Samples > 0 {
+			text += fmt.Sprintf(" Since round %d, %s samples for this slice have cost %s.", s.Since, humanize.Thousands(s.Samples), s.Cost.Text())
+		}
+		if s.Most > s.Latest {
+			text += fmt.Sprintf(" Round %d generated %s and the latest round %s, which saves about %s per round.", s.MostRound, humanize.Thousands(s.Most), humanize.Thousands(s.Latest), s.Saved.Text())
+		}
+		cmdutil.Paragraph(w, "   ", text)
+	}
+}
+
+// writeUnlearnable lists the slices that look unlearnable, each with some failures to inspect.
+func writeUnlearnable(w io.Writer, list []api.SliceForecast, most int) {
+	for _, s := range list {
+		if s.Outlook != loop.Unlearnable {
+			continue
+		}
+		cmdutil.NewParagraph(w, s.Sentence)
+		for _, e := range s.Examples[:min(len(s.Examples), most)] {
+			fmt.Fprintf(w, "   %s\n", humanize.Printable(strings.Join(strings.Fields(e.EvalSet+" "+e.Example+" "+cmp.Or(e.URI, e.Sample)), " ")))
+		}
+	}
+}
+
+func writeForecastGrid(w io.Writer, list []api.SliceForecast) {
+	mixed := slices.ContainsFunc(list, func(s api.SliceForecast) bool { return s.Learned() != list[0].Learned() })
+	rows := make([][]string, len(list))
+	for i, s := range list {
+		name := s.Name
+		if mixed {
+			name += " (" + s.Learned() + ")"
+		}
+		rows[i] = []string{name, cmdutil.Digits(s.Samples), "", "+" + cmdutil.Digits(s.More), "", "", string(s.Outlook)}
+		if s.Now != nil && s.Then != nil && s.Best != nil {
+			rows[i][2], rows[i][4] = humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected)
+			rows[i][5] = cmdutil.Interval(s.Best.Expected, s.Best.Lower, s.Best.Upper)
+		}
+	}
+	cmdutil.WriteTable(w, []string{"SLICE", "SAMPLES", "FAILS NOW", "MORE", "THEN", "AFTER 1,000 TARGETED", "OUTLOOK"}, rows)
+}
+
+// Limits for `campaign show`: the number of slices, and the number of failures per unlearnable slice.
+const (
+	shownOutlooks = 8
+	shownFailures = 3
+)
+
+// writeOutlook prints the forecast in `campaign show`. It omits slices without a learning curve.
+func writeOutlook(w io.Writer, f *api.Forecast) {
+	if text := spentText(f.Spent); text != "" {
+		cmdutil.NewParagraph(w, text)
+	}
+	var shown []api.SliceForecast
+	for _, s := range f.Slices {
+		if s.Now != nil && (len(shown) < shownOutlooks || s.Outlook == loop.Unlearnable) {
+			shown = append(shown, s)
+		}
+	}
+	if len(shown) > 0 {
+		fmt.Fprintf(w, "\nExpected gain from the next %s (extrapolation; details: hone campaign forecast %s):\n\n", aheadText(f), f.Campaign)
+		writeForecastGrid(w, shown)
+	}
+	writeFlat(w, f.Flat)
+	writeUnlearnable(w, shown, shownFailures)
+}

@@ -1,0 +1,231 @@
+package campaigncmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+// PolicyCommand returns `hone policy`.
+func PolicyCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "policy",
+		Usage: "manage policies (settings that turn evidence into a sampling mixture)",
+		Subcommands: []*cli.Command{
+			cmdutil.PutCommand("policy", "\n\nCampaigns keep their current version until you run hone campaign policy.\n\n"+
+				"With --canary 10%, they also try the new version on that share of every round, until a later version\nexists. Compare the two with hone policy canary, and end the canary with promote or withdraw.\n"+
+				"Pins and bans cannot be edited while a canary runs: submit another canary instead.",
+				append(tuningFlags(), canaryFlag()), putPolicy),
+			cmdutil.ShowCommand("policy"),
+			cmdutil.ListCommand("policy"),
+			policyHistoryCommand(),
+			policyCheckCommand(),
+			policyDiffCommand(),
+			policyRollbackCommand(),
+			policyCanaryCommand(),
+			policyPromoteCommand(),
+			policyWithdrawCommand(),
+			pinCommand(),
+			unpinCommand(),
+			banCommand(),
+			unbanCommand(),
+			policySimulateCommand(),
+		},
+	}
+}
+
+func tuningFlags() []cli.Flag {
+	return append(cmdutil.AuditFlags(), &cli.IntFlag{Name: "expect", Usage: "fail with exit code 4 unless `VERSION` is the policy's latest", DefaultText: "no check"})
+}
+
+func tuning(c *cli.Context) (api.Because, error) {
+	steer := cmdutil.AuditInfo(c)
+	out := api.Because{Author: steer.Author, Reason: steer.Reason, Expected: c.Int("expect")}
+	if c.IsSet("expect") && out.Expected < 1 {
+		return out, usage.Errorf("--expect must be at least 1, not %d", out.Expected)
+	}
+	return out, nil
+}
+
+func putPolicy(c *cli.Context, text []byte) error {
+	reason, err := tuning(c)
+	if err != nil {
+		return err
+	}
+	share := 0.
+	if c.IsSet("canary") {
+		if share, err = fraction("canary", c.String("canary")); err != nil {
+			return err
+		}
+	}
+	made, err := cmdutil.NewClient(c).PutCanary(c.Context, text, share, reason)
+	return cmdutil.ShowResult(c, made, err, writePolicyPut)
+}
+
+// writePolicyPut prints the new version and the campaigns that do not use it yet.
+func writePolicyPut(w io.Writer, made *api.PolicyPut) {
+	cmdutil.WritePut(w, "policy", &made.Put)
+	if made.Ended > 0 {
+		fmt.Fprintf(w, "the canary %s@%d has ended\n", made.Name, made.Ended)
+	}
+	if made.Canary > 0 {
+		writeCanaryPut(w, made)
+		return
+	}
+	for _, user := range made.Campaigns {
+		if user.Refused != "" {
+			fmt.Fprintf(w, "campaign %s follows %s@%d, and cannot use this version: %s\n", user.Campaign, made.Name, user.Version, humanize.Printable(user.Refused))
+			continue
+		}
+		fmt.Fprintf(w, "campaign %s follows %s@%d; to switch it to this version from its next round on: hone campaign policy %s %s@%d\n",
+			user.Campaign, made.Name, user.Version, user.Campaign, made.Name, made.Version)
+	}
+}
+
+func policyHistoryCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "history",
+		Usage:       "list a policy's versions with time, author, reason and changes",
+		ArgsUsage:   "NAME",
+		Description: "Example:\n   hone policy history careful",
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			history, err := cmdutil.NewClient(c).PolicyHistory(c.Context, name)
+			return cmdutil.ShowResult(c, history, err, writeHistory)
+		}),
+	}
+}
+
+func writeHistory(w io.Writer, history *api.PolicyHistory) {
+	rows := make([][]string, len(history.Versions))
+	for i, v := range history.Versions {
+		rows[i] = []string{cmdutil.Digits(v.Version), cmdutil.UTC(v.At), cmp.Or(v.Author, v.Owner), summary(i == 0, v.Changes), v.Reason}
+	}
+	cmdutil.WriteTable(w, []string{"VERSION", "PUT", "BY", "CHANGED", "WHY"}, rows)
+}
+
+// summary describes a version's changes in one line.
+func summary(first bool, changes []loop.PolicyChange) string {
+	const most = 3
+	switch {
+	case first:
+		return "the first"
+	case len(changes) == 0:
+		return "nothing"
+	}
+	return strings.Join(humanize.Few(lists.Map(changes, loop.PolicyChange.String), most), "; ")
+}
+
+func policyDiffCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "diff",
+		Usage:     "compare two versions of a policy, or a version with a file, setting by setting",
+		ArgsUsage: "NAME [A [B]] | FILE | NAME[@VERSION] FILE | FILE FILE",
+		Description: "A and B are version numbers. B defaults to the latest version, and A to the version before it. A\n" +
+			"single FILE is compared with the latest version of the policy that it names. Comparing two files\n" +
+			"needs no server. Settings are compared with defaults filled in; --text compares the documents\n" +
+			"themselves, including comments, like diff -u.\n\n" +
+			"Examples:\n   hone policy diff careful\n   hone policy diff careful 3 7 --text\n   hone policy diff careful.yaml",
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "text", Usage: "show a unified diff of the documents"}},
+		Action: func(c *cli.Context) error {
+			args := c.Args().Slice()
+			if len(args) == 0 || len(args) > 3 {
+				return usage.Errorf("%s takes NAME [A [B]] (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+			}
+			if len(args) <= 2 && isPolicyFile(args[len(args)-1], len(args) == 1) {
+				return diffPolicyFile(c, args)
+			}
+			var versions [2]int
+			for i, s := range args[1:] {
+				n, err := cmdutil.ParseCount([]string{"A", "B"}[i], s)
+				if err != nil {
+					return err
+				}
+				versions[i] = n
+			}
+			diff, err := cmdutil.NewClient(c).PolicyDiff(c.Context, args[0], versions[0], versions[1])
+			if err != nil {
+				return err
+			}
+			return showDiff(c, diff, fmt.Sprintf("%s@%d", diff.Name, diff.From), fmt.Sprintf("%s@%d", diff.Name, diff.To))
+		},
+	}
+}
+
+// showDiff prints the differences between the policies with the labels from and to.
+func showDiff(c *cli.Context, diff api.PolicyDiff, from, to string) error {
+	return cmdutil.Show(c, diff, func(w io.Writer) {
+		if c.Bool("text") {
+			writeText(w, diff.Text)
+		} else {
+			writeChanges(w, diff.Changes, from, to)
+		}
+	})
+}
+
+func writeChanges(w io.Writer, changes []loop.PolicyChange, from, to string) {
+	if len(changes) == 0 {
+		fmt.Fprintf(w, "%s and %s have the same settings.\n", humanize.Printable(from), humanize.Printable(to))
+		return
+	}
+	cmdutil.WriteList(w, []string{"KEY", from, to}, changes, func(c loop.PolicyChange) []string {
+		return []string{c.Key, c.From, c.To}
+	})
+}
+
+// writeText prints a document with terminal control sequences escaped.
+func writeText(w io.Writer, text string) {
+	for line := range strings.Lines(text) {
+		fmt.Fprintln(w, humanize.Printable(strings.TrimRight(line, "\r\n")))
+	}
+}
+
+// writeEdited prints the diff and new version from a command that changes a policy, such as rollback.
+func writeEdited(w io.Writer, edited *api.PolicyEdited) {
+	writeText(w, edited.Diff.Text)
+	writePolicyPut(w, &edited.PolicyPut)
+}
+
+func policyRollbackCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "rollback",
+		Usage:     "restore an older version of a policy as the next version",
+		ArgsUsage: "NAME VERSION",
+		Description: "No version is ever deleted. The command fails if the latest version already has the same content.\n\n" +
+			"Example:\n   hone policy rollback careful 3 --reason \"the last two made the worst slice worse\"",
+		Flags: tuningFlags(),
+		Action: cmdutil.TwoArgs("NAME", "VERSION", func(c *cli.Context, name, number string) error {
+			version, err := cmdutil.ParseCount("VERSION", number)
+			if err != nil {
+				return err
+			}
+			if err := cmdutil.RequireFlags(c, "reason"); err != nil {
+				return err
+			}
+			reason, err := tuning(c)
+			if err != nil {
+				return err
+			}
+			edited, err := cmdutil.NewClient(c).RollbackPolicy(c.Context, name, api.Rollback{Version: version, Because: reason})
+			return cmdutil.ShowResult(c, edited, err, writeEdited)
+		}),
+	}
+}
+
+// fraction parses a share such as 10% or .1.
+func fraction(flag, s string) (float64, error) {
+	share, err := humanize.ParseShare(s)
+	if err != nil || !(share > 0 && share < 1) {
+		return 0, usage.Errorf("--%s is a share, as in 10%% or 0.1, not %q", flag, s)
+	}
+	return share, nil
+}

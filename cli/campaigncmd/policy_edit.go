@@ -1,0 +1,129 @@
+package campaigncmd
+
+import (
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/usage"
+	"hone/spec"
+)
+
+// The commands pin, unpin, ban and unban each name a slice and edit the policy's document.
+
+func sliceFlags(more ...cli.Flag) []cli.Flag {
+	flags := []cli.Flag{&cli.StringFlag{Name: "where", Usage: "the `SLICE`, as in 'light=low & scale=near'"}}
+	return append(append(flags, more...), tuningFlags()...)
+}
+
+func expiresFlag() cli.Flag {
+	return &cli.StringFlag{Name: "expires", Usage: "the last `DAY` on which it applies, as YYYY-MM-DD in UTC", DefaultText: "never"}
+}
+
+const keepsDocument = "The command edits the policy document, keeping its comments and order, and creates the next version.\n\n"
+
+// sliceAction returns the action of a command that edits the slice --where in the policy NAME. It requires the needed
+// flags too, and prints the result of edit.
+func sliceAction(edit func(c *cli.Context, policy string, slice map[string]string, reason api.Because) (api.PolicyEdited, error), needed ...string) cli.ActionFunc {
+	return cmdutil.OneArg("NAME", func(c *cli.Context, policy string) error {
+		if err := cmdutil.RequireFlags(c, append([]string{"where"}, needed...)...); err != nil {
+			return err
+		}
+		slice, err := spec.ParsePredicates(c.String("where"))
+		if err != nil {
+			return usage.Errorf("--where: %v", err)
+		}
+		if day := c.String("expires"); day != "" {
+			if _, err := time.Parse(time.DateOnly, day); err != nil {
+				return usage.Errorf("--expires is a day, as in 2030-12-31, not %q", day)
+			}
+		}
+		reason, err := tuning(c)
+		if err != nil {
+			return err
+		}
+		edited, err := edit(c, policy, slice, reason)
+		return cmdutil.ShowResult(c, edited, err, writeEdited)
+	})
+}
+
+func pinCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "pin",
+		Usage:     "fix a slice's share of every training mixture, regardless of the evidence",
+		ArgsUsage: "NAME",
+		Description: "The slice gets its own component with this share; other components can still draw from the slice.\nPinning a slice again updates its share.\n" +
+			keepsDocument + "Example:\n   hone policy pin careful --where 'light=low & scale=near' --share 10% --reason \"the night shift begins\" --expires 2030-12-31",
+		Flags: sliceFlags(&cli.StringFlag{Name: "share", Usage: "the slice's `SHARE`, such as 10% or 0.1"}, expiresFlag()),
+		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
+			share, err := fraction("share", c.String("share"))
+			if err != nil {
+				return api.PolicyEdited{}, err
+			}
+			return cmdutil.NewClient(c).PinSlice(c.Context, name, api.Pin{Slice: slice, Share: share, Expires: c.String("expires"), Because: reason})
+		}, "share", "reason"),
+	}
+}
+
+func unpinCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "unpin",
+		Usage:       "remove a pin, so that the evidence determines the slice's share again",
+		ArgsUsage:   "NAME",
+		Description: "The slice gives up its pinned share gradually, over the next rounds.\n" + keepsDocument + "Example:\n   hone policy unpin careful --where 'light=low & scale=near'",
+		Flags:       sliceFlags(),
+		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
+			return cmdutil.NewClient(c).UnpinSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
+		}),
+	}
+}
+
+func banCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "ban",
+		Usage:     "exclude a slice and its sub-slices from boosting and probing",
+		ArgsUsage: "NAME",
+		Description: "The base component still draws from the slice, and its rows still count as evidence.\n" + keepsDocument +
+			"Example:\n   hone policy ban careful --where background=metal --reason \"the renderer is broken there\"",
+		Flags: sliceFlags(expiresFlag()),
+		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
+			return cmdutil.NewClient(c).BanSlice(c.Context, name, api.Ban{Slice: slice, Expires: c.String("expires"), Because: reason})
+		}, "reason"),
+	}
+}
+
+func unbanCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "unban",
+		Usage:       "remove a ban",
+		ArgsUsage:   "NAME",
+		Description: keepsDocument + "Example:\n   hone policy unban careful --where background=metal",
+		Flags:       sliceFlags(),
+		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
+			return cmdutil.NewClient(c).UnbanSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
+		}),
+	}
+}
+
+// adoptCommand switches a campaign to a policy version.
+func adoptCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "policy",
+		Usage:     "switch a campaign to a policy version from its next round on",
+		ArgsUsage: "NAME POLICY[@VERSION]",
+		Description: "VERSION defaults to the latest. Decided rounds keep their policy. The command fails if the policy\n" +
+			"cannot decide the campaign's next round. Repeating it has no effect.\n\n" +
+			"Example:\n   hone campaign policy loop careful@4 --reason \"more exploration\"",
+		Flags: cmdutil.AuditFlags(),
+		Action: cmdutil.TwoArgs("NAME", "POLICY", func(c *cli.Context, name, versioned string) error {
+			policy, version, err := cmdutil.ParseVersioned(versioned)
+			if err != nil {
+				return err
+			}
+			now, err := cmdutil.NewClient(c).AdoptPolicy(c.Context, name, api.Adopt{Policy: policy, Version: version, Steer: cmdutil.AuditInfo(c)})
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
+		}),
+	}
+}

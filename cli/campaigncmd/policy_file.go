@@ -1,0 +1,134 @@
+package campaigncmd
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/loop"
+	"hone/spec"
+)
+
+// writtenPolicy is a parsed policy with its source text and a label for output.
+type writtenPolicy struct {
+	loop.Policy
+	label, text string
+}
+
+func readPolicy(c *cli.Context, path string) (writtenPolicy, error) {
+	return cmdutil.ParseFile(c, path, func(text []byte) (writtenPolicy, error) {
+		policy, err := spec.ParsePolicy(text)
+		return writtenPolicy{policy, path, string(text)}, err
+	})
+}
+
+// storedPolicy fetches NAME[@VERSION].
+func storedPolicy(c *cli.Context, named string) (writtenPolicy, error) {
+	name, version, err := cmdutil.ParseVersioned(named)
+	if err != nil {
+		return writtenPolicy{}, err
+	}
+	stored, err := cmdutil.NewClient(c).ShowPolicy(c.Context, name, version)
+	if err != nil {
+		return writtenPolicy{}, err
+	}
+	policy, err := spec.ParsePolicy([]byte(stored.Document))
+	policy.Version = stored.Version
+	return writtenPolicy{policy, fmt.Sprintf("%s@%d", stored.Name, stored.Version), stored.Document}, err
+}
+
+// isPolicyFile reports whether an argument is a file rather than a name or version. If mayBeName is set, a file
+// needs a known extension or a directory in its path.
+func isPolicyFile(arg string, mayBeName bool) bool {
+	if _, err := strconv.Atoi(arg); err == nil {
+		return false
+	}
+	if arg == "-" || strings.ContainsRune(arg, filepath.Separator) {
+		return true
+	}
+	_, err := os.Stat(arg)
+	written := slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(arg))
+	if mayBeName {
+		return written && err == nil
+	}
+	return written || err == nil
+}
+
+// diffPolicyFile compares the file that the last argument names with a stored version or another file.
+func diffPolicyFile(c *cli.Context, args []string) error {
+	to, err := readPolicy(c, args[len(args)-1])
+	if err != nil {
+		return err
+	}
+	var from writtenPolicy
+	switch {
+	case len(args) == 1:
+		from, err = storedPolicy(c, to.Name)
+	case isPolicyFile(args[0], true):
+		from, err = readPolicy(c, args[0])
+	default:
+		from, err = storedPolicy(c, args[0])
+	}
+	if err != nil {
+		return err
+	}
+	diff := api.PolicyDiff{Name: to.Name, From: from.Version, Changes: append([]loop.PolicyChange{}, from.Changes(&to.Policy)...), Text: spec.Unified(from.label, to.label, from.text, to.text)}
+	return showDiff(c, diff, from.label, to.label)
+}
+
+// checkedPolicy is what hone policy check prints.
+type checkedPolicy struct {
+	Name     string `json:"name"`
+	Strategy string `json:"strategy"`
+	// Changes are the settings that differ from the defaults.
+	Changes []loop.PolicyChange `json:"changes"`
+}
+
+func policyCheckCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "check",
+		Usage:     "validate a policy, and list the settings that differ from the defaults; needs no server",
+		ArgsUsage: "FILE|-",
+		Flags:     []cli.Flag{&cli.StringFlag{Name: "space", Usage: "also decide a first round with the space in `FILE`, to validate pins, bans and coverage"}},
+		Description: "Validation errors include the line and column.\n\n" +
+			"Example:\n   hone policy check examples/shapes/policy.yaml --space examples/shapes/space.yaml",
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, file string) error {
+			p, err := readPolicy(c, file)
+			if err != nil {
+				return err
+			}
+			if path := c.String("space"); path != "" {
+				space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
+				if err != nil {
+					return err
+				}
+				budget := loop.Budget{Campaign: "check", Number: 1, Train: 10_000, Day: int(time.Now().Unix() / (24 * 60 * 60)), Revision: loop.LatestRevision}
+				if _, err := loop.Decide(&space, &p.Policy, nil, nil, budget, 1); err != nil {
+					return fmt.Errorf("%s does not fit %s: %w", file, path, err)
+				}
+			}
+			defaults, err := spec.ParsePolicy([]byte("name: default"))
+			if err != nil {
+				return err
+			}
+			defaults.Name, defaults.Owner = p.Name, p.Owner
+			out := checkedPolicy{p.Name, p.Strategy, append([]loop.PolicyChange{}, defaults.Changes(&p.Policy)...)}
+			return cmdutil.Show(c, out, func(w io.Writer) {
+				fmt.Fprintf(w, "policy %s is valid; strategy %s\n", p.Name, p.Strategy)
+				if len(p.Pins)+len(p.Bans) > 0 && c.String("space") == "" {
+					fmt.Fprintln(w, "Its pins and bans were not compared with a space; --space does that.")
+				}
+				writeChanges(w, out.Changes, "the defaults", file)
+			})
+		}),
+	}
+}

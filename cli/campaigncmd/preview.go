@@ -1,0 +1,180 @@
+package campaigncmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+func previewCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "preview",
+		Usage:     "preview the next round: its changes, cost and guard rails",
+		ArgsUsage: "CAMPAIGN [N]",
+		Description: "Shows the proposal that awaits approval or, if the campaign needs no approval, the round that would\n" +
+			"be decided now. Changes nothing.\n\n" +
+			"Examples:\n   hone round preview loop\n   hone round preview loop 4 --output json",
+		Action: func(c *cli.Context) error {
+			name, n, err := optionalRoundArguments(c)
+			if err != nil {
+				return err
+			}
+			if n == 0 {
+				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+				if err != nil {
+					return err
+				}
+				n = campaign.Round + 1
+			}
+			p, err := cmdutil.NewClient(c).PreviewRound(c.Context, name, n)
+			return cmdutil.ShowResult(c, p, err, writePreview)
+		},
+	}
+}
+
+func writePreview(w io.Writer, p *api.Preview) {
+	standing := "no proposal is pending: this is the round that would be decided now"
+	if p.Proposal != nil {
+		standing = proposalState(p.Proposal)
+		if p.Standing != "proposed" {
+			standing += "; below is the round that would be decided now"
+		}
+	}
+	price := fmt.Sprintf("%s samples for training, %s for evaluation", humanize.Thousands(p.Price.Training), humanize.Thousands(p.Price.Evaluation))
+	if s := p.Price.GPUSeconds; s != nil {
+		price += fmt.Sprintf(", about %s of generator time (based on %s samples so far)",
+			humanize.Seconds(*s), humanize.Thousands(p.Price.Measured))
+	}
+	if m := p.Price.Money; m != nil {
+		cost := api.Cost{Money: m, Currency: p.Price.Currency}
+		price += ": about " + cost.Text()
+	}
+	change := humanize.Optional("%s of the mixture differs from the previous round's, counting boosts, tilt and replay", cmdutil.Share(p.Change))
+	cmdutil.WriteFields(w,
+		"round", fmt.Sprintf("%d of campaign %s", p.Round, p.Campaign),
+		"state", standing,
+		"proposed", proposedBy(p),
+		"void", p.Void,
+		"digest", p.Digest.String(),
+		"price", price,
+		"evidence", evidence(&api.Round{Sequence: p.Sequence, Decision: p.Decision}),
+		"change", change,
+		"canary", canaryPrice(p.Decision.Canary),
+	)
+	if p.Round == 1 {
+		fmt.Fprint(w, "\nThe mixture:\n")
+		writeMixture(w, p.Slices)
+	} else {
+		fmt.Fprint(w, "\nChanges to the mixture since the previous round:\n")
+		writeShares(w, p.Slices)
+	}
+	writeFactors(w, p.Factors)
+	if p.Guards != nil {
+		writeGuards(w, p.Round, p.Guards)
+	}
+	writeTilt(w, "Tilt", p.Decision.Tilt)
+	writeAdvice(w, p.Decision.Advice)
+	writeTwins(w, p.Decision.Twins)
+	writeMemory(w, "Damped or quarantined", p.Decision.Memory)
+	writeNotes(w, "Notes", humanize.Notes(p.Decision.Notes, p.Decision.Tilt != nil))
+	writeCanaryArm(w, p.Decision.Canary)
+	if p.Standing == "proposed" {
+		fmt.Fprintf(w, "\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Digest.String()[7:19])
+	}
+}
+
+// writeMixture prints the shares of a first round.
+func writeMixture(w io.Writer, shares []api.ShareChange) {
+	cmdutil.WriteList(w, []string{"SLICE", "SHARE", "SAMPLES"}, shares, func(s api.ShareChange) []string {
+		return []string{s.Name, humanize.Percent(s.To), cmdutil.Digits(s.Quota)}
+	})
+}
+
+func proposedBy(p *api.Preview) string {
+	if p.Standing != "proposed" || p.Proposal == nil {
+		return ""
+	}
+	return cmdutil.UTC(p.Proposal.At) + " by " + p.Proposal.Author + humanize.Optional(": %s", p.Proposal.Reason)
+}
+
+// minLevelChange is the smallest change in a level's share that is shown.
+const minLevelChange = .002
+
+// writeFactors prints the levels whose share changes, largest change first.
+func writeFactors(w io.Writer, factors []api.FactorChange) {
+	type moved struct {
+		factor string
+		api.LevelChange
+	}
+	var all []moved
+	for _, f := range factors {
+		for _, l := range f.Levels {
+			if l.From > 0 && math.Abs(l.To-l.From) >= minLevelChange {
+				all = append(all, moved{f.Factor, l})
+			}
+		}
+	}
+	if len(all) == 0 {
+		return
+	}
+	slices.SortStableFunc(all, func(a, b moved) int { return cmp.Compare(math.Abs(b.To-b.From), math.Abs(a.To-a.From)) })
+	const most = 16
+	fmt.Fprint(w, "\nShares by factor:\n")
+	cmdutil.WriteList(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, all[:min(len(all), most)], func(l moved) []string {
+		return []string{l.factor, l.Level, humanize.Percent(l.From), humanize.Percent(l.To), percentagePoints(l.To - l.From)}
+	})
+	if len(all) > most {
+		fmt.Fprintf(w, "and %d levels that change less (--output json has all)\n", len(all)-most)
+	}
+}
+
+func writeGuards(w io.Writer, round int, g *api.Guards) {
+	moved := fmt.Sprintf("%s of %s nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",
+		strconv.FormatFloat(g.KL, 'g', 3, 64), strconv.FormatFloat(g.TrustRegion, 'g', 3, 64), humanize.Percent(g.Step))
+	if round == 1 {
+		moved = "not applicable to the first round"
+	}
+	fmt.Fprint(w, "\nGuard rails:\n")
+	cmdutil.WriteFields(indented{w},
+		"trust region", moved,
+		"base", "at least "+humanize.Percent(g.Base)+", which leans "+humanize.Percent(g.Floor)+" from deployment towards uniform",
+		"boosted", "at most "+humanize.Percent(g.Boosted)+" in all, and "+humanize.Percent(g.Cap)+" a slice",
+		"evidence", "at least "+humanize.Thousands(g.MinimumRows)+" rows, or no slice is boosted",
+	)
+	for _, p := range g.Protected {
+		cmdutil.Paragraph(w, "  ", fmt.Sprintf("%s is protected by the space: at least %s%s.", p.Name, humanize.Percent(p.Share), humanize.Optional(" (%s)", p.Reason)))
+	}
+	for _, o := range g.Pins {
+		cmdutil.Paragraph(w, "  ", fmt.Sprintf("Pinned at %s: %s.", humanize.Percent(o.Share), o.Describe()))
+	}
+	for _, o := range g.Bans {
+		cmdutil.Paragraph(w, "  ", fmt.Sprintf("Banned: %s.", o.Describe()))
+	}
+}
+
+// indented prefixes each write with two spaces. Each write must be one whole line.
+type indented struct{ w io.Writer }
+
+func (i indented) Write(line []byte) (int, error) {
+	if _, err := io.WriteString(i.w, "  "); err != nil {
+		return 0, err
+	}
+	return i.w.Write(line)
+}
+
+// proposed summarises a pending or rejected proposal in one line.
+func proposed(p *api.Proposal) string {
+	if p == nil || p.State != api.ProposalWaiting && p.State != api.ProposalRejected {
+		return ""
+	}
+	return fmt.Sprintf("round %d, %s (hone round preview %s %d)", p.Round, proposalState(p), p.Campaign, p.Round)
+}

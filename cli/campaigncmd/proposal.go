@@ -1,0 +1,212 @@
+package campaigncmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/spec"
+)
+
+// proposalCommands returns the commands for rounds that need approval.
+func proposalCommands() []*cli.Command {
+	return []*cli.Command{
+		previewCommand(),
+		{
+			Name:      "proposals",
+			Usage:     "list a campaign's proposals with their author and status",
+			ArgsUsage: "CAMPAIGN",
+			Description: "Applies to campaigns with `decide: propose`.\n\n" +
+				"Example:\n   hone round proposals loop",
+			Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+				list, err := cmdutil.NewClient(c).Proposals(c.Context, campaign)
+				return cmdutil.ShowResult(c, api.ProposalList{Proposals: list}, err, writeProposals)
+			}),
+		},
+		{
+			Name:      "propose",
+			Usage:     "request a new proposal for the next round",
+			ArgsUsage: "CAMPAIGN",
+			Description: "Decides the round again, without earlier amendments, and replaces any pending proposal. After a\n" +
+				"rejection, a campaign proposes again automatically only when it has new evidence or a different\n" +
+				"policy.\n\n" +
+				"Example:\n   hone round propose loop --reason \"the labels are fixed\"",
+			Flags: cmdutil.AuditFlags(),
+			Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+				p, err := cmdutil.NewClient(c).ProposeRound(c.Context, campaign, cmdutil.AuditInfo(c))
+				return cmdutil.ShowResult(c, p, err, writeProposal)
+			}),
+		},
+		ruleCommand("approve", "approve a proposed round and open it exactly as proposed", "Repeating the command has no effect.",
+			"the night shift needs it", (*api.Client).ApproveRound),
+		ruleCommand("reject", "reject a proposed round", "The campaign waits for new evidence, another policy, or `hone round propose`.",
+			"too much glare", (*api.Client).RejectRound),
+		amendCommand(),
+	}
+}
+
+// digestFlag identifies the proposal that the user reviewed.
+func digestFlag() cli.Flag {
+	return &cli.StringFlag{Name: "digest", Usage: "act only if the proposal's digest, as shown by preview, starts with `DIGEST`"}
+}
+
+// waitingProposal returns the last proposal of the round named by CAMPAIGN N. It need not be pending, which makes
+// repeated commands idempotent.
+func waitingProposal(c *cli.Context) (api.Proposal, error) {
+	campaign, n, err := roundArguments(c)
+	if err != nil {
+		return api.Proposal{}, err
+	}
+	list, err := cmdutil.NewClient(c).Proposals(c.Context, campaign)
+	if err != nil {
+		return api.Proposal{}, err
+	}
+	var last *api.Proposal
+	for i := range list {
+		if list[i].Round == n {
+			last = &list[i]
+		}
+	}
+	if last == nil {
+		return api.Proposal{}, loop.NotFound("round", "no round %d of campaign %q is proposed (rounds wait for approval only if the campaign has decide: propose)", n, campaign)
+	}
+	if seen := strings.TrimPrefix(c.String("digest"), "sha256:"); !strings.HasPrefix(strings.TrimPrefix(last.Digest.String(), "sha256:"), seen) {
+		return api.Proposal{}, loop.Conflict("digest", "the proposal has changed to %s: review it first (hone round preview %s %d)", last.Digest, campaign, n)
+	}
+	return *last, nil
+}
+
+func ruleCommand(verb, what, more, because string, rule func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error)) *cli.Command {
+	return &cli.Command{
+		Name:        verb,
+		Usage:       what,
+		ArgsUsage:   "CAMPAIGN N",
+		Description: fmt.Sprintf("%s\n\nExample:\n   hone round %s loop 4 --reason %q", more, verb, because),
+		Flags:       append(cmdutil.AuditFlags(), digestFlag()),
+		Action: func(c *cli.Context) error {
+			p, err := waitingProposal(c)
+			if err != nil {
+				return err
+			}
+			p, err = rule(cmdutil.NewClient(c), c.Context, p.Campaign, p.Round, api.Rule{Digest: p.Digest, Steer: cmdutil.AuditInfo(c)})
+			return cmdutil.ShowResult(c, p, err, writeProposal)
+		},
+	}
+}
+
+func amendCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "amend",
+		Usage:     "pin or ban a slice in a proposed round",
+		ArgsUsage: "CAMPAIGN N",
+		Description: "Decides the round again from the same evidence, with the change applied to this round only, and\n" +
+			"creates a new proposal to review and approve. Earlier amendments are kept. To affect all future\n" +
+			"rounds, change the policy.\n\n" +
+			"Examples:\n   hone round amend loop 4 --where 'light=low & glove=yes' --share 10% --reason \"the night shift\"\n" +
+			"   hone round amend loop 4 --where 'light=glare' --ban --reason \"the camera is being replaced\"",
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "where", Usage: "the `SLICE`, such as 'light=low & glove=yes'"},
+			&cli.StringFlag{Name: "share", Usage: "give the slice this `SHARE` of the training mixture, such as 10% or 0.1"},
+			&cli.BoolFlag{Name: "ban", Usage: "exclude the slice and its sub-slices from boosting and probing"},
+		}, append(cmdutil.AuditFlags(), digestFlag())...),
+		Action: func(c *cli.Context) error {
+			if err := cmdutil.RequireFlags(c, "where"); err != nil {
+				return err
+			}
+			slice, err := spec.ParsePredicates(c.String("where"))
+			if err != nil {
+				return usage.Errorf("--where: %v", err)
+			}
+			if c.IsSet("share") == c.Bool("ban") {
+				return usage.Errorf("%s needs --share or --ban, and not both (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+			}
+			override := loop.Override{Slice: slice}
+			var amend api.Amend
+			if c.Bool("ban") {
+				amend.Bans = []loop.Override{override}
+			} else {
+				if override.Share, err = fraction("share", c.String("share")); err != nil {
+					return err
+				}
+				amend.Pins = []loop.Override{override}
+			}
+			p, err := waitingProposal(c)
+			if err != nil {
+				return err
+			}
+			amend.Rule = api.Rule{Digest: p.Digest, Steer: cmdutil.AuditInfo(c)}
+			p, err = cmdutil.NewClient(c).AmendRound(c.Context, p.Campaign, p.Round, amend)
+			return cmdutil.ShowResult(c, p, err, writeProposal)
+		},
+	}
+}
+
+func writeProposals(w io.Writer, list *api.ProposalList) {
+	header := []string{"SERIAL", "ROUND", "PROPOSED", "BY", "WHY", "STATE", "RULED BY", "BECAUSE", "DIGEST"}
+	cmdutil.WriteList(w, header, list.Proposals, func(p api.Proposal) []string {
+		ruling := cmp.Or(p.Ruling, new(api.Ruling))
+		return []string{cmdutil.Digits(p.Serial), cmdutil.Digits(p.Round), cmdutil.UTC(p.At), p.Author, p.Reason, p.State, ruling.Author, ruling.Reason, p.Digest.String()[:19]}
+	})
+}
+
+func writeProposal(w io.Writer, p *api.Proposal) {
+	cmdutil.WriteFields(w,
+		"round", fmt.Sprintf("%d of campaign %s, proposal %d", p.Round, p.Campaign, p.Serial),
+		"state", proposalState(p),
+		"proposed", fmt.Sprintf("%s by %s", cmdutil.UTC(p.At), p.Author),
+		"reason", p.Reason,
+		"digest", p.Digest.String(),
+	)
+	// Hide changes that are only rounding differences.
+	changes := slices.DeleteFunc(slices.Clone(p.Changes), func(s api.ShareChange) bool { return math.Abs(s.To-s.From) < minShareChange })
+	if len(changes) > 0 {
+		fmt.Fprintln(w)
+		writeShares(w, changes)
+	}
+	if p.State == api.ProposalWaiting {
+		fmt.Fprintf(w, "\nReview it:     hone round preview %s %d\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Campaign, p.Round, p.Digest.String()[7:19])
+	}
+}
+
+// proposalState describes a proposal's status, with the ruling's author and reason.
+func proposalState(p *api.Proposal) string {
+	r := p.Ruling
+	if r == nil {
+		return "waiting for approval"
+	}
+	return p.State + " at " + cmdutil.UTC(r.At) + humanize.Optional(" by %s", r.Author) + humanize.Optional(": %s", r.Reason)
+}
+
+func writeShares(w io.Writer, changes []api.ShareChange) {
+	quotas := slices.ContainsFunc(changes, func(s api.ShareChange) bool { return s.Quota > 0 })
+	cmdutil.WriteList(w, []string{"SLICE", "FROM", "TO", "CHANGE", "SAMPLES"}, changes, func(s api.ShareChange) []string {
+		samples := ""
+		if quotas {
+			samples = cmdutil.Digits(s.Quota)
+		}
+		return []string{s.Name, humanize.Percent(s.From), humanize.Percent(s.To), percentagePoints(s.To - s.From), samples}
+	}, "SAMPLES")
+}
+
+// minShareChange is the smallest difference between two shares that is shown.
+const minShareChange = 5e-5
+
+// percentagePoints is a difference of two shares in percentage points.
+func percentagePoints(x float64) string {
+	if math.Abs(x) < minShareChange {
+		return ""
+	}
+	return strconv.FormatFloat(100*x, 'f', 2, 64)
+}

@@ -1,0 +1,82 @@
+package campaigncmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+)
+
+func replayCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "replay",
+		Usage:     "recompute past rounds from their inputs and check that the results are identical",
+		ArgsUsage: "CAMPAIGN [N]",
+		Description: "Given a round's evidence, space and policy versions, previous round, budget and seed, the same build\n" +
+			"must produce the same bytes. Without N, replays every round. If a round differs, shows the first\n" +
+			"differences and exits with 1. Changes nothing.\n\n" +
+			"Examples:\n   hone round replay loop\n   hone round replay loop 3 --output json",
+		Action: func(c *cli.Context) error {
+			campaign, n, err := optionalRoundArguments(c)
+			if err != nil {
+				return err
+			}
+			rounds := []api.Round{{Round: n}}
+			if n == 0 {
+				if rounds, err = cmdutil.NewClient(c).Rounds(c.Context, campaign); err != nil {
+					return err
+				}
+			}
+			replays := make([]api.Replay, len(rounds))
+			for i, r := range rounds {
+				if replays[i], err = cmdutil.NewClient(c).ReplayRound(c.Context, campaign, r.Round); err != nil {
+					return err
+				}
+			}
+			if err := cmdutil.Show(c, api.ReplayList{Replays: replays}, func(w io.Writer) { writeReplays(w, replays) }); err != nil {
+				return err
+			}
+			if differ := lists.Count(replays, func(r api.Replay) bool { return !r.Identical }); differ > 0 {
+				return fmt.Errorf("%s of %d did not replay identically", cmdutil.Counted(differ, "round"), len(replays))
+			}
+			return nil
+		},
+	}
+}
+
+func writeReplays(w io.Writer, replays []api.Replay) {
+	cmdutil.WriteList(w, []string{"ROUND", "REPLAYED", "DIGEST", "EVIDENCE"}, replays, func(r api.Replay) []string {
+		is := "identical"
+		switch {
+		case r.Problem != "":
+			is = "not replayed"
+		case !r.Identical:
+			is = "DIFFERENT"
+		}
+		return []string{cmdutil.Digits(r.Round), is, r.Digest.String(), r.Evidence}
+	})
+	for _, r := range replays {
+		if r.Identical {
+			continue
+		}
+		fmt.Fprintf(w, "\nRound %d", r.Round)
+		if by := r.DecidedBy; by != nil && *by != r.ReplayedBy {
+			fmt.Fprintf(w, ", decided by %s on %s and replayed by %s on %s", by.Version, by.Architecture, r.ReplayedBy.Version, r.ReplayedBy.Architecture)
+		}
+		if r.Problem != "" {
+			fmt.Fprintf(w, ": %s.\n", humanize.Printable(r.Problem))
+			continue
+		}
+		fmt.Fprintf(w, ": no share differs by more than %s.\n", strconv.FormatFloat(r.ShareDistance, 'g', 3, 64))
+		for _, d := range r.Differences {
+			fmt.Fprintf(w, "  %s: was %s, is %s\n", humanize.Printable(d.Field), humanize.Printable(cmp.Or(d.Was, "nothing")), humanize.Printable(cmp.Or(d.Is, "nothing")))
+		}
+	}
+}

@@ -1,0 +1,138 @@
+package campaigncmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// RoundCommand returns `hone round`.
+func RoundCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "round",
+		Usage: "inspect, explain and approve a campaign's rounds",
+		Subcommands: append([]*cli.Command{
+			{
+				Name:      "show",
+				Usage:     "show a round's mixture and progress",
+				ArgsUsage: "CAMPAIGN N",
+				Description: "Rounds are numbered from 1.\n\n" +
+					"Example:\n   hone round show loop 3",
+				Action: func(c *cli.Context) error {
+					r, err := namedRound(c)
+					return cmdutil.ShowResult(c, r, err, writeRound)
+				},
+			},
+			{
+				Name:      "explain",
+				Usage:     "explain why a round has its mixture",
+				ArgsUsage: "CAMPAIGN N",
+				Description: "Shows the reason and the evidence for every boosted slice.\n\n" +
+					"Example:\n   hone round explain loop 3",
+				Action: func(c *cli.Context) error {
+					r, err := namedRound(c)
+					if err != nil {
+						return err
+					}
+					return cmdutil.Show(c, r.Decision, func(w io.Writer) { explain(w, &r) })
+				},
+			},
+			suspectsCommand(),
+			replayCommand(),
+		}, proposalCommands()...),
+	}
+}
+
+// roundArguments parses the arguments CAMPAIGN N.
+func roundArguments(c *cli.Context) (campaign string, n int, err error) {
+	args, err := cmdutil.Arguments(c, "CAMPAIGN", "N")
+	if err != nil {
+		return "", 0, err
+	}
+	n, err = cmdutil.ParseCount("N", args[1])
+	return args[0], n, err
+}
+
+// optionalRoundArguments parses the arguments CAMPAIGN [N]. Without N, n is 0.
+func optionalRoundArguments(c *cli.Context) (campaign string, n int, err error) {
+	if c.NArg() > 1 {
+		return roundArguments(c)
+	}
+	_, err = cmdutil.Arguments(c, "CAMPAIGN")
+	return c.Args().First(), 0, err
+}
+
+func namedRound(c *cli.Context) (api.Round, error) {
+	campaign, n, err := roundArguments(c)
+	if err != nil {
+		return api.Round{}, err
+	}
+	r, err := cmdutil.NewClient(c).Round(c.Context, campaign, n, 0)
+	if err == nil && r.Decision == nil {
+		err = fmt.Errorf("the server sent round %d of %s without its decision", n, campaign)
+	}
+	return r, err
+}
+
+func writeRound(w io.Writer, r *api.Round) {
+	cmdutil.WriteFields(w,
+		"round", fmt.Sprintf("%d of campaign %s", r.Round, r.Campaign),
+		"state", r.State,
+		"dataset", r.Dataset,
+		"evaluation", r.EvalDataset,
+		"samples", fmt.Sprintf("%d requested = %d committed + %d abandoned + %d in flight + %d pending (%d rejected, %d replaced)",
+			r.Requested, r.Committed, r.Abandoned, r.InFlight, r.Pending, r.Rejected, r.Replaced),
+		"strategy", r.Decision.Strategy,
+		"evidence", evidence(r),
+	)
+	fmt.Fprintln(w)
+	rows := make([][]string, len(r.Decision.Components))
+	for i, k := range r.Decision.Components {
+		rows[i] = []string{k.Domain, cmdutil.Digits(k.Number), k.Name, humanize.Percent(k.Share), cmdutil.Digits(k.Quota), k.Source, "", "", ""}
+		if e := k.Reason; e != nil {
+			rows[i][6], rows[i][7], rows[i][8] = cmdutil.Digits(e.Rows), cmdutil.Digits(e.Failures), strconv.FormatFloat(e.Lift, 'f', 2, 64)
+		}
+	}
+	header := []string{"DOMAIN", "NUMBER", "SLICE", "SHARE", "QUOTA", "SOURCE", "ROWS", "FAILED", "LIFT"}
+	if r.Decision.Canary != nil {
+		header = slices.Insert(header, 2, "ARM")
+		for i := range rows {
+			rows[i] = slices.Insert(rows[i], 2, armOf(&r.Decision.Components[i]))
+		}
+	}
+	cmdutil.WriteTable(w, header, rows)
+}
+
+// armOf returns the arm that a component belongs to, or "" for evaluation components that both arms share.
+func armOf(k *api.Component) string {
+	switch {
+	case k.Canary:
+		return "canary"
+	case k.Domain == loop.Evaluation.String() && loop.Source(k.Source) != loop.SourceMixture:
+		return ""
+	}
+	return "stable"
+}
+
+func evidence(r *api.Round) string {
+	if r.Decision.EvidenceRows == 0 && !r.Decision.Evidence.IsZero() {
+		return fmt.Sprintf("sample scores at sequence %d, and no outcomes", r.Sequence)
+	}
+	if r.Decision.EvidenceRows == 0 {
+		return "none yet"
+	}
+	return fmt.Sprintf("%d rows at sequence %d%s", r.Decision.EvidenceRows, r.Sequence, ofWhichFailed(r.Decision))
+}
+
+// ofWhichFailed returns the clause that gives the failure rate of a decision's evidence, or "" if it is not known.
+func ofWhichFailed(d *api.Decision) string {
+	return humanize.Optional(", of which %s failed", humanize.FailureRate(d.FailureRate))
+}

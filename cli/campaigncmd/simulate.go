@@ -1,0 +1,289 @@
+package campaigncmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+func policySimulateCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "simulate",
+		Usage:     "simulate a policy on a campaign without submitting it",
+		ArgsUsage: "FILE|-",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "campaign", Aliases: []string{"C"}, Usage: "decide for the campaign `NAME`"},
+			&cli.IntFlag{Name: "rounds", Usage: "simulate the next `N` rounds; with --replay the last N", DefaultText: fmt.Sprintf("%d; with --replay all, up to %d", api.SimulatedRounds, api.MaxSimulated)},
+			&cli.BoolFlag{Name: "replay", Usage: "simulate past rounds, each from its own evidence, instead of future rounds"},
+		},
+		Description: `Decides the next rounds twice from the same evidence, with the policy in FILE and with the
+campaign's current policy, and shows the differences: samples by slice and level, GPU time, cost,
+coverage, and yield (the share of samples that the newest model gets wrong). Yield is an off-policy
+estimate from the model's results on other samples, with a 95% confidence interval; it is omitted if
+there is too little evidence. Stores nothing and opens no round.
+
+Example:
+   hone policy simulate bolder.yaml --campaign loop --rounds 3`,
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
+			if err := cmdutil.RequireFlags(c, "campaign"); err != nil {
+				return err
+			}
+			if n := c.Int("rounds"); c.IsSet("rounds") && (n < 1 || n > api.MaxSimulated) {
+				return usage.Errorf("--rounds must be from 1 to %d, not %d", api.MaxSimulated, n)
+			}
+			// Validate locally first, to report errors as FILE:LINE:COLUMN.
+			policy, err := readPolicy(c, path)
+			if err != nil {
+				return err
+			}
+			var s api.Simulation
+			err = cmdutil.WithElapsed(c, "simulating", func(ctx context.Context) (err error) {
+				s, err = cmdutil.NewClient(c).Simulate(ctx, c.String("campaign"), api.Simulate{Policy: policy.text, Rounds: c.Int("rounds"), Replay: c.Bool("replay")})
+				return err
+			})
+			return cmdutil.ShowResult(c, s, err, writeSimulation)
+		}),
+	}
+}
+
+func writeSimulation(w io.Writer, s *api.Simulation) {
+	first, last := s.Rounds[0].Round, s.Rounds[len(s.Rounds)-1].Round
+	rounds := fmt.Sprintf("round %d", first)
+	if last > first {
+		rounds = fmt.Sprintf("rounds %d to %d", first, last)
+	}
+	if s.Replay {
+		cmdutil.Paragraph(w, "", fmt.Sprintf("Simulation of policy %s on campaign %s for %s, compared with the actual decisions. Each round uses the evidence that was available then.",
+			s.Candidate, s.Campaign, rounds))
+	} else {
+		cmdutil.Paragraph(w, "", fmt.Sprintf("Simulation of policy %s on campaign %s for %s, compared with its current policy %s. Both use the current evidence, %s rows of %s.",
+			s.Candidate, s.Campaign, rounds, s.Current, humanize.Thousands(s.Rows), strings.Join(s.Models, ", ")))
+	}
+	fmt.Fprintln(w)
+	writeSimulatedTotal(w, s)
+	if len(s.Rounds) > 1 {
+		writeSimulatedRounds(w, s)
+	}
+	writeMovedSlices(w, s)
+	writeMovedLevels(w, s)
+	for _, y := range yieldRound(s).Yields {
+		writeYieldBasis(w, &y)
+	}
+	fmt.Fprint(w, "\nWhat this simulation cannot predict:\n")
+	for _, n := range s.Unpredicted {
+		cmdutil.Paragraph(w, "  ", n)
+	}
+}
+
+// yieldRound returns the round whose yield is reported: the last replayed round, or else the next round, which is
+// the only future round that will be decided from the current evidence.
+func yieldRound(s *api.Simulation) *api.SimulatedRound {
+	if s.Replay {
+		return &s.Rounds[len(s.Rounds)-1]
+	}
+	return &s.Rounds[0]
+}
+
+// writeSimulatedTotal prints the totals of both policies side by side.
+func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
+	t := &s.Total
+	of := yieldRound(s)
+	boosted := api.Move{From: 1 - t.Base.From, To: 1 - t.Base.To}
+	rows := [][]string{
+		{"samples", cmdutil.Whole(t.Samples.From), cmdutil.Whole(t.Samples.To), change(t.Samples)},
+		{"of them for slices", humanize.Percent(boosted.From), humanize.Percent(boosted.To), cmdutil.Points(boosted.To - boosted.From)},
+		{"effective sample size for deployment", cmdutil.Whole(t.Effective.From), cmdutil.Whole(t.Effective.To), change(t.Effective)},
+	}
+	if t.Seconds != nil {
+		rows = append(rows, []string{"GPU time", humanize.Seconds(t.Seconds.From), humanize.Seconds(t.Seconds.To), proportion(*t.Seconds)})
+	}
+	if t.Money != nil {
+		rows = append(rows, []string{"cost", amount(t.Money.From, s.Currency), amount(t.Money.To, s.Currency), proportion(*t.Money)})
+	}
+	for _, y := range of.Yields {
+		what := fmt.Sprintf("yield of round %d: samples that are hard for %s", of.Round, y.ModelLine) + humanize.Optional(" at %s", y.Task)
+		row := []string{what, "not known", "not known", ""}
+		if y.From != nil {
+			row[1] = cmdutil.Interval(y.From.Expected, y.From.Lower, y.From.Upper)
+		}
+		if y.To != nil {
+			row[2] = cmdutil.Interval(y.To.Expected, y.To.Lower, y.To.Upper)
+		}
+		if d := y.Difference; d != nil {
+			row[3] = fmt.Sprintf("%s (%+.1f to %+.1f)", cmdutil.Points(d.Expected), 100*d.Lower, 100*d.Upper)
+		}
+		rows = append(rows, row)
+	}
+	if k := t.Coverage; k != nil {
+		rows = append(rows, []string{fmt.Sprintf("pairs of levels with 5 samples, of %s", humanize.Thousands(k.Possible)), cmdutil.Whole(k.Covered.From), cmdutil.Whole(k.Covered.To), change(k.Covered)},
+			[]string{"pairs of levels with none", cmdutil.Whole(k.Never.From), cmdutil.Whole(k.Never.To), change(k.Never)})
+	}
+	now := s.Current
+	if s.Replay {
+		now = "THEN"
+	}
+	cmdutil.WriteTable(w, []string{"", now, s.Candidate, "CHANGE"}, rows)
+	if len(of.Yields) > 0 {
+		cmdutil.NewParagraph(w, "Yield is the share of the round's samples that today's model would get wrong. A higher yield means more samples to learn from; it says nothing of the accuracy of the next model.")
+	}
+}
+
+// writeSimulatedRounds prints one line per round.
+func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
+	fmt.Fprint(w, "\nRound by round (STEP: the step that the trust region allowed; KL: the divergence between the two mixtures, in nats):\n\n")
+	rows := [][]string{}
+	for i := range s.Rounds {
+		r := &s.Rounds[i]
+		row := []string{cmdutil.Digits(r.Round), humanize.Thousands(uint64(r.Samples.To)), humanize.Percent(1 - r.Base.From), humanize.Percent(1 - r.Base.To), humanize.Percent(r.Step), "infinite", "", ""}
+		if r.KL != nil {
+			row[5] = fmt.Sprintf("%.3f", *r.KL)
+		}
+		for _, y := range r.Yields {
+			if y.From != nil && y.To != nil && row[6] == "" {
+				row[6], row[7] = humanize.Percent(y.From.Expected), humanize.Percent(y.To.Expected)
+			}
+		}
+		rows = append(rows, row)
+	}
+	cmdutil.WriteTable(w, []string{"ROUND", "SAMPLES", "SLICES", "WOULD BE", "STEP", "KL", "YIELD", "WOULD BE"}, rows)
+}
+
+// writeMovedSlices lists the slices, largest change first.
+func writeMovedSlices(w io.Writer, s *api.Simulation) {
+	const most = 15
+	list := s.Total.Slices
+	if len(list) == 0 {
+		fmt.Fprint(w, "\nNeither policy boosts a slice.\n")
+		return
+	}
+	fails := map[string]string{}
+	for _, y := range yieldRound(s).Yields {
+		for _, of := range []*api.Yield{y.From, y.To} {
+			if of == nil {
+				continue
+			}
+			for _, k := range of.Slices {
+				if k.Rate != nil {
+					fails[k.Name] = humanize.Percent(k.Rate.Expected)
+				}
+			}
+		}
+	}
+	fmt.Fprint(w, "\nSamples by slice (FAILS: the newest model's failure rate, given at least 30 rows; ALL: including samples from other components):\n\n")
+	header := append([]string{"SLICE", "FAILS", "OWN", "WOULD BE", "CHANGE", "ALL", "WOULD BE"}, costHeader(s)...)
+	cmdutil.WriteList(w, header, list[:min(most, len(list))], func(k api.SimulatedSlice) []string {
+		return append([]string{k.Name, fails[k.Name], cmdutil.Whole(k.Quota.From), cmdutil.Whole(k.Quota.To), change(k.Quota), cmdutil.Whole(k.Samples.From), cmdutil.Whole(k.Samples.To)},
+			movedCost(s, k.Seconds, k.Money)...)
+	})
+	if more := len(list) - most; more > 0 {
+		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.Counted(more, "more slice"))
+	}
+}
+
+// writeMovedLevels lists the levels that change most.
+func writeMovedLevels(w io.Writer, s *api.Simulation) {
+	const most = 8
+	levels := slices.Clone(s.Total.Levels)
+	slices.SortStableFunc(levels, func(a, b api.SimulatedLevel) int {
+		return cmp.Compare(math.Abs(b.Samples.To-b.Samples.From), math.Abs(a.Samples.To-a.Samples.From))
+	})
+	rows := [][]string{}
+	for _, l := range levels[:min(most, len(levels))] {
+		// Skip changes below 1% of the samples.
+		if math.Abs(l.Samples.To-l.Samples.From) >= .01*s.Total.Samples.To {
+			rows = append(rows, append([]string{l.Factor + "=" + l.Level, cmdutil.Whole(l.Samples.From), cmdutil.Whole(l.Samples.To), change(l.Samples)},
+				movedCost(s, l.Seconds, l.Money)...))
+		}
+	}
+	if len(rows) > 0 {
+		fmt.Fprint(w, "\nThe levels that change most:\n\n")
+		cmdutil.WriteTable(w, append([]string{"LEVEL", "SAMPLES", "WOULD BE", "CHANGE"}, costHeader(s)...), rows)
+	}
+}
+
+// costHeader returns the headers for movedCost's columns, or nil if sample costs are unknown.
+func costHeader(s *api.Simulation) []string {
+	switch {
+	case s.Total.Money != nil:
+		return []string{"COST", "WOULD BE"}
+	case s.Total.Seconds != nil:
+		return []string{"GPU TIME", "WOULD BE"}
+	}
+	return nil
+}
+
+func movedCost(s *api.Simulation, seconds, money *api.Move) []string {
+	switch {
+	case money != nil:
+		return []string{amount(money.From, s.Currency), amount(money.To, s.Currency)}
+	case seconds != nil:
+		return []string{humanize.Seconds(seconds.From), humanize.Seconds(seconds.To)}
+	}
+	return nil
+}
+
+func amount(money float64, currency string) string {
+	price := loop.Price{Currency: currency}
+	return price.Amount(money)
+}
+
+// writeYieldBasis explains which rows a yield estimate is based on, or why there is no estimate.
+func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
+	fmt.Fprintln(w)
+	if y.To == nil {
+		cmdutil.Paragraph(w, "", fmt.Sprintf("The yield for %s cannot be estimated: %s.", y.ModelLine, y.Refused))
+		return
+	}
+	text := fmt.Sprintf("The yield for %s is estimated from %s rows that it was evaluated on, with an effective sample size of %s for the mixture (95%% intervals)",
+		y.ModelLine, humanize.Thousands(y.Rows.Used), cmdutil.Whole(y.To.Effective))
+	if y.To.Optimism > .0005 {
+		text += fmt.Sprintf("; %.1f points are subtracted, because the slices were selected on the same rows", 100*y.To.Optimism)
+	}
+	cmdutil.Paragraph(w, "", text+".")
+	var out []string
+	for _, left := range []struct {
+		n   int64
+		why string
+	}{
+		{y.Rows.Unknown, "lack the level of some factor"}, {y.Rows.Impossible, "have scenarios that the space never draws"},
+		{y.Rows.Unplaced, "were not drawn from a mixture of this campaign"}, {y.Rows.Probes, "come from probes"},
+	} {
+		if left.n > 0 {
+			out = append(out, humanize.Thousands(left.n)+" "+left.why)
+		}
+	}
+	if len(out) > 0 {
+		cmdutil.Paragraph(w, "", "Rows left out: "+strings.Join(out, ", ")+".")
+	}
+}
+
+func change(m api.Move) string {
+	d := math.Round(m.To) - math.Round(m.From)
+	if d == 0 {
+		return "0"
+	}
+	if d > 0 {
+		return "+" + cmdutil.Whole(d)
+	}
+	return cmdutil.Whole(d)
+}
+
+// proportion formats a relative change.
+func proportion(m api.Move) string {
+	if m.From == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%+.1f%%", 100*(m.To/m.From-1))
+}

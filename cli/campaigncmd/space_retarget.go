@@ -1,0 +1,105 @@
+package campaigncmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+)
+
+// SpaceRetargetCommand returns `hone space retarget`.
+func SpaceRetargetCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "retarget",
+		Usage:     "create the next version of a space with its target fitted to observations",
+		ArgsUsage: "NAME",
+		Flags: slices.Concat([]cli.Flag{
+			&cli.StringFlag{Name: "from", Usage: "the data to fit the target to: `observations`", Value: "observations"},
+			&cli.StringFlag{Name: "since", Usage: "use only observations since `WHEN`: a date, or a duration such as 30d", DefaultText: "all"},
+			&cli.StringFlag{Name: "source", Usage: "use only observations from the source `NAME`"},
+			&cli.BoolFlag{Name: "approve", Usage: "approve the change, for a space with approve: required"},
+		}, cmdutil.AuditFlags()),
+		Description: "Factors that have drifted get their observed shares, shrunk towards the old shares if there are few\n" +
+			"observations. If the dependence between two factors has drifted, the later factor gets shares for\n" +
+			"each level of the earlier one (key given). The rest of the document is unchanged. Campaigns with\n" +
+			"follow_target: true use the new target from their next round on; switch other campaigns with hone\n" +
+			"campaign space.\n\n" +
+			"Example:\n   hone space retarget shapes --from observations --since 30d",
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			if from := c.String("from"); from != "observations" {
+				return usage.Errorf("--from is observations, not %q", from)
+			}
+			by := cmdutil.AuditInfo(c)
+			out, err := cmdutil.NewClient(c).Retarget(c.Context, name, api.Retarget{Since: c.String("since"), Source: c.String("source"), Approve: c.Bool("approve"),
+				Because: api.Because{Author: by.Author, Reason: by.Reason}})
+			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.Retargeted) {
+				writeText(w, out.Diff)
+				if out.Note != "" {
+					cmdutil.Paragraph(w, "", out.Note)
+				}
+				writeNotes(w, "Not followed", slices.Collect(strings.Lines(out.Unfitted)))
+				if fmt.Fprintln(w); out.Waits {
+					fmt.Fprintf(w, "Nothing was changed: the space requires approval. Repeat the command with --approve.\n")
+					return
+				}
+				cmdutil.WritePut(w, "space", &out.Put)
+				fmt.Fprintf(c.App.ErrWriter, "Campaigns with follow_target: true use it from their next round on. To switch another campaign:\n"+
+					"   hone campaign space CAMPAIGN %s@%d\n", out.Name, out.Version)
+			})
+		}),
+	}
+}
+
+// adoptSpaceCommand switches a campaign to another version's target.
+func adoptSpaceCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "space",
+		Usage:     "switch a campaign to the target of another space version from its next round on",
+		ArgsUsage: "NAME SPACE[@VERSION]",
+		Description: "VERSION defaults to the latest, and may differ from the campaign's current version only in its\n" +
+			"target. Decided rounds keep their version. Repeating the command has no effect.\n\n" +
+			"Example:\n   hone campaign space loop shapes@4 --reason \"the night shift began\"",
+		Flags: cmdutil.AuditFlags(),
+		Action: cmdutil.TwoArgs("NAME", "SPACE", func(c *cli.Context, campaign, versioned string) error {
+			space, version, err := cmdutil.ParseVersioned(versioned)
+			if err != nil {
+				return err
+			}
+			now, err := cmdutil.NewClient(c).Campaign(c.Context, campaign)
+			if err != nil {
+				return err
+			}
+			if name, _, _ := strings.Cut(now.Space, "@"); name != space {
+				return usage.Errorf("campaign %s uses space %s, not %s", campaign, name, space)
+			}
+			now, err = cmdutil.NewClient(c).AdoptSpace(c.Context, campaign, api.AdoptSpace{Version: version, Steer: cmdutil.AuditInfo(c)})
+			return cmdutil.ShowResult(c, now, err, writeCampaign)
+		}),
+	}
+}
+
+// writeMoved describes how a round's target differs from the previous round's.
+func writeMoved(w io.Writer, d *api.Decision) {
+	if len(d.Moved) == 0 {
+		return
+	}
+	var all []string
+	factor := ""
+	for _, m := range d.Moved {
+		if m.Factor != factor {
+			factor = m.Factor
+			all = append(all, factor+": ")
+		} else {
+			all[len(all)-1] += ", "
+		}
+		all[len(all)-1] += fmt.Sprintf("%s from %s to %s", m.Level, humanize.Percent(m.From), humanize.Percent(m.To))
+	}
+	cmdutil.Paragraph(w, "", fmt.Sprintf("The target has changed since the previous round (space version %d). The base and the samples drawn from the target use the new one. %s.", d.SpaceVersion, strings.Join(all, "; ")))
+}

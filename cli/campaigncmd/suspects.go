@@ -1,0 +1,112 @@
+package campaigncmd
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+)
+
+func suspectsCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "suspects",
+		Usage:     "list possibly mislabelled failures in quarantined, damped or seemingly unlearnable slices",
+		ArgsUsage: "CAMPAIGN [N]",
+		Description: "More samples have not improved these slices, which can mean either wrong labels or a hard slice. For\n" +
+			"each slice, lists failures of the newest sealed model version, one per group, highest loss first.\n" +
+			"Each failure has a location: the posted uri, or the server path of a generated sample. N defaults to\n" +
+			"the latest round.\n\n" +
+			"Examples:\n   hone round suspects loop\n   hone round suspects loop 3 --top 50 --output json\n   hone round suspects loop --where 'light=low & glove=yes'",
+		Flags: []cli.Flag{
+			&cli.IntFlag{Name: "top", Value: 20, Usage: "list at most `N` failures per slice"},
+			&cli.StringFlag{Name: "where", Usage: "list this `SLICE` instead, even if it is not damped, such as 'light=low & glove=yes'"},
+		},
+		Action: func(c *cli.Context) error {
+			name, n, err := optionalRoundArguments(c)
+			if err != nil {
+				return err
+			}
+			if top := c.Int("top"); top < 1 || top > 1000 {
+				return usage.Errorf("--top must be from 1 to 1000, not %d", top)
+			}
+			if n == 0 {
+				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+				if err != nil {
+					return err
+				}
+				n = max(campaign.Round, 1)
+			}
+			s, err := cmdutil.NewClient(c).Suspects(c.Context, name, n, c.Int("top"), c.String("where"))
+			return cmdutil.ShowResult(c, s, err, writeSuspects)
+		},
+	}
+}
+
+func writeSuspects(w io.Writer, s *api.Suspects) {
+	if len(s.Slices) == 0 {
+		fmt.Fprintf(w, "Round %d of campaign %s has no slice that is quarantined, damped or seemingly unlearnable.\n", s.Round, humanize.Printable(s.Campaign))
+		return
+	}
+	for i := range s.Slices {
+		if i > 0 {
+			fmt.Fprintln(w)
+		}
+		writeSuspectSlice(w, &s.Slices[i])
+	}
+	if s.LeftOut > 0 {
+		fmt.Fprintf(w, "\nAnd %s more.\n", cmdutil.Counted(s.LeftOut, "slice"))
+	}
+}
+
+func writeSuspectSlice(w io.Writer, s *api.SuspectSlice) {
+	sentence := s.Sentence
+	switch {
+	case sentence != "":
+	case s.Quarantined:
+		sentence = s.Name + " is in quarantine."
+	case s.Damping < 1:
+		sentence = s.Name + " is damped to " + humanize.Percent(s.Damping) + "."
+	default:
+		sentence = s.Name + " is not damped."
+	}
+	cmdutil.Paragraph(w, "", sentence)
+	switch {
+	case s.ModelVersion == "":
+		fmt.Fprintf(w, "   no version of %s is sealed yet\n", humanize.Printable(s.ModelLine))
+		return
+	case len(s.Examples) == 0:
+		fmt.Fprintf(w, "   %s has no failures in this slice\n", humanize.Printable(s.Learned()))
+		return
+	}
+	fmt.Fprintf(w, "   %s of %s failed; review these:\n", cmdutil.Counted(s.Failures, "group"), humanize.Printable(s.Learned()))
+	rows := make([][]string, len(s.Examples))
+	for i, e := range s.Examples {
+		rows[i] = []string{e.EvalSet, failureName(&e), "", failureLocation(&e)}
+		if e.Loss != nil {
+			rows[i][2] = strconv.FormatFloat(*e.Loss, 'g', 4, 64)
+		}
+	}
+	cmdutil.WriteTable(w, []string{"EVAL SET", "EXAMPLE", "LOSS", "OPEN"}, rows)
+}
+
+// failureName returns a failure's display name. A sample posted only by its digest gets its name in the campaign.
+func failureName(f *api.Failure) string {
+	if f.Made != "" && f.Example == f.Sample {
+		return f.Made
+	}
+	return f.Example + humanize.Optional("/%s", f.Object)
+}
+
+// failureLocation returns the URI posted with a failure, or else the sample's path on the server.
+func failureLocation(f *api.Failure) string {
+	if f.URI == "" && f.Sample != "" {
+		return "/v1/samples/" + f.Sample
+	}
+	return f.URI
+}

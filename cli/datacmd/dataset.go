@@ -1,0 +1,132 @@
+package datacmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/deletecmd"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+)
+
+// DatasetCommand returns `hone dataset`.
+func DatasetCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "dataset",
+		Usage: "list, export and publish datasets (immutable, named sets of samples)",
+		Subcommands: []*cli.Command{
+			{
+				Name:        "list",
+				Usage:       "list datasets with their latest version, or all versions of one dataset",
+				ArgsUsage:   "[NAME]",
+				Description: "Example:\n   hone dataset list",
+				Action: func(c *cli.Context) error {
+					if c.NArg() == 0 {
+						datasets, err := cmdutil.NewClient(c).Datasets(c.Context)
+						return cmdutil.ShowList(c, datasets, err, writeDatasets)
+					}
+					args, err := cmdutil.Arguments(c, "NAME")
+					if err != nil {
+						return err
+					}
+					versions, err := cmdutil.NewClient(c).DatasetVersions(c.Context, args[0])
+					return cmdutil.ShowList(c, versions, err, writeDatasets)
+				},
+			},
+			{
+				Name:      "show",
+				Usage:     "show a version of a dataset",
+				ArgsUsage: "NAME[@VERSION]",
+				Description: "VERSION defaults to the latest.\n\n" +
+					"Example:\n   hone dataset show loop@12",
+				Action: func(c *cli.Context) error {
+					d, err := namedDataset(c)
+					if err != nil {
+						return err
+					}
+					p, err := cmdutil.ProvenanceOf(c, &d, false)
+					if err != nil {
+						fmt.Fprintf(c.App.ErrWriter, "The provenance of its samples is currently unavailable: %v\n", err)
+					}
+					return cmdutil.Show(c, cmdutil.ShownDataset{Dataset: d, Made: p.Made, GateSetups: p.GateSetups}, func(w io.Writer) {
+						cmdutil.WriteFields(w, slices.Concat([]string{
+							"dataset", d.Name,
+							"version", cmdutil.Digits(d.Version),
+							"samples", cmdutil.Digits(d.Samples),
+							"split", d.Split,
+							"campaign", d.Campaign,
+							"made of", sourcesOf(&d),
+							"generator", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Generator }),
+							"settings", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Settings }),
+							"gates", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Gates }),
+						}, cmdutil.SetupFields(p.GateSetups), []string{
+							"owner", d.Owner,
+							"reason", d.Reason,
+							"imported", originOf(&d),
+							"membership audit", d.Audit.Describe(uint64(d.Samples)),
+							"manifest", d.Manifest.String(),
+							"sequence", cmdutil.Digits(d.Sequence),
+							"advisory", d.Advisory,
+						})...)
+						cmdutil.WarnOfVersions(w, p.Made)
+					})
+				},
+			},
+			verifyCommand(),
+			exportCommand(),
+			publishCommand(),
+			datasetDiffCommand(),
+			datasetImpactCommand(),
+			retireDatasetCommand(),
+			deletecmd.DatasetCommand(),
+		},
+	}
+}
+
+// namedDataset fetches the dataset version that the single argument names.
+func namedDataset(c *cli.Context) (api.Dataset, error) {
+	args, err := cmdutil.Arguments(c, "NAME[@VERSION]")
+	if err != nil {
+		return api.Dataset{}, err
+	}
+	name, version, err := cmdutil.ParseVersioned(args[0])
+	if err != nil {
+		return api.Dataset{}, err
+	}
+	return cmdutil.NewClient(c).Dataset(c.Context, name, version)
+}
+
+func writeDatasets(w io.Writer, list []api.Dataset) {
+	cmdutil.WriteList(w, []string{"NAME", "VERSION", "SAMPLES", "SPLIT", "CAMPAIGN", "MANIFEST"}, list, func(d api.Dataset) []string {
+		return []string{d.Name, cmdutil.Digits(d.Version), cmdutil.Digits(d.Samples), d.Split, d.Campaign, d.Manifest.String()}
+	})
+}
+
+// sourcesIn returns the sources of a mixed version, or nil for other versions.
+func sourcesIn(d *api.Dataset) []api.Source {
+	if d.Mixture == nil {
+		return nil
+	}
+	return d.Mixture.Sources
+}
+
+// sourcesOf formats the sources of a mixed version.
+func sourcesOf(d *api.Dataset) string {
+	return strings.Join(lists.Map(sourcesIn(d), func(source api.Source) string {
+		return fmt.Sprintf("%s samples of %s", humanize.Thousands(source.Samples), source.Dataset)
+	}), ", ")
+}
+
+// originOf describes the origin of an imported version.
+func originOf(d *api.Dataset) string {
+	if d.Protected {
+		return d.Origin + ", protected"
+	}
+	return d.Origin
+}

@@ -1,0 +1,90 @@
+package datacmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+func datasetDiffCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "diff",
+		Usage:     "compare the contents and provenance of two dataset versions",
+		ArgsUsage: "A[@VERSION] B[@VERSION]",
+		Description: "Shares are unweighted sample counts, which is what a model sees in training.\n\n" +
+			"Example:\n   hone dataset diff loop@3 loop@4",
+		Action: func(c *cli.Context) error {
+			name, version, with, err := twoVersions(c)
+			if err != nil {
+				return err
+			}
+			d, err := cmdutil.RetryingClient(c).DiffDatasets(c.Context, name, version, with)
+			return cmdutil.ShowResult(c, d, err, writeDatasetDiff)
+		},
+	}
+}
+
+// twoVersions parses the two dataset arguments. If the first has no version, it resolves to the latest.
+func twoVersions(c *cli.Context) (name string, version int, with string, err error) {
+	args, err := cmdutil.Arguments(c, "A", "B")
+	if err != nil {
+		return "", 0, "", err
+	}
+	if name, version, err = cmdutil.ParseVersioned(args[0]); err != nil {
+		return "", 0, "", err
+	}
+	if _, _, err := cmdutil.ParseVersioned(args[1]); err != nil {
+		return "", 0, "", err
+	}
+	if version == 0 {
+		d, err := cmdutil.NewClient(c).Dataset(c.Context, name, 0)
+		return name, d.Version, args[1], err
+	}
+	return name, version, args[1], nil
+}
+
+func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
+	fmt.Fprintf(w, "%s has %s samples, %s has %s\n", d.A, humanize.Thousands(d.Samples[0]), d.B, humanize.Thousands(d.Samples[1]))
+	if training := loop.Train.String(); d.Shared > 0 && (d.Splits[0] == training) != (d.Splits[1] == training) {
+		fmt.Fprintf(w, "Warning: %s samples of %s have the same content as samples of %s, although one is for training and the other for evaluation.\n", humanize.Thousands(d.Shared), d.B, d.A)
+	} else if d.Shared > 0 {
+		fmt.Fprintf(w, "%s samples of %s have the same content as samples of %s.\n", humanize.Thousands(d.Shared), d.B, d.A)
+	}
+	generators := d.Generators // which also count imported samples
+	if len(d.Versions) > 0 && !slices.ContainsFunc(generators, func(x api.ShareDiff) bool { return strings.HasPrefix(x.Name, "none") }) {
+		generators = d.Versions
+	} else {
+		generators = slices.Concat(generators, d.Versions)
+	}
+	for _, part := range []struct {
+		name string
+		of   []api.ShareDiff
+	}{{"factor", d.Factors}, {"slice", d.Slices}, {"generator", generators}, {"settings", d.Settings}, {"gates", d.Gates}, {"policy", d.Policies}} {
+		var rows [][]string
+		same := 0
+		for _, x := range part.of {
+			if change := cmdutil.Difference(x.B - x.A); change != "" {
+				rows = append(rows, []string{x.Name, humanize.Percent(x.A), humanize.Percent(x.B), change})
+			} else {
+				same++
+			}
+		}
+		if len(rows) > 0 {
+			fmt.Fprintln(w)
+			cmdutil.WriteTable(w, []string{part.name, d.A, d.B, "difference"}, rows)
+			if part.name == "gates" {
+				cmdutil.WriteFields(w, cmdutil.SetupFields(d.GateSetups)...)
+			}
+		} else if same > 0 && part.name != "settings" && part.name != "gates" {
+			fmt.Fprintf(w, "\nNo %s differs in its share.\n", part.name)
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package datacmd
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+func datasetImpactCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "impact",
+		Usage:     "compare the models that were trained on two dataset versions, slice by slice",
+		ArgsUsage: "A[@VERSION] B[@VERSION]",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "model", Usage: "include only versions of this model `LINE`"},
+			&cli.StringFlag{Name: "eval-set", Usage: "compare on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
+			&cli.BoolFlag{Name: "all", Usage: "also show slices with no significant difference"},
+		},
+		Description: "Uses the sealed models that are recorded as trained on either version. hone.Run in Python records\n" +
+			"that automatically; hone model trained-on does it manually.\n\n" +
+			"Example:\n   hone dataset impact loop@3 loop@4",
+		Action: func(c *cli.Context) error {
+			name, version, with, err := twoVersions(c)
+			if err != nil {
+				return err
+			}
+			d, err := cmdutil.RetryingClient(c).DatasetImpactOn(c.Context, name, version, with, c.String("model"), c.String("eval-set"))
+			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.DatasetImpact) { writeImpact(w, d, c.Bool("all")) })
+		},
+	}
+}
+
+// impactRows is the maximum number of differing slices shown.
+const impactRows = 15
+
+func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
+	set := d.EvalSet
+	if !d.Paired {
+		set += ", but different examples of it: not paired"
+	}
+	cmdutil.WriteFields(w, d.A, "trained "+strings.Join(d.Models[0], ", "), d.B, "trained "+strings.Join(d.Models[1], ", "), "evaluation set", set)
+	cmdutil.WriteOptional(w, "\n%s\n", d.Verdict)
+	fmt.Fprintln(w)
+	same, more := 0, 0
+	var rows [][]string
+	for _, x := range append([]api.ImpactSlice{d.Everything}, d.Slices...) {
+		switch {
+		case all, len(rows) == 0:
+		case !x.Differs:
+			same++
+			continue
+		case len(rows) > impactRows:
+			more++
+			continue
+		}
+		rows = append(rows, []string{x.Name, humanize.Thousands(x.Examples), humanize.Percent(1 - x.A), humanize.Percent(1 - x.B), cmdutil.Gain(x.Difference)})
+	}
+	cmdutil.WriteTable(w, []string{"slice", "examples", d.A + " accuracy", d.B + " accuracy", "gain"}, rows)
+	if more > 0 {
+		fmt.Fprintf(w, "\n%d more slices differ", more)
+	}
+	if same > 0 {
+		fmt.Fprintf(w, "\nNo difference is seen in %d slices", same)
+	}
+	if more+same > 0 {
+		fmt.Fprint(w, " (--all shows them)\n")
+	}
+	for _, note := range d.Notes {
+		cmdutil.NewParagraph(w, note)
+	}
+}

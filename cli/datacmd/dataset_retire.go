@@ -1,0 +1,37 @@
+package datacmd
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+)
+
+func retireDatasetCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "retire",
+		Usage:     "deprecate a dataset version",
+		ArgsUsage: "NAME@VERSION",
+		Flags:     cmdutil.AuditFlags(),
+		Description: "The data stays available, but readers such as hone.dataset in Python get a warning.\n\n" +
+			"Example:\n   hone dataset retire loop@3 --reason \"half of the labels are mirrored\"",
+		Action: cmdutil.OneArg("NAME@VERSION", func(c *cli.Context, versioned string) error {
+			name, version, err := cmdutil.ParseVersioned(versioned)
+			if err != nil {
+				return err
+			}
+			if version == 0 {
+				return usage.Errorf("a version of %s is required, such as %s@1", name, name)
+			}
+			d, err := cmdutil.NewClient(c).RetireDataset(c.Context, name, version, cmdutil.AuditInfo(c))
+			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.Dataset) {
+				fmt.Fprintf(w, "dataset %s@%d: %s\n", d.Name, d.Version, humanize.Printable(d.Advisory))
+			})
+		}),
+	}
+}

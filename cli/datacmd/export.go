@@ -1,0 +1,124 @@
+package datacmd
+
+import (
+	"context"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/export"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/lake"
+)
+
+func exportFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "to", Usage: "write to `DIR` (new, or holding an earlier attempt of the same export) or to s3://BUCKET/PREFIX"},
+		&cli.StringFlag{Name: "format", Value: "webdataset", Usage: "the `LAYOUT`: webdataset, parquet, jsonl, coco or yolo"},
+		&cli.StringFlag{Name: "order", Value: export.OrderShuffled, Usage: "the sample `ORDER`: shuffled, or made (by round and component)"},
+		&cli.Int64Flag{Name: "order-seed", Usage: "shuffle with the seed `N`"},
+		&cli.StringFlag{Name: "shard-by", Usage: "write separate shards for each level of `FACTOR`, named NAME-LEVEL-000000 (webdataset, parquet and jsonl)"},
+		&cli.IntFlag{Name: "shard-samples", Usage: "at most `N` samples per shard", DefaultText: "enough shards for 8 readers, up to 10,000 samples each"},
+		&cli.IntFlag{Name: "shard-size", Value: 256, Usage: "limit each shard to about `MIB` of samples"},
+	}
+}
+
+func exportCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "export",
+		Usage:     "export a dataset version as WebDataset, Parquet, JSON Lines, COCO or YOLO files",
+		ArgsUsage: "NAME[@VERSION]",
+		Description: `All data is checked against the version's manifest during the export. Files get their final name
+only when complete, and dataset.json is written last. After a crash or a full disk, the same command
+resumes from the complete shards; after success, it verifies them. Samples are shuffled, so any
+shard or part of a shard is representative.
+
+webdataset: NAME-000000.tar, ... with each sample's files, and its metadata (scenario, importance
+weight, seed, ...) as KEY.hone.json.
+
+parquet: NAME-000000.parquet, ... with one row per sample, one column per factor as in the SQL table
+samples, and one per file (image.png becomes image_png), as text, JSON or BLOB. All shards have the
+same columns, so pandas, polars and DuckDB read DIR as one table.
+
+jsonl: NAME-000000.jsonl, ... for samples of text, as TRL and datasets read them. A conversation is
+under messages, any other file under its name (prompt.txt becomes prompt), and the metadata under hone.
+
+coco: images/KEY.png, ... and annotations.json, built from boxes.json, keypoints.json and mask.png,
+or from imported COCO and YOLO labels. yolo: images/, labels/ and data.yaml, without masks. Class
+IDs are the same in all exports of a space.
+
+The export's metadata is written next to DIR, in DIR.about.
+
+Examples:
+   hone dataset export loop@12 --to ./loop-12
+   hone dataset export loop --format parquet --to ./table
+   hone dataset export loop --to s3://sets/loop`,
+		Flags: exportFlags(),
+		Action: func(c *cli.Context) error {
+			options, err := readExportOptions(c)
+			if err != nil {
+				return err
+			}
+			d, err := namedDataset(c)
+			if err != nil {
+				return err
+			}
+			e, err := exportDataset(c.Context, cmdutil.RetryingClient(c), d, options, c.App.ErrWriter)
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, e, func(w io.Writer) { writeExported(w, e) })
+		},
+	}
+}
+
+func readExportOptions(c *cli.Context) (export.Options, error) {
+	o := export.Options{Dir: c.String("to"), Format: c.String("format"), ShardSamples: c.Int("shard-samples"), ShardBytes: int64(c.Int("shard-size")) << 20,
+		Order: c.String("order"), OrderSeed: c.Int64("order-seed"), ShardBy: c.String("shard-by")}
+	if err := cmdutil.RequireFlags(c, "to"); err != nil {
+		return o, err
+	}
+	if c.IsSet("shard-samples") && o.ShardSamples == 0 {
+		return o, usage.Errorf("--shard-samples must be at least 1")
+	}
+	if err := o.Validate(); err != nil {
+		return o, usage.Errorf("%v", err)
+	}
+	return o, nil
+}
+
+// exportDataset starts or resumes an export and shows its progress.
+func exportDataset(ctx context.Context, client *api.Client, d api.Dataset, o export.Options, stderr io.Writer) (*export.Description, error) {
+	if strings.HasPrefix(o.Dir, "s3://") {
+		scratch, err := os.MkdirTemp("", "hone-bucket-")
+		if err != nil {
+			return nil, err
+		}
+		defer os.RemoveAll(scratch)
+		o.Dir = strings.TrimRight(o.Dir, "/")
+		files, err := lake.OpenFiles(scratch, o.Dir[:strings.LastIndexByte(o.Dir, '/')])
+		if err != nil {
+			return nil, err
+		}
+		defer files.Close()
+		o.Remote = files
+	}
+	e, err := export.Open(ctx, client, d, o)
+	if err != nil {
+		return nil, err
+	}
+	defer e.Close()
+	bar := cmdutil.NewProgressBar(stderr, "samples exported", d.Samples-int64(len(d.Erased.Rows())))
+	defer bar.Close()
+	return e.Run(ctx, export.Progress{At: bar.Set, Note: bar.Note})
+}
+
+func writeExported(w io.Writer, e *export.Description) {
+	cmdutil.WriteFields(w, "dataset", e.Dataset, "directory", e.Dir, "described in", e.About, "format", e.Format, "samples", humanize.Thousands(e.Samples),
+		"shards", cmdutil.Digits(len(e.Shards)), "sharded by", e.ShardBy, "size", humanize.Size(e.Bytes), "manifest", e.Manifest.String(), "advisory", e.Advisory)
+}

@@ -1,0 +1,241 @@
+package datacmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/importing"
+	"hone/cli/tablefile"
+	"hone/cli/tableinput"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/spec"
+)
+
+// ImportCommand returns `hone import`.
+func ImportCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "import",
+		Usage:     "import existing labelled data as a dataset",
+		ArgsUsage: "PATH|-",
+		Description: `PATH is a folder or a table. Supported table formats: ` + tableinput.Formats + `.
+
+In a table, each row is an example. Columns named after the space's factors give its scenario. The
+column path (or file, file_name, image; see --path) names its file. The example is named after that
+file, or by the column example (see --id). The other columns are stored in its label.json; CSV
+values are stored as strings.
+
+In a folder, files that differ only in their extension form one example: a/b.png and a/b.json are
+a/b, and frame_0.5.png is frame_0.5. Factors are read from a/b.json. A word before the extension
+names a member, as in x.seg.png, if x.png exists too or most examples have that word; --members sets
+these words explicitly. Siblings of a folder named images hold more files of the same examples:
+labels/a.txt and masks/a.png belong to images/a.jpg. Folders named after a factor's levels set that
+factor.
+
+With a COCO annotation file, each of its images is an example. If the folder has a metadata.csv,
+.jsonl or .parquet with a column file_name, that table is imported. YOLO labels take their class
+names from data.yaml or classes.txt. Hidden files and documentation (README.md) are skipped.
+
+Missing values, and values that match no level, are counted as unknown. Importing the same content
+again has no effect; different content becomes the next version. Afterwards, post outcomes with
+--eval-set NAME@VERSION: each row names an example, and Hone fills in its scenario.
+
+Examples:
+   hone import photos/ --space shapes --name real-eval
+   hone import labels.parquet --root photos --id image_id --space shapes --name real-eval`,
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "space", Usage: "the space's `NAME`; its latest version is used"},
+			&cli.StringFlag{Name: "name", Usage: "the dataset's `NAME`"},
+			&cli.StringFlag{Name: "split", Value: loop.Evaluation.String(), Usage: "the `SPLIT`: evaluation (to post outcomes for) or train"},
+			&cli.StringFlag{Name: "origin", Value: string(loop.Real), Usage: "`ORIGIN`: real or synthetic"},
+			&cli.BoolFlag{Name: "protected", Usage: "store only the files, for the gate privacy: no names, no factors and no rows in SQL"},
+			&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated"},
+			&cli.StringFlag{Name: "root", Usage: "resolve the table's paths relative to `DIR` (default: the table's folder)"},
+			&cli.StringFlag{Name: "path", Usage: "the `COLUMN` that names a file (default: path, file, file_name or image)"},
+			&cli.StringFlag{Name: "id", Usage: "the `COLUMN` that names each example"},
+			&cli.StringSliceFlag{Name: "as", Usage: "rename a member, as in `png=image.png`, to match the samples that it will be mixed with"},
+			&cli.StringSliceFlag{Name: "members", Usage: "treat only these `WORDS` as member names in a folder: with seg, x.seg.png is the member seg.png of x; '' for none", DefaultText: "inferred from the folder"},
+		}, tableinput.ReadingFlags()...),
+		Action: cmdutil.OneArg("PATH", func(c *cli.Context, path string) error {
+			if err := cmdutil.RequireFlags(c, "space", "name"); err != nil {
+				return err
+			}
+			request := api.Import{Space: c.String("space"), Split: c.String("split"), Origin: c.String("origin"), Protected: c.Bool("protected")}
+			if err := checkSplit(request.Split, request.Origin); err != nil {
+				return err
+			}
+			client, working := cmdutil.OperationClient(c)
+			i, err := importing.Begin(c.Context, client, c.String("name"), request)
+			if err != nil {
+				return err
+			}
+			as := map[string]string{}
+			for _, text := range c.StringSlice("as") {
+				name, to, ok := strings.Cut(text, "=")
+				if !ok || name == "" || to == "" {
+					return usage.Errorf("--as is MEMBER=NAME, such as png=image.png, not %q", text)
+				}
+				as[name] = to
+			}
+			source, err := importing.Open(c.Context, path, i.Space, importing.Options{Root: c.String("root"), Path: c.String("path"), ID: c.String("id"),
+				Ignore: tableinput.Ignored(c), Members: memberWords(c), As: as, Read: ExampleTable(c, i.Space)})
+			if misfit, ok := errors.AsType[*importing.Misfit](err); ok {
+				return usage.Errorf("%v", misfit)
+			}
+			if err != nil {
+				return err
+			}
+			defer source.Close()
+			cmdutil.WriteLines(c.App.ErrWriter, source.Notes)
+			out, err := runImport(c, i, source, working)
+			if err != nil {
+				return err
+			}
+			p, err := cmdutil.ProvenanceOf(c, &out.Dataset, true)
+			if err != nil {
+				fmt.Fprintf(c.App.ErrWriter, "It was not compared with the other split (hone dataset verify does): %v\n", err)
+			}
+			out.Shared = p.Shared
+			return cmdutil.Show(c, out, func(w io.Writer) {
+				writeImported(w, out)
+				cmdutil.WarnOfShared(w, &out.Dataset, out.Shared)
+			})
+		}),
+	}
+}
+
+// runImport runs an import and shows its progress.
+func runImport(c *cli.Context, i *importing.Import, source *importing.Source, working *cmdutil.OperationProgress) (*importing.Result, error) {
+	var bar *cmdutil.ProgressBar
+	stop := func() {
+		if bar != nil {
+			bar.Close()
+			bar = nil
+		}
+	}
+	packing := false
+	out, err := i.Run(c.Context, source, importing.Progress{
+		Read: func(samples, of int64) {
+			if bar == nil {
+				working.Stop()
+				bar, packing = cmdutil.NewProgressBar(c.App.ErrWriter, "samples read", of), false
+			}
+			bar.Set(samples)
+		},
+		Packing: func(samples int64) {
+			stop()
+			packing = true
+			fmt.Fprintf(c.App.ErrWriter, "Hashing and packing %s samples.\n", humanize.Thousands(samples))
+		},
+		Again: func(why error) {
+			fmt.Fprintf(c.App.ErrWriter, "The server is missing some samples, possibly after a leader change (%v): sending them again.\n", why)
+		},
+	})
+	stop()
+	if packing {
+		working.Close()
+	} else if c.Context.Err() != nil {
+		fmt.Fprintln(c.App.ErrWriter, "Interrupted; nothing was imported. The same command sends only what the server does not have yet.")
+	}
+	return out, err
+}
+
+// ExampleTable reads a table of labelled examples, or standard input for "-".
+func ExampleTable(c *cli.Context, space *loop.Space) func(ctx context.Context, name, dir string) (*importing.ExampleTable, error) {
+	return func(ctx context.Context, name, dir string) (_ *importing.ExampleTable, err error) {
+		r, done := tableinput.Reading(c)
+		defer done()
+		r.Name, r.Ignore, r.Whole = "stdin", tableinput.Ignored(c), len(r.Rename) == 0
+		f, err := tableinput.OpenRows(ctx, name, c.App.Reader, dir, space, r)
+		if err != nil {
+			return nil, err
+		}
+		defer func() { err = errors.Join(err, f.Close()) }()
+		members, err := tablefile.ExampleMembers(f, space)
+		if err != nil {
+			return nil, err
+		}
+		table := &importing.ExampleTable{Rows: filepath.Join(dir, "rows.ndjson"), Whole: tablefile.WholeRow, Place: f.Place, Notes: f.NotesOf(members)}
+		for _, column := range f.Columns {
+			factor := spec.FactorOf(space, column.Name)
+			switch {
+			case factor != nil && members[0].Name != tablefile.WholeRow:
+				table.Columns = append(table.Columns, factor.Name)
+			case column.Name != tablefile.WholeRow:
+				table.Columns = append(table.Columns, column.Name)
+			}
+		}
+		_, err = f.Write(ctx, table.Rows, members)
+		return table, err
+	}
+}
+
+// memberWords returns the words of --members: nil if the flag is unset, and an empty slice for "".
+func memberWords(c *cli.Context) []string {
+	if !c.IsSet("members") {
+		return nil
+	}
+	words := []string{}
+	for _, list := range c.StringSlice("members") {
+		words = append(words, strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })...)
+	}
+	return words
+}
+
+func checkSplit(split, origin string) error {
+	if domain, ok := loop.ParseDomain(split); !ok || domain == loop.Probe {
+		return usage.Errorf("--split is evaluation or train, not %q", split)
+	}
+	if origin != string(loop.Real) && origin != string(loop.Synthetic) {
+		return usage.Errorf("--origin is real or synthetic, not %q", origin)
+	}
+	return nil
+}
+
+func writeImported(w io.Writer, m *importing.Result) {
+	what := "imported"
+	if !m.Created {
+		what = "unchanged: it already has this content"
+	}
+	fmt.Fprintf(w, "dataset %s@%d %s\n", m.Name, m.Version, what)
+	cmdutil.WriteFields(w, "samples", humanize.Thousands(m.Samples)+", "+humanize.Size(m.Bytes), "split", m.Split, "origin", originOf(&m.Dataset), "manifest", m.Manifest.String())
+	if m.LeftOut > 0 {
+		more := ""
+		if n := m.LeftOut - len(m.LeftFiles); n > 0 {
+			more = fmt.Sprintf(" and %s more", humanize.Thousands(n))
+		}
+		cmdutil.WriteFields(w, "left out", "not part of any example: "+strings.Join(m.LeftFiles, ", ")+more)
+	}
+	if m.Protected {
+		fmt.Fprintln(w, "Only the files were stored: no example names, no factors and no rows in SQL.")
+		return
+	}
+	cmdutil.WriteList(w, []string{"FACTOR", "KNOWN", "NO LEVEL"}, m.Factors, func(f importing.Factor) []string {
+		return []string{f.Name, humanize.Percent(f.Rate), UnlistedText(f.Unlisted)}
+	})
+	cmdutil.WriteLines(w, m.Notes)
+}
+
+const maxUnlistedShown = 3
+
+// UnlistedText lists the most frequent values that match no level.
+func UnlistedText(unlisted map[string]int64) string {
+	values := slices.SortedFunc(maps.Keys(unlisted), func(a, b string) int {
+		return cmp.Or(cmp.Compare(unlisted[b], unlisted[a]), strings.Compare(a, b))
+	})
+	counted := lists.Map(values, func(v string) string { return fmt.Sprintf("%q %s×", v, humanize.Thousands(unlisted[v])) })
+	return strings.Join(humanize.Few(counted, maxUnlistedShown), ", ")
+}

@@ -1,0 +1,303 @@
+package datacmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/campaigncmd"
+	"hone/cli/cmdutil"
+	"hone/cli/export"
+	"hone/cli/request"
+	"hone/cli/tableinput"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/server/report"
+)
+
+// MakeResult is the output of `make --output json`.
+type MakeResult struct {
+	Campaign  string            `json:"campaign"`
+	State     string            `json:"state"`
+	Dataset   string            `json:"dataset"`
+	Requested uint64            `json:"requested"`
+	Committed uint64            `json:"committed"`
+	Rejected  uint64            `json:"rejected"`
+	Abandoned uint64            `json:"abandoned"`
+	Reasons   []string          `json:"reasons,omitempty"`
+	Estimate  *request.Estimate `json:"estimate,omitempty"`
+	Seconds   float64           `json:"elapsed_seconds"`
+	Dir       string            `json:"to,omitempty"`
+	Shards    int               `json:"shards,omitempty"`
+	Bytes     int64             `json:"bytes,omitempty"`
+	// Tilt is set with --like or --tilt-by.
+	Tilt *report.GateTilt `json:"tilt,omitempty"`
+}
+
+// MakeCommand returns `hone make`.
+func MakeCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "make",
+		Usage: "generate a batch of samples without a training job, optionally like real images",
+		Description: `Runs a campaign of one round, with the same gates, accounting and durability as any other campaign.
+It does not affect other campaigns' mixtures. Factors that --where leaves open are drawn from the
+target distribution.
+
+--like generates in up to 8 growing rounds instead, and tilts each towards the levels whose samples
+resemble real images. It takes a dataset, or a folder with at least 20 JPEG, PNG, WebP or TIFF images,
+of which up to 3,000 are scaled down and imported. They need no labels. Samples need an image.png or
+image.jpg. Pass the class factor as --quota-by, so that the classes keep their shares. At the end it
+says which levels moved, how far the gap to the real images closed, and which of them the generator
+did not reproduce. --tilt-by does the same with the score of any gate in --gates.
+
+--scenarios takes a list (YAML, JSON or NDJSON) or a table of partial scenarios. Each entry has a
+level per factor and a count (default 1). Empty rows are ignored. Supported table formats:
+` + tableinput.Formats + `.
+
+A sample's importance weight is its probability under the target divided by its probability under
+the whole request. The weights therefore average to the requested share of the target.
+
+The campaign's name is derived from the request, so repeating the command resumes the same campaign
+and its export. To generate another batch, pass a different --seed or --name.
+
+Examples:
+   hone make --space shapes --where 'light=low & background=metal' -n 5000 --generator shapes --to ./metal
+   hone make --space shapes --like ./real-photos --quota-by shape -n 10000 --generator shapes --to ./data
+   hone make --space shapes --scenarios wanted.csv --generator shapes --gates blank,format --to ./wanted --format parquet`,
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "space", Usage: "the space's `NAME`; its latest version is used"},
+			&cli.StringFlag{Name: "where", Usage: "draw from this `SLICE`, such as 'light=low & glove=yes', with any number of conditions (default: the whole space)"},
+			&cli.Int64Flag{Name: "samples", Aliases: []string{"n"}, Usage: "generate `N` samples", DefaultText: "the counts in --scenarios"},
+			&cli.StringFlag{Name: "scenarios", Usage: "generate the scenarios listed in `FILE`, or - for stdin"},
+			&cli.StringFlag{Name: "like", Usage: "tilt towards the real images in `FOLDER`, or in a dataset"},
+			&cli.StringFlag{Name: "tilt-by", Usage: "tilt towards high values of `GATE.SCORE`, or low values of -GATE.SCORE"},
+			&cli.StringFlag{Name: "generator", Usage: "the generator's `NAME`"},
+			&cli.StringSliceFlag{Name: "set", Usage: "a setting of the generator as `NAME=VALUE`, such as fidelity=final; repeatable"},
+			&cli.StringFlag{Name: "gates", Usage: "the `GATES` that every sample must pass, " + cmdutil.GatesUsage},
+			cmdutil.FalseRejectionsFlag("0.001"),
+			&cli.StringFlag{Name: "quota-by", Usage: "stratify by `FACTOR`, so that the count for each level is exact"},
+			&cli.Uint64Flag{Name: "seed", Usage: "use `N` as the random seed", DefaultText: "derived from the name"},
+			&cli.StringFlag{Name: "name", Usage: "`NAME` of the campaign and its dataset", DefaultText: "derived from the request"},
+			&cli.IntFlag{Name: "unit-size", Usage: "generate `N` samples per unit of work", DefaultText: "50"},
+			&cli.Float64Flag{Name: "price-per-hour", Usage: "the price `X` of one slot per hour, for the cost estimate", DefaultText: "unknown"},
+			&cli.StringFlag{Name: "priority", Usage: "the scheduling priority: `low`, normal or high", DefaultText: "normal"},
+			&cli.StringFlag{Name: "deadline", Usage: "`WHEN` the campaign must finish: " + campaigncmd.WhenUsage},
+			campaigncmd.ForceFlag(),
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "skip the confirmation prompt, which is shown only on a terminal"},
+		}, append(exportFlags(), tableinput.ReadingFlags()...)...),
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			if err := cmdutil.RequireFlags(c, "space", "generator"); err != nil {
+				return err
+			}
+			var options export.Options
+			if c.IsSet("to") {
+				var err error
+				if options, err = readExportOptions(c); err != nil {
+					return err
+				}
+			}
+			m := &makeRun{client: cmdutil.NewClient(c), stderr: c.App.ErrWriter, began: time.Now()}
+			space, err := cmdutil.ShownSpace(c, m.client, c.String("space"), 0)
+			if err == nil && c.IsSet("like") {
+				m.real, err = findReal(c, space)
+			}
+			if err == nil {
+				m.request, err = makeRequest(c, space, m.real)
+			}
+			if err != nil {
+				return err
+			}
+			if start, err := m.prepare(c); err != nil || !start {
+				return err
+			}
+			m.client = cmdutil.RetryingClient(c)
+			return m.run(c, options)
+		}),
+	}
+}
+
+// makeRun is one run of `hone make`.
+type makeRun struct {
+	client  *api.Client
+	request *request.Request
+	real    realImages
+	exists  bool // the campaign
+	stderr  io.Writer
+	began   time.Time
+	out     MakeResult
+}
+
+func (m *makeRun) say(format string, args ...any) { fmt.Fprintf(m.stderr, format+"\n", args...) }
+
+// prepare prints the request and its estimate, and asks for confirmation. An existing campaign resumes without a
+// prompt.
+func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
+	name, wanted := m.request.Campaign.Name, m.request.Campaign.Samples
+	there, err := m.client.Campaign(c.Context, name)
+	switch {
+	case err == nil && !m.request.Is(there.Document):
+		return false, loop.Conflict("--name", "a different campaign %q already exists; choose another name", name)
+	case err != nil && !errors.Is(err, loop.ErrNotFound):
+		return false, err
+	}
+	again := err == nil
+	m.exists = again
+	if again && there.State == api.CampaignClosed {
+		return false, closed(&there)
+	}
+	m.say("%s.", m.request.Describe())
+	if again {
+		m.say("Campaign %s already exists, with %s samples committed; continuing.", name, humanize.Thousands(there.Committed))
+		if err := m.updateExisting(c, &there); err != nil {
+			return false, err
+		}
+		wanted -= min(wanted, there.Committed)
+	}
+	if wanted == 0 {
+		return true, nil
+	}
+	e, err := request.Measure(c.Context, m.client, m.request.Space.Name, m.request.Campaign.Generator, m.request.Campaign.Settings, wanted, c.Float64("price-per-hour"))
+	if err != nil {
+		return false, err
+	}
+	m.out.Estimate = &e
+	m.say("%s\n%s", e.Time(m.request.Campaign.Generator), e.Cost(c.Float64("price-per-hour")))
+	if again || c.Bool("yes") || !cmdutil.Interactive(c) {
+		return true, nil
+	}
+	return Confirmed(c.App.Reader, m.stderr)
+}
+
+// updateExisting applies the requested priority and deadline to an existing campaign.
+func (m *makeRun) updateExisting(c *cli.Context, there *api.Campaign) error {
+	same := string(m.request.Document) == there.Document
+	m.request.Document = []byte(there.Document)
+	if same || there.Ended() {
+		return nil
+	}
+	if priority := c.String("priority"); priority != "" && priority != there.Priority {
+		if _, err := m.client.PrioritiseCampaign(c.Context, there.Name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)}); err != nil {
+			return err
+		}
+	}
+	if when := c.String("deadline"); when != "" {
+		_, err := campaigncmd.SetDeadline(c.Context, m.client, there.Name, when, c.Bool("force"), cmdutil.AuditInfo(c))
+		return err
+	}
+	return nil
+}
+
+// Confirmed prompts the user and treats anything but yes as no.
+func Confirmed(in io.Reader, out io.Writer) (bool, error) {
+	yes, err := cmdutil.Confirm(in, out, "Make them?")
+	if !yes && err == nil {
+		fmt.Fprintln(out, "Nothing was started.")
+	}
+	return yes, err
+}
+
+// create creates the campaign, after importing the images of --like.
+func (m *makeRun) create(c *cli.Context, to string) error {
+	if m.exists && m.real.dataset != "" { // its images may have been erased or deleted since, and must not return
+		return nil
+	}
+	if err := m.importReal(c, to); err != nil {
+		return err
+	}
+	create := m.client.CreateCampaign
+	if c.Bool("force") {
+		create = m.client.ForceCampaign
+	}
+	_, err := create(c.Context, m.request.Document)
+	return err
+}
+
+func (m *makeRun) run(c *cli.Context, options export.Options) error {
+	if err := m.create(c, options.Dir); err != nil {
+		return err
+	}
+	if created, err := m.client.Campaign(c.Context, m.request.Campaign.Name); err == nil {
+		fmt.Fprint(m.stderr, campaigncmd.Endangered(&created))
+	}
+	if err := m.follow(c.Context); err != nil {
+		return err
+	}
+	d, err := m.client.Dataset(c.Context, m.request.Campaign.Name, m.request.Campaign.Rounds)
+	if err != nil {
+		return err
+	}
+	m.out.Dataset = fmt.Sprintf("%s@%d", d.Name, d.Version)
+	if options.Dir != "" {
+		e, err := exportDataset(c.Context, m.client, d, options, m.stderr)
+		if err != nil {
+			return err
+		}
+		m.out.Dir, m.out.Shards, m.out.Bytes = e.Dir, len(e.Shards), e.Bytes
+	}
+	if m.request.Campaign.TiltBy != "" {
+		if m.out.Tilt, err = report.GatherGateTilt(c.Context, m.client, m.out.Campaign); err != nil {
+			return err
+		}
+	}
+	m.out.Seconds = time.Since(m.began).Round(100 * time.Millisecond).Seconds()
+	if err := cmdutil.Show(c, &m.out, func(w io.Writer) { writeMade(w, &m.out) }); err != nil {
+		return err
+	}
+	if m.out.Committed < m.out.Requested {
+		return fmt.Errorf("%s of %s samples were generated; %s were abandoned: %s", humanize.Thousands(m.out.Committed), humanize.Thousands(m.out.Requested),
+			humanize.Thousands(m.out.Abandoned), strings.Join(m.out.Reasons, "; "))
+	}
+	return nil
+}
+
+// follow shows the campaign's progress until its dataset is published.
+func (m *makeRun) follow(ctx context.Context) error {
+	name := m.request.Campaign.Name
+	bar := cmdutil.NewProgressBar(m.stderr, "samples made", int64(m.request.Campaign.Samples))
+	defer bar.Close()
+	f := request.Follower{Server: m.client, At: bar.Set, Note: func(text string) { bar.Note("%s", text) },
+		Worker: fmt.Sprintf("%s --server %s", campaigncmd.WorkerOf(m.request.Campaign.Generator), m.client.Servers)}
+	c, err := f.Follow(ctx, name)
+	switch {
+	case ctx.Err() != nil:
+		bar.Note("Interrupted; campaign %s keeps running. Repeat the command to follow it again, or stop it with hone campaign pause %s.", name, name)
+		return ctx.Err()
+	case err != nil:
+		return err
+	case c.State == api.CampaignClosed:
+		return closed(&c)
+	case request.Halted(&c):
+		return loop.Conflict("", "%s was paused: %s\n%s\nThe same command then follows it again.", c.Name, c.Steered.Reason, campaigncmd.HaltRemedy(&c))
+	}
+	m.out.Campaign, m.out.State = c.Name, c.State
+	m.out.Requested, m.out.Committed, m.out.Rejected, m.out.Abandoned, m.out.Reasons = c.Requested, c.Committed, c.Rejected, c.Abandoned, c.Reasons
+	return nil
+}
+
+// closed returns the error for a campaign that was closed before it finished.
+func closed(c *api.Campaign) error {
+	why := ""
+	if c.Steered != nil && c.Steered.Reason != "" {
+		why = fmt.Sprintf(" (%s)", c.Steered.Reason)
+	}
+	return loop.Conflict("", "campaign %s was closed%s, with %s samples generated: request the rest under another --name", c.Name, why, humanize.Thousands(c.Committed))
+}
+
+func writeMade(w io.Writer, m *MakeResult) {
+	shards, size := "", ""
+	if m.Dir != "" {
+		shards, size = humanize.Thousands(uint64(m.Shards)), humanize.Size(m.Bytes)
+	}
+	cmdutil.WriteFields(w, "campaign", m.Campaign, "state", m.State, "dataset", m.Dataset, "samples", humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
+		"rejected", humanize.Thousands(m.Rejected), "abandoned", humanize.Thousands(m.Abandoned), "reasons", strings.Join(m.Reasons, "; "),
+		"directory", m.Dir, "shards", shards, "size", size)
+	if m.Tilt != nil {
+		writeGateTilt(w, m.Tilt, m.Campaign)
+	}
+}

@@ -1,0 +1,122 @@
+package datacmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+	"sync"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/export"
+	"hone/cli/importing"
+	"hone/gate"
+	"hone/internal/humanize"
+	"hone/internal/quality/neighbours"
+	"hone/loop"
+	"hone/server/report"
+)
+
+// realImages are what --like names.
+type realImages struct {
+	// dataset is NAME@VERSION, or the NAME under which folder is imported.
+	dataset string
+	folder  *importing.Images
+}
+
+// findReal resolves --like, and creates nothing. A folder's dataset is named after its content, so that repeating the
+// command finds both the dataset and the campaign again.
+func findReal(c *cli.Context, space *loop.Space) (realImages, error) {
+	like := c.String("like")
+	info, err := os.Stat(like)
+	switch {
+	case err == nil && info.IsDir():
+		images, err := importing.FindImages(c.Context, like)
+		if err != nil {
+			return realImages{}, err
+		}
+		if n := len(images.Ignored); n > 0 {
+			fmt.Fprintf(c.App.ErrWriter, "Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, and links to folders are not followed; ignoring %s: %s.\n", cmdutil.Counted(n, "file"), firstFew(images.Ignored))
+		}
+		return realImages{fmt.Sprintf("like-%.40s-%x", space.Name, images.Digest[:5]), images}, nil
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return realImages{}, err
+	}
+	if name, version, err := gate.SplitDataset(like); err == nil {
+		if d, err := cmdutil.NewClient(c).Dataset(c.Context, name, version); !errors.Is(err, loop.ErrNotFound) {
+			return realImages{dataset: fmt.Sprintf("%s@%d", d.Name, d.Version)}, err
+		}
+	}
+	return realImages{}, &loop.Error{Field: "--like", Problem: fmt.Sprintf("%q is neither a folder nor a dataset", like),
+		Remedy: fmt.Sprintf("name a folder with at least %d images", neighbours.MinReal)}
+}
+
+// firstFew lists up to five items.
+func firstFew(items []string) string {
+	if len(items) > 5 {
+		items = append(items[:5:5], "...")
+	}
+	return humanize.Printable(strings.Join(items, ", "))
+}
+
+// importReal imports the folder of --like for a new campaign, unless an earlier run has. to is the folder of --to.
+func (m *makeRun) importReal(c *cli.Context, to string) error {
+	images := m.real.folder
+	if images == nil {
+		return nil
+	}
+	if to != "" && export.Exists(to) {
+		return loop.Conflict("--to", "%s holds another campaign's samples; other options, or any change to the images, make a new campaign, so choose another directory", to)
+	}
+	switch d, err := m.client.Dataset(c.Context, m.real.dataset, 0); {
+	case err == nil && d.Erased != nil:
+		return loop.Conflict("--like", "this folder was imported as %s, and images of it were erased since; remove those from the folder, or pass --like %[1]s to use the others", d.Name)
+	case !errors.Is(err, loop.ErrNotFound):
+		return err
+	}
+	var mu sync.Mutex
+	bar, done := cmdutil.NewProgressBar(m.stderr, "real images prepared", int64(images.Len())), int64(0)
+	source, err := images.Open(c.Context, func() {
+		mu.Lock()
+		defer mu.Unlock()
+		done++
+		bar.Set(done)
+	})
+	if bar.Close(); err != nil {
+		return err
+	}
+	defer source.Close()
+	if n := len(images.Skipped); n > 0 {
+		m.say("Warning: skipped %s that cannot be read: %s.", cmdutil.Counted(n, "image"), firstFew(images.Skipped))
+	}
+	client, working := cmdutil.OperationClient(c)
+	i, err := importing.Begin(c.Context, client, m.real.dataset, api.Import{Space: m.request.Space.Name, Split: loop.Evaluation.String(), Origin: string(loop.Real)})
+	if err != nil {
+		return err
+	}
+	imported, err := runImport(c, i, source, working)
+	if err == nil {
+		m.say("Imported %s real images as %s.", humanize.Thousands(imported.Dataset.Samples), m.real.dataset)
+	}
+	return err
+}
+
+func writeGateTilt(w io.Writer, t *report.GateTilt, campaign string) {
+	sentences := t.Sentences()
+	if t.Advice != nil {
+		for _, narrow := range t.Advice.Narrow {
+			sentences = append(sentences, narrow.Sentence)
+		}
+	}
+	if t.Likeness != nil {
+		sentences = append(sentences, "To see real images beside early and late samples: hone report "+campaign)
+	}
+	for _, sentence := range sentences {
+		cmdutil.NewParagraph(w, humanize.Printable(sentence))
+	}
+}

@@ -1,0 +1,159 @@
+package datacmd
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/request"
+	"hone/cli/tablefile"
+	"hone/cli/tableinput"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/spec"
+)
+
+// makeRequest builds the campaign request from the flags.
+func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.Request, error) {
+	samples, err := wantedSamples(c, space)
+	if err != nil {
+		return nil, err
+	}
+	o := request.Options{Name: c.String("name"), Generator: c.String("generator"), FalseRejections: c.Float64("false-rejections"), QuotaBy: c.String("quota-by"), UnitSize: c.Int("unit-size"),
+		Priority: c.String("priority"), Deadline: c.String("deadline"), TiltBy: c.String("tilt-by")}
+	if o.Gates, o.GateSetups, err = spec.ParseGates(c.String("gates")); err != nil {
+		return nil, usage.Errorf("--%v", err)
+	}
+	if real.dataset != "" {
+		if c.IsSet("tilt-by") || slices.Contains(o.Gates, loop.LikenessGate) {
+			return nil, usage.Errorf("--like adds the gate likeness, and tilts by it; omit --tilt-by and that gate, or --like")
+		}
+		setups := loop.GateSetups{loop.LikenessGate: {Parameters: fmt.Appendf(nil, `{"reference":%q}`, real.dataset)}}
+		maps.Copy(setups, o.GateSetups)
+		o.Gates, o.GateSetups, o.TiltBy = append(o.Gates, loop.LikenessGate), setups, loop.LikenessGate
+	}
+	switch {
+	case o.TiltBy == "":
+	case c.IsSet("scenarios"):
+		return nil, usage.Errorf("--like and --tilt-by choose the scenarios; omit --scenarios, and pass -n")
+	case samples[0].Count < request.MinTilted:
+		return nil, usage.Errorf("--like and --tilt-by learn from earlier samples, so -n must be at least %d", request.MinTilted)
+	case slices.ContainsFunc(samples[0].Slice, func(p loop.Predicate) bool { return p.Run > 0 }):
+		return nil, usage.Errorf("with --like or --tilt-by, each condition of --where must name one level, not a range")
+	}
+	for _, set := range c.StringSlice("set") {
+		name, value, found := strings.Cut(set, "=")
+		if !found {
+			return nil, usage.Errorf("--set %s has no value; write %s=VALUE", set, set)
+		}
+		if o.Settings == nil {
+			o.Settings = make(loop.Settings)
+		}
+		o.Settings[name] = value
+	}
+	if c.IsSet("seed") {
+		o.Seed = new(c.Uint64("seed"))
+	}
+	return request.New(space, samples, o)
+}
+
+// wantedSamples returns the samples requested by --where and -n, or by --scenarios.
+func wantedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error) {
+	if path := c.String("scenarios"); path != "" {
+		if c.IsSet("where") || c.IsSet("samples") {
+			return nil, usage.Errorf("--scenarios sets the scenarios and their counts; omit --where and --samples")
+		}
+		return readScenarios(c, path, space)
+	}
+	if n := c.Int64("samples"); n < 1 || uint64(n) >= loop.MaxQuota {
+		return nil, usage.Errorf("%s needs -n, a number of samples from 1, or --scenarios (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+	}
+	r := loop.Request{Count: uint64(c.Int64("samples"))}
+	if typed := c.String("where"); strings.TrimSpace(typed) != "" {
+		names, err := spec.ParsePredicates(typed)
+		if err != nil {
+			return nil, err
+		}
+		if r.Slice, err = spec.PredicatesOf(space, "--where", names); err != nil {
+			return nil, err
+		}
+	}
+	return []loop.Request{r}, nil
+}
+
+// readScenarios reads --scenarios, which is a document or a table with one row per scenario.
+func readScenarios(c *cli.Context, path string, space *loop.Space) ([]loop.Request, error) {
+	start, err := startOf(c, path)
+	if err != nil {
+		return nil, err
+	}
+	if !request.IsList(path, start) {
+		return scenarioTable(c, path, space)
+	}
+	return cmdutil.ParseFile(c, path, func(text []byte) ([]loop.Request, error) { return spec.ParseScenarios(text, space) })
+}
+
+// startOf returns the first bytes of a file or of standard input without consuming them.
+func startOf(c *cli.Context, path string) ([]byte, error) {
+	const size = 4 << 10
+	if path == "-" {
+		buffered := bufio.NewReaderSize(c.App.Reader, size)
+		c.App.Reader = buffered
+		start, _ := buffered.Peek(size) // short at EOF; a later read reports any real error
+		return start, nil
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	start, _ := bufio.NewReaderSize(f, size).Peek(size)
+	return start, nil
+}
+
+// scenarioTable reads a table of partial scenarios.
+func scenarioTable(c *cli.Context, path string, space *loop.Space) (samples []loop.Request, err error) {
+	dir, err := os.MkdirTemp("", "hone-make-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	r, done := tableinput.Reading(c)
+	defer done()
+	r.Name = "stdin"
+	f, err := tableinput.OpenRows(c.Context, path, c.App.Reader, dir, space, r)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	members, err := tablefile.ScenarioMembers(f, space)
+	if err != nil {
+		tableinput.PrintMemberNotes(c.App.ErrWriter, f, nil) // the notes may show that the wrong sheet was read
+		return nil, err
+	}
+	tableinput.PrintMemberNotes(c.App.ErrWriter, f, members)
+	rows := filepath.Join(dir, "rows.ndjson")
+	if _, err := f.Write(c.Context, rows, members); err != nil {
+		return nil, err
+	}
+	table := request.ScenarioTable{Name: f.Name, Columns: map[string]string{}, Place: f.Place}
+	for _, m := range members {
+		table.Columns[m.Name] = m.Column
+	}
+	if table.Rows, err = os.ReadFile(rows); err != nil {
+		return nil, err
+	}
+	samples, note, err := table.Scenarios(space)
+	if note != "" {
+		fmt.Fprintln(c.App.ErrWriter, note)
+	}
+	return samples, err
+}

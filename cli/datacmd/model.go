@@ -1,0 +1,100 @@
+package datacmd
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/deletecmd"
+	"hone/internal/usage"
+)
+
+// ModelCommand returns `hone model`.
+func ModelCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "model",
+		Usage: "list and seal model versions, and record their training data",
+		Subcommands: []*cli.Command{{
+			Name:      "seal",
+			Usage:     "mark a model version's outcomes as complete",
+			ArgsUsage: "LINE@VERSION",
+			Flags:     []cli.Flag{&cli.Int64Flag{Name: "rows", Usage: "the number of rows posted; the command fails if the server counted a different number"}},
+			Description: "Campaigns that learn from the model line can then decide their next round. A sealed version accepts\n" +
+				"no more rows. If examples were posted more than once, for example by a restarted job, --rows may be\n" +
+				"the number of distinct examples; the last row of each example is then used.\n\n" +
+				"Example:\n   hone model seal detector@7 --rows 3000",
+			Action: cmdutil.OneArg("LINE@VERSION", func(c *cli.Context, model string) error {
+				line, version, err := cmdutil.ParseModelVersion(model)
+				if err != nil {
+					return err
+				}
+				if err := cmdutil.RequireFlags(c, "rows"); err != nil {
+					return err
+				}
+				if c.Int64("rows") < 0 {
+					return usage.Errorf("--rows must be 0 or more, not %d", c.Int64("rows"))
+				}
+				sealed, err := cmdutil.NewClient(c).SealModel(c.Context, line, version, c.Int64("rows"))
+				if err != nil {
+					return err
+				}
+				printWarnings(c, sealed.Warning)
+				return cmdutil.Show(c, sealed, func(w io.Writer) {
+					fmt.Fprintf(w, "%s@%s sealed with %d rows at sequence %d\n", sealed.ModelLine, sealed.Version, sealed.Rows, sealed.Sequence)
+					cmdutil.WriteOptional(w, "It was evaluated on only part of its evaluation set: %s\n", sealed.Partial)
+				})
+			}),
+		}, deletecmd.UnsealCommand(), {
+			Name:      "trained-on",
+			Usage:     "record the datasets that a model version was trained on",
+			ArgsUsage: "LINE@VERSION DATASET[@VERSION]...",
+			Description: "With this record, hone sample why lists the models trained on a sample, and hone dataset impact\n" +
+				"compares the effect of two dataset versions. It can be added at any time. In Python, hone.Run\n" +
+				"records it automatically.\n\n" +
+				"Example:\n   hone model trained-on detector@7 loop@3 real-train@1",
+			Action: func(c *cli.Context) error {
+				if c.NArg() < 2 {
+					return usage.Errorf("a model and a dataset are required: hone model trained-on LINE@VERSION DATASET@VERSION")
+				}
+				line, version, err := cmdutil.ParseModelVersion(c.Args().First())
+				if err != nil {
+					return err
+				}
+				m, err := cmdutil.NewClient(c).NoteTraining(c.Context, line, version, c.Args().Tail()...)
+				return cmdutil.ShowResult(c, m, err, func(w io.Writer, m *api.Training) {
+					fmt.Fprintf(w, "%s@%s was trained on %s\n", line, version, strings.Join(m.Datasets, ", "))
+				})
+			},
+		}, {
+			Name:        "list",
+			Usage:       "list model versions, marking those evaluated on only part of their evaluation set",
+			Description: "Example:\n   hone model list",
+			Action: cmdutil.NoArgs(func(c *cli.Context) error {
+				models, err := cmdutil.NewClient(c).Models(c.Context)
+				return cmdutil.ShowList(c, models, err, writeModels)
+			}),
+		}},
+	}
+}
+
+func writeModels(w io.Writer, list []api.Model) {
+	cmdutil.WriteList(w, []string{"MODEL", "ROWS", "TRAINED ON", "STATE"}, list, func(m api.Model) []string {
+		is := "open"
+		switch {
+		case m.Partial != "":
+			is = "sealed, partially evaluated: " + m.Partial
+		case m.Sealed:
+			is = "sealed"
+		case m.WaitsFor != "":
+			is = "waits for " + m.WaitsFor
+		}
+		if m.Scores > 0 {
+			is += ", with " + cmdutil.Counted(m.Scores, "sample score")
+		}
+		return []string{m.ModelLine + "@" + m.Version, cmdutil.Digits(m.Rows), m.TrainedOn, is}
+	})
+}

@@ -1,0 +1,66 @@
+package datacmd
+
+import (
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/outcomes"
+	"hone/cli/tableinput"
+	"hone/loop"
+)
+
+// ObservationsCommand returns `hone observations`.
+func ObservationsCommand() *cli.Command {
+	return &cli.Command{
+		Name:    "observe",
+		Aliases: []string{"observations"},
+		Usage:   "post observations of deployment, for drift detection",
+		Subcommands: []*cli.Command{{
+			Name:      "push",
+			Usage:     "post observations from a table",
+			ArgsUsage: "FILE|-",
+			Flags: slices.Concat([]cli.Flag{
+				&cli.StringFlag{Name: "space", Usage: "the `SPACE` whose factors the rows name"},
+				&cli.StringFlag{Name: "source", Usage: "the `NAME` of the source, such as a camera", DefaultText: "deployment"},
+				&cli.StringFlag{Name: "from", Usage: "the start of the observation window: a `DAY`, or a time with its zone", DefaultText: "same as --until"},
+				&cli.StringFlag{Name: "until", Usage: "the end of the observation window; a `DAY` is inclusive", DefaultText: "now"},
+				&cli.Float64Flag{Name: "weight", Usage: "count each row as `N` observations: 10 if one frame in ten was kept", DefaultText: "1"},
+				&cli.StringFlag{Name: "key", Usage: "the Idempotency-`KEY`; a file pushed twice under one key counts once", DefaultText: "the window, or else the file's content"},
+			}, pushFlags(loop.ObservationColumns)),
+			Description: "FILE is " + tableinput.Formats + ".\n\n" +
+				"It has one column per known factor, and one row per observation or per combination with its count.\n" +
+				"Alternatively it has the columns factor, level and count. An empty value means unknown. A value that\n" +
+				"matches no level is kept, and hone space drift lists it. The post is atomic. Each source may report\n" +
+				"a time window only once.\n\n" +
+				"Example:\n   hone observe push week-50.csv --space shapes --source line-2 --from 2026-12-07 --until 2026-12-13\n" +
+				"   hone observations push frames.parquet --space shapes --group clip --ignore '*'",
+			Action: cmdutil.OneArg("FILE", pushObservations),
+		}},
+	}
+}
+
+func pushObservations(c *cli.Context, path string) error {
+	if err := cmdutil.RequireFlags(c, "space"); err != nil {
+		return err
+	}
+	if err := checkFormat(c); err != nil {
+		return err
+	}
+	client := cmdutil.RetryingClient(c) // keep retrying rather than fail the post
+	o := api.ObservationsOptions{Space: c.String("space"), Source: c.String("source"), From: c.String("from"), Until: c.String("until"),
+		Weight: c.Float64("weight"), Key: c.String("key")}
+	space, err := cmdutil.ShownSpace(c, client, o.Space, 0)
+	if err != nil {
+		return err
+	}
+	posted, err := tableinput.Push(c, space, path, loop.ObservationParts, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
+		return posts.PostObservations(c.Context, client, o, progress)
+	})
+	if err != nil {
+		return err
+	}
+	return showPosted(c, posted)
+}

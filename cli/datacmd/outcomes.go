@@ -1,0 +1,63 @@
+package datacmd
+
+import (
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/deletecmd"
+	"hone/cli/tableinput"
+	"hone/loop"
+)
+
+// OutcomesCommand returns `hone outcomes`.
+func OutcomesCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "outcomes",
+		Usage: "post, summarize and delete per-example evaluation results",
+		Subcommands: []*cli.Command{{
+			Name:      "push",
+			Usage:     "post outcomes or sample scores from a table",
+			ArgsUsage: "FILE|-",
+			Flags: slices.Concat([]cli.Flag{
+				&cli.StringFlag{Name: "space", Usage: "the `SPACE` whose factors the rows name"},
+				&cli.StringFlag{Name: "model", Usage: "the model version, `LINE@VERSION`"},
+				&cli.StringFlag{Name: "task", Usage: "the model's `TASK`; required if the space declares several"},
+				&cli.StringFlag{Name: "eval-set", Usage: "the evaluation set that the rows come from, `NAME[@VERSION]`"},
+				&cli.StringSliceFlag{Name: "trained-on", Usage: "the `DATASET[@VERSION]` that the model was trained on; repeatable"},
+				&cli.StringFlag{Name: "run", Usage: "the job's `ID`; identical files with the same ID are deduplicated"},
+				&cli.StringFlag{Name: "key", Usage: "the Idempotency-`KEY`; a file pushed twice under one key counts once"},
+				&cli.StringFlag{Name: "observed-by", Usage: "also count the examples as observations from `SOURCE`, once across all models; they must be real and representative of deployment"},
+				&cli.StringFlag{Name: "score", Usage: "post sample scores instead of outcomes, from the `COLUMN` that rates each training sample's usefulness"},
+			}, pushFlags(loop.OutcomeColumns)),
+			Description: "FILE is " + tableinput.Formats + ".\n\n" +
+				"It has one row per evaluated example. One column names the example, one says whether the model was\n" +
+				"correct (or holds a metric of its task), and columns named after factors give the scenario; an empty\n" +
+				"value means unknown. A row may instead name a sample that Hone generated. The COLUMN flags list the\n" +
+				"other supported columns; a column that has the default name needs no flag. NDJSON may nest the\n" +
+				"factors: {\"example\":\"a17\",\"scenario\":{\"light\":\"low\"},\"correct\":false}.\n\n" +
+				"The post is atomic. More than 500,000 rows are posted in chunks, each of which is atomic. For an\n" +
+				"imported evaluation set (hone import), a row names an example and Hone fills in its scenario. With\n" +
+				"--score, each row has a training sample's digest and its score (higher is more useful); other\n" +
+				"columns are ignored.\n\n" +
+				"Example:\n   hone outcomes push rows.ndjson --space shapes --model detector@7 --eval-set field@3 --key nightly-7\n" +
+				"   hone outcomes push evals.xlsx --space shapes --model detector@7 --example image_id --group clip --correct prediction_ok --ignore score\n" +
+				"   hone outcomes push scores.csv --space shapes --model detector@7 --score usefulness",
+			Action: cmdutil.OneArg("FILE", pushOutcomes),
+		}, {
+			Name:      "show",
+			Usage:     "show a model version's failure rates and missing values, by factor",
+			ArgsUsage: "LINE@VERSION",
+			Flags: []cli.Flag{
+				&cli.StringFlag{Name: "space", Usage: "the `SPACE` of the outcomes"},
+				&cli.StringFlag{Name: "task", Usage: "only outcomes of the `TASK`"},
+				&cli.StringFlag{Name: "eval-set", Usage: "only outcomes of `NAME[@VERSION]`"},
+			},
+			Description: "An outcome with an unknown factor still counts for its known factors. A higher failure rate where a\n" +
+				"factor is unknown means that missing values hide failures.\n\n" +
+				"Example:\n   hone outcomes show detector@7 --space shapes --eval-set field",
+			Action: cmdutil.OneArg("LINE@VERSION", showOutcomes),
+		}, deletecmd.OutcomesCommand()},
+	}
+}

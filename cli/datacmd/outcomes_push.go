@@ -1,0 +1,103 @@
+package datacmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/outcomes"
+	"hone/cli/tableinput"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+func pushOutcomes(c *cli.Context, path string) error {
+	if err := cmdutil.RequireFlags(c, "space", "model"); err != nil {
+		return err
+	}
+	line, version, err := cmdutil.ParseModelVersion(c.String("model"))
+	if err != nil {
+		return err
+	}
+	if err := checkFormat(c); err != nil {
+		return err
+	}
+	for _, flag := range []string{"task", "eval-set", "observed-by", "correct", "loss", "unseen"} {
+		if c.IsSet("score") && c.IsSet(flag) {
+			return usage.Errorf("--%s applies to outcomes, and --score posts sample scores: push them separately", flag)
+		}
+	}
+	client := cmdutil.RetryingClient(c) // keep retrying rather than fail the post
+	o := api.OutcomesOptions{Space: c.String("space"), Model: c.String("model"), Task: c.String("task"), EvalSet: c.String("eval-set"),
+		Run: c.String("run"), Key: c.String("key"), ObservedBy: c.String("observed-by"), ContentType: api.NDJSON}
+	space, err := cmdutil.ShownSpace(c, client, o.Space, 0)
+	if err != nil {
+		return err
+	}
+	trainedOn := c.StringSlice("trained-on")
+	for i, text := range trainedOn { // before the upload, so that a wrong name fails fast
+		name, number, invalid := cmdutil.ParseVersioned(text)
+		d, err := client.Dataset(c.Context, name, number)
+		if err := cmp.Or(invalid, err); err != nil {
+			return err
+		}
+		trainedOn[i] = fmt.Sprintf("%s@%d", name, d.Version)
+	}
+	kind := loop.OutcomeParts
+	if c.String("score") != "" {
+		kind = loop.ScoreParts
+	}
+	posted, err := tableinput.Push(c, space, path, kind, func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
+		if kind == loop.ScoreParts {
+			return posts.PostScores(c.Context, client, o, progress)
+		}
+		return posts.Post(c.Context, client, o, progress)
+	})
+	if err == nil && len(trainedOn) > 0 { // after the upload, so that a refused push leaves no empty model
+		_, err = client.NoteTraining(c.Context, line, version, trainedOn...)
+	}
+	if err != nil {
+		return err
+	}
+	return showPosted(c, posted)
+}
+
+// pushFlags returns the flags that say how to read a table with the given columns.
+func pushFlags(columns []loop.OutcomeColumn) []cli.Flag {
+	return slices.Concat(tableinput.ColumnFlags(columns), []cli.Flag{
+		&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated; '*' skips all unrecognized columns"},
+		&cli.StringFlag{Name: "format", Usage: "the `FORMAT` of standard input, if it cannot be detected: " + strings.Join(tableinput.RowFormats, ", ")},
+	}, tableinput.ReadingFlags())
+}
+
+func checkFormat(c *cli.Context) error {
+	if format := c.String("format"); format != "" && !slices.Contains(tableinput.RowFormats, format) {
+		return usage.Errorf("--format is %s, not %q", strings.Join(tableinput.RowFormats, ", "), format)
+	}
+	return nil
+}
+
+// printWarnings prints a server's warnings, which it sends one per line.
+func printWarnings(c *cli.Context, warnings string) {
+	for line := range strings.Lines(warnings) {
+		fmt.Fprintln(c.App.ErrWriter, "Warning: "+humanize.Printable(strings.TrimSpace(line)))
+	}
+}
+
+func showPosted(c *cli.Context, posted api.Posted) error {
+	printWarnings(c, posted.Warning)
+	return cmdutil.Show(c, posted, func(w io.Writer) {
+		if posted.DuplicateOf != 0 {
+			fmt.Fprintf(w, "duplicate: these rows were already accepted at sequence %d\n", posted.DuplicateOf)
+			return
+		}
+		fmt.Fprintf(w, "%s accepted at sequence %d\n", cmdutil.Counted(posted.Accepted, "row"), posted.Sequence)
+	})
+}

@@ -1,0 +1,96 @@
+package datacmd
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/spec"
+)
+
+func publishCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "publish",
+		Usage:     "publish a subset of a dataset version, or a mix of several, under a new name",
+		ArgsUsage: "NAME",
+		Description: `Creates the next version of NAME: immutable, with its own manifest and the original lineage. Samples
+that have been withdrawn are excluded. Repeating the command has no effect. This is also how
+evaluation samples (NAME.eval) become a separate dataset; rounds never add them to a training
+version.
+
+With several --from flags, the versions are mixed at the shares given by --mix, using as many
+samples as those shares allow. Importance weights are unchanged.
+
+Examples:
+   hone dataset publish dark-metal --from loop@12 --where 'light=low & background=metal'
+   hone dataset publish exam --from loop.eval@3
+   hone dataset publish both --from loop@12 --from real-train --mix real=30% --reason "for the release"`,
+		Flags: []cli.Flag{
+			&cli.StringSliceFlag{Name: "from", Usage: "take samples from `NAME[@VERSION]` (default version: the latest); repeatable"},
+			&cli.StringSliceFlag{Name: "mix", Usage: "the `SHARE` of a dataset, or of all real or synthetic data, such as real=30%; the others split the rest"},
+			&cli.StringFlag{Name: "owner", Usage: "the `NAME` of the dataset's owner"},
+			&cli.StringFlag{Name: "reason", Usage: "the `PURPOSE` of the dataset"},
+			&cli.StringFlag{Name: "where", Usage: "include only this `SLICE`, such as 'light=low & glove=yes', with any number of conditions"},
+		},
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) (err error) {
+			if err := cmdutil.RequireFlags(c, "from"); err != nil {
+				return err
+			}
+			p := api.Publish{Name: name, Owner: c.String("owner"), Reason: c.String("reason")}
+			if from := c.StringSlice("from"); len(from) > 1 {
+				p.Sources = from
+			} else {
+				p.From = from[0]
+			}
+			if p.Mix, err = mixture(c.StringSlice("mix")); err != nil {
+				return err
+			}
+			if len(p.Mix) > 0 && len(p.Sources) == 0 {
+				return usage.Errorf("--mix requires more than one --from")
+			}
+			if typed := c.String("where"); strings.TrimSpace(typed) != "" {
+				if p.Where, err = spec.ParsePredicates(typed); err != nil {
+					return err
+				}
+			}
+			client, working := cmdutil.OperationClient(c)
+			defer working.Close()
+			published, err := client.PublishDataset(c.Context, p)
+			return cmdutil.ShowResult(c, published, err, writePublished)
+		}),
+	}
+}
+
+// mixture parses the shares of --mix: NAME=30% or NAME=0.3.
+func mixture(typed []string) (map[string]float64, error) {
+	mix := map[string]float64{}
+	for _, text := range typed {
+		name, value, _ := strings.Cut(text, "=")
+		share, err := humanize.ParseShare(value)
+		if err != nil || name == "" {
+			return nil, usage.Errorf("--mix is NAME=SHARE, such as real=30%%, not %q", text)
+		}
+		mix[strings.TrimSpace(name)] = share
+	}
+	return mix, nil
+}
+
+func writePublished(w io.Writer, p *api.Published) {
+	what := "published"
+	if !p.Created {
+		what = "unchanged"
+	}
+	fmt.Fprintf(w, "dataset %s@%d %s: %s samples, split %s, manifest %s\n", p.Name, p.Version, what, humanize.Thousands(p.Samples), p.Split, p.Manifest)
+	for _, source := range sourcesIn(&p.Dataset) {
+		fmt.Fprintf(w, "  %s of it, %s samples, from %s\n", humanize.Percent(float64(source.Samples)/float64(p.Samples)), humanize.Thousands(source.Samples), source.Dataset)
+	}
+	if p.Revoked > 0 {
+		fmt.Fprintf(w, "withdrawn samples omitted: %s\n", humanize.Thousands(p.Revoked))
+	}
+}

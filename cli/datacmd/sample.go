@@ -1,0 +1,134 @@
+package datacmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/deletecmd"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+// SampleCommand returns `hone sample`.
+func SampleCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "sample",
+		Usage: "trace a sample's lineage, or withdraw or erase samples",
+		Subcommands: []*cli.Command{
+			{
+				Name:      "why",
+				Usage:     "show why a sample was generated and which models were trained on it",
+				ArgsUsage: "DIGEST",
+				Description: "DIGEST is the sample's digest in a dataset manifest, or hone.Sample.digest in Python.\n\n" +
+					"Example:\n   hone sample why sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08",
+				Action: cmdutil.OneArg("DIGEST", func(c *cli.Context, text string) error {
+					digest, err := loop.ParseDigest(text)
+					if err != nil {
+						return usage.Errorf("%v", err)
+					}
+					w, err := cmdutil.NewClient(c).Why(c.Context, digest)
+					return cmdutil.ShowResult(c, w, err, writeWhy)
+				}),
+			},
+			{
+				Name:      "withdraw",
+				Usage:     "withdraw bad samples",
+				ArgsUsage: "DIGEST...",
+				Flags: append(cmdutil.AuditFlags(),
+					&cli.StringSliceFlag{Name: "only", Usage: "among samples with identical content, withdraw only the sample or campaign with this `NAME`, as hone sample why prints it; repeatable"}),
+				Description: "A digest selects every sample with that content. Their campaign generates replacements, except for\n" +
+					"imported samples. Published versions keep their data and get an advisory. The replacements are\n" +
+					"published in NAME.revised and in later rounds.\n\n" +
+					"Example:\n   hone sample withdraw sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08 --reason \"the label is mirrored\"",
+				Action: func(c *cli.Context) error {
+					if c.NArg() == 0 {
+						return usage.Errorf("at least one sample digest is required")
+					}
+					w := api.Withdraw{Steer: cmdutil.AuditInfo(c), Only: c.StringSlice("only")}
+					for _, text := range c.Args().Slice() {
+						digest, err := loop.ParseDigest(text)
+						if err != nil {
+							return usage.Errorf("%v", err)
+						}
+						w.Digests = append(w.Digests, digest)
+					}
+					out, err := cmdutil.NewClient(c).Withdraw(c.Context, w)
+					return cmdutil.ShowResult(c, out, err, func(to io.Writer, out *api.Withdrawn) {
+						switch out.Samples {
+						case 0:
+							fmt.Fprintln(to, "Nothing changed: all were already withdrawn")
+						case 1:
+							fmt.Fprintln(to, "One sample is withdrawn")
+						default:
+							fmt.Fprintf(to, "%d samples are withdrawn\n", out.Samples)
+						}
+						if out.Samples > len(w.Digests) {
+							cmdutil.Paragraph(to, "", "Several samples had the same bytes (--only selects among them): "+strings.Join(out.Names, ", "))
+						}
+						cmdutil.WriteOptional(to, "Published versions that contain one and now have an advisory: %s\n", out.Versions...)
+					})
+				},
+			},
+			deletecmd.EraseCommand(),
+		},
+	}
+}
+
+func writeWhy(w io.Writer, x *api.Why) {
+	const shown = 5
+	if len(x.Made) > 1 {
+		fmt.Fprintf(w, "%d samples have these bytes", len(x.Made))
+		if len(x.Made) > shown {
+			fmt.Fprintf(w, "; these are the first %d, and --output json lists all", shown)
+		}
+		fmt.Fprint(w, ".\n\n")
+	}
+	for i := range x.Made[:min(len(x.Made), shown)] {
+		m := &x.Made[i]
+		if i > 0 {
+			fmt.Fprintln(w)
+		}
+		cmdutil.WriteFields(w, slices.Concat([]string{
+			"sample", m.Sample,
+			"shows", m.Shows,
+			"assets", strings.Join(m.Assets, ", "),
+			"requested by", m.AskedFor,
+			"because", m.Sentence,
+			"evidence", outcomesOf(m),
+			"tilted by", strings.Join(m.TiltedBy, ", "),
+			"policy", m.Policy,
+			"generator", strings.TrimSuffix(m.Generator+"@"+m.GeneratorVersion, "@"),
+			"settings", m.Settings,
+			"gates", m.Gates,
+		}, cmdutil.SetupFields(m.GateSetups), []string{
+			"rejected by", m.RejectedBy,
+			"review", m.Review.String(),
+			"withdrawn", m.Withdrawn,
+			"datasets", strings.Join(m.Datasets, ", "),
+			"trained on by", strings.Join(m.Models, ", "),
+			"perhaps by", strings.Join(m.NamedAfter, ", "),
+		})...)
+		if m.Slice != "" && m.Rows > 0 {
+			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n", m.Campaign, m.Round, humanize.Printable(m.Slice))
+		}
+	}
+	scores := lists.Map(x.Scores, func(s api.SampleScore) string { return fmt.Sprintf("%.4g by %s", s.Score, s.Model) })
+	if len(scores) > 0 {
+		cmdutil.Paragraph(w, "", "Scores: "+strings.Join(scores, ", "))
+	}
+}
+
+func outcomesOf(m *api.Made) string {
+	if m.Rows == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s outcomes of %s", humanize.Thousands(m.Rows), strings.Join(m.LearnedFrom, ", "))
+}

@@ -1,0 +1,265 @@
+package datacmd
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	root "hone"
+	"hone/cli/cmdutil"
+	"hone/cli/worker"
+	"hone/internal/child"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// TagCommand returns `hone tag`.
+func TagCommand() *cli.Command {
+	tagger := &cli.StringFlag{Name: "tagger", Usage: "the `DIR` that stores the trained taggers and your answers", Value: "tagger"}
+	column := &cli.StringFlag{Name: "column", Usage: "the `COLUMN` with the image paths, if the input is a table", DefaultText: "path, file, file_name or image"}
+	return &cli.Command{
+		Name:  "tag",
+		Usage: "label real images with factor levels, using classifiers trained on samples",
+		Subcommands: []*cli.Command{
+			{
+				Name:      "learn",
+				Usage:     "train a tagger for each factor on a campaign's samples",
+				ArgsUsage: "DATASET[@VERSION]",
+				Flags: []cli.Flag{
+					tagger,
+					&cli.StringSliceFlag{Name: "encoder", Usage: "the image encoder: the `NAME` of a model on huggingface.co, or its folder; several are compared, and 'none' uses no encoder", DefaultText: "facebook/dinov2-small"},
+					&cli.StringSliceFlag{Name: "factors", Usage: "train only for these `FACTORS`, comma-separated"},
+					&cli.IntFlag{Name: "samples", Usage: "train on at most `N` samples", Value: 2000},
+					&cli.StringFlag{Name: "member", Usage: "the `FILE` in each sample that holds its image", DefaultText: "image.png, or the first image"},
+				},
+				Description: "Taggers that are accurate on samples can be confidently wrong on real images; hone tag check\n" +
+					"measures that.\n\n" +
+					"Example:\n   hone tag learn parts-first\n   hone tag learn parts-first --encoder timm/resnet18.a1_in1k --encoder facebook/dinov2-small",
+				Action: cmdutil.OneArg("DATASET", tagLearn),
+			},
+			{
+				Name:      "check",
+				Usage:     "label about fifty real images by hand, in a browser or the terminal",
+				ArgsUsage: "PICTURES",
+				Flags: []cli.Flag{
+					tagger,
+					column,
+					&cli.IntFlag{Name: "count", Usage: "check `N` images", Value: 50},
+					&cli.BoolFlag{Name: "terminal", Usage: "prompt in the terminal instead of a browser"},
+					&cli.IntFlag{Name: "port", Usage: "serve the page on this loopback `PORT`", DefaultText: "any free port"},
+				},
+				Description: "PICTURES is a folder of images, or a CSV table of image paths. Each answer is saved immediately, so\n" +
+					"you can stop and resume. At the end, you are asked to confirm answers that look wrong.\n\n" +
+					"Example:\n   hone tag check field-pictures\n   hone tag check field-pictures --terminal",
+				Action: cmdutil.OneArg("PICTURES", tagCheck),
+			},
+			{
+				Name:      "apply",
+				Usage:     "estimate each level's share in real images, and tag the images where the tagger is confident",
+				ArgsUsage: "PICTURES",
+				Flags: []cli.Flag{
+					tagger,
+					column,
+					&cli.StringFlag{Name: "tags", Usage: "write a table to `FILE` with one row per image and one column per factor; uncertain tags are empty"},
+					&cli.StringFlag{Name: "observations", Usage: "write a table for hone observations push to `FILE`"},
+					&cli.IntFlag{Name: "things", Usage: "the images show `N` independent things, such as the clips that they are frames of", DefaultText: "one per image"},
+				},
+				Description: "Requires at least 20 checked images. At most one in ten of the assigned tags is wrong.\n\n" +
+					"Example:\n   hone tag apply field-pictures --tags tags.csv --observations field.csv\n   hone observations push field.csv --space parts --source line-2",
+				Action: cmdutil.OneArg("PICTURES", tagApply),
+			},
+		},
+	}
+}
+
+// learntTaggers, checkedImages and taggedImages are the results of the Python tagger.
+type (
+	learntTaggers struct {
+		Tagger  string `json:"tagger"`
+		Dataset string `json:"dataset"`
+		Samples int    `json:"samples"`
+		Factors []struct {
+			Factor string   `json:"factor"`
+			Levels []string `json:"levels"`
+			View   string   `json:"view"`
+			Right  float64  `json:"right"`
+		} `json:"factors"`
+	}
+	checkedImages struct {
+		Tagger   string `json:"tagger"`
+		Checked  int    `json:"checked"`
+		Pictures int    `json:"pictures"`
+	}
+	taggedImages struct {
+		Pictures int `json:"pictures"`
+		Seen     int `json:"seen"`
+		Checked  int `json:"checked"`
+		Factors  []struct {
+			Factor string `json:"factor"`
+			Levels []struct {
+				Level string  `json:"level"`
+				Share float64 `json:"share"`
+				Low   float64 `json:"low"`
+				High  float64 `json:"high"`
+			} `json:"levels"`
+			Checked int     `json:"checked"`
+			Right   int     `json:"right"`
+			View    string  `json:"view"`
+			Tagged  float64 `json:"tagged"`
+		} `json:"factors"`
+		Unclear []struct {
+			Factor  string `json:"factor"`
+			Checked int    `json:"checked"`
+			Unclear int    `json:"unclear"`
+		} `json:"unclear"`
+		Tags         string `json:"tags"`
+		Observations string `json:"observations"`
+		Space        string `json:"space"`
+	}
+)
+
+func tagLearn(c *cli.Context, dataset string) error {
+	options := map[string]any{"dataset": dataset, "tagger": c.String("tagger"), "samples": c.Int("samples"), "member": c.String("member"), "factors": namesIn(c, "factors")}
+	if c.IsSet("encoder") {
+		options["encoders"] = namesIn(c, "encoder")
+	}
+	answer, err := runTagger[learntTaggers](c, "learn", options)
+	return cmdutil.ShowResult(c, answer, err, func(w io.Writer, answer *learntTaggers) {
+		var rows [][]string
+		for _, f := range answer.Factors {
+			rows = append(rows, []string{f.Factor, humanize.Percent(f.Right), f.View, strings.Join(f.Levels, ", ")})
+		}
+		cmdutil.WriteTable(w, []string{"factor", "right", "seen by", "levels"}, rows)
+		fmt.Fprintf(w, "\nThese are the taggers' accuracies on held-out samples of %s.\nTo measure them on real images: hone tag check PICTURES\n", answer.Dataset)
+	})
+}
+
+func tagCheck(c *cli.Context, pictures string) error {
+	options := map[string]any{"pictures": pictures, "tagger": c.String("tagger"), "column": c.String("column"), "count": c.Int("count"), "terminal": c.Bool("terminal"), "port": c.Int("port")}
+	answer, err := runTagger[checkedImages](c, "check", options)
+	return cmdutil.ShowResult(c, answer, err, func(w io.Writer, answer *checkedImages) {
+		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n", answer.Checked, humanize.ShellWord(pictures))
+	})
+}
+
+func tagApply(c *cli.Context, pictures string) error {
+	options := map[string]any{"pictures": pictures, "tagger": c.String("tagger"), "column": c.String("column"), "tags": c.String("tags"), "observations": c.String("observations"), "things": c.Int("things")}
+	answer, err := runTagger[taggedImages](c, "apply", options)
+	return cmdutil.ShowResult(c, answer, err, writeApplied)
+}
+
+func writeApplied(w io.Writer, a *taggedImages) {
+	var rows [][]string
+	for _, f := range a.Factors {
+		name, tagged := f.Factor, "none"
+		if f.Tagged > 0 {
+			tagged = roughly(f.Tagged)
+		}
+		for _, l := range f.Levels {
+			rows = append(rows, []string{name, l.Level, roughly(l.Share), roughly(l.Low) + " to " + roughly(l.High), tagged})
+			name, tagged = "", ""
+		}
+	}
+	cmdutil.WriteTable(w, []string{"factor", "level", "share", "90% interval", "tagged"}, rows)
+	fmt.Fprintf(w, "\nOf %s images, %d are checked.\n", humanize.Thousands(int64(a.Pictures)), a.Checked)
+	if a.Seen < a.Pictures {
+		fmt.Fprintf(w, "The taggers ran on %s of them, which is enough for the shares; with --tags they run on all.\n", humanize.Thousands(int64(a.Seen)))
+	}
+	for _, f := range a.Factors {
+		if f.Tagged == 0 {
+			fmt.Fprintf(w, "%s gets no tags: its tagger is right on %d of %d checked images.\n", f.Factor, f.Right, f.Checked)
+		}
+	}
+	for _, f := range a.Unclear {
+		fmt.Fprintf(w, "%s has no shares: its level could be identified in only %d checked images.\n", f.Factor, f.Checked)
+	}
+	cmdutil.WriteOptional(w, "Tags are in %s.\n", humanize.Printable(a.Tags))
+	if a.Observations != "" {
+		fmt.Fprintf(w, "To use this for drift detection and targets: hone observations push %s --space %s --source NAME\n", humanize.ShellWord(a.Observations), cmp.Or(a.Space, "SPACE"))
+	}
+}
+
+// roughly formats a share as a whole percentage; fifty checked images do not support more precision.
+func roughly(x float64) string { return fmt.Sprintf("%.0f%%", 100*x) }
+
+func namesIn(c *cli.Context, flag string) []string {
+	names := cmdutil.SplitList(strings.Join(c.StringSlice(flag), ","))
+	return cmdutil.OrEmpty(slices.DeleteFunc(names, func(name string) bool { return name == "none" }))
+}
+
+// runTagger runs the embedded Python tagger and decodes its result. The tagger interacts with the user directly,
+// through standard error and the terminal.
+func runTagger[T any](c *cli.Context, function string, options map[string]any) (answer T, _ error) {
+	dir, err := os.MkdirTemp("", "hone-tag-")
+	if err != nil {
+		return answer, err
+	}
+	defer os.RemoveAll(dir)
+	for _, source := range []fs.FS{root.Python, root.Tagger} {
+		below, err := fs.Sub(source, "python/src")
+		if err == nil {
+			err = os.CopyFS(dir, below)
+		}
+		if err != nil {
+			return answer, fmt.Errorf("tag: %w", err)
+		}
+	}
+	arguments, err := json.Marshal(options)
+	if err != nil {
+		return answer, err
+	}
+	python, err := pythonForTags(c)
+	if err != nil {
+		return answer, err
+	}
+	// Put the embedded sources first in sys.path: a starter project has a copy of the package without the tagger.
+	const start = "import sys; sys.path.insert(0, sys.argv.pop(1)); from hone.tag.__main__ import main; main()"
+	program := child.Command(c.Context, python, "-c", start, dir, function, string(arguments))
+	// The tagger is a part of this command, and posts the tags with its token.
+	// Encoders that spin-wait for a CPU take twice as long on a shared machine.
+	program.Env = append(append([]string{"OMP_WAIT_POLICY=PASSIVE"}, child.Environment("HONE_TOKEN*")...), "HONE_SERVER="+worker.Servers(c), "PYTHONDONTWRITEBYTECODE=1",
+		"OPENBLAS_NUM_THREADS=1") // the matrices are small; encoders still use all CPUs
+	program.Cancel = func() error { return program.Process.Signal(os.Interrupt) }
+	program.WaitDelay = 5 * time.Second
+	var out bytes.Buffer
+	program.Stdin, program.Stdout, program.Stderr = c.App.Reader, &out, c.App.ErrWriter
+	if err := program.Run(); err != nil {
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() > 0 {
+			return answer, cmdutil.SilentExit(exit.ExitCode())
+		}
+		return answer, fmt.Errorf("tag: %s: %w", python, err)
+	}
+	err = json.Unmarshal(out.Bytes(), &answer)
+	return answer, err
+}
+
+// pythonForTags finds a Python with the tagger's dependencies: HONE_PYTHON, the interpreter of the environment
+// that pip installed this binary into, or the first in PATH.
+func pythonForTags(c *cli.Context) (string, error) {
+	if named := os.Getenv("HONE_PYTHON"); named != "" {
+		return named, nil
+	}
+	candidates := []string{"python3", "python"}
+	if self, err := os.Executable(); err == nil {
+		candidates = append([]string{filepath.Join(filepath.Dir(self), "python3")}, candidates...)
+	}
+	for _, candidate := range candidates {
+		python, err := exec.LookPath(candidate)
+		if err == nil && child.Command(c.Context, python, "-c", "import numpy, scipy, PIL").Run() == nil {
+			return python, nil
+		}
+	}
+	return "", &loop.Error{Problem: "hone tag needs Python 3.10 or newer with some packages", Remedy: "pip install numpy scipy pillow torch transformers timm"}
+}

@@ -1,0 +1,165 @@
+package datacmd
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// VerifyResult is the result of `dataset verify`.
+type VerifyResult struct {
+	Name     string      `json:"name"`
+	Version  int         `json:"version"`
+	Manifest loop.Digest `json:"manifest_sha256"`
+	Rows     int64       `json:"rows"`
+	Samples  int64       `json:"samples_verified"`
+	// Erased counts the rows whose bytes were erased on purpose, which is not a fault.
+	Erased int64 `json:"samples_erased,omitempty"`
+	Bytes  int64 `json:"bytes"`
+	// DuplicateIndices counts rows that repeat a (round, component, index). DuplicateDigests counts rows that
+	// repeat content, which is not a fault.
+	DuplicateIndices int64    `json:"duplicate_indices"`
+	DuplicateDigests int64    `json:"duplicate_digests"`
+	Faults           []string `json:"faults"`
+	// Shared counts the samples whose content is also in the other split, which is not a fault.
+	Shared []api.Source `json:"shared,omitempty"`
+}
+
+func verifyCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "verify",
+		Usage:     "download a dataset version and verify its checksums",
+		ArgsUsage: "NAME[@VERSION]",
+		Description: "Checks that the manifest matches the version's digest, that every sample matches its digest in the\n" +
+			"manifest, and that no index occurs twice. Exits with 1 on any fault. Samples whose content is in\n" +
+			"both the training and evaluation splits, and erased samples, are reported but are not a fault.\n\n" +
+			"Example:\n   hone dataset verify loop@12",
+		Action: func(c *cli.Context) error {
+			d, err := namedDataset(c)
+			if err != nil {
+				return err
+			}
+			v, err := verify(c, cmdutil.NewClient(c), d)
+			if err != nil {
+				return err
+			}
+			p, err := cmdutil.ProvenanceOf(c, &d, true)
+			if err != nil {
+				return err
+			}
+			v.Shared = p.Shared
+			if err := cmdutil.Show(c, v, func(w io.Writer) {
+				writeVerified(w, v)
+				cmdutil.WarnOfShared(w, &d, v.Shared)
+			}); err != nil {
+				return err
+			}
+			if len(v.Faults) > 0 {
+				return fmt.Errorf("%s@%d failed verification: %s", v.Name, v.Version, v.Faults[0])
+			}
+			return nil
+		},
+	}
+}
+
+func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, error) {
+	v := &VerifyResult{Name: d.Name, Version: d.Version, Faults: []string{}}
+	fault := func(format string, args ...any) { v.Faults = append(v.Faults, fmt.Sprintf(format, args...)) }
+	body, err := client.OpenManifest(c.Context, d.Name, d.Version)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	hash := sha256.New()
+	bytes := io.TeeReader(body, hash)
+	var digests []loop.Digest
+	var rows []int64
+	erased := d.Erased.Rows()
+	indices := map[[3]uint64]struct{}{}
+	seen := map[loop.Digest]struct{}{}
+	for row, err := range api.DecodeManifest(bytes) {
+		if err != nil {
+			return nil, fmt.Errorf("manifest of %s@%d: %w", d.Name, d.Version, err)
+		}
+		index := [3]uint64{uint64(row.Round), uint64(row.Component), row.Index}
+		if _, ok := indices[index]; ok {
+			v.DuplicateIndices++
+			fault("round %d, component %d, index %d is there twice", row.Round, row.Component, row.Index)
+		}
+		indices[index] = struct{}{}
+		if _, ok := seen[row.Digest]; ok {
+			v.DuplicateDigests++
+		}
+		seen[row.Digest] = struct{}{}
+		if row.Split != d.Split {
+			fault("round %d, component %d, index %d is of split %s, not %s", row.Round, row.Component, row.Index, row.Split, d.Split)
+		}
+		if erased[v.Rows] {
+			v.Erased++
+		} else {
+			rows, digests = append(rows, v.Rows), append(digests, row.Digest)
+		}
+		v.Rows++
+	}
+	if _, err := io.Copy(io.Discard, bytes); err != nil {
+		return nil, fmt.Errorf("manifest of %s@%d: %w", d.Name, d.Version, err)
+	}
+	v.Manifest = loop.Digest(hash.Sum(nil))
+	if v.Manifest != d.Manifest {
+		fault("the manifest hashes to %s, expected %s", v.Manifest, d.Manifest)
+	}
+	if v.Rows != d.Samples {
+		fault("the manifest has %d rows, but should have %d", v.Rows, d.Samples)
+	}
+	// The client hashes every sample again and stops at the first that differs.
+	for s, err := range client.DatasetRows(c.Context, fmt.Sprintf("%s@%d", d.Name, d.Version), rows, digests) {
+		if c.Context.Err() != nil {
+			return nil, c.Context.Err()
+		}
+		if errors.Is(err, loop.ErrUnavailable) {
+			return nil, err // not a fault of the dataset
+		}
+		if err != nil {
+			fault("%v", err)
+			break
+		}
+		v.Samples++
+		v.Bytes += lists.SumOf(s.Members, func(m loop.Member) int64 { return int64(len(m.Bytes)) })
+	}
+	return v, nil
+}
+
+func writeVerified(w io.Writer, v *VerifyResult) {
+	verdict := "good"
+	if len(v.Faults) > 0 {
+		verdict = fmt.Sprintf("%d faults", len(v.Faults))
+	}
+	erased := ""
+	if v.Erased > 0 {
+		erased = cmdutil.Counted(v.Erased, "sample") + "; hone dataset show says why"
+	}
+	cmdutil.WriteFields(w,
+		"dataset", fmt.Sprintf("%s@%d", v.Name, v.Version),
+		"manifest", v.Manifest.String(),
+		"samples", fmt.Sprintf("%d of %d hashed again, %d bytes", v.Samples, v.Rows, v.Bytes),
+		"erased", erased,
+		"duplicate indices", cmdutil.Digits(v.DuplicateIndices),
+		"duplicate digests", cmdutil.Digits(v.DuplicateDigests),
+		"verdict", verdict,
+	)
+	for i, f := range v.Faults {
+		if i == 10 {
+			fmt.Fprintf(w, "  and %d more\n", len(v.Faults)-i)
+			return
+		}
+		fmt.Fprintln(w, "  "+f)
+	}
+}

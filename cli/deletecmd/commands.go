@@ -1,0 +1,163 @@
+package deletecmd
+
+import (
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+// DatasetCommand returns `hone dataset delete`.
+func DatasetCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "delete",
+		Usage:     "delete a dataset, or one of its versions",
+		ArgsUsage: "NAME[@VERSION]",
+		Flags:     flags(),
+		Description: "Without VERSION, all versions are deleted. A version that an unfinished campaign or a mixture uses is\n" +
+			"refused. Generated samples belong to their campaign, and are deleted with it. Outcomes on the dataset\n" +
+			"stay. hone lake gc then frees the bytes.\n\n" +
+			"Example:\n   hone dataset delete field@2 --reason \"the licence has ended\"",
+		Action: cmdutil.OneArg("NAME[@VERSION]", func(c *cli.Context, versioned string) error {
+			name, version, err := cmdutil.ParseVersioned(versioned)
+			if err != nil {
+				return err
+			}
+			return run(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
+				return client.DeleteDataset(c.Context, name, api.DeleteDataset{Version: version, Delete: d})
+			})
+		}),
+	}
+}
+
+// CampaignCommand returns `hone campaign delete`.
+func CampaignCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "delete",
+		Usage:     "delete a finished campaign with its samples and datasets",
+		ArgsUsage: "NAME",
+		Flags:     flags(&cli.BoolFlag{Name: "only-rejected", Usage: "keep the campaign, even a running one, and delete only the rejected samples that it keeps for review"}),
+		Description: "The campaign must be done or closed, and no other dataset may hold its samples. Outcomes, scores and\n" +
+			"its cost stay, and its name cannot be used again. hone lake gc then frees the bytes.\n\n" +
+			"Example:\n   hone campaign delete trial --reason \"superseded by loop\"",
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			return run(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
+				return client.DeleteCampaign(c.Context, name, api.DeleteCampaign{OnlyRejected: c.Bool("only-rejected"), Delete: d})
+			})
+		}),
+	}
+}
+
+// OutcomesCommand returns `hone outcomes delete`.
+func OutcomesCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "delete",
+		Usage: "delete the outcomes, scores or observations that match a condition",
+		Flags: flags(
+			&cli.StringFlag{Name: "space", Usage: "the `SPACE` of the rows"},
+			&cli.StringFlag{Name: "where", Usage: "the SQL `CONDITION` on the table's columns; it is not stored"},
+			&cli.StringFlag{Name: "table", Value: string(loop.OutcomeParts), Usage: "the `TABLE`: outcomes, scores or observations"}),
+		Description: "Rows of sealed model versions can be deleted too. Rounds that learned from those versions stay, but\n" +
+			"their evidence is deleted, so they can no longer be replayed. hone lake gc then removes the rows from\n" +
+			"the lake's files and from every node.\n\n" +
+			"Example:\n   hone outcomes delete --space shapes --where \"example LIKE 'patient-17/%'\" --reason \"request 2041\"",
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			if err := cmdutil.RequireFlags(c, "space", "where"); err != nil {
+				return err
+			}
+			return run(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
+				return client.DeleteRows(c.Context, api.DeleteRows{Space: c.String("space"), Table: c.String("table"), Where: c.String("where"), Delete: d})
+			})
+		}),
+	}
+}
+
+// EraseCommand returns `hone sample erase`.
+func EraseCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "erase",
+		Usage:     "erase the bytes of samples, even from published versions",
+		ArgsUsage: "[DIGEST...]",
+		Flags: flags(
+			&cli.StringFlag{Name: "space", Usage: "the `SPACE` that --where refers to"},
+			&cli.StringFlag{Name: "where", Usage: "erase the samples that match this SQL `CONDITION` on the tables samples and verdicts; it is not stored"}),
+		Description: "Every sample with the same content is erased, whether it is committed, withdrawn or rejected, with its\n" +
+			"verdicts and the outcomes and scores that name it. Versions keep their manifests and record what is gone,\n" +
+			"and readers skip it. Campaigns generate replacements, as after hone sample withdraw. hone lake gc then removes the bytes.\n\n" +
+			"Example:\n   hone sample erase --space shapes --where \"example LIKE 'patient-17/%'\" --reason \"request 2041\"",
+		Action: func(c *cli.Context) error {
+			erase := api.Erase{Space: c.String("space"), Where: c.String("where")}
+			if byCondition := erase.Space != "" || erase.Where != ""; byCondition == (c.NArg() > 0) || (erase.Space == "") != (erase.Where == "") {
+				return usage.Errorf("give either digests, or --space and --where")
+			}
+			for _, text := range c.Args().Slice() {
+				digest, err := loop.ParseDigest(text)
+				if err != nil {
+					return usage.Errorf("%v", err)
+				}
+				erase.Digests = append(erase.Digests, digest)
+			}
+			return run(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
+				erase.Delete = d
+				return client.Erase(c.Context, erase)
+			})
+		},
+	}
+}
+
+// UnsealCommand returns `hone model unseal`.
+func UnsealCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "unseal",
+		Usage:     "take back a seal that no round has used",
+		ArgsUsage: "LINE@VERSION",
+		Flags:     cmdutil.AuditFlags(),
+		Description: "The version keeps its outcomes, accepts more, and can be sealed again.\n\n" +
+			"Example:\n   hone model unseal detector@7 --reason \"the night set is missing\"",
+		Action: cmdutil.OneArg("LINE@VERSION", func(c *cli.Context, model string) error {
+			line, version, err := cmdutil.ParseModelVersion(model)
+			if err != nil {
+				return err
+			}
+			if err := cmdutil.RequireFlags(c, "reason"); err != nil {
+				return err
+			}
+			d, err := cmdutil.NewClient(c).UnsealModel(c.Context, line, version, api.Delete{Steer: cmdutil.AuditInfo(c)})
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, d, func(w io.Writer) { cmdutil.Paragraph(w, "", "Model version "+d.Name+" is no longer sealed.") })
+		}),
+	}
+}
+
+// ListCommand returns `hone lake deletions`.
+func ListCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "deletions",
+		Usage: "list what was deleted or erased, and why",
+		Description: "PURGED says whether a garbage collection has completed since, and whether older snapshots in the\n" +
+			"lake still keep the data, which hone lake gc --replace-snapshots frees.\n\n" +
+			"Example:\n   hone lake deletions",
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			all, err := cmdutil.NewClient(c).Deletions(c.Context)
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, cmdutil.OrEmpty(all), func(w io.Writer) {
+				cmdutil.WriteList(w, []string{"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON"}, all, func(d api.Deletion) []string {
+					purged := map[bool]string{false: "no", true: "yes"}[d.Purged]
+					if d.Purged && d.InSnapshots {
+						purged = "except from snapshots"
+					}
+					return []string{cmdutil.Digits(d.Number), cmdutil.UTC(d.At.Format(time.RFC3339)), d.Kind, d.Name, cmdutil.Digits(d.Samples), cmdutil.Digits(d.Rows), purged, d.Author, d.Reason}
+				})
+			})
+		}),
+	}
+}

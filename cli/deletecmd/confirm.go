@@ -1,0 +1,93 @@
+package deletecmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+)
+
+// flags returns a command's own flags, followed by those of every deletion.
+func flags(own ...cli.Flag) []cli.Flag {
+	return slices.Concat(own, cmdutil.AuditFlags(), []cli.Flag{
+		&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; report what would be deleted"},
+		&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "delete without asking; required if there is no terminal"},
+	})
+}
+
+// run performs a deletion through send. Unless the user passed --yes, it first shows a dry run and asks.
+func run(c *cli.Context, send func(*api.Client, api.Delete) (api.Deletion, error)) error {
+	client, _ := cmdutil.OperationClient(c) // a deletion has no total, and so no progress bar to close
+	asked := api.Delete{Steer: cmdutil.AuditInfo(c), DryRun: c.Bool("dry-run")}
+	if !asked.DryRun && strings.TrimSpace(asked.Reason) == "" {
+		return usage.Errorf("--reason is required; it is kept, so it should not name a person")
+	}
+	if !asked.DryRun && !c.Bool("yes") {
+		plan, err := send(client, api.Delete{Steer: asked.Steer, DryRun: true})
+		if err != nil {
+			return err
+		}
+		write(c.App.ErrWriter, &plan)
+		if !cmdutil.Interactive(c) {
+			return usage.Errorf("nothing was deleted: there is no terminal to confirm it on, so pass --yes")
+		}
+		if yes, err := cmdutil.Confirm(c.App.Reader, c.App.ErrWriter, "This cannot be undone. Delete it?"); err != nil || !yes {
+			return errors.Join(err, errors.New("nothing was deleted"))
+		}
+		asked.Expect = &plan.Count
+	}
+	d, err := send(client, asked)
+	if c.Context.Err() != nil && !asked.DryRun {
+		fmt.Fprintln(c.App.ErrWriter, "Interrupted. The deletion continues on the server: hone operation list shows its progress, and hone lake deletions its result.")
+		fmt.Fprintln(c.App.ErrWriter, "If the leader fails first, nothing is deleted: repeat the command unless the deletion is listed.")
+	}
+	return cmdutil.ShowResult(c, d, err, write)
+}
+
+// write describes a deletion or a dry run.
+func write(w io.Writer, d *api.Deletion) {
+	verb, versions := "deleted", "dataset versions"
+	if d.DryRun {
+		verb = "would delete"
+	}
+	what := map[string]string{"dataset": "dataset ", "campaign": "campaign ", "rejected": "the kept rejected samples of campaign ", "rows": "rows of space "}[d.Kind] + d.Name
+	if d.Kind == "samples" {
+		what, versions = "samples, wherever they occur", "erased from"
+	}
+	var samples, rows, evidence string
+	if d.Samples > 0 {
+		samples = humanize.Thousands(d.Samples) + ", " + humanize.Size(d.Bytes)
+	} else if d.Kind == "dataset" || d.Kind == "rejected" {
+		samples = map[string]string{"dataset": "none: they belong to a campaign, or to the sources of a mixture", "rejected": "none"}[d.Kind]
+	}
+	if d.Rows > 0 {
+		rows = humanize.Thousands(d.Rows)
+	}
+	if d.Evidence > 0 {
+		evidence = cmdutil.Counted(d.Evidence, "object") + "; their rounds can no longer be replayed"
+	}
+	cmdutil.WriteFields(w, verb, what, versions, abridged(d.Datasets), "samples", samples, "rows", rows, "of models", abridged(d.Models), "evidence", evidence)
+	if d.Unexamined != "" {
+		fmt.Fprintln(w, d.Unexamined)
+	}
+	if !d.DryRun {
+		fmt.Fprintln(w, "The bytes stay in the lake until garbage collection. To remove them now: hone lake gc --replace-snapshots")
+	}
+}
+
+// abridged lists the first names and the last.
+func abridged(names []string) string {
+	const shown = 8
+	if len(names) <= shown {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s, ..., %s (%d in all)", strings.Join(names[:shown-1], ", "), names[len(names)-1], len(names))
+}

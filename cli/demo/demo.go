@@ -1,0 +1,272 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/sync/errgroup"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/worker"
+	"hone/examples/shapes"
+	"hone/internal/usage"
+	"hone/internal/wait"
+	"hone/server"
+)
+
+// Command returns `hone demo`.
+func Command() *cli.Command {
+	return &cli.Command{
+		Name:  "demo",
+		Usage: "run a local demo that compares active learning with uniform sampling",
+		Description: `Starts a server, two workers and two training jobs on this machine. One job's campaign targets its
+model's failures (strategy hone); the other's samples uniformly (the control). Both have the same
+budget.
+
+Examples:
+   hone demo
+   hone demo --quick --output json
+   hone demo --keep --data ./my-demo`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "quick", Usage: "run fewer rounds with less training"},
+			&cli.Uint64Flag{Name: "seed", Value: 10, Usage: "use `N` as the random seed"},
+			&cli.StringFlag{Name: "world", Value: "planted", Usage: "the simulated `WORLD`: planted, or null (without the misleading slices)"},
+			&cli.BoolFlag{Name: "keep", Usage: "keep the server running after the demo, until Ctrl-C"},
+			&cli.StringFlag{Name: "data", Usage: "store all data in `DIR`, which must not exist", DefaultText: "a new temporary directory"},
+			&cli.IntFlag{Name: "workers", Value: 2, Usage: "number of workers to start"},
+			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
+		},
+		Action: func(c *cli.Context) error {
+			if c.NArg() > 0 {
+				return usage.Errorf("demo takes no arguments, got %q", c.Args().First())
+			}
+			d := &demo{seed: c.Uint64("seed"), keep: c.Bool("keep"), dir: c.String("data"), workers: c.Int("workers"),
+				size: full, started: time.Now(), logger: worker.Logger(c)}
+			switch c.String("world") {
+			case "planted":
+			case "null":
+				d.world.Null = true
+			default:
+				return usage.Errorf("--world %q: planted or null", c.String("world"))
+			}
+			if d.workers < 1 || d.workers > 64 {
+				return usage.Errorf("--workers %d: 1 to 64", d.workers)
+			}
+			if c.Bool("quick") {
+				d.size = Quick
+			}
+			// Machine-readable output must be alone on stdout.
+			asData := c.String("output") != cmdutil.OutputTable
+			d.show = newScreen(c.App.Writer, c.App.ErrWriter, asData, d.size)
+			// With --keep, print the result before waiting for Ctrl-C.
+			d.tell = func(r *Result) error {
+				return cmdutil.Show(c, r, func(io.Writer) {}) // the screen has already shown the table
+			}
+			return d.run(c.Context)
+		},
+	}
+}
+
+// Size sets the demo's workload.
+type Size struct {
+	Rounds, Samples    int // training samples per round
+	ExamTarget, Pinned int // exam samples from the target and from each planted slice
+	Learner            shapes.LearnerOptions
+}
+
+var (
+	// learner trains both arms; its settings were chosen on seeds 100 to 103. Boosted slices contain images that
+	// contradict the others. With few large steps and no averaging, they cost the quick demo 1.5 points of the mean.
+	learner = shapes.LearnerOptions{Steps: 400, Batch: 64, Rate: .003, Average: 25, Temper: shapes.Temper}
+
+	full = Size{Rounds: 12, Samples: 1500, ExamTarget: 4000, Pinned: 400, Learner: learner}
+	// Quick is the workload of `hone demo --quick`.
+	Quick = Size{Rounds: 4, Samples: 1500, ExamTarget: 1000, Pinned: 200, Learner: learner}
+)
+
+// The demo's campaigns. Each arm's model line has the name of its campaign.
+const (
+	ArmLoop    = "loop"
+	ArmUniform = "uniform"
+	ExamName   = "exam"
+)
+
+// demo is one run of the demo.
+type demo struct {
+	size    Size
+	seed    uint64
+	world   shapes.World
+	keep    bool
+	dir     string
+	workers int
+	started time.Time
+	logger  *slog.Logger
+	show    *screen
+	tell    func(*Result) error // prints the result
+
+	url    string
+	client *api.Client
+}
+
+// run starts the server, the workers and the training jobs, and stops them in reverse order.
+func (d *demo) run(ctx context.Context) error {
+	if err := d.makeDir(); err != nil {
+		return err
+	}
+	service, stopService := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopService()
+	group, serving := errgroup.WithContext(service)
+	ready := make(chan string, 1)
+	group.Go(func() error {
+		return server.Run(serving, server.Options{Dir: filepath.Join(d.dir, "server"), Listen: "127.0.0.1:0",
+			Logger: d.logger, Ready: func(url string) { ready <- url }})
+	})
+	err := func() error {
+		select {
+		case d.url = <-ready:
+		case <-serving.Done():
+			return nil // the group has the error
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		d.client = api.New(d.url)
+		// Workers and jobs stop when ctx ends or the server stops.
+		working, stop := context.WithCancelCause(ctx)
+		defer stop(nil)
+		defer context.AfterFunc(serving, func() { stop(errors.New("the service has stopped")) })()
+		fleet, fleeting := errgroup.WithContext(working)
+		for i := range d.workers {
+			name := fmt.Sprintf("worker-%d", i+1)
+			agent, err := newAgent(d.url, name, "cpu", 1, filepath.Join(d.dir, name), d.world, d.logger)
+			if err != nil {
+				return err
+			}
+			fleet.Go(func() error { return agent.Run(fleeting) })
+		}
+		d.show.started(d)
+		result, err := d.campaigns(fleeting)
+		if err == nil {
+			err = d.finish(ctx, result)
+		}
+		stop(nil)
+		return errors.Join(err, fleet.Wait())
+	}()
+	stopService()
+	err = errors.Join(err, group.Wait())
+	d.show.close()
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return err
+}
+
+func (d *demo) makeDir() (err error) {
+	if d.dir == "" {
+		d.dir, err = os.MkdirTemp("", "hone-demo-")
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(d.dir), 0o755); err != nil {
+		return err
+	}
+	if err := os.Mkdir(d.dir, 0o755); errors.Is(err, os.ErrExist) {
+		return usage.Errorf("--data %s exists already: the demo needs a new directory", d.dir)
+	} else if err != nil {
+		return err
+	}
+	d.dir, err = filepath.Abs(d.dir)
+	return err
+}
+
+// campaigns submits the demo's documents, runs both training jobs to completion and returns the result.
+func (d *demo) campaigns(ctx context.Context) (*Result, error) {
+	if err := d.submit(ctx); err != nil {
+		return nil, err
+	}
+	arms := []string{ArmLoop, ArmUniform}
+	scores := make([][]shapes.Score, len(arms))
+	jobs, working := errgroup.WithContext(ctx)
+	for i, arm := range arms {
+		jobs.Go(func() (err error) {
+			scores[i], err = shapes.RunTrainer(working, shapes.TrainerOptions{
+				Client: d.client, Campaign: arm, ModelLine: arm, Exam: ExamName, Rounds: d.size.Rounds,
+				Seed: d.seed, Learner: d.size.Learner,
+				Progress: func(p shapes.Progress) { d.progress(working, p) },
+			})
+			return err
+		})
+	}
+	jobs.Go(func() error { return d.watch(working) })
+	if err := jobs.Wait(); err != nil {
+		return nil, err
+	}
+	return d.result(ctx, scores[0], scores[1])
+}
+
+// progress shows a training job's phase, and the round that it has just finished.
+func (d *demo) progress(ctx context.Context, p shapes.Progress) {
+	d.show.phase(p)
+	if p.Phase != shapes.PhaseDone || p.Campaign != ArmLoop {
+		return
+	}
+	round, err := d.client.Round(ctx, p.Campaign, p.Round, 0)
+	if err != nil {
+		d.logger.Debug("cannot show the round", "round", p.Round, "error", err)
+		return
+	}
+	d.show.round(p, round.Decision)
+}
+
+// watchEvery is the polling interval for sample counts.
+const watchEvery = 500 * time.Millisecond
+
+// watch shows the number of committed samples until no campaign is running.
+func (d *demo) watch(ctx context.Context) error {
+	tick := time.NewTicker(watchEvery)
+	defer tick.Stop()
+	for {
+		var made, wanted uint64
+		running := false
+		for _, name := range []string{ArmLoop, ArmUniform, ExamName} {
+			c, err := d.client.Campaign(ctx, name)
+			if err != nil {
+				return err
+			}
+			made, wanted = made+c.Committed, wanted+c.Requested
+			if c.Evaluation != nil {
+				made, wanted = made+c.Evaluation.Committed, wanted+c.Evaluation.Requested
+			}
+			running = running || c.State == api.CampaignRunning
+		}
+		d.show.samples(made, wanted)
+		if !running {
+			return nil
+		}
+		if !wait.For(ctx, tick.C) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// finish prints the result and writes the report. With --keep it then blocks until ctx ends.
+func (d *demo) finish(ctx context.Context, r *Result) error {
+	d.show.result(d, r)
+	page, err := demoReport(ctx, d.client, d.dir)
+	if err != nil {
+		return err
+	}
+	d.show.report(page)
+	if err := d.tell(r); err != nil || !d.keep {
+		return err
+	}
+	d.show.kept(d)
+	<-ctx.Done()
+	return nil
+}

@@ -1,0 +1,257 @@
+package fleetcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/draft"
+	"hone/coordinator/fleet"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/spec"
+)
+
+// FleetCommand returns `hone fleet`.
+func FleetCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "fleet",
+		Usage:       "plan GPU capacity and autoscaling",
+		Subcommands: []*cli.Command{fleetSimulateCommand(), fleetDraftCommand(), fleetRentCommand()},
+	}
+}
+
+func fleetDraftCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "draft",
+		Usage: "print a fleet file for hone fleet simulate from the connected workers and the remaining work",
+		Description: "The file uses each worker's measured throughput. Edit it to try more GPUs, other prices or another\n" +
+			"campaign.\n\n" +
+			"Example:\n   hone fleet draft > fleet.yaml",
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			s, err := cmdutil.NewClient(c).Status(c.Context)
+			if err != nil {
+				return err
+			}
+			if len(s.Workers) == 0 {
+				return fmt.Errorf("no worker is connected: %w", loop.ErrNotFound)
+			}
+			list, err := cmdutil.NewClient(c).Campaigns(c.Context)
+			if err != nil {
+				return err
+			}
+			var open []api.Campaign
+			for i := range list {
+				if list[i].State != api.CampaignRunning {
+					continue
+				}
+				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, list[i].Name)
+				if err != nil {
+					return err
+				}
+				open = append(open, campaign)
+			}
+			_, err = io.WriteString(c.App.Writer, draft.Fleet(s.Workers, open, time.Now()))
+			return err
+		}),
+	}
+}
+
+func fleetSimulateCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "simulate",
+		Usage:     "estimate campaign completion times and costs for a fleet and its variants",
+		ArgsUsage: "FILE|-",
+		Flags: []cli.Flag{
+			&cli.StringSliceFlag{Name: "more", Usage: "compare with a fleet that has N more GPUs (fewer if negative): `POOL=N`, comma-separated; repeatable"},
+			&cli.Uint64Flag{Name: "seed", Usage: "the random `SEED` for simulated slowdowns and preemptions", Value: 1},
+		},
+		Description: `Simulates the fleet in FILE in virtual time, using the server's real scheduler. GPU speeds vary
+slightly, some units are stragglers, and spot machines are preempted. Shows when each campaign
+finishes, what it costs, and GPU utilization over time. Needs no server. hone schema fleet describes
+FILE.
+
+Example:
+   hone fleet simulate examples/fleet.yaml
+   hone fleet simulate examples/fleet.yaml --more h100=200 --more h100=-50,h100-spot=50`,
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
+			f, err := cmdutil.ParseFile(c, path, spec.ParseFleet)
+			if err != nil {
+				return err
+			}
+			for _, typed := range c.StringSlice("more") {
+				change, err := parseFleetChange(typed)
+				if err != nil {
+					return err
+				}
+				f.WhatIf = append(f.WhatIf, change)
+			}
+			answers, err := simulateFleets(c, &f)
+			return cmdutil.ShowList(c, answers, err, writeFleets)
+		}),
+	}
+}
+
+// parseFleetChange parses a --more value such as h100=200 or h100=-50,spot=50.
+func parseFleetChange(typed string) (spec.FleetChange, error) {
+	change := spec.FleetChange{Name: typed, More: make(map[string]int)}
+	for one := range strings.SplitSeq(typed, ",") {
+		pool, number, found := strings.Cut(one, "=")
+		n, err := strconv.Atoi(strings.TrimSpace(number))
+		if pool = strings.TrimSpace(pool); !found || err != nil || pool == "" {
+			return change, usage.Errorf("--more %q is not POOL=N, as in h100=200 or h100=-50", typed)
+		}
+		change.More[pool] += n
+	}
+	return change, nil
+}
+
+// simulateFleets simulates the fleet as given and with each change.
+func simulateFleets(c *cli.Context, f *spec.Fleet) (answers []fleet.Answer, err error) {
+	fleets, names := []spec.Fleet{*f}, []string{"as it is"}
+	for i := range f.WhatIf {
+		changed, err := f.With(&f.WhatIf[i])
+		if refusal, ok := errors.AsType[*loop.Error](err); ok {
+			return nil, usage.Errorf("--more %s: %s", f.WhatIf[i].Name, refusal.Problem)
+		}
+		fleets, names = append(fleets, changed), append(names, f.WhatIf[i].Name)
+	}
+	err = cmdutil.WithElapsed(c, "simulating", func(ctx context.Context) error {
+		for i := range fleets {
+			a, err := fleet.Ask(names[i], &fleets[i], c.Uint64("seed"), ctx.Err)
+			if err != nil {
+				return fmt.Errorf("%s: %w", names[i], err)
+			}
+			answers = append(answers, a)
+		}
+		return nil
+	})
+	return answers, err
+}
+
+// chartCells is the width of the utilisation chart, in characters.
+const chartCells = 60
+
+func writeFleets(w io.Writer, answers []fleet.Answer) {
+	header, longest := []string{""}, 0.0
+	sums := [][]string{{"all campaigns end after"}, {"deadlines missed"}, {"cost"}, {"longest wait for gates"}, {"GPUs generating"}, {"GPUs loading models"}, {"GPUs idle"}}
+	for i := range answers {
+		a := &answers[i]
+		header, longest = append(header, a.Name), max(longest, a.Seconds)
+		there, loading, making := 0.0, 0.0, 0.0
+		for j := range a.Pools {
+			p := &a.Pools[j]
+			there, loading, making = there+lists.Sum(p.There), loading+lists.Sum(p.Loading), making+lists.Sum(p.Making)
+		}
+		missed := ""
+		if promised := lists.Count(a.Campaigns, func(c fleet.CampaignAnswer) bool { return c.Deadline > 0 }); promised > 0 {
+			missed = fmt.Sprintf("%d of %d", a.Missed, promised)
+		}
+		cost := ""
+		if a.Cost > 0 {
+			if cost = cmdutil.Whole(a.Cost); a.Cost < 100 {
+				cost = fmt.Sprintf("%.2f", a.Cost)
+			}
+		}
+		for j, cell := range []string{rough(a.Seconds), missed, cost, rough(a.Gates), humanize.Percent(making / there), humanize.Percent(loading / there), humanize.Percent(max(0, 1-(making+loading)/there))} {
+			sums[j] = append(sums[j], cell)
+		}
+	}
+	sums = slices.DeleteFunc(sums, func(row []string) bool { return row[1] == "" && slices.Max(row[1:]) == "" })
+	cmdutil.WriteTable(w, header, sums)
+	writeEnds(w, answers)
+	fmt.Fprintf(w, "\nShare of each pool's GPUs that are generating, over %s:\n\n", rough(longest))
+	var rows [][]string
+	for i := range answers {
+		a := &answers[i]
+		name := a.Name
+		for j := range a.Pools {
+			if p := &a.Pools[j]; p.Count > 0 {
+				rows = append(rows, []string{name, p.Name, bars(p, a.Step, longest/chartCells), "of " + cmdutil.Digits(p.Count)})
+				name = ""
+			}
+		}
+	}
+	cmdutil.WriteTable(w, []string{"", "POOL", "", ""}, rows)
+}
+
+// writeEnds prints each campaign's completion time, campaigns with a deadline first.
+func writeEnds(w io.Writer, answers []fleet.Answer) {
+	const most = 20
+	first := answers[0].Campaigns
+	var order, undated []int // campaigns with a deadline come first
+	for i := range first {
+		if first[i].Deadline > 0 {
+			order = append(order, i)
+		} else {
+			undated = append(undated, i)
+		}
+	}
+	order = append(order, undated...)
+	header := []string{"CAMPAIGN", "DUE"}
+	for i := range answers {
+		header = append(header, answers[i].Name)
+	}
+	var rows [][]string
+	for _, i := range order[:min(most, len(order))] {
+		row := []string{first[i].Name, ""}
+		if first[i].Deadline > 0 {
+			row[1] = rough(first[i].Deadline)
+		}
+		for j := range answers {
+			c := &answers[j].Campaigns[i]
+			cell := rough(c.Ends)
+			if c.Late {
+				cell += " LATE"
+			}
+			row = append(row, cell)
+		}
+		rows = append(rows, row)
+	}
+	fmt.Fprint(w, "\nWhen campaigns end:\n\n")
+	cmdutil.WriteTable(w, header, rows)
+	if more := len(order) - most; more > 0 {
+		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.Counted(more, "more campaign"))
+	}
+}
+
+// bars draws a sparkline of a pool's busy GPUs, with one character per cell seconds.
+func bars(p *fleet.PoolAnswer, step, cell float64) string {
+	levels := []rune(" ▁▂▃▄▅▆▇█")
+	var b strings.Builder
+	for i := range chartCells {
+		from, to, cards := float64(i)*cell, float64(i+1)*cell, 0.0
+		for j := int(from / step); j < len(p.Making) && float64(j)*step < to; j++ {
+			cards += p.Making[j] * (min(to, float64(j+1)*step) - max(from, float64(j)*step)) / cell
+		}
+		level := int(cards / float64(p.Count) * 8.5)
+		if level == 0 && cards > 0 {
+			level = 1
+		}
+		b.WriteRune(levels[min(8, level)])
+	}
+	return b.String()
+}
+
+// rough formats a duration in days, minutes or seconds, depending on its length.
+func rough(seconds float64) string {
+	d := time.Duration(seconds * float64(time.Second))
+	switch {
+	case d >= 48*time.Hour:
+		return fmt.Sprintf("%.1f days", d.Hours()/24)
+	case d >= 10*time.Minute:
+		return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
+	}
+	return d.Round(time.Second).String()
+}

@@ -1,0 +1,70 @@
+package fleetcmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/worker"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/spec"
+)
+
+func fleetRentCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "rent",
+		Usage:     "recommend the number of machines for each on-demand pool (autoscaling)",
+		ArgsUsage: "FILE|-",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "within", Usage: "the `TIME` allowed for campaigns that have no deadline", Value: "1h"},
+			&cli.BoolFlag{Name: "url", Usage: "print the URL that returns the same result, for use by an autoscaler"},
+		},
+		Description: `Recommends the fewest and cheapest machines that meet all deadlines, and only while there is enough
+work to justify them. FILE lists the pools and their maximum sizes; on-demand pools have "rented:
+true". Start their workers with --pool. Poll every minute and scale to the result.
+
+Example:
+   hone fleet rent fleet.yaml --within 2h
+   hone fleet rent fleet.yaml --output json`,
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
+			within, err := loop.ParseDeadline(c.String("within"))
+			if err != nil || within.Within == 0 {
+				return usage.Errorf("--within %q is not a duration: for example 1h, 30m or 2d", c.String("within"))
+			}
+			patience := time.Duration(within.Within) * time.Microsecond
+			pools, err := cmdutil.ParseFile(c, path, spec.ParsePools)
+			if err != nil {
+				return err
+			}
+			pools = slices.DeleteFunc(pools, func(p spec.FleetPool) bool { return !p.Rented })
+			if len(pools) == 0 {
+				return fmt.Errorf("%s: no pool is rented: add \"rented: true\" to the on-demand pools", path)
+			}
+			can := lists.Map(pools, func(p spec.FleetPool) api.Rentable {
+				return api.Rentable{Name: p.Name, Type: p.Type, Count: p.Count, Price: p.Price, Preemptions: p.Preemptions}
+			})
+			if c.Bool("url") {
+				_, err := fmt.Fprintln(c.App.Writer, api.MachinesURL(cmp.Or(worker.Servers(c), worker.Client(c).Servers.Turn()[0]), can, patience))
+				return err
+			}
+			m, err := cmdutil.NewClient(c).Machines(c.Context, can, patience)
+			return cmdutil.ShowResult(c, m, err, func(w io.Writer, m *api.Machines) { writeMachines(w, can, m) })
+		}),
+	}
+}
+
+func writeMachines(w io.Writer, pools []api.Rentable, m *api.Machines) {
+	cmdutil.WriteList(w, []string{"POOL", "TYPE", "PRICE", "THERE", "WANTED", ""}, pools, func(p api.Rentable) []string {
+		return []string{p.Name, p.Type, strconv.FormatFloat(p.Price, 'f', -1, 64), cmdutil.Digits(m.There[p.Name]), cmdutil.Digits(m.Wanted[p.Name]), "of " + cmdutil.Digits(p.Count)}
+	})
+	fmt.Fprintf(w, "\nThe recommended machines cost %.2f an hour.\n", m.Cost)
+}

@@ -1,0 +1,140 @@
+package fleetcmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/campaigncmd"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+// StatusCommand returns `hone status`.
+func StatusCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "status",
+		Usage:       "show the status of the server, its campaigns and its workers",
+		Description: "Example:\n   hone status --server http://127.0.0.1:7070",
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			s, err := cmdutil.NewClient(c).Status(c.Context)
+			return cmdutil.ShowResult(c, s, err, func(w io.Writer, s *api.Status) {
+				writeStatus(w, s)
+				if list, err := cmdutil.NewClient(c).Attention(c.Context); err == nil { // older servers have no such list
+					writeAttention(w, list.Items)
+				}
+			})
+		}),
+	}
+}
+
+func writeStatus(w io.Writer, s *api.Status) {
+	cmdutil.WriteFields(w, append([]string{
+		"node", s.Node + " (" + s.Role + ")",
+		"leader", s.Leader,
+		"version", s.Version,
+		"up", (time.Duration(s.UptimeSeconds) * time.Second).String(),
+		"sequence", fmt.Sprintf("%d, visible to queries up to %d", s.Sequence, s.ViewSequence),
+	}, diskFields(s.Disk)...)...)
+	if len(s.Campaigns) > 0 {
+		fmt.Fprintln(w)
+		campaigncmd.WriteCampaigns(w, s.Campaigns)
+		for _, c := range s.Campaigns {
+			if c.Partial != "" {
+				fmt.Fprintf(w, "%s learns from a partial evaluation: %s\n", c.Name, humanize.Printable(c.Partial))
+			}
+		}
+	}
+	fmt.Fprintln(w)
+	writeWorkers(w, s.Workers)
+}
+
+// diskFields returns the labels and values of the lines about disk usage.
+func diskFields(d *api.Disk) []string {
+	if d == nil {
+		return nil
+	}
+	lake, node := diskByKind(d.Lake), diskByKind(d.Node)
+	if time.Since(d.MeasuredAt) > time.Minute {
+		lake += ", as of " + cmdutil.UTC(d.MeasuredAt.Format(time.RFC3339))
+	}
+	if d.LakeCapacity > 0 {
+		lake += ", " + humanize.Size(d.LakeFree) + " free"
+	}
+	if d.Capacity > 0 {
+		node += ", " + humanize.Size(d.Free) + " free"
+	}
+	fields := []string{"lake", lake, "node disk", node}
+	if !d.Snapshot.IsZero() {
+		fields = append(fields, "snapshot", cmdutil.UTC(d.Snapshot.Format(time.RFC3339)))
+	}
+	return fields
+}
+
+// diskByKind formats a total, followed by its non-empty parts.
+func diskByKind(uses []api.DiskUse) string {
+	var total int64
+	var parts []string
+	for _, use := range uses {
+		if total += use.Bytes; use.Bytes > 0 {
+			parts = append(parts, use.Kind+" "+humanize.Size(use.Bytes))
+		}
+	}
+	if total == 0 {
+		return "empty"
+	}
+	return humanize.Size(total) + " (" + strings.Join(parts, ", ") + ")"
+}
+
+func writeAttention(w io.Writer, items []api.Attention) {
+	if len(items) > 0 {
+		fmt.Fprintln(w, "\nNeeds attention:")
+	}
+	for _, item := range items {
+		fmt.Fprintf(w, "   %s → %s\n", humanize.Printable(item.Summary), humanize.Printable(item.Command))
+	}
+}
+
+func writeWorkers(w io.Writer, workers []api.Worker) {
+	if len(workers) == 0 {
+		fmt.Fprintln(w, "no worker is connected")
+		return
+	}
+	header := []string{"WORKER", "TYPE", "BUSY", "GENERATORS", "COMMITTED", "REJECTED", "PER SECOND", "LOADING", "POOL"}
+	loads := slices.ContainsFunc(workers, func(w api.Worker) bool { return w.Loading > 0 })
+	cmdutil.WriteList(w, header, workers, func(k api.Worker) []string {
+		loading := ""
+		if loads {
+			loading = humanize.Seconds(k.Loading)
+		}
+		return []string{k.Name, k.Type, fmt.Sprintf("%d of %d", k.Busy, k.Slots), strings.Join(k.Generators, " "),
+			cmdutil.Digits(k.Committed), cmdutil.Digits(k.Rejected), perSecond(k.Rate), loading, poolName(k.Pool)}
+	}, "LOADING", "POOL")
+	writeWorkerStatuses(w, workers)
+}
+
+// writeWorkerStatuses lists the workers that do not get their full share of work, with the reason.
+func writeWorkerStatuses(w io.Writer, workers []api.Worker) {
+	for _, k := range workers {
+		if k.Standing != "" {
+			fmt.Fprintf(w, "\nWorker %s is %s%s: %s.\n", humanize.Printable(k.Name), k.Standing, statusPeriod(&k), humanize.Printable(cmp.Or(k.Why, "no reason given")))
+		}
+	}
+}
+
+// statusPeriod formats the start of a worker's status and, if known, its end.
+func statusPeriod(k *api.Worker) string {
+	switch {
+	case k.Since == "":
+		return ""
+	case k.Until == "":
+		return " since " + cmdutil.UTC(k.Since)
+	}
+	return " since " + cmdutil.UTC(k.Since) + ", probation starts at " + cmdutil.UTC(k.Until)
+}

@@ -1,0 +1,209 @@
+package fleetcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/urfave/cli/v2"
+	"github.com/vbauerster/mpb/v8/cwriter"
+
+	"hone/api"
+	"hone/cli/campaigncmd"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/internal/wait"
+)
+
+// WatchCommand returns `hone watch`.
+func WatchCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "watch",
+		Usage: "show a live view of the server, campaigns, workers and latest boosts",
+		Description: "Runs until Ctrl-C. On a terminal the view is redrawn in place; otherwise a line is printed for each\n" +
+			"campaign that changes. NO_COLOR=1 disables colors.\n\n" +
+			"Example:\n   hone watch --every 2s",
+		Flags: []cli.Flag{
+			&cli.DurationFlag{Name: "every", Value: time.Second, Usage: "refresh every `TIME`, at least 250ms"},
+		},
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			every := c.Duration("every")
+			if every < time.Second/4 {
+				return usage.Errorf("--every must be at least 250ms, not %s", every)
+			}
+			view := newLiveView(cmdutil.NewClient(c))
+			if err := view.refresh(c.Context, time.Now()); err != nil {
+				return err
+			}
+			show := watchScreen(c.App.Writer, os.Getenv("NO_COLOR") == "")
+			switch {
+			case c.String("output") != cmdutil.OutputTable:
+				show = func(v *liveView) error { return cmdutil.Show(c, v, nil) }
+			case !cmdutil.IsTerminal(c.App.Writer):
+				show = watchLines(c.App.Writer)
+			default:
+				fmt.Fprint(c.App.Writer, enterScreen)
+				defer fmt.Fprint(c.App.Writer, leaveScreen)
+			}
+			tick := time.NewTicker(every)
+			defer tick.Stop()
+			for {
+				if err := show(view); err != nil {
+					return err
+				}
+				if !wait.For(c.Context, tick.C) {
+					return nil // Ctrl-C is the normal way to exit
+				}
+				if err := view.refresh(c.Context, time.Now()); err != nil && c.Context.Err() == nil {
+					view.Trouble = err.Error() // the server may come back
+				}
+			}
+		}),
+	}
+}
+
+// liveView is the data that hone watch displays.
+type liveView struct {
+	client *api.Client
+
+	At        time.Time      `json:"at"`
+	Status    api.Status     `json:"status"`
+	Campaigns []api.Campaign `json:"campaigns"`
+	// Trouble is the error that makes the displayed data stale.
+	Trouble string `json:"trouble,omitempty"`
+
+	// latest is each campaign's latest decided round.
+	latest map[string]api.Round
+	// campaigns and workers track the recent throughput of each, by name.
+	campaigns, workers map[string]*rateWindow
+}
+
+func newLiveView(client *api.Client) *liveView {
+	return &liveView{client: client, latest: map[string]api.Round{}, campaigns: map[string]*rateWindow{}, workers: map[string]*rateWindow{}}
+}
+
+// watchedCampaigns limits the campaigns that are fetched individually. Active campaigns take precedence.
+const watchedCampaigns = 20
+
+// refresh polls the server. After an error, the previous data remains.
+func (v *liveView) refresh(ctx context.Context, now time.Time) error {
+	status, err := v.client.Status(ctx)
+	if err != nil {
+		return err
+	}
+	names := make([]string, 0, len(status.Campaigns))
+	for _, over := range []bool{false, true} {
+		for _, c := range status.Campaigns {
+			if (c.State != api.CampaignRunning && c.State != api.CampaignPaused) == over {
+				names = append(names, c.Name)
+			}
+		}
+	}
+	names = names[:min(len(names), watchedCampaigns)]
+	slices.Sort(names)
+	campaigns := make([]api.Campaign, 0, len(names))
+	for _, name := range names {
+		campaign, err := v.client.Campaign(ctx, name)
+		if err != nil {
+			return err
+		}
+		campaign.Document = ""
+		campaigns = append(campaigns, campaign)
+		if n := campaign.Round; n > 0 && v.latest[name].Round != n {
+			round, err := v.client.Round(ctx, name, n, 0)
+			if err != nil {
+				return err
+			}
+			v.latest[name] = round
+		}
+		v.pace(v.campaigns, name).note(now, campaign.Committed)
+	}
+	for _, w := range status.Workers {
+		v.pace(v.workers, w.Name).note(now, w.Committed)
+	}
+	v.At, v.Status, v.Campaigns, v.Trouble = now, status, campaigns, ""
+	return nil
+}
+
+func (v *liveView) pace(of map[string]*rateWindow, name string) *rateWindow {
+	if of[name] == nil {
+		of[name] = &rateWindow{}
+	}
+	return of[name]
+}
+
+// rateWindow measures a counter's rate over a sliding window.
+type rateWindow struct {
+	at    []time.Time
+	count []uint64
+}
+
+// rateWindowLength is the length of the sliding window.
+const rateWindowLength = 15 * time.Second
+
+func (p *rateWindow) note(at time.Time, count uint64) {
+	if n := len(p.count); n > 0 && count < p.count[n-1] {
+		p.at, p.count = nil, nil // the counter was reset: a worker reconnected
+	}
+	p.at, p.count = append(p.at, at), append(p.count, count)
+	for len(p.at) > 2 && at.Sub(p.at[0]) > rateWindowLength {
+		p.at, p.count = p.at[1:], p.count[1:]
+	}
+}
+
+// rate returns samples per second, or 0 if unknown.
+func (p *rateWindow) rate() float64 {
+	if p == nil || len(p.at) < 2 {
+		return 0
+	}
+	last := len(p.at) - 1
+	return float64(p.count[last]-p.count[0]) / p.at[last].Sub(p.at[0]).Seconds()
+}
+
+// watchLines prints a line for each campaign that has changed.
+func watchLines(w io.Writer) func(*liveView) error {
+	told := map[string]string{}
+	trouble := ""
+	return func(v *liveView) error {
+		if v.Trouble != trouble {
+			if trouble = v.Trouble; trouble != "" {
+				fmt.Fprintf(w, "%s  %s\n", time.Now().UTC().Format(cmdutil.ClockLayout), humanize.Printable(trouble))
+			}
+		}
+		for i := range v.Campaigns {
+			campaign := &v.Campaigns[i]
+			line := campaigncmd.WatchLine(time.Time{}, campaign)
+			if told[campaign.Name] != line {
+				told[campaign.Name] = line
+				if _, err := fmt.Fprintf(w, "%s  %s\n", campaign.Name, campaigncmd.WatchLine(v.At, campaign)); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}
+}
+
+// Escape sequences that enter and leave the alternate screen, and hide and show the cursor.
+const (
+	enterScreen = "\x1b[?1049h\x1b[?25l\x1b[2J"
+	leaveScreen = "\x1b[?25h\x1b[?1049l"
+)
+
+// watchScreen redraws the view in place.
+func watchScreen(w io.Writer, colour bool) func(*liveView) error {
+	return func(v *liveView) error {
+		width, height := 100, 40
+		if file, ok := w.(*os.File); ok {
+			if x, y, err := cwriter.GetSize(int(file.Fd())); err == nil && x > 0 && y > 0 {
+				width, height = x, y
+			}
+		}
+		_, err := io.WriteString(w, drawn(v.frame(), width, height, colour))
+		return err
+	}
+}

@@ -1,0 +1,205 @@
+package fleetcmd
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/text"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// frame is the live view as lines, before they are cropped to the terminal. Each part begins with its header.
+type frame struct{ parts [][]string }
+
+func (f *frame) add(text string) {
+	f.parts = append(f.parts, strings.Split(strings.TrimRight(text, "\n"), "\n"))
+}
+
+// watchedBoosts is how many boosts of each campaign are shown.
+const watchedBoosts = 3
+
+func (v *liveView) frame() *frame {
+	var f frame
+	s := &v.Status
+	head := fmt.Sprintf("Hone %s at %s, %s for %s   %s", s.Version, v.client.Servers, s.Role,
+		(time.Duration(s.UptimeSeconds) * time.Second).String(), v.At.UTC().Format(cmdutil.ClockLayout))
+	if lag := s.Sequence - min(s.Sequence, s.ViewSequence); lag > 0 {
+		head += fmt.Sprintf("   queries are %s changes behind", humanize.Thousands(lag))
+	}
+	if v.Trouble != "" {
+		head += "\nOLD: " + humanize.Printable(v.Trouble)
+	}
+	f.add(head)
+	f.add(v.campaignRows())
+	f.add(v.workerRows())
+	for i := range v.Campaigns {
+		if boosts := v.boostRows(&v.Campaigns[i]); boosts != "" {
+			f.add(boosts)
+		}
+	}
+	return &f
+}
+
+func (v *liveView) campaignRows() string {
+	if len(v.Campaigns) == 0 {
+		return "no campaign yet: hone campaign create FILE"
+	}
+	var b bytes.Buffer
+	rows := make([][]string, len(v.Campaigns))
+	for i := range v.Campaigns {
+		c := &v.Campaigns[i]
+		rate := v.campaigns[c.Name].rate()
+		rows[i] = []string{c.Name, humanize.CampaignState(c.State, c.Halt), fmt.Sprintf("%d of %d", c.Round, c.Rounds), bar(c.Committed, c.Requested),
+			cmdutil.Digits(c.Committed), cmdutil.Digits(c.Requested), perSecond(rate), left(c, rate), rejectedShare(c.Rejected, c.Committed)}
+	}
+	cmdutil.WriteTable(&b, []string{"CAMPAIGN", "STATE", "ROUND", "", "COMMITTED", "REQUESTED", "PER SECOND", "LEFT", "REJECTED"}, rows)
+	for i := range v.Campaigns {
+		if c := &v.Campaigns[i]; c.Waiting != "" {
+			fmt.Fprintf(&b, "%s waits for %s\n", humanize.Printable(c.Name), humanize.Printable(c.Waiting))
+		}
+	}
+	if more := len(v.Status.Campaigns) - len(v.Campaigns); more > 0 {
+		fmt.Fprintf(&b, "and %d more that have ended\n", more)
+	}
+	return b.String()
+}
+
+func (v *liveView) workerRows() string {
+	if len(v.Status.Workers) == 0 {
+		return "no worker is connected: hone work"
+	}
+	var b bytes.Buffer
+	cmdutil.WriteList(&b, []string{"WORKER", "TYPE", "BUSY", "PER SECOND", "COMMITTED", "REJECTED", "GENERATORS"}, v.Status.Workers, func(w api.Worker) []string {
+		return []string{w.Name, w.Type, fmt.Sprintf("%d of %d", w.Busy, w.Slots), perSecond(v.workers[w.Name].rate()),
+			cmdutil.Digits(w.Committed), rejectedShare(w.Rejected, w.Committed), strings.Join(w.Generators, " ")}
+	})
+	writeWorkerStatuses(&b, v.Status.Workers)
+	return b.String()
+}
+
+// boostRows formats the largest boosts of a campaign's latest round.
+func (v *liveView) boostRows(c *api.Campaign) string {
+	round, ok := v.latest[c.Name]
+	if !ok || round.Decision == nil {
+		return ""
+	}
+	boosts := lists.Filter(round.Decision.Components, func(k api.Component) bool { return k.Domain == loop.Train.String() && k.Reason != nil })
+	if len(boosts) == 0 {
+		return ""
+	}
+	slices.SortStableFunc(boosts, func(a, b api.Component) int { return cmp.Compare(b.Share, a.Share) })
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s, ROUND %d: %d BOOSTS\n", c.Name, round.Round, len(boosts))
+	for _, k := range boosts[:min(len(boosts), watchedBoosts)] {
+		fmt.Fprintf(&b, "%6s  %s: %s\n", humanize.Percent(k.Share), humanize.Printable(k.Name), humanize.Printable(k.Reason.Sentence))
+	}
+	return b.String()
+}
+
+const barCells = 16
+
+// bar draws a fraction as a text progress bar.
+func bar(part, whole uint64) string {
+	full := 0
+	if whole > 0 {
+		full = int(min(part, whole) * barCells / whole)
+	}
+	return strings.Repeat("█", full) + strings.Repeat("░", barCells-full)
+}
+
+func perSecond(rate float64) string {
+	if rate <= 0 {
+		return ""
+	}
+	return strconv.FormatFloat(rate, 'f', 1, 64)
+}
+
+// left formats the time to finish the remaining samples at the given rate. Longer times are rounded more.
+func left(c *api.Campaign, rate float64) string {
+	open := c.InFlight + c.Pending
+	if c.Ended() || c.State == api.CampaignPaused || open == 0 || rate <= 0 {
+		return ""
+	}
+	seconds := float64(open) / rate
+	d := time.Duration(min(seconds, 1e9) * float64(time.Second))
+	switch {
+	case d > 100*24*time.Hour:
+		return "> 100 days"
+	case d > 24*time.Hour:
+		return strconv.Itoa(int(d.Hours()/24)) + "d" + strconv.Itoa(int(d.Hours())%24) + "h"
+	case d > time.Hour:
+		return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
+	}
+	return d.Round(time.Second).String()
+}
+
+func rejectedShare(rejected, committed uint64) string {
+	if rejected == 0 {
+		return ""
+	}
+	return humanize.Percent(float64(rejected) / float64(rejected+committed))
+}
+
+// ANSI colour codes.
+const (
+	normal = "\x1b[0m"
+	bold   = "\x1b[1m"
+	faint  = "\x1b[2m"
+	green  = "\x1b[32m"
+	yellow = "\x1b[33m"
+	red    = "\x1b[31m"
+)
+
+var stateColours = map[string]string{
+	api.CampaignRunning: green, api.CampaignPaused: yellow, api.CampaignDoneShort: yellow, api.CampaignClosed: faint, api.CampaignDone: faint,
+}
+
+// drawn renders a frame for a terminal of the given size: cropped, and overwriting the previous frame.
+func drawn(f *frame, width, height int, colour bool) string {
+	var lines []string
+	for i, part := range f.parts {
+		if i > 0 {
+			lines = append(lines, "")
+		}
+		for j, line := range part {
+			line = text.Trim(strings.TrimRight(line, " "), width)
+			if colour {
+				line = coloured(line, i, j)
+			}
+			lines = append(lines, line)
+		}
+	}
+	if len(lines) > height {
+		lines = append(lines[:height-1], fmt.Sprintf("and %d more lines: enlarge the window", len(lines)-height+1))
+	}
+	const home, eraseLine, eraseBelow = "\x1b[H", "\x1b[K", "\x1b[J" // erasing removes the rest of the previous frame
+	return home + strings.Join(lines, eraseLine+"\n") + eraseLine + eraseBelow
+}
+
+// coloured colours line j of part i.
+func coloured(line string, i, j int) string {
+	switch {
+	case strings.HasPrefix(line, "OLD: "):
+		return red + line + normal
+	case j == 0:
+		return bold + line + normal
+	case i == 1:
+		// The state is the second word.
+		fields := strings.Fields(line)
+		if len(fields) > 1 && stateColours[fields[1]] != "" {
+			at := len(fields[0])
+			return line[:at] + strings.Replace(line[at:], fields[1], stateColours[fields[1]]+fields[1]+normal, 1)
+		}
+	}
+	return line
+}

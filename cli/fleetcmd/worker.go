@@ -1,0 +1,134 @@
+package fleetcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/worker"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// WorkerCommand returns `hone worker`.
+func WorkerCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "worker",
+		Usage: "run, list, hold (cordon), drain and release workers",
+		Description: `Hone compares the workers' rejection rates, and automatically holds (cordons) a worker whose samples
+are rejected far more often than the others'. The first hold lasts 15 minutes; the worker is then on
+probation and gets one unit at a time. hone status shows holds. Use these commands to override the
+automatic decision.`,
+		Subcommands: []*cli.Command{
+			runCommand(),
+			{
+				Name: "list", Usage: "list the connected workers and their status",
+				Description: "Example:\n   hone worker list",
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
+					s, err := cmdutil.NewClient(c).Status(c.Context)
+					if err != nil {
+						return err
+					}
+					return cmdutil.Show(c, s.Workers, func(w io.Writer) { writeWorkers(w, s.Workers) })
+				}),
+			},
+			{
+				Name: "show", Usage: "show a worker's idle reason, GPU health and past holds", ArgsUsage: "NAME",
+				Description: "Example:\n   hone worker show gpu-7",
+				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+					k, err := findWorker(c.Context, cmdutil.NewClient(c), name)
+					if err != nil {
+						return err
+					}
+					return cmdutil.Show(c, k, func(w io.Writer) {
+						if len(k.Generators) > 0 {
+							writeWorkers(w, []api.Worker{k.Worker})
+							if k.Idle != "" {
+								fmt.Fprintf(w, "\nIt is not fully utilized: %s.\n", humanize.Printable(k.Idle))
+							}
+						} else {
+							fmt.Fprintf(w, "worker %s is not connected\n", humanize.Printable(k.Name))
+						}
+						writePool(w, k.Pool)
+						writeGPUs(w, k.Cards)
+						writeHolds(w, k)
+					})
+				}),
+			},
+			steerWorkerCommand("hold", "stop assigning work to a worker until it is released", (*api.Client).HoldWorker),
+			steerWorkerCommand("drain", "stop assigning work to a worker so that it can be shut down; a restart ends the drain", (*api.Client).DrainWorker),
+			steerWorkerCommand("release", "resume assigning work to a worker, whether it was held manually or automatically", (*api.Client).ReleaseWorker),
+		},
+	}
+}
+
+func steerWorkerCommand(verb, what string, steer func(*api.Client, context.Context, string, api.Steer) (api.Worker, error)) *cli.Command {
+	return &cli.Command{
+		Name: verb, Usage: what, ArgsUsage: "NAME",
+		Description: fmt.Sprintf("The worker finishes its current units, and they are counted.\n\nExample:\n   hone worker %s gpu-7 --reason \"its fan is loud\"", verb),
+		Flags:       cmdutil.AuditFlags(),
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			now, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
+			return cmdutil.ShowResult(c, now, err, func(w io.Writer, now *api.Worker) {
+				fmt.Fprintf(w, "worker %s is %s; it generates %s\n", now.Name, cmp.Or(now.Standing, "free"), cmdutil.Counted(now.Busy, "unit"))
+			})
+		}),
+	}
+}
+
+func poolName(of *loop.Pool) string {
+	if of == nil {
+		return ""
+	}
+	return of.Name
+}
+
+// writePool prints a pool's hourly price and preemption rate.
+func writePool(w io.Writer, of *loop.Pool) {
+	if of == nil {
+		return
+	}
+	fmt.Fprintf(w, "\nPool %s: an hour costs %s; ", humanize.Printable(of.Name), strconv.FormatFloat(of.Price, 'f', -1, 64))
+	if of.Preemptions == 0 {
+		fmt.Fprintln(w, "its machines are not preempted.")
+		return
+	}
+	fmt.Fprintf(w, "a machine is preempted about every %s hours.\n", strconv.FormatFloat(1/of.Preemptions, 'g', 3, 64))
+}
+
+// writeGPUs prints GPU health. Values that a GPU does not report stay empty.
+func writeGPUs(w io.Writer, cards []loop.Card) {
+	if len(cards) == 0 {
+		return
+	}
+	told := func(n int64, unit string) string {
+		if n < 0 {
+			return ""
+		}
+		return humanize.Thousands(n) + unit
+	}
+	fmt.Fprintln(w)
+	cmdutil.WriteList(w, []string{"GPU", "MODEL", "BUSY", "MEMORY", "HEAT", "POWER", "ERRORS", "FAULT", "SLOWED BY"}, cards, func(c loop.Card) []string {
+		memory := told(c.Used, "") + " of " + told(c.Memory, " MiB")
+		if c.Others > 0 {
+			memory += ", " + told(c.Others, " by other programs")
+		}
+		return []string{c.ID, c.Name, told(int64(c.Busy), "%"), memory, told(int64(c.Celsius), " °C"), told(int64(c.Watts), " W"),
+			told(c.Errors, ""), c.Fault, c.Slowed}
+	})
+}
+
+// runCommand returns `hone worker run`, which is `hone work` under its standard name.
+func runCommand() *cli.Command {
+	c := worker.Command()
+	c.Name, c.Usage = "run", "run a worker on this machine"
+	c.Description = "This is the same command as hone work; hone help work describes it in full.\n\n" +
+		"Example:\n   hone worker run --server http://127.0.0.1:7070 --name gpu-1 --slots 2"
+	return c
+}

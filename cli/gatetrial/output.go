@@ -1,0 +1,96 @@
+package gatetrial
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+)
+
+// Limits of the text output; JSON has everything.
+const (
+	maxReasons  = 5
+	maxScores   = 60
+	maxExamples = 3
+)
+
+// Write prints the report as text.
+func (r *Report) Write(w io.Writer) {
+	var gates, reasons [][]string
+	for _, g := range r.Gates {
+		gates = append(gates, []string{g.Gate, strconv.Itoa(r.Samples - g.Rejected), strconv.Itoa(g.Rejected), strconv.Itoa(g.Review)})
+		for _, reason := range g.Reasons[:min(len(g.Reasons), maxReasons)] {
+			reasons = append(reasons, []string{g.Gate, strconv.Itoa(reason.Samples), reason.Reason, reason.Example})
+		}
+		if more := g.Reasons[min(len(g.Reasons), maxReasons):]; len(more) > 0 {
+			n := lists.SumOf(more, func(r Reason) int { return r.Samples })
+			reasons = append(reasons, []string{g.Gate, strconv.Itoa(n), cmdutil.Counted(len(more), "other reason"), ""})
+		}
+	}
+	fmt.Fprintf(w, "%d of %s rejected\n\n", r.Rejected, cmdutil.Counted(r.Samples, "sample"))
+	cmdutil.WriteTable(w, []string{"GATE", "ACCEPTED", "REJECTED", "FOR REVIEW"}, gates)
+	for i := range r.Gates {
+		r.Gates[i].writeScores(w)
+	}
+	if len(reasons) > 0 {
+		fmt.Fprintln(w)
+		cmdutil.WriteTable(w, []string{"GATE", "REJECTED", "REASON", "EXAMPLE"}, reasons)
+	}
+	for _, c := range r.Changes {
+		side := "above"
+		if c.Minimum {
+			side = "below"
+		}
+		fmt.Fprintf(w, "\nIf %s %s %g were rejected, gate %s would reject %s instead of %d.\n", c.Score, side, c.Threshold, c.Gate,
+			cmdutil.Counted(c.After, "sample"), c.Before)
+		cmdutil.WriteFields(w, "newly rejected", examples(c.Rejected), "newly accepted", examples(c.Accepted))
+	}
+}
+
+func (g *GateReport) writeScores(w io.Writer) {
+	if len(g.Scores) == 0 {
+		return
+	}
+	header := []string{"SCORE", "STRATUM", "SAMPLES", "MIN", "MEDIAN", "P99", "MAX", "THRESHOLD", "ABOVE", "REFERENCES"}
+	var rows [][]string
+	calibrated, needed := false, 0
+	for _, s := range g.Scores[:min(len(g.Scores), maxScores)] {
+		row := []string{g.Gate + "." + s.Score, cmdutil.StratumName(s.Stratum), strconv.Itoa(s.Samples), number(s.Min), number(s.Median), number(s.P99), number(s.Max), "", "", ""}
+		if s.Threshold != nil {
+			row[7], row[8], calibrated = number(*s.Threshold), strconv.Itoa(s.Above), true
+		}
+		if s.Needed > 0 {
+			if row[9], calibrated = strconv.Itoa(s.References), true; s.Threshold == nil {
+				needed = max(needed, s.Needed)
+			}
+		}
+		rows = append(rows, row)
+	}
+	if !calibrated {
+		header = header[:7]
+		for i := range rows {
+			rows[i] = rows[i][:7]
+		}
+	}
+	fmt.Fprintln(w)
+	cmdutil.WriteTable(w, header, rows)
+	if more := len(g.Scores) - maxScores; more > 0 {
+		fmt.Fprintf(w, "and %s; -o json shows all\n", cmdutil.Counted(more, "more row"))
+	}
+	if needed > 0 {
+		fmt.Fprintf(w, "A threshold needs %s references in its stratum; without one, samples are marked for review.\n", humanize.Thousands(needed))
+	}
+}
+
+func number(x float64) string { return strconv.FormatFloat(x, 'g', 4, 64) }
+
+func examples(names []string) string {
+	if len(names) > maxExamples {
+		return humanize.Thousands(len(names)) + ", such as " + strings.Join(names[:maxExamples], ", ")
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,162 @@
+package importing
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/cli/importing/folder"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// openFolder finds the examples in a folder. If the folder contains a COCO file, the images that it lists are the
+// examples.
+func (s *Source) openFolder(space *loop.Space, o Options) error {
+	f, err := folder.Read(s.root.FS(), o.Members)
+	if err != nil {
+		return err
+	}
+	switch {
+	case len(f.COCO) == 1:
+		s.Notes = append(s.Notes, f.COCO[0]+" is a COCO annotation file: its images are the examples.")
+		file, err := s.root.Open(f.COCO[0])
+		if err != nil {
+			return err
+		}
+		return s.openCOCO(file, f.COCO[0], space, o)
+	case len(f.COCO) > 1:
+		first := filepath.Join(s.name, filepath.FromSlash(f.COCO[0]))
+		return &loop.Error{Field: s.name, Problem: fmt.Sprintf("%s and %s are both COCO annotation files", f.COCO[0], f.COCO[1]),
+			Remedy: fmt.Sprintf("import one of them: hone import %s --root %s", first, s.name)}
+	}
+	if o.Path != "" || o.ID != "" {
+		return misfitf("--path and --id apply to a table, and %s is a folder without %s", s.name, strings.Join(folder.Metadata, " or "))
+	}
+	levels := f.Levels(space, o.Ignore)
+	s.LeftOut, s.Notes = f.LeftOut, f.Notes
+	yolo, err := s.openYOLO(f)
+	if err != nil {
+		return err
+	}
+	s.noteSplits(f.Examples)
+	s.examples = func(yield func(*labelledExample, error) bool) {
+		for i := range f.Examples {
+			e := &f.Examples[i]
+			x := &labelledExample{id: e.Name, where: humanize.Printable(filepath.Join(s.name, filepath.FromSlash(e.Name))), files: e.Files, values: levels.Of(e.Name)}
+			err := s.readSidecar(x, e.Description(), space, o.Ignore)
+			if err == nil && yolo != nil {
+				err = s.nameClasses(x, yolo)
+			}
+			if !yield(x, err) {
+				return
+			}
+		}
+	}
+	return nil
+}
+
+// splitNames matches the usual folder names of training and evaluation splits.
+var splitNames = regexp.MustCompile(`(?i)(?:^|/)(train|training|val|valid|validation|test|testing)(?:\d{4})?/`)
+
+// noteSplits warns if the examples come from the folders of several splits.
+func (s *Source) noteSplits(examples []folder.Example) {
+	var splits []string
+	for i := range examples {
+		if m := splitNames.FindStringSubmatch(examples[i].Name); m != nil && !slices.Contains(splits, m[1]) {
+			splits = append(splits, m[1])
+		}
+	}
+	if len(splits) > 1 {
+		s.Notes = append(s.Notes, fmt.Sprintf("Warning: the folders %s become one dataset with one split. To keep training and evaluation apart, import them separately.", strings.Join(splits, ", ")))
+	}
+}
+
+// readSidecar reads factor values from an example's JSON sidecar file.
+func (s *Source) readSidecar(x *labelledExample, file string, space *loop.Space, ignore []string) error {
+	if file == "" {
+		return nil
+	}
+	text, err := s.read(file)
+	if err != nil {
+		return &loop.Error{Field: x.where, Problem: err.Error()}
+	}
+	if text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\xEF\xBB\xBF"))); !bytes.HasPrefix(text, []byte("{")) {
+		return nil // only a JSON object can name factors
+	}
+	record, err := readRecord(text)
+	if err != nil {
+		return &loop.Error{Field: x.where, Problem: "its JSON is invalid: " + err.Error()}
+	}
+	for column, value := range record {
+		if space.Factor(column) >= 0 && value != nil && !slices.Contains(ignore, column) {
+			x.values[column] = value
+		}
+	}
+	return nil
+}
+
+func readRecord(text []byte) (record map[string]any, err error) {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	if err := decoder.Decode(&record); err != nil {
+		return nil, err
+	}
+	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
+		return nil, errors.New("unexpected data after the JSON object")
+	}
+	return record, nil
+}
+
+// openIfCOCO opens a file if it contains COCO annotations, and returns nil otherwise.
+func openIfCOCO(name string) (*os.File, error) {
+	if !strings.EqualFold(filepath.Ext(name), ".json") {
+		return nil, nil
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	if folder.IsCOCO(f) {
+		_, err = f.Seek(0, io.SeekStart)
+		return f, err
+	}
+	return nil, f.Close()
+}
+
+// openCOCO reads COCO annotations as a table with one row per image, and closes f. The images may be anywhere below the
+// root; from is the path of f relative to the root.
+func (s *Source) openCOCO(f *os.File, from string, space *loop.Space, o Options) error {
+	defer f.Close()
+	coco, err := folder.ReadCOCO(f)
+	if err != nil {
+		return &loop.Error{Field: f.Name(), Problem: "its annotations are invalid: " + err.Error()}
+	}
+	s.Notes, s.classes, s.numbers, s.firstNumber = append(s.Notes, coco.Notes...), coco.Classes, coco.IDs, 1
+	files, err := folder.Index(s.root.FS())
+	if err != nil {
+		return err
+	}
+	records := func(yield func(record, error) bool) {
+		for i := range coco.Len() {
+			values, err := coco.Record(i)
+			where := fmt.Sprintf("%s, images[%d]", f.Name(), i)
+			if file, ok := values[folder.FileName].(string); ok {
+				if values[folder.FileName], err = files.Find(file, from); err != nil {
+					err = &loop.Error{Field: where, Problem: err.Error()}
+				}
+			}
+			if !yield(record{values, where}, err) {
+				return
+			}
+		}
+	}
+	return s.openRecords(coco.Columns(), records, space, &o)
+}

@@ -1,0 +1,296 @@
+package importing
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/cli/importing/folder"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// labelledExample is an example's files and metadata.
+type labelledExample struct {
+	id string
+	// where locates the example in the user's data, for error messages.
+	where string
+	// files have paths relative to the source's root.
+	files []folder.File
+	// values holds the example's metadata from a table row or JSON file, by column.
+	values map[string]any
+	// label is the member label.json, if there is one.
+	label []byte
+}
+
+// factor returns the example's value for a factor, or nil. The value is a number if the factor is numeric and the value
+// parses as one, and a string otherwise.
+func (x *labelledExample) factor(f *loop.Factor) any {
+	switch v := x.values[f.Name].(type) {
+	case string:
+		if v == "" {
+			return nil
+		}
+		if f.Kind == loop.Numeric {
+			if number, err := strconv.ParseFloat(v, 64); err == nil {
+				return number
+			}
+		}
+		return v
+	case json.Number:
+		number, err := v.Float64()
+		switch {
+		case f.Kind == loop.Numeric && err == nil:
+			return number
+		case err == nil && number == float64(int64(number)):
+			return strconv.FormatInt(int64(number), 10) // tools without nullable integers write 3 as 3.0
+		}
+		return v.String()
+	case bool:
+		return strconv.FormatBool(v)
+	case nil:
+		return nil
+	default:
+		return fmt.Sprint(v)
+	}
+}
+
+// Options supply settings that cannot be inferred from the folder or table.
+type Options struct {
+	// Root is the folder that contains a table's files. It defaults to the table's folder.
+	Root string
+	// Path and ID name the table columns with an example's file path and ID. If empty, the conventional column names
+	// are tried.
+	Path, ID string
+	// Ignore lists the columns to skip.
+	Ignore []string
+	// Members lists the file name parts that identify a member of an example, such as seg in x.seg.png. If it is nil,
+	// package folder infers them.
+	Members []string
+	// As renames members, for example png to image.png.
+	As map[string]string
+	// Read converts a table into files under dir. It is injected because its implementation, in package tablefile,
+	// needs cgo.
+	Read func(ctx context.Context, name, dir string) (*ExampleTable, error)
+}
+
+// Misfit is the error for an option that does not apply to the source, such as a table option for a folder.
+type Misfit struct{ problem string }
+
+func (m *Misfit) Error() string { return m.problem }
+
+// renamed wraps examples so that their members are renamed according to as.
+func renamed(examples iter.Seq2[*labelledExample, error], as map[string]string) iter.Seq2[*labelledExample, error] {
+	return func(yield func(*labelledExample, error) bool) {
+		for x, err := range examples {
+			if err == nil {
+				x.files = slices.Clone(x.files)
+				for i, f := range x.files {
+					x.files[i].Ext = cmp.Or(as[f.Ext], f.Ext)
+				}
+			}
+			if !yield(x, err) {
+				return
+			}
+		}
+	}
+}
+
+func misfitf(format string, args ...any) error { return &Misfit{fmt.Sprintf(format, args...)} }
+
+// Source is a folder or table of labelled data.
+type Source struct {
+	name string
+	// root contains all files. Neither a symbolic link nor ".." can escape it.
+	root *os.Root
+	// examples yields the same examples in the same order in every iteration. A *loop.Error concerns one example, and
+	// iteration continues; any other error is fatal.
+	examples iter.Seq2[*labelledExample, error]
+	// LeftOut lists the folder's files that belong to no example. Notes tell the user about guesses that may be wrong.
+	LeftOut, Notes []string
+	// words collects the name parts before the file type in a table's file names, such as seg in x.seg.png. It holds at
+	// most two, which is enough to know that they differ.
+	words map[string]bool
+	// classes are the classes that COCO or YOLO labels declare, and numbers their IDs in the source. firstNumber is the
+	// number of the first class in exports of that format.
+	classes     []loop.ObjectClass
+	numbers     []string
+	firstNumber int
+	dir         string // temporary directory for a table's rows; "" for other sources
+}
+
+// Close releases the root and removes temporary files.
+func (s *Source) Close() {
+	if s.root != nil {
+		_ = s.root.Close() // read-only, so the error does not matter
+	}
+	if s.dir != "" {
+		_ = os.RemoveAll(s.dir)
+	}
+}
+
+// pathColumns are the conventional names of the file path column, in order of preference.
+var pathColumns = []string{"path", "file", "file_name", "image", "file_path", "image_path", "image_file", "img", "img_path"}
+
+// Open opens a folder or a table, or standard input if name is "-". The caller must close the Source.
+func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *Source, err error) {
+	dir, root := false, o.Root
+	if name != "-" {
+		info, err := os.Stat(name)
+		if err != nil {
+			return nil, err
+		}
+		dir = info.IsDir()
+	}
+	s := &Source{name: name, words: map[string]bool{}}
+	defer func() {
+		if err != nil {
+			s.Close()
+		}
+	}()
+	if dir {
+		for _, metadata := range folder.Metadata {
+			if _, err := os.Stat(filepath.Join(name, metadata)); err == nil {
+				return Open(ctx, filepath.Join(name, metadata), space, o)
+			}
+		}
+		if o.Root != "" {
+			return nil, misfitf("--root applies to a table, and %s is a folder without %s", name, strings.Join(folder.Metadata, " or "))
+		}
+		root = name
+	} else if root == "" {
+		root = filepath.Dir(name)
+	}
+	if s.root, err = os.OpenRoot(root); err != nil {
+		return nil, err
+	}
+	coco, err := openIfCOCO(name)
+	switch {
+	case err != nil:
+	case dir:
+		err = s.openFolder(space, o)
+	case o.Members != nil:
+		err = misfitf("--members applies to a folder, and %s is a table", name)
+	case coco != nil:
+		err = s.openCOCO(coco, s.relativeToRoot(name), space, o)
+	default:
+		err = s.openTable(ctx, space, o)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(o.As) > 0 {
+		s.examples = renamed(s.examples, o.As)
+	}
+	return s, nil
+}
+
+// relativeToRoot returns a file's path relative to the root. The file may be outside the root.
+func (s *Source) relativeToRoot(name string) string {
+	root, _ := filepath.Abs(s.root.Name()) // if this fails, name is used as it is
+	file, _ := filepath.Abs(name)
+	if relative, err := filepath.Rel(root, file); err == nil {
+		name = relative
+	}
+	return filepath.ToSlash(name)
+}
+
+// resolvePath converts a path from a table to a path relative to the root. It rejects paths outside the root.
+func (s *Source) resolvePath(typed string) (string, error) {
+	name := filepath.Clean(filepath.FromSlash(typed))
+	if strings.Contains(name, `\`) {
+		if _, err := s.root.Stat(name); err != nil { // the table was written on Windows
+			name = filepath.Clean(filepath.FromSlash(strings.ReplaceAll(name, `\`, "/")))
+		}
+	}
+	if filepath.IsAbs(name) {
+		root, err := filepath.Abs(s.root.Name())
+		if err != nil {
+			return "", err
+		}
+		if name, err = filepath.Rel(root, name); err != nil {
+			return "", err
+		}
+	}
+	if !filepath.IsLocal(name) {
+		return "", fmt.Errorf("%q is outside %s (--root names another folder)", typed, s.root.Name())
+	}
+	return name, nil
+}
+
+// size returns a file's size, or an error if the file cannot be a member of an example.
+func (s *Source) size(name string) (int64, error) {
+	info, err := s.root.Stat(name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return 0, fmt.Errorf("there is no file %q in %s", name, s.root.Name())
+	case err != nil && strings.Contains(err.Error(), "escapes"):
+		return 0, fmt.Errorf("%q is outside %s", name, s.root.Name())
+	case err != nil:
+		return 0, err
+	case !info.Mode().IsRegular():
+		return 0, fmt.Errorf("%q is not a regular file", name)
+	case folder.Type(name) == "":
+		return 0, fmt.Errorf("%q has no extension, which is needed as its member name", name)
+	case info.Size() > loop.MaxSampleBytes:
+		return 0, fmt.Errorf("%q has %s; a sample has at most %s", name, humanize.Size(info.Size()), humanize.Size(loop.MaxSampleBytes))
+	}
+	return info.Size(), nil
+}
+
+func (s *Source) read(name string) ([]byte, error) {
+	size, err := s.size(name)
+	if err != nil {
+		return nil, err
+	}
+	f, err := s.root.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	content := bytes.NewBuffer(make([]byte, 0, size+1))
+	if _, err := io.Copy(content, io.LimitReader(f, loop.MaxSampleBytes+1)); err != nil {
+		return nil, fmt.Errorf("read %s: %w", name, err)
+	}
+	return content.Bytes(), nil
+}
+
+// memberFile assigns a member name to a table's file. All files of a column get the same kind of name: seg.png if all
+// of them end in .seg.png, and otherwise png.
+func (s *Source) memberFile(name string) folder.File {
+	f := folder.File{Path: name, Ext: folder.Extension(name)}
+	if word := strings.TrimSuffix(f.Ext, folder.Type(name)); len(s.words) < 2 {
+		s.words[word] = true
+	}
+	if len(s.words) > 1 {
+		f.Ext = folder.Type(name)
+	}
+	return f
+}
+
+// members reads the files of an example.
+func (s *Source) members(x *labelledExample) ([]loop.Member, error) {
+	var members []loop.Member
+	for _, f := range x.files {
+		content, err := s.read(f.Path)
+		if err != nil {
+			return nil, err
+		}
+		members = append(members, loop.Member{Ext: f.Ext, Bytes: content})
+	}
+	if x.label != nil {
+		members = append(members, loop.Member{Ext: "label.json", Bytes: x.label})
+	}
+	return members, nil
+}

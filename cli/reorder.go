@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/spec"
+)
+
+// reorderArgs rewrites a command line into the only order that the flag library accepts, `hone COMMAND ... FLAGS
+// -- ARGUMENTS`, so that users can put flags anywhere. It rejects unknown commands.
+func reorderArgs(app *cli.App, args []string) ([]string, error) {
+	if len(args) == 0 {
+		return args, nil
+	}
+	if len(args) > 1 && args[1] == "help" { // hone help COMMAND is hone COMMAND --help
+		args = append(append(args[:1:1], args[2:]...), "--help")
+	}
+	level, flags := app.Commands, app.Flags
+	path, options, arguments := args[:1:1], []string(nil), []string(nil)
+	rest := args[1:]
+	// A flag may precede the command that declares it, so fall back to all commands' flags to decide whether it
+	// takes a value.
+	takesValue := func(name string) bool {
+		takes, ok := LookupFlag(flags, name)
+		if !ok {
+			takes, _ = LookupFlag(allFlags(app.Commands), name)
+		}
+		return takes
+	}
+	for len(rest) > 0 {
+		arg := rest[0]
+		rest = rest[1:]
+		switch {
+		case arg == "--":
+			arguments = append(arguments, rest...)
+			rest = nil
+		case len(arg) > 1 && arg[0] == '-':
+			options = append(options, arg)
+			name, _, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+			if !hasValue && takesValue(name) && len(rest) > 0 {
+				options = append(options, rest[0])
+				rest = rest[1:]
+			}
+		case len(level) > 0:
+			command := FindCommand(level, arg)
+			if command == nil {
+				return nil, usage.Errorf("there is no command %q%s", strings.Join(append(path[1:], arg), " "), nearest(level, arg))
+			}
+			path = append(path, command.Name)
+			level, flags = command.Subcommands, command.Flags
+		default:
+			arguments = append(arguments, arg)
+		}
+	}
+	if len(level) > 0 && len(path) > 1 && !slices.ContainsFunc(options, isHelp) {
+		return nil, usage.Errorf("hone %s needs one of the commands %s", path[1], strings.Join(names(level), ", "))
+	}
+	if slices.ContainsFunc(options, isHelp) {
+		arguments = nil // the library would treat an argument as a help topic
+	}
+	out := append(path, options...)
+	if len(arguments) > 0 {
+		out = append(append(out, "--"), arguments...)
+	}
+	return out, nil
+}
+
+func isHelp(option string) bool { return option == "--help" || option == "-help" || option == "-h" }
+
+// FindCommand returns the command with the given name or alias, or nil.
+func FindCommand(commands []*cli.Command, name string) *cli.Command {
+	command, _ := lists.First(commands, func(c *cli.Command) bool { return c.HasName(name) })
+	return command
+}
+
+func names(commands []*cli.Command) []string {
+	var out []string
+	for _, c := range commands {
+		if !c.Hidden {
+			out = append(out, c.Name)
+		}
+	}
+	return out
+}
+
+// LookupFlag reports whether the named flag takes a value, and whether it exists.
+func LookupFlag(flags []cli.Flag, name string) (takesValue, ok bool) {
+	for _, f := range flags {
+		if slices.Contains(f.Names(), name) {
+			d, documented := f.(cli.DocGenerationFlag)
+			return documented && d.TakesValue(), true
+		}
+	}
+	return false, false
+}
+
+func allFlags(commands []*cli.Command) []cli.Flag {
+	var out []cli.Flag
+	for _, c := range commands {
+		out = append(append(out, c.Flags...), allFlags(c.Subcommands)...)
+	}
+	return out
+}
+
+// nearest returns a suggestion for a mistyped command.
+func nearest(commands []*cli.Command, name string) string {
+	near := spec.Suggest(name, names(commands))
+	if word, ok := strings.CutPrefix(near, "did you mean "); ok {
+		return ". Did you mean " + word
+	}
+	return " (" + near + ")"
+}

@@ -1,0 +1,133 @@
+package reviewcmd
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/server/report"
+)
+
+// thumbnailSize bounds the images of a contact sheet, in pixels per side.
+const thumbnailSize = 384
+
+func checkSheet(path string) error {
+	if ext := filepath.Ext(path); path != "" && ext != ".html" && ext != ".png" {
+		return usage.Errorf("--sheet must end in .html or .png, not %q", path)
+	}
+	return nil
+}
+
+// download writes the items' files and their contact sheet, if the flags ask for them. It skips withdrawn samples.
+func download(c *cli.Context, client *api.Client, campaign string, items []api.ReviewItem) error {
+	dir, path := c.String("save"), c.String("sheet")
+	if dir == "" && path == "" {
+		return nil
+	}
+	sheet := report.ContactSheet{Title: "Review of " + campaign}
+	saved := 0
+	for i := range items {
+		item := &items[i]
+		if item.Withdrawn {
+			continue
+		}
+		members, err := client.ReviewFiles(c.Context, campaign, item)
+		if err == nil && dir != "" {
+			err = save(dir, item.Sample, members)
+		}
+		if err != nil {
+			return err
+		}
+		if saved++; path != "" {
+			sheet.Samples = append(sheet.Samples, contactOf(item, members))
+		}
+	}
+	sheet.Subtitle = cmdutil.Counted(saved, "sample")
+	if path != "" {
+		if err := writeSheet(path, &sheet); err != nil {
+			return err
+		}
+	}
+	fmt.Fprintf(c.App.ErrWriter, "Wrote %s to %s\n", sheet.Subtitle, strings.Join(slices.DeleteFunc([]string{dir, path}, func(s string) bool { return s == "" }), " and "))
+	return nil
+}
+
+func save(dir, sample string, members []loop.Member) error {
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return err
+	}
+	for _, m := range members {
+		name := sample + "." + m.Ext
+		if name != filepath.Base(name) {
+			return fmt.Errorf("%q is not a file name", name)
+		}
+		if err := os.WriteFile(filepath.Join(dir, name), m.Bytes, 0o666); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func writeSheet(path string, sheet *report.ContactSheet) error {
+	write := sheet.WriteHTML
+	if filepath.Ext(path) == ".png" {
+		write = sheet.WritePNG
+	}
+	var page bytes.Buffer
+	if err := write(&page); err != nil {
+		return err
+	}
+	return os.WriteFile(path, page.Bytes(), 0o666)
+}
+
+// maxShownLabel bounds a text member that a contact sheet shows in full, in bytes.
+const maxShownLabel = 200
+
+// contactOf shows a sample. A rejected one may have an image that cannot be decoded, which is not an error.
+func contactOf(item *api.ReviewItem, members []loop.Member) report.Contact {
+	contact := report.Contact{Facts: append([]report.Fact{{Name: "sample", Value: item.Sample}, {Name: "queue", Value: strings.Join(item.Queues, ",")}}, factsOf(item)...)}
+	var err error
+	if contact.Picture, contact.Width, contact.Height, err = report.Thumbnail(members, thumbnailSize); err != nil {
+		contact.Problem = err.Error()
+	} else if item.RejectedBy != "" {
+		contact.Problem = strings.Join(item.Why, "; ")
+	}
+	if err == nil && contact.Picture == nil {
+		contact.Text = report.Excerpt(members, report.ShownText)
+	}
+	for _, m := range members {
+		contact.Files = append(contact.Files, m.Ext+" "+humanize.Size(int64(len(m.Bytes))))
+		if text := slices.Contains([]string{".json", ".txt", ".cls"}, filepath.Ext("."+m.Ext)); text && len(m.Bytes) <= maxShownLabel && contact.Text == nil {
+			contact.Facts = append(contact.Facts, report.Fact{Name: m.Ext, Value: humanize.Printable(strings.TrimSpace(string(m.Bytes)))})
+		}
+	}
+	return contact
+}
+
+// factsOf lists a sample's factors, then its derived labels.
+func factsOf(item *api.ReviewItem) (facts []report.Fact) {
+	for _, name := range slices.Sorted(maps.Keys(item.Scenario)) {
+		value := fmt.Sprint(item.Scenario[name])
+		if number, ok := item.Scenario[name].(interface{ Float64() (float64, error) }); ok {
+			if x, err := number.Float64(); err == nil {
+				value = fmt.Sprintf("%.4g", x)
+			}
+		}
+		facts = append(facts, report.Fact{Name: name, Value: value})
+	}
+	for _, name := range slices.Sorted(maps.Keys(item.Labels)) {
+		facts = append(facts, report.Fact{Name: name, Value: item.Labels[name]})
+	}
+	return facts
+}

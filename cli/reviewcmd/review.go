@@ -1,0 +1,201 @@
+package reviewcmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/server/report"
+)
+
+var queues = []string{api.QueueSlice, api.QueueTilt, api.QueueUncalibrated, api.QueueSuspectedLabel, api.QueueRejected}
+
+// maxPage is the largest page of the queue, and the largest number of samples in one verdict.
+const maxPage = 512
+
+// Command returns `hone review`.
+func Command() *cli.Command {
+	return &cli.Command{
+		Name:      "review",
+		Usage:     "list the samples that need human review, or record verdicts on them",
+		ArgsUsage: "CAMPAIGN [SAMPLE...]",
+		Description: `Without --verdict, lists the campaign's queue, or shows the named samples with their scores.
+The queue holds a sample of each newly boosted slice and of each tilted round, samples that a gate
+had no threshold for, suspected label errors, and some rejected samples.
+
+With --verdict, records the verdict on all named samples, or on none if one of them has another
+verdict (exit code 4). reject and wrong_label withdraw a committed sample, and are final.
+
+Examples:
+   hone review loop --sheet queue.html
+   hone review loop r2-t1-i0-a0 r2-t1-i1-a0 --verdict accept
+   hone review loop r2-t1-i2-a0 --verdict wrong_label --reason "it is a 7, not a 1"`,
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "queue", Usage: "list only the `QUEUE` slice, tilt, uncalibrated, suspected_label or rejected"},
+			&cli.StringFlag{Name: "status", Value: api.ReviewPending, Usage: "list the samples whose `STATUS` is pending or reviewed, or all"},
+			&cli.IntFlag{Name: "limit", Value: 50, Usage: "list the first `N` samples"},
+			&cli.StringFlag{Name: "sheet", Usage: "write a contact sheet of the listed samples to `FILE`, which ends in .html or .png"},
+			&cli.StringFlag{Name: "save", Usage: "write the files of the listed samples to `DIR`, as SAMPLE.MEMBER"},
+			&cli.StringFlag{Name: "verdict", Usage: "record the `VERDICT` accept, reject or wrong_label"},
+			&cli.BoolFlag{Name: "overrule", Usage: "let the verdict replace earlier acceptances"},
+		}, cmdutil.AuditFlags()...),
+		Action: func(c *cli.Context) error {
+			if c.NArg() == 0 {
+				return usage.Errorf("name a campaign: hone review CAMPAIGN [SAMPLE...]")
+			}
+			campaign, samples := c.Args().First(), c.Args().Tail()
+			for i := range samples {
+				samples[i] = strings.TrimPrefix(samples[i], campaign+"/") // as hone sample why prints it
+				if _, err := loop.ParseKey(samples[i]); err != nil {
+					return usage.Errorf("%v", err)
+				}
+			}
+			if c.IsSet("verdict") {
+				return record(c, campaign, samples)
+			}
+			return list(c, campaign, samples)
+		},
+	}
+}
+
+func record(c *cli.Context, campaign string, samples []string) error {
+	by := cmdutil.AuditInfo(c)
+	v := api.Verdicts{Samples: samples, Verdict: loop.ReviewVerdict(c.String("verdict")), Author: by.Author, Reason: by.Reason, Overrule: c.Bool("overrule")}
+	if err := cmdutil.RejectFlags(c, " is for listing; --verdict applies to the samples that you name", "queue", "status", "limit", "sheet", "save"); err != nil {
+		return err
+	}
+	switch err := v.Verdict.Validate(); {
+	case err != nil:
+		return usage.Errorf("%v", err)
+	case len(samples) == 0 || len(samples) > maxPage:
+		return usage.Errorf("--verdict needs 1 to %d samples, named as hone review %s lists them", maxPage, campaign)
+	case v.Reason == "" && v.Verdict != loop.ReviewAccept:
+		return usage.Errorf("the verdict %s needs a --reason", v.Verdict)
+	}
+	out, err := cmdutil.NewClient(c).RecordVerdicts(c.Context, campaign, v)
+	return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.VerdictsRecorded) {
+		fmt.Fprintf(w, "Recorded %s for %s", v.Verdict, cmdutil.Counted(out.Recorded, "sample"))
+		if out.Duplicates > 0 {
+			fmt.Fprintf(w, "; %d already had that verdict", out.Duplicates)
+		}
+		if out.Withdrawn > 0 {
+			fmt.Fprintf(w, "; %d withdrawn", out.Withdrawn)
+		}
+		fmt.Fprintln(w)
+		cmdutil.WriteOptional(w, "Published versions that now have an advisory: %s\n", out.Versions...)
+	})
+}
+
+func list(c *cli.Context, campaign string, samples []string) error {
+	if err := cmp.Or(cmdutil.RejectFlags(c, " needs --verdict", "overrule", "reason"), checkSheet(c.String("sheet"))); err != nil {
+		return err
+	}
+	client := cmdutil.NewClient(c)
+	if len(samples) == 0 {
+		q, err := readQueue(c, client, campaign)
+		if err == nil {
+			err = download(c, client, campaign, q.Items)
+		}
+		return cmdutil.ShowResult(c, q, err, writeQueue)
+	}
+	if err := cmdutil.RejectFlags(c, " filters the queue, and cannot be used with named samples", "queue", "status", "limit"); err != nil {
+		return err
+	}
+	items := make([]api.ReviewItem, len(samples))
+	for i, sample := range samples {
+		var err error
+		if items[i], err = client.ReviewItem(c.Context, campaign, sample); err != nil {
+			return err
+		}
+	}
+	return cmdutil.ShowList(c, items, download(c, client, campaign, items), writeItems)
+}
+
+// readQueue reads pages until it has --limit samples.
+func readQueue(c *cli.Context, client *api.Client, campaign string) (q api.ReviewQueue, err error) {
+	filter, limit := api.ReviewFilter{Status: c.String("status"), Queue: c.String("queue")}, c.Int("limit")
+	switch {
+	case limit < 1:
+		return q, usage.Errorf("--limit must be at least 1")
+	case filter.Queue != "" && !slices.Contains(queues, filter.Queue):
+		return q, usage.Errorf("--queue is one of %s, not %q", strings.Join(queues, ", "), filter.Queue)
+	case !slices.Contains([]string{api.ReviewPending, api.ReviewReviewed, api.ReviewAll}, filter.Status):
+		return q, usage.Errorf("--status is pending, reviewed or all, not %q", filter.Status)
+	}
+	for items := []api.ReviewItem{}; ; filter.After = q.Next {
+		filter.Limit = min(maxPage, limit-len(items))
+		if q, err = client.ReviewQueue(c.Context, campaign, filter); err != nil {
+			return q, err
+		}
+		if items = append(items, q.Items...); q.Next == "" || len(items) >= limit {
+			q.Items = items
+			return q, nil
+		}
+	}
+}
+
+func writeQueue(w io.Writer, q *api.ReviewQueue) {
+	var counts []string
+	for _, name := range queues {
+		if n := q.Queues[name]; n > 0 && name != api.QueueTilt {
+			counts = append(counts, fmt.Sprintf("%s %d", name, n))
+		}
+	}
+	fmt.Fprintf(w, "%s to review%s, %d reviewed\n", cmdutil.Counted(q.Pending, "sample"), strings.TrimSuffix(" ("+strings.Join(counts, ", ")+")", " ()"), q.Reviewed)
+	if n := q.Queues[api.QueueTilt]; n > 0 {
+		fmt.Fprintf(w, "--queue tilt has %s of tilted rounds\n", cmdutil.Counted(n, "further sample"))
+	}
+	if len(q.Slices) > 0 {
+		fmt.Fprintln(w)
+		cmdutil.WriteList(w, []string{"SLICE", "ROUND", "QUEUED", "REVIEWED", "ACCEPTED", "SIGN-OFF"}, q.Slices, func(s api.SliceReview) []string {
+			return []string{s.Slice, cmdutil.Digits(s.Round), cmdutil.Digits(s.Queued), cmdutil.Digits(s.Reviewed), cmdutil.Digits(s.Accepted), strings.ReplaceAll(s.SignOff, "_", " ")}
+		})
+	}
+	var rows [][]string
+	for i := range q.Items {
+		item := &q.Items[i]
+		note := strings.Join(item.Why, "; ")
+		if item.Review != nil {
+			note = item.Review.String()
+		}
+		queue := strings.Join(item.Queues, ",")
+		if queue == "" && len(item.Why) > 0 { // an item never lists this queue
+			queue = api.QueueTilt
+		}
+		rows = append(rows, []string{item.Sample, cmp.Or(queue, "-"), note})
+	}
+	if len(rows) > 0 {
+		fmt.Fprintln(w)
+		cmdutil.WriteTable(w, []string{"SAMPLE", "QUEUE", "DETAILS"}, rows)
+	}
+	if q.Next != "" {
+		fmt.Fprintf(w, "%d of %d are listed; --limit lists more\n", len(q.Items), q.Matching)
+	}
+}
+
+func writeItems(w io.Writer, items []api.ReviewItem) {
+	for i := range items {
+		item := &items[i]
+		scenario := lists.Map(factsOf(item), func(fact report.Fact) string { return fact.Name + "=" + fact.Value })
+		scores := lists.Map(slices.Sorted(maps.Keys(item.Scores)), func(name string) string { return fmt.Sprintf("%s=%.4g", name, item.Scores[name]) })
+		files := lists.Map(item.Files, func(f api.ReviewFile) string { return f.Member })
+		if item.Withdrawn {
+			files = []string{"none: the sample is withdrawn"}
+		}
+		if i > 0 {
+			fmt.Fprintln(w)
+		}
+		cmdutil.WriteFields(w, "sample", item.Sample, "digest", item.Digest.String(), "scenario", strings.Join(scenario, " "), "queued", strings.Join(item.Why, "; "),
+			"scores", strings.Join(scores, " "), "files", strings.Join(files, ", "), "review", item.Review.String())
+	}
+}

@@ -1,0 +1,153 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/goccy/go-yaml"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/request"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/spec"
+)
+
+// The arms of the comparison, and the policy of the control.
+const (
+	armControl    = "control"
+	armHone       = "hone"
+	controlPolicy = "uniform"
+)
+
+// author marks the campaigns that a run has paused, and that a later run may therefore resume.
+const author = "hone run"
+
+// seedName returns the name of the experiment for a seed, counted from 0.
+func seedName(name string, seed int) string {
+	if seed == 0 {
+		return name
+	}
+	return fmt.Sprintf("%s-seed%d", name, seed+1)
+}
+
+// campaignsOf returns the campaigns of an experiment, the control first. Without a training job there is only one.
+func (p *project) campaignsOf(name string) []string {
+	if p.Train == "" {
+		return []string{name}
+	}
+	return []string{name + "." + armControl, name + "." + armHone}
+}
+
+// documents returns the documents of the campaigns that campaignsOf names. Each arm learns from the model line of its
+// own name, and never from an evaluation set that the project does not name: any other set is held out.
+func (r *run) documents(name string, seed int) ([][]byte, error) {
+	base := r.base
+	base.Seed += uint64(seed)
+	keys := []yaml.MapItem{{Key: "name", Value: name}, {Key: "seed", Value: base.Seed}}
+	if r.generator != "" {
+		keys = append(keys, yaml.MapItem{Key: "generator", Value: r.generator})
+	}
+	text, err := withKeys(r.campaign.text, true, keys...)
+	if err != nil || r.Train == "" {
+		return [][]byte{text}, err
+	}
+	base.LearnFrom = make([]loop.LearnFrom, max(1, len(r.base.LearnFrom)))
+	copy(base.LearnFrom, r.base.LearnFrom)
+	for i := range base.LearnFrom {
+		from := &base.LearnFrom[i]
+		from.ModelLine, from.EvalSet = name, cmp.Or(from.EvalSet, loop.EvaluationSet(base.Name))
+	}
+	control, err := spec.Arm{Experiment: name, Name: armControl, Policy: controlPolicy}.Document(text, &base)
+	if err != nil {
+		return nil, err
+	}
+	steered, err := spec.Arm{Experiment: name, Name: armHone, Policy: base.Policy}.Document(text, &base)
+	return [][]byte{control, steered}, err
+}
+
+// find returns a campaign, if it exists.
+func (r *run) find(ctx context.Context, name string) (c api.Campaign, found bool, err error) {
+	if c, err = r.client.Campaign(ctx, name); errors.Is(err, loop.ErrNotFound) && !cmdutil.IsGone(err) {
+		return c, false, nil
+	}
+	return c, err == nil, err
+}
+
+// define runs the project's setup, and submits its space and policy. It does so once in a run.
+func (r *run) define(ctx context.Context) error {
+	if r.defined {
+		return nil
+	}
+	r.defined = true
+	if r.Setup != "" {
+		if err := runCommand(ctx, "the setup", r.Setup, r.jobEnvironment(), r.stderr); err != nil {
+			return err
+		}
+	}
+	if _, err := r.client.PutSpace(ctx, r.space.text); err != nil {
+		err = cmdutil.InFile(r.path(r.space.name), err)
+		if _, missing := r.client.ShowSpace(ctx, r.base.Space, 0); missing == nil {
+			return fmt.Errorf("%w\nThe server has an earlier version of this space. For a change that it refuses, give the space a new name in %s and %s", err, r.space.name, r.campaign.name)
+		}
+		return err
+	}
+	if r.policy.text != nil {
+		if _, err := r.client.PutPolicy(ctx, r.policy.text, api.Because{Author: author}); err != nil {
+			return cmdutil.InFile(r.path(r.policy.name), err)
+		}
+	}
+	if r.Train == "" {
+		return nil
+	}
+	d, err := r.client.ShowPolicy(ctx, controlPolicy, 0)
+	if err != nil {
+		return err
+	}
+	if policy, err := spec.ParsePolicy([]byte(d.Document)); err != nil || policy.Strategy != controlPolicy {
+		return loop.Conflict("", "the server's policy %s cannot serve as the control: give it \"strategy: uniform\"", controlPolicy)
+	}
+	return nil
+}
+
+// create creates the campaigns of one seed, and resumes those that an earlier run has left paused.
+func (r *run) create(ctx context.Context, name string, seed int) error {
+	documents, err := r.documents(name, seed)
+	if err != nil {
+		return err
+	}
+	for i, campaign := range slices.Backward(r.campaignsOf(name)) { // the control last, so that it never runs alone
+		c, found, err := r.find(ctx, campaign)
+		switch {
+		case err != nil:
+			return err
+		case r.remote == "" && r.version != "" && !c.Ended() && cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion, r.version) != r.version:
+			return loop.Conflict("", "campaign %s needs version %s of the generator, but the project's has version %s", campaign, cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion), r.version)
+		case !found:
+			if err := r.define(ctx); err != nil {
+				return err
+			}
+			if _, err := r.client.CreateCampaign(ctx, documents[i]); err != nil {
+				return r.refused(err)
+			}
+		case request.Halted(&c), c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author:
+			if _, err := r.client.ResumeCampaign(ctx, campaign, api.Steer{Author: author}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// refused explains why the server has not created a campaign.
+func (r *run) refused(err error) error {
+	err = fmt.Errorf("the server refused %s: %w", r.path(r.campaign.name), err)
+	if flags := r.gateFlags(); r.remote != "" && len(flags) > 0 {
+		return fmt.Errorf("%w\nWith --server, the server or a gate machine must run the project's gates, as with --gate-cmd %s", err, humanize.ShellWord(flags[0]))
+	}
+	return err
+}

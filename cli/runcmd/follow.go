@@ -1,0 +1,151 @@
+package runcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/cli/request"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/internal/wait"
+	"hone/loop"
+)
+
+const (
+	pollEvery = 200 * time.Millisecond
+	// reportEvery is the time after which the progress of a long round is printed again.
+	reportEvery = 30 * time.Second
+)
+
+// watch prints a campaign's progress until ctx ends, or until the campaign ends if untilEnd is set. It returns an error
+// if the campaign cannot go on.
+func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
+	tick := time.NewTicker(pollEvery)
+	defer tick.Stop()
+	var round int
+	var state string
+	var reported time.Time
+	for {
+		c, err := r.client.Campaign(ctx, name)
+		if err == nil {
+			err = failure(&c)
+		}
+		if err != nil {
+			return err
+		}
+		if untilEnd && c.Ended() {
+			return nil
+		}
+		stalled := c.State == api.CampaignPaused && state != c.State || time.Since(reported) > reportEvery
+		if c.Round > 0 && !c.Ended() && (c.Round != round || stalled) {
+			r.say("%s", r.progress(ctx, &c, c.Round == round))
+			round, reported = c.Round, time.Now()
+		}
+		state = c.State
+		if !wait.For(ctx, tick.C) {
+			return ctx.Err()
+		}
+	}
+}
+
+// progress describes a running campaign. The detailed form says what it waits for.
+func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) string {
+	text := fmt.Sprintf("%s: round %d of %d", c.Name, c.Round, c.Rounds)
+	switch {
+	case c.State == api.CampaignPaused:
+		return text + " is paused; to continue: hone campaign resume " + c.Name
+	case !detailed:
+		return text
+	}
+	if round, err := r.client.Round(ctx, c.Name, c.Round, 0); err == nil && round.State == api.RoundPublished {
+		if missing, err := r.missingRound(ctx, c.Name); err == nil && r.Train != "" && missing > 0 && missing <= c.Round {
+			return text + " is generated; waiting for the training job"
+		}
+	}
+	return text + fmt.Sprintf(", %s of %s samples", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested)) + humanize.Optional("; waiting for %s", c.Waiting)
+}
+
+// failure returns the error for a campaign that cannot deliver its samples, or nil.
+func failure(c *api.Campaign) error {
+	switch {
+	case request.Halted(c):
+		return fmt.Errorf("campaign %s cannot go on: %s", c.Name, c.Steered.Reason)
+	case c.State == api.CampaignClosed:
+		return loop.Conflict("", "campaign %s was closed: change the campaign's name or seed to start again", c.Name)
+	}
+	return nil
+}
+
+// warnOfShortfalls records a warning for each campaign that has ended with fewer samples than it requested.
+func (r *run) warnOfShortfalls(ctx context.Context, name string) error {
+	for seed := range r.seeds {
+		for _, campaign := range r.campaignsOf(seedName(name, seed)) {
+			c, err := r.client.Campaign(ctx, campaign)
+			if err != nil {
+				return err
+			}
+			if c.Abandoned > 0 {
+				r.warnings = append(r.warnings, fmt.Sprintf("Campaign %s has only %s of %s samples: %s", c.Name, humanize.Thousands(c.Committed),
+					humanize.Thousands(c.Requested), strings.Join(c.Reasons, "; ")))
+			}
+		}
+	}
+	return nil
+}
+
+// train runs the training job for an arm, unless an earlier run has completed it.
+func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
+	if missing, err := r.missingRound(ctx, campaign); err != nil || missing == 0 {
+		return err
+	}
+	if err := r.checkSources(); err != nil {
+		return err
+	}
+	r.worked = true
+	stop := r.background(ctx, "campaign", func(ctx context.Context) error { return r.watch(ctx, campaign, false) })
+	defer stop()
+	// Many libraries accept only seeds that fit in 31 bits.
+	environment := []string{"HONE_CAMPAIGN=" + campaign, "HONE_ARM=" + arm, fmt.Sprint("HONE_SEED=", (r.base.Seed+uint64(seed))%(1<<31))}
+	if err := runCommand(ctx, "the training job of "+campaign, r.Train, append(r.jobEnvironment(), environment...), r.stderr); err != nil {
+		return err
+	}
+	missing, err := r.missingRound(ctx, campaign)
+	if err != nil || missing == 0 {
+		return err
+	}
+	return fmt.Errorf(`the training job (%s) exited without posting a model for round %d of %s. It must follow every round:
+   for round in hone.Client().rounds():
+       with round.run() as run:
+           run.log(outcomes, eval_set="held-out")`, r.Train, missing, campaign)
+}
+
+// requireOutcomes fails as soon as an arm has ended without outcomes, and not only after the other has trained too.
+func (r *run) requireOutcomes(ctx context.Context, campaign string) error {
+	models, err := r.client.Models(ctx)
+	if err != nil || slices.ContainsFunc(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Rows > 0 }) {
+		return err
+	}
+	return noVerdict(&loop.Error{Problem: "the training job of " + campaign + " posted no outcomes"})
+}
+
+// missingRound returns the first round of a campaign that has no sealed model version, or 0 if the campaign has ended
+// and all have one.
+func (r *run) missingRound(ctx context.Context, campaign string) (int, error) {
+	c, err := r.client.Campaign(ctx, campaign)
+	if err == nil {
+		err = failure(&c)
+	}
+	if err != nil {
+		return 0, err
+	}
+	models, err := r.client.Models(ctx)
+	sealed := lists.Count(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Sealed })
+	if sealed >= c.Round && (c.Ended() || sealed >= c.Rounds) {
+		return 0, err
+	}
+	return sealed + 1, err
+}

@@ -1,0 +1,172 @@
+package runcmd
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/spec"
+)
+
+// commands is the content of hone.yaml: the project's shell commands.
+type commands struct {
+	Setup     string            `yaml:"setup"`
+	Generator string            `yaml:"generator"`
+	Train     string            `yaml:"train"`
+	Gates     map[string]string `yaml:"gates"`
+}
+
+// document is a file of the project. Its text is nil if the file does not exist.
+type document struct {
+	name string
+	text []byte
+}
+
+// project is a project folder, which is the working directory.
+type project struct {
+	commands
+	dir                     string // as the user wrote it, for messages
+	space, policy, campaign document
+	base                    loop.Campaign // the parsed campaign
+	sources                 sources
+}
+
+// openProject makes dir the working directory, and reads and validates the project in it.
+func openProject(c *cli.Context, dir string) (*project, error) {
+	if err := os.Chdir(dir); err != nil {
+		return nil, loop.NotFound("", "%s is not a project folder: %v; hone init DIR creates one", dir, errors.Unwrap(err))
+	}
+	p := &project{dir: dir}
+	var settings document
+	for name, to := range map[string]*document{"space": &p.space, "policy": &p.policy, "campaign": &p.campaign, "hone": &settings} {
+		*to = document{name: name + ".yaml"}
+		if !exists(to.name) && exists(name+".yml") {
+			to.name = name + ".yml"
+		}
+		var err error
+		if to.text, err = cmdutil.ReadDocument(c, to.name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		to.text = bytes.TrimPrefix(to.text, []byte("\uFEFF"))
+	}
+	for _, required := range []document{p.campaign, p.space} {
+		if required.text == nil {
+			return nil, loop.NotFound("", "there is no %s: a project needs campaign.yaml and space.yaml; hone init DIR creates one", p.path(required.name))
+		}
+	}
+	if err := yaml.UnmarshalWithOptions(settings.text, &p.commands, yaml.Strict()); err != nil {
+		return nil, fmt.Errorf("%s: %s; its keys are setup, generator, train and gates", p.path(settings.name), yaml.FormatError(err, false, false))
+	}
+	for script, command := range map[string]*string{"generator.py": &p.Generator, "train.py": &p.Train} {
+		if *command == "" && exists(script) {
+			*command = "python3 " + script
+		}
+	}
+	if err := p.parse(); err != nil {
+		return nil, err
+	}
+	var err error
+	p.sources, err = p.readSources()
+	return p, err
+}
+
+func exists(name string) bool {
+	_, err := os.Stat(name)
+	return err == nil
+}
+
+// path returns the path of a project file as the user would write it.
+func (p *project) path(name string) string { return filepath.Join(p.dir, name) }
+
+// parse validates the documents, and checks that they fit the commands.
+func (p *project) parse() error {
+	space, err := spec.ParseSpace(p.space.text)
+	if err != nil {
+		return cmdutil.InFile(p.path(p.space.name), err)
+	}
+	campaign := p.path(p.campaign.name)
+	lookup := func(name string) (*loop.Space, error) {
+		if name != space.Name {
+			return nil, &loop.Error{Problem: fmt.Sprintf("%s defines the space %q, not %q", p.space.name, space.Name, name)}
+		}
+		return &space, nil
+	}
+	p.base, err = spec.ParseCampaign(p.campaign.text, lookup)
+	if invalid, ok := errors.AsType[*loop.Error](err); ok && invalid.Field == "learn_from" {
+		// Several rounds need a model line, which the run names itself.
+		if text, err2 := withKeys(p.campaign.text, false, yaml.MapItem{Key: "learn_from", Value: []map[string]string{{"model_line": "model"}}}); err2 == nil {
+			p.base, err = spec.ParseCampaign(text, lookup)
+		}
+	}
+	if err != nil {
+		return cmdutil.InFile(campaign, err)
+	}
+	if p.policy.text != nil {
+		policy, err := spec.ParsePolicy(p.policy.text)
+		if err != nil {
+			return cmdutil.InFile(p.path(p.policy.name), err)
+		}
+		if policy.Name != p.base.Policy {
+			return fmt.Errorf("%s does not use the policy in %s: add the line \"policy: %s\", or remove that file", campaign, p.policy.name, policy.Name)
+		}
+	}
+	lines := map[string]bool{}
+	for _, from := range p.base.LearnFrom {
+		lines[from.ModelLine] = true
+	}
+	switch {
+	case p.Train == "" && len(lines) > 0:
+		return fmt.Errorf("there is no training job: write %s, or give its command as train in hone.yaml", p.path("train.py"))
+	case p.Train != "" && len(p.base.Make) > 0:
+		return fmt.Errorf("%s lists its samples under make, so there is nothing to compare: give samples and rounds instead, or remove the training job", campaign)
+	case len(lines) > 1:
+		return fmt.Errorf("%s learns from %d model lines, but hone run trains one: keep one in learn_from", campaign, len(lines))
+	}
+	return nil
+}
+
+// withKeys returns a document with more keys. A key that it has already is changed only if replace is set.
+func withKeys(document []byte, replace bool, items ...yaml.MapItem) ([]byte, error) {
+	var root yaml.MapSlice
+	if err := yaml.UnmarshalWithOptions(document, &root, yaml.UseOrderedMap()); err != nil {
+		return nil, err
+	}
+	for _, item := range items {
+		if at := slices.IndexFunc(root, func(old yaml.MapItem) bool { return old.Key == item.Key }); at < 0 {
+			root = append(root, item)
+		} else if replace {
+			root[at] = item
+		}
+	}
+	return yaml.Marshal(root)
+}
+
+// gateFlags returns the gate programs in the form of --gate-cmd.
+func (p *project) gateFlags() []string {
+	return lists.Map(slices.Sorted(maps.Keys(p.Gates)), func(name string) string { return name + "=" + p.Gates[name] })
+}
+
+// withRemedy adds the remedy to an error whose output shows that a Python package is missing.
+func (p *project) withRemedy(err error) error {
+	if err == nil || !strings.Contains(err.Error(), "ModuleNotFoundError") {
+		return err
+	}
+	packages := "PACKAGE"
+	if exists("requirements.txt") {
+		packages = "-r " + humanize.ShellWord(p.path("requirements.txt"))
+	}
+	return fmt.Errorf("%w\nA Python package is missing. Activate the environment that has it, or install it: %s -m pip install %s", err, python(), packages)
+}

@@ -1,0 +1,123 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	root "hone"
+	"hone/api"
+	"hone/internal/filelock"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/server"
+)
+
+// usualAddress is where other commands look for a server by default.
+const usualAddress = "127.0.0.1:7070"
+
+// lock creates the state folder, and excludes other runs from it until the returned file is closed.
+func (r *run) lock() (*os.File, error) {
+	if err := os.MkdirAll(stateDir, 0o755); err != nil {
+		return nil, fmt.Errorf("%s must be writable: %w", r.dir, err)
+	}
+	f, err := os.Open(stateDir)
+	if err != nil {
+		return nil, err
+	}
+	if errors.Is(filelock.TryLock(f), filelock.ErrLocked) {
+		return nil, errors.Join(loop.Conflict("", "another hone run is using %s: wait for it, or stop it with Ctrl-C", r.dir), f.Close())
+	}
+	return f, os.WriteFile(filepath.Join(stateDir, ".gitignore"), []byte("*\n"), 0o644)
+}
+
+// prepareEnvironment sets the variables that child processes inherit. They import this binary's own version of the
+// Python package. If the binary was started by its path, as .venv/bin/hone, they use that environment's Python.
+func prepareEnvironment(binary string) error {
+	packages, err := filepath.Abs(filepath.Join(stateDir, "python"))
+	if err != nil {
+		return err
+	}
+	source, err := fs.Sub(root.Python, "python/src")
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(os.RemoveAll(packages), os.CopyFS(packages, source)); err != nil {
+		return err
+	}
+	prepend := func(variable, dir string) error {
+		return os.Setenv(variable, strings.TrimSuffix(dir+":"+os.Getenv(variable), ":"))
+	}
+	if dir := filepath.Dir(binary); filepath.IsAbs(binary) && !slices.Contains(filepath.SplitList(os.Getenv("PATH")), dir) {
+		err = prepend("PATH", dir)
+	}
+	return errors.Join(err, prepend("PYTHONPATH", packages), os.Setenv("PYTHONUNBUFFERED", "1"))
+}
+
+// python returns the interpreter that the default commands use.
+func python() string {
+	path, _ := exec.LookPath("python3")
+	return humanize.ShellWord(cmp.Or(path, "python3"))
+}
+
+// background runs f until the returned function is called. If f ends before that, it ends the run.
+func (r *run) background(ctx context.Context, what string, f func(context.Context) error) (stop func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if err := f(ctx); ctx.Err() == nil {
+			r.fail(cmp.Or(err, fmt.Errorf("the %s has stopped", what)))
+		}
+	}()
+	return func() {
+		cancel()
+		<-done
+	}
+}
+
+// startServer starts the embedded server, and points the client and child processes at it.
+func (r *run) startServer(ctx context.Context) (stop func(), err error) {
+	listen := r.listen
+	if listen == "" {
+		listen = "127.0.0.1:0"
+		if probe, err := new(net.ListenConfig).Listen(ctx, "tcp", usualAddress); err == nil && probe.Close() == nil {
+			listen = usualAddress
+		}
+	}
+	data, ready := filepath.Join(stateDir, "server"), make(chan string, 1)
+	// The user's token is for another server.
+	if err := errors.Join(os.Unsetenv("HONE_TOKEN"), os.Unsetenv("HONE_TOKEN_FILE")); err != nil {
+		return nil, err
+	}
+	stop = r.background(ctx, "server", func(ctx context.Context) error {
+		o := server.Options{Dir: data, Listen: listen, Logger: r.logger, Gates: r.gateFlags(), PassEnv: r.passEnv, Ready: func(url string) { ready <- url }}
+		err := server.Run(ctx, o)
+		if conflict, ok := errors.AsType[*loop.Error](err); ok && conflict.Field == "--listen" && r.listen == "" {
+			o.Listen = "127.0.0.1:0" // another process took the port after the probe
+			err = server.Run(ctx, o)
+		}
+		return err
+	})
+	select {
+	case <-ctx.Done():
+		stop()
+		return nil, ctx.Err()
+	case url := <-ready:
+		if token, _ := filepath.Abs(server.OperatorTokenPath(data)); exists(token) { // --listen is not on loopback
+			err = os.Setenv("HONE_TOKEN_FILE", token)
+		}
+		r.address, r.client = url, api.FromEnv(url)
+		r.client.Patience = time.Minute
+		return stop, err
+	}
+}

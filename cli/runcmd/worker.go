@@ -1,0 +1,141 @@
+package runcmd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"hone/api"
+	"hone/cli/worker"
+	"hone/examples/shapes"
+	"hone/gpuworker"
+	"hone/loop"
+	"hone/program"
+)
+
+// generatorLog receives the generator's standard error.
+const generatorLog = stateDir + "/generator.log"
+
+// needsWorker reports whether the run starts a worker, or leaves all samples to the fleet of a shared server.
+func (r *run) needsWorker(ctx context.Context) (bool, error) {
+	if r.remote == "" || r.Generator == "" {
+		return r.remote == "", nil
+	}
+	who, err := r.client.Whoami(ctx)
+	if err != nil || who.Role == api.RoleOperator {
+		return true, err
+	}
+	if r.base.GeneratorVersion == "" {
+		return false, fmt.Errorf("a token with the role %s cannot run a worker: have the fleet offer the generator, and pin its version in %s, as %s@VERSION",
+			who.Role, r.path(r.campaign.name), r.base.Generator)
+	}
+	return false, nil
+}
+
+// startWorker starts a worker with the project's generator, if the run needs one.
+func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
+	if needed, err := r.needsWorker(ctx); !needed || err != nil {
+		return func() {}, err
+	}
+	dir, err := filepath.Abs(filepath.Join(stateDir, "worker"))
+	if err != nil {
+		return nil, err
+	}
+	o := gpuworker.AgentOptions{Server: r.address, Token: r.client.Token, Name: "local", Type: "cpu", Slots: 1, Dir: dir, Logger: r.logger,
+		Generators:  []gpuworker.Generator{shapes.Generator{}},
+		Grace:       3 * time.Second,  // unfinished units are generated again by the next run
+		UnitTimeout: 16 * time.Minute, // a program has its own, shorter limits for starting and for a unit
+	}
+	if host, _ := os.Hostname(); r.remote != "" { // the name must be unique on a shared server
+		digest := sha256.Sum256([]byte(host + dir))
+		o.Name = fmt.Sprintf("run-%x", digest[:4])
+	}
+	closeGenerator := func() {}
+	if r.Generator != "" {
+		name := r.base.Generator
+		if r.remote != "" && r.base.GeneratorVersion == "" {
+			name = fmt.Sprintf("%.55s.%s", name, r.entry.Suffix)
+		}
+		if err := os.WriteFile(generatorLog, nil, 0o644); err != nil {
+			return nil, err
+		}
+		g, err := program.OpenGenerator(ctx, program.Options{Name: name, Command: "exec 2>>" + generatorLog + "; " + r.Generator,
+			Dir: filepath.Join(dir, "programs"), Logger: r.logger, Credentials: worker.ProgramCredentials(r.client, r.passEnv), StopWithin: o.Grace})
+		if err != nil {
+			return nil, r.generatorFailed(err)
+		}
+		// Pin the version, so that a worker with an earlier one makes no samples.
+		r.version = g.Describe().Version
+		r.generator = strings.TrimSuffix(name+"@"+cmp.Or(r.base.GeneratorVersion, r.version), "@")
+		closeGenerator = func() { _ = g.Close() } // the run's result does not depend on how the generator exits
+		o.Generators = []gpuworker.Generator{strictGenerator{worker.Program{Generator: g}, r}}
+	}
+	agent, err := gpuworker.NewAgent(o)
+	if err != nil {
+		closeGenerator()
+		return nil, err
+	}
+	stopAgent := r.background(ctx, "worker", agent.Run)
+	return func() {
+		stopAgent()
+		closeGenerator()
+	}, nil
+}
+
+// strictGenerator ends the run where a fleet would retry or go on without a sample: if the program fails a whole unit,
+// or the last attempt of a sample.
+type strictGenerator struct {
+	worker.Program
+	run *run
+}
+
+// Ahead tells the agent that the program accepts units ahead of time.
+func (strictGenerator) Ahead() {}
+
+// Make has the program make a unit.
+func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
+	var made atomic.Int64
+	err := g.Program.Make(ctx, work, func(index uint64, members []loop.Member) error {
+		made.Add(1)
+		return emit(index, members)
+	})
+	switch {
+	case ctx.Err() != nil: // the agent has given up the unit
+	case err != nil:
+		g.run.fail(g.run.generatorFailed(err))
+	case made.Load() < int64(len(work.Samples)) && work.Unit.Attempt+1 >= g.run.base.MaxAttempts:
+		g.run.fail(g.run.generatorFailed(fmt.Errorf("the generator failed the last of %d attempts at a sample of %s", g.run.base.MaxAttempts, work.Unit.Campaign)))
+	}
+	return err
+}
+
+// completeTraceback matches a Python traceback up to its exception. The generator may still be writing the log's last one.
+var completeTraceback = regexp.MustCompile(`Traceback \(most recent call last\):\r?\n([ \t].*\n)+\S.*\n`)
+
+// generatorFailed adds the end of the generator's output to an error: its last traceback, or its last lines.
+func (r *run) generatorFailed(cause error) error {
+	const most = 4 << 10
+	f, err := os.Open(generatorLog)
+	if err != nil {
+		return cause
+	}
+	defer f.Close()
+	_, _ = f.Seek(-most, io.SeekEnd) // a shorter file is read from its start
+	end, _ := io.ReadAll(io.LimitReader(f, most))
+	if all := completeTraceback.FindAllIndex(end, -1); len(all) > 0 {
+		end = end[all[len(all)-1][0]:]
+	}
+	if end = bytes.TrimSpace(end); len(end) == 0 {
+		return cause
+	}
+	return fmt.Errorf("%w\nThe end of %s:\n%s", cause, r.path(generatorLog), end)
+}

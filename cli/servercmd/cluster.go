@@ -1,0 +1,328 @@
+package servercmd
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/google/renameio/v2"
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/accesscmd"
+	"hone/cli/cmdutil"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/server"
+	"hone/server/httpapi/access"
+)
+
+// ClusterCommand returns `hone cluster`.
+func ClusterCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "cluster",
+		Usage: "manage the Raft cluster: membership, leadership and snapshots",
+		Description: `A cluster of three nodes keeps every acknowledged write if one node is lost; a cluster of five
+tolerates two. Start each node with hone serve --node NAME, and add --join on all but the first.`,
+		Subcommands: []*cli.Command{
+			{
+				Name:        "status",
+				Usage:       "list the nodes with their role, health and log index",
+				Description: "Example:\n   hone cluster status",
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
+					cluster, err := cmdutil.NewClient(c).Cluster(c.Context)
+					return cmdutil.ShowResult(c, cluster, err, writeCluster)
+				}),
+			},
+			{
+				Name:      "add",
+				Usage:     "promote a node that has joined to voter immediately",
+				ArgsUsage: "NODE",
+				Description: `A node started with --join requests admission automatically and becomes a voter after it has been
+stable for 10 seconds. This command skips that wait. A second node waits for a third, because a
+cluster of two voters tolerates no failure.
+
+Example:
+   hone cluster add n3`,
+				Action: cmdutil.OneArg("NODE", func(c *cli.Context, node string) error {
+					cluster, err := cmdutil.NewClient(c).Promote(c.Context, node)
+					return cmdutil.ShowResult(c, cluster, err, writeCluster)
+				}),
+			},
+			{
+				Name:      "remove",
+				Usage:     "remove a node permanently",
+				ArgsUsage: "NODE",
+				Description: `The node stops, and needs an empty --data directory to rejoin. The command fails if the remaining
+nodes would have no quorum.
+
+Example:
+   hone cluster remove n3`,
+				Action: cmdutil.OneArg("NODE", func(c *cli.Context, node string) error {
+					patient := cmdutil.NewClient(c)
+					patient.Patience = 15 * time.Second // a leader transfers leadership first
+					cluster, err := patient.RemoveMember(c.Context, node)
+					return cmdutil.ShowResult(c, cluster, err, writeCluster)
+				}),
+			},
+			{
+				Name:      "transfer",
+				Usage:     "transfer leadership to another node, for example before stopping the leader",
+				ArgsUsage: "[NODE]",
+				Description: "Without NODE, the node with the most up-to-date log becomes the leader.\n\n" +
+					"Example:\n   hone cluster transfer n2",
+				Action: func(c *cli.Context) error {
+					if c.NArg() > 1 {
+						_, err := cmdutil.Arguments(c, "NODE")
+						return err
+					}
+					if _, err := cmdutil.NewClient(c).Transfer(c.Context, c.Args().First()); err != nil {
+						return err
+					}
+					cluster, err := cmdutil.NewClient(c).Cluster(c.Context)
+					return cmdutil.ShowResult(c, cluster, err, writeCluster)
+				},
+			},
+			{
+				Name:  "verify",
+				Usage: "check that all nodes have the same state at one log index",
+				Description: `Fails if two nodes differ. No machine failure should cause that: stop the node that differs and
+report a bug.
+
+Example:
+   hone cluster verify`,
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
+					v, err := cmdutil.NewClient(c).Verify(c.Context)
+					if err := cmdutil.ShowResult(c, v, err, writeVerification); err != nil {
+						return err
+					}
+					if !v.Equal {
+						return fmt.Errorf("the states differ at entry %d", v.Index)
+					}
+					return nil
+				}),
+			},
+			{
+				Name:  "confirm-clock",
+				Usage: "confirm the leader's clock when it rejects writes because of clock skew",
+				Description: `If the leader's clock is more than five minutes away from the log's last timestamp plus the time
+elapsed since, it transfers leadership to a node without that skew. If there is no such node, it
+rejects writes until an operator confirms the clock.
+
+Example:
+   hone cluster confirm-clock`,
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
+					cluster, err := cmdutil.NewClient(c).ConfirmClock(c.Context)
+					return cmdutil.ShowResult(c, cluster, err, writeCluster)
+				}),
+			},
+			clusterCACommand(),
+			clusterSnapshotCommand(),
+			clusterRestoreCommand(),
+		},
+	}
+}
+
+func clusterSnapshotCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "snapshot",
+		Usage: "back up the cluster's state to a file",
+		Description: `The snapshot contains the replicated state but not the lake, so keep the lake as long as the
+snapshot. hone cluster restore creates a cluster from it. Garbage collection deletes objects that an
+older snapshot file may need, so take a new one afterwards, or use hone serve --snapshot-every.
+
+If a majority of nodes is permanently lost, the rest stop responding. Stop them and use --data to
+save the state of one. Choose the node whose log ends with the highest term and, among those, the
+highest index.
+
+Examples:
+   hone cluster snapshot --to monday.snapshot
+   hone cluster snapshot --data ./n2 --to last.snapshot`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "to", Usage: "write to `FILE`"},
+			&cli.StringFlag{Name: "data", Usage: "save the state of the stopped node whose data is in `DIR`"},
+		},
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			if err := cmdutil.RequireFlags(c, "to"); err != nil {
+				return err
+			}
+			// The file appears atomically, and only after it has been validated.
+			file, err := renameio.NewPendingFile(c.String("to"), renameio.WithPermissions(0o600))
+			if err != nil {
+				return err
+			}
+			defer file.Cleanup()
+			wrote := "wrote " + c.String("to")
+			if dir := c.String("data"); dir != "" {
+				var term, index uint64
+				term, index, err = saveStopped(dir, file)
+				wrote += fmt.Sprintf(", of a log that ends with term %d, index %d", term, index)
+			} else {
+				err = download(c, file)
+			}
+			if err != nil {
+				return fmt.Errorf("snapshot: %w", err)
+			}
+			if _, err := file.Seek(0, io.SeekStart); err != nil {
+				return err
+			}
+			about, err := replica.InspectSnapshot(file)
+			if err != nil {
+				return fmt.Errorf("snapshot: the data is incomplete: %w", err)
+			}
+			if err := file.CloseAtomicallyReplace(); err != nil {
+				return err
+			}
+			return showSnapshot(c, about, wrote)
+		}),
+	}
+}
+
+func download(c *cli.Context, to io.Writer) error {
+	snapshot, err := cmdutil.NewClient(c).Snapshot(c.Context)
+	if err != nil {
+		return err
+	}
+	defer snapshot.Close()
+	_, err = io.Copy(to, snapshot)
+	return err
+}
+
+func saveStopped(dir string, to io.Writer) (term, index uint64, err error) {
+	if _, err := os.Stat(server.RaftDir(dir)); err != nil {
+		return 0, 0, loop.NotFound("--data", "there is no node in %s", dir)
+	}
+	unlock, err := server.LockDir(dir)
+	if err != nil {
+		return 0, 0, err
+	}
+	defer unlock()
+	return replica.SaveState(server.RaftDir(dir), to)
+}
+
+func clusterRestoreCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "restore",
+		Usage:     "create a new cluster from a snapshot after losing the old one",
+		ArgsUsage: "[FILE]",
+		Description: `Creates a data directory from which hone serve starts a new single-node cluster, which takes over
+the snapshot's lake. Other nodes join it with empty directories.
+
+Writes acknowledged after the snapshot are lost, so do not restore while a majority of nodes is
+alive: start replacements with --join instead. If only a minority is alive, stop those nodes and
+first save the state of one with hone cluster snapshot --data DIR --to FILE. Nodes of the old
+cluster that come back shut down, because they no longer own the lake.
+
+Examples:
+   hone cluster restore --latest --data ./n1 --node n1 --lake s3://bucket/prefix
+   hone cluster restore monday.snapshot --data ./n1 --node n1 --lake ./lake
+   hone serve --node n1 --data ./n1 --lake ./lake`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "latest", Usage: "instead of a FILE, restore the newest snapshot that hone serve --snapshot-every stored in the lake"},
+			&cli.StringFlag{Name: "data", Value: "./hone-data", Usage: "create the node in `DIR`, which must not contain one"},
+			&cli.StringFlag{Name: "node", Value: "n1", Usage: "the new node's `NAME`"},
+			&cli.StringFlag{Name: "lake", Usage: "take over the lake in `DIR`, or at s3://BUCKET/PREFIX", DefaultText: "lake in --data"},
+		},
+		Action: func(c *cli.Context) error {
+			var file *os.File
+			if !c.Bool("latest") {
+				args, err := cmdutil.Arguments(c, "FILE")
+				if err != nil {
+					return err
+				}
+				if file, err = os.Open(args[0]); err != nil {
+					return err
+				}
+				defer file.Close()
+			} else if c.NArg() > 0 {
+				return usage.Errorf("pass either a FILE or --latest, not both")
+			}
+			unlock, err := server.LockDir(c.String("data"))
+			if err != nil {
+				return err
+			}
+			defer unlock()
+			if err := server.RequireLake(c.String("lake")); err != nil {
+				return err
+			}
+			store, err := server.OpenLake(c.String("lake"), c.String("data"), 0)
+			if err != nil {
+				return err
+			}
+			defer store.Close()
+			restore := func(snapshot io.Reader) (api.Snapshot, error) {
+				restored, err := replica.RestoreSnapshot(c.Context, server.RaftDir(c.String("data")), c.String("node"), snapshot, store)
+				warnOfTokens(c.App.ErrWriter, restored.Tokens)
+				return restored.Snapshot, err
+			}
+			var about api.Snapshot
+			if file != nil {
+				about, err = restore(file)
+			} else {
+				about, err = restoreLatest(c.Context, store, c.App.ErrWriter, restore)
+			}
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(c.App.ErrWriter, "Changes after %s are lost. Repeat any later deletion or erasure.\n", about.At.Format(time.RFC3339))
+			return showSnapshot(c, about, "created node "+c.String("node")+" in "+c.String("data"))
+		},
+	}
+}
+
+// warnOfTokens lists the tokens of a restored snapshot, which cannot know of later revocations.
+func warnOfTokens(w io.Writer, tokens []state.Token) {
+	if len(tokens) == 0 {
+		return
+	}
+	fmt.Fprintln(w, "Warning: these tokens are valid again, even if they were revoked after the snapshot. Revoke those again with hone token revoke:")
+	accesscmd.WriteTokens(w, lists.Map(tokens, func(t state.Token) api.TokenInfo { return access.Describe(&t) }))
+	fmt.Fprintln(w, "Start the node with --ca and the old cluster's ca.key. With --secure alone, run hone token recover; with neither, it requires no tokens.")
+}
+
+func showSnapshot(c *cli.Context, about api.Snapshot, what string) error {
+	return cmdutil.Show(c, about, func(w io.Writer) {
+		fmt.Fprintf(w, "%s: cluster %s, %s, sequence %d\n", what, about.Cluster, about.At.Format(time.RFC3339), about.Sequence)
+	})
+}
+
+func writeCluster(w io.Writer, c *api.Cluster) {
+	cmdutil.WriteFields(w,
+		"cluster", c.ID,
+		"leader", c.Leader,
+		"sequence", cmdutil.Digits(c.Sequence),
+		"encoding", strconv.Itoa(c.Version),
+		"may fail now", strconv.Itoa(c.Tolerate),
+	)
+	fmt.Fprintln(w)
+	cmdutil.WriteList(w, []string{"NODE", "ROLE", "HEALTH", "LOG", "URL", "PEERS", "BUILD"}, c.Members, func(m api.Member) []string {
+		health := "healthy"
+		switch {
+		case !m.Healthy && m.SilentMillis > 2000:
+			health = "silent for " + (time.Duration(m.SilentMillis) * time.Millisecond).Round(time.Second).String()
+		case !m.Healthy:
+			health = "not healthy"
+		}
+		return []string{m.Name, m.Role, health, cmdutil.Digits(m.LastIndex), m.URL, m.Address, m.Build}
+	})
+}
+
+func writeVerification(w io.Writer, v *api.Verification) {
+	cmdutil.WriteFields(w, "entry", cmdutil.Digits(v.Index), "sequence", cmdutil.Digits(v.Sequence), "digest", v.Digest)
+	fmt.Fprintln(w)
+	cmdutil.WriteList(w, []string{"NODE", "STATE"}, v.Nodes, func(n api.NodeDigest) []string {
+		verdict := "equal"
+		switch {
+		case n.Digest == "":
+			verdict = "not known: " + n.Problem
+		case n.Digest != v.Digest:
+			verdict = "DIFFERS: " + n.Digest
+		}
+		return []string{n.Name, verdict}
+	})
+}

@@ -1,0 +1,58 @@
+package servercmd
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/loop"
+	"hone/server/ca"
+)
+
+func clusterCACommand() *cli.Command {
+	return &cli.Command{
+		Name:  "ca",
+		Usage: "print the certificate of the cluster's CA, or create a CA",
+		Description: `Hone's clients recognise the CA by the pin in their token. Other programs, such as curl, Prometheus
+and database drivers, need its certificate, which this command prints as PEM.
+
+The first node of a secure cluster creates a CA by itself. Use --create to give one to all nodes in
+advance, with hone serve --ca: on Kubernetes, to secure a running cluster, or to replace a CA.
+
+Examples:
+   hone cluster ca > ca.pem
+   hone cluster ca --create ca.key`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "create", Usage: "write a new CA, with its private key, to `FILE` and print its certificate; needs no server"},
+		},
+		Action: cmdutil.NoArgs(func(c *cli.Context) (err error) {
+			var certificate []byte
+			if path := c.String("create"); path != "" {
+				certificate, err = createCA(path)
+			} else {
+				certificate, err = cmdutil.NewClient(c).CA(c.Context)
+			}
+			if err == nil {
+				_, err = c.App.Writer.Write(certificate)
+			}
+			return err
+		}),
+	}
+}
+
+// createCA writes a new CA to a file that must not exist, and returns its certificate.
+func createCA(path string) ([]byte, error) {
+	if _, err := os.Lstat(path); err == nil {
+		return nil, loop.Conflict("--create", "%s exists, and may be a cluster's only copy of its CA: choose another file", path)
+	}
+	authority, err := ca.New()
+	if err != nil {
+		return nil, err
+	}
+	if err := authority.Save(path); err != nil {
+		return nil, fmt.Errorf("write %s: %w", path, err)
+	}
+	return authority.PEM(), nil
+}

@@ -1,0 +1,78 @@
+package servercmd
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/worker"
+	"hone/internal/usage"
+	"hone/program"
+	"hone/server"
+)
+
+// GateWorkCommand returns `hone gate work`.
+func GateWorkCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "work",
+		Usage: "run gates on this machine for a server",
+		Description: `A gate machine judges batches of samples and writes the accepted ones to the lake, so it needs the
+servers' --lake and, for a bucket, credentials as for hone serve. It has the built-in gates and those
+of --gate-cmd, and gets the campaigns all of whose gates it has. While no machine has them, the server
+runs the gates itself, or the campaign waits if the server lacks one.
+
+It reconnects automatically to the cluster's leader: a token lists the nodes; without one, list them
+all in --server. The first Ctrl-C, or SIGTERM, lets it finish its batches within --grace. If it is
+killed, they go to another machine. hone gate list shows the machines; see docs/gate-pool.md.
+
+Examples:
+   hone gate work --lake ./hone-data/lake
+   hone gate work --server n1:7070,n2:7070,n3:7070 --lake s3://bucket/prefix
+   hone gate work --lake /mnt/lake --slots 16 --gate-cmd sharp="python3 gate.py"`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "lake", Usage: "the cluster's lake: `DIR` or s3://BUCKET/PREFIX (required)", EnvVars: []string{"HONE_LAKE"}},
+			&cli.StringFlag{Name: "name", Usage: "the machine's `NAME`: stable across restarts, unique among gate machines and workers", DefaultText: "HOSTNAME-gates"},
+			&cli.IntFlag{Name: "slots", Usage: "judge `N` samples at a time, with up to N processes of each gate program", DefaultText: "the number of CPUs"},
+			&cli.StringFlag{Name: "data", Usage: "keep temporary files in `DIR`", DefaultText: "./hone-gates-NAME"},
+			&cli.StringSliceFlag{Name: "gate-cmd", Usage: "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"},
+			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a gate program to check one sample or batch, such as 90s"},
+			worker.PassEnvFlag(),
+			worker.StartTimeoutFlag(),
+			&cli.DurationFlag{Name: "grace", Value: 25 * time.Second, Usage: "the `TIME` allowed for finishing batches at shutdown; the rest go to another machine"},
+			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
+			worker.LogFormatFlag(),
+		},
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			if c.String("lake") == "" {
+				return usage.Errorf("--lake is required: pass the servers' --lake, by default the directory lake in their --data")
+			}
+			slots := runtime.GOMAXPROCS(0)
+			if c.IsSet("slots") {
+				slots = c.Int("slots")
+			}
+			if slots < 1 || c.Duration("start-timeout") <= 0 || c.Duration("gate-timeout") <= 0 || c.Duration("grace") <= 0 {
+				return usage.Errorf("--slots, --start-timeout, --gate-timeout and --grace must be more than 0")
+			}
+			client := worker.Client(c)
+			if err := client.Err(); err != nil {
+				return err
+			}
+			host, _ := os.Hostname() // only a default
+			name := cmp.Or(c.String("name"), host+"-gates")
+			return server.RunGateMachine(c.Context, server.GateMachineOptions{
+				Client: client, Name: name, Dir: cmp.Or(c.String("data"), "hone-gates-"+name), Lake: c.String("lake"), Gates: c.StringSlice("gate-cmd"),
+				Programs: program.Options{Processes: slots, StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
+					Credentials: worker.ProgramCredentials(client, c.StringSlice("pass-env"))},
+				Grace: c.Duration("grace"), Logger: worker.Logger(c),
+				Connected: func(server string) {
+					fmt.Fprintf(c.App.ErrWriter, "gate machine %s judges samples for %s\n", name, server)
+				},
+			})
+		}),
+	}
+}

@@ -1,0 +1,74 @@
+package servercmd
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/deletecmd"
+)
+
+// LakeCommand returns `hone lake`.
+func LakeCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "lake",
+		Usage: "manage the object store",
+		Subcommands: []*cli.Command{{
+			Name:    "collect",
+			Aliases: []string{"gc"},
+			Usage:   "garbage-collect unreferenced objects",
+			Flags: []cli.Flag{
+				&cli.BoolFlag{Name: "dry-run", Usage: "delete nothing; report what would be deleted if no writes were in progress"},
+				&cli.BoolFlag{Name: "replace-snapshots", Usage: "first replace all snapshots in the lake with a new one, so that they keep no deleted data"},
+			},
+			Description: `Deleted or revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
+they are garbage-collected. It is safe to run this at any time, even while workers deliver: writes
+in progress are retried. Published versions keep all their data, including samples that were
+withdrawn later. Snapshots in the lake keep the objects that they reference; a snapshot file
+elsewhere does not, so take a new one afterwards. hone serve --gc-every runs this on a schedule.
+
+Examples:
+   hone lake collect --dry-run
+   hone lake gc`,
+			Action: cmdutil.NoArgs(func(c *cli.Context) error {
+				client, working := cmdutil.OperationClient(c)
+				defer working.Close()
+				out, err := client.CollectLake(c.Context, api.Collect{DryRun: c.Bool("dry-run"), ReplaceSnapshots: c.Bool("replace-snapshots")})
+				return cmdutil.ShowResult(c, out, err, writeCollected)
+			}),
+		}, deletecmd.ListCommand()},
+	}
+}
+
+func writeCollected(w io.Writer, out *api.Collected) {
+	verb := "DELETED"
+	if out.DryRun {
+		verb = "GARBAGE"
+	}
+	cmdutil.WriteList(w, []string{"KIND", verb, "BYTES", "KEPT", "BYTES KEPT"}, out.Kinds, func(k api.CollectedKind) []string {
+		return []string{k.Kind, cmdutil.Digits(k.Objects), cmdutil.Digits(k.Bytes), cmdutil.Digits(k.Kept), cmdutil.Digits(k.KeptBytes)}
+	})
+	if s := out.Staged; s.Units+s.Kept > 0 {
+		fmt.Fprintf(w, "staged: %s units that are settled (%s), %s that are open (kept)\n", cmdutil.Digits(s.Units), strings.ToLower(verb), cmdutil.Digits(s.Kept))
+	}
+	if out.Deletions > 0 && out.DryRun {
+		fmt.Fprintf(w, "%s to purge; the parts and packs that this rewrites are counted as kept\n", cmdutil.Counted(out.Deletions, "deletion"))
+	} else if out.Deletions > 0 {
+		fmt.Fprintf(w, "%s purged\n", cmdutil.Counted(out.Deletions, "deletion"))
+	}
+	if out.PinnedBytes > 0 {
+		fmt.Fprintf(w, "%s bytes are kept only for snapshots in the lake; --replace-snapshots frees them\n", cmdutil.Digits(out.PinnedBytes))
+	}
+	if out.Versioned {
+		fmt.Fprintln(w, "the bucket is versioned: deleted objects use storage until a lifecycle rule expires them (docs/operations.md has one)")
+	}
+	if out.DryRun {
+		fmt.Fprintf(w, "nothing was deleted; as of sequence %d, lake epoch %d\n", out.Sequence, out.Epoch)
+		return
+	}
+	fmt.Fprintf(w, "as of sequence %d; lake epoch %d is open\n", out.Sequence, out.Epoch)
+}

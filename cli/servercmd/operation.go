@@ -1,0 +1,51 @@
+package servercmd
+
+import (
+	"cmp"
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+)
+
+// OperationCommand returns `hone operation`.
+func OperationCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "operation",
+		Usage: "list long-running operations",
+		Subcommands: []*cli.Command{{
+			Name:  "list",
+			Usage: "list running and recently finished operations, such as imports, deletions and garbage collection",
+			Description: `Operations continue on the server if the command is interrupted or loses its connection. Run the
+same command again to reattach, unless it is a deletion.
+
+Example:
+   hone operation list`,
+			Action: cmdutil.NoArgs(func(c *cli.Context) error {
+				operations, err := cmdutil.NewClient(c).Operations(c.Context)
+				return cmdutil.ShowList(c, operations, err, func(w io.Writer, list []api.Operation) { writeOperations(w, list, time.Now()) })
+			}),
+		}},
+	}
+}
+
+func writeOperations(w io.Writer, operations []api.Operation, now time.Time) {
+	cmdutil.WriteList(w, []string{"OPERATION", "DATASET", "STATE", "DONE", "TOOK", "PROBLEM"}, operations, func(o api.Operation) []string {
+		end, done := now, humanize.Thousands(o.Done)
+		if o.Ended != nil {
+			end = *o.Ended
+		}
+		if o.Of > 0 {
+			done += " of " + humanize.Thousands(o.Of)
+		}
+		problem := ""
+		if o.Problem != nil {
+			problem = o.Problem.Detail
+		}
+		return []string{cmp.Or(o.Request, o.Kind), o.Dataset, o.State, done, end.Sub(o.Began).Round(time.Second).String(), humanize.Printable(problem)}
+	})
+}

@@ -1,0 +1,45 @@
+package servercmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/replica"
+	"hone/lake"
+	"hone/loop"
+)
+
+// restoreLatest restores the newest usable snapshot in the lake. It skips a corrupt or incomplete one with a warning;
+// any other error, such as a failed download, must not silently select an older state.
+func restoreLatest(ctx context.Context, store *lake.Lake, warnings io.Writer, restore func(io.Reader) (api.Snapshot, error)) (api.Snapshot, error) {
+	stored, err := store.Snapshots(ctx)
+	if err != nil {
+		return api.Snapshot{}, err
+	}
+	for _, at := range stored {
+		content, err := readSnapshot(ctx, store, at)
+		if err != nil {
+			return api.Snapshot{}, fmt.Errorf("read %s: %w", lake.SnapshotPath(at), err)
+		}
+		about, err := restore(bytes.NewReader(content))
+		if _, unusable := errors.AsType[replica.UnusableSnapshot](err); !unusable {
+			return about, err
+		}
+		fmt.Fprintf(warnings, "skipping %s: %v\n", lake.SnapshotPath(at), err)
+	}
+	return api.Snapshot{}, loop.NotFound("--latest", "the lake has no usable snapshot: check --lake, or restore a FILE from hone cluster snapshot; hone serve --snapshot-every stores snapshots in the lake")
+}
+
+func readSnapshot(ctx context.Context, store *lake.Lake, at time.Time) ([]byte, error) {
+	r, err := store.OpenSnapshot(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	return io.ReadAll(r)
+}

@@ -1,0 +1,215 @@
+package servercmd
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/worker"
+	"hone/coordinator"
+	"hone/coordinator/leader"
+	"hone/coordinator/replica"
+	"hone/internal/usage"
+	"hone/lake"
+	"hone/loop"
+	"hone/program"
+	"hone/server"
+	"hone/server/ca"
+	"hone/server/sso"
+)
+
+// ServeCommand returns `hone serve`.
+func ServeCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "serve",
+		Usage: "run a server: coordinator, object store, gates, SQL and HTTP API",
+		Description: `The server is one process with one data directory; workers and training jobs connect over HTTP. It
+recovers from a crash at any point. --gate-cmd runs your own program as a gate, which campaigns
+select by name. The program speaks JSON lines; see docs/generators.md.
+
+For high availability, run three servers that share a lake; the cluster tolerates the loss of one.
+Start the first with --node, the others with --node and --join, and all with the same --gate-cmd.
+Each uses two ports: the --listen port and the next one. On separate hosts they need --listen
+0.0.0.0:7070, and --advertise HOST if other nodes cannot reach them by their hostname.
+
+Beyond loopback, or with --secure, the server creates a CA and an operator's token in --data, and from
+then on requires TLS and tokens. A node joins it with a one-time token in HONE_TOKEN or
+HONE_TOKEN_FILE; see docs/tls.md. Every server checks the Host and Origin headers: it accepts the
+names that it listens on, any IP address and --host NAME, and rejects cross-origin requests.
+
+The lake is a directory that all nodes can access, or an S3-compatible bucket. Configure S3 as for
+the AWS tools: AWS_ENDPOINT_URL (not needed for AWS itself), AWS_REGION, and either
+AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or the machine's role. The credentials
+must allow listing, reading, writing and deleting objects.
+
+Examples:
+   hone serve --data ./hone-data
+   hone serve --listen 0.0.0.0:7070
+   hone serve --node n1 --data ./n1 --lake ./lake
+   hone serve --node n2 --data ./n2 --lake ./lake --listen 127.0.0.1:7080 --join 127.0.0.1:7070
+   AWS_ENDPOINT_URL=http://minio:9000 hone serve --lake s3://bucket/prefix
+   hone serve --gate-cmd sharp="python3 gate.py"`,
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "data", Value: "./hone-data", Usage: "store all data in `DIR`"},
+			&cli.StringFlag{Name: "lake", Usage: "store samples and rows in `DIR` or s3://BUCKET/PREFIX, shared by all nodes of a cluster", DefaultText: "lake in --data"},
+			&cli.Int64Flag{Name: "lake-cache", Aliases: []string{"lake-copies"}, Value: lake.DefaultCopyLimit >> 30, Usage: "cache up to `GIB` of the bucket's objects in --data"},
+			&cli.StringFlag{Name: "audit-log", Usage: "on a secure server, append the audit log to `FILE`, as JSON lines", DefaultText: "audit.jsonl in --data"},
+			&cli.BoolFlag{Name: "no-direct-uploads", Usage: "make workers upload through the leader, even if they can reach the lake"},
+			&cli.Float64Flag{Name: "staging-limit", Value: leader.DefaultStagingLimit >> 30, Usage: "lease no units of a campaign while its staged and leased samples have `GIB` (backpressure)"},
+			&cli.DurationFlag{Name: "snapshot-every", Usage: "store a snapshot of the state in the lake every `TIME`, such as 1h, for hone cluster restore --latest", DefaultText: "never"},
+			&cli.IntFlag{Name: "snapshot-keep", Value: 24, Usage: "keep the newest `N` snapshots in the lake, and all objects that they reference"},
+			&cli.DurationFlag{Name: "gc-every", Usage: "garbage-collect the lake every `TIME`; 0 for never", DefaultText: "24h; never in a data directory from an earlier release"},
+			&cli.Float64Flag{Name: "memory", Usage: "use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)", DefaultText: "the machine's memory or cgroup limit, up to 4"},
+			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:7070", Usage: "serve HTTP on `HOST:PORT`", EnvVars: []string{"HONE_LISTEN"}},
+			&cli.StringFlag{Name: "flight", Usage: "also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", DefaultText: "disabled"},
+			&cli.BoolFlag{Name: "insecure-listen", Usage: "serve non-loopback addresses without TLS and tokens: any client that can connect has full access"},
+			&cli.StringSliceFlag{Name: "host", Usage: "also accept requests for the host `NAME`, as used by a proxy or a forwarded port; repeatable"},
+			&cli.StringSliceFlag{Name: "gate-cmd", Usage: "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"},
+			&cli.IntFlag{Name: "gate-slots", Value: 1, Usage: "run up to `N` processes of each gate program, regardless of the CPU count; campaigns share them by priority"},
+			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a gate program to check one sample or batch, such as 90s"},
+			worker.PassEnvFlag(),
+			worker.StartTimeoutFlag(),
+			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
+			worker.LogFormatFlag(),
+		}, append(tlsFlags(), peerFlags()...)...),
+		Action: func(c *cli.Context) error {
+			if c.NArg() > 0 {
+				return usage.Errorf("serve takes no arguments, got %q", c.Args().First())
+			}
+			if c.Duration("start-timeout") <= 0 || c.Duration("gate-timeout") <= 0 || c.Int("gate-slots") < 1 {
+				return usage.Errorf("--gate-slots, --start-timeout and --gate-timeout must be more than 0")
+			}
+			peers, err := peersOf(c)
+			if err != nil {
+				return err
+			}
+			if len(peers.Join) > 0 && c.String("lake") == "" {
+				return usage.Errorf("--join needs --lake: the nodes of a cluster share one, by the same directory or bucket on all of them")
+			}
+			secure, err := tlsOf(c)
+			if err != nil {
+				return err
+			}
+			if c.Int64("lake-cache") < 1 {
+				return usage.Errorf("--lake-cache must be at least 1")
+			}
+			staging := c.Float64("staging-limit")
+			if !(staging >= 0.001 && staging <= 1<<30) {
+				return usage.Errorf("--staging-limit is in GiB, from 0.001 to %d", 1<<30)
+			}
+			maintenance, err := maintenanceOf(c)
+			if err != nil {
+				return err
+			}
+			memory := int64(c.Float64("memory") * (1 << 30))
+			if c.IsSet("memory") && memory < server.MinMemory {
+				return usage.Errorf("--memory must be at least 1 GiB, not %v", c.Float64("memory"))
+			}
+			return server.Run(c.Context, server.Options{
+				Dir: c.String("data"), AuditLog: c.String("audit-log"), Lake: c.String("lake"), StagingLimit: int64(staging * (1 << 30)), NoDirectUploads: c.Bool("no-direct-uploads"), LakeCopies: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
+				Maintenance: maintenance, DefaultCollection: !c.IsSet("gc-every"),
+				Logger: worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
+					Processes: c.Int("gate-slots"), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
+				},
+				TLS: secure, PassEnv: c.StringSlice("pass-env"),
+				Ready: func(url string) {
+					fmt.Fprintf(c.App.ErrWriter, "hone serves %s, data in %s\n", url, c.String("data"))
+					if strings.HasPrefix(url, "https:") {
+						fmt.Fprintf(c.App.ErrWriter, "web UI: %s/ (hone open signs you in)\n", url)
+					} else {
+						fmt.Fprintf(c.App.ErrWriter, "web UI: %s/\n", url)
+					}
+					path := server.OperatorTokenPath(c.String("data"))
+					if _, err := os.Stat(path); err == nil {
+						fmt.Fprintf(c.App.ErrWriter, "the operator's token is in %s\n", path)
+					}
+				},
+			})
+		},
+	}
+}
+
+func maintenanceOf(c *cli.Context) (coordinator.Maintenance, error) {
+	m := coordinator.Maintenance{SnapshotEvery: c.Duration("snapshot-every"), SnapshotsKept: c.Int("snapshot-keep"), CollectEvery: c.Duration("gc-every")}
+	for _, flag := range []string{"snapshot-every", "gc-every"} {
+		if every := c.Duration(flag); every != 0 && every < time.Second {
+			return m, usage.Errorf("--%s must be at least 1s, or 0 for never, not %v", flag, every)
+		}
+	}
+	if m.SnapshotsKept < 1 {
+		return m, usage.Errorf("--snapshot-keep must be at least 1, not %d", m.SnapshotsKept)
+	}
+	if c.IsSet("snapshot-keep") && m.SnapshotEvery == 0 {
+		return m, usage.Errorf("--snapshot-keep needs --snapshot-every, such as 1h")
+	}
+	return m, nil
+}
+
+func tlsFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.BoolFlag{Name: "secure", Usage: "require TLS and tokens on loopback too, as on other addresses"},
+		&cli.StringFlag{Name: "ca", Usage: "use the CA in `FILE`, from hone cluster ca --create or another node's ca.key; --join then needs no token", DefaultText: "ca.key in --data"},
+		&cli.StringFlag{Name: "tls-cert", Usage: "present the certificate chain in this PEM `FILE` to browsers and drivers that ask for one of its hosts; reloaded when it changes"},
+		&cli.StringFlag{Name: "tls-key", Usage: "the private key of --tls-cert, as a PEM `FILE`"},
+		&cli.StringFlag{Name: "sso", Usage: "let people sign in through the OpenID Connect provider that this YAML `FILE` describes; see docs/security.md"},
+		&cli.BoolFlag{Name: "log-only", Usage: "migrate to --secure: accept clients without TLS or a token, and only log what would be refused"},
+		&cli.BoolFlag{Name: "allow-http", Usage: "require tokens, but also accept clients without TLS, such as a proxy that terminates it"},
+	}
+}
+
+// tlsOf reads the flags, and the token of a joining node.
+func tlsOf(c *cli.Context) (o server.TLSOptions, err error) {
+	o = server.TLSOptions{Secure: c.Bool("secure"), CA: c.String("ca"), Certificate: c.String("tls-cert"), Key: c.String("tls-key"),
+		AllowHTTP: c.Bool("allow-http"), Migrating: c.Bool("log-only")}
+	if (o.Certificate == "") != (o.Key == "") {
+		return o, usage.Errorf("--tls-cert and --tls-key go together")
+	}
+	if c.IsSet("sso") {
+		if o.SSO, err = sso.Load(c.String("sso")); err != nil {
+			return o, usage.Errorf("--sso %s: %v", c.String("sso"), err)
+		}
+	}
+	if _, missing := os.Stat(ca.Path(c.String("data"))); missing != nil && o.CA == "" && c.IsSet("join") { // later, the token may be gone
+		o.JoinToken, err = api.EnvToken()
+	}
+	return o, err
+}
+
+func peerFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "node", Value: "n1", Usage: "the node's `NAME` in its cluster; must not change across restarts"},
+		&cli.StringSliceFlag{Name: "join", Usage: "join the cluster of the node at `HOST:PORT` (its HTTP address), repeatable"},
+		&cli.StringFlag{Name: "peer-listen", Usage: "listen for other nodes on `HOST:PORT`", DefaultText: "with --node or --join: the port after --listen's"},
+		&cli.StringFlag{Name: "advertise", Usage: "the `HOST` that clients and nodes use to reach this node", DefaultText: "the host of --listen"},
+		&cli.StringFlag{Name: "peer-ca", Usage: "accept nodes with a certificate signed by the CA in this PEM `FILE`; reloaded when it changes"},
+		&cli.StringFlag{Name: "peer-cert", Usage: "present the certificate in this PEM `FILE` to other nodes"},
+		&cli.StringFlag{Name: "peer-key", Usage: "the private key of --peer-cert, as a PEM `FILE`"},
+		&cli.DurationFlag{Name: "dead-after", Value: 24 * time.Hour, Usage: "remove a node that has been unreachable for `TIME`, provided three remain; 0 disables this"},
+	}
+}
+
+// peersOf reads the flags.
+func peersOf(c *cli.Context) (server.PeerOptions, error) {
+	o := server.PeerOptions{Node: c.String("node"), Join: c.StringSlice("join"), Listen: c.String("peer-listen"),
+		Advertise: c.String("advertise"), DeadAfter: c.Duration("dead-after")}
+	o.Clustered = c.IsSet("node") || len(o.Join) > 0 || o.Listen != ""
+	if !loop.ValidName(o.Node) {
+		return o, usage.Errorf("--node: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'", o.Node)
+	}
+	if o.DeadAfter < 0 {
+		return o, usage.Errorf("--dead-after must be 0 or more, not %v", o.DeadAfter)
+	}
+	authority, certificate, key := c.String("peer-ca"), c.String("peer-cert"), c.String("peer-key")
+	if authority != "" || certificate != "" || key != "" {
+		if authority == "" || certificate == "" || key == "" {
+			return o, usage.Errorf("--peer-ca, --peer-cert and --peer-key go together: nodes authenticate each other with certificates from one CA")
+		}
+		o.Clustered = true
+		o.Certificates = &replica.Certificates{Authority: authority, Certificate: certificate, Key: key}
+	}
+	return o, nil
+}

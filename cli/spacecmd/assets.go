@@ -1,0 +1,71 @@
+package spacecmd
+
+import (
+	"context"
+	"io"
+	"math"
+	"path/filepath"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/gpuworker/assetcache"
+	"hone/loop"
+	"hone/program"
+	"hone/spec"
+)
+
+// spaceWithAssets parses the document of a space for a trial of a generator. If the space draws assets, it runs their
+// queries on the server, without storing anything there, and returns a source that downloads assets into dir.
+func spaceWithAssets(c *cli.Context, path string, text []byte, dir string) (*loop.Space, program.AssetSource, error) {
+	space, err := spec.ParseSpace(text)
+	if err != nil {
+		return nil, nil, cmdutil.InFile(path, err)
+	}
+	if !space.DrawsAssets() {
+		return &space, nil, nil
+	}
+	client := cmdutil.NewClient(c)
+	status, err := client.Status(c.Context)
+	if err != nil {
+		return nil, nil, &loop.Error{Field: path, Problem: "the space draws assets, which are on a server: " + err.Error()}
+	}
+	frozen, err := spec.FreezeAssets(text, func(query string) ([]byte, error) {
+		rows, err := client.SQLRows(c.Context, query, status.Sequence, api.NDJSON)
+		if err != nil {
+			return nil, err
+		}
+		defer rows.Close()
+		return io.ReadAll(rows)
+	})
+	if err != nil {
+		return nil, nil, cmdutil.InFile(path, err)
+	}
+	files, err := assetcache.Open(filepath.Join(dir, "assets"), math.MaxInt64, client.AssetContent)
+	if err != nil {
+		return nil, nil, err
+	}
+	return &frozen.Space, &trialAssets{&frozen.Space, assetcache.ParseList(frozen.List), files}, nil
+}
+
+// trialAssets downloads the assets of a trial.
+type trialAssets struct {
+	space *loop.Space
+	list  assetcache.List
+	files *assetcache.Cache
+}
+
+// Assets implements [program.AssetSource].
+func (t *trialAssets) Assets(ctx context.Context, scenario loop.Scenario) (map[string]loop.LocalAsset, error) {
+	drawn, err := t.list.Drawn(t.space, scenario, 0)
+	if err != nil {
+		return nil, err
+	}
+	local, release, err := t.files.Acquire(ctx, [][]loop.ListedAsset{drawn})
+	if err != nil {
+		return nil, err
+	}
+	release() // only a full disk evicts them
+	return local[0], nil
+}

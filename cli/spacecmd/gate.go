@@ -1,0 +1,143 @@
+package spacecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/examples/shapes"
+	"hone/gate"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/program"
+)
+
+// GateCommand returns `hone gate`, with work as its last subcommand.
+func GateCommand(work *cli.Command) *cli.Command {
+	return &cli.Command{
+		Name:        "gate",
+		Usage:       "list, test and run gates (quality checks on samples)",
+		Subcommands: []*cli.Command{gateListCommand(), gateTestCommand(), gateCheckCommand(), work},
+	}
+}
+
+func gateCheckCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "check",
+		Usage:     "check that a gate program follows the protocol",
+		ArgsUsage: "CMD ...",
+		Description: `Runs the program on a few samples and reports whether it follows the protocol (see
+docs/generators.md; hone schema gate prints the message schema). The samples are images from the
+built-in generator, or come from --generator-cmd. Exits with 1 if a check fails. hone gate test
+shows what a gate does to your samples.
+
+Flags after CMD are parsed by hone, unless CMD is a single quoted argument or follows --.
+
+Examples:
+   hone gate check "python3 gate.py"
+   hone gate check --space space.yaml --generator-cmd "python3 generator.py" "python3 gate.py"`,
+		Flags: append(checkFlags(),
+			&cli.StringFlag{Name: "builtin", Usage: "check the built-in gate `NAME` (deprecated: use hone gate test)"},
+			&cli.StringFlag{Name: "generator-cmd", Usage: "use samples from the generator `\"CMD ...\"`"}),
+		Action: func(c *cli.Context) error {
+			space, o, err := checkOptions(c, !c.IsSet("generator-cmd"))
+			if err != nil {
+				return err
+			}
+			defer os.RemoveAll(o.Dir)
+			if !c.IsSet("builtin") {
+				if o.Command, err = commandLine(c); err != nil {
+					return err
+				}
+			} else if c.NArg() > 0 {
+				return usage.Errorf("--builtin takes no CMD, got %q", c.Args().First())
+			} else {
+				fmt.Fprintln(c.App.ErrWriter, "--builtin is deprecated: use hone gate test --gates NAME --generator-cmd CMD")
+			}
+			samples, err := testSamples(c, o, space)
+			if err != nil {
+				return err
+			}
+			var findings []program.Finding
+			if c.IsSet("builtin") {
+				findings, err = checkBuiltInGate(c.Context, c.String("builtin"), samples)
+			} else {
+				findings, err = program.CheckGate(c.Context, o, samples)
+			}
+			if err != nil {
+				return err
+			}
+			return showFindings(c, findings)
+		},
+	}
+}
+
+func builtInGates() string {
+	return strings.Join(lists.Map(gate.BuiltIn(), gate.Gate.Name), ", ")
+}
+
+// checkBuiltInGate reports the files that a built-in gate requires and its verdicts on the samples.
+func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSample) ([]program.Finding, error) {
+	g, ok := lists.First(gate.BuiltIn(), func(g gate.Gate) bool { return g.Name() == name })
+	if !ok {
+		return nil, usage.Errorf("there is no built-in gate %q; there are %s", name, builtInGates())
+	}
+	needs := "no particular file"
+	if g, ok := g.(interface{ Members() []string }); ok {
+		needs = strings.Join(g.Members(), ", ")
+	}
+	if len(samples) > 0 { // apply the default parameters
+		stage := gate.New(gate.Options{Gates: []gate.Gate{g}})
+		loaded, err := stage.Load(ctx, samples[0].Space, []string{name}, nil)
+		stage.Close()
+		if err != nil {
+			return nil, err
+		}
+		g = loaded.Gates[0]
+	}
+	accepted, problem, began := 0, "", time.Now()
+	for _, s := range samples {
+		ok, reason, _, err := g.Judge(ctx, &gate.Sample{Space: s.Space, Name: loop.Name{Index: s.Index}, Scenario: s.Scenario, Members: s.Members})
+		switch {
+		case err != nil:
+			return nil, err
+		case ok:
+			accepted++
+		case problem == "":
+			problem = reason
+		}
+	}
+	f := program.Finding{Check: "accepts valid samples", OK: accepted > 0, Expected: "that some samples pass", Got: fmt.Sprintf("%d of %d samples accepted", accepted, len(samples))}
+	if !f.OK {
+		f.Got += "; the first for: " + problem
+		f.Remedy = fmt.Sprintf("have the generator produce %s for every sample, or leave %s out of the campaign's gates", needs, name)
+	}
+	rate := float64(len(samples)) / time.Since(began).Seconds()
+	return []program.Finding{{Check: "demands", OK: true, Expected: "for information", Got: needs + " in every sample"}, f,
+		{Check: "speed", OK: true, Expected: "for information", Got: fmt.Sprintf("%.0f samples/s", rate)}}, nil
+}
+
+// testSamples generates samples for checking a gate.
+func testSamples(c *cli.Context, o program.Options, space *loop.Space) (samples []program.TestSample, err error) {
+	var maker program.Maker = builtIn{shapes.Generator{}}
+	if c.IsSet("generator-cmd") {
+		o.Command = c.String("generator-cmd")
+		g, err := program.OpenGenerator(c.Context, o)
+		if err != nil {
+			return nil, err
+		}
+		defer func() { err = errors.Join(err, g.Close()) }()
+		maker = g
+	}
+	samples, err = program.Specimens(c.Context, maker, space)
+	if err != nil && c.IsSet("space") && !c.IsSet("generator-cmd") {
+		err = fmt.Errorf("%w; --generator-cmd CMD names a generator for this space", err)
+	}
+	return samples, err
+}

@@ -1,0 +1,75 @@
+package spacecmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+func gateListCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "list",
+		Usage: "list the gates, the files that each requires in a sample, their parameters, and the gate machines",
+		Description: "A campaign selects gates by name in its gates key. A campaign is rejected if its generator declares\n" +
+			"that its samples lack a file that one of its gates requires. If there are gate machines (hone gate work),\n" +
+			"the list also shows who serves each gate, and the machines.\n\n" +
+			"Examples:\n   hone gate list\n   hone gate list --machines --output json",
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "machines", Usage: "show only the gate machines and the slots that are wanted"}},
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			list, err := cmdutil.NewClient(c).GateList(c.Context)
+			if err != nil {
+				return err
+			}
+			if c.Bool("machines") {
+				return cmdutil.Show(c, list.Pool, func(w io.Writer) { writeGatePool(w, &list.Pool) })
+			}
+			return cmdutil.Show(c, cmdutil.OrEmpty(list.Gates), func(w io.Writer) { writeGates(w, &list) })
+		}),
+	}
+}
+
+func writeGates(w io.Writer, list *api.GateList) {
+	// An older server reports no gate as its own.
+	pooled := len(list.Pool.Machines) > 0 || list.Pool.Machines != nil && slices.ContainsFunc(list.Gates, func(g api.Gate) bool { return !g.Server })
+	cmdutil.WriteList(w, []string{"GATE", "NEEDS", "PARAMETERS", "SERVED BY"}, list.Gates, func(g api.Gate) []string {
+		parameters, by := lists.Map(g.Parameters, func(p loop.GateParameter) string { return p.Name }), ""
+		if pooled {
+			by = servedBy(&g)
+		}
+		return []string{g.Name, strings.Join(g.Members, ", "), strings.Join(parameters, ", "), by}
+	}, "SERVED BY")
+	if pooled {
+		fmt.Fprintln(w)
+		writeGatePool(w, &list.Pool)
+	}
+}
+
+func servedBy(g *api.Gate) string {
+	var by []string
+	if g.Machines > 0 {
+		by = append(by, cmdutil.Counted(g.Machines, "machine"))
+	}
+	if g.Server {
+		by = append(by, "server")
+	}
+	return cmp.Or(strings.Join(by, ", "), "none")
+}
+
+func writeGatePool(w io.Writer, pool *api.GatePool) {
+	if len(pool.Machines) > 0 {
+		cmdutil.WriteList(w, []string{"MACHINE", "STATE", "SLOTS", "BUSY", "JUDGED", "REJECTED", "WHY"}, pool.Machines, func(m api.GateMachine) []string {
+			return []string{m.Name, cmp.Or(m.Standing, "active"), cmdutil.Digits(m.Slots), cmdutil.Digits(m.Busy), cmdutil.Digits(m.Judged), cmdutil.Digits(m.Rejected), m.Why}
+		})
+		fmt.Fprintln(w)
+	}
+	fmt.Fprintf(w, "Gate slots: %d active, %d wanted. Samples at the gates: %d.\n", pool.Slots, pool.Wanted, pool.Queued)
+}

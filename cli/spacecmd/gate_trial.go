@@ -1,0 +1,179 @@
+package spacecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/gatetrial"
+	"hone/cli/worker"
+	"hone/gate"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/program"
+	"hone/server"
+	"hone/spec"
+)
+
+func gateTestCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "test",
+		Usage:     "show the scores, thresholds and verdicts of gates on existing samples, without a campaign",
+		ArgsUsage: "DATASET|PATH",
+		Description: `Runs gates on this machine, and stores nothing. The samples are a dataset version, a folder or table as
+for hone import, or a few from --generator-cmd. Every gate judges every sample. Thresholds are those
+that a campaign with the same gates would start with; references are datasets on the server.
+
+--threshold and --minimum show what another threshold would change. The other checks of a calibrated
+gate still apply. For a gate program, the threshold replaces the program's verdict.
+
+Exits with 1 if a gate rejects every sample.
+
+Examples:
+   hone gate test loop@3 --gates 'format,{artifacts: {reference: real}}' --threshold artifacts.noise=2.5
+   hone gate test ./renders --gate-cmd sharp="python3 sharp.py" --minimum sharp.sharpness=0.1
+   hone gate test --gates format,blank --space space.yaml --generator-cmd "python3 generator.py"`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "gates", Usage: "the `GATES` to run, " + cmdutil.GatesUsage, DefaultText: "those of --gate-cmd"},
+			&cli.StringSliceFlag{Name: "gate-cmd", Usage: "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"},
+			cmdutil.FalseRejectionsFlag("0.001"),
+			&cli.StringSliceFlag{Name: "threshold", Usage: "show the effect of rejecting scores above X: `GATE.SCORE=X`, repeatable"},
+			&cli.StringSliceFlag{Name: "minimum", Usage: "show the effect of rejecting scores below X: `GATE.SCORE=X`, repeatable"},
+			&cli.StringFlag{Name: "space", Usage: "the `SPACE` of a folder's or generator's samples: a file, or a name on the server"},
+			&cli.StringFlag{Name: "generator-cmd", Usage: "use samples from the generator `\"CMD ...\"`"},
+			&cli.Int64Flag{Name: "limit", Value: 10_000, Usage: "judge a random subset of about `N` samples; 0 for all"},
+			&cli.StringFlag{Name: "scores", Usage: "write each sample's scores and reasons to the CSV `FILE`"},
+			worker.StartTimeoutFlag(), worker.PassEnvFlag(),
+			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a program's response, such as 90s"},
+			&cli.BoolFlag{Name: "verbose", Usage: "show what programs write to standard error"},
+		},
+		Action: testGates,
+	}
+}
+
+func testGates(c *cli.Context) (err error) {
+	names, setups, rules, err := trialFlags(c)
+	if err != nil {
+		return err
+	}
+	o := program.Options{Name: "test", Logger: worker.Logger(c), Credentials: worker.Credentials(c), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout")}
+	if o.Dir, err = os.MkdirTemp("", "hone-gate-test-"); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(o.Dir)) }()
+	source, err := openTrialSource(c, o)
+	if err != nil {
+		return err
+	}
+	defer source.close()
+	gates, stop, err := server.OpenGates(c.Context, c.StringSlice("gate-cmd"), o)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stop()) }()
+	stage := gate.New(gate.Options{Gates: gates, References: gate.ServerReferences{Client: cmdutil.NewClient(c)}})
+	defer stage.Close()
+	loaded, err := loadGates(c, stage, source, names, setups)
+	if err != nil {
+		return err
+	}
+	bar := cmdutil.NewLazyProgressBar(c.App.ErrWriter, "samples judged", source.expected)
+	trial, err := gatetrial.Run(c.Context, loaded.Gates, source.examples, runtime.GOMAXPROCS(0), bar.Set)
+	bar.Close()
+	if err != nil {
+		return err
+	}
+	if path := c.String("scores"); path != "" {
+		if err := writeScores(path, trial); err != nil {
+			return err
+		}
+	}
+	report, err := trial.Report(rules)
+	if err != nil {
+		return usage.Errorf("%v", err)
+	}
+	if report.Samples == 0 {
+		return errors.New("there are no samples to judge")
+	}
+	if err := cmdutil.Show(c, report, func(w io.Writer) { report.Write(w) }); err != nil {
+		return err
+	}
+	for _, g := range report.Gates {
+		if g.Rejected == report.Samples {
+			return fmt.Errorf("gate %s rejects every sample", g.Gate)
+		}
+	}
+	return nil
+}
+
+// trialFlags parses the flags that need no I/O.
+func trialFlags(c *cli.Context) (names []string, setups loop.GateSetups, rules []gatetrial.Rule, err error) {
+	if names, setups, err = spec.ParseGates(c.String("gates")); err != nil {
+		return nil, nil, nil, usage.Errorf("--%v", err)
+	}
+	for _, value := range c.StringSlice("gate-cmd") {
+		name, _, err := usage.NamedCommand("gate-cmd", value)
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		if !c.IsSet("gates") {
+			names = append(names, name)
+		}
+	}
+	for _, flag := range []string{"threshold", "minimum"} {
+		for _, text := range c.StringSlice(flag) {
+			rule, err := gatetrial.ParseRule(text, flag == "minimum")
+			if err != nil {
+				return nil, nil, nil, usage.Errorf("--%s: %v", flag, err)
+			}
+			rules = append(rules, rule)
+		}
+	}
+	switch {
+	case len(names) == 0:
+		err = usage.Errorf("%s needs --gates or --gate-cmd (see %[1]s --help)", c.Command.HelpName)
+	case c.Int64("limit") < 0 || c.Duration("start-timeout") <= 0 || c.Duration("gate-timeout") <= 0:
+		err = usage.Errorf("--limit must not be negative, and --start-timeout and --gate-timeout must be more than 0s")
+	}
+	return names, setups, rules, err
+}
+
+// loadGates validates the parameters as the server does, and loads the references.
+func loadGates(c *cli.Context, stage *gate.Stage, source *trialSource, names []string, setups loop.GateSetups) (loaded *gate.Loaded, err error) {
+	if err = stage.CheckGates(names); err != nil {
+		refused, _ := errors.AsType[*loop.Error](err)
+		return nil, usage.Errorf("--gates: %s (the built-in gates are %s; --gate-cmd adds a program)", refused.Problem, builtInGates())
+	}
+	setups, err = stage.Pin(c.Context, source.space, names, setups, func(name string, version int) (loop.Reference, error) {
+		r, err := findDataset(c, name, version)
+		if err == nil && r == source.dataset {
+			fmt.Fprintf(c.App.ErrWriter, "Warning: %s is also a reference, so fewer of its samples are rejected than of new ones.\n", r)
+		}
+		return r, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	gating := &loop.Gating{Setups: setups, FalseRejections: cmp.Or(c.Float64("false-rejections"), loop.DefaultFalseRejections)}
+	err = cmdutil.WithElapsed(c, "loading the gates", func(ctx context.Context) error {
+		loaded, err = stage.Load(ctx, source.space, names, gating)
+		return err
+	})
+	return loaded, err
+}
+
+func writeScores(path string, trial *gatetrial.Trial) error {
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(trial.WriteCSV(f), f.Close())
+}

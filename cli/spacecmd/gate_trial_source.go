@@ -1,0 +1,190 @@
+package spacecmd
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"iter"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/datacmd"
+	"hone/cli/gatetrial"
+	"hone/cli/importing"
+	"hone/gate"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/program"
+	"hone/spec"
+)
+
+// trialSource is the samples of `hone gate test`.
+type trialSource struct {
+	space    *loop.Space
+	examples iter.Seq2[gatetrial.Example, error]
+	expected int64
+	// dataset is zero unless the samples are a dataset version.
+	dataset loop.Reference
+	close   func()
+}
+
+func openTrialSource(c *cli.Context, o program.Options) (*trialSource, error) {
+	if c.IsSet("generator-cmd") {
+		if c.NArg() > 0 {
+			return nil, usage.Errorf("give either %q or --generator-cmd", c.Args().First())
+		}
+		return generatedSource(c, o)
+	}
+	args, err := cmdutil.Arguments(c, "DATASET|PATH")
+	if err != nil {
+		return nil, err
+	}
+	name, version, notDataset := gate.SplitDataset(args[0])
+	if _, err := os.Stat(args[0]); err == nil || notDataset != nil {
+		return folderSource(c, args[0])
+	}
+	if c.IsSet("space") {
+		return nil, usage.Errorf("--space is for a folder or a generator, and there is no folder %s", args[0])
+	}
+	return datasetSource(c, name, version)
+}
+
+// trialSpace returns the space that --space names, or otherwise.
+func trialSpace(c *cli.Context, otherwise *loop.Space) (*loop.Space, error) {
+	path := c.String("space")
+	if path == "" {
+		return otherwise, nil
+	}
+	if name, version, notName := gate.SplitDataset(path); notName == nil && !strings.HasSuffix(path, ".yaml") && !strings.HasSuffix(path, ".json") {
+		if info, err := os.Stat(path); err != nil || info.IsDir() {
+			return cmdutil.ShownSpace(c, cmdutil.NewClient(c), name, version)
+		}
+	}
+	space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
+	if err != nil {
+		return nil, err
+	}
+	return &space, nil
+}
+
+// subset returns a test that passes about --limit of total hashes, and the expected number.
+func subset(c *cli.Context, total int64) (keep func(hash loop.Digest) bool, expected int64) {
+	limit := c.Int64("limit")
+	if limit == 0 || limit >= total {
+		return func(loop.Digest) bool { return true }, total
+	}
+	fmt.Fprintf(c.App.ErrWriter, "Judging about %s of %s samples; --limit 0 judges all.\n", humanize.Thousands(limit), humanize.Thousands(total))
+	// Calibration splits references by the first 8 bytes.
+	return func(hash loop.Digest) bool { return binary.BigEndian.Uint64(hash[8:])%uint64(total) < uint64(limit) }, limit
+}
+
+func findDataset(c *cli.Context, name string, version int) (loop.Reference, error) {
+	d, err := cmdutil.NewClient(c).Dataset(c.Context, name, version)
+	if errors.Is(err, loop.ErrNotFound) {
+		missing := strings.TrimSuffix(fmt.Sprintf("%s@%d", name, version), "@0")
+		return loop.Reference{}, &loop.Error{Problem: "there is no dataset " + missing, Remedy: "hone dataset list shows them"}
+	}
+	if d.Retired {
+		fmt.Fprintf(c.App.ErrWriter, "Warning: %s@%d is retired.\n", d.Name, d.Version)
+	}
+	return loop.Reference{Dataset: d.Name, Version: d.Version, Manifest: d.Manifest, Samples: uint64(d.Samples), Protected: d.Protected}, err
+}
+
+func datasetSource(c *cli.Context, name string, version int) (*trialSource, error) {
+	r, err := findDataset(c, name, version)
+	if err != nil {
+		return nil, err
+	}
+	client := cmdutil.NewClient(c)
+	header, rows, err := client.Rows(c.Context, r.Dataset, r.Version, int64(r.Samples))
+	if err != nil {
+		return nil, err
+	}
+	for range rows { // there are none; this closes the connection
+	}
+	s := &trialSource{dataset: r, close: func() {}}
+	if name, version, err = gate.SplitDataset(header.Space); err == nil {
+		s.space, err = cmdutil.ShownSpace(c, client, name, version)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var keep func(loop.Digest) bool
+	keep, s.expected = subset(c, int64(r.Samples))
+	s.examples = func(yield func(gatetrial.Example, error) bool) {
+		for sample, err := range (gate.ServerReferences{Client: client}).Samples(c.Context, r, s.space, keep) {
+			example := gatetrial.Example{Sample: sample}
+			if err == nil {
+				example.Name = sample.Digest.String()
+			}
+			if !yield(example, err) {
+				return
+			}
+		}
+	}
+	return s, nil
+}
+
+func folderSource(c *cli.Context, path string) (*trialSource, error) {
+	space, err := trialSpace(c, &loop.Space{Name: "unnamed"})
+	if err != nil {
+		return nil, err
+	}
+	source, err := importing.Open(c.Context, path, space, importing.Options{As: map[string]string{"png": "image.png"}, Read: datacmd.ExampleTable(c, space)})
+	if err != nil {
+		return nil, err
+	}
+	total, err := source.Count()
+	if err != nil {
+		source.Close()
+		return nil, err
+	}
+	keep, expected := subset(c, total)
+	return &trialSource{space: space, expected: expected, close: source.Close, examples: func(yield func(gatetrial.Example, error) bool) {
+		index := uint64(0)
+		for x, err := range source.Examples(space, func(name string) bool { return keep(sha256.Sum256([]byte(name))) }) {
+			sample := &gate.Sample{Space: space, Name: loop.Name{Index: index}, Scenario: x.Scenario, Members: x.Members}
+			if index++; err == nil {
+				slices.SortFunc(sample.Members, func(a, b loop.Member) int { return strings.Compare(a.Ext, b.Ext) })
+				sample.Digest, err = loop.SampleDigest(sample.Members)
+			}
+			if !yield(gatetrial.Example{Name: x.Name, Sample: sample}, err) {
+				return
+			}
+		}
+	}}, nil
+}
+
+func generatedSource(c *cli.Context, o program.Options) (*trialSource, error) {
+	space, err := trialSpace(c, program.CheckSpace())
+	if err != nil {
+		return nil, err
+	}
+	if path := c.String("space"); space.DrawsAssets() {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return nil, usage.Errorf("a space that draws assets must be a file here: hone space show %s > space.yaml", path)
+		}
+		if space, o.Assets, err = spaceWithAssets(c, path, text, o.Dir); err != nil {
+			return nil, err
+		}
+	}
+	samples, err := testSamples(c, o, space)
+	if err != nil {
+		return nil, err
+	}
+	return &trialSource{space: space, expected: int64(len(samples)), close: func() {}, examples: func(yield func(gatetrial.Example, error) bool) {
+		for _, s := range samples {
+			sample := &gate.Sample{Space: space, Name: loop.Name{Index: s.Index}, Scenario: s.Scenario, Members: s.Members}
+			if !yield(gatetrial.Example{Name: fmt.Sprint("sample ", s.Index), Sample: sample}, nil) {
+				return
+			}
+		}
+	}}, nil
+}

@@ -1,0 +1,202 @@
+package spacecmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/worker"
+	"hone/examples/shapes"
+	"hone/gpuworker"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/program"
+)
+
+// GeneratorCommand returns `hone generator`.
+func GeneratorCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "generator",
+		Usage: "test generators (programs that produce samples)",
+		Subcommands: []*cli.Command{{
+			Name:      "check",
+			Usage:     "test that a generator follows the protocol",
+			ArgsUsage: "CMD ...",
+			Description: `Runs the program, requests a few units, and reports whether it follows the protocol (see
+docs/generators.md; hone schema generator prints the message schema). Each failed check shows the
+expected result, the actual result and a fix. Also reports the program's startup time and memory
+use. Stores nothing and needs no server. Exits with 1 if a check fails.
+
+Flags after CMD are parsed by hone, unless CMD is a single quoted argument or follows --.
+
+Examples:
+   hone generator check --space space.yaml "python3 generator.py --size 64"
+   hone generator check --builtin shapes`,
+			Flags: append(checkFlags(),
+				&cli.StringFlag{Name: "builtin", Usage: "check the built-in generator `NAME`: " + shapes.GeneratorName}),
+			Action: func(c *cli.Context) error {
+				space, o, err := checkOptions(c, c.IsSet("builtin"))
+				if err != nil {
+					return err
+				}
+				defer os.RemoveAll(o.Dir)
+				var findings []program.Finding
+				if c.IsSet("builtin") {
+					if findings, err = checkBuiltIn(c, space); err != nil {
+						return err
+					}
+				} else {
+					if o.Command, err = commandLine(c); err != nil {
+						return err
+					}
+					if o.Room, err = worker.RoomToTry(c.Context); err != nil {
+						fmt.Fprintf(c.App.ErrWriter, "Not all memory can be measured: %v\n", err)
+					}
+					if findings, err = program.CheckGenerator(c.Context, o, space); err != nil {
+						return err
+					}
+				}
+				return showFindings(c, findings)
+			},
+		}},
+	}
+}
+
+func checkFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "space", Usage: "draw scenarios from the space in `FILE`", DefaultText: "a small built-in space"},
+		worker.StartTimeoutFlag(), worker.PassEnvFlag(),
+		&cli.DurationFlag{Name: "unit-timeout", Value: time.Minute, Usage: "the `TIME` limit for a unit of 8 samples or for one verdict, such as 90s"},
+		&cli.BoolFlag{Name: "verbose", Usage: "show what the program writes to standard error"},
+	}
+}
+
+// checkOptions returns the space for a check and the options for running the program. Without --space it uses the
+// built-in generator's space if shaped is set, and a small test space otherwise. The caller must remove the
+// options' Dir.
+func checkOptions(c *cli.Context, shaped bool) (*loop.Space, program.Options, error) {
+	o := program.Options{Name: "check", Logger: worker.Logger(c), Credentials: worker.Credentials(c), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("unit-timeout")}
+	if o.StartTimeout <= 0 || o.UnitTimeout <= 0 {
+		return nil, o, usage.Errorf("--start-timeout and --unit-timeout must be more than 0s")
+	}
+	space := program.CheckSpace()
+	var text []byte
+	var err error
+	path := c.String("space")
+	if path != "" {
+		if text, err = cmdutil.ReadDocument(c, path); err != nil {
+			return nil, o, err
+		}
+	} else if shaped {
+		text, path = shapes.SpaceDocument, shapes.GeneratorName
+	}
+	if o.Dir, err = os.MkdirTemp("", "hone-check-"); err == nil && text != nil {
+		if space, o.Assets, err = spaceWithAssets(c, path, text, o.Dir); err != nil {
+			_ = os.RemoveAll(o.Dir)
+		}
+	}
+	return space, o, err
+}
+
+// commandLine turns the arguments into a shell command. A single argument is used verbatim; several are quoted and
+// joined.
+func commandLine(c *cli.Context) (string, error) {
+	words := c.Args().Slice()
+	if len(words) == 0 {
+		return "", usage.Errorf("%s needs CMD, a command to run (see %s --help)", c.Command.HelpName, c.Command.HelpName)
+	}
+	if len(words) == 1 {
+		return words[0], cmdutil.RejectNamePrefix("what "+c.Command.HelpName+" takes", words[0])
+	}
+	quoted := make([]string, len(words))
+	for i, w := range words {
+		quoted[i] = w
+		if w == "" || strings.ContainsFunc(w, func(r rune) bool {
+			return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+./:=,@%", r)
+		}) {
+			quoted[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(quoted, " "), nil
+}
+
+func checkBuiltIn(c *cli.Context, space *loop.Space) ([]program.Finding, error) {
+	if c.NArg() > 0 {
+		return nil, usage.Errorf("--builtin takes no CMD, got %q", c.Args().First())
+	}
+	if name := c.String("builtin"); name != shapes.GeneratorName {
+		return nil, usage.Errorf("there is no built-in generator %q; there is %s", name, shapes.GeneratorName)
+	}
+	return program.CheckMaker(c.Context, builtIn{shapes.Generator{}}, space)
+}
+
+// builtIn adapts a Go generator to [program.Maker].
+type builtIn struct{ gpuworker.Generator }
+
+func (b builtIn) Make(ctx context.Context, u program.Unit, emit func(index uint64, members []loop.Member) error) error {
+	at, err := loop.ParseUnit(u.ID)
+	if err != nil {
+		return err
+	}
+	work := gpuworker.Work{Unit: at, Space: u.Space, Seed: u.CampaignSeed}
+	for _, s := range u.Samples {
+		name := at.Name(int(s.Index - at.First))
+		work.Samples = append(work.Samples, gpuworker.Sample{Name: name, Scenario: s.Scenario, Seed: s.Seed})
+	}
+	return b.Generator.Make(ctx, work, emit)
+}
+
+// showFindings prints the findings and returns an error if any check failed.
+func showFindings(c *cli.Context, findings []program.Finding) error {
+	if err := cmdutil.Show(c, findings, func(w io.Writer) { writeFindings(w, findings) }); err != nil {
+		return err
+	}
+	if failed := lists.Count(findings, func(f program.Finding) bool { return !f.OK }); failed > 0 {
+		return fmt.Errorf("%d of %d checks failed", failed, len(findings))
+	}
+	return nil
+}
+
+// writeFindings prints one line per check, with details and a remedy below failures and warnings.
+func writeFindings(w io.Writer, findings []program.Finding) {
+	width := 0
+	for _, f := range findings {
+		width = max(width, len(f.Check))
+	}
+	for _, f := range findings {
+		mark := "ok   "
+		switch {
+		case !f.OK:
+			mark = "FAIL "
+		case f.Warning:
+			mark = "warn "
+		}
+		got := strings.Split(f.Got, "\n")
+		if f.OK && !f.Warning {
+			fmt.Fprintf(w, "%s %-*s  %s\n", mark, width, f.Check, humanize.Printable(got[0]))
+			continue
+		}
+		fmt.Fprintf(w, "%s %s\n", mark, f.Check)
+		told := [][2]string{{"expected", f.Expected}, {"got", got[0]}}
+		for _, more := range got[1:] {
+			told = append(told, [2]string{"", more})
+		}
+		if f.Remedy != "" {
+			told = append(told, [2]string{"fix", f.Remedy})
+		}
+		for _, line := range told {
+			fmt.Fprintf(w, "      %-9s %s\n", line[0], humanize.Printable(line[1]))
+		}
+	}
+	if !program.Complete(findings) {
+		fmt.Fprintln(w, "\nThe remaining checks cannot run until this is fixed.")
+	}
+}

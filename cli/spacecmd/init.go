@@ -1,0 +1,165 @@
+package spacecmd
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	root "hone"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+// initResult is the output of `init --output json`.
+type initResult struct {
+	Dir   string   `json:"dir"`
+	Files []string `json:"files"`
+}
+
+// InitCommand returns `hone init`.
+func InitCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "init",
+		Usage:     "create a project for hone run: the starter, or an example",
+		ArgsUsage: "DIR",
+		Description: `The starter has a space, a campaign, and a Python generator and training job. It runs as is with
+Python 3.10 or newer, and includes a copy of the hone package, so nothing needs to be installed.
+Replace its parts with your own, one at a time. Existing files are never overwritten.
+
+The examples need the packages in their requirements.txt. With --example, DIR defaults to the
+current folder.
+
+Examples:
+   hone init my-task
+   hone init --example handwriting digits`,
+		Flags: []cli.Flag{&cli.StringFlag{Name: "example", Usage: "write the example `NAME`: " + strings.Join(examples, ", ")}},
+		Action: func(c *cli.Context) error {
+			example, out := c.String("example"), initResult{Dir: "."}
+			if c.IsSet("example") && !slices.Contains(examples, example) {
+				return usage.Errorf("there is no example %q; the examples are %s", example, strings.Join(examples, ", "))
+			}
+			if example == "" || c.NArg() > 0 {
+				args, err := cmdutil.Arguments(c, "DIR")
+				if err != nil {
+					return err
+				}
+				out.Dir = args[0]
+			}
+			files, err := projectFiles(cmp.Or(example, starter))
+			if err != nil {
+				return err
+			}
+			out.Files = lists.Map(files, func(f starterFile) string { return f.name })
+			if err := writeStarter(out.Dir, files); err != nil {
+				return err
+			}
+			return cmdutil.Show(c, out, func(w io.Writer) { writeNextSteps(w, &out) })
+		},
+	}
+}
+
+func writeNextSteps(w io.Writer, out *initResult) {
+	fmt.Fprintf(w, "Wrote %d files; %s explains them. Next:\n\n", len(out.Files), filepath.Join(out.Dir, "README.md"))
+	if out.Dir != "." {
+		fmt.Fprintf(w, "   cd %s\n", humanize.ShellWord(out.Dir))
+	}
+	if slices.Contains(out.Files, "requirements.txt") {
+		fmt.Fprintln(w, "   pip install -r requirements.txt")
+	} else {
+		fmt.Fprintln(w, "   hone space check space.yaml")
+	}
+	fmt.Fprintln(w, "   hone run")
+}
+
+// starterFile is one file of a new project. Its name is slash-separated.
+type starterFile struct {
+	name string
+	text []byte
+}
+
+// examples are the projects of --example, and starter is the default one. Each is a folder of [root.Examples].
+var examples = []string{"handwriting", "detection", "blender", "diffusion", "text"}
+
+const starter = "python"
+
+// ExamplePath is the starter's folder in the repository. It is stripped from the starter's files.
+const ExamplePath = "examples/" + starter + "/"
+
+// outsideLink matches a Markdown link to a file that a new project lacks: a picture, or another part of the repository.
+var outsideLink = regexp.MustCompile(`(?m)^!\[.*\n\n|\[([^]]*)\]\(\.\./[^)]*\)`)
+
+// projectFiles returns the files of an example, with the schemas of its documents. The starter also gets the hone
+// package.
+func projectFiles(example string) ([]starterFile, error) {
+	var files []starterFile
+	add := func(from fs.FS, below, to string) error {
+		return fs.WalkDir(from, below, func(name string, entry fs.DirEntry, err error) error {
+			if err != nil || entry.IsDir() {
+				return err
+			}
+			text, err := fs.ReadFile(from, name)
+			if err != nil {
+				return err
+			}
+			what := strings.TrimSuffix(path.Base(name), ".yaml")
+			if to == "" {
+				text = bytes.ReplaceAll(text, []byte(below+"/"), nil)
+			}
+			if path.Ext(name) == ".md" {
+				text = outsideLink.ReplaceAll(text, []byte("$1"))
+			}
+			if _, ok := Schemas[what]; ok && path.Ext(name) == ".yaml" {
+				text = append([]byte("# yaml-language-server: $schema=schemas/"+what+".json\n"), text...)
+				files = append(files, starterFile{"schemas/" + what + ".json", Schemas[what]()})
+			}
+			files = append(files, starterFile{path.Join(to, strings.TrimPrefix(name, below+"/")), text})
+			return nil
+		})
+	}
+	err := add(root.Examples, "examples/"+example, "")
+	if example == starter {
+		err = errors.Join(err, add(root.Python, "python/src/hone", "hone"))
+	}
+	slices.SortFunc(files, func(a, b starterFile) int { return strings.Compare(a.name, b.name) })
+	return files, err
+}
+
+// writeStarter creates dir and writes the files into it. It writes nothing if any of them exists.
+func writeStarter(dir string, files []starterFile) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return fmt.Errorf("init: %w", err)
+	}
+	into, err := os.OpenRoot(dir)
+	if err != nil {
+		return fmt.Errorf("init: %w", err)
+	}
+	defer into.Close()
+	for _, f := range files {
+		if _, err := into.Lstat(f.name); !errors.Is(err, fs.ErrNotExist) {
+			return loop.Conflict("DIR", "%s already exists; choose another directory", filepath.Join(dir, f.name))
+		}
+	}
+	for _, f := range files {
+		if err := into.MkdirAll(path.Dir(f.name), 0o755); err != nil {
+			return fmt.Errorf("init: %w", err)
+		}
+		if err := into.WriteFile(f.name, f.text, 0o644); err != nil {
+			return fmt.Errorf("init: %w", err)
+		}
+	}
+	return nil
+}

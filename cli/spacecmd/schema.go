@@ -1,0 +1,50 @@
+package spacecmd
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/internal/usage"
+	"hone/program"
+	"hone/spec"
+)
+
+// Schemas are the JSON Schemas of the documents and protocols, by name.
+var Schemas = map[string]func() []byte{
+	"space":     spec.SpaceSchema,
+	"policy":    spec.PolicySchema,
+	"campaign":  spec.CampaignSchema,
+	"fleet":     spec.FleetSchema,
+	"generator": program.GeneratorSchema,
+	"gate":      program.GateSchema,
+}
+
+// SchemaCommand returns `hone schema`.
+func SchemaCommand() *cli.Command {
+	known := slices.Sorted(maps.Keys(Schemas))
+	return &cli.Command{
+		Name:      "schema",
+		Usage:     "print the JSON Schema of a document or protocol: " + strings.Join(known, ", "),
+		ArgsUsage: "NAME",
+		Description: `Editors use the schema for completion and validation. Save it next to the document
+and reference it in the document's first line:
+
+   hone schema space > space.schema.json
+   # yaml-language-server: $schema=space.schema.json
+
+Example:
+   hone schema campaign > campaign.schema.json`,
+		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+			schema, ok := Schemas[name]
+			if !ok {
+				return usage.Errorf("there is no schema %q; there are %s", name, strings.Join(known, ", "))
+			}
+			_, err := c.App.Writer.Write(schema())
+			return err
+		}),
+	}
+}

@@ -1,0 +1,188 @@
+package spacecmd
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/draft"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/spec"
+)
+
+func spaceCheckCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "check",
+		Usage:     "validate a space, show its size and constraints, and draw scenarios; needs no server",
+		ArgsUsage: "FILE|-",
+		Description: "Validation errors include the line and column. Shares are those of the target distribution after\n" +
+			"applying the constraints.\n\n" +
+			"Example:\n   hone space check examples/shapes/space.yaml",
+		Flags: []cli.Flag{
+			&cli.IntFlag{Name: "draw", Value: 10, Usage: "draw `N` scenarios from the target distribution"},
+			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "the random `SEED`"},
+			&cli.StringFlag{Name: "where", Usage: "draw from a `SLICE`, such as 'light=low & shape=ring'"},
+		},
+		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
+			if n := c.Int("draw"); n < 0 || n > 10_000 {
+				return usage.Errorf("--draw %d: 0 to 10000", n)
+			}
+			space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
+			if err != nil {
+				return err
+			}
+			census, err := space.Census()
+			if err != nil {
+				return err
+			}
+			drawn, err := drawScenarios(c, &space, c.Int("draw"))
+			if err != nil {
+				return err
+			}
+			out := draft.Examine(&space, &census)
+			out.Drawn = lists.Map(drawn, func(scenario loop.Scenario) map[string]any { return scenarioFields(&space, scenario) })
+			return cmdutil.Show(c, out, func(w io.Writer) { writeCheck(w, &space, &out, drawn) })
+		}),
+	}
+}
+
+// drawScenarios draws n scenarios, using --where and --seed.
+func drawScenarios(c *cli.Context, space *loop.Space, n int) ([]loop.Scenario, error) {
+	var slice loop.Slice
+	if where := c.String("where"); where != "" {
+		var err error
+		if slice, err = spec.ParseSlice(space, where); err != nil {
+			return nil, fmt.Errorf("--where: %w", err)
+		}
+	}
+	return space.Draw(slice, n, c.Uint64("seed"))
+}
+
+func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scenario) {
+	cmdutil.WriteFields(w,
+		"space", out.Name,
+		"scenarios", approximate(out.Scenarios)+" combinations of levels",
+		"constraints", fmt.Sprintf("%d; they accept %s of the target distribution and %s of uniform draws",
+			out.Constraints, humanize.Percent(out.Acceptance.Target), humanize.Percent(out.Acceptance.Uniform)))
+	fmt.Fprintln(w)
+	cmdutil.WriteList(w, []string{"FACTOR", "KIND", "LEVELS", "IN DEPLOYMENT"}, out.Factors, func(f draft.Factor) []string {
+		shares := lists.Map(f.Levels, func(l draft.Level) string { return l.Name + " " + humanize.Percent(l.Share) })
+		if f.Absent > 0 {
+			shares = append(shares, "absent "+humanize.Percent(f.Absent))
+		}
+		if len(shares) > 8 {
+			shares = append(slices.Clone(shares[:7]), fmt.Sprintf("and %d more", len(shares)-7))
+		}
+		return []string{f.Name, aboutFactor(&f), cmdutil.Digits(len(f.Levels)), strings.Join(shares, ", ")}
+	})
+	writeSpaceExtras(w, s)
+	for _, warning := range out.Warnings {
+		fmt.Fprintf(w, "\nwarning: %s\n", warning)
+	}
+	if len(drawn) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\n%d scenarios, drawn from the target distribution:\n\n", len(drawn))
+	header := lists.Map(s.Factors, func(f loop.Factor) string { return f.Name })
+	cmdutil.WriteList(w, header, drawn, func(scenario loop.Scenario) []string {
+		return lists.Tabulate(len(s.Factors), func(f int) string { return scenarioText(s, scenario, f) })
+	})
+}
+
+// aboutFactor describes a factor's kind and modifiers.
+func aboutFactor(f *draft.Factor) string {
+	words := string(f.Kind)
+	if f.Scale != "" && f.Scale != loop.Linear {
+		words += ", " + string(f.Scale)
+	}
+	words += humanize.Optional(", given %s", f.Given)
+	if f.Pin != "" {
+		words += ", pinned"
+	}
+	if f.Sticky > 1 {
+		words += ", sticky " + cmdutil.Digits(f.Sticky)
+	}
+	return words
+}
+
+// writeSpaceExtras prints a space's target classes, derived factors, protected slices, risks and tasks.
+func writeSpaceExtras(w io.Writer, s *loop.Space) {
+	var pairs []string
+	if n := len(s.Classes); n > 0 {
+		pairs = append(pairs, "target", fmt.Sprintf("a mixture; classes within which factors are independent: %d", n))
+	}
+	for _, d := range s.Derived {
+		pairs = append(pairs, "derived "+d.Name, strings.Join(d.Levels, ", "))
+	}
+	for _, p := range s.Protected {
+		pairs = append(pairs, "protected", s.Describe(p.Slice)+": at least "+humanize.Percent(p.Share)+" of every training mixture")
+	}
+	for _, r := range s.Risks {
+		pairs = append(pairs, "risk", fmt.Sprintf("%s: a failure counts %g times", s.Describe(r.Slice), r.Weight))
+	}
+	for _, t := range s.Tasks {
+		metrics := make([]string, len(t.Metrics))
+		for i, m := range t.Metrics {
+			metrics[i] = m.Name + humanize.Optional(" in %s", m.Unit) + ", " + string(m.Better) + " is better"
+			if m.Fail != nil {
+				metrics[i] += fmt.Sprintf(", fails beyond %g", *m.Fail)
+			}
+		}
+		pairs = append(pairs, "task "+t.Name, strings.Join(metrics, "; "))
+	}
+	if len(pairs) > 0 {
+		fmt.Fprintln(w)
+		cmdutil.WriteFields(w, pairs...)
+	}
+}
+
+// approximate writes a number of scenarios: 460,800, or 2.1e+26.
+func approximate(n float64) string {
+	if n < 1e15 {
+		return humanize.Thousands(int(n))
+	}
+	return strconv.FormatFloat(n, 'g', 3, 64)
+}
+
+// scenarioText formats the value of one factor in a scenario.
+func scenarioText(s *loop.Space, scenario loop.Scenario, factor int) string {
+	if v, ok := s.Value(factor, scenario); ok {
+		return strconv.FormatFloat(rounded(v), 'g', -1, 64)
+	}
+	return s.Text(factor, scenario.Codes[factor])
+}
+
+// rounded rounds v to four significant digits.
+func rounded(v float64) float64 {
+	if v == 0 {
+		return 0
+	}
+	scale := math.Pow(10, 3-math.Floor(math.Log10(math.Abs(v))))
+	if math.IsInf(scale, 0) || scale == 0 {
+		return v
+	}
+	return math.Round(v*scale) / scale
+}
+
+// scenarioFields returns a scenario as generators see it: level names, or values for numeric factors. Absent
+// factors are omitted.
+func scenarioFields(s *loop.Space, scenario loop.Scenario) map[string]any {
+	fields := make(map[string]any, len(s.Factors))
+	for f, code := range scenario.Codes {
+		if v, ok := s.Value(f, scenario); ok {
+			fields[s.Factors[f].Name] = v
+		} else if code.IsLevel() {
+			fields[s.Factors[f].Name] = s.Text(f, code)
+		}
+	}
+	return fields
+}

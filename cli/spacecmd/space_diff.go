@@ -1,0 +1,47 @@
+package spacecmd
+
+import (
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/spacediff"
+	"hone/loop"
+)
+
+func spaceDiffCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "diff",
+		Usage:     "compare two spaces or versions: levels, shares, constraints and affected campaigns",
+		ArgsUsage: "A[@VERSION] B[@VERSION]",
+		Description: "Shares are those of the target distribution after applying the constraints. Lists the risk,\n" +
+			"protected and boosted slices whose share differs or that B lacks. Factors and levels that were\n" +
+			"renamed (key was) are matched with their old names.\n\n" +
+			"Example:\n   hone space diff shapes@1 shapes@2",
+		Action: cmdutil.TwoArgs("A", "B", func(c *cli.Context, a, b string) error {
+			var both [2]*loop.Space
+			for i, arg := range []string{a, b} {
+				name, version, err := cmdutil.ParseVersioned(arg)
+				if err != nil {
+					return err
+				}
+				if both[i], err = cmdutil.ShownSpace(c, cmdutil.NewClient(c), name, version); err != nil {
+					return err
+				}
+			}
+			d, err := spacediff.Compare(both[0], both[1])
+			if err != nil {
+				return err
+			}
+			touched := spacediff.NewTrackedSlices(both[0], both[1])
+			if d.Campaigns, err = touched.Boosted(c, func(space string) bool { return space == d.A }); err != nil {
+				return err
+			}
+			if d.Slices, err = touched.Slices(); err != nil {
+				return err
+			}
+			return cmdutil.Show(c, d, func(w io.Writer) { spacediff.Write(w, d) })
+		}),
+	}
+}

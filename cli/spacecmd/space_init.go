@@ -1,0 +1,140 @@
+package spacecmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/draft"
+	"hone/cli/findings"
+	"hone/cli/tablefile"
+	"hone/cli/tableinput"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+func spaceInitCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "init",
+		Usage: "draft a commented space from a table of evaluation results; needs no server",
+		Flags: append(tableinput.SelectionFlags(),
+			&cli.StringFlag{Name: "from", Usage: "the `FILE` of evaluation results: " + tableinput.Formats},
+			&cli.StringFlag{Name: "field", Usage: "a `FILE` of deployment data with the same column names; its shares become the target"},
+			&cli.BoolFlag{Name: "dependence", Usage: "also fit dependencies: shares that are conditional on another factor's level"},
+			&cli.StringFlag{Name: "name", Usage: "the `NAME` of the space", DefaultText: "the file's name"},
+			&cli.StringFlag{Name: "to", Usage: "write to this new `FILE`", DefaultText: "standard output"}),
+		Description: "Columns become factors with levels or bin edges and their shares. A column that has values only\n" +
+			"under some condition becomes a conditional factor. Comments in the output list skipped columns,\n" +
+			"missing values, correlated factors and combinations that never occur. Review and edit the file, then\n" +
+			"run hone space check FILE.\n\n" +
+			"With --dependence, the target is a Chow-Liu tree fitted to the rows of --field, or else of --from:\n" +
+			"each factor may depend on one other factor. A dependency is kept only if it is significant (a\n" +
+			"likelihood ratio test at 1%, corrected for all pairs; the rows of a --group count as one) and\n" +
+			"contributes at least 0.002 nats, so independent factors stay independent. Shares for levels with few\n" +
+			"rows are shrunk towards the overall shares. Unknown values are ignored.\n\n" +
+			"Example:\n   hone space init --from evals.parquet --field real.parquet --error 'correct = false' > space.yaml",
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			if err := cmdutil.RequireFlags(c, "from"); err != nil {
+				return err
+			}
+			d, err := readDraft(c)
+			if err != nil {
+				return err
+			}
+			text, err := d.Document()
+			if err != nil {
+				return err
+			}
+			if to := c.String("to"); to != "" {
+				if err := writeNew(to, text); err != nil {
+					return err
+				}
+				fmt.Fprintf(c.App.ErrWriter, "wrote %s; review and edit it, then run: hone space check %s\n", to, to)
+				return nil
+			}
+			_, err = io.WriteString(c.App.Writer, text)
+			return err
+		}),
+	}
+}
+
+// writeNew writes a file that must not exist yet.
+func writeNew(path, text string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	if errors.Is(err, os.ErrExist) {
+		return loop.Conflict("--to", "%s already exists; choose another file, or remove it", path)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(text)
+	return errors.Join(err, f.Close())
+}
+
+func readDraft(c *cli.Context) (d *draft.Draft, err error) {
+	d = &draft.Draft{From: c.String("from"), Field: c.String("field"), Name: c.String("name"), Dependence: c.Bool("dependence")}
+	d.Name = cmp.Or(d.Name, draft.NameOf(d.From))
+	if !loop.ValidName(d.Name) {
+		return nil, usage.Errorf("--name: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'", d.Name)
+	}
+	t, err := tableinput.Open(c, d.From)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, t.Close()) }()
+	if d.Field != "" {
+		r, done := tableinput.Reading(c)
+		f, err := t.Field(c.Context, d.Field, r)
+		done()
+		if err != nil {
+			return nil, tableinput.FlagError(err)
+		}
+		tableinput.PrintNotes(c.App.ErrWriter, f)
+	}
+	coded, err := t.Code(c.Context, tableinput.Selection(c))
+	if err != nil {
+		return nil, tableinput.FlagError(err)
+	}
+	// A leak may be the true cause of the failures, so it stays, with a warning.
+	drop, leaks := coded.Screen()
+	for _, leak := range leaks {
+		d.Warnings = append(d.Warnings, findings.Warning(findings.Names(coded.Space, leak), leak))
+		for _, f := range leak.Factors {
+			delete(drop, f)
+		}
+	}
+	cmdutil.WriteLines(c.App.ErrWriter, slices.Concat(d.Warnings, coded.Notes))
+	for f := range coded.Space.Factors {
+		if reason := draft.Unsuitable(coded.Columns[f].Type, &coded.Space.Factors[f]); reason != "" {
+			drop[f] = reason
+		}
+	}
+	left := coded.Left
+	for f, column := range coded.Columns {
+		if drop[f] != "" {
+			left = append(left, tablefile.LeftOut{Column: column.Name, Reason: drop[f]})
+		} else {
+			d.Columns = append(d.Columns, column.Name)
+		}
+	}
+	d.Left = lists.Map(left, func(l tablefile.LeftOut) draft.LeftOut { return draft.LeftOut{Column: l.Column, Reason: l.Reason} })
+	d.Rows = coded.Without(drop)
+	if d.Field != "" {
+		field, err := t.CodeField(c.Context, coded)
+		if err != nil {
+			return nil, tableinput.FlagError(err)
+		}
+		d.FieldRows = field.Without(drop)
+	}
+	if len(d.Columns) == 0 {
+		return nil, fmt.Errorf("%s: no column is usable as a factor: %s", d.From, tableinput.LeftOut(left))
+	}
+	return d, nil
+}

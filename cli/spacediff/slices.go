@@ -1,0 +1,120 @@
+package spacediff
+
+import (
+	"math"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/loop"
+	"hone/spec"
+)
+
+// sliceDiff is a slice that is affected by a change to the space.
+type sliceDiff struct {
+	Name string  `json:"name"`
+	A    float64 `json:"a"` // its share of deployment
+	// B is nil if space B lacks a factor or level of the slice.
+	B *float64 `json:"b"`
+	// By lists the campaigns that boost the slice, and whether space A marks it as a risk or protected.
+	By []string `json:"by"`
+}
+
+// TrackedSlices collects the slices that a space names or campaigns boost.
+type TrackedSlices struct {
+	a, b *loop.Space
+	// Found are the tracked slices.
+	Found []loop.Slice
+	by    [][]string
+}
+
+// NewTrackedSlices returns a set that starts with the risk and protected slices of a.
+func NewTrackedSlices(a, b *loop.Space) *TrackedSlices {
+	t := &TrackedSlices{a: a, b: b}
+	for _, r := range a.Risks {
+		t.add(r.Slice, "a risk")
+	}
+	for _, p := range a.Protected {
+		t.add(p.Slice, "protected")
+	}
+	return t
+}
+
+func (t *TrackedSlices) add(slice loop.Slice, by string) {
+	i := slices.IndexFunc(t.Found, slice.Equal)
+	if i < 0 {
+		i = len(t.Found)
+		t.Found, t.by = append(t.Found, slice), append(t.by, nil)
+	}
+	if !slices.Contains(t.by[i], by) {
+		t.by[i] = append(t.by[i], by)
+	}
+}
+
+// Boosted adds the slices boosted by campaigns whose space satisfies of, and returns those campaigns' names.
+func (t *TrackedSlices) Boosted(c *cli.Context, of func(space string) bool) (names []string, err error) {
+	names = []string{}
+	campaigns, err := cmdutil.NewClient(c).Campaigns(c.Context)
+	if err != nil {
+		return nil, err
+	}
+	for _, summary := range campaigns {
+		campaign, err := cmdutil.NewClient(c).Campaign(c.Context, summary.Name)
+		if err != nil {
+			return nil, err
+		}
+		if !of(campaign.Space) {
+			continue
+		}
+		names = append(names, summary.Name)
+		if campaign.Round == 0 {
+			continue
+		}
+		round, err := cmdutil.NewClient(c).Round(c.Context, summary.Name, campaign.Round, 0)
+		if err != nil {
+			return nil, err
+		}
+		t.round(summary.Name, round.Decision)
+	}
+	return names, nil
+}
+
+// round adds the slices that a campaign's round boosts.
+func (t *TrackedSlices) round(campaign string, decided *api.Decision) {
+	if decided == nil {
+		return
+	}
+	for _, c := range decided.Components {
+		if c.Reason == nil || len(c.Slice) == 0 {
+			continue
+		}
+		if slice, err := spec.SliceOf(t.a, c.Slice); err == nil {
+			t.add(slice, campaign)
+		}
+	}
+}
+
+// Slices returns the slices whose target share differs in B, or that B lacks.
+func (t *TrackedSlices) Slices() ([]sliceDiff, error) {
+	out := []sliceDiff{}
+	for i, slice := range t.Found {
+		d := sliceDiff{Name: t.a.Describe(slice), By: t.by[i]}
+		var err error
+		if d.A, err = t.a.Mass(slice); err != nil {
+			return nil, err
+		}
+		if now, ok := t.b.Translate(t.a, slice); ok {
+			share, err := t.b.Mass(now)
+			if err != nil {
+				return nil, err
+			}
+			if d.B = &share; math.Abs(share-d.A) < .0005 {
+				continue
+			}
+		}
+		out = append(out, d)
+	}
+	return out, nil
+}

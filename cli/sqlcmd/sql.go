@@ -1,0 +1,158 @@
+package sqlcmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/server/sqlconsole"
+)
+
+// StreamFormats are the additional --output formats of hone sql, which print all rows, with their content types.
+var StreamFormats = map[string]string{"csv": api.CSV, "ndjson": api.NDJSON, "arrow": api.Arrow, "parquet": api.Parquet}
+
+// Command returns `hone sql`.
+func Command() *cli.Command {
+	return &cli.Command{
+		Name:      "sql",
+		Usage:     "query outcomes and samples with SQL",
+		ArgsUsage: "[QUERY|-]",
+		Flags:     []cli.Flag{&cli.Uint64Flag{Name: "at-least", Usage: "wait until the query sees this `SEQUENCE`, as returned by posts and commits; 0 does not wait", DefaultText: "the latest"}},
+		Description: "Each space is a schema with tables such as outcomes and samples, which have one column per factor.\n" +
+			"Queries are read-only. judged has the outcomes that reports and forecasts use for each campaign:\n" +
+			"failed marks the failures, and age 0 is the newest model.\n\n" +
+			"--output csv, ndjson, parquet and arrow (an IPC stream) print all rows; the other formats print at\n" +
+			"most 10,000. On a terminal, hone sql without a query starts an interactive shell.\n\n" +
+			"Example:\n   hone sql \"select light, count(*) n, avg(correct::int) accuracy from shapes.outcomes group by light order by accuracy\"\n" +
+			"   hone sql \"select light, avg(failed::int) from shapes.judged where campaign = 'loop' and age = 0 and source = 'target' group by light\"",
+		Action: func(c *cli.Context) error {
+			if in, ok := c.App.Reader.(*os.File); ok && c.NArg() == 0 && c.String("output") == cmdutil.OutputTable && cmdutil.IsTerminal(in) && cmdutil.IsTerminal(c.App.Writer) {
+				return sqlInteractively(c, in)
+			}
+			args, err := cmdutil.Arguments(c, "QUERY")
+			if err != nil {
+				return err
+			}
+			query := args[0]
+			if query == "-" {
+				text, err := cmdutil.ReadDocument(c, "-")
+				if err != nil {
+					return err
+				}
+				query = string(text)
+			}
+			if format := StreamFormats[c.String("output")]; format != "" {
+				rows, err := cmdutil.NewClient(c).SQLRows(c.Context, query, atLeast(c.Context, c), format)
+				if err != nil {
+					return err
+				}
+				defer rows.Close()
+				if _, err = io.Copy(c.App.Writer, rows); err != nil {
+					return fmt.Errorf("the result is incomplete: %w", err)
+				}
+				return nil
+			}
+			answer, err := cmdutil.NewClient(c).SQL(c.Context, query, atLeast(c.Context, c))
+			if err != nil {
+				return err
+			}
+			if answer.Truncated {
+				fmt.Fprintf(c.App.ErrWriter, "hone: there are more rows than these %d: aggregate, or get all by --output csv, ndjson, parquet or arrow\n", len(answer.Rows))
+			}
+			switch c.String("output") {
+			case cmdutil.OutputJSON:
+				return writeObjects(c.App.Writer, &answer)
+			case cmdutil.OutputYAML:
+				var objects bytes.Buffer
+				if err := writeObjects(&objects, &answer); err != nil {
+					return err
+				}
+				return humanize.WriteYAML(c.App.Writer, json.RawMessage(objects.Bytes()))
+			}
+			writeAnswer(c.App.Writer, &answer)
+			fmt.Fprintf(c.App.ErrWriter, "%s, as of sequence %d\n", cmdutil.Counted(len(answer.Rows), "row"), answer.Sequence)
+			return nil
+		},
+	}
+}
+
+// atLeast is the sequence that a query must see: the one that the user names, or else the latest,
+// so that the query sees what was posted before it.
+func atLeast(ctx context.Context, c *cli.Context) uint64 {
+	if c.IsSet("at-least") {
+		return c.Uint64("at-least")
+	}
+	once := *cmdutil.NewClient(c)
+	once.Patience = 0
+	status, _ := once.Status(ctx) // if the server fails, so does the query, with a better message
+	return status.Sequence
+}
+
+func writeAnswer(w io.Writer, t *api.Table) {
+	rows := make([][]string, len(t.Rows))
+	for i, r := range t.Rows {
+		rows[i] = make([]string, len(t.Columns))
+		for j := range rows[i] {
+			if j < len(r) {
+				rows[i][j] = sqlconsole.Format(r[j])
+			}
+		}
+	}
+	cmdutil.WriteTable(w, t.Columns, rows)
+}
+
+// writeObjects writes a JSON array of objects, keeping the column order. Duplicate column names get a numeric
+// suffix.
+func writeObjects(w io.Writer, t *api.Table) error {
+	keys := make([][]byte, len(t.Columns))
+	seen := map[string]int{}
+	for i, name := range t.Columns {
+		if seen[name]++; seen[name] > 1 {
+			name = fmt.Sprintf("%s_%d", name, seen[name])
+		}
+		key, err := json.Marshal(name)
+		if err != nil {
+			return err
+		}
+		keys[i] = key
+	}
+	var out bytes.Buffer
+	out.WriteByte('[')
+	for i, r := range t.Rows {
+		if i > 0 {
+			out.WriteByte(',')
+		}
+		out.WriteString("\n  {")
+		for j := range keys {
+			if j > 0 {
+				out.WriteByte(',')
+			}
+			var cell any
+			if j < len(r) {
+				cell = r[j]
+			}
+			value, err := json.Marshal(cell)
+			if err != nil {
+				return err
+			}
+			out.Write(keys[j])
+			out.WriteByte(':')
+			out.Write(value)
+		}
+		out.WriteByte('}')
+	}
+	if len(t.Rows) > 0 {
+		out.WriteByte('\n')
+	}
+	out.WriteString("]\n")
+	_, err := w.Write(out.Bytes())
+	return err
+}

@@ -1,0 +1,63 @@
+package tableinput
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/tablefile"
+	"hone/internal/humanize"
+)
+
+// ReadingFlags returns the flags that control how a table file is parsed. Every command that reads a table has
+// them.
+func ReadingFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringSliceFlag{Name: "column", Usage: "set a column's kind, as `NAME=KIND`: " + tablefile.ColumnKinds + "; repeatable"},
+		&cli.StringSliceFlag{Name: "rename", Usage: "rename a column, as `OLD=NEW`: 'SNR (dB)=snr' maps it to the factor snr; repeatable"},
+		&cli.StringFlag{Name: "sheet", Usage: "the `NAME` of a workbook's sheet, or the path of the rows in a JSON document", DefaultText: "the first sheet, or the longest list"},
+		&cli.StringFlag{Name: "keep", Usage: "treat these comma-separated `WORDS` as values; by default NA, None, - and similar words mean missing"},
+	}
+}
+
+// Formats lists the supported table formats, for help texts.
+const Formats = "Parquet, CSV or similar, an Excel workbook, NDJSON, JSON or Arrow IPC"
+
+// Reading returns the table parsing options from the flags, and a function that closes the progress bar shown for
+// large files.
+func Reading(c *cli.Context) (r tablefile.Reading, close func()) {
+	var bar *cmdutil.ProgressBar
+	return tablefile.Reading{Sheet: c.String("sheet"), Columns: c.StringSlice("column"), Rename: c.StringSlice("rename"), Keep: cmdutil.SplitList(c.String("keep")),
+			Progress: func(read, size int64) {
+				if bar == nil && size >= longFile {
+					bar = cmdutil.NewProgressBar(c.App.ErrWriter, "MB read", size>>20)
+				}
+				if bar != nil {
+					bar.Set(read >> 20)
+				}
+			}}, func() {
+			if bar != nil {
+				bar.Close()
+			}
+		}
+}
+
+// longFile is the file size in bytes from which reading shows a progress bar.
+const longFile = 16 << 20
+
+// PrintNotes prints the reader's notes about how it parsed a table.
+func PrintNotes(w io.Writer, f *tablefile.TableFile) {
+	cmdutil.WriteLines(w, f.Notes())
+}
+
+// longTable is the row count from which encoding and searching a table is slow.
+const longTable = 300_000
+
+// AnnounceStep prints the current processing step if the table is large.
+func AnnounceStep(w io.Writer, rows int, what string) {
+	if rows >= longTable {
+		fmt.Fprintf(w, "%s rows: %s\n", humanize.Thousands(int64(rows)), what)
+	}
+}

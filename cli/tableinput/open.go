@@ -1,0 +1,72 @@
+package tableinput
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/tablefile"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+// SelectionFlags returns the flags of commands that read a table of evaluation results.
+func SelectionFlags() []cli.Flag {
+	return append([]cli.Flag{
+		&cli.StringFlag{Name: "error", Usage: "the SQL `EXPRESSION` over the columns that defines a failure"},
+		&cli.StringFlag{Name: "group", Usage: "the `COLUMN` that groups correlated rows, such as the frames of a clip"},
+		&cli.StringFlag{Name: "where", Usage: "use only the rows that match this SQL `EXPRESSION`"},
+		&cli.StringFlag{Name: "factors", Usage: "use only these `COLUMNS`, comma-separated"},
+		&cli.StringFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated"},
+	}, ReadingFlags()...)
+}
+
+// Selection returns the column selection from the flags.
+func Selection(c *cli.Context) tablefile.Selection {
+	return tablefile.Selection{Error: c.String("error"), Group: c.String("group"), Factors: cmdutil.SplitList(c.String("factors")), Ignore: cmdutil.SplitList(c.String("ignore"))}
+}
+
+// FlagError converts a validation error about a flag's value into a usage error.
+func FlagError(err error) error {
+	refusal, ok := errors.AsType[*loop.Error](err)
+	if !ok {
+		return err
+	}
+	switch refusal.Field {
+	case "order", "runs", "top", "fdr", "alpha", "support":
+		refusal.Field = "--" + refusal.Field
+	}
+	if strings.HasPrefix(refusal.Field, "--") {
+		return usage.Errorf("%s", refusal.Error())
+	}
+	return err
+}
+
+// Open opens a table, fails if it has no rows, and prints the reader's notes.
+func Open(c *cli.Context, path string) (*tablefile.LoadedTable, error) {
+	r, done := Reading(c)
+	t, err := tablefile.ReadTable(c.Context, path, c.String("where"), r)
+	done()
+	if err != nil {
+		return nil, FlagError(err)
+	}
+	if t.Rows == 0 {
+		problem := "there are no rows"
+		if c.String("where") != "" {
+			problem += " for which --where holds"
+		}
+		return nil, errors.Join(fmt.Errorf("%s: %s", path, problem), t.Close())
+	}
+	PrintNotes(c.App.ErrWriter, t.File)
+	AnnounceStep(c.App.ErrWriter, t.Rows, "converting columns to factors")
+	return t, nil
+}
+
+// LeftOut lists the columns that are not used as factors, each with its reason.
+func LeftOut(left []tablefile.LeftOut) string {
+	return strings.Join(lists.Map(left, func(l tablefile.LeftOut) string { return l.Column + ": " + l.Reason }), "; ")
+}

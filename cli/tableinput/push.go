@@ -1,0 +1,148 @@
+package tableinput
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/outcomes"
+	"hone/cli/tablefile"
+	"hone/loop"
+)
+
+// ColumnFlags returns one flag per outcome or observation column. Each flag names the table column to read it
+// from.
+func ColumnFlags(columns []loop.OutcomeColumn) []cli.Flag {
+	usage := map[string]string{
+		"example": "the `COLUMN` that identifies the example; several, comma-separated, form a composite key",
+		"group":   "the `COLUMN` that groups correlated rows, such as the frames of a clip",
+		"unseen":  "the `COLUMN` that is true where a training sample was evaluated before the model was trained on it",
+		"correct": "the `COLUMN` that says whether the model was correct, or two columns to compare: label=predicted",
+	}
+	var flags []cli.Flag
+	for _, c := range columns {
+		if c.Set != nil {
+			flags = append(flags, &cli.StringFlag{Name: columnFlag(c.Name), Usage: cmp.Or(usage[c.Name], "the `COLUMN` that holds the "+c.Name), DefaultText: c.Name})
+		}
+	}
+	return flags
+}
+
+func columnFlag(column string) string { return strings.ReplaceAll(column, "_", "-") }
+
+// RowFormats are the values of --format.
+var RowFormats = []string{"ndjson", "arrow", "csv", "parquet"}
+
+// Push converts a table of outcomes, observations or scores to NDJSON and passes it to post.
+func Push(c *cli.Context, space *loop.Space, path string, kind loop.PartKind, post func(*outcomes.OutcomeTable, func(rows int64)) (api.Posted, error)) (posted api.Posted, err error) {
+	dir, err := os.MkdirTemp("", "hone-push-")
+	if err != nil {
+		return api.Posted{}, err
+	}
+	defer os.RemoveAll(dir)
+	r, done := Reading(c)
+	defer done()
+	r.Name = "stdin"
+	if format := c.String("format"); format != "" {
+		r.Name += "." + format
+	}
+	r.Ignore = slices.DeleteFunc(Ignored(c), func(name string) bool { return name == ignoreRest })
+	table, err := OpenRows(c.Context, path, c.App.Reader, dir, space, r)
+	if err != nil {
+		return api.Posted{}, err
+	}
+	defer func() { err = errors.Join(err, table.Close()) }()
+	rows := filepath.Join(dir, "rows.ndjson")
+	columns := tablefile.OutcomeNames{Space: space, Named: map[string]string{}, Rest: slices.Contains(Ignored(c), ignoreRest),
+		Observed: kind == loop.ObservationParts, Scored: kind == loop.ScoreParts}
+	if kind == loop.OutcomeParts {
+		columns.Metrics = taskMetrics(space, c.String("task"))
+	}
+	for _, column := range loop.PostedColumns(kind) {
+		if column.Set != nil {
+			columns.Named[column.Name] = c.String(columnFlag(column.Name))
+		}
+	}
+	members, err := table.WriteOutcomes(c.Context, rows, columns)
+	if err != nil {
+		PrintMemberNotes(c.App.ErrWriter, table, nil) // the notes may show that the wrong sheet was read
+		return api.Posted{}, err
+	}
+	PrintMemberNotes(c.App.ErrWriter, table, members)
+	f, err := os.Open(rows)
+	if err != nil {
+		return api.Posted{}, err
+	}
+	defer f.Close()
+	posts := outcomes.OutcomeTable{Name: table.Name, NDJSON: f, Rows: table.Rows, Place: table.Place, Columns: map[string]string{}}
+	for _, m := range members {
+		posts.Columns[m.Name] = strings.Join(append([]string{m.Column}, m.Joined...), ",")
+	}
+	progress := cmdutil.NewLazyProgressBar(c.App.ErrWriter, "rows posted", table.Rows)
+	defer progress.Close()
+	return post(&posts, progress.Set)
+}
+
+// OpenRows opens a table of rows for a space. The path "-" means standard input, which is copied into dir and
+// named r.Name. Level names of the space are never treated as missing-value markers.
+func OpenRows(ctx context.Context, path string, stdin io.Reader, dir string, space *loop.Space, r tablefile.Reading) (*tablefile.TableFile, error) {
+	for i := range space.Factors {
+		for _, l := range space.Factors[i].Levels {
+			r.Keep = append(r.Keep, l.Name)
+		}
+	}
+	r.Some = true
+	if path == "-" {
+		path = filepath.Join(dir, "stdin")
+		if err := save(path, stdin); err != nil {
+			return nil, err
+		}
+	} else {
+		r.Name = path
+	}
+	f, err := tablefile.OpenTableFile(ctx, path, r)
+	return f, FlagError(err)
+}
+
+// PrintMemberNotes prints the reader's notes about a table that concern the given members.
+func PrintMemberNotes(w io.Writer, table *tablefile.TableFile, members []tablefile.Member) {
+	cmdutil.WriteLines(w, table.NotesOf(members))
+}
+
+// taskMetrics returns the metrics that a task's rows may have. If the task is ambiguous it returns all metrics,
+// and the server reports the error.
+func taskMetrics(space *loop.Space, name string) []loop.Metric {
+	if name == "" && len(space.Tasks) == 1 {
+		name = space.Tasks[0].Name
+	}
+	if task := space.Task(name); task != nil {
+		return task.Metrics
+	}
+	return space.Metrics()
+}
+
+// ignoreRest is the --ignore value that matches all unrecognised columns.
+const ignoreRest = "*"
+
+// Ignored returns the columns named by --ignore.
+func Ignored(c *cli.Context) []string {
+	return cmdutil.SplitList(strings.Join(c.StringSlice("ignore"), ","))
+}
+
+func save(path string, r io.Reader) error {
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(f, r)
+	return errors.Join(err, f.Close())
+}

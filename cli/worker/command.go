@@ -1,0 +1,144 @@
+package worker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/examples/shapes"
+	"hone/gpuworker"
+	"hone/internal/usage"
+	"hone/program"
+)
+
+// Command returns `hone work`. It reads the server address from --server, a flag that the binary adds.
+func Command() *cli.Command {
+	host, _ := os.Hostname() // only a default
+	return &cli.Command{
+		Name:  "work",
+		Usage: "generate samples for a coordinator",
+		Description: `A worker requests units, makes them, and spools each until it is committed. If it is
+killed and restarted with the same --name and --data, it resumes.
+It reconnects automatically to the cluster's leader: a token lists the nodes; without one, list
+them all in --server. The first Ctrl-C, or SIGTERM, lets it finish the units in progress, within
+--grace: systemd allows 90 s, and Kubernetes 30 s.
+Under systemd, set KillMode=mixed so that its programs can finish too.
+
+--generator-cmd runs your own program as a generator; it speaks JSON lines, as
+docs/generators.md describes. The worker keeps a pool of --slots processes, which load
+concurrently at startup. With several programs it starts one process of each, and more
+on demand; those that do not fit in GPU memory together are evicted as needed.
+Load time is reported separately from generation time.
+--gpus all runs one on each GPU that works. CUDA and HIP show a process no other GPU.
+EGL and Vulkan show all: a renderer selects its own by HONE_GPU_INDEX or
+HONE_GPU_BUS_ID (see docs/fleet.md). HONE_SLOT is the number of the process.
+
+Examples:
+   hone work --server http://127.0.0.1:7070 --name gpu-1 --slots 2 --data ./gpu-1
+   hone work --server n1:7070,n2:7070,n3:7070
+   hone work --generator-cmd parts="python3 generator.py"
+   hone work --generator-cmd parts="python3 generator.py" --gpus all --per-gpu 2`,
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "name", Value: host, Usage: "the worker's `NAME`: stable across restarts, unique among workers"},
+			&cli.IntFlag{Name: "slots", Value: 1, Usage: "generate `N` units at a time"},
+			&cli.StringFlag{Name: "type", Value: "cpu", Usage: "the hardware's `TYPE`; rates are learned per type"},
+			&cli.StringFlag{Name: "data", Usage: "spool uncommitted units in `DIR`", DefaultText: "./hone-worker-NAME"},
+			&cli.StringFlag{Name: "lake", Usage: "upload directly to the cluster's lake directory, mounted here at `DIR`", DefaultText: "the leader's path, if it is the same lake"},
+			&cli.Float64Flag{Name: "asset-cache", Value: gpuworker.DefaultAssetCache >> 30, Usage: "keep at most `GIB` of assets in --data, and less if the disk has no room"},
+			&cli.StringSliceFlag{Name: "generator-cmd", Usage: "run a program as a generator: `NAME=\"CMD ...\"`, repeatable"},
+			PassEnvFlag(),
+			StartTimeoutFlag(),
+			&cli.DurationFlag{Name: "unit-timeout", Value: 10 * time.Minute, Usage: "the `TIME` limit for generating one unit, such as 90s"},
+			&cli.DurationFlag{Name: "grace", Value: 90 * time.Second, Usage: "shutdown grace period, in `TIME`: at most the time before the worker is killed. Units that cannot finish in time are returned at once"},
+			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
+			LogFormatFlag(),
+		}, append(gpuFlags(), spotFlags()...)...),
+		Action: func(c *cli.Context) (err error) {
+			if c.NArg() > 0 {
+				return usage.Errorf("work takes no arguments, got %q", c.Args().First())
+			}
+			if c.Duration("start-timeout") <= 0 || c.Duration("unit-timeout") <= 0 || c.Duration("grace") <= 0 {
+				return usage.Errorf("--start-timeout, --unit-timeout and --grace must be more than 0s")
+			}
+			if size := c.Float64("asset-cache"); !(size >= 0.001 && size <= 1<<30) {
+				return usage.Errorf("--asset-cache is in GiB, from 0.001 to %d", 1<<30)
+			}
+			if strings.HasPrefix(c.String("lake"), "s3://") {
+				return usage.Errorf("--lake is only for a directory: for a bucket, the leader sends presigned URLs, so omit it")
+			}
+			client := Client(c)
+			if err := client.Err(); err != nil {
+				return err
+			}
+			dir := cmp.Or(c.String("data"), "hone-worker-"+c.String("name"))
+			notice, err := noticeOf(c)
+			if err != nil {
+				return err
+			}
+			pool, err := poolOf(c)
+			if err != nil {
+				return err
+			}
+			if err := gpuworker.CheckDir(dir); err != nil {
+				return err
+			}
+			on, err := hardwareOf(c)
+			if err != nil {
+				return err
+			}
+			log := Logger(c)
+			for _, command := range c.StringSlice("generator-cmd") {
+				fmt.Fprintf(c.App.ErrWriter, "starting %s\n", command) // it may load for minutes
+			}
+			began := time.Now()
+			var room *program.Room
+			if len(c.StringSlice("generator-cmd")) > 1 && len(on.cards) > 0 {
+				room = program.NewRoom(on) // they may not fit on a GPU together
+			}
+			generators, stop, err := openGenerators(c.Context, c.StringSlice("generator-cmd"), program.Options{
+				Dir: filepath.Join(dir, "programs"), Processes: on.slots, Places: on, Room: room, Logger: log, Credentials: ProgramCredentials(client, c.StringSlice("pass-env")),
+				StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("unit-timeout"),
+				StopWithin: c.Duration("grace") - c.Duration("grace")/20, // the rest is for cleaning up
+			}, c.App.ErrWriter)
+			if err != nil {
+				return err
+			}
+			defer func() { err = errors.Join(err, stop()) }()
+			if len(generators) > 0 {
+				fmt.Fprintf(c.App.ErrWriter, "loaded within %s\n", time.Since(began).Round(10*time.Millisecond))
+				on.compare(generators, c.App.ErrWriter)
+			}
+			if dir, err = filepath.Abs(dir); err != nil {
+				return err
+			}
+			o := gpuworker.AgentOptions{
+				Server: Servers(c), Token: client.Token, Name: c.String("name"), Type: on.kind, Memory: on.largest(), Pool: pool, Slots: on.slots, Dir: dir, Lake: c.String("lake"), Logger: log,
+				AssetCache: int64(c.Float64("asset-cache") * (1 << 30)),
+				Generators: append(generators, shapes.Generator{}), UnitTimeout: c.Duration("unit-timeout"), Cards: on.read(), Grace: c.Duration("grace") - c.Duration("grace")/10, // the rest is for the programs
+			}
+			if len(generators) > 0 {
+				// Programs enforce the unit timeout themselves, and may have to start first.
+				o.UnitTimeout += c.Duration("start-timeout") + time.Minute
+			}
+			work := func(ctx context.Context) error {
+				agent, err := gpuworker.NewAgent(o)
+				if err != nil {
+					return err
+				}
+				fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", c.String("name"), client.Servers) // Servers omits any password
+				return agent.Run(ctx)
+			}
+			if notice != nil {
+				return notice.between(c.Context, work)
+			}
+			return work(c.Context)
+		},
+	}
+}

@@ -1,0 +1,157 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/gpuworker/gpu"
+	"hone/internal/humanize"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+func gpuFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "gpus", Usage: "run each process on its own GPU: `WHICH` is all, or comma-separated indices or UUIDs; determines --slots and --type"},
+		&cli.IntFlag{Name: "per-gpu", Value: 1, Usage: "with --gpus, run `N` processes on each GPU"},
+	}
+}
+
+// hardware describes the slots and GPUs of a worker.
+type hardware struct {
+	kind  string
+	slots int
+	cards []gpu.Card
+	// faulty are the chosen GPUs that were unusable at the start. They have no slot, and are only
+	// reported.
+	faulty []gpu.Card
+
+	mu sync.Mutex
+	// others is the memory that processes outside the worker use on each GPU, in MiB.
+	others map[string]int64
+}
+
+// hardwareOf builds the hardware description from the flags, using the GPUs that --gpus selects.
+func hardwareOf(c *cli.Context) (*hardware, error) {
+	h := &hardware{kind: c.String("type"), slots: c.Int("slots")}
+	if !c.IsSet("gpus") {
+		if c.IsSet("per-gpu") {
+			return h, usage.Errorf("--per-gpu is for --gpus, as in --gpus all --per-gpu %d", c.Int("per-gpu"))
+		}
+		return h, nil
+	}
+	each := c.Int("per-gpu")
+	if c.IsSet("slots") || each < 1 {
+		return h, usage.Errorf("--gpus makes a slot for each GPU, or --per-gpu N of them (1 or more): leave --slots out")
+	}
+	if err := h.choose(c.Context, c.String("gpus"), c.App.ErrWriter); err != nil {
+		return h, err
+	}
+	h.slots = each * len(h.cards)
+	if !c.IsSet("type") {
+		h.kind = typeOf(h.cards)
+	}
+	fmt.Fprintf(c.App.ErrWriter, "GPUs: %d x %s; slots: %d\n", len(h.cards), h.kind, h.slots)
+	return h, nil
+}
+
+// choose finds the GPUs that --gpus names. It fails only if none of them works; other problems are
+// written to warnings.
+func (h *hardware) choose(ctx context.Context, which string, warnings io.Writer) error {
+	found, problem := gpu.Find(ctx)
+	if len(found) == 0 && problem != nil {
+		return fmt.Errorf("--gpus: found no GPU: %w", problem)
+	}
+	if problem != nil {
+		fmt.Fprintf(warnings, "warning: %v\n", problem)
+	}
+	chosen, err := gpu.Choose(found, which)
+	if err != nil {
+		return err
+	}
+	for _, card := range chosen {
+		if card.Fault != "" {
+			h.faulty = append(h.faulty, card)
+			fmt.Fprintf(warnings, "warning: GPU %d (%s) is left out: %s\n", card.Index, card.Name, card.Fault)
+			continue
+		}
+		h.cards = append(h.cards, card)
+		if card.Memory <= 0 {
+			fmt.Fprintf(warnings, "warning: GPU %d (%s) does not report its memory, so generators are not checked against it\n", card.Index, card.Name)
+		}
+	}
+	if len(h.cards) == 0 {
+		return &loop.Error{Field: "--gpus", Problem: "none of the chosen GPUs is usable: " + h.faulty[0].Fault, Remedy: "repair or reset them, or choose others"}
+	}
+	return nil
+}
+
+// typeOf derives a worker type from the GPU model names, truncated to the length limit.
+func typeOf(cards []gpu.Card) string {
+	const most = 64
+	var names []string
+	for _, card := range cards {
+		if name := strings.TrimPrefix(card.Name, string(card.Maker)+" "); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return humanize.Clip(strings.Join(names, " + "), most)
+}
+
+// largest returns the memory of the largest GPU in MiB, or 0 if there is none.
+func (h *hardware) largest() (most int64) {
+	for _, c := range h.cards {
+		most = max(most, c.Memory)
+	}
+	return most
+}
+
+// Environment assigns a process its GPU, round-robin.
+func (h *hardware) Environment(process int) []string {
+	if len(h.cards) == 0 {
+		return nil
+	}
+	return h.cards[process%len(h.cards)].Environment()
+}
+
+// Gone returns why a process's GPU is no longer usable, or nil.
+func (h *hardware) Gone(process int) error {
+	if len(h.cards) == 0 {
+		return nil
+	}
+	return gpu.Gone(context.Background(), &h.cards[process%len(h.cards)])
+}
+
+// read returns a function that reads GPU telemetry, or nil if there are no GPUs.
+func (h *hardware) read() func(context.Context) []loop.Card {
+	if len(h.cards) == 0 {
+		return nil
+	}
+	return func(ctx context.Context) []loop.Card {
+		readings, _, err := h.look(ctx)
+		cards := make([]loop.Card, len(h.cards))
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		for i, c := range h.cards {
+			cards[i] = loop.Card{ID: c.ID, Name: c.Name, Memory: c.Memory, Others: h.others[c.ID], Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1}
+			for _, r := range readings {
+				if r.ID == c.ID {
+					cards[i].Busy, cards[i].Used, cards[i].Celsius, cards[i].Watts, cards[i].Slowed, cards[i].Errors, cards[i].Fault = r.Busy, r.Used, r.Celsius, r.Watts, r.Slowed, r.Errors, r.Fault
+				}
+			}
+			if err != nil && cards[i].Celsius < 0 && cards[i].Busy < 0 && cards[i].Fault == "" {
+				cards[i].Slowed = err.Error()
+			}
+		}
+		for _, c := range h.faulty { // without memory, so that the leader plans nothing for it
+			cards = append(cards, loop.Card{ID: c.ID, Name: c.Name, Fault: c.Fault, Memory: -1, Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1})
+		}
+		return cards
+	}
+}

@@ -1,0 +1,52 @@
+package worker
+
+import (
+	"io"
+	"log/slog"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/internal/usage"
+)
+
+// LogFormatFlag returns --log-format. With json, it replaces the app's ErrWriter, so that every line on stderr is a
+// JSON object.
+func LogFormatFlag() cli.Flag {
+	return &cli.StringFlag{Name: "log-format", Value: "text", Usage: "write the log as `FORMAT`: text, or json with one object per line", EnvVars: []string{"HONE_LOG_FORMAT"},
+		Action: func(c *cli.Context, format string) error {
+			switch format {
+			case "text":
+			case "json":
+				c.App.ErrWriter = jsonLines{c.App.ErrWriter}
+			default:
+				return usage.Errorf("--log-format must be text or json, not %s", format)
+			}
+			return nil
+		}}
+}
+
+// Logger returns a logger that writes warnings and errors to stderr, and with --verbose also info messages.
+func Logger(c *cli.Context) *slog.Logger {
+	options := &slog.HandlerOptions{Level: slog.LevelWarn}
+	if c.Bool("verbose") {
+		options.Level = slog.LevelInfo
+	}
+	if lines, ok := c.App.ErrWriter.(jsonLines); ok {
+		return slog.New(slog.NewJSONHandler(lines.to, options))
+	}
+	return slog.New(slog.NewTextHandler(c.App.ErrWriter, options))
+}
+
+// jsonLines turns each message that a command prints into a JSON log record.
+type jsonLines struct{ to io.Writer }
+
+func (j jsonLines) Write(p []byte) (int, error) {
+	logger, message := slog.New(slog.NewJSONHandler(j.to, nil)), strings.TrimSpace(string(p))
+	if program, fatal, ok := strings.Cut(message, ": "); ok && (program == "hone" || program == "honeworker") {
+		logger.Error(fatal)
+	} else if message != "" {
+		logger.Info(message)
+	}
+	return len(p), nil
+}

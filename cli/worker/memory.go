@@ -1,0 +1,133 @@
+package worker
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/gpuworker"
+	"hone/gpuworker/gpu"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/program"
+)
+
+// Sizes returns the GPU memory available to the worker's programs: the capacity minus what other processes used
+// at the last measurement.
+func (h *hardware) Sizes() []int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	sizes := make([]int64, len(h.cards))
+	for i, c := range h.cards {
+		if c.Memory > 0 {
+			sizes[i] = max(1, c.Memory-h.others[c.ID])
+		}
+	}
+	return sizes
+}
+
+// compare warns about generators that need more memory than any GPU has, since they get no work.
+func (h *hardware) compare(generators []gpuworker.Generator, tell io.Writer) {
+	for _, g := range generators {
+		of, says := g.(interface{ Need() loop.Need })
+		if most := h.largest(); says && most > 0 && of.Need().Memory > most {
+			fmt.Fprintf(tell, "generator %s gets no work here: it needs %d MiB of GPU memory, and the largest GPU has %d MiB\n", g.Describe().Name, of.Need().Memory, most)
+		}
+	}
+}
+
+// Taken returns the current GPU memory use.
+func (h *hardware) Taken(ctx context.Context) (program.Taken, error) {
+	readings, processes, err := h.look(ctx)
+	taken := program.Taken{Cards: make([]int64, len(h.cards)), Processes: make(map[int]int64)}
+	for i, c := range h.cards {
+		taken.Cards[i] = -1
+		for _, r := range readings {
+			if r.ID == c.ID {
+				taken.Cards[i] = r.Used
+			}
+		}
+	}
+	for _, p := range processes {
+		taken.Processes[p.PID] += p.Memory
+	}
+	if len(readings) > 0 && slices.Max(taken.Cards) >= 0 {
+		return taken, nil // a lost GPU does not invalidate the measurements of the others
+	}
+	return taken, err
+}
+
+// look reads GPU telemetry and per-process memory, and records the use by processes outside this process tree.
+func (h *hardware) look(ctx context.Context) ([]gpu.Reading, []gpu.Process, error) {
+	readings, err := gpu.Read(ctx, h.cards)
+	processes, failed := gpu.Processes(ctx, h.cards)
+	if failed == nil {
+		others := make(map[string]int64)
+		for _, p := range processes {
+			if isOther(p.PID, os.Getpid()) {
+				others[p.Of] += p.Memory
+			}
+		}
+		h.mu.Lock()
+		h.others = others
+		h.mu.Unlock()
+	}
+	return readings, processes, cmp.Or(err, failed)
+}
+
+// isOther reports whether a process is known not to descend from the worker, which in a container is process 1.
+// A process missing from /proc is in another container or has exited, so its owner is unknown.
+func isOther(pid, worker int) bool {
+	for pid > 0 {
+		if pid == worker {
+			return false
+		}
+		text, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
+		if err != nil {
+			return pid == 1 // /proc may hide init
+		}
+		// The name is in parentheses and may contain any character; the state and the parent ID follow.
+		after := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
+		if len(after) < 2 {
+			return false
+		}
+		if pid, err = strconv.Atoi(after[1]); err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// RoomToTry returns a Room that treats all of this machine's GPUs as one, for checking a program, or nil if
+// there are none. The error says which GPUs could not be discovered, and why.
+func RoomToTry(ctx context.Context) (*program.Room, error) {
+	cards, err := gpu.Find(ctx)
+	cards = slices.DeleteFunc(cards, func(c gpu.Card) bool { return c.Fault != "" })
+	if len(cards) == 0 {
+		return nil, err
+	}
+	return program.NewRoom(asOne{&hardware{cards: cards}}), err
+}
+
+// asOne presents all GPUs as one, since the program may use any of them.
+type asOne struct{ *hardware }
+
+func (a asOne) Sizes() []int64 {
+	return []int64{slices.Max(append(a.hardware.Sizes(), 0))}
+}
+
+func (a asOne) Taken(ctx context.Context) (program.Taken, error) {
+	taken, err := a.hardware.Taken(ctx)
+	sum := lists.Sum(taken.Cards)
+	if slices.ContainsFunc(taken.Cards, func(mib int64) bool { return mib < 0 }) {
+		sum = -1
+	}
+	taken.Cards = []int64{sum}
+	return taken, err
+}

@@ -1,0 +1,105 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/examples/shapes"
+	"hone/gpuworker"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/program"
+)
+
+// Program adapts a generator program to the agent's Generator interface.
+type Program struct{ *program.Generator }
+
+// Make has the program make a unit.
+func (g Program) Make(ctx context.Context, work gpuworker.Work, emit func(index uint64, members []loop.Member) error) error {
+	u := program.Unit{ID: work.Unit.ID(), Campaign: work.Unit.Campaign, CampaignSeed: work.Seed, Settings: work.Settings, Space: work.Space, Taken: work.Take, Begun: work.Begin, Took: work.Took, Failed: work.Fail,
+		Used: work.Use, Waits: work.Wait}
+	for _, s := range work.Samples {
+		u.Samples = append(u.Samples, program.Sample{Index: s.Name.Index, Scenario: s.Scenario, Seed: s.Seed, Assets: s.Assets})
+	}
+	return g.Generator.Make(ctx, u, emit)
+}
+
+// early is a program that may receive units ahead of time, because it limits its own concurrency to the number
+// of slots: it is the worker's only program, shares a Room with the others, or declares its concurrency.
+type early struct{ Program }
+
+// Ahead tells the agent that the program accepts units ahead of time.
+func (early) Ahead() {}
+
+// StartTimeoutFlag returns the flag that limits a program's load time.
+func StartTimeoutFlag() cli.Flag {
+	return &cli.DurationFlag{Name: "start-timeout", Value: 5 * time.Minute, Usage: "the `TIME` limit for a program to start and describe itself, such as 90s"}
+}
+
+// openGenerators starts the programs of --generator-cmd concurrently, as each may load for minutes. A single
+// program starts all its processes at once. Several programs may not fit on a GPU together, so they start
+// further processes on demand, and one that runs out of memory is skipped with a warning. The returned function
+// stops them.
+func openGenerators(ctx context.Context, values []string, o program.Options, tell io.Writer) (generators []gpuworker.Generator, stop func() error, err error) {
+	options := make([]program.Options, len(values))
+	taken := map[string]bool{shapes.GeneratorName: true}
+	for i, value := range values {
+		name, command, err := usage.NamedCommand("generator-cmd", value)
+		if err == nil && taken[name] {
+			err = usage.Errorf("--generator-cmd: there is a generator %q already; give this one another name", name)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		taken[name] = true
+		options[i] = o
+		options[i].Name, options[i].Command, options[i].AtOnce = name, command, len(values) == 1
+	}
+	opened, errs := make([]*program.Generator, len(values)), make([]error, len(values))
+	var opening sync.WaitGroup
+	for i := range options {
+		opening.Go(func() { opened[i], errs[i] = program.OpenGenerator(ctx, options[i]) })
+	}
+	opening.Wait()
+	stop = func() error {
+		errs := make([]error, len(opened))
+		var closing sync.WaitGroup
+		for i, g := range opened {
+			if g != nil {
+				closing.Go(func() { errs[i] = g.Close() })
+			}
+		}
+		closing.Wait()
+		return errors.Join(errs...)
+	}
+	for i, err := range errs {
+		if program.LacksMemory(err) && slices.ContainsFunc(opened, func(g *program.Generator) bool { return g != nil }) {
+			fmt.Fprintf(tell, "%v\nThe worker continues without it.\n", err)
+			errs[i] = nil
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, nil, errors.Join(err, stop())
+	}
+	for _, g := range opened {
+		if g == nil {
+			continue
+		}
+		if len(opened) == 1 || o.Room != nil || g.Concurrency() > 0 {
+			generators = append(generators, early{Program{g}})
+		} else {
+			generators = append(generators, Program{g})
+		}
+		d := g.Describe()
+		o.Logger.Info("generator", slog.String("name", d.Name), slog.String("version", d.Version), slog.Bool("deterministic", d.Deterministic))
+	}
+	return generators, stop, nil
+}

@@ -1,0 +1,271 @@
+package assetcache
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+
+	"golang.org/x/sync/errgroup"
+
+	"hone/internal/humanize"
+	"hone/internal/wait"
+	"hone/loop"
+)
+
+// Fetch writes the content of an asset, and returns an error unless it has that digest and size.
+type Fetch func(ctx context.Context, digest loop.Digest, size int64, to io.Writer) error
+
+// Cache is a directory of assets. It is safe for concurrent use.
+type Cache struct {
+	dir    string
+	budget int64
+	fetch  Fetch
+
+	mu      sync.Mutex
+	entries map[string]*entry
+	// idle lists the entries without users, least recently used first.
+	idle list.List
+	// used is the size of all entries, and pinned that of the entries with users.
+	used, pinned int64
+	// released is closed, and replaced, when an entry loses its last user.
+	released chan struct{}
+}
+
+// entry is an asset that is on disk, or has room reserved.
+type entry struct {
+	key   string
+	size  int64
+	users int
+	place *list.Element // in idle
+	// turn is held while the asset is fetched or verified. It guards the remaining fields while there are users.
+	turn     chan struct{}
+	name     string // of the directory; empty until it exists
+	verified bool
+}
+
+// fetches is the number of assets that one Acquire downloads at a time.
+const fetches = 4
+
+// Open opens or creates a cache. It lowers the budget to what the disk can hold.
+func Open(dir string, budget int64, fetch Fetch) (*Cache, error) {
+	dir, err := filepath.Abs(dir)
+	if err == nil {
+		err = os.MkdirAll(dir, 0o750)
+	}
+	var found []os.DirEntry
+	if err == nil {
+		found, err = os.ReadDir(dir)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open the asset cache: %w", err)
+	}
+	c := &Cache{dir: dir, budget: budget, fetch: fetch, entries: map[string]*entry{}, released: make(chan struct{})}
+	for _, d := range found {
+		key, _, complete := strings.Cut(d.Name(), ".")
+		size, err := diskUse(filepath.Join(dir, d.Name()))
+		if !complete || err != nil || c.entries[key] != nil {
+			if err := os.RemoveAll(filepath.Join(dir, d.Name())); err != nil {
+				return nil, fmt.Errorf("open the asset cache: %w", err)
+			}
+			continue
+		}
+		e := c.add(key, size)
+		e.name, e.place = d.Name(), c.idle.PushBack(e)
+	}
+	var disk syscall.Statfs_t
+	if syscall.Statfs(dir, &disk) == nil {
+		// Finished units need room too.
+		c.budget = min(budget, c.used+int64(float64(disk.Bavail)*float64(disk.Bsize)*0.8))
+	}
+	return c, c.evict()
+}
+
+func (c *Cache) add(key string, size int64) *entry {
+	e := &entry{key: key, size: size, turn: make(chan struct{}, 1)}
+	c.entries[key] = e
+	c.used += size
+	return e
+}
+
+// Fit returns how many of the first samples have assets that fit in the cache together: at least one, or an error.
+func (c *Cache) Fit(samples [][]loop.ListedAsset) (int, error) {
+	counted, total := map[string]bool{}, int64(0)
+	for i, assets := range samples {
+		for k := range assets {
+			if a := &assets[k].Asset; !counted[keyOf(a)] {
+				counted[keyOf(a)] = true
+				total += sizeOf(a)
+			}
+		}
+		switch {
+		case total <= c.budget:
+		case i > 0:
+			return i, nil
+		default:
+			return 0, fmt.Errorf("the assets of one sample, such as %q, need %s, but the worker's disk and --asset-cache allow %s",
+				assets[0].Name, humanize.Size(total), humanize.Size(c.budget))
+		}
+	}
+	return len(samples), nil
+}
+
+// Acquire returns the assets of each sample, by factor. They stay on disk until release is called. The samples must
+// [Cache.Fit]. Acquire waits while other callers use too much of the budget, and takes all of its room at once, so that
+// callers cannot deadlock.
+func (c *Cache) Acquire(ctx context.Context, samples [][]loop.ListedAsset) (local []map[string]loop.LocalAsset, release func(), err error) {
+	if n, err := c.Fit(samples); n < len(samples) {
+		return nil, nil, errors.Join(err, fmt.Errorf("the assets of %d samples do not fit in %s", len(samples), humanize.Size(c.budget)))
+	}
+	wanted := map[string]*loop.Asset{}
+	for _, assets := range samples {
+		for k := range assets {
+			wanted[keyOf(&assets[k].Asset)] = &assets[k].Asset
+		}
+	}
+	held, err := c.pin(ctx, wanted)
+	release = sync.OnceFunc(func() { c.unpin(held) })
+	if err == nil {
+		group, ctx := errgroup.WithContext(ctx)
+		group.SetLimit(fetches)
+		for key, e := range held {
+			group.Go(func() error { return c.load(ctx, e, wanted[key]) })
+		}
+		err = group.Wait()
+	}
+	if err != nil {
+		release()
+		return nil, nil, err
+	}
+	local = make([]map[string]loop.LocalAsset, len(samples))
+	for i, assets := range samples {
+		local[i] = make(map[string]loop.LocalAsset, len(assets))
+		for _, a := range assets {
+			if a.Attributes == nil {
+				a.Attributes = map[string]string{}
+			}
+			local[i][a.Factor] = loop.LocalAsset{Name: a.Name, Digest: a.Digest, Attributes: a.Attributes,
+				Path: filepath.Join(c.dir, held[keyOf(&a.Asset)].name, filepath.FromSlash(a.File))}
+		}
+	}
+	return local, release, nil
+}
+
+// pin reserves room for assets. The entries that it returns must be unpinned, even with an error.
+func (c *Cache) pin(ctx context.Context, wanted map[string]*loop.Asset) (map[string]*entry, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for {
+		more := int64(0)
+		for key, a := range wanted {
+			if e := c.entries[key]; e == nil || e.users == 0 {
+				more += sizeOf(a)
+			}
+		}
+		if c.pinned+more <= c.budget {
+			break
+		}
+		released := c.released
+		c.mu.Unlock()
+		wait.For(ctx, released)
+		c.mu.Lock()
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+	}
+	held := make(map[string]*entry, len(wanted))
+	for key, a := range wanted {
+		e := c.entries[key]
+		if e == nil {
+			e = c.add(key, 0)
+		}
+		if e.users++; e.users == 1 {
+			if e.place != nil {
+				c.idle.Remove(e.place)
+			}
+			c.used += sizeOf(a) - e.size
+			e.size, e.place = sizeOf(a), nil
+			c.pinned += e.size
+		}
+		held[key] = e
+	}
+	return held, c.evict()
+}
+
+func (c *Cache) unpin(held map[string]*entry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, e := range held {
+		if e.users--; e.users == 0 {
+			c.pinned -= e.size
+			e.place = c.idle.PushBack(e)
+		}
+	}
+	close(c.released)
+	c.released = make(chan struct{})
+}
+
+// evict removes idle assets until the rest is within the budget. The caller holds the lock.
+func (c *Cache) evict() error {
+	for c.used > c.budget && c.idle.Len() > 0 {
+		if err := c.remove(c.idle.Front().Value.(*entry)); err != nil {
+			return fmt.Errorf("evict an asset: %w", err)
+		}
+	}
+	return nil
+}
+
+// remove removes an idle asset. The caller holds the lock.
+func (c *Cache) remove(e *entry) error {
+	c.idle.Remove(e.place)
+	delete(c.entries, e.key)
+	if c.used -= e.size; e.name == "" {
+		return nil
+	}
+	return os.RemoveAll(filepath.Join(c.dir, e.name))
+}
+
+// Drop removes the assets with these digests, except those that are in use.
+func (c *Cache) Drop(digests map[loop.Digest]bool) (err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for key, e := range c.entries {
+		text, _, _ := strings.Cut(key, "-")
+		if digest, _ := loop.ParseDigest("sha256:" + text); digests[digest] && e.users == 0 {
+			err = errors.Join(err, c.remove(e))
+		}
+	}
+	return err
+}
+
+// load makes sure that a pinned asset is on disk and intact.
+func (c *Cache) load(ctx context.Context, e *entry, a *loop.Asset) (err error) {
+	if !wait.Send(ctx, e.turn, struct{}{}) {
+		return context.Cause(ctx)
+	}
+	defer func() { <-e.turn }()
+	if e.verified {
+		return nil
+	}
+	if e.name != "" {
+		old := filepath.Join(c.dir, e.name)
+		if sum, err := hashFiles(old); err == nil && e.name == e.key+"."+sum {
+			e.verified = true
+			return nil
+		}
+		if err := os.RemoveAll(old); err != nil {
+			return fmt.Errorf("remove the damaged asset %q: %w", a.Name, err)
+		}
+	}
+	if e.name, err = c.download(ctx, e.key, a); err != nil {
+		return fmt.Errorf("fetch asset %q: %w", a.Name, err)
+	}
+	e.verified = true
+	return nil
+}

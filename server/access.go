@@ -1,0 +1,130 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/ca"
+	"hone/server/httpapi/access"
+	"hone/server/httpapi/route"
+)
+
+// OperatorTokenPath returns the file of the cluster's first token, which only the node that created it has.
+func OperatorTokenPath(data string) string { return filepath.Join(data, "operator.token") }
+
+// newGuard returns the node's access control. A server requires tokens if and only if it has a CA.
+func newGuard(coord *coordinator.Coordinator, secure *nodeTLS, dir, auditLog string, log *slog.Logger) *access.Guard {
+	o := access.Options{Coordinator: coord, Logger: log}
+	if secure != nil {
+		o.Authority, o.LogOnly, o.SSO = secure.authority, secure.o.Migrating, secure.o.SSO
+		o.AuditLog, o.AuditPosition = cmp.Or(auditLog, filepath.Join(dir, "audit.jsonl")), filepath.Join(dir, "audit.position")
+	}
+	if o.LogOnly {
+		log.Warn("--log-only: any client that can connect still has full access; restart without the flag once the log reports no more refusals")
+	}
+	return access.New(o)
+}
+
+// boundNames checks the names with which workers and gate machines connect.
+type boundNames struct{}
+
+// Authorise returns a refusal as a *loop.Error, which both take as final.
+func (boundNames) Authorise(ctx context.Context, name string) error {
+	err := route.AccessOf(ctx).Own(ctx, route.Worker, name, "")
+	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusForbidden {
+		return &loop.Error{Problem: p.Detail}
+	}
+	return err
+}
+
+// firstToken creates the first operator's token, on the node that leads a secure cluster while it has none.
+type firstToken struct {
+	secure    *nodeTLS
+	coord     *coordinator.Coordinator
+	path, url string
+	log       *slog.Logger
+	// exists is closed once the cluster has a token, or needs none.
+	exists chan struct{}
+}
+
+func newFirstToken(secure *nodeTLS, coord *coordinator.Coordinator, dir, url string, log *slog.Logger) *firstToken {
+	return &firstToken{secure, coord, OperatorTokenPath(dir), url, log, make(chan struct{})}
+}
+
+// wait gives the first token time to be created, so that a server is announced only when it can be used.
+func (f *firstToken) wait(ctx context.Context) {
+	select {
+	case <-f.exists:
+	case <-ctx.Done():
+	case <-time.After(5 * time.Second): // other nodes may have to be upgraded first
+	}
+}
+
+func (f *firstToken) run(ctx context.Context) error {
+	if f.secure != nil {
+		if err := f.create(ctx); err != nil {
+			return err
+		}
+	}
+	close(f.exists)
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// create writes the file before it proposes the token, so that no crash leaves a cluster whose only token nobody has.
+func (f *firstToken) create(ctx context.Context) error {
+	node, token := f.coord.Node(), api.GenerateToken()
+	token.Servers, token.Pins = []string{withTLS(f.url)}, f.secure.authority.Pins()
+	command := state.CreateTokens{First: true, Tokens: []state.Token{
+		{ID: token.ID, Name: "operator", Role: string(api.RoleOperator), Hash: token.Hash(), ReadOnlyHash: token.ReadOnly().Hash()}}}
+	attributed := replica.WithRequest(ctx, func() state.Request {
+		return state.Request{Author: state.Hone, Operation: "create-tokens", Kind: "token", Name: "operator"}
+	})
+	for written, warned := false, false; ; {
+		var some, own bool
+		node.View(func(s *state.State) {
+			_, own = s.Token(token.ID)
+			some = s.HasTokens()
+		})
+		if some && written && !own { // another leader was first
+			_ = os.Remove(f.path) // it grants nothing
+		}
+		if some {
+			return nil
+		}
+		pause := 50 * time.Millisecond
+		if _, leads := f.coord.LeadsSince(); leads {
+			if err := ca.WriteSecret(f.path, []byte(token.Encode()+"\n")); err != nil {
+				return fmt.Errorf("write the operator's token: %w", err)
+			}
+			written = true
+			_, err := node.Propose(attributed, state.Command{CreateTokens: &command})
+			if err == nil {
+				return nil
+			}
+			if errors.Is(err, loop.ErrConflict) {
+				if pause = time.Second; !warned {
+					f.log.Warn("cannot create the operator's token yet", "error", err)
+				}
+				warned = true
+			}
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,169 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"hone/analytics"
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/gate"
+	"hone/lake"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// GateStage adapts the gate stage to the coordinator.
+type GateStage struct{ *gate.Stage }
+
+// Judge runs the gates on the deliveries.
+func (g GateStage) Judge(ctx context.Context, lookup func(string, int) (*loop.Definition, []string, error), epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
+	return g.Stage.Judge(ctx, lookup, epoch, deliveries)
+}
+
+// outcomeParts writes ingest's parts under the open epoch.
+type outcomeParts struct {
+	lake  *lake.Lake
+	coord *coordinator.Coordinator
+}
+
+func (p outcomeParts) WriteOutcomes(ctx context.Context, space *loop.Space, posts []loop.PostRows) (loop.Object, error) {
+	return p.lake.WriteOutcomes(ctx, p.coord.Epoch(), space, posts)
+}
+
+// currentView resolves samples after the view has caught up with this node's commits (read-your-writes). A client
+// that has read a manifest can therefore fetch its samples and post outcomes for them immediately, even while the
+// view is being rebuilt.
+type currentView struct {
+	*analytics.View
+	node *replica.Node
+	lake *lake.Lake
+}
+
+func (v currentView) Resolve(ctx context.Context, space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error) {
+	if err := v.Wait(ctx, v.node.Sequence()); err != nil {
+		return nil, err
+	}
+	known, err := v.View.Resolve(ctx, space, evalSet, digests)
+	if err != nil || len(known) == len(digests) {
+		return known, err
+	}
+	unknown := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool { _, ok := known[d]; return ok })
+	withdrawn, err := coordinator.Withdrawn(ctx, v.node, v.lake, space, evalSet, unknown)
+	maps.Copy(known, withdrawn)
+	return known, err
+}
+
+func (v currentView) Placed(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
+	return coordinator.ResolvePlaces(v.node, space, evalSet, samples, func(set string, own []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
+		return v.View.Placed(ctx, space, set, own)
+	})
+}
+
+func (v currentView) Examples(ctx context.Context, space, evalSet string, examples []string) (map[string]loop.Resolved, bool, error) {
+	set, version, err := coordinator.Imported(v.node, space, evalSet)
+	if set == "" || err != nil {
+		return nil, set != "", err
+	}
+	if err := v.Wait(ctx, v.node.Sequence()); err != nil {
+		return nil, true, err
+	}
+	known, err := v.View.Examples(ctx, space, set, version, examples)
+	return known, true, err
+}
+
+func (v currentView) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Digest]loop.Address, error) {
+	if err := v.Wait(ctx, v.node.Sequence()); err != nil {
+		return nil, err
+	}
+	return v.View.Locate(ctx, digests)
+}
+
+// assetStore finds assets in the view, and stores them in the lake.
+type assetStore struct {
+	*analytics.View
+	*lake.Lake
+}
+
+// workerSource gives the view access to worker data. It is late-bound, because the view is created before the
+// coordinator, which depends on it.
+type workerSource struct{ *coordinator.Coordinator }
+
+// scope limits the view to the spaces that a request's caller may see (C39). Callers share an audience if they see the
+// private spaces of the same owners.
+func (w *workerSource) scope(ctx context.Context) (scope *analytics.Scope) {
+	w.Node().View(func(s *state.State) {
+		var spaces, owners []string
+		all := s.Spaces()
+		for _, v := range all {
+			if owner := s.PrivateTo(route.Space, v.Space.Name); route.AccessOf(ctx).Sees(owner) {
+				spaces, owners = append(spaces, v.Space.Name), append(owners, owner)
+			}
+		}
+		if len(spaces) < len(all) {
+			audience := slices.Compact(slices.Sorted(slices.Values(append(owners, ""))))
+			scope = &analytics.Scope{Audience: fmt.Sprintf("%q", audience), Spaces: spaces, Sequence: s.Sequence(), Records: func() (r loop.Records) {
+				w.Node().View(func(s *state.State) { r = coordinator.RecordsOf(route.Visible(ctx, s)) })
+				return r
+			}}
+		}
+	})
+	return scope
+}
+
+// flightQueries adapts the view to the Flight SQL server. Any node serves these queries from its local view.
+type flightQueries struct {
+	view  *analytics.View
+	coord *coordinator.Coordinator
+}
+
+// since returns the minimum sequence that a query must see. On the leader that is the sequence at which its term
+// began; otherwise a view that is being rebuilt would return partial results.
+func (t flightQueries) since() uint64 {
+	since, _ := t.coord.LeadsSince()
+	return since
+}
+
+func (t flightQueries) Records(ctx context.Context, query string, parameters []byte, to io.Writer) error {
+	return t.view.Records(ctx, query, parameters, t.since(), to)
+}
+
+func (t flightQueries) Shapes(ctx context.Context, queries []string) (columns, parameters []*arrow.Schema, err error) {
+	return t.view.Shapes(ctx, queries, t.since())
+}
+
+// queries adapts the view to the HTTP API. own is set for the SQL that routes write themselves.
+type queries struct {
+	*analytics.View
+	own bool
+}
+
+func (q queries) Query(ctx context.Context, query string, atLeast uint64) (api.Table, error) {
+	run := q.OwnQuery
+	if !q.own {
+		run = func(ctx context.Context, query string, atLeast uint64) (analytics.Answer, error) {
+			return q.View.Query(ctx, query, atLeast, 0)
+		}
+	}
+	answer, err := run(ctx, query, atLeast)
+	if held, ok := errors.AsType[*analytics.HeldError](err); ok && ctx.Err() == nil {
+		return api.Table{}, api.NewProblem(http.StatusInsufficientStorage, held.Error()) // not retryable: a retry would wait in vain
+	}
+	if err != nil {
+		return api.Table{}, err
+	}
+	table := api.Table{Columns: []string{}, Rows: answer.Rows, Sequence: answer.Sequence, Truncated: answer.Truncated}
+	for _, c := range answer.Columns {
+		table.Columns = append(table.Columns, c.Name)
+	}
+	return table, nil
+}

@@ -1,0 +1,171 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"math"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"hone/api"
+	"hone/gate"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/program"
+)
+
+// gateProgram adapts a gate program to [gate.Gate].
+type gateProgram struct{ *program.Gate }
+
+func (g gateProgram) Judge(ctx context.Context, s *gate.Sample) (bool, string, []loop.Score, error) {
+	return g.Gate.Judge(ctx, g.testSample(s))
+}
+
+func (g gateProgram) JudgeBatch(ctx context.Context, samples []*gate.Sample) ([]loop.Verdict, error) {
+	batch := make([]program.TestSample, len(samples))
+	for i, s := range samples {
+		batch[i] = g.testSample(s)
+	}
+	return g.Gate.JudgeBatch(ctx, batch)
+}
+
+var _ gate.Batched = gateProgram{}
+
+func (g gateProgram) testSample(s *gate.Sample) program.TestSample {
+	return program.TestSample{Space: s.Space, Index: s.Name.Index, Scenario: s.Scenario, Members: s.Members,
+		Used: func(used loop.Usage) { s.Use(g.Name(), used) }}
+}
+
+// configurableProgram is a gate program that declares parameters.
+type configurableProgram struct{ gateProgram }
+
+// Configure accepts all values: the stage has compared them with the program's declarations.
+func (g configurableProgram) Configure(*loop.Space, json.RawMessage) (gate.Plan, error) {
+	return gate.Plan{Load: func(ctx context.Context, data *gate.Data) (gate.Gate, error) { return g.load(ctx, data) }}, nil
+}
+
+// load copies the references for the program.
+func (g gateProgram) load(ctx context.Context, data *gate.Data) (gateProgram, error) {
+	with, err := g.With(data.Space, data.Setup, func(parameter string) iter.Seq2[program.TestSample, error] {
+		return func(yield func(program.TestSample, error) bool) {
+			for s, err := range data.Samples(ctx, parameter) {
+				if err != nil {
+					yield(program.TestSample{}, err)
+					return
+				}
+				if !yield(g.testSample(s), nil) {
+					return
+				}
+			}
+		}
+	})
+	return gateProgram{with}, err
+}
+
+// calibratedProgram is a gate program that declares checks: it scores, and the stage sets the thresholds.
+type calibratedProgram struct{ gateProgram }
+
+func (g calibratedProgram) Parameters() []loop.GateParameter {
+	return slices.Concat(g.Gate.Parameters(), gate.CalibrationParameters())
+}
+
+// Batch is 1, because a gate.Scorer takes one sample.
+func (calibratedProgram) Batch() int { return 1 }
+
+func (g calibratedProgram) Configure(*loop.Space, json.RawMessage) (plan gate.Plan, _ error) {
+	checks, fitShare := g.Checks()
+	for _, c := range checks {
+		plan.Checks = append(plan.Checks, gate.Check{Name: c.Name, Problem: c.Problem, Floor: c.Floor, Flag: c.Flag})
+	}
+	plan.FitShare, plan.Fit = fitShare, func(ctx context.Context, data *gate.Data) (gate.Scorer, error) {
+		with, err := g.load(ctx, data)
+		return func(ctx context.Context, s *gate.Sample) (gate.Scored, error) {
+			accepted, reason, scores, err := with.Judge(ctx, s)
+			if err != nil || !accepted {
+				return gate.Scored{Reject: cmp.Or(reason, "no reason given")}, err
+			}
+			values := slices.Repeat([]float64{math.NaN()}, len(checks))
+			for _, score := range scores {
+				i := slices.IndexFunc(checks, func(c program.Check) bool { return c.Name == score.Name })
+				if i < 0 {
+					return gate.Scored{}, fmt.Errorf("the score %s is not among the program's checks", score.Name)
+				}
+				values[i] = score.Value
+			}
+			return gate.Scored{Values: values, Review: len(scores) == 0}, nil
+		}, err
+	}
+	return plan, nil
+}
+
+func adapt(g *program.Gate) gate.Gate {
+	if checks, _ := g.Checks(); len(checks) > 0 {
+		return calibratedProgram{gateProgram{g}}
+	}
+	if len(g.Parameters()) > 0 {
+		return configurableProgram{gateProgram{g}}
+	}
+	return gateProgram{g}
+}
+
+// OpenGates starts the --gate-cmd programs and returns them with the built-in gates, and a function that stops
+// them.
+func OpenGates(ctx context.Context, values []string, o program.Options) (gates []gate.Gate, stop func() error, err error) {
+	var opened []*program.Gate
+	stop = func() (err error) {
+		for _, g := range opened {
+			err = errors.Join(err, g.Close())
+		}
+		return err
+	}
+	gates = gate.BuiltIn()
+	taken := map[string]bool{}
+	for _, g := range gates {
+		// A program may override the later gates, because users had programs of those names before they were built in.
+		// The last gate of a name wins.
+		taken[g.Name()] = g.Name() == gate.Format{}.Name() || g.Name() == gate.Blank{}.Name()
+	}
+	for _, value := range values {
+		name, command, err := usage.NamedCommand("gate-cmd", value)
+		if err == nil && taken[name] {
+			err = usage.Errorf("--gate-cmd: there is a gate %q already; give this one another name", name)
+		}
+		if err != nil {
+			return nil, nil, errors.Join(err, stop())
+		}
+		taken[name] = true
+		o.Name, o.Command = name, command
+		g, err := program.OpenGate(ctx, o)
+		if err != nil {
+			return nil, nil, errors.Join(err, stop())
+		}
+		opened, gates = append(opened, g), append(gates, adapt(g))
+		o.Logger.Info("gate", slog.String("name", g.Name()), slog.String("version", g.Version()))
+	}
+	return gates, stop, nil
+}
+
+// loadWait is how long deliveries wait for a gate that has just begun to load. Small references load within it, which
+// saves their workers a redelivery.
+const loadWait = time.Second
+
+// ownClient returns a client of this node's own API, through which its gates read datasets as a gate machine's do.
+func ownClient(listener net.Addr, secure *nodeTLS) *api.Client {
+	address := listener.String()
+	if tcp, ok := listener.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() {
+		address = net.JoinHostPort("localhost", strconv.Itoa(tcp.Port))
+	}
+	client := secure.client(address)
+	if transport, ok := client.HTTP.Transport.(*http.Transport); ok {
+		transport.Proxy = nil
+	}
+	return client
+}

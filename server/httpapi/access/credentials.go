@@ -1,0 +1,156 @@
+package access
+
+import (
+	"cmp"
+	"crypto/subtle"
+	"encoding/base64"
+	"net/http"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/server/ca"
+	"hone/server/httpapi/route"
+)
+
+// RecoveryToken is the ID of the derived token with which `hone token recover` creates an operator's token. It can do
+// nothing else.
+const RecoveryToken = "recovery"
+
+// principal is an authenticated caller. After a failed authentication it has what is known, and no role.
+type principal struct {
+	api.Caller
+	// readOnly is set for the read-only form of a token, and derived for a token that is derived from the CA's key.
+	readOnly, derived bool
+	// judges is set for nodes, gate machines and their gate programs, which read protected datasets.
+	judges bool
+	// used is set for a one-time token with which a node has joined.
+	used bool
+	// session is when the cookie expires, if the caller sent one instead of a token. It also identifies the session.
+	session time.Time
+}
+
+// credential is what an open connection depends on.
+type credential struct {
+	id      string
+	session time.Time
+}
+
+func (p *principal) credential() credential { return credential{p.TokenID, p.session} }
+
+type derivedToken struct {
+	role               api.Role
+	hash, readOnlyHash [32]byte
+}
+
+func derivedTokens(authority *ca.Authority) map[string]derivedToken {
+	tokens := map[string]derivedToken{}
+	for id, role := range map[string]api.Role{ca.NodeToken: api.RoleNode, RecoveryToken: api.RoleOperator} {
+		t := authority.Token(id)
+		tokens[id] = derivedToken{role, t.Hash(), t.ReadOnly().Hash()}
+	}
+	return tokens
+}
+
+// authenticate identifies the sender of a request by its token or else its cookie. The reason is "" on success.
+func (g *Guard) authenticate(r *http.Request) (principal, reason) {
+	if text := bearer(r.Header.Get("Authorization")); text != "" {
+		return g.verify(text)
+	}
+	if cookie, err := r.Cookie(g.cookie); err == nil {
+		return g.verifyCookie(cookie.Value)
+	}
+	return principal{}, noToken
+}
+
+// bearer returns the Hone token in an Authorization header, where it may also be the password of basic
+// authentication. Any other credential is meant for a proxy.
+func bearer(header string) string {
+	scheme, text, _ := strings.Cut(header, " ")
+	if strings.EqualFold(scheme, "Basic") {
+		pair, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "=")) // Arrow's clients omit the padding
+		_, text, _ = strings.Cut(string(pair), ":")
+	}
+	if !api.IsToken(text) {
+		return ""
+	}
+	return text
+}
+
+// verify checks a token string.
+func (g *Guard) verify(text string) (principal, reason) {
+	if text == "" {
+		return principal{}, noToken
+	}
+	presented, err := api.ParseToken(text)
+	if err != nil {
+		return principal{}, invalidToken
+	}
+	hash := presented.Hash()
+	is := func(stored [32]byte) bool { return subtle.ConstantTimeCompare(hash[:], stored[:]) == 1 }
+	if d, ok := g.derived[presented.ID]; ok {
+		who := principal{Caller: api.Caller{Name: "hone:" + presented.ID, Role: d.role}, derived: true, judges: d.role == api.RoleNode}
+		if is(d.readOnlyHash) {
+			who.Role, who.readOnly = api.RoleViewer, true
+		} else if !is(d.hash) {
+			return principal{}, invalidToken
+		}
+		return who, ""
+	}
+	stored, ok := g.token(presented.ID)
+	switch {
+	case !ok:
+		return principal{Caller: api.Caller{TokenID: presented.ID}}, unknownToken
+	case is(stored.Hash):
+		return principalOf(&stored, false)
+	case is(stored.ReadOnlyHash):
+		return principalOf(&stored, true)
+	}
+	return principal{}, invalidToken
+}
+
+func (g *Guard) token(id string) (t state.Token, ok bool) {
+	g.node.View(func(s *state.State) { t, ok = s.Token(id) })
+	return t, ok
+}
+
+// principalOf returns the principal of a token whose secret the caller has proved to know.
+func principalOf(t *state.Token, readOnly bool) (principal, reason) {
+	who := principal{Caller: api.Caller{Name: t.Name, TokenID: t.ID}, readOnly: readOnly, used: t.Holder != ""}
+	switch {
+	case t.Revoked != nil:
+		return who, revokedToken
+	case !t.Active(time.Now().UnixMicro()):
+		return who, expiredToken
+	}
+	who.Role, who.Owners, who.judges = api.Role(t.Role), t.Owners, api.Role(t.Role) == api.RoleGate
+	if readOnly {
+		who.Role = api.RoleViewer
+	}
+	if t.Expires != 0 {
+		who.Expires = route.ToSecond(time.UnixMicro(t.Expires))
+	}
+	return who, ""
+}
+
+// ended reports whether a credential has expired, was revoked or was signed out.
+func (g *Guard) ended(c credential) bool {
+	now := time.Now()
+	t, known := g.token(c.id)
+	return known && !t.Active(now.UnixMicro()) || !c.session.IsZero() && (now.After(c.session) || t.HasSignedOut(c.session.UnixMicro()))
+}
+
+// unauthenticated returns the response to a failed authentication. Only the holder of a secret learns that its token
+// exists.
+func unauthenticated(why reason) *api.Problem {
+	const ask = "; an operator creates one with hone token create, or with single sign-on run hone login"
+	details := map[reason]string{
+		noToken:        "this server requires a token: set HONE_TOKEN or HONE_TOKEN_FILE" + ask,
+		expiredToken:   "the token has expired" + ask,
+		revokedToken:   "the token was revoked" + ask,
+		usedToken:      "the token works once, and a node has joined with it" + ask,
+		expiredSession: "the session has expired or was signed out; sign in again",
+	}
+	return api.NewProblem(http.StatusUnauthorized, cmp.Or(details[why], "the token is not valid on this cluster"+ask))
+}

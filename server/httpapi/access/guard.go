@@ -1,0 +1,241 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/replica"
+	"hone/server/ca"
+	"hone/server/httpapi/route"
+	"hone/server/sso"
+)
+
+// Options configure a Guard.
+type Options struct {
+	Coordinator *coordinator.Coordinator
+	// Authority is the cluster's CA. Without one the server has no tokens, and every caller is an operator.
+	Authority *ca.Authority
+	// LogOnly logs what would be refused, and allows it. The routes that grant access are enforced all the same.
+	LogOnly bool
+	// SSO enables single sign-on. It needs an Authority.
+	SSO *sso.Config
+	// AuditLog is the file to which the audit log is appended, or "". The file AuditPosition records how far it goes.
+	AuditLog, AuditPosition string
+	Logger                  *slog.Logger
+}
+
+// Guard enforces a node's access rules. It is safe for concurrent use.
+type Guard struct {
+	o    Options
+	node *replica.Node
+	// derived holds the tokens that are derived from the CA's key, by ID.
+	derived   map[string]derivedToken
+	cookie    string
+	cookieKey [32]byte
+	// operations returns all routes, and open the methods and paths of those that need no token.
+	operations func() []*huma.Operation
+	open       func() map[[2]string]bool
+	// leaderSeen is when this node last knew of a leader.
+	leaderSeen atomic.Pointer[time.Time]
+
+	refusals    refusals
+	reads       repeats[auditLine]
+	connections connections
+	codes       codes
+	// posts has the token, route and resource of the posts that the audit log has had in this hour.
+	posts repeats[[3]string]
+	// written is the latest change in the audit file, or nil if it has to be looked up. Only Run uses it.
+	written *auditLine
+}
+
+// New returns a guard. Call [Guard.Register] before it serves requests.
+func New(o Options) *Guard {
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	g := &Guard{o: o, cookie: cookieName(""), node: o.Coordinator.Node(), refusals: refusals{log: o.Logger, total: map[reason]uint64{}}, codes: codes{issued: map[[32]byte]code{}}}
+	g.leaderSeen.Store(new(time.Time))
+	if o.Authority != nil {
+		g.cookie = cookieName(g.node.Cluster())
+		g.derived, g.cookieKey = derivedTokens(o.Authority), o.Authority.Key("session cookies")
+	}
+	return g
+}
+
+// routes has the handlers of this package.
+type routes struct {
+	*route.Server
+	guard *Guard
+}
+
+// Register adds the routes for tokens, owners and sessions.
+func (g *Guard) Register(to huma.API) {
+	g.operations = sync.OnceValue(func() []*huma.Operation { return Operations(to.OpenAPI()) })
+	g.open = sync.OnceValue(func() map[[2]string]bool {
+		open := map[[2]string]bool{}
+		for _, o := range g.operations() {
+			open[[2]string{o.Method, o.Path}] = allows(api.RoleAnyone, o)
+		}
+		return open
+	})
+	c := &routes{route.NewServer(route.Options{Coordinator: g.o.Coordinator, Logger: g.o.Logger}), g}
+	c.tokens(to)
+	c.owners(to)
+	c.sessions(to)
+}
+
+// Operations returns all operations of an API.
+func Operations(document *huma.OpenAPI) (all []*huma.Operation) {
+	for _, item := range document.Paths {
+		for _, o := range [...]*huma.Operation{item.Get, item.Head, item.Post, item.Put, item.Patch, item.Delete} {
+			if o != nil {
+				all = append(all, o)
+			}
+		}
+	}
+	return all
+}
+
+const (
+	// sweepInterval bounds how long a connection outlives its token.
+	sweepInterval = time.Second
+	// leaderlessLimit is how long a node without a leader trusts its copy of the tokens.
+	leaderlessLimit = time.Minute
+)
+
+// Run ends the connections of revoked and expired tokens, writes the audit file, and logs the sums of refusals,
+// until ctx ends.
+func (g *Guard) Run(ctx context.Context) error {
+	defer g.refusals.flush()
+	defer g.reads.flush(g.writeRead)
+	if g.o.Authority == nil {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	unwritten := g.writeChanges()
+	if unwritten != nil {
+		return fmt.Errorf("--audit-log: %w", unwritten)
+	}
+	sweep, flush, hour := time.Tick(sweepInterval), time.Tick(time.Minute), time.Tick(time.Hour)
+	for {
+		select {
+		case <-sweep:
+			if _, known := g.node.Leader(); known {
+				g.leaderSeen.Store(new(time.Now()))
+			}
+			g.connections.sweep(g.ended)
+			unwritten = g.writeChanges()
+		case <-hour:
+			g.posts.flush(func([3]string, uint64) {})
+		case <-flush:
+			g.refusals.flush()
+			g.reads.flush(g.writeRead)
+			if unwritten != nil {
+				g.o.Logger.Error("cannot write changes to the audit file; retrying", "error", unwritten)
+			}
+		case <-ctx.Done():
+			return cmp.Or(g.writeChanges(), ctx.Err())
+		}
+	}
+}
+
+// Refusals returns the number of refusals so far, by reason. It includes those that were only logged.
+func (g *Guard) Refusals() map[string]uint64 { return g.refusals.totals() }
+
+// Filter is the middleware in front of leader routing. Pages outside the API pass: they get their data from the API.
+func (g *Guard) Filter(next http.Handler) http.Handler {
+	if g.o.Authority == nil {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if hasToken(r.URL) {
+			g.refusals.add(refusal{reason: tokenInURL, client: r.RemoteAddr})
+			route.WriteProblem(w, api.NewProblem(http.StatusBadRequest,
+				"the URL contains a token, which proxies and browsers record: revoke it, and send tokens only in the Authorization header"))
+			return
+		}
+		who, failed := g.authenticate(r)
+		if failed != "" && !g.o.LogOnly && g.needsToken(r) && (failed != unknownToken || g.leads()) {
+			g.refusals.add(refusal{reason: failed, client: r.RemoteAddr, token: who.Name})
+			writeRefusal(w, unauthenticated(failed))
+			return
+		}
+		if who.TokenID != "" && (failed == "" || failed == unknownToken) && !g.o.LogOnly && !slices.Contains(sessionPaths, r.URL.Path) {
+			var done func()
+			w, r, done = g.connections.addRequest(who.credential(), w, r)
+			defer done()
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// sessionPaths may end the credential that they are requested with, and must respond all the same.
+var sessionPaths = []string{"/v1/session", "/logout", "/login/sso"}
+
+func (g *Guard) needsToken(r *http.Request) bool {
+	return (strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/metrics") && !g.open()[[2]string{r.Method, r.URL.Path}]
+}
+
+func (g *Guard) leads() bool {
+	_, leads := g.o.Coordinator.LeadsSince()
+	return leads
+}
+
+// isolated reports whether this node may have missed a revocation long ago, or while it was stopped.
+func (g *Guard) isolated() bool {
+	if time.Since(*g.leaderSeen.Load()) < leaderlessLimit {
+		return false
+	}
+	_, known := g.node.Leader()
+	return !known
+}
+
+// tokenText is long enough not to match a mere mention of the prefix, as in a query.
+var tokenText = regexp.MustCompile(api.TokenPrefix + `[A-Za-z0-9_-]{40}`)
+
+func hasToken(u *url.URL) bool {
+	query, err := url.QueryUnescape(u.RawQuery)
+	if err != nil {
+		query = u.RawQuery
+	}
+	return tokenText.MatchString(u.Path) || tokenText.MatchString(query)
+}
+
+// AdmitReader authenticates a Flight SQL call by the value of its authorization header. The returned context ends
+// with the token, and the caller must call done. The error is an [*api.Problem].
+func (g *Guard) AdmitReader(ctx context.Context, authorization, client string) (_ context.Context, done func(), err error) {
+	if g.o.Authority == nil {
+		return ctx, func() {}, nil
+	}
+	who, failed := g.verify(bearer(authorization))
+	r := &request{guard: g, who: who, client: client, operation: "flight-sql", logOnly: g.o.LogOnly}
+	if p := r.admit(failed, []api.Role{api.RoleViewer}, true); p != nil {
+		return nil, nil, p
+	}
+	r.auditSearch()
+	ctx, cancel := context.WithCancel(route.WithAccess(ctx, r))
+	if g.o.LogOnly {
+		return ctx, cancel, nil
+	}
+	remove := g.connections.add(who.credential(), cancel)
+	return ctx, func() { remove(); cancel() }, nil
+}
+
+func writeRefusal(w http.ResponseWriter, p *api.Problem) {
+	if p.Status == http.StatusUnauthorized {
+		w.Header().Set("WWW-Authenticate", `Bearer realm="hone"`)
+	}
+	route.WriteProblem(w, p)
+}

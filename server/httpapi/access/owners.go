@@ -1,0 +1,247 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// ownership is what the state says about a resource's owner.
+type ownership struct {
+	exists bool
+	// declared is the owner that the latest version names, and assigned the one that a claim or an operator gave it.
+	declared, assigned string
+	// learner is the owner of the campaign that learns from a model line without versions.
+	learner string
+	// campaign is set for a dataset that a campaign publishes, which always belongs to the campaign's owner.
+	campaign string
+}
+
+func (o ownership) owner() string { return cmp.Or(o.declared, o.assigned, o.learner) }
+
+func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
+	o := ownership{assigned: s.Assigned(kind, name)}
+	switch kind {
+	case route.Campaign:
+		if c, ok := s.Asked(name); ok {
+			o.exists, o.declared = true, c.Owner
+		}
+	case route.Space:
+		if v, ok := s.Space(name, 0); ok {
+			o.exists, o.declared = true, v.Space.Owner
+		}
+	case route.Policy:
+		o.exists = route.BuiltInPolicies[name] != "" // all owners share them
+		if versions := s.PolicyVersions(name); len(versions) > 0 {
+			o.exists, o.declared = true, versions[len(versions)-1].Policy.Owner
+		}
+	case route.Model:
+		if _, o.exists = s.ModelLine(name); !o.exists && o.assigned == "" {
+			campaign := ownershipOf(s, route.Campaign, s.Learner(name))
+			o.exists, o.learner = campaign.exists, campaign.owner()
+		}
+	case route.Dataset:
+		campaign := s.Publisher(name)
+		latest, exists := s.Dataset(name, 0)
+		// Creating the campaign x must not take over a dataset x.eval that was imported earlier.
+		if of := ownershipOf(s, route.Campaign, campaign); of.exists && (!exists || latest.Campaign == campaign) {
+			of.campaign = campaign
+			return of
+		}
+		o.exists, o.declared = exists, latest.Owner
+	}
+	return o
+}
+
+// namedBy maps the path prefix of a resource's routes to its kind.
+var namedBy = map[string]route.Kind{
+	"/v1/campaigns/{name}": route.Campaign,
+	"/v1/spaces/{name}":    route.Space,
+	"/v1/policies/{name}":  route.Policy,
+	"/v1/datasets/{name}":  route.Dataset,
+	"/v1/models/{line}":    route.Model,
+}
+
+// ownNamed checks the owners of the resources that the URL of a change names.
+func (r *request) ownNamed(ctx context.Context, c huma.Context) error {
+	op := c.Operation()
+	if prefix, _, ok := strings.Cut(op.Path, "}"); ok {
+		kind := namedBy[prefix+"}"]
+		if kind == "" {
+			return nil
+		}
+		r.kind, r.name = kind, c.Param(prefix[strings.IndexByte(prefix, '{')+1:])
+		if allows(api.RoleViewer, op) {
+			return nil
+		}
+		return r.own(ctx, kind, r.name, "", kind == route.Model) // a model line exists from its first mention
+	}
+	if !slices.Contains(postPaths, op.Path) {
+		return nil
+	}
+	// Observations move a space's target, also when they are posted as outcomes.
+	observes := op.Path == "/v1/observations"
+	if line, _, _ := strings.Cut(c.Query("model"), "@"); !observes {
+		if err := r.Own(ctx, route.Model, line, ""); err != nil || c.Query("observed_by") == "" {
+			return err
+		}
+	}
+	return r.own(ctx, route.Space, c.Query("space"), "", false)
+}
+
+func (r *request) Own(ctx context.Context, kind route.Kind, name, declared string) error {
+	if kind == route.Worker {
+		return r.bind(ctx, name)
+	}
+	return r.own(ctx, kind, name, declared, true)
+}
+
+// own implements Own. With claim, the command that creates the resource also assigns it to the caller's owner.
+func (r *request) own(ctx context.Context, kind route.Kind, name, declared string, claim bool) error {
+	if r.kind == "" {
+		r.kind, r.name = kind, name
+	}
+	if _, err := r.see(kind, name); err != nil {
+		return route.Forbidden("the name %s is taken by a private %s; choose another", name, kind)
+	}
+	owners := r.who.Owners
+	if len(owners) == 0 || name == "" {
+		return nil
+	}
+	limit := fmt.Sprintf("token %s may change only what belongs to %s", r.who.Name, strings.Join(owners, " or "))
+	if declared != "" && !r.who.Owns(declared) {
+		return r.forbid(wrongOwner, "%s, so it cannot name the owner %q", limit, declared)
+	}
+	var o ownership
+	r.guard.node.View(func(s *state.State) { o = ownershipOf(s, kind, name) })
+	switch {
+	case o.owner() != "" && !r.who.Owns(o.owner()):
+		return r.forbid(wrongOwner, "%s, and %s %s belongs to %s", limit, kind, name, o.owner())
+	case o.owner() == "" && o.exists:
+		if o.campaign != "" {
+			kind, name = route.Campaign, o.campaign
+		}
+		return r.forbid(wrongOwner, "%s, and %s %s has no owner; an operator can give it one: hone owner set %[2]s %[3]s OWNER", limit, kind, name)
+	}
+	// A campaign always names its owner, and the state claims the names that it uses.
+	owner := cmp.Or(declared, o.owner(), owners[0])
+	if !claim || owner == o.assigned || kind == route.Campaign || o.campaign != "" {
+		return nil
+	}
+	assign := &state.AssignOwner{Assignment: state.Assignment{Kind: kind, Name: name, Owner: owner}, Previous: o.assigned}
+	if r.guard.node.EncodingVersion() < state.Claiming { // some nodes cannot read a claim yet (C25)
+		_, err := r.guard.node.Propose(ctx, state.Command{AssignOwner: assign})
+		return err
+	}
+	r.claim, assign.New = assign, !o.exists
+	return nil
+}
+
+// bind checks that the caller may use a worker's or gate machine's name, and binds a free name to its token's name when
+// the machine connects. A name is free again once all tokens of that name have ended.
+func (r *request) bind(ctx context.Context, worker string) error {
+	switch {
+	case worker == api.ImportWorker:
+		return r.Require(api.RoleTuner, "upload imports")
+	case !r.who.Has(api.RoleWorker) && !r.who.Has(api.RoleGate):
+		return r.Require(api.RoleWorker, "use a worker's name")
+	case r.who.Name == "":
+		return nil
+	case !loop.ValidName(worker):
+		return &loop.Error{Field: "worker", Problem: fmt.Sprintf("%.80q is not a worker's name", worker)}
+	}
+	connects := !strings.Contains(r.operation, "stage") // an upload may still be refused
+	for {
+		var holder string
+		var taken bool
+		r.guard.node.View(func(s *state.State) {
+			holder = s.Assigned(route.Worker, worker)
+			taken = holder != "" && holder != r.who.Name && s.HasActiveToken(holder, time.Now().UnixMicro())
+		})
+		switch {
+		case holder == r.who.Name, taken && r.who.Has(api.RoleOperator), !taken && !connects:
+			return nil
+		case taken:
+			return r.forbid(wrongOwner, "the name %s is bound to token %s, not to %s; choose another --name, or have an operator run: hone owner set worker %[1]s %[3]s",
+				worker, holder, r.who.Name)
+		}
+		assign := &state.AssignOwner{Assignment: state.Assignment{Kind: route.Worker, Name: worker, Owner: r.who.Name}, Previous: holder}
+		if _, err := r.guard.node.Propose(ctx, state.Command{AssignOwner: assign}); !errors.Is(err, replica.ErrStale) {
+			return err
+		}
+	}
+}
+
+func (c *routes) owners(to huma.API) {
+	route.Add(to, c, c.listOwners, route.Operation(http.MethodGet, "/v1/owners", "list-owners", "List the owners of resources", tag, api.RoleViewer))
+	route.Add(to, c, c.setOwner, route.Operation(http.MethodPost, "/v1/owners", "set-owner", "Assign a resource to an owner", tag, api.RoleOperator),
+		"An owner that the resource's own document names takes precedence, and cannot be changed here.")
+}
+
+func (c *routes) listOwners(ctx context.Context, _ *struct{}) (api.OwnershipList, error) {
+	found := map[api.Ownership]bool{}
+	c.Node.View(func(s *state.State) {
+		visible := route.Visible(ctx, s)
+		add := func(kind route.Kind, name string) {
+			// A name that is claimed but unused, or whose resource was deleted, may belong to a private space.
+			if owner := ownershipOf(s, kind, name).owner(); owner != "" && (visible.Has(kind, name) || !s.Has(kind, name) && !route.Hidden(ctx, s, state.BudgetKind, owner)) {
+				found[api.Ownership{Kind: kind, Name: name, Owner: owner}] = true
+			}
+		}
+		for _, a := range s.Assignments() {
+			add(a.Kind, a.Name)
+		}
+		for _, v := range s.Campaigns() {
+			add(route.Campaign, v.Campaign.Name)
+		}
+		for _, v := range s.Spaces() {
+			add(route.Space, v.Space.Name)
+		}
+		for _, v := range s.Policies() {
+			add(route.Policy, v.Policy.Name)
+		}
+		for _, name := range s.Datasets() {
+			add(route.Dataset, name)
+		}
+	})
+	list := slices.AppendSeq([]api.Ownership{}, maps.Keys(found))
+	slices.SortFunc(list, func(a, b api.Ownership) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
+	return api.OwnershipList{Owners: list}, nil
+}
+
+func (c *routes) setOwner(ctx context.Context, in *route.Body[api.Ownership]) (api.Ownership, error) {
+	to, r := in.Body, requestOf(ctx)
+	r.kind, r.name = to.Kind, to.Name
+	_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+		o := ownershipOf(s, to.Kind, to.Name)
+		switch {
+		case o.campaign != "":
+			return state.Command{}, loop.Conflict("name", "dataset %s belongs to the owner of campaign %s", to.Name, o.campaign)
+		case o.declared != "" && o.declared != to.Owner:
+			return state.Command{}, loop.Conflict("owner", "%s %s itself names the owner %s, which takes precedence", to.Kind, to.Name, o.declared)
+		case !o.exists && o.assigned == "" && to.Owner != "" && to.Kind != route.Worker && to.Kind != route.Model:
+			return state.Command{}, loop.NotFound("name", "there is no %s %q", to.Kind, to.Name)
+		case to.Kind == route.Worker && to.Owner != "" && !s.HasActiveToken(to.Owner, time.Now().UnixMicro()):
+			return state.Command{}, loop.NotFound("owner", "there is no active token named %q", to.Owner)
+		}
+		return state.Command{AssignOwner: &state.AssignOwner{Assignment: state.Assignment{Kind: to.Kind, Name: to.Name, Owner: to.Owner}, Previous: o.assigned}}, nil
+	})
+	return to, err
+}
+
+// requestOf returns the request that [Guard.Authorise] has put into ctx.
+func requestOf(ctx context.Context) *request { return route.AccessOf(ctx).(*request) }

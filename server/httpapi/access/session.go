@@ -1,0 +1,241 @@
+package access
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/server/httpapi/route"
+)
+
+const (
+	sessionLifetime = 12 * time.Hour
+	codeLifetime    = time.Minute
+	// maxCodes bounds a token's unused sign-in codes.
+	maxCodes = 32
+	// maxSignIn is small, because anybody may send this body, and memory is reserved for it.
+	maxSignIn  = 8 << 10
+	codePath   = "/v1/session/code"
+	signOnPath = "/v1/sso"
+)
+
+// cookieName includes the cluster, because all ports of a host share their cookies.
+func cookieName(cluster string) string {
+	sum := sha256.Sum256([]byte(cluster))
+	return "__Host-hone-" + hex.EncodeToString(sum[:4])
+}
+
+// signed returns text with its signature. The key is derived from the CA's, so every node accepts it.
+func (g *Guard) signed(text string) string {
+	mac := hmac.New(sha256.New, g.cookieKey[:])
+	mac.Write([]byte(text))
+	return text + "." + base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
+}
+
+// newCookie returns a cookie whose value is TOKEN_ID.READ_ONLY.EXPIRY.SIGNATURE. Without a caller it deletes the cookie.
+// EXPIRY is SECONDS_MICROSECONDS, or only the seconds while some node may not understand more.
+func (g *Guard) newCookie(who *principal) http.Cookie {
+	cookie := http.Cookie{Name: g.cookie, Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode, MaxAge: -1}
+	if who != nil {
+		expires := time.Now().Add(sessionLifetime)
+		text := fmt.Sprintf("%s.%t.%d", who.TokenID, who.readOnly, expires.Unix())
+		g.node.View(func(s *state.State) {
+			if s.Version() >= state.SigningOn {
+				text += fmt.Sprintf("_%d", expires.Nanosecond()/1000)
+			}
+		})
+		cookie.Value = g.signed(text)
+		cookie.MaxAge = int(sessionLifetime.Seconds())
+	}
+	return cookie
+}
+
+func (g *Guard) verifyCookie(value string) (principal, reason) {
+	parts := strings.SplitN(value, ".", 4)
+	if len(parts) != 4 || !hmac.Equal([]byte(value), []byte(g.signed(strings.Join(parts[:3], ".")))) {
+		return principal{}, expiredSession // for example after a change of the CA
+	}
+	var seconds, micros int64
+	_, _ = fmt.Sscanf(parts[2], "%d_%d", &seconds, &micros) // a node wrote it
+	expires := time.Unix(seconds, 1000*micros)
+	stored, ok := g.token(parts[0])
+	if time.Now().After(expires) || stored.HasSignedOut(expires.UnixMicro()) {
+		return principal{}, expiredSession
+	}
+	if !ok {
+		return principal{Caller: api.Caller{TokenID: parts[0]}, session: expires}, unknownToken
+	}
+	who, failed := principalOf(&stored, parts[1] == "true")
+	if who.session = expires; stored.Expires == 0 || expires.UnixMicro() < stored.Expires {
+		who.Expires = route.ToSecond(expires)
+	}
+	return who, failed
+}
+
+// codes holds the unused sign-in codes, by their hash.
+type codes struct {
+	mu     sync.Mutex
+	issued map[[32]byte]code
+}
+
+type code struct {
+	tokenID  string
+	readOnly bool
+	expires  time.Time
+}
+
+// issue returns a new code, or "" if the token has too many.
+func (c *codes) issue(to code) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now, own := time.Now(), 0
+	maps.DeleteFunc(c.issued, func(_ [32]byte, old code) bool { return now.After(old.expires) })
+	for _, other := range c.issued {
+		if other.tokenID == to.tokenID && other.readOnly == to.readOnly {
+			own++
+		}
+	}
+	if own >= maxCodes {
+		return ""
+	}
+	text := rand.Text()
+	c.issued[sha256.Sum256([]byte(text))] = to
+	return text
+}
+
+func (c *codes) redeem(text string) (code, bool) {
+	key := sha256.Sum256([]byte(text))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	found, ok := c.issued[key]
+	delete(c.issued, key)
+	return found, ok && time.Now().Before(found.expires)
+}
+
+type sessionResponse struct {
+	Cookie http.Cookie `header:"Set-Cookie"`
+	Body   api.Identity
+}
+
+func (c *routes) sessions(to huma.API) {
+	o := route.Operation(http.MethodGet, "/v1/whoami", "whoami", "Get the caller, and what its role allows", tag, api.RoleAnyone)
+	o.Description = "A caller without a token or a valid session has the role anyone. A token that is not valid gets 401."
+	o.Errors = append(o.Errors, http.StatusUnauthorized)
+	huma.Register(to, o, route.Handler(c, c.whoami))
+	o = route.Operation(http.MethodPost, codePath, "create-sign-in-code", "Create a code with which a browser signs in", tag, api.RoleViewer)
+	o.Description = "The code works once, within a minute. The browser gets the rights of the caller's token."
+	o.Errors = append(o.Errors, http.StatusTooManyRequests)
+	huma.Register(to, o, route.Handler(c, c.createCode))
+	o = route.Operation(http.MethodPost, "/v1/session", "sign-in", "Exchange a sign-in code or a token for a cookie", tag, api.RoleAnyone)
+	o.Description, o.MaxBodyBytes = "The cookie lasts 12 hours, or until its token ends. Every node accepts it.", maxSignIn
+	o.Errors = append(o.Errors, http.StatusUnauthorized)
+	huma.Register(to, o, c.signIn)
+	huma.Register(to, route.Operation(http.MethodDelete, "/v1/session", "sign-out", "End a session, or a token from single sign-on", tag, api.RoleAnyone), c.signOut)
+	o = route.Operation(http.MethodPost, signOnPath, "sign-on", "Begin or continue single sign-on, which ends with a token", tag, api.RoleAnyone)
+	o.MaxBodyBytes, o.Errors = maxSignIn, append(o.Errors, http.StatusUnauthorized, http.StatusForbidden)
+	huma.Register(to, o, route.Handler(c, c.signOn))
+}
+
+func (c *routes) whoami(ctx context.Context, _ *struct{}) (api.Identity, error) {
+	r := requestOf(ctx)
+	if r.failed == unknownToken && !c.guard.started() {
+		return api.Identity{}, starting()
+	}
+	if r.failed != "" && r.presented {
+		r.logOnly = false // so that a token can be tested during a migration
+		return api.Identity{}, r.refuse(r.failed, "", unauthenticated(r.failed))
+	}
+	return c.guard.identity(r.who.Caller), nil
+}
+
+func (g *Guard) identity(caller api.Caller) api.Identity {
+	out := api.Identity{Caller: caller, Authentication: api.AuthenticationEnforced, SingleSignOn: g.o.SSO != nil}
+	if g.o.Authority == nil {
+		out.Authentication = api.AuthenticationOff
+	} else if g.o.LogOnly {
+		out.Authentication = api.AuthenticationLogged
+	}
+	for _, o := range g.operations() {
+		if allows(caller.Role, o) {
+			out.Operations = append(out.Operations, o.OperationID)
+		}
+	}
+	slices.Sort(out.Operations)
+	return out
+}
+
+func (c *routes) createCode(ctx context.Context, _ *struct{}) (api.SignInCode, error) {
+	who := &requestOf(ctx).who
+	switch {
+	case c.guard.o.Authority == nil:
+		return api.SignInCode{}, errNoTokens
+	case who.derived || !who.session.IsZero(): // otherwise a session could renew itself for ever
+		return api.SignInCode{}, route.Forbidden("a sign-in code needs a token from hone token create")
+	}
+	expires := time.Now().Add(codeLifetime)
+	text := c.guard.codes.issue(code{who.TokenID, who.readOnly, expires})
+	if text == "" {
+		return api.SignInCode{}, api.NewProblem(http.StatusTooManyRequests, "the token has too many unused sign-in codes; try again in a minute")
+	}
+	return api.SignInCode{Code: text, Expires: route.ToSecond(expires)}, nil
+}
+
+func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessionResponse, error) {
+	g, r := c.guard, requestOf(ctx)
+	if g.o.Authority == nil {
+		return nil, c.Problem(ctx, errNoTokens)
+	}
+	r.logOnly = false
+	var who principal
+	var failed reason
+	if api.IsToken(in.Body.Code) {
+		who, failed = g.verify(in.Body.Code)
+	} else if found, ok := g.codes.redeem(strings.TrimSpace(in.Body.Code)); ok {
+		stored, _ := g.token(found.tokenID) // a token outlasts its codes
+		who, failed = principalOf(&stored, found.readOnly)
+	} else {
+		return nil, r.refuse(invalidToken, "", api.NewProblem(http.StatusUnauthorized, "the sign-in code has expired or was used; run hone open again"))
+	}
+	if failed == "" && (who.derived || who.used) {
+		failed = invalidToken
+	}
+	if failed != "" {
+		return nil, r.refuse(failed, who.Name, unauthenticated(failed))
+	}
+	return &sessionResponse{g.newCookie(&who), g.identity(who.Caller)}, nil
+}
+
+// signOut ends the caller's session on all nodes, or revokes the caller's token if it is from single sign-on. It deletes
+// the cookie even if that fails.
+func (c *routes) signOut(ctx context.Context, _ *struct{}) (_ *sessionResponse, err error) {
+	r, cookie := requestOf(ctx), c.guard.newCookie(nil)
+	command := &state.EndTokens{IDs: []string{r.who.TokenID}}
+	if r.kind, r.name = "token", r.who.Name; !r.who.session.IsZero() {
+		command.Session = r.who.session.UnixMicro()
+	}
+	if command.Session != 0 || strings.HasPrefix(r.who.Name, state.PersonPrefix) && !r.who.readOnly {
+		_, err = c.Node.Propose(ctx, state.Command{EndTokens: command})
+	} else if _, known := c.Node.Leader(); r.failed == unknownToken && !(known && c.guard.started()) {
+		err = errors.New("this node may not know the token yet")
+	}
+	if err != nil {
+		problem := api.NewProblem(http.StatusServiceUnavailable, "the cluster could not record the sign-out, so a copy of the cookie or token still works: "+err.Error())
+		return nil, huma.ErrorWithHeaders(problem, http.Header{"Set-Cookie": {cookie.String()}})
+	}
+	return &sessionResponse{cookie, c.guard.identity(api.Caller{Role: api.RoleAnyone})}, nil
+}

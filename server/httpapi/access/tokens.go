@@ -1,0 +1,145 @@
+package access
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+const (
+	tag          = "Access"
+	createTokens = "create-tokens"
+)
+
+type revokeRequest struct {
+	Token string `path:"token" doc:"A token's ID, or a name to revoke all tokens of that name" example:"gpus"`
+	Body  *api.Steer
+}
+
+func (c *routes) tokens(to huma.API) {
+	route.Add(to, c, c.createTokens, route.Operation(http.MethodPost, "/v1/tokens", createTokens, "Register tokens by their hashes", tag, api.RoleOperator),
+		"All are registered, or none. A token that is registered already stays as it is, even if it was revoked.")
+	route.Add(to, c, c.listTokens, route.Operation(http.MethodGet, "/v1/tokens", "list-tokens", "List tokens", tag, api.RoleOperator))
+	route.Add(to, c, c.revokeToken, route.Operation(http.MethodPost, "/v1/tokens/{token}/revoke", "revoke-token", "Revoke a token", tag, api.RoleOperator),
+		"Its read-only form and its browser sessions end with it, and its connections are closed within about a second.")
+}
+
+var errNoTokens = loop.Conflict("", "this server has no authentication, and so no tokens: start it with --secure")
+
+func (c *routes) createTokens(ctx context.Context, in *route.Body[api.NewTokens]) (api.TokenList, error) {
+	if c.guard.o.Authority == nil {
+		return api.TokenList{}, errNoTokens
+	}
+	command, ids, names := &state.CreateTokens{}, map[string]bool{}, []string{}
+	for _, asked := range in.Body.Tokens {
+		t, err := parseToken(&asked)
+		if err != nil {
+			return api.TokenList{}, err
+		}
+		command.Tokens, ids[t.ID], names = append(command.Tokens, t), true, append(names, t.Name)
+	}
+	r := requestOf(ctx)
+	r.kind, r.name = "token", strings.Join(names, ",")
+	if _, err := c.Node.Propose(ctx, state.Command{CreateTokens: command}); err != nil {
+		return api.TokenList{}, err
+	}
+	return c.tokensWhere(func(t *state.Token) bool { return ids[t.ID] }), nil
+}
+
+// validID excludes the IDs of derived tokens.
+var validID = regexp.MustCompile(`^[0-9a-f]{16,64}$`)
+
+// limitable are the roles that can have owners.
+var limitable = []api.Role{api.RoleViewer, api.RoleReviewer, api.RoleTrainer, api.RoleTuner, api.RoleWorker}
+
+func parseToken(n *api.NewToken) (state.Token, error) {
+	t := state.Token{ID: n.ID, Name: n.Name, Role: string(n.Role), Owners: n.Owners}
+	invalid := func(field, problem, remedy string) (state.Token, error) {
+		return t, &loop.Error{Field: field, Problem: fmt.Sprintf("token %s: %s", n.Name, problem), Remedy: remedy}
+	}
+	// The schema has checked the hashes' form.
+	_, _ = hex.Decode(t.Hash[:], []byte(n.Hash))
+	_, _ = hex.Decode(t.ReadOnlyHash[:], []byte(n.ReadOnlyHash))
+	switch {
+	case !validID.MatchString(n.ID):
+		return invalid("id", "the ID is not 16 to 64 hexadecimal digits", "")
+	case t.Hash == t.ReadOnlyHash:
+		return invalid("read_only_hash", "both hashes are equal, so the read-only form would have all rights", "")
+	case len(n.Owners) > 0 && !slices.Contains(limitable, n.Role):
+		return invalid("owners", "owners cannot limit the role "+t.Role, "only a viewer, reviewer, trainer, tuner or worker has owners")
+	case n.Expires == "" && n.Role == api.RoleNode:
+		return invalid("expires", "a node's token must expire", "")
+	case n.Expires == "":
+		return t, nil
+	}
+	expires, err := time.Parse(time.RFC3339, n.Expires)
+	if err != nil || expires.Unix() <= 0 {
+		return invalid("expires", fmt.Sprintf("%q is not a time", n.Expires), "for example 2030-01-31T12:00:00Z")
+	}
+	t.Expires = expires.UnixMicro()
+	return t, nil
+}
+
+func (c *routes) listTokens(context.Context, *struct{}) (api.TokenList, error) {
+	return c.tokensWhere(func(*state.Token) bool { return true }), nil
+}
+
+func (c *routes) revokeToken(ctx context.Context, in *revokeRequest) (api.TokenList, error) {
+	named := func(t *state.Token) bool { return t.ID == in.Token || t.Name == in.Token }
+	command, r := &state.EndTokens{}, requestOf(ctx)
+	for _, t := range c.tokensWhere(named).Tokens {
+		command.IDs, r.kind, r.name = append(command.IDs, t.ID), "token", t.Name
+	}
+	if len(command.IDs) == 0 {
+		return api.TokenList{}, loop.NotFound("token", "no token has the name or ID %q; hone token list shows them", in.Token)
+	}
+	if in.Body != nil {
+		command.Reason = in.Body.Reason
+	}
+	if _, err := c.Node.Propose(ctx, state.Command{EndTokens: command}); err != nil {
+		return api.TokenList{}, err
+	}
+	return c.tokensWhere(named), nil
+}
+
+func (c *routes) tokensWhere(keep func(*state.Token) bool) api.TokenList {
+	var all []state.Token
+	c.Node.View(func(s *state.State) { all = s.Tokens() })
+	list := api.TokenList{Tokens: []api.TokenInfo{}}
+	for i := range all {
+		if keep(&all[i]) {
+			list.Tokens = append(list.Tokens, Describe(&all[i]))
+		}
+	}
+	return list
+}
+
+// Describe converts a stored token, without its hashes.
+func Describe(t *state.Token) api.TokenInfo {
+	text := func(micros int64) string { return route.ToSecond(time.UnixMicro(micros)) }
+	info := api.TokenInfo{ID: t.ID, Name: t.Name, Role: api.Role(t.Role), Owners: t.Owners, State: "active", Created: text(t.Created)}
+	if t.Expires != 0 {
+		info.Expires = text(t.Expires)
+	}
+	switch {
+	case t.Revoked != nil:
+		info.State, info.Revoked = "revoked", text(*t.Revoked)
+	case t.Holder != "":
+		info.State = "used"
+	case !t.Active(time.Now().UnixMicro()):
+		info.State = "expired"
+	}
+	return info
+}

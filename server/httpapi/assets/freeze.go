@@ -1,0 +1,114 @@
+package assets
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/license"
+	"hone/loop"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+// Frozen is a space with the results of its asset queries.
+type Frozen struct {
+	Space loop.Space
+	// Document is the user's document, with any levels that were added to it.
+	Document []byte
+	// Note says how many assets each factor draws from.
+	Note string
+	list []byte
+}
+
+// Freeze runs the asset queries of a space, which was parsed from document (C37). It stores nothing.
+func Freeze(ctx context.Context, s *route.Server, space loop.Space, document []byte) (*Frozen, error) {
+	if !space.DrawsAssets() {
+		return &Frozen{Space: space, Document: document}, nil
+	}
+	sequence := s.Node.Sequence()
+	f, err := spec.FreezeAssets(document, func(query string) ([]byte, error) {
+		var rows limitedBuffer
+		err := s.Assets.Stream(ctx, query, sequence, api.NDJSON, &rows)
+		if rows.full {
+			err = &loop.Error{Problem: fmt.Sprintf("the assets and their attributes take more than %d MiB", maxResult>>20), Remedy: "select fewer"}
+		}
+		return rows.Bytes(), err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &Frozen{Space: f.Space, Document: f.Document, Note: f.Note, list: f.List}, nil
+}
+
+// maxResult bounds the result of an asset query, in bytes.
+const maxResult = 256 << 20
+
+// limitedBuffer fails once it would exceed maxResult.
+type limitedBuffer struct {
+	b    bytes.Buffer
+	full bool
+}
+
+func (l *limitedBuffer) Bytes() []byte { return l.b.Bytes() }
+
+func (l *limitedBuffer) Write(p []byte) (int, error) {
+	if l.full = l.full || l.b.Len()+len(p) > maxResult; l.full {
+		return 0, errors.New("the result is too large")
+	}
+	return l.b.Write(p)
+}
+
+// Put stores the list of assets under an epoch. It keeps the list of the space's latest version if that is the same,
+// so that an unchanged space gets no new version.
+func (f *Frozen) Put(ctx context.Context, s *route.Server, epoch uint64) error {
+	if f.Space.Assets == nil {
+		return nil
+	}
+	var latest state.SpaceVersion
+	s.Node.View(func(s *state.State) { latest, _ = s.Space(f.Space.Name, 0) })
+	if latest.Space != nil && latest.Space.Assets != nil && latest.Space.Assets.Digest == f.Space.Assets.Digest {
+		f.Space.Assets = latest.Space.Assets
+		return nil
+	}
+	object, err := s.Assets.PutList(ctx, epoch, f.Space.Assets.Rows, func(w io.Writer) error {
+		_, err := w.Write(f.list)
+		return err
+	})
+	if err == nil {
+		f.Space.Assets = (*loop.AssetList)(&object)
+	}
+	return err
+}
+
+// CheckLicenses rejects a campaign whose space has an asset, not yet withdrawn, that needs a forbidden licence.
+func CheckLicenses(ctx context.Context, s *route.Server, space *loop.Space, forbidden []string) error {
+	if err := license.CheckList("forbid_licenses", forbidden); err != nil || len(forbidden) == 0 || space.Assets == nil {
+		return err
+	}
+	var rows bytes.Buffer
+	err := s.Assets.Stream(ctx, fmt.Sprintf(`SELECT license, min(name) AS name, count(DISTINCT name) AS assets FROM main.space_assets JOIN main.asset_versions USING (name, digest)
+		WHERE space = %s AND version = %d AND digest NOT IN (SELECT digest FROM main.asset_withdrawals) GROUP BY license ORDER BY license`,
+		api.SQLText(space.Name), space.Version), s.Node.Sequence(), api.NDJSON, &rows)
+	if err != nil {
+		return err
+	}
+	type licensed struct {
+		License, Name string
+		Assets        int
+	}
+	for row, err := range api.DecodeLines[licensed](&rows) {
+		if err != nil {
+			return err
+		}
+		if license.Forbidden(row.License, forbidden) {
+			return &loop.Error{Field: "forbid_licenses", Problem: fmt.Sprintf("the licence %s is forbidden, but space %s@%d has it in %d of its assets, such as %q", row.License, space.Name, space.Version, row.Assets, row.Name),
+				Remedy: "add AND license <> " + api.SQLText(row.License) + " to the space's query, and put it again"}
+		}
+	}
+	return nil
+}

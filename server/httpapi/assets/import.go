@@ -1,0 +1,203 @@
+package assets
+
+import (
+	"archive/tar"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/license"
+	"hone/loop"
+)
+
+// maxListBytes bounds a batch's list, and maxBatchBytes its body.
+const (
+	maxListBytes  = 32 << 20
+	maxBatchBytes = loop.MaxAssetBytes + 1<<30
+)
+
+// batch is a tar of assets. Its body is streamed.
+type batch struct{ body io.Reader }
+
+// Resolve keeps the body for importAssets.
+func (b *batch) Resolve(ctx huma.Context) []error {
+	b.body = ctx.BodyReader()
+	return nil
+}
+
+// upload records why a body could not be read, to tell a lost connection from a malformed tar.
+type upload struct {
+	io.Reader
+	broken error
+}
+
+func (u *upload) Read(p []byte) (int, error) {
+	n, err := u.Reader.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		u.broken = err
+	}
+	return n, err
+}
+
+func (c *routes) importAssets(ctx context.Context, in *batch) (api.AssetsImported, error) {
+	body := &upload{Reader: io.LimitReader(in.body, maxBatchBytes)}
+	out, err := c.store(ctx, tar.NewReader(body))
+	switch {
+	case err != nil && body.broken != nil:
+		err = api.NewProblem(http.StatusServiceUnavailable, "the upload was interrupted: "+body.broken.Error()+"; retry it")
+	case errors.Is(err, loop.ErrEpochClosed): // the body cannot be read again
+		err = api.NewProblem(http.StatusServiceUnavailable, "the lake was collected during the upload; retry it")
+	}
+	return out, err
+}
+
+// store writes a batch to the lake, and then commits it (C17).
+func (c *routes) store(ctx context.Context, in *tar.Reader) (out api.AssetsImported, err error) {
+	assets, err := c.readList(in)
+	if err != nil {
+		return out, err
+	}
+	var change loop.AssetImport
+	epoch := c.Node.Epoch()
+	if change.Pack, err = c.Assets.PutPack(ctx, epoch, int64(len(assets)), func(w io.Writer) error { return pack(w, in, assets) }); err != nil {
+		return out, err
+	}
+	change.List, err = c.Assets.PutList(ctx, epoch, int64(len(assets)), func(w io.Writer) error {
+		lines := json.NewEncoder(w)
+		for _, a := range assets {
+			if a.Content.Key = change.Pack.Key; a.Thumbnail.Length > 0 {
+				a.Thumbnail.Key = change.Pack.Key
+			}
+			if err := lines.Encode(a); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return out, err
+	}
+	event, err := c.Node.Propose(ctx, state.Command{ChangeAssets: &loop.AssetChange{Import: &change}})
+	if err != nil {
+		return out, err
+	}
+	return api.AssetsImported{Assets: len(assets), Sequence: event.(state.AssetsChanged).Sequence}, nil
+}
+
+func malformed(format string, args ...any) error {
+	return &loop.Error{Field: "body", Problem: fmt.Sprintf(format, args...), Remedy: "a tar of " + api.AssetBatchList + ", then each asset's content and thumbnail"}
+}
+
+// readList reads and validates the first entry of a batch.
+func (c *routes) readList(in *tar.Reader) ([]loop.StoredAsset, error) {
+	if h, err := in.Next(); err != nil || h.Name != api.AssetBatchList || h.Size > maxListBytes {
+		return nil, malformed("it does not begin with %s, of at most %d MiB", api.AssetBatchList, maxListBytes>>20)
+	}
+	list := json.NewDecoder(in)
+	if token, err := list.Token(); err != nil || token != json.Delim('[') {
+		return nil, malformed("%s is not a list", api.AssetBatchList)
+	}
+	var assets []loop.StoredAsset
+	names, licences := map[string]bool{}, map[string]string{}
+	for list.More() && len(assets) < api.MaxAssetBatch {
+		var a loop.Asset
+		if err := list.Decode(&a); err != nil {
+			return nil, malformed("%s: %v", api.AssetBatchList, err)
+		}
+		err := a.Validate()
+		if err == nil && licences[a.License] == "" {
+			licences[a.License], err = license.Normalise(a.License)
+		}
+		if invalid, ok := errors.AsType[*loop.Error](err); ok {
+			invalid.Field = fmt.Sprintf("assets[%d].%s", len(assets), invalid.Field)
+			return nil, invalid
+		}
+		withdrawn := false
+		c.Node.View(func(s *state.State) { withdrawn = s.AssetWithdrawn(a.Digest) })
+		if withdrawn {
+			return nil, loop.Conflict("digest", "the content of asset %q is withdrawn", a.Name)
+		}
+		if names[a.Name] {
+			return nil, malformed("it has the asset %q twice", a.Name)
+		}
+		a.License, names[a.Name] = licences[a.License], true
+		assets = append(assets, loop.StoredAsset{Asset: a})
+	}
+	if len(assets) == 0 || list.More() {
+		return nil, malformed("a batch has 1 to %d assets", api.MaxAssetBatch)
+	}
+	return assets, nil
+}
+
+// countingWriter counts the bytes written, and keeps the first error.
+type countingWriter struct {
+	io.Writer
+	n   int64
+	err error
+}
+
+func (w *countingWriter) Write(p []byte) (int, error) {
+	n, err := w.Writer.Write(p)
+	if w.n += int64(n); w.err == nil {
+		w.err = err
+	}
+	return n, err
+}
+
+// pack copies the remaining entries of a batch into a pack, verifies each digest (C16), and records the offsets.
+func pack(w io.Writer, in *tar.Reader, assets []loop.StoredAsset) error {
+	counted := &countingWriter{Writer: w}
+	out := tar.NewWriter(counted)
+	h, unread := in.Next()
+	entry := func(name string) (at loop.Address, digest loop.Digest, err error) {
+		if err := out.WriteHeader(&tar.Header{Name: name, Size: h.Size, Mode: 0o644}); err != nil {
+			return at, digest, err
+		}
+		at = loop.Address{Offset: counted.n, Length: h.Size}
+		sum := sha256.New()
+		if _, err := io.CopyN(io.MultiWriter(out, sum), in, h.Size); err != nil {
+			if counted.err == nil {
+				err = malformed("entry %s is cut short", h.Name)
+			}
+			return at, digest, err
+		}
+		h, unread = in.Next()
+		return at, loop.Digest(sum.Sum(nil)), nil
+	}
+	for i := range assets {
+		a, name := &assets[i], strconv.Itoa(i)
+		if unread != nil || h.Name != name || h.Size != a.Bytes {
+			return malformed("entry %s, with the %d bytes of asset %q, is missing", name, a.Bytes, a.Name)
+		}
+		var digest loop.Digest
+		var err error
+		if a.Content, digest, err = entry(fmt.Sprintf("%x", a.Digest[:])); err != nil {
+			return err
+		}
+		if digest != a.Digest {
+			return &loop.Error{Field: fmt.Sprintf("assets[%d].digest", i), Problem: fmt.Sprintf("the content of asset %q has the digest %s, not %s", a.Name, digest, a.Digest)}
+		}
+		if unread != nil || h.Name != name+api.ThumbnailSuffix {
+			continue
+		}
+		if h.Size > loop.MaxAssetThumbnail {
+			return malformed("the thumbnail of asset %q has more than %d KiB", a.Name, loop.MaxAssetThumbnail>>10)
+		}
+		if a.Thumbnail, _, err = entry(fmt.Sprintf("%x%s", a.Digest[:], api.ThumbnailSuffix)); err != nil {
+			return err
+		}
+	}
+	if !errors.Is(unread, io.EOF) {
+		return malformed("it goes on after the last asset")
+	}
+	return out.Close()
+}

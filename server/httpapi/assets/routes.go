@@ -1,0 +1,178 @@
+package assets
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+type routes struct{ *route.Server }
+
+const tag = "Assets"
+
+// Register adds the routes of assets.
+func Register(to huma.API, s *route.Server) {
+	c := &routes{s}
+	o := route.Operation(http.MethodPost, "/v1/assets", "import-assets", "Add a batch of assets to the catalogue", tag, api.RoleTuner)
+	o.Description = "The body is a tar. Its first entry, assets.json, lists up to 1,000 assets, each with name, digest, bytes, kind, file, files and license, " +
+		"and optionally format, tags, attributes, source and attribution. For each asset follow its content, named 0, 1 and so on, and optionally its " +
+		"thumbnail, such as 0.jpg. An asset replaces an earlier one of its name."
+	o.RequestBody = &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{"application/x-tar": {}}}
+	o.MaxBodyBytes, o.Metadata = maxBatchBytes, map[string]any{route.StreamedBody: true}
+	huma.Register(to, o, route.Handler(c, c.importAssets))
+	route.Add(to, c, c.list, route.Operation(http.MethodGet, "/v1/assets", "list-assets", "List assets", tag, api.RoleViewer),
+		"For any other condition, query the table assets.")
+	o = route.Operation(http.MethodPost, "/v1/assets/withdraw", "withdraw-assets", "Withdraw assets, and name or withdraw their samples", tag, api.RoleOperator)
+	o.Description = "New versions of spaces leave the assets out, and running campaigns draw others with the same levels. A withdrawal is final."
+	route.RegisterLong(to, s, o, func(r *api.OperationResult) **api.AssetsWithdrawn { return &r.Withdrawn }, c.withdraw)
+	route.Add(to, c, c.withdrawals, route.Operation(http.MethodGet, "/v1/assets/withdrawals", "list-asset-withdrawals", "List the withdrawals of assets", tag, api.RoleViewer, api.RoleWorker))
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/assets/{digest}/content", "asset-content", "Download an asset", tag, api.RoleViewer, api.RoleWorker),
+		"application/octet-stream", "The asset's file or, if it has several, a tar of them"), c.content)
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/assets/{digest}/thumbnail", "asset-thumbnail", "Get an asset's thumbnail", tag, api.RoleViewer),
+		"image/jpeg", "The thumbnail"), c.thumbnail)
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/spaces/{name}/{version}/assets", "space-assets", "Download the assets that a space's version draws from", tag, api.RoleViewer, api.RoleWorker),
+		api.NDJSON, "One line per asset and factor"), c.spaceAssets)
+}
+
+type pageOf struct {
+	Search string `query:"q" maxLength:"200" doc:"Only assets whose name, kind, licence, tags or attributes (as NAME=VALUE) contain each of these words, in any case"`
+	Offset int    `query:"offset" minimum:"0" maximum:"1000000000" doc:"The number of assets to skip"`
+	Limit  int    `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of assets"`
+}
+
+func (c *routes) list(ctx context.Context, in *pageOf) (api.AssetPage, error) {
+	return c.Assets.AssetPage(ctx, api.ListQuery{Search: in.Search, Offset: in.Offset, Limit: in.Limit}, c.Node.Sequence())
+}
+
+type assetOf struct {
+	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
+}
+
+type contentOf struct {
+	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
+	From   int64  `query:"from" minimum:"0" doc:"The first byte to return. Use it to resume a download"`
+}
+
+type listOf struct {
+	Name    string `path:"name" example:"shapes"`
+	Version int    `path:"version" minimum:"1"`
+	From    int64  `query:"from" minimum:"0" doc:"The first byte to return. Use it to resume a download"`
+}
+
+// find returns the assets with a digest whose bytes are not deleted: at least one, or an error.
+func (c *routes) find(ctx context.Context, text string) ([]loop.StoredAsset, error) {
+	digest, err := loop.ParseDigest(text)
+	if err != nil {
+		return nil, err
+	}
+	found, err := c.Assets.Assets(ctx, []loop.Digest{digest}, c.Node.Sequence())
+	if err == nil && len(found) == 0 {
+		err = loop.NotFound("digest", "there is no asset %s", digest)
+	}
+	c.Node.View(func(s *state.State) {
+		if d := s.AssetDeletion(digest); d != nil {
+			err = api.NewProblem(http.StatusGone, fmt.Sprintf("asset %s was deleted: %s", digest, d.Reason))
+		}
+	})
+	return found, err
+}
+
+func (c *routes) content(ctx context.Context, in *contentOf) (*huma.StreamResponse, error) {
+	found, err := c.find(ctx, in.Digest)
+	if err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+	return c.send(ctx, found[0].Content, in.From, "application/octet-stream")
+}
+
+func (c *routes) thumbnail(ctx context.Context, in *assetOf) (*huma.StreamResponse, error) {
+	found, err := c.find(ctx, in.Digest)
+	i := slices.IndexFunc(found, func(a loop.StoredAsset) bool { return a.Thumbnail.Length > 0 })
+	if err == nil && i < 0 {
+		err = loop.NotFound("digest", "asset %s has no thumbnail", in.Digest)
+	}
+	if err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+	return c.send(ctx, found[i].Thumbnail, 0, "image/jpeg")
+}
+
+func (c *routes) spaceAssets(ctx context.Context, in *listOf) (*huma.StreamResponse, error) {
+	var list *loop.AssetList
+	c.Node.View(func(s *state.State) {
+		if v, ok := s.Space(in.Name, in.Version); ok {
+			list = v.Space.Assets
+		}
+	})
+	if list == nil {
+		return nil, c.Problem(ctx, loop.NotFound("space", "there is no space %s@%d that draws assets", in.Name, in.Version))
+	}
+	return c.send(ctx, loop.Address{Key: list.Key, Length: list.Bytes}, in.From, api.NDJSON)
+}
+
+// readAtOnce bounds the memory of one download.
+const readAtOnce = 4 << 20
+
+// send streams a range of an object, from one of its bytes on.
+func (c *routes) send(ctx context.Context, at loop.Address, from int64, contentType string) (*huma.StreamResponse, error) {
+	if from >= at.Length {
+		return nil, c.Problem(ctx, &loop.Error{Field: "from", Problem: fmt.Sprintf("there are only %d bytes", at.Length)})
+	}
+	next := func() ([]byte, error) {
+		b, err := c.Objects.ReadRange(ctx, at.Key, at.Offset+from, min(readAtOnce, at.Length-from))
+		from += int64(len(b))
+		return b, err
+	}
+	length := at.Length - from
+	b, err := next()
+	if err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+	return &huma.StreamResponse{Body: func(answer huma.Context) {
+		answer.SetHeader("Content-Type", contentType)
+		answer.SetHeader("Content-Length", strconv.FormatInt(length, 10))
+		answer.SetHeader("X-Content-Type-Options", "nosniff")
+		answer.SetHeader("Cache-Control", "private, max-age=86400")
+		// After an error the client notices the short body, and asks for the rest.
+		for _, err = answer.BodyWriter().Write(b); err == nil && from < at.Length; {
+			if b, err = next(); err == nil {
+				_, err = answer.BodyWriter().Write(b)
+			}
+		}
+	}}, nil
+}
+
+// ReadList calls each with the assets of a space's version, in the order of their slots.
+func ReadList(ctx context.Context, objects route.Objects, list *loop.AssetList, each func(*loop.ListedAsset)) error {
+	n, err := readLines(ctx, objects, list.Key, each)
+	if err == nil && n != list.Rows {
+		return fmt.Errorf("read %s: %d assets, expected %d", list.Key, n, list.Rows)
+	}
+	return err
+}
+
+// readLines calls each with the lines of a list of assets, and counts them.
+func readLines[T any](ctx context.Context, objects route.Objects, key string, each func(*T)) (n int64, _ error) {
+	object, _, err := objects.OpenObject(ctx, key)
+	if err != nil {
+		return 0, fmt.Errorf("open the list of assets: %w", err)
+	}
+	defer object.Close()
+	for a, err := range api.DecodeLines[T](object) {
+		if err != nil {
+			return 0, fmt.Errorf("read %s: %w", key, err)
+		}
+		each(&a)
+		n++
+	}
+	return n, nil
+}

@@ -1,0 +1,148 @@
+package attention
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/budget"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/server/httpapi/route"
+)
+
+// Facts is everything that the list depends on.
+type Facts struct {
+	Now       time.Time
+	Budgets   []budget.Status
+	Campaigns []Campaign
+	Held      []Held
+	// Problems says, for each part of Node, why it fails, or "".
+	Node     string
+	Problems map[string]string
+}
+
+// Campaign is a campaign with what it waits for.
+type Campaign struct {
+	state.Campaign
+	// Proposal is the proposal that awaits a ruling, if any, and Rejections the number of earlier ones that were rejected.
+	Proposal   *state.Proposal
+	Rejections int
+	// SignOff counts the samples whose verdicts the next round waits for, and Flagged those that gates have queued.
+	SignOff, Flagged int
+	// Stalled says why it makes no progress.
+	Stalled    string
+	Completion leader.Completion
+}
+
+// Held is a worker or gate machine that gets no work.
+type Held struct {
+	Name, Author, Reason string
+	// At is in Unix microseconds.
+	At int64
+}
+
+// kinds is the order of the list: first what stops the most work.
+var kinds = []string{api.AttentionBudget, api.AttentionPaused, api.AttentionStalled, api.AttentionDeadline, api.AttentionProposal, api.AttentionReview, api.AttentionWorker}
+
+// List returns what needs a person. An item's ID stays the same while its figures change, and differs when a person
+// should be told again.
+func List(f *Facts) []api.Attention {
+	items := []api.Attention{}
+	for i := range f.Budgets {
+		// The warning starts at 80%.
+		if b := &f.Budgets[i]; b.Spent >= b.Micros-b.Micros/5 {
+			items = append(items, api.Attention{Kind: api.AttentionBudget, ID: id(api.AttentionBudget, b.Owner, b.Period, b.Micros, b.Spent >= b.Micros), Owner: b.Owner,
+				Command: "hone budget list", Summary: fmt.Sprintf("%d%% of %s is spent: %s of %s, with %s reserved and %s forecast",
+					int(100*float64(b.Spent)/float64(b.Micros)), b.Title(), b.Amount(b.Spent), b.Amount(b.Micros), b.Amount(b.Reserved), b.Amount(b.Forecast))})
+		}
+	}
+	for i := range f.Campaigns {
+		items = append(items, f.Campaigns[i].items(f.Now)...)
+	}
+	for part, problem := range f.Problems {
+		if problem != "" {
+			items = append(items, api.Attention{Kind: api.AttentionStalled, ID: id(api.AttentionStalled, "", f.Node, part), Command: "hone status", Summary: "On node " + f.Node + ", " + problem})
+		}
+	}
+	for _, h := range f.Held {
+		items = append(items, api.Attention{Kind: api.AttentionWorker, ID: id(api.AttentionWorker, h.Name), Worker: h.Name, Since: route.RFC3339(h.At),
+			Command: "hone worker show " + h.Name, Summary: "Worker " + h.Name + " is held" + because(h.Author, h.Reason)})
+	}
+	for i := range items {
+		items[i].Summary = strings.TrimSuffix(humanize.Printable(items[i].Summary), ".") + "."
+	}
+	slices.SortStableFunc(items, func(a, b api.Attention) int {
+		return cmp.Or(cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)), cmp.Compare(a.ID, b.ID))
+	})
+	return slices.CompactFunc(items, func(a, b api.Attention) bool { return a.ID == b.ID }) // a worker may be held for several generators
+}
+
+func (c *Campaign) items(now time.Time) (items []api.Attention) {
+	name := c.Campaign.Campaign.Name
+	add := func(kind, command, summary string, episode ...any) *api.Attention {
+		items = append(items, api.Attention{Kind: kind, ID: id(append([]any{kind, name}, episode...)...), Campaign: name, Owner: c.Campaign.Campaign.Owner,
+			Command: "hone " + command + " " + name, Summary: "Campaign " + name + " " + summary})
+		return &items[len(items)-1]
+	}
+	if c.State == state.Paused {
+		add(api.AttentionPaused, "campaign show", "is paused"+because(c.Steered.Author, c.Steered.Reason), c.Steered.At).Since = route.RFC3339(c.Steered.At)
+	}
+	if c.State != state.Paused && c.Stalled != "" {
+		add(api.AttentionStalled, "campaign show", "is stalled: "+c.Stalled)
+	}
+	if verb := c.lateness(now); verb != "" {
+		summary := verb + " its deadline of " + minute(time.UnixMicro(c.Deadline))
+		if !c.Completion.Expected.IsZero() {
+			summary += ": it is expected to end at " + minute(c.Completion.Expected)
+		}
+		add(api.AttentionDeadline, "campaign show", summary, c.Deadline)
+	}
+	if p := c.Proposal; p != nil && c.State == state.Running {
+		item := add(api.AttentionProposal, "round preview", fmt.Sprintf("waits for the approval of round %d", p.Number), p.Number, c.Rejections)
+		item.Round, item.Since = p.Number, route.RFC3339(p.At)
+	}
+	if c.SignOff > 0 && c.State == state.Running {
+		add(api.AttentionReview, "review --queue slice", fmt.Sprintf("waits for the sign-off of new slices (samples to review: %d)", c.SignOff), "slice", c.Round).Round = c.Round
+	}
+	if c.Flagged > 0 {
+		add(api.AttentionReview, "review", fmt.Sprintf("has samples that its gates could not decide (samples to review: %d)", c.Flagged), "gates", c.Round).Round = c.Round
+	}
+	return items
+}
+
+// lateness says how a running campaign fails its deadline, or returns "". Without workers it has no forecast.
+func (c *Campaign) lateness(now time.Time) string {
+	switch {
+	case c.State != state.Running || c.Deadline == 0:
+		return ""
+	case now.UnixMicro() > c.Deadline:
+		return "has missed"
+	}
+	return map[leader.Keeping]string{leader.AtRisk: "may miss", leader.Missed: "is expected to miss"}[c.Completion.Deadline]
+}
+
+func id(parts ...any) string {
+	texts := make([]string, len(parts))
+	for i, part := range parts {
+		texts[i] = fmt.Sprint(part)
+	}
+	return strings.Join(texts, "/")
+}
+
+// because formats the author of a decision, unless it is Hone, and its reason.
+func because(author, reason string) (text string) {
+	if author != "" && author != state.Hone {
+		text = " by " + author
+	}
+	if reason != "" {
+		text += ": " + reason
+	}
+	return text
+}
+
+func minute(at time.Time) string { return at.UTC().Format("2006-01-02 15:04 UTC") }

@@ -1,0 +1,100 @@
+package attention
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/coordinator/webhook"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// routes is the receiver of the package's handlers.
+type routes struct{ *route.Server }
+
+type listQuery struct {
+	Offset int `query:"offset" minimum:"0" doc:"The number of items to skip"`
+	Limit  int `query:"limit" minimum:"0" doc:"The maximum number of items. Default: all"`
+}
+
+// Register adds the routes for what needs a person, and for webhooks.
+func Register(to huma.API, s *route.Server) {
+	c, source := &routes{s}, NewSource(s)
+	const hook, tag = "/v1/webhooks/{name}", "Attention"
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/attention", "list-attention", "List what needs a person", tag, api.RoleViewer),
+		route.Handler(c, func(ctx context.Context, in *listQuery) (api.AttentionList, error) {
+			all := source.List(ctx)
+			rest := all[min(in.Offset, len(all)):]
+			return api.AttentionList{Items: rest[:min(cmp.Or(in.Limit, len(rest)), len(rest))], Total: len(all)}, nil
+		}))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/webhooks", "list-webhooks", "List the webhooks, without their URLs and secrets", tag, api.RoleOperator), route.Handler(c, c.list))
+	huma.Register(to, route.Operation(http.MethodPost, hook, "put-webhook", "Create or replace a webhook", tag, api.RoleOperator), route.Handler(c, c.put))
+	huma.Register(to, route.Operation(http.MethodDelete, hook, "delete-webhook", "Remove a webhook, if it exists", tag, api.RoleOperator), route.Handler(c, c.remove))
+	huma.Register(to, route.Operation(http.MethodPost, hook+"/test", "test-webhook", "Send a test message, and report whether it was acknowledged", tag, api.RoleOperator), route.Handler(c, c.test))
+}
+
+func (c *routes) list(context.Context, *struct{}) (api.WebhookList, error) {
+	var hooks []state.Webhook
+	c.Node.View(func(s *state.State) { hooks = s.Webhooks() })
+	out := api.WebhookList{Webhooks: []api.Webhook{}}
+	for i := range hooks {
+		out.Webhooks = append(out.Webhooks, c.describe(&hooks[i]))
+	}
+	return out, nil
+}
+
+func (c *routes) describe(w *state.Webhook) api.Webhook {
+	status := c.Webhooks.Status(w.Name)
+	out := api.Webhook{Name: w.Name, Format: w.Format, Owner: w.Owner, Pending: status.Pending, Problem: status.Problem}
+	if w.At != 0 {
+		out.Delivered = route.RFC3339(w.At)
+	}
+	return out
+}
+
+type putRequest struct {
+	route.Named
+	Body api.PutWebhook
+}
+
+func (c *routes) put(ctx context.Context, in *putRequest) (api.Webhook, error) {
+	to := state.Endpoint{Name: in.Name, URL: in.Body.URL, Secret: in.Body.Secret, Format: cmp.Or(in.Body.Format, api.WebhookJSON), Owner: strings.TrimSpace(in.Body.Owner)}
+	if err := webhook.Check(&to); err != nil {
+		return api.Webhook{}, err
+	}
+	return api.Webhook{Name: to.Name, Format: to.Format, Owner: to.Owner}, c.propose(ctx, to)
+}
+
+func (c *routes) remove(ctx context.Context, in *route.Named) (api.WebhookList, error) {
+	if err := c.propose(ctx, state.Endpoint{Name: in.Name}); err != nil {
+		return api.WebhookList{}, err
+	}
+	return c.list(ctx, nil)
+}
+
+func (c *routes) propose(ctx context.Context, to state.Endpoint) error {
+	_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+		return state.Command{PutWebhook: &state.PutWebhook{Endpoint: to, Version: s.Configuration()}}, nil
+	})
+	return err
+}
+
+func (c *routes) test(ctx context.Context, in *route.Named) (api.Webhook, error) {
+	var hook state.Webhook
+	var ok bool
+	if c.Node.View(func(s *state.State) { hook, ok = s.Webhook(in.Name) }); !ok {
+		return api.Webhook{}, loop.NotFound("webhook", "there is no webhook %q", in.Name)
+	}
+	out := c.describe(&hook)
+	out.Problem = ""
+	if err := c.Webhooks.Test(ctx, &hook.Endpoint); err != nil {
+		out.Problem = err.Error()
+	}
+	return out, nil
+}

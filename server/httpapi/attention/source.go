@@ -1,0 +1,126 @@
+package attention
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/server/httpapi/reviews"
+	"hone/server/httpapi/route"
+)
+
+// Source reads the facts from a node. It is safe for concurrent use.
+type Source struct {
+	server *route.Server
+	// flagged maps the names of campaigns to their last flagCount.
+	flagged sync.Map
+}
+
+// NewSource returns a source that uses the server's coordinator, gates and samples.
+func NewSource(s *route.Server) *Source { return &Source{server: s} }
+
+const (
+	// reviewFor is how long after its last dataset version a finished campaign's review queue stays on the list.
+	reviewFor = 7 * 24 * time.Hour
+	// recountAfter is how long the size of a review queue is reused while samples arrive, and countTimeout how long all
+	// counting may delay the list.
+	recountAfter = 30 * time.Second
+	countTimeout = 3 * time.Second
+)
+
+// List returns what needs a person now, as far as the caller may see it.
+func (o *Source) List(ctx context.Context) []api.Attention {
+	now := time.Now()
+	f, verdicts := Facts{Now: now, Node: o.server.Node.Name(), Problems: o.server.Problems()}, map[string]int{}
+	o.server.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		f.Budgets, f.Held = route.Budgets(ctx, s, l), held(s, l, now)
+		for _, c := range route.Visible(ctx, s).Campaigns() {
+			name := c.Campaign.Name
+			last, _ := s.Dataset(name, 0)
+			if c.State != state.Running && c.State != state.Paused && (c.State == state.Closed || now.Sub(time.UnixMicro(last.At)) > reviewFor) && l.Stalled(s, &c) == "" {
+				o.flagged.Delete(name)
+				continue
+			}
+			f.Campaigns, verdicts[name] = append(f.Campaigns, readCampaign(s, l, &c)), len(s.Reviews(name))
+		}
+	})
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
+	defer cancel()
+	count := reviews.Flagged(ctx, o.server)
+	for i := range f.Campaigns {
+		if c := &f.Campaigns[i].Campaign; len(c.Campaign.Gates) > 0 && c.Total.Committed > 0 {
+			f.Campaigns[i].Flagged = o.countFlagged(ctx, c, verdicts[c.Campaign.Name], count)
+		}
+	}
+	return List(&f)
+}
+
+func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) Campaign {
+	out, name := Campaign{Campaign: *c, Stalled: l.Stalled(s, c)}, c.Campaign.Name
+	if c.State != state.Running {
+		return out
+	}
+	if c.Deadline != 0 {
+		out.Completion = l.Completion(s, c)
+	}
+	if p, _, ok := s.Proposed(name); ok && p.Ruling == nil {
+		out.Proposal = &p
+		for _, earlier := range s.Proposals(name) {
+			if earlier.Ruling != nil && earlier.Ruling.To == state.ProposalRejected {
+				out.Rejections++
+			}
+		}
+	}
+	if c.Total.Pending == 0 && leader.AwaitedSignOff(s, c) != "" {
+		for _, n := range leader.NewSlices(s, c) {
+			if n.SignOff == leader.SignOffWaiting {
+				out.SignOff += len(n.Unreviewed)
+			}
+		}
+	}
+	return out
+}
+
+// held returns Hone's holds that last, and users' holds of workers that are connected.
+func held(s *state.State, l *coordinator.Leadership, now time.Time) (all []Held) {
+	for _, h := range s.Holds() {
+		if h.Until > now.UnixMicro() {
+			all = append(all, Held{Name: h.Worker, Reason: h.Reason, At: h.At})
+		}
+	}
+	for _, by := range s.SteeredWorkers() {
+		if _, connected := l.Worker(by.Name); connected && by.To == state.WorkerHeld {
+			all = append(all, Held{Name: by.Name, Author: by.Author, Reason: by.Reason, At: by.At})
+		}
+	}
+	return all
+}
+
+// flagCount is the size of a campaign's queue of flagged samples, with what it was counted from.
+type flagCount struct {
+	n, verdicts, version int
+	committed            uint64
+	at                   time.Time
+}
+
+// countFlagged queries the view only if the campaign has changed. If the view does not respond, the last count stands.
+func (o *Source) countFlagged(ctx context.Context, c *state.Campaign, verdicts int, count func(string) (int, error)) int {
+	name := c.Campaign.Name
+	stored, _ := o.flagged.Load(name)
+	last, known := stored.(flagCount)
+	arriving := c.Total.Pending > 0 && time.Since(last.at) < recountAfter
+	if known && last.verdicts == verdicts && last.version == c.Version && (last.committed == c.Total.Committed || arriving) || ctx.Err() != nil {
+		return last.n
+	}
+	n, err := count(name)
+	if err != nil {
+		o.server.Logger.Debug("cannot count a review queue", "campaign", name, "error", err)
+		return last.n
+	}
+	o.flagged.Store(name, flagCount{n, verdicts, c.Version, c.Total.Committed, time.Now()})
+	return n
+}

@@ -1,0 +1,131 @@
+package browse
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+	"hone/server/report"
+)
+
+type coverageRequest struct {
+	route.Named
+	api.CoverageOptions
+}
+
+func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverage, error) {
+	k, _, err := c.selected(in.Name, api.Selection{AtLeast: in.AtLeast})
+	if err != nil {
+		return api.Coverage{}, err
+	}
+	pair := [2]int{-1, -1}
+	for side, name := range [2]string{in.Rows, in.Columns} {
+		if name == "" {
+			continue
+		}
+		if pair[side], err = k.factor([]string{"rows", "columns"}[side], name); err != nil {
+			return api.Coverage{}, err
+		}
+	}
+	return summary(ctx, c, k, k.samples.Slowly(), in.AtLeast, []any{pair, in.Find, in.Page}, func(ctx context.Context) (api.Coverage, error) {
+		basis, target, err := k.target()
+		if err != nil {
+			return api.Coverage{}, err
+		}
+		q := report.CoverageQuery{Pair: pair, Boosted: k.boosted(), Target: target, Find: in.Find, Page: in.Page}
+		if q.Missing, err = c.missing(in.Name); err != nil {
+			return api.Coverage{}, err
+		}
+		if k.latest != nil {
+			q.Latest = api.NewDecision(k.Space, k.latest)
+		}
+		out, err := k.Coverage(ctx, q)
+		out.Basis = basis
+		return out, err
+	})
+}
+
+// missing returns the scenarios of the training samples that a campaign's rounds have asked for, and that are not
+// committed. An index has the same scenario at every attempt.
+func (c *routes) missing(campaign string) (all []report.Missing, err error) {
+	var indices []state.Uncommitted
+	c.Node.View(func(s *state.State) { indices = s.Uncommitted(campaign, report.CoverageDraws) })
+	var sampler *loop.Sampler
+	for i, u := range indices {
+		if i == 0 || u.Name.Round != indices[i-1].Name.Round {
+			var d loop.Definition
+			c.Node.View(func(s *state.State) { d, _ = s.Definition(campaign, u.Name.Round) }) // if it is deleted, Scenario fails
+			if sampler, err = loop.NewSampler(&d.Space, &d.Round); err != nil {
+				return nil, err
+			}
+		}
+		scenario, err := sampler.Scenario(loop.Train, u.Name.Component, u.Name.Index)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, report.Missing{Codes: scenario.Codes, Samples: u.Weight, Abandoned: u.Abandoned})
+	}
+	return all, nil
+}
+
+// target draws scenarios from the campaign's target. For a campaign that lists its scenarios they are those of its
+// samples: all of them, or evenly spaced ones if there are too many.
+func (k *campaign) target() (basis string, drawn []loop.Scenario, err error) {
+	if len(k.Campaign.Make) == 0 || k.latest == nil {
+		drawn, err = k.Space.Draw(nil, report.CoverageDraws, 1)
+		return "space", drawn, err
+	}
+	sampler, err := loop.NewSampler(k.Space, k.latest)
+	if err != nil {
+		return "", nil, err
+	}
+	stride := (k.latest.Quota(loop.Train) + report.CoverageDraws - 1) / report.CoverageDraws
+	var index uint64
+	for i := range k.latest.Components {
+		component := &k.latest.Components[i]
+		if component.Domain != loop.Train {
+			continue
+		}
+		for ; index < component.Quota; index += stride {
+			scenario, err := sampler.Scenario(loop.Train, component.Number, index)
+			if err != nil {
+				return "", nil, err
+			}
+			drawn = append(drawn, scenario)
+		}
+		index -= component.Quota
+	}
+	return "request", drawn, nil
+}
+
+// boosted returns the slices that the campaign has boosted, by descending number of samples, followed by the others
+// that have a component in the latest round. Their order changes little between rounds.
+func (k *campaign) boosted() (out []loop.Slice) {
+	if k.latest == nil {
+		return nil
+	}
+	remembered := slices.Clone(k.latest.Memory.Slices)
+	slices.SortStableFunc(remembered, func(a, b loop.Remembered) int { return cmp.Compare(b.Samples, a.Samples) })
+	for i := range remembered {
+		out = withSlice(out, remembered[i].Slice)
+	}
+	for i := range k.latest.Components {
+		out = withSlice(out, k.latest.Components[i].Slice)
+	}
+	return out
+}
+
+// maxSlices is the number of slices that get a curve.
+const maxSlices = 12
+
+// withSlice appends a slice to a list, unless it is empty or listed, or the list is full.
+func withSlice(list []loop.Slice, slice loop.Slice) []loop.Slice {
+	if len(slice) == 0 || len(list) == maxSlices || slices.ContainsFunc(list, slice.Equal) {
+		return list
+	}
+	return append(list, slice)
+}

@@ -1,0 +1,213 @@
+package browse
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"image"
+	"image/jpeg"
+	"image/png"
+	"net/http"
+	"sync"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/wait"
+	"hone/loop"
+	"hone/server/httpapi/reviews"
+	"hone/server/report"
+)
+
+const (
+	pngType, jpegType = "image/png", "image/jpeg"
+	// maxLossy is the largest thumbnail that may be a JPEG. Reviewers look for artifacts in larger ones.
+	maxLossy = 512
+	// maxDecoding bounds the samples in memory at once, and the cores that drawing takes from the node's other work.
+	maxDecoding = 2
+	// generationBytes is half of the cache's memory, and entryBytes what an entry costs beyond its contents.
+	generationBytes = 16 << 20
+	entryBytes      = 1 << 10
+)
+
+// pictures caches thumbnails and previews in two generations. When the young one is full it replaces the old one, so
+// an entry stays if it is used once per generation.
+type pictures struct {
+	decoding chan struct{}
+
+	mu         sync.Mutex
+	young, old map[pictureKey]*picture
+	bytes      int // of young
+}
+
+// pictureKey has a zero drawing for a preview.
+type pictureKey struct {
+	digest  loop.Digest
+	drawing report.Drawing
+}
+
+// picture is an encoded thumbnail, or a preview.
+type picture struct {
+	encoded []byte
+	preview api.SamplePreview
+}
+
+func newPictures() *pictures {
+	return &pictures{decoding: make(chan struct{}, maxDecoding), young: map[pictureKey]*picture{}}
+}
+
+func (p *pictures) get(key pictureKey) *picture {
+	p.mu.Lock()
+	young, old := p.young[key], p.old[key]
+	p.mu.Unlock()
+	if young == nil && old != nil {
+		p.put(key, old)
+		return old
+	}
+	return young
+}
+
+func (p *pictures) put(key pictureKey, value *picture) {
+	size := entryBytes + len(value.encoded) + len(value.preview.Class)
+	for _, file := range value.preview.Files {
+		size += len(file.Member) + len(file.Text)
+		for _, turn := range file.Turns {
+			size += len(turn.Role) + len(turn.Text)
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.bytes+size > generationBytes {
+		p.young, p.old, p.bytes = map[pictureKey]*picture{}, p.young, 0
+	}
+	p.young[key], p.bytes = value, p.bytes+size
+}
+
+// locate returns the address of a committed sample, or of a rejected attempt that a campaign kept.
+func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string) (loop.Address, error) {
+	found, err := c.Samples.Locate(ctx, []loop.Digest{digest})
+	if at, ok := found[digest]; ok || err != nil {
+		return at, err
+	}
+	query := loop.ReviewQuery{Campaign: campaign, Rejected: true}
+	c.View(ctx, func(s *state.State) {
+		if asked, ok := s.Asked(campaign); ok {
+			query.Space, query.AtLeast = asked.Space, s.Sequence()
+		}
+	})
+	if view, ok := c.Samples.(reviews.Rows); ok && query.Space != "" {
+		rows, err := view.ReviewRows(ctx, query)
+		if err != nil {
+			return loop.Address{}, err
+		}
+		for i := range rows {
+			kept := rows[i].Digest == digest
+			if kept { // unless it was deleted (C35)
+				c.View(ctx, func(s *state.State) { kept = s.References(rows[i].Address.Key) })
+			}
+			if kept {
+				return rows[i].Address, nil
+			}
+		}
+	}
+	return loop.Address{}, loop.NotFound("digest", "there is no committed sample %s", digest)
+}
+
+// picture returns a sample's cached picture, or else renders it from the sample's members.
+func (c *routes) picture(ctx context.Context, digest, campaign string, how report.Drawing, render func([]loop.Member) (*picture, error)) (_ *picture, err error) {
+	key := pictureKey{drawing: how}
+	if key.digest, err = loop.ParseDigest(digest); err != nil {
+		return nil, err
+	}
+	at, err := c.locate(ctx, key.digest, campaign)
+	if err != nil {
+		return nil, err
+	}
+	if found := c.pictures.get(key); found != nil {
+		return found, nil
+	}
+	if !wait.Send(ctx, c.pictures.decoding, struct{}{}) {
+		return nil, fmt.Errorf("other samples are being drawn: %w", loop.ErrUnavailable)
+	}
+	defer func() { <-c.pictures.decoding }()
+	entries, err := c.Objects.ReadRange(ctx, at.Key, at.Offset, at.Length)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", digest, err)
+	}
+	_, members, read, err := loop.ReadSample(entries, loop.MaxSampleBytes)
+	if err != nil || read != key.digest {
+		return nil, fmt.Errorf("%s is damaged in pack %s", digest, at.Key)
+	}
+	made, err := render(members)
+	if err == nil {
+		c.pictures.put(key, made)
+	}
+	return made, err
+}
+
+// SampleOf names a sample in a request's path. It is exported so that huma sees its field when it is embedded.
+type SampleOf struct {
+	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
+}
+
+type previewRequest struct {
+	SampleOf
+	Campaign string `query:"campaign" doc:"Also look among the rejected attempts that this campaign kept for review"`
+}
+
+func (c *routes) preview(ctx context.Context, in *previewRequest) (api.SamplePreview, error) {
+	found, err := c.picture(ctx, in.Digest, in.Campaign, report.Drawing{}, func(members []loop.Member) (*picture, error) {
+		return &picture{preview: report.Preview(members)}, nil
+	})
+	if err != nil {
+		return api.SamplePreview{}, err
+	}
+	return found.preview, nil
+}
+
+type thumbnailRequest struct {
+	SampleOf
+	api.ThumbnailOptions
+}
+
+func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.StreamResponse, error) {
+	if in.Level != 0 && in.Window == 0 {
+		return nil, c.Problem(ctx, &loop.Error{Field: "window", Problem: "level is set, but window is not", Remedy: "give both, or neither"})
+	}
+	how := report.Drawing{Size: in.Size, NoLabels: in.Labels == "off", Window: in.Window, Level: in.Level}
+	found, err := c.picture(ctx, in.Digest, in.Campaign, how, func(members []loop.Member) (*picture, error) {
+		drawn, err := report.Draw(members, how)
+		if err != nil {
+			return nil, &loop.Error{Field: "digest", Problem: "its image cannot be shown: " + err.Error()}
+		}
+		if drawn == nil {
+			return nil, loop.NotFound("digest", "sample %s has no image; its preview has its text", in.Digest)
+		}
+		encoded, err := encode(drawn, how.Size)
+		return &picture{encoded: encoded}, err
+	})
+	if err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+	return &huma.StreamResponse{Body: func(answer huma.Context) {
+		answer.SetHeader("Content-Type", http.DetectContentType(found.encoded))
+		answer.SetHeader("X-Content-Type-Options", "nosniff")
+		answer.SetHeader("Cache-Control", "private, max-age=600")
+		_, _ = answer.BodyWriter().Write(found.encoded) // the client may have disconnected
+	}}, nil
+}
+
+// encode returns a JPEG if the image fills a small thumbnail, which for a photograph takes a tenth of the bytes. Any
+// other image is encoded without loss.
+func encode(drawn image.Image, size int) ([]byte, error) {
+	var out bytes.Buffer
+	var err error
+	solid, can := drawn.(interface{ Opaque() bool })
+	if longer := max(drawn.Bounds().Dx(), drawn.Bounds().Dy()); longer == size && size <= maxLossy && can && solid.Opaque() {
+		err = jpeg.Encode(&out, drawn, &jpeg.Options{Quality: 90})
+	} else {
+		err = (&png.Encoder{CompressionLevel: png.BestSpeed}).Encode(&out, drawn)
+	}
+	return out.Bytes(), err
+}

@@ -1,0 +1,166 @@
+package browse
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/httpapi/route"
+	"hone/server/report"
+	"hone/server/resultcache"
+	"hone/spec"
+)
+
+// routes is the receiver of the package's handlers.
+type routes struct {
+	*route.Server
+	results  resultcache.Cache
+	pictures *pictures
+	// schemas maps a space's name to its SQL schema, which never changes.
+	schemas sync.Map
+}
+
+// Register adds the routes for dashboards.
+func Register(to huma.API, s *route.Server) {
+	c := &routes{Server: s, pictures: newPictures()}
+	get := func(path, id, summary, tag string) huma.Operation {
+		return route.Operation(http.MethodGet, path, id, summary, tag, api.RoleViewer)
+	}
+	route.Add(to, c, c.rates, get("/v1/campaigns/{name}/rates", "campaign-rates", "Get a campaign's throughput over time, by class", "Campaigns"))
+	route.Add(to, c, c.passRates, get("/v1/campaigns/{name}/pass-rates", "campaign-pass-rates", "Get a campaign's pass rates by gate", "Campaigns"))
+	route.Add(to, c, c.coverage, get("/v1/campaigns/{name}/coverage", "campaign-coverage", "Compare a campaign's samples with its target, by two factors", "Campaigns"))
+	route.Add(to, c, c.accuracy, get("/v1/campaigns/{name}/accuracy", "campaign-accuracy", "Get the accuracy of a campaign's models, by version and slice", "Campaigns"))
+	route.Add(to, c, c.list, get("/v1/campaigns/{name}/samples", "list-samples", "List a campaign's samples, newest first", "Samples"))
+	route.Add(to, c, c.preview, get("/v1/samples/{digest}/preview", "sample-preview", "Describe a sample's image, labels and text", "Samples"))
+	o := route.Streams(get("/v1/samples/{digest}/thumbnail", "sample-thumbnail", "Draw a sample's image with its labels", "Samples"), pngType,
+		"A PNG, or a JPEG if the image is opaque and fills a thumbnail of at most 512 pixels")
+	o.Responses["200"].Content[jpegType] = o.Responses["200"].Content[pngType]
+	huma.Register(to, o, c.thumbnail)
+}
+
+// campaign is a campaign as the state had it when a request arrived.
+type campaign struct {
+	report.Source
+	// created distinguishes it from a deleted campaign of the same name.
+	created int64
+	// deletions counts the cluster's deletions. No result from before one is served after it (C35).
+	deletions int
+	// latest is the latest round, or nil.
+	latest *loop.Round
+	// samples and outcomes change whenever the rows of the campaign's samples and verdicts, or of its outcomes, do.
+	samples, outcomes resultcache.Revision
+}
+
+// find reads a campaign from the state.
+func (c *routes) find(s *state.State, name string) (*campaign, error) {
+	found, ok := s.Campaign(name)
+	if !ok {
+		return nil, loop.NotFound("campaign", "there is no campaign %q", name)
+	}
+	space, _ := s.Space(found.Campaign.Space, found.SpaceVersion)
+	deletions, _ := s.Deletions()
+	k := &campaign{created: found.At, deletions: len(deletions), Source: report.Source{Query: c.Queries.Query, Campaign: found.Campaign, Space: space.Space, Sequence: s.Sequence()}}
+	if round, ok := s.Round(name, found.Round); ok {
+		k.latest = &round.Decided.Round
+	}
+	k.samples = resultcache.Revision{Inputs: fmt.Sprint(found.Version, found.SpaceVersion, found.Round, found.Total), Sequence: k.Sequence}
+	k.outcomes = resultcache.Revision{Inputs: fmt.Sprint(found.SpaceVersion, found.Round), Sequence: k.Sequence}
+	if from := found.Campaign.LearnFrom; len(from) > 0 {
+		line, _ := s.ModelLine(from[0].ModelLine)
+		var rows uint64
+		for _, version := range slices.Concat(line.Sealed, line.Open) {
+			rows += version.Rows
+		}
+		k.outcomes.Inputs += fmt.Sprint(" ", len(line.Sealed), rows)
+	}
+	return k, nil
+}
+
+// selected returns a campaign, and the slice that a request selects in it.
+func (c *routes) selected(name string, of api.Selection) (k *campaign, in loop.Slice, err error) {
+	if c.Node.View(func(s *state.State) { k, err = c.find(s, name) }); err != nil {
+		return nil, nil, err
+	}
+	if of.AtLeast > k.Sequence {
+		return nil, nil, &loop.Error{Field: "at_least", Problem: fmt.Sprintf("there is no sequence %d yet; the newest is %d", of.AtLeast, k.Sequence),
+			Remedy: "give one that a post or a commit has returned"}
+	}
+	for _, predicate := range of.Where {
+		factor, level, ok := strings.Cut(predicate, "=")
+		if !ok {
+			return nil, nil, &loop.Error{Field: "where", Problem: fmt.Sprintf("%q is not FACTOR=LEVEL", predicate), Remedy: "for example light=low"}
+		}
+		f, err := k.factor("where", factor)
+		if err != nil {
+			return nil, nil, err
+		}
+		if in.Of(f) != nil {
+			return nil, nil, &loop.Error{Field: "where", Problem: fmt.Sprintf("factor %q is named twice", factor), Remedy: "name it once"}
+		}
+		p, err := k.Space.Predicate("where", f, level)
+		if err != nil {
+			return nil, nil, err
+		}
+		in = append(in, p)
+	}
+	slices.SortFunc(in, func(a, b loop.Predicate) int { return a.Factor - b.Factor })
+	return k, in, nil
+}
+
+// factor returns the index of the factor that a request's field names.
+func (k *campaign) factor(field, name string) (int, error) {
+	if f := k.Space.Factor(name); f >= 0 {
+		return f, nil
+	}
+	names := lists.Map(k.Space.Factors, func(f loop.Factor) string { return f.Name })
+	return 0, &loop.Error{Field: field, Problem: fmt.Sprintf("space %q has no factor %q", k.Space.Name, name), Remedy: spec.Suggest(name, names)}
+}
+
+// from is the SQL for the campaign's rows of a table that are in a slice.
+func (k *campaign) from(table string, in loop.Slice) string {
+	return fmt.Sprintf("%s.%s WHERE campaign = %s AND %s", api.SQLName(k.Schema), table, api.SQLText(k.Campaign.Name), api.InSlice(k.Space, in))
+}
+
+// summary returns a cached result about a campaign. parameters are all that distinguishes it from other results of its
+// type. compute may use k.Schema.
+func summary[T any](ctx context.Context, c *routes, k *campaign, now resultcache.Revision, atLeast uint64, parameters []any, compute func(context.Context) (T, error)) (T, error) {
+	var none T
+	key := fmt.Sprintf("%T %q %d %d %d %#v", none, k.Campaign.Name, k.created, k.deletions, k.Space.Version, parameters)
+	return resultcache.Get(ctx, &c.results, key, now, atLeast, func(ctx context.Context) (T, error) {
+		schema, known := c.schemas.Load(k.Space.Name)
+		if !known {
+			name, err := api.Schema(ctx, k.Query, k.Space.Name, k.Sequence)
+			if err != nil {
+				return none, err
+			}
+			schema, _ = c.schemas.LoadOrStore(k.Space.Name, name)
+		}
+		k.Schema, _ = schema.(string)
+		return compute(ctx)
+	})
+}
+
+type passRatesRequest struct {
+	route.Named
+	api.Selection
+}
+
+func (c *routes) passRates(ctx context.Context, in *passRatesRequest) (api.PassRates, error) {
+	k, slice, err := c.selected(in.Name, in.Selection)
+	if err != nil {
+		return api.PassRates{}, err
+	}
+	return summary(ctx, c, k, k.samples.Slowly(), in.AtLeast, []any{slice}, func(ctx context.Context) (api.PassRates, error) {
+		gates, err := k.PassRates(ctx, slice)
+		return api.PassRates{Gates: gates, Sequence: k.Sequence}, err
+	})
+}

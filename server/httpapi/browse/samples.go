@@ -1,0 +1,90 @@
+package browse
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+type listRequest struct {
+	route.Named
+	api.SampleFilter
+}
+
+// listOrder is the columns by which samples are listed, in descending order. No two samples of a campaign share them.
+const listOrder = `epoch_us(committed_at), round, split = 'train', component, "index"`
+
+func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, error) {
+	k, slice, err := c.selected(in.Name, in.Selection)
+	if err != nil {
+		return api.SampleList{}, err
+	}
+	filter, page := "", "true"
+	if in.Split != "" {
+		filter += " AND split = " + api.SQLText(in.Split)
+	}
+	if in.Round > 0 {
+		filter += fmt.Sprintf(" AND round = %d", in.Round)
+	}
+	if in.After != "" {
+		if page, err = after(in.After); err != nil {
+			return api.SampleList{}, err
+		}
+	}
+	return summary(ctx, c, k, k.samples, in.AtLeast, []any{slice, filter, page, in.Limit}, func(ctx context.Context) (api.SampleList, error) {
+		levels := ""
+		for f := range k.Space.Factors {
+			levels += ", " + api.LevelColumn(&k.Space.Factors[f]) + "::VARCHAR"
+		}
+		table, err := k.Query(ctx, fmt.Sprintf(`SELECT %[1]s, attempt, digest, worker, (SELECT count(*) FROM %[3]s)%[2]s FROM %[3]s AND %[4]s
+ORDER BY 1 DESC, 2 DESC, 3 DESC, 4 DESC, 5 DESC LIMIT %[5]d`, listOrder, levels, k.from("samples", slice)+filter, page, in.Limit+1), k.Sequence)
+		if err != nil {
+			return api.SampleList{}, err
+		}
+		out := api.SampleList{Samples: []api.ListedSample{}, Sequence: k.Sequence}
+		for i, row := range table.Rows {
+			if i == in.Limit {
+				out.Next = text(table.Rows[i-1][0]) + "." + out.Samples[i-1].Sample
+				break
+			}
+			sample, err := listed(k.Space, row)
+			if err != nil {
+				return out, err
+			}
+			out.Samples, out.Matching = append(out.Samples, sample), integer(row[8])
+		}
+		return out, nil
+	})
+}
+
+// after returns the SQL condition for the samples after a cursor, which is the last sample's time and name.
+func after(cursor string) (string, error) {
+	micros, key, _ := strings.Cut(cursor, ".")
+	at, err := strconv.ParseInt(micros, 10, 64)
+	name, wrong := loop.ParseKey(key)
+	if err != nil || wrong != nil {
+		return "", &loop.Error{Field: "after", Problem: fmt.Sprintf("%q is not a cursor", cursor), Remedy: "pass the previous page's next, or nothing for the first page"}
+	}
+	return fmt.Sprintf("(%s) < (%d::BIGINT, %d, %t, %d, %d::UBIGINT)", listOrder, at, name.Round, name.Domain == loop.Train, name.Component, name.Index), nil
+}
+
+// listed converts a row of the list's query.
+func listed(space *loop.Space, row []any) (out api.ListedSample, err error) {
+	name := loop.Name{Domain: loop.Evaluation, Round: int(integer(row[1])), Component: int(integer(row[3])), Index: uint64(integer(row[4])), Attempt: int(integer(row[5]))}
+	if row[2] == true {
+		name.Domain = loop.Train
+	}
+	out = api.ListedSample{Sample: name.Key(), Round: name.Round, Split: name.Domain.String(), Levels: map[string]string{}, Worker: text(row[7]), Committed: route.RFC3339(integer(row[0]))}
+	for f, level := range row[9:] {
+		if level != nil {
+			out.Levels[space.Factors[f].Name] = text(level)
+		}
+	}
+	out.Digest, err = loop.ParseDigest(text(row[6]))
+	return out, err
+}

@@ -1,0 +1,57 @@
+package campaigns
+
+import (
+	"fmt"
+
+	"hone/api"
+	"hone/loop"
+	"hone/server/comparison"
+)
+
+// armTotals accumulates the results of a component or of a whole arm.
+type armTotals struct {
+	samples, accepted, rejected uint64
+	// measured counts the samples whose generation time is known, and millis is the sum of those times.
+	measured, millis float64
+	// evaluated counts the samples that a model was evaluated on, and failed those on which it failed.
+	evaluated, failed float64
+	// effective is the effective sample size.
+	effective float64
+}
+
+func (t *armTotals) add(u *armTotals) {
+	t.samples, t.accepted, t.rejected = t.samples+u.samples, t.accepted+u.accepted, t.rejected+u.rejected
+	t.measured, t.millis = t.measured+u.measured, t.millis+u.millis
+	t.evaluated, t.failed = t.evaluated+u.evaluated, t.failed+u.failed
+	t.effective += u.effective
+}
+
+func (t *armTotals) yield(price *loop.Price) api.CanaryYield {
+	out := api.CanaryYield{Samples: t.samples, Accepted: t.accepted, Rejected: t.rejected, Evaluated: uint64(t.evaluated), Failures: t.failed}
+	if t.samples > 0 {
+		out.Effective = t.effective / float64(t.samples)
+	}
+	if judged := t.accepted + t.rejected; judged > 0 {
+		out.RejectionRate = new(float64(t.rejected) / float64(judged))
+	}
+	if t.measured > 0 && t.accepted > 0 && t.millis > 0 {
+		// Assume that rejected samples took as long as accepted ones.
+		out.Cost = new(costOf(price, t.millis/t.measured*float64(t.accepted+t.rejected)/float64(t.accepted)))
+	}
+	if t.evaluated > 0 {
+		out.FailureRate = new(t.failed / t.evaluated)
+	}
+	return out
+}
+
+// compared returns the results of both arms and the difference between their failure rates.
+func compared(stable, canary *armTotals, price *loop.Price) api.CanaryArms {
+	out := api.CanaryArms{Stable: stable.yield(price), Canary: canary.yield(price)}
+	if least := min(stable.evaluated, canary.evaluated); least < comparison.MinGroups {
+		out.Refused = fmt.Sprintf("a sealed model was evaluated on %.0f samples of the stable arm and %.0f of the canary's; at least %d of each are needed to tell a difference: "+
+			"evaluate on samples of the mixture (evaluation.mixture in the campaign), or wait for more rounds", stable.evaluated, canary.evaluated, comparison.MinGroups)
+		return out
+	}
+	out.Above = new(loop.Contrast(canary.failed, canary.evaluated, stable.failed, stable.evaluated))
+	return out
+}

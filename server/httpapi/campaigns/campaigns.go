@@ -1,0 +1,321 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/budget"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/wait"
+	"hone/loop"
+	"hone/server/httpapi/assets"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+// campaignExample is the document that the page at /docs shows.
+const campaignExample = `name: loop
+space: parts
+policy: follow
+generator: render
+seed: 7
+samples: 6000
+rounds: 4
+learn_from: [{model_line: detector}]
+`
+
+func (c *routes) campaigns(to huma.API) {
+	route.Add(to, c, c.createCampaign, route.Operation(http.MethodPost, "/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner))
+	route.DescribeDocumentBody(to, "/v1/campaigns", "campaign", campaignExample)
+	route.Add(to, c, c.listCampaigns, route.Operation(http.MethodGet, "/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer), listDescription)
+	route.Add(to, c, c.showCampaign, route.Operation(http.MethodGet, "/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns", api.RoleViewer))
+	c.steer(to)
+}
+
+// authoriseCampaign checks that the caller may create a campaign, whose owner defaults to the caller's first.
+func authoriseCampaign(ctx context.Context, campaign *loop.Campaign, force bool) error {
+	if owners := route.Caller(ctx).Owners; campaign.Owner == "" && len(owners) > 0 {
+		campaign.Owner = owners[0]
+	}
+	if err := authoriseTerms(ctx, campaign.Priority, force); err != nil {
+		return err
+	}
+	return route.AccessOf(ctx).Own(ctx, route.Campaign, campaign.Name, campaign.Owner)
+}
+
+// createCampaign creates a campaign that uses the latest versions of its space and policy.
+func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.Put, error) {
+	command := state.CreateCampaign{Document: string(in.RawBody)}
+	var space *loop.Space
+	var arms loop.Arms
+	var builtIn *state.PutPolicy // a built-in policy that no campaign has used yet
+	campaign, err := spec.ParseCampaign(in.RawBody, func(name string) (_ *loop.Space, err error) {
+		c.View(ctx, func(s *state.State) {
+			v, ok := s.Space(name, 0)
+			if !ok {
+				err = route.MissingName("space", name, s.Spaces(), func(v state.SpaceVersion) string { return v.Space.Name })
+				return
+			}
+			space, command.SpaceVersion = v.Space, v.Space.Version
+		})
+		return space, err
+	})
+	if err == nil {
+		err = c.checkLearnFrom(ctx, &campaign)
+	}
+	if err == nil {
+		err = authoriseCampaign(ctx, &campaign, in.Force)
+	}
+	if err != nil {
+		return api.Put{}, err
+	}
+	c.View(ctx, func(s *state.State) {
+		budget.ApplyPrice(s, &campaign)
+		if err = campaign.Validate(space); err != nil || len(campaign.Make) > 0 { // only now is the price known
+			return
+		}
+		if v, ok := s.Policy(campaign.Policy, 0); ok {
+			arms.Stable, command.PolicyVersion = v.Policy, v.Policy.Version
+			if canary, ok := s.Canary(campaign.Policy); ok && campaign.TriesCanaries() {
+				arms.Canary, arms.Share = canary.Policy, canary.Canary
+			}
+		} else if document, ok := route.BuiltInPolicies[campaign.Policy]; ok {
+			builtIn = &state.PutPolicy{Document: document}
+			builtIn.Policy, err = spec.ParsePolicy([]byte(document))
+			arms.Stable, command.PolicyVersion = &builtIn.Policy, 1
+		} else {
+			err = route.MissingName("policy", campaign.Policy, s.Policies(), func(v state.PolicyVersion) string { return v.Policy.Name })
+		}
+	})
+	if err == nil {
+		err = c.pinGates(ctx, space, &campaign, c.firstReferences(campaign.Name))
+	}
+	if err == nil {
+		err = assets.CheckLicenses(ctx, c.Server, space, campaign.ForbidLicenses)
+	}
+	if err == nil {
+		err = c.checkEndDate(&campaign)
+	}
+	if err == nil {
+		err = c.fits(&campaign)
+	}
+	if err != nil {
+		return api.Put{}, spec.Locate(in.RawBody, err)
+	}
+	// Dry-run the first round. If it cannot be decided, the campaign would silently never start.
+	first := leader.Budget(&campaign, 1, 0)
+	first.Day = leader.Day(time.Now())
+	if _, err := arms.Decide(space, nil, nil, first, campaign.Seed); err != nil {
+		return api.Put{}, err
+	}
+	if by := campaign.Deadline.By(time.Now().UnixMicro()); by > 0 && !c.campaignExists(campaign.Name) {
+		if err := c.admit(&campaign, by, in.Force); err != nil {
+			return api.Put{}, err
+		}
+	}
+	command.Campaign = campaign
+	var event state.Event
+	err = c.withinBudgets(ctx, func(b *budget.Book) error { return b.Create(&command.Campaign) }, func() (err error) {
+		event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
+		// Store the policy only for a campaign that lacks nothing else. Rounds replay from it, as from any other.
+		if refusal, ok := errors.AsType[*loop.Error](err); ok && refusal.Field == "policy" && builtIn != nil {
+			builtIn.Next, builtIn.Reason = 1, "built in"
+			if _, err = c.Node.Propose(ctx, state.Command{PutPolicy: builtIn}); err == nil {
+				event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return api.Put{}, route.StaleAsConflict(err)
+	}
+	created := event.(state.CampaignCreated)
+	if gates, ok := c.Gates.(route.ConfigurableGates); ok && created.Created {
+		gates.Status(space, campaign.Gates, campaign.Gating(), true) // load references while the first units are generated
+	}
+	return api.Put{Name: created.Name, Version: created.Version, Created: created.Created}, nil
+}
+
+// withinBudgets makes a change if the budgets admit it. Such changes take turns, so two cannot reserve the same money
+// (C36).
+func (c *routes) withinBudgets(ctx context.Context, admit func(*budget.Book) error, change func() error) (err error) {
+	if !wait.Send(ctx, c.admitting, struct{}{}) {
+		return ctx.Err()
+	}
+	defer func() { <-c.admitting }()
+	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) { err = admit(budget.Read(s, time.Now(), l.Queued)) })
+	if err != nil {
+		return err
+	}
+	return change()
+}
+
+// campaignDocument is the request to create a campaign.
+type campaignDocument struct {
+	route.Document
+	Force bool `query:"force" doc:"Create the campaign even if its deadline cannot be met"`
+}
+
+// checkLearnFrom rejects a model line or evaluation set that the caller may not see. Neither has to exist yet.
+func (c *routes) checkLearnFrom(ctx context.Context, campaign *loop.Campaign) (err error) {
+	c.Node.View(func(s *state.State) {
+		for _, from := range campaign.LearnFrom {
+			if set, _, _ := strings.Cut(from.EvalSet, "@"); route.Hidden(ctx, s, route.Model, from.ModelLine) || route.Hidden(ctx, s, route.Dataset, set) {
+				err = route.Forbidden("learn_from: the model line %s or its evaluation set has the name of a private one; choose another", from.ModelLine)
+			}
+		}
+	})
+	return err
+}
+
+// campaignExists reports whether the campaign exists. A request to create it is then a retry, which skips the admission
+// checks.
+func (c *routes) campaignExists(name string) (there bool) {
+	c.Node.View(func(s *state.State) { _, there = s.Asked(name) })
+	return there
+}
+
+// checkEndDate rejects a campaign whose end date has passed. If the campaign exists, the request is a retry and is
+// accepted on any date.
+func (c *routes) checkEndDate(campaign *loop.Campaign) error {
+	campaignExists, now := c.campaignExists(campaign.Name), time.Now().UTC()
+	for i := range campaign.Until {
+		if u := &campaign.Until[i]; !campaignExists && u.Over(leader.Day(time.Now())) {
+			return &loop.Error{Field: fmt.Sprintf("until[%d].date", i), Problem: fmt.Sprintf("%s is in the past: the server's date is %s (UTC)", u.Date, now.Format(time.DateOnly)),
+				Remedy: "the last day on which a round is to be decided"}
+		}
+	}
+	return nil
+}
+
+// formatDeadline formats a deadline, or returns "" if there is none.
+func formatDeadline(deadline int64) string {
+	if deadline == 0 {
+		return ""
+	}
+	return route.RFC3339(deadline)
+}
+
+// countedDomain returns the domain that a campaign's counts refer to: training, or evaluation if it has no training
+// samples.
+func countedDomain(c *loop.Campaign) loop.Domain {
+	if c.Samples == 0 {
+		return loop.Evaluation
+	}
+	return loop.Train
+}
+
+func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Campaign, err error) {
+	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		campaign, ok := s.Campaign(in.Name)
+		if !ok {
+			err = *s.NoCampaign(in.Name)
+			return
+		}
+		out = api.Campaign{
+			Name: in.Name, State: coordinator.StateOf(s, &campaign), Round: campaign.Round, Rounds: campaign.Campaign.Rounds, FirstSamples: campaign.Campaign.FirstSamples,
+			Space:     fmt.Sprintf("%s@%d", campaign.Campaign.Space, campaign.SpaceVersion),
+			Generator: campaign.Campaign.Generator, GeneratorVersion: campaign.Campaign.GeneratorVersion, Settings: campaign.Campaign.Settings, Gates: campaign.Campaign.Gates, Owner: campaign.Campaign.Owner, Seed: campaign.Campaign.Seed,
+			Document: campaign.Document, Sequence: s.Sequence(), Version: campaign.Version, Samples: campaign.Campaign.Samples, Money: campaign.Campaign.Money,
+			Spent: float64(campaign.Spent.Millis) / 1000, Loading: float64(campaign.Spent.Loading) / 1000, Usage: usageOf(&campaign),
+			Priority: campaign.Campaign.Priority.String(), Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, &campaign)),
+		}
+		if space, ok := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); ok {
+			if out.SettingsFor = campaign.Campaign.SettingsFor.Describe(space.Space); len(campaign.Campaign.Hold) > 0 {
+				out.Hold = space.Space.Describe(campaign.Campaign.Hold)
+			}
+		}
+		hidden := func(name string) bool { return route.Hidden(ctx, s, route.Campaign, name) }
+		if names := slices.DeleteFunc(l.Endangers(s, &campaign), hidden); len(names) > 0 {
+			out.Completion = cmp.Or(out.Completion, new(api.Completion))
+			out.Completion.Endangers = strings.Join(names, ",")
+		}
+		if e := out.Completion; e != nil && campaign.State != state.Done && (e.Deadline == api.DeadlineAtRisk || e.Deadline == api.DeadlineMissed) {
+			e.Possible = route.ToSecond(l.Possible(s, campaign.Campaign, time.UnixMicro(campaign.Deadline)))
+		}
+		if by := campaign.Steered; by.To != "" {
+			out.Steered = &api.Steered{To: string(by.To), At: route.RFC3339(by.At), Author: by.Author, Reason: by.Reason, Halt: by.Halt, Withheld: by.Withheld}
+		}
+		for i, a := range campaign.Amendments {
+			amendment := api.Amendment{Version: 2 + i, Samples: a.Samples, Rounds: a.Rounds,
+				Money: a.Money, At: route.RFC3339(a.At), Author: a.Author, Reason: a.Reason}
+			if a.Policy != "" {
+				amendment.Policy = fmt.Sprintf("%s@%d", a.Policy, a.PolicyVersion)
+			}
+			if a.SpaceVersion > 0 {
+				amendment.Space = fmt.Sprintf("%s@%d", campaign.Campaign.Space, a.SpaceVersion)
+			}
+			if a.Priority != nil {
+				amendment.Priority = a.Priority.String()
+			}
+			if a.Deadline != nil {
+				amendment.Deadline = cmp.Or(formatDeadline(*a.Deadline), "none")
+			}
+			if a.Gated {
+				amendment.Gates = amendedGates(&a)
+			}
+			out.Amendments = append(out.Amendments, amendment)
+		}
+		if campaign.PolicyVersion > 0 {
+			out.Policy = fmt.Sprintf("%s@%d", campaign.Campaign.Policy, campaign.PolicyVersion)
+			if arms := leader.ArmsOf(s, &campaign); arms.Canary != nil {
+				out.Canary = &api.Canary{Policy: fmt.Sprintf("%s@%d", arms.Canary.Name, arms.Canary.Version), Share: micro(arms.Share)}
+			}
+		}
+		out.Proposal, out.Verdicts = latestProposal(s, in.Name), len(s.Reviews(in.Name))
+		out.Partial = judgedInPart(s, campaign.Campaign, c.Coordinator.KnownModels(campaign.Campaign.Name))
+		if spent := campaign.Spent; spent.Millis+spent.Micros > 0 {
+			out.Cost = new(metered(campaign.Campaign, spent))
+		}
+		var flight [3]uint64
+		by := l.Obstacles(s, campaign.Campaign)
+		if out.Halt = l.Stalled(s, &campaign); by != nil {
+			flight = by.InFlight
+			if staging := api.Staging(by.Staging); staging.Staged+staging.Leased > 0 {
+				out.Staging = &staging
+			}
+			models := c.Coordinator.KnownModels(in.Name)
+			out.Waiting = waiting(s, &campaign, by, &models)
+		}
+		domain := countedDomain(campaign.Campaign)
+		out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], flight[domain])
+		out.GivenUp = campaign.GivenUp[domain]
+		if domain == loop.Train && campaign.Requested[loop.Evaluation]+campaign.GivenUp[loop.Evaluation] > 0 {
+			evaluation := accounting(campaign.Requested[loop.Evaluation], campaign.Domains[loop.Evaluation], flight[loop.Evaluation])
+			evaluation.GivenUp = campaign.GivenUp[loop.Evaluation]
+			out.Evaluation = &evaluation
+		}
+		for _, a := range campaign.Abandoned {
+			by := humanize.Optional(" by gate %q", a.Gate)
+			out.Reasons = append(out.Reasons, fmt.Sprintf("round %d, %s component %d: %d samples abandoned%s: %s",
+				a.Round, a.Domain, a.Component, a.Indices.Count(), by, a.Reason))
+		}
+	})
+	if err == nil {
+		c.addGateStatus(&out)
+	}
+	return out, err
+}
+
+// accounting upholds I3: requested = committed + abandoned + in flight + pending. Samples of future rounds count as
+// pending.
+func accounting(requested uint64, counts state.Counts, inFlight uint64) api.Counts {
+	settled := counts.Committed + counts.Abandoned
+	inFlight = min(inFlight, requested-min(requested, settled))
+	return api.Counts{
+		Requested: requested, Committed: counts.Committed, Rejected: counts.Rejected, Replaced: counts.Replaced,
+		Abandoned: counts.Abandoned, InFlight: inFlight, Pending: requested - min(requested, settled+inFlight),
+	}
+}

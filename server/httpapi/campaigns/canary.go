@@ -1,0 +1,119 @@
+package campaigns
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// canaries adds the routes that compare, promote and withdraw a canary policy.
+func (c *routes) canaries(to huma.API) {
+	route.Add(to, c, c.policyCanary, route.Operation(http.MethodGet, "/v1/policies/{name}/canary", "policy-canary", "Compare a policy's canary with its stable version", "Policies", api.RoleViewer),
+		"Reports on the latest canary of each campaign: samples per arm, gate rejections, cost per sample, slices",
+		"that only one arm boosts, and the models' failure rate on each arm's evaluation samples. It cannot show",
+		"which arm improved a model, because one model is trained on both. Use an experiment for that.")
+	for _, end := range []struct {
+		verb, id, summary, description string
+		of                             func(s *state.State, canary *state.PolicyVersion) state.PolicyVersion
+	}{
+		{"promote", "promote-policy", "Promote a policy's canary", "The canary's content becomes the next stable version. Campaigns keep their version until they are switched.",
+			func(_ *state.State, canary *state.PolicyVersion) state.PolicyVersion { return *canary }},
+		{"withdraw", "withdraw-policy", "Withdraw a policy's canary", "The stable version's content becomes the next version. Rounds already decided do not change.",
+			func(s *state.State, canary *state.PolicyVersion) state.PolicyVersion {
+				versions := s.PolicyVersions(canary.Policy.Name)[:canary.Policy.Version]
+				for versions[len(versions)-1].Canary > 0 { // the first version is never a canary
+					versions = versions[:len(versions)-1]
+				}
+				return versions[len(versions)-1]
+			}},
+	} {
+		o := route.Operation(http.MethodPost, "/v1/policies/{name}/"+end.verb, end.id, end.summary, "Policies", api.RoleTuner)
+		o.Description = end.description
+		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *edit[api.Because]) (api.PolicyEdited, error) {
+			return c.editPolicy(ctx, in.Name, in.Body, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+				if latest.Canary == 0 {
+					return nil, loop.Conflict("policy", "%s@%d, the latest version, is not a canary", in.Name, latest.Policy.Version)
+				}
+				v := end.of(s, latest)
+				return &state.PutPolicy{Policy: *v.Policy, Document: v.Document}, nil
+			})
+		}))
+	}
+}
+
+// micro converts a share from millionths.
+func micro(share uint32) float64 { return float64(share) / loop.MicroUnits }
+
+// formatCanaryShare formats a canary's share of each round, or returns "" for a version that is not a canary.
+func formatCanaryShare(share uint32) string {
+	if share == 0 {
+		return ""
+	}
+	return strconv.FormatFloat(100*micro(share), 'g', -1, 64) + "% of each round"
+}
+
+// checkNotCanary rejects an edit of a policy whose latest version is a canary: the edit could be meant for the canary
+// or for the stable version.
+func checkNotCanary(latest *state.PolicyVersion) error {
+	if latest.Canary == 0 {
+		return nil
+	}
+	name := latest.Policy.Name
+	return loop.Conflict("policy", "%s@%d is a canary, and an edit would end it: promote or withdraw it first (hone policy promote %[1]s, hone policy withdraw %[1]s), or put another canary", name, latest.Policy.Version)
+}
+
+// canaryUsers filters users to the campaigns that take part in canaries.
+func canaryUsers(s *state.State, users []api.PolicyUser) []api.PolicyUser {
+	return slices.DeleteFunc(users, func(user api.PolicyUser) bool {
+		campaign, _ := s.Campaign(user.Campaign)
+		return !campaign.Campaign.TriesCanaries()
+	})
+}
+
+// canaryShare validates a policy submitted as a canary and returns its share in millionths, or 0 if it is not a
+// canary. It rejects a canary that equals the stable version, or that a campaign could not use.
+func (c *routes) canaryShare(ctx context.Context, policy *loop.Policy, share float64) (uint32, error) {
+	if share == 0 {
+		return 0, nil
+	}
+	arms := loop.Arms{Canary: policy, Share: uint32(math.Round(share * loop.MicroUnits))}
+	if err := loop.ValidateCanary(arms.Share); err != nil {
+		return 0, err
+	}
+	var trials []func() error
+	var err error
+	c.View(ctx, func(s *state.State) {
+		stable, ok := s.Policy(policy.Name, 0)
+		if !ok {
+			return // the state machine rejects this
+		}
+		if len(stable.Policy.Changes(policy)) == 0 {
+			err = loop.Conflict("canary", "%s@%d, the stable version, has the same content", policy.Name, stable.Policy.Version)
+			return
+		}
+		users := canaryUsers(s, campaignsBehind(s, policy.Name, math.MaxInt))
+		for _, user := range users[:min(len(users), maxTrials)] {
+			campaign, _ := s.Campaign(user.Campaign)
+			beside := arms
+			beside.Stable = leader.ArmsOf(s, &campaign).Stable
+			trials = append(trials, trial(s, &campaign, beside, fmt.Sprintf("try this beside %s@%d", policy.Name, user.Version)))
+		}
+	})
+	for _, try := range trials {
+		if err == nil {
+			err = try()
+		}
+	}
+	return arms.Share, err
+}

@@ -1,0 +1,110 @@
+package campaigns
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/server/comparison"
+	"hone/server/httpapi/route"
+)
+
+// controlArm is the arm that runs the experiment's document unchanged. Each arm is a campaign named EXPERIMENT.ARM.
+const controlArm = "control"
+
+type experimentOf struct {
+	Name    string `path:"name" doc:"The experiment. Its arms are the campaigns NAME.ARM, which include NAME.control" example:"shapes-first"`
+	EvalSet string `query:"eval_set" example:"test" doc:"The evaluation set, NAME or NAME@VERSION. Default: one that all arms were evaluated on, held out if possible"`
+}
+
+func (c *routes) experiments(to huma.API) {
+	route.Add(to, c, c.showExperiment, route.Operation(http.MethodGet, "/v1/experiments/{name}", "show-experiment", "Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer))
+}
+
+func (c *routes) showExperiment(ctx context.Context, in *experimentOf) (api.Experiment, error) {
+	e := api.Experiment{Experiment: in.Name, Arms: []api.ExperimentArm{}}
+	var names []string
+	c.View(ctx, func(s *state.State) {
+		for _, campaign := range s.Campaigns() {
+			if arm, ok := strings.CutPrefix(campaign.Campaign.Name, in.Name+"."); ok && !strings.Contains(arm, ".") {
+				names = append(names, arm)
+			}
+		}
+	})
+	i := slices.Index(names, controlArm)
+	if i < 0 {
+		return e, loop.NotFound("experiment", "there is no experiment %q: no campaign is called %s.%s (hone campaign list)", in.Name, in.Name, controlArm)
+	}
+	for _, name := range append([]string{controlArm}, slices.Delete(names, i, i+1)...) {
+		arm, err := c.arm(ctx, in.Name, name)
+		if err != nil {
+			return e, fmt.Errorf("arm %s: %w", name, err)
+		}
+		e.Arms = append(e.Arms, arm)
+	}
+	source, entries := comparison.Source{Query: c.Queries.Query}, 0
+	c.View(ctx, func(s *state.State) {
+		describeArms(s, &e)
+		if control, ok := s.Asked(e.Arms[0].Campaign); ok {
+			space, _ := s.Space(control.Space, 0)
+			source.Space, source.Sequence, entries = space.Space, s.Sequence(), len(control.LearnFrom)
+		}
+	})
+	compareArms(&e)
+	var err error
+	for entry := 0; entry < entries && err == nil; entry++ {
+		if source.Schema, err = api.Schema(ctx, source.Query, source.Space.Name, source.Sequence); err == nil {
+			err = addModels(ctx, &e, source, entry, in.EvalSet)
+		}
+	}
+	return e, err
+}
+
+// compareArms lists the differences between each arm and the control, which is the first, that confound a comparison.
+func compareArms(e *api.Experiment) {
+	first := &e.Arms[0]
+	for i := range e.Arms[1:] {
+		a := &e.Arms[i+1]
+		if a.Requested != first.Requested {
+			e.Uneven = append(e.Uneven, fmt.Sprintf("%s requests %s samples, and the control %s", a.Arm, humanize.Thousands(a.Requested), humanize.Thousands(first.Requested)))
+		}
+		if a.Round != first.Round {
+			e.Uneven = append(e.Uneven, fmt.Sprintf("%s is in round %d, and the control in round %d", a.Arm, a.Round, first.Round))
+		}
+	}
+}
+
+func (c *routes) arm(ctx context.Context, experiment, name string) (api.ExperimentArm, error) {
+	shown, err := c.showCampaign(ctx, &route.Named{Name: experiment + "." + name})
+	if err != nil {
+		return api.ExperimentArm{}, err
+	}
+	a := api.ExperimentArm{Arm: name, Campaign: shown.Name, Policy: shown.Policy, State: shown.State, Round: shown.Round,
+		Requested: shown.Requested, Committed: shown.Committed, Rejected: shown.Rejected, Models: []api.ExperimentModel{}}
+	c.View(ctx, func(s *state.State) {
+		if shown.Round == 0 {
+			return
+		}
+		var round api.Round
+		if round, err = decidedRound(s, &roundWait{Name: shown.Name, Number: shown.Round}); err != nil || round.Decision == nil {
+			return
+		}
+		for _, k := range round.Decision.Components {
+			if k.Domain == loop.Train.String() && len(k.Slice) > 0 {
+				a.Boosted += k.Share
+			}
+		}
+	})
+	if err == nil {
+		a.Cost, a.Training, err = c.armCost(ctx, shown.Name)
+	}
+	return a, err
+}

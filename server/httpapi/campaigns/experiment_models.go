@@ -1,0 +1,121 @@
+package campaigns
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"hone/api"
+	"hone/loop"
+	"hone/server/comparison"
+)
+
+// armModel is an arm's newest sealed model version.
+type armModel struct {
+	comparison.Model
+	arm *api.ExperimentArm
+}
+
+// addModels adds each arm's newest sealed model version of one learn_from entry, once per task.
+func addModels(ctx context.Context, e *api.Experiment, source comparison.Source, entry int, evalSet string) error {
+	tasks := map[string][]armModel{}
+	for i := range e.Arms {
+		m, err := source.Newest(ctx, e.Arms[i].Campaign, entry)
+		if _, err := comparison.Obstacle(err); err != nil {
+			return err
+		}
+		if !m.Sealed {
+			continue
+		}
+		table, err := source.Query(ctx, "SELECT DISTINCT coalesce(_task, '') FROM ("+source.Outcomes(m, nil)+")", source.Sequence)
+		if err != nil {
+			return err
+		}
+		for _, row := range table.Rows {
+			tasks[fmt.Sprint(row[0])] = append(tasks[fmt.Sprint(row[0])], armModel{m, &e.Arms[i]})
+		}
+	}
+	var missing error
+	found := false
+	for _, task := range slices.Sorted(maps.Keys(tasks)) {
+		err := addTask(ctx, e, comparison.Request{Source: source, EvalSet: evalSet, Task: &task}, tasks[task])
+		if _, other := comparison.Obstacle(err); other != nil {
+			return other
+		}
+		missing, found = err, found || err == nil
+	}
+	if found || entry > 0 {
+		return nil
+	}
+	return missing
+}
+
+// addTask adds the models' results on one task. All are measured on one evaluation set, if they share one. It fails if
+// they do not share the set that the request names.
+func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, models []armModel) error {
+	for i, m := range models {
+		r.Sides[min(i, 1)], r.Involved = append(r.Sides[min(i, 1)], m.Model), append(r.Involved, m.Campaign)
+	}
+	shared, err := r.Choose(ctx)
+	if _, other := comparison.Obstacle(err); other != nil || err != nil && r.EvalSet != "" {
+		return err
+	}
+	for i, m := range models {
+		one := r
+		one.Sides, one.BySeed, one.EvalSet = [2][]comparison.Model{nil, {m.Model}}, true, shared.Of(m.Model)
+		out, set := api.ExperimentModel{Model: m.String(), Task: *r.Task, Metric: m.Metric}, shared
+		if i > 0 && models[0].arm.Arm == controlArm {
+			one.Sides[0] = []comparison.Model{models[0].Model}
+			result, err := one.Compare(ctx)
+			obstacle, err := comparison.Obstacle(err)
+			if err != nil {
+				return err
+			}
+			notes := []string{obstacle}
+			if obstacle == "" {
+				set, notes = result.Set, append([]string{result.Scope()}, result.Warnings...)
+				out.Verdict, out.Paired = result.Sentence(m.arm.Arm, controlArm), int64(result.Overall.N[1])
+				out.Difference = &loop.Interval{Lower: -result.Interval[1], Expected: 0 - result.Gain, Upper: -result.Interval[0]}
+			}
+			e.Notes = append(e.Notes, slices.DeleteFunc(notes, func(note string) bool { return slices.Contains(e.Notes, note) })...)
+		}
+		if set.Name == "" {
+			one.Sides[0] = nil
+			if set, err = one.Choose(ctx); err != nil {
+				return err
+			}
+		}
+		out.EvalSet, out.HeldOut = set.Of(m.Model), set.Used == ""
+		if err := addRates(ctx, &r.Source, r.Outcomes(m.Model, r.Task), &out); err != nil {
+			return err
+		}
+		m.arm.Models = append(m.arm.Models, out)
+	}
+	return nil
+}
+
+// addRates adds a model's failure rates: on its evaluation set's examples from the target, and on its arm's mixture.
+func addRates(ctx context.Context, source *comparison.Source, outcomes string, m *api.ExperimentModel) error {
+	// The interval needs the sums by group, since rows of a group are not independent.
+	table, err := source.Query(ctx, fmt.Sprintf(`SELECT _source, count(*), sum(n)::DOUBLE, sum(k)::DOUBLE, sum(n*n)::DOUBLE, sum(n*k)::DOUBLE, sum(k*k)::DOUBLE
+FROM (SELECT _source, "group", count(*) AS n, sum(_failed) AS k FROM (%s) WHERE _source = 'target' AND %s OR _source = 'mixture' AND _counts GROUP BY ALL) GROUP BY ALL`,
+		outcomes, api.OnEvalSet("eval_set", api.SQLText(m.EvalSet))), source.Sequence)
+	for _, row := range table.Rows {
+		var sums [6]float64
+		for i := range sums {
+			if sums[i], err = strconv.ParseFloat(fmt.Sprint(row[1+i]), 64); err != nil {
+				return err
+			}
+		}
+		rate := loop.Grouped{Groups: sums[0], N: sums[1], K: sums[2], NN: sums[3], NK: sums[4], KK: sums[5]}.Rate()
+		if loop.Source(fmt.Sprint(row[0])) == loop.SourceTarget {
+			m.Fails, m.Rows = &rate, int64(sums[1])
+			m.Accuracy = &loop.Interval{Expected: 1 - rate.Expected, Lower: 1 - rate.Upper, Upper: 1 - rate.Lower}
+		} else {
+			m.Yield = &rate
+		}
+	}
+	return err
+}

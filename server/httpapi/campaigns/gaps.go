@@ -1,0 +1,225 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/httpapi/route"
+	"hone/server/httpapi/spaces"
+)
+
+// maxGaps is the maximum number of slices in each list.
+const maxGaps = 10
+
+func (c *routes) gaps(to huma.API) {
+	route.Add(to, c, c.gapsOf, route.Operation(http.MethodGet, "/v1/campaigns/{name}/gaps", "campaign-gaps", "Find a campaign's data gaps", "Campaigns", api.RoleViewer),
+		"Lists under-represented scenarios, combinations on which the model fails, and rare but costly slices. The",
+		"deployment distribution is estimated from observations or, where they are few, from the space's target.")
+}
+
+type gapsOf struct {
+	Name string `path:"name" doc:"The campaign" example:"loop"`
+}
+
+func (c *routes) gapsOf(ctx context.Context, in *gapsOf) (out api.Gaps, err error) {
+	models, err := c.Coordinator.Models(ctx, in.Name)
+	if err != nil {
+		return out, err
+	}
+	var space *loop.Space
+	var query loop.EvidenceQuery
+	var sequence uint64
+	unboosted := 1.0
+	err = c.viewCampaign(ctx, in.Name, func(s *state.State, campaign *state.Campaign, its *loop.Space) {
+		space, sequence = its, s.Sequence()
+		query = leader.EvidenceQuery(s, campaign, &loop.Policy{Window: 1}, &models)
+		unboosted = unboostedPart(s.Rounds(in.Name))
+	})
+	if err != nil {
+		return out, err
+	}
+	out = api.Gaps{Campaign: in.Name, Space: fmt.Sprintf("%s@%d", space.Name, space.Version), Boosted: 1 - unboosted, Sources: []string{}, Models: []string{},
+		Underrepresented: []api.Underrepresented{}, Breaking: []api.BreakingSlice{}, Costly: []api.CostlySlice{}}
+	for _, m := range query.Models {
+		if name := m.ModelLine + "@" + m.Version; !slices.Contains(out.Models, name) {
+			out.Models = append(out.Models, name)
+		}
+	}
+	evidence, _, err := c.currentEvidence(ctx, query)
+	if err != nil {
+		return out, err
+	}
+	schema, err := api.Schema(ctx, c.Queries.Query, space.Name, sequence)
+	if err != nil {
+		return out, err
+	}
+	g := gapQueries{queries: c.Queries, space: space, schema: api.SQLName(schema), atLeast: sequence}
+	if err := g.represented(ctx, &out, unboosted); err != nil {
+		return out, err
+	}
+	return out, g.failing(ctx, &out, &evidence)
+}
+
+// unboostedPart returns the fraction of a campaign's training samples that are not in boosted components.
+func unboostedPart(rounds []state.Round) float64 {
+	all, boosted := uint64(0), uint64(0)
+	for n := range rounds {
+		for i := range rounds[n].Decided.Round.Components {
+			if k := &rounds[n].Decided.Round.Components[i]; k.Domain == loop.Train {
+				if all += k.Quota; k.Reason != nil {
+					boosted += k.Quota
+				}
+			}
+		}
+	}
+	return 1 - float64(boosted)/float64(max(all, 1))
+}
+
+// gapQueries runs the gap queries on the tables of a space.
+type gapQueries struct {
+	queries route.Queries
+	space   *loop.Space
+	schema  string
+	atLeast uint64
+}
+
+// represented finds the under-represented slices.
+func (g *gapQueries) represented(ctx context.Context, out *api.Gaps, unboosted float64) error {
+	answer, err := g.queries.Query(ctx, `SELECT to_json(fixed)::VARCHAR, things, _things, samples, _samples, examples, _examples, (SELECT to_json(list(DISTINCT _source ORDER BY _source))::VARCHAR FROM `+g.schema+`._things) FROM `+g.schema+`.gaps
+WHERE campaign = `+api.SQLText(out.Campaign)+` ORDER BY deployment DESC, slice`, g.atLeast)
+	if err != nil {
+		return err
+	}
+	if len(answer.Rows) > 0 {
+		if sources, ok := answer.Rows[0][7].(string); ok {
+			if err := json.Unmarshal([]byte(sources), &out.Sources); err != nil {
+				return err
+			}
+		}
+	}
+	var counts []loop.Represented
+	for _, row := range answer.Rows {
+		var fixed map[string]string
+		if err := json.Unmarshal([]byte(fmt.Sprint(row[0])), &fixed); err != nil {
+			return err
+		}
+		slice, ok := g.slice(fixed)
+		if !ok {
+			continue // a level that this version does not have
+		}
+		r := loop.Represented{Slice: slice, Observed: presence(row[1:]), Made: presence(row[3:]), Evaluated: presence(row[5:])}
+		counts, out.Samples = append(counts, r), max(out.Samples, int64(r.Made.Of))
+	}
+	missed, err := g.space.Underrepresented(counts, unboosted)
+	if err != nil {
+		return err
+	}
+	for _, m := range missed[:min(len(missed), maxGaps)] {
+		u := api.Underrepresented{Name: g.space.Describe(m.Slice), Slice: g.space.Names(m.Slice), Deployment: m.Deployment}
+		if m.Made.Of > 0 {
+			u.Made = new(m.Made.Share())
+		}
+		if m.Evaluated.Of > 0 {
+			u.Evaluated = new(m.Evaluated.Share())
+		}
+		out.Underrepresented = append(out.Underrepresented, u)
+	}
+	return nil
+}
+
+// presence reads a count and its denominator from a row.
+func presence(row []any) loop.Presence {
+	count, _ := strconv.ParseFloat(fmt.Sprint(row[0]), 64)
+	of, _ := strconv.ParseFloat(fmt.Sprint(row[1]), 64)
+	return loop.Presence{Count: count, Of: of}
+}
+
+// slice converts a map from factor to level into a slice.
+func (g *gapQueries) slice(fixed map[string]string) (slice loop.Slice, ok bool) {
+	for name, level := range fixed {
+		f := g.space.Factor(name)
+		if f < 0 || g.space.Factors[f].Level(level) < 0 {
+			return nil, false
+		}
+		slice = slice.With(loop.Predicate{Factor: f, Level: g.space.Factors[f].Level(level)})
+	}
+	return slice, len(slice) > 0
+}
+
+// failing finds the failing slices and the rare but costly ones.
+func (g *gapQueries) failing(ctx context.Context, out *api.Gaps, e *loop.Evidence) error {
+	for from := range max(1, len(e.Learned)) {
+		of := ""
+		if len(e.Learned) > 1 {
+			of = e.Learned[from].Describe()
+		}
+		survey, err := e.Breaking(g.space, uint8(from))
+		if err != nil {
+			return err
+		}
+		out.Examples += int64(survey.Rows)
+		var some []loop.Slice
+		for i, f := range slices.Concat(survey.Findings, survey.Uncertain) {
+			some = append(some, f.Slice)
+			if i < maxGaps {
+				out.Breaking = append(out.Breaking, api.BreakingSlice{Name: g.space.Describe(f.Slice), Slice: g.space.Names(f.Slice), Rows: f.Rows, Failures: f.Failures,
+					Lower: f.Lower, Upper: f.Upper, Lift: f.Lift, Uncertain: i >= len(survey.Findings), Of: of, Sentence: f.Sentence})
+			}
+		}
+		for _, r := range g.space.Risks {
+			if !slices.ContainsFunc(some, r.Slice.Equal) {
+				some = append(some, r.Slice)
+			}
+		}
+		shares, err := g.deployment(ctx, some)
+		if err != nil {
+			return err
+		}
+		each, all := e.Costs(g.space, uint8(from), some, shares)
+		if all.PerThousand > out.PerThousand {
+			out.Rate, out.PerThousand = all.Rate, all.PerThousand
+		}
+		for _, c := range loop.Costly(each, &all) {
+			out.Costly = append(out.Costly, api.CostlySlice{Name: g.space.Describe(c.Slice), Slice: g.space.Names(c.Slice), Deployment: c.Deployment,
+				Rate: c.Rate, Risk: c.Risk, PerThousand: c.PerThousand, Of: of})
+		}
+	}
+	slices.SortStableFunc(out.Costly, func(a, b api.CostlySlice) int { return cmp.Compare(b.PerThousand, a.PerThousand) })
+	out.Costly = out.Costly[:min(len(out.Costly), maxGaps)]
+	return nil
+}
+
+// deployment returns each slice's share of deployment.
+func (g *gapQueries) deployment(ctx context.Context, some []loop.Slice) ([]float64, error) {
+	shares := make([]float64, len(some))
+	if len(some) == 0 {
+		return shares, nil
+	}
+	each := lists.Map(some, func(slice loop.Slice) string { return spaces.CountsOf(g.space, slice, "_things") })
+	answer, err := g.queries.Query(ctx, "SELECT "+strings.Join(each, ", ")+" FROM "+g.schema+"._things", g.atLeast)
+	if err != nil {
+		return nil, err
+	}
+	for i, slice := range some {
+		target, err := g.space.Mass(slice)
+		if err != nil {
+			return nil, err
+		}
+		r := loop.Represented{Observed: spaces.PresenceOf(answer.Rows[0][spaces.PresenceColumns*i:])}
+		shares[i] = r.Deployed(target)
+	}
+	return shares, nil
+}

@@ -1,0 +1,141 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+// pinGates validates a campaign's gates and their parameters, and pins their references. A dataset that is named
+// without a version gets the version in keep, if it is there, and otherwise its latest.
+func (c *routes) pinGates(ctx context.Context, space *loop.Space, campaign *loop.Campaign, keep []loop.Reference) (err error) {
+	if err := c.Gates.CheckGates(campaign.Gates); err != nil {
+		return err
+	}
+	if err := campaign.Gating().Validate(campaign.Gates); err != nil {
+		return err
+	}
+	gates, ok := c.Gates.(route.ConfigurableGates)
+	if !ok {
+		if len(campaign.GateSetups) > 0 {
+			return &loop.Error{Field: "gates", Problem: "this server's gates have no parameters", Remedy: "write only their names"}
+		}
+		return nil
+	}
+	campaign.GateSetups, err = gates.Pin(ctx, space, campaign.Gates, campaign.GateSetups, func(name string, version int) (r loop.Reference, err error) {
+		if i := slices.IndexFunc(keep, func(r loop.Reference) bool { return r.Dataset == name && (version == 0 || version == r.Version) }); i >= 0 {
+			return keep[i], nil
+		}
+		c.View(ctx, func(s *state.State) { r, err = reference(s, campaign, name, version) })
+		return r, err
+	})
+	return err
+}
+
+// reference finds a dataset version that a campaign's gates may use.
+func reference(s *state.State, campaign *loop.Campaign, name string, version int) (loop.Reference, error) {
+	d, ok := s.Dataset(name, version)
+	if latest, exists := s.Dataset(name, 0); !exists {
+		remedy := "hone import creates one"
+		if near := spec.Suggest(name, s.Datasets()); near != "" {
+			remedy = near
+		}
+		return loop.Reference{}, &loop.Error{Problem: fmt.Sprintf("there is no dataset %q", name), Remedy: remedy}
+	} else if !ok {
+		return loop.Reference{}, &loop.Error{Problem: fmt.Sprintf("dataset %q has no version %d", name, version), Remedy: fmt.Sprintf("its latest is %d", latest.Version)}
+	}
+	r := loop.Reference{Dataset: d.Name, Version: d.Version, Manifest: d.Manifest.Digest, Samples: d.Samples, Protected: d.Protected()}
+	if d.Retired != nil && !slices.Contains(referencesOf(s.Gating(campaign.Name)), r) {
+		return r, &loop.Error{Problem: retired(&d), Remedy: "name another dataset or version"}
+	}
+	if space := s.SpaceOf(&d); space != campaign.Space {
+		return r, &loop.Error{Problem: fmt.Sprintf("%s belongs to space %q, but the campaign to %q", r, space, campaign.Space),
+			Remedy: "import the data with --space " + campaign.Space}
+	}
+	return r, nil
+}
+
+func retired(d *state.DatasetVersion) string {
+	text := fmt.Sprintf("%s@%d is retired", d.Name, d.Version)
+	text += humanize.Optional(": %s", d.Retired.Reason)
+	return text
+}
+
+// referencesOf lists the references of all gates, in a fixed order.
+func referencesOf(g *loop.Gating) (all []loop.Reference) {
+	if g == nil {
+		return nil
+	}
+	for _, gate := range slices.Sorted(maps.Keys(g.Setups)) {
+		references := g.Setups[gate].References
+		for _, parameter := range slices.Sorted(maps.Keys(references)) {
+			if !slices.Contains(all, references[parameter]) {
+				all = append(all, references[parameter])
+			}
+		}
+	}
+	return all
+}
+
+// firstReferences returns the references with which a campaign was created, so that a repeated request pins the same
+// versions.
+func (c *routes) firstReferences(campaign string) (all []loop.Reference) {
+	c.Node.View(func(s *state.State) {
+		if history := s.GateSetups(campaign); len(history) > 0 {
+			all = referencesOf(&loop.Gating{Setups: history[0]})
+		}
+	})
+	return all
+}
+
+// addGateStatus adds the setups, calibration and retired references of a campaign's gates to its status. The gates of
+// a campaign that is generating start to load, if they have not.
+func (c *routes) addGateStatus(out *api.Campaign) {
+	var space *loop.Space
+	var gating *loop.Gating
+	c.Node.View(func(s *state.State) {
+		campaign, _ := s.Campaign(out.Name)
+		version, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+		space, gating = version.Space, s.Gating(out.Name)
+		out.GateSetups, out.FalseRejections = api.NewGateSetups(campaign.Campaign.GateSetups), campaign.Campaign.FalseRejections
+		for _, r := range referencesOf(gating) {
+			if d, _ := s.Dataset(r.Dataset, r.Version); d.Retired != nil {
+				out.RetiredReferences = append(out.RetiredReferences, retired(&d))
+			}
+		}
+	})
+	gates, ok := c.Gates.(route.ConfigurableGates)
+	if !ok {
+		return
+	}
+	generating := out.State == api.CampaignRunning && c.Node.Leading()
+	out.GateStatus = gates.Status(space, out.Gates, gating, generating)
+	for _, status := range out.GateStatus {
+		if generating && status.State == api.GateLoading && out.Pending+out.InFlight > 0 {
+			out.Waiting = fmt.Sprintf("gate %s to load its references", status.Gate)
+		}
+	}
+}
+
+// amendedGates describes the gates after a change.
+func amendedGates(a *state.Amendment) string {
+	gates := slices.Clone(a.Gates)
+	for i, name := range gates {
+		if p := a.Setups[name].Parameters; len(p) > 0 {
+			gates[i] += " " + string(p)
+		}
+	}
+	text := cmp.Or(strings.Join(gates, ", "), "none")
+	text += humanize.Optional(", with false_rejections %g", a.FalseRejections)
+	return text
+}

@@ -1,0 +1,84 @@
+package campaigns
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+func (c *routes) gates(to huma.API) {
+	route.Add(to, c, c.changeGates, route.Operation(http.MethodPost, "/v1/campaigns/{name}/gates", "change-gates", "Replace a campaign's gates", "Campaigns", api.RoleTuner),
+		"The new gates apply to all uncommitted samples, including those being checked. Samples that earlier gates",
+		"rejected keep their verdict.")
+	route.Add(to, c, c.listGates, route.Operation(http.MethodGet, "/v1/gates", "list-gates", "List gates, their requirements and the gate machines", "Campaigns", api.RoleViewer),
+		"A gate rejects every sample that lacks one of its required members. A campaign is rejected if its generator",
+		"declares that it does not produce such a member. An autoscaler of gate machines polls pool.wanted_slots.")
+}
+
+func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
+	if pool, ok := c.Gates.(route.GatePool); ok {
+		return pool.Describe(c.Coordinator.GateQueues()), nil
+	}
+	members := c.Gates.Members()
+	out := api.GateList{Gates: make([]api.Gate, 0, len(members)), Pool: api.GatePool{Machines: []api.GateMachine{}}}
+	var parameters map[string][]loop.GateParameter
+	if gates, ok := c.Gates.(route.ConfigurableGates); ok {
+		parameters = gates.Parameters()
+	}
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		out.Gates = append(out.Gates, api.Gate{Name: name, Members: members[name], Parameters: parameters[name]})
+	}
+	return out, nil
+}
+
+func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.ChangeGates]) (api.Campaign, error) {
+	command := state.ChangeGates{Campaign: in.Name, Version: in.Body.Version, Gates: in.Body.Gates, FalseRejections: in.Body.FalseRejections,
+		Author: in.Body.Author, Reason: in.Body.Reason}
+	var asked *loop.Campaign
+	var space state.SpaceVersion
+	c.View(ctx, func(s *state.State) {
+		if campaign, ok := s.Campaign(in.Name); ok {
+			asked = campaign.Campaign
+			space, _ = s.Space(asked.Space, campaign.SpaceVersion)
+		}
+	})
+	if asked != nil { // otherwise the state machine reports the unknown campaign
+		next := *asked
+		next.Gates, next.GateSetups, next.FalseRejections = in.Body.Gates, loop.GateSetups{}, in.Body.FalseRejections
+		for name, values := range in.Body.Parameters {
+			if parameters, err := loop.CanonicalParameters(values); err != nil {
+				return api.Campaign{}, err
+			} else if parameters != nil {
+				next.GateSetups[name] = loop.GateSetup{Parameters: parameters}
+			}
+		}
+		if err := c.pinGates(ctx, space.Space, &next, nil); err != nil {
+			return api.Campaign{}, err
+		}
+		command.Setups = next.GateSetups
+		if err := c.Coordinator.Misfit(&next); err != nil {
+			return api.Campaign{}, err
+		}
+	}
+	return c.amend(ctx, in.Name, command.Version, func(_ *state.State, _ *state.Campaign, version int) (state.Command, func() error, error) {
+		command.Version = version
+		return state.Command{ChangeGates: &command}, nil, nil
+	})
+}
+
+// fits rejects a campaign whose generator cannot produce what it requests. If the campaign exists, the request is a
+// retry and is accepted.
+func (c *routes) fits(campaign *loop.Campaign) error {
+	if c.campaignExists(campaign.Name) {
+		return nil
+	}
+	return c.Coordinator.Misfit(campaign)
+}

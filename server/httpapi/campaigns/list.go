@@ -1,0 +1,125 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"math"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+type listQuery struct {
+	api.ListQuery
+	State    string `query:"state" enum:"running,paused,ended" doc:"Only campaigns in this state. ended is done, done_short or closed"`
+	Name     string `query:"name" doc:"Only the campaign with this name"`
+	Progress bool   `query:"progress" doc:"Add each campaign's progress, and the totals"`
+}
+
+const listDescription = "q searches names, spaces, generators and owners. The sort keys are name, state, progress, rate, rejected and cost. " +
+	"By state, running campaigns come first and ended ones last, each newest first."
+
+// listed is a campaign with its sort keys.
+type listed struct {
+	*state.Campaign
+	state                          string
+	requested, committed, rejected uint64
+	rate                           float64
+}
+
+func newListed(s *state.State, l *coordinator.Leadership, c *state.Campaign) listed {
+	domain := countedDomain(c.Campaign)
+	e := listed{Campaign: c, state: coordinator.StateOf(s, c), requested: c.Requested[domain], committed: c.Domains[domain].Committed, rejected: c.Domains[domain].Rejected}
+	if e.state == api.CampaignRunning {
+		e.rate = l.Throughput(c.Campaign.Name)
+	}
+	return e
+}
+
+// group returns the value of the parameter state that selects the campaign, and its place in the order by state.
+func (e *listed) group() (string, int) {
+	switch e.state {
+	case api.CampaignRunning:
+		return e.state, 0
+	case api.CampaignPaused:
+		return e.state, 1
+	}
+	return api.CampaignEnded, 2
+}
+
+var campaignOrders = route.Orders[listed]{
+	"name":     route.By(func(e listed) string { return e.Campaign.Campaign.Name }),
+	"progress": route.By(func(e listed) float64 { return float64(e.committed) / math.Max(1, float64(e.requested)) }),
+	"rate":     route.By(func(e listed) float64 { return e.rate }),
+	"rejected": route.By(func(e listed) float64 { return float64(e.rejected) / math.Max(1, float64(e.rejected+e.committed)) }),
+	"cost": func(a, b listed) int {
+		return cmp.Or(cmp.Compare(a.Spent.Micros, b.Spent.Micros), cmp.Compare(a.Spent.Millis, b.Spent.Millis))
+	},
+	"state": func(a, b listed) int {
+		_, first := a.group()
+		_, second := b.group()
+		return cmp.Or(first-second, cmp.Compare(b.At, a.At))
+	},
+}
+
+func (c *routes) listCampaigns(ctx context.Context, in *listQuery) (api.CampaignList, error) {
+	page, err := route.NewPage(in.ListQuery, "name", campaignOrders)
+	if err != nil {
+		return api.CampaignList{}, err
+	}
+	out, totals := api.CampaignList{Campaigns: []api.CampaignSummary{}}, new(api.CampaignTotals)
+	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		all := route.Visible(ctx, s).Campaigns()
+		for i := range all {
+			e, asked := newListed(s, l, &all[i]), all[i].Campaign
+			group, place := e.group()
+			*[...]*int{&totals.Running, &totals.Paused, &totals.Ended}[place]++
+			totals.Committed, totals.Rejected, totals.Rate = totals.Committed+e.committed, totals.Rejected+e.rejected, totals.Rate+e.rate
+			if (in.Name == "" || in.Name == asked.Name) && (in.State == "" || in.State == group) && page.Matches(asked.Name, asked.Space, asked.Generator, asked.Owner) {
+				page.Add(e)
+			}
+		}
+		for _, e := range page.Entries() {
+			out.Campaigns = append(out.Campaigns, summary(c.Server, s, l, &e, in.Progress))
+		}
+	})
+	if out.Total = page.Total; in.Progress {
+		out.Totals = totals
+	}
+	return out, nil
+}
+
+// Summaries returns a summary of every campaign.
+func Summaries(ctx context.Context, c *route.Server) []api.CampaignSummary {
+	out := []api.CampaignSummary{}
+	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		for _, campaign := range route.Visible(ctx, s).Campaigns() {
+			e := newListed(s, l, &campaign)
+			out = append(out, summary(c, s, l, &e, false))
+		}
+	})
+	return out
+}
+
+func summary(c *route.Server, s *state.State, l *coordinator.Leadership, e *listed, progress bool) api.CampaignSummary {
+	asked := e.Campaign.Campaign
+	obstacles, models := l.Obstacles(s, asked), c.Coordinator.KnownModels(asked.Name)
+	out := api.CampaignSummary{
+		Name: asked.Name, State: e.state, Space: asked.Space, Requested: e.requested, Committed: e.committed, Round: e.Round, Rounds: asked.Rounds,
+		Deadline: formatDeadline(e.Deadline), Completion: completion(l.Completion(s, e.Campaign)),
+		Halt: l.Stalled(s, e.Campaign), Partial: judgedInPart(s, asked, models),
+	}
+	if asked.Priority != loop.PriorityNormal {
+		out.Priority = asked.Priority.String()
+	}
+	if progress {
+		out.Progress = &api.CampaignProgress{Owner: asked.Owner, Rejected: e.rejected, Rate: e.rate, Cost: metered(asked, e.Spent), Money: asked.Money}
+		if obstacles != nil {
+			out.Progress.Waiting = waiting(s, e.Campaign, obstacles, &models)
+		}
+	}
+	return out
+}

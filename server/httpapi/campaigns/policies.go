@@ -1,0 +1,243 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+// policyExample is the document that the page at /docs shows.
+const policyExample = `name: follow
+strategy: hone
+`
+
+// putPolicyRequest is a request to store a policy document.
+type putPolicyRequest struct {
+	Author   string  `query:"author" maxLength:"128" doc:"The author of the change"`
+	Reason   string  `query:"reason" maxLength:"1024" doc:"The reason for the change, recorded in the history"`
+	Expected int     `query:"expected" minimum:"0" doc:"The expected latest version. The request fails with 409 if there is a newer one"`
+	Canary   float64 `query:"canary" minimum:"0" maximum:"0.5" example:"0.1" doc:"Store the version as a canary. Campaigns that use the policy give it this share of each round, until there is a newer version"`
+	RawBody  []byte  `contentType:"application/yaml"`
+}
+
+type policyVersions struct {
+	Name string `path:"name" doc:"The policy" example:"careful"`
+	From int    `query:"from" minimum:"0" doc:"The version to compare from. Defaults to the one before to"`
+	To   int    `query:"to" minimum:"0" doc:"The version to compare to. Defaults to the latest"`
+}
+
+type edit[T any] struct {
+	Name string `path:"name" doc:"The policy" example:"careful"`
+	Body T
+}
+
+// policies adds the routes that manage policies.
+func (c *routes) policies(to huma.API) {
+	post := func(path, id, summary string) huma.Operation {
+		return route.Operation(http.MethodPost, path, id, summary, "Policies", api.RoleTuner)
+	}
+	route.Add(to, c, c.putPolicy, post("/v1/policies", "put-policy", "Create or update a policy"),
+		"Campaigns keep their current version. With canary, each of them gives that share of its next rounds to this version, until any newer version is stored.")
+	route.DescribeDocumentBody(to, "/v1/policies", "policy", policyExample)
+	route.Add(to, c, c.listPolicies, route.Operation(http.MethodGet, "/v1/policies", "list-policies", "List policies", "Policies", api.RoleViewer))
+	route.Add(to, c, c.showPolicy, route.Operation(http.MethodGet, "/v1/policies/{name}", "show-policy", "Get a policy's document", "Policies", api.RoleViewer))
+	route.Add(to, c, c.policyHistory, route.Operation(http.MethodGet, "/v1/policies/{name}/history", "policy-history", "List a policy's versions", "Policies", api.RoleViewer))
+	route.Add(to, c, c.diffPolicy, route.Operation(http.MethodGet, "/v1/policies/{name}/diff", "diff-policy", "Compare two versions of a policy", "Policies", api.RoleViewer))
+	route.Add(to, c, c.rollbackPolicy, post("/v1/policies/{name}/rollback", "rollback-policy", "Roll a policy back to an older version"),
+		"The older version's document and settings become the next version. No version is ever deleted.")
+	const keeps = "The edit creates the next version of the policy's document, preserving comments and order. Campaigns keep their version until they are switched."
+	route.Add(to, c, c.pinSlice, post("/v1/policies/{name}/pin", "pin-slice", "Pin a slice"),
+		"A pinned slice gets exactly its share of every training mixture, regardless of the evidence. Pinning it again changes the share.", keeps)
+	route.Add(to, c, c.unpinSlice, post("/v1/policies/{name}/unpin", "unpin-slice", "Unpin a slice"), keeps)
+	route.Add(to, c, c.banSlice, post("/v1/policies/{name}/ban", "ban-slice", "Ban a slice"),
+		"A banned slice and its sub-slices are never boosted or probed. Its rows still count as evidence.", keeps)
+	route.Add(to, c, c.unbanSlice, post("/v1/policies/{name}/unban", "unban-slice", "Unban a slice"), keeps)
+
+	c.canaries(to)
+
+	route.Add(to, c, c.adoptPolicy, route.Operation(http.MethodPost, "/v1/campaigns/{name}/policy", "adopt-policy", "Switch a campaign to a policy version", "Campaigns", api.RoleTuner),
+		"Takes effect from the next round. Rounds already decided keep their version. The request is idempotent.")
+}
+
+func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.PolicyPut, error) {
+	policy, err := spec.ParsePolicy(in.RawBody)
+	if err != nil {
+		return api.PolicyPut{}, err
+	}
+	why := api.Because{Author: in.Author, Reason: in.Reason, Expected: in.Expected}
+	share, err := c.canaryShare(ctx, &policy, in.Canary)
+	if err != nil {
+		return api.PolicyPut{}, err
+	}
+	if err := route.AccessOf(ctx).Own(ctx, route.Policy, policy.Name, policy.Owner); err != nil {
+		return api.PolicyPut{}, err
+	}
+	return c.newPolicy(ctx, policy.Name, why, func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error) {
+		return &state.PutPolicy{Policy: policy, Document: string(in.RawBody), Canary: share}, nil
+	})
+}
+
+// newPolicy proposes the policy version that change derives from the latest one, which is nil if there is none. If
+// another version is stored concurrently it calls change again, unless the request names an expected version.
+func (c *routes) newPolicy(ctx context.Context, name string, why api.Because, change func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) (api.PolicyPut, error) {
+	ended := 0
+	event, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+		var latest *state.PolicyVersion
+		version := 0
+		ended = 0
+		if versions := s.PolicyVersions(name); len(versions) > 0 {
+			version = len(versions)
+			latest = &versions[version-1]
+		}
+		put, err := change(s, latest)
+		if err != nil {
+			return state.Command{}, err
+		}
+		// If the latest version already has this content, the request is a retry and not a conflict.
+		same := latest != nil && latest.Canary == put.Canary && len(latest.Policy.Changes(&put.Policy)) == 0
+		if why.Expected != 0 && why.Expected != version && !same {
+			return state.Command{}, loop.Conflict("expected", "version %d of policy %q is the latest, not %d: it was changed concurrently", version, name, why.Expected)
+		}
+		if latest != nil && latest.Canary > 0 {
+			ended = version
+		}
+		put.Next, put.Author, put.Reason = version+1, why.Author, why.Reason
+		return state.Command{PutPolicy: put}, nil
+	})
+	if err != nil {
+		return api.PolicyPut{}, err
+	}
+	put := event.(state.PolicyPut)
+	out := api.PolicyPut{Put: api.Put{Name: put.Name, Version: put.Version, Created: put.Created}}
+	var trials []func() error
+	c.View(ctx, func(s *state.State) {
+		v, _ := s.Policy(put.Name, put.Version)
+		out.Canary, out.Campaigns = micro(v.Canary), campaignsBehind(s, put.Name, put.Version)
+		if v.Canary > 0 {
+			out.Campaigns = canaryUsers(s, out.Campaigns)
+		}
+		out.Campaigns = slices.DeleteFunc(out.Campaigns, func(user api.PolicyUser) bool {
+			own, _ := s.Policy(put.Name, user.Version)
+			return len(own.Policy.Changes(v.Policy)) == 0 // the campaign's version has the same content
+		})
+		for _, user := range out.Campaigns[:min(len(out.Campaigns), maxTrials)] {
+			if v.Canary > 0 {
+				break // canaryShare has already checked it against these campaigns
+			}
+			campaign, _ := s.Campaign(user.Campaign)
+			trials = append(trials, trial(s, &campaign, loop.Arms{Stable: v.Policy}, fmt.Sprintf("follow %s@%d", put.Name, put.Version)))
+		}
+	})
+	for i, try := range trials {
+		if refused, ok := errors.AsType[*loop.Error](try()); ok {
+			out.Campaigns[i].Refused = refused.Error()
+		}
+	}
+	if put.Created {
+		out.Ended = ended
+	}
+	return out, nil
+}
+
+// campaignsBehind returns the campaigns that use an older version of a policy and still have rounds to decide.
+func campaignsBehind(s *state.State, name string, version int) (users []api.PolicyUser) {
+	for _, c := range s.Campaigns() {
+		if (c.State == state.Running || c.State == state.Paused) && c.Campaign.Policy == name && c.PolicyVersion < version && c.Round < c.Campaign.Rounds {
+			users = append(users, api.PolicyUser{Campaign: c.Campaign.Name, Version: c.PolicyVersion})
+		}
+	}
+	return users
+}
+
+func (c *routes) policyHistory(ctx context.Context, in *route.Named) (out api.PolicyHistory, err error) {
+	out.Name = in.Name
+	var versions []state.PolicyVersion
+	c.View(ctx, func(s *state.State) { versions = s.PolicyVersions(in.Name) })
+	if len(versions) == 0 {
+		return out, route.MissingVersion("policy", &route.NamedVersion{Name: in.Name})
+	}
+	for i, v := range versions {
+		version := api.PolicyVersion{Version: v.Policy.Version, At: route.RFC3339(v.At), Owner: v.Policy.Owner, Author: v.Author, Reason: v.Reason}
+		if i > 0 {
+			version.Changes = changes(&versions[i-1], &v)
+		}
+		out.Versions = append(out.Versions, version)
+	}
+	return out, nil
+}
+
+func (c *routes) diffPolicy(ctx context.Context, in *policyVersions) (out api.PolicyDiff, err error) {
+	c.View(ctx, func(s *state.State) {
+		b, ok := s.Policy(in.Name, cmp.Or(in.To, len(s.PolicyVersions(in.Name))))
+		if !ok {
+			err = route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: in.To})
+			return
+		}
+		// The first version has no predecessor.
+		from := cmp.Or(in.From, max(1, b.Policy.Version-1))
+		a, ok := s.Policy(in.Name, from)
+		if !ok {
+			err = route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: from})
+			return
+		}
+		out = policyDiff(&a, &b)
+	})
+	return out, err
+}
+
+func policyDiff(a, b *state.PolicyVersion) api.PolicyDiff {
+	name := b.Policy.Name
+	out := api.PolicyDiff{Name: name, From: a.Policy.Version, To: b.Policy.Version, Changes: changes(a, b),
+		Text: spec.Unified(name+"@"+strconv.Itoa(a.Policy.Version), name+"@"+strconv.Itoa(b.Policy.Version), a.Document, b.Document)}
+	if out.Changes == nil {
+		out.Changes = []loop.PolicyChange{}
+	}
+	return out
+}
+
+// changes returns the differences between two versions. A change of the canary share comes first.
+func changes(a, b *state.PolicyVersion) (out []loop.PolicyChange) {
+	if a.Canary != b.Canary {
+		out = append(out, loop.PolicyChange{Key: "canary", From: formatCanaryShare(a.Canary), To: formatCanaryShare(b.Canary)})
+	}
+	return append(out, a.Policy.Changes(b.Policy)...)
+}
+
+func (c *routes) showPolicy(ctx context.Context, in *route.NamedVersion) (out api.Definition, err error) {
+	c.View(ctx, func(s *state.State) {
+		v, ok := s.Policy(in.Name, in.Version)
+		if !ok {
+			if document := route.BuiltInPolicies[in.Name]; document != "" && in.Version == 0 {
+				out = api.Definition{Name: in.Name, Document: document}
+			} else {
+				err = route.MissingVersion("policy", in)
+			}
+			return
+		}
+		out = api.Definition{Name: v.Policy.Name, Version: v.Policy.Version, Versions: len(s.PolicyVersions(in.Name)),
+			Owner: v.Policy.Owner, Document: v.Document, At: route.RFC3339(v.At)}
+	})
+	return out, err
+}
+
+func (c *routes) listPolicies(ctx context.Context, _ *struct{}) (out api.PolicyList, _ error) {
+	c.View(ctx, func(s *state.State) {
+		out.Policies = lists.Map(s.Policies(), func(v state.PolicyVersion) api.Defined {
+			return api.Defined{Name: v.Policy.Name, Version: v.Policy.Version, Owner: v.Policy.Owner}
+		})
+	})
+	return out, nil
+}

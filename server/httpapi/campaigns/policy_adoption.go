@@ -1,0 +1,62 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// maxTrials is the maximum number of campaigns against which a new version is dry-run. Each dry run decides a
+// round.
+const maxTrials = 16
+
+// adoptPolicy switches a campaign to another policy, provided that the policy can decide its next round. Otherwise
+// the campaign would stall without explanation.
+func (c *routes) adoptPolicy(ctx context.Context, in *edit[api.Adopt]) (api.Campaign, error) {
+	return c.amend(ctx, in.Name, in.Body.Expected, func(s *state.State, campaign *state.Campaign, seen int) (state.Command, func() error, error) {
+		name := cmp.Or(in.Body.Policy, campaign.Campaign.Policy)
+		policy, ok := s.Policy(name, in.Body.Version)
+		if !ok {
+			return state.Command{}, nil, route.MissingVersion("policy", &route.NamedVersion{Name: name, Version: in.Body.Version})
+		}
+		command := state.Command{AdoptPolicy: &state.AdoptPolicy{Campaign: in.Name, Version: seen,
+			Policy: name, PolicyVersion: policy.Policy.Version, Author: in.Body.Author, Reason: in.Body.Reason}}
+		if len(campaign.Campaign.Make) > 0 {
+			return command, nil, nil // the state machine rejects this
+		}
+		arms := loop.Arms{Stable: policy.Policy}
+		if canary, ok := s.Canary(name); ok && canary.Policy.Version != policy.Policy.Version && campaign.Campaign.TriesCanaries() {
+			arms.Canary, arms.Share = canary.Policy, canary.Canary
+		}
+		return command, trial(s, campaign, arms, fmt.Sprintf("follow %s@%d", name, policy.Policy.Version)), nil
+	})
+}
+
+// trial returns a function that dry-runs the campaign's next round with these policies and no evidence. An error
+// means that the campaign cannot use them.
+func trial(s *state.State, campaign *state.Campaign, arms loop.Arms, that string) func() error {
+	c := campaign.Campaign
+	space, _ := s.Space(c.Space, campaign.SpaceVersion)
+	var last *loop.Round
+	if round, ok := s.Round(c.Name, campaign.Round); ok {
+		last = &round.Decided.Round
+	}
+	next := loop.Budget{Campaign: c.Name, Number: campaign.Round + 1, Train: min(2, c.Samples), Day: leader.Day(time.Now()), Evaluation: c.Evaluation, QuotaBy: c.QuotaBy, Hold: c.Hold}
+	return func() error {
+		_, err := arms.Decide(space.Space, last, nil, next, c.Seed)
+		if refused, ok := errors.AsType[*loop.Error](err); ok {
+			told := *refused
+			told.Problem = fmt.Sprintf("campaign %q cannot %s: %s", c.Name, that, refused.Problem)
+			return &told
+		}
+		return err
+	}
+}

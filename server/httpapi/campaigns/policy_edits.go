@@ -1,0 +1,126 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+// editPolicy stores the version that edit derives from the latest one, and returns the diff.
+func (c *routes) editPolicy(ctx context.Context, name string, why api.Because, edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) (out api.PolicyEdited, err error) {
+	from := 0
+	out.PolicyPut, err = c.newPolicy(ctx, name, why, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+		if latest == nil {
+			return nil, route.MissingVersion("policy", &route.NamedVersion{Name: name})
+		}
+		from = latest.Policy.Version
+		put, err := edit(s, latest)
+		if err != nil && resent(s, latest, why, edit) {
+			// Storing the same content again is a no-op that returns the existing version.
+			return &state.PutPolicy{Policy: *latest.Policy, Document: latest.Document, Canary: latest.Canary}, nil
+		}
+		return put, err
+	})
+	if err != nil {
+		return api.PolicyEdited{}, err
+	}
+	c.View(ctx, func(s *state.State) {
+		a, _ := s.Policy(name, min(from, out.Version))
+		b, _ := s.Policy(name, out.Version)
+		out.Diff = policyDiff(&a, &b)
+	})
+	return out, nil
+}
+
+// resent reports whether this same edit created the latest version, which means that the request is a retry after a
+// lost response (C10).
+func resent(s *state.State, latest *state.PolicyVersion, why api.Because, edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) bool {
+	before, ok := s.Policy(latest.Policy.Name, max(1, latest.Policy.Version-1))
+	if !ok || latest.Author != why.Author || latest.Reason != why.Reason {
+		return false
+	}
+	put, err := edit(s, &before)
+	return err == nil && put.Canary == latest.Canary && len(put.Policy.Changes(latest.Policy)) == 0
+}
+
+func (c *routes) rollbackPolicy(ctx context.Context, in *edit[api.Rollback]) (api.PolicyEdited, error) {
+	return c.editPolicy(ctx, in.Name, in.Body.Because, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+		old, ok := s.Policy(in.Name, in.Body.Version)
+		switch {
+		case !ok:
+			return nil, route.MissingVersion("policy", &route.NamedVersion{Name: in.Name, Version: in.Body.Version})
+		case latest.Canary == 0 && len(old.Policy.Changes(latest.Policy)) == 0:
+			return nil, loop.Conflict("version", "version %d, the latest, has the same content as version %d", latest.Policy.Version, in.Body.Version)
+		}
+		return &state.PutPolicy{Policy: *old.Policy, Document: old.Document}, nil
+	})
+}
+
+func (c *routes) pinSlice(ctx context.Context, in *edit[api.Pin]) (api.PolicyEdited, error) {
+	b := &in.Body
+	return c.setOverride(ctx, in.Name, spec.Pins, b.Because, loop.Override{Slice: b.Slice, Share: b.Share, Author: b.Author, Reason: b.Reason, Expires: b.Expires})
+}
+
+func (c *routes) banSlice(ctx context.Context, in *edit[api.Ban]) (api.PolicyEdited, error) {
+	b := &in.Body
+	return c.setOverride(ctx, in.Name, spec.Bans, b.Because, loop.Override{Slice: b.Slice, Author: b.Author, Reason: b.Reason, Expires: b.Expires})
+}
+
+func (c *routes) setOverride(ctx context.Context, name, list string, why api.Because, o loop.Override) (api.PolicyEdited, error) {
+	if o.Expired(leader.Day(time.Now())) {
+		return api.PolicyEdited{}, &loop.Error{Field: "expires", Problem: o.Expires + " is in the past", Remedy: "give a future date, or none"}
+	}
+	return c.editPolicy(ctx, name, why, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+		if err := cmp.Or(checkNotCanary(latest), checkSliceKnown(s, name, &o)); err != nil {
+			return nil, err
+		}
+		return edited(spec.SetOverride([]byte(latest.Document), list, o))
+	})
+}
+
+// checkSliceKnown rejects a slice that is unknown to every campaign that uses the policy and still has rounds to
+// decide. If there is no such campaign, the slice cannot be checked.
+func checkSliceKnown(s *state.State, policy string, o *loop.Override) (err error) {
+	for _, user := range campaignsBehind(s, policy, math.MaxInt) {
+		campaign, _ := s.Campaign(user.Campaign)
+		space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+		if _, err = o.Resolve(space.Space, ""); err == nil {
+			return nil
+		}
+	}
+	return err
+}
+
+func (c *routes) unpinSlice(ctx context.Context, in *edit[api.Release]) (api.PolicyEdited, error) {
+	return c.removeOverride(ctx, in, spec.Pins)
+}
+
+func (c *routes) unbanSlice(ctx context.Context, in *edit[api.Release]) (api.PolicyEdited, error) {
+	return c.removeOverride(ctx, in, spec.Bans)
+}
+
+func (c *routes) removeOverride(ctx context.Context, in *edit[api.Release], list string) (api.PolicyEdited, error) {
+	return c.editPolicy(ctx, in.Name, in.Body.Because, func(_ *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+		if err := checkNotCanary(latest); err != nil {
+			return nil, err
+		}
+		return edited(spec.RemoveOverride([]byte(latest.Document), list, in.Body.Slice))
+	})
+}
+
+// edited returns the command that stores an edited document.
+func edited(document []byte, err error) (*state.PutPolicy, error) {
+	if err != nil {
+		return nil, err
+	}
+	policy, err := spec.ParsePolicy(document)
+	return &state.PutPolicy{Policy: policy, Document: string(document)}, err
+}

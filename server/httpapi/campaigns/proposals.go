@@ -1,0 +1,212 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+type roundRequest[T any] struct {
+	Name   string `path:"name" doc:"The campaign" example:"loop"`
+	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
+	Body   T
+}
+
+func (c *routes) proposals(to huma.API) {
+	route.Add(to, c, c.listProposals, route.Operation(http.MethodGet, "/v1/campaigns/{name}/proposals", "list-proposals", "List a campaign's proposals and their states", "Rounds", api.RoleViewer))
+	route.Add(to, c, c.proposeRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/propose", "propose-round", "Request a new proposal for the next round", "Rounds", api.RoleTuner),
+		"Recomputes the round without earlier amendments, and replaces any waiting proposal.")
+	o := route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/preview", "preview-round", "Preview the next round and its changes", "Rounds", api.RoleViewer)
+	o.Description = "Returns the waiting proposal or, if there is none, a dry run that is not stored."
+	o.Errors = append(o.Errors, http.StatusConflict)
+	huma.Register(to, o, route.Handler(c, c.previewRound))
+	o = route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/approve", "approve-round", "Approve and open a proposed round", "Rounds", api.RoleTuner)
+	o.Description = "Opens exactly the round with the given digest. The request is idempotent."
+	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
+		return c.ruleProposal(ctx, in, true)
+	}))
+	o = route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/reject", "reject-round", "Reject a proposed round", "Rounds", api.RoleTuner)
+	o.Description = "The campaign then waits for new evidence, another policy, or a request for a new proposal. The request is " +
+		"idempotent."
+	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
+		return c.ruleProposal(ctx, in, false)
+	}))
+	route.Add(to, c, c.amendRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/amend", "amend-round", "Change the shares of a proposed round", "Rounds", api.RoleTuner),
+		"Recomputes the round from the same evidence, adding these pins and bans to those of earlier amendments.",
+		"They apply to this round only. The result replaces the proposal and needs approval. The request is",
+		"idempotent.")
+}
+
+// proposalAnswer converts a proposal to its API form. It needs the space to name the slices.
+func proposalAnswer(campaign string, space *loop.Space, p *state.Proposal) api.Proposal {
+	out := api.Proposal{Campaign: campaign, Round: p.Number, Serial: p.Serial, Digest: p.Digest, State: api.ProposalWaiting,
+		At: route.RFC3339(p.At), Author: p.Author, Reason: p.Reason}
+	if p.Ruling != nil {
+		out.State = string(p.Ruling.To)
+		out.Ruling = &api.Ruling{At: route.RFC3339(p.Ruling.At), Author: p.Ruling.Author, Reason: p.Ruling.Reason}
+	}
+	out.Changes = shareChanges(space, p.Changes)
+	return out
+}
+
+func shareChanges(space *loop.Space, changes []loop.ShareChange) (out []api.ShareChange) {
+	const whole = 1 << 32
+	for _, x := range changes {
+		name := space.Describe(x.Slice)
+		if x.Over == loop.OverCurriculum {
+			name = "the curriculum"
+		}
+		if x.Replay {
+			name = api.ReplayName
+		}
+		out = append(out, api.ShareChange{Name: name, Slice: space.Names(x.Slice), From: float64(x.From) / whole, To: float64(x.To) / whole})
+	}
+	return out
+}
+
+// latestProposal returns the latest proposal for a campaign's next round, or nil if there is none.
+func latestProposal(s *state.State, name string) *api.Proposal {
+	p, _, ok := s.Proposed(name)
+	if !ok {
+		return nil
+	}
+	campaign, _ := s.Campaign(name)
+	space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+	answer := proposalAnswer(name, space.Space, &p)
+	return &answer
+}
+
+func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.ProposalList, err error) {
+	err = c.viewCampaign(ctx, in.Name, func(s *state.State, _ *state.Campaign, space *loop.Space) {
+		out.Proposals = lists.Map(s.Proposals(in.Name), func(p state.Proposal) api.Proposal { return proposalAnswer(in.Name, space, &p) })
+	})
+	return out, err
+}
+
+// reviewedProposal returns the round's proposal that has the given digest. If none has it, that is a conflict: a user
+// may only decide on a proposal that they have reviewed.
+func reviewedProposal(s *state.State, name string, number int, digest loop.Digest) (p state.Proposal, err error) {
+	if _, ok := s.Campaign(name); !ok {
+		return p, loop.NotFound("campaign", "there is no campaign %q", name)
+	}
+	all := s.Proposals(name)
+	all = slices.DeleteFunc(all, func(p state.Proposal) bool { return p.Number != number })
+	if len(all) == 0 {
+		return p, loop.NotFound("round", "no round %d of campaign %q was proposed", number, name)
+	}
+	for _, p := range slices.Backward(all) {
+		if p.Digest == digest {
+			return p, nil
+		}
+	}
+	return p, loop.Conflict("digest", "%s is not the proposal for round %d, which is %s: review that first", digest, number, all[len(all)-1].Digest)
+}
+
+func (c *routes) ruleProposal(ctx context.Context, in *roundRequest[api.Rule], approve bool) (api.Proposal, error) {
+	var p state.Proposal
+	var err error
+	c.View(ctx, func(s *state.State) { p, err = reviewedProposal(s, in.Name, in.Number, in.Body.Digest) })
+	if err != nil {
+		return api.Proposal{}, err
+	}
+	_, err = c.Node.Propose(ctx, state.Command{RuleProposal: &state.RuleProposal{Campaign: in.Name, Serial: p.Serial, Digest: p.Digest,
+		Approve: approve, Author: in.Body.Author, Reason: in.Body.Reason}})
+	return c.proposal(in.Name, p.Serial, err)
+}
+
+// proposal returns the current state of a proposal.
+func (c *routes) proposal(name string, serial int, err error) (out api.Proposal, _ error) {
+	if err != nil {
+		return out, route.StaleAsConflict(err)
+	}
+	c.Node.View(func(s *state.State) {
+		campaign, _ := s.Campaign(name)
+		space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+		if all := s.Proposals(name); serial >= 1 && serial <= len(all) {
+			out = proposalAnswer(name, space.Space, &all[serial-1])
+		}
+	})
+	return out, nil
+}
+
+// paused returns the error for an attempt to decide a round of a paused campaign.
+func paused(name string) error {
+	return loop.Conflict("campaign", "campaign %q is paused: resume it first (hone campaign resume %s)", name, name)
+}
+
+// due returns the campaign and its latest round, which is nil if there is none. It returns an error unless the next
+// round can be decided now.
+func due(s *state.State, name string, models *leader.Models) (campaign state.Campaign, previous *state.Round, err error) {
+	campaign, ok := s.Campaign(name)
+	if !ok {
+		return campaign, nil, loop.NotFound("campaign", "there is no campaign %q", name)
+	}
+	if campaign.State == state.Paused {
+		return campaign, nil, paused(name)
+	}
+	if campaign.State != state.Running {
+		return campaign, nil, loop.Conflict("campaign", "campaign %q is %s", name, campaign.State)
+	}
+	if campaign.Round >= campaign.Campaign.Rounds {
+		return campaign, nil, loop.Conflict("round", "all %d rounds of campaign %q are decided", campaign.Round, name)
+	}
+	round, ok := s.Round(name, campaign.Round)
+	if !ok {
+		return campaign, nil, nil
+	}
+	if !leader.Published(s, name, &round) || !leader.Settled(s, &campaign) {
+		return campaign, &round, loop.Conflict("round", "round %d is still being generated", campaign.Round)
+	}
+	if lines := leader.Unsealed(s, &campaign, &round, models); len(lines) > 0 {
+		return campaign, &round, loop.Conflict("round", "no version of model line %s has been sealed since round %d was published", lines[0], campaign.Round)
+	}
+	if awaited := leader.AwaitedSignOff(s, &campaign); awaited != "" {
+		return campaign, &round, loop.Conflict("round", "round %d waits for %s", campaign.Round+1, awaited)
+	}
+	return campaign, &round, nil
+}
+
+// proposeRound recomputes the next round at a user's request, and proposes it.
+func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Proposal, error) {
+	next := leader.Proposal{Author: state.Hone, Reason: "a user requested a new proposal"}
+	if in.Body != nil {
+		next.Author, next.Reason = cmp.Or(in.Body.Author, next.Author), cmp.Or(in.Body.Reason, next.Reason)
+	}
+	var campaign state.Campaign
+	var previous *state.Round
+	resent := false
+	models, err := c.Coordinator.Models(ctx, in.Name)
+	if err != nil {
+		return api.Proposal{}, err
+	}
+	c.View(ctx, func(s *state.State) {
+		if campaign, previous, err = due(s, in.Name, &models); err == nil && campaign.Campaign.Decide != loop.DecidePropose {
+			err = loop.Conflict("campaign", "campaign %q opens its rounds without approval", in.Name)
+		}
+		next.Serial = len(s.Proposals(in.Name)) + 1
+		if err == nil {
+			// A retry after a lost response must not create another proposal (C10).
+			last, there, changed := leader.Proposed(s, &campaign, &models)
+			resent = there && changed == "" && last.Ruling == nil && last.Author == next.Author && last.Reason == next.Reason &&
+				(last.Open.Budget == nil || len(last.Open.Budget.Pins) == 0 &&
+					!slices.ContainsFunc(last.Open.Budget.Bans, func(ban loop.Override) bool { return !leader.IsSignOffBan(ban) }))
+		}
+	})
+	if resent {
+		return c.proposal(in.Name, next.Serial-1, nil)
+	}
+	if err == nil {
+		err = c.Coordinator.ProposeRound(ctx, &campaign, previous, next)
+	}
+	return c.proposal(in.Name, next.Serial, err)
+}

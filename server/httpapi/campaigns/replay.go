@@ -1,0 +1,163 @@
+package campaigns
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"runtime"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// maxDifferences is the maximum number of differences that a replay lists.
+const maxDifferences = 20
+
+func (c *routes) replays(to huma.API) {
+	route.Add(to, c, c.replayRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/replay", "replay-round", "Recompute a past round and compare the result", "Rounds", api.RoleViewer),
+		"Uses the round's evidence object, space and policy versions, previous round, budget and seed. The same",
+		"build on the same architecture must produce the same bytes. No state is changed.")
+}
+
+// arguments are the inputs of a round's decision, except for its evidence.
+type arguments struct {
+	decided  *loop.DecidedRound
+	space    *loop.Space
+	arms     loop.Arms   // empty if the campaign lists its samples explicitly
+	previous *loop.Round // nil for the first round
+	budget   loop.Budget
+	seed     uint64
+}
+
+// argumentsOf gathers the arguments of a decided round, which need not have opened.
+func argumentsOf(s *state.State, decided *loop.DecidedRound) (a arguments, err error) {
+	r := &decided.Round
+	campaign, ok := s.Campaign(r.Campaign)
+	if !ok {
+		return a, loop.NotFound("campaign", "there is no campaign %q", r.Campaign)
+	}
+	a = arguments{decided: decided, budget: decided.BudgetOf(campaign.Campaign), seed: campaign.Campaign.Seed}
+	space, ok := s.Space(decided.Space, r.SpaceVersion)
+	if !ok {
+		return a, fmt.Errorf("there is no version %d of space %q", r.SpaceVersion, decided.Space)
+	}
+	a.space = space.Space
+	if decided.Policy != "" {
+		policy, ok := s.Policy(decided.Policy, r.PolicyVersion)
+		if !ok {
+			return a, fmt.Errorf("there is no version %d of policy %q", r.PolicyVersion, decided.Policy)
+		}
+		a.arms.Stable = policy.Policy
+		if k := r.Canary; k != nil {
+			canary, ok := s.Policy(decided.Policy, k.PolicyVersion)
+			if !ok {
+				return a, fmt.Errorf("there is no version %d of policy %q", k.PolicyVersion, decided.Policy)
+			}
+			a.arms.Canary, a.arms.Share = canary.Policy, k.Share
+		}
+	}
+	if previous, ok := s.Round(r.Campaign, r.Number-1); ok {
+		a.previous = &previous.Decided.Round
+	}
+	return a, nil
+}
+
+// decide decides the round again; e is nil if it had no evidence.
+func (a *arguments) decide(e *loop.Evidence) (loop.Round, error) {
+	return a.arms.Decide(a.space, a.previous, e, a.budget, a.seed)
+}
+
+// errAltered means that an evidence object does not match the digest in its round.
+var errAltered = errors.New("the evidence object is altered")
+
+// errEvidenceDeleted means that a deletion has released an evidence object (C35).
+var errEvidenceDeleted = loop.Conflict("round", "its evidence was deleted with outcomes that it counted; see hone lake deletions")
+
+// evidence reads the evidence of a decided round, nil if it has none. The error wraps
+// errAltered, or fs.ErrNotExist if the lake has lost the object.
+func (c *routes) evidence(ctx context.Context, decided *loop.DecidedRound) (*loop.Evidence, error) {
+	if decided.EvidenceKey == "" {
+		return nil, nil
+	}
+	var deleted bool
+	c.View(ctx, func(s *state.State) { deleted = s.EvidenceDeleted(decided.EvidenceKey) })
+	if deleted {
+		return nil, errEvidenceDeleted
+	}
+	object, _, err := c.Objects.OpenObject(ctx, decided.EvidenceKey)
+	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", decided.EvidenceKey, err)
+	}
+	defer object.Close()
+	encoded, err := io.ReadAll(object)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", decided.EvidenceKey, err)
+	}
+	if digest := loop.Digest(sha256.Sum256(encoded)); digest != decided.Round.Evidence {
+		return nil, fmt.Errorf("%s hashes to %s: %w", decided.EvidenceKey, digest, errAltered)
+	}
+	e, err := loop.DecodeEvidence(encoded)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", decided.EvidenceKey, err)
+	}
+	return &e, nil
+}
+
+func (c *routes) replayRound(ctx context.Context, in *roundOf) (api.Replay, error) {
+	var from arguments
+	var err error
+	c.View(ctx, func(s *state.State) {
+		round, ok := s.Round(in.Name, in.Number)
+		if !ok {
+			err = loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number)
+			return
+		}
+		from, err = argumentsOf(s, round.Decided)
+	})
+	if err != nil {
+		return api.Replay{}, err
+	}
+	decided := from.decided
+	out := api.Replay{Campaign: in.Name, Round: in.Number, Digest: decided.Round.Digest(), Evidence: api.EvidenceNone, Sequence: decided.Sequence,
+		ReplayedBy: api.Build{Version: c.Version, Architecture: runtime.GOARCH}}
+	if decided.Build != "" || decided.Architecture != "" {
+		out.DecidedBy = &api.Build{Version: decided.Build, Architecture: decided.Architecture}
+	}
+	if decided.EvidenceKey != "" {
+		out.Evidence = api.EvidenceIntact
+	}
+	evidence, err := c.evidence(ctx, decided)
+	switch {
+	case errors.Is(err, errAltered):
+		out.Evidence, out.Problem = api.EvidenceAltered, err.Error()
+		return out, nil
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, errEvidenceDeleted):
+		out.Evidence, out.Problem = api.EvidenceMissing, err.Error()
+		return out, nil
+	case err != nil && ctx.Err() != nil:
+		return out, err
+	case err != nil:
+		out.Problem = err.Error()
+		return out, nil //nolint:nilerr // the error is reported in the response
+	}
+	round, err := from.decide(evidence)
+	if err != nil {
+		out.Problem = "the decision now fails: " + err.Error()
+		return out, nil //nolint:nilerr // the error is reported in the response
+	}
+	replayed := round.Digest()
+	out.Replayed, out.Identical = &replayed, replayed == out.Digest
+	if !out.Identical {
+		out.Differences = decided.Round.Differences(&round, maxDifferences)
+		out.ShareDistance = decided.Round.ShareDistance(&round)
+	}
+	return out, nil
+}

@@ -1,0 +1,176 @@
+package campaigns
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+type roundOf struct {
+	Name   string `path:"name" doc:"The campaign"`
+	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
+}
+
+type roundWait struct {
+	Name   string `path:"name" doc:"The campaign"`
+	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
+	Wait   string `query:"wait" example:"30s" doc:"Wait up to this long for the round to be published; at most 1m"`
+}
+
+func (c *routes) rounds(to huma.API) {
+	route.Add(to, c, c.listRounds, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds", api.RoleViewer))
+	route.Add(to, c, c.showRound, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}", "show-round", "Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer))
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round", "Download a round's canonical bytes", "Rounds", api.RoleViewer),
+		"application/json", "The exact bytes of the decision. The same evidence, policy, space and seed give the same bytes"), c.canonicalRound)
+}
+
+func (c *routes) listRounds(ctx context.Context, in *route.Named) (out api.RoundList, err error) {
+	err = c.viewCampaign(ctx, in.Name, func(s *state.State, _ *state.Campaign, _ *loop.Space) {
+		out.Rounds = lists.Map(s.Rounds(in.Name), func(r state.Round) api.Round { return roundAnswer(s, in.Name, &r) })
+	})
+	return out, err
+}
+
+// showRound returns a round, optionally after waiting for it to be published.
+func (c *routes) showRound(ctx context.Context, in *roundWait) (api.Round, error) {
+	wait, err := route.ParseWait(in.Wait)
+	if err != nil {
+		return api.Round{}, err
+	}
+	timer := time.NewTimer(wait)
+	defer timer.Stop()
+	for done := wait == 0; ; {
+		changed := c.Node.Changed()
+		var out api.Round
+		var space state.SpaceVersion
+		var ready bool
+		var err error
+		c.View(ctx, func(s *state.State) {
+			round, ok := s.Round(in.Name, in.Number)
+			if ok {
+				ready = leader.Published(s, in.Name, &round) || leader.Barren(s, in.Name, &round)
+				space, _ = s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion)
+			}
+			if ready || done {
+				out, err = decidedRound(s, in)
+			} else if !ok {
+				err = refuseRound(s, in)
+			}
+		})
+		if ready || done || err != nil {
+			addEdits(out.Decision, space.Document)
+			return out, err
+		}
+		select {
+		case <-changed:
+		case <-timer.C:
+			done = true
+		case <-ctx.Done(): // leadership may have ended, so the local state may be stale
+			return api.Round{}, ctx.Err()
+		}
+	}
+}
+
+// refuseRound returns an error for a round that the campaign will never have.
+func refuseRound(s *state.State, in *roundWait) error {
+	campaign, ok := s.Campaign(in.Name)
+	switch {
+	case !ok:
+		return loop.NotFound("campaign", "there is no campaign %q", in.Name)
+	case in.Number > campaign.Campaign.Rounds:
+		return loop.NotFound("round", "campaign %q has only %d rounds", in.Name, campaign.Campaign.Rounds)
+	case in.Number > campaign.Round && campaign.State == state.Closed:
+		return loop.NotFound("round", "campaign %q was closed after %d rounds", in.Name, campaign.Round)
+	}
+	return nil
+}
+
+func decidedRound(s *state.State, in *roundWait) (api.Round, error) {
+	round, ok := s.Round(in.Name, in.Number)
+	if !ok {
+		if err := refuseRound(s, in); err != nil {
+			return api.Round{}, err
+		}
+		return api.Round{}, loop.NotFound("round", "campaign %q has no round %d yet: hone campaign show %s shows what it is waiting for", in.Name, in.Number, in.Name)
+	}
+	out := roundAnswer(s, in.Name, &round)
+	if space, ok := s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion); ok {
+		out.Decision = api.NewDecision(space.Space, &round.Decided.Round)
+		out.Decision.Moved = moved(s, &round)
+		out.Decision.Notes = append(partsJudged(s, round.Decided.Models), out.Decision.Notes...)
+	}
+	return out, nil
+}
+
+// addEdits completes a decision's advice with the edits of the space's document. Call it outside a view of the state:
+// it parses the document.
+func addEdits(d *api.Decision, document string) {
+	if d == nil || d.Advice == nil {
+		return
+	}
+	for i := range d.Advice.Narrow {
+		n := &d.Advice.Narrow[i]
+		n.Edits = spec.Widen([]byte(document), n.Factor, n.Low, n.High)
+	}
+}
+
+// roundAnswer converts a round to its API form, without its decision.
+func roundAnswer(s *state.State, campaign string, round *state.Round) api.Round {
+	decided := &round.Decided.Round
+	out := api.Round{Campaign: campaign, Round: decided.Number, State: api.RoundOpen, Sequence: round.Decided.Sequence}
+	if leader.Published(s, campaign, round) {
+		out.State = api.RoundPublished
+	}
+	domain := loop.Train
+	if decided.Quota(loop.Train) == 0 {
+		domain = loop.Evaluation
+	}
+	var counts state.Counts
+	for _, p := range round.Components {
+		if p.Domain == domain {
+			counts.Quota += p.Quota
+			counts.Committed += p.Committed
+			counts.Abandoned += p.Abandoned
+			counts.Rejected += p.Rejected
+			counts.Replaced += p.Replaced
+		}
+	}
+	out.Counts = accounting(counts.Quota, counts, 0)
+	for _, set := range leader.DatasetsOf(campaign) {
+		if _, ok := s.Dataset(set.Name, decided.Number); ok && set.Domain == loop.Train {
+			out.Dataset = fmt.Sprintf("%s@%d", set.Name, decided.Number)
+		} else if ok {
+			out.EvalDataset = fmt.Sprintf("%s@%d", set.Name, decided.Number)
+		}
+	}
+	return out
+}
+
+type canonical struct {
+	ContentType string `header:"Content-Type"`
+	Body        []byte
+}
+
+func (c *routes) canonicalRound(ctx context.Context, in *roundOf) (*canonical, error) {
+	var out *canonical
+	c.View(ctx, func(s *state.State) {
+		if round, ok := s.Round(in.Name, in.Number); ok {
+			out = &canonical{ContentType: "application/json", Body: round.Decided.Round.Canonical()}
+		}
+	})
+	if out == nil {
+		return nil, c.Problem(ctx, loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number))
+	}
+	return out, nil
+}

@@ -1,0 +1,55 @@
+package campaigns
+
+import (
+	"context"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// routes is the receiver of the package's handlers.
+type routes struct {
+	*route.Server
+	// simulating is a semaphore that allows one simulation at a time.
+	simulating chan struct{}
+	// admitting is a semaphore that is held from a check against the budgets until the change is applied (C36).
+	admitting chan struct{}
+}
+
+// campaignRequest is a request with a body about the campaign that the path names.
+type campaignRequest[T any] struct {
+	Name string `path:"name" doc:"The campaign" example:"loop"`
+	Body T
+}
+
+// viewCampaign calls read with a campaign and its space, or returns an error if the caller sees no such campaign.
+func (c *routes) viewCampaign(ctx context.Context, name string, read func(*state.State, *state.Campaign, *loop.Space)) error {
+	err := loop.NotFound("campaign", "there is no campaign %q", name)
+	c.View(ctx, func(s *state.State) {
+		if campaign, ok := s.Campaign(name); ok {
+			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+			read(s, &campaign, space.Space)
+			err = nil
+		}
+	})
+	return err
+}
+
+// Register adds the routes for policies, campaigns and rounds.
+func Register(to huma.API, s *route.Server) {
+	c := &routes{Server: s, simulating: make(chan struct{}, 1), admitting: make(chan struct{}, 1)}
+	c.policies(to)
+	c.campaigns(to)
+	c.spaceAdoption(to)
+	c.experiments(to)
+	c.forecasts(to)
+	c.gaps(to)
+	c.suspectRoutes(to)
+	c.simulations(to)
+	c.rounds(to)
+	c.replays(to)
+	c.proposals(to)
+}

@@ -1,0 +1,115 @@
+package campaigns
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// terms adds the routes that set a campaign's priority and deadline.
+func (c *routes) terms(to huma.API) {
+	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/priority", "prioritise-campaign", "Set a campaign's priority", "Campaigns", api.RoleTuner)
+	o.Description = "Applies to leases from now on; units in flight finish. It does not change which samples the campaign " +
+		"generates."
+	huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *campaignRequest[api.Prioritise]) (api.Campaign, error) {
+		priority, err := loop.ParsePriority(in.Body.Priority)
+		if err == nil {
+			err = authoriseTerms(ctx, priority, false)
+		}
+		if err != nil {
+			return api.Campaign{}, err
+		}
+		return c.changeTerms(ctx, &state.ChangeTerms{Campaign: in.Name, Version: in.Body.Version, Priority: &priority, Author: in.Body.Author, Reason: in.Body.Reason})
+	}))
+	route.Add(to, c, c.setDeadline, route.Operation(http.MethodPost, "/v1/campaigns/{name}/deadline", "set-deadline", "Set a campaign's deadline", "Campaigns", api.RoleTuner),
+		"Unless forced, a deadline that cannot be met is rejected, and the error names the earliest feasible one. A",
+		"campaign that misses its deadline keeps running.")
+}
+
+// authoriseTerms reserves for operators the terms that take workers from others' campaigns.
+func authoriseTerms(ctx context.Context, priority loop.Priority, force bool) error {
+	if priority != loop.PriorityHigh && !force {
+		return nil
+	}
+	return route.AccessOf(ctx).Require(api.RoleOperator, "set the priority high or force a deadline, which takes workers from other campaigns")
+}
+
+func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDeadline]) (api.Campaign, error) {
+	if err := authoriseTerms(ctx, loop.PriorityNormal, in.Body.Force); err != nil {
+		return api.Campaign{}, err
+	}
+	command := &state.ChangeTerms{Campaign: in.Name, Version: in.Body.Version, Deadline: new(int64), Author: in.Body.Author, Reason: in.Body.Reason}
+	if in.Body.Deadline != "none" {
+		deadline, err := loop.ParseDeadline(in.Body.Deadline)
+		if err == nil && deadline.At == 0 {
+			// A relative deadline is not idempotent: a retry would mean a later time.
+			err = &loop.Error{Field: "deadline", Problem: fmt.Sprintf("%q is a duration, not a date and time", in.Body.Deadline), Remedy: "for example " + moment(soon())}
+		}
+		var asked *loop.Campaign // nil for an unknown campaign, which the state machine reports
+		var standing int64
+		c.View(ctx, func(s *state.State) {
+			asked, _ = s.Asked(in.Name)
+			_, standing = s.Terms(in.Name)
+		})
+		if err == nil && asked != nil && deadline.At != standing {
+			err = c.admit(asked, deadline.At, in.Body.Force)
+		}
+		if err != nil {
+			return api.Campaign{}, err
+		}
+		*command.Deadline = deadline.At
+	}
+	return c.changeTerms(ctx, command)
+}
+
+func (c *routes) changeTerms(ctx context.Context, to *state.ChangeTerms) (api.Campaign, error) {
+	return c.amend(ctx, to.Campaign, to.Version, func(_ *state.State, _ *state.Campaign, version int) (state.Command, func() error, error) {
+		to.Version = version
+		return state.Command{ChangeTerms: to}, nil, nil
+	})
+}
+
+func soon() time.Time { return time.Now().UTC().Add(24 * time.Hour).Truncate(time.Minute) }
+
+// admit rejects a deadline in the past. Unless force is set it also rejects a deadline that cannot be met, and
+// names the earliest feasible one.
+func (c *routes) admit(campaign *loop.Campaign, deadline int64, force bool) error {
+	by, now := time.UnixMicro(deadline), time.Now()
+	if !by.After(now) {
+		return &loop.Error{Field: "deadline", Problem: fmt.Sprintf("%s has passed: the server's time is %s", moment(by), moment(now)), Remedy: "a later one, for example " + moment(soon())}
+	}
+	if force {
+		return nil
+	}
+	keeps, possible := c.Coordinator.Admit(campaign, by)
+	if keeps != leader.Missed {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", loop.ErrConflict, &loop.Error{Field: "deadline",
+		Problem: fmt.Sprintf("%s cannot be kept with the connected workers and their other work; %s can", moment(by), moment(possible.Add(time.Minute))),
+		Remedy:  "use that deadline, add workers, raise the priority, or override with --force (HTTP: force=true)"})
+}
+
+// moment formats a time to the minute.
+func moment(at time.Time) string { return at.UTC().Format("2006-01-02T15:04Z") }
+
+// completion converts a campaign's ETA to its API form, or returns nil if there is none.
+func completion(c leader.Completion) *api.Completion {
+	if c == (leader.Completion{}) {
+		return nil
+	}
+	return &api.Completion{
+		Expected: route.ToSecond(c.Expected), Earliest: route.ToSecond(c.Earliest), Latest: route.ToSecond(c.Latest),
+		Limit:    [...]string{"", api.LimitWorkers, api.LimitNoWorker, api.LimitMemory, api.LimitOthers, api.LimitDeadlines, api.LimitMoney, api.LimitGates, api.LimitLoading}[c.Limit],
+		Deadline: [...]string{"", api.DeadlineKept, api.DeadlineAtRisk, api.DeadlineMissed}[c.Deadline],
+	}
+}

@@ -1,0 +1,238 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"reflect"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/budget"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/internal/wait"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+type extension struct {
+	Name string `path:"name" doc:"The campaign" example:"loop"`
+	Body api.Extend
+}
+
+// steer adds the routes that control a campaign. Each is idempotent and returns the updated campaign.
+func (c *routes) steer(to huma.API) {
+	for _, r := range []struct {
+		verb, summary, description string
+		to                         state.CampaignState
+	}{
+		{"pause", "Pause a campaign", "No round is decided and no unit is leased until the campaign is resumed. " +
+			"Units in flight finish and are committed, and a round that they complete is published.", state.Paused},
+		{"resume", "Resume a paused campaign", "Has no effect on a campaign that is not paused.", state.Running},
+		{"close", "Close a campaign permanently", "No further round is decided and no unit is leased. Units in flight may still be committed; " +
+			"the remaining samples are cancelled. The last round is published with its committed samples, and published versions are kept.", state.Closed},
+	} {
+		o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/"+r.verb, r.verb+"-campaign", r.summary, "Campaigns", api.RoleTuner)
+		o.Description = r.description
+		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Campaign, error) {
+			command := state.SteerCampaign{Campaign: in.Name, To: r.to}
+			if in.Body != nil {
+				command.Author, command.Reason = in.Body.Author, in.Body.Reason
+			}
+			steer := func() error {
+				_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+					now, _ := s.Steered(in.Name)
+					next := command
+					next.Version = now.Version()
+					return state.Command{SteerCampaign: &next}, nil
+				})
+				return err
+			}
+			if r.to == state.Running {
+				return c.steered(ctx, in.Name, c.withinBudgets(ctx, func(b *budget.Book) error { return b.Resume(in.Name) }, steer))
+			}
+			return c.steered(ctx, in.Name, steer())
+		}))
+	}
+	route.Add(to, c, c.extendCampaign, route.Operation(http.MethodPost, "/v1/campaigns/{name}/extend", "extend-campaign", "Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner),
+		"The values are totals: later rounds share the remaining samples. A finished campaign starts running again.")
+
+	c.gates(to)
+	c.terms(to)
+
+	watch := route.Operation(http.MethodGet, "/v1/campaigns/{name}/watch", "watch-campaign", "Watch a campaign until it ends", "Campaigns", api.RoleViewer)
+	watch.Description = "Sends the current status as a line of JSON, and another line on every change; at most one per second if " +
+		"only counts change. The stream ends when the campaign is done, done_short, or closed with nothing in flight. " +
+		"It also ends when the server stops, and the client should then reconnect."
+	watch.Responses = map[string]*huma.Response{"200": {Description: "One campaign status per line", Content: map[string]*huma.MediaType{
+		api.NDJSON: {Schema: to.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Campaign](), true, "Campaign")}}}}
+	huma.Register(to, watch, c.watchCampaign)
+}
+
+// steered returns the campaign after a change. It notifies the leader first, so that every lease granted after the
+// response reflects the change.
+func (c *routes) steered(ctx context.Context, name string, err error) (api.Campaign, error) {
+	if err != nil {
+		return api.Campaign{}, route.StaleAsConflict(err)
+	}
+	c.Coordinator.Steered(name)
+	return c.showCampaign(ctx, &route.Named{Name: name})
+}
+
+// extendCampaign computes new totals from one version of the campaign and proposes them for that version only, so
+// that concurrent extensions never overwrite each other.
+func (c *routes) extendCampaign(ctx context.Context, in *extension) (api.Campaign, error) {
+	var command state.Command
+	var err error
+	if c.View(ctx, func(s *state.State) { command, err = in.command(s) }); err != nil {
+		return api.Campaign{}, err
+	}
+	err = c.withinBudgets(ctx, func(b *budget.Book) error { return b.Extend(command.ExtendCampaign) }, func() (err error) {
+		if in.Body.Version == 0 {
+			_, err = c.Node.ProposeAnew(ctx, in.command)
+		} else {
+			_, err = c.Node.Propose(ctx, command)
+		}
+		return err
+	})
+	return c.steered(ctx, in.Name, err)
+}
+
+func (in *extension) command(s *state.State) (state.Command, error) {
+	campaign, ok := s.Campaign(in.Name)
+	if !ok {
+		return state.Command{}, loop.NotFound("campaign", "there is no campaign %q", in.Name)
+	}
+	space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+	next := *campaign.Campaign
+	if campaign.Round < next.Rounds {
+		// Restore the samples and rounds that the spending limit cut. The leader cuts them again if the money is
+		// still insufficient.
+		next.Samples, next.Rounds = max(next.Samples, campaign.Wanted.Samples), max(next.Rounds, campaign.Wanted.Rounds)
+	}
+	if in.Body.Samples != nil {
+		next.Samples = *in.Body.Samples
+	}
+	if in.Body.Rounds != nil {
+		next.Rounds = *in.Body.Rounds
+	}
+	money := 0.0
+	if in.Body.Money != nil {
+		money, next.Money = *in.Body.Money, *in.Body.Money
+		if next.ByMoney && in.Body.Samples == nil {
+			// The leader works out what the money buys when the next round is due.
+			decided := campaign.Domains[loop.Train].Quota
+			next.Samples = max(next.Samples, decided+uint64(max(0, next.Rounds-campaign.Round))*loop.PilotSamples)
+		}
+	}
+	if in.Body.Money != nil && money != campaign.Campaign.Money && next.Rounds == campaign.Round && next.Samples == campaign.Domains[loop.Train].Quota {
+		return state.Command{}, loop.Conflict("rounds", "all %d rounds are decided, so more money would buy nothing: add rounds as well", next.Rounds)
+	}
+	asked := next
+	if campaign.Round > 0 {
+		asked.FirstSamples = 0 // the first round is decided, so its size no longer constrains the others
+	}
+	if err := asked.Validate(space.Space); err != nil {
+		return state.Command{}, err
+	}
+	return state.Command{ExtendCampaign: &state.ExtendCampaign{Campaign: in.Name, Version: cmp.Or(in.Body.Version, campaign.Version),
+		Samples: next.Samples, Rounds: next.Rounds, Money: money, Author: in.Body.Author, Reason: in.Body.Reason}}, nil
+}
+
+// A watch sends changes to counts alone once per countsEvery, and any update at most once per minWatchInterval.
+const (
+	countsEvery      = time.Second
+	minWatchInterval = time.Second / 10
+)
+
+// watchCampaign sends the campaign whenever it has changed.
+func (c *routes) watchCampaign(ctx context.Context, in *route.Named) (*huma.StreamResponse, error) {
+	if _, err := c.showCampaign(ctx, in); err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+	return &huma.StreamResponse{Body: func(answer huma.Context) {
+		answer.SetHeader("Content-Type", api.NDJSON)
+		answer.SetHeader("Cache-Control", "no-store")
+		lines := json.NewEncoder(answer.BodyWriter())
+		flusher, _ := answer.BodyWriter().(http.Flusher)
+		// Units in flight and the reason for waiting are not in the log, so poll for them.
+		pace := time.NewTicker(countsEvery)
+		defer pace.Stop()
+		rest := time.NewTicker(minWatchInterval)
+		defer rest.Stop()
+		var told api.Campaign
+		for counts := true; ; {
+			changed := c.Node.Changed()
+			now, err := c.showCampaign(ctx, in)
+			if err != nil {
+				return
+			}
+			now.Document, now.Sequence = "", 0
+			if counts && !reflect.DeepEqual(now, told) || !reflect.DeepEqual(withoutCounts(now), withoutCounts(told)) {
+				if lines.Encode(now) != nil {
+					return // the client has disconnected
+				}
+				if flusher != nil {
+					flusher.Flush()
+				}
+				told = now
+				if now.Ended() {
+					return
+				}
+			}
+			if !wait.For(ctx, rest.C) {
+				return
+			}
+			select {
+			case <-changed:
+				counts = false
+			case <-pace.C:
+				counts = true
+			case <-ctx.Done():
+				return
+			}
+		}
+	}}, nil
+}
+
+// withoutCounts returns the part of a campaign whose changes a watch sends immediately.
+func withoutCounts(c api.Campaign) api.Campaign {
+	if c.Ended() {
+		return c
+	}
+	c.Counts, c.Evaluation, c.Spent, c.Loading, c.Usage, c.Cost = api.Counts{Requested: c.Requested}, nil, 0, 0, nil, nil
+	return c
+}
+
+// versioned builds a command that changes a campaign at one of its versions. trial, which may be nil, must succeed
+// first; it runs without the state's lock.
+type versioned func(s *state.State, campaign *state.Campaign, version int) (command state.Command, trial func() error, err error)
+
+// amend changes a campaign at the version that the request expects. If that is 0, it takes the current version, and
+// tries again after a concurrent change.
+func (c *routes) amend(ctx context.Context, name string, expected int, build versioned) (api.Campaign, error) {
+	for {
+		var command state.Command
+		var trial func() error
+		err := loop.NotFound("campaign", "there is no campaign %q", name)
+		c.View(ctx, func(s *state.State) {
+			if campaign, ok := s.Campaign(name); ok {
+				command, trial, err = build(s, &campaign, cmp.Or(expected, campaign.Version))
+			}
+		})
+		if err == nil && trial != nil {
+			err = trial()
+		}
+		if err == nil {
+			_, err = c.Node.Propose(ctx, command)
+		}
+		if !errors.Is(err, replica.ErrStale) || ctx.Err() != nil || expected != 0 {
+			return c.steered(ctx, name, err)
+		}
+	}
+}

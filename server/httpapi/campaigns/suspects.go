@@ -1,0 +1,188 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+// suspectSlices is the maximum number of slices in a response. Each needs a scan of the outcomes.
+const suspectSlices = 24
+
+type suspectsOf struct {
+	Name   string `path:"name" doc:"The campaign"`
+	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
+	Top    int    `query:"top" minimum:"1" maximum:"1000" default:"20" doc:"The maximum number of failures listed per slice"`
+	Where  string `query:"where" maxLength:"1024" example:"light=low & glove=yes" doc:"List this slice instead of the damped ones"`
+}
+
+func (c *routes) suspectRoutes(to huma.API) {
+	route.Add(to, c, c.suspects, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/suspects", "round-suspects",
+		"List failures that may be mislabelled", "Rounds", api.RoleViewer),
+		"Covers the slices that the round quarantines or damps because more samples have not helped, and those",
+		"forecast to be unlearnable. For each it lists failures of the newest sealed model version, one per group,",
+		"highest loss first, with the references needed to inspect them.")
+}
+
+// suspects is read-only and, like a forecast, is computed from the analytics tables.
+func (c *routes) suspects(ctx context.Context, in *suspectsOf) (api.Suspects, error) {
+	o, err := c.outlook(ctx, in.Name)
+	if err != nil {
+		return api.Suspects{}, err
+	}
+	var remembered []loop.Remembered
+	c.View(ctx, func(s *state.State) {
+		round, ok := s.Round(in.Name, in.Number)
+		if !ok {
+			err = loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number)
+			return
+		}
+		remembered = damped(round.Decided.Round.Memory.Slices)
+	})
+	if err != nil {
+		return api.Suspects{}, err
+	}
+	if in.Where != "" {
+		slice, err := spec.ParseSlice(o.space, in.Where)
+		if err != nil {
+			return api.Suspects{}, err
+		}
+		remembered = []loop.Remembered{{Slice: slice, Damping: 1}}
+	}
+	schema := ""
+	if slices.ContainsFunc(o.lines(), func(line string) bool { return len(o.sealed[line]) > 0 }) {
+		if schema, err = c.schema(ctx, &o); err != nil {
+			return api.Suspects{}, err
+		}
+	}
+	var found []suspicion
+	for i := range remembered {
+		for entry := range o.campaign.LearnFrom {
+			found = append(found, o.suspect(entry, &remembered[i]))
+		}
+	}
+	if in.Where == "" {
+		hopeless, err := o.unlearnable(ctx, c.Queries, schema)
+		if err != nil {
+			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
+		}
+		for _, s := range hopeless {
+			if !slices.ContainsFunc(found, func(f suspicion) bool { return f.entry == s.entry && f.Name == s.Name }) {
+				found = append(found, s)
+			}
+		}
+	}
+	out := api.Suspects{Campaign: in.Name, Round: in.Number, Sequence: o.sequence, Slices: []api.SuspectSlice{}}
+	out.LeftOut = max(0, len(found)-suspectSlices)
+	for _, s := range found[:len(found)-out.LeftOut] {
+		if s.ModelVersion == "" {
+			out.Slices = append(out.Slices, s.SuspectSlice)
+			continue
+		}
+		slice, err := spec.PredicatesOf(o.space, "slice", s.Slice)
+		if err != nil {
+			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
+		}
+		k := &curves{outlook: &o, entry: s.entry, line: s.ModelLine}
+		if s.Examples, s.Failures, err = k.failures(ctx, c.Queries, schema, slice, in.Top); err != nil {
+			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
+		}
+		out.Slices = append(out.Slices, s.SuspectSlice)
+	}
+	return out, nil
+}
+
+// suspicion is a slice with suspect failures, for one entry of learn_from.
+type suspicion struct {
+	api.SuspectSlice
+	entry int
+}
+
+// suspect returns a suspicion without its failures.
+func (o *outlook) suspect(entry int, r *loop.Remembered) suspicion {
+	from := &o.campaign.LearnFrom[entry]
+	out := suspicion{api.SuspectSlice{ModelLine: from.ModelLine, Task: from.Task, Metric: from.Metric, Name: o.space.Describe(r.Slice), Slice: o.space.Names(r.Slice),
+		Quarantined: r.Quarantined, Until: r.Until, Damping: r.Damping, Sentence: r.Sentence, Examples: []api.Failure{}}, entry}
+	if sealed := o.sealed[from.ModelLine]; len(sealed) > 0 {
+		out.ModelVersion = sealed[len(sealed)-1]
+	}
+	return out
+}
+
+// unlearnable returns the slices that are forecast to be unlearnable, whether or not they are damped.
+func (o *outlook) unlearnable(ctx context.Context, queries route.Queries, schema string) ([]suspicion, error) {
+	var out []suspicion
+	for entry := range o.campaign.LearnFrom {
+		k := newCurves(o, entry)
+		if len(o.sealed[k.line]) == 0 {
+			continue
+		}
+		if err := k.ask(ctx, queries, schema); err != nil {
+			return nil, err
+		}
+		for i, slice := range o.slices {
+			if f := k.forecast(i); len(slice) > 0 && f.Outlook == loop.Unlearnable {
+				out = append(out, o.suspect(entry, &loop.Remembered{Slice: slice, Damping: 1, Sentence: f.Sentence}))
+			}
+		}
+	}
+	return out, nil
+}
+
+// damped returns the quarantined slices, and then the damped ones, most damped first.
+func damped(memory []loop.Remembered) []loop.Remembered {
+	held := slices.DeleteFunc(slices.Clone(memory), func(r loop.Remembered) bool { return !r.Quarantined && !(r.Damping < 1) })
+	slices.SortStableFunc(held, func(a, b loop.Remembered) int {
+		return cmp.Or(trueFirst(a.Quarantined, b.Quarantined), cmp.Compare(a.Damping, b.Damping))
+	})
+	return held
+}
+
+// failures returns failures of the newest version in a slice, and the number of groups that failed. It lists one
+// failure per group, so that they do not all come from one clip. The highest loss comes first, because a confident
+// wrong prediction suggests a wrong label.
+func (k *curves) failures(ctx context.Context, queries route.Queries, schema string, slice loop.Slice, top int) ([]api.Failure, int64, error) {
+	sealed := k.sealed[k.line]
+	object := "coalesce(object, '')"
+	if k.space.HasColumn("object") { // the column belongs to the space, not to the outcome
+		object = "''"
+	}
+	const order = `loss DESC NULLS LAST, hash("group"), "group"`
+	table, err := queries.Query(ctx, fmt.Sprintf(`WITH o AS (%s), g AS (SELECT coalesce(eval_set, '') AS eval_set, example, %[7]s AS object, "group", coalesce(sample, '') AS sample, coalesce(uri, '') AS uri, loss, made AS maker
+	FROM o WHERE model_version = %[2]s AND failed AND %[3]s
+	QUALIFY row_number() OVER (PARTITION BY "group" ORDER BY loss DESC NULLS LAST, eval_set, example, object, sample, uri) = 1),
+f AS (SELECT *, count(*) OVER () AS total FROM g ORDER BY %[4]s LIMIT %[5]d)
+SELECT eval_set, f.example, f.sample, uri, loss, coalesce(made, ''), object, total FROM f LEFT JOIN (
+	SELECT m.sample, m.maker, m.example AS named, first(format('{}/r{}-{}{}-i{}-a{}', s.campaign, s.round, left(s.split, 1), s.component, s."index", s.attempt)
+		ORDER BY s.campaign <> m.maker, %[8]s <> m.example, s.campaign, s.round, s.component, s."index") AS made -- of equal ones, its own
+	FROM %[6]s.samples s JOIN (SELECT DISTINCT sample, maker, example FROM f) m ON m.sample = s.digest GROUP BY m.sample, m.maker, m.example
+) s ON s.sample = f.sample AND s.maker = f.maker AND s.named = f.example ORDER BY %[4]s`,
+		k.judged(schema).Query(), api.SQLText(sealed[len(sealed)-1]), api.InSlice(k.space, slice), order, top, api.SQLName(schema), object, api.PlaceOf("s")), k.sequence)
+	if err != nil {
+		return nil, 0, err
+	}
+	out, total := []api.Failure{}, int64(0)
+	for _, row := range table.Rows {
+		if len(row) != 8 {
+			return nil, 0, fmt.Errorf("a row of %d columns", len(row))
+		}
+		text := func(i int) string { s, _ := row[i].(string); return s }
+		f := api.Failure{EvalSet: text(0), Example: text(1), Object: text(6), Sample: text(2), URI: text(3), Made: text(5)}
+		if loss, err := strconv.ParseFloat(fmt.Sprint(row[4]), 64); err == nil { // NULL means no loss was posted
+			f.Loss = &loss
+		}
+		out, total = append(out, f), integer(row[7])
+	}
+	return out, total, nil
+}

@@ -1,0 +1,115 @@
+package campaigns
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// waiting describes what a campaign is waiting for, or returns "" if it is not waiting.
+func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, models *leader.Models) string {
+	name, number := campaign.Campaign.Name, campaign.Round
+	inFlight := by.InFlight != [3]uint64{}
+	switch {
+	case campaign.Steered.Halt:
+		return "a user to fix and resume it: " + campaign.Steered.Reason
+	case campaign.State == state.Paused && inFlight:
+		return "the units in flight, and then to be resumed"
+	case campaign.State == state.Paused:
+		return "a user to resume it"
+	case by.Trouble != "":
+		return "another try, since this failed: " + by.Trouble
+	case campaign.State == state.Closed && campaign.Total.Pending > 0:
+		return "the units in flight"
+	case campaign.State == state.Closed:
+		if round, ok := s.Round(name, number); ok && len(leader.Unpublished(s, name, &round)) > 0 {
+			return fmt.Sprintf("round %d to be published", number)
+		}
+		return ""
+	case by.Ungated != "" && campaign.Total.Pending > 0:
+		return "a gate machine: " + by.Ungated
+	case by.Unfit != "" && campaign.Total.Pending > 0:
+		return "a suitable worker: " + by.Unfit
+	case by.RateLimit != "" && inFlight:
+		return "a service that limits the rate of its generator: " + by.RateLimit
+	case by.Spent && campaign.Total.Pending > 0:
+		return "the units in flight: its money is spent"
+	}
+	if campaign.Total.Pending == 0 {
+		if text := waitingForApproval(s, name); text != "" {
+			return text
+		}
+	}
+	round, ok := s.Round(name, number)
+	switch {
+	case !ok:
+		return "its first round"
+	case campaign.Total.Pending > 0 && by.Problem != "" && s.JudgeUnit(by.Failed).Fresh > 0:
+		return fmt.Sprintf("%s%s, since this failed: %s", api.WaitsForAnother, by.Failed.ID(), by.Problem)
+	case by.Staging.Full() && campaign.Total.Pending > by.InFlight[0]+by.InFlight[1]+by.InFlight[2]:
+		return "staging space: its samples in flight fill the server's --staging-limit of " + humanize.Size(by.Staging.Limit)
+	case campaign.Total.Pending > 0 && (inFlight || by.Maker):
+		return ""
+	case campaign.Total.Pending > 0:
+		return api.WaitsForWorker + campaign.Campaign.Generator
+	case s.Deduplication(name).Due():
+		return "the check for duplicates"
+	case !leader.Published(s, name, &round) && !leader.Barren(s, name, &round):
+		return fmt.Sprintf("round %d to be published", number)
+	case number >= campaign.Campaign.Rounds:
+		return ""
+	}
+	signOff := leader.AwaitedSignOff(s, campaign)
+	if lines := leader.Unsealed(s, campaign, &round, models); len(lines) > 0 {
+		on := "trained on " + name
+		if campaign.Campaign.Samples == 0 {
+			on = "evaluated on " + loop.EvaluationSet(name)
+		}
+		if signOff != "" {
+			signOff = "; and " + signOff
+		}
+		return fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "), on, number) + models.Others(s, lines) + unfinished(s, lines) + signOff
+	}
+	return cmp.Or(signOff, "the evidence of round "+strconv.Itoa(number))
+}
+
+// waitingForApproval describes the user action that a campaign's proposal is waiting for, or returns "".
+func waitingForApproval(s *state.State, name string) string {
+	p, _, ok := s.Proposed(name)
+	switch {
+	case !ok:
+		return ""
+	case p.Ruling == nil:
+		return fmt.Sprintf("approval of round %d, proposed at %s by %s", p.Number, route.RFC3339(p.At), p.Author)
+	case p.Ruling.To == state.ProposalRejected:
+		text := fmt.Sprintf("new evidence, or a request for another proposal of round %d: the last was rejected", p.Number)
+		if p.Ruling.Author != "" {
+			text += " by " + p.Ruling.Author
+		}
+		if p.Ruling.Reason != "" {
+			text += " (" + p.Ruling.Reason + ")"
+		}
+		return text
+	}
+	return ""
+}
+
+// unfinished describes the newest versions of these lines that are still waiting for some ranks of their job.
+func unfinished(s *state.State, lines []string) (said string) {
+	for _, name := range lines {
+		line, _ := s.ModelLine(name)
+		if n := len(line.Open); n > 0 && len(line.Open[n-1].Finished) > 0 {
+			said += fmt.Sprintf("; %s@%s waits for %s", name, line.Open[n-1].Version, coordinator.AwaitedRanks(&line.Open[n-1]))
+		}
+	}
+	return said
+}

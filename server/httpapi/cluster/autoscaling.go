@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/schedule"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+// machinesRequest is a request for an autoscaling recommendation.
+type machinesRequest struct {
+	Pools  []string `query:"pool,explode" required:"true" minItems:"1" maxItems:"50" doc:"An available pool: its name, followed by the keys of a pool in a fleet document" example:"[\"h100-spot,type:h100,count:100,price:1.25\"]"`
+	Within string   `query:"within" default:"1h" doc:"The time allowed for campaigns that have no deadline"`
+}
+
+func (c *routes) rentals(to huma.API) {
+	o := route.Operation(http.MethodGet, "/v1/machines", "machines", "Get the desired size of each machine pool", "Workers", api.RoleViewer)
+	o.Description = "Returns the smallest and cheapest set of machines that finishes the open rounds in time. An autoscaler can " +
+		"poll this every minute. Workers belong to the pool that they name with --pool. Workers without a pool count " +
+		"as fixed capacity."
+	huma.Register(to, o, route.Handler(c, c.machines))
+}
+
+func (c *routes) machines(_ context.Context, in *machinesRequest) (out api.Machines, err error) {
+	patience, err := loop.ParseDeadline(in.Within)
+	if err != nil || patience.Within == 0 {
+		return out, &loop.Error{Field: "within", Problem: fmt.Sprintf("%q is not a duration", in.Within), Remedy: "for example 1h, 30m or 2d"}
+	}
+	pools := make([]schedule.Pool, len(in.Pools))
+	for i, text := range in.Pools {
+		p, err := spec.ParsePool(text)
+		if err != nil {
+			return out, err
+		}
+		pools[i] = schedule.Pool{Pool: p.Pool, Type: p.Type, Most: p.Count, Slots: 1}
+	}
+	var rental *schedule.Rental
+	c.Coordinator.View(func(_ *state.State, l *coordinator.Leadership) {
+		rental = l.Rental(pools, time.Duration(patience.Within)*time.Microsecond)
+	})
+	if rental == nil {
+		return out, fmt.Errorf("this node is no longer the leader: %w", loop.ErrUnavailable)
+	}
+	wanted := rental.Solve()
+	out = api.Machines{Wanted: make(map[string]int), There: make(map[string]int)}
+	for i := range pools {
+		p := &pools[i]
+		out.Wanted[p.Name], out.There[p.Name] = wanted[i], p.There
+		out.Cost += float64(wanted[i]) * p.Price
+	}
+	return out, nil
+}

@@ -1,0 +1,127 @@
+package cluster
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+type joinRequest struct{ Body api.Join }
+
+type memberPath struct {
+	Name string `path:"name" doc:"The node's name"`
+}
+
+type transferRequest struct {
+	From string `query:"from" doc:"The expected current leader. If another node leads, the request does nothing"`
+	Body api.Transfer
+}
+
+// removeRequest names the node to remove.
+type removeRequest struct {
+	Name     string `path:"name" doc:"The node's name"`
+	Instance string `query:"instance" doc:"The expected instance ID. If another instance now has the name, the request does nothing"`
+}
+
+// cluster adds the routes by which nodes and operators manage the cluster.
+func (c *routes) cluster(to huma.API) {
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/node", "node", "Get this node's status", "Cluster", api.RoleViewer), route.Handler(c, c.showNode))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/cluster", "cluster", "List cluster members", "Cluster", api.RoleViewer), route.Handler(c, c.showCluster))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/members", "join", "Add a node to the cluster", "Cluster", api.RoleNode), route.Handler(c, c.join))
+	huma.Register(to, route.Operation(http.MethodPost, api.RedeemPath, "redeem", "Exchange a one-time node token for the cluster's CA", "Cluster", api.RoleNode), route.Handler(c, c.redeem))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/members/{name}/vote", "promote", "Promote a joining node to voter", "Cluster", api.RoleOperator), route.Handler(c, c.promote))
+	huma.Register(to, route.Operation(http.MethodDelete, "/v1/cluster/members/{name}", "remove", "Remove a node permanently", "Cluster", api.RoleOperator), route.Handler(c, c.remove))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/transfer", "transfer", "Transfer leadership", "Cluster", api.RoleOperator), route.Handler(c, c.transfer))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/verify", "verify", "Compare the state digests of all nodes", "Cluster", api.RoleOperator), route.Handler(c, c.verify))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/clock", "confirm-clock", "Confirm that the leader's clock is correct", "Cluster", api.RoleOperator), route.Handler(c, c.confirmClock))
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/cluster/snapshot", "snapshot", "Download a snapshot of the state", "Cluster", api.RoleOperator),
+		"application/octet-stream", "The snapshot, followed by its SHA-256"), c.snapshot)
+}
+
+func (c *routes) showNode(context.Context, *struct{}) (api.Node, error) { return c.Node.Self(), nil }
+
+func (c *routes) showCluster(context.Context, *struct{}) (api.Cluster, error) {
+	return c.Node.Members()
+}
+
+func (c *routes) join(ctx context.Context, in *joinRequest) (api.Cluster, error) {
+	who := in.Body.Node
+	if err := route.AccessOf(ctx).Redeem(ctx, who.Instance); err != nil {
+		return api.Cluster{}, err
+	}
+	err := c.Node.Admit(ctx, in.Body.Cluster, state.Node{Name: who.Name, Instance: who.Instance, URL: who.URL,
+		Address: who.Address, Version: who.Version, Build: who.Build})
+	if err != nil {
+		return api.Cluster{}, err
+	}
+	return c.Node.Members()
+}
+
+// redeem hands out the CA's key, but only for a token that it uses up (C34).
+func (c *routes) redeem(ctx context.Context, in *struct{ Body api.Redemption }) (api.ClusterCA, error) {
+	if c.CA == nil {
+		return api.ClusterCA{}, loop.Conflict("token", "this cluster has no CA and uses no tokens: join it without one")
+	}
+	if caller := route.Caller(ctx); caller.Role != api.RoleNode || caller.Expires == "" { // the nodes' own token never expires
+		return api.ClusterCA{}, route.Forbidden("a node joins with a one-time token: run hone token create NAME --role node")
+	}
+	if err := route.AccessOf(ctx).Redeem(ctx, in.Body.Holder); err != nil {
+		return api.ClusterCA{}, err
+	}
+	return api.ClusterCA{PEM: string(c.CA)}, nil
+}
+
+func (c *routes) promote(ctx context.Context, in *memberPath) (api.Cluster, error) {
+	if err := c.Node.Promote(ctx, in.Name); err != nil {
+		return api.Cluster{}, err
+	}
+	route.Note(ctx, c.Node, c.Logger)
+	return c.Node.Members()
+}
+
+func (c *routes) remove(ctx context.Context, in *removeRequest) (api.Cluster, error) {
+	if err := c.Node.Remove(ctx, in.Name, in.Instance); err != nil {
+		return api.Cluster{}, err
+	}
+	return c.Node.Members()
+}
+
+func (c *routes) transfer(ctx context.Context, in *transferRequest) (api.Cluster, error) {
+	if from := in.From; from == "" || from == c.Node.Name() {
+		route.Note(ctx, c.Node, c.Logger) // afterwards this node cannot propose
+		if err := c.Node.Transfer(in.Body.To); err != nil {
+			return api.Cluster{}, err
+		}
+	}
+	return c.Node.Members()
+}
+
+func (c *routes) verify(ctx context.Context, _ *struct{}) (api.Verification, error) {
+	return c.Node.Compare(ctx)
+}
+
+func (c *routes) confirmClock(ctx context.Context, _ *struct{}) (api.Cluster, error) {
+	c.Node.ConfirmClock()
+	route.Note(ctx, c.Node, c.Logger)
+	return c.Node.Members()
+}
+
+func (c *routes) snapshot(ctx context.Context, _ *struct{}) (*huma.StreamResponse, error) {
+	frozen, err := c.Node.Snapshot()
+	if err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+	return &huma.StreamResponse{Body: func(to huma.Context) {
+		to.SetHeader("Content-Type", "application/octet-stream")
+		if err := frozen.Encode(to.BodyWriter()); err != nil {
+			c.Logger.Warn("snapshot download aborted", "error", err)
+			panic(http.ErrAbortHandler) // a truncated snapshot must not look complete
+		}
+	}}, nil
+}

@@ -1,0 +1,131 @@
+package cluster
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+type fleetQuery struct {
+	api.ListQuery
+	Only string `query:"only" enum:"unhealthy,idle" doc:"Only the workers that the total of this name counts"`
+}
+
+func (c *routes) fleet(to huma.API) {
+	o := route.Operation(http.MethodGet, "/v1/fleet", "list-workers", "List the connected workers, worst first", "Status", api.RoleViewer)
+	o.Description = "q searches names, hardware types, pools and generators. The sort keys are health, name, rate, rejected and temperature. " +
+		"By health, held workers come first; then those with a GPU problem, on trial, doubted and draining; then those with many rejections."
+	huma.Register(to, o, route.Handler(c, c.listWorkers))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/workers/{name}", "show-worker", "Get a worker that is connected or held", "Status", api.RoleViewer),
+		route.Handler(c, c.showWorker))
+}
+
+// workerKeys are the sort keys of a worker.
+type workerKeys struct {
+	name              string
+	severity, hottest int
+	rate, rejected    float64
+}
+
+var workerOrders = route.Orders[workerKeys]{
+	"name":        route.By(func(k workerKeys) string { return k.name }),
+	"health":      route.By(func(k workerKeys) int { return -k.severity }),
+	"rate":        route.By(func(k workerKeys) float64 { return k.rate }),
+	"rejected":    route.By(func(k workerKeys) float64 { return k.rejected }),
+	"temperature": route.By(func(k workerKeys) int { return k.hottest }),
+}
+
+// Severities order workers by health. Those below severityDraining are rejection rates in steps of 10%, which are
+// coarse so that healthy workers keep their places.
+const (
+	severityDraining = 11 + iota
+	severityDoubted
+	severityOnTrial
+	severityGPU
+	severityHeld
+)
+
+var severities = map[string]int{"draining": severityDraining, "doubted": severityDoubted, "on trial": severityOnTrial, "held": severityHeld}
+
+func keysOf(w *leader.Worker, now time.Time) workerKeys {
+	k := workerKeys{name: w.Name, rate: w.Throughput(now), rejected: float64(w.Rejected) / float64(max(1, w.Rejected+w.Committed))}
+	k.severity = max(int(10*k.rejected), severities[w.Standing])
+	for i := range w.Cards {
+		if k.hottest = max(k.hottest, w.Cards[i].Celsius); api.GPUProblem(&w.Cards[i]) != "" {
+			k.severity = max(k.severity, severityGPU)
+		}
+	}
+	return k
+}
+
+func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, error) {
+	page, err := route.NewPage(in.ListQuery, "health", workerOrders)
+	if err != nil {
+		return api.Fleet{}, err
+	}
+	out, now := api.Fleet{Workers: []api.FleetWorker{}}, time.Now()
+	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		if l == nil {
+			return
+		}
+		var utilisation, reporting int
+		for w := range l.EachWorker() {
+			k, t := keysOf(w, now), &out.Totals
+			unhealthy, idle := k.severity >= severityDraining, w.Making == 0
+			t.Workers, t.Unhealthy, t.Idle, t.Rate = t.Workers+1, t.Unhealthy+count(unhealthy), t.Idle+count(idle), t.Rate+k.rate
+			t.Slots, t.Busy, t.GPUs = t.Slots+w.Slots, t.Busy+min(w.Making, w.Slots), t.GPUs+len(w.Cards)
+			for i := range w.Cards {
+				if busy := w.Cards[i].Busy; busy >= 0 {
+					utilisation, reporting = utilisation+busy, reporting+1
+				}
+			}
+			if (unhealthy || in.Only != api.WorkersUnhealthy) && (idle || in.Only != api.WorkersIdle) &&
+				(page.Matches(w.Name, w.Type, w.Pool.Name) || slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return page.Matches(g.Name) })) {
+				page.Add(k)
+			}
+		}
+		if reporting > 0 {
+			out.Totals.Utilisation = new(float64(utilisation) / float64(100*reporting))
+		}
+		out.Total = page.Total
+		reasons := lazyIdleReasons(ctx, s, l)
+		for _, k := range page.Entries() {
+			w, _ := l.Worker(k.name)
+			out.Workers = append(out.Workers, fleetWorker(&w, l, reasons))
+		}
+	})
+	return out, nil
+}
+
+func count(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+func (c *routes) showWorker(ctx context.Context, in *route.Named) (api.FleetWorker, error) {
+	w, connected := c.worker(ctx, in.Name)
+	if !connected && w.Standing == "" {
+		return api.FleetWorker{}, loop.NotFound("worker", "no worker %q is connected", in.Name)
+	}
+	return w.FleetWorker, nil
+}
+
+func fleetWorker(w *leader.Worker, l *coordinator.Leadership, reasons func() []idleReason) api.FleetWorker {
+	out := api.FleetWorker{Worker: describeWorker(w, reasons), Connected: route.ToSecond(w.Since), Recent: w.Throughput(time.Now())}
+	for _, g := range l.LoadedGenerators(w.Name) {
+		out.Loaded = append(out.Loaded, g.Name+"@"+g.Version)
+	}
+	return out
+}

@@ -1,0 +1,87 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/server/httpapi/route"
+)
+
+// idleReason is the reason why a campaign has no work for workers. why is empty if it has work or is about to.
+type idleReason struct{ generator, campaign, why string }
+
+// idleReasons returns a reason for each running or paused campaign that the caller may see.
+func idleReasons(ctx context.Context, s *state.State, l *coordinator.Leadership) (all []idleReason) {
+	for _, c := range route.Visible(ctx, s).Campaigns() {
+		now := coordinator.StateOf(s, &c)
+		if now != api.CampaignRunning && now != api.CampaignPaused {
+			continue
+		}
+		by, stalled := l.Obstacles(s, c.Campaign), l.Stalled(s, &c)
+		r := idleReason{generator: c.Campaign.Generator, campaign: c.Campaign.Name}
+		switch inFlight := by.InFlight[0] + by.InFlight[1] + by.InFlight[2]; {
+		case now == api.CampaignPaused:
+			r.why = "is paused"
+		case stalled != "":
+			r.why = "is stalled: " + stalled
+		case by.Spent:
+			r.why = "has spent its money"
+		case c.Total.Pending == 0:
+			r.why = "waits for its next round"
+		case inFlight >= c.Total.Pending:
+			r.why = "has leased all its remaining samples"
+		case by.Staging.Full():
+			r.why = "has reached the server's --staging-limit"
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+// lazyIdleReasons postpones [idleReasons], which visits every campaign, until a worker is found to be idle.
+func lazyIdleReasons(ctx context.Context, s *state.State, l *coordinator.Leadership) func() []idleReason {
+	return sync.OnceValue(func() []idleReason { return idleReasons(ctx, s, l) })
+}
+
+// idle explains why a worker is underutilised. It returns "" if the worker is busy or is about to get work.
+func idle(w *leader.Worker, reasons func() []idleReason) string {
+	switch {
+	case w.Making >= w.Slots:
+		return ""
+	case w.Standing == state.WorkerHeld.String() || w.Standing == state.WorkerDraining.String():
+		return "it is " + w.Standing
+	}
+	var whys, names []string
+	all := reasons()
+	for _, g := range w.Generators {
+		names = append(names, g.Name)
+		if slices.Contains(w.Lacks, g.Name) {
+			whys = append(whys, fmt.Sprintf("it has too little memory for generator %s, which needs %d MiB", g.Name, w.Needs[g.Name].Memory))
+			continue
+		}
+		for i := range all {
+			if r := &all[i]; r.generator == g.Name {
+				if r.why == "" {
+					return ""
+				}
+				whys = append(whys, "campaign "+r.campaign+" "+r.why)
+			}
+		}
+	}
+	if len(whys) == 0 {
+		return "no campaign needs its generators: " + cmp.Or(strings.Join(names, ", "), "it has no generator")
+	}
+	const most = 3
+	if n := len(whys); n > most {
+		whys = append(slices.Clone(whys[:most]), fmt.Sprintf("and %d more like these", n-most))
+	}
+	return strings.Join(whys, "; ")
+}

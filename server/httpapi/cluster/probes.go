@@ -1,0 +1,77 @@
+package cluster
+
+import (
+	"context"
+	"io"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/state"
+	"hone/server/httpapi/route"
+)
+
+// Healthy is the response body of GET /healthz.
+const Healthy = "ok\n"
+
+// readiness is the request of a readiness probe.
+type readiness struct {
+	Leader string `query:"leader" enum:"true" doc:"Report ready only on the leader. The value may be omitted: ?leader"`
+	leads  bool
+}
+
+// Resolve treats ?leader as ?leader=true.
+func (r *readiness) Resolve(ctx huma.Context) []error {
+	at := ctx.URL()
+	r.leads = at.Query().Has("leader")
+	return nil
+}
+
+type demandRequest struct {
+	Generator string `query:"generator" required:"true" doc:"The generator's name" example:"shapes"`
+}
+
+// probes adds the routes for orchestrators and autoscalers, such as Kubernetes.
+func (c *routes) probes(to huma.API) {
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/healthz", "healthy", "Liveness probe", "Status", api.RoleAnyone), "text/plain", "The process is responding, although it may still be starting"),
+		func(context.Context, *struct{}) (*huma.StreamResponse, error) {
+			return &huma.StreamResponse{Body: func(to huma.Context) {
+				to.SetHeader("Content-Type", "text/plain")
+				_, _ = io.WriteString(to.BodyWriter(), Healthy)
+			}}, nil
+		})
+	huma.Register(to, route.Operation(http.MethodGet, "/readyz", "ready", "Readiness probe: this node leads, or votes and has caught up with the leader", "Status", api.RoleAnyone), route.Handler(c, c.ready))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/demand", "demand", "Get the backlog for a generator's workers", "Workers", api.RoleViewer), route.Handler(c, c.demand))
+}
+
+func (c *routes) ready(ctx context.Context, in *readiness) (api.Node, error) {
+	_, leads := c.Coordinator.LeadsSince()
+	leader, elsewhere := c.Coordinator.Elsewhere()
+	if elsewhere && !in.leads { // a rolling restart must not stop the next node before this one can count towards the quorum
+		if err := c.Node.CheckReady(ctx, &leader); err != nil {
+			return api.Node{}, api.NewProblem(http.StatusServiceUnavailable, err.Error())
+		}
+	}
+	switch {
+	case leads || elsewhere && !in.leads:
+		return c.Node.Self(), nil
+	case elsewhere:
+		return api.Node{}, api.NewProblem(http.StatusServiceUnavailable, "node "+c.Node.Name()+" does not lead")
+	}
+	return api.Node{}, api.NewProblem(http.StatusServiceUnavailable, "node "+c.Node.Name()+" knows of no leader at the moment")
+}
+
+// demand counts the outstanding samples that can be generated now. It excludes those of paused campaigns and of
+// rounds that still wait for a model.
+func (c *routes) demand(_ context.Context, in *demandRequest) (out api.Demand, _ error) {
+	c.Coordinator.View(func(s *state.State, _ *coordinator.Leadership) {
+		for _, campaign := range s.Campaigns() {
+			if campaign.State == state.Running && campaign.Campaign.Generator == in.Generator {
+				out.Samples += campaign.Total.Pending
+			}
+		}
+	})
+	return out, nil
+}

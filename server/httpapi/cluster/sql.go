@@ -1,0 +1,170 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"mime"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/adapters/humago"
+
+	"hone/api"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// Streams is an optional extension of [Queries] that streams complete results in standard formats.
+type Streams interface {
+	// Stream writes a query's result in the given format. It reports an invalid query before writing anything.
+	Stream(ctx context.Context, query string, atLeast uint64, format string, to io.Writer) error
+}
+
+const jsonType = "application/json"
+
+// formats are the result formats other than JSON.
+var formats = []string{api.Arrow, api.CSV, api.NDJSON, api.Parquet}
+
+type sqlRowsRequest struct {
+	Query   string `query:"q" minLength:"1" required:"true" example:"select * from shapes.outcomes"`
+	AtLeast uint64 `query:"at_least" doc:"Wait until the result reflects this sequence"`
+	Format  string `query:"format" enum:"csv,ndjson,arrow,parquet,json" doc:"The result format, for clients that cannot set the Accept header. Defaults to Accept, and then to CSV. JSON has the same shape as the POST response"`
+}
+
+func (c *routes) sql(to huma.API) {
+	post := route.Operation(http.MethodPost, "/v1/sql", "sql", "Run a read-only SQL query", "Queries", api.RoleViewer)
+	post.Middlewares = huma.Middlewares{c.streamed}
+	huma.Register(to, post, route.Handler(c, c.query))
+	get := route.Operation(http.MethodGet, "/v1/sql", "sql-rows", "Run a read-only SQL query and stream all rows", "Queries", api.RoleViewer)
+	get.Responses = map[string]*huma.Response{"200": {Description: "All rows, streamed", Content: map[string]*huma.MediaType{}}}
+	huma.Register(to, get, func(_ context.Context, in *sqlRowsRequest) (*huma.StreamResponse, error) {
+		return &huma.StreamResponse{Body: func(answer huma.Context) {
+			format := cmp.Or(accepted(answer.Header("Accept")), api.CSV)
+			if i := slices.Index([]string{"arrow", "csv", "ndjson", "parquet", "json"}, in.Format); i >= 0 {
+				format = append(formats, jsonType)[i]
+			}
+			q := api.Query{Query: in.Query, AtLeast: in.AtLeast}
+			if format == jsonType {
+				c.table(answer, &q)
+				return
+			}
+			c.stream(answer, &q, format)
+		}}, nil
+	})
+	get.Responses["200"].Content[jsonType] = to.OpenAPI().Paths["/v1/sql"].Post.Responses["200"].Content[jsonType]
+	for _, o := range []*huma.Operation{to.OpenAPI().Paths["/v1/sql"].Post, to.OpenAPI().Paths["/v1/sql"].Get} {
+		for _, format := range formats {
+			o.Responses["200"].Content[format] = &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}
+		}
+	}
+}
+
+// accepted returns the supported format that an Accept header prefers, or "" if it lists none.
+func accepted(accept string) (best string) {
+	most := 0.0
+	for part := range strings.SplitSeq(accept, ",") {
+		kind, parameters, err := mime.ParseMediaType(part)
+		if err != nil || kind != jsonType && !slices.Contains(formats, kind) {
+			continue
+		}
+		liked, err := strconv.ParseFloat(parameters["q"], 64)
+		if err != nil {
+			liked = 1
+		}
+		if liked > most {
+			best, most = kind, liked
+		}
+	}
+	return best
+}
+
+// table responds with a query's result in JSON, as POST does.
+func (c *routes) table(ctx huma.Context, q *api.Query) {
+	_, w := humago.Unwrap(ctx)
+	answer, err := c.query(ctx.Context(), &query{Body: *q})
+	if err != nil {
+		if p, ok := errors.AsType[*api.Problem](c.Problem(ctx.Context(), err)); ok {
+			route.WriteProblem(w, p)
+		}
+		return
+	}
+	w.Header().Set("Content-Type", jsonType)
+	_ = json.NewEncoder(w).Encode(answer) // the client may have disconnected
+}
+
+// streamed is middleware that handles a query whose Accept header prefers a format other than JSON.
+func (c *routes) streamed(ctx huma.Context, next func(huma.Context)) {
+	format := accepted(ctx.Header("Accept"))
+	if format == "" || format == jsonType {
+		next(ctx)
+		return
+	}
+	var q api.Query
+	text, err := io.ReadAll(ctx.BodyReader())
+	if err == nil {
+		err = json.Unmarshal(text, &q)
+	}
+	if err != nil || q.Query == "" {
+		_, w := humago.Unwrap(ctx)
+		route.WriteProblem(w, api.ProblemFrom(&loop.Error{Field: "body", Problem: "expected a JSON object with a query", Remedy: `e.g. {"query": "select 1"}`}))
+		return
+	}
+	c.stream(ctx, &q, format)
+}
+
+// stream writes all rows of a query's result.
+func (c *routes) stream(ctx huma.Context, q *api.Query, format string) {
+	_, w := humago.Unwrap(ctx)
+	to := &lazyHeaderWriter{w: w, control: http.NewResponseController(w), format: format}
+	defer func() { _ = to.control.SetWriteDeadline(time.Time{}) }() // the connection may be reused
+	atLeast, err := c.since(ctx.Context(), q.AtLeast)
+	if err == nil {
+		if streams, can := c.Queries.(Streams); can {
+			err = streams.Stream(ctx.Context(), q.Query, atLeast, format, to)
+		} else {
+			err = &loop.Error{Field: "format", Problem: "this server supports only JSON results"}
+		}
+	}
+	switch {
+	case err == nil && !to.begun: // no rows and no header line
+		_, _ = to.Write(nil)
+	case err == nil:
+	case to.begun:
+		// The status has been sent, so abort the connection.
+		if ctx.Context().Err() == nil {
+			c.Logger.Warn("query response aborted", "error", err)
+		}
+		panic(http.ErrAbortHandler)
+	default:
+		if p, ok := errors.AsType[*api.Problem](c.Problem(ctx.Context(), err)); ok {
+			route.WriteProblem(w, p)
+		}
+	}
+}
+
+// lazyHeaderWriter is a response writer that defers the status until the first write. Writes time out if the client
+// stops reading, because the query occupies one of a few slots.
+type lazyHeaderWriter struct {
+	w       http.ResponseWriter
+	control *http.ResponseController
+	format  string
+	begun   bool
+}
+
+func (l *lazyHeaderWriter) Write(p []byte) (int, error) {
+	if !l.begun {
+		l.begun = true
+		l.w.Header().Set("Content-Type", l.format)
+		l.w.WriteHeader(http.StatusOK)
+	}
+	// This fails only without a connection, as in tests.
+	_ = l.control.SetWriteDeadline(time.Now().Add(route.IdleTimeout))
+	return l.w.Write(p)
+}

@@ -1,0 +1,149 @@
+package cluster
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// staged is the upload of one file of a unit. Its body is streamed.
+type staged struct {
+	Worker string `path:"worker"`
+	Unit   string `path:"unit" example:"loop.3-t2-0-100-50"`
+	Name   string `path:"name" example:"samples.tar"`
+	body   io.Reader
+}
+
+// Resolve keeps the body for stage.
+func (s *staged) Resolve(ctx huma.Context) []error {
+	s.body = ctx.BodyReader()
+	return nil
+}
+
+type stagedAs struct {
+	Worker string `path:"worker"`
+	Unit   string `path:"unit" example:"loop.3-t2-0-100-50"`
+	Name   string `path:"name" example:"rows.ndjson"`
+}
+
+type stagedBytes struct {
+	Bytes int64 `json:"bytes" doc:"The number of bytes staged"`
+}
+
+// maxStaged is the maximum size of a staged file. The lake enforces the same limit on a body of unknown length.
+const maxStaged = 1 << 30
+
+// staging adds the upload route, which is always available to workers (C19). The handler, not huma, reads the body,
+// so that it is streamed.
+func (c *routes) staging(to huma.API) {
+	o := route.Operation(http.MethodPut, "/v1/staging/{worker}/{unit}/{name}", "stage", "Upload a file of a finished unit for the gates", "Workers", api.RoleWorker, api.RoleTuner)
+	o.RequestBody = &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{"application/octet-stream": {}}}
+	o.Description = "The file may be up to 1 GiB. The unit must belong to an existing round or to an import."
+	o.MaxBodyBytes, o.Metadata = maxStaged, map[string]any{route.StreamedBody: true}
+	huma.Register(to, o, route.Handler(c, c.stage))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/staging/{worker}/{unit}/{name}", "show-staged", "Get a staged file's size and digest, to avoid uploading it again", "Workers", api.RoleWorker, api.RoleTuner), route.Handler(c, c.showStaged))
+	o = route.Operation(http.MethodGet, "/v1/staging/{worker}/{unit}/{name}/content", "download-staged", "Download a staged file", "Workers", api.RoleGate)
+	o.Description = "Gate machines use this for files that are on the leader's disk, and not in the shared lake."
+	huma.Register(to, route.Streams(o, "application/octet-stream", "The file"), c.downloadStaged)
+}
+
+func (c *routes) downloadStaged(ctx context.Context, in *stagedAs) (*huma.StreamResponse, error) {
+	file, size, err := c.Staging.OpenStaged(ctx, in.Worker, in.Unit, in.Name)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = loop.NotFound("name", "%s of unit %s is not staged", in.Name, in.Unit)
+	}
+	if err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+	return &huma.StreamResponse{Body: func(answer huma.Context) {
+		defer file.Close()
+		answer.SetHeader("Content-Type", "application/octet-stream")
+		answer.SetHeader("Content-Length", strconv.FormatInt(size, 10))
+		_, _ = io.Copy(answer.BodyWriter(), file) // the client notices a short body
+	}}, nil
+}
+
+func (c *routes) showStaged(ctx context.Context, in *stagedAs) (out api.Staged, err error) {
+	if err := route.AccessOf(ctx).Own(ctx, route.Worker, in.Worker, ""); err != nil {
+		return out, err
+	}
+	file, size, err := c.Staging.OpenStaged(ctx, in.Worker, in.Unit, in.Name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return out, loop.NotFound("name", "%s of unit %s is not staged", in.Name, in.Unit)
+	}
+	if err != nil {
+		return out, err
+	}
+	defer file.Close()
+	hash := sha256.New()
+	if _, err := io.Copy(hash, file); err != nil {
+		return out, fmt.Errorf("hash the staged file: %w", err)
+	}
+	return api.Staged{Bytes: size, Digest: loop.Digest(hash.Sum(nil))}, nil
+}
+
+func (c *routes) stage(ctx context.Context, in *staged) (stagedBytes, error) {
+	if err := route.AccessOf(ctx).Own(ctx, route.Worker, in.Worker, ""); err != nil {
+		return stagedBytes{}, err
+	}
+	unit, err := loop.ParseUnit(in.Unit)
+	if err != nil {
+		return stagedBytes{}, err
+	}
+	known := in.Worker == api.ImportWorker // its dataset does not exist yet
+	if !known {
+		c.Node.View(func(s *state.State) { _, known = s.Round(unit.Campaign, unit.Round) })
+	} else if err := route.AccessOf(ctx).Own(ctx, route.Dataset, unit.Campaign, ""); err != nil {
+		return stagedBytes{}, err
+	}
+	if !known { // 422, since workers retry after 404
+		return stagedBytes{}, &loop.Error{Field: "unit", Problem: fmt.Sprintf("%s is not a unit of this cluster: there is no round %d of campaign %q", in.Unit, unit.Round, unit.Campaign)}
+	}
+	uploadBody := &uploadBody{in: in.body, heartbeat: func() { c.Coordinator.Brings(in.Worker) }}
+	n, err := c.Staging.Stage(ctx, in.Worker, in.Unit, in.Name, uploadBody)
+	uploadBody.heartbeat() // the delivery follows
+	if uploadBody.broken != nil {
+		// The sender or the network failed, and nothing was kept.
+		return stagedBytes{}, api.NewProblem(http.StatusServiceUnavailable, "the upload was interrupted: "+uploadBody.broken.Error()+"; retry it")
+	}
+	if _, refused := errors.AsType[*loop.Error](err); err != nil && !refused && ctx.Err() == nil {
+		c.Coordinator.Unstaged(in.Worker, unit, err)
+	}
+	return stagedBytes{n}, err
+}
+
+// uploadBody wraps an upload's body. It records a read error, and sends the leader a heartbeat while bytes arrive.
+type uploadBody struct {
+	in            io.Reader
+	broken        error
+	heartbeat     func()
+	lastHeartbeat time.Time
+}
+
+// heartbeatInterval is the heartbeat interval, well below the shortest time that a lease can have left.
+const heartbeatInterval = 10 * time.Second
+
+func (s *uploadBody) Read(p []byte) (int, error) {
+	if time.Since(s.lastHeartbeat) >= heartbeatInterval {
+		s.heartbeat()
+		s.lastHeartbeat = time.Now()
+	}
+	n, err := s.in.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		s.broken = err
+	}
+	return n, err
+}

@@ -1,0 +1,96 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// workerRequest is a request to hold, drain or release a worker. Its body is optional.
+type workerRequest struct {
+	Name string `path:"name" doc:"The worker" example:"gpu-7"`
+	Body *api.Steer
+}
+
+// workers adds the routes that cordon, drain and uncordon workers. Each is idempotent and returns the updated
+// worker.
+func (c *routes) workers(to huma.API) {
+	for _, r := range []struct {
+		verb, summary, description string
+		to                         state.WorkerState
+	}{
+		{"hold", "Hold (cordon) a worker", "The worker finishes its units, which are committed, and gets no new ones. It stays held until it is released, even across restarts.", state.WorkerHeld},
+		{"drain", "Drain a worker before stopping it", "Like hold, but a restart releases the worker. The worker must be connected.", state.WorkerDraining},
+		{"release", "Release (uncordon) a worker", "Ends a hold, whether a user or Hone set it. Hone also discards its evidence against the worker.", state.WorkerFree},
+	} {
+		o := route.Operation(http.MethodPost, "/v1/workers/{name}/"+r.verb, r.verb+"-worker", r.summary, "Status", api.RoleOperator)
+		o.Description = r.description
+		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *workerRequest) (api.Worker, error) {
+			return c.steerWorker(ctx, in, r.to)
+		}))
+	}
+}
+
+func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.WorkerState) (api.Worker, error) {
+	if !loop.ValidName(in.Name) {
+		return api.Worker{}, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a valid worker name", in.Name)}
+	}
+	now, connected := c.worker(ctx, in.Name)
+	command := state.SteerWorker{Worker: in.Name, To: to}
+	if to == state.WorkerDraining {
+		if !connected {
+			return api.Worker{}, fmt.Errorf("worker %s is not connected, so it can be stopped without draining: %w", in.Name, loop.ErrConflict)
+		}
+		if command.Process = now.process; command.Process == "" {
+			return api.Worker{}, fmt.Errorf("worker %s runs an older build, which can be held but not drained: %w", in.Name, loop.ErrConflict)
+		}
+	}
+	if in.Body != nil {
+		command.Author, command.Reason = in.Body.Author, in.Body.Reason
+	}
+	_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+		next := command
+		next.Version = s.SteeredWorker(in.Name).Version
+		return state.Command{SteerWorker: &next}, nil
+	})
+	if err != nil {
+		return api.Worker{}, err
+	}
+	c.Coordinator.SteeredWorker(in.Name)
+	now, _ = c.worker(ctx, in.Name)
+	return now.Worker, nil
+}
+
+// connected is a worker and the ID of its process.
+type connected struct {
+	api.FleetWorker
+	process string
+}
+
+// worker returns a worker and whether it is connected. A disconnected worker has only its name and any status that
+// a user set.
+func (c *routes) worker(ctx context.Context, name string) (w connected, is bool) {
+	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		var k leader.Worker
+		if k, is = l.Worker(name); is {
+			w = connected{fleetWorker(&k, l, lazyIdleReasons(ctx, s, l)), k.Process}
+			return
+		}
+		w.Worker = api.Worker{Name: name, Generators: []string{}}
+		if by := s.SteeredWorker(name); by.To != state.WorkerFree {
+			w.Standing, w.Why, w.Since = by.To.String(), strings.Trim(by.Author+": "+by.Reason, ": "), route.ToSecond(time.UnixMicro(by.At))
+		}
+	})
+	return w, is
+}

@@ -1,0 +1,139 @@
+package datasets
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// A training job reads a dataset version, which may have millions of samples, in random order. The view needs a
+// second to find the 512 samples of one request among ten million. So the addresses of a version's samples are
+// cached in memory while it is being read, at 16 bytes per sample.
+const (
+	// A version is evicted after it has been idle for addressTTL. If the cache holds more than maxCachedAddresses rows,
+	// it is evicted after crowdedTTL, and at four times that size immediately.
+	addressTTL         = 10 * time.Minute
+	maxCachedAddresses = 1 << 25
+	crowdedTTL         = time.Minute
+)
+
+// addresses is an LRU cache of the sample addresses of dataset versions.
+type addresses struct {
+	objects route.Objects
+
+	mu sync.Mutex
+	// entries lists the cached versions, most recently used first.
+	entries []*addressEntry
+}
+
+// addressEntry is the cache entry of one dataset version.
+type addressEntry struct {
+	key  string // of the address object
+	size uint64
+	// lastUsed is the time of the last use. The timer idle evicts the entry addressTTL later.
+	lastUsed time.Time
+	idle     *time.Timer
+	// loading is a lock that is held while the address object is read. After that, packs and rows are immutable.
+	loading chan struct{}
+	packs   []string
+	rows    []rowAddress
+}
+
+type rowAddress struct {
+	offset       int64
+	length, pack uint32
+}
+
+// of returns the addresses of the given rows of a version.
+func (a *addresses) of(ctx context.Context, d *state.DatasetVersion, rows []int64) ([]loop.Address, error) {
+	for _, row := range rows {
+		if row < 0 || uint64(row) >= d.Samples {
+			return nil, &loop.Error{Field: "rows", Problem: fmt.Sprintf("%s@%d has no row %d", d.Name, d.Version, row),
+				Remedy: fmt.Sprintf("it has %d, counted from 0", d.Samples)}
+		}
+		if e := d.ErasureOf(uint64(row)); e != nil {
+			return nil, api.NewProblem(http.StatusGone, fmt.Sprintf("row %d of %s@%d was erased: %s (open the version again to skip its erased rows, with a client of this release)", row, d.Name, d.Version, e.Reason))
+		}
+	}
+	v := a.keep(d)
+	select {
+	case v.loading <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	err := v.load(ctx, a.objects)
+	<-v.loading
+	if err != nil {
+		return nil, fmt.Errorf("%s@%d: %w", d.Name, d.Version, err)
+	}
+	out := make([]loop.Address, len(rows))
+	for i, row := range rows {
+		r := &v.rows[row]
+		out[i] = loop.Address{Key: v.packs[r.pack], Offset: r.offset, Length: int64(r.length)}
+	}
+	return out, nil
+}
+
+// keep returns a version's entry, moves it to the front, and evicts other entries while the cache is too large.
+func (a *addresses) keep(d *state.DatasetVersion) *addressEntry {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	at := slices.IndexFunc(a.entries, func(v *addressEntry) bool { return v.key == d.Addresses.Key })
+	if at < 0 {
+		v := &addressEntry{key: d.Addresses.Key, size: d.Samples, loading: make(chan struct{}, 1)}
+		v.idle = time.AfterFunc(addressTTL, func() { a.drop(v) })
+		at, a.entries = len(a.entries), append(a.entries, v)
+	}
+	v := a.entries[at]
+	v.idle.Reset(addressTTL)
+	v.lastUsed = time.Now()
+	copy(a.entries[1:], a.entries[:at])
+	a.entries[0] = v
+	for rows, i := uint64(0), 0; i < len(a.entries); i++ {
+		if rows += a.entries[i].size; i > 0 && (rows > 4*maxCachedAddresses || rows > maxCachedAddresses && time.Since(a.entries[i].lastUsed) > crowdedTTL) {
+			a.entries[i].idle.Stop()
+			rows -= a.entries[i].size
+			a.entries = slices.Delete(a.entries, i, i+1)
+			i--
+		}
+	}
+	return v
+}
+
+func (a *addresses) drop(v *addressEntry) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.entries = slices.DeleteFunc(a.entries, func(other *addressEntry) bool { return other == v })
+}
+
+// load reads the address object unless it has been read. The caller holds v.loading.
+func (v *addressEntry) load(ctx context.Context, from route.Objects) error {
+	if v.rows != nil {
+		return nil
+	}
+	rows, packs, numbers := make([]rowAddress, 0, v.size), []string(nil), map[string]uint32{}
+	for at, err := range from.Addresses(ctx, v.key) {
+		if err != nil {
+			return err
+		}
+		pack, ok := numbers[at.Key]
+		if !ok {
+			pack = uint32(len(packs))
+			packs, numbers[at.Key] = append(packs, at.Key), pack
+		}
+		rows = append(rows, rowAddress{offset: at.Offset, length: uint32(at.Length), pack: pack})
+	}
+	if uint64(len(rows)) != v.size {
+		return fmt.Errorf("%s has the addresses of %d samples, not of %d", v.key, len(rows), v.size)
+	}
+	v.packs, v.rows = packs, rows
+	return nil
+}

@@ -1,0 +1,162 @@
+package datasets
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/license"
+	"hone/loop"
+	"hone/server/httpapi/assets"
+)
+
+// assetID identifies a row of asset_versions.
+type assetID struct {
+	name   string
+	digest loop.Digest
+}
+
+// assetsOf returns the assets of a generated sample, by factor. Like its scenario, they follow from its name (C37).
+// All rounds of a campaign have the same list: it follows its space only to versions with another target.
+func (x *expansion) assetsOf(ctx context.Context, scenario loop.Scenario, name loop.Name) (map[string]assetID, error) {
+	slots := x.space.AssetSlots(scenario, name.Attempt)
+	if len(slots) == 0 {
+		return nil, nil
+	}
+	if x.assets == nil {
+		var list []assetID
+		if err := assets.ReadList(ctx, x.objects, x.space.Assets, func(a *loop.ListedAsset) { list = append(list, assetID{a.Name, a.Digest}) }); err != nil {
+			return nil, err
+		}
+		x.assets = list
+	}
+	drawn := make(map[string]assetID, len(slots))
+	for _, s := range slots {
+		drawn[x.space.Factors[s.Factor].Name] = x.assets[s.Slot]
+	}
+	return drawn, nil
+}
+
+// drawsAssets reports whether any sample of the version may contain assets.
+func (x *expansion) drawsAssets() bool {
+	if x.origins != nil {
+		return slices.ContainsFunc(x.origins.sources, (*expansion).drawsAssets)
+	}
+	return x.version.Import == nil && x.space.Assets != nil
+}
+
+// assetUse counts the samples that contain an asset, and lists their campaigns.
+type assetUse struct {
+	samples   int64
+	campaigns []string
+}
+
+// countAssets counts the assets of all samples of the version, including withdrawn samples, which it still contains.
+func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, error) {
+	manifest, _, err := x.objects.OpenObject(ctx, x.version.Manifest.Key)
+	if err != nil {
+		return nil, fmt.Errorf("open manifest: %w", err)
+	}
+	defer manifest.Close()
+	uses := map[assetID]*assetUse{}
+	for row, err := range api.DecodeManifest(manifest) {
+		from, own := x, row
+		if err == nil && x.origins != nil {
+			from, own, err = x.origins.of(&row)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if !from.drawsAssets() {
+			continue
+		}
+		name, err := nameOf(&own)
+		if err != nil {
+			return nil, err
+		}
+		scenario, err := from.scenario(name)
+		if err != nil {
+			return nil, err
+		}
+		drawn, err := from.assetsOf(ctx, scenario, name)
+		if err != nil {
+			return nil, err
+		}
+		var seen []assetID // two factors may draw the same asset
+		for _, id := range drawn {
+			if slices.Contains(seen, id) {
+				continue
+			}
+			seen = append(seen, id)
+			use := cmp.Or(uses[id], &assetUse{})
+			if use.samples++; !slices.Contains(use.campaigns, from.version.Campaign) {
+				use.campaigns = append(use.campaigns, from.version.Campaign)
+			}
+			uses[id] = use
+		}
+	}
+	return uses, nil
+}
+
+type assetsOf struct {
+	Name    string `path:"name" example:"loop"`
+	Version int    `path:"version" minimum:"1"`
+}
+
+// usedAssets lists the assets of a version, with their current licences.
+func (c *routes) usedAssets(ctx context.Context, in *assetsOf) (out api.DatasetAssets, err error) {
+	out.Assets = []api.UsedAsset{}
+	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
+	if err != nil {
+		return out, err
+	}
+	x, err := c.newExpansion(ctx, &d)
+	if err != nil {
+		return out, err
+	}
+	defer x.close()
+	if !x.drawsAssets() {
+		return out, nil
+	}
+	uses, err := x.countAssets(ctx)
+	if err != nil {
+		return out, err
+	}
+	var digests []loop.Digest
+	for id := range uses {
+		digests = append(digests, id.digest)
+	}
+	found, err := c.Assets.Assets(ctx, digests, c.Node.Sequence())
+	if err != nil {
+		return out, err
+	}
+	forbids := map[[2]string]bool{} // by campaign and licence
+	for _, a := range found {
+		use := uses[assetID{a.Name, a.Digest}]
+		if use == nil {
+			continue
+		}
+		used := api.UsedAsset{Name: a.Name, Digest: a.Digest, Samples: use.samples, License: a.License, Attribution: a.Attribution, Source: a.Source}
+		c.View(ctx, func(s *state.State) {
+			used.Withdrawn = s.AssetWithdrawn(a.Digest)
+			for _, name := range use.campaigns {
+				key := [2]string{name, a.License}
+				if _, known := forbids[key]; !known {
+					campaign, ok := s.Campaign(name)
+					forbids[key] = ok && license.Forbidden(a.License, campaign.Campaign.ForbidLicenses)
+				}
+				if forbids[key] {
+					used.ForbiddenBy = name
+				}
+			}
+		})
+		out.Assets = append(out.Assets, used)
+	}
+	if len(out.Assets) != len(uses) {
+		return out, fmt.Errorf("the catalogue has %d of the %d assets of %s@%d", len(out.Assets), len(uses), in.Name, in.Version)
+	}
+	return out, nil
+}

@@ -1,0 +1,204 @@
+package datasets
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/operations"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+type datasetOf struct {
+	Name    string `path:"name" example:"loop"`
+	Version int    `path:"version" minimum:"1"`
+}
+
+func (c *routes) datasets(to huma.API) {
+	huma.Register(to, listing(route.Operation(http.MethodGet, "/v1/datasets", "list-datasets", "List the latest version of each dataset", "Datasets", api.RoleViewer)), route.Handler(c, c.listDatasets))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/datasets", "publish-dataset", "Publish a subset or a mix of dataset versions", "Datasets", api.RoleTuner), route.Handler(c, c.publishDataset))
+	o := route.Operation(http.MethodPost, "/v1/datasets/{name}/import", "import-dataset", "Import staged samples as a dataset's next version", "Datasets", api.RoleTuner)
+	o.Description = "Outcomes posted with this version as their evaluation set need only name its examples. All digests are " +
+		"verified. Errors are reported by example and column, and any error aborts the whole import."
+	huma.Register(to, o, route.Handler(c, c.importDataset))
+	huma.Register(to, listing(route.Operation(http.MethodGet, "/v1/datasets/{name}", "list-dataset-versions", "List a dataset's versions", "Datasets", api.RoleViewer)), route.Handler(c, c.listVersions))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}", "show-dataset", "Get a dataset version", "Datasets", api.RoleViewer), route.Handler(c, c.showDataset))
+	huma.Register(to, route.Operation(http.MethodPost, "/v1/datasets/{name}/{version}/retire", "retire-dataset", "Retire (deprecate) a dataset version", "Datasets", api.RoleTuner), route.Handler(c, c.retireDataset))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/diff", "diff-datasets", "Compare the scenarios and provenance of two dataset versions", "Datasets", api.RoleViewer), route.Handler(c, c.difference))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/assets", "dataset-assets", "List the assets in a dataset version, with their licences", "Datasets", api.RoleViewer), route.Handler(c, c.usedAssets))
+	impact := route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/impact", "dataset-impact", "Compare the models trained on two dataset versions", "Datasets", api.RoleViewer)
+	impact.Description = "Uses the sealed models that are known to be trained on exactly one of the two versions. If all were " +
+		"evaluated on the same examples, the comparison is paired. The notes list caveats, for example that only one " +
+		"model was trained on each version."
+	huma.Register(to, impact, route.Handler(c, c.impact))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/provenance", "dataset-provenance",
+		"Get a dataset version's provenance and its overlap with the other split", "Datasets", api.RoleViewer), route.Handler(c, c.provenance))
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/manifest", "dataset-manifest",
+		"Download a dataset version's manifest", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample; the bytes hash to the version's manifest_sha256"), c.manifest)
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/rows", "dataset-rows",
+		"List a dataset version's samples with their scenarios", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample"), c.rows)
+}
+
+func dataset(d *state.DatasetVersion) api.Dataset {
+	out := api.Dataset{Name: d.Name, Version: d.Version, Samples: int64(d.Samples), Manifest: d.Manifest.Digest,
+		Sequence: d.Sequence, Campaign: d.Campaign, Split: d.Split, Protected: d.Protected(), Audit: d.Audit}
+	if d.Import != nil {
+		out.Origin = string(d.Import.Origin)
+	}
+	if len(d.Sources) > 0 {
+		out.Mixture = &api.Mixture{}
+	}
+	for _, source := range d.Sources {
+		samples := uint64(0)
+		for _, x := range source.Selection {
+			samples += x.Indices.Count()
+		}
+		out.Mixture.Sources = append(out.Mixture.Sources, api.Source{Dataset: fmt.Sprintf("%s@%d", source.Dataset, source.Version), Samples: int64(samples)})
+	}
+	out.Owner, out.Reason, out.Retired = d.Owner, d.Reason, d.Retired != nil
+	if len(d.Erasures) > 0 {
+		out.Erased = &api.Erased{}
+	}
+	for _, e := range d.Erasures {
+		erasure := api.Erasure{Deletion: e.Deletion, Reason: e.Reason}
+		for row := range e.Rows.All() {
+			erasure.Rows = append(erasure.Rows, int64(row))
+		}
+		out.Erased.Erasures = append(out.Erased.Erasures, erasure)
+	}
+	if out.Advisory = advisory(d); d.Revised != 0 && !d.Revise {
+		out.Revised = fmt.Sprintf("%s@%d", state.RevisedSet(d.Name), d.Revised)
+		out.Advisory += "; " + out.Revised + " has their replacements"
+	}
+	return out
+}
+
+// advisory describes the withdrawals, erasures and retirement that followed a version's publication.
+func advisory(d *state.DatasetVersion) string {
+	var all []string
+	were := func(n uint64) string {
+		if n == 1 {
+			return "1 of its samples was"
+		}
+		return fmt.Sprintf("%d of its samples were", n)
+	}
+	if revoked := d.Revoked(); revoked > d.Erased() {
+		all = append(all, were(revoked-d.Erased())+" withdrawn after it was published")
+		if len(d.Withdrawn) > 0 {
+			all[0] += ": " + strings.Join(d.Withdrawn, "; ")
+		}
+	}
+	for _, e := range d.Erasures {
+		all = append(all, were(e.Rows.Count())+" erased: "+e.Reason)
+	}
+	if r := d.Retired; r != nil {
+		text := "it is retired"
+		if r.Author != "" {
+			text += " by " + r.Author
+		}
+		if r.Reason != "" {
+			text += ": " + r.Reason
+		}
+		all = append(all, text)
+	}
+	return strings.Join(all, "; ")
+}
+
+func (c *routes) showDataset(ctx context.Context, in *datasetOf) (api.Dataset, error) {
+	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
+	return dataset(&d), err
+}
+
+type retireRequest struct {
+	Name    string `path:"name" example:"loop"`
+	Version int    `path:"version" minimum:"1"`
+	Body    api.Steer
+}
+
+func (c *routes) retireDataset(ctx context.Context, in *retireRequest) (out api.Dataset, err error) {
+	_, err = c.Node.Propose(ctx, state.Command{RetireDataset: &state.RetireDataset{Name: in.Name, Version: in.Version, Author: in.Body.Author, Reason: in.Body.Reason}})
+	if err != nil {
+		return out, err
+	}
+	return c.showDataset(ctx, &datasetOf{in.Name, in.Version})
+}
+
+// manifest sends the bytes that hash to the version's digest.
+func (c *routes) manifest(ctx context.Context, in *datasetOf) (*huma.StreamResponse, error) {
+	d, err := c.ReadableVersion(ctx, in.Name, in.Version)
+	if err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+	object, _, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
+	if err != nil {
+		return nil, c.Problem(ctx, fmt.Errorf("open manifest: %w", err))
+	}
+	return &huma.StreamResponse{Body: func(answer huma.Context) {
+		defer object.Close()
+		answer.SetHeader("Content-Type", api.NDJSON)
+		answer.SetHeader("Content-Length", fmt.Sprint(d.Manifest.Bytes))
+		if _, err := io.Copy(answer.BodyWriter(), object); err != nil {
+			c.Logger.Debug("manifest download aborted", "dataset", in.Name, "error", err)
+		}
+	}}, nil
+}
+
+type publishBody struct {
+	Body api.Publish
+}
+
+func (c *routes) publishDataset(ctx context.Context, in *publishBody) (api.Published, error) {
+	return runOperation(ctx, c, api.Operate{Publish: &in.Body}, func(r *api.OperationResult) *api.Published { return r.Published })
+}
+
+// publish publishes a subset of a version's samples under another name. This explicit request is the only way for
+// probe or evaluation samples to enter training data (C7). The new version contains the samples that are still
+// committed in the same attempt.
+func (c *routes) publish(ctx context.Context, what *api.Publish, from *state.DatasetVersion, at operations.At) (api.Published, error) {
+	if len(from.Sources) > 0 {
+		return api.Published{}, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is a mixture", from.Name, from.Version), Remedy: "publish a subset of one of its sources"}
+	}
+	if from.Import != nil {
+		return api.Published{}, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d was imported, and only generated samples can be republished", from.Name, from.Version),
+			Remedy: "import the subset under another name"}
+	}
+	x, err := c.newExpansion(ctx, from)
+	if err != nil {
+		return api.Published{}, err
+	}
+	where, err := spec.PredicatesOf(x.space, "where", what.Where)
+	if err != nil {
+		return api.Published{}, err
+	}
+	subset := coordinator.Subset{Name: what.Name, Owner: what.Owner, Reason: what.Reason, From: from, Space: x.space.Name, Slice: x.space.Describe(where)}
+	if len(where) > 0 {
+		subset.Holds = func(name loop.Name) (bool, error) {
+			scenario, err := x.scenario(name)
+			return err == nil && where.Matches(scenario.Codes), err
+		}
+	}
+	v, created, revoked, err := c.Coordinator.PublishSubset(ctx, subset, at)
+	if err != nil {
+		return api.Published{}, err
+	}
+	return api.Published{Dataset: dataset(&v), Created: created, Revoked: revoked}, nil
+}
+
+type importBody struct {
+	Name string `path:"name" example:"real-eval"`
+	Body api.Import
+}
+
+func (c *routes) importDataset(ctx context.Context, in *importBody) (api.Imported, error) {
+	what := api.Operate{Import: &api.ImportInto{Name: in.Name, Import: in.Body}}
+	return runOperation(ctx, c, what, func(r *api.OperationResult) *api.Imported { return r.Imported })
+}

@@ -1,0 +1,270 @@
+package datasets
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/comparison"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+const (
+	// impactSlices is the maximum number of slices compared, and impactModels the maximum number of models per
+	// side. The latest are kept.
+	impactSlices = 256
+	impactModels = 16
+)
+
+type impactOf struct {
+	Name    string `path:"name" example:"loop"`
+	Version int    `path:"version" minimum:"1"`
+	With    string `query:"with" required:"true" example:"loop@4" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
+	Line    string `query:"model" example:"detector" doc:"Only models of this line. Required if several lines were trained on both versions"`
+	EvalSet string `query:"eval_set" example:"test" doc:"The evaluation set, NAME or NAME@VERSION. Default: one that all models were evaluated on, held out if possible"`
+}
+
+// impact compares the models that were trained on two versions.
+func (c *routes) impact(ctx context.Context, in *impactOf) (out api.DatasetImpact, err error) {
+	name, version, err := route.SplitVersion("with", in.With)
+	if err != nil {
+		return out, err
+	}
+	var both [2]state.DatasetVersion
+	for i, of := range []*datasetOf{{in.Name, in.Version}, {name, version}} {
+		if both[i], err = c.DatasetVersion(ctx, of.Name, of.Version); err != nil {
+			return out, err
+		}
+	}
+	x := &modelComparison{}
+	c.View(ctx, func(s *state.State) { err = x.load(s, &both, in.Line) })
+	if err != nil {
+		return out, err
+	}
+	schema, err := api.Schema(ctx, c.Queries.Query, x.space.Name, x.sequence)
+	if err != nil {
+		return out, err
+	}
+	r := comparison.Request{Source: comparison.Source{Query: c.Queries.Query, Space: x.space, Schema: schema, Sequence: x.sequence},
+		EvalSet: in.EvalSet, Involved: x.campaigns, Slices: x.slices, MinGroups: comparison.MinGroups}
+	for side := range x.models {
+		for _, m := range x.models[side] {
+			r.Sides[side] = append(r.Sides[side], comparison.Model{Line: m.line, Version: m.Version})
+		}
+	}
+	result, err := r.Compare(ctx)
+	if _, other := comparison.Obstacle(err); err != nil && other == nil {
+		r.Unpaired = true
+		result, err = r.Compare(ctx)
+	}
+	if err != nil {
+		return out, err
+	}
+	out = api.DatasetImpact{A: x.datasets[0].String(), B: x.datasets[1].String(), EvalSet: result.EvalSet, HeldOut: result.HeldOut, Paired: !r.Unpaired}
+	if out.Paired {
+		out.Verdict = result.Sentence(out.B, out.A)
+	}
+	out.Everything, out.Slices = r.BySlice(&result)
+	for side := range x.models {
+		out.Models[side] = x.names(side)
+	}
+	out.Notes = append(x.notes(out.Paired), result.Warnings...)
+	return out, nil
+}
+
+// modelComparison holds the models that represent each of two dataset versions, and the slices to compare them on.
+type modelComparison struct {
+	datasets [2]state.DatasetName
+	models   [2][]trained
+	space    *loop.Space
+	slices   []loop.Slice
+	// campaigns made the versions.
+	campaigns []string
+	sequence  uint64
+}
+
+// trained is a sealed model version.
+type trained struct {
+	line string
+	state.ModelVersion
+	// guessed is true if the training data was inferred from the version's name.
+	guessed bool
+}
+
+func (m *trained) String() string { return m.line + "@" + m.Version }
+
+// load finds the models of both versions and the slices to compare them on.
+func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, line string) error {
+	x.sequence = s.Sequence()
+	spaces := [2]string{}
+	for side := range both {
+		d := &both[side]
+		x.datasets[side] = state.DatasetName{Name: d.Name, Version: d.Version}
+		spaces[side] = s.SpaceOf(d)
+	}
+	if spaces[0] != spaces[1] {
+		return &loop.Error{Field: "with", Problem: fmt.Sprintf("%s belongs to space %q, but %s to %q", x.datasets[0], spaces[0], x.datasets[1], spaces[1])}
+	}
+	space, ok := s.Space(spaces[0], 0)
+	if !ok {
+		return loop.NotFound("space", "there is no space %q", spaces[0])
+	}
+	x.space = space.Space
+	for _, l := range s.ModelLines() {
+		for _, v := range l.Sealed {
+			var on [2]bool
+			guessed := len(v.TrainedOn) == 0
+			for side, d := range x.datasets {
+				on[side] = slices.Contains(v.TrainedOn, d) || guessed && strings.Replace(v.Version, ".", "@", 1) == d.String()
+			}
+			if on[0] != on[1] && v.Rows > 0 && (line == "" || line == l.Line) {
+				side := 0
+				if on[1] {
+					side = 1
+				}
+				x.models[side] = append(x.models[side], trained{l.Line, v, guessed})
+			}
+		}
+	}
+	if err := x.choose(); err != nil {
+		return err
+	}
+	for f := range x.space.Factors {
+		for level := range x.space.Factors[f].Levels {
+			x.slices = append(x.slices, loop.Slice{{Factor: f, Level: level}})
+		}
+	}
+	x.boosted(s, both)
+	x.slices = x.slices[max(0, len(x.slices)-impactSlices):]
+	return nil
+}
+
+// choose keeps only the models of the line that was trained on both versions, if there is one, so that the data is
+// the only difference.
+func (x *modelComparison) choose() error {
+	var lines []string
+	for _, a := range x.models[0] {
+		if !slices.Contains(lines, a.line) && slices.ContainsFunc(x.models[1], func(b trained) bool { return b.line == a.line }) {
+			lines = append(lines, a.line)
+		}
+	}
+	if len(lines) > 1 {
+		return &loop.Error{Field: "model", Problem: "models of " + strings.Join(lines, ", ") + " were trained on both versions", Remedy: "choose a line: --model " + lines[0]}
+	}
+	for side := range x.models {
+		if len(lines) == 1 {
+			x.models[side] = slices.DeleteFunc(x.models[side], func(m trained) bool { return m.line != lines[0] })
+		}
+		if len(x.models[side]) == 0 {
+			return &loop.Error{Field: "dataset", Problem: fmt.Sprintf("no sealed model is known to be trained on %s but not on the other version", x.datasets[side]),
+				Remedy: fmt.Sprintf("hone model trained-on LINE@VERSION %s records that", x.datasets[side])}
+		}
+		x.models[side] = x.models[side][max(0, len(x.models[side])-impactModels):]
+	}
+	return nil
+}
+
+// boosted adds the slices that the versions' campaigns boosted, translated to the latest space version.
+func (x *modelComparison) boosted(s *state.State, both *[2]state.DatasetVersion) {
+	known := map[string]bool{}
+	for _, slice := range x.slices {
+		known[x.space.Describe(slice)] = true
+	}
+	add := func(campaign string, selection []state.Selected) {
+		x.campaigns = append(x.campaigns, campaign)
+		for _, selected := range selection {
+			round, ok := s.Round(campaign, selected.Round)
+			if !ok {
+				continue
+			}
+			decided := &round.Decided.Round
+			then, ok := s.Space(round.Decided.Space, decided.SpaceVersion)
+			at := slices.IndexFunc(decided.Components, func(k loop.Component) bool { return k.Domain == selected.Domain && k.Number == selected.Component })
+			if !ok || at < 0 || len(decided.Components[at].Slice) == 0 {
+				continue
+			}
+			slice, err := spec.PredicatesOf(x.space, "slice", then.Space.Names(decided.Components[at].Slice))
+			if err != nil { // the space no longer has these levels
+				continue
+			}
+			if name := x.space.Describe(slice); !known[name] {
+				known[name] = true
+				x.slices = append(x.slices, slice)
+			}
+		}
+	}
+	for i := range both {
+		add(both[i].Campaign, both[i].Selection)
+		for _, source := range both[i].Sources {
+			add(source.Campaign, source.Selection)
+		}
+	}
+}
+
+func (x *modelComparison) names(side int) (all []string) {
+	for i := range x.models[side] {
+		all = append(all, x.models[side][i].String())
+	}
+	return all
+}
+
+// notes returns the caveats of the comparison.
+func (x *modelComparison) notes(paired bool) []string {
+	notes := []string{}
+	a, b := len(x.models[0]), len(x.models[1])
+	switch {
+	case a == 1 && b == 1:
+		notes = append(notes, "One model was trained on each version. The intervals show whether these two models differ, not whether the data caused it: "+
+			"training runs on the same data also vary, for example by seed, and one run per version cannot measure that. Train on each version at least three times.")
+	case a+b < 6:
+		notes = append(notes, fmt.Sprintf("The intervals estimate the effect of the data: they include the variance between training runs. %d runs estimate that variance poorly, so the intervals are wide; more runs narrow them.", a+b))
+	default:
+		notes = append(notes, "The intervals estimate the effect of the data: they include the variance between training runs.")
+	}
+	if !paired {
+		notes = append(notes, "The comparison is not paired: the models were evaluated on different examples drawn from the target, so a difference within its interval is no trend. Evaluate them on the same examples to detect smaller differences.")
+	}
+	if la, lb := x.models[0][0].line, x.models[1][0].line; la != lb {
+		notes = append(notes, fmt.Sprintf("The models are of different lines, %s and %s: any other difference between the lines confounds the comparison.", la, lb))
+	}
+	if ours, theirs := x.otherDatasets(0), x.otherDatasets(1); !slices.Equal(ours, theirs) {
+		notes = append(notes, fmt.Sprintf("Besides, the models of %s were trained on %s, and those of %s on %s.", x.datasets[0], orNothing(ours), x.datasets[1], orNothing(theirs)))
+	}
+	var guessed []string
+	for side := range x.models {
+		for i := range x.models[side] {
+			if m := &x.models[side][i]; m.guessed {
+				guessed = append(guessed, m.String())
+			}
+		}
+	}
+	if len(guessed) > 0 {
+		notes = append(notes, "Only the names of "+strings.Join(guessed, ", ")+" say what they were trained on.")
+	}
+	return notes
+}
+
+// otherDatasets returns the other datasets that one side's models were trained on.
+func (x *modelComparison) otherDatasets(side int) (all []string) {
+	for i := range x.models[side] {
+		for _, d := range x.models[side][i].TrainedOn {
+			if d != x.datasets[side] && !slices.Contains(all, d.String()) {
+				all = append(all, d.String())
+			}
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+func orNothing(datasets []string) string {
+	if len(datasets) == 0 {
+		return "nothing else"
+	}
+	return strings.Join(datasets, ", ")
+}

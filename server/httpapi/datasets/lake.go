@@ -1,0 +1,28 @@
+package datasets
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/server/httpapi/route"
+)
+
+type collection struct {
+	Body api.Collect
+}
+
+func (c *routes) collections(to huma.API) {
+	o := route.Operation(http.MethodPost, "/v1/lake/collect", "collect-lake", "Garbage-collect the lake", "Lake", api.RoleOperator)
+	o.Description = "Closes the lake's epoch and deletes unreferenced objects from it and from earlier epochs. Also deletes " +
+		"staged files of settled or unknown units, such as those left by lost workers, and of imports that were " +
+		"abandoned a day ago. Concurrent writes are repeated under the open epoch, so committed data is never lost. " +
+		"It is safe to run at any time and any number of times."
+	huma.Register(to, o, route.Handler(c, c.collect))
+}
+
+func (c *routes) collect(ctx context.Context, in *collection) (api.Collected, error) {
+	return runOperation(ctx, c, api.Operate{Collect: &in.Body}, func(r *api.OperationResult) *api.Collected { return r.Collected })
+}

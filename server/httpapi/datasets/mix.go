@@ -1,0 +1,265 @@
+package datasets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/operations"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// mixSource is one source version of a mixed dataset.
+type mixSource struct {
+	from   state.DatasetVersion
+	space  string
+	origin loop.Origin
+	// available is the number of samples that are not revoked, and take is how many of them go into the mix.
+	available, take uint64
+}
+
+// mix publishes samples of several versions as one version, at the requested shares. Samples keep their importance
+// weights: each weighted source matches the target distribution, and so does any mix of them.
+func (c *routes) mix(ctx context.Context, what *api.Publish, at operations.At) (api.Published, error) {
+	if len(what.Where) > 0 {
+		return api.Published{}, &loop.Error{Field: "where", Problem: "a filter cannot be combined with several sources", Remedy: "publish the filtered subset first, then mix it"}
+	}
+	for tries := 0; ; tries++ {
+		all, sequence, err := c.mixSources(ctx, what)
+		if err != nil {
+			return api.Published{}, err
+		}
+		if err := allocateShares(all, what.Mix); err != nil {
+			return api.Published{}, err
+		}
+		command := state.Publish{Name: what.Name, Owner: what.Owner, Reason: what.Reason, Sequence: sequence}
+		revoked := uint64(0)
+		for i := range all {
+			x := &all[i]
+			revoked += x.from.Revoked()
+			command.Sources = append(command.Sources, state.Source{Dataset: x.from.Name, Version: x.from.Version, Campaign: x.from.Campaign, Selection: x.selection()})
+		}
+		v, created, err := c.Coordinator.PublishMixture(ctx, command, c.placed(ctx, all, command.Sources), at)
+		// A concurrent revoke or publish invalidates the selection.
+		if errors.Is(err, loop.ErrConflict) && tries < 3 && ctx.Err() == nil {
+			continue
+		}
+		return api.Published{Dataset: dataset(&v), Created: created, Revoked: int64(revoked)}, err
+	}
+}
+
+// mixSources returns the current state of the source versions, and its sequence.
+func (c *routes) mixSources(ctx context.Context, what *api.Publish) (all []mixSource, sequence uint64, err error) {
+	for i, text := range what.Sources {
+		name, version, err := route.SplitVersion(fmt.Sprintf("sources[%d]", i), text)
+		if err != nil {
+			return nil, 0, err
+		}
+		from, err := c.DatasetVersion(ctx, name, version)
+		if err != nil {
+			return nil, 0, err
+		}
+		x := mixSource{from: from, origin: loop.Synthetic, available: from.Samples - from.Revoked()}
+		if from.Import != nil {
+			x.origin = from.Import.Origin
+		}
+		if from.Protected() {
+			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is protected", from.Name, from.Version), Remedy: "mix only datasets that are not protected"}
+		}
+		if len(from.Sources) > 0 {
+			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is a mixture itself", from.Name, from.Version), Remedy: "mix its sources instead"}
+		}
+		if x.available == 0 {
+			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d has no samples", from.Name, from.Version)}
+		}
+		c.Node.View(func(s *state.State) { x.space = s.SpaceOf(&from) })
+		for _, other := range all {
+			switch o := &other.from; {
+			case other.space != x.space:
+				return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d belongs to space %q, but %s@%d to %q", o.Name, o.Version, other.space, from.Name, from.Version, x.space),
+					Remedy: "mix samples of one space"}
+			case o.Split != from.Split:
+				return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d belongs to split %s, but %s@%d to %s", o.Name, o.Version, o.Split, from.Name, from.Version, from.Split),
+					Remedy: "mix only versions of the same split"}
+			case o.Campaign == from.Campaign && (o.Campaign != "" || o.Name == from.Name):
+				return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d and %s@%d may contain the same samples", o.Name, o.Version, from.Name, from.Version),
+					Remedy: "take one of them: a campaign's latest version has all of its rounds"}
+			}
+		}
+		all = append(all, x)
+	}
+	c.Node.View(func(s *state.State) { sequence = s.Sequence() })
+	return all, sequence, nil
+}
+
+// allocateShares sets how many samples to take from each source: all of them, or as many as the shares allow.
+func allocateShares(all []mixSource, mix map[string]float64) error {
+	for i := range all {
+		all[i].take = all[i].available
+	}
+	if len(mix) == 0 {
+		return nil
+	}
+	left, rest := 1.0, make([]*mixSource, len(all))
+	for i := range all {
+		rest[i] = &all[i]
+	}
+	type group struct {
+		share     float64
+		of        []*mixSource
+		available uint64
+	}
+	var groups []group
+	add := func(share float64, of []*mixSource) {
+		g := group{share: share, of: of}
+		for _, x := range of {
+			g.available += x.available
+		}
+		groups = append(groups, g)
+	}
+	for _, key := range slices.Sorted(maps.Keys(mix)) {
+		share := mix[key]
+		if !(share > 0 && share <= 1) {
+			return &loop.Error{Field: "mix." + key, Problem: fmt.Sprintf("%v is not a valid share", share), Remedy: "a number above 0 and at most 1"}
+		}
+		is := func(x *mixSource) bool { return x.from.Name == key || string(x.origin) == key }
+		var own []*mixSource
+		for _, x := range rest {
+			if is(x) {
+				own = append(own, x)
+			}
+		}
+		if len(own) == 0 {
+			return &loop.Error{Field: "mix." + key, Problem: fmt.Sprintf("no source has the name or origin %q", key), Remedy: "say " + strings.Join(names(all), ", ") + ", real or synthetic"}
+		}
+		rest = slices.DeleteFunc(rest, is)
+		add(share, own)
+		left -= share
+	}
+	switch {
+	case len(rest) > 0 && left > 1e-9:
+		add(left, rest)
+	case len(rest) > 0 || math.Abs(left) > 1e-9:
+		return &loop.Error{Field: "mix", Problem: fmt.Sprintf("the shares sum to %.4g%%", 100*(1-left)), Remedy: "shares of all sources sum to 100%; sources without a share get the rest"}
+	}
+	samples := math.Inf(1)
+	for _, g := range groups {
+		samples = min(samples, float64(g.available)/g.share)
+	}
+	for _, g := range groups {
+		take, passed, taken := math.Round(samples*g.share), uint64(0), uint64(0)
+		for _, x := range g.of {
+			passed += x.available
+			x.take = min(uint64(math.Round(take*float64(passed)/float64(g.available)))-taken, x.available)
+			taken += x.take
+		}
+	}
+	if x := slices.MinFunc(all, func(a, b mixSource) int { return cmp.Compare(a.take, b.take) }); x.take == 0 {
+		return &loop.Error{Field: "mix", Problem: fmt.Sprintf("no sample of %s@%d is left at these shares", x.from.Name, x.from.Version), Remedy: "take more of it, or leave it out"}
+	}
+	return nil
+}
+
+func names(all []mixSource) (out []string) {
+	for i := range all {
+		out = append(out, all[i].from.Name)
+	}
+	return out
+}
+
+// selection picks the samples by systematic sampling, so that rounds and components keep their shares and the
+// result is deterministic.
+func (x *mixSource) selection() (out []state.Selected) {
+	passed := uint64(0)
+	for _, of := range x.from.Selection {
+		var gone state.Indices
+		for _, a := range x.from.Advisory {
+			if a.Round == of.Round && a.Domain == of.Domain && a.Component == of.Component {
+				gone = a.Indices
+			}
+		}
+		var indices []uint64
+		for index := range of.Indices.All() {
+			if gone.Contains(index) {
+				continue
+			}
+			if passed++; passed*x.take/x.available > (passed-1)*x.take/x.available {
+				indices = append(indices, index)
+			}
+		}
+		if len(indices) > 0 {
+			out = append(out, state.Selected{Round: of.Round, Domain: of.Domain, Component: of.Component, Indices: state.IndicesOf(indices...)})
+		}
+	}
+	return out
+}
+
+// placed yields the samples of a mixed version, under their names in that version.
+func (c *routes) placed(ctx context.Context, all []mixSource, sources []state.Source) iter.Seq2[coordinator.Placed, error] {
+	return func(yield func(coordinator.Placed, error) bool) {
+		for i := range all {
+			n := uint64(0)
+			for sample, err := range c.read(ctx, &all[i].from) {
+				if err != nil {
+					yield(sample, err)
+					return
+				}
+				if !contains(sources[i].Selection, sample.Row.Name) {
+					continue
+				}
+				sample.Row.Name.Round, sample.Row.Name.Component, sample.Row.Name.Index = i+1, 0, n
+				n++
+				if !yield(sample, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func contains(selection []state.Selected, name loop.Name) bool {
+	i, ok := slices.BinarySearchFunc(selection, name, func(x state.Selected, name loop.Name) int {
+		return cmp.Or(cmp.Compare(x.Round, name.Round), cmp.Compare(x.Domain, name.Domain), cmp.Compare(x.Component, name.Component))
+	})
+	return ok && selection[i].Indices.Contains(name.Index)
+}
+
+// read yields the manifest rows of a version with the addresses of their samples.
+func (c *routes) read(ctx context.Context, d *state.DatasetVersion) iter.Seq2[coordinator.Placed, error] {
+	return func(yield func(coordinator.Placed, error) bool) {
+		manifest, _, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
+		if err != nil {
+			yield(coordinator.Placed{}, fmt.Errorf("open manifest: %w", err))
+			return
+		}
+		defer manifest.Close()
+		address, stop := iter.Pull2(c.Objects.Addresses(ctx, d.Addresses.Key))
+		defer stop()
+		for row, err := range api.DecodeManifest(manifest) {
+			var x coordinator.Placed
+			if err == nil {
+				x.Row = loop.ManifestRow{Digest: row.Digest, Weight: row.Weight, Split: row.Split}
+				x.Row.Name, err = nameOf(&row)
+			}
+			if err == nil {
+				var available bool
+				if x.Address, err, available = address(); !available {
+					err = fmt.Errorf("%s@%d has fewer addresses than samples", d.Name, d.Version)
+				}
+			}
+			if !yield(x, err) || err != nil {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,22 @@
+package datasets
+
+import (
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/server/httpapi/route"
+)
+
+// routes is the receiver of the package's handlers.
+type routes struct {
+	*route.Server
+	addresses addresses
+}
+
+// Register adds the routes for datasets, samples, the lake and long-running operations.
+func Register(to huma.API, s *route.Server) {
+	c := &routes{Server: s, addresses: addresses{objects: s.Objects}}
+	c.datasets(to)
+	c.samples(to)
+	c.collections(to)
+	c.operations(to)
+}

@@ -1,0 +1,119 @@
+package datasets
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+type digestOf struct {
+	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
+}
+
+type wanted struct {
+	Body api.Wanted
+}
+
+const tarType = "application/x-tar"
+
+func (c *routes) samples(to huma.API) {
+	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/samples/{digest}", "sample", "Download a sample", "Samples", api.RoleViewer), tarType,
+		"A tar of the sample's members, named KEY.EXT"), c.sample)
+	huma.Register(to, route.Streams(route.Operation(http.MethodPost, "/v1/samples", "samples", "Download a batch of samples", "Samples", api.RoleViewer), tarType,
+		"A tar in WebDataset layout: samples in request order, with the members of each adjacent"), c.manySamples)
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/samples/{digest}/why", "sample-why", "Get a sample's lineage", "Samples", api.RoleViewer), route.Handler(c, c.why))
+	o := route.Operation(http.MethodPost, "/v1/samples/withdraw", "withdraw-samples", "Withdraw bad samples", "Samples", api.RoleTuner)
+	o.Description = "Their campaigns generate replacements with new seeds. Published versions keep their bytes, and carry an " +
+		"advisory."
+	huma.Register(to, o, route.Handler(c, c.withdraw))
+}
+
+func (c *routes) sample(ctx context.Context, in *digestOf) (*huma.StreamResponse, error) {
+	digest, err := loop.ParseDigest(in.Digest)
+	if err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+	at, err := c.located(ctx, []loop.Digest{digest})
+	if err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+	return c.send(ctx, at), nil
+}
+
+func (c *routes) manySamples(ctx context.Context, in *wanted) (*huma.StreamResponse, error) {
+	at, err := c.wanted(ctx, &in.Body)
+	if err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+	return c.send(ctx, at), nil
+}
+
+func (c *routes) wanted(ctx context.Context, w *api.Wanted) ([]loop.Address, error) {
+	switch {
+	case len(w.Digests)+len(w.Rows) == 0: // minItems does not apply to null
+		return nil, &loop.Error{Field: "digests", Problem: "no samples were requested", Remedy: "give digests, or a dataset and rows"}
+	case len(w.Digests) > 0 && (len(w.Rows) > 0 || w.Dataset != ""):
+		return nil, &loop.Error{Field: "digests", Problem: "both digests and dataset rows are set", Remedy: "give digests, or a dataset and rows"}
+	case len(w.Digests) > 0:
+		return c.located(ctx, w.Digests)
+	}
+	name, version, err := route.SplitVersion("dataset", w.Dataset)
+	if err != nil {
+		return nil, err
+	}
+	if version == 0 {
+		return nil, &loop.Error{Field: "dataset", Problem: fmt.Sprintf("%q has no version, which rows requires", w.Dataset), Remedy: "write NAME@VERSION"}
+	}
+	d, err := c.ReadableVersion(ctx, name, version)
+	if err != nil {
+		return nil, err
+	}
+	return c.addresses.of(ctx, &d, w.Rows)
+}
+
+// located returns the addresses of samples.
+func (c *routes) located(ctx context.Context, digests []loop.Digest) ([]loop.Address, error) {
+	found, err := c.Samples.Locate(ctx, digests)
+	if err != nil {
+		return nil, err
+	}
+	at := make([]loop.Address, len(digests))
+	for i, d := range digests {
+		var ok bool
+		if at[i], ok = found[d]; !ok {
+			return nil, loop.NotFound("digest", "there is no committed sample %s", d)
+		}
+	}
+	return at, nil
+}
+
+// send sends samples as one tar.
+func (c *routes) send(ctx context.Context, samples []loop.Address) *huma.StreamResponse {
+	return &huma.StreamResponse{Body: func(answer huma.Context) {
+		answer.SetHeader("Content-Type", tarType)
+		to := bufio.NewWriterSize(answer.BodyWriter(), 1<<16)
+		defer to.Flush() //nolint:errcheck // it fails if the client has disconnected
+		for _, at := range samples {
+			bytes, err := c.Objects.ReadRange(ctx, at.Key, at.Offset, at.Length)
+			if err != nil && ctx.Err() == nil {
+				c.Logger.Error("cannot read sample", "pack", at.Key, "offset", at.Offset, "error", err)
+			}
+			if err == nil {
+				_, err = to.Write(bytes) // fails if the client has disconnected
+			}
+			if err != nil {
+				// The status has been sent, so the only way to report the error is to abort the connection.
+				panic(http.ErrAbortHandler)
+			}
+		}
+		// Two empty blocks end a tar.
+		_, _ = to.Write(make([]byte, 1024))
+	}}
+}

@@ -1,0 +1,95 @@
+package datasets
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"hone/api"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+type withdrawRequest struct {
+	Body api.Withdraw
+}
+
+// withdraw revokes samples at a user's request (C13). A sample that was already revoked and replaced is no longer
+// found.
+func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Withdrawn, err error) {
+	for tries := 0; ; tries++ {
+		command := state.Revoke{Author: in.Body.Author, Reason: in.Body.Reason}
+		command.Revise = c.Node.EncodingVersion() >= state.Revising
+		if err = c.find(ctx, &in.Body, &command); err != nil {
+			return out, err
+		}
+		event, err := c.Node.Propose(ctx, state.Command{Revoke: &command})
+		// Parts were merged, or another request revoked samples concurrently.
+		if errors.Is(err, replica.ErrStale) && tries < 3 && ctx.Err() == nil {
+			continue
+		}
+		if err != nil {
+			return out, err
+		}
+		out.Versions = []string{}
+		if revoked, ok := event.(state.Revoked); ok {
+			out.Samples = len(revoked.Reopened) + len(revoked.Imported)
+			for _, x := range revoked.Reopened {
+				out.Names = append(out.Names, sampleName(x.Campaign, x.Name))
+			}
+			for _, x := range revoked.Imported {
+				out.Names = append(out.Names, sampleName(x.Dataset, x.Name))
+			}
+			out.Names = out.Names[:min(len(out.Names), 20)]
+			for _, v := range revoked.Advisories {
+				out.Versions = append(out.Versions, fmt.Sprintf("%s@%d", v.Name, v.Version))
+			}
+		}
+		return out, nil
+	}
+}
+
+// find adds the samples to revoke to command.
+func (c *routes) find(ctx context.Context, asked *api.Withdraw, command *state.Revoke) error {
+	digests := asked.Digests
+	var sequence uint64
+	c.View(ctx, func(s *state.State) { sequence = s.Sequence() })
+	kept, err := c.Samples.Kept(ctx, digests, sequence)
+	if err != nil {
+		return err
+	}
+	for _, digest := range digests {
+		if !slices.ContainsFunc(kept, func(k loop.KeptSample) bool { return k.Digest == digest }) {
+			return notCommitted("digests", digest)
+		}
+	}
+	named := func(k loop.KeptSample, only string) bool {
+		return only == k.Campaign || only == sampleName(k.Campaign, k.Name)
+	}
+	for _, only := range asked.Only {
+		if !slices.ContainsFunc(kept, func(k loop.KeptSample) bool { return named(k, only) }) {
+			return loop.NotFound("only", "no committed sample with these digests is %q or is of that campaign; hone sample why lists their names", only)
+		}
+	}
+	for _, k := range kept {
+		if len(asked.Only) > 0 && !slices.ContainsFunc(asked.Only, func(only string) bool { return named(k, only) }) {
+			continue
+		}
+		// A campaign's dataset belongs to the campaign's owner.
+		if err := route.AccessOf(ctx).Own(ctx, route.Dataset, k.Campaign, ""); err != nil {
+			return err
+		}
+		if k.Imported {
+			command.Imported = append(command.Imported, state.ImportedSample{Dataset: k.Campaign, Name: k.Name})
+			continue
+		}
+		command.Samples = append(command.Samples, state.RevokedSample{Campaign: k.Campaign, Name: k.Name, Reference: k.Reference, Row: k.Row})
+	}
+	return nil
+}
+
+// sampleName returns a sample's unique name. Its digest need not be unique.
+func sampleName(campaign string, name loop.Name) string { return campaign + "/" + name.Key() }

@@ -1,0 +1,243 @@
+package deletions
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// routes is the receiver of the package's handlers.
+type routes struct{ *route.Server }
+
+// Register adds the routes for deletions.
+func Register(to huma.API, s *route.Server) {
+	c := &routes{Server: s}
+	post := func(path, id, summary string, role api.Role, description string) huma.Operation {
+		o := route.Operation(http.MethodPost, path, id, summary, "Deletions", role)
+		o.Description = description
+		return o
+	}
+	result := func(r *api.OperationResult) **api.Deletion { return &r.Deleted }
+	route.RegisterLong(to, s, post("/v1/datasets/{name}/delete", "delete-dataset", "Delete a dataset or one of its versions", api.RoleTuner,
+		"Refused while an unfinished campaign or a mixture uses the version. Its number is never used again, and requests for it get 410."), result, c.deleteDataset)
+	route.RegisterLong(to, s, post("/v1/campaigns/{name}/delete", "delete-campaign", "Delete a finished campaign", api.RoleTuner,
+		"Deletes its rounds, samples, verdicts and datasets. Outcomes and scores stay, and so does its cost. The name is never used again."), result, c.deleteCampaign)
+	route.RegisterLong(to, s, post("/v1/outcomes/delete", "delete-outcomes", "Delete outcomes, scores or observations", api.RoleOperator,
+		"Also deletes the evidence of the rounds that learned from the affected model versions."), result, c.deleteRows)
+	route.RegisterLong(to, s, post("/v1/samples/erase", "erase-samples", "Erase samples", api.RoleOperator,
+		"Erases their bytes and rows, and the outcomes and scores that name them. Dataset versions keep their manifests, and record which rows are erased."), result, c.erase)
+	huma.Register(to, post("/v1/models/{line}/{version}/unseal", "unseal-model", "Take back a model version's seal", api.RoleTrainer,
+		"Refused once a round has been decided from the version. A pending proposal that uses it can no longer be approved."), route.Handler(c, c.unseal))
+	huma.Register(to, route.Operation(http.MethodGet, "/v1/deletions", "list-deletions", "List deletions", "Deletions", api.RoleViewer), route.Handler(c, c.list))
+}
+
+// delete runs a deletion. find completes the command, and is called again if its result has become stale.
+func (c *routes) delete(ctx context.Context, asked *api.Delete, kind state.DeletionKind, name string, find func(*state.Delete) error) (api.Deletion, error) {
+	id, reason := cmp.Or(asked.ID, rand.Text()), asked.Reason
+	if asked.DryRun {
+		reason = cmp.Or(reason, "dry run")
+	}
+	if kind != state.DeleteSeal && kind != state.DeleteRejected {
+		// Let the view catch up before compaction pauses.
+		if _, err := c.Queries.Query(ctx, "SELECT 1", c.Node.Sequence()); err != nil {
+			return api.Deletion{}, err
+		}
+	}
+	var repeated *api.Deletion
+	d, err := c.Coordinator.Delete(ctx, asked.DryRun, func() (*state.Delete, error) {
+		command := &state.Delete{ID: id, Kind: kind, Name: name, Author: asked.Author, Reason: reason}
+		c.Node.View(func(s *state.State) { command.Published = s.PublishedVersions() })
+		err := find(command)
+		c.Node.View(func(s *state.State) {
+			planned, refusal := s.CheckDelete(command)
+			if earlier, ok := s.DeletionByID(id); ok {
+				if err == nil && refusal != nil {
+					err = *refusal
+				}
+				repeated, err = repetition(s, command, &earlier, &planned, err)
+			} else if now := Describe(&planned, 0).Count; err == nil && refusal == nil && asked.Expect != nil && now != *asked.Expect {
+				err = loop.Conflict("expect", "the data has changed since the dry run, which counted %d: the count is %d now; nothing was deleted", *asked.Expect, now)
+			}
+		})
+		return command, err
+	})
+	if repeated != nil {
+		return *repeated, nil
+	} else if err != nil {
+		return api.Deletion{}, err
+	}
+	if !asked.DryRun && kind != state.DeleteSeal && kind != state.DeleteRejected {
+		// Queries may lag the view. Once the view has the deletion, none shows the deleted rows. The deletion stands even if this fails.
+		_, _ = c.OwnQueries.Query(ctx, "SELECT 1", d.Sequence)
+	}
+	out := Describe(&d, 0)
+	if asked.DryRun {
+		out.DryRun, out.Number, out.At, out.Reason = true, 0, time.Time{}, asked.Reason
+	}
+	return out, nil
+}
+
+// repetition judges a request that has the ID of an earlier deletion, and always returns an error. A condition is never
+// stored, so the request counts as a retry if it agrees with the record and finds nothing left to delete: then repeated
+// is the response. failure is why the request would fail without its ID.
+func repetition(s *state.State, asked *state.Delete, earlier, planned *state.Deletion, failure error) (repeated *api.Deletion, _ error) {
+	name := asked.Name
+	if asked.Version != 0 {
+		name = state.DatasetName{Name: name, Version: asked.Version}.String()
+	}
+	nothing := errors.Is(failure, loop.ErrNotFound) || errors.Is(failure, errErased) || asked.Kind == state.DeleteSeal && failure != nil || asked.Kind == state.DeleteRejected && planned.Samples == 0
+	if _, refused := errors.AsType[*loop.Error](failure); failure != nil && !refused && !nothing {
+		return nil, failure
+	}
+	if nothing && earlier.Kind == asked.Kind && earlier.Name == name && earlier.Reason == asked.Reason {
+		_, purged := s.Deletions()
+		out := Describe(earlier, purged)
+		repeated, out.Repeated = &out, true
+	}
+	return repeated, &loop.Error{Field: "id", Problem: fmt.Sprintf("deletion %d has this id, but this request asks for more or for something else; nothing was deleted", earlier.Number), Remedy: "give each request an id of its own"}
+}
+
+// Describe converts a record to its API form. purged is the number of purged deletions.
+func Describe(d *state.Deletion, purged int) api.Deletion {
+	out := api.Deletion{Number: d.Number, Kind: string(d.Kind), Name: d.Name, Author: d.Author, Reason: d.Reason, At: time.UnixMicro(d.At).UTC(),
+		Samples: int64(d.Samples), Bytes: int64(d.Bytes), Rows: int64(d.Rows), Evidence: len(d.Evidence), Purged: d.Number <= purged}
+	if d.Kind == state.DeleteAssets { // released clients know no further kind
+		out.Kind, out.Name = string(state.DeleteSamples), "assets"
+	}
+	for _, v := range d.Datasets {
+		out.Datasets = append(out.Datasets, v.String())
+	}
+	for _, m := range d.Models {
+		out.Models = append(out.Models, m.String())
+	}
+	out.Count = int64(len(out.Datasets)) + out.Samples + out.Rows
+	return out
+}
+
+func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _ error) {
+	oldest, err := c.Coordinator.OldestSnapshot(ctx)
+	if err != nil {
+		return out, err
+	}
+	out.Deletions = []api.Deletion{}
+	c.View(ctx, func(s *state.State) {
+		all, purged := s.Deletions()
+		for i := range all {
+			d := Describe(&all[i], purged)
+			d.InSnapshots = !oldest.IsZero() && all[i].Kind != state.DeleteSeal && (!d.Purged || oldest.UnixMicro() < all[i].Rewritten)
+			out.Deletions = append(out.Deletions, d)
+		}
+	})
+	return out, nil
+}
+
+type datasetRequest struct {
+	Name string `path:"name" example:"real-eval"`
+	Body api.DeleteDataset
+}
+
+func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Deletion, error) {
+	return c.delete(ctx, &in.Body.Delete, state.DeleteDataset, in.Name, func(command *state.Delete) error {
+		command.Version = in.Body.Version
+		var versions []state.DatasetVersion
+		c.Node.View(func(s *state.State) { versions = s.DatasetVersions(in.Name) })
+		var space, rounds string
+		for _, v := range versions {
+			// The samples of any other version belong to a campaign or to its sources.
+			if v.Import == nil || command.Version != 0 && v.Version != command.Version {
+				continue
+			}
+			space, rounds = v.Import.Space, fmt.Sprintf("%s, %d", rounds, v.Version)
+			row := uint64(0)
+			for a, err := range c.Objects.Addresses(ctx, v.Addresses.Key) {
+				if err != nil {
+					return err
+				}
+				if v.ErasureOf(row) == nil {
+					command.Samples, command.Bytes = command.Samples+1, command.Bytes+uint64(a.Length)
+				}
+				row++
+			}
+		}
+		if space == "" {
+			return nil
+		}
+		return c.addRows(ctx, command, space, loop.SampleParts, fmt.Sprintf("campaign = %s AND round IN (%s)", api.SQLText(in.Name), rounds[2:]))
+	})
+}
+
+type campaignRequest struct {
+	Name string `path:"name" example:"loop"`
+	Body api.DeleteCampaign
+}
+
+func (c *routes) deleteCampaign(ctx context.Context, in *campaignRequest) (api.Deletion, error) {
+	if in.Body.OnlyRejected {
+		return c.delete(ctx, &in.Body.Delete, state.DeleteRejected, in.Name, func(*state.Delete) error { return nil })
+	}
+	return c.delete(ctx, &in.Body.Delete, state.DeleteCampaign, in.Name, func(command *state.Delete) error {
+		var campaign state.Campaign
+		var kept state.Kept
+		var refusal *state.Refused
+		c.Node.View(func(s *state.State) {
+			campaign, _ = s.Campaign(in.Name)
+			kept, _ = s.KeptRejections(in.Name)
+			_, refusal = s.CheckDelete(command)
+		})
+		if refusal != nil && refusal.Reason != state.Stale { // stale: the rows are not listed yet
+			return *refusal
+		}
+		space, own := campaign.Campaign.Space, "campaign = "+api.SQLText(in.Name)
+		sums, err := c.query(ctx, space, loop.SampleParts, "SELECT count(*), coalesce(sum(_length), 0)::BIGINT FROM %s WHERE %s", own)
+		if err != nil {
+			return err
+		}
+		command.Samples, command.Bytes = number(sums[0][0])+uint64(kept.Samples), number(sums[0][1])+uint64(kept.Bytes)
+		if err := c.addRows(ctx, command, space, loop.SampleParts, own); err != nil {
+			return err
+		}
+		return c.addRows(ctx, command, space, loop.VerdictParts, own)
+	})
+}
+
+type rowsRequest struct {
+	Body api.DeleteRows
+}
+
+func (c *routes) deleteRows(ctx context.Context, in *rowsRequest) (api.Deletion, error) {
+	asked := &in.Body
+	table := cmp.Or(loop.PartKind(asked.Table), loop.OutcomeParts)
+	return c.delete(ctx, &asked.Delete, state.DeleteRows, asked.Space, func(command *state.Delete) error {
+		if err := checkCondition(asked.Where); err != nil {
+			return err
+		}
+		if err := c.addRows(ctx, command, asked.Space, table, asked.Where); err != nil || len(command.Rows) > 0 {
+			return err
+		}
+		return loop.NotFound("where", "no %s of space %q match the condition; nothing was deleted", table, asked.Space)
+	})
+}
+
+type unsealRequest struct {
+	Line    string `path:"line" doc:"The model line" example:"detector"`
+	Version string `path:"version" doc:"The model version" example:"7"`
+	Body    api.Delete
+}
+
+func (c *routes) unseal(ctx context.Context, in *unsealRequest) (api.Deletion, error) {
+	if !loop.ValidName(in.Line) {
+		return api.Deletion{}, loop.NotFound("model", "there is no model line %q", in.Line)
+	}
+	return c.delete(ctx, &in.Body, state.DeleteSeal, in.Line+"@"+in.Version, func(*state.Delete) error { return nil })
+}

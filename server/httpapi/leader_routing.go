@@ -1,0 +1,214 @@
+package httpapi
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/internal/fault"
+	"hone/server/httpapi/route"
+)
+
+// The query parameter that allows a stale read.
+const (
+	consistency = "consistency"
+	stale       = "stale"
+)
+
+// leaderTimeout is how long a request waits for a leader to be known. startTimeout is how long it waits for the
+// node to start.
+const (
+	leaderTimeout = 2 * time.Second
+	startTimeout  = 10 * time.Second
+)
+
+// Front is the middleware that routes requests to the leader. The leader verifies its leadership with a quorum
+// before each read and before it rejects a write. Reads are therefore linearizable, and no request is rejected on
+// the basis of stale state. Any other node redirects clients to the leader, or forwards the requests of those that
+// could not follow. Every node serves two kinds of request locally: those about the node itself, and reads with
+// ?consistency=stale, whose responses carry the sequence up to which they are current.
+func Front(c *coordinator.Coordinator, next http.Handler) http.Handler {
+	return FrontWithTLS(c, nil, next)
+}
+
+// FrontWithTLS is Front for a secure cluster: it forwards requests to the leader with this TLS configuration.
+func FrontWithTLS(c *coordinator.Coordinator, config *tls.Config, next http.Handler) http.Handler {
+	f := &front{coordinator: c, node: c.Node(), next: next, relay: &relay{coordinator: c, name: c.Node().Name()}}
+	if config != nil {
+		f.relay.secure = relayTransport(config)
+	}
+	return http.HandlerFunc(f.serve)
+}
+
+type front struct {
+	coordinator *coordinator.Coordinator
+	node        *replica.Node
+	next        http.Handler
+	relay       *relay
+}
+
+func (f *front) serve(w http.ResponseWriter, r *http.Request) {
+	// A leader with clock skew does not begin its term until its clock is confirmed, so let that request through
+	// (C24).
+	if local(r.URL.Path) || r.Method == http.MethodPost && r.URL.Path == "/v1/cluster/clock" && f.node.Leading() {
+		f.next.ServeHTTP(w, r)
+		return
+	}
+	// Without a leader, an operator can still sign in to see what is wrong.
+	if r.URL.Path == "/v1/session" {
+		if _, ok := f.coordinator.Elsewhere(); !ok {
+			f.next.ServeHTTP(w, r)
+			return
+		}
+	}
+	patience := time.NewTimer(startTimeout)
+	defer patience.Stop()
+	select {
+	case <-f.coordinator.Ready(): // until then, reads could miss acknowledged writes
+	case <-patience.C:
+		f.noLeader(w)
+		return
+	case <-r.Context().Done(): // avoid an empty 200: the node may be stopping while the client still waits
+		f.noLeader(w)
+		return
+	}
+	if isRead(r) && r.URL.Query().Get(consistency) == stale {
+		w.Header().Set("Hone-Consistency", stale)
+		w.Header().Set("Hone-Sequence", strconv.FormatUint(f.node.Sequence(), 10))
+		f.next.ServeHTTP(w, r)
+		return
+	}
+	f.lead(w, r)
+}
+
+// local reports whether a path is about the node itself, or the same on every node.
+func local(path string) bool {
+	return path == "/v1/node" || path == "/v1/whoami" || path == "/healthz" || path == "/readyz" || path == "/metrics" || path == "/openapi.json" || path == "/openapi.yaml" || path == "/docs" || strings.HasPrefix(path, "/docs/")
+}
+
+// isRead reports whether a request is read-only. A worker's websocket upgrade is a GET too, but is not read-only.
+func isRead(r *http.Request) bool {
+	return (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.Header.Get("Upgrade") == "" ||
+		r.Method == http.MethodPost && r.URL.Path == "/v1/sql"
+}
+
+// lead serves the request if this node leads, or else sends it to the leader. It waits until either is possible.
+// It also waits while the leader is silent: a client that was sent to a dead leader would back off, and miss the end of
+// the election.
+func (f *front) lead(w http.ResponseWriter, r *http.Request) {
+	patience := time.NewTimer(leaderTimeout)
+	defer patience.Stop()
+	for {
+		moved := f.coordinator.Moved()
+		if _, leads := f.coordinator.LeadsSince(); leads {
+			if !isRead(r) {
+				if r.Header.Get("Upgrade") == "" {
+					w = &verifyingWriter{ResponseWriter: w, front: f, request: r}
+				}
+				f.next.ServeHTTP(w, r)
+				return
+			}
+			if f.read(w, r) {
+				return
+			}
+		} else if leader, ok := f.coordinator.Elsewhere(); ok && !f.node.LeaderSilent() && r.Header.Get(relayedBy) == "" {
+			if !followsRedirects(r) {
+				f.relay.serve(w, r, leader)
+			} else {
+				redirect(w, r, leader)
+			}
+			return
+		}
+		select {
+		case <-moved:
+		case <-patience.C:
+			f.noLeader(w)
+			return
+		case <-r.Context().Done():
+			f.noLeader(w)
+			return
+		}
+	}
+}
+
+// read serves a read if this node is still the leader.
+func (f *front) read(w http.ResponseWriter, r *http.Request) (answered bool) {
+	if !fault.Planted("read without asking the others") && f.node.Verify() != nil {
+		return false
+	}
+	if r.Method == http.MethodHead && r.URL.Path == "/v1/status" { // a leader probe, which all workers send at once when a leader is silent
+		w.WriteHeader(http.StatusOK)
+		return true
+	}
+	// Cancel the read when leadership ends: a long poll on a deposed leader might never finish.
+	ctx, end, leads := f.coordinator.WhileLeading(r.Context())
+	if !leads {
+		return false
+	}
+	defer end()
+	f.next.ServeHTTP(w, r.WithContext(ctx))
+	return true
+}
+
+// leaderURL returns where a request continues. One that came over TLS stays on TLS, although a leader that is migrating
+// to it has registered an http URL (C34).
+func leaderURL(r *http.Request, leader state.Node) string {
+	if address, plain := strings.CutPrefix(leader.URL, "http://"); plain && r.TLS != nil {
+		return "https://" + address
+	}
+	return leader.URL
+}
+
+func redirect(w http.ResponseWriter, r *http.Request, leader state.Node) {
+	to := leaderURL(r, leader)
+	w.Header().Set("Location", to+r.URL.RequestURI())
+	route.WriteProblem(w, api.NewProblem(http.StatusTemporaryRedirect, "node "+leader.Name+" leads; ask "+to))
+}
+
+// verifyingWriter is a ResponseWriter that verifies leadership before it sends a 4xx. A deposed leader with stale state
+// could permanently reject a request that has since become valid. If verification fails, the client is told to
+// retry.
+type verifyingWriter struct {
+	http.ResponseWriter
+	front   *front
+	request *http.Request
+	// again is true if the client was told to retry, so that the original response is discarded.
+	again bool
+}
+
+func (w *verifyingWriter) WriteHeader(status int) {
+	if status < 400 || status >= 500 || w.front.node.Verify() == nil {
+		w.ResponseWriter.WriteHeader(status)
+		return
+	}
+	w.again = true
+	clear(w.Header())
+	if leader, ok := w.front.coordinator.Elsewhere(); ok && followsRedirects(w.request) && w.request.Header.Get(relayedBy) == "" {
+		redirect(w.ResponseWriter, w.request, leader)
+	} else {
+		w.front.noLeader(w.ResponseWriter)
+	}
+}
+
+func (w *verifyingWriter) Write(b []byte) (int, error) {
+	if w.again {
+		return len(b), nil
+	}
+	return w.ResponseWriter.Write(b)
+}
+
+// Unwrap is for http.ResponseController.
+func (w *verifyingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+func (f *front) noLeader(w http.ResponseWriter) {
+	w.Header().Set("Retry-After", "1")
+	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable,
+		fmt.Sprintf("node %s knows of no leader at the moment; try another node, or retry the request", f.node.Name())))
+}

@@ -1,0 +1,94 @@
+package models
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/server/httpapi/route"
+)
+
+type versionRequest[T any] struct {
+	Line    string `path:"line" doc:"The model line" example:"detector"`
+	Version string `path:"version" doc:"The model version" example:"7"`
+	Body    T
+}
+
+func (c *routes) models(to huma.API) {
+	route.Add(to, c, c.sealModel, route.Operation(http.MethodPost, "/v1/models/{line}/{version}/seal", "seal-model", "Seal a model version", "Models", api.RoleTrainer),
+		"Closes the version to further outcomes and advances the campaigns that learn from its line. rows is the",
+		"total over all posts. If examples were posted again, for example by a restarted job, rows may be the number",
+		"of distinct examples; the last row of each then counts. In a distributed evaluation each process sends its",
+		"rank and the number of ranks, and the last one seals the version. A version with outcomes for only part of a",
+		"published evaluation set is still sealed, and is marked by the field partial.")
+	route.Add(to, c, c.noteTraining, route.Operation(http.MethodPost, "/v1/models/{line}/{version}/trained-on", "note-training", "Record a model version's training datasets", "Models", api.RoleTrainer),
+		"Links samples to the models trained on them, and enables comparing the models of two dataset versions. It",
+		"can be called at any time, including after sealing, and by several processes.")
+	route.Add(to, c, c.listModels, route.Operation(http.MethodGet, "/v1/models", "list-models", "List model versions", "Models", api.RoleViewer))
+}
+
+func (c *routes) sealModel(ctx context.Context, in *versionRequest[api.Seal]) (api.Model, error) {
+	v, err := c.Coordinator.Seal(ctx, &coordinator.Sealing{Line: in.Line, Version: in.Version, Seal: in.Body})
+	if err != nil {
+		return api.Model{}, err
+	}
+	out := model(in.Line, &v.ModelVersion)
+	out.Warning = strings.Join(v.Warnings, "\n")
+	return out, nil
+}
+
+func (c *routes) noteTraining(ctx context.Context, in *versionRequest[api.Training]) (out api.Training, err error) {
+	command := state.NoteTraining{Line: in.Line, Version: in.Version}
+	for i, text := range in.Body.Datasets {
+		name, version, err := route.SplitVersion(fmt.Sprintf("datasets[%d]", i), text)
+		if err != nil {
+			return out, err
+		}
+		d, err := c.DatasetVersion(ctx, name, version)
+		if err != nil {
+			return out, err
+		}
+		command.Datasets = append(command.Datasets, state.DatasetName{Name: d.Name, Version: d.Version})
+	}
+	if _, err := c.Node.Propose(ctx, state.Command{NoteTraining: &command}); err != nil {
+		return out, err
+	}
+	c.View(ctx, func(s *state.State) {
+		v, _ := s.Model(in.Line, in.Version)
+		out.Datasets = lists.Map(v.TrainedOn, state.DatasetName.String)
+	})
+	return out, nil
+}
+
+func (c *routes) listModels(ctx context.Context, _ *struct{}) (out api.ModelList, _ error) {
+	out.Models = []api.Model{}
+	c.View(ctx, func(s *state.State) {
+		for _, line := range s.ModelLines() {
+			for _, versions := range [][]state.ModelVersion{line.Sealed, line.Open} {
+				for _, v := range versions {
+					out.Models = append(out.Models, model(line.Line, &v))
+				}
+			}
+		}
+	})
+	return out, nil
+}
+
+// model converts a model version to its API form.
+func model(line string, v *state.ModelVersion) api.Model {
+	m := api.Model{ModelLine: line, Version: v.Version, Rows: int64(v.Rows), Scores: int64(v.Scores), Sealed: v.Sealed, Sequence: v.Sequence, WaitsFor: coordinator.AwaitedRanks(v)}
+	parts := make([]string, len(v.Partial))
+	for i, p := range v.Partial {
+		parts[i] = fmt.Sprintf("%s: %d of %d examples", p.EvalSet, p.Examples, p.Of)
+	}
+	m.Partial = strings.Join(parts, ", ")
+	m.TrainedOn = strings.Join(lists.Map(v.TrainedOn, state.DatasetName.String), ", ")
+	return m
+}

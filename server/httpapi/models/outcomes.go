@@ -1,0 +1,198 @@
+package models
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// outcomesOf selects outcomes of a model version.
+type outcomesOf struct {
+	Line    string `path:"line" doc:"The model line" example:"detector"`
+	Version string `path:"version" doc:"The model version" example:"7"`
+	Space   string `query:"space" required:"true" doc:"The space that the outcomes belong to" example:"shapes"`
+	Task    string `query:"task" doc:"Only outcomes of this task"`
+	EvalSet string `query:"eval_set" doc:"Only outcomes on this evaluation set, NAME or NAME@VERSION"`
+}
+
+func (c *routes) outcomes(to huma.API) {
+	route.Add(to, c, c.summariseOutcomes, route.Operation(http.MethodGet, "/v1/models/{line}/{version}/outcomes", "summarise-outcomes", "Summarise a model version's outcomes", "Models", api.RoleViewer))
+}
+
+func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesOf) (out api.OutcomeSummary, err error) {
+	var space *loop.Space
+	var sequence uint64
+	partial := ""
+	c.View(ctx, func(s *state.State) {
+		v, ok := s.Space(in.Space, 0)
+		if !ok {
+			err = route.MissingName("space", in.Space, s.Spaces(), func(v state.SpaceVersion) string { return v.Space.Name })
+			return
+		}
+		space, sequence = v.Space, s.Sequence()
+		if line, ok := s.ModelLine(in.Line); ok {
+			if i := slices.IndexFunc(line.Sealed, func(v state.ModelVersion) bool { return v.Version == in.Version }); i >= 0 {
+				partial = model(in.Line, &line.Sealed[i]).Partial
+			}
+		}
+	})
+	if err != nil {
+		return out, err
+	}
+	out, err = summarise(ctx, c.Queries, space, in, sequence)
+	out.Partial = partial
+	return out, err
+}
+
+// condition returns the selection as an SQL condition.
+func (s *outcomesOf) condition() string {
+	all := []string{"model_line = " + api.SQLText(s.Line), "model_version = " + api.SQLText(s.Version)}
+	if s.Task != "" {
+		all = append(all, "_task = "+api.SQLText(s.Task))
+	}
+	if s.EvalSet != "" {
+		all = append(all, api.OnEvalSet("eval_set", api.SQLText(s.EvalSet)))
+	}
+	return strings.Join(all, " AND ")
+}
+
+// narrowed describes the selection's filters, if any.
+func (s *outcomesOf) narrowed() (text string) {
+	if s.Task != "" {
+		text += " for task " + s.Task
+	}
+	if s.EvalSet != "" {
+		text += " on " + s.EvalSet
+	}
+	return text
+}
+
+// summarise counts the selected outcomes, as of sequence atLeast or later.
+func summarise(ctx context.Context, queries route.Queries, space *loop.Space, s *outcomesOf, atLeast uint64) (api.OutcomeSummary, error) {
+	schema, err := api.Schema(ctx, queries.Query, space.Name, atLeast)
+	if err != nil {
+		return api.OutcomeSummary{}, err
+	}
+	from := " FROM " + api.SQLName(schema) + ".outcomes WHERE " + s.condition()
+	answer, err := queries.Query(ctx, "SELECT "+strings.Join(countColumns(space), ", ")+from, atLeast)
+	if err != nil {
+		return api.OutcomeSummary{}, err
+	}
+	out, err := readSummary(space, &answer)
+	if err != nil {
+		return api.OutcomeSummary{}, err
+	}
+	if out.Model = s.Line + "@" + s.Version; out.Rows == 0 {
+		return api.OutcomeSummary{}, loop.NotFound("model", "%s has no outcomes in space %q%s", out.Model, space.Name, s.narrowed())
+	}
+	sets, err := queries.Query(ctx, "SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(*) FILTER (NOT correct)"+from+" GROUP BY ALL ORDER BY ALL", atLeast)
+	if err != nil {
+		return api.OutcomeSummary{}, err
+	}
+	for _, row := range sets.Rows {
+		cells := cells{left: row[2:]}
+		one := api.SetSummary{Task: fmt.Sprint(row[0]), EvalSet: fmt.Sprint(row[1]), Rows: cells.count(), Failures: cells.count()}
+		if one.Rate = rate(one.Failures, one.Rows); cells.err != nil {
+			return api.OutcomeSummary{}, cells.err
+		}
+		out.Sets = append(out.Sets, one)
+	}
+	return out, nil
+}
+
+// countColumns returns the columns of a single-row summary query: the counts of outcomes, failures and URIs, then
+// eight numbers per factor, then three per metric.
+func countColumns(space *loop.Space) []string {
+	columns := []string{"count(*)", "count(*) FILTER (NOT correct)", "count(uri)"}
+	for i := range space.Factors {
+		label := api.LevelColumn(&space.Factors[i])
+		absent := label + " = " + api.SQLText(loop.AbsentName)
+		columns = append(columns, "count("+label+")", "count(*) FILTER ("+absent+")",
+			"count(*) FILTER (NOT correct AND NOT ("+absent+"))", "count(*) FILTER (NOT correct AND "+label+" IS NULL)")
+		sides := []string{"false", "false"}
+		if f := &space.Factors[i]; f.Kind == loop.Numeric {
+			value := label + " IS NULL AND " + api.SQLName(f.Name)
+			sides = []string{fmt.Sprintf("%s < %v", value, f.Levels[0].Low), fmt.Sprintf("%s > %v", value, f.Levels[len(f.Levels)-1].High)}
+		}
+		for _, side := range sides {
+			columns = append(columns, "count(*) FILTER ("+side+")", "count(*) FILTER (NOT correct AND "+side+")")
+		}
+	}
+	for _, m := range space.Metrics() {
+		name := api.SQLName(m.Name)
+		columns = append(columns, "count("+name+")", "avg("+name+")", "count(*) FILTER ("+api.Fails(&m, name)+")")
+	}
+	return columns
+}
+
+// readSummary parses the result of a query for [countColumns].
+func readSummary(space *loop.Space, answer *api.Table) (api.OutcomeSummary, error) {
+	metrics := space.Metrics()
+	if len(answer.Rows) != 1 || len(answer.Rows[0]) != 3+8*len(space.Factors)+3*len(metrics) {
+		return api.OutcomeSummary{}, fmt.Errorf("the view's answer has %d rows", len(answer.Rows))
+	}
+	c := cells{left: answer.Rows[0]}
+	out := api.OutcomeSummary{Rows: c.count(), Failures: c.count(), URIs: c.count(), Sequence: answer.Sequence, Factors: []api.FactorSummary{}, Metrics: []api.MetricSummary{}, Sets: []api.SetSummary{}}
+	out.Rate = rate(out.Failures, out.Rows)
+	for i := range space.Factors {
+		f := api.FactorSummary{Factor: space.Factors[i].Name, Known: c.count(), Absent: c.count()}
+		f.Unknown = out.Rows - f.Known
+		f.Known -= f.Absent
+		f.KnownRate = rate(c.count(), f.Known)
+		f.UnknownRate = rate(c.count(), f.Unknown)
+		f.Below = c.count()
+		f.BelowRate = rate(c.count(), f.Below)
+		f.Above = c.count()
+		f.AboveRate = rate(c.count(), f.Above)
+		out.Factors = append(out.Factors, f)
+	}
+	for _, m := range metrics {
+		out.Metrics = append(out.Metrics, api.MetricSummary{Metric: m.Name, Unit: m.Unit, Measured: c.count(), Mean: c.mean(), Failures: c.count()})
+	}
+	return out, c.err
+}
+
+// cells reads the cells of a row in order, and keeps the first error.
+type cells struct {
+	left []any
+	err  error
+}
+
+func (c *cells) next() json.Number {
+	cell := c.left[0]
+	c.left = c.left[1:]
+	return json.Number(fmt.Sprint(cell)) // not a number for the mean of zero rows
+}
+
+func (c *cells) count() int64 {
+	n, err := c.next().Int64()
+	if err != nil && c.err == nil {
+		c.err = fmt.Errorf("the view's answer: %w", err)
+	}
+	return n
+}
+
+func (c *cells) mean() *float64 {
+	x, err := c.next().Float64()
+	if err != nil {
+		return nil
+	}
+	return &x
+}
+
+func rate(failures, rows int64) *float64 {
+	if rows == 0 {
+		return nil
+	}
+	return new(float64(failures) / float64(rows))
+}

@@ -1,0 +1,322 @@
+package reviews
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"hone/api"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// Rows is the extension of [route.Samples] that review needs. The view in package analytics implements it.
+type Rows interface {
+	ReviewRows(ctx context.Context, q loop.ReviewQuery) ([]loop.ReviewRow, error)
+	// MayBeFlagged lists at least the campaigns whose gates have flagged samples.
+	MayBeFlagged(ctx context.Context, atLeast uint64) ([]string, error)
+}
+
+// Strata is an optional extension of [route.Gates] for calibrated gates. The stage in package gate implements it.
+type Strata interface {
+	Strata(space *loop.Space, names []string, gating *loop.Gating) map[string]loop.GateStrata
+}
+
+// The scores, after the gate's name, by which gates queue a sample.
+const (
+	uncalibratedScore   = ".review"
+	suspectedLabelScore = ".suspected_label"
+)
+
+const (
+	// maxFlagged bounds the samples that one score of one gate queues.
+	maxFlagged = 10_000
+	// spotCheck is how many samples of an unjudged stratum are queued even if calibration needs none.
+	spotCheck = 16
+)
+
+// queue is a campaign's review at one moment.
+type queue struct {
+	routes   *routes
+	campaign string
+	space    *loop.Space
+	slices   []leader.NewSlice
+	strata   map[string]loop.GateStrata
+	entries  map[loop.Name]*entry
+	samplers map[int]*loop.Sampler // by round
+}
+
+// entry is a sample that is queued, reviewed or requested by name.
+type entry struct {
+	name loop.Name
+	// row is nil if the sample was withdrawn.
+	row    *loop.ReviewRow
+	review *state.Review
+	// queues and why are the reasons for which it is queued now.
+	queues, why []string
+	// unbiased lists the gates that it may calibrate, because its selection did not depend on their scores.
+	unbiased []string
+}
+
+func (e *entry) add(queue, format string, args ...any) {
+	if !slices.Contains(e.queues, queue) {
+		e.queues = append(e.queues, queue)
+	}
+	e.why = append(e.why, fmt.Sprintf(format, args...))
+}
+
+// queuedFor returns why the sample was queued when it was reviewed, or else why it is queued now.
+func (e *entry) queuedFor() []string {
+	if e.review != nil {
+		return e.review.Sample.Queues
+	}
+	return e.queues
+}
+
+// read derives a campaign's queue. With names, it derives only the entries of those samples, which need not be queued.
+func (c *routes) read(ctx context.Context, name string, named []loop.Name) (*queue, error) {
+	q := &queue{routes: c, campaign: name, entries: map[loop.Name]*entry{}, samplers: map[int]*loop.Sampler{}}
+	query := loop.ReviewQuery{Campaign: name, Rejected: true}
+	var gates []string
+	var gating *loop.Gating
+	var reviews []state.Review
+	tilted := map[loop.Name]bool{}
+	c.View(ctx, func(s *state.State) {
+		if campaign, ok := s.Campaign(name); ok {
+			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+			q.space, q.slices, reviews = space.Space, leader.NewSlices(s, &campaign), s.Reviews(name)
+			gates, gating, query.Space, query.AtLeast = campaign.Campaign.Gates, s.Gating(name), campaign.Campaign.Space, s.Sequence()
+			for _, place := range leader.TiltedSamples(s, &campaign) {
+				tilted[place], query.Places = true, append(query.Places, place)
+			}
+		}
+	})
+	if q.space == nil {
+		return nil, noCampaign(name)
+	}
+	if stage, ok := c.Gates.(Strata); ok {
+		q.strata = stage.Strata(q.space, gates, gating)
+	}
+	sliceAt := map[loop.Name]*leader.NewSlice{}
+	for i := range q.slices {
+		for _, place := range q.slices[i].Unreviewed {
+			sliceAt[place], query.Places = &q.slices[i], append(query.Places, place)
+		}
+	}
+	for name, review := range state.LatestReviews(reviews) {
+		q.entry(name).review = review
+		if !review.Withdrew() {
+			query.Places = append(query.Places, name)
+		}
+	}
+	for _, gate := range gates {
+		of := q.strata[gate]
+		query.Flags = append(query.Flags,
+			loop.ReviewFlag{Score: gate + uncalibratedScore, Gate: of.Label, By: of.By, PerStratum: max(of.Needed, spotCheck), Total: maxFlagged},
+			loop.ReviewFlag{Score: gate + suspectedLabelScore, PerStratum: maxFlagged, Total: maxFlagged})
+	}
+	if len(named) > 0 {
+		query.Places, query.Only = named, true
+	}
+	rows, err := c.rows(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	strata := map[string]*stratum{}
+	for i := range rows {
+		row := &rows[i]
+		e, place := q.entry(row.Name), row.Name
+		e.row, place.Attempt = row, 0
+		switch {
+		case row.RejectedBy != "":
+			e.add(api.QueueRejected, "rejected by %s: %s", row.RejectedBy, row.Reason)
+		case row.Flag >= 0:
+			if gate, suspected := strings.CutSuffix(query.Flags[row.Flag].Score, suspectedLabelScore); suspected {
+				e.add(api.QueueSuspectedLabel, "%s suspects a wrong label", gate)
+			} else if err := q.addUncalibrated(e, strings.TrimSuffix(gate, uncalibratedScore), strata); err != nil {
+				return nil, err
+			}
+		case sliceAt[place] != nil:
+			e.add(api.QueueSlice, "new slice %s", q.space.Describe(sliceAt[place].Slice))
+			e.unbiased = append(e.unbiased, gates...)
+		}
+	}
+	for name, e := range q.entries {
+		// These calibrate no gate, because a gate's scores may have tilted the round.
+		if name.Attempt = 0; len(e.queues) == 0 && e.row != nil && e.row.RejectedBy == "" && tilted[name] {
+			e.add(api.QueueTilt, "sample scores tilted round %d", name.Round)
+		}
+	}
+	return q, nil
+}
+
+func noCampaign(name string) error { return loop.NotFound("campaign", "there is no campaign %q", name) }
+
+// rows reads the view.
+func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.ReviewRow, error) {
+	view, ok := c.Samples.(Rows)
+	if !ok {
+		return nil, fmt.Errorf("the view does not support review: %w", loop.ErrUnavailable)
+	}
+	rows, err := view.ReviewRows(ctx, query)
+	c.View(ctx, func(s *state.State) { // kept rejected samples may have been deleted (C35)
+		rows = slices.DeleteFunc(rows, func(r loop.ReviewRow) bool { return r.RejectedBy != "" && !s.References(r.Address.Key) })
+	})
+	return rows, err
+}
+
+func (q *queue) entry(name loop.Name) *entry {
+	if q.entries[name] == nil {
+		q.entries[name] = &entry{name: name}
+	}
+	return q.entries[name]
+}
+
+// stratum counts the flagged samples of one gate's stratum.
+type stratum struct{ seen, missing int }
+
+// addUncalibrated queues a sample that a gate could not judge, if its stratum still lacks scores.
+func (q *queue) addUncalibrated(e *entry, gate string, strata map[string]*stratum) error {
+	of, calibrated := q.strata[gate]
+	levels, err := q.levels(e.name, of.By)
+	if err != nil {
+		return err
+	}
+	words := lists.Map(of.By, func(factor string) string { return factor + "=" + levels[factor] })
+	why := gate + " asks for a review"
+	if calibrated {
+		why = strings.TrimSuffix(gate+" had no threshold for "+strings.Join(words, ","), " for ")
+	}
+	s := strata[why]
+	if s == nil {
+		s = &stratum{}
+		if strata[why] = s; calibrated {
+			s.missing = of.Missing(levels)
+		}
+	}
+	if s.seen++; e.review == nil && (s.missing > 0 || s.seen <= spotCheck) {
+		s.missing--
+		e.add(api.QueueUncalibrated, "%s", why)
+		e.unbiased = append(e.unbiased, gate)
+	}
+	return nil
+}
+
+// scenario derives a sample's scenario from its name.
+func (q *queue) scenario(name loop.Name) (loop.Scenario, error) {
+	if q.samplers[name.Round] == nil {
+		var d loop.Definition
+		var ok bool
+		if q.routes.Node.View(func(s *state.State) { d, ok = s.Definition(q.campaign, name.Round) }); !ok {
+			return loop.Scenario{}, loop.NotFound("round", "campaign %q has no round %d", q.campaign, name.Round)
+		}
+		sampler, err := loop.NewSampler(&d.Space, &d.Round)
+		if err != nil {
+			return loop.Scenario{}, err
+		}
+		q.samplers[name.Round] = sampler
+	}
+	return q.samplers[name.Round].Scenario(name.Domain, name.Component, name.Index)
+}
+
+// levels returns a sample's levels of the named factors.
+func (q *queue) levels(name loop.Name, factors []string) (map[string]string, error) {
+	scenario, err := q.scenario(name)
+	if err != nil {
+		return nil, err
+	}
+	levels := make(map[string]string, len(factors))
+	for _, factor := range factors {
+		f := q.space.Factor(factor)
+		levels[factor] = q.space.Text(f, scenario.Codes[f])
+	}
+	return levels, nil
+}
+
+// calibration returns the scores that an acceptance of the sample passes to the gates, or nil (C32). A sample that a
+// gate chose by its score, or that the reviewer chose, has none; a rejected one has those of the gate that rejected it.
+func (q *queue) calibration(e *entry) (*loop.Reviewed, error) {
+	out := &loop.Reviewed{Gates: e.row.Gates, RejectedBy: e.row.RejectedBy}
+	var by []string
+	for _, gate := range slices.Sorted(maps.Keys(q.strata)) {
+		unjudged := slices.Contains(e.row.Scores, loop.Score{Name: gate + uncalibratedScore, Value: 1})
+		current := slices.Contains(strings.Split(e.row.Gates, ","), q.strata[gate].Label)
+		if !current || gate != e.row.RejectedBy && !(unjudged && slices.Contains(e.unbiased, gate)) {
+			continue
+		}
+		by = append(by, q.strata[gate].By...)
+		for _, score := range e.row.Scores {
+			if strings.HasPrefix(score.Name, gate+".") {
+				out.Scores = append(out.Scores, score)
+			}
+		}
+	}
+	if len(out.Scores) == 0 {
+		return nil, nil
+	}
+	var err error
+	out.Levels, err = q.levels(e.name, by)
+	return out, err
+}
+
+// item describes an entry for a reviewer.
+func (q *queue) item(e *entry) (api.ReviewItem, error) {
+	scenario, err := q.scenario(e.name)
+	if err != nil {
+		return api.ReviewItem{}, err
+	}
+	out := api.ReviewItem{Sample: e.name.Key(), Queues: append([]string{}, e.queuedFor()...), Why: e.why, Described: api.Describe(q.space, scenario), Withdrawn: e.row == nil}
+	out.Queues = slices.DeleteFunc(out.Queues, func(queue string) bool { return queue == api.QueueTilt }) // the released schema lacks it
+	if e.review != nil {
+		out.Digest, out.RejectedBy, out.Review = e.review.Sample.Digest, e.review.Sample.RejectedBy, route.Review(e.review)
+	}
+	if e.row != nil {
+		out.Digest, out.RejectedBy, out.Scores = e.row.Digest, e.row.RejectedBy, map[string]float64{}
+		for _, score := range e.row.Scores {
+			out.Scores[score.Name] = score.Value
+		}
+	}
+	return out, nil
+}
+
+// compareNames is the order of the queue's pages.
+func compareNames(a, b loop.Name) int {
+	return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Domain, b.Domain), cmp.Compare(a.Component, b.Component), cmp.Compare(a.Index, b.Index), cmp.Compare(a.Attempt, b.Attempt))
+}
+
+// Flagged returns a function that counts the samples of a campaign that its gates have queued for review, and that have
+// no verdict. The campaigns without flagged samples share one query.
+func Flagged(ctx context.Context, s *route.Server) func(campaign string) (int, error) {
+	candidates := sync.OnceValues(func() ([]string, error) {
+		if view, ok := s.Samples.(Rows); ok {
+			return view.MayBeFlagged(ctx, s.Node.Sequence())
+		}
+		return nil, nil
+	})
+	return func(campaign string) (int, error) {
+		if names, err := candidates(); !slices.Contains(names, campaign) {
+			return 0, err
+		}
+		return (&routes{s}).flagged(ctx, campaign)
+	}
+}
+
+func (c *routes) flagged(ctx context.Context, campaign string) (n int, err error) {
+	q, err := c.read(ctx, campaign, nil)
+	if err != nil {
+		return 0, err
+	}
+	for _, e := range q.entries {
+		if e.review == nil && (slices.Contains(e.queues, api.QueueUncalibrated) || slices.Contains(e.queues, api.QueueSuspectedLabel)) {
+			n++
+		}
+	}
+	return n, nil
+}

@@ -1,0 +1,286 @@
+package reviews
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"path"
+	"slices"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// routes is the receiver of the package's handlers.
+type routes struct{ *route.Server }
+
+const tarType, binaryType = "application/x-tar", "application/octet-stream"
+
+// memberTypes are the media types that a browser may render. None of them runs scripts.
+var memberTypes = map[string]string{".png": "image/png", ".jpg": "image/jpeg", ".jpeg": "image/jpeg", ".webp": "image/webp", ".gif": "image/gif"}
+
+// Register adds the routes for review.
+func Register(to huma.API, s *route.Server) {
+	c := &routes{s}
+	const queue, tag = "/v1/campaigns/{name}/review", "Review"
+	route.Add(to, c, c.list, route.Operation(http.MethodGet, queue, "review-queue", "List a campaign's review queue", tag, api.RoleViewer))
+	route.Add(to, c, c.record, route.Operation(http.MethodPost, queue, "record-verdicts", "Record a verdict on samples", tag, api.RoleReviewer),
+		"All verdicts and withdrawals take effect together, or none does. Repeating a verdict changes nothing.",
+		"If a sample has another verdict, or was withdrawn meanwhile, the status is 409, and the problem names the sample and the other reviewer.")
+	route.Add(to, c, c.show, route.Operation(http.MethodGet, queue+"/{sample}", "review-item", "Get a sample for review", tag, api.RoleViewer))
+	files := route.Streams(route.Operation(http.MethodGet, queue+"/{sample}/files", "review-files", "Download a committed or kept sample", tag, api.RoleViewer), tarType,
+		"A tar of the sample's members, named KEY.EXT; or, with member, that member's bytes")
+	content := files.Responses["200"].Content
+	for _, kind := range append(slices.Collect(maps.Values(memberTypes)), binaryType) {
+		content[kind] = content[tarType]
+	}
+	huma.Register(to, files, c.files)
+}
+
+type listRequest struct {
+	route.Named
+	api.ReviewFilter
+}
+
+func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue, err error) {
+	var after loop.Name
+	if in.After != "" {
+		if after, err = parseKey("after", in.After); err != nil {
+			return out, err
+		}
+	}
+	q, err := c.read(ctx, in.Name, nil)
+	if err != nil {
+		return out, err
+	}
+	out = api.ReviewQueue{Campaign: in.Name, Queues: map[string]int{}, Slices: []api.SliceReview{}, Items: []api.ReviewItem{}}
+	for _, n := range q.slices {
+		out.Slices = append(out.Slices, api.SliceReview{Slice: q.space.Describe(n.Slice), Round: n.Round, Queued: n.Reviewed + len(n.Unreviewed),
+			Reviewed: n.Reviewed, Accepted: n.Accepted, SignOff: string(n.SignOff)})
+	}
+	for _, name := range slices.SortedFunc(maps.Keys(q.entries), compareNames) {
+		e, status := q.entries[name], api.ReviewReviewed
+		switch {
+		case e.review != nil:
+			out.Reviewed++
+		case len(e.queues) == 0:
+			continue
+		case e.queues[0] == api.QueueTilt:
+			out.Queues[api.QueueTilt]++
+			if status = api.ReviewPending; in.Queue != api.QueueTilt {
+				continue
+			}
+		default:
+			out.Pending, status = out.Pending+1, api.ReviewPending
+			for _, queue := range e.queues {
+				out.Queues[queue]++
+			}
+		}
+		if in.Status != api.ReviewAll && in.Status != status || in.Queue != "" && !slices.Contains(e.queuedFor(), in.Queue) {
+			continue
+		}
+		if out.Matching++; compareNames(name, after) <= 0 {
+			continue
+		}
+		if len(out.Items) == in.Limit {
+			out.Next = out.Items[in.Limit-1].Sample
+			continue
+		}
+		item, err := q.item(e)
+		if err != nil {
+			return out, err
+		}
+		out.Items = append(out.Items, item)
+	}
+	return out, nil
+}
+
+// parseKey reads a sample's name from a field of a request.
+func parseKey(field, key string) (loop.Name, error) {
+	name, err := loop.ParseKey(key)
+	if refused, ok := errors.AsType[*loop.Error](err); ok {
+		refused.Field = field
+	}
+	return name, err
+}
+
+// SampleOf names a sample in a request's path. It is exported so that huma sees its fields when it is embedded.
+type SampleOf struct {
+	route.Named
+	Sample string `path:"sample" example:"r3-t2-i17-a0"`
+}
+
+func (c *routes) show(ctx context.Context, in *SampleOf) (out api.ReviewItem, err error) {
+	name, err := parseKey("sample", in.Sample)
+	if err != nil {
+		return out, err
+	}
+	q, err := c.read(ctx, in.Name, []loop.Name{name})
+	if err != nil {
+		return out, err
+	}
+	e := q.entries[name]
+	if e == nil {
+		return out, unavailable("sample", in.Name, name)
+	}
+	if out, err = q.item(e); err != nil || e.row == nil {
+		return out, err
+	}
+	_, members, err := c.bytesOf(ctx, e.row)
+	for _, m := range members {
+		out.Files = append(out.Files, api.ReviewFile{Member: m.Ext, Bytes: len(m.Bytes)})
+	}
+	return out, err
+}
+
+func unavailable(field, campaign string, name loop.Name) error {
+	return loop.NotFound(field, "%s is neither a committed sample of campaign %q nor a kept rejected one", name.Key(), campaign)
+}
+
+// bytesOf reads a sample from the lake, and verifies its digest.
+func (c *routes) bytesOf(ctx context.Context, row *loop.ReviewRow) ([]byte, []loop.Member, error) {
+	b, err := c.Objects.ReadRange(ctx, row.Address.Key, row.Address.Offset, row.Address.Length)
+	if err != nil {
+		return nil, nil, fmt.Errorf("read %s: %w", row.Name.Key(), err)
+	}
+	_, members, digest, err := loop.ReadSample(b, loop.MaxSampleBytes)
+	if err != nil || digest != row.Digest {
+		return nil, nil, fmt.Errorf("%s is damaged in pack %s", row.Name.Key(), row.Address.Key)
+	}
+	return b, members, nil
+}
+
+type filesRequest struct {
+	SampleOf
+	Member string `query:"member" example:"image.png" doc:"Send only this member, for example as the source of an image"`
+}
+
+func (c *routes) files(ctx context.Context, in *filesRequest) (*huma.StreamResponse, error) {
+	body, kind, err := c.file(ctx, in)
+	if err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+	return &huma.StreamResponse{Body: func(answer huma.Context) {
+		answer.SetHeader("Content-Type", kind)
+		answer.SetHeader("X-Content-Type-Options", "nosniff")
+		_, _ = answer.BodyWriter().Write(body) // the client may have disconnected
+	}}, nil
+}
+
+// file returns the requested bytes and their media type. It does not derive the queue, since a page asks for many files.
+func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, kind string, err error) {
+	name, err := parseKey("sample", in.Sample)
+	if err != nil {
+		return nil, "", err
+	}
+	query := loop.ReviewQuery{Campaign: in.Name, Places: []loop.Name{name}, Only: true}
+	c.View(ctx, func(s *state.State) {
+		if campaign, ok := s.Asked(in.Name); ok {
+			query.Space, query.AtLeast, query.Rejected = campaign.Space, s.Sequence(), s.Judge(in.Name, name) != state.JudgedDuplicate
+		}
+	})
+	if query.Space == "" {
+		return nil, "", noCampaign(in.Name)
+	}
+	rows, err := c.rows(ctx, query)
+	if err != nil {
+		return nil, "", err
+	}
+	at := slices.IndexFunc(rows, func(r loop.ReviewRow) bool { return r.Name == name })
+	if at < 0 {
+		return nil, "", unavailable("sample", in.Name, name)
+	}
+	entries, members, err := c.bytesOf(ctx, &rows[at])
+	if err != nil || in.Member == "" {
+		return loop.AppendEnd(entries), tarType, err
+	}
+	if at = slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == in.Member }); at < 0 {
+		return nil, "", loop.NotFound("member", "%s has no member %q", name.Key(), in.Member)
+	}
+	return members[at].Bytes, cmp.Or(memberTypes[path.Ext("."+in.Member)], binaryType), nil
+}
+
+type recordRequest struct {
+	route.Named
+	Body api.Verdicts
+}
+
+func (c *routes) record(ctx context.Context, in *recordRequest) (out api.VerdictsRecorded, err error) {
+	var names []loop.Name
+	for i, key := range in.Body.Samples {
+		name, err := parseKey(fmt.Sprintf("samples[%d]", i), key)
+		if err != nil {
+			return out, err
+		}
+		names = append(names, name)
+	}
+	for tries := 0; ; tries++ {
+		command, err := c.command(ctx, in, names)
+		if err != nil {
+			return out, err
+		}
+		if command.Verdict != loop.ReviewAccept {
+			c.Coordinator.AwaitPublishing(ctx, in.Name)
+		}
+		event, err := c.Node.Propose(ctx, state.Command{RecordReviews: command})
+		if errors.Is(err, replica.ErrStale) && tries < 3 && ctx.Err() == nil { // compaction moved the rows
+			continue
+		}
+		if err != nil {
+			return out, err
+		}
+		recorded := event.(state.ReviewsRecorded)
+		return api.VerdictsRecorded{Recorded: recorded.Recorded, Duplicates: len(names) - recorded.Recorded, Withdrawn: len(recorded.Revoked.Reopened),
+			Versions: lists.Map(recorded.Revoked.Advisories, state.DatasetName.String)}, nil
+	}
+}
+
+// command adds to the verdict what the view knows about each sample.
+func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Name) (*state.RecordReviews, error) {
+	q, err := c.read(ctx, in.Name, names)
+	if err != nil {
+		return nil, err
+	}
+	command := &state.RecordReviews{Campaign: in.Name, Verdict: in.Body.Verdict, Author: in.Body.Author, Reason: in.Body.Reason, Overrule: in.Body.Overrule}
+	for i, name := range names {
+		x := state.ReviewedSample{Name: name}
+		switch e := q.entries[name]; {
+		case e != nil && e.row != nil:
+			x = state.ReviewedSample{Name: name, Digest: e.row.Digest, RejectedBy: e.row.RejectedBy, Reference: e.row.Reference, Row: e.row.Row, Queues: e.queuedFor()}
+			if x.Calibration, err = q.calibration(e); err != nil {
+				return nil, err
+			}
+		case e == nil: // otherwise it is withdrawn and has a verdict, which the state machine compares
+			if err := c.missing(fmt.Sprintf("samples[%d]", i), in.Name, name); err != nil {
+				return nil, err
+			}
+		}
+		command.Samples = append(command.Samples, x)
+	}
+	return command, nil
+}
+
+// missing explains why the view has no row for a sample. It returns nil if a concurrent verdict withdrew the sample.
+func (c *routes) missing(field, campaign string, name loop.Name) (err error) {
+	c.Node.View(func(s *state.State) {
+		later := name
+		later.Attempt++
+		switch {
+		case state.LatestReviews(s.Reviews(campaign))[name] != nil:
+		case s.Judge(campaign, later) == state.JudgedFresh || s.Judge(campaign, later) == state.JudgedDuplicate:
+			err = loop.Conflict(field, "%s was withdrawn, or rejected and not kept, and %s replaces it; nothing was recorded", name.Key(), later.Key())
+		default:
+			err = unavailable(field, campaign, name)
+		}
+	})
+	return err
+}

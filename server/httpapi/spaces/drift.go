@@ -1,0 +1,163 @@
+package spaces
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// observedOf selects observations of a space.
+type observedOf struct {
+	Name    string `path:"name" doc:"The space" example:"shapes"`
+	Version int    `query:"version" minimum:"0" doc:"The space version whose target is compared. Defaults to the latest"`
+	Since   string `query:"since" example:"30d" doc:"Use only observations since this date, timestamp or duration before now"`
+	Source  string `query:"source" example:"line-2" doc:"Use only observations from this source"`
+}
+
+func (c *routes) drifts(to huma.API) {
+	route.Add(to, c, c.drift, route.Operation(http.MethodGet, "/v1/spaces/{name}/drift", "space-drift", "Compare deployment observations with the target", "Spaces", api.RoleViewer),
+		"A factor has drifted if its observed shares differ significantly from the target. The test is",
+		"anytime-valid: if the target is correct, the probability of ever reporting drift is at most 5%, however",
+		"often it is run. The rows of a group count as one item.")
+}
+
+func (c *routes) drift(ctx context.Context, in *observedOf) (api.Drift, error) {
+	space, sequence, err := c.latestSpace(in.Name, in.Version)
+	if err != nil {
+		return api.Drift{}, err
+	}
+	d, err := observed(ctx, c.Queries, space, in, sequence)
+	if err != nil || len(d.answer.Factors) == 0 {
+		return d.answer, err
+	}
+	if err := c.uses(ctx, d.schema, sequence, &d.answer); err != nil {
+		return d.answer, err
+	}
+	_, err = c.together(ctx, space, in, d.schema, sequence, &d.answer)
+	return d.answer, err
+}
+
+// comparison is a drift result and its API form.
+type comparison struct {
+	compared *loop.Drift
+	answer   api.Drift
+	schema   string // the SQL schema of the space
+}
+
+// latestSpace returns a version of a space, or the latest if version is 0, and the current sequence.
+func (c *routes) latestSpace(name string, version int) (space *loop.Space, sequence uint64, err error) {
+	c.Node.View(func(s *state.State) {
+		v, ok := s.Space(name, version)
+		if !ok {
+			err = route.MissingVersion("space", &route.NamedVersion{Name: name, Version: version})
+			return
+		}
+		space, sequence = v.Space, s.Sequence()
+	})
+	return space, sequence, err
+}
+
+// condition returns the selection as an SQL condition on a table that has the source in that column.
+func (in *observedOf) condition(source string, now time.Time) (string, error) {
+	where := "true"
+	if in.Source != "" {
+		where = source + " = " + api.SQLText(in.Source)
+	}
+	if in.Since == "" {
+		return where, nil
+	}
+	since, err := time.Parse(time.DateOnly, in.Since)
+	if err != nil {
+		since, err = time.Parse(time.RFC3339, in.Since)
+	}
+	if err != nil {
+		var span time.Duration
+		if span, err = loop.ParseSpan(in.Since); err == nil && span >= 0 {
+			since = now.Add(-span)
+		} else {
+			return "", &loop.Error{Field: "since", Problem: fmt.Sprintf("%q is not a date, timestamp or duration", in.Since), Remedy: "for example 2026-12-01, 30d or 12h"}
+		}
+	}
+	return where + " AND observed_until >= " + api.SQLText(since.UTC().Format(time.RFC3339Nano)) + "::TIMESTAMPTZ", nil
+}
+
+// beyondEdges returns an SQL expression for an observed value that collapses all numbers beyond an edge into one.
+func beyondEdges(space *loop.Space) string {
+	cases := "CASE WHEN false THEN ''"
+	for i := range space.Factors {
+		if f := &space.Factors[i]; f.Kind == loop.Numeric && f.Scale != loop.Circular {
+			number := " WHEN factor = " + api.SQLText(f.Name) + " AND TRY_CAST(value AS DOUBLE)"
+			cases += fmt.Sprintf("%s < %v::DOUBLE THEN %s%[1]s > %[4]v::DOUBLE THEN %[5]s", number,
+				f.Levels[0].Low, api.SQLText(f.Beyond(-math.MaxFloat64)), f.Levels[len(f.Levels)-1].High, api.SQLText(f.Beyond(math.MaxFloat64)))
+		}
+	}
+	return cases + " ELSE value END"
+}
+
+// observed compares observations with the target. Query results have a row limit, so a value that is rarer than
+// thousands of others is not reported.
+func observed(ctx context.Context, queries route.Queries, space *loop.Space, in *observedOf, atLeast uint64) (comparison, error) {
+	where, err := in.condition("source", time.Now())
+	if err != nil {
+		return comparison{}, err
+	}
+	schema, err := api.Schema(ctx, queries.Query, space.Name, atLeast)
+	if err != nil {
+		return comparison{}, err
+	}
+	// Scale the weights to at most 1. Otherwise an item with weight ten would count as ten independent
+	// observations.
+	from := " FROM (SELECT * REPLACE (" + beyondEdges(space) + " AS value) FROM " + api.SQLName(schema) + ".observed) WHERE " + where
+	answer, err := queries.Query(ctx, `SELECT factor, value, sum(things) / max(max(things / counted)) OVER () AS things,
+		to_json(list(DISTINCT source ORDER BY source))::VARCHAR, epoch_us(min(observed_from)), epoch_us(max(observed_until))`+from+` GROUP BY factor, value ORDER BY things DESC, factor, value`, atLeast)
+	if err != nil {
+		return comparison{}, err
+	}
+	var seen []loop.Sighting
+	var sources []string
+	began, ended := int64(math.MaxInt64), int64(math.MinInt64)
+	for _, row := range answer.Rows {
+		var by []string
+		if err := json.Unmarshal([]byte(fmt.Sprint(row[3])), &by); err != nil {
+			return comparison{}, err
+		}
+		sources = append(sources, by...)
+		first, err1 := strconv.ParseInt(fmt.Sprint(row[4]), 10, 64)
+		last, err2 := strconv.ParseInt(fmt.Sprint(row[5]), 10, 64)
+		if err := errors.Join(err1, err2); err != nil {
+			return comparison{}, err
+		}
+		began, ended = min(began, first), max(ended, last)
+		name, _ := row[0].(string)
+		value, _ := row[1].(string)
+		things, err := strconv.ParseFloat(fmt.Sprint(row[2]), 64)
+		f := space.Factor(name)
+		if f < 0 || err != nil {
+			continue // a factor that this version does not have
+		}
+		seen = append(seen, loop.Sighting{Factor: f, Value: value, Things: things})
+	}
+	drift, err := space.Drift(seen)
+	if err != nil {
+		return comparison{}, err
+	}
+	out := api.DriftOf(space, &drift)
+	if len(answer.Rows) > 0 {
+		slices.Sort(sources)
+		out.Sources, out.From, out.Until = slices.Compact(sources), route.RFC3339(began), route.RFC3339(ended)
+	}
+	return comparison{&drift, out, schema}, nil
+}

@@ -1,0 +1,86 @@
+package spaces
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+func (c *routes) retargets(to huma.API) {
+	route.Add(to, c, c.retarget, route.Operation(http.MethodPost, "/v1/spaces/{name}/retarget", "retarget-space", "Update the target to the observed distribution", "Spaces", api.RoleTuner),
+		"Creates the next version of the space, in which drifted factors have their observed shares, shrunk towards",
+		"the old ones if observations are few. If the dependence of two factors has drifted, the later factor is",
+		"conditioned on the earlier one. The rest of the document is unchanged. Campaigns that follow the target use",
+		"the new one from their next round. If the space has approve: required, nothing is stored until a user",
+		"approves the change.")
+}
+
+func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (out api.Retargeted, err error) {
+	space, sequence, err := c.latestSpace(in.Name, 0)
+	if err != nil {
+		return out, err
+	}
+	if in.Body.Expected != 0 && in.Body.Expected != space.Version {
+		return out, loop.Conflict("expected", "version %d of space %q is the latest, not %d: it was changed concurrently", space.Version, in.Name, in.Body.Expected)
+	}
+	selected := &observedOf{Name: in.Name, Since: in.Body.Since, Source: in.Body.Source}
+	drift, err := observed(ctx, c.Queries, space, selected, sequence)
+	if err != nil {
+		return out, err
+	}
+	pairs, err := c.together(ctx, space, selected, drift.schema, sequence, &drift.answer)
+	if _, tooTangled := errors.AsType[*loop.Error](err); err != nil && !tooTangled {
+		return out, err
+	}
+	next, left, err := space.RetargetPairs(drift.compared, pairs)
+	if err != nil && len(left) > 0 {
+		return out, &loop.Error{Field: "target", Problem: unfitted(space, &left[0]), Remedy: "write the pair's shares under target: joint in the document, and put it"}
+	}
+	if err != nil {
+		return out, err
+	}
+	var old string
+	c.View(ctx, func(s *state.State) {
+		v, _ := s.Space(in.Name, space.Version)
+		old = v.Document
+	})
+	document, err := spec.SetTarget([]byte(old), next)
+	if err != nil {
+		return out, err
+	}
+	out = api.Retargeted{Put: api.Put{Name: in.Name, Version: space.Version}, Document: string(document),
+		Diff: spec.Unified(fmt.Sprintf("%s@%d", in.Name, space.Version), fmt.Sprintf("%s@%d", in.Name, space.Version+1), old, string(document))}
+	if len(space.Constraints) > 0 {
+		out.Note = "The document's shares apply before the constraints. They are fitted so that the shares after the constraints, which hone space drift shows, are the observed ones."
+	}
+	for i := range left {
+		out.Unfitted += unfitted(space, &left[i]) + "\n"
+	}
+	if out.Waits = space.Approve == loop.ApproveRequired && !in.Body.Approve; out.Waits {
+		return out, nil
+	}
+	why := cmp.Or(in.Body.Reason, fmt.Sprintf("deployment as observed from %s to %s", drift.answer.From, drift.answer.Until))
+	event, err := c.Node.Propose(ctx, state.Command{PutSpace: &state.PutSpace{Space: *next, Document: string(document), Next: space.Version + 1, Author: in.Body.Author, Reason: why}})
+	if err != nil {
+		return api.Retargeted{}, route.StaleAsConflict(err)
+	}
+	put := event.(state.SpacePut)
+	out.Version, out.Created = put.Version, put.Created
+	return out, nil
+}
+
+// unfitted explains that the target cannot represent the dependence of a factor pair.
+func unfitted(s *loop.Space, pair *loop.PairDrift) string {
+	parent, child := s.Factors[pair.Factors[0]].Name, s.Factors[pair.Factors[1]].Name
+	return fmt.Sprintf("the dependence between %s and %s has drifted, but %s cannot be given %s: a factor is given at most one other, which must be present and sticky wherever it is", parent, child, child, parent)
+}

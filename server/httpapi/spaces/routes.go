@@ -1,0 +1,20 @@
+package spaces
+
+import (
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/server/httpapi/route"
+)
+
+// routes is the receiver of the package's handlers.
+type routes struct {
+	*route.Server
+}
+
+// Register adds the routes for spaces and drift.
+func Register(to huma.API, s *route.Server) {
+	c := &routes{Server: s}
+	c.spaces(to)
+	c.drifts(to)
+	c.retargets(to)
+}

@@ -1,0 +1,121 @@
+package spaces
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/httpapi/assets"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+// spaceExample is the document that the page at /docs shows.
+const spaceExample = `name: parts
+factors:
+  - {name: light, kind: ordinal, levels: {low: 0.2, mid: 0.5, high: 0.3}}
+  - {name: glove, kind: categorical, levels: {worn: 0.4, bare: 0.6}}
+`
+
+// spaces adds the routes that manage spaces.
+func (c *routes) spaces(to huma.API) {
+	route.Add(to, c, c.putSpace, route.Operation(http.MethodPost, "/v1/spaces", "put-space", "Create or update a space", "Spaces", api.RoleTuner))
+	route.DescribeDocumentBody(to, "/v1/spaces", "space", spaceExample)
+	route.Add(to, c, c.listSpaces, route.Operation(http.MethodGet, "/v1/spaces", "list-spaces", "List spaces", "Spaces", api.RoleViewer))
+	route.Add(to, c, c.showSpace, route.Operation(http.MethodGet, "/v1/spaces/{name}", "show-space", "Get a space's document", "Spaces", api.RoleViewer))
+	route.Add(to, c, c.registerClasses, route.Operation(http.MethodPost, "/v1/spaces/{name}/classes", "register-classes", "Assign numbers to object classes", "Spaces", api.RoleViewer),
+		"Appends the classes and keypoints that are new to the space. Numbers never change, so all COCO and YOLO",
+		"exports of a space agree. Send an empty list to read the classes.")
+}
+
+type spaceRequest[T any] struct {
+	Name string `path:"name" doc:"The space" example:"shapes"`
+	Body T
+}
+
+func (c *routes) registerClasses(ctx context.Context, in *spaceRequest[api.Classes]) (out api.Classes, err error) {
+	if _, _, err := c.latestSpace(in.Name, 0); err != nil {
+		return out, err
+	}
+	changed := false
+	c.View(ctx, func(s *state.State) { out.Classes, changed = loop.WithClasses(s.Classes(in.Name), in.Body.Classes) })
+	if changed {
+		if err := route.AccessOf(ctx).Require(api.RoleTrainer, "number new classes"); err != nil {
+			return out, err
+		}
+		if err := route.AccessOf(ctx).Own(ctx, route.Space, in.Name, ""); err != nil {
+			return out, err
+		}
+		event, err := c.Node.Propose(ctx, state.Command{RegisterClasses: &state.RegisterClasses{Space: in.Name, Classes: in.Body.Classes}})
+		if err != nil {
+			return out, err
+		}
+		out.Classes = event.(state.ClassesRegistered).Classes
+	}
+	out.Classes = append([]loop.ObjectClass{}, out.Classes...)
+	return out, nil
+}
+
+func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, error) {
+	space, err := spec.ParseSpace(in.RawBody)
+	if err != nil {
+		return api.Put{}, err
+	}
+	if err := route.AccessOf(ctx).Own(ctx, route.Space, space.Name, space.Owner); err != nil {
+		return api.Put{}, err
+	}
+	if space.Visibility == "private" && !route.AccessOf(ctx).Sees(space.Owner) {
+		return api.Put{}, route.Forbidden("only a token that was created with --owner %s, or an operator's, may make its space private", space.Owner)
+	}
+	frozen, err := assets.Freeze(ctx, c.Server, space, in.RawBody)
+	if err != nil {
+		return api.Put{}, err
+	}
+	if err := frozen.Put(ctx, c.Server, c.Node.Epoch()); err != nil {
+		return api.Put{}, err
+	}
+	event, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+		next := 1
+		if v, ok := s.Space(space.Name, 0); ok {
+			next += v.Space.Version
+		}
+		return state.Command{PutSpace: &state.PutSpace{Space: frozen.Space, Document: string(frozen.Document), Next: next}}, nil
+	})
+	if errors.Is(err, loop.ErrEpochClosed) { // the lake was collected meanwhile (C18)
+		return c.putSpace(ctx, in)
+	}
+	if err != nil {
+		return api.Put{}, err
+	}
+	put := event.(state.SpacePut)
+	return api.Put{Name: put.Name, Version: put.Version, Created: put.Created, Assets: frozen.Note}, nil
+}
+
+func (c *routes) listSpaces(ctx context.Context, _ *struct{}) (out api.SpaceList, _ error) {
+	c.View(ctx, func(s *state.State) {
+		out.Spaces = lists.Map(s.Spaces(), func(v state.SpaceVersion) api.Defined {
+			return api.Defined{Name: v.Space.Name, Version: v.Space.Version, Owner: v.Space.Owner}
+		})
+	})
+	return out, nil
+}
+
+func (c *routes) showSpace(ctx context.Context, in *route.NamedVersion) (out api.Definition, err error) {
+	c.View(ctx, func(s *state.State) {
+		v, ok := s.Space(in.Name, in.Version)
+		if !ok {
+			err = route.MissingVersion("space", in)
+			return
+		}
+		latest, _ := s.Space(in.Name, 0)
+		out = api.Definition{Name: v.Space.Name, Version: v.Space.Version, Versions: latest.Space.Version,
+			Owner: v.Space.Owner, Document: v.Document, At: route.RFC3339(v.At)}
+	})
+	return out, err
+}

@@ -1,0 +1,48 @@
+package server
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"hone/coordinator"
+	"hone/coordinator/state"
+	"hone/lake"
+	"hone/loop"
+)
+
+// tablesEvery is how often tables.sql is rewritten while the catalogue changes.
+const tablesEvery = 10 * time.Second
+
+// describeLake keeps the lake's tables.sql up to date on the leader, so that the lake can be queried without a
+// server.
+func describeLake(ctx context.Context, coord *coordinator.Coordinator, store *lake.Lake, logger *slog.Logger) error {
+	again := time.NewTicker(tablesEvery)
+	defer again.Stop()
+	written, failing := uint64(0), false
+	for {
+		select {
+		case <-again.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if _, leads := coord.LeadsSince(); !leads || coord.Node().Sequence() == written {
+			continue
+		}
+		var sequence uint64
+		var parts []loop.Added
+		coord.Node().View(func(s *state.State) {
+			sequence = s.Sequence()
+			for _, shelf := range s.Shelves() {
+				parts = append(parts, s.Parts(shelf.Kind, shelf.Space)...)
+			}
+		})
+		err := store.WriteTables(ctx, sequence, parts)
+		if err == nil {
+			written = sequence
+		} else if !failing && ctx.Err() == nil {
+			logger.Warn("cannot write the lake's tables.sql; will retry", "error", err)
+		}
+		failing = err != nil
+	}
+}

@@ -1,0 +1,105 @@
+package server
+
+import (
+	"bufio"
+	"io/fs"
+	"math"
+	"os"
+	"path"
+	"runtime/debug"
+	"strconv"
+	"strings"
+
+	"hone/analytics"
+	"hone/ingest"
+	"hone/server/httpapi"
+)
+
+// budget is a server's memory budget in bytes, for request bodies, the view and the query processes. It does not
+// cover gate programs.
+type budget struct {
+	// total limits a single request; shared is divided among concurrent work.
+	total, shared int64
+}
+
+// defaultMemory caps the shared budget unless --memory is set.
+const defaultMemory = 4 << 30
+
+// MinMemory covers the server itself and one small request of each kind.
+const MinMemory = 1 << 30
+
+// budgetOf returns the budget for a limit in bytes. 0 means the machine's limit.
+func budgetOf(given int64) budget {
+	if given > 0 {
+		return budget{given, given}
+	}
+	allowed := max(allowedMemory(os.DirFS("/")), MinMemory)
+	return budget{allowed, min(allowed, defaultMemory)}
+}
+
+// posts sets the memory limits for ingestion. Rows stay in memory until they are written, and the writer needs the
+// same amount again.
+func (b budget) posts(o *ingest.Options) { o.MaxInFlight, o.MaxMemory = b.shared/8, b.total/3 }
+
+// bodies returns the memory limits for the bodies of all other requests.
+func (b budget) bodies() httpapi.BodyMemory {
+	return httpapi.BodyMemory{Shared: b.shared / 8, Single: b.total / 3}
+}
+
+// view sets DuckDB's memory limits. They must cover the view's own instance, a copy that is catching up (half as
+// much), and up to four queries.
+func (b budget) view(o *analytics.Options) {
+	o.Memory, o.Queries.Memory = b.shared/8, b.shared/20
+}
+
+// heap sets Go's soft memory limit, to leave memory for the other consumers, unless GOMEMLIMIT is set.
+func (b budget) heap() {
+	if debug.SetMemoryLimit(-1) == math.MaxInt64 {
+		debug.SetMemoryLimit(b.shared / 2)
+	}
+}
+
+// allowedMemory returns the memory available to this process: the machine's total, or the lowest limit of its
+// cgroup and that cgroup's ancestors. root is the root of the file system.
+func allowedMemory(root fs.FS) int64 {
+	allowed := int64(math.MaxInt64)
+	if text, err := fs.ReadFile(root, "proc/meminfo"); err == nil {
+		for line := range strings.Lines(string(text)) {
+			if fields := strings.Fields(line); len(fields) == 3 && fields[0] == "MemTotal:" {
+				if kibibytes, err := strconv.ParseInt(fields[1], 10, 64); err == nil {
+					allowed = kibibytes << 10
+				}
+			}
+		}
+	}
+	groups, err := root.Open("proc/self/cgroup")
+	if err != nil {
+		return allowed
+	}
+	defer groups.Close()
+	for lines := bufio.NewScanner(groups); lines.Scan(); {
+		// "0::/a/b" is cgroup v2; "7:memory:/a/b" is v1.
+		fields := strings.SplitN(lines.Text(), ":", 3)
+		if len(fields) != 3 {
+			continue
+		}
+		under, file := "sys/fs/cgroup", "memory.max"
+		switch {
+		case strings.Contains(","+fields[1]+",", ",memory,"):
+			under, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
+		case fields[1] != "":
+			continue
+		}
+		// In a container the cgroup's own path often does not exist, and its limit is at the root.
+		for group := path.Clean("/" + fields[2]); ; group = path.Dir(group) {
+			text, err := fs.ReadFile(root, path.Join(under, group, file))
+			if limit, e := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && e == nil && limit > 0 { // "max" means no limit
+				allowed = min(allowed, limit)
+			}
+			if group == "/" {
+				break
+			}
+		}
+	}
+	return allowed
+}

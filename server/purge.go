@@ -1,0 +1,89 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/gate"
+	"hone/lake"
+	"hone/server/httpapi/deletions"
+)
+
+// forwardPacks makes the lake read a pack's successor once an erasure has replaced it (C35).
+func forwardPacks(store *lake.Lake, node *replica.Node) {
+	store.Forward(func(key string) string {
+		node.View(func(s *state.State) { key = s.Forwarded(key) })
+		return key
+	})
+}
+
+// How often a node, and a gate machine, looks for new deletions.
+const (
+	nodeFollowsEvery    = time.Second
+	machineFollowsEvery = 10 * time.Second
+)
+
+// localDeletions returns a function that lists the deletions in a node's state.
+func localDeletions(node *replica.Node) func(context.Context) ([]api.Deletion, error) {
+	return func(context.Context) (out []api.Deletion, _ error) {
+		node.View(func(s *state.State) {
+			all, purged := s.Deletions()
+			for i := range all {
+				out = append(out, deletions.Describe(&all[i], purged))
+			}
+		})
+		return out, nil
+	}
+}
+
+// followDeletions removes a process's copies of deleted data (C35): the references that its gates have loaded, and after
+// each purge its cache of a bucket, because only the collecting node knows which objects were deleted. That includes a
+// purge that happened while the process was down.
+func followDeletions(ctx context.Context, every time.Duration, list func(context.Context) ([]api.Deletion, error), stage *gate.Stage, store *lake.Lake, logger *slog.Logger) error {
+	for seen, failing := 0, false; ; {
+		all, err := list(ctx)
+		purged := 0
+		for i := range all {
+			if all[i].Purged && all[i].Kind != string(state.DeleteSeal) {
+				purged = all[i].Number
+			}
+			for _, dataset := range all[i].Datasets {
+				if i >= seen {
+					err = errors.Join(err, stage.Forget(dataset))
+				}
+			}
+		}
+		seen = max(seen, len(all))
+		if err = errors.Join(err, store.PurgeCache(uint64(purged))); err != nil && !failing && ctx.Err() == nil {
+			logger.Warn("cannot drop the local copies of deleted data; retrying", "error", err)
+		}
+		failing = err != nil
+		select {
+		case <-time.After(every):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// defaultCollectEvery is the interval of garbage collection without --gc-every.
+const defaultCollectEvery = 24 * time.Hour
+
+// collectsByDefault reports whether a data directory was created by a release that collects garbage by default, and
+// marks a new one. An older directory's owner may rely on restoring old snapshot files, which need the garbage.
+func collectsByDefault(dir string) (bool, error) {
+	mark := filepath.Join(dir, "gc-by-default")
+	if _, err := os.Stat(RaftDir(dir)); errors.Is(err, fs.ErrNotExist) {
+		return true, os.WriteFile(mark, nil, 0o600)
+	}
+	_, err := os.Stat(mark)
+	return err == nil, nil
+}

@@ -1,0 +1,391 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"hone/analytics"
+	"hone/coordinator"
+	"hone/coordinator/replica"
+	"hone/coordinator/webhook"
+	"hone/gate"
+	"hone/gate/gatepool"
+	"hone/gpuworker"
+	"hone/ingest"
+	"hone/internal/buildinfo"
+	"hone/internal/child"
+	"hone/internal/filelock"
+	"hone/lake"
+	"hone/loop"
+	"hone/program"
+	"hone/server/flight"
+	"hone/server/httpapi"
+	"hone/server/httpapi/attention"
+	"hone/server/httpapi/route"
+	"hone/server/web"
+)
+
+// Options configure a server process.
+type Options struct {
+	// Dir is the data directory. One process at a time may use it.
+	Dir string
+	// Lake is the directory or bucket of the shared object store. It defaults to a subdirectory of Dir.
+	Lake string
+	// LakeCopies is the size limit, in bytes, of the cache of bucket objects in Dir.
+	LakeCopies int64
+	// NoDirectUploads makes workers upload through the leader, even if they could reach the lake.
+	NoDirectUploads bool
+	// StagingLimit bounds the bytes of a campaign's staged and leased samples; 0 selects the default.
+	StagingLimit int64
+
+	// Maintenance schedules snapshots and garbage collection.
+	Maintenance coordinator.Maintenance
+	// DefaultCollection leaves the interval of garbage collection to the data directory: see collectsByDefault.
+	DefaultCollection bool
+
+	Peers  PeerOptions
+	Listen string
+	// Flight is the Arrow Flight SQL address; "" disables it.
+	Flight string
+	// InsecureListen serves non-loopback addresses without TLS and tokens.
+	InsecureListen bool
+	TLS            TLSOptions
+	// AuditLog is the audit file of a secure server. It defaults to audit.jsonl in Dir.
+	AuditLog string
+	// Hosts are additional host names that clients may use.
+	Hosts  []string
+	Logger *slog.Logger
+	// Memory is the memory budget in bytes; 0 means the machine's limit.
+	Memory int64
+	// Gates are the gate programs, each as NAME="CMD ...". Programs configures how they run.
+	Gates    []string
+	Programs program.Options
+	// PassEnv lists the credentials that gate programs inherit even on a secure server.
+	PassEnv []string
+	// Ready is called with the server's URL once it can serve requests.
+	Ready func(url string)
+}
+
+// Run runs a coordinator with its lake, view and HTTP server until ctx ends or one of them fails. Components
+// stop before their dependencies: HTTP and ingest, then the workers' socket, so that their work in progress can
+// still be committed; then the coordinator; and last the view, which the coordinator reads.
+func Run(ctx context.Context, o Options) (err error) {
+	o.Logger = httpapi.WithRequestIDs(o.Logger)
+	wantsTLS, err := o.wantsTLS()
+	if err != nil {
+		return err
+	}
+	if o.AuditLog != "" && !wantsTLS {
+		return &loop.Error{Field: "--audit-log", Problem: "a server without tokens cannot tell who sends a request", Remedy: "add --secure"}
+	}
+	listener, err := listenAt(ctx, "--listen", o.Listen)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+	var flightListener net.Listener
+	if o.Flight != "" {
+		if flightListener, err = listenAt(ctx, "--flight", o.Flight); err != nil {
+			return err
+		}
+		defer flightListener.Close()
+	}
+	hostCheck, err := o.hostCheck(listener.Addr())
+	if err != nil {
+		return err
+	}
+	unlock, err := LockDir(o.Dir)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if err := keepPrivate(o.Dir); err != nil {
+		o.Logger.Warn("other users of this machine may be able to read the data directory", "data", o.Dir, "error", err)
+	}
+	if collects, err := collectsByDefault(o.Dir); err != nil {
+		return err
+	} else if collects && o.DefaultCollection {
+		o.Maintenance.CollectEvery = defaultCollectEvery
+	}
+	var secure *nodeTLS
+	if wantsTLS {
+		if secure, err = o.openTLS(ctx, listener.Addr()); err != nil {
+			return err
+		}
+	}
+	begin := serveStarting(listener, secure, 10*time.Second)
+	defer begin()
+	self := ownClient(listener.Addr(), secure)
+	o.Programs.Credentials = (*program.Credentials)(child.ReadOnly(self, o.PassEnv))
+	o.Programs.Dir, o.Programs.Logger = filepath.Join(o.Dir, "programs"), o.Logger
+	allGates, stopGates, err := OpenGates(ctx, o.Gates, o.Programs)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stopGates()) }()
+	peers, err := o.Peers.open(ctx, listener.Addr())
+	if err != nil {
+		return err
+	}
+	if peers != nil {
+		secure.securePeers(peers)
+		defer peers.Listener.Close()
+	}
+	cluster, err := o.Peers.clusterToJoin(ctx, o.Dir, secure)
+	if err != nil {
+		return err
+	}
+	// The founding node has created the lake by now, even if it was only just started.
+	if len(o.Peers.Join) > 0 {
+		if err := RequireLake(o.Lake); err != nil {
+			return err
+		}
+	}
+	store, err := OpenLake(o.Lake, o.Dir, o.LakeCopies)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+	url := secure.url(o.Peers.advertised(listener.Addr()))
+	node, err := replica.New(replica.Options{
+		Dir: RaftDir(o.Dir), Name: o.Peers.Node, Cluster: cluster, Join: urls(o.Peers.Join), Peers: peers,
+		URL: url, Build: buildinfo.Version(), DeadAfter: o.Peers.DeadAfter, Logger: o.Logger,
+		Outside: replica.Outside{Others: secure.others()},
+	})
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if errors.Is(err, loop.ErrConflict) && node.Unborn() {
+			// Remove Raft data created by a start with a missing flag; it would make the corrected command fail
+			// too.
+			err = errors.Join(err, os.RemoveAll(RaftDir(o.Dir)))
+		}
+	}()
+	forwardPacks(store, node)
+	owns := store.Confirm
+	if node.Founds() {
+		owns = store.Claim
+	}
+	if err := owns(ctx, node.Cluster()); err != nil {
+		return err
+	}
+	memory := budgetOf(o.Memory)
+	memory.heap()
+	workers := new(workerSource)
+	viewing := analytics.Options{Dir: filepath.Join(o.Dir, "analytics"), Cluster: node.Cluster(), Catalogue: node, Parts: store, Machines: workers, Records: workers, Scope: workers.scope, Logger: o.Logger}
+	viewing.Space = func() (int64, int64) { return freeSpace(o.Dir) }
+	memory.view(&viewing)
+	view, err := analytics.New(viewing)
+	if err != nil {
+		return err
+	}
+	current := currentView{view, node, store}
+	stage := gate.New(gate.Options{Lake: store, Gates: allGates, References: gate.ServerReferences{Client: self}, LoadWait: loadWait})
+	defer stage.Close()
+	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Authorise: boundNames{}.Authorise, Cluster: node.Cluster(), Logger: o.Logger})
+	disk := &diskMeter{ctx: ctx, dir: o.Dir, lakeAt: cmp.Or(o.Lake, filepath.Join(o.Dir, "lake")), lake: store, logger: o.Logger}
+	coord := coordinator.New(coordinator.Options{
+		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Assets: view, Logger: o.Logger, Build: buildinfo.Version(),
+		Auditor: stage, Comparer: stage, Packs: store,
+		Snapshots: store, Maintenance: o.Maintenance, Maintained: disk.Invalidate,
+	})
+	workers.Coordinator = coord
+	var uploads gpuworker.Uploads
+	if !o.NoDirectUploads {
+		uploads = coord
+	}
+	hub := gpuworker.NewHub(gpuworker.HubOptions{Uploads: uploads, Cluster: node.Cluster(), Dispatcher: coord, Receiver: coord, Names: boundNames{}, Small: smallBundle, Logger: o.Logger})
+	taking := ingest.Options{Spaces: coord, Samples: current, Parts: outcomeParts{store, coord}, Log: coord, Join: replica.WithRequests, Logger: o.Logger}
+	memory.posts(&taking)
+	intake := ingest.New(taking)
+
+	mux, requests := http.NewServeMux(), httpapi.NewRequestLog(o.Logger)
+	guard, first := newGuard(coord, secure, o.Dir, o.AuditLog, o.Logger), newFirstToken(secure, coord, o.Dir, url, o.Logger)
+	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies(), guard.Authorise)
+	waiting := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Problems: nodeProblems(view, disk), Logger: o.Logger}))
+	announcer := webhook.New(webhook.Options{Leader: coord, Log: node, Items: waiting.List, Logger: o.Logger})
+	httpapi.Register(routes, httpapi.Options{
+		Webhooks:    announcer,
+		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{View: view}, OwnQueries: queries{View: view, own: true}, Assets: assetStore{view, store},
+		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage, Problems: nodeProblems(view, disk),
+	})
+	guard.Register(routes)
+	intake.Register(routes)
+	RegisterWorkers(routes, hub)
+	RegisterGateMachines(routes, pool)
+	ui := web.New(web.Options{API: httpapi.FrontWithTLS(coord, secure.clientConfig(), mux), Logger: o.Logger})
+
+	begin()
+	return runInOrder(ctx,
+		func(ctx context.Context) error {
+			<-ctx.Done()
+			transferLeadership(node)
+			return nil
+		},
+		func(ctx context.Context) error {
+			return RunHTTP(ctx, secure.httpListener(listener), requests.Wrap(httpapi.Drain(secure.guard(hostCheck.Guard(guard.Filter(ui))))), func() {
+				noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(leaderless(node)) })
+				defer noLeader.Stop()
+				select {
+				case <-coord.Ready():
+					first.wait(ctx)
+					o.Ready(url)
+				case <-ctx.Done():
+				}
+			})
+		},
+		func(ctx context.Context) error {
+			if flightListener == nil {
+				<-ctx.Done()
+				return ctx.Err()
+			}
+			return flight.Serve(ctx, secure.flightListener(flightListener), flight.Options{Queries: flightQueries{view, coord}, Admit: guard.AdmitReader, Catalog: analytics.Catalog, Version: buildinfo.Version(), Logger: o.Logger})
+		},
+		func(ctx context.Context) error { return store.Keep(ctx, node.Cluster()) },
+		func(ctx context.Context) error { return describeLake(ctx, coord, store, o.Logger) },
+		func(ctx context.Context) error {
+			return followDeletions(ctx, nodeFollowsEvery, localDeletions(node), stage, store, o.Logger)
+		},
+		func(ctx context.Context) error { return secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
+		first.run,
+		guard.Run,
+		announcer.Run,
+		coordinator.PaceGarbage,
+		intake.Run,
+		hub.Run,
+		coord.Run,
+		view.Run,
+	)
+}
+
+// leaderless explains why a node knows of no leader.
+func leaderless(node *replica.Node) string {
+	if node.Self().Role == "starting" {
+		return "the node is still reading its log, or waiting for the cluster to admit it"
+	}
+	text := "no leader yet: a quorum (more than half of the nodes) must be running and connected"
+	if cluster, err := node.Members(); err == nil && len(cluster.Members) > 0 {
+		var names []string
+		for _, m := range cluster.Members {
+			names = append(names, m.Name)
+		}
+		text += " (" + strings.Join(names, ", ") + ")"
+	}
+	return text + "; if this node may have been removed, restart it with --join to find out"
+}
+
+// transferLeadership hands leadership to another node before shutdown, so that the cluster need not wait for an
+// election timeout. If the transfer fails or is slow, the other nodes hold a normal election.
+func transferLeadership(node *replica.Node) {
+	if !node.Leading() {
+		return
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = node.Transfer("") // fails if there is no other node
+	}()
+	select {
+	case <-done:
+	case <-time.After(transferTimeout):
+	}
+}
+
+const transferTimeout = 2 * time.Second
+
+// RequireLake checks that the directory of a cluster's lake exists, so that a mistyped path does not create a new,
+// empty lake.
+func RequireLake(at string) error {
+	if at == "" || strings.HasPrefix(at, "s3://") {
+		return nil
+	}
+	if _, err := os.Stat(at); errors.Is(err, fs.ErrNotExist) {
+		return loop.NotFound("--lake", "%s does not exist: pass the lake that the cluster uses", at)
+	}
+	return nil
+}
+
+// OpenLake opens the lake given by --lake for the node whose data is in dir.
+func OpenLake(at, dir string, copyLimit int64) (*lake.Lake, error) {
+	if strings.HasPrefix(at, "s3://") {
+		// The cache has its own directory, never that of an earlier local lake, because anything in it may be
+		// evicted.
+		return lake.Open(lake.Options{Dir: filepath.Join(dir, "lake-copies"), Bucket: at, CopyLimit: copyLimit})
+	}
+	return lake.Open(lake.Options{Dir: cmp.Or(at, filepath.Join(dir, "lake"))})
+}
+
+// smallBundle is the size limit for a bundle that is sent inline with its delivery, which is faster than syncing a
+// file.
+const smallBundle = 64 << 10
+
+// runInOrder runs all parts until ctx ends or one returns. It then stops them in the given order, waiting for
+// each.
+func runInOrder(ctx context.Context, parts ...func(context.Context) error) error {
+	first := make(chan struct{}, len(parts))
+	type running struct {
+		stop context.CancelFunc
+		done chan error
+	}
+	started := make([]running, len(parts))
+	// Start dependencies first.
+	for i := len(parts) - 1; i >= 0; i-- {
+		own, stop := context.WithCancel(context.WithoutCancel(ctx))
+		started[i] = running{stop, make(chan error, 1)}
+		go func() {
+			started[i].done <- parts[i](own)
+			first <- struct{}{}
+		}()
+	}
+	select {
+	case <-ctx.Done():
+	case <-first:
+	}
+	var err error
+	for _, p := range started {
+		p.stop()
+		if e := <-p.done; !errors.Is(e, context.Canceled) {
+			err = errors.Join(err, e)
+		}
+	}
+	return err
+}
+
+// LockDir creates the directory and takes an exclusive lock on it.
+func LockDir(dir string) (unlock func(), err error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, fmt.Errorf("open %s: %w", dir, err)
+	}
+	file, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644)
+	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", dir, err)
+	}
+	if err := filelock.TryLock(file); err != nil {
+		_ = file.Close()
+		if !errors.Is(err, filelock.ErrLocked) {
+			return nil, &loop.Error{Field: "data", Problem: fmt.Sprintf("%s cannot be locked: %v", dir, err), Remedy: "choose a --data on a disk of this machine"}
+		}
+		return nil, loop.Conflict("data", "%s is in use by another process: stop that one, or choose another --data", dir)
+	}
+	return func() { _ = file.Close() }, nil
+}
+
+// keepPrivate removes group and other permissions from an existing directory.
+func keepPrivate(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil || info.Mode().Perm()&0o077 == 0 {
+		return err
+	}
+	return os.Chmod(dir, info.Mode()&^0o077)
+}

@@ -1,0 +1,64 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"hone/api"
+	"hone/server/httpapi"
+)
+
+// serveStarting responds with 503 on the listener until begin is called. Gates may take minutes to load models,
+// during which connections would otherwise be accepted but never served. Clients retry a limited number of times,
+// so each request is delayed by hold, except for clients such as workers that would rather try another node.
+func serveStarting(listener net.Listener, secure *nodeTLS, hold time.Duration) (begin func()) {
+	tcp, ok := listener.(*net.TCPListener)
+	if !ok {
+		return func() {}
+	}
+	beginning := make(chan struct{})
+	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: secure.guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/healthz": // a failed liveness probe would cause a restart loop
+			_, _ = io.WriteString(w, httpapi.Healthy)
+			return
+		case r.URL.Path == "/readyz": // readiness probes retry on their own
+		case r.Method != http.MethodHead && r.Header.Get("Upgrade") == "" && r.URL.Query().Get("consistency") == "":
+			held := time.NewTimer(hold)
+			defer held.Stop()
+			select {
+			case <-held.C:
+			case <-beginning:
+			case <-r.Context().Done():
+			}
+		}
+		w.Header().Set("Content-Type", api.ProblemType)
+		w.Header().Set("Retry-After", "1")
+		w.WriteHeader(http.StatusServiceUnavailable)
+		_ = json.NewEncoder(w).Encode(api.NewProblem(http.StatusServiceUnavailable, "the server is still starting: it is loading its gates or its log"))
+	}))}
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_ = server.Serve(secure.httpListener(borrowedListener{tcp}))
+	}()
+	return sync.OnceFunc(func() {
+		close(beginning)
+		answered, done := context.WithTimeout(context.Background(), time.Second)
+		defer done()
+		_ = errors.Join(server.Shutdown(answered), server.Close())
+		<-ended
+		_ = tcp.SetDeadline(time.Time{})
+	})
+}
+
+// borrowedListener unblocks Accept on Close but keeps the socket open, so that another server can take it over.
+type borrowedListener struct{ *net.TCPListener }
+
+func (l borrowedListener) Close() error { return l.SetDeadline(time.Unix(1, 0)) }

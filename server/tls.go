@@ -1,0 +1,249 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"errors"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/server/ca"
+	"hone/server/httpapi/route"
+	"hone/server/sso"
+)
+
+// TLSOptions configure a secure server. A server is also secure if its data directory has a CA, or if it listens
+// beyond loopback without Options.InsecureListen.
+type TLSOptions struct {
+	// Secure enables TLS and tokens on loopback too.
+	Secure bool
+	// CA is the file of the cluster's CA. By default the first node creates one, and others get it with JoinToken.
+	CA        string
+	JoinToken string
+	// Certificate and Key are the PEM files of a public certificate, for clients that have no pin.
+	Certificate, Key string
+	// AllowHTTP also accepts clients without TLS, such as a proxy. They need tokens like all others.
+	AllowHTTP bool
+	// Migrating also accepts clients and nodes without TLS, and connects to such nodes.
+	Migrating bool
+	// SSO enables single sign-on, and so also TLS and tokens.
+	SSO *sso.Config
+}
+
+// nodeTLS is the transport security of a node (C34). Its methods treat nil as a server without TLS.
+type nodeTLS struct {
+	o         TLSOptions
+	authority *ca.Authority
+	identity  *ca.Identity
+	public    *ca.KeyPair
+}
+
+// wantsTLS reports whether the server is secure.
+func (o *Options) wantsTLS() (bool, error) {
+	t := o.TLS
+	asked := t.Secure || t.CA != "" || t.Certificate != "" || t.AllowHTTP || t.Migrating || t.SSO != nil
+	switch hasCA := exists(ca.Path(o.Dir)); {
+	case o.InsecureListen && asked:
+		return false, usage.Errorf("--insecure-listen disables TLS and tokens, which the other flags ask for: remove it")
+	case o.InsecureListen && hasCA:
+		return false, usage.Errorf("%s makes this a secure server: remove --insecure-listen", ca.Path(o.Dir))
+	case o.InsecureListen || asked || hasCA:
+		return !o.InsecureListen, nil
+	}
+	if _, _, err := net.SplitHostPort(o.Peers.Listen); o.Peers.Listen != "" && err != nil { // it is opened only after the CA is created
+		return false, usage.Errorf("--peer-listen %q is not HOST:PORT: %v", o.Peers.Listen, err)
+	}
+	exposed := !isLoopback(o.Listen) || o.Flight != "" && !isLoopback(o.Flight) || o.Peers.Listen != "" && o.Peers.Certificates == nil && !isLoopback(o.Peers.Listen)
+	return exposed || len(o.Peers.Join) > 0 && api.IsToken(t.JoinToken) && !exists(RaftDir(o.Dir)), nil
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// openTLS finds, fetches or creates the cluster's CA. The caller has locked the data directory.
+func (o *Options) openTLS(ctx context.Context, at net.Addr) (_ *nodeTLS, err error) {
+	s := &nodeTLS{o: o.TLS}
+	if s.o.Certificate != "" {
+		if s.public, err = ca.LoadKeyPair(s.o.Certificate, s.o.Key, o.Logger); err != nil {
+			return nil, &loop.Error{Field: "--tls-cert", Problem: err.Error()}
+		}
+	}
+	own := ca.Path(o.Dir)
+	switch {
+	case s.o.CA != "":
+		s.authority, err = o.adoptCA(own)
+	case exists(own):
+		s.authority, err = ca.Load(own)
+	case o.Peers.Clustered && exists(RaftDir(o.Dir)):
+		// Each node would create a CA of its own, and trust no other node.
+		err = &loop.Error{Field: "--ca", Problem: o.Dir + " belongs to a cluster, but has no CA",
+			Remedy: "pass the cluster's CA, or a new one from hone cluster ca --create, to all nodes, as docs/tls.md describes; or pass --insecure-listen"}
+	case len(o.Peers.Join) > 0:
+		s.authority, err = o.redeemJoinToken(ctx)
+	default:
+		s.authority, err = ca.New()
+	}
+	if err == nil && !exists(own) {
+		err = s.authority.Save(own)
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.identity = s.authority.Identity(o.Peers.Node, o.certifiedHosts(at)...)
+	return s, nil
+}
+
+// adoptCA copies the CA of --ca into the data directory. It keeps the file of a different CA, which may be the only one.
+func (o *Options) adoptCA(own string) (*ca.Authority, error) {
+	given, err := ca.Load(o.TLS.CA)
+	if err != nil {
+		return nil, &loop.Error{Field: "--ca", Problem: err.Error()}
+	}
+	if previous, err := ca.Load(own); err == nil && previous.Pins()[0] != given.Pins()[0] {
+		kept := filepath.Join(o.Dir, "ca-"+previous.Pins()[0].String()+".key")
+		if err := previous.Save(kept); err != nil {
+			return nil, err
+		}
+		o.Logger.Warn("--ca replaces this node's CA: nodes and tokens that know only the previous one cannot connect", "previous", kept)
+	}
+	return given, given.Save(own)
+}
+
+// redeemJoinToken exchanges the one-time node token for the cluster's CA.
+func (o *Options) redeemJoinToken(ctx context.Context) (*ca.Authority, error) {
+	if !api.IsToken(o.TLS.JoinToken) {
+		return nil, usage.Errorf("--join needs a node token in HONE_TOKEN or HONE_TOKEN_FILE: run hone token create %s --role node; for a cluster without TLS pass --insecure-listen", o.Peers.Node)
+	}
+	token, err := api.ParseToken(o.TLS.JoinToken)
+	if err != nil {
+		return nil, err
+	}
+	if len(token.Pins) == 0 {
+		return nil, &loop.Error{Field: "token", Problem: "it was created through a proxy, so it does not identify the cluster's CA", Remedy: "create it with --server set to a node"}
+	}
+	client := directClient(token, o.Peers.Join...)
+	defer client.HTTP.CloseIdleConnections()
+	client.Patience = joinTimeout
+	file, err := client.RedeemNodeToken(ctx, o.Peers.Node+"/"+rand.Text())
+	if err != nil {
+		return nil, o.Peers.joinError(err)
+	}
+	return ca.Parse(file)
+}
+
+// certifiedHosts lists the names and addresses by which clients may reach this node.
+func (o *Options) certifiedHosts(at net.Addr) []string {
+	hosts := []string{"localhost", "127.0.0.1", "::1"}
+	for _, address := range slices.Concat(o.Hosts, []string{o.Listen, o.Flight, o.Peers.advertised(at)}) {
+		if host, _, err := net.SplitHostPort(address); err == nil {
+			address = host
+		}
+		if !net.ParseIP(address).IsUnspecified() {
+			hosts = append(hosts, address)
+		}
+	}
+	if !isLoopback(o.Listen) || o.Flight != "" && !isLoopback(o.Flight) {
+		own, _ := net.InterfaceAddrs() // without them, clients can still use a name
+		for _, address := range own {
+			if network, ok := address.(*net.IPNet); ok && network.IP.IsGlobalUnicast() {
+				hosts = append(hosts, network.IP.String())
+			}
+		}
+	}
+	return hosts
+}
+
+// url returns the URL that the node registers. While it migrates, nodes without TLS must be able to use it.
+func (s *nodeTLS) url(address string) string {
+	if s == nil || s.o.Migrating {
+		return "http://" + address
+	}
+	return "https://" + address
+}
+
+// httpListener accepts plaintext too, so that guard can tell such clients what is wrong.
+func (s *nodeTLS) httpListener(tcp net.Listener) net.Listener {
+	if s == nil {
+		return tcp
+	}
+	return ca.NewListener(tcp, s.identity.ServerConfig("http/1.1", s.public), true)
+}
+
+func (s *nodeTLS) flightListener(tcp net.Listener) net.Listener {
+	if s == nil {
+		return tcp
+	}
+	return ca.NewListener(tcp, s.identity.ServerConfig("h2", s.public), s.o.AllowHTTP || s.o.Migrating)
+}
+
+// guard serves the CA's certificate, and rejects plaintext requests other than health checks.
+func (s *nodeTLS) guard(next http.Handler) http.Handler {
+	if s == nil {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch path := r.URL.Path; {
+		case path == api.CAPath && r.Method == http.MethodGet:
+			w.Header().Set("Content-Type", "application/x-pem-file")
+			_, _ = w.Write(s.authority.PEM())
+		case r.TLS != nil || path == "/healthz" || path == "/readyz":
+			next.ServeHTTP(w, r)
+		case (s.o.AllowHTTP || s.o.Migrating) && path != api.RedeemPath:
+			next.ServeHTTP(w, r)
+		default:
+			route.WriteProblem(w, api.NewProblem(http.StatusBadRequest,
+				"this server requires TLS: set HONE_TOKEN or HONE_TOKEN_FILE, and leave out the server's URL or begin it with https://; in a browser, use hone open"))
+		}
+	})
+}
+
+// clientConfig returns the TLS configuration for requests to the other nodes.
+func (s *nodeTLS) clientConfig() *tls.Config {
+	if s == nil {
+		return nil
+	}
+	return api.NewWithToken("", s.authority.Token(ca.NodeToken).Encode()).TLSConfig()
+}
+
+// caFile returns what a joining node receives.
+func (s *nodeTLS) caFile() []byte {
+	if s == nil {
+		return nil
+	}
+	return s.authority.File()
+}
+
+// client returns a client with this node's own credentials, for the nodes at the given addresses or URLs.
+func (s *nodeTLS) client(addresses ...string) *api.Client {
+	if s == nil {
+		return api.New(strings.Join(addresses, ","))
+	}
+	return directClient(s.authority.Token(ca.NodeToken), addresses...)
+}
+
+// directClient returns a client that uses TLS, no proxy, and trusts only the token's pins.
+func directClient(token api.Token, addresses ...string) *api.Client {
+	token.Servers = nil
+	for _, address := range addresses {
+		token.Servers = append(token.Servers, withTLS(address))
+	}
+	client := api.NewWithToken("", token.Encode())
+	client.HTTP.Transport.(*http.Transport).Proxy = nil
+	return client
+}
+
+// withTLS returns the https URL of an address or URL.
+func withTLS(address string) string {
+	return "https://" + strings.TrimRight(strings.TrimPrefix(strings.TrimPrefix(address, "http://"), "https://"), "/")
+}

@@ -1,0 +1,127 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/server/ca"
+)
+
+// securePeers puts the Raft transport under mutual TLS, unless --peer-ca has done so.
+func (s *nodeTLS) securePeers(p *replica.Peers) {
+	if s == nil || p.Certificates != nil {
+		return
+	}
+	config := s.identity.PeerConfig()
+	p.Listener = ca.NewListener(p.Listener, config, s.o.Migrating)
+	p.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
+		if _, untrusted := errors.AsType[*api.TrustError](err); untrusted {
+			return nil, errors.Join(errors.New("the node at "+address+" has another CA or a wrong clock; all nodes need the same ca.key"), err)
+		}
+		if err != nil && s.o.Migrating {
+			return new(net.Dialer).DialContext(ctx, "tcp", address)
+		}
+		return conn, err
+	}
+}
+
+// others returns the client of the other nodes' APIs; nil selects the replica's default.
+func (s *nodeTLS) others() replica.Others {
+	if s == nil {
+		return nil
+	}
+	return &otherNodes{tls: s}
+}
+
+type otherNodes struct {
+	tls *nodeTLS
+	// clients maps a URL to its client for status requests, which are frequent enough to keep the connection.
+	clients sync.Map
+}
+
+func (o *otherNodes) Node(ctx context.Context, url string) (node api.Node, err error) {
+	client, ok := o.clients.Load(url)
+	if !ok {
+		client, _ = o.clients.LoadOrStore(url, impatient(o.tls.client(url)))
+	}
+	err = o.call(client.(*api.Client), url, func(c *api.Client) (err error) {
+		node, err = c.Node(ctx)
+		return err
+	})
+	return node, err
+}
+
+func (o *otherNodes) Join(ctx context.Context, url string, j api.Join) error {
+	client := impatient(o.tls.client(url)) // not shared, because it remembers the leader
+	defer client.HTTP.CloseIdleConnections()
+	return o.call(client, url, func(c *api.Client) error {
+		_, err := c.Join(ctx, j)
+		return err
+	})
+}
+
+// call sends a request over TLS. A migrating node then tries plaintext, without its token, for a node that has no TLS yet.
+func (o *otherNodes) call(client *api.Client, url string, request func(*api.Client) error) error {
+	err := request(client)
+	if p, ok := errors.AsType[*api.Problem](err); !ok || p.Status < 500 || !o.tls.o.Migrating || !strings.HasPrefix(url, "http://") {
+		return err
+	}
+	plain := impatient(api.New(url))
+	defer plain.HTTP.CloseIdleConnections()
+	return request(plain)
+}
+
+// impatient makes a client try each server once.
+func impatient(c *api.Client) *api.Client {
+	c.Patience = 0
+	return c
+}
+
+// keepOperatorToken keeps the addresses and pins in the data directory's operator token current, until ctx ends. The
+// token is created before other nodes join, and would otherwise be useless while this node is down.
+func (s *nodeTLS) keepOperatorToken(ctx context.Context, dir string, node *replica.Node, log *slog.Logger) error {
+	if s == nil {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	path := OperatorTokenPath(dir)
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for warned := false; ; {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		var servers []string
+		node.View(func(st *state.State) {
+			for _, member := range st.Nodes() {
+				if member.URL != "" {
+					servers = append(servers, withTLS(member.URL))
+				}
+			}
+		})
+		text, _ := os.ReadFile(path) // only one node has the file, and the operator may have moved it
+		token, err := api.ParseToken(string(text))
+		if err != nil || len(servers) == 0 || slices.Equal(token.Servers, servers) && slices.Equal(token.Pins, s.authority.Pins()) {
+			continue
+		}
+		token.Servers, token.Pins = servers, s.authority.Pins()
+		if err := ca.WriteSecret(path, []byte(token.Encode()+"\n")); err != nil && !warned {
+			warned = true
+			log.Warn("the operator's token does not list the current nodes", "error", err)
+		}
+	}
+}

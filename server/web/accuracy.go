@@ -1,0 +1,188 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"html/template"
+	"net/url"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/report"
+)
+
+// Bounds that keep a page small for any number of model versions and slices.
+const (
+	maxCurvePoints, maxSmallCurvePoints = 20, 7
+	maxSmallCharts                      = 6
+	maxOrigins                          = 8
+	maxCurveRows                        = 20
+)
+
+// accuracyCharts is an accuracy response, drawn.
+type accuracyCharts struct {
+	*api.Accuracy
+	Key report.Figures
+	// VerdictURL leads to the examples on which the verdict's models differ.
+	VerdictURL string
+	// Main is the whole space, or the slice in the request's URL. It has no chart if no model was evaluated on it.
+	Main accuracyChart
+	// Worst is the slice with the lowest accuracy, if there is one, and Small are the next.
+	Worst   *accuracyChart
+	Small   []accuracyChart
+	Rows    []accuracyRow
+	Origins []origins
+	Filters filters
+}
+
+type accuracyChart struct {
+	// Figure is nil if there is no chart.
+	*report.Figure
+	URL, Against string
+	SVG          template.HTML
+}
+
+// accuracyRow is a model version beside the control's of the same round.
+type accuracyRow struct {
+	Now, Other *api.AccuracyPoint
+}
+
+// origins compares the failure rates of a slice on real and on synthetic examples.
+type origins struct {
+	*api.SliceCurves
+	URL, Failures string
+	Verdict       badge
+}
+
+// modelURL returns the URL of the examples on which a model version, LINE@VERSION, was evaluated. The query may have
+// set, where, vs and result. Empty values are left out.
+func modelURL(model string, query url.Values) string {
+	kept := url.Values{}
+	for name, values := range query {
+		kept[name] = slices.DeleteFunc(slices.Clone(values), func(v string) bool { return v == "" })
+	}
+	return strings.TrimSuffix("/models/"+url.PathEscape(model)+"?"+kept.Encode(), "?")
+}
+
+// failuresURL returns the URL of the examples in a slice that the model of a point got wrong.
+func failuresURL(p *api.AccuracyPoint, slice map[string]string) string {
+	return modelURL(modelOf(p), url.Values{"set": {p.EvalSet}, "where": api.Where(slice), "result": {"wrong"}})
+}
+
+// examplesURL returns the URL of the examples behind a point: beside those of the control's point, or without one its
+// failures.
+func examplesURL(p, control *api.AccuracyPoint, slice map[string]string) string {
+	if control == nil {
+		return failuresURL(p, slice)
+	}
+	return modelURL(modelOf(p), url.Values{"set": {p.EvalSet}, "where": api.Where(slice), "vs": {modelOf(control)}})
+}
+
+func modelOf(p *api.AccuracyPoint) string { return p.ModelLine + "@" + p.ModelVersion }
+
+// accuracy loads the curves that the request's URL selects.
+func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error) {
+	o := api.AccuracyOptions{Selection: api.Selection{Where: f.r.where()}, Control: f.r.query("control"), Exam: f.r.query("exam")}
+	curves, err := f.r.API.Accuracy(ctx, f.Name, o)
+	if err != nil {
+		return a, err
+	}
+	var choices []choice
+	if len(curves.Controls) > 0 {
+		choices = append(choices, newChoice("control", "Control", cmp.Or(curves.Control, api.None), curves.Controls, option{Value: api.None, Text: "none"}))
+	}
+	if len(curves.Exams) > 1 || curves.Exam != "" {
+		choices = append(choices, newChoice("exam", "On", cmp.Or(curves.Exam, api.None), curves.Exams, option{Value: api.None, Text: "what it learns from"}))
+	}
+	a.Accuracy, a.Filters = &curves, f.r.filters("accuracy", choices...)
+	if len(curves.Compared) == 2 {
+		a.VerdictURL = modelURL(curves.Compared[0], url.Values{"set": {cmp.Or(curves.Exam, loop.NoEvalSet)}, "vs": curves.Compared[1:]})
+	}
+	shown := curves.Slices
+	if len(o.Where) > 0 {
+		shown = shown[len(shown)-1:]
+	}
+	if err := a.draw(f, shown); err != nil {
+		return a, err
+	}
+	for _, p := range slices.Backward(shown[0].Campaign[max(0, len(shown[0].Campaign)-maxCurveRows):]) {
+		a.Rows = append(a.Rows, accuracyRow{&p, report.Counterpart(shown[0].Control, &p)})
+	}
+	for i := range curves.Slices {
+		if s := &curves.Slices[i]; s.Real != nil {
+			a.Origins = append(a.Origins, origins{s, f.SliceURL(s.Slice), modelURL(curves.Model, url.Values{"where": api.Where(s.Slice), "result": {"wrong"}}), compareOrigins(s.Real, s.Synthetic)})
+		}
+	}
+	if len(a.Origins) > maxOrigins { // keep the whole space, and then the slices with a clear difference
+		slices.SortStableFunc(a.Origins[1:], func(x, y origins) int { return strings.Compare(y.Verdict.Tone, x.Verdict.Tone) })
+		a.Origins = a.Origins[:maxOrigins]
+	}
+	return a, nil
+}
+
+// draw draws the first curve as the main one, and the others.
+func (a *accuracyCharts) draw(f *campaignFrame, curves []api.SliceCurves) (err error) {
+	a.Key = report.KeyFigures(curves)
+	size := chartSize{640, 210, maxCurvePoints}
+	if a.Key.Worst != nil {
+		size, a.Worst = chartSize{320, 160, maxCurvePoints}, new(accuracyChart)
+		if *a.Worst, err = f.accuracyChart(a.Key.Worst, a.Control, size, false); err != nil {
+			return err
+		}
+	}
+	for i := range curves[1:] {
+		if s := report.NewFigure(&curves[i+1]); s != nil && len(a.Small) < maxSmallCharts && (a.Worst == nil || s.Now != a.Worst.Now) {
+			c, err := f.accuracyChart(s, a.Control, chartSize{220, 100, maxSmallCurvePoints}, false)
+			if a.Small = append(a.Small, c); err != nil {
+				return err
+			}
+		}
+	}
+	if a.Key.Overall != nil {
+		a.Main, err = f.accuracyChart(a.Key.Overall, a.Control, size, true)
+	}
+	return err
+}
+
+// chartSize is the size of a chart in SVG units, and the most points that it has.
+type chartSize struct{ width, height, points int }
+
+func (f *campaignFrame) accuracyChart(s *report.Figure, control string, size chartSize, zoom bool) (c accuracyChart, err error) {
+	c = accuracyChart{Figure: s, Against: control, URL: f.SliceURL(s.Slice)}
+	thinned := api.SliceCurves{Name: s.Name, Campaign: thin(s.Campaign, size.points), Control: thin(s.Control, size.points)}
+	c.SVG, err = report.Chart(&thinned, control, size.width, size.height, zoom, func(p *api.AccuracyPoint) string { return failuresURL(p, s.Slice) })
+	return c, err
+}
+
+// thin returns at most n evenly spaced entries of a list, including the first and the last.
+func thin[T any](list []T, n int) []T {
+	if len(list) <= n {
+		return list
+	}
+	return lists.Tabulate(n, func(i int) T { return list[i*(len(list)-1)/(n-1)] })
+}
+
+// compareOrigins names the difference between two failure rates, if their intervals do not overlap.
+func compareOrigins(onReal, onSynthetic *api.FailureRate) badge {
+	switch {
+	case onSynthetic == nil:
+	case onReal.Lower > onSynthetic.Upper:
+		return badge{"real is harder", "warn"}
+	case onReal.Upper < onSynthetic.Lower:
+		return badge{"synthetic is harder", "info"}
+	}
+	return badge{}
+}
+
+// interval draws a failure rate and its confidence interval into an SVG, at the height y.
+func interval(r *api.FailureRate, class string, y int) template.HTML {
+	if r == nil {
+		return ""
+	}
+	return template.HTML(fmt.Sprintf(`<g class="%s"><line x1="%.1f%%" x2="%.1f%%" y1="%d" y2="%[4]d"/><circle cx="%.1f%%" cy="%[4]d" r="3.5"/></g>`,
+		template.HTMLEscapeString(class), 100*r.Lower, 100*r.Upper, y, 100*r.Rate))
+}

@@ -1,0 +1,139 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+	"hone/server/comparison"
+)
+
+// datasetView is the samples of one dataset version.
+type datasetView struct {
+	api.Dataset
+	Examples examplesView
+	// Models were evaluated on it.
+	Models deferred[[]modelAccuracy]
+}
+
+// maxDatasetModels bounds the model versions on a dataset's page.
+const maxDatasetModels = 8
+
+// datasetURL returns the URL of the samples of NAME@VERSION, or of the versions of NAME.
+func datasetURL(dataset string) string {
+	name, version, _ := strings.Cut(dataset, "@")
+	return strings.TrimSuffix("/datasets/"+url.PathEscape(name)+"/"+url.PathEscape(version), "/")
+}
+
+func loadDataset(r *request) (page, error) {
+	version, err := strconv.Atoi(r.PathValue("version"))
+	if r.PathValue("version") != "latest" && (err != nil || version < 1) {
+		return page{}, loop.NotFound("version", "%q is not a version", r.PathValue("version"))
+	}
+	d, err := r.API.Dataset(r.Context(), r.PathValue("name"), version)
+	if err != nil {
+		return page{}, err
+	}
+	v, name := datasetView{Dataset: d}, fmt.Sprintf("%s@%d", d.Name, d.Version)
+	if !d.Protected { // no role sees those records here, not even one that may download them (C31)
+		if err := v.load(r, name); err != nil {
+			return page{}, err
+		}
+	}
+	return page{Title: name, JSON: sqlRoute(v.Examples.Query), Command: command("dataset", "show", name), Data: v}, nil
+}
+
+func (v *datasetView) load(r *request, name string) error {
+	ctx := r.Context()
+	header, err := remember(ctx, r, immutable, []any{name, v.Sequence}, func(ctx context.Context) (api.RowsHeader, error) {
+		header, rows, err := r.API.Rows(ctx, v.Name, v.Version, 0)
+		if err == nil {
+			for range rows { // closes the stream
+				break
+			}
+		}
+		return header, err
+	})
+	if err != nil {
+		return err
+	}
+	space, _ := splitVersion(header.Space)
+	s, err := r.tables(ctx, space)
+	if err != nil {
+		return err
+	}
+	l, where := &comparison.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}, v.condition()
+	v.Examples, err = r.examples(ctx, s.Space, l, []any{name, v.Sequence}, func(ctx context.Context) (comparison.Page, error) {
+		if where == "" {
+			return v.rows(ctx, r, &s, l)
+		}
+		return s.Samples(ctx, where, l)
+	})
+	if err == nil && where != "" {
+		var sort choice
+		sort, err = r.sortChoice(ctx, &s, where, l.Sort, "score")
+		v.Examples.Filters = r.levelFilters(s.Space, sort)
+	}
+	slow := r.slowParts()
+	v.Models.load(slow, func(ctx context.Context) ([]modelAccuracy, error) {
+		all, err := remember(ctx, r, asOf(s.Sequence).Slowly(), []any{s.Schema, name}, func(ctx context.Context) ([]comparison.Accuracy, error) {
+			return s.Accuracies(ctx, "eval_set = "+api.SQLText(name), maxDatasetModels)
+		})
+		return linked(all), err
+	})
+	slow.wait()
+	return err
+}
+
+// condition returns the SQL condition on samples that selects the version, without those that are gone
+// since. It is empty for a subset or a mixture, whose samples only the manifest lists.
+func (v *datasetView) condition() string {
+	switch {
+	case v.Origin != "":
+		return fmt.Sprintf("campaign = %s AND round = %d", api.SQLText(v.Name), v.Version)
+	case v.Mixture == nil && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign)):
+		return fmt.Sprintf("campaign = %s AND split = %s AND _sequence <= %d AND round IN (SELECT round FROM main.contents WHERE dataset = %s AND version = %d)",
+			api.SQLText(v.Campaign), api.SQLText(v.Split), v.Sequence, api.SQLText(v.Name), v.Version)
+	}
+	return ""
+}
+
+// rows lists a page of the manifest.
+func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source, l *comparison.Listing) (comparison.Page, error) {
+	space, prefixes, out := s.Space, []string{"0"}, comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
+	if len(l.Slice) > 0 || l.Sort != "" {
+		return out, &loop.Error{Field: "where", Problem: "a subset or a mixture cannot be filtered or sorted", Remedy: "open one of its sources"}
+	}
+	_, rows, err := r.API.Rows(ctx, v.Name, v.Version, min(int64(l.Offset), v.Samples))
+	if err != nil {
+		return out, err
+	}
+	for row, err := range rows {
+		if err != nil {
+			return out, err
+		}
+		e := comparison.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
+		prefixes = append(prefixes, strconv.FormatUint(binary.BigEndian.Uint64(row.Digest[:]), 10))
+		for f := range space.Factors {
+			level, _ := row.Scenario[space.Factors[f].Name].(string)
+			e.Levels = append(e.Levels, cmp.Or(row.Levels[space.Factors[f].Name], level))
+		}
+		if out.Examples = append(out.Examples, e); len(out.Examples) == l.Limit {
+			break
+		}
+	}
+	stored, err := s.Query(ctx, fmt.Sprintf("SELECT DISTINCT digest FROM %s.samples WHERE _digest IN (%s)", api.SQLName(s.Schema), strings.Join(prefixes, ", ")), s.Sequence)
+	for i := range out.Examples {
+		if e := &out.Examples[i]; !slices.ContainsFunc(stored.Rows, func(row []any) bool { return row[0] == e.Digest }) {
+			e.Digest, e.URI = "", "This sample was withdrawn or erased."
+		}
+	}
+	return out, err
+}

@@ -1,0 +1,242 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/server/resultcache"
+	"hone/spec"
+)
+
+const (
+	// maxRulings is the number of past proposals that are shown.
+	maxRulings = 10
+	// maxRowForms is the number of a table's rows that get forms, which are most of a page's bytes.
+	maxRowForms = 10
+)
+
+// decisionsView is what people decide about a campaign.
+type decisionsView struct {
+	*campaignFrame
+	// Next is the proposal that waits, or a dry run that the visitor asked for. It is nil if there is neither.
+	Next *deferred[proposal]
+	// CanPreview says whether there is a next round to imagine. Propose requests another proposal after a rejection.
+	CanPreview bool
+	Propose    *form
+	Rulings    []api.Proposal
+	Overrides  *overrides
+	Drift      deferred[drift]
+}
+
+// proposal is a preview of the next round.
+type proposal struct {
+	api.Preview
+	Changes []shareChange
+	Omitted int
+	Shifts  []levelShift
+	Remarks []string
+	Actions []form
+}
+
+type shareChange struct {
+	api.ShareChange
+	URL, Why string
+	Actions  []form
+}
+
+func loadDecisions(r *request, f *campaignFrame) (_ page, err error) {
+	v := decisionsView{campaignFrame: f, CanPreview: f.Round < f.Rounds && f.State != api.CampaignClosed}
+	if v.Overrides, err = f.policy(); err != nil {
+		return page{}, err
+	}
+	proposals, err := r.API.Proposals(r.Context(), f.Name)
+	if err != nil {
+		return page{}, err
+	}
+	slices.Reverse(proposals)
+	v.Rulings = first(slices.DeleteFunc(proposals, func(p api.Proposal) bool { return p.Ruling == nil }), maxRulings)
+	if f.CanTune && f.Proposal != nil && f.Proposal.State == api.ProposalRejected {
+		v.Propose = &form{ID: "propose", Label: "Propose again", Title: fmt.Sprintf("Propose round %d again", f.Round+1), Reason: true,
+			Text: "The round is decided again, without earlier amendments.", URL: f.URL + "/propose", Command: command("round", "propose", f.Name)}
+	}
+	slow := f.slowParts()
+	if f.Proposed() || v.CanPreview && r.query("preview") != "" {
+		v.Next = &deferred[proposal]{}
+		v.Next.load(slow, f.proposal)
+	}
+	v.Drift.load(slow, f.drift)
+	slow.wait()
+	p := page{Title: "Decisions", JSON: f.Route + "/proposals", Command: command("round", "proposals", f.Name), Data: v}
+	if v.Next != nil {
+		p.JSON, p.Command = fmt.Sprintf("%s/rounds/%d/preview", f.Route, f.Round+1), command("round", "preview", f.Name)
+	}
+	return f.page("Decisions", p), nil
+}
+
+// proposal loads the preview of the next round. Its forms carry the digest of what it shows.
+func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
+	now, serial := asOf(f.Sequence), 0
+	if f.Proposed() { // it depends on nothing else, apart from the estimate of its cost
+		now, serial = resultcache.Revision{Sequence: f.Sequence}, f.Proposal.Serial
+	}
+	preview, err := remember(ctx, f.r, now, []any{f.Name, f.Round, f.Version, serial}, func(ctx context.Context) (api.Preview, error) {
+		preview, err := f.r.API.PreviewRound(ctx, f.Name, f.Round+1)
+		if err == nil && f.Proposed() && preview.Digest != f.Proposal.Digest {
+			err = fmt.Errorf("the proposal has just changed: %w", loop.ErrUnavailable)
+		}
+		return preview, err
+	})
+	if err != nil {
+		return proposal{}, err
+	}
+	p := proposal{Preview: preview, Omitted: max(0, len(preview.Slices)-maxParts), Remarks: remarks(preview.Decision)}
+	decides, parts := f.CanTune && f.Proposed() && preview.Void == "", f.parts(preview.Decision)
+	for _, change := range first(preview.Slices, maxParts) {
+		row := shareChange{ShareChange: change, URL: f.SliceURL(change.Slice), Why: "No longer boosted."}
+		if i := slices.IndexFunc(parts, func(p part) bool {
+			return p.Name == change.Name || len(p.Slice) > 0 && maps.Equal(p.Slice, change.Slice)
+		}); i >= 0 {
+			row.Why = parts[i].Why
+		} else if change.To > 0 {
+			row.Why = ""
+		}
+		if decides && len(change.Slice) > 0 && len(p.Changes) <= maxRowForms {
+			row.Actions = []form{f.amendment(&preview, strconv.Itoa(len(p.Changes)), "Set share", change.Slice), f.amendment(&preview, strconv.Itoa(len(p.Changes)), "Ban", change.Slice)}
+		}
+		p.Changes = append(p.Changes, row)
+	}
+	for _, factor := range preview.Factors {
+		for _, l := range factor.Levels {
+			if preview.Round > 1 {
+				p.Shifts = append(p.Shifts, f.levelShift(factor.Factor, l.Level, l.From, l.To))
+			}
+		}
+	}
+	if p.Shifts = largestShifts(p.Shifts); decides {
+		reject, approve := f.ruling(&preview, "reject", "Reject"), f.ruling(&preview, "approve", "Approve")
+		reject.Tone, reject.Reason, reject.Fields = "danger", false, []field{requiredReason}
+		reject.Text = "The campaign then waits for new evidence, another policy, or a request for a new proposal."
+		approve.Tone, approve.Text = "primary", "It opens exactly as shown, with "+plural(float64(preview.Price.Training), "training sample")+"."
+		p.Actions = []form{f.amendment(&preview, "new", "Amend", nil), reject, approve}
+	}
+	return p, nil
+}
+
+// ruling returns a form that acts on a proposal only if it is still the one that was previewed.
+func (f *campaignFrame) ruling(p *api.Preview, verb, label string) form {
+	round, digest := strconv.Itoa(p.Round), p.Digest.String()
+	return form{ID: verb, Label: label, Title: label + " round " + round, Reason: true, URL: f.URL + "/rounds/" + round + "/" + verb,
+		Hidden: map[string]string{"digest": digest}, Command: command("round", verb, f.Name, round, "--digest", digest[:len("sha256:")+12])}
+}
+
+// amendment returns a form that sets the share of a slice in a proposal, or with the label Ban excludes it. Without a
+// slice, it asks for one.
+func (f *campaignFrame) amendment(p *api.Preview, id, label string, slice map[string]string) form {
+	a := f.ruling(p, "amend", label)
+	a.ID, a.Reason, a.Fields = "amend-"+id, false, []field{shareField, requiredReason}
+	a.Title, a.Text = fmt.Sprintf("Set the share of a slice in round %d", p.Round), "This applies to one round, and makes a new proposal that needs approval."
+	if label == "Ban" {
+		a.ID, a.Title, a.Fields = "exclude-"+id, fmt.Sprintf("Ban a slice from round %d", p.Round), a.Fields[1:]
+		a.Hidden["ban"], a.Command = "true", a.Command+" --ban"
+	}
+	return onSlice(a, slice)
+}
+
+// The fields that several forms have.
+var (
+	requiredReason = field{Name: "reason", Label: "Reason"}
+	shareField     = field{Name: "share", Label: "Share of the training samples", Example: "10%"}
+)
+
+// onSlice makes a form act on a slice, which replaces "a slice" in its title. Without one, it adds a field for it. See
+// [request.postedSlice].
+func onSlice(f form, slice map[string]string) form {
+	if len(slice) == 0 {
+		f.Fields = append([]field{{Name: "where", Label: "Slice", Example: "factor=level & factor=level"}}, f.Fields...)
+		return f
+	}
+	where := api.Where(slice)
+	f.Title = strings.Replace(f.Title, "a slice", sliceName(slice), 1)
+	f.URL = withWhere(f.URL, where)
+	f.Command += strings.TrimPrefix(command("--where", strings.Join(where, " & ")), "hone")
+	return f
+}
+
+// postedSlice returns the slice of a form: from its URL, or as typed.
+func (r *request) postedSlice() (map[string]string, error) {
+	if slice := r.slice(); len(slice) > 0 {
+		return slice, nil
+	}
+	return spec.ParsePredicates(r.PostFormValue("where"))
+}
+
+// postedShare reads the [shareField], which is like the flag --share.
+func (r *request) postedShare() (float64, error) {
+	typed := r.PostFormValue("share")
+	share, err := humanize.ParseShare(typed)
+	if err != nil || !(share > 0 && share < 1) {
+		return 0, &loop.Error{Field: "share", Problem: fmt.Sprintf("%q is not a share between 0 and 100%%", typed), Remedy: "for example 10% or 0.1"}
+	}
+	return share, nil
+}
+
+// postedNumber returns a number that the page put into a form, such as the version that it showed.
+func postedNumber(name, text string) (int, error) {
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 {
+		return 0, &loop.Error{Field: name, Problem: "the form does not say what was shown", Remedy: "reload the page"}
+	}
+	return n, nil
+}
+
+func decisionsURL(r *request) string { return campaignURL(r.PathValue("name")) + "/decisions" }
+
+// ruleRound returns the action that sends a ruling on a proposal. done completes the sentence "Round N is".
+func ruleRound(done string, send func(r *request, round int, rule api.Rule) (api.Proposal, error)) func(*request) (result, error) {
+	return func(r *request) (result, error) {
+		round, err := postedNumber("round", r.PathValue("round"))
+		if err != nil {
+			return result{}, err
+		}
+		digest, err := loop.ParseDigest(r.PostFormValue("digest"))
+		if err == nil {
+			_, err = send(r, round, api.Rule{Digest: digest, Steer: r.steer()})
+		}
+		return result{Message: fmt.Sprintf("Round %d is %s.", round, done), Next: decisionsURL(r)}, err
+	}
+}
+
+var (
+	approveRound = ruleRound("approved", func(r *request, round int, rule api.Rule) (api.Proposal, error) {
+		return r.API.ApproveRound(r.Context(), r.PathValue("name"), round, rule)
+	})
+	rejectRound = ruleRound("rejected", func(r *request, round int, rule api.Rule) (api.Proposal, error) {
+		return r.API.RejectRound(r.Context(), r.PathValue("name"), round, rule)
+	})
+	amendRound = ruleRound("amended, and waits for approval", func(r *request, round int, rule api.Rule) (_ api.Proposal, err error) {
+		amend, override := api.Amend{Rule: rule}, []loop.Override{{}}
+		if override[0].Slice, err = r.postedSlice(); err != nil {
+			return api.Proposal{}, err
+		}
+		if r.PostFormValue("ban") != "" {
+			amend.Bans = override
+		} else if override[0].Share, err = r.postedShare(); err == nil {
+			amend.Pins = override
+		} else {
+			return api.Proposal{}, err
+		}
+		return r.API.AmendRound(r.Context(), r.PathValue("name"), round, amend)
+	})
+)
+
+func proposeRound(r *request) (result, error) {
+	p, err := r.API.ProposeRound(r.Context(), r.PathValue("name"), r.steer())
+	return result{Message: fmt.Sprintf("Round %d is proposed again.", p.Round), Next: decisionsURL(r)}, err
+}

@@ -1,0 +1,81 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"hone/api"
+	"hone/loop"
+	"hone/server/comparison"
+)
+
+// exampleView is an imported or generated sample, with every model's result on it.
+type exampleView struct {
+	Sample *shownSample
+	// Source is the dataset that it was imported into, or the campaign that generated it.
+	Source   link
+	Lineage  string
+	Outcomes deferred[[]modelAccuracy]
+}
+
+// maxExampleOutcomes bounds the model versions on an example's page.
+const maxExampleOutcomes = 40
+
+func loadExample(r *request) (page, error) {
+	digest, err := loop.ParseDigest(r.PathValue("digest"))
+	if err != nil {
+		return page{}, err
+	}
+	s, err := r.tables(r.Context(), r.PathValue("space"))
+	if err != nil {
+		return page{}, err
+	}
+	key, quoted := []any{s.Schema, s.Space.Version, digest}, api.SQLText(digest.String())
+	found, err := current(r.Context(), r, key, func(ctx context.Context) (api.Table, error) {
+		columns := ""
+		for f := range s.Space.Factors {
+			columns += ", " + api.SQLName(s.Space.Factors[f].Name) + "::VARCHAR"
+		}
+		return s.Query(ctx, fmt.Sprintf(`SELECT campaign, example, round, split[1], component, "index", attempt%s FROM %s.samples
+WHERE _digest = ('0x' || %[3]s[8:23])::UBIGINT AND digest = %[3]s ORDER BY _sequence DESC, _row LIMIT 1`, columns, api.SQLName(s.Schema), quoted), s.Sequence)
+	})
+	if err != nil {
+		return page{}, err
+	}
+	if len(found.Rows) == 0 {
+		return page{}, loop.NotFound("digest", "space %s has no sample %s; it may have been withdrawn or erased", s.Space.Name, digest)
+	}
+	row := found.Rows[0]
+	source, name := fmt.Sprint(row[0]), fmt.Sprintf("r%v-%v%v-i%v-a%v", row[2:7]...)
+	v := exampleView{Source: link{Text: source, URL: campaignURL(source)}, Lineage: campaignURL(source) + "/samples/" + name}
+	if row[1] != nil {
+		version := fmt.Sprint(source, "@", row[2])
+		name, v.Source, v.Lineage = fmt.Sprint(row[1]), link{Text: version, URL: datasetURL(version)}, ""
+	}
+	v.Sample = &shownSample{ReviewItem: api.ReviewItem{Sample: name, Digest: digest}}
+	for f, cell := range row[7:] {
+		value, known := cell.(string)
+		if x, err := strconv.ParseFloat(value, 64); err == nil && s.Space.Factors[f].Kind == loop.Numeric {
+			value = significant(x)
+		}
+		if known && value != loop.AbsentName {
+			v.Sample.Facts = append(v.Sample.Facts, sampleFact{Name: s.Space.Factors[f].Name, Value: value})
+		}
+	}
+	if v.Sample.Preview, err = r.preview(r.Context(), digest, ""); err == nil {
+		err = v.Sample.addPicture(r, "")
+	}
+	if err != nil {
+		return page{}, err
+	}
+	slow := r.slowParts()
+	v.Outcomes.load(slow, func(ctx context.Context) ([]modelAccuracy, error) {
+		all, err := current(ctx, r, key, func(ctx context.Context) ([]comparison.Accuracy, error) {
+			return s.Accuracies(ctx, "sample = "+quoted, maxExampleOutcomes)
+		})
+		return linked(all), err
+	})
+	slow.wait()
+	return page{Title: name, JSON: "/v1/samples/" + digest.String() + "/why", Command: command("sample", "why", digest.String()), Data: v}, nil
+}

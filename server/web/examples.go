@@ -1,0 +1,167 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+	"hone/server/comparison"
+	"hone/server/resultcache"
+	"hone/spec"
+)
+
+// examplesView is a page of a dataset's samples or of a model's examples, for the component "examples".
+type examplesView struct {
+	Gallery gallery
+	// Results are the links that filter by result. Counts is as in [comparison.Page].
+	Results []link
+	Counts  map[string]int
+	Filters filters
+	Display display
+	Pager   pager
+	// Query is the SQL that listed the examples, if any.
+	Query string
+	// WithoutFiles is true if some outcomes on the page name an example that Hone does not have.
+	WithoutFiles bool
+}
+
+// current is like [remember], for a result that the visitor may just have changed: a first paint gets it as of the
+// node's sequence, so that it never shows an erased example.
+func current[T any](ctx context.Context, r *request, key []any, get func(context.Context) (T, error)) (T, error) {
+	return upToDate(ctx, r, r.node.Sequence, key, get)
+}
+
+// tables returns the tables of a space, with its latest version.
+func (r *request) tables(ctx context.Context, name string) (s comparison.Source, err error) {
+	s = comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}
+	s.Space, err = current(ctx, r, []any{name}, func(ctx context.Context) (*loop.Space, error) {
+		definition, err := r.API.ShowSpace(ctx, name, 0)
+		if err != nil {
+			return nil, err
+		}
+		space, err := spec.ParseSpace([]byte(definition.Document))
+		space.Version = definition.Version
+		return &space, err
+	})
+	if err == nil {
+		s.Schema, err = remember(ctx, r, immutable, []any{"schema", name}, func(ctx context.Context) (string, error) {
+			return api.Schema(ctx, s.Query, name, s.Sequence)
+		})
+	}
+	return s, err
+}
+
+// examples loads a page of examples in the request's slice. key identifies what list lists.
+func (r *request) examples(ctx context.Context, space *loop.Space, l *comparison.Listing, key []any, list func(context.Context) (comparison.Page, error)) (v examplesView, err error) {
+	if l.Slice, err = r.sliceOf(space); err != nil {
+		return v, err
+	}
+	found, err := current(ctx, r, append(key, space.Version, *l), list)
+	if err != nil {
+		return v, err
+	}
+	v.Counts, v.Query, v.Pager = found.Counts, found.Query, r.pager(l.Limit, found.Counts[l.Result])
+	err = v.draw(ctx, r, space, found.Examples, l.Sort)
+	v.Gallery.Matching = int64(v.Pager.Total)
+	return v, err
+}
+
+// draw makes the tiles. An example without files shows its name, and its location if it has one.
+func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, examples []comparison.Example, sort string) error {
+	how, err := r.thumbnailOptions()
+	if err != nil {
+		return err
+	}
+	var digests []loop.Digest
+	for i := range examples {
+		if digest, err := loop.ParseDigest(examples[i].Digest); err == nil {
+			digests = append(digests, digest)
+		}
+	}
+	if v.Gallery, err = r.tiles(ctx, digests, how); err != nil {
+		return err
+	}
+	drawn, tiles := v.Gallery.Tiles, make([]tile, len(examples))
+	for i := range examples {
+		e, t := &examples[i], &tiles[i]
+		if e.Digest == "" {
+			t.Text, v.WithoutFiles = strings.TrimSpace(e.Name+"\n"+e.URI), e.Outcomes > 0
+		} else {
+			*t, drawn = drawn[0], drawn[1:]
+			t.URL = r.forward("/examples/"+url.PathEscape(space.Name)+"/"+e.Digest, displayParameters...)
+		}
+		t.Sample, t.Caption, t.Result = fmt.Sprint(e.Name, "-", i), cmp.Or(caption(space, e.Levels), e.Name), resultBadge(e, v.Counts)
+		if t.Name = e.Name; e.Value != nil {
+			t.Note = strings.TrimPrefix(strings.TrimPrefix(sort, "-"), "gate:") + " " + fmt.Sprintf("%.3g", *e.Value)
+		}
+	}
+	v.Gallery.Tiles, v.Display = tiles, r.display(v.Gallery.Image, v.Gallery.Labelled, how)
+	return nil
+}
+
+// caption joins the first of an example's levels that are known. It has the bins of numeric factors only if nothing
+// else is known.
+func caption(space *loop.Space, levels []string) string {
+	var names, bins []string
+	for f, level := range levels {
+		switch {
+		case level == "" || level == loop.AbsentName:
+		case space.Factors[f].Kind == loop.Numeric:
+			bins = append(bins, space.Factors[f].Name+" "+level)
+		default:
+			names = append(names, level)
+		}
+	}
+	return cmp.Or(strings.Join(first(names, captionFactors), " · "), strings.Join(first(bins, captionFactors), " · "))
+}
+
+func resultBadge(e *comparison.Example, counts map[string]int) badge {
+	_, compared := counts["fixed"]
+	switch {
+	case e.Outcomes == 0:
+		return badge{}
+	case e.Failures == 0 && e.ControlFailures > 0:
+		return badge{"fixed", "good"}
+	case e.Failures == 0:
+		return badge{"right", "quiet"}
+	case compared && e.ControlFailures == 0:
+		return badge{"broken", "bad"}
+	case e.Outcomes > 1:
+		return badge{fmt.Sprintf("%d of %d wrong", e.Failures, e.Outcomes), "bad"}
+	}
+	return badge{"wrong", "bad"}
+}
+
+// sortChoice returns the choice of orders: as stored, and both directions of each key.
+func (r *request) sortChoice(ctx context.Context, s *comparison.Source, samples, current string, keys ...string) (choice, error) {
+	// The gates of a campaign score every sample alike, so the latest samples have all names.
+	gates, err := remember(ctx, r, resultcache.Revision{Sequence: s.Sequence}, []any{"gate scores", s.Schema, samples}, func(ctx context.Context) (api.Table, error) {
+		return s.Query(ctx, fmt.Sprintf("SELECT DISTINCT unnest(json_keys(scores)) FROM (SELECT scores FROM %s.samples WHERE scores IS NOT NULL AND %s ORDER BY _sequence DESC LIMIT 500) ORDER BY 1 LIMIT 50",
+			api.SQLName(s.Schema), samples), s.Sequence)
+	})
+	for _, row := range gates.Rows {
+		keys = append(keys, fmt.Sprint("gate:", row[0]))
+	}
+	var options []option
+	if !slices.Contains(keys, "loss") { // a model's examples are sorted by loss unless another order is chosen
+		options = []option{{Text: "as stored"}}
+	}
+	for _, key := range keys {
+		name := strings.TrimPrefix(key, "gate:")
+		options = append(options, option{Value: "-" + key, Text: name + ", highest first"}, option{Value: key, Text: name + ", lowest first"})
+	}
+	return newChoice("sort", "order", current, nil, options...), err
+}
+
+// sqlRoute returns the API route that runs a query, or "" without one.
+func sqlRoute(query string) string {
+	if query == "" {
+		return ""
+	}
+	return "/v1/sql?" + url.Values{"q": {query}, "format": {"json"}}.Encode()
+}

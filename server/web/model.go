@@ -1,0 +1,231 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/comparison"
+)
+
+// A model's page counts at most maxLevels levels, and shows at most maxSliceRows of them.
+const maxLevels, maxSliceRows = 256, 12
+
+// modelView is a model version on one evaluation set, alone or beside a control.
+type modelView struct {
+	modelRow
+	// Control is nil without a comparison.
+	Control *modelRow
+	// Campaign is the one whose learn_from entry defines a failure, if any.
+	Campaign string
+	// Obstacle says why there are no examples to show.
+	Obstacle string
+	Choices  filters
+	Examples examplesView
+	Summary  deferred[modelSummary]
+
+	r       *request
+	rows    []modelRow
+	request comparison.Request
+	// set is the one of the model's sets that is shown.
+	set  comparison.Set
+	sets []string
+}
+
+// modelSummary is the accuracy over the whole set, and by level.
+type modelSummary struct {
+	comparison.Result
+	// Verdict is empty without a control. If Obstacle is set, it is the only field.
+	Verdict, Obstacle string
+	Notes             []string
+	Slices            []modelSlice
+	// Omitted counts the levels that are not shown.
+	Omitted int
+}
+
+type modelSlice struct {
+	Name string
+	// URL shows the examples that were fixed or broken, or else the wrong ones. Beside shows them beside generated samples.
+	URL, Beside       string
+	Examples          int64
+	Accuracy, Control float64
+	Change            badge
+}
+
+// openModels finds a model version, its control unless that is empty, and the evaluation set to show, which is chosen
+// if set is empty.
+func (r *request) openModels(ctx context.Context, name, control, set string) (*modelView, error) {
+	all, err := r.models(ctx)
+	if err != nil {
+		return nil, err
+	}
+	v := &modelView{r: r}
+	for _, wanted := range slices.DeleteFunc([]string{control, name}, func(n string) bool { return n == "" }) {
+		at := slices.IndexFunc(all, func(m modelRow) bool { return m.Name == wanted })
+		if at < 0 {
+			return nil, loop.NotFound("model", "there is no model version %q", wanted)
+		}
+		v.rows, v.modelRow = append(v.rows, all[at]), all[at]
+	}
+	if control != "" {
+		v.Control = &v.rows[0]
+	}
+	evaluated, err := r.evaluated(ctx, v.rows)
+	if err != nil {
+		return nil, err
+	}
+	// A version may have outcomes in several spaces. The set decides which.
+	own := slices.DeleteFunc(slices.Clone(evaluated), func(e comparison.Evaluated) bool { return e.String() != name })
+	if len(own) == 0 {
+		v.Obstacle = name + " has no outcomes."
+		return v, nil
+	}
+	var others []string
+	m := own[0]
+	for _, e := range own {
+		if v.sets = append(v.sets, e.Sets...); slices.ContainsFunc(e.Sets, func(s string) bool { return strings.Split(s, "@")[0] == strings.Split(set, "@")[0] }) {
+			m = e
+		}
+	}
+	v.Campaign, v.request = m.Campaign, comparison.Request{EvalSet: set, BySeed: control != ""}
+	if task := r.query("task"); task != "" {
+		v.request.Task = &task
+	}
+	v.request.Sides[1] = []comparison.Model{m.Model}
+	for _, e := range evaluated {
+		if e.Space == m.Space && e.String() != name {
+			if others = append(others, e.String()); e.String() == control {
+				v.request.Sides[0] = []comparison.Model{e.Model}
+			}
+		}
+	}
+	if v.request.Source, err = r.tables(ctx, m.Space); err != nil {
+		return nil, err
+	}
+	if control != "" && v.request.Sides[0] == nil {
+		v.Obstacle = "No comparison: " + control + " is not another model version with outcomes in the space " + m.Space + "."
+	} else if v.set, err = aboutModels(ctx, r, v.rows, []any{set, r.query("task")}, v.request.Inspect); err == nil {
+		v.request.EvalSet = v.set.Name
+	} else if v.Obstacle, err = comparison.Obstacle(err); err != nil {
+		return nil, err
+	}
+	v.addChoices(control, others)
+	return v, nil
+}
+
+// addChoices adds the choices of the set, the task and the control.
+func (v *modelView) addChoices(control string, others []string) {
+	set := v.request.EvalSet
+	if versions := slices.DeleteFunc(slices.Clone(v.sets), func(s string) bool { return !strings.HasPrefix(s+"@", set+"@") }); len(versions) == 1 {
+		set = versions[0]
+	}
+	choices := []choice{newChoice("set", "On", set, v.sets), newChoice("vs", "Compare with", control, others, option{Text: "no other model"})}
+	tasks := lists.Map(v.request.Space.Tasks, func(task loop.Task) string { return task.Name })
+	if len(tasks) > 1 {
+		choices = append(choices, newChoice("task", "Task", v.r.query("task"), tasks, option{Text: "all tasks together"}))
+	}
+	v.Choices = v.r.filters("model", choices...)
+	v.Choices.Kept.Del("offset")
+	v.Choices.Kept.Del("result") // fixed and broken need a control
+}
+
+func (v *modelView) examples(ctx context.Context, l *comparison.Listing) (examplesView, error) {
+	return v.r.examples(ctx, v.request.Space, l, []any{v.request.Sides, v.set, v.r.query("task")}, func(ctx context.Context) (comparison.Page, error) {
+		return v.request.Examples(ctx, &v.set, l)
+	})
+}
+
+func loadModel(r *request) (page, error) {
+	ctx := r.Context()
+	v, err := r.openModels(ctx, r.PathValue("model"), r.query("vs"), r.query("set"))
+	if err != nil {
+		return page{}, err
+	}
+	if v.Obstacle != "" {
+		return page{Title: v.Name, JSON: "/v1/models", Data: v}, nil
+	}
+	l := &comparison.Listing{Result: r.query("result"), Sort: cmp.Or(r.query("sort"), "-loss"), Offset: r.offset(), Limit: galleryPage}
+	if v.Examples, err = v.examples(ctx, l); err != nil {
+		return page{}, err
+	}
+	for _, result := range []string{"", "fixed", "broken", "wrong", "right"} {
+		if n, ok := v.Examples.Counts[result]; ok {
+			v.Examples.Results = append(v.Examples.Results, link{Text: capital(cmp.Or(result, "all")) + " " + count(float64(n)), URL: result})
+		}
+	}
+	sort, err := r.sortChoice(ctx, &v.request.Source, "true", l.Sort, "loss", "score")
+	if err != nil {
+		return page{}, err
+	}
+	v.Examples.Results, v.Examples.Filters = r.segments("result", v.Examples.Results...), r.levelFilters(v.request.Space, sort)
+	slow := r.slowParts()
+	v.Summary.load(slow, func(ctx context.Context) (modelSummary, error) {
+		return aboutModels(ctx, r, v.rows, []any{v.set, r.query("task"), v.request.Space.Version}, v.summarise)
+	})
+	slow.wait()
+	return page{Title: v.Name, JSON: sqlRoute(v.Examples.Query), Data: v}, nil
+}
+
+// summarise measures the model, or compares it with the control, overall and for each level.
+func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error) {
+	request, space, where := v.request, v.request.Space, map[string]string{}
+	for f := range space.Factors {
+		factor := &space.Factors[f]
+		if out.Omitted += len(factor.Levels); len(request.Slices)+len(factor.Levels) > maxLevels {
+			continue
+		}
+		for level := range factor.Levels {
+			slice := loop.Slice{{Factor: f, Level: level}}
+			request.Slices, where[space.Describe(slice)] = append(request.Slices, slice), factor.Name+"="+factor.Levels[level].Name
+		}
+	}
+	query := url.Values{"set": {v.set.Name}, "task": {v.r.query("task")}}
+	if v.Control == nil {
+		out.Result, err = request.Measure(ctx)
+		out.Notes = out.Set.Caveats()
+	} else if out.Result, err = request.Compare(ctx); err == nil {
+		out.Verdict, out.Notes = out.Sentence(v.Name, v.Control.Name), append([]string{out.Scope()}, out.Warnings...)
+		query.Set("vs", v.Control.Name)
+	}
+	if err != nil {
+		out.Obstacle, err = comparison.Obstacle(err)
+		return out, err
+	}
+	overall, each := request.BySlice(&out.Result)
+	if overall.Examples > out.Examples {
+		out.Notes = append(out.Notes, "The accuracy is the share of correct outcomes. Examples have several, such as one for each object or task, and are wrong if any fails.")
+	}
+	if slices.ContainsFunc(v.rows, func(m modelRow) bool { return !m.Sealed }) {
+		out.Notes = append(out.Notes, "A version that is not sealed may lack outcomes. If an example was posted again, all its rows count until then.")
+	}
+	urgency := func(s api.ImpactSlice) float64 { // the failure rate; with a control, only that of a significant regression
+		if v.Control == nil || s.Differs && s.B > s.A {
+			return s.B
+		}
+		return 0
+	}
+	slices.SortStableFunc(each, func(a, b api.ImpactSlice) int { return cmp.Compare(urgency(b), urgency(a)) })
+	for _, s := range first(each, maxSliceRows) {
+		row, result := modelSlice{Name: s.Name, Examples: s.Examples, Accuracy: 1 - s.B, Control: 1 - s.A}, "wrong"
+		if s.B < s.A {
+			result, row.Change = "fixed", badge{"better", "good"}
+		} else if s.B > s.A {
+			result, row.Change = "broken", badge{"worse", "bad"}
+		}
+		if !s.Differs {
+			row.Change = badge{}
+		}
+		query["where"], query["result"] = []string{where[s.Name]}, []string{result}
+		if row.URL = modelURL(v.Name, query); v.Campaign != "" {
+			row.Beside = withWhere(campaignURL(v.Campaign)+"/slice", query["where"])
+		}
+		out.Slices = append(out.Slices, row)
+	}
+	out.Omitted -= len(out.Slices)
+	return out, nil
+}

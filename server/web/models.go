@@ -1,0 +1,148 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/server/comparison"
+	"hone/server/resultcache"
+)
+
+// recentModels is the number of the latest model versions that are offered for a comparison, and searched for experiments.
+const recentModels = 200
+
+// modelsView is the list of model versions, the latest first.
+type modelsView struct {
+	Rows    []modelRow
+	Pager   pager
+	Results deferred[modelResults]
+}
+
+type modelRow struct {
+	api.Model
+	Name, URL string
+	TrainedOn []link
+}
+
+// modelResults is the part of the list that needs SQL.
+type modelResults struct {
+	// Accuracies are by model version.
+	Accuracies map[string][]modelAccuracy
+	// Experiments link to the comparison of each arm's newest sealed model with that of its control.
+	Experiments []link
+}
+
+// modelAccuracy is an accuracy with links to the model's examples, and to the wrong ones.
+type modelAccuracy struct {
+	comparison.Accuracy
+	URL, Wrong string
+}
+
+func linked(all []comparison.Accuracy) []modelAccuracy {
+	return lists.Map(all, func(a comparison.Accuracy) modelAccuracy {
+		return modelAccuracy{a, modelURL(a.Model, url.Values{"set": {a.Set}}), modelURL(a.Model, url.Values{"set": {a.Set}, "result": {"wrong"}})}
+	})
+}
+
+// models returns all model versions, the latest first.
+func (r *request) models(ctx context.Context) ([]modelRow, error) {
+	all, err := r.API.Models(ctx)
+	rows := make([]modelRow, len(all))
+	for i := range all {
+		name := all[i].ModelLine + "@" + all[i].Version
+		rows[i] = modelRow{Model: all[i], Name: name, URL: modelURL(name, nil)}
+		for dataset := range strings.FieldsSeq(strings.ReplaceAll(all[i].TrainedOn, ",", " ")) {
+			rows[i].TrainedOn = append(rows[i].TrainedOn, link{Text: dataset, URL: datasetURL(dataset)})
+		}
+	}
+	slices.SortStableFunc(rows, func(a, b modelRow) int { return cmp.Compare(b.Sequence, a.Sequence) })
+	return rows, err
+}
+
+// aboutModels is like [remember], for a result that depends only on the outcomes of some models. A first paint includes
+// their latest posts.
+func aboutModels[T any](ctx context.Context, r *request, models []modelRow, key []any, get func(context.Context) (T, error)) (T, error) {
+	now, atLeast := resultcache.Revision{Sequence: r.node.Sequence}, uint64(0)
+	for i := range models {
+		m := &models[i]
+		if key, now.Inputs = append(key, m.Name), now.Inputs+fmt.Sprint(m.Rows, m.Sealed, m.Sequence, ";"); !r.Live {
+			atLeast = max(atLeast, min(m.Sequence, now.Sequence))
+		}
+	}
+	return resultcache.Get(ctx, r.results, resultKey[T](r, key), now, atLeast, get)
+}
+
+// evaluated returns the spaces, campaigns and evaluation sets of some models, and of the latest others.
+func (r *request) evaluated(ctx context.Context, models []modelRow) ([]comparison.Evaluated, error) {
+	return aboutModels(ctx, r, models, nil, func(ctx context.Context) ([]comparison.Evaluated, error) {
+		return (&comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}).Models(ctx, modelNames(models), recentModels)
+	})
+}
+
+func modelNames(models []modelRow) []string {
+	return lists.Map(models, func(m modelRow) string { return m.Name })
+}
+
+func loadModels(r *request) (page, error) {
+	all, err := r.models(r.Context())
+	if err != nil {
+		return page{}, err
+	}
+	all = slices.DeleteFunc(all, func(m modelRow) bool {
+		return !strings.Contains(strings.ToLower(m.Name), strings.ToLower(r.query("q")))
+	})
+	v := modelsView{Pager: r.pager(pageSize, len(all)), Rows: first(all[min(r.offset(), len(all)):], pageSize)}
+	if len(v.Rows) > 0 {
+		slow := r.slowParts()
+		v.Results.load(slow, func(ctx context.Context) (modelResults, error) { return r.modelResults(ctx, v.Rows) })
+		slow.wait()
+	}
+	return page{Title: "Models", JSON: "/v1/models", Command: command("model", "list"), Data: v}, nil
+}
+
+func (r *request) modelResults(ctx context.Context, models []modelRow) (modelResults, error) {
+	out, names := modelResults{Accuracies: map[string][]modelAccuracy{}}, modelNames(models)
+	evaluated, err := r.evaluated(ctx, models)
+	if err != nil {
+		return out, err
+	}
+	counted, newest := map[string]bool{}, map[string]string{}
+	for _, e := range slices.Backward(evaluated) {
+		if e.Sealed && e.Entry == 0 {
+			newest[e.Campaign] = e.String()
+		}
+	}
+	for _, e := range evaluated {
+		if !slices.Contains(names, e.String()) {
+			continue
+		}
+		experiment := e.Campaign[:max(0, strings.LastIndex(e.Campaign, "."))]
+		if control := newest[experiment+".control"]; control != "" && control != e.String() && newest[e.Campaign] == e.String() {
+			out.Experiments = append(out.Experiments, link{Text: e.Campaign + " against its control", URL: modelURL(e.String(), url.Values{"vs": {control}})})
+		}
+		if counted[e.Space] {
+			continue
+		}
+		counted[e.Space] = true
+		s, err := r.tables(ctx, e.Space)
+		if err != nil {
+			return out, err
+		}
+		found, err := aboutModels(ctx, r, models, []any{e.Space}, func(ctx context.Context) ([]comparison.Accuracy, error) {
+			return s.Accuracies(ctx, comparison.OfModels(names...), 100*pageSize)
+		})
+		if err != nil {
+			return out, err
+		}
+		for _, a := range linked(found) {
+			out.Accuracies[a.Model] = first(append(out.Accuracies[a.Model], a), 4)
+		}
+	}
+	return out, nil
+}

@@ -1,0 +1,138 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/server/report"
+)
+
+// pageSize is the number of rows in a page of a list.
+const pageSize = 25
+
+// listQuery returns the page of a list that the URL selects. standard is the sort key if it names none.
+func (r *request) listQuery(standard string) api.ListQuery {
+	return api.ListQuery{Search: r.query("q"), Sort: cmp.Or(r.query("sort"), standard), Offset: r.offset(), Limit: pageSize}
+}
+
+type overview struct {
+	Attention attentionView
+	Totals    *api.CampaignTotals
+	Fleet     api.FleetTotals
+	States    []link
+	Campaigns []campaignRow
+	// All counts the campaigns, whatever the filter.
+	All   int
+	Pager pager
+}
+
+type campaignRow struct {
+	api.CampaignSummary
+	Status badge
+	// Note says what the campaign waits for or is limited by.
+	Note string
+	// Tone is that of its progress bar, and ETATone that of its estimate.
+	Tone, ETATone string
+	Accuracy      deferred[accuracyChart]
+}
+
+// overviewQueries is the number of campaigns whose accuracy an overview requests at a time.
+const overviewQueries = 3
+
+func loadOverview(r *request) (page, error) {
+	list, err := r.API.CampaignPage(r.Context(), r.query("state"), r.listQuery("state"))
+	if err != nil {
+		return page{}, err
+	}
+	fleet, err := r.API.Fleet(r.Context(), "", api.ListQuery{Limit: 1})
+	if err != nil {
+		return page{}, err
+	}
+	t := list.Totals
+	if t == nil { // the leader runs an older build
+		t = new(api.CampaignTotals)
+	}
+	v := overview{Totals: t, Fleet: fleet.Totals, All: t.Running + t.Paused + t.Ended, Pager: r.pager(pageSize, list.Total)}
+	if v.Attention, err = r.attention(0, overviewAttention); err != nil {
+		return page{}, err
+	}
+	v.States = r.segments("state", link{Text: "All", Count: v.All}, link{Text: "Running", URL: api.CampaignRunning, Count: t.Running},
+		link{Text: "Paused", URL: api.CampaignPaused, Count: t.Paused}, link{Text: "Ended", URL: api.CampaignEnded, Count: t.Ended})
+	v.Campaigns = lists.Map(list.Campaigns, newCampaignRow)
+	r.loadAccuracies(v.Campaigns)
+	return page{Title: "Overview", JSON: "/v1/campaigns?progress=true", Command: command("status"), Data: v}, nil
+}
+
+// loadAccuracies fills in the rows' accuracy, without a chart. It makes the same request as a campaign's page, so the two
+// share the route's cached result.
+func (r *request) loadAccuracies(rows []campaignRow) {
+	slow, turns := r.slowParts(), make(chan struct{}, overviewQueries)
+	for i := range rows {
+		rows[i].Accuracy.load(slow, func(ctx context.Context) (c accuracyChart, _ error) {
+			turns <- struct{}{}
+			defer func() { <-turns }()
+			if ctx.Err() != nil { // a request would start a computation
+				return c, ctx.Err()
+			}
+			curves, err := r.API.Accuracy(ctx, rows[i].Name, api.AccuracyOptions{})
+			if err == nil {
+				c.Figure, c.Against = report.KeyFigures(curves.Slices).Overall, curves.Control
+			}
+			return c, err
+		})
+	}
+	slow.wait()
+}
+
+func newCampaignRow(c api.CampaignSummary) campaignRow {
+	row := campaignRow{CampaignSummary: c, Status: campaignBadge(c.State, c.Halt), Tone: "soft"}
+	if c.Progress == nil {
+		row.Progress = new(api.CampaignProgress)
+	}
+	if c.Completion == nil {
+		row.Completion = new(api.Completion)
+	}
+	running := c.State == api.CampaignRunning
+	switch waiting := row.Progress.Waiting; {
+	case c.Halt != "":
+		row.Note = c.Halt
+	case running && waiting != "":
+		row.Note, row.Tone = "waits for "+waiting, ""
+	case running && row.Completion.Limit != "":
+		row.Note, row.Tone = "limited by "+limitText(row.Completion.Limit), ""
+	case running:
+		row.Note, row.Tone = "space "+c.Space, ""
+	default:
+		row.Note = "space " + c.Space
+	}
+	if !running || c.Halt != "" || row.Progress.Waiting != "" { // an estimate excludes waiting
+		row.Completion = &api.Completion{Deadline: row.Completion.Deadline}
+	}
+	row.ETATone = map[string]string{api.DeadlineAtRisk: "warn", api.DeadlineMissed: "bad"}[row.Completion.Deadline]
+	return row
+}
+
+// campaignBadge returns the badge of a campaign's state.
+func campaignBadge(state, halt string) badge {
+	word := humanize.CampaignState(state, halt)
+	tones := map[string]string{api.CampaignRunning: "good", "stalled": "bad", api.CampaignPaused: "warn", api.CampaignDoneShort: "warn"}
+	return badge{strings.ReplaceAll(word, "_", " "), tones[word]}
+}
+
+// limitText names a campaign's bottleneck, to follow "limited by".
+func limitText(limit string) string { return cmp.Or(limitTexts[limit], limit) }
+
+var limitTexts = map[string]string{
+	api.LimitWorkers:   "the number of workers",
+	api.LimitNoWorker:  "the lack of a worker with its generator",
+	api.LimitMemory:    "GPU memory",
+	api.LimitOthers:    "other campaigns",
+	api.LimitDeadlines: "other campaigns' deadlines",
+	api.LimitMoney:     "its spending limit",
+	api.LimitGates:     "gate throughput",
+	api.LimitLoading:   "generator load time",
+}

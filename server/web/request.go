@@ -1,0 +1,129 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/server/resultcache"
+)
+
+// request is a visitor's request for a view or an action.
+type request struct {
+	*http.Request
+	// API calls the HTTP API with the visitor's credentials. Its responses are buffered, so it is not for downloads.
+	API *api.Client
+	// Live is false for a page's first paint, which should not wait for slow data, and true for its updates.
+	Live bool
+	// Caller is the visitor. Updates have only the role and the owners, because visitors share them. Actions have nothing,
+	// and leave authorisation to the API.
+	Caller api.Caller
+
+	transport *transport
+	results   *resultcache.Cache
+	node      api.Node
+}
+
+// requestTimeout bounds the API calls of one page or action.
+const requestTimeout = 30 * time.Second
+
+// newRequest prepares the API client for a visitor. t is the tick whose responses it shares, or nil.
+func (h *Handler) newRequest(r *http.Request, t *tick) (*request, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	tr := &transport{api: h.API, visitor: r, tick: t, audience: credentials(r)}
+	client := *h.client
+	client.HTTP, client.Patience, client.Election = &http.Client{Transport: tr}, 0, 0
+	return &request{Request: r.WithContext(ctx), API: &client, transport: tr, results: &h.results}, cancel
+}
+
+// credentials returns a key that is equal for requests that the API cannot tell apart.
+func credentials(r *http.Request) string {
+	var key strings.Builder
+	for _, name := range credentialHeaders {
+		key.WriteString(strings.Join(r.Header[name], "; ") + "\n")
+	}
+	return key.String()
+}
+
+// identify finds out who the visitor is, and whether the node knows a leader. If it does not, the client makes stale
+// reads.
+func (r *request) identify() error {
+	identity, err := r.API.Whoami(r.Context())
+	if err != nil {
+		return err
+	}
+	switch r.Caller = identity.Caller; {
+	case identity.Role == api.RoleAnyone && identity.Authentication == api.AuthenticationLogged:
+		r.Caller.Role = api.RoleOperator // the server logs what it would refuse, and allows it
+	case identity.Role == api.RoleAnyone:
+		return api.NewProblem(http.StatusUnauthorized, "sign in first")
+	}
+	// The visitor's own credentials have just been accepted, and what the API shows depends only on the role and the
+	// owners. The exception is the read-only form of a gate's token: a viewer that reads protected and private datasets.
+	if r.Header.Get("Authorization") == "" || r.Caller.Role != api.RoleViewer {
+		r.transport.audience = fmt.Sprintf("%s %q", r.Caller.Role, r.Caller.Owners)
+	}
+	r.node, err = r.API.Node(r.Context())
+	r.API.Stale = err == nil && r.node.Leader == ""
+	return err
+}
+
+// query returns a query parameter, without surrounding spaces.
+func (r *request) query(name string) string { return strings.TrimSpace(r.URL.Query().Get(name)) }
+
+// offset returns the query parameter that a [pager] sets. An invalid one means the first page.
+func (r *request) offset() int {
+	n, _ := strconv.Atoi(r.query("offset"))
+	return max(n, 0)
+}
+
+// with returns the request's URL with parameters replaced, given as names and values. An empty value removes a
+// parameter. The offset is removed unless it is given, because it refers to another list.
+func (r *request) with(pairs ...string) string {
+	query := r.URL.Query()
+	query.Del("offset")
+	for i := 0; i+1 < len(pairs); i += 2 {
+		if query.Del(pairs[i]); pairs[i+1] != "" {
+			query.Set(pairs[i], pairs[i+1])
+		}
+	}
+	return strings.TrimSuffix(r.URL.EscapedPath()+"?"+query.Encode(), "?")
+}
+
+// can reports whether the visitor may do what a role may.
+func (r *request) can(role api.Role) bool { return r.Caller.Has(role) }
+
+// owns reports whether the visitor's owners allow changes of a resource. declared is the owner that the resource's
+// document names. Without one, the resource may have been assigned to an owner.
+func (r *request) owns(kind, name, declared string) bool {
+	if owned := r.Caller.Owns(declared); owned || declared != "" {
+		return owned
+	}
+	assigned, err := remember(r.Context(), r, asOf(r.node.Applied), []any{"owns", kind, name}, func(ctx context.Context) (string, error) {
+		all, err := r.API.Owners(ctx)
+		for _, o := range all {
+			if o.Kind == kind && o.Name == name {
+				return o.Owner, nil
+			}
+		}
+		return "", err
+	})
+	return err == nil && r.Caller.Owns(assigned)
+}
+
+// steer returns the author and reason of a posted form. A server with tokens replaces the author with the token's name.
+func (r *request) steer() api.Steer {
+	return api.Steer{Author: "web", Reason: strings.TrimSpace(r.PostFormValue("reason"))}
+}
+
+// root returns the relative URL of the UI's root.
+func root(r *http.Request) string {
+	if depth := strings.Count(r.URL.EscapedPath(), "/") - 1; depth > 0 {
+		return strings.Repeat("../", depth)
+	}
+	return "./"
+}

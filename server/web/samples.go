@@ -1,0 +1,296 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/resultcache"
+)
+
+const (
+	// galleryPage is the number of samples on a page, and thumbnailSize twice their usual width on the screen.
+	galleryPage, thumbnailSize = 60, 320
+	// maxListed is the most samples that the API lists at once.
+	maxListed = 200
+	// pixelatedSize is the size up to which an image is enlarged without smoothing.
+	pixelatedSize = 96
+	// excerptLength is the number of characters of a text sample in a grid.
+	excerptLength = 240
+	// maxFilterOptions bounds the levels in all of a page's filters. Factors beyond it are filtered by typing.
+	maxFilterOptions = 400
+	captionFactors   = 4
+)
+
+// samplesView is a grid of a campaign's samples.
+type samplesView struct {
+	*campaignFrame
+	Filters  filters
+	Filtered bool
+	Gallery  deferred[gallery]
+	Display  display
+	// Newest and Older are the URLs of the first and of the next page, if this is not it.
+	Newest, Older string
+}
+
+// gallery is a page of samples, for the component "gallery".
+type gallery struct {
+	// ID distinguishes the galleries of one page.
+	ID       string
+	Tiles    []tile
+	Matching int64
+	Next     string
+	// Image describes the first sample's image. It is nil if the samples are shown as text.
+	Image *api.PreviewImage
+	// Labelled says whether the first sample has objects to draw.
+	Labelled bool
+}
+
+// HasImages reports whether any tile is an image.
+func (g gallery) HasImages() bool {
+	return slices.ContainsFunc(g.Tiles, func(t tile) bool { return t.Image != "" })
+}
+
+// tile is a sample in a grid. It has either an Image or a Text.
+type tile struct {
+	// Sample is unique in the grid. Name, if set, replaces it as the image's description.
+	Sample, Name, URL, Image, Text, Caption string
+	Small, Current                          bool
+	// Result and Note are the second line of an example's caption.
+	Result badge
+	Note   string
+}
+
+func loadSamples(r *request, f *campaignFrame) (page, error) {
+	space, err := f.space()
+	if err != nil {
+		return page{}, err
+	}
+	filter := api.SampleFilter{Selection: api.Selection{Where: r.where()}, Split: r.query("split"), After: r.query("after"), Limit: galleryPage}
+	if filter.Round, err = r.number("round"); err != nil {
+		return page{}, err
+	}
+	how, err := r.thumbnailOptions()
+	if err != nil {
+		return page{}, err
+	}
+	v := samplesView{campaignFrame: f, Filtered: len(filter.Where) > 0 || filter.Split != "" || filter.Round > 0}
+	v.addFilters(space)
+	slow := f.slowParts()
+	v.Gallery.load(slow, func(ctx context.Context) (gallery, error) { return f.gallery(ctx, filter, how) })
+	slow.wait()
+	if g := v.Gallery.Value; g != nil {
+		if v.Display = r.display(g.Image, g.Labelled, how); g.Next != "" {
+			v.Older = r.with("after", g.Next)
+		}
+	}
+	if filter.After != "" {
+		v.Newest = r.with("after", "")
+	}
+	return f.page("Samples", page{Title: "Samples", JSON: r.forward(f.Route+"/samples", "where", "split", "round", "after"), Data: v}), nil
+}
+
+// addFilters adds the choices of levels, round and split.
+func (v *samplesView) addFilters(space *loop.Space) {
+	var rounds []string
+	for round := v.Round; round > max(0, v.Round-100); round-- {
+		rounds = append(rounds, strconv.Itoa(round))
+	}
+	choices := []choice{newChoice("round", "round", v.r.query("round"), rounds, option{Text: "all"})}
+	if v.Evaluation != nil {
+		choices = append(choices, newChoice("split", "split", v.r.query("split"), []string{"train", "evaluation"}, option{Text: "all"}))
+	}
+	v.Filters = v.r.levelFilters(space, choices...)
+}
+
+// levelFilters returns a form with a choice for each factor, and then others. Conditions that no choice offers are typed.
+func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
+	var choices []choice
+	typed, room, all := slices.Clone(r.where()), maxFilterOptions, option{Text: "all"}
+	for i := range space.Factors {
+		factor := &space.Factors[i]
+		if len(factor.Levels) > room {
+			continue
+		}
+		room -= len(factor.Levels)
+		options := []option{all}
+		for _, level := range factor.Levels {
+			options = append(options, option{Value: factor.Name + "=" + level.Name, Text: level.Name})
+		}
+		current := ""
+		if at := slices.IndexFunc(typed, func(p string) bool { return strings.HasPrefix(p, factor.Name+"=") }); at >= 0 {
+			current = typed[at]
+			typed = slices.Delete(typed, at, at+1)
+		}
+		c := newChoice("where", factor.Name, current, nil, options...)
+		c.ID += "-" + strconv.Itoa(i)
+		choices = append(choices, c)
+	}
+	if len(choices) < len(space.Factors) {
+		typed = append(typed, "")
+	}
+	f := r.filters("sample", append(choices, others...)...)
+	f.Typed = typed
+	f.Kept.Del("where")
+	f.Kept.Del("offset")
+	return f
+}
+
+// gallery loads a page of samples. A few examples are spread over the newest samples, because the very newest are often
+// all of one class.
+func (f *campaignFrame) gallery(ctx context.Context, filter api.SampleFilter, how api.ThumbnailOptions) (gallery, error) {
+	shown := filter.Limit
+	if shown < galleryPage {
+		filter.Limit = maxListed
+	}
+	list, err := f.r.API.ListSamples(ctx, f.Name, filter)
+	if err != nil {
+		return gallery{}, err
+	}
+	list.Samples = thin(list.Samples, shown)
+	space, err := f.space()
+	if err != nil {
+		return gallery{}, err
+	}
+	digests := lists.Map(list.Samples, func(s api.ListedSample) loop.Digest { return s.Digest })
+	g, err := f.r.tiles(ctx, digests, how)
+	g.Matching, g.Next = list.Matching, list.Next
+	for i := range g.Tiles {
+		s := &list.Samples[i]
+		levels := lists.Map(space.Factors, func(f loop.Factor) string { return s.Levels[f.Name] })
+		g.Tiles[i].Sample, g.Tiles[i].URL, g.Tiles[i].Caption = s.Sample, f.r.forward(f.SampleURL(s.Sample), displayParameters...), caption(space, levels)
+	}
+	return g, err
+}
+
+// tiles returns the images or the texts of samples. The first sample decides which: reading large images only to
+// describe them would be slow.
+func (r *request) tiles(ctx context.Context, digests []loop.Digest, how api.ThumbnailOptions) (g gallery, _ error) {
+	if len(digests) == 0 {
+		return g, nil
+	}
+	leading, err := r.preview(ctx, digests[0], how.Campaign)
+	if err != nil {
+		return g, err
+	}
+	g.Image, g.Labelled, g.Tiles = leading.Image, len(leading.Objects) > 0, make([]tile, len(digests))
+	if leading.Image != nil || leading.Problem != "" {
+		how.Size = thumbnailSize
+		for i, digest := range digests {
+			g.Tiles[i] = tile{Image: thumbnailURL(digest, how), Small: isSmall(leading.Image)}
+		}
+		return g, nil
+	}
+	excerpts, err := remember(ctx, r, resultcache.Revision{Sequence: r.node.Sequence}, []any{fmt.Sprint(digests)}, func(ctx context.Context) (excerpts []string, _ error) {
+		for _, digest := range digests {
+			preview, err := r.API.PreviewSample(ctx, digest, how.Campaign)
+			if err != nil && api.ProblemFrom(err).Status >= 500 { // others are about this sample, which may be gone
+				return nil, err
+			}
+			excerpts = append(excerpts, excerpt(preview.Files))
+		}
+		return excerpts, nil
+	})
+	for i, text := range excerpts {
+		g.Tiles[i].Text = text
+	}
+	return g, err
+}
+
+func isSmall(image *api.PreviewImage) bool {
+	return image != nil && max(image.Width, image.Height) <= pixelatedSize
+}
+
+// preview returns the description of a sample's contents. With a campaign, it may be one of its rejected attempts.
+func (r *request) preview(ctx context.Context, digest loop.Digest, campaign string) (api.SamplePreview, error) {
+	return remember(ctx, r, resultcache.Revision{Sequence: r.node.Sequence}, []any{campaign, digest}, func(ctx context.Context) (api.SamplePreview, error) {
+		return r.API.PreviewSample(ctx, digest, campaign)
+	})
+}
+
+// excerpt returns the beginning of a sample's conversation, or else of its longest text. Files that are not JSON take
+// precedence, because labels often are.
+func excerpt(files []api.PreviewFile) string {
+	text, rank := "This sample has neither an image nor text.", -1
+	for _, file := range files {
+		candidate, kind := file.Text, 1
+		if len(file.Turns) > 0 {
+			kind = 2
+			for _, turn := range file.Turns {
+				if turn.Role != "system" || len(file.Turns) == 1 { // samples often share the system prompt
+					candidate += turn.Role + ": " + turn.Text + "\n"
+				}
+			}
+		} else if strings.HasSuffix(file.Member, "json") {
+			kind = 0
+		}
+		if candidate != "" && (kind > rank || kind == rank && len(candidate) > len(text)) {
+			text, rank = candidate, kind
+		}
+	}
+	if runes := []rune(text); len(runes) > excerptLength {
+		return string(runes[:excerptLength]) + "…"
+	}
+	return strings.TrimSpace(text)
+}
+
+func thumbnailURL(digest loop.Digest, how api.ThumbnailOptions) string {
+	return "/v1/samples/" + digest.String() + "/thumbnail?" + how.Values().Encode()
+}
+
+// displayParameters are the query parameters that say how images are drawn. Links between samples keep them.
+var displayParameters = []string{"labels", "window", "level"}
+
+// thumbnailOptions reads the [displayParameters].
+func (r *request) thumbnailOptions() (how api.ThumbnailOptions, err error) {
+	if r.query("labels") == "off" {
+		how.Labels = "off"
+	}
+	if how.Window, err = r.number("window"); err == nil && how.Window > 0 {
+		how.Level, err = r.number("level")
+	}
+	how.Window, how.Level = min(how.Window, 1<<16), min(how.Level, 1<<16-1)
+	return how, err
+}
+
+// display is the controls for how images are drawn, for the component "display".
+type display struct {
+	// Labels is the URL that switches labels on or off, if there are any.
+	Labels   string
+	NoLabels bool
+	// Deep is set for 16-bit images. Window and Level are then current, and Limit is the end of both sliders.
+	Deep                 bool
+	Window, Level, Limit int
+	// Automatic is the URL without a window, if there is one.
+	Automatic string
+	Kept      map[string][]string
+}
+
+func (r *request) display(image *api.PreviewImage, labelled bool, how api.ThumbnailOptions) display {
+	d := display{NoLabels: how.Labels == "off", Window: how.Window, Level: how.Level, Kept: r.URL.Query()}
+	delete(d.Kept, "window")
+	delete(d.Kept, "level")
+	if d.NoLabels {
+		d.Labels = r.with("labels", "")
+	} else if labelled {
+		d.Labels = r.with("labels", "off")
+	}
+	if d.Deep = image != nil && image.Bits == 16; !d.Deep {
+		return d
+	}
+	if d.Window == 0 {
+		d.Window, d.Level = max(1, image.High-image.Low), (image.High+image.Low)/2
+	} else {
+		d.Automatic = r.with("window", "", "level", "")
+	}
+	// Sensors have a whole number of bits, so the sliders end at a power of two.
+	for d.Limit = 255; d.Limit < min(max(image.High, d.Window, d.Level), 1<<16-1); {
+		d.Limit = 2*d.Limit + 1
+	}
+	return d
+}

@@ -1,0 +1,158 @@
+package web
+
+import (
+	"context"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"hone/api"
+	"hone/loop"
+	"hone/server/comparison"
+)
+
+// sliceView is one slice of a campaign.
+type sliceView struct {
+	*campaignFrame
+	Slice string
+	// Boosts are the parts of the latest round that overlap with it by definition: the slice itself, and those that
+	// contain it or that it contains.
+	Boosts    []part
+	Overrides []form
+	Accuracy  deferred[accuracyCharts]
+	Gates     deferred[api.PassRates]
+	Overall   deferred[api.PassRates]
+	// Columns show real failures beside the samples of the first and of the latest round.
+	Columns []*sliceColumn
+}
+
+type sliceColumn struct {
+	Title, URL string
+	Gallery    deferred[gallery]
+	Empty      empty
+}
+
+// sliceSamples is the number of samples in a column of a slice's view.
+const sliceSamples = 12
+
+// maxRealSets bounds the evaluation sets that are searched for real failures.
+const maxRealSets = 8
+
+func loadSlice(r *request, f *campaignFrame) (page, error) {
+	slice, selection := r.slice(), api.Selection{Where: r.where()}
+	space, err := f.space()
+	if err != nil {
+		return page{}, err
+	}
+	if len(slice) == 0 {
+		return page{}, &loop.Error{Field: "where", Problem: "the address names no slice", Remedy: "add ?where=FACTOR=LEVEL, or open a cell of the coverage map"}
+	}
+	if _, err := r.sliceOf(space); err != nil {
+		return page{}, err
+	}
+	v := sliceView{campaignFrame: f, Slice: sliceName(slice)}
+	decision, err := f.decision(f.Round)
+	if err != nil {
+		return page{}, err
+	}
+	if decision != nil {
+		v.Boosts = first(slices.DeleteFunc(f.parts(decision), func(p part) bool {
+			return len(p.Slice) == 0 || !within(p.Slice, slice) && !within(slice, p.Slice)
+		}), maxParts)
+	}
+	policy, err := f.policy()
+	if err != nil {
+		return page{}, err
+	}
+	if policy != nil && policy.CanEdit {
+		for _, verb := range []string{"pin", "ban"} {
+			override := policy.override(f, verb, slice)
+			override.Hidden["leave"], v.Overrides = "true", append(v.Overrides, override)
+		}
+	}
+	slow := f.slowParts()
+	v.Accuracy.load(slow, f.accuracy)
+	v.Gates.load(slow, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, selection) })
+	v.Overall.load(slow, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, api.Selection{}) })
+	v.Columns = []*sliceColumn{{Title: "Real failures", Empty: empty{"No real failures", "The newest model has no outcomes on real examples of this slice, or none of them failed.", ""}}}
+	v.Columns[0].Gallery.load(slow, f.realFailures)
+	if v.addRound(slow, 1); f.Round > 1 {
+		v.addRound(slow, f.Round)
+	}
+	slow.wait()
+	return f.page("", page{Title: v.Slice, JSON: r.forward(f.Route+"/accuracy", "where", "control", "exam"), Data: v}), nil
+}
+
+// sliceOf returns the slice in the request's URL, or an error if a space lacks its factors or levels.
+func (r *request) sliceOf(space *loop.Space) (out loop.Slice, _ error) {
+	levels := r.slice()
+	for _, factor := range slices.Sorted(maps.Keys(levels)) {
+		if space.Factor(factor) < 0 {
+			return nil, loop.NotFound("where", "space %s@%d has no factor %q", space.Name, space.Version, factor)
+		}
+		p, err := space.Predicate("where", space.Factor(factor), levels[factor])
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, p)
+	}
+	return out, nil
+}
+
+// addRound loads a column with training samples of a round.
+func (v *sliceView) addRound(slow *slowParts, round int) {
+	number, filter := strconv.Itoa(round), api.SampleFilter{Selection: api.Selection{Where: v.r.where()}, Split: "train", Round: round, Limit: sliceSamples}
+	c := &sliceColumn{Title: "Generated in round " + number, URL: withWhere(v.URL+"/samples", filter.Where) + "&split=train&round=" + number,
+		Empty: empty{"No samples of this slice yet", "A pin gives it a share of every round.", ""}}
+	c.Gallery.load(slow, func(ctx context.Context) (gallery, error) {
+		g, err := v.gallery(ctx, filter, api.ThumbnailOptions{})
+		g.ID = "-" + number
+		return g, err
+	})
+	v.Columns = append(v.Columns, c)
+}
+
+// realFailures loads the real examples of the request's slice on which a model fails: the campaign's newest that has
+// outcomes on real examples. They are from the campaign's evaluation set, or else from the first that has such examples.
+func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
+	curves, err := f.r.API.Accuracy(ctx, f.Name, api.AccuracyOptions{Selection: api.Selection{Where: f.r.where()}, Control: f.r.query("control"), Exam: f.r.query("exam")})
+	if err != nil || curves.Model == "" {
+		return g, err
+	}
+	for sets, i := []string{curves.Exam}, 0; i < min(len(sets), maxRealSets); i++ {
+		m, err := f.r.openModels(ctx, curves.Model, "", sets[i])
+		if err != nil {
+			return g, err
+		}
+		if sets = append(sets[:1], m.sets...); m.Obstacle != "" {
+			continue
+		}
+		found, err := m.examples(ctx, &comparison.Listing{Result: "wrong", Real: true, Sort: "-loss", Limit: sliceSamples})
+		if g = found.Gallery; err != nil || found.Counts[""] > 0 {
+			g.ID, g.Next = "-real", modelURL(m.Name, url.Values{"set": {m.set.Name}, "where": f.r.where(), "result": {"wrong"}})
+			return g, err
+		}
+	}
+	return g, nil
+}
+
+// within reports whether inner has all conditions of outer.
+func within(inner, outer map[string]string) bool {
+	for factor, level := range outer {
+		if inner[factor] != level {
+			return false
+		}
+	}
+	return true
+}
+
+// OverallRate returns a gate's pass rate in the whole campaign, or nil while it is unknown.
+func (v sliceView) OverallRate(gate string) *float64 {
+	if all := v.Overall.Value; all != nil {
+		if i := slices.IndexFunc(all.Gates, func(g api.PassRate) bool { return g.Name == gate }); i >= 0 && all.Gates[i].Attempts > 0 {
+			return &all.Gates[i].Rate
+		}
+	}
+	return nil
+}

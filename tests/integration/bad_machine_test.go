@@ -1,0 +1,87 @@
+package integration
+
+import (
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+)
+
+// Three healthy workers run beside a faulty one that returns blank images immediately. The campaign gets all its
+// samples with few rejections, and the faulty worker is reported, even after it has left.
+func TestBadMachine(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
+	t.Parallel()
+	c := newCrew(t, patient(t))
+	text, err := os.ReadFile("../../examples/programs/generator.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	generator := func(name, old, instead string) string {
+		script := strings.Replace(string(text), old, instead, 1)
+		if script == string(text) {
+			t.Fatalf("the example has no %q", old)
+		}
+		if err := os.WriteFile(c.data(name+".sh"), []byte(script), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return "grey=sh " + c.data(name+".sh")
+	}
+	slow, blank := generator("slow", `printf '%s\n' "$line" | awk`, `sleep 0.3; printf '%s\n' "$line" | awk`), generator("blank", "brightness + x % 40 - 20", "brightness")
+	c.commands["server"] = func() *exec.Cmd {
+		return exec.Command(honeBinary(t), "serve", "--data", c.data("server"), "--listen", strings.TrimPrefix(c.server, "http://"), "--gate-cmd", "grey="+exampleGate)
+	}
+	c.start("server")
+	for name, command := range map[string]string{"ann": slow, "ben": slow, "cid": slow, "bad": blank} {
+		c.commands[name] = func() *exec.Cmd {
+			return exec.Command(honeBinary(t), "work", "--server", c.server, "--name", name, "--data", c.data(name), "--generator-cmd", command)
+		}
+		c.start(name)
+	}
+	workers := func() []api.Worker {
+		status, err := c.client.Status(c.ctx)
+		if err != nil {
+			return nil
+		}
+		return status.Workers
+	}
+	c.await("all workers", func() bool { return len(workers()) == 4 })
+	c.put([]byte(greySpace), []string{eagerPolicy}, []string{"name: grey\nspace: parts\npolicy: eager\ngenerator: grey\nsamples: 600\ngates: [grey]\nunit_size: 20\n"})
+	c.await("that the bad one is held", func() bool {
+		return slices.ContainsFunc(workers(), func(w api.Worker) bool {
+			return w.Name == "bad" && w.Standing == "held" && w.Since != "" && w.Until > w.Since
+		})
+	})
+	c.await("the campaign's dataset", func() bool {
+		_, err := c.client.Dataset(c.ctx, "grey", 1)
+		return err == nil
+	})
+	if now, err := c.client.Campaign(c.ctx, "grey"); err != nil || now.State != api.CampaignDone || now.Committed != 600 || now.Abandoned != 0 || now.Rejected > 200 {
+		table, failed := c.client.SQL(c.ctx, "SELECT worker, gate, reason, count(*) FROM parts.verdicts GROUP BY ALL", 0)
+		t.Errorf("the campaign ends with %+v, %v; sent back: %v, %v", now.Counts, err, table.Rows, failed)
+	}
+
+	c.kill("bad")
+	c.await("that it has gone", func() bool { return len(workers()) == 3 })
+	const why = "samples were rejected, a far higher rate than other workers'"
+	for _, x := range []struct{ command, want string }{
+		{"worker show bad", why},
+		{"sql SELECT+worker,reason,clean_at<held_at+FROM+holds", why},
+		{"report grey --to -", `<th scope="row">bad</th><td>20`},
+	} {
+		words := strings.Fields(x.command)
+		for i := range words {
+			words[i] = strings.ReplaceAll(words[i], "+", " ")
+		}
+		code, stdout, stderr := hone(t, "", append(words, "--server", c.server)...)
+		if code != cmdutil.ExitOK || !strings.Contains(stdout, x.want) {
+			t.Errorf("hone %s: %d\n%.3000s\n%s", x.command, code, stdout, stderr)
+		}
+	}
+}

@@ -1,0 +1,146 @@
+package integration
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/examples/shapes"
+	"hone/lake/laketest"
+	"hone/loop"
+)
+
+// oddGate rejects the images whose size is a multiple of 16 bytes. If the file $1 exists, it passes everything.
+const oddGate = `while read -r line; do
+	case $line in
+	'{"type":"describe"'*) echo '{"type":"description","protocol":1,"version":"1"}' ;;
+	*)
+		index=${line#*'"index":'} dir=${line#*'"dir":"'} file=${line#*'"image.png":"'} verdict=true
+		if [ ! -e "$1" ] && [ $(($(wc -c <"${dir%%\"*}/${file%%\"*}") % 16)) = 0 ]; then verdict='false,"reason":"its size is round"'; fi
+		echo "{\"type\":\"verdict\",\"index\":${index%%,*},\"accepted\":$verdict}"
+		echo '{"type":"done","samples":1}' ;;
+	esac
+done`
+
+// C29 with real processes over an S3 server: campaigns with a gate that only gate machines have come out exact and
+// clean, although one machine passes everything, another is killed, and so is the server.
+func TestGatePool(t *testing.T) {
+	bucket, _ := laketest.Bucket(t)
+	c := newCrew(t, patient(t))
+	script := c.data("odd.sh")
+	if err := os.WriteFile(script, []byte(oddGate), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.commands["server"] = func() *exec.Cmd {
+		return exec.Command(honeBinary(t), "serve", "--data", c.data("server"), "--lake", bucket, "--listen", strings.TrimPrefix(c.server, "http://"), "--verbose",
+			fmt.Sprint("--no-direct-uploads=", c.up["server"] != nil))
+	}
+	for name, broken := range map[string]string{"lenient": script, "g1": "none", "g2": "none"} {
+		c.commands[name] = func() *exec.Cmd {
+			return exec.Command(honeBinary(t), "gate", "work", "--server", c.server, "--lake", bucket, "--name", name, "--data", c.data(name), "--slots", "2",
+				"--gate-cmd", fmt.Sprintf("odd=sh '%s' '%s'", script, broken), "--verbose")
+		}
+	}
+	c.worker("worker", 1)
+	// Units of 40 are uploaded, and the small units of retries come inline. After its restart the server takes the
+	// uploads itself, so the machines must download them from it.
+	const document = "{name: %s, space: shapes, policy: eager, generator: shapes, samples: %d, gates: [format, odd], unit_size: 40, max_attempts: 10}"
+	machines := func() (standings []string) {
+		list, _ := c.client.GateList(c.ctx)
+		for _, m := range list.Pool.Machines {
+			standings = append(standings, strings.TrimSpace(m.Name+" "+m.Standing))
+		}
+		return standings
+	}
+	show := func(name string) api.Campaign {
+		now, _ := c.client.Campaign(c.ctx, name)
+		return now
+	}
+
+	c.start("server", "worker", "lenient")
+	c.await("a machine", func() bool { return len(machines()) == 1 })
+	c.put(shapes.SpaceDocument, []string{eagerPolicy}, []string{fmt.Sprintf(document, "first", 80)})
+	c.await("the first campaign", func() bool { _, err := c.client.Dataset(c.ctx, "first", 1); return err == nil })
+	if roundSizes(t, c, "first") == 0 {
+		t.Fatal("the lenient machine passed no faulty sample, so there is nothing to catch")
+	}
+
+	c.start("g1", "g2")
+	c.await("three machines", func() bool { return len(machines()) == 3 })
+	c.put(shapes.SpaceDocument, nil, []string{fmt.Sprintf(document, "second", 160)})
+	c.await("the hold", func() bool { return slices.Contains(machines(), "lenient held") })
+	c.kill("g1", "g2")
+	c.put(shapes.SpaceDocument, nil, []string{fmt.Sprintf(document, "third", 240)})
+	c.await("the campaign to wait", func() bool { return strings.Contains(show("third").Waiting, `the server has no gate "odd"`) })
+	if list, err := c.client.GateList(c.ctx); err != nil || list.Pool.Wanted == 0 || list.Pool.Slots != 0 {
+		t.Errorf("no machine is wanted: %+v, %v", list.Pool, err)
+	}
+	c.start("g1")
+	c.await("progress", func() bool { return show("third").Committed > 0 })
+	c.kill("server")
+	c.start("server", "g2")
+	for dataset, samples := range map[string]uint64{"first.revised": 80, "second": 160, "third": 240} {
+		name := strings.TrimSuffix(dataset, ".revised")
+		c.await(dataset, func() bool {
+			_, err := c.client.Dataset(c.ctx, dataset, 0)
+			return err == nil && show(name).State == api.CampaignDone
+		})
+		if now := show(name); now.Committed != samples || now.Abandoned != 0 {
+			t.Errorf("%s ends with %+v", name, now.Counts)
+		}
+		if n := roundSizes(t, c, dataset); n != 0 {
+			t.Errorf("%s has %d faulty samples", dataset, n)
+		}
+	}
+	table, err := c.client.SQL(c.ctx, "SELECT DISTINCT judge IN ('g1', 'g2') FROM (SELECT judge FROM shapes.samples UNION SELECT judge FROM shapes.verdicts)", 0)
+	if err != nil || fmt.Sprint(table.Rows) != "[[true]]" {
+		t.Errorf("rows name other judges: %v, %v", table.Rows, err)
+	}
+
+	c.await("the hold to survive the server", func() bool { return slices.Equal(machines(), []string{"g1", "g2", "lenient held"}) })
+	if out, err := exec.Command(honeBinary(t), "worker", "release", "lenient", "--server", c.server).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	c.await("the release", func() bool { return slices.Contains(machines(), "lenient") })
+	if err := c.up["g1"].cmd.Process.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	if code := c.up["g1"].wait(c.ctx, t); code != cmdutil.ExitOK {
+		t.Errorf("a machine that was asked to stop ended with exit code %d", code)
+	}
+	out, err := exec.Command(honeBinary(t), "gate", "work", "--server", c.server, "--lake", t.TempDir(), "--data", c.data("astray")).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "belongs to no cluster") {
+		t.Errorf("a machine with another lake: %v: %s", err, out)
+	}
+}
+
+// roundSizes counts the samples of a dataset's latest version that oddGate rejects.
+func roundSizes(t *testing.T, c *crew, dataset string) (n int) {
+	t.Helper()
+	latest, err := c.client.Dataset(c.ctx, dataset, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var digests []loop.Digest
+	for row, err := range c.client.Manifest(c.ctx, dataset, latest.Version) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		digests = append(digests, row.Digest)
+	}
+	for sample, err := range c.client.Samples(c.ctx, digests) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		if slices.ContainsFunc(sample.Members, func(m loop.Member) bool { return m.Ext == "image.png" && len(m.Bytes)%16 == 0 }) {
+			n++
+		}
+	}
+	return n
+}

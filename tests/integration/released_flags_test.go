@@ -1,0 +1,131 @@
+package integration
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+
+	honecli "hone/cli"
+	"hone/tests/released"
+)
+
+// release has the tests of package released write down what this build promises, beside
+// what earlier ones did.
+var release = flag.Bool("release", false, "write down what this build promises")
+
+const promises = "../../tests/released/testdata"
+
+// values are an example of each kind of flag.
+var values = map[string]string{"bool": "", "string": "x", "strings": "x", "int": "7", "float": "0.5", "duration": "90s"}
+
+func kindOf(f cli.Flag) string {
+	switch f.(type) {
+	case *cli.BoolFlag:
+		return "bool"
+	case *cli.StringSliceFlag:
+		return "strings"
+	case *cli.IntFlag, *cli.Int64Flag, *cli.UintFlag, *cli.Uint64Flag:
+		return "int"
+	case *cli.Float64Flag:
+		return "float"
+	case *cli.DurationFlag:
+		return "duration"
+	case *cli.StringFlag:
+		return "string"
+	}
+	panic(fmt.Sprintf("--%s is a %T: add that type to kindOf and values", f.Names()[0], f))
+}
+
+// offered are the commands and flags of this build, as lines of flags.tsv: a command, its
+// flag, and what the flag takes. A command has a line without a flag as well.
+func offered() (lines []string) {
+	add := func(command string, flags []cli.Flag) {
+		lines = append(lines, command)
+		for _, f := range flags {
+			for _, name := range f.Names() {
+				if name != "help" && name != "h" { // the library's own
+					lines = append(lines, command+"\t"+name+"\t"+kindOf(f))
+				}
+			}
+		}
+	}
+	var walk func(path string, all []*cli.Command)
+	walk = func(path string, all []*cli.Command) {
+		for _, c := range all {
+			here := strings.TrimSpace(path + " " + c.Name)
+			add(here, c.Flags)
+			walk(here, c.Subcommands)
+		}
+	}
+	app := honecli.NewApp(nil, io.Discard, io.Discard)
+	add("", app.Flags)
+	walk("", app.Commands)
+	return lines
+}
+
+// Scripts call what a release offered: each of its commands is there, and each of their
+// flags takes what it took.
+func TestReleasedFlags(t *testing.T) {
+	promised := strings.Split(strings.TrimSuffix(released.Flags, "\n"), "\n")
+	if len(promised) < 500 {
+		t.Fatalf("only %d lines are promised", len(promised))
+	}
+	for _, line := range promised {
+		command, rest, _ := strings.Cut(line, "\t")
+		name, kind, _ := strings.Cut(rest, "\t")
+		if err := stillParses(command, name, kind); err != nil {
+			t.Errorf("hone %s: %v. Scripts that were written for a release fail here: keep the name, "+
+				"hide it from the help (Hidden: true), and have it do its work and say on stderr what to type instead", command, err)
+		}
+	}
+	if *release && !t.Failed() {
+		all := slices.Compact(slices.Sorted(slices.Values(append(offered(), promised...))))
+		if err := os.WriteFile(filepath.Join(promises, "flags.tsv"), []byte(strings.Join(all, "\n")+"\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// stillParses reads the command line `hone COMMAND --NAME VALUE argument` as far as the
+// flag, and runs nothing. Without a name the command need only be there.
+func stillParses(command, name, kind string) error {
+	app := honecli.NewApp(nil, io.Discard, io.Discard)
+	level, flags := app.Commands, app.Flags
+	for word := range strings.FieldsSeq(command) {
+		c := honecli.FindCommand(level, word)
+		if c == nil {
+			return fmt.Errorf("the command is gone")
+		}
+		level, flags = c.Subcommands, c.Flags
+	}
+	if name == "" {
+		return nil
+	}
+	i := slices.IndexFunc(flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) })
+	if i < 0 {
+		return fmt.Errorf("--%s is gone", name)
+	}
+	set := flag.NewFlagSet(command, flag.ContinueOnError)
+	set.SetOutput(io.Discard)
+	if err := flags[i].Apply(set); err != nil {
+		return err
+	}
+	line := []string{"--" + name, values[kind], "argument"}
+	if kind == "bool" {
+		line = slices.Delete(line, 1, 2)
+	}
+	if err := set.Parse(line); err != nil {
+		return fmt.Errorf("--%s took a value like %q, and refuses it: %w", name, values[kind], err)
+	}
+	if set.NArg() != 1 {
+		return fmt.Errorf("--%s takes %d words after it, and took another number", name, len(line)-1-set.NArg())
+	}
+	return nil
+}

@@ -1,0 +1,61 @@
+package integration
+
+import (
+	"bytes"
+	"compress/gzip"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"hone/tests/released"
+)
+
+// Programs send what a release took and read what it answered: no route, parameter or
+// field is gone, and nothing more is asked for.
+func TestReleasedRoutes(t *testing.T) {
+	const program = "../../.ci/tool"
+	installed := exec.Command(program, "oasdiff", "--version")
+	installed.Env = append(os.Environ(), "HONE_INSTALLED_ONLY=1")
+	if out, err := installed.CombinedOutput(); err != nil {
+		if os.Getenv("CI") != "" {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		t.Skipf("OpenAPI documents are compared by oasdiff: %s", out)
+	}
+	promised, err := gzip.NewReader(bytes.NewReader(released.Routes))
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := io.ReadAll(promised)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, now := filepath.Join(t.TempDir(), "released.json"), openAPI(t)
+	if err := os.WriteFile(before, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	compare := exec.CommandContext(t.Context(), program, "oasdiff", "breaking", "--fail-on", "ERR", "--color", "never", before, "-")
+	compare.Stdin = bytes.NewReader(now)
+	if out, err := compare.CombinedOutput(); err != nil {
+		t.Fatalf("programs that were written for a release fail at this build: keep what is gone, mark it as deprecated, "+
+			"and say in its description what replaces it (%v)\n%s", err, out)
+	}
+	if *release {
+		var packed bytes.Buffer
+		w, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := w.Write(now); err != nil {
+			t.Fatal(err)
+		}
+		if err := w.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(filepath.Join(promises, "openapi.json.gz"), packed.Bytes(), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
