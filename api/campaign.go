@@ -1,6 +1,9 @@
 package api
 
-import "hone/loop"
+import (
+	"context"
+	"net/url"
+)
 
 // The states of a campaign.
 const (
@@ -163,24 +166,6 @@ type ChangeGates struct {
 	Steer
 }
 
-// Gate is a gate that campaigns can use.
-type Gate struct {
-	Name       string               `json:"name" example:"format"`
-	Members    []string             `json:"members,omitempty" doc:"The files that the gate requires in every sample; it rejects samples that lack one. image.* is an image of any format. Omitted if the gate declares none" example:"[\"image.png\",\"label.json\"]"`
-	Parameters []loop.GateParameter `json:"parameters,omitempty" doc:"The parameters that a campaign may set"`
-
-	Server   bool `json:"server" doc:"Whether the server itself has the gate"`
-	Machines int  `json:"machines" doc:"The active gate machines that have it"`
-	Slots    int  `json:"slots" doc:"Their slots"`
-	Wanted   int  `json:"wanted_slots" doc:"The slots that the campaigns with this gate want"`
-}
-
-// GateList is the response to GET /v1/gates, sorted by name.
-type GateList struct {
-	Gates []Gate   `json:"gates"`
-	Pool  GatePool `json:"pool" doc:"The gate machines"`
-}
-
 // CampaignSummary is an entry in a list of campaigns.
 type CampaignSummary struct {
 	Name       string      `json:"name"`
@@ -204,4 +189,110 @@ type CampaignList struct {
 	Campaigns []CampaignSummary `json:"campaigns"`
 	Total     int               `json:"total,omitempty" doc:"The number of campaigns that match the query, on all pages"`
 	Totals    *CampaignTotals   `json:"totals,omitempty" doc:"Only with the parameter progress"`
+}
+
+// Whether a campaign's deadline can be met; see [Completion].
+const (
+	DeadlineKept   = "kept"
+	DeadlineAtRisk = "at_risk"
+	DeadlineMissed = "missed"
+)
+
+// A campaign's main bottleneck; see [Completion].
+const (
+	LimitWorkers   = "workers"
+	LimitNoWorker  = "no_worker"
+	LimitMemory    = "memory"
+	LimitOthers    = "others"
+	LimitDeadlines = "deadlines"
+	LimitMoney     = "money"
+	LimitGates     = "gates"
+	LimitLoading   = "loading"
+)
+
+// Completion is a campaign's ETA, estimated from its workers' throughput so far. Times are in RFC 3339, UTC, and
+// are omitted while they cannot be estimated.
+type Completion struct {
+	Expected  string `json:"expected,omitempty" format:"date-time" doc:"When all samples are expected to be committed, excluding training time between rounds"`
+	Earliest  string `json:"earliest,omitempty" format:"date-time" doc:"Start of the 90% prediction interval, which ends at latest"`
+	Latest    string `json:"latest,omitempty" format:"date-time"`
+	Limit     string `json:"limit,omitempty" enum:"workers,no_worker,memory,others,deadlines,money,gates,loading" doc:"The main bottleneck. workers: the number of workers. no_worker: no worker has the generator. memory: too little memory for the generator. others: more urgent or smaller campaigns. deadlines: other campaigns' deadlines. money: the spending limit. gates: gate throughput. loading: generator load time"`
+	Deadline  string `json:"deadline,omitempty" enum:"kept,at_risk,missed" doc:"kept: the deadline is after latest. at_risk: it is between expected and latest. missed: it is before expected. For a finished campaign, expected is when its last round was published, and this says whether that was in time. Omitted without a deadline or an estimate"`
+	Possible  string `json:"possible,omitempty" format:"date-time" doc:"The earliest feasible deadline, if the current one is at risk or missed. Not included in lists"`
+	Endangers string `json:"endangers,omitempty" doc:"Comma-separated campaigns whose deadlines are at risk or missed because of this one. Not included in lists"`
+}
+
+// Prioritise is a request to change a campaign's priority.
+type Prioritise struct {
+	Priority string `json:"priority" enum:"low,normal,high" doc:"Campaigns with a higher priority are scheduled first"`
+	Version  int    `json:"version,omitempty" minimum:"0" doc:"The expected campaign version. The request is rejected if the campaign has changed since"`
+	Steer
+}
+
+// SetDeadline is a request to set or clear a campaign's deadline.
+type SetDeadline struct {
+	Deadline string `json:"deadline" doc:"A date and time with a time zone, or none" example:"2030-12-31T18:00Z"`
+	Force    bool   `json:"force,omitempty" doc:"Accept the deadline even if it cannot be met"`
+	Version  int    `json:"version,omitempty" minimum:"0" doc:"The expected campaign version. The request is rejected if the campaign has changed since"`
+	Steer
+}
+
+// CreateCampaign creates a campaign from a YAML or JSON document and starts it.
+func (c *Client) CreateCampaign(ctx context.Context, document []byte) (Put, error) {
+	return post[Put](ctx, c, "/v1/campaigns", documentType, document)
+}
+
+// ForceCampaign is like CreateCampaign, but accepts a deadline that cannot be met.
+func (c *Client) ForceCampaign(ctx context.Context, document []byte) (Put, error) {
+	r := postRequest("/v1/campaigns", documentType, document)
+	r.query = url.Values{"force": {"true"}}
+	return do[Put](ctx, c, r)
+}
+
+// Campaigns lists the campaigns.
+func (c *Client) Campaigns(ctx context.Context) ([]CampaignSummary, error) {
+	list, err := get[CampaignList](ctx, c, "/v1/campaigns", nil)
+	return list.Campaigns, err
+}
+
+// Campaign returns one campaign with its accounting.
+func (c *Client) Campaign(ctx context.Context, name string) (Campaign, error) {
+	return get[Campaign](ctx, c, segments("v1", "campaigns", name), nil)
+}
+
+// PauseCampaign pauses a campaign: no round is decided and no unit is leased until it is resumed. Like the methods
+// below, it returns the updated campaign.
+func (c *Client) PauseCampaign(ctx context.Context, name string, why Steer) (Campaign, error) {
+	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "pause"), why)
+}
+
+// ResumeCampaign resumes a paused campaign.
+func (c *Client) ResumeCampaign(ctx context.Context, name string, why Steer) (Campaign, error) {
+	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "resume"), why)
+}
+
+// CloseCampaign ends a campaign permanently.
+func (c *Client) CloseCampaign(ctx context.Context, name string, why Steer) (Campaign, error) {
+	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "close"), why)
+}
+
+// ExtendCampaign sets a campaign's total samples, rounds or spending limit.
+func (c *Client) ExtendCampaign(ctx context.Context, name string, to Extend) (Campaign, error) {
+	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "extend"), to)
+}
+
+// ChangeGates replaces a campaign's gates.
+func (c *Client) ChangeGates(ctx context.Context, name string, to ChangeGates) (Campaign, error) {
+	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "gates"), to)
+}
+
+// PrioritiseCampaign sets a campaign's scheduling priority.
+func (c *Client) PrioritiseCampaign(ctx context.Context, name string, to Prioritise) (Campaign, error) {
+	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "priority"), to)
+}
+
+// SetDeadline sets a campaign's deadline. Unless forced, a deadline that cannot be met fails with a 409 that names
+// the earliest feasible one.
+func (c *Client) SetDeadline(ctx context.Context, name string, to SetDeadline) (Campaign, error) {
+	return postJSON[Campaign](ctx, c, segments("v1", "campaigns", name, "deadline"), to)
 }

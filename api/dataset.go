@@ -1,6 +1,9 @@
 package api
 
 import (
+	"context"
+	"net/url"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -176,47 +179,61 @@ type Withdrawn struct {
 	Names    []string `json:"names,omitempty" example:"loop/r3-t0-i17-a0" doc:"The names of the first 20 withdrawn samples"`
 }
 
-// Why is the response to GET /v1/samples/DIGEST/why.
-type Why struct {
-	Made   []Made        `json:"made" doc:"One entry per occurrence: identical bytes may have been generated more than once"`
-	Scores []SampleScore `json:"scores,omitempty" doc:"The latest 20 scores that model versions gave the sample"`
-}
-
-// SampleScore is the score that a model version gave to a sample.
-type SampleScore struct {
-	Model string  `json:"model" example:"detector@7"`
-	Score float64 `json:"score"`
-}
-
-// Made is the lineage of a committed sample: why it was generated and where it was used.
-type Made struct {
-	Sample      string   `json:"sample" example:"loop/r3-t2-i17-a0"`
-	Campaign    string   `json:"campaign" doc:"The campaign or, for an imported sample, the dataset"`
-	Round       int      `json:"round"`
-	Shows       string   `json:"shows,omitempty" example:"light=low ∧ glove=yes"`
-	AskedFor    string   `json:"asked_for"`
-	Slice       string   `json:"slice,omitempty" doc:"The slice that the round requested the sample for. Omitted if it was drawn from the deployment distribution"`
-	Sentence    string   `json:"sentence,omitempty" doc:"Why the round requested it"`
-	Rows        int64    `json:"evidence_rows" doc:"The number of outcomes that the round was decided from"`
-	LearnedFrom []string `json:"learned_from,omitempty" doc:"The model versions that those outcomes belong to"`
-	TiltedBy    []string `json:"tilted_by,omitempty" doc:"The model versions whose sample scores tilted the distribution that it was drawn from"`
-	Policy      string   `json:"policy,omitempty"`
-	Generator   string   `json:"generator,omitempty"`
-	Withdrawn   string   `json:"withdrawn,omitempty" doc:"For an imported sample that was withdrawn: the reasons given for withdrawals from its dataset. Also set for a reviewed sample that was withdrawn"`
-	Datasets    []string `json:"datasets,omitempty" doc:"The dataset versions that contain it"`
-	Models      []string `json:"models,omitempty" doc:"The model versions trained on one of those datasets, as reported by their training jobs"`
-	NamedAfter  []string `json:"named_after,omitempty" doc:"Model versions with no recorded training data whose name refers to one of those datasets, as detector@loop.3 does to loop@3"`
-
-	Assets []string `json:"assets,omitempty" example:"item=bottles/green" doc:"The asset that each factor drew"`
-
-	Review     *Review `json:"review,omitempty" doc:"A reviewer's verdict on it"`
-	RejectedBy string  `json:"rejected_by,omitempty" doc:"For a reviewed attempt that was never committed: the gate that rejected it"`
-
-	GeneratorVersion string      `json:"generator_version,omitempty"`
-	Settings         string      `json:"settings,omitempty" example:"fidelity=draft"`
-	Gates            string      `json:"gates,omitempty" example:"format@1" doc:"The gates that it passed, with their versions"`
-	GateSetups       []GateSetup `json:"gate_setups,omitempty" doc:"The parameters and references of the gates that are listed as NAME@VERSION+ID"`
-}
-
 // MaxWanted is the maximum number of samples per request.
 const MaxWanted = 512
+
+// Datasets lists the latest version of every dataset.
+func (c *Client) Datasets(ctx context.Context) ([]Dataset, error) {
+	list, err := get[DatasetList](ctx, c, "/v1/datasets", nil)
+	return list.Datasets, err
+}
+
+// DatasetVersions lists the versions of a dataset, oldest first.
+func (c *Client) DatasetVersions(ctx context.Context, name string) ([]Dataset, error) {
+	list, err := get[DatasetList](ctx, c, segments("v1", "datasets", name), nil)
+	return list.Datasets, err
+}
+
+// Dataset returns a version of a dataset, 0 for the latest.
+func (c *Client) Dataset(ctx context.Context, name string, version int) (Dataset, error) {
+	if version > 0 {
+		return get[Dataset](ctx, c, segments("v1", "datasets", name, number(version)), nil)
+	}
+	versions, err := c.DatasetVersions(ctx, name)
+	if err != nil {
+		return Dataset{}, err
+	}
+	if len(versions) == 0 {
+		return Dataset{}, ProblemFrom(loop.NotFound("dataset", "%q has no version yet", name))
+	}
+	return versions[len(versions)-1], nil
+}
+
+// PublishDataset publishes a subset of a version's samples under another name. It is idempotent, and the server
+// continues if ctx ends.
+func (c *Client) PublishDataset(ctx context.Context, p Publish) (Published, error) {
+	result, err := c.Operate(ctx, Operate{Publish: &p})
+	return resultField(result.Published, err)
+}
+
+// ImportDataset creates a dataset version from files uploaded with Stage. It is idempotent, and the server
+// continues if ctx ends.
+func (c *Client) ImportDataset(ctx context.Context, name string, i Import) (Imported, error) {
+	result, err := c.Operate(ctx, Operate{Import: &ImportInto{name, i}})
+	return resultField(result.Imported, err)
+}
+
+// Withdraw revokes samples that turned out to be bad.
+func (c *Client) Withdraw(ctx context.Context, w Withdraw) (Withdrawn, error) {
+	return postJSON[Withdrawn](ctx, c, segments("v1", "samples", "withdraw"), w)
+}
+
+// RetireDataset marks a dataset version as deprecated. Its data is kept.
+func (c *Client) RetireDataset(ctx context.Context, name string, version int, why Steer) (Dataset, error) {
+	return postJSON[Dataset](ctx, c, segments("v1", "datasets", name, strconv.Itoa(version), "retire"), why)
+}
+
+// DiffDatasets compares the scenario distributions of two dataset versions. with is NAME or NAME@VERSION.
+func (c *Client) DiffDatasets(ctx context.Context, name string, version int, with string) (DatasetDiff, error) {
+	return get[DatasetDiff](ctx, c, segments("v1", "datasets", name, strconv.Itoa(version), "diff"), url.Values{"with": {with}})
+}

@@ -1,5 +1,12 @@
 package api
 
+import (
+	"context"
+	"net/url"
+
+	"hone/loop"
+)
+
 // Put is the response to storing a space, policy or campaign. Storing identical content again returns the same
 // version, with Created false.
 type Put struct {
@@ -35,4 +42,48 @@ type SpaceList struct {
 // PolicyList is the response to GET /v1/policies, sorted by name.
 type PolicyList struct {
 	Policies []Defined `json:"policies"`
+}
+
+// documentType is the content type of space, policy and campaign documents. JSON is a subset of YAML.
+const documentType = "application/yaml"
+
+// PutSpace creates or updates a space from a YAML or JSON document.
+func (c *Client) PutSpace(ctx context.Context, document []byte) (Put, error) {
+	return post[Put](ctx, c, "/v1/spaces", documentType, document)
+}
+
+// ShowSpace returns a version of a space, 0 for the latest.
+func (c *Client) ShowSpace(ctx context.Context, name string, version int) (Definition, error) {
+	return get[Definition](ctx, c, segments("v1", "spaces", name), atVersion(version))
+}
+
+// ShowPolicy returns a version of a policy, 0 for the latest.
+func (c *Client) ShowPolicy(ctx context.Context, name string, version int) (Definition, error) {
+	return get[Definition](ctx, c, segments("v1", "policies", name), atVersion(version))
+}
+
+func atVersion(version int) url.Values { return withOptional(url.Values{}, "version", version) }
+
+// ListSpaces lists the latest version of every space.
+func (c *Client) ListSpaces(ctx context.Context) ([]Defined, error) {
+	list, err := get[SpaceList](ctx, c, "/v1/spaces", nil)
+	return list.Spaces, err
+}
+
+// ListPolicies lists the latest version of every policy.
+func (c *Client) ListPolicies(ctx context.Context) ([]Defined, error) {
+	list, err := get[PolicyList](ctx, c, "/v1/policies", nil)
+	return list.Policies, err
+}
+
+// Classes is the request and response body of POST /v1/spaces/NAME/classes.
+type Classes struct {
+	Classes []loop.ObjectClass `json:"classes" maxItems:"65536" doc:"In the response, all classes of the space. A class's index is its YOLO number, and its COCO id minus one"`
+}
+
+// RegisterClasses assigns numbers to the classes that are new to the space, and returns all of its classes. Numbers
+// never change.
+func (c *Client) RegisterClasses(ctx context.Context, space string, classes []loop.ObjectClass) ([]loop.ObjectClass, error) {
+	all, err := postJSON[Classes](ctx, c, segments("v1", "spaces", space, "classes"), Classes{append([]loop.ObjectClass{}, classes...)})
+	return all.Classes, err
 }

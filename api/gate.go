@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -62,4 +63,58 @@ type Uncalibrated struct {
 	Checks     []string `json:"checks" doc:"The checks without a threshold"`
 	References int      `json:"references" doc:"The number of scores from reference samples and reviewed samples"`
 	Needed     int      `json:"needed" doc:"The number that the false-rejection budget requires"`
+}
+
+// Gate is a gate that campaigns can use.
+type Gate struct {
+	Name       string               `json:"name" example:"format"`
+	Members    []string             `json:"members,omitempty" doc:"The files that the gate requires in every sample; it rejects samples that lack one. image.* is an image of any format. Omitted if the gate declares none" example:"[\"image.png\",\"label.json\"]"`
+	Parameters []loop.GateParameter `json:"parameters,omitempty" doc:"The parameters that a campaign may set"`
+
+	Server   bool `json:"server" doc:"Whether the server itself has the gate"`
+	Machines int  `json:"machines" doc:"The active gate machines that have it"`
+	Slots    int  `json:"slots" doc:"Their slots"`
+	Wanted   int  `json:"wanted_slots" doc:"The slots that the campaigns with this gate want"`
+}
+
+// GateList is the response to GET /v1/gates, sorted by name.
+type GateList struct {
+	Gates []Gate   `json:"gates"`
+	Pool  GatePool `json:"pool" doc:"The gate machines"`
+}
+
+// GatePool is the state of the gate machines.
+type GatePool struct {
+	Machines []GateMachine `json:"machines" doc:"The connected machines, sorted by name"`
+	Slots    int           `json:"slots" doc:"How many samples the active machines judge at a time"`
+	Busy     int           `json:"busy" doc:"The slots in use"`
+	Wanted   int           `json:"wanted_slots" doc:"The slots that would keep up with the workers and drain the queues. An autoscaler divides it by the slots of one machine"`
+	Queued   int           `json:"queued" doc:"The samples that wait for gates or are being judged, on machines or on the server"`
+	Checked  uint64        `json:"second_opinions" doc:"The samples that a second judge has checked since this server started"`
+	Disputes uint64        `json:"disputes" doc:"How often a second judge has disagreed since this server started"`
+}
+
+// GateMachine is a connected gate machine.
+type GateMachine struct {
+	Name     string            `json:"name" example:"cpu-7-gates"`
+	Build    string            `json:"build,omitempty"`
+	Since    string            `json:"since" format:"date-time" doc:"When it connected"`
+	Slots    int               `json:"slots"`
+	Busy     int               `json:"busy"`
+	Gates    map[string]string `json:"gates" doc:"The version of each of its gates"`
+	Judged   uint64            `json:"judged" doc:"The samples that it has judged since it connected"`
+	Rejected uint64            `json:"rejected"`
+	Standing string            `json:"standing,omitempty" enum:"held,draining,failing" doc:"held, draining: it gets no batches. failing: other machines are preferred. Omitted if it is healthy"`
+	Why      string            `json:"why,omitempty" doc:"The reason for its standing, or the gates that it cannot serve because the server has another version"`
+}
+
+// GateList returns the gates that campaigns can use, and the gate machines.
+func (c *Client) GateList(ctx context.Context) (GateList, error) {
+	return get[GateList](ctx, c, "/v1/gates", nil)
+}
+
+// Gates lists the gates that campaigns can use.
+func (c *Client) Gates(ctx context.Context) ([]Gate, error) {
+	list, err := c.GateList(ctx)
+	return list.Gates, err
 }

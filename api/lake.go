@@ -1,6 +1,14 @@
 package api
 
-import "time"
+import (
+	"context"
+	"io"
+	"math"
+	"net/http"
+	"time"
+
+	"hone/loop"
+)
 
 // Collect is the body of POST /v1/lake/collect.
 type Collect struct {
@@ -55,4 +63,42 @@ type DiskUse struct {
 	Kind  string `json:"kind"`
 	Files int64  `json:"files"`
 	Bytes int64  `json:"bytes"`
+}
+
+// CollectLake garbage-collects unreferenced objects in the lake. The server continues if ctx ends.
+func (c *Client) CollectLake(ctx context.Context, how Collect) (Collected, error) {
+	result, err := c.Operate(ctx, Operate{Collect: &how})
+	return resultField(result.Collected, err)
+}
+
+// Stage uploads one file of a unit to the staging area, where the gates read it (C19). The upload starts at
+// content's current offset. Stage returns once the bytes are durable.
+func (c *Client) Stage(ctx context.Context, worker string, unit loop.Unit, name string, content io.ReadSeeker) error {
+	open, size, err := reopen(content)
+	if err != nil {
+		return err
+	}
+	r := request{method: http.MethodPut, path: segments("v1", "staging", worker, unit.ID(), name),
+		header: http.Header{"Content-Type": {"application/octet-stream"}}, body: open, size: size}
+	var staged struct{ Bytes int64 }
+	return c.call(ctx, r, &staged)
+}
+
+// Staged returns the size and digest of a staged file, or loop.ErrNotFound.
+func (c *Client) Staged(ctx context.Context, worker string, unit loop.Unit, name string) (Staged, error) {
+	return get[Staged](ctx, c, segments("v1", "staging", worker, unit.ID(), name), nil)
+}
+
+// OpenStaged downloads a staged file from the leader and returns its size, or loop.ErrNotFound. The size is
+// math.MaxInt64 if a proxy hides it. The caller closes the file.
+func (c *Client) OpenStaged(ctx context.Context, worker, unitID, name string) (io.ReadCloser, int64, error) {
+	answer, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "staging", worker, unitID, name, "content"),
+		header: http.Header{"Accept-Encoding": {"identity"}}}) // so that a proxy keeps the length
+	if err != nil {
+		return nil, 0, err
+	}
+	if answer.ContentLength < 0 {
+		return answer.Body, math.MaxInt64, nil
+	}
+	return answer.Body, answer.ContentLength, nil
 }

@@ -1,5 +1,10 @@
 package api
 
+import (
+	"context"
+	"net/url"
+)
+
 // Seal is the body of POST /v1/models/LINE/VERSION/seal.
 type Seal struct {
 	Rows int64 `json:"rows" minimum:"0" doc:"The number of outcomes (not scores) posted for this model version over all posts or, with ranks, by this rank. An example that was posted again, for example by a restarted job, counts once"`
@@ -36,4 +41,75 @@ type Model struct {
 // ModelList is the response to GET /v1/models, by line, in the order of first posts.
 type ModelList struct {
 	Models []Model `json:"models"`
+}
+
+// OutcomeSummary is the response to GET /v1/models/LINE/VERSION/outcomes. A rate is null if it has no rows.
+type OutcomeSummary struct {
+	Model    string          `json:"model" doc:"LINE@VERSION" example:"detector@7"`
+	Rows     int64           `json:"rows"`
+	Failures int64           `json:"failures"`
+	Rate     *float64        `json:"rate"`
+	URIs     int64           `json:"uris" doc:"The number of rows with a URI for the example"`
+	Factors  []FactorSummary `json:"factors"`
+	Metrics  []MetricSummary `json:"metrics"`
+	Sequence uint64          `json:"sequence" doc:"The sequence up to which the counts are current"`
+	Sets     []SetSummary    `json:"sets" doc:"Counts by task and evaluation set. A rate over several sets is dominated by the largest"`
+	Partial  string          `json:"partial,omitempty" doc:"Evaluation sets on which the version was only partly evaluated"`
+}
+
+// SetSummary counts the outcomes of one task on one evaluation set.
+type SetSummary struct {
+	Task     string   `json:"task,omitempty"`
+	EvalSet  string   `json:"eval_set,omitempty"`
+	Rows     int64    `json:"rows"`
+	Failures int64    `json:"failures"`
+	Rate     *float64 `json:"rate"`
+}
+
+// FactorSummary counts the outcomes in which a factor is known, absent or unknown. A higher failure rate among the
+// unknown rows means that missing metadata hides failures.
+type FactorSummary struct {
+	Factor      string   `json:"factor"`
+	Known       int64    `json:"known"`
+	Absent      int64    `json:"absent"`
+	Unknown     int64    `json:"unknown"`
+	KnownRate   *float64 `json:"known_rate"`
+	UnknownRate *float64 `json:"unknown_rate"`
+	Below       int64    `json:"below,omitempty" doc:"Unknown rows whose value is below the first bin edge"`
+	Above       int64    `json:"above,omitempty" doc:"Unknown rows whose value is above the last bin edge"`
+	BelowRate   *float64 `json:"below_rate,omitempty"`
+	AboveRate   *float64 `json:"above_rate,omitempty"`
+}
+
+// MetricSummary counts the outcomes that have a value of a metric.
+type MetricSummary struct {
+	Metric   string   `json:"metric"`
+	Unit     string   `json:"unit,omitempty"`
+	Measured int64    `json:"measured"`
+	Mean     *float64 `json:"mean"`
+	Failures int64    `json:"failures"`
+}
+
+// SealModel declares that all outcomes of a model version have been posted. It fails with a 409 if rows differs
+// from the server's count.
+func (c *Client) SealModel(ctx context.Context, line, version string, rows int64) (Model, error) {
+	return postJSON[Model](ctx, c, segments("v1", "models", line, version, "seal"), Seal{Rows: rows})
+}
+
+// NoteTraining records the dataset versions (NAME@VERSION) that a model version was trained on, and returns all
+// that are recorded for it.
+func (c *Client) NoteTraining(ctx context.Context, line, version string, datasets ...string) (Training, error) {
+	return postJSON[Training](ctx, c, segments("v1", "models", line, version, "trained-on"), Training{Datasets: datasets})
+}
+
+// Models lists the model versions that have outcomes.
+func (c *Client) Models(ctx context.Context) ([]Model, error) {
+	list, err := get[ModelList](ctx, c, "/v1/models", nil)
+	return list.Models, err
+}
+
+// OutcomeSummary counts the outcomes of a model version in a space. A non-empty task or evalSet filters them.
+func (c *Client) OutcomeSummary(ctx context.Context, line, version, space, task, evalSet string) (OutcomeSummary, error) {
+	query := withOptional(url.Values{"space": {space}}, "task", task, "eval_set", evalSet)
+	return get[OutcomeSummary](ctx, c, segments("v1", "models", line, version, "outcomes"), query)
 }

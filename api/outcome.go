@@ -1,8 +1,14 @@
 package api
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
+	"io"
+	"net/http"
+	"net/url"
 	"slices"
+	"strconv"
 )
 
 // Content types for posted rows and for query results.
@@ -79,4 +85,77 @@ type ScoreRow struct {
 	Sample  string  `json:"sample"`
 	Example string  `json:"example,omitempty"`
 	Score   float64 `json:"score"`
+}
+
+// OutcomesOptions holds the attributes that all rows of a post share. Space and Model are required; Model is
+// LINE@VERSION.
+type OutcomesOptions struct {
+	Space   string
+	Model   string
+	Task    string
+	EvalSet string
+	Run     string
+	// Key is the Idempotency-Key: posts with the same key and body count once, from any client. If Key is empty and
+	// Run is set, the body serves as the key. If both are empty, the client generates a key for this call.
+	Key string
+	// ObservedBy names the source of the real examples, if they are a representative sample of deployment. They
+	// then also count as observations.
+	ObservedBy string
+	// ContentType is NDJSON, Arrow, Parquet or CSV; "" means NDJSON.
+	ContentType string
+}
+
+// PostOutcomes posts outcome rows and returns once they are durable. A body that is an io.Seeker is rewound for
+// each attempt; any other body is buffered in memory.
+func (c *Client) PostOutcomes(ctx context.Context, o OutcomesOptions, body io.Reader) (Posted, error) {
+	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}}, "task", o.Task, "eval_set", o.EvalSet, "run", o.Run, "observed_by", o.ObservedBy)
+	return c.postRows(ctx, "/v1/outcomes", query, o.Key, o.Run != "", o.ContentType, body)
+}
+
+// PostScores posts the scores of training samples, rows of [ScoreRow], and returns when they are
+// durable. It reads the body as PostOutcomes does. Task, EvalSet and ObservedBy do not apply.
+func (c *Client) PostScores(ctx context.Context, o OutcomesOptions, body io.Reader) (Posted, error) {
+	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}}, "run", o.Run)
+	return c.postRows(ctx, "/v1/scores", query, o.Key, o.Run != "", o.ContentType, body)
+}
+
+// ObservationsOptions holds the attributes that all rows of a post of observations share. Space is required.
+type ObservationsOptions struct {
+	Space  string
+	Source string
+	// From and Until bound the observation window. Each is a date (2026-12-01) or an RFC 3339 time.
+	From, Until string
+	// Weight is the sampling weight: the number of deployment items that each observation represents. 0 means 1.
+	Weight float64
+	// Key is the Idempotency-Key. If it is empty, the window serves as the key. Without a window either, the client
+	// generates a key for this call.
+	Key string
+	// ContentType is NDJSON, Arrow, Parquet or CSV; "" means NDJSON.
+	ContentType string
+}
+
+// PostObservations posts observations from deployment and returns once they are durable. It reads the body as
+// PostOutcomes does.
+func (c *Client) PostObservations(ctx context.Context, o ObservationsOptions, body io.Reader) (Posted, error) {
+	query := withOptional(url.Values{"space": {o.Space}}, "source", o.Source, "from", o.From, "until", o.Until)
+	if o.Weight != 0 {
+		query.Set("weight", strconv.FormatFloat(o.Weight, 'g', -1, 64))
+	}
+	return c.postRows(ctx, "/v1/observations", query, o.Key, o.From != "" || o.Until != "", o.ContentType, body)
+}
+
+// postRows posts rows. If key is empty it generates one, unless selfKeyed says that the server derives the key.
+func (c *Client) postRows(ctx context.Context, path string, query url.Values, key string, selfKeyed bool, contentType string, body io.Reader) (Posted, error) {
+	open, size, err := reopen(body)
+	if err != nil {
+		return Posted{}, err
+	}
+	if key == "" && !selfKeyed {
+		key = newIdempotencyKey()
+	}
+	header := http.Header{"Content-Type": {cmp.Or(contentType, NDJSON)}}
+	if key != "" {
+		header.Set("Idempotency-Key", key)
+	}
+	return do[Posted](ctx, c, request{method: http.MethodPost, path: path, query: query, header: header, body: open, size: size})
 }

@@ -35,14 +35,49 @@ func (c *Client) Provenance(ctx context.Context, name string, version int, share
 	return get[Provenance](ctx, c, segments("v1", "datasets", name, strconv.Itoa(version), "provenance"), url.Values{"shared": {strconv.FormatBool(shared)}})
 }
 
-// Classes is the request and response body of POST /v1/spaces/NAME/classes.
-type Classes struct {
-	Classes []loop.ObjectClass `json:"classes" maxItems:"65536" doc:"In the response, all classes of the space. A class's index is its YOLO number, and its COCO id minus one"`
+// Why is the response to GET /v1/samples/DIGEST/why.
+type Why struct {
+	Made   []Made        `json:"made" doc:"One entry per occurrence: identical bytes may have been generated more than once"`
+	Scores []SampleScore `json:"scores,omitempty" doc:"The latest 20 scores that model versions gave the sample"`
 }
 
-// RegisterClasses assigns numbers to the classes that are new to the space, and returns all of its classes. Numbers
-// never change.
-func (c *Client) RegisterClasses(ctx context.Context, space string, classes []loop.ObjectClass) ([]loop.ObjectClass, error) {
-	all, err := postJSON[Classes](ctx, c, segments("v1", "spaces", space, "classes"), Classes{append([]loop.ObjectClass{}, classes...)})
-	return all.Classes, err
+// SampleScore is the score that a model version gave to a sample.
+type SampleScore struct {
+	Model string  `json:"model" example:"detector@7"`
+	Score float64 `json:"score"`
+}
+
+// Made is the lineage of a committed sample: why it was generated and where it was used.
+type Made struct {
+	Sample      string   `json:"sample" example:"loop/r3-t2-i17-a0"`
+	Campaign    string   `json:"campaign" doc:"The campaign or, for an imported sample, the dataset"`
+	Round       int      `json:"round"`
+	Shows       string   `json:"shows,omitempty" example:"light=low ∧ glove=yes"`
+	AskedFor    string   `json:"asked_for"`
+	Slice       string   `json:"slice,omitempty" doc:"The slice that the round requested the sample for. Omitted if it was drawn from the deployment distribution"`
+	Sentence    string   `json:"sentence,omitempty" doc:"Why the round requested it"`
+	Rows        int64    `json:"evidence_rows" doc:"The number of outcomes that the round was decided from"`
+	LearnedFrom []string `json:"learned_from,omitempty" doc:"The model versions that those outcomes belong to"`
+	TiltedBy    []string `json:"tilted_by,omitempty" doc:"The model versions whose sample scores tilted the distribution that it was drawn from"`
+	Policy      string   `json:"policy,omitempty"`
+	Generator   string   `json:"generator,omitempty"`
+	Withdrawn   string   `json:"withdrawn,omitempty" doc:"For an imported sample that was withdrawn: the reasons given for withdrawals from its dataset. Also set for a reviewed sample that was withdrawn"`
+	Datasets    []string `json:"datasets,omitempty" doc:"The dataset versions that contain it"`
+	Models      []string `json:"models,omitempty" doc:"The model versions trained on one of those datasets, as reported by their training jobs"`
+	NamedAfter  []string `json:"named_after,omitempty" doc:"Model versions with no recorded training data whose name refers to one of those datasets, as detector@loop.3 does to loop@3"`
+
+	Assets []string `json:"assets,omitempty" example:"item=bottles/green" doc:"The asset that each factor drew"`
+
+	Review     *Review `json:"review,omitempty" doc:"A reviewer's verdict on it"`
+	RejectedBy string  `json:"rejected_by,omitempty" doc:"For a reviewed attempt that was never committed: the gate that rejected it"`
+
+	GeneratorVersion string      `json:"generator_version,omitempty"`
+	Settings         string      `json:"settings,omitempty" example:"fidelity=draft"`
+	Gates            string      `json:"gates,omitempty" example:"format@1" doc:"The gates that it passed, with their versions"`
+	GateSetups       []GateSetup `json:"gate_setups,omitempty" doc:"The parameters and references of the gates that are listed as NAME@VERSION+ID"`
+}
+
+// Why returns a sample's lineage: the round that requested it and the models trained on it.
+func (c *Client) Why(ctx context.Context, digest loop.Digest) (Why, error) {
+	return get[Why](ctx, c, segments("v1", "samples", digest.String(), "why"), nil)
 }

@@ -1,6 +1,13 @@
 package api
 
 import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
 	"hone/loop"
 )
 
@@ -173,4 +180,87 @@ func memory(space *loop.Space, remembered []loop.Remembered) (out []Memory) {
 		})
 	}
 	return out
+}
+
+// Rounds returns the rounds of a campaign that were decided so far.
+func (c *Client) Rounds(ctx context.Context, campaign string) ([]Round, error) {
+	list, err := get[RoundList](ctx, c, segments("v1", "campaigns", campaign, "rounds"), nil)
+	return list.Rounds, err
+}
+
+// Round returns round n, counted from 1. If wait > 0 it waits up to that long for the round to be published; the
+// caller must check State. It fails with a 404 if the round is still undecided when the wait ends.
+func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Duration) (Round, error) {
+	path := segments("v1", "campaigns", campaign, "rounds", number(n))
+	for {
+		part := min(wait, maxWait)
+		wait -= part
+		var query url.Values
+		if part > 0 {
+			query = url.Values{"wait": {part.String()}}
+		}
+		round, err := get[Round](ctx, c, path, query)
+		if wait <= 0 || (err == nil && round.State == RoundPublished) {
+			return round, err
+		}
+		if p, ok := errors.AsType[*Problem](err); err != nil && !(ok && p.Status == http.StatusNotFound) {
+			return round, err
+		}
+	}
+}
+
+// CanonicalRound returns the canonical bytes of a decision (I4).
+func (c *Client) CanonicalRound(ctx context.Context, campaign string, n int) ([]byte, error) {
+	return c.download(ctx, segments("v1", "campaigns", campaign, "rounds", number(n), "canonical"))
+}
+
+// The states of the evidence object that a round was decided from.
+const (
+	EvidenceNone    = "none"
+	EvidenceIntact  = "intact"
+	EvidenceAltered = "altered"
+	EvidenceMissing = "missing"
+)
+
+// Replay is the result of recomputing a past round from its evidence object, its policy and space versions, the
+// previous round, its budget and its seed (I4).
+type Replay struct {
+	Campaign  string `json:"campaign"`
+	Round     int    `json:"round" doc:"From 1"`
+	Identical bool   `json:"identical" doc:"Whether the same inputs produced the same canonical bytes"`
+	// Digest and Replayed are equal if and only if the bytes are.
+	Digest        loop.Digest       `json:"digest" doc:"Digest of the original round's canonical bytes"`
+	Replayed      *loop.Digest      `json:"replayed,omitempty" doc:"Digest of the recomputed round. Omitted if it could not be recomputed"`
+	Evidence      string            `json:"evidence" enum:"none,intact,altered,missing" doc:"The state of the evidence object in the lake. It is intact if its hash matches the round's record. Altered or missing evidence prevents the replay"`
+	Sequence      uint64            `json:"sequence" doc:"The sequence of the evidence"`
+	Differences   []loop.Difference `json:"differences,omitempty" doc:"The first differences between the two rounds"`
+	ShareDistance float64           `json:"share_distance,omitempty" doc:"The largest difference of a training component's share, as a fraction"`
+	Problem       string            `json:"problem,omitempty" doc:"Why the round could not be recomputed"`
+	DecidedBy     *Build            `json:"decided_by,omitempty" doc:"The build that decided the round, if recorded"`
+	ReplayedBy    Build             `json:"replayed_by"`
+}
+
+// Build identifies a binary. Another build or architecture may compute different bytes.
+type Build struct {
+	Version      string `json:"version"`
+	Architecture string `json:"architecture" example:"amd64"`
+}
+
+// ReplayList is what `hone round replay CAMPAIGN` prints.
+type ReplayList struct {
+	Replays []Replay `json:"replays"`
+}
+
+// ReplayRound recomputes a past round and compares the result with the original (I4).
+func (c *Client) ReplayRound(ctx context.Context, campaign string, n int) (Replay, error) {
+	return postJSON[Replay](ctx, c, segments("v1", "campaigns", campaign, "rounds", number(n), "replay"), struct{}{})
+}
+
+func (c *Client) download(ctx context.Context, path string) ([]byte, error) {
+	answer, err := c.send(ctx, request{method: http.MethodGet, path: path})
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	return io.ReadAll(io.LimitReader(answer.Body, maxResponse))
 }

@@ -7,12 +7,106 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"net/http"
 	"net/url"
 	"strconv"
 
 	gojson "github.com/goccy/go-json"
+
+	"hone/loop"
 )
+
+// RowsFormat is the format identifier in a [RowsHeader].
+const RowsFormat = "rows/1"
+
+// RowsHeader is the first line of GET /v1/datasets/NAME/VERSION/rows. It describes the rows that follow.
+type RowsHeader struct {
+	Hone     string      `json:"hone" example:"rows/1"`
+	Dataset  string      `json:"dataset" example:"loop@3"`
+	Manifest loop.Digest `json:"manifest_sha256"`
+	Samples  int64       `json:"samples" doc:"Total samples in the version, even if the rows start at an offset"`
+	Campaign string      `json:"campaign"`
+	Space    string      `json:"space" example:"shapes@1"`
+	Factors  []RowFactor `json:"factors" doc:"The factors of the scenarios, in the space's order"`
+	Labels   []string    `json:"labels,omitempty" doc:"The space's derived labels"`
+	// Older servers do not send Levels.
+	Levels     map[string][]string `json:"levels,omitempty" doc:"The levels of each factor and derived label, in the space's order. The levels of a numeric factor are its bins"`
+	Provenance bool                `json:"provenance,omitempty" doc:"Whether rows of generated samples include generator, settings and gates"`
+	Assets     bool                `json:"assets,omitempty" doc:"Whether samples may contain assets"`
+}
+
+// RowFactor is one factor of the rows' space.
+type RowFactor struct {
+	Name string    `json:"name"`
+	Kind loop.Kind `json:"kind" enum:"categorical,ordinal,numeric"`
+}
+
+// Row is one sample of a dataset version: its manifest line and its scenario.
+type Row struct {
+	ManifestRow
+	Key     string            `json:"key" example:"r3-t2-i17-a0" doc:"The sample's WebDataset key"`
+	Seed    uint64            `json:"seed"`
+	Example string            `json:"example,omitempty" doc:"The example name of an imported sample"`
+	From    string            `json:"from,omitempty" example:"loop@12/r3-t2-i17-a0" doc:"In a mixed version: the source version and the sample's name in it"`
+	Erased  bool              `json:"erased,omitempty" doc:"Whether the sample was erased: it has no bytes and no scenario"`
+	Assets  map[string]string `json:"assets,omitempty" doc:"The name of the asset that each factor drew"`
+	MadeBy
+	Described
+}
+
+// Described is a scenario with factor and level names, as generators receive it. Absent factors are omitted.
+type Described struct {
+	Scenario map[string]any    `json:"scenario" doc:"The level of each factor, or the value of a numeric factor; null if unknown in an imported sample"`
+	Levels   map[string]string `json:"levels,omitempty" doc:"The bin of each numeric factor"`
+	Labels   map[string]string `json:"labels,omitempty" doc:"The derived labels"`
+}
+
+// DescribeImported is like Describe for an imported sample. It uses the sample's own values, and null for unknown
+// factors.
+func DescribeImported(space *loop.Space, s *loop.ImportedSample) Described {
+	d := Describe(space, s.Scenario)
+	for f, code := range s.Scenario.Codes {
+		name := space.Factors[f].Name
+		if code == loop.Unknown {
+			d.Scenario[name] = nil
+		} else if _, there := d.Scenario[name]; there && f < len(s.Values) && !math.IsNaN(s.Values[f]) {
+			d.Scenario[name] = s.Values[f]
+		}
+	}
+	return d
+}
+
+// Describe converts a scenario's codes to the names in its space.
+func Describe(space *loop.Space, scenario loop.Scenario) Described {
+	d := Described{Scenario: make(map[string]any, len(space.Factors))}
+	for f, code := range scenario.Codes {
+		if !code.IsLevel() {
+			continue
+		}
+		name, level := space.Factors[f].Name, space.Text(f, code)
+		value, numeric := space.Value(f, scenario)
+		if !numeric {
+			d.Scenario[name] = level
+			continue
+		}
+		d.Scenario[name] = value
+		if d.Levels == nil {
+			d.Levels = make(map[string]string)
+		}
+		d.Levels[name] = level
+	}
+	for i, level := range space.Derive(scenario.Codes) {
+		if !level.IsLevel() {
+			continue
+		}
+		if d.Labels == nil {
+			d.Labels = make(map[string]string)
+		}
+		d.Labels[space.Derived[i].Name] = space.Derived[i].Levels[level]
+	}
+	return d
+}
 
 // Rows streams the rows of a dataset version in order, starting at row from (counted from 0). The sequence ends at
 // the first error. Rows never change, so an interrupted download resumes where it stopped. The caller must iterate
