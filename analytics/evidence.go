@@ -7,6 +7,7 @@ import (
 	"database/sql"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -207,5 +208,113 @@ func into[T any, A arrow.Array](to *[]T, room int, values func(A) []T) func(arro
 			*to = append(*to, values(a)...)
 		}
 		return ok
+	}
+}
+
+// made adds the generation statistics of the query's rounds, as of the snapshot: committed samples, attempts that gates
+// rejected, and indices that have only rejected attempts. All rounds before the one being decided are terminal, so
+// those indices were abandoned.
+func (r *evidenceReader) made(ctx context.Context, q *loop.EvidenceQuery) error {
+	if q.Campaign == "" {
+		return nil
+	}
+	type place struct {
+		split            string
+		round, component int
+	}
+	slice := make(map[place]loop.Slice, len(q.Sliced))
+	for _, s := range q.Sliced {
+		slice[place{s.Domain.String(), s.Round, s.Component}] = s.Slice
+	}
+	const own = ` WHERE campaign = $1 AND round BETWEEN $2 AND $3`
+	err := eachRow(ctx, r.conn, `SELECT split, round, component, sum(accepted)::BIGINT AS a, sum(rejected)::BIGINT AS r, sum(abandoned)::BIGINT, sum(micros)::BIGINT
+FROM (
+	SELECT split, round, component, if(kind = 'samples', n, 0) AS accepted, if(kind = 'samples', 0, n) AS rejected, 0 AS abandoned, if(kind = 'samples', micros, 0) AS micros
+	FROM _tallies`+own+` AND space = $4
+	UNION ALL SELECT split, round, component, 0, 0, count(DISTINCT "index"), 0 FROM (FROM `+r.layout.table("verdicts")+own+`) v
+	ANTI JOIN (FROM `+r.layout.table("samples")+own+`) s USING (split, round, component, "index") GROUP BY ALL
+) GROUP BY split, round, component HAVING a + r > 0`, []any{q.Campaign, q.FirstRound, q.LastRound, r.layout.space}, func(rows *sql.Rows) error {
+		var p place
+		var m loop.Made
+		if err := rows.Scan(&p.split, &p.round, &p.component, &m.Accepted, &m.Rejected, &m.Abandoned, &m.Millis); err != nil {
+			return err
+		}
+		if m.Slice = slice[p]; !q.Timed {
+			m.Millis = 0
+		}
+		r.evidence.AddMade(m)
+		return nil
+	})
+	for i := range r.evidence.Made {
+		m := &r.evidence.Made[i]
+		m.Millis = (m.Millis + 500) / 1000
+	}
+	return err
+}
+
+// packedCodes describes how DuckDB bit-packs the codes of a space's factors into 64-bit words. A query returns one word
+// much faster than twenty columns.
+type packedCodes struct {
+	places []loop.CodePlace
+	count  int // of words
+	// nulls has, per factor, the number that encodes NULL. It follows the ENUM's values.
+	nulls []int
+	// recoded maps, per factor, ENUM indices to the numbers of the space's codes; nil if they are equal.
+	recoded [][]uint64
+}
+
+func packCodes(l *layout, space *loop.Space) packedCodes {
+	var p packedCodes
+	numbers := make([]int, len(space.Factors))
+	for f := range space.Factors {
+		codes, levels := append(l.codes(space, f), loop.Unknown), len(space.Factors[f].Levels)
+		recoded, same := make([]uint64, len(codes)), true
+		for i, code := range codes {
+			number := int(code)
+			if !code.IsLevel() {
+				number = levels + int(code-loop.Absent)
+			}
+			recoded[i], same = uint64(number), same && number == i
+		}
+		if same {
+			recoded = nil
+		}
+		numbers[f] = max(len(codes), levels+2)
+		p.nulls, p.recoded = append(p.nulls, len(codes)-1), append(p.recoded, recoded)
+	}
+	p.places, p.count = loop.PlaceCodes(numbers)
+	return p
+}
+
+// words returns the select expressions of the words, each followed by a comma. name returns a factor's column name.
+func (p *packedCodes) words(name func(factor int) string) string {
+	var s strings.Builder
+	for word := range p.count {
+		var known, all []string
+		for f, at := range p.places {
+			if at.Word == word {
+				code := "enum_code(" + name(f) + ")"
+				known = append(known, fmt.Sprintf("(%s::UBIGINT << %d)", code, at.Shift))
+				all = append(all, fmt.Sprintf("(coalesce(%s, %d)::UBIGINT << %d)", code, p.nulls[f], at.Shift))
+			}
+		}
+		// Any NULL makes the first expression NULL, so only rows with a NULL evaluate the slower second one.
+		s.WriteString("coalesce(" + strings.Join(known, " | ") + ", " + strings.Join(all, " | ") + "), ")
+	}
+	return s.String()
+}
+
+// recode replaces the ENUM indices in packed words with the numbers of the space's codes.
+func (p *packedCodes) recode(words [][]uint64) {
+	for f, recoded := range p.recoded {
+		if recoded == nil {
+			continue
+		}
+		at := p.places[f]
+		mask := uint64(1)<<at.Bits - 1
+		word := words[at.Word]
+		for i, codes := range word {
+			word[i] = codes&^(mask<<at.Shift) | recoded[codes>>at.Shift&mask]<<at.Shift
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +18,7 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"hone/internal/duck"
+	"hone/internal/filelock"
 	"hone/loop"
 )
 
@@ -272,4 +274,21 @@ func (s *store) setVacuum(ctx context.Context, changes []loop.Change) error {
 		s.bulk = bulk
 	}
 	return nil
+}
+
+// lockDir locks the directory for this process. DuckDB locks its files too, but only its message text distinguishes a
+// locked file from a damaged one, and a damaged file is deleted.
+func lockDir(dir string) (*os.File, error) {
+	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("lock: %w", err)
+	}
+	if err := filelock.TryLock(f); err != nil {
+		_ = f.Close()
+		if errors.Is(err, filelock.ErrLocked) {
+			return nil, fmt.Errorf("lock %s: another process is using it: %w", dir, err)
+		}
+		return nil, fmt.Errorf("lock %s: its file system does not support locks, choose another: %w", dir, err)
+	}
+	return f, nil
 }
