@@ -1,7 +1,10 @@
 package state
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"hone/loop"
@@ -84,4 +87,85 @@ func (s *State) SteeredWorkers() []SteeredWorker {
 		workers = append(workers, s.workers[name])
 	}
 	return workers
+}
+
+// Hold is a period in which the leader leases no units of a generator to a worker, because the worker's samples were
+// far worse than other workers'. Times are in Unix microseconds.
+type Hold struct {
+	Worker    string `cbor:"1,keyasint"`
+	Generator string `cbor:"2,keyasint"`
+	// Since is when the worker was last known to be healthy, and At is when the hold began. Samples delivered in
+	// between may be bad in ways that no gate detects.
+	Since int64 `cbor:"3,keyasint"`
+	At    int64 `cbor:"4,keyasint"`
+	// Until is when the worker is tried again, or was released.
+	Until  int64  `cbor:"5,keyasint"`
+	Reason string `cbor:"6,keyasint,omitempty"`
+	// Gate is set instead of Generator if the worker is a gate machine, which then gets no batches at all (C29).
+	Gate string `cbor:"7,keyasint,omitempty"`
+}
+
+// Indefinitely is the Until of a hold that only a user ends.
+const Indefinitely = math.MaxInt64
+
+// maxHolds is the number of most recent holds that are kept.
+const maxHolds = 1 << 12
+
+// holdWorker records a hold by the leader, or cancels a mistaken one.
+func (s *State) holdWorker(c *HoldWorker) Event {
+	if !loop.ValidName(c.Worker) || !loop.ValidName(c.Generator+c.Gate) || c.Generator != "" && c.Gate != "" {
+		return *refused(Invalid, "worker", "%q with generator %q is no worker that can be held", c.Worker, c.Generator)
+	}
+	if r := checkAuthorAndReason("", c.Reason); r != nil {
+		return *r
+	}
+	lasts := func(h Hold) bool {
+		return h.Worker == c.Worker && h.Generator == c.Generator && h.Gate == c.Gate && h.Until > s.last
+	}
+	if held := slices.ContainsFunc(s.holds, lasts); held != (c.Until == 0) {
+		return WorkerHeldBack{Name: c.Worker, Duplicate: true}
+	}
+	holds := slices.Clone(s.holds) // a snapshot may share the slice
+	if len(holds) >= maxHolds {
+		// Drop the oldest, but do not release a gate machine by doing so.
+		oldest := max(0, slices.IndexFunc(holds, func(h Hold) bool { return h.Gate == "" || h.Until <= s.last }))
+		holds = slices.Delete(holds, oldest, oldest+1)
+	}
+	if c.Until == 0 {
+		s.holds = slices.DeleteFunc(holds, lasts)
+	} else {
+		s.holds = append(holds, Hold{Worker: c.Worker, Generator: c.Generator, Gate: c.Gate, Since: min(c.Since, s.last), At: s.last, Until: c.Until, Reason: c.Reason})
+	}
+	return WorkerHeldBack{Name: c.Worker}
+}
+
+// release ends the active holds of a worker that a user has released.
+func (s *State) release(worker string) {
+	s.holds = slices.Clone(s.holds)
+	for i := range s.holds {
+		if h := &s.holds[i]; h.Worker == worker && h.Until > s.last {
+			h.Until = s.last
+		}
+	}
+}
+
+// Holds returns the most recent automatic holds, oldest first.
+func (s *State) Holds() []Hold { return slices.Clone(s.holds) }
+
+// GateHold returns the hold of a gate machine, if it is held.
+func (s *State) GateHold(machine string) (Hold, bool) {
+	for i := range s.holds {
+		if h := &s.holds[i]; h.Gate != "" && h.Worker == machine && h.Until > s.last {
+			return *h, true
+		}
+	}
+	return Hold{}, false
+}
+
+func (b *builder) addHold(h *Hold) error {
+	if len(b.s.holds) >= maxHolds || len(b.s.holds) > 0 && cmp.Less(h.At, b.s.holds[len(b.s.holds)-1].At) {
+		return fmt.Errorf("worker %q has a hold that is out of time order or beyond the history limit", h.Worker)
+	}
+	b.s.holds = append(b.s.holds, *h)
+	return nil
 }
