@@ -10,10 +10,10 @@ import (
 // page is a page of the documentation as its tests read it.
 type page struct {
 	path string // from the repository's root
-	// after is the page whose commands a reader has typed before: this one goes on in the
-	// same folder, with the same server. A comment at its top names it.
-	after  string
-	blocks []block
+	// needsSetup is whether the page has the line setupNotice. Its commands then run in the
+	// folder of setupPage, with its server.
+	needsSetup bool
+	blocks     []block
 }
 
 // block is one fenced block.
@@ -28,8 +28,12 @@ type block struct {
 	unchecked string
 }
 
+const (
+	setupPage   = "docs/setup.md"
+	setupNotice = "To follow the commands, run the [setup](setup.md) first."
+)
+
 var (
-	afterComment     = regexp.MustCompile(`^<!-- typed after ([^ ]+) -->$`)
 	uncheckedComment = regexp.MustCompile(`^<!-- unchecked: (.{10,}) -->$`)
 	// typed are programs that a reader is told to run: their lines stand in blocks of sh.
 	typed = regexp.MustCompile(`^(\$ )?(hone|python3|pip|curl|git clone|go (run|test|build|install)) `)
@@ -60,8 +64,8 @@ func readPage(t *testing.T, path string) page {
 			}
 		case uncheckedComment.MatchString(line):
 			unchecked = uncheckedComment.FindStringSubmatch(line)[1]
-		case afterComment.MatchString(line):
-			p.after = "docs/" + afterComment.FindStringSubmatch(line)[1]
+		case line == setupNotice, line == "<!-- typed after first-task.md -->":
+			p.needsSetup, answers = true, false
 		case strings.HasPrefix(line, "    ") && typed.MatchString(line[4:]):
 			t.Errorf("%s:%d: an indented command, which nobody would type here: fence it as sh", path, i+1)
 		case line != "" && unchecked != "":
@@ -77,12 +81,24 @@ func readPage(t *testing.T, path string) page {
 }
 
 // commands are the lines of a block of sh, without comments; one that ends with a
-// backslash goes on in the next.
+// backslash goes on in the next. A final & is dropped: the tests start servers and workers
+// in the background themselves.
 func (b block) commands() []string {
 	var all []string
 	for line := range strings.SplitSeq(strings.ReplaceAll(strings.Join(b.lines, "\n"), "\\\n", ""), "\n") {
 		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
-			all = append(all, line)
+			all = append(all, strings.TrimSuffix(line, " &"))
+		}
+	}
+	return all
+}
+
+// commands are those of all blocks that the tests run.
+func (p page) commands() []string {
+	var all []string
+	for _, b := range p.blocks {
+		if b.language == "sh" && b.unchecked == "" {
+			all = append(all, b.commands()...)
 		}
 	}
 	return all

@@ -204,24 +204,27 @@ func (r *reader) shorten(campaign string) {
 // clusterPage is the page whose servers become a cluster.
 const clusterPage = "docs/operations.md"
 
-// documentation is every page that tells what to type.
+// tutorialPage explains the commands of setupPage one by one.
+const tutorialPage = "docs/first-task.md"
+
+// documentation is every page that tells what to type, except tutorialPage.
 func documentation(t *testing.T) []page {
 	t.Helper()
 	paths, err := filepath.Glob("../../docs/*.md")
 	if err != nil || len(paths) < 8 {
 		t.Fatalf("%q, %v", paths, err)
 	}
-	starter := readPage(t, "examples/python/README.md")
-	starter.after = "docs/first-task.md" // which begins with it
-	all := []page{readPage(t, "README.md"), starter}
+	all := []page{readPage(t, "README.md")}
 	for _, path := range paths {
-		all = append(all, readPage(t, "docs/"+filepath.Base(path)))
+		if path = "docs/" + filepath.Base(path); path != tutorialPage {
+			all = append(all, readPage(t, path))
+		}
 	}
 	return all
 }
 
-// TestPages: the commands in the README and in docs/ succeed, and print the output that the pages show. A page that
-// continues another is run after it, in the same environment.
+// TestPages: the commands in the README and in docs/ succeed, and print the output that the pages show. The pages that
+// need the setup are run after it, in the same environment.
 func TestPages(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs servers, workers and a training job in Python")
@@ -229,21 +232,43 @@ func TestPages(t *testing.T) {
 	t.Parallel()
 	pages := documentation(t)
 	for _, first := range pages {
-		if first.after != "" || first.path == clusterPage || !slices.ContainsFunc(first.blocks, func(b block) bool { return b.language == "sh" && b.unchecked == "" }) {
+		if first.needsSetup || first.path == clusterPage || len(first.commands()) == 0 {
 			continue
 		}
 		t.Run(filepath.Base(first.path), func(t *testing.T) {
 			t.Parallel()
 			r := newReader(t)
+			home := r.dir
 			r.reads(first)
-			there := r.dir
+			if first.path != setupPage {
+				return
+			}
+			project := r.dir
 			for _, next := range pages {
-				if next.after == first.path {
-					r.dir = there
+				if next.needsSetup {
+					r.dir = project
 					r.reads(next)
 				}
 			}
+			// These two contain the setup's commands, which are not run again. They come last, so
+			// that no guide can depend on them.
+			r.dir = home
+			r.reads(readPage(t, tutorialPage))
+			r.reads(readPage(t, "examples/python/README.md"))
 		})
+	}
+}
+
+// TestTutorialContainsTheSetup: the tutorial has all commands of the setup, in their order. TestPages runs
+// them only once, for the setup, and would not notice if the tutorial lacked one.
+func TestTutorialContainsTheSetup(t *testing.T) {
+	rest := readPage(t, tutorialPage).commands()
+	for _, line := range readPage(t, setupPage).commands() {
+		at := slices.Index(rest, line)
+		if at < 0 {
+			t.Fatalf("%s lacks %q, or has it earlier than %s does", tutorialPage, line, setupPage)
+		}
+		rest = rest[at+1:]
 	}
 }
 

@@ -50,8 +50,8 @@ func TestFirstTaskOnASecureCluster(t *testing.T) {
 	}
 
 	killed := ""
-	for _, b := range readPage(t, "docs/first-task.md").blocks {
-		if b.language != "sh" {
+	for _, b := range readPage(t, tutorialPage).blocks {
+		if b.language != "sh" || b.unchecked != "" {
 			continue
 		}
 		for _, line := range b.commands() {
