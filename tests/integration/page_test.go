@@ -64,7 +64,7 @@ func readPage(t *testing.T, path string) page {
 			}
 		case uncheckedComment.MatchString(line):
 			unchecked = uncheckedComment.FindStringSubmatch(line)[1]
-		case line == setupNotice, line == "<!-- typed after first-task.md -->":
+		case line == setupNotice:
 			p.needsSetup, answers = true, false
 		case strings.HasPrefix(line, "    ") && typed.MatchString(line[4:]):
 			t.Errorf("%s:%d: an indented command, which nobody would type here: fence it as sh", path, i+1)
