@@ -81,8 +81,8 @@ type QueryLimits struct {
 	Hold time.Duration
 }
 
-// ErrClosed is returned by a view that has stopped running.
-var ErrClosed = errors.New("analytics: the view is closed")
+// ErrClosed is returned by a view that has stopped running. Its node is stopping, so clients should retry on another.
+var ErrClosed = fmt.Errorf("analytics: the view is closed: %w", loop.ErrUnavailable)
 
 // View is a materialized view of the catalogue and the lake. Its methods are safe for concurrent use, and block until
 // Run has opened the files.

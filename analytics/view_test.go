@@ -478,7 +478,7 @@ func TestClose(t *testing.T) {
 	if _, _, err := v.Evidence(t.Context(), loop.EvidenceQuery{Space: "shapes"}); !errors.Is(err, ErrClosed) {
 		t.Errorf("evidence: %v", err)
 	}
-	if _, err := v.Query(t.Context(), "SELECT 1", 0, 0); !errors.Is(err, ErrClosed) {
+	if _, err := v.Query(t.Context(), "SELECT 1", 0, 0); !errors.Is(err, ErrClosed) || !errors.Is(err, loop.ErrUnavailable) {
 		t.Errorf("query: %v", err)
 	}
 }

@@ -28,6 +28,8 @@ const (
 	maxComputing   = 32
 )
 
+var errTimeout = api.NewProblem(http.StatusServiceUnavailable, "the result was not computed within a minute, probably because the server is busy: retry the request")
+
 // Revision is the state that a result is computed from.
 type Revision struct {
 	// Inputs summarises the part of the state that the result depends on.
@@ -169,4 +171,9 @@ func (r *Cache) run(ctx context.Context, s *slot, c *computation, compute func(c
 		close(c.done)
 	}()
 	c.value, c.err = compute(ctx)
+	if c.err != nil && ctx.Err() != nil {
+		c.err = errTimeout
+	} else if errors.Is(c.err, context.Canceled) || errors.Is(c.err, context.DeadlineExceeded) { // a leader change, or a step's own timeout
+		c.err = fmt.Errorf("%w: %w", c.err, loop.ErrUnavailable)
+	}
 }

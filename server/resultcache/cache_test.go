@@ -164,3 +164,18 @@ func TestRejectedCredentialsAreNotCached(t *testing.T) {
 		}
 	})
 }
+
+// A computation that ran out of time or was cancelled is no internal error, and says nothing about the next one.
+func TestAnInterruptedComputationIsRetryable(t *testing.T) {
+	for _, q := range []*slowQuery{{longer: computeTimeout}, {err: context.DeadlineExceeded}, {err: context.Canceled}} {
+		synctest.Test(t, func(t *testing.T) {
+			if _, err := q.ask(t.Context(), "k", Revision{Sequence: 1}, 0); api.ProblemFrom(err).Status != http.StatusServiceUnavailable {
+				t.Errorf("%v: status %d", err, api.ProblemFrom(err).Status)
+			}
+			q.err, q.longer = nil, 0
+			if _, err := q.ask(t.Context(), "k", Revision{Sequence: 1}, 0); err != nil {
+				t.Errorf("the next request: %v", err)
+			}
+		})
+	}
+}

@@ -8,5 +8,6 @@
 // # Failures
 //
 // An error is cached like a result, except loop.ErrUnavailable, which leaves the previous result in place. [Get] also
-// returns that error if its context ends first, or if too many results are being computed.
+// returns that error if its context ends first, or if too many results are being computed. A computation that times
+// out or is cancelled fails with that error too, so that clients get status 503 and retry.
 package resultcache
