@@ -13,7 +13,8 @@ import (
 )
 
 // Path returns an object's local file path, valid until done is called, for callers that read the file directly
-// (DuckDB's read_parquet). For a lake in a directory, it does not check that the file exists.
+// (DuckDB's read_parquet). For a lake in a directory, the file may not exist. If the lake's owner file is missing too, as
+// when a mount is gone, the error is loop.ErrUnavailable.
 func (l *Lake) Path(ctx context.Context, key string) (path string, done func(), err error) {
 	if _, err := ParseKey(key); err != nil {
 		return "", nil, err
@@ -21,7 +22,14 @@ func (l *Lake) Path(ctx context.Context, key string) (path string, done func(), 
 	if done, err = l.store.hold(ctx, key); err != nil {
 		return "", nil, fmt.Errorf("lake: path: %w", err)
 	}
-	return filepath.Join(l.dir, filepath.FromSlash(key)), done, nil
+	path = filepath.Join(l.dir, filepath.FromSlash(key))
+	if _, err := os.Stat(path); err != nil {
+		if _, err := os.Stat(filepath.Join(l.dir, claimPath)); err != nil {
+			done()
+			return "", nil, fmt.Errorf("the lake's directory %s is missing or not mounted: %w", l.dir, loop.ErrUnavailable)
+		}
+	}
+	return path, done, nil
 }
 
 // OpenObject opens an object for reading and returns its size. It does not verify the digest. For
