@@ -98,6 +98,7 @@ type SliceForecast struct {
 	Slice     map[string]string `json:"slice" doc:"The level of each factor; empty for the overall forecast"`
 	Samples   uint64            `json:"samples" doc:"Training samples in the slice that were available to the latest model version"`
 	More      uint64            `json:"more" doc:"How many of the additional samples fall into the slice"`
+	Estimated bool              `json:"estimated,omitempty" doc:"Whether the slice's numbers of samples are estimated from about 50,000 of the campaign's samples"`
 	Outlook   loop.Outlook      `json:"outlook" enum:"pays,no longer pays,looks unlearnable,too little evidence"`
 	// Now, Then, Gain and Best are nil if there are too few versions or rows to fit a curve.
 	Now      *loop.Interval  `json:"now,omitempty" doc:"The fitted failure rate of the latest version, with its 90% interval"`

@@ -150,6 +150,9 @@ func writeForecastGrid(w io.Writer, list []api.SliceForecast) {
 			name += " (" + s.Learned() + ")"
 		}
 		rows[i] = []string{name, cmdutil.Digits(s.Samples), "", "+" + cmdutil.Digits(s.More), "", "", string(s.Outlook)}
+		if s.Estimated {
+			rows[i][1] = "about " + rows[i][1]
+		}
 		if s.Now != nil && s.Then != nil && s.Best != nil {
 			rows[i][2], rows[i][4] = humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected)
 			rows[i][5] = cmdutil.Interval(s.Best.Expected, s.Best.Lower, s.Best.Upper)

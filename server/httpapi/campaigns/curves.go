@@ -1,7 +1,6 @@
 package campaigns
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -77,31 +76,9 @@ func (k *curves) outcomes(ctx context.Context, queries route.Queries, schema str
 	return nil
 }
 
-// samples counts how many samples of each slice every version could learn from, as [api.JudgedBy.Learned] defines it.
-// The totals come from the view's tallies, and are exact. In a large campaign, each slice's share of a component is
-// that among its first k.counted indices.
+// samples counts how many samples of each slice every version could learn from.
 func (k *curves) samples(ctx context.Context, queries route.Queries, schema string) error {
-	var in []string
-	for i, slice := range k.slices {
-		in = append(in, fmt.Sprintf("CASE WHEN %s THEN %d END", api.InSlice(k.space, slice), i))
-	}
-	// In t, the slice -1 has the samples that were not counted one by one.
-	table, err := queries.Query(ctx, fmt.Sprintf(`WITH counted AS (
-	SELECT round, component, committed_at, slice, count(*) AS n FROM (
-		SELECT round, component, committed_at, unnest([%[1]s]) AS slice FROM %[2]s.samples WHERE campaign = %[3]s AND split = 'train' AND "index" < %[4]d
-	) WHERE slice IS NOT NULL GROUP BY ALL
-), t AS (
-	SELECT round, component, model_version, slice, sum(n) AS n FROM (
-		FROM counted UNION ALL SELECT round, component, committed_at, -1, -n FROM counted WHERE slice = 0
-		UNION ALL SELECT round, component, committed_at, -1, n FROM main._tallies WHERE kind = 'samples' AND campaign = %[3]s AND split = 'train'
-	) s ASOF LEFT JOIN (%[5]s) v ON s.committed_at <= v.first_post GROUP BY ALL
-), shares AS (
-	SELECT round, component, slice, sum(n) / max(sum(n)) OVER (PARTITION BY round, component) AS share FROM counted GROUP BY round, component, slice
-)
-SELECT slice, model_version, round(sum(n))::BIGINT, round(sum(if(round = (SELECT max(round) FROM counted), n, 0)))::BIGINT FROM (
-	SELECT round, model_version, slice, n FROM t WHERE slice >= 0
-	UNION ALL SELECT round, model_version, shares.slice, n * share FROM t JOIN shares USING (round, component) WHERE t.slice = -1
-) GROUP BY slice, model_version`, strings.Join(in, ", "), api.SQLName(schema), api.SQLText(k.campaign.Name), cmp.Or(k.counted, loop.MaxQuota), k.judged(schema).Versions()), k.sequence)
+	table, err := queries.Query(ctx, k.sampling.Query(k.space, k.slices, k.judged(schema)), k.sequence)
 	if err != nil {
 		return err
 	}
@@ -141,6 +118,7 @@ func (k *curves) forecast(i int) api.SliceForecast {
 		points[j] = loop.CurvePoint{Samples: p.Samples, Rows: p.Rows, Groups: p.Groups, Failures: p.Failures}
 		out.Samples = max(out.Samples, p.Samples)
 	}
+	out.Estimated = i > 0 && k.sampling != Sampling{}
 	if total := uint64(k.latest[0]); i == 0 {
 		out.More = k.more
 	} else if total > 0 {

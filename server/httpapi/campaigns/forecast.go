@@ -26,9 +26,6 @@ const (
 	forecastVersions = 32
 	// forecastExamples is the number of failures listed for an unlearnable slice.
 	forecastExamples = 6
-	// A forecast reads the factors of about countedSamples samples, and of at least countedEach of each component.
-	countedSamples = 50_000
-	countedEach    = 64
 )
 
 func (c *routes) forecasts(to huma.API) {
@@ -44,9 +41,8 @@ type outlook struct {
 	slices   []loop.Slice        // the empty slice, which matches everything, comes first
 	sequence uint64
 	// more is how many more samples the forecast assumes.
-	more uint64
-	// counted is how many indices of each component are counted one by one: see curves.samples. 0 means all.
-	counted uint64
+	more     uint64
+	sampling Sampling
 }
 
 type forecastOf struct {
@@ -67,14 +63,14 @@ func (c *routes) outlook(ctx context.Context, name string) (o outlook, err error
 			sealed := models.Sealed(s, from.ModelLine)
 			o.sealed[from.ModelLine] = lists.Map(sealed[max(0, len(sealed)-forecastVersions):], func(v state.ModelVersion) string { return v.Version })
 		}
-		rounds, components := s.Rounds(name), 0
+		rounds, largest := s.Rounds(name), uint64(0)
 		o.slices = append([]loop.Slice{nil}, Boosted(rounds)...)
 		for i := range rounds {
-			components += len(rounds[i].Decided.Round.Components)
+			for k := range rounds[i].Decided.Round.Components {
+				largest = max(largest, rounds[i].Decided.Round.Components[k].Quota)
+			}
 		}
-		if campaign.Total.Committed > countedSamples {
-			o.counted = uint64(max(countedEach, countedSamples/components))
-		}
+		o.sampling = NewSampling(campaign.Total.Committed, largest)
 	})
 	return o, err
 }

@@ -60,6 +60,9 @@ func TestCurves(t *testing.T) {
 	if got := fmt.Sprint(slice.Curve); got != "[{1 10 40 40 20} {2 10 0 0 0} {3 40 40 40 8}]" || slice.More != 100 || slice.Samples != 40 {
 		t.Errorf("the slice: %+v", slice)
 	}
+	if o.sampling = NewSampling(countedSamples+1, 100); slice.Estimated || k.forecast(0).Estimated || !k.forecast(1).Estimated {
+		t.Error("only the slices of a large campaign are estimated")
+	}
 	if slice.Outlook != loop.Unclear || slice.Now != nil {
 		t.Errorf("two versions with rows are no curve: %+v", slice)
 	}
