@@ -49,7 +49,7 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 				return err
 			})
 		}
-		const shared = `SELECT split::VARCHAR, round, component, "index", attempt, digest, pack, "offset", _length, coalesce(scores::VARCHAR, '{}'), _reference, _row, `
+		const shared = `SELECT split::VARCHAR, round, component, "index", attempt, digest, pack, "offset", _length, coalesce(scores::VARCHAR, '{}'), _reference, _row, coalesce(generator, ''), `
 		gates := ident(l.named("gates"))
 		committed := shared + `coalesce(` + gates + `, ''), '', '' FROM ` + l.table("samples") + ` s `
 		placed, ranked := "", ""
@@ -133,7 +133,7 @@ func scanReviewRow(rows *sql.Rows, flag int) (loop.ReviewRow, error) {
 	r := loop.ReviewRow{Flag: flag}
 	var split, digest, text string
 	err := rows.Scan(&split, &r.Name.Round, &r.Name.Component, &r.Name.Index, &r.Name.Attempt, &digest, &r.Address.Key, &r.Address.Offset, &r.Address.Length,
-		&text, &r.Reference, &r.Row, &r.Gates, &r.RejectedBy, &r.Reason)
+		&text, &r.Reference, &r.Row, &r.Generator, &r.Gates, &r.RejectedBy, &r.Reason)
 	if err != nil {
 		return r, err
 	}

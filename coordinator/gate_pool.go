@@ -156,7 +156,7 @@ func (t *term) withdrawPassed(ctx context.Context, h state.Hold) error {
 		if err != nil || len(rows) == 0 {
 			return err
 		}
-		event, err := t.c.node.Propose(ctx, state.Command{Revoke: leader.WithdrawPassed(h, rows)})
+		event, err := t.c.node.Propose(ctx, state.Command{Revoke: leader.WithdrawPassed(h, rows, t.c.node.EncodingVersion())})
 		if errors.Is(err, replica.ErrStale) { // parts were merged, or a user withdrew some
 			continue
 		} else if err != nil {

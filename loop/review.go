@@ -75,8 +75,8 @@ type ReviewRow struct {
 	Digest  Digest
 	Address Address
 	Scores  []Score
-	// Gates is as in [SampleRow].
-	Gates string
+	// Generator and Gates are as in [SampleRow].
+	Generator, Gates string
 	// Reference and Row locate the row, as in [KeptSample].
 	Reference uint64
 	Row       uint32

@@ -77,12 +77,11 @@ func GateHolds(s *state.State) []state.Hold {
 	return slices.DeleteFunc(s.Holds(), func(h state.Hold) bool { return h.Gate == "" || h.Until < s.Time()-withdrawFor.Microseconds() })
 }
 
-// WithdrawPassed returns the command that withdraws samples that a held gate machine passed.
-func WithdrawPassed(h state.Hold, rows []loop.KeptSample) *state.Revoke {
+// WithdrawPassed returns the command, of an encoding version, that withdraws samples that a held gate machine passed.
+func WithdrawPassed(h state.Hold, rows []loop.KeptSample, version int) *state.Revoke {
 	c := &state.Revoke{Author: state.Hone, Reason: "gate machine " + h.Worker + " is held: " + h.Reason, Revise: true}
 	for i := range rows {
-		r := &rows[i]
-		c.Samples = append(c.Samples, state.RevokedSample{Campaign: r.Campaign, Name: r.Name, Reference: r.Reference, Row: r.Row})
+		c.Samples = append(c.Samples, state.NewRevokedSample(&rows[i], version))
 	}
 	return c
 }

@@ -359,7 +359,7 @@ func (b *builder) addDataset(r *datasetRecord) error {
 	v := &DatasetVersion{Name: r.Name, Version: r.Version, Campaign: r.Campaign, Split: splitOf(r.Selection),
 		Samples: uint64(r.Manifest.Rows), Manifest: loop.Object(r.Manifest), Addresses: loop.Object(r.Addresses),
 		Sequence: r.Sequence, At: r.At, Selection: r.Selection, Advisory: r.Advisory, Import: r.Import, Sources: r.Sources,
-		Owner: r.Owner, Reason: r.Reason, Withdrawn: r.Withdrawn, Retired: r.Retired, Revise: r.Revise, Revised: r.Revised, Audit: r.Audit, Base: r.Base, Erasures: r.Erasures}
+		Owner: r.Owner, Reason: r.Reason, Withdrawn: r.Withdrawn, Retired: r.Retired, Revise: r.Revise, Revised: r.Revised, Audit: r.Audit, Base: r.Base, Erasures: r.Erasures, Provenances: r.Provenances}
 	for _, x := range r.Sources {
 		v.Split = splitOf(x.Source.Selection)
 	}

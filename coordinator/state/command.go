@@ -557,6 +557,8 @@ type RevokedSample struct {
 	// sample's row in it.
 	Reference uint64 `cbor:"3,keyasint"`
 	Row       uint32 `cbor:"4,keyasint"`
+
+	Provenance Provenance `cbor:"5,keyasint,omitzero"`
 }
 
 // RaiseEpoch closes the lake epoch Closes and opens the next, for garbage collection (C18). Result: EpochRaised.

@@ -308,7 +308,7 @@ func (m *machine) revoke(t *rapid.T) {
 	var candidates []RevokedSample
 	for _, reference := range m.references() {
 		for row, name := range m.twin.parts[reference].names {
-			candidates = append(candidates, RevokedSample{name.campaign, name.name, reference, row})
+			candidates = append(candidates, RevokedSample{name.campaign, name.name, reference, row, Provenance{}})
 		}
 	}
 	if len(candidates) == 0 {

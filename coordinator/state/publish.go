@@ -334,7 +334,10 @@ func compareSelected(a, b Selected) int {
 }
 
 // source is the origin of samples: a campaign or, if campaign is empty, an imported dataset.
-type source struct{ campaign, dataset string }
+type source struct {
+	campaign, dataset string
+	provenance        Provenance
+}
 
 // advise adds an advisory to every dataset version that contains one of the revoked samples. The version's data does
 // not change (I8, C13). A version that contains an earlier attempt got its advisory when that attempt was revoked.
@@ -373,6 +376,7 @@ func (v *DatasetVersion) advised(of source, names []loop.Name) *DatasetVersion {
 		}
 		own := *v
 		own.Advisory = withSelected(v.Advisory, held)
+		own.keepProvenance(of, held, v.Advisory)
 		return &own
 	}
 	for i, source := range v.Sources {
@@ -386,6 +390,7 @@ func (v *DatasetVersion) advised(of source, names []loop.Name) *DatasetVersion {
 		own := *v
 		own.Sources = slices.Clone(v.Sources)
 		own.Sources[i].Advisory = withSelected(source.Advisory, held)
+		own.keepProvenance(of, held, source.Advisory)
 		return &own
 	}
 	return nil

@@ -189,6 +189,8 @@ type datasetRecord struct {
 	Audit     *loop.Audit `cbor:"19,keyasint,omitempty"`
 	Base      int         `cbor:"60,keyasint,omitempty"`
 	Erasures  []Erasure   `cbor:"61,keyasint,omitempty"`
+
+	Provenances []KeptProvenance `cbor:"62,keyasint,omitempty"`
 }
 
 // The number of items per record, and the size of a packed keyUse. A record of changes holds one chunk of the list.

@@ -49,6 +49,8 @@ type ReviewedSample struct {
 	Queues []string `cbor:"6,keyasint,omitempty"`
 	// Calibration holds the scores that calibrate gates if the sample is accepted.
 	Calibration *loop.Reviewed `cbor:"7,keyasint,omitempty"`
+	// Provenance is set if the verdict withdraws the sample.
+	Provenance Provenance `cbor:"8,keyasint,omitzero"`
 }
 
 // Review is a recorded verdict.
@@ -138,7 +140,7 @@ func (s *State) recordReviews(c *RecordReviews) Event {
 	for i := range fresh {
 		x := &fresh[i].Sample
 		if fresh[i].Withdrew() {
-			revoke.Samples = append(revoke.Samples, RevokedSample{c.Campaign, x.Name, x.Reference, x.Row})
+			revoke.Samples = append(revoke.Samples, RevokedSample{c.Campaign, x.Name, x.Reference, x.Row, x.Provenance})
 		}
 		x.Reference, x.Row = 0, 0 // compaction moves rows
 	}

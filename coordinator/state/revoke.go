@@ -29,7 +29,8 @@ func (s *State) revoke(c *Revoke) Event {
 	s.accept()
 	event := Revoked{Imported: imported}
 	advised := map[DatasetName]bool{}
-	campaigns := map[string][]loop.Name{}
+	var sources []source // in the order of the command
+	names := map[source][]loop.Name{}
 	for _, x := range taken {
 		k := s.ownComponent(x.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component)
 		k.reopen(x.Name.Index, x.Name.Attempt)
@@ -38,7 +39,10 @@ func (s *State) revoke(c *Revoke) Event {
 		if s.campaigns[x.Campaign].steered.To == Closed {
 			k.abandon(x.Name.Index, "revoked after the campaign was closed")
 		}
-		campaigns[x.Campaign] = append(campaigns[x.Campaign], x.Name)
+		of := source{campaign: x.Campaign, provenance: x.Provenance}
+		if names[of] = append(names[of], x.Name); len(names[of]) == 1 {
+			sources = append(sources, of)
+		}
 		event.Reopened = append(event.Reopened, x)
 	}
 	references := slices.Sorted(maps.Keys(rows))
@@ -49,9 +53,9 @@ func (s *State) revoke(c *Revoke) Event {
 		void := slices.Sorted(maps.Keys(rows[reference]))
 		event.Sequence = s.add(loop.Change{Void: &loop.Void{Reference: reference, Rows: void}})
 	}
-	for _, name := range slices.Sorted(maps.Keys(campaigns)) {
-		s.ownCampaign(name).lastRevoke = event.Sequence
-		s.advise(source{campaign: name}, campaigns[name], c, advised)
+	for _, of := range sources {
+		s.ownCampaign(of.campaign).lastRevoke = event.Sequence
+		s.advise(of, names[of], c, advised)
 	}
 	datasets := map[string][]loop.Name{}
 	for _, x := range imported {

@@ -298,7 +298,7 @@ func (e *emitter) datasets(datasets map[string][]*DatasetVersion) {
 				packs[i] = at[key]
 			}
 			r := &datasetRecord{v.Name, v.Version, v.Campaign, objectRecord(v.Manifest), objectRecord(v.Addresses),
-				v.Sequence, v.At, v.Selection, v.Advisory, IndicesOf(packs...), v.Import, v.Sources, v.Owner, v.Reason, v.Withdrawn, v.Retired, v.Revise, v.Revised, v.Audit, v.Base, v.Erasures}
+				v.Sequence, v.At, v.Selection, v.Advisory, IndicesOf(packs...), v.Import, v.Sources, v.Owner, v.Reason, v.Withdrawn, v.Retired, v.Revise, v.Revised, v.Audit, v.Base, v.Erasures, v.Provenances}
 			e.put(&record{Dataset: r})
 		}
 	}

@@ -265,3 +265,28 @@ func TestTraceAttemptsAfterRevoke(t *testing.T) {
 		t.Fatalf("what was abandoned, and why: %+v", a)
 	}
 }
+
+// A version keeps the provenance of the attempt that it contains, whatever happens to the replacement (C13).
+func TestTraceVersionKeepsProvenance(t *testing.T) {
+	s := prepared(t, 1, 1, 3)
+	apply(t, s, Command{RaiseVersion: &RaiseVersion{To: KeepingProvenance}})
+	answer[RoundOpened](t, s, openRound(testRound("c", 1, 1), nil, []uint64{1}))
+	made := []Provenance{{"g@1", "format@1"}, {"g@2", "format@2"}}
+	for attempt, provenance := range made {
+		added := answer[Committed](t, s, delivered(unit("c", 1, 0, attempt, 0, 1)))
+		if attempt == 0 {
+			answer[Published](t, s, published(s, "c", 1, s.Sequence()))
+		}
+		revoke := revoked(added.Samples, 0, sampleName(1, 0, 0, attempt))
+		revoke.Revoke.Samples[0].Provenance = provenance
+		answer[Revoked](t, s, revoke)
+	}
+	for _, s := range []*State{s, restored(t, s)} {
+		if v, _ := s.Dataset("c", 1); len(v.Provenances) != 1 || v.Provenances[0].Provenance != made[0] || Count(v.Provenances[0].Samples) != 1 {
+			t.Errorf("%+v", v.Provenances)
+		}
+	}
+	if p := NewProvenance("g@1", "", KeepingProvenance-1); p != (Provenance{}) {
+		t.Errorf("older nodes cannot decode %+v", p)
+	}
+}

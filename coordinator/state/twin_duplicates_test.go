@@ -66,7 +66,7 @@ func (m *machine) deduplicate(t *rapid.T) {
 		part := m.twin.parts[reference]
 		for row := range uint32(len(part.names)) {
 			if x := part.names[row]; x.campaign == name && reference > d.After && reference <= d.Through && !part.void[row] && rapid.Bool().Draw(t, "duplicate") {
-				d.Samples = append(d.Samples, RevokedSample{name, x.name, reference, row})
+				d.Samples = append(d.Samples, RevokedSample{name, x.name, reference, row, Provenance{}})
 			}
 		}
 	}

@@ -29,7 +29,7 @@ func (w *twin) recordReviews(r *RecordReviews) (Event, bool) {
 			return nil, true
 		}
 		if verdicts[x.Name] = r.Verdict; committed && r.Verdict != loop.ReviewAccept {
-			revoke.Samples = append(revoke.Samples, RevokedSample{r.Campaign, x.Name, x.Reference, x.Row})
+			revoke.Samples = append(revoke.Samples, RevokedSample{r.Campaign, x.Name, x.Reference, x.Row, x.Provenance})
 		}
 		event.Recorded++
 	}

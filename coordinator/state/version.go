@@ -71,7 +71,9 @@ const (
 	// PublishingUnderReview adds revisions that are deltas of the revised version, and versions that do not wait for the
 	// replacements of rejected samples.
 	PublishingUnderReview = 6
-	LatestVersion         = 6
+	// KeepingProvenance adds the generator versions and gates of revoked samples.
+	KeepingProvenance = 6
+	LatestVersion     = 6
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
@@ -113,6 +115,8 @@ func (c *Command) Needs() int {
 		return ErasingEverywhere
 	case c.Publish != nil && (c.Publish.Base == BaseRevised || c.Publish.Checked):
 		return PublishingUnderReview
+	case c.hasProvenance():
+		return KeepingProvenance
 	case c.Delete != nil, c.Purge != nil, c.Compact != nil && c.Compact.Forwards:
 		return Deleting
 	case c.Publish != nil && c.Publish.Base != 0:

@@ -258,6 +258,9 @@ type DatasetVersion struct {
 	Base int
 	// Erasures lists the samples whose bytes are gone (C35). The slice is shared and must not be modified.
 	Erasures []Erasure
+	// Provenances has the provenance of the samples with an advisory, unless they were revoked before
+	// KeepingProvenance. The slice is shared and must not be modified.
+	Provenances []KeptProvenance
 }
 
 // Mixed is a source of a mixed version, with the source's samples that were revoked after publishing.

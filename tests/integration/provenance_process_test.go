@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/api"
 	"hone/cli/cmdutil"
 )
 
@@ -45,6 +46,33 @@ func TestReplacementsAndProvenance(t *testing.T) {
 	}
 	s.expect("campaign show other", 0, "shapes@0.0.1")
 	s.expect("dataset diff c@1 same@1", 0, "format@2")
+}
+
+// A version and its mixtures keep the generator version and gates of samples that are withdrawn, rejected or erased.
+func TestProvenanceOutlastsRevocation(t *testing.T) {
+	s := newSignals(t, "", "samples: 6, rounds: 1, gates: [format]")
+	s.published(1)
+	want := api.MadeBy{Generator: s.query("SELECT DISTINCT generator FROM shapes.samples"), Gates: "format@2"}
+	_, err := s.client.Operate(s.ctx, api.Operate{Publish: &api.Publish{Name: "mix", Sources: []string{"c@1"}}})
+	noError(t, err)
+	digests := strings.Fields(s.query(`SELECT digest FROM shapes.samples WHERE split = 'train' ORDER BY "index"`))
+	s.expect("sample withdraw "+digests[0]+" --reason mirrored", 0)
+	s.expect("review c r1-t0-i1-a0 --verdict reject --reason blurred", 0)
+	s.expect("sample erase "+digests[2]+" --reason requested --yes", 0)
+	s.expect("sample why "+digests[1], 0, want.Generator, want.Gates)
+	for _, name := range []string{"c", "mix"} {
+		p, err := s.client.Provenance(s.ctx, name, 1, false)
+		if err != nil || !slices.Equal(p.Made, []api.MadeCount{{MadeBy: want, Samples: 6}}) {
+			t.Errorf("%s@1: %+v, %v", name, p.Made, err)
+		}
+		_, rows, err := s.client.Rows(s.ctx, name, 1, 0)
+		noError(t, err)
+		for row, err := range rows {
+			if err != nil || !row.Erased && row.MadeBy != want {
+				t.Errorf("%s@1, %s: %+v, %v", name, row.Key, row.MadeBy, err)
+			}
+		}
+	}
 }
 
 // The CLI reads its own writes, and SQL compares ordinal levels in the order of the space.

@@ -206,7 +206,7 @@ func (t *term) withdrawMisjudged() {
 			t.w.ledger.unwanted[x.row.sample] = true
 		}
 		if len(rows) > 0 {
-			command := leader.WithdrawPassed(h, rows)
+			command := leader.WithdrawPassed(h, rows, t.n.state.Version())
 			command.Revise = false // republishing is not simulated
 			t.n.propose(state.Command{Revoke: command}, func(event state.Event, _ error) {
 				revoked, _ := event.(state.Revoked)

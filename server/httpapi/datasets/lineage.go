@@ -65,7 +65,7 @@ func (c *routes) withReviewed(ctx context.Context, kept []loop.KeptSample, diges
 				}
 				reviews[sampleName(campaign, x.Name)] = &all[i]
 				if !slices.ContainsFunc(kept, func(k loop.KeptSample) bool { return k.Campaign == campaign && k.Name == x.Name }) {
-					kept = append(kept, loop.KeptSample{Digest: digest, Campaign: campaign, Name: x.Name})
+					kept = append(kept, loop.KeptSample{Digest: digest, Campaign: campaign, Name: x.Name, Generator: x.Provenance.Generator, Gates: x.Provenance.Gates})
 				}
 			}
 		}
@@ -119,7 +119,7 @@ WHERE _digest = '0x%x'::UBIGINT AND sample = '%s' GROUP BY ALL ORDER BY max(_seq
 
 // notCommitted returns the error for a digest that no committed sample has.
 func notCommitted(field string, digest loop.Digest) error {
-	return loop.NotFound(field, "there is no committed sample %s; if it was withdrawn, hone dataset show gives the reason", digest)
+	return loop.NotFound(field, "there is no committed sample %s; if it was withdrawn or erased, hone dataset show gives the reason", digest)
 }
 
 func (c *routes) made(ctx context.Context, k *loop.KeptSample) (out api.Made, err error) {

@@ -25,6 +25,8 @@ type holdings struct {
 	// of selects a superset of their rows. selected lists those in the version, and advisory those withdrawn.
 	of                 loop.Selection
 	selected, advisory []state.Selected
+	// withdrawn has the provenance of the whole version's withdrawn samples.
+	withdrawn []state.KeptProvenance
 	// campaign is nil if they were imported.
 	campaign *loop.Campaign
 }
@@ -40,7 +42,7 @@ func (c *routes) holdingsOf(d *state.DatasetVersion) (all []holdings) {
 				continue
 			}
 			first, last := source.Selection[0], source.Selection[len(source.Selection)-1]
-			p := holdings{selected: source.Selection, advisory: source.Advisory,
+			p := holdings{selected: source.Selection, advisory: source.Advisory, withdrawn: d.Provenances,
 				of: loop.Selection{Campaign: cmp.Or(source.Campaign, source.Dataset), Domain: first.Domain, FirstRound: first.Round, LastRound: last.Round, AtLeast: d.Sequence}}
 			if asked, ok := s.Campaign(source.Campaign); ok {
 				p.campaign, p.of.Space = asked.Campaign, asked.Campaign.Space
@@ -78,8 +80,8 @@ func (c *routes) provenanceIndex(ctx context.Context, p holdings) (m *provenance
 // uniform reports whether all samples have the same provenance.
 func (m *provenanceIndex) uniform() bool { return len(m.runs) == 1 && m.runs[0].Round == 0 }
 
-// of returns a sample's provenance. For a withdrawn sample the versions are unknown: its row is gone, and another
-// attempt has its index.
+// of returns a sample's provenance. That of a withdrawn sample is in the version, if anywhere: its row is gone, and
+// another attempt has its index.
 func (m *provenanceIndex) of(name loop.Name) (api.MadeBy, error) {
 	i, settings := 0, m.settings
 	if m.scenarios != nil {
@@ -88,6 +90,11 @@ func (m *provenanceIndex) of(name loop.Name) (api.MadeBy, error) {
 			return api.MadeBy{}, err
 		}
 		settings = m.campaign.SettingsFor.Of(m.campaign.Settings, name.Domain, scenario.Codes).String()
+	}
+	for _, k := range m.withdrawn {
+		if k.Campaign == m.campaign.Name && contains(k.Samples, name) {
+			return api.MadeBy{Generator: k.Provenance.Generator, Settings: settings, Gates: k.Provenance.Gates}, nil
+		}
 	}
 	if !m.uniform() {
 		i = sort.Search(len(m.runs), func(i int) bool {

@@ -86,7 +86,7 @@ func (c *routes) find(ctx context.Context, asked *api.Withdraw, command *state.R
 			command.Imported = append(command.Imported, state.ImportedSample{Dataset: k.Campaign, Name: k.Name})
 			continue
 		}
-		command.Samples = append(command.Samples, state.RevokedSample{Campaign: k.Campaign, Name: k.Name, Reference: k.Reference, Row: k.Row})
+		command.Samples = append(command.Samples, state.NewRevokedSample(&k, c.Node.EncodingVersion()))
 	}
 	return nil
 }

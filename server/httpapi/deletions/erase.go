@@ -121,7 +121,7 @@ func (s *search) complete(ctx context.Context) (err error) {
 		in := component{k.Campaign, loop.Name{Domain: k.Name.Domain, Round: k.Name.Round, Component: k.Name.Component}}
 		live[in] = append(live[in], k.Name.Index)
 		if !k.Imported {
-			command.Withdraw.Samples = append(command.Withdraw.Samples, state.RevokedSample{Campaign: k.Campaign, Name: k.Name, Reference: k.Reference, Row: k.Row})
+			command.Withdraw.Samples = append(command.Withdraw.Samples, state.NewRevokedSample(&k, s.Node.EncodingVersion()))
 		} else {
 			importedRows[k.Reference] = append(importedRows[k.Reference], uint64(k.Row))
 			command.Withdraw.Imported = append(command.Withdraw.Imported, state.ImportedSample{Dataset: k.Campaign, Name: k.Name})

@@ -256,6 +256,9 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 		switch e := q.entries[name]; {
 		case e != nil && e.row != nil:
 			x = state.ReviewedSample{Name: name, Digest: e.row.Digest, RejectedBy: e.row.RejectedBy, Reference: e.row.Reference, Row: e.row.Row, Queues: e.queuedFor()}
+			if command.Verdict != loop.ReviewAccept && x.RejectedBy == "" {
+				x.Provenance = state.NewProvenance(e.row.Generator, e.row.Gates, c.Node.EncodingVersion())
+			}
 			if x.Calibration, err = q.calibration(e); err != nil {
 				return nil, err
 			}
