@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
@@ -33,7 +34,7 @@ func (c *Coordinator) RevokeContaining(ctx context.Context, w *loop.AssetWithdra
 			command.Reason = "it contains a withdrawn asset"
 		}
 		for _, k := range kept {
-			command.Samples = append(command.Samples, state.RevokedSample{Campaign: k.Campaign, Name: k.Name, Reference: k.Reference, Row: k.Row})
+			command.Samples = append(command.Samples, state.NewRevokedSample(&k, c.node.EncodingVersion()))
 		}
 		event, err := c.node.Propose(ctx, state.Command{Revoke: &command})
 		revoked, _ := event.(state.Revoked)
@@ -55,12 +56,37 @@ func (c *Coordinator) RevokeContaining(ctx context.Context, w *loop.AssetWithdra
 // samples, or that a failed leader left. It reports whether there were any. No version is published before it finds
 // none (C37).
 func (c *conductor) revokeLate(ctx context.Context, campaign *state.Campaign) (found bool, err error) {
+	var space state.SpaceVersion
+	c.t.c.node.View(func(s *state.State) { space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion) })
+	if space.Space == nil || space.Space.Assets == nil {
+		return false, nil
+	}
+	return c.t.c.revokeRemaining(ctx, c.name)
+}
+
+// finishWithdrawals revokes the samples that an earlier leader's withdrawals of assets left (C37). A finished campaign
+// publishes nothing, so revokeLate does not reach its samples, and the client may be gone.
+func (t *term) finishWithdrawals(ctx context.Context) error {
+	for pause := retryAfter; ; pause = min(2*pause, time.Hour) {
+		_, err := t.c.revokeRemaining(ctx, "")
+		if err == nil || ctx.Err() != nil {
+			return nil
+		}
+		t.c.log.Warn("cannot finish the withdrawal of assets; retrying", "error", err)
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// revokeRemaining revokes the committed samples of all assets that were withdrawn together with their samples, in one
+// campaign or, if that is empty, in all. It reports whether there were any.
+func (c *Coordinator) revokeRemaining(ctx context.Context, campaign string) (found bool, err error) {
 	var withdrawals []*loop.AssetWithdrawal
 	var digests []loop.Digest
-	c.t.c.node.View(func(s *state.State) {
-		if v, ok := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); !ok || v.Space.Assets == nil {
-			return
-		}
+	c.node.View(func(s *state.State) {
 		for _, w := range s.AssetWithdrawals() {
 			if w.Samples {
 				withdrawals, digests = append(withdrawals, w), append(digests, w.Digests...)
@@ -70,12 +96,12 @@ func (c *conductor) revokeLate(ctx context.Context, campaign *state.Campaign) (f
 	if len(digests) == 0 {
 		return false, nil
 	}
-	if _, n, err := c.t.c.o.Assets.Containing(ctx, digests, c.name, 0, c.t.c.node.Sequence()); err != nil || n == 0 {
+	if _, n, err := c.o.Assets.Containing(ctx, digests, campaign, 0, c.node.Sequence()); err != nil || n == 0 {
 		return false, err
 	}
 	for _, w := range withdrawals {
-		err := c.t.c.RevokeContaining(ctx, w, c.name, func(kept []loop.KeptSample, _ state.Revoked) {
-			c.t.c.log.Info("withdrew samples that contain a withdrawn asset", "campaign", c.name, "samples", len(kept))
+		err := c.RevokeContaining(ctx, w, campaign, func(kept []loop.KeptSample, _ state.Revoked) {
+			c.log.Info("withdrew samples that contain a withdrawn asset", "campaign", campaign, "samples", len(kept))
 		})
 		if err != nil {
 			return true, fmt.Errorf("withdraw the samples of withdrawn assets: %w", err)

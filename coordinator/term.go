@@ -100,6 +100,9 @@ func (t *term) run() error {
 	if t.lanes.pool != nil {
 		group.Go(func() error { return t.withdrawMisjudged(ctx) })
 	}
+	if t.c.o.Assets != nil {
+		group.Go(func() error { return t.finishWithdrawals(ctx) })
+	}
 	if t.c.o.Maintenance.SnapshotEvery > 0 && t.c.o.Snapshots != nil {
 		group.Go(func() error { return t.snapshotPeriodically(ctx) })
 	}

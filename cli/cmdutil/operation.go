@@ -59,5 +59,6 @@ func (o *OperationProgress) Close() {
 	o.Stop()
 	if o.c.Context.Err() != nil {
 		fmt.Fprintln(o.c.App.ErrWriter, "Interrupted. The operation continues on the server: hone operation list shows its progress, and the same command reattaches to it.")
+		fmt.Fprintln(o.c.App.ErrWriter, "If the leader fails first, the operation stops: repeat the command unless it is listed as done.")
 	}
 }

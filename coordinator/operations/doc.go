@@ -14,7 +14,8 @@
 //
 // A failed operation keeps its error, and a new request restarts it. When the term ends, all running operations fail
 // with loop.ErrUnavailable. The next leader starts with an empty Book, and waiting clients retry there. Retrying is
-// safe because each kind of operation either takes effect through a single log entry or is idempotent.
+// safe because each kind of operation either takes effect through a single log entry or is idempotent. If no
+// client waits, the operation is lost: requests are not replicated, because an erasure's condition may name a person.
 //
 // # Rules
 //
