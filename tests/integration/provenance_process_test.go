@@ -48,7 +48,7 @@ func TestReplacementsAndProvenance(t *testing.T) {
 	s.expect("dataset diff c@1 same@1", 0, "format@2")
 }
 
-// A version and its mixtures keep the generator version and gates of samples that are withdrawn, rejected or erased.
+// A version and its mixtures keep the generator version and gates of samples that are withdrawn, rejected or erased (C13).
 func TestProvenanceOutlastsRevocation(t *testing.T) {
 	s := newSignals(t, "", "samples: 6, rounds: 1, gates: [format]")
 	s.published(1)
