@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/spec"
@@ -109,9 +111,8 @@ func allFlags(commands []*cli.Command) []cli.Flag {
 
 // nearest returns a suggestion for a mistyped command.
 func nearest(commands []*cli.Command, name string) string {
-	near := spec.Suggest(name, names(commands))
-	if word, ok := strings.CutPrefix(near, "did you mean "); ok {
-		return ". Did you mean " + word
+	if near := humanize.Nearest(name, names(commands)); near != "" {
+		return fmt.Sprintf(". Did you mean %q?", near)
 	}
-	return " (" + near + ")"
+	return " (" + spec.Suggest(name, names(commands)) + ")"
 }

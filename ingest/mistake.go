@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/spec"
 )
 
@@ -78,18 +79,13 @@ func malformedf(location, format string, args ...any) error {
 
 // shorten truncates a long string, so that a response does not echo megabytes.
 func shorten(value any) any {
-	if s, ok := value.(string); ok && len(s) > 80 {
-		return s[:80] + "..."
+	if s, ok := value.(string); ok {
+		return humanize.Truncate(s, 80, "...")
 	}
 	return value
 }
 
-func quote(s string) string {
-	if len(s) > 80 {
-		s = s[:80] + "..."
-	}
-	return fmt.Sprintf("%q", s)
-}
+func quote(s string) string { return fmt.Sprintf("%q", humanize.Truncate(s, 80, "...")) }
 
 // suggest returns a parenthesized hint for an unknown name.
 func suggest(name string, names []string) string {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -58,12 +59,7 @@ func located(n *node, fieldErr *loop.Error) *Error {
 	return &Error{Line: n.line, Column: n.column, Refusal: &cut}
 }
 
-func clip(s string, limit int) string {
-	if len(s) <= limit {
-		return s
-	}
-	return strings.ToValidUTF8(s[:limit], "") + "…"
-}
+func clip(s string, limit int) string { return humanize.Truncate(s, limit, "…") }
 
 func (r *errorList) reject(n *node, field, remedy, format string, args ...any) {
 	r.add(n, &loop.Error{Field: field, Problem: fmt.Sprintf(format, args...), Remedy: remedy})
@@ -115,13 +111,7 @@ func place(places map[string]*node, field string, root *node) *node {
 // Suggest returns a remedy that names the known word nearest to got, as in `did you mean "low"?`, or else lists the
 // known words.
 func Suggest(got string, known []string) string {
-	best, distance := "", len(got)/3+2
-	for _, k := range known {
-		if d := editDistance(got, k); d < distance {
-			best, distance = k, d
-		}
-	}
-	switch {
+	switch best := humanize.Nearest(got, known); {
 	case best != "":
 		return fmt.Sprintf("did you mean %q?", best)
 	case len(known) == 0:
@@ -131,25 +121,4 @@ func Suggest(got string, known []string) string {
 	default:
 		return "expected one of: " + strings.Join(known, ", ")
 	}
-}
-
-// editDistance returns the Levenshtein distance between two words, or 128 if either is longer than that.
-func editDistance(a, b string) int {
-	if len(a) > 128 || len(b) > 128 {
-		return 128
-	}
-	row := lists.Indices(len(b) + 1)
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(cost, row[j]+1, diagonal+1)
-		}
-	}
-	return row[len(b)]
 }

@@ -8,6 +8,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // Table is a coded table of evaluations.
@@ -70,7 +71,7 @@ type LeftOut struct {
 // Screen excludes the factors that are unfit for searching. It returns an Answer without findings, and the possible
 // leaks that the search must report.
 func (t *Table) Screen() (Answer, []loop.Leak) {
-	unfit, leaks := t.Rows.Screen()
+	unfit, redundant, leaks := evidence.ScreenFactors(t.Rows)
 	for f := range unfit {
 		if t.Asked(t.Rows.Space.Factors[f].Name) {
 			delete(unfit, f)
@@ -83,7 +84,7 @@ func (t *Table) Screen() (Answer, []loop.Leak) {
 	a.Searched.Each = t.Rows.Each
 	for f := range t.Rows.Codes {
 		if reason := unfit[f]; reason != "" {
-			a.Left = append(a.Left, LeftOut{t.Rows.Space.Factors[f].Name, reason, strings.HasPrefix(reason, "it says the same") && !strings.Contains(reason, "the error")})
+			a.Left = append(a.Left, LeftOut{t.Rows.Space.Factors[f].Name, reason, redundant[f]})
 		}
 	}
 	return a, leaks

@@ -275,8 +275,8 @@ func (o *OutcomeNames) unrecognised(f *TableFile, columns []*FileColumn, has fun
 	}
 	for _, c := range columns {
 		text := fmt.Sprintf("%q", c.Name)
-		if s := spec.Suggest(c.Name, known); strings.HasPrefix(s, "did") {
-			text += " (" + s + ")"
+		if near := humanize.Nearest(c.Name, known); near != "" {
+			text += fmt.Sprintf(" (did you mean %q?)", near)
 		}
 		quoted = append(quoted, text)
 		if label != nil && (c == label || c == guess) {
@@ -341,8 +341,8 @@ func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, members []
 		}
 	}
 	for _, column := range ignored {
-		if s := spec.Suggest(column, lacking); strings.HasPrefix(s, "did") {
-			f.notes = append(f.notes, fmt.Sprintf("%s: the column is ignored, but resembles a factor (%s); --rename %s uses it.", column, s, humanize.ShellWord(column+"=FACTOR")))
+		if near := humanize.Nearest(column, lacking); near != "" {
+			f.notes = append(f.notes, fmt.Sprintf("%s: the column is ignored, but resembles a factor (did you mean %q?); --rename %s uses it.", column, near, humanize.ShellWord(column+"=FACTOR")))
 		}
 	}
 }

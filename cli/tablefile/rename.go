@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/loop"
-	"hone/spec"
 )
 
 // rename renames columns according to the user's OLD=NEW pairs.
@@ -52,8 +52,8 @@ func columnAmong(flag, name string, names []string) (string, error) {
 // noColumn refuses a name that is not among names. The remedy lists them as shown.
 func noColumn(flag, name string, names, shown []string) *loop.Error {
 	refusal := &loop.Error{Field: flag, Problem: fmt.Sprintf("there is no column %q", name), Remedy: "the columns are " + list(shown)}
-	if near := spec.Suggest(name, names); strings.HasPrefix(near, "did you mean") {
-		refusal.Remedy = near + " T" + refusal.Remedy[1:]
+	if near := humanize.Nearest(name, names); near != "" {
+		refusal.Remedy = fmt.Sprintf("did you mean %q? The columns are %s", near, list(shown))
 	}
 	return refusal
 }

@@ -47,9 +47,20 @@ func Few(items []string, most int) []string {
 // Clip returns at most the first limit bytes of s, as valid UTF-8: a character that the cut splits is dropped.
 func Clip(s string, limit int) string { return strings.ToValidUTF8(s[:min(len(s), limit)], "") }
 
-// Percent formats a fraction as a percentage: three significant digits from 1% up, two below.
+// Truncate returns s if it has at most limit bytes, and otherwise the result of [Clip] followed by ellipsis.
+func Truncate(s string, limit int, ellipsis string) string {
+	if len(s) <= limit {
+		return s
+	}
+	return Clip(s, limit) + ellipsis
+}
+
+// Percent formats a fraction as a percentage: three significant digits from 1% up, two below. A fraction
+// below 1 is not rounded up to 100%, unless it differs from 1 only by floating-point error.
 func Percent(x float64) string {
 	switch p := 100 * x; {
+	case p > 99.9 && p < 100-1e-9:
+		return "99.9%"
 	case p == 0 || p >= 9.995: // 1 - 0.9 is just below 0.1
 		return strconv.FormatFloat(p, 'f', 1, 64) + "%"
 	case p >= 0.995:

@@ -41,6 +41,8 @@ func TestNumbers(t *testing.T) {
 		Thousands(-123456):   "-123,456",
 		Thousands(uint64(0)): "0",
 		Percent(0):           "0.0%",
+		Percent(.9996):       "99.9%",
+		Percent(1 - 1e-15):   "100.0%",
 		Percent(.4567):       "45.7%",
 		Percent(.0999999):    "10.0%",
 		Percent(.04567):      "4.57%",
@@ -51,6 +53,14 @@ func TestNumbers(t *testing.T) {
 	} {
 		if got != want {
 			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
+func TestTruncateKeepsWholeCharacters(t *testing.T) {
+	for text, want := range map[string]string{"four": "four", "fives": "five...", "字字": "字..."} {
+		if got := Truncate(text, 4, "..."); got != want {
+			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}
 	}
 }

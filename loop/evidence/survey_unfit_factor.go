@@ -35,7 +35,13 @@ type Leak struct {
 // Screen returns the result of [Rows.Unfit] and the leaks that make factors unfit. A prediction paired with
 // its label is unfit but not listed as a leak, because it cannot be a cause.
 func (r *Rows) Screen() (unfit map[int]string, leaks []Leak) {
-	unfit = make(map[int]string)
+	unfit, _, leaks = ScreenFactors(r)
+	return unfit, leaks
+}
+
+// ScreenFactors is [Rows.Screen], and also marks the factors that are unfit only because they duplicate another factor.
+func ScreenFactors(r *Rows) (unfit map[int]string, redundant map[int]bool, leaks []Leak) {
+	unfit, redundant = make(map[int]string), make(map[int]bool)
 	for f := range r.Codes {
 		if part := r.explained(f); part > leakThreshold {
 			leaks = append(leaks, Leak{[]int{f}, part})
@@ -50,11 +56,11 @@ func (r *Rows) Screen() (unfit map[int]string, leaks []Leak) {
 		}
 		for g := range f {
 			if unfit[f] == "" && unfit[g] == "" && r.duplicates(f, r, g) {
-				unfit[f] = fmt.Sprintf("it says the same as %s", r.Space.Factors[g].Name)
+				unfit[f], redundant[f] = fmt.Sprintf("it says the same as %s", r.Space.Factors[g].Name), true
 			}
 		}
 	}
-	return unfit, append(leaks, r.jointLeaks(unfit)...)
+	return unfit, redundant, append(leaks, r.jointLeaks(unfit)...)
 }
 
 // Without returns a copy of the rows without the given factors.

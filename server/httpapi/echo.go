@@ -1,6 +1,6 @@
 package httpapi
 
-import "strings"
+import "hone/internal/humanize"
 
 // Limits on the size of an error response. Huma reports every invalid value in a body, and echoes the whole
 // enclosing object each time.
@@ -9,12 +9,7 @@ const (
 	maxEchoed      = 1 << 10
 )
 
-func clipped(text string) string {
-	if len(text) <= maxEchoed {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxEchoed], "") + "..."
-}
+func clipped(text string) string { return humanize.Truncate(text, maxEchoed, "...") }
 
 // echoed returns a request value in the form that an error echoes: clipped if it is a long string, and nil if it is
 // a large list or object.

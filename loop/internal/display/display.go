@@ -7,7 +7,8 @@ import (
 	"hone/internal/lists"
 )
 
-// Percent formats a fraction as a percentage.
+// Percent formats a fraction as a percentage, in whole numbers from 10% up. Rounds store sentences that contain the
+// result, so its rounding cannot change (I4), although it differs from that of humanize.Percent.
 func Percent(x float64) string {
 	switch p := 100 * x; {
 	case p == 0 || p >= 9.95:

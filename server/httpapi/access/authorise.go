@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
@@ -161,7 +162,7 @@ func JoinRoles(roles []api.Role, separator string) string {
 }
 
 // clip bounds client-supplied text that enters the state.
-func clip(text string) string { return strings.ToValidUTF8(text[:min(len(text), 256)], "") }
+func clip(text string) string { return humanize.Clip(text, 256) }
 
 func (r *request) Caller() api.Caller { return r.who.Caller }
 
