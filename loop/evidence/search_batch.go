@@ -138,6 +138,19 @@ func (t *SliceCounts) lanesOf(p *lineBatch, stratum int) [][]uint64 {
 	return p.lanes
 }
 
+// rowsOf returns the number of remaining rows in the batch's i-th line.
+func (t *SliceCounts) rowsOf(p *lineBatch, i int) uint64 {
+	return p.lanes[laneRows][i] >> t.rowCountShift(p.lines.of(p.at(i)))
+}
+
+// rowCountShift returns the bit offset of the row count in a stratum's first lane.
+func (t *SliceCounts) rowCountShift(stratum int) int {
+	if t.strata[stratum].packed {
+		return rowShift
+	}
+	return 0
+}
+
 // gather copies the given lines into a new batch, for memory locality when they are used repeatedly.
 func (t *SliceCounts) gather(p *lineBatch, these []uint32) *lineBatch {
 	q := &lineBatch{lines: p.lines, lanes: make([][]uint64, len(p.lanes)), places: make([][]uint16, len(p.places))}

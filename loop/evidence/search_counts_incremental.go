@@ -18,10 +18,7 @@ func (t *SliceCounts) add(l *WeightedLines) bool {
 	factors := 0
 	p.places = make([][]uint16, len(t.levels))
 	for f, levels := range t.levels {
-		place := make([]uint16, len(t.space.Factors[f].Levels))
-		for at, level := range levels {
-			place[level] = uint16(at + 1)
-		}
+		place := t.placesByLevel(f)
 		p.places[f] = make([]uint16, p.len())
 		for i, code := range l.codes[f] {
 			if int(code) >= len(place) || t.space.Factors[f].Pin != nil {
@@ -49,8 +46,8 @@ func (t *SliceCounts) add(l *WeightedLines) bool {
 		return false
 	}
 	for _, m := range t.cachedLines {
-		if m.near != nil {
-			m.near.joined = nil // hasOther may have changed, which increases a factor's extent
+		if m.compact != nil {
+			m.compact.joined = nil // hasOther may have changed, which increases a factor's extent
 		}
 	}
 	t.batches = append(t.batches, p)

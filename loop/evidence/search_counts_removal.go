@@ -6,200 +6,219 @@ import (
 	"hone/loop/space"
 )
 
-// removedLines lists lines that were removed from a batch.
-type removedLines struct {
-	batch *lineBatch
-	these []uint32
-}
+// Greedy covering picks the best slice, removes its rows, and searches the remaining rows for the next slice. This file
+// removes rows by subtracting them from the counted tables, which costs time in proportion to the slice and not to all
+// rows. The sums are integers, so the subtraction is exact. restore undoes all removals before the next search.
 
 // sliceLines are the lines of a batch that lie in a slice.
 type sliceLines struct {
 	slice space.Slice
 	batch *lineBatch
+	// lines are positions in batch.
 	lines []uint32
-	// near is a contiguous copy of the lines, for memory locality.
-	near *lineBatch
+	// compact is a contiguous copy of the lines, which is faster to read once for every table. It is nil if no table
+	// has been counted yet.
+	compact *lineBatch
 }
 
-// members lists the lines of a slice, for each batch.
-func (t *SliceCounts) members(slice space.Slice) (out []*sliceLines) {
-	for _, p := range t.batches {
-		at := slices.IndexFunc(t.cachedLines, func(m *sliceLines) bool { return m.batch == p && m.slice.Equal(slice) })
-		if at >= 0 {
-			out = append(out, t.cachedLines[at])
+// removedLines are the positions in a batch of the lines that one removal set to zero.
+type removedLines struct {
+	batch *lineBatch
+	lines []uint32
+}
+
+// Remove subtracts the rows of a slice from every counted cell, except rows that also lie in a slice of except.
+// Mean group sizes are not updated: they describe a whole slice, not its remainder after removals.
+func (t *SliceCounts) Remove(slice space.Slice, except ...space.Slice) {
+	for _, found := range t.linesIn(slice) {
+		if t.restorable {
+			t.nextCachedLines = append(t.nextCachedLines, found)
+		}
+		if len(except) > 0 {
+			found = t.excluding(found, except)
+		}
+		if found.compact != nil {
+			// Refresh the copy, so that lines which an overlapping slice has already removed subtract zero.
+			found.compact.copyLanes(found.batch, found.lines)
+			t.subtractFromTables(found.compact)
+		}
+		t.runs.remove(found.batch, found.lines)
+		t.removed = append(t.removed, t.zeroLines(found.batch, found.lines))
+	}
+}
+
+// linesIn returns the lines that lie in a slice, batch by batch, including lines that were removed. It scans a batch
+// only if the previous search has not cached the result.
+func (t *SliceCounts) linesIn(slice space.Slice) (all []*sliceLines) {
+	for _, batch := range t.batches {
+		cached := slices.IndexFunc(t.cachedLines, func(c *sliceLines) bool { return c.batch == batch && c.slice.Equal(slice) })
+		if cached >= 0 {
+			all = append(all, t.cachedLines[cached])
 			continue
 		}
-		m := &sliceLines{slice: slice, batch: p, lines: p.inside(slice, t.each)}
+		found := &sliceLines{slice: slice, batch: batch, lines: batch.inside(slice, t.each)}
 		if t.root != nil {
-			m.near = t.gather(p, m.lines)
+			found.compact = t.gather(batch, found.lines)
 		}
-		out = append(out, m)
+		all = append(all, found)
 	}
-	return out
+	return all
 }
 
-// outside returns the lines of m that lie in none of the slices in but.
-func (t *SliceCounts) outside(m *sliceLines, but []space.Slice) *sliceLines {
-	out := &sliceLines{slice: m.slice, batch: m.batch}
-	for _, i := range m.lines {
-		if !slices.ContainsFunc(but, func(s space.Slice) bool { return within(m.batch.lines.codes, s, m.batch.at(int(i))) }) {
-			out.lines = append(out.lines, i)
+// excluding returns a copy of found without the lines that lie in any of the excluded slices.
+func (t *SliceCounts) excluding(found *sliceLines, excluded []space.Slice) *sliceLines {
+	batch := found.batch
+	rest := &sliceLines{slice: found.slice, batch: batch}
+	for _, line := range found.lines {
+		if !slices.ContainsFunc(excluded, func(s space.Slice) bool { return within(batch.lines.codes, s, batch.at(int(line))) }) {
+			rest.lines = append(rest.lines, line)
 		}
 	}
-	if m.near != nil {
-		out.near = t.gather(out.batch, out.lines)
+	if found.compact != nil {
+		rest.compact = t.gather(batch, rest.lines)
 	}
-	return out
+	return rest
 }
 
-// Remove subtracts the rows of a slice from every counted cell, except rows that also lie in a slice in but.
-// Mean group sizes are not updated: they describe a whole slice, not its remainder after removals.
-func (t *SliceCounts) Remove(slice space.Slice, but ...space.Slice) {
-	for _, m := range t.members(slice) {
-		p := m.batch
-		if t.restorable {
-			t.nextCachedLines = append(t.nextCachedLines, m)
+// zeroLines subtracts lines from the totals and sets their lanes to zero, so that tables counted later omit them. It
+// returns the lines that it changed.
+func (t *SliceCounts) zeroLines(batch *lineBatch, lines []uint32) removedLines {
+	removed := removedLines{batch: batch}
+	for _, line := range lines {
+		if batch.lanes[laneRows][line] == 0 {
+			continue // the line has no rows, or was removed earlier
 		}
-		if len(but) > 0 {
-			m = t.outside(m, but)
+		removed.lines = append(removed.lines, line)
+		stratum := batch.lines.of(batch.at(int(line)))
+		for lane, values := range t.lanesOf(batch, stratum) {
+			t.total[t.strata[stratum].lane+lane] -= values[line]
+			values[line] = 0
 		}
-		if m.near != nil {
-			m.near.copyLanes(p, m.lines)
-			t.subtractBatch(m.near)
+		if t.graded {
+			t.spread[stratum] -= batch.spread[line]
+			batch.spread[line] = 0
 		}
-		t.runs.remove(p, m.lines)
-		gone := removedLines{batch: p}
-		for _, i := range m.lines {
-			if p.lanes[0][i] == 0 {
-				continue
-			}
-			gone.these = append(gone.these, i)
-			s := p.lines.of(p.at(int(i)))
-			for lane, values := range t.lanesOf(p, s) {
-				t.total[t.strata[s].lane+lane] -= values[i]
-				values[i] = 0
-			}
-			if t.graded {
-				t.spread[s] -= p.spread[i]
-				p.spread[i] = 0
-			}
-		}
-		t.removed = append(t.removed, gone)
 	}
+	return removed
 }
 
 // minCubeRemovalLines is the number of lines per factor from which removal uses cubes. With fewer lines,
 // planning the cubes costs as much as it saves.
 const minCubeRemovalLines = 64
 
-// subtractBatch subtracts the lines of a batch from every counted cell.
-func (t *SliceCounts) subtractBatch(q *lineBatch) {
-	if q.len() == 0 {
+// subtractFromTables subtracts a batch from every counted table. A large batch is first summed in cubes, each of which
+// serves several tables in one pass over the lines. The tables that no cube covers stay marked as wanted, and are then
+// updated one by one.
+func (t *SliceCounts) subtractFromTables(batch *lineBatch) {
+	if batch.len() == 0 {
 		return
 	}
 	prefixes := []*cellTable{t.root}
 	for _, tables := range t.tables {
 		wantExistingTables(prefixes)
-		if q.len() >= minCubeRemovalLines*len(t.levels) {
-			cubes := t.cubes(prefixes, []*lineBatch{q})
-			t.each.run(len(cubes), func(i int) { t.subtract(q, &cubes[i]) })
+		if batch.len() >= minCubeRemovalLines*len(t.levels) {
+			cubes := t.cubes(prefixes, []*lineBatch{batch})
+			t.each.run(len(cubes), func(i int) { t.subtractCube(batch, &cubes[i]) })
 		}
 		prefixes = tables
 	}
-	t.eachWantedTable(q, func(o *cellTable, ranks []uint32) bool {
+	t.eachWantedTable(batch, func(table *cellTable, ranks []uint32) bool {
 		if t.restorable {
-			o.save()
+			table.save()
 		}
-		width, places := uint32(t.width(o.factor)), q.places[o.factor]
-		cells := (len(o.prefix.keys) + 1) * int(width)
-		if !o.direct && t.dense(cells) {
-			t.subtractSparse(o, make([]uint64, cells), ranks, width, q)
-			return true
-		}
-		for _, r := range q.runs {
-			for lane, values := range t.lanesOf(q, r.stratum) {
-				lane += t.strata[r.stratum].lane
-				if o.direct {
-					subtractFromCells(o.sums[lane:], t.lanes, ranks[r.from:r.to], width, places[r.from:r.to], values[r.from:r.to])
-					continue
-				}
-				for line := r.from; line < r.to; line++ {
-					if cell := o.rank(ranks[line]*width + uint32(places[line])); cell > 0 {
-						o.sums[int(cell-1)*t.lanes+lane] -= values[line]
-					}
-				}
-			}
+		if keys := (len(table.prefix.keys) + 1) * t.width(table.factor); !table.direct && t.dense(keys) {
+			t.subtractSummed(table, batch, ranks, make([]uint64, keys))
+		} else {
+			t.subtractLineByLine(table, batch, ranks)
 		}
 		return true
 	})
 }
 
-// subtractFromCells subtracts values from one lane of cells whose lanes are interleaved.
+// subtractLineByLine subtracts each line of a batch from its cell. ranks holds each line's rank in the table's prefix,
+// from which the cell's key follows (see cellTable.keys). A direct table is indexed by key; any other needs a lookup.
+func (t *SliceCounts) subtractLineByLine(table *cellTable, batch *lineBatch, ranks []uint32) {
+	width, places := uint32(t.width(table.factor)), batch.places[table.factor]
+	for _, run := range batch.runs {
+		from, to := run.from, run.to
+		for lane, values := range t.lanesOf(batch, run.stratum) {
+			offset := t.strata[run.stratum].lane + lane // of this lane within a cell
+			if table.direct {
+				subtractFromCells(table.sums[offset:], t.lanes, ranks[from:to], width, places[from:to], values[from:to])
+				continue
+			}
+			for line := from; line < to; line++ {
+				if rank := table.rank(ranks[line]*width + uint32(places[line])); rank > 0 {
+					table.sums[int(rank-1)*t.lanes+offset] -= values[line]
+				}
+			}
+		}
+	}
+}
+
+// subtractFromCells subtracts values from one lane of a direct table. That lane of the cell with key k is sums[k*lanes].
 func subtractFromCells(sums []uint64, lanes int, ranks []uint32, width uint32, places []uint16, values []uint64) {
-	places, values = places[:len(ranks)], values[:len(ranks)]
+	places, values = places[:len(ranks)], values[:len(ranks)] // lets the compiler drop two bounds checks
 	for i, rank := range ranks {
 		sums[int(rank*width+uint32(places[i]))*lanes] -= values[i]
 	}
 }
 
-// save snapshots the sums for restore, unless a snapshot exists.
+// subtractSummed subtracts a batch from a table that is not direct, without a lookup for each line. One lane at a time,
+// it sums the lines in byKey, a zeroed array with an entry for every possible key, and subtracts these sums.
+func (t *SliceCounts) subtractSummed(table *cellTable, batch *lineBatch, ranks []uint32, byKey []uint64) {
+	width, places := uint32(t.width(table.factor)), batch.places[table.factor]
+	for _, run := range batch.runs {
+		from, to := run.from, run.to
+		for lane, values := range t.lanesOf(batch, run.stratum) {
+			addToCells(byKey, ranks[from:to], width, places[from:to], values[from:to])
+			offset := t.strata[run.stratum].lane + lane
+			for cell, key := range table.keys {
+				table.sums[cell*t.lanes+offset] -= byKey[key]
+			}
+			clear(byKey)
+		}
+	}
+}
+
+// save copies a table's sums before its first removal, for restore.
 func (o *cellTable) save() {
 	if !o.changed {
 		o.saved, o.changed = append(o.saved[:0], o.sums...), true
 	}
 }
 
-// subtractSparse subtracts a batch from a table that is not directly indexed, by first summing the lines in a
-// dense scratch table.
-func (t *SliceCounts) subtractSparse(o *cellTable, scratch []uint64, ranks []uint32, width uint32, q *lineBatch) {
-	for s := range t.strata {
-		for lane, values := range t.lanesOf(q, s) {
-			some := false
-			for _, r := range q.runs {
-				if r.stratum == s {
-					addToCells(scratch, ranks[r.from:r.to], width, q.places[o.factor][r.from:r.to], values[r.from:r.to])
-					some = true
-				}
-			}
-			if !some {
-				continue
-			}
-			at := t.strata[s].lane + lane
-			for cell, key := range o.keys {
-				o.sums[cell*t.lanes+at] -= scratch[key]
-			}
-			clear(scratch)
-		}
-	}
-}
-
-// restore puts back all removed lines.
+// restore undoes all removals. It requires that t.restorable was set during them: the lines are recomputed from the
+// input, but the tables get back their saved sums.
 func (t *SliceCounts) restore() {
-	for _, g := range t.removed {
-		for _, i := range g.these {
-			at := g.batch.at(int(i))
-			s := g.batch.lines.of(at)
-			rows, w := g.batch.lines.line(at)
-			g.batch.set(t, int(i), &t.strata[s], rows, w, g.batch.lines.errors[at])
-			if t.graded {
-				g.batch.spread[i] = g.batch.spreadOf(t, at, s, w)
-			}
-			for lane, values := range t.lanesOf(g.batch, s) {
-				t.total[t.strata[s].lane+lane] += values[i]
-			}
-			if t.graded {
-				t.spread[s] += g.batch.spread[i]
-			}
+	for _, removed := range t.removed {
+		for _, line := range removed.lines {
+			t.restoreLine(removed.batch, int(line))
 		}
 	}
 	t.removed = nil
 	t.cachedLines, t.nextCachedLines = t.nextCachedLines, nil
 	t.runs.restore()
 	for _, tables := range t.tables {
-		for _, o := range tables {
-			if o.changed {
-				o.sums, o.saved, o.changed = o.saved, o.sums, false
+		for _, table := range tables {
+			if table.changed {
+				table.sums, table.saved, table.changed = table.saved, table.sums, false
 			}
 		}
+	}
+}
+
+// restoreLine undoes zeroLines for one line: it recomputes the line's lanes and adds them to the totals.
+func (t *SliceCounts) restoreLine(batch *lineBatch, line int) {
+	input := batch.at(line) // the line's index in batch.lines
+	stratum := batch.lines.of(input)
+	rows, weight := batch.lines.line(input)
+	batch.set(t, line, &t.strata[stratum], rows, weight, batch.lines.errors[input])
+	for lane, values := range t.lanesOf(batch, stratum) {
+		t.total[t.strata[stratum].lane+lane] += values[line]
+	}
+	if t.graded {
+		batch.spread[line] = batch.spreadOf(t, input, stratum, weight)
+		t.spread[stratum] += batch.spread[line]
 	}
 }

@@ -75,8 +75,8 @@ func (t *SliceCounts) readCube(c *cube, sums [][]uint64, f func(w wantedTable, s
 	read(c.factors, sums, c.tables, 0)
 }
 
-// subtract removes lines from the tables of a cube.
-func (t *SliceCounts) subtract(q *lineBatch, c *cube) {
+// subtractCube removes lines from the tables of a cube.
+func (t *SliceCounts) subtractCube(q *lineBatch, c *cube) {
 	sums := t.newSums(c.cells)
 	t.sumCells(sums, []*lineBatch{q}, c)
 	t.readCube(c, sums, func(w wantedTable, sums [][]uint64) {

@@ -6,36 +6,109 @@ import (
 	"hone/loop/space"
 )
 
-// indexLevels finds the frequent levels of each factor, and each line's place among them.
+// This file is the first step of counting slices. As in frequent itemset mining (Apriori), a cell cannot have the
+// minimum support unless each of its levels has it. So tables need cells only for these frequent levels, and each
+// factor's column is dictionary-encoded: a level's code is replaced by its place (see the package's terms).
+
+// indexLevels finds the frequent levels of each factor and encodes the columns of every batch. It also creates the
+// root of the tree of tables, whose only cell is the slice of all rows.
 func (t *SliceCounts) indexLevels() {
+	factors := len(t.space.Factors)
 	t.root = &cellTable{factor: -1, keys: []uint32{0}}
-	t.levels, t.unknown = make([][]int, len(t.space.Factors)), make([]bool, len(t.space.Factors))
-	t.hasOther = make([]bool, len(t.space.Factors))
-	for _, p := range t.batches {
-		p.places = make([][]uint16, len(t.levels))
+	t.levels, t.unknown, t.hasOther = make([][]int, factors), make([]bool, factors), make([]bool, factors)
+	for _, batch := range t.batches {
+		batch.places = make([][]uint16, factors)
 	}
-	t.each.run(len(t.levels), func(f int) {
-		if t.space.Factors[f].Pin != nil {
+	t.each.run(factors, func(factor int) {
+		if t.space.Factors[factor].Pin != nil {
 			return // every generated sample has the pinned level, so slicing on it is uninformative
 		}
-		t.levels[f] = t.frequent(f)
-		place := make([]uint16, len(t.space.Factors[f].Levels))
-		for at, l := range t.levels[f] {
-			place[l] = uint16(at + 1)
-		}
-		for _, p := range t.batches {
-			places, unknown, others := make([]uint16, p.len()), false, false
-			for i, code := range p.column(f) {
-				if int(code) < len(place) {
-					places[i] = place[code]
-				} else {
-					unknown = true
-				}
-				others = others || places[i] == 0
-			}
-			p.places[f], t.unknown[f], t.hasOther[f] = places, t.unknown[f] || unknown, t.hasOther[f] || others
+		t.levels[factor] = t.frequentLevels(factor)
+		for _, batch := range t.batches {
+			t.encodeColumn(batch, factor)
 		}
 	})
+}
+
+// frequentLevels lists, in order, the levels of a factor that have the minimum support. If rows have groups, a level
+// must also occur in minSliceGroups groups.
+func (t *SliceCounts) frequentLevels(factor int) (frequent []int) {
+	for level, rows := range t.rowsByLevel(factor) {
+		if rows >= t.minRows() {
+			frequent = append(frequent, level)
+		}
+	}
+	if t.grouped {
+		return t.levelsInEnoughGroups(factor, frequent)
+	}
+	return frequent
+}
+
+// minRows returns the minimum support as a number of rows. Support is an effective sample size, which never exceeds
+// the number of rows, so a level or cell with fewer rows can be discarded.
+func (t *SliceCounts) minRows() uint64 { return uint64(max(1, t.Settings.MinimumSupport)) }
+
+// rowsByLevel returns the number of remaining rows at each level of a factor.
+func (t *SliceCounts) rowsByLevel(factor int) []uint64 {
+	rows := make([]uint64, len(t.space.Factors[factor].Levels))
+	for _, batch := range t.batches {
+		codes := batch.column(factor)
+		for _, run := range batch.runs {
+			shift := t.rowCountShift(run.stratum)
+			for i, lane := range batch.lanes[laneRows][run.from:run.to] {
+				if code := codes[run.from+i]; int(code) < len(rows) {
+					rows[code] += lane >> shift
+				}
+			}
+		}
+	}
+	return rows
+}
+
+// levelsInEnoughGroups returns the candidate levels that occur in at least minSliceGroups groups. It visits the lines
+// group by group, and stops as soon as every candidate has qualified, which is usually after a few groups.
+func (t *SliceCounts) levelsInEnoughGroups(factor int, candidates []int) []int {
+	batch, levels := t.batches[0], len(t.space.Factors[factor].Levels) // grouped rows are always in one batch
+	codes, seen, pending := batch.column(factor), make([]groupSpread, levels), make([]bool, levels)
+	for _, level := range candidates {
+		pending[level] = true
+	}
+	for i, left := 0, len(candidates); i < len(t.linesByGroup) && left > 0; i++ {
+		line := int(t.linesByGroup[i])
+		if code := codes[line]; int(code) < levels && pending[code] {
+			t.addGroupRows(&seen[code], batch, line)
+			if seen[code].groups >= minSliceGroups {
+				pending[code] = false
+				left--
+			}
+		}
+	}
+	return slices.DeleteFunc(candidates, func(level int) bool { return pending[level] })
+}
+
+// placesByLevel returns the dictionary of a factor: the place of each level, which is 0 unless the level is frequent.
+func (t *SliceCounts) placesByLevel(factor int) []uint16 {
+	places := make([]uint16, len(t.space.Factors[factor].Levels))
+	for i, level := range t.levels[factor] {
+		places[level] = uint16(i + 1)
+	}
+	return places
+}
+
+// encodeColumn stores the place of each line of a batch for one factor. It also records whether some line has no
+// level of the factor (t.unknown), and whether some line has place 0 (t.hasOther).
+func (t *SliceCounts) encodeColumn(batch *lineBatch, factor int) {
+	placeOf, places := t.placesByLevel(factor), make([]uint16, batch.len())
+	unknown, hasOther := t.unknown[factor], t.hasOther[factor]
+	for line, code := range batch.column(factor) {
+		if int(code) < len(placeOf) {
+			places[line] = placeOf[code]
+		} else {
+			unknown = true
+		}
+		hasOther = hasOther || places[line] == 0
+	}
+	batch.places[factor], t.unknown[factor], t.hasOther[factor] = places, unknown, hasOther
 }
 
 // fullyKnown reports whether every line has a level for each of the slice's factors. Pinned factors are not
@@ -43,60 +116,3 @@ func (t *SliceCounts) indexLevels() {
 func (t *SliceCounts) fullyKnown(slice space.Slice) bool {
 	return !slices.ContainsFunc(slice, func(p space.Predicate) bool { return t.unknown[p.Factor] })
 }
-
-// frequent lists the levels of a factor that have the minimum support, in order.
-func (t *SliceCounts) frequent(factor int) []int {
-	levels := len(t.space.Factors[factor].Levels)
-	rows := make([]uint64, levels)
-	for _, p := range t.batches {
-		column := p.column(factor)
-		for _, r := range p.runs {
-			shift := t.rowsAbove(r.stratum)
-			for i, v := range p.lanes[laneRows][r.from:r.to] {
-				if code := column[r.from+i]; int(code) < levels {
-					rows[code] += v >> shift
-				}
-			}
-		}
-	}
-	var out []int
-	for l, n := range rows {
-		if n >= t.minRows() {
-			out = append(out, l)
-		}
-	}
-	if !t.grouped {
-		return out
-	}
-	column, spreads := t.batches[0].column(factor), make([]groupSpread, levels)
-	few := len(out) // levels seen in too few groups so far
-	for _, line := range t.linesByGroup {
-		code := column[line]
-		if few == 0 {
-			return out
-		}
-		if int(code) >= levels || rows[code] < t.minRows() || spreads[code].groups >= minSliceGroups {
-			continue
-		}
-		if t.addGroupRows(&spreads[code], t.batches[0], int(line)); spreads[code].groups >= minSliceGroups {
-			few--
-		}
-	}
-	return slices.DeleteFunc(out, func(l int) bool { return spreads[l].groups < minSliceGroups })
-}
-
-// rowsOf returns the number of remaining rows in the batch's i-th line.
-func (t *SliceCounts) rowsOf(p *lineBatch, i int) uint64 {
-	return p.lanes[laneRows][i] >> t.rowsAbove(p.lines.of(p.at(i)))
-}
-
-// rowsAbove returns the bit offset of the row count in a stratum's first lane.
-func (t *SliceCounts) rowsAbove(stratum int) int {
-	if t.strata[stratum].packed {
-		return rowShift
-	}
-	return 0
-}
-
-// minRows returns the minimum raw row count of a cell. The effective size never exceeds the raw count.
-func (t *SliceCounts) minRows() uint64 { return uint64(max(1, t.Settings.MinimumSupport)) }

@@ -63,7 +63,7 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 			}
 		}
 		slice := space.Slice{{Factor: 0}}
-		if n := len(tally.members(slice)[0].lines); n >= minCubeRemovalLines*len(s.Factors) {
+		if n := len(tally.linesIn(slice)[0].lines); n >= minCubeRemovalLines*len(s.Factors) {
 			removed++
 		}
 		tally.Remove(slice)

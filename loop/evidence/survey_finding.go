@@ -138,7 +138,7 @@ func (f *findingBuilder) count(slice space.Slice, mates []float64) findingRows {
 	n, tables := f.counts(), append([]*Rows{f.rows}, f.more...)
 	if !f.survey.Loss && f.counter.fullyKnown(slice) {
 		// All levels are known and errors are binary, so the counts outside follow by subtraction.
-		for b, m := range f.counter.members(slice) {
+		for b, m := range f.counter.linesIn(slice) {
 			for _, line := range m.lines {
 				f.inside(&n, tables[b], m.batch.at(int(line)), mates)
 			}
