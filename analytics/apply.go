@@ -242,7 +242,7 @@ func (b *batch) round(ctx context.Context, c *loop.Change) error {
 	if err := b.tilts(ctx, r, space); err != nil {
 		return fmt.Errorf("the tilt of round %d of %q: %w", r.Number, r.Campaign, err)
 	}
-	if err := b.learn(ctx, r.Campaign, space, c.Learn); err != nil {
+	if err := b.storeLearnFrom(ctx, r.Campaign, space, c.Learn); err != nil {
 		return fmt.Errorf("learn_from of campaign %q: %w", r.Campaign, err)
 	}
 	for _, m := range c.Round.Models {

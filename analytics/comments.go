@@ -74,8 +74,8 @@ func (l *layout) described() []sqlTable {
 		all = append(all, t)
 	}
 	examined, judged, lineage := examinedView, judgedView, lineageView
-	examined.columns = slices.Concat(examined.columns, l.beside(examinedView.columns))
-	judged.columns = slices.Concat(judged.columns, l.beside(examinedView.columns))
+	examined.columns = slices.Concat(examined.columns, l.outcomeColumnsAfter(examinedView.columns))
+	judged.columns = slices.Concat(judged.columns, l.outcomeColumnsAfter(examinedView.columns))
 	lineage.columns = l.lineageColumns()
 	things := thingsView
 	things.columns = slices.Concat(l.all(loop.ObservationParts), thingsView.columns)

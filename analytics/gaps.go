@@ -75,7 +75,7 @@ func (l *layout) gaps() string {
 		return fmt.Sprintf("{'k': [%s][%[2]s >> 16], 'v': [%[3]s][%[2]s >> 16][(%[2]s & 65535) + 1]}", literals(append(factors, "")), key, strings.Join(append(levels, "['']"), ", "))
 	}
 	var judged []string // the columns of judged, renamed to their names in outcomes
-	for _, c := range l.beside(examinedView.columns) {
+	for _, c := range l.outcomeColumnsAfter(examinedView.columns) {
 		judged = append(judged, ident(c.name)+" AS "+ident(c.source))
 	}
 	among := func(column string) string {

@@ -11,50 +11,107 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
-// A single rule defines which outcomes count for a campaign and which of them failed. This file implements it as views,
-// which users and the coordinator query and from which evidence is built.
+// This file decides which outcomes count for a campaign, and which of them are failures. Several campaigns may learn
+// from one model line, so each model version must first be assigned to campaigns. Three views do this, and users,
+// reports and the evidence of decisions all read them:
+//
+//	campaign_models   the model versions of each campaign, with their evaluation sets
+//	SPACE.examined    the outcomes of those versions, with the columns failed and counts
+//	SPACE.judged      the rows of examined that count
+//
+// Their inputs are the tables learned_from and evaluated_on, which storeLearnFrom and recordEvaluations maintain.
 
 // countedSources are the sources of the outcomes that affect a campaign's decisions.
 const countedSources = "('target', 'mixture', 'probe')"
 
-// campaignModels returns the rule of [loop.JudgedModel] as SQL. It has one row per campaign, learn_from entry, model
-// version that the campaign is judged by, and evaluation set of that version. campaignModelsView documents the columns.
-func campaignModels(learned, evaluated string) string {
-	return fmt.Sprintf(`WITH e AS (
-	SELECT e.*, r.campaign AS owner FROM %[2]s e LEFT JOIN (SELECT DISTINCT campaign FROM main.rounds) r
-		ON r.campaign || '%[3]s' = split_part(e.eval_set, '@', 1)
-), l AS (SELECT * FROM %[1]s
-), named AS (
-	SELECT l.*, e.model_version, e.eval_set AS on_set, e.owner, e.first_post,
-		l.eval_set <> '' AND %[4]s AS asked,
-		coalesce(e.owner = l.campaign OR asked AND e.owner IS NOT NULL, false) AS own
-	FROM l JOIN e USING (space, model_line)
-), claims AS (
-	SELECT campaign, space, model_line, model_version, bool_or(own) AS evaluated, bool_or(own AND owner <> campaign) AS chosen,
+// campaignModels returns the rule of [loop.JudgedModel] as a query over two tables with the columns of learned_from and
+// evaluated_on. The result has one row per campaign, learn_from entry, model version that the campaign is judged by,
+// and evaluation set of that version. campaignModelsView documents its columns.
+func campaignModels(learnedFrom, evaluatedOn string) string {
+	// Find the campaign that generated each evaluation set. set_owner is NULL for other sets, such as real data.
+	query := `WITH evaluations AS (
+	SELECT posted.*, campaigns.campaign AS set_owner
+	FROM ` + evaluatedOn + ` posted LEFT JOIN (SELECT DISTINCT campaign FROM main.rounds) campaigns
+		ON campaigns.campaign || '` + loop.EvaluationSet("") + `' = split_part(posted.eval_set, '@', 1))`
+
+	// Pair each learn_from entry with every evaluation of its model line. requested: the entry names the evaluation's
+	// set. on_campaign_set: the set is the campaign's own, or it is another campaign's and requested.
+	query += `, candidates AS (
+	SELECT entries.*, model_version, evaluations.eval_set AS evaluated_set, set_owner, first_post,
+		entries.eval_set <> '' AND ` + api.OnEvalSet("evaluations.eval_set", "entries.eval_set") + ` AS requested,
+		coalesce(set_owner = campaign OR requested AND set_owner IS NOT NULL, false) AS on_campaign_set
+	FROM ` + learnedFrom + ` entries JOIN evaluations USING (space, model_line))`
+
+	// Compute each campaign's claim to each version. by_evaluation: the version was evaluated on such a set. by_request:
+	// that set is another campaign's. name_length: the length of the campaign's name if the version is named after the
+	// campaign, as night.3 is after night, and otherwise 0.
+	query += `, claims AS (
+	SELECT campaign, space, model_line, model_version,
+		bool_or(on_campaign_set) AS by_evaluation, bool_or(on_campaign_set AND set_owner <> campaign) AS by_request,
 		CASE WHEN regexp_matches(substr(model_version, length(campaign) + 1), '^($|[^0-9A-Za-z])') AND starts_with(model_version, campaign)
-			THEN length(campaign) ELSE 0 END AS called
-	FROM named GROUP BY ALL
-), whose AS (
-	SELECT *, (evaluated, called) = max((evaluated, called)) OVER (PARTITION BY space, model_line, model_version) AS strongest FROM claims
-), judged AS (
-	SELECT n.campaign, n.entry, n.space, n.model_line, n.model_version, n.on_set AS eval_set, n.task, n.metric, n.better, n.threshold,
-		CASE WHEN n.eval_set = '' THEN n.owner IS NULL OR n.owner = n.campaign ELSE n.asked END AS counts,
-		coalesce(n.owner, n.campaign) AS made, n.first_post
-	FROM named n JOIN whose w USING (campaign, space, model_line, model_version) WHERE w.strongest OR w.chosen
-), began AS (
-	SELECT campaign, model_line, model_version, min(first_post) FILTER (counts) AS began FROM judged GROUP BY ALL
-)
-SELECT j.*, a.age FROM judged j JOIN (
-	SELECT * EXCLUDE (began), row_number() OVER (PARTITION BY campaign, model_line ORDER BY began DESC NULLS LAST, model_version DESC) - 1 AS age FROM began
-) a USING (campaign, model_line, model_version)`, learned, evaluated, loop.EvaluationSet(""), api.OnEvalSet("e.eval_set", "l.eval_set"))
+			THEN length(campaign) ELSE 0 END AS name_length
+	FROM candidates GROUP BY ALL)`
+
+	// Assign each version to the campaigns with the strongest claim: an evaluation beats a name, and a longer name beats
+	// a shorter one. If no campaign has a claim, all tie. A claim by request always succeeds.
+	query += `, assignments AS (
+	SELECT * FROM claims
+	QUALIFY by_request OR (by_evaluation, name_length) = max((by_evaluation, name_length)) OVER (PARTITION BY space, model_line, model_version))`
+
+	// Keep the candidates of assigned versions. A set counts if the entry names it. If the entry names no set, every set
+	// counts except those of other campaigns.
+	query += `, assigned AS (
+	SELECT campaign, entry, space, model_line, model_version, evaluated_set AS eval_set, task, metric, better, threshold,
+		CASE WHEN candidates.eval_set = '' THEN set_owner IS NULL OR set_owner = campaign ELSE requested END AS counts,
+		coalesce(set_owner, campaign) AS made, first_post
+	FROM candidates JOIN assignments USING (campaign, space, model_line, model_version))`
+
+	// Number each campaign's versions from the newest, which has age 0, by the time of their first outcome that counts.
+	query += `, ages AS (
+	SELECT campaign, model_line, model_version, row_number() OVER (PARTITION BY campaign, model_line
+		ORDER BY min(first_post) FILTER (counts) DESC NULLS LAST, model_version DESC) - 1 AS age
+	FROM assigned GROUP BY campaign, model_line, model_version)`
+
+	return query + ` SELECT assigned.*, age FROM assigned JOIN ages USING (campaign, model_line, model_version)`
 }
 
-// beside returns the columns of outcomes for a view in which others precede them. A factor, label or metric whose name
-// collides with one of others gets a numeric suffix. The source of each column is its name in the table.
-func (l *layout) beside(others []sqlColumn) []sqlColumn {
+// examined returns the statement that creates the view of the outcomes of all of a campaign's models. An outcome has
+// failed if the metric of the learn_from entry is beyond its threshold or, without a threshold, if it is not correct.
+// Outcomes of another task, or without a value of that metric, are omitted.
+func (l *layout) examined() string {
+	metricValue := "CASE models.metric WHEN " + literal(loop.MetricLoss) + " THEN outcomes.loss"
+	for _, metric := range l.metrics {
+		metricValue += " WHEN " + literal(metric.name) + " THEN outcomes." + ident(metric.base)
+	}
+	metricValue += " END"
+	outcomeColumns := lists.Map(l.outcomeColumnsAfter(examinedView.columns), func(c sqlColumn) string {
+		return "outcomes." + ident(c.source) + " AS " + ident(c.name)
+	})
+	return `CREATE VIEW ` + l.table("examined") + ` AS SELECT models.campaign, models.entry, models.age, models.made,
+	CASE WHEN models.threshold IS NULL THEN NOT outcomes.correct
+		WHEN models.better = ` + literal(string(loop.Lower)) + ` THEN ` + metricValue + ` > models.threshold
+		ELSE ` + metricValue + ` < models.threshold END AS failed,
+	models.counts AND outcomes._source IN ` + countedSources + ` AS counts,
+	` + strings.Join(outcomeColumns, ", ") + `
+FROM ` + l.table("outcomes") + ` outcomes JOIN main.campaign_models models ON models.model_line = outcomes.model_line
+	AND models.model_version = outcomes.model_version AND models.eval_set = coalesce(outcomes.eval_set, '')
+WHERE models.space = ` + literal(l.space) + ` AND (models.task = '' OR models.task = outcomes._task)
+	AND (models.metric = '' OR ` + metricValue + ` IS NOT NULL)`
+}
+
+// judged returns the statement that creates the view of the outcomes that count for a campaign.
+func (l *layout) judged() string {
+	return fmt.Sprintf("CREATE VIEW %s AS SELECT * EXCLUDE (counts) FROM %s WHERE counts", l.table("judged"), l.table("examined"))
+}
+
+// outcomeColumnsAfter returns the columns of outcomes for a view that starts with the columns leading. A factor, label
+// or metric whose name collides with a leading column gets a numeric suffix. The source of each column is its name in
+// the table.
+func (l *layout) outcomeColumnsAfter(leading []sqlColumn) []sqlColumn {
 	columns, taken := l.all(loop.OutcomeParts), names{}
 	for _, c := range columns {
 		taken[strings.ToLower(c.name)] = true
@@ -62,7 +119,7 @@ func (l *layout) beside(others []sqlColumn) []sqlColumn {
 	for i := range columns {
 		c := &columns[i]
 		c.source = c.name
-		if !slices.ContainsFunc(others, func(other sqlColumn) bool { return strings.EqualFold(other.name, c.name) }) {
+		if !slices.ContainsFunc(leading, func(other sqlColumn) bool { return strings.EqualFold(other.name, c.name) }) {
 			continue
 		}
 		for n := 1; taken[strings.ToLower(c.name)]; n++ {
@@ -73,100 +130,68 @@ func (l *layout) beside(others []sqlColumn) []sqlColumn {
 	return columns
 }
 
-// examined returns the statement that creates the view of the outcomes of all of a campaign's models.
-func (l *layout) examined() string {
-	value := "CASE m.metric WHEN " + literal(loop.MetricLoss) + " THEN o.loss"
-	for _, m := range l.metrics {
-		value += " WHEN " + literal(m.name) + " THEN o." + ident(m.base)
-	}
-	value += " END"
-	columns := l.beside(examinedView.columns)
-	outcomes := make([]string, len(columns))
-	for i, c := range columns {
-		outcomes[i] = "o." + ident(c.source) + " AS " + ident(c.name)
-	}
-	return fmt.Sprintf(`CREATE VIEW %s AS SELECT m.campaign, m.entry, m.age, m.made,
-	CASE WHEN m.threshold IS NULL THEN NOT o.correct WHEN m.better = '%s' THEN %[3]s > m.threshold ELSE %[3]s < m.threshold END AS failed,
-	m.counts AND o._source IN %[4]s AS counts,
-	%[7]s
-FROM %[5]s o JOIN main.campaign_models m ON m.model_line = o.model_line AND m.model_version = o.model_version AND m.eval_set = coalesce(o.eval_set, '')
-WHERE m.space = %[6]s AND (m.task = '' OR m.task = o._task) AND (m.metric = '' OR %[3]s IS NOT NULL)`,
-		l.table("examined"), loop.Lower, value, countedSources, l.table("outcomes"), literal(l.space), strings.Join(outcomes, ", "))
-}
-
-// judged returns the statement that creates the view of the outcomes that count for a campaign.
-func (l *layout) judged() string {
-	return fmt.Sprintf("CREATE VIEW %s AS SELECT * EXCLUDE (counts) FROM %s WHERE counts", l.table("judged"), l.table("examined"))
-}
-
-// learn stores a campaign's learn_from entries as of its latest round.
-func (b *batch) learn(ctx context.Context, campaign string, space *loop.Space, learn *[]loop.LearnFrom) error {
-	if err := b.exec(ctx, "DELETE FROM learned_from WHERE campaign = ?", campaign); err != nil || learn == nil || len(*learn) == 0 {
+// storeLearnFrom replaces a campaign's rows of learned_from with the entries of its latest round.
+func (b *batch) storeLearnFrom(ctx context.Context, campaign string, space *loop.Space, entries *[]loop.LearnFrom) error {
+	if err := b.exec(ctx, "DELETE FROM learned_from WHERE campaign = ?", campaign); err != nil || entries == nil || len(*entries) == 0 {
 		return err
 	}
-	return b.exec(ctx, "INSERT INTO learned_from "+learning(campaign, space, *learn))
+	return b.exec(ctx, "INSERT INTO learned_from "+learnFromValues(campaign, space, *entries))
 }
 
-// learning returns a campaign's rows of learned_from as a VALUES clause.
-func learning(campaign string, space *loop.Space, learn []loop.LearnFrom) string {
-	rows := make([]string, len(learn))
-	for i, from := range learn {
+// learnFromValues returns a campaign's rows of learned_from as a VALUES clause. The space supplies the direction and
+// the failure threshold of each entry's metric.
+func learnFromValues(campaign string, space *loop.Space, entries []loop.LearnFrom) string {
+	rows := make([]string, len(entries))
+	for i, entry := range entries {
 		better, threshold := "", "NULL"
-		for _, m := range space.Metrics() {
-			if m.Name == from.Metric && m.Fail != nil {
-				better, threshold = string(m.Better), fmt.Sprintf("'%v'", *m.Fail)
+		for _, metric := range space.Metrics() {
+			if metric.Name == entry.Metric && metric.Fail != nil {
+				better, threshold = string(metric.Better), fmt.Sprintf("'%v'", *metric.Fail)
 			}
 		}
-		rows[i] = fmt.Sprintf("(%s, %d, %s, %s, %s, %s, %s, %s, %s::DOUBLE)", literal(campaign), i, literal(space.Name), literal(from.ModelLine),
-			literal(from.EvalSet), literal(from.Task), literal(from.Metric), literal(better), threshold)
+		rows[i] = fmt.Sprintf("(%s, %d, %s, %s, %s, %s, %s, %s, %s::DOUBLE)", literal(campaign), i, literal(space.Name), literal(entry.ModelLine),
+			literal(entry.EvalSet), literal(entry.Task), literal(entry.Metric), literal(better), threshold)
 	}
 	return "VALUES " + strings.Join(rows, ", ")
 }
 
-// evaluated records the evaluation sets of model versions, for the outcomes added at sequence first or later.
-func (b *batch) evaluated(ctx context.Context, l *layout, first uint64) error {
+// recordEvaluations adds to evaluated_on the model versions and evaluation sets of the outcomes that were added at
+// sequence first or later.
+func (b *batch) recordEvaluations(ctx context.Context, l *layout, first uint64) error {
 	return b.exec(ctx, `INSERT INTO evaluated_on SELECT ?, model_line, model_version, coalesce(eval_set, ''), min(posted_at)
 FROM `+l.table(string(loop.OutcomeParts))+` WHERE _reference >= ?::UBIGINT GROUP BY ALL
 ON CONFLICT DO UPDATE SET first_post = least(first_post, excluded.first_post)`, l.space, first)
 }
 
-// Judged returns the model versions that a campaign is judged by, among the sealed versions of the lines that it learns
-// from. It waits until the view has applied atLeast. The campaign need not have a round yet.
+// Judged returns the model versions that a campaign is judged by, among the sealed versions, which are listed by model
+// line. It waits until the view has applied atLeast. The campaign need not have a round yet.
 func (v *View) Judged(ctx context.Context, c *loop.Campaign, sealed map[string][]string, atLeast uint64) (judged []loop.JudgedModel, err error) {
-	_, err = v.readSpace(ctx, c.Space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		var versions []string
-		for line, of := range sealed {
-			for _, version := range of {
-				versions = append(versions, "("+literal(line)+", "+literal(version)+")")
-			}
+	var sealedRows []string
+	for line, versions := range sealed {
+		for _, version := range versions {
+			sealedRows = append(sealedRows, "("+literal(line)+", "+literal(version)+")")
 		}
-		if len(versions) == 0 {
+	}
+	slices.Sort(sealedRows)
+	_, err = v.readSpace(ctx, c.Space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
+		if len(sealedRows) == 0 {
 			return nil
 		}
-		slices.Sort(versions)
-		// A version without posted outcomes gets the empty evaluation set.
-		return eachRow(ctx, conn, `WITH v(model_line, model_version) AS (VALUES `+strings.Join(versions, ", ")+`),
-learned AS (SELECT * FROM main.learned_from WHERE campaign <> `+literal(c.Name)+` UNION ALL `+learning(c.Name, l.current, c.LearnFrom)+`),
-evaluated AS (SELECT * FROM main.evaluated_on SEMI JOIN v USING (model_line, model_version)
-	UNION ALL SELECT `+literal(c.Space)+`, model_line, model_version, '', NULL FROM v ANTI JOIN main.evaluated_on USING (model_line, model_version)),
-m AS (`+campaignModels("learned", "evaluated")+`)
-SELECT model_line, model_version, bool_and(made = campaign), list_distinct(list(
-	CASE eval_set WHEN '' THEN '`+loop.NoEvalSet+`' ELSE split_part(eval_set, '@', 1) END ORDER BY eval_set) FILTER (made = campaign))::VARCHAR[]
-FROM m WHERE campaign = `+literal(c.Name)+` GROUP BY ALL ORDER BY ALL`, nil, func(rows *sql.Rows) error {
-			var one loop.JudgedModel
-			var whole bool
-			var sets []any
-			if err := rows.Scan(&one.ModelLine, &one.Version, &whole, &sets); err != nil {
+		return eachRow(ctx, conn, judgedModelsQuery(c, l.current, sealedRows), nil, func(rows *sql.Rows) error {
+			var model loop.JudgedModel
+			var allSetsUsable bool
+			var usableSets []any
+			if err := rows.Scan(&model.ModelLine, &model.Version, &allSetsUsable, &usableSets); err != nil {
 				return err
 			}
-			if !whole {
-				one.EvalSets = []string{}
-				for _, set := range sets {
-					one.EvalSets = append(one.EvalSets, fmt.Sprint(set))
+			if !allSetsUsable {
+				model.EvalSets = []string{} // not nil, which would mean all sets
+				for _, set := range usableSets {
+					model.EvalSets = append(model.EvalSets, fmt.Sprint(set))
 				}
-				slices.Sort(one.EvalSets)
+				slices.Sort(model.EvalSets)
 			}
-			judged = append(judged, one)
+			judged = append(judged, model)
 			return nil
 		})
 	})
@@ -174,4 +199,24 @@ FROM m WHERE campaign = `+literal(c.Name)+` GROUP BY ALL ORDER BY ALL`, nil, fun
 		return nil, fmt.Errorf("find the models that campaign %s is judged by: %w", c.Name, err)
 	}
 	return judged, nil
+}
+
+// judgedModelsQuery returns the query of [View.Judged], which has a row for each of the campaign's model versions. An
+// evaluation set is usable unless another campaign generated it.
+//
+// The view campaign_models cannot answer this, so the query applies the same rule to two adjusted inputs. The campaign's
+// entries are its current ones, which no round may have stored yet. The evaluations are those of sealed versions only,
+// and a sealed version without outcomes gets one on the empty set.
+func judgedModelsQuery(c *loop.Campaign, space *loop.Space, sealedRows []string) string {
+	return `WITH sealed(model_line, model_version) AS (VALUES ` + strings.Join(sealedRows, ", ") + `),
+current_entries AS (
+	SELECT * FROM main.learned_from WHERE campaign <> ` + literal(c.Name) + ` UNION ALL ` + learnFromValues(c.Name, space, c.LearnFrom) + `),
+sealed_evaluations AS (
+	SELECT * FROM main.evaluated_on SEMI JOIN sealed USING (model_line, model_version) UNION ALL
+	SELECT ` + literal(c.Space) + `, model_line, model_version, '', NULL FROM sealed ANTI JOIN main.evaluated_on USING (model_line, model_version)),
+models AS (` + campaignModels("current_entries", "sealed_evaluations") + `)
+SELECT model_line, model_version, bool_and(made = campaign) AS all_sets_usable,
+	list_distinct(list(CASE eval_set WHEN '' THEN '` + loop.NoEvalSet + `' ELSE split_part(eval_set, '@', 1) END ORDER BY eval_set)
+		FILTER (made = campaign))::VARCHAR[] AS usable_sets
+FROM models WHERE campaign = ` + literal(c.Name) + ` GROUP BY ALL ORDER BY ALL`
 }

@@ -131,7 +131,7 @@ func (b *batch) flush(ctx context.Context) error {
 	for _, part := range filled {
 		err := b.tally(ctx, b.spaces[part.Space], part.Kind, 1, "_reference >= ?::UBIGINT", first)
 		if err == nil && part.Kind == loop.OutcomeParts {
-			err = b.evaluated(ctx, b.spaces[part.Space], first)
+			err = b.recordEvaluations(ctx, b.spaces[part.Space], first)
 		}
 		if err != nil {
 			return fmt.Errorf("summarise the new %s: %w", part.Kind, err)
