@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 
 	"hone/internal/filelock"
+	"hone/internal/fsync"
 	"hone/loop"
 )
 
@@ -225,7 +226,7 @@ func (s *spool) put(d *draft, delivery loop.Delivery) (*held, error) {
 	if err := os.Rename(d.dir, dir); err != nil {
 		return nil, fmt.Errorf("keep: %w", err)
 	}
-	if err := syncDir(filepath.Dir(dir)); err != nil {
+	if err := fsync.Dir(filepath.Dir(dir)); err != nil {
 		return nil, fmt.Errorf("keep: %w", err)
 	}
 	return newHeld(delivery, dir, size), nil
@@ -258,16 +259,5 @@ func writeDurably(path string, b []byte) error {
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("write: %w", err)
 	}
-	return syncDir(filepath.Dir(path))
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("sync: %w", err)
-	}
-	if err := errors.Join(d.Sync(), d.Close()); err != nil {
-		return fmt.Errorf("sync: %w", err)
-	}
-	return nil
+	return fsync.Dir(filepath.Dir(path))
 }

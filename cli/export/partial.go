@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"hone/internal/fsync"
 	"hone/loop"
 )
 
@@ -48,7 +49,7 @@ func (p *partial) commit() (loop.Digest, error) {
 		_ = os.Remove(p.path())
 		return loop.Digest{}, err
 	}
-	return loop.Digest(p.hash.Sum(nil)), syncDir(p.dir)
+	return loop.Digest(p.hash.Sum(nil)), fsync.Dir(p.dir)
 }
 
 // discard removes the file, unless it is committed.
@@ -58,15 +59,6 @@ func (p *partial) discard() {
 		_ = os.Remove(p.path())
 		p.file = nil
 	}
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
 }
 
 func hashFile(path string) (loop.Digest, error) {

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"hone/internal/filelock"
+	"hone/internal/fsync"
 	"hone/loop"
 )
 
@@ -231,7 +232,7 @@ func (t *target) openJournal() (err error) {
 	if whole > 0 {
 		return nil
 	}
-	return errors.Join(t.appendJournal(t.head), syncDir(t.about))
+	return errors.Join(t.appendJournal(t.head), fsync.Dir(t.about))
 }
 
 // appendJournal appends a line to the journal and syncs it.
@@ -323,7 +324,7 @@ func (t *target) reopen(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return errors.Join(os.Remove(t.aboutPath(descriptionFile)), syncDir(t.about))
+	return errors.Join(os.Remove(t.aboutPath(descriptionFile)), fsync.Dir(t.about))
 }
 
 // finish writes the description, which marks the export as complete, and removes the journal.

@@ -17,6 +17,8 @@ import (
 	"github.com/google/renameio/v2"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
+
+	"hone/internal/fsync"
 )
 
 // logMeta stores the log's metadata: its segments, and the node's term and vote. It is one small checksummed file,
@@ -173,14 +175,5 @@ func replaceFile(path string, content []byte) error {
 	if err := renameio.WriteFile(path, content, 0o644); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
-}
-
-// syncDir fsyncs a directory.
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return fsync.Dir(filepath.Dir(path))
 }

@@ -20,6 +20,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/fault"
 	"hone/internal/filelock"
+	"hone/internal/fsync"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -136,7 +137,7 @@ func New(o Options) (*Node, error) {
 	n := &Node{o: o, clock: newClock(o.Outside.Now), proposals: make(chan proposal), moved: make(chan struct{}, 1), broken: make(chan error, 1), started: make(chan struct{}), stopped: make(chan struct{})}
 	err := os.MkdirAll(filepath.Join(o.Dir, "log"), 0o755)
 	if err == nil {
-		err = errors.Join(syncDir(o.Dir), syncDir(filepath.Dir(o.Dir)))
+		err = errors.Join(fsync.Dir(o.Dir), fsync.Dir(filepath.Dir(o.Dir)))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open node: %w", err)

@@ -19,6 +19,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/fsync"
 	"hone/loop"
 )
 
@@ -133,7 +134,7 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	if err := os.Rename(dir, whole); err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
-	if err := syncDir(filepath.Dir(whole)); err != nil {
+	if err := fsync.Dir(filepath.Dir(whole)); err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	now := time.Now().UnixMicro()

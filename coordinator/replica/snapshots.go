@@ -17,6 +17,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"hone/internal/fsync"
 )
 
 // snapshotStore wraps raft's FileSnapshotStore and closes three gaps. raft verifies a snapshot's data against a
@@ -43,7 +45,7 @@ func openSnapshots(dir string, retain int, logger hclog.Logger) (*snapshotStore,
 	if err != nil {
 		return nil, fmt.Errorf("open snapshots: %w", err)
 	}
-	if err := syncDir(dir); err != nil {
+	if err := fsync.Dir(dir); err != nil {
 		return nil, fmt.Errorf("open snapshots: %w", err)
 	}
 	s := &snapshotStore{FileSnapshotStore: files, path: filepath.Join(dir, "snapshots")}
@@ -180,7 +182,7 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 		return nil, err
 	}
 	// The snapshot's files already exist under their final names, so their directory can be synced now.
-	if err := syncDir(filepath.Join(s.path, sink.ID()+".tmp")); err != nil {
+	if err := fsync.Dir(filepath.Join(s.path, sink.ID()+".tmp")); err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
 	return &summedSink{sink, s, index, term}, nil

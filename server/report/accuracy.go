@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"strings"
 
 	"hone/api"
+	"hone/loop/statistics"
 )
 
 // accuracy returns, for each slice, the accuracy of each version of the arm's model line.
@@ -83,11 +83,4 @@ h AS (SELECT model_version, hex(bit_xor(DISTINCT hash(split_part(eval_set, '@', 
 }
 
 // wilson returns the 95% Wilson confidence interval of a rate over n independent rows.
-func wilson(rate, n float64) (lower, upper float64) {
-	if n <= 0 {
-		return 0, 1
-	}
-	const z = 1.96
-	centre, half := (rate+z*z/(2*n))/(1+z*z/n), z*math.Sqrt(rate*(1-rate)/n+z*z/(4*n*n))/(1+z*z/n)
-	return max(0, centre-half), min(1, centre+half)
-}
+func wilson(rate, n float64) (lower, upper float64) { return statistics.Wilson(rate*n, n) }
