@@ -33,7 +33,7 @@ func TestHalt(t *testing.T) {
 		flying := w.Next(s, 3)
 		w.Work(s, "ann")
 		c := w.Show("c")
-		const why = "gate format sent back all of the first 66 samples: there is no label.json (one of them is r1-t0-i"
+		const why = "gate format rejected all of the first 66 samples: there is no label.json (one of them is r1-t0-i"
 		if c.State != api.CampaignPaused || !c.Steered.Halt || !strings.HasPrefix(c.Steered.Reason, why) || !strings.Contains(c.Waiting, why) || c.Abandoned > 0 {
 			t.Fatalf("%+v %+v", c, c.Steered)
 		}

@@ -32,13 +32,22 @@ func (t *rejectionStreak) note(name loop.Name, r *Rejected) {
 	}
 }
 
-// why returns the reason for halting the campaign.
-func (t *rejectionStreak) why() string {
+// why returns the reason for halting the campaign. verb is the result of [State.rejectionVerb].
+func (t *rejectionStreak) why(verb string) string {
 	if t.Alike == t.Rejected {
-		return fmt.Sprintf("%s sent back all of the first %d samples: %s (one of them is %s)", byGate(t.Gate), t.Rejected, t.Reason, t.Name.Key())
+		return fmt.Sprintf("%s %s all of the first %d samples: %s (one of them is %s)", byGate(t.Gate), verb, t.Rejected, t.Reason, t.Name.Key())
 	}
-	return fmt.Sprintf("all of the first %d samples were sent back, %d of them by %s: %s (one of them is %s)",
-		t.Rejected, t.Alike, byGate(t.Gate), t.Reason, t.Name.Key())
+	return fmt.Sprintf("all of the first %d samples were %s, %d of them by %s: %s (one of them is %s)",
+		t.Rejected, verb, t.Alike, byGate(t.Gate), t.Reason, t.Name.Key())
+}
+
+// rejectionVerb returns the verb for a rejection in the reason for a halt. That reason is replicated state, so it must
+// equal the reason that older builds compute for as long as one of them may apply the same log (C25).
+func (s *State) rejectionVerb() string {
+	if s.version < RewordedHalts {
+		return "sent back"
+	}
+	return "rejected"
 }
 
 func byGate(name string) string {
@@ -87,9 +96,9 @@ func (s *State) halts(commit *Commit) (halted []Halted) {
 		}
 		c = s.ownCampaign(name)
 		accepted := c.accepted()
-		why, in := c.streak.why(), func(int, *component) bool { return true }
+		why, in := c.streak.why(s.rejectionVerb()), func(int, *component) bool { return true }
 		if accepted || c.streak.Rejected < haltAfterRejections || slices.Contains(commit.Awaited, name) {
-			why, in = c.emptyVersionReason()
+			why, in = c.emptyVersionReason(s.rejectionVerb())
 		}
 		if accepted {
 			c.streak = rejectionStreak{}
@@ -125,13 +134,13 @@ func (c *campaign) accepted() bool {
 
 // emptyVersionReason explains why a dataset version of the latest round would be empty, and returns a filter for that
 // version's components. why is empty if the version has samples or is still being generated.
-func (c *campaign) emptyVersionReason() (why string, in func(round int, k *component) bool) {
+func (c *campaign) emptyVersionReason(verb string) (why string, in func(round int, k *component) bool) {
 	if c.lastRevoke > 0 { // an abandoned index may then have been at any attempt
 		return "", nil
 	}
 	var empty [3]bool
 	for _, domain := range [...]loop.Domain{loop.Evaluation, loop.Train} {
-		if because := c.emptyDomainReason(domain); because != "" {
+		if because := c.emptyDomainReason(domain, verb); because != "" {
 			empty[domain] = true
 			why = fmt.Sprintf("no %s sample of round %d has passed: %s", domain, len(c.rounds), because)
 		}
@@ -145,7 +154,7 @@ func (c *campaign) inLatestVersion(round int, domain loop.Domain) bool {
 	return domain == loop.Train || round == len(c.rounds)
 }
 
-func (c *campaign) emptyDomainReason(domain loop.Domain) (why string) {
+func (c *campaign) emptyDomainReason(domain loop.Domain, verb string) (why string) {
 	most := uint64(0)
 	for n, r := range c.rounds {
 		for _, k := range r.components {
@@ -157,7 +166,7 @@ func (c *campaign) emptyDomainReason(domain loop.Domain) (why string) {
 			}
 			for _, a := range k.reasons {
 				if a.indices.count > most && a.gate != "" {
-					most, why = a.indices.count, fmt.Sprintf("%s sent back %d, at every attempt: %s", byGate(a.gate), a.indices.count, a.reason)
+					most, why = a.indices.count, fmt.Sprintf("%s %s %d, at every attempt: %s", byGate(a.gate), verb, a.indices.count, a.reason)
 				}
 			}
 		}

@@ -17,8 +17,8 @@ func onTrial(t *testing.T, quota uint64, maxAttempts int) *State {
 	return s
 }
 
-// sendBack rejects the open samples, unit by unit, until the campaign is halted.
-func sendBack(t *testing.T, s *State) (attempts int, halted Halted) {
+// rejectUntilHalted rejects the open samples, unit by unit, until the campaign is halted.
+func rejectUntilHalted(t *testing.T, s *State) (attempts int, halted Halted) {
 	t.Helper()
 	for range 1000 {
 		u := s.OpenRuns("c", 1, loop.Train, 0, 0, 1)[0]
@@ -29,6 +29,19 @@ func sendBack(t *testing.T, s *State) (attempts int, halted Halted) {
 	}
 	t.Fatal("the campaign is never halted")
 	return 0, Halted{}
+}
+
+// The reason for a halt is replicated, so its wording changes only with the cluster's version (C25).
+func TestHaltReasonByVersion(t *testing.T) {
+	for version, verb := range map[int]string{RewordedHalts - 1: "sent back", RewordedHalts: "rejected"} {
+		for quota, rest := range map[uint64]string{200: " all of the first 64 samples", 10: " 10, at every attempt"} {
+			s := onTrial(t, quota, 2)
+			answer[VersionRaised](t, s, raise(version))
+			if _, halted := rejectUntilHalted(t, s); !strings.Contains(halted.Reason, "gate blank "+verb+rest) {
+				t.Errorf("version %d, quota %d: %q", version, quota, halted.Reason)
+			}
+		}
+	}
 }
 
 // A campaign is paused if none of its samples pass its gates. Neither those rejections nor the units in flight cost an
@@ -48,7 +61,7 @@ func TestHalt(t *testing.T) {
 			s := onTrial(t, c.quota, c.maxAttempts)
 			late := s.OpenRuns("c", 1, loop.Train, 0, c.quota-4, 1)[0]
 			for range 2 { // and once more after it was resumed in vain
-				attempts, halted := sendBack(t, s)
+				attempts, halted := rejectUntilHalted(t, s)
 				if attempts != c.attempts || halted.Campaign != "c" || !strings.Contains(halted.Reason, strings.SplitN(c.says, " (", 2)[0]) {
 					t.Errorf("halted after %d attempts: %+v", attempts, halted)
 				}

@@ -73,7 +73,9 @@ const (
 	PublishingUnderReview = 6
 	// KeepingProvenance adds the generator versions and gates of revoked samples.
 	KeepingProvenance = 6
-	LatestVersion     = 6
+	// RewordedHalts says "rejected" in the reason for a halt.
+	RewordedHalts = 6
+	LatestVersion = 6
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
