@@ -253,7 +253,7 @@ func (s *scenario) measures(who string, runs []played, seeds []uint64) (out []me
 	}
 	if runs[0].available > 0 {
 		over("makespan-over-available", "", func(p *played) float64 { return p.available })
-		over("spoilt-samples", "", func(p *played) float64 { return float64(p.Spoilt) })
+		over("spoilt-samples", "", func(p *played) float64 { return float64(p.BadSamples) })
 		over("sound-workers-held", "", func(p *played) float64 { return float64(p.HeldSound) })
 		over("bad-workers-held", "", func(p *played) float64 { return float64(p.HeldBroken) })
 	} else if runs[0].delay > 0 {
@@ -272,7 +272,7 @@ func (s *scenario) measures(who string, runs []played, seeds []uint64) (out []me
 	}
 	over("loading", "of time", func(p *played) float64 { return ofTime(p.Cards.Loading, p.Cards.There) })
 	over("lost-work", "of time", func(p *played) float64 { return ofTime(p.Cards.Lost, p.Cards.There) })
-	over("made-twice", "of time", func(p *played) float64 { return ofTime(p.Cards.Twice, p.Cards.There) })
+	over("made-twice", "of time", func(p *played) float64 { return ofTime(p.Cards.Duplicated, p.Cards.There) })
 	over("cost", "USD", func(p *played) float64 { return p.Cost })
 	return out
 }

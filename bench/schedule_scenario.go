@@ -103,7 +103,7 @@ func zoo(seed uint64, count int) []fleet.Generator {
 func badMachines(seed uint64) (*fleet.Fleet, error) {
 	f, err := oneGenerator(seed)
 	f.Pools = pools(160, 160, 80, .05)
-	f.Odds.Broken, f.Odds.Spoils, f.Odds.Breaks = .05, .3, time.Hour
+	f.Odds.Broken, f.Odds.BadFraction, f.Odds.Breaks = .05, .3, time.Hour
 	return f, err
 }
 

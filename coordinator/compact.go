@@ -43,7 +43,7 @@ const compactEvery = 2 * time.Second
 func (t *term) compact(ctx context.Context) error {
 	ticker := time.NewTicker(compactEvery)
 	defer ticker.Stop()
-	c := &compaction{t: t, apart: make(map[uint64]bool), damaged: make(map[uint64]bool)}
+	c := &compaction{t: t, unmergeable: make(map[uint64]bool), damaged: make(map[uint64]bool)}
 	for {
 		select {
 		case <-ticker.C:
@@ -73,8 +73,8 @@ type compaction struct {
 	t *term
 	// looked is the last sequence at which there was nothing to merge.
 	looked uint64
-	// apart marks, by reference, the parts that are incompatible with their successor.
-	apart map[uint64]bool
+	// unmergeable marks, by reference, the parts that are incompatible with their successor.
+	unmergeable map[uint64]bool
 	// damaged marks missing or damaged parts. They are skipped until the next term.
 	damaged map[uint64]bool
 }
@@ -91,15 +91,15 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 		if s.Version() < 2 || s.Sequence() == c.looked {
 			return
 		}
-		shelves := s.Shelves()
-		for _, shelf := range shelves {
-			for i := range shelf.Parts {
-				if c.damaged[shelf.Parts[i].Reference] {
-					shelf.Parts[i] = state.Shelved{Rows: mostRows}
+		partLists := s.PartLists()
+		for _, partList := range partLists {
+			for i := range partList.Parts {
+				if c.damaged[partList.Parts[i].Reference] {
+					partList.Parts[i] = state.PartSummary{Rows: mostRows}
 				}
 			}
 		}
-		if of, first, n := pickCompaction(shelves, c.t.c.o.MergeParts, c.apart); n > 0 {
+		if of, first, n := pickCompaction(partLists, c.t.c.o.MergeParts, c.unmergeable); n > 0 {
 			run = s.Parts(of.Kind, of.Space)[first : first+n]
 			return
 		}
@@ -111,7 +111,7 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 	event, taken, err := c.t.merge(ctx, run, false)
 	if errors.Is(err, errIncompatible) {
 		for i := range run[:max(1, taken)] { // incompatible, or without live rows
-			c.apart[run[i].Reference] = true
+			c.unmergeable[run[i].Reference] = true
 		}
 		return true, nil
 	}
@@ -179,19 +179,19 @@ func (c *compaction) skipDamaged(run []loop.Added, damage *loop.Damage) error {
 // errIncompatible means that parts cannot be merged.
 var errIncompatible = errors.New("the parts cannot be merged")
 
-// pickCompaction selects the shelf and the parts to merge next; n is 0 if there are none.
-func pickCompaction(shelves []state.Shelf, fan int, apart map[uint64]bool) (of *state.Shelf, first, n int) {
+// pickCompaction selects the list and the parts to merge next; n is 0 if there are none.
+func pickCompaction(partLists []state.PartList, fan int, unmergeable map[uint64]bool) (of *state.PartList, first, n int) {
 	parts := 0
-	for i := range shelves {
-		parts += len(shelves[i].Parts)
+	for i := range partLists {
+		parts += len(partLists[i].Parts)
 	}
 	for _, step := range []struct{ above, sizes int }{{0, 3}, {someParts, 4}, {manyParts, 5}} {
 		if parts <= step.above {
 			break
 		}
-		for i := range shelves {
-			if first, n := pickRun(shelves[i].Parts, mergedBelow[:step.sizes], fan, apart); n > 0 {
-				return &shelves[i], first, n
+		for i := range partLists {
+			if first, n := pickRun(partLists[i].Parts, mergedBelow[:step.sizes], fan, unmergeable); n > 0 {
+				return &partLists[i], first, n
 			}
 		}
 	}
@@ -201,7 +201,7 @@ func pickCompaction(shelves []state.Shelf, fan int, apart map[uint64]bool) (of *
 // pickRun selects the first run of parts to merge: fan adjacent, compatible parts of one size tier, with any smaller
 // ones between them; or fewer if they reach mostRows; or a single part that was voided too often. n is 0 if there is
 // none.
-func pickRun(parts []state.Shelved, sizes []int64, fan int, apart map[uint64]bool) (first, n int) {
+func pickRun(parts []state.PartSummary, sizes []int64, fan int, unmergeable map[uint64]bool) (first, n int) {
 	for i := range parts {
 		if parts[i].Voids >= maxVoids && parts[i].Rows > 0 {
 			return i, 1
@@ -215,7 +215,7 @@ func pickRun(parts []state.Shelved, sizes []int64, fan int, apart map[uint64]boo
 				first, of, rows = i+1, 0, 0
 				continue
 			}
-			if i > first && apart[parts[i-1].Reference] {
+			if i > first && unmergeable[parts[i-1].Reference] {
 				first, of, rows = i, 0, 0
 			}
 			if parts[i].Rows >= above {

@@ -11,18 +11,18 @@ import (
 // so many rows each, merged as they come, few are left, and each row is written seldom.
 func TestRipe(t *testing.T) {
 	for _, rows := range []int64{1, 50, 4095, 4096, 8192, 70_000} {
-		var parts []state.Shelved
+		var parts []state.PartSummary
 		written, next := int64(0), uint64(0)
 		const commits = 20_000
 		for range commits {
 			next++
-			parts = append(parts, state.Shelved{Reference: next, Rows: rows})
+			parts = append(parts, state.PartSummary{Reference: next, Rows: rows})
 			for {
 				first, n := pickRun(parts, mergedBelow[:4], 16, nil)
 				if n == 0 {
 					break
 				}
-				merged := state.Shelved{}
+				merged := state.PartSummary{}
 				for _, p := range parts[first : first+n] {
 					merged.Rows += p.Rows
 				}
@@ -37,12 +37,12 @@ func TestRipe(t *testing.T) {
 			t.Errorf("%d rows a part: %d are left of %d, at most %d are to be; %.1f writes a row", rows, len(parts), commits, most, float64(written)/float64(total))
 		}
 	}
-	if first, n := pickRun([]state.Shelved{{Rows: 1 << 20}, {Rows: 1 << 20, Voids: maxVoids}, {Voids: maxVoids}}, mergedBelow[:], 16, nil); first != 1 || n != 1 {
+	if first, n := pickRun([]state.PartSummary{{Rows: 1 << 20}, {Rows: 1 << 20, Voids: maxVoids}, {Voids: maxVoids}}, mergedBelow[:], 16, nil); first != 1 || n != 1 {
 		t.Errorf("%d parts from %d, where rows were taken out of one so often", n, first)
 	}
-	small := func(references ...uint64) (parts []state.Shelved) {
+	small := func(references ...uint64) (parts []state.PartSummary) {
 		for _, r := range references {
-			parts = append(parts, state.Shelved{Reference: r, Rows: 10})
+			parts = append(parts, state.PartSummary{Reference: r, Rows: 10})
 		}
 		return parts
 	}
@@ -64,20 +64,20 @@ func TestCatalogueStaysSmall(t *testing.T) {
 		all  int64
 		few  int // so many parts are left as they are
 	}{{65_536, 2e9, manyParts}, {4096, 1e8, someParts}} {
-		shelves := make([]state.Shelf, 20)
+		partLists := make([]state.PartList, 20)
 		for total, next := int64(0), uint64(0); total < c.all; {
 			for range 100 {
 				next++
 				total += c.rows
-				shelf := &shelves[next%20]
-				shelf.Parts = append(shelf.Parts, state.Shelved{Reference: next, Rows: c.rows})
+				partList := &partLists[next%20]
+				partList.Parts = append(partList.Parts, state.PartSummary{Reference: next, Rows: c.rows})
 			}
 			for {
 				parts := 0
-				for i := range shelves {
-					parts += len(shelves[i].Parts)
+				for i := range partLists {
+					parts += len(partLists[i].Parts)
 				}
-				of, first, n := pickCompaction(shelves, 16, nil)
+				of, first, n := pickCompaction(partLists, 16, nil)
 				if n == 0 {
 					if parts > c.few+1000 {
 						t.Fatalf("%d references at %d rows", parts, total)
@@ -85,7 +85,7 @@ func TestCatalogueStaysSmall(t *testing.T) {
 					break
 				}
 				next++
-				merged := state.Shelved{Reference: next}
+				merged := state.PartSummary{Reference: next}
 				for _, p := range of.Parts[first : first+n] {
 					merged.Rows += p.Rows
 				}

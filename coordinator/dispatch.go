@@ -192,16 +192,16 @@ func (c *Coordinator) Fail(_ context.Context, id string, unit loop.Unit, problem
 	if err != nil {
 		return err
 	}
-	var sentBack *leader.Delivery
+	var rejection *leader.Delivery
 	var ok bool
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-		sentBack, ok = l.Fail(s, id, unit, problem, now)
+		rejection, ok = l.Fail(s, id, unit, problem, now)
 	})
 	if !ok {
 		return errSessionEnded
 	}
-	if sentBack != nil { // it bypasses the gates, and the response is discarded
-		d := &delivery{Delivery: *sentBack, request: t.inbox.newRequest([]loop.Delivery{sentBack.Delivery}, func([]loop.Answer) {})}
+	if rejection != nil { // it bypasses the gates, and the response is discarded
+		d := &delivery{Delivery: *rejection, request: t.inbox.newRequest([]loop.Delivery{rejection.Delivery}, func([]loop.Answer) {})}
 		go func() {
 			select {
 			case t.judged <- []*delivery{d}:

@@ -162,12 +162,12 @@ func (t *term) rewriteParts(ctx context.Context, deletions []state.Deletion, era
 	if err != nil {
 		return err
 	}
-	var shelves []state.Shelf
-	t.c.node.View(func(s *state.State) { shelves = s.Shelves() })
+	var partLists []state.PartList
+	t.c.node.View(func(s *state.State) { partLists = s.PartLists() })
 	unlock()
-	for _, shelf := range shelves {
-		for _, part := range shelf.Parts {
-			forwards := erased && shelf.Kind == loop.SampleParts
+	for _, partList := range partLists {
+		for _, part := range partList.Parts {
+			forwards := erased && partList.Kind == loop.SampleParts
 			if old := part.Reference <= deletions[len(deletions)-1].Sequence; !old && !forwards {
 				continue
 			}

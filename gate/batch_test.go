@@ -80,7 +80,7 @@ func TestBatches(t *testing.T) {
 		{slots: 4, batch: 64, units: 1, unit: 68, seconds: 2, largest: 17},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s, g := newShelf(), &batcher{slots: c.slots, batch: c.batch}
+			s, g := newMemoryLake(), &batcher{slots: c.slots, batch: c.batch}
 			stage := New(Options{Lake: s, Gates: []Gate{g}})
 			var deliveries []loop.Delivery
 			for i := range c.units {
@@ -103,7 +103,7 @@ func TestBatches(t *testing.T) {
 // Equal indices of different components or domains never share a batch, since a program answers by index.
 func TestBatchHasDistinctIndices(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, g := newShelf(), &batcher{slots: 1, batch: 64}
+		s, g := newMemoryLake(), &batcher{slots: 1, batch: 64}
 		began := time.Now()
 		wantOwnVerdicts(t, judgeAll(t, New(Options{Lake: s, Gates: []Gate{g}}), lookupOf(world(t), "batcher"),
 			deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t)), deliver(t, s, unitOf(loop.Evaluation, 0, 0, 10), members(t)))...)
@@ -116,7 +116,7 @@ func TestBatchHasDistinctIndices(t *testing.T) {
 // An urgent delivery gets the next free slot, and shares it with no other campaign.
 func TestBatchesKeepPriority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, g := newShelf(), &batcher{slots: 1, batch: 8}
+		s, g := newMemoryLake(), &batcher{slots: 1, batch: 8}
 		stage, definition := New(Options{Lake: s, Gates: []Gate{g}}), world(t)
 		lookup := func(string, int) (*loop.Definition, []string, error) { return definition, []string{"batcher"}, nil }
 		other := unitOf(loop.Train, 0, 100, 3)
@@ -142,7 +142,7 @@ func TestPoisonSampleInABatch(t *testing.T) {
 		"another's count": func(v []loop.Verdict) ([]loop.Verdict, error) { return v[1:], nil },
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s, g := newShelf(), &batcher{slots: 1, batch: 32, fault: fault}
+			s, g := newMemoryLake(), &batcher{slots: 1, batch: 32, fault: fault}
 			stage := New(Options{Lake: s, Gates: []Gate{g}})
 			var deliveries []loop.Delivery
 			for i := range 4 {
@@ -168,7 +168,7 @@ func TestCancelledDeliveryInABatch(t *testing.T) {
 	for cancelled := range 2 {
 		t.Run(fmt.Sprint(cancelled), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, g := newShelf(), &batcher{slots: 1, batch: 32}
+				s, g := newMemoryLake(), &batcher{slots: 1, batch: 32}
 				stage, lookup := New(Options{Lake: s, Gates: []Gate{g}}), lookupOf(world(t), "batcher")
 				ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond) // during the second call
 				defer cancel()

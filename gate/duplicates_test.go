@@ -227,10 +227,10 @@ func TestDuplicatesBadInput(t *testing.T) {
 
 // Rows have fingerprints, and a gate machine's result is refused without them.
 func TestRowsHaveFingerprints(t *testing.T) {
-	shelf := newShelf()
-	delivery := deliver(t, shelf, unitOf(loop.Train, 0, 0, 2), members(t))
+	lake := newMemoryLake()
+	delivery := deliver(t, lake, unitOf(loop.Train, 0, 0, 2), members(t))
 	for gate, want := range map[string]bool{"duplicates": true, "blank": false} {
-		stage := New(Options{Lake: shelf})
+		stage := New(Options{Lake: lake})
 		judged := judgeAll(t, stage, lookupOf(world(t), gate), delivery)[0]
 		if len(judged.Samples) != 2 || (judged.Samples[1].Fingerprint != nil) != want {
 			t.Fatalf("gate %s: %+v", gate, judged.Samples)

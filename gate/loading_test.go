@@ -38,7 +38,7 @@ func (s slowReferences) Samples(ctx context.Context, r loop.Reference, space *lo
 // fault.
 func TestLoadingDelaysNoOtherCampaign(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		lake, definition := newShelf(), world(t)
+		lake, definition := newMemoryLake(), world(t)
 		definition.Gating = meterGating(`{"by":["light"],"reference":"real"}`, 0.1)
 		references := slowReferences{MemoryReferences{"real": ladder(&definition.Space, day, 19)}, make(chan error)}
 		stage := New(Options{Lake: lake, Gates: []Gate{meter{}, Blank{}}, References: references, LoadWait: time.Second})

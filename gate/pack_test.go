@@ -12,7 +12,7 @@ import (
 // cuts. Every delivery gets its samples packed (C10: who comes first is Apply's
 // affair), but no pack holds a name twice.
 func TestNoNameTwiceInAPack(t *testing.T) {
-	s, d := newShelf(), world(t)
+	s, d := newMemoryLake(), world(t)
 	deliveries := []loop.Delivery{
 		deliver(t, s, unitOf(loop.Train, 0, 0, 50), members(t)),
 		deliver(t, s, unitOf(loop.Train, 0, 0, 50), members(t)),

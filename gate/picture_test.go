@@ -109,14 +109,14 @@ func TestASampleKeepsItsImageAcrossAProgramOnlyIfItIsNeededAndThereIsRoom(t *tes
 		{[]string{"format", "program", "blank"}, true, false},
 		{[]string{"format", "blank", "program"}, false, false},
 	} {
-		shelf, kept := newShelf(), false
+		lake, kept := newMemoryLake(), false
 		see := func(s *Sample) { kept = len(s.decoded) > 0 }
-		stage := New(Options{Lake: shelf, Gates: append(BuiltIn(), slottedObserver{observer{"program", see}}, slottedObserver{observer{"other", see}})})
+		stage := New(Options{Lake: lake, Gates: append(BuiltIn(), slottedObserver{observer{"program", see}}, slottedObserver{observer{"other", see}})})
 		free := int64(maxParkedBytes)
 		if c.full && stage.parkedMemory.TryAcquire(free) {
 			free = 0
 		}
-		judged := judgeAll(t, stage, lookupOf(world(t), c.gates...), deliver(t, shelf, unitOf(loop.Train, 0, 0, 1), members(t, 99)))
+		judged := judgeAll(t, stage, lookupOf(world(t), c.gates...), deliver(t, lake, unitOf(loop.Train, 0, 0, 1), members(t, 99)))
 		if judged[0].Err != nil || len(judged[0].Samples) != 1 || kept != c.kept {
 			t.Errorf("%+v: kept %v, %+v", c, kept, judged[0])
 		}

@@ -26,7 +26,7 @@ func TestRejectedSamplesAreKeptC32(t *testing.T) {
 		"never reached privacy":    {[]string{"blank", "privacy"}, passes, 1 << 20, nil},
 		"rejected by privacy, too": {[]string{"privacy", "blank"}, func(s *Sample) bool { return s.Name.Index > 2 }, 1 << 20, []uint64{5}},
 	} {
-		lake, definition := newShelf(), world(t)
+		lake, definition := newMemoryLake(), world(t)
 		definition.Gating = &loop.Gating{KeepBytes: c.room}
 		stage := New(Options{Lake: lake, Gates: []Gate{Blank{}, privateGate(c.private)}})
 		j := judgeAll(t, stage, lookupOf(definition, c.gates...), deliver(t, lake, unitOf(loop.Train, 0, 0, 8), members(t, 2, 5)))[0]

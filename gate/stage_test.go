@@ -19,8 +19,8 @@ import (
 	"hone/loop"
 )
 
-// shelf is a lake in memory: gate may not import lake.
-type shelf struct {
+// memoryLake is a lake in memory: gate may not import lake.
+type memoryLake struct {
 	mu     sync.Mutex
 	staged map[string][]byte
 	packs  map[string][]byte
@@ -28,23 +28,23 @@ type shelf struct {
 	full, puts int
 }
 
-func newShelf() *shelf {
-	return &shelf{staged: map[string][]byte{}, packs: map[string][]byte{}, full: -1}
+func newMemoryLake() *memoryLake {
+	return &memoryLake{staged: map[string][]byte{}, packs: map[string][]byte{}, full: -1}
 }
 
-func (s *shelf) OpenStaged(_ context.Context, worker, unitID, name string) (io.ReadCloser, int64, error) {
+func (s *memoryLake) OpenStaged(_ context.Context, worker, unitID, name string) (io.ReadCloser, int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b, ok := s.staged[worker+"/"+unitID+"/"+name]
 	if !ok {
-		return nil, 0, fmt.Errorf("shelf: %w", fs.ErrNotExist)
+		return nil, 0, fmt.Errorf("memoryLake: %w", fs.ErrNotExist)
 	}
 	return io.NopCloser(bytes.NewReader(b)), int64(len(b)), nil
 }
 
 var errFull = errors.New("no space left on device")
 
-func (s *shelf) PutPack(ctx context.Context, epoch uint64, samples int64, write func(io.Writer) error) (loop.Object, error) {
+func (s *memoryLake) PutPack(ctx context.Context, epoch uint64, samples int64, write func(io.Writer) error) (loop.Object, error) {
 	var b bytes.Buffer
 	if err := errors.Join(write(&b), ctx.Err()); err != nil {
 		return loop.Object{}, err
@@ -95,7 +95,7 @@ var both = []string{"format", "blank"}
 
 // deliver stages a unit's bundle and describes it. content makes the members of
 // the sample with that index.
-func deliver(t testing.TB, s *shelf, u loop.Unit, content func(index uint64) []loop.Member) loop.Delivery {
+func deliver(t testing.TB, s *memoryLake, u loop.Unit, content func(index uint64) []loop.Member) loop.Delivery {
 	t.Helper()
 	d := loop.Delivery{Worker: "w1", Unit: u, Generator: loop.Generator{Name: "shapes", Version: "1.2"}, Millis: int64(u.Count) * 3}
 	var bundle []byte
@@ -146,7 +146,7 @@ func judgeAll(t testing.TB, st *Stage, lookup Lookup, deliveries ...loop.Deliver
 }
 
 func TestJudge(t *testing.T) {
-	s, d := newShelf(), world(t)
+	s, d := newMemoryLake(), world(t)
 	st := New(Options{Lake: s})
 	u := unitOf(loop.Train, 1, 100, 20)
 	u.Attempt = 2
@@ -199,7 +199,7 @@ func TestJudge(t *testing.T) {
 }
 
 // readBack reads a sample where its row says it lies.
-func readBack(t testing.TB, s *shelf, r loop.SampleRow) {
+func readBack(t testing.TB, s *memoryLake, r loop.SampleRow) {
 	t.Helper()
 	pack := s.packs[r.Address.Key]
 	if r.Address.Offset+r.Address.Length > int64(len(pack)) {
@@ -213,7 +213,7 @@ func readBack(t testing.TB, s *shelf, r loop.SampleRow) {
 
 // Bytes that came with a delivery are judged as staged ones are, and hashed again (C16).
 func TestBytesOfTheDelivery(t *testing.T) {
-	s, d := newShelf(), world(t)
+	s, d := newMemoryLake(), world(t)
 	u := unitOf(loop.Train, 1, 100, 20)
 	delivery := deliver(t, s, u, members(t, 103))
 	staged := judgeAll(t, New(Options{Lake: s}), lookupOf(d, both...), delivery)[0]
@@ -242,7 +242,7 @@ func TestBytesOfTheDelivery(t *testing.T) {
 
 // Packs hold up to 512 samples of one campaign and domain, of many deliveries.
 func TestPacks(t *testing.T) {
-	s, d := newShelf(), world(t)
+	s, d := newMemoryLake(), world(t)
 	st := New(Options{Lake: s})
 	lookup := lookupOf(d, "format")
 	deliveries := []loop.Delivery{
@@ -294,7 +294,7 @@ func TestPacks(t *testing.T) {
 	}
 
 	// A pack also closes before it has too many bytes.
-	s = newShelf()
+	s = newMemoryLake()
 	length := deliveries[1].Samples[0].Length
 	one := deliver(t, s, unitOf(loop.Evaluation, 0, 0, 30), members(t))
 	j := judgeAll(t, New(Options{Lake: s, PackBytes: 10 * length}), lookup, one)[0]
@@ -351,7 +351,7 @@ func TestLies(t *testing.T) {
 		"too few":   {func(d *loop.Delivery, b []byte) []byte { d.Samples = d.Samples[:9]; return b }, "samples"},
 		"unit":      {func(d *loop.Delivery, b []byte) []byte { d.Unit.Count = 0; return b }, "unit.count"},
 	} {
-		s := newShelf()
+		s := newMemoryLake()
 		bad := deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t))
 		path := "w1/" + bad.Unit.ID() + "/" + loop.Bundle
 		bundle := c.lie(&bad, s.staged[path])
@@ -376,7 +376,7 @@ func TestLies(t *testing.T) {
 }
 
 func TestStagingGoneC9(t *testing.T) {
-	s, d := newShelf(), world(t)
+	s, d := newMemoryLake(), world(t)
 	delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t))
 	clear(s.staged)
 	j := judgeAll(t, New(Options{Lake: s}), lookupOf(d, both...), delivery)[0]
@@ -419,7 +419,7 @@ func TestGateFailures(t *testing.T) {
 			return true, "", []loop.Score{{Name: "a"}, {Name: "a"}}, nil
 		},
 	} {
-		s := newShelf()
+		s := newMemoryLake()
 		delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t))
 		st := New(Options{Lake: s, Gates: append(BuiltIn(), odd{"odd", misbehave})})
 		j := judgeAll(t, st, lookupOf(d, "format", "odd"), delivery)[0]
@@ -440,7 +440,7 @@ func nan() float64 { zero := 0.0; return zero / zero }
 
 // The first gate to say no is the one that is named, and reasons are bounded.
 func TestGateOrderAndReasons(t *testing.T) {
-	s, d := newShelf(), world(t)
+	s, d := newMemoryLake(), world(t)
 	long := strings.Repeat("é", 300)
 	st := New(Options{Lake: s, Gates: append(BuiltIn(), odd{"odd", func(*Sample) (bool, string, []loop.Score, error) {
 		return false, "x" + long, []loop.Score{{Name: "s", Value: 1}}, nil
@@ -476,7 +476,7 @@ func TestGateOrderAndReasons(t *testing.T) {
 
 // A pack that cannot be put fails the deliveries in it, not those before.
 func TestFullDisk(t *testing.T) {
-	s, d := newShelf(), world(t)
+	s, d := newMemoryLake(), world(t)
 	deliveries := []loop.Delivery{
 		deliver(t, s, unitOf(loop.Train, 0, 0, 512), members(t)),
 		deliver(t, s, unitOf(loop.Train, 0, 512, 300), members(t)),
@@ -502,7 +502,7 @@ func TestFullDisk(t *testing.T) {
 
 // Of a delivery in two packs of which the second fails, nothing counts.
 func TestHalfPackedDelivery(t *testing.T) {
-	s, d := newShelf(), world(t)
+	s, d := newMemoryLake(), world(t)
 	delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 30), members(t))
 	s.full = 1
 	j := judgeAll(t, New(Options{Lake: s, PackBytes: 10 * delivery.Samples[0].Length}), lookupOf(d, "format"), delivery)[0]
@@ -512,7 +512,7 @@ func TestHalfPackedDelivery(t *testing.T) {
 }
 
 func TestLookups(t *testing.T) {
-	s, d := newShelf(), world(t)
+	s, d := newMemoryLake(), world(t)
 	st := New(Options{Lake: s})
 	delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t))
 	u := delivery.Unit
@@ -543,7 +543,7 @@ func TestLookups(t *testing.T) {
 
 // When the caller's context ends, no answer is given on any delivery.
 func TestJudgeEnds(t *testing.T) {
-	s, d := newShelf(), world(t)
+	s, d := newMemoryLake(), world(t)
 	delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t))
 	ctx, cancel := context.WithCancel(context.Background())
 	st := New(Options{Lake: s, Workers: 1, Gates: []Gate{odd{"odd", func(*Sample) (bool, string, []loop.Score, error) {
@@ -564,7 +564,7 @@ func TestJudgeEnds(t *testing.T) {
 // Samples are judged in parallel, each by itself (C27); many calls share the stage and
 // its bound.
 func TestConcurrentJudging(t *testing.T) {
-	s, d := newShelf(), world(t)
+	s, d := newMemoryLake(), world(t)
 	var mu sync.Mutex
 	running, most := 0, 0
 	st := New(Options{Lake: s, Workers: 3, Gates: append(BuiltIn(), counting{&mu, &running, &most})})
@@ -587,7 +587,7 @@ func TestConcurrentJudging(t *testing.T) {
 // However many samples are judged at a time, what is decoded of them is bounded.
 func TestLargePictures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, d := newShelf(), world(t)
+		s, d := newMemoryLake(), world(t)
 		gate := waiting{entered: make(chan bool, 10), proceed: make(chan bool)}
 		st := New(Options{Lake: s, Workers: 16, Gates: []Gate{gate}})
 		huge := hollow(t, 4096, 8192)
@@ -635,7 +635,7 @@ func (c counting) Judge(context.Context, *Sample) (bool, string, []loop.Score, e
 // What was not made here is hashed again and packed like what was, but judged by
 // no gate; what is not what it is said to be is refused (C16).
 func TestImport(t *testing.T) {
-	s := newShelf()
+	s := newMemoryLake()
 	st := New(Options{Lake: s})
 	u := unitOf(loop.Evaluation, 0, 100, 7)
 	staged := func() loop.Delivery {

@@ -15,17 +15,17 @@ import (
 func TestOverwrittenUploadC19(t *testing.T) {
 	u := unitOf(loop.Train, 0, 0, 6)
 	key := "w1/" + u.ID() + "/" + loop.Bundle
-	for name, change := range map[string]func(s *shelf){
-		"lost":      func(s *shelf) { delete(s.staged, key) },
-		"truncated": func(s *shelf) { s.staged[key] = s.staged[key][:3000] },
-		"zeroed":    func(s *shelf) { clear(s.staged[key]) },
-		"one bit":   func(s *shelf) { s.staged[key][520] ^= 1 },
-		"other valid samples": func(s *shelf) {
+	for name, change := range map[string]func(s *memoryLake){
+		"lost":      func(s *memoryLake) { delete(s.staged, key) },
+		"truncated": func(s *memoryLake) { s.staged[key] = s.staged[key][:3000] },
+		"zeroed":    func(s *memoryLake) { clear(s.staged[key]) },
+		"one bit":   func(s *memoryLake) { s.staged[key][520] ^= 1 },
+		"other valid samples": func(s *memoryLake) {
 			deliver(t, s, u, func(index uint64) []loop.Member { return members(t)(index + 1) })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, lookup := newShelf(), lookupOf(world(t), both...)
+			s, lookup := newMemoryLake(), lookupOf(world(t), both...)
 			stage, d := New(Options{Lake: s}), deliver(t, s, u, members(t))
 			d.Direct = true
 			before := judgeAll(t, stage, lookup, d)
@@ -51,7 +51,7 @@ func TestOverwrittenUploadC19(t *testing.T) {
 
 // brokenStore fails when a bundle is opened, or else when it is read.
 type brokenStore struct {
-	*shelf
+	*memoryLake
 	atOpen bool
 }
 
@@ -66,7 +66,7 @@ func (s brokenStore) OpenStaged(context.Context, string, string, string) (io.Rea
 func TestUnreadableUpload(t *testing.T) {
 	for _, atOpen := range []bool{true, false} {
 		for _, direct := range []bool{true, false} {
-			s := newShelf()
+			s := newMemoryLake()
 			d := deliver(t, s, unitOf(loop.Train, 0, 0, 3), members(t))
 			d.Direct = direct
 			j := judgeAll(t, New(Options{Lake: brokenStore{s, atOpen}}), lookupOf(world(t), both...), d)[0]

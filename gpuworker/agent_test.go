@@ -44,7 +44,7 @@ func TestUnitsAreMadeAndCommitted(t *testing.T) {
 	}
 	held, err := os.ReadDir(filepath.Join(dir, heldDir))
 	if err != nil || len(held) != 0 {
-		t.Errorf("left on the shelf: %v, %v", held, err)
+		t.Errorf("left in the spool: %v, %v", held, err)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"hone/loop"
 )
 
-func openTestShelf(t *testing.T, dir string) *spool {
+func openTestSpool(t *testing.T, dir string) *spool {
 	t.Helper()
 	s, err := openSpool(dir)
 	if err != nil {
@@ -62,7 +62,7 @@ func putTest(t *testing.T, s *spool, u loop.Unit) *held {
 // C9: the next agent finds the spooled units intact, but neither unfinished nor removed ones.
 func TestSpoolOutlivesItsAgent(t *testing.T) {
 	dir := t.TempDir()
-	s := openTestShelf(t, dir)
+	s := openTestSpool(t, dir)
 	all := units(3, 4)
 	var kept []*held
 	for _, u := range all {
@@ -77,7 +77,7 @@ func TestSpoolOutlivesItsAgent(t *testing.T) {
 	instance := s.instance
 	s.close()
 
-	s = openTestShelf(t, dir)
+	s = openTestSpool(t, dir)
 	if s.instance != instance || len(instance) != 32 {
 		t.Errorf("instance %q became %q", instance, s.instance)
 	}
@@ -97,7 +97,7 @@ func TestSpoolOutlivesItsAgent(t *testing.T) {
 
 func TestSpoolIsExclusive(t *testing.T) {
 	dir := t.TempDir()
-	openTestShelf(t, dir)
+	openTestSpool(t, dir)
 	if _, err := openSpool(dir); err == nil || !strings.Contains(err.Error(), "another worker uses this directory") {
 		t.Fatalf("a second agent: %v", err)
 	}
@@ -118,7 +118,7 @@ func TestDamagedUnitsAreDropped(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			s := openTestShelf(t, dir)
+			s := openTestSpool(t, dir)
 			putTest(t, s, u[0])
 			putTest(t, s, u[1])
 			if err := damage(filepath.Join(dir, heldDir)); err != nil {

@@ -33,8 +33,8 @@ func describeLake(ctx context.Context, coord *coordinator.Coordinator, store *la
 		var parts []loop.Added
 		coord.Node().View(func(s *state.State) {
 			sequence = s.Sequence()
-			for _, shelf := range s.Shelves() {
-				parts = append(parts, s.Parts(shelf.Kind, shelf.Space)...)
+			for _, partList := range s.PartLists() {
+				parts = append(parts, s.Parts(partList.Kind, partList.Space)...)
 			}
 		})
 		err := store.WriteTables(ctx, sequence, parts)

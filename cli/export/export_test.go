@@ -60,7 +60,7 @@ func equalFiles(t *testing.T, what, dir string, want map[string]string) {
 func TestExportGoesOn(t *testing.T) {
 	const n = 60
 	for _, format := range sharded {
-		s := newShelf(t, n, 33, 300)
+		s := newFakeServer(t, n, 33, 300)
 		o := Options{Format: format, ShardSamples: 10, ShardBytes: 1 << 20, Dir: newDir(t)}
 		whole, err := s.export(t, o)
 		if err != nil {
@@ -146,7 +146,7 @@ func TestExportGoesOn(t *testing.T) {
 // Existing files from another source are left unchanged, and downloads that do not match the manifest never get their
 // final name.
 func TestExportRefusals(t *testing.T) {
-	s := newShelf(t, 20, 20, 10)
+	s := newFakeServer(t, 20, 20, 10)
 	o := Options{Format: "webdataset", ShardSamples: 10, ShardBytes: 1 << 20}
 	in := func(name, content string) string {
 		dir := t.TempDir()
@@ -218,14 +218,14 @@ func TestExportRefusals(t *testing.T) {
 	}
 
 	// Lies of the server.
-	for name, lie := range map[string]func(s *shelf){
-		"manifest": func(s *shelf) { s.manifest = append(s.manifest, '\n') },
-		"row":      func(s *shelf) { s.rows[15].Weight = 2 },
-		"key":      func(s *shelf) { s.rows[15].Key = "r1-t0-i3-a0" },
-		"sample":   func(s *shelf) { s.spoil = s.rows[15].Digest },
-		"rows":     func(s *shelf) { s.rows = s.rows[:12] },
+	for name, lie := range map[string]func(s *fakeServer){
+		"manifest": func(s *fakeServer) { s.manifest = append(s.manifest, '\n') },
+		"row":      func(s *fakeServer) { s.rows[15].Weight = 2 },
+		"key":      func(s *fakeServer) { s.rows[15].Key = "r1-t0-i3-a0" },
+		"sample":   func(s *fakeServer) { s.spoil = s.rows[15].Digest },
+		"rows":     func(s *fakeServer) { s.rows = s.rows[:12] },
 	} {
-		s := newShelf(t, 20, 20, 10)
+		s := newFakeServer(t, 20, 20, 10)
 		d := s.dataset()
 		lie(s)
 		o.Dir = t.TempDir()

@@ -25,7 +25,7 @@ func TestExportToAFullDisk(t *testing.T) {
 					t.Error(err)
 				}
 			}()
-			s := newShelf(t, 60, 60, 3000)
+			s := newFakeServer(t, 60, 60, 3000)
 			o := Options{Dir: filepath.Join(disk, "out"), Format: format, ShardSamples: 10, ShardBytes: 1 << 20}
 			_, err := s.export(t, o)
 			if !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "no space left in "+o.Dir+": about ") ||

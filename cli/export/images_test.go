@@ -19,9 +19,9 @@ import (
 )
 
 // newAlbum serves n images of 8 x 6 pixels, each with a nut that has a mask and a keypoint, and a bolt behind it.
-func newAlbum(t *testing.T, n int) *shelf {
+func newAlbum(t *testing.T, n int) *fakeServer {
 	t.Helper()
-	s := newShelf(t, n, n, 1)
+	s := newFakeServer(t, n, n, 1)
 	s.header.Levels = map[string][]string{"light": {"washer", "nut", "bolt"}}
 	for i := range s.rows {
 		var picture, mask bytes.Buffer

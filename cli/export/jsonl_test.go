@@ -50,10 +50,10 @@ func TestKeysOfALine(t *testing.T) {
 	}
 }
 
-// chatShelf serves samples that each have a conversation and a text.
-func chatShelf(t *testing.T, text func(i int) string) *shelf {
+// chatServer serves samples that each have a conversation and a text.
+func chatServer(t *testing.T, text func(i int) string) *fakeServer {
 	t.Helper()
-	s := newShelf(t, 6, 6, 1)
+	s := newFakeServer(t, 6, 6, 1)
 	for i := range s.rows {
 		s.replace(t, &s.rows[i], membersOf("messages.json", conversation, "note.txt", text(i)))
 	}
@@ -62,7 +62,7 @@ func chatShelf(t *testing.T, text func(i int) string) *shelf {
 }
 
 func TestJSONLines(t *testing.T) {
-	s, dir := chatShelf(t, func(i int) string { return fmt.Sprint("line\n", i) }), newDir(t)
+	s, dir := chatServer(t, func(i int) string { return fmt.Sprint("line\n", i) }), newDir(t)
 	out, err := s.export(t, Options{Dir: dir, Format: "jsonl", Order: OrderMade, ShardSamples: 4, ShardBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
@@ -93,7 +93,7 @@ func TestJSONLines(t *testing.T) {
 // A member is text in all shards of a table, or in none: here, the last sample's may not be UTF-8.
 func TestParquetHasTextAndJSON(t *testing.T) {
 	for last, want := range map[string]string{"5": "JSON String", "\xff": "JSON None"} {
-		s, dir := chatShelf(t, func(i int) string { return []string{"0", "1", "2", "3", "4", last}[i] }), newDir(t)
+		s, dir := chatServer(t, func(i int) string { return []string{"0", "1", "2", "3", "4", last}[i] }), newDir(t)
 		out, err := s.export(t, Options{Dir: dir, Format: "parquet", Order: OrderMade, ShardSamples: 2, ShardBytes: 1 << 20})
 		if err != nil || len(out.Shards) != 3 {
 			t.Fatal(out, err)

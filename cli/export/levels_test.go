@@ -35,7 +35,7 @@ func TestSetNamesAreSafeAndDistinct(t *testing.T) {
 func TestShardBy(t *testing.T) {
 	levels := awkwardLevels[:10]
 	for _, format := range sharded {
-		s := newShelf(t, 84, 33, 30)
+		s := newFakeServer(t, 84, 33, 30)
 		want := map[ShardSet][]string{}
 		for i := range s.rows {
 			row, set := &s.rows[i], ShardSet{Name: absentSet}
@@ -90,7 +90,7 @@ func TestShardBy(t *testing.T) {
 }
 
 func TestShardByBinsLabelsAndMistakes(t *testing.T) {
-	s := newShelf(t, 10, 0, 1)
+	s := newFakeServer(t, 10, 0, 1)
 	for by, want := range map[string]map[string]int64{"distance": {"[0,5)": 8, "": 2}, "visible": {"no": 10}} {
 		d, err := s.export(t, Options{Format: "parquet", ShardBytes: 1 << 20, ShardBy: by, Order: OrderMade, Dir: newDir(t)})
 		if err != nil {

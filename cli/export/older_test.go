@@ -14,7 +14,7 @@ import (
 // only begun, the words say what to do.
 func TestOlderExports(t *testing.T) {
 	for _, format := range sharded {
-		s := newShelf(t, 20, 20, 10)
+		s := newFakeServer(t, 20, 20, 10)
 		o := Options{Dir: t.TempDir(), Format: format, ShardSamples: 10, ShardBytes: 1 << 20}
 		if _, err := s.export(t, o); err != nil {
 			t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 	"hone/loop"
 )
 
-// tableRow is a row of a shelf's shard as Parquet has it.
+// tableRow is a row of a fakeServer's shard as Parquet has it.
 type tableRow struct {
 	Digest    loop.Digest `json:"digest"`
 	Key       string      `json:"key"`
@@ -42,7 +42,7 @@ type tableRow struct {
 // the version has: here, only those of the second shard have a mask. That DuckDB reads
 // several as one is tested in tests/integration.
 func TestParquetIsATable(t *testing.T) {
-	s := newShelf(t, 40, 30, 100)
+	s := newFakeServer(t, 40, 30, 100)
 	dir := t.TempDir()
 	out, err := s.export(t, Options{Dir: dir, Format: "parquet", Order: OrderMade, ShardSamples: 25, ShardBytes: 1 << 20})
 	if err != nil {
@@ -124,7 +124,7 @@ func TestMemberColumn(t *testing.T) {
 // A member that turns up after the columns were written has the shard made again, once,
 // however many there are.
 func TestMembersThatComeLate(t *testing.T) {
-	s := newShelf(t, groupSamples+150, groupSamples+100, 1)
+	s := newFakeServer(t, groupSamples+150, groupSamples+100, 1)
 	for i := range 50 { // each has a member of its own
 		row := &s.rows[groupSamples+100+i]
 		members := []loop.Member{{Ext: "image.png", Bytes: []byte{byte(i), 1}}, {Ext: fmt.Sprintf("extra-%03d.txt", i), Bytes: []byte{byte(i)}}}

@@ -19,7 +19,7 @@ var update = flag.Bool("update", false, "write the golden files anew")
 
 // What WebDataset's readers see of a shard, to the byte of its metadata.
 func TestWebDatasetGolden(t *testing.T) {
-	s := newShelf(t, 3, 2, 4)
+	s := newFakeServer(t, 3, 2, 4)
 	dir := t.TempDir()
 	if _, err := s.export(t, Options{Dir: dir, Format: "webdataset", Order: OrderMade, ShardSamples: 2, ShardBytes: 1 << 20}); err != nil {
 		t.Fatal(err)

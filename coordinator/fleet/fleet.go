@@ -86,9 +86,9 @@ type Odds struct {
 	// Rejected is the fraction of samples that the gates reject.
 	Rejected float64
 	// Broken is the fraction of workers that become faulty at time Breaks. From then on the gates reject the fraction
-	// Spoils of their samples.
-	Broken, Spoils float64
-	Breaks         time.Duration
+	// BadFraction of their samples.
+	Broken, BadFraction float64
+	Breaks              time.Duration
 }
 
 // Usual is the normal variation of a healthy fleet.

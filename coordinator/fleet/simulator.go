@@ -231,7 +231,7 @@ func (p *simulator) deliver(w *worker, l loop.Lease, loading, took time.Duration
 	p.tally.Units++
 	comp := p.ledger.places[schedule.PlaceOf(u)]
 	if comp.fresh(u) == 0 {
-		p.tally.Cards.Twice += took
+		p.tally.Cards.Duplicated += took
 		p.schedule.Settled(u, w.Name, p.now)
 		p.scheduleDispatch()
 		return
@@ -243,15 +243,15 @@ func (p *simulator) deliver(w *worker, l loop.Lease, loading, took time.Duration
 	w.atGates++
 	badRate := 0.0
 	if w.broken(p.now) {
-		badRate = p.fleet.Odds.Spoils
+		badRate = p.fleet.Odds.BadFraction
 	}
 	p.after(judged, func() {
 		w.atGates--
 		fresh := comp.fresh(u)
-		p.tally.Cards.Twice += took * time.Duration(u.Count-fresh) / time.Duration(u.Count)
+		p.tally.Cards.Duplicated += took * time.Duration(u.Count-fresh) / time.Duration(u.Count)
 		rejected := p.gates.reject(comp, u, badRate)
 		if badRate > 0 {
-			p.tally.Spoilt += len(rejected)
+			p.tally.BadSamples += len(rejected)
 		}
 		if p.reportHealth(w, u, l.Generator, fresh, len(rejected), took) {
 			rejected = append(rejected, p.gates.reject(comp, u, 1)...)

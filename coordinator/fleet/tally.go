@@ -15,10 +15,10 @@ type Tally struct {
 	Loads, Units int
 	// Gates is the longest time from a unit's delivery to its verdict.
 	Gates time.Duration
-	// Spoilt counts the rejected samples of faulty workers. HeldBroken and HeldSound count how often a faulty worker
+	// BadSamples counts the rejected samples of faulty workers. HeldBroken and HeldSound count how often a faulty worker
 	// and a healthy worker, respectively, was held (cordoned).
-	Spoilt, HeldBroken, HeldSound int
-	// Timeline breaks Cards down by pool and time, except for the wasted time (Lost and Twice).
+	BadSamples, HeldBroken, HeldSound int
+	// Timeline breaks Cards down by pool and time, except for the wasted time (Lost and Duplicated).
 	Timeline Timeline
 }
 
@@ -40,9 +40,9 @@ func (e *Ended) Late() time.Duration {
 type Use struct {
 	// There is the time online. Loading and Making are the time spent loading models and generating samples.
 	There, Loading, Making time.Duration
-	// Lost is the part of Making wasted by preemptions and hung units. Twice is the part spent on samples that another
-	// worker delivered first.
-	Lost, Twice time.Duration
+	// Lost is the part of Making wasted by preemptions and hung units. Duplicated is the part spent on samples that
+	// another worker delivered first.
+	Lost, Duplicated time.Duration
 	// Held is the time online during which workers got no work because they appeared faulty.
 	Held time.Duration
 }

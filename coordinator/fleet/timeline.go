@@ -51,6 +51,6 @@ func (u *Use) add(v Use) {
 	u.Loading += v.Loading
 	u.Making += v.Making
 	u.Lost += v.Lost
-	u.Twice += v.Twice
+	u.Duplicated += v.Duplicated
 	u.Held += v.Held
 }

@@ -21,7 +21,7 @@ func (l *Leader) Unfinished(s *state.State, id string, u loop.Unit, now time.Tim
 // Fail records that a session's worker could not generate a unit. An empty problem means that the worker is stopping
 // and returns the unit. ok is false if the session has ended. If the unit is a poison sample, Fail returns a delivery
 // that rejects it, for the caller to commit.
-func (l *Leader) Fail(s *state.State, id string, u loop.Unit, problem string, now time.Time) (sentBack *Delivery, ok bool) {
+func (l *Leader) Fail(s *state.State, id string, u loop.Unit, problem string, now time.Time) (rejection *Delivery, ok bool) {
 	from := l.sessions[id]
 	if from == nil {
 		return nil, false

@@ -23,7 +23,7 @@ const (
 	// up.
 	poisonFails = 3
 	// maxPoison limits the samples given up between two deliveries of a generator: if nothing succeeds, the samples
-	// are not the cause. The limit also resets after Options.SpoiltFor, because at the end of a campaign only poison
+	// are not the cause. The limit also resets after Options.PoisonResetAfter, because at the end of a campaign only poison
 	// samples remain and no delivery comes.
 	maxPoison = 3
 	// fewLeft is the remaining work below which small pieces do not crowd out other units.
@@ -46,7 +46,7 @@ func (s *Schedule) IsPoison(u loop.Unit, name string) bool {
 		return false
 	}
 	given, this := l.track.by.poisoned, index{l.track.place, u.First}
-	if given == nil || s.now.Sub(given.since) >= s.o.SpoiltFor {
+	if given == nil || s.now.Sub(given.since) >= s.o.PoisonResetAfter {
 		given = &poisoned{since: s.now, samples: make(map[index]bool)}
 		l.track.by.poisoned = given
 	}

@@ -8,7 +8,7 @@ import (
 // Where nothing is left but samples at which the generator dies, all of them are given up, a few
 // at a time: it may be the generator that is broken.
 func TestTheLastSamplesAreGivenUp(t *testing.T) {
-	s := New(Options{SpoiltFor: 10 * time.Minute})
+	s := New(Options{PoisonResetAfter: 10 * time.Minute})
 	s.Join(maker("a", "H100", "g"), at(0))
 	s.Offer(run("c", 1, 0, 8), at(0))
 	given := 0

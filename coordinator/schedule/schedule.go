@@ -31,9 +31,9 @@ type Options struct {
 	AvoidFor time.Duration
 	// MinDelay and MaxDelay bound the exponential backoff before a failed unit is retried. Defaults 1 s and 60 s.
 	MinDelay, MaxDelay time.Duration
-	// SpoiltFor is the period after which a few more failing samples may be given up while their generator delivers
+	// PoisonResetAfter is the period after which a few more failing samples may be given up while their generator delivers
 	// nothing. Default 10 min.
-	SpoiltFor time.Duration
+	PoisonResetAfter time.Duration
 	// Unhurried disables smaller tail units and speculative execution. No work is duplicated, and a campaign ends when
 	// its slowest worker does.
 	Unhurried bool
@@ -124,7 +124,7 @@ func New(o Options) *Schedule {
 	o.AvoidFor = cmp.Or(o.AvoidFor, time.Minute)
 	o.MinDelay = cmp.Or(o.MinDelay, time.Second)
 	o.MaxDelay = cmp.Or(o.MaxDelay, time.Minute)
-	o.SpoiltFor = cmp.Or(o.SpoiltFor, 10*time.Minute)
+	o.PoisonResetAfter = cmp.Or(o.PoisonResetAfter, 10*time.Minute)
 	return &Schedule{
 		o:           o,
 		places:      make(map[Place][]*track),

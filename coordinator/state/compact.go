@@ -133,16 +133,16 @@ func firstOf(c *loop.Change) uint64 {
 	return c.Sequence
 }
 
-// Shelf lists the catalogue's parts of one kind and space.
-type Shelf struct {
+// PartList lists the catalogue's parts of one kind and space.
+type PartList struct {
 	Kind  loop.PartKind
 	Space string
 	// Parts are in the order in which their rows arrived.
-	Parts []Shelved
+	Parts []PartSummary
 }
 
-// Shelved summarises a part: the sequence of its change and its number of live rows.
-type Shelved struct {
+// PartSummary summarises a part: the sequence of its change and its number of live rows.
+type PartSummary struct {
 	Reference uint64
 	Rows      int64
 	// Voids is the number of changes that voided rows of the part.
@@ -150,8 +150,8 @@ type Shelved struct {
 	first uint64
 }
 
-// Shelves returns all parts of the catalogue, grouped by kind and space.
-func (s *State) Shelves() (all []Shelf) {
+// PartLists returns all parts of the catalogue, grouped by kind and space.
+func (s *State) PartLists() (all []PartList) {
 	type at struct {
 		kind  loop.PartKind
 		space string
@@ -170,20 +170,20 @@ func (s *State) Shelves() (all []Shelf) {
 			if !ok {
 				place = len(all)
 				places[at{part.Kind, part.Space}] = place
-				all = append(all, Shelf{Kind: part.Kind, Space: part.Space})
+				all = append(all, PartList{Kind: part.Kind, Space: part.Space})
 			}
-			shelved := Shelved{Reference: piece[i].Sequence, Rows: part.Object.Rows, first: firstOf(&piece[i])}
+			summary := PartSummary{Reference: piece[i].Sequence, Rows: part.Object.Rows, first: firstOf(&piece[i])}
 			if void := s.void[piece[i].Sequence]; void != nil {
-				shelved.Rows -= int64(void.GetCardinality())
+				summary.Rows -= int64(void.GetCardinality())
 			}
-			all[place].Parts = append(all[place].Parts, shelved)
+			all[place].Parts = append(all[place].Parts, summary)
 		}
 	}
 	for i := range all {
 		for j := range all[i].Parts {
 			all[i].Parts[j].Voids = voids[all[i].Parts[j].Reference]
 		}
-		slices.SortFunc(all[i].Parts, func(a, b Shelved) int { return cmp.Compare(a.first, b.first) })
+		slices.SortFunc(all[i].Parts, func(a, b PartSummary) int { return cmp.Compare(a.first, b.first) })
 	}
 	return all
 }

@@ -162,7 +162,7 @@ type tail struct {
 	rows      map[uint64]map[int]row
 }
 
-func (v *tail) apply(c *loop.Change, shelf map[string][]row) (missing bool) {
+func (v *tail) apply(c *loop.Change, partRows map[string][]row) (missing bool) {
 	if c.Sequence != v.at+1 {
 		if c.Whole == 0 {
 			panic("a gap, and nobody says from where on it is closed")
@@ -183,7 +183,7 @@ func (v *tail) apply(c *loop.Change, shelf map[string][]row) (missing bool) {
 		}
 	}
 	if part != nil && part.Kind == loop.SampleParts {
-		rows, ok := shelf[part.Object.Key]
+		rows, ok := partRows[part.Object.Key]
 		if !ok {
 			return true
 		}
@@ -220,13 +220,13 @@ func (v *tail) names() (names []string) {
 // deletions that may arrive at any time, any number of times, or never (C11, C13, C18,
 // C20, C21).
 type yard struct {
-	s       *State
-	shelf   map[string][]row // parts
-	packs   map[string]bool
-	flight  []Command
-	deletes []string
-	views   []*tail
-	puts    int
+	s        *State
+	partRows map[string][]row // parts
+	packs    map[string]bool
+	flight   []Command
+	deletes  []string
+	views    []*tail
+	puts     int
 	// counted are the names that counted when the catalogue ended at a sequence.
 	counted map[uint64][]string
 }
@@ -249,7 +249,7 @@ func (y *yard) commit(t *rapid.T) {
 	c.Commit.Packs, c.Commit.Samples = []loop.Object{pack}, &part
 	y.packs[pack.Key] = true
 	for i := range u.Count {
-		y.shelf[part.Key] = append(y.shelf[part.Key], row{name: u.Name(i), pack: pack.Key})
+		y.partRows[part.Key] = append(y.partRows[part.Key], row{name: u.Name(i), pack: pack.Key})
 	}
 	y.flight = append(y.flight, c)
 }
@@ -265,7 +265,7 @@ func (y *yard) compact(t *rapid.T) {
 	var references []uint64
 	for _, p := range parts {
 		references = append(references, p.Reference)
-		for i, r := range y.shelf[p.Part.Object.Key] {
+		for i, r := range y.partRows[p.Part.Object.Key] {
 			if !slices.Contains(p.Part.Void, uint32(i)) {
 				if r.sequence == 0 {
 					r.sequence = p.Reference
@@ -279,7 +279,7 @@ func (y *yard) compact(t *rapid.T) {
 	}
 	c := compacting(y.s, "", references...)
 	c.Compact.Part = y.put("parts", y.epoch(t), len(merged))
-	y.shelf[c.Compact.Part.Key] = merged
+	y.partRows[c.Compact.Part.Key] = merged
 	y.flight = append(y.flight, c)
 }
 
@@ -289,7 +289,7 @@ func (y *yard) revoke(t *rapid.T) {
 		return
 	}
 	p := rapid.SampledFrom(parts).Draw(t, "part")
-	rows := y.shelf[p.Part.Object.Key]
+	rows := y.partRows[p.Part.Object.Key]
 	i := rapid.IntRange(0, len(rows)-1).Draw(t, "row")
 	if !slices.Contains(p.Part.Void, uint32(i)) {
 		y.flight = append(y.flight, revoked(p.Reference, uint32(i), rows[i].name))
@@ -303,14 +303,14 @@ func (y *yard) garbage() {
 		kept[key] = true
 	}
 	for _, part := range y.s.PackLists() {
-		for _, r := range y.shelf[part] {
+		for _, r := range y.partRows[part] {
 			kept[r.pack] = true
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(y.packs)) {
 		y.condemn(key, kept)
 	}
-	for _, key := range slices.Sorted(maps.Keys(y.shelf)) {
+	for _, key := range slices.Sorted(maps.Keys(y.partRows)) {
 		y.condemn(key, kept)
 	}
 }
@@ -338,7 +338,7 @@ func (y *yard) check(t *rapid.T) {
 	slices.Sort(counted)
 	y.counted[y.s.Sequence()] = counted
 	for _, part := range y.s.PackLists() {
-		rows, ok := y.shelf[part]
+		rows, ok := y.partRows[part]
 		if !ok {
 			t.Fatalf("%s is referenced, and gone (I1)", part)
 		}
@@ -363,7 +363,7 @@ func (y *yard) check(t *rapid.T) {
 // follow applies up to limit changes; a view that finds an object missing rebuilds itself.
 func (y *yard) follow(v *tail, limit int) *tail {
 	for _, c := range y.s.Changes(v.at, limit) {
-		if v.apply(&c, y.shelf) {
+		if v.apply(&c, y.partRows) {
 			*v = tail{rows: map[uint64]map[int]row{}}
 			break
 		}
@@ -373,7 +373,7 @@ func (y *yard) follow(v *tail, limit int) *tail {
 
 func TestYard(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		y := &yard{s: newSized("cluster", 4), shelf: map[string][]row{}, packs: map[string]bool{}, counted: map[uint64][]string{},
+		y := &yard{s: newSized("cluster", 4), partRows: map[string][]row{}, packs: map[string]bool{}, counted: map[uint64][]string{},
 			views: []*tail{{rows: map[uint64]map[int]row{}}, {rows: map[uint64]map[int]row{}}}}
 		campaign := testCampaign("c", 6, 1)
 		campaign.MaxAttempts = 20
@@ -399,7 +399,7 @@ func TestYard(t *testing.T) {
 				if len(y.deletes) > 0 {
 					key := rapid.SampledFrom(y.deletes).Draw(t, "key")
 					delete(y.packs, key)
-					delete(y.shelf, key)
+					delete(y.partRows, key)
 				}
 			},
 			"follow": func(t *rapid.T) {

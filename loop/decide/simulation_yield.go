@@ -250,7 +250,7 @@ func (y *Yield) Above(other *Yield) evidence.Interval {
 // their asymmetry, which matters when a slice with few rows always or never fails. The covariance of the
 // rates is added, as is half of the optimism, which is itself only an estimate.
 func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
-	down, up, apart := 0.0, 0.0, 0.0
+	down, up, ownVariance := 0.0, 0.0, 0.0
 	add := func(k *SliceYield, share float64) {
 		below, above := share*(k.rate.Expected-k.rate.Lower), share*(k.rate.Upper-k.rate.Expected)
 		if share < 0 {
@@ -258,7 +258,7 @@ func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
 		}
 		down += below * below
 		up += above * above
-		apart += share * share * k.variance
+		ownVariance += share * share * k.variance
 	}
 	for i := range y.Slices {
 		k := &y.Slices[i]
@@ -274,7 +274,7 @@ func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
 		}
 	}
 	z, taken := statistics.StudentQuantile(math.Inf(1)), (y.Optimism-other.Optimism)/2
-	together := z * z * (y.variance(other) + taken*taken - apart)
+	together := z * z * (y.variance(other) + taken*taken - ownVariance)
 	return evidence.Interval{
 		Lower:    max(-1, expected-math.Sqrt(max(0, down+together))),
 		Expected: expected,

@@ -126,7 +126,7 @@ func (p *ComponentSampler) Densities(scenarios [][]Code) []Density {
 	which, known := make([]int, len(scenarios)), make(map[string]int)
 	var key []byte
 	for i, codes := range scenarios {
-		if out[i] = p.apart(codes); out[i].Scaled == 0 {
+		if out[i] = p.classFreeDensity(codes); out[i].Scaled == 0 {
 			continue
 		}
 		key = key[:0]

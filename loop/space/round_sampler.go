@@ -290,15 +290,15 @@ func (p *ComponentSampler) Density(codes []Code) Density {
 		}
 		return p.strata[level].Density(codes).Scale(LevelShare(p.choice, level))
 	}
-	d := p.apart(codes)
+	d := p.classFreeDensity(codes)
 	if p.classes != nil && d.Scaled > 0 {
 		d = d.Mul(p.mixedDensity(codes))
 	}
 	return d
 }
 
-// apart is the density without the factors that depend on the hidden class.
-func (p *ComponentSampler) apart(codes []Code) Density {
+// classFreeDensity is the density without the factors that depend on the hidden class.
+func (p *ComponentSampler) classFreeDensity(codes []Code) Density {
 	if !p.Fixed.Matches(codes) {
 		return Density{}
 	}

@@ -208,13 +208,13 @@ func (t *term) fail(session string, u loop.Unit, problem string) {
 		return
 	}
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-		sentBack, _ := l.Fail(s, session, u, problem, now)
+		rejection, _ := l.Fail(s, session, u, problem, now)
 		t.model.failed(u, from.worker)
 		delete(from.leased, u)
-		if sentBack != nil {
+		if rejection != nil {
 			t.w.meet("a sample that crashes the generator is rejected", true)
 			t.model.staged(u, "")
-			t.pass(&delivery{Delivery: *sentBack, reply: func(loop.Standing, error) {}})
+			t.pass(&delivery{Delivery: *rejection, reply: func(loop.Standing, error) {}})
 		}
 	})
 }

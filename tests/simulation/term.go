@@ -26,7 +26,7 @@ const (
 var options = leader.Options{ReconnectWindow: window, Health: health.Options{Doubt: 2, Hold: 5, Pause: 10 * time.Second, LongestPause: 20 * time.Second, Window: 20 * time.Second},
 	Patience: leader.Patience{FirstPause: 2 * time.Second, LongestPause: 20 * time.Second, Between: time.Second, Keep: 30 * time.Second},
 	Schedule: schedule.Options{MinLease: 20 * time.Second, FirstLease: 30 * time.Second, StagedLease: time.Minute,
-		AvoidFor: 5 * time.Second, MinDelay: time.Second / 2, MaxDelay: 5 * time.Second, SpoiltFor: 20 * time.Second}}
+		AvoidFor: 5 * time.Second, MinDelay: time.Second / 2, MaxDelay: 5 * time.Second, PoisonResetAfter: 20 * time.Second}}
 
 // term drives package leader on a node that believes it is the leader, as the coordinator does: it manages worker
 // sessions, proposes commands, runs the gates and reads evidence.

@@ -18,8 +18,8 @@ import (
 	"hone/loop"
 )
 
-// shelf is a fake server for one dataset version that can truncate its responses.
-type shelf struct {
+// fakeServer is a fake server for one dataset version that can truncate its responses.
+type fakeServer struct {
 	*httptest.Server
 	rows     []api.Row
 	header   api.RowsHeader
@@ -45,10 +45,10 @@ func newDir(t *testing.T) string {
 	return filepath.Join(t.TempDir(), "out")
 }
 
-// newShelf serves n samples. From the later-th on they have a mask, too.
-func newShelf(t *testing.T, n, later, size int) *shelf {
+// newFakeServer serves n samples. From the later-th on they have a mask, too.
+func newFakeServer(t *testing.T, n, later, size int) *fakeServer {
 	t.Helper()
-	s := &shelf{left: -1, samples: map[loop.Digest][]byte{}, header: api.RowsHeader{Hone: api.RowsFormat, Dataset: "loop@2", Samples: int64(n), Campaign: "loop",
+	s := &fakeServer{left: -1, samples: map[loop.Digest][]byte{}, header: api.RowsHeader{Hone: api.RowsFormat, Dataset: "loop@2", Samples: int64(n), Campaign: "loop",
 		Space: "lab@1", Factors: []api.RowFactor{{Name: "light", Kind: loop.Categorical}, {Name: "distance", Kind: loop.Numeric}, {Name: "colour", Kind: loop.Ordinal}}, Labels: []string{"visible"}}}
 	for i := range n {
 		members := []loop.Member{{Ext: "image.png", Bytes: bytes.Repeat([]byte{byte(i), byte(i >> 8), 'x'}, size)}, {Ext: "label.json", Bytes: fmt.Appendf(nil, `{"class":%d}`, i%3)}}
@@ -84,7 +84,7 @@ func newShelf(t *testing.T, n, later, size int) *shelf {
 }
 
 // replace gives a row's sample these members.
-func (s *shelf) replace(t *testing.T, row *api.Row, members []loop.Member) {
+func (s *fakeServer) replace(t *testing.T, row *api.Row, members []loop.Member) {
 	t.Helper()
 	entries, digest, err := loop.AppendSample(nil, row.Key, members)
 	if err != nil {
@@ -94,7 +94,7 @@ func (s *shelf) replace(t *testing.T, row *api.Row, members []loop.Member) {
 }
 
 // list writes the manifest.
-func (s *shelf) list() {
+func (s *fakeServer) list() {
 	var manifest bytes.Buffer
 	fmt.Fprintf(&manifest, "{\"hone\":\"manifest/1\",\"name\":\"loop\",\"rows\":%d}\n", len(s.rows))
 	for i := range s.rows {
@@ -104,11 +104,11 @@ func (s *shelf) list() {
 	s.header.Manifest = sha256.Sum256(s.manifest)
 }
 
-func (s *shelf) dataset() api.Dataset {
+func (s *fakeServer) dataset() api.Dataset {
 	return api.Dataset{Name: "loop", Version: 2, Samples: int64(len(s.rows)), Manifest: s.header.Manifest, Campaign: "loop", Split: "train"}
 }
 
-func (s *shelf) serveRows(w http.ResponseWriter, r *http.Request) {
+func (s *fakeServer) serveRows(w http.ResponseWriter, r *http.Request) {
 	from, _ := strconv.Atoi(r.URL.Query().Get("from"))
 	_ = json.NewEncoder(w).Encode(s.header)
 	for _, row := range s.rows[from:] {
@@ -116,7 +116,7 @@ func (s *shelf) serveRows(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *shelf) serveSamples(w http.ResponseWriter, r *http.Request) {
+func (s *fakeServer) serveSamples(w http.ResponseWriter, r *http.Request) {
 	var wanted api.Wanted
 	_ = json.NewDecoder(r.Body).Decode(&wanted)
 	s.mu.Lock()
@@ -139,13 +139,13 @@ func (s *shelf) serveSamples(w http.ResponseWriter, r *http.Request) {
 }
 
 // limit lets n more samples through and forgets how many were sent.
-func (s *shelf) limit(n int) {
+func (s *fakeServer) limit(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.left, s.sent = n, 0
 }
 
-func (s *shelf) export(t *testing.T, o Options) (*Description, error) {
+func (s *fakeServer) export(t *testing.T, o Options) (*Description, error) {
 	t.Helper()
 	client := api.New(s.URL)
 	client.Patience, client.Pause = 5*time.Millisecond, time.Millisecond
