@@ -178,7 +178,7 @@ func TestRunaway(t *testing.T) {
 	for _, query := range []string{
 		endless,
 		"WITH RECURSIVE t AS (SELECT 1 x UNION ALL SELECT x + 1 FROM t) SELECT count(*) FROM t",
-		// What DuckDB would not interrupt, for it is one expression.
+		// DuckDB cannot interrupt a single expression. Unless it is stopped, this one takes hours.
 		"SELECT levenshtein(repeat('a', 1000000), repeat('b', 1000000))",
 	} {
 		// Unless it is stopped, this takes hours.
@@ -191,7 +191,7 @@ func TestRunaway(t *testing.T) {
 	if _, err := v.Query(ctx, endless, 0, 0); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("%v", err)
 	}
-	// What its settings would not bound: 8 GB in one value.
+	// DuckDB's settings do not bound the size of one value: this one has 8 GB.
 	refused(t, v, "SELECT list_sum(range(1000000000))")
 	refused(t, v, "SELECT DISTINCT hash(a.i, b.i) FROM range(100000) a(i), range(100000) b(i) ORDER BY ALL")
 	v.o.Queries.Time = time.Minute // a busy machine must not fail the last one
@@ -305,7 +305,7 @@ func TestAtLeastIsAMinimum(t *testing.T) {
 	}
 }
 
-// Who asks for what the view cannot read is told why, and does not wait until it can.
+// A query for data that the view cannot read gets the reason at once, and does not wait.
 func TestHeldViewSaysWhy(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()

@@ -35,7 +35,7 @@ func TestHashes(t *testing.T) {
 	}
 }
 
-// What a view has of groups would mean nothing to a release with another DuckDB that hashes in another way.
+// The group hashes in a view would be meaningless to a release whose DuckDB hashes differently.
 func TestGroupHashStays(t *testing.T) {
 	w := newWorld(t)
 	var hash uint64

@@ -63,8 +63,8 @@ func TestJudged(t *testing.T) {
 		[]string{"night|night.2|9"})
 }
 
-// What learn_from names is what counts; an outcome that several entries match is judged
-// by the metric of each.
+// Only the outcomes that learn_from names count. An outcome that matches several entries is judged by the metric of
+// each.
 func TestJudgedByEntry(t *testing.T) {
 	w, s := newWorld(t), measured()
 	w.addSpace(s)
@@ -113,9 +113,8 @@ func TestJudgedVersions(t *testing.T) {
 	}
 }
 
-// What programs ask by api.JudgedBy is what the views say: of an exam too, which several
-// campaigns' models take; and each sample is learned from first by the campaign's own next
-// version, whatever another campaign has posted meanwhile.
+// api.JudgedBy agrees with the views, also for a test set that the models of several campaigns share. The campaign's
+// own next version is the first to learn from each sample, regardless of other campaigns' posts.
 func TestJudgedByPrograms(t *testing.T) {
 	w, s := newWorld(t), shapes()
 	w.addSpace(s)

@@ -94,8 +94,8 @@ func TestShortQueriesGetThrough(t *testing.T) {
 	}
 }
 
-// Whatever the mix, and although short queries keep coming, every query ends: no later than if
-// all that came before it had run one after another.
+// Every query ends, for any mix of queries and although short ones keep arriving: no later than if all earlier queries
+// had run one after another.
 func TestNoQueryStarves(t *testing.T) {
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {

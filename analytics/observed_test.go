@@ -40,7 +40,7 @@ func TestObserved(t *testing.T) {
 	}; !slices.Equal(got, want) {
 		t.Errorf("observed:\n%q, want\n%q", got, want)
 	}
-	// What a round asks for stands beside it, whatever was made of that.
+	// A round's requested shares are shown too, regardless of the samples that were generated.
 	half, all := loop.Marginal{1 << 31, 1 << 32}, loop.Marginal{1 << 32, 1 << 32}
 	w.add(loop.Change{Round: &loop.DecidedRound{Space: space.Name, Policy: "p", Round: loop.Round{Campaign: "c", Number: 1, SpaceVersion: 1, PolicyVersion: 1,
 		Base: []loop.Marginal{half, all}, Target: []loop.Marginal{half, all}, Components: []loop.Component{
@@ -61,7 +61,7 @@ func TestObserved(t *testing.T) {
 	}; !slices.Equal(got, want) {
 		t.Errorf("drift:\n%q, want\n%q", got, want)
 	}
-	// What was renamed since was asked for by its old name.
+	// The round requested a renamed factor under its old name.
 	renamed := later
 	renamed.Version, renamed.Factors = 3, slices.Clone(later.Factors)
 	renamed.Factors[0].Name, renamed.Factors[0].Was = "lighting", "light"
@@ -73,8 +73,8 @@ func TestObserved(t *testing.T) {
 	}
 }
 
-// Who tells how much of a part is hidden, and not from where, tells of the parts that nothing hides that
-// nothing comes from the left. That does not make the left rare.
+// Observations that give the hidden fraction of a part, but no direction, imply for unhidden parts that nothing comes
+// from the left. That does not make the level left rare.
 func TestGapsWhereLittleIsTold(t *testing.T) {
 	w := newWorld(t)
 	space := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{

@@ -94,7 +94,7 @@ func TestReplaceBehind(t *testing.T) {
 			early.stop()
 			w.changes = all
 			sequence := w.compact(parts[0], parts[1])
-			// What comes between is held up, and so is the view.
+			// A change in between is delayed, and so is the view.
 			held := "part-3.parquet"
 			w.lose(held, true)
 			late := w.run(dir, func(o *Options) { o.Batch = 1 })

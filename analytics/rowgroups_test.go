@@ -12,7 +12,7 @@ import (
 	"hone/loop"
 )
 
-// What comes in bulk is written once; what comes in drops is put together, or it would be slow to read.
+// Bulk inserts are written once. Small inserts are merged, or they would be slow to read.
 func TestRowGroups(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -43,7 +43,8 @@ func TestNewVersion(t *testing.T) {
 	}
 	equalLines(t, "after version 2", v.table(query), want)
 
-	// What was a number keeps its values beside the levels.
+	// A factor that was numeric keeps its values beside the levels. When it becomes numeric again, its bins and values
+	// return.
 	equalLines(t, "values of version 1", v.table(`SELECT "index", size__value FROM shapes.samples ORDER BY "index"`), []string{"0|5.75", "1|<nil>", "2|0.75", "3|<nil>"})
 
 	// Back to a number: bins and values are there again.
@@ -56,7 +57,7 @@ func TestNewVersion(t *testing.T) {
 	want3 := []string{`0|5.75|large|it's "low"|<nil>`, `1|<nil>|<nil>|<nil>|<nil>`, `2|0.75|small|null|<nil>`, `3|<nil>|huge|new|p0`, `4|5.75|large|it's "low"|<nil>`}
 	equalLines(t, "after version 3", v.table(query3), want3)
 
-	// What the columns mean survives a restart: the layouts are read back.
+	// The meaning of the columns survives a restart: the layouts are read back.
 	v.stop()
 	v = w.run(dir).latest(w)
 	equalLines(t, "after a restart", v.table(query3), want3)

@@ -22,9 +22,8 @@ type posted struct {
 	scores map[string]float64
 }
 
-// Whatever versions a space goes through, and whenever parts of older ones are
-// added, each row has what was posted of it and is unknown elsewhere, and the
-// layout that is read back from the file is the one that the changes made.
+// For any sequence of space versions, and whenever parts of older versions are added, each row has its posted values
+// and is unknown elsewhere. The layout that is read back from the file equals the one that the changes built.
 func TestVersionsProperty(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -125,8 +125,7 @@ func TestRetryAfter(t *testing.T) {
 	})
 }
 
-// What takes long is asked for once, and then asked how far it is. Where another node leads by then, it
-// is asked for again.
+// A long operation is requested once and then polled. If another node leads by then, the request is repeated.
 func TestOperate(t *testing.T) {
 	var asked []string
 	answers := []string{

@@ -45,8 +45,8 @@ func TestNewServers(t *testing.T) {
 	}
 }
 
-// What a URL has of a user, and a token, go to the servers that were given, and to no other, wherever
-// these send a request. No message has them.
+// The user in a URL, and a token, go only to the configured servers, wherever these redirect a request. No message
+// contains them.
 func TestCredentials(t *testing.T) {
 	var got []string
 	told := func(name string, next *string) *httptest.Server {

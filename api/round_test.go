@@ -53,7 +53,7 @@ func TestNewDecision(t *testing.T) {
 	}
 }
 
-// What the constraints leave of a component's draws is said where there are any.
+// If there are constraints, the decision reports the share of a component's draws that satisfy them.
 func TestDecisionSaysWhatConstraintsLeave(t *testing.T) {
 	const half, all = 1 << 31, 1 << 32
 	space := &loop.Space{Name: "s", Version: 1, Factors: []loop.Factor{

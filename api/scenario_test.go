@@ -72,7 +72,7 @@ func TestReadScenario(t *testing.T) {
 	}
 }
 
-// What Describe says, ReadScenario reads: the same levels, and the same values.
+// ReadScenario reads the output of Describe back to the same levels and values.
 func TestDescribedIsRead(t *testing.T) {
 	s := readSpace(t)
 	drawn, err := s.Draw(nil, 300, 7)

@@ -38,8 +38,8 @@ func TestAbove(t *testing.T) {
 	}
 }
 
-// What a script says of each row becomes a table to search and one to verify, and a
-// slice of the one is judged by the other.
+// A script assigns each row to a table for searching or one for verifying. A slice found in the first is judged on the
+// second.
 func TestSplitBy(t *testing.T) {
 	r := &loop.Rows{Space: &loop.Space{Factors: []loop.Factor{{Name: "f", Levels: []loop.Level{{Name: "a"}, {Name: "b"}}}}}, Codes: [][]loop.Code{nil}}
 	letters := ""

@@ -73,8 +73,7 @@ func (w *world) litter() {
 	}
 }
 
-// What nothing references is deleted, and nothing else; asked for again, nothing is
-// left to delete (C18).
+// Unreferenced objects are deleted, and no others. A second collection finds nothing to delete (C18).
 func TestCollect(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nsamples: 40\nrounds: 2\nevaluation: {target: 5}\nlearn_from: [{model_line: net}]\n")
@@ -146,8 +145,8 @@ func TestCollectSweeps(t *testing.T) {
 	})
 }
 
-// What was staged for an import that broke off goes after a day; of one that is still being
-// staged, all stays.
+// The staged files of an interrupted import are deleted after a day. Those of an import that is still being staged all
+// stay.
 func TestCollectSweepsBrokenImports(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		old, slow := api.ImportedUnit("old", loop.Evaluation, 0, 10), api.ImportedUnit("slow", loop.Evaluation, 0, 10)

@@ -128,7 +128,7 @@ func TestCompactionRacesWithRevoke(t *testing.T) {
 	})
 }
 
-// What does not go together is left, and asked for once in a term.
+// Incompatible parts stay unmerged, and the merge is tried once per term.
 func TestCompactionOfUnlikeParts(t *testing.T) {
 	inWorld(t, coordinator.Options{MergeParts: 2}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nsamples: 20\nrounds: 1\n")

@@ -180,8 +180,8 @@ func TestAllLinesSealed(t *testing.T) {
 	})
 }
 
-// What a step of a campaign fails of is shown where people look, tried again,
-// and forgotten when it succeeds.
+// The error of a campaign's failed step is shown to users. The step is retried, and the error is cleared when it
+// succeeds.
 func TestTroubleIsShown(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.ThreeRounds)
@@ -229,8 +229,7 @@ func TestTroubleIsShown(t *testing.T) {
 	})
 }
 
-// What a round was decided from is kept by digest and key, with the versions
-// that it is made of (I4, I10).
+// A round's evidence is kept by digest and key, with the versions that it consists of (I4, I10).
 func TestEvidenceIsKept(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.ThreeRounds)

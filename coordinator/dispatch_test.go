@@ -83,7 +83,7 @@ func TestUnmakeableUnits(t *testing.T) {
 	})
 }
 
-// Who waits is served when a pause ends, also where another asked just before.
+// A waiting worker is served when a pause ends, even if another worker asked just before.
 func TestPauseEnds(t *testing.T) {
 	inWorld(t, coordinator.Options{Schedule: schedule.Options{Unhurried: true}}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)

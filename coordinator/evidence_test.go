@@ -9,9 +9,8 @@ import (
 	"hone/tests/coordinatortest"
 )
 
-// What a round is to be decided from is asked for entry by entry, by the versions
-// of the space and the window of the policy, with what the rounds of that window
-// took: with the time of it only where the policy wants that.
+// A round's evidence is requested entry by entry, for the versions of the space and the window of the policy, with the
+// usage of that window's rounds. Usage includes time only if the policy requires it.
 func TestEvidenceQuery(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)

@@ -6,7 +6,7 @@ import (
 	"hone/coordinator/leader"
 )
 
-// What the tests from outside know of the inside.
+// Internals that the external tests use.
 
 const (
 	CompactEvery  = compactEvery

@@ -17,8 +17,8 @@ import (
 	"hone/tests/coordinatortest"
 )
 
-// What a loss of power brings back of a staging area that was swept is swept when
-// its worker connects again; what is open, or announced, is left (C9).
+// Swept staging files that reappear after a power loss are swept again when their worker reconnects. Open or announced
+// units stay (C9).
 func TestSweptAgain(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)
@@ -40,8 +40,8 @@ func TestSweptAgain(t *testing.T) {
 	})
 }
 
-// What is delivered twice, by whom it was not leased, or on a session that never
-// was, is judged by name alone (I5, C10); the first delivery counts (C12).
+// A delivery is judged by its sample names alone, even if it is repeated, comes from a worker without the lease, or
+// uses an unknown session (I5, C10). The first delivery counts (C12).
 func TestDuplicateAndUnleasedDeliveries(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)
@@ -117,8 +117,7 @@ func TestDuplicateAndUnleasedDeliveries(t *testing.T) {
 	})
 }
 
-// Whose bytes are gone is told to forget the unit, and its indices are leased
-// again (C9).
+// A worker whose staged bytes are gone is told to forget the unit, and the indices are leased again (C9).
 func TestStagingGone(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)

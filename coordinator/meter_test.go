@@ -67,7 +67,7 @@ func TestMoneyIsAHardStop(t *testing.T) {
 		if !slices.ContainsFunc(c.Reasons, func(r string) bool { return strings.HasSuffix(r, "samples abandoned: "+why) }) || len(c.Amendments) != 1 || c.Amendments[0].Reason != why {
 			t.Errorf("%v %+v", c.Reasons, c.Amendments)
 		}
-		// What there is is published.
+		// The existing samples are published.
 		if r := w.round("c", 1); r.State != api.RoundPublished {
 			t.Errorf("%+v", r)
 		}
@@ -178,9 +178,8 @@ func TestGivenBack(t *testing.T) {
 	}
 }
 
-// What a unit took counts once, however often it is delivered and whatever becomes of
-// the answers; what failed, hung or vanished counts as far as it was begun, and not
-// again when it comes back.
+// A unit's usage counts once, however often it is delivered and even if responses are lost. A unit that failed, hung or
+// vanished counts as far as it ran, and not again when it returns.
 func TestMetersCountOnce(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.paid(1_000_000)
@@ -233,8 +232,7 @@ func TestMetersCountOnce(t *testing.T) {
 	})
 }
 
-// What a term remembers of workers does not grow with those that come and go, nor
-// with what they failed to make.
+// A term's memory of workers grows neither with the workers that come and go, nor with their failed units.
 func TestMetersForgetWhoIsGone(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.paid(1_000_000)

@@ -44,9 +44,8 @@ type hand struct {
 	units   []loop.Unit
 }
 
-// Whatever workers do, in whatever order: nothing is counted twice (I2), every
-// index is accounted for (I3) and none forgotten, what was acknowledged stays
-// (I1), and in the end the campaign ends exact and its versions hold it all.
+// For any actions of workers in any order, nothing is counted twice (I2), every index is accounted for (I3), and
+// acknowledged samples stay (I1). The campaign ends with exact counts, and its versions hold all samples.
 func TestAnyFleet(t *testing.T) {
 	seeds := uint64(16)
 	if testing.Short() {

@@ -212,7 +212,7 @@ func TestRejoin(t *testing.T) {
 		}
 		w.Coord.Leave(old, errors.New("late news"))
 		w.Check(coordinatortest.Exact)
-		// What was not announced is open again; what was is not.
+		// An unannounced unit is open again, and an announced one is not.
 		if again := w.Next(fresh, 10); len(again) != 1 || again[0] != units[1] {
 			t.Errorf("leased %v, want %s alone", again, units[1].ID())
 		}
@@ -399,7 +399,7 @@ func TestRevokeReopens(t *testing.T) {
 	})
 }
 
-// Who asks a node that does not lead is told to come again.
+// A node that does not lead tells the caller to retry.
 func TestNotLeading(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)

@@ -57,8 +57,8 @@ func TestUntil(t *testing.T) {
 	})
 }
 
-// What a campaign's money pays for is known once a round was made; it asks for no
-// more then, says why, and ends where nothing is left (I3).
+// After one round, a campaign knows how many samples its budget pays for. It then requests no more than that, gives the
+// reason, and ends when the budget is spent (I3).
 func TestMoney(t *testing.T) {
 	for _, test := range []struct {
 		money  string
@@ -212,8 +212,8 @@ func TestLastDayIsOver(t *testing.T) {
 	})
 }
 
-// Who asks for as many samples as money pays for may raise the money alone: the rounds
-// to come are planned as the first was, until it is seen what they pay for.
+// If the budget determines the number of samples, the user may raise the budget alone. Later rounds are planned like
+// the first, until their cost is known.
 func TestMoreMoney(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(strings.Replace(coordinatortest.ThreeRounds, "samples: 90", "money: 2\nprice: {gpu_hour: 3.6, currency: EUR}", 1))

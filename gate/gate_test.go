@@ -223,7 +223,7 @@ func TestRangeOfTwin(t *testing.T) {
 	}
 }
 
-// Whatever bytes a worker stages, the gates answer, and take bounded memory.
+// For any staged bytes, the gates return a result and use bounded memory.
 func FuzzGates(f *testing.F) {
 	f.Add(encode(f, gray(4, flat(.5))), []byte(`{}`))
 	f.Add(bomb(f, 65535, 65535), []byte(`[`))
@@ -243,8 +243,8 @@ func FuzzGates(f *testing.F) {
 	})
 }
 
-// Whoever writes a campaign finds each gate that there is, and what it wants, in the schema
-// that editors show and on the page about gates.
+// Every built-in gate and its requirements appear in the campaign schema that editors show, and on the page about
+// gates.
 func TestBuiltInGatesAreExplained(t *testing.T) {
 	for page, form := range map[string]string{"../spec/schemas/campaign.json": "%s (", "../docs/gates.md": "| `%s` |"} {
 		text, err := os.ReadFile(page)

@@ -632,8 +632,8 @@ func (c counting) Judge(context.Context, *Sample) (bool, string, []loop.Score, e
 	return true, "", nil, nil
 }
 
-// What was not made here is hashed again and packed like what was, but judged by
-// no gate; what is not what it is said to be is refused (C16).
+// Imported samples are hashed again and packed like generated ones, but no gate judges them. A sample that does not
+// match its description is rejected (C16).
 func TestImport(t *testing.T) {
 	s := newMemoryLake()
 	st := New(Options{Lake: s})

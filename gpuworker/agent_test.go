@@ -528,7 +528,7 @@ func TestRefusedStaging(t *testing.T) {
 	}
 }
 
-// What makes trying again useless ends Run with the reason.
+// A permanent error ends Run with the reason.
 func TestRefusedForGood(t *testing.T) {
 	d := newDesk()
 	d.join = func(w loop.Worker) error {

@@ -112,8 +112,8 @@ func delivered(worker string, units ...loop.Unit) wire.Frame {
 	return wire.Frame{Delivery: d}
 }
 
-// Whatever a worker does wrong is told it, ends its connection, and harms no
-// other: a good one beside it has its units committed all the same.
+// A worker that violates the protocol is told so and disconnected. A healthy worker beside it still has its units
+// committed.
 func TestBadWorkersAreToldAndCutOff(t *testing.T) {
 	u := units(24, 2)
 	other := u[12]

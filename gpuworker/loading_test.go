@@ -15,8 +15,8 @@ type declaring struct{ echo }
 func (declaring) Outputs() []string { return []string{"image.png", "mask.png"} }
 func (declaring) Need() loop.Need   { return loop.Need{Batch: 32, Memory: 9000} }
 
-// What a generator loads is told beside what the unit took, once; and what it declares to
-// make, and to need, arrives with the hello.
+// A generator's loading time is reported once, separately from the unit's time. Its declared outputs and requirements
+// arrive with the hello.
 func TestLoadingIsToldApart(t *testing.T) {
 	d := newDesk(units(2, 1)...)
 	var loading, millis []int64

@@ -103,8 +103,8 @@ func pieces(f wire.Frame, size int) (out []byte) {
 	return append(out, piece{opcode: opcode, payload: b}.bytes()...)
 }
 
-// Whatever bytes come over a worker's connection end that connection and harm no
-// other: a good worker beside it has its units committed, over one connection.
+// Invalid bytes on a worker's connection end only that connection: a healthy worker beside it has its units committed,
+// over one connection.
 func TestBadBytes(t *testing.T) {
 	ping := func(n int) []byte { return piece{opcode: websocket.PingMessage, payload: make([]byte, n)}.bytes() }
 	closing := func(b ...byte) []byte { return piece{opcode: websocket.CloseMessage, payload: b}.bytes() }
@@ -152,7 +152,7 @@ func TestBadBytes(t *testing.T) {
 			if strings.HasPrefix(name, "fragments") {
 				b = append(piece{more: true, opcode: websocket.BinaryMessage}.bytes(), b...)
 			}
-			// What comes too late to be read is cut off already.
+			// The write may fail, because the connection may already be closed.
 			_, _ = conn.Write(append(binaryOf(helloOf("bad")), b...))
 			if strings.HasPrefix(name, "hangs up") {
 				if err := conn.(*net.TCPConn).CloseWrite(); err != nil {

@@ -27,7 +27,7 @@ func TestRowLimit(t *testing.T) {
 	}
 }
 
-// What a decoder needs beyond the bytes that it reads is charged to the post.
+// Memory that a decoder needs beyond the bytes that it reads is charged to the post.
 func TestDecodersAreCharged(t *testing.T) {
 	const size = 1 << 19
 	footer := append(binary.LittleEndian.AppendUint32(make([]byte, size), size), "PAR1"...)

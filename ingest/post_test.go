@@ -62,7 +62,7 @@ func TestPostNDJSON(t *testing.T) {
 	}
 }
 
-// What evaluation loops have at hand means what a person would take it for.
+// The values that evaluation loops typically produce are read as a person would read them.
 func TestValuesAsLoopsHaveThem(t *testing.T) {
 	w := newWorld()
 	server, _ := serve(t, w, Options{})

@@ -14,7 +14,7 @@ import (
 	"hone/loop"
 )
 
-// Whatever a row may say, a program in Go or Python can write, and the description tells.
+// A Go or Python program can write every column of a row, and the description lists it.
 func TestRowsHaveAllColumns(t *testing.T) {
 	const python = "../python/src/hone/rows.py"
 	members, err := os.ReadFile(python)

@@ -127,7 +127,7 @@ func TestNodesShareABucket(t *testing.T) {
 	}
 }
 
-// What is too large for one request goes up in pieces, and is one object all the same.
+// An object that is too large for one request is uploaded in pieces, and is still one object.
 func TestLargeObject(t *testing.T) {
 	bucket, dir := laketest.Bucket(t)
 	defer func(before int64) { maxSinglePut = before }(maxSinglePut)
@@ -413,7 +413,7 @@ func TestBucketInTrouble(t *testing.T) {
 	}
 }
 
-// What is wrong with the settings is told at the start, with the one to change.
+// Invalid settings are reported at the start, with the setting to change.
 func TestBucketSettings(t *testing.T) {
 	bucket, _ := laketest.Bucket(t)
 	for name, x := range map[string]struct {

@@ -84,7 +84,7 @@ func TestConfirm(t *testing.T) {
 	}
 }
 
-// Who loses the lake to a cluster that goes on in its place leaves it, and finds it taken.
+// A cluster that loses the lake to its successor releases it, and then finds it taken.
 func TestPass(t *testing.T) {
 	l := openLake(t)
 	if owner, err := l.Owner(t.Context()); owner != "" || err != nil {

@@ -298,7 +298,7 @@ func TestManifestStreams(t *testing.T) {
 	}
 }
 
-// Whatever reads to its end is canonical: written again it has the same bytes.
+// Every manifest that reads to its end is canonical: writing it again gives the same bytes.
 func FuzzReadManifest(f *testing.F) {
 	f.Add(goldenManifest)
 	for _, b := range hostileManifests() {

@@ -62,8 +62,8 @@ func part(object loop.Object, reference uint64, void ...uint32) loop.Added {
 var everything = []string{"digest", "campaign", "round", "component", "domain", "index", "attempt", "seed", "importance_weight", "worker",
 	"generator", "millis", "pack", "offset", "length", "scores", "light", "glove", "colour", "distance", "distance__level", "mood"}
 
-// What counts of the parts is in the one, as it was, in its order, with the change that
-// it came in by; also when parts are merged again, and where one has a column more.
+// The merged part has the live rows of its inputs, unchanged and in order, each with the change that added it. This
+// also holds when parts are merged again, and when one has an extra column.
 func TestMerge(t *testing.T) {
 	l, ctx := openLake(t), context.Background()
 	space, wider := glove(t), glove(t)

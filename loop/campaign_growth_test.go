@@ -51,9 +51,8 @@ func TestGrowingRounds(t *testing.T) {
 	}
 }
 
-// Whatever a campaign asks for, and whenever it is extended, its rounds sum to its
-// samples, what was decided stays, every round has a sample, and until the
-// extension none is smaller than the one before but by rounding.
+// For any campaign and any extension, the rounds sum to the campaign's samples, decided rounds stay, and every round
+// has a sample. Until the extension, no round is smaller than the previous one, except by rounding.
 func TestGrowingRoundsProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := Campaign{Rounds: rapid.IntRange(2, 40).Draw(t, "rounds")}

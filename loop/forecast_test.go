@@ -136,7 +136,7 @@ func TestForecastTooLittle(t *testing.T) {
 	}
 }
 
-// Whatever the counts are, the answer is finite and in order.
+// For any counts, the result is finite and ordered.
 func FuzzExtrapolate(f *testing.F) {
 	f.Add(uint64(0), uint64(10), uint64(1<<63), int64(100), int64(100), int64(0), uint64(1000))
 	f.Add(uint64(100), uint64(200), uint64(300), int64(1<<40), int64(1<<39), int64(1<<40), uint64(1<<63))

@@ -604,7 +604,7 @@ func TestGiveUp(t *testing.T) {
 	})
 }
 
-// What an earlier process left is swept; what another one is using is not.
+// Files that an earlier process left are swept. Files that another process is using are not.
 func TestSweep(t *testing.T) {
 	p := newProgram(t, "right")
 	left := filepath.Join(p.options.Dir, "units-old", "u3", "dir")

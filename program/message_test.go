@@ -8,8 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// Whatever a program writes, it is one of the messages or a breach that a person
-// can read.
+// Any output of a program is either a valid message or a protocol violation with a readable description.
 func FuzzLines(f *testing.F) {
 	for _, s := range []string{
 		`{"type":"description","protocol":1,"version":"2.1","outputs":["image.png"],"deterministic":true,"scores":["a"]}`,

@@ -34,8 +34,8 @@ func erratic() {
 	}
 }
 
-// Whatever processes do with the units that they have, and whenever callers or the pool give up:
-// every unit ends, Close returns, and no goroutine, file or process is left.
+// For any behaviour of the processes, and whenever callers or the pool give up, every unit ends, Close returns, and no
+// goroutine, file or process is left.
 func TestEveryUnitEnds(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

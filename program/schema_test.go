@@ -113,7 +113,7 @@ func TestTranscripts(t *testing.T) {
 	}
 }
 
-// What Hone writes keeps to the schemas, also beyond the page's examples.
+// Hone's messages conform to the schemas, also beyond the page's examples.
 func TestHoneKeepsToTheSchemas(t *testing.T) {
 	c := conversations(t)
 	u := someUnit(1<<32-1, 1)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// What a server keeps is read by its owner alone, also where others could read it before.
+// Only its owner can read a server's data, even if others could read it before.
 func TestDataIsPrivate(t *testing.T) {
 	fresh, old := filepath.Join(t.TempDir(), "fresh"), t.TempDir()
 	if err := os.Chmod(old, 0o755); err != nil {

@@ -12,7 +12,7 @@ import (
 	"hone/loop"
 )
 
-// Who asks a server while its gates load is told so; then the same port serves.
+// A server tells callers that its gates are still loading. Then the same port serves requests.
 func TestAnswerNotYet(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -125,8 +125,8 @@ func TestHostileSpacesAreBounded(t *testing.T) {
 	}
 }
 
-// What only looks hostile is taken: words of SQL as names, any script in the
-// names of levels, ten thousand of them, every limit at once; and soon.
+// Unusual but valid spaces are accepted quickly: SQL keywords as names, any script in the names of levels, ten thousand
+// levels, and every limit at once.
 func TestUnusualSpacesAreTaken(t *testing.T) {
 	var many strings.Builder
 	many.WriteString("name: many\nfactors:\n- name: select\n  levels:\n")

@@ -21,7 +21,7 @@ func override(share float64, pairs ...string) loop.Override {
 	return o
 }
 
-// Whatever the style of a document, an edit changes its own lines alone.
+// In a document of any style, an edit changes only its own lines.
 func TestEditKeepsTheRest(t *testing.T) {
 	dated := override(.25, "light", "low", "glove", "yes")
 	dated.Reason, dated.Expires = "it: \"breaks\" # often", "2030-01-31"

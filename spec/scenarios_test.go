@@ -62,7 +62,7 @@ func TestScenarioRefusals(t *testing.T) {
 	}
 }
 
-// Whatever comes, it is a list that a campaign could make, or Errors with a place.
+// Any input gives either a list that a campaign could generate, or Errors with a position.
 func FuzzScenarios(f *testing.F) {
 	for _, doc := range []string{"- {light: low, count: 3}", "light,count\nlow,3\n", "{\"light\":\"low\"}\n{}", "[{}]", "- where: {light: low}\n", "\"", "light\n\"low\n"} {
 		f.Add([]byte(doc))

@@ -25,7 +25,7 @@ func TestUnified(t *testing.T) {
 	}
 }
 
-// What Unified writes turns the one text into the other, as patch applies it.
+// The output of Unified, applied as patch applies it, turns the first text into the second.
 func TestUnifiedIsApplied(t *testing.T) {
 	patch, err := exec.LookPath("patch")
 	if err != nil {

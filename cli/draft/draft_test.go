@@ -10,8 +10,7 @@ import (
 	"hone/spec"
 )
 
-// Whatever a file calls its columns and values, its document is a space, and so is the one
-// with all that is suggested in comments.
+// For any column names and values, the drafted document is a valid space, also with all commented suggestions enabled.
 func TestDocumentIsASpace(t *testing.T) {
 	names := []string{"select", "light level", "Größe", "🦊", "a: b", "#", "x__level", "digest", "2nd", "", "-", "a\tb", "A", "a", strings.Repeat("long", 40), `"quoted"`, "null", "loss", "absent", "{", "true"}
 	values := []string{"yes", "no", "null", "~", "1", "1.0", "-.5", "0x1F", "absent", "unknown", "a: b", "- c", "# d", "{e}", "[f", "'g", `"h`, "🦊", "ß ", "*i", "&j", "!k", "%l", "@m", "a,b", "tr\nue", "\x07", "x\u2028y", strings.Repeat("z", 200), "2026-01-01", "on"}

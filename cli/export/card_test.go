@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// What people, hubs and `datasets` are told of an export.
+// The dataset card describes an export to people, hubs and `datasets`.
 func TestCardGolden(t *testing.T) {
 	s, text := newAlbum(t, 6), ""
 	for _, format := range []string{"webdataset", "parquet"} {

@@ -186,7 +186,7 @@ func TestExportRefusals(t *testing.T) {
 		equalFiles(t, name, c.dir, before)
 	}
 
-	// What no export can be.
+	// Invalid options are rejected.
 	for want, o := range map[string]Options{
 		`--format is webdataset, parquet, jsonl, coco or yolo, not "zip"`: {Format: "zip", ShardSamples: 1, ShardBytes: 1 << 20},
 		"--shard-samples": {Format: "parquet", ShardSamples: -1, ShardBytes: 1 << 20},

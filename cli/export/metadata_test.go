@@ -11,8 +11,8 @@ import (
 	"hone/loop"
 )
 
-// What readers with types want: every factor in every sample, numbers that look like
-// their kind, and no integer beyond 64 bits with a sign.
+// Typed readers need every factor in every sample, numbers that are written like their type, and integers that fit in
+// 64 signed bits.
 func TestMetadata(t *testing.T) {
 	h := &api.RowsHeader{Factors: []api.RowFactor{{Name: "light", Kind: loop.Categorical}, {Name: "distance", Kind: loop.Numeric}}, Labels: []string{"visible"}}
 	row := api.Row{Key: "r1-t0-i2-a0", Seed: math.MaxUint64 - 1}

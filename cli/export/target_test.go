@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// Whatever a journal holds, reading it ends in a refusal or in shards that come
-// in order, and what is written behind them is read again.
+// Reading any journal gives an error or shards in order, and records appended after them are read back.
 func FuzzJournal(f *testing.F) {
 	head := Head{Hone: headFormat, Dataset: "d@1", Format: "webdataset", ShardSamples: 1, ShardBytes: 1 << 20}
 	line, _ := json.Marshal(head)

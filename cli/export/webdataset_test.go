@@ -17,7 +17,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// What WebDataset's readers see of a shard, to the byte of its metadata.
+// The golden file pins a shard as WebDataset's readers see it, including the bytes of its metadata.
 func TestWebDatasetGolden(t *testing.T) {
 	s := newFakeServer(t, 3, 2, 4)
 	dir := t.TempDir()

@@ -153,7 +153,7 @@ func TestPace(t *testing.T) {
 	}
 }
 
-// Who does not get his part of the work is named wherever workers are listed, text of others as text.
+// Every list of workers marks those that do not get their share of the work. Untrusted text is shown as text.
 func TestStandingsAreTold(t *testing.T) {
 	workers := []api.Worker{{Name: "fine"}, {Name: "bad", Standing: "held", Why: "\x1b[2Jits fan"}, {Name: "old", Standing: "draining"}}
 	v := newLiveView(api.New("http://127.0.0.1:7070"))

@@ -94,7 +94,7 @@ func surveyed(t *testing.T, layout map[string]string, name string, options Optio
 }
 
 // readPlain reads a table whose values are texts (.csv), or are as JSON has them (.jsonl).
-// What people really have is read by package tablefile.
+// Real users' files are read by package tablefile.
 func readPlain(_ context.Context, name, dir string) (*ExampleTable, error) {
 	table := &ExampleTable{Rows: filepath.Join(dir, "rows"), Place: func(row int64) string { return fmt.Sprint("line ", row) }}
 	text, err := os.ReadFile(name)
@@ -251,7 +251,7 @@ func TestImportTallies(t *testing.T) {
 	}
 }
 
-// What a file becomes between the two looks at it is an error, not a sample.
+// If a file changes between the two passes over it, the result is an error, not a sample.
 func TestImportGrows(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "x.bin")

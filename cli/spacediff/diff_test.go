@@ -47,7 +47,7 @@ Campaigns that follow s@1: night`
 		t.Errorf("a space differs from itself: %+v, %v", same, err)
 	}
 
-	// What is renamed is one thing, and what is retired is there for history alone.
+	// A renamed factor or level is still the same one, and a retired one exists only for history.
 	b, err = spec.ParseSpace([]byte("name: s\nfactors:\n  - {name: lighting, was: light, levels: [{name: dark, was: low, target: 0.5}, {name: day, target: 0.5}]}\n  - {name: ground, levels: [plain, metal], retired: [metal]}\n"))
 	if err != nil {
 		t.Fatal(err)

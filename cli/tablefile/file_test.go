@@ -298,8 +298,7 @@ func TestJSONWithNaN(t *testing.T) {
 	}
 }
 
-// What cannot be read names the cause, and where there is one the line and the way
-// out.
+// The error for an unreadable file names the cause and, where they exist, the line and the remedy.
 func TestTableRefusals(t *testing.T) {
 	r := newReader(t)
 	for _, c := range []struct {

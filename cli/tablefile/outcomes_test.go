@@ -181,7 +181,7 @@ func TestBrokenJSON(t *testing.T) {
 	}
 }
 
-// What one asks for in a table of partial scenarios.
+// A table of partial scenarios is read as requests.
 func TestScenariosOfTables(t *testing.T) {
 	f, err := fileOf(t, "a.csv", "Light;moving;distance m;Count\nlow;False;;40\n;;;\nDay;;near;3.0\n", Reading{})
 	if err != nil {
@@ -239,7 +239,7 @@ func TestExamplesOfTables(t *testing.T) {
 	}
 }
 
-// Who opens the file finds the row where it is said to be.
+// The reported position of a row is its position in the file.
 func TestPlacesOfRows(t *testing.T) {
 	f, err := fileOf(t, "a.csv", "March,,\n\nexample,correct,light\na,1,low\n\n\"b\nb\",0,low\nc,1,low\n", Reading{})
 	if err != nil {

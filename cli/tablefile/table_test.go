@@ -240,8 +240,8 @@ func TestEdgesAreRound(t *testing.T) {
 	}
 }
 
-// What an expression gives decides what an error is; what it cannot be is refused
-// by the flag, with the columns there are.
+// The result of an expression defines the error. An invalid expression is rejected with the name of the flag and the
+// available columns.
 func TestErrorExpressions(t *testing.T) {
 	table := openTable(t, write(t, evalRows, filepath.Join(t.TempDir(), "a.parquet")), "")
 	for text, want := range map[string]float64{
@@ -336,7 +336,7 @@ func TestFieldRows(t *testing.T) {
 	}
 }
 
-// What the field's file spells otherwise is the same level.
+// A level that the field's file spells differently is the same level.
 func TestFieldSpellings(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{"a.csv": "wet,glove,light\nTrue,yes,Day\nFalse,no,low\n", "f.csv": "wet,glove,light\n1,TRUE,day\n0,FALSE,fog\n"} {
@@ -363,7 +363,7 @@ func TestFieldSpellings(t *testing.T) {
 	}
 }
 
-// Whatever is given for an expression, it runs no second statement.
+// No expression can run a second statement.
 func FuzzExpression(f *testing.F) {
 	for _, seed := range []string{"correct = false", "1); DROP TABLE evals; --", "'", "$$;$$", "/* ) */ 1", "e'\\''; drop table evals", "correct)::int, (correct", ") AS e FROM evals; DELETE FROM evals; SELECT (1", "\xff", "x -> x"} {
 		f.Add(seed)

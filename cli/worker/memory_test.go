@@ -62,7 +62,7 @@ func TestWorkerAsProcessOne(t *testing.T) {
 	}
 }
 
-// Who starts a worker hears of a generator that none of its cards is large enough for.
+// A worker reports at its start a generator that is too large for each of its GPUs.
 func TestGeneratorLargerThanTheGPUs(t *testing.T) {
 	says := func(memory int) string {
 		return fmt.Sprintf(`large-%d=while read -r line; do echo '{"type":"description","protocol":1,"version":"1","memory":%[1]d}'; done`, memory)

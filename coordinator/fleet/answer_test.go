@@ -71,7 +71,7 @@ func TestPriceOfZero(t *testing.T) {
 	}
 }
 
-// What cards do step by step adds up to what they did.
+// The GPU time of the timeline's steps adds up to the total.
 func TestTimeline(t *testing.T) {
 	f := troubled(3)
 	got, err := Play(f, own())

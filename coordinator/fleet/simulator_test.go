@@ -29,8 +29,8 @@ func troubled(seed uint64) *Fleet {
 		}}
 }
 
-// Whatever goes wrong, every campaign ends with exactly what it asks for (I3), and equal seeds
-// play equally.
+// Despite any faults, every campaign ends with exactly the requested samples (I3), and equal seeds give equal
+// simulations.
 func TestEveryFleetEndsExact(t *testing.T) {
 	for seed := range uint64(10) {
 		f := troubled(seed)

@@ -72,7 +72,7 @@ func TestForesee(t *testing.T) {
 		if keeps != test.keeps || math.Abs(possible/hour/test.possible-1) > .02 {
 			t.Errorf("%s: keeps its deadline %d, possible after %.2f hours; want %d and %.2f", test.name, keeps, possible/hour, test.keeps, test.possible)
 		}
-		// What is said to be possible is.
+		// The deadline that is reported as possible is admitted.
 		if demands[0].due = possible; true {
 			if again, _ := admit(demands, 0); again != Kept {
 				t.Errorf("%s: %.2f hours are said to be possible, but keeps %d", test.name, possible/hour, again)

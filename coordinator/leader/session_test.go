@@ -10,8 +10,7 @@ import (
 	"hone/loop"
 )
 
-// Who has left is not remembered among those who wait, though there is never anything to
-// lease.
+// A worker that has left is removed from the waiting workers, although there is never anything to lease.
 func TestWhoWaitsMayLeave(t *testing.T) {
 	l, s, now := New(Options{}), state.New("cluster"), time.Unix(0, 0)
 	for i := range 50 {

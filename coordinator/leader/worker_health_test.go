@@ -85,8 +85,8 @@ func raised(t *testing.T, commands ...state.Command) *state.State {
 	return s
 }
 
-// Who was held under the leader before is held until its pause is over, whether it connects
-// before the term has looked at state or after; and nothing is noted in the log twice.
+// A worker that the previous leader held stays held until its pause is over, whether it connects before or after the
+// term has read the state. Nothing is logged twice.
 func TestHoldsOutliveTheLeader(t *testing.T) {
 	now := time.UnixMicro(1000)
 	s := raised(t, state.Command{HoldWorker: &state.HoldWorker{Worker: "ann", Generator: "g", Until: 5000, Reason: "its disk is gone"}})
@@ -113,8 +113,8 @@ func TestHoldsOutliveTheLeader(t *testing.T) {
 	}
 }
 
-// What was under way from a worker when it came to be held is made again by others (C4), also
-// where the gates had accepted it; the rows say why.
+// Units that were in flight when their worker was held are generated again by others (C4), even if the gates had
+// accepted them. The rows give the reason.
 func TestNothingCountsFromAHeldWorker(t *testing.T) {
 	now := time.UnixMicro(1000)
 	s := raised(t, state.Command{HoldWorker: &state.HoldWorker{Worker: "ann", Generator: "g", Until: 5000, Reason: "its disk is gone"}})

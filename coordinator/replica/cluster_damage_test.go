@@ -14,10 +14,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// What a single node refuses, others hold: the damaged node is removed, its
-// folder emptied, and it joins again. Bytes that no crash explains are never
-// fetched again in silence: the node may have acknowledged them, and must not vote
-// as if it had not.
+// Other nodes hold the data that a damaged node rejects: that node is removed, its folder is emptied, and it joins
+// again. Damage that no crash explains is never repaired silently: the node may have acknowledged those bytes, and must
+// not vote as if it had not.
 func TestDamagedNodeJoinsAgain(t *testing.T) {
 	for _, file := range []string{"log/*.wal", "log/meta", "snapshots/*/state.bin", "snapshots/*/meta.json"} {
 		t.Run(filepath.Base(file), func(t *testing.T) {
@@ -44,7 +43,7 @@ func TestDamagedNodeJoinsAgain(t *testing.T) {
 				c.Members[bad.Name()].Done <- nil
 				c.Put(10)
 
-				// What it was told to do.
+				// Follow the instructions of the error message.
 				c.Await("the loss to be noticed", func() bool { return !c.Healthy(bad.Name()) })
 				if err := c.Leader().Remove(t.Context(), bad.Name(), ""); err != nil {
 					t.Fatal(err)

@@ -74,7 +74,7 @@ func TestRollingUpgrade(t *testing.T) {
 				return ok && m.Raft().AppliedIndex() >= leader.Raft().AppliedIndex()-1
 			})
 			replicatest.Pass(5 * time.Second) // for who would raise too early
-			// What needs the later version is refused, and for whom it waits is said.
+			// A command that needs the later version is rejected, with the nodes that it waits for.
 			_, err := c.Leader().Propose(ctx, state.Command{Account: &state.Account{Meters: []state.Meter{{Connection: "x", Campaign: "c", Millis: 1}}}})
 			for other, version := range understands {
 				refusal, ok := errors.AsType[*loop.Error](err)

@@ -2,7 +2,7 @@ package replica
 
 import "github.com/hashicorp/raft"
 
-// What tests of whole clusters see of a node that others do not.
+// Internals of a node that only the tests of whole clusters use.
 var (
 	ErrConflict    = errConflict
 	ReadMembership = readMembership

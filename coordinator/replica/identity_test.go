@@ -166,9 +166,8 @@ func (l *lakeOf) Objects(context.Context, string, uint64) iter.Seq2[loop.Object,
 	return func(func(loop.Object, error) bool) {}
 }
 
-// What is restored is a cluster of its own, under an id that neither the one that the
-// snapshot is of nor another restore of it has: their histories differ from there on. It
-// takes the lake, but from no cluster that lives, and not that of strangers (C18).
+// A restored cluster is a new cluster. Its id differs from that of the snapshot's cluster and of any other restore,
+// because their histories diverge. It takes over the lake, but not from a live cluster or an unrelated one (C18).
 func TestRestoreSnapshotFoundsAnotherCluster(t *testing.T) {
 	replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
 		var file bytes.Buffer
@@ -229,7 +228,7 @@ func TestRestoreSnapshotFoundsAnotherCluster(t *testing.T) {
 					if nodes := s.Nodes(); s.Cluster() != id || len(nodes) != 1 || nodes[0].Name != "n1" {
 						t.Errorf("cluster %s has the nodes %v", s.Cluster(), nodes)
 					}
-					// What the old one has closed since, and deletes late, is not used again.
+					// Epochs that the old cluster has closed since, and may delete late, are not reused.
 					if s.Epoch() < 1<<20 {
 						t.Errorf("it goes on in epoch %d of the lake", s.Epoch())
 					}

@@ -114,7 +114,7 @@ func TestLogWithAnOldMeta(t *testing.T) {
 	}
 }
 
-// What a caller gives to the log is not changed by it, and comes back as it was.
+// The log does not modify the caller's entries, and returns them unchanged.
 func TestLogGivesBack(t *testing.T) {
 	l, err := openDir(t.TempDir())
 	if err != nil {
@@ -150,7 +150,7 @@ func TestWriteFailsHalfway(t *testing.T) {
 	if err := errors.Join(l.StoreLogs(entries(1, 3)), l.mark.Close()); err != nil {
 		t.Fatal(err)
 	}
-	// What says how far the log reaches cannot be written; the log can.
+	// The record of the log's extent cannot be written, but the log can.
 	if err := errors.Join(l.StoreLogs(entries(4, 4)), l.StoreLogs(entries(5, 6))); err != nil || why != nil {
 		t.Errorf("%v; the node stops for %v", err, why)
 	}

@@ -100,8 +100,7 @@ func inBubble(t *testing.T, test func(t *testing.T, dir string)) {
 	synctest.Test(t, func(t *testing.T) { test(t, dir) })
 }
 
-// What was answered is there after a restart, from the log or from a snapshot
-// and the rest of the log (I1, C23).
+// Acknowledged commands survive a restart, from the log or from a snapshot and the rest of the log (I1, C23).
 func TestNodeRestart(t *testing.T) {
 	inBubble(t, func(t *testing.T, dir string) {
 		n := run(t, dir).leading()
@@ -499,7 +498,7 @@ func TestTermThatCannotBeNoted(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, "log")); err != nil {
 		t.Fatal(err)
 	}
-	// Who leads a later term is heeded, and the term noted first.
+	// The node follows the leader of a later term, and records that term first.
 	_, other := raft.NewInmemTransport("n2")
 	other.Connect("n1", transport)
 	request := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n2"), Addr: []byte("n2")}, Term: 99}

@@ -17,8 +17,8 @@ import (
 	"hone/loop"
 )
 
-// Who is silent for a while keeps its vote, also where the others could do without it;
-// who is for longer than it may be, does not.
+// A briefly silent node keeps its vote, even if the others could do without it. A node that is silent beyond the limit
+// loses it.
 func TestSilentNodes(t *testing.T) {
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		c.Options = func(o *replica.Options) { o.DeadAfter = 5 * time.Minute }
@@ -39,7 +39,7 @@ func TestSilentNodes(t *testing.T) {
 	})
 }
 
-// What may fail now is said of the nodes that there are now.
+// The reported fault tolerance refers to the current nodes.
 func TestToleranceFollowsRemovals(t *testing.T) {
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		c.Grow(5)
@@ -162,8 +162,7 @@ func TestFormerAddress(t *testing.T) {
 	})
 }
 
-// Who says that it is where another node was a moment ago does not take its place: that one
-// may be starting again.
+// A node that claims an address which another node just had does not replace that node, which may be restarting.
 func TestAddressOfWhoIsBackSoon(t *testing.T) {
 	replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
 		leader, down := c.Leader(), c.Follower().Name()

@@ -20,8 +20,7 @@ import (
 // successor arrives writes the next entry with its successor's term: two
 // entries with one index and one term, which raft never finds out.
 //
-// What it takes: a request to take over the lead that arrives late, and a
-// moment in which nothing else reaches the old leader but a heartbeat.
+// The fault needs a late request to take over the lead, and a moment in which only a heartbeat reaches the old leader.
 func TestHeartbeatBesideTheMainLoop(t *testing.T) {
 	for _, tt := range []struct {
 		name      string

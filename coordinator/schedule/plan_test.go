@@ -116,7 +116,7 @@ func TestPlanIsSteady(t *testing.T) {
 	}
 }
 
-// What is done in a minute has no place in a plan, and does not wait for those that have.
+// Work that is done in a minute is left out of a plan, and does not wait for planned work.
 func TestPlanLeavesOutWhatIsSmall(t *testing.T) {
 	s := New(Options{})
 	names := crowd(s, 20, "g", "h", "i")

@@ -50,7 +50,8 @@ func TestWorkersRemember(t *testing.T) {
 	}
 }
 
-// What workers say that is wrong by ten is forgotten after a few units, whether one is wrong or all.
+// Workers' estimates that are wrong by a factor of ten are corrected after a few units, whether one worker is wrong or
+// all.
 func TestWrongMemories(t *testing.T) {
 	for name, said := range map[string][]int64{
 		"all too slow": {10_000, 10_000, 10_000}, "all too fast": {100, 100, 100}, "one too slow": {10_000, 1000, 1000}, "one too fast": {100, 1000, 1000},
@@ -69,7 +70,7 @@ func TestWrongMemories(t *testing.T) {
 	}
 }
 
-// What no worker can have seen changes nothing, nor does what is said of a generator that it lacks.
+// Impossible estimates change nothing, nor do estimates for a generator that the worker lacks.
 func TestSenselessMemories(t *testing.T) {
 	s := New(Options{})
 	w := maker("w", "H100", "g")

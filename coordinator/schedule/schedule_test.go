@@ -212,7 +212,7 @@ func TestRejectedAttemptAvoidsItsWorker(t *testing.T) {
 		wantIDs(t, s.Next("a", 9, at(60)), "c.1-t0-1-3-1")
 	})
 	t.Run("of many workers", func(t *testing.T) {
-		// Whatever the others avoid, each gets the best that it may have.
+		// Each worker gets the best unit that it may have, regardless of the units that the others avoid.
 		s := New(Options{})
 		for _, name := range []string{"a", "b", "c", "d"} {
 			s.Join(maker(name, "H100", "g"), at(0))
@@ -631,7 +631,7 @@ func BenchmarkDecision(b *testing.B) {
 	}
 }
 
-// Who is watched gets an eighth of a unit, but no less than what its engine makes in one go.
+// A watched worker gets an eighth of a unit, but at least one batch of its engine.
 func TestWatchedWorkersHaveSmallUnits(t *testing.T) {
 	s := New(Options{})
 	engine := maker("b", "H100", "g")

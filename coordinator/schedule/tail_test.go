@@ -107,8 +107,8 @@ func TestLastSamplesAreShared(t *testing.T) {
 	}
 }
 
-// Who would end last gets nothing of what others are done with before; but all that can be made is,
-// however slow those are who can.
+// The worker that would finish last gets no work that others can finish earlier. But all feasible work is done, however
+// slow the capable workers are.
 func TestSlowWorkersAlone(t *testing.T) {
 	for _, speeds := range [][]time.Duration{{10 * time.Minute}, {10 * time.Minute, 10 * time.Minute}, {time.Second, 10 * time.Minute}} {
 		s := New(Options{})
@@ -120,7 +120,7 @@ func TestSlowWorkersAlone(t *testing.T) {
 	}
 }
 
-// Who asks shortly before the end of a unit gets its part of what is left, as if that were made.
+// A worker that asks shortly before the end of a unit gets its share of the remaining work, as if that unit were done.
 func TestWhatIsNearlyMadeCountsLittle(t *testing.T) {
 	s := New(Options{})
 	s.rates.observe("cpu", "g", 1, 1000, 1)

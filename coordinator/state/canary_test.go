@@ -69,7 +69,7 @@ func TestCanary(t *testing.T) {
 			t.Errorf("it tries %d beside itself", c.Canary)
 		}
 		answer[PolicyAdopted](t, s, adopt("c", "plain", 1, 2))
-		// What is put without a share ends it, also where it says the same.
+		// A policy that is put without a share ends the canary, even if its content is the same.
 		if got := answer[PolicyPut](t, s, putPolicy("plain", .5)); got.Version != 4 {
 			t.Errorf("%+v", got)
 		}

@@ -119,7 +119,7 @@ func TestNoHalt(t *testing.T) {
 	}
 }
 
-// What one worker makes does not halt a campaign while others are making their first samples.
+// One worker's rejected samples do not halt a campaign while others are generating their first samples.
 func TestNoHaltWhileOthersAreAwaited(t *testing.T) {
 	s := onTrial(t, 200, 3)
 	for i, u := range s.OpenRuns("c", 1, loop.Train, 0, 0, 20) {

@@ -161,7 +161,7 @@ func TestEndForMoney(t *testing.T) {
 		if len(c.Abandoned) != 1 || c.Abandoned[0].Reason != "money: 10.02 of 10.00 EUR are spent" || c.Amendments[0].Rounds != 1 {
 			t.Fatalf("%+v %+v", c.Abandoned, c.Amendments)
 		}
-		// What is late is closed, and the same again changes nothing.
+		// A late delivery is reported as closed, and repeating it changes nothing.
 		if got := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 2, 2))); got.Deliveries[0].Closed != 2 {
 			t.Fatalf("%+v", got)
 		}

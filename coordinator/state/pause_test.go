@@ -101,7 +101,7 @@ func TestSnapshotCopiesLittle(t *testing.T) {
 	}
 }
 
-// What it costs to write and read such a snapshot.
+// BenchmarkRestore measures writing and reading such a snapshot.
 func BenchmarkRestore(b *testing.B) {
 	for _, shape := range []string{"run", "random"} {
 		b.Run(shape, func(b *testing.B) {

@@ -37,7 +37,7 @@ func TestPrivateResourcesC39(t *testing.T) {
 	}
 	refusedAs(t, s, Conflict, spaceOf("lab", "vision", ""))
 
-	// What a public campaign depends on stays visible.
+	// The dependencies of a public campaign stay visible.
 	answer[SpacePut](t, s, spaceOf("street", "", ""))
 	public := testCampaign("d", 8, 1)
 	public.Space, public.Owner, public.LearnFrom[0].EvalSet = "street", "speech", "photos"

@@ -115,7 +115,7 @@ func TestSettled(t *testing.T) {
 	}
 }
 
-// Whatever contradicts what stands is refused, and changes nothing (C10, C15).
+// A command that contradicts the current state is rejected, and changes nothing (C10, C15).
 func TestProposalsRefused(t *testing.T) {
 	s := proposing(t)
 	answer[RoundProposed](t, s, proposeRound(s, 1, 1, nil, 4))
@@ -223,7 +223,7 @@ func TestApprovalOfWhatHasMoved(t *testing.T) {
 	}
 }
 
-// What waits for approval when its campaign ends waits no more.
+// A proposal that awaits approval becomes void when its campaign ends.
 func TestProposalVoid(t *testing.T) {
 	for name, x := range map[string]struct {
 		c  Command

@@ -271,7 +271,7 @@ func TestMaxAttempts(t *testing.T) {
 	}
 }
 
-// What state keeps of reasons is bounded, and still names every index.
+// The state keeps a bounded number of reasons, which still cover every index.
 func TestReasonsAreBounded(t *testing.T) {
 	s := prepared(t, 100, 1, 1)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 100), nil, []uint64{100}))
@@ -341,7 +341,7 @@ func TestCommitThatContradictsItself(t *testing.T) {
 	if part, _ := s.Part(got.Samples); !slices.Equal(part.Void, []uint32{0, 1}) {
 		t.Errorf("void %v, want the second delivery's rows", part.Void)
 	}
-	// What names nothing known is closed, not refused.
+	// A delivery for an unknown campaign is reported as closed, not rejected.
 	got = answer[Committed](t, s, delivered(unit("x", 1, 0, 0, 0, 2)))
 	if got.Deliveries[0].Closed != 2 || got.Samples != 0 {
 		t.Errorf("%+v", got)
@@ -378,7 +378,7 @@ func TestClosedEpoch(t *testing.T) {
 		refusedAs(t, s, EpochClosed, c)
 		refusedAs(t, restored(t, s), EpochClosed, c)
 	}
-	// What is referenced already may be named again.
+	// An object that is already referenced may be named again.
 	if got := answer[Committed](t, s, known); got.Deliveries[0].Duplicate != 1 {
 		t.Fatalf("%+v", got)
 	}

@@ -332,8 +332,7 @@ func seeds(f *testing.F) (entries, snapshots [][]byte) {
 	return entries, snapshots
 }
 
-// Whatever decodes encodes to a fixed point, and Apply takes it without a panic,
-// on a state that has something of everything.
+// Every entry that decodes encodes to a fixed point, and Apply takes it without a panic on a fully populated state.
 func FuzzEntry(f *testing.F) {
 	entries, _ := seeds(f)
 	for _, b := range entries {
@@ -368,7 +367,7 @@ func FuzzEntry(f *testing.F) {
 	})
 }
 
-// Whatever restores is a state that goes on and snapshots again.
+// Every snapshot that restores gives a state that can continue and be snapshotted again.
 func FuzzSnapshot(f *testing.F) {
 	_, snapshots := seeds(f)
 	for _, b := range snapshots {

@@ -135,7 +135,7 @@ func TestResumeOfWhatIsDone(t *testing.T) {
 	}
 }
 
-// What is done cannot be paused, and needs no closing.
+// A finished campaign cannot be paused, and needs no closing.
 func TestSteeringWhatIsDone(t *testing.T) {
 	s := prepared(t, 2, 1, 3)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 2), nil, []uint64{2}))
@@ -198,8 +198,7 @@ func TestExtended(t *testing.T) {
 	}
 }
 
-// What a build before there was steering wrote is read as it was, byte for byte
-// (C25).
+// Data from a build without steering is read unchanged, byte for byte (C25).
 func TestWrittenBeforeSteering(t *testing.T) {
 	old, err := os.ReadFile("testdata/before-steering.snapshot")
 	if err != nil {

@@ -42,7 +42,7 @@ func TestTraceLateExtension(t *testing.T) {
 	if got.Deliveries[0] != (loop.Standing{Closed: 1}) || got.Samples != 0 {
 		t.Fatalf("index 1 is above the cut, but stood %+v", got)
 	}
-	// What is below the cut stays owed.
+	// Indices below the cut are still owed.
 	got = answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 1)))
 	if got.Deliveries[0].Fresh != 1 {
 		t.Fatalf("a superseded round is closed below its cut: %+v", got)

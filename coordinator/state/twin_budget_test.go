@@ -100,8 +100,8 @@ func TestStateMachineBudgets(t *testing.T) {
 	})
 }
 
-// Whatever readings arrive, in any order and however often, the ledger's months sum to the meters. That includes what
-// was spent before the cluster had a ledger.
+// For any readings, in any order and however often they arrive, the ledger's months sum to the meters. That includes
+// spending from before the cluster had a ledger.
 func TestLedgerSumsToTheMetersC36(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, at := New("cluster"), time.Date(2027, 11, 30, 0, 0, 0, 0, time.UTC)

@@ -63,7 +63,7 @@ func TestRaiseVersion(t *testing.T) {
 	if got := restored(t, s).Version(); got != 2 {
 		t.Errorf("version %d after a restart", got)
 	}
-	// Who understands version 1 alone reads what was written before, and no more.
+	// A build that understands only version 1 reads the earlier data, and nothing later.
 	var newer *VersionError
 	if _, err := RestoreUpTo(bytes.NewReader(snapshotOf(t, s)), 1); !errors.As(err, &newer) || *newer != (VersionError{"snapshot", 2, 1}) {
 		t.Errorf("a snapshot of version 2, read by a node of version 1: %v", err)

@@ -203,7 +203,7 @@ func TestBatchGoesToAnotherMachine(t *testing.T) {
 	}
 }
 
-// What two judges agree on reaches the coordinator with its kind (C9, C16).
+// An error on which two judges agree reaches the coordinator with its kind (C9, C16).
 func TestErrorsKeepTheirKind(t *testing.T) {
 	w := newWorld(t, 0)
 	w.start("m1", 1, &textGate{})

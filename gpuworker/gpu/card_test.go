@@ -141,8 +141,8 @@ func TestDriversThatHang(t *testing.T) {
 	}
 }
 
-// What the driver reports to the kernel belongs to the card at that place on the bus, also when it
-// answers no more; what programs bring about does not count.
+// A fault that the driver reports to the kernel belongs to the GPU at that bus address, even if the GPU no longer
+// responds. Faults that programs cause do not count.
 func TestFaults(t *testing.T) {
 	driver(t, "nvidia-smi", machine)
 	cards, err := Find(t.Context())

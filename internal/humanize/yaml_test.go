@@ -30,7 +30,7 @@ func TestYAML(t *testing.T) {
 	}
 }
 
-// Whatever can be written as JSON reads back from YAML as it was.
+// Every JSON value reads back from YAML unchanged.
 func TestYAMLReadsBack(t *testing.T) {
 	var value *rapid.Generator[any]
 	value = rapid.Custom(func(t *rapid.T) any {

@@ -318,8 +318,8 @@ func TestCanaryRefused(t *testing.T) {
 	}
 }
 
-// What samples took is of value to the policy that asks for it, and to no other,
-// also where both are decided from the same evidence.
+// The cost of samples affects only the policy that asks for it, even if both policies are decided from the same
+// evidence.
 func TestArmIsDecidedByWhatItAskedFor(t *testing.T) {
 	s, e, _ := press(.01)
 	s.Protected = nil

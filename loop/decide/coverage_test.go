@@ -93,7 +93,7 @@ func TestCoverageOfRounds(t *testing.T) {
 		if covered < 3 {
 			t.Errorf("quota by %q: nothing was asked for from round %d on", by, covered)
 		}
-		// What foliage forbids, below and above.
+		// Only the combinations that foliage forbids, below and above, may lack samples.
 		if lacking := counts.lacking(5); lacking > 6 {
 			t.Errorf("quota by %q: %d combinations lack samples after %d rounds", by, lacking, covered)
 		}
@@ -164,8 +164,7 @@ func TestCoverageRefusals(t *testing.T) {
 	}
 }
 
-// What coverage takes must not be taken from a slice that the base alone had
-// enough of before.
+// Coverage must not take samples from a slice for which the base alone was sufficient before.
 func TestCoverageBesideAProtectedSliceOfTheBase(t *testing.T) {
 	t.Parallel()
 	s := looptest.Shapes()

@@ -13,9 +13,8 @@ import (
 	"hone/loop/space"
 )
 
-// What is covered is covered, and what is not cannot be: every combination of
-// levels that can be drawn has as many rows as asked for, whatever the constraints
-// and conditions; and every row can be drawn.
+// For any constraints and conditions, every combination of levels that can be drawn has the requested number of rows,
+// and every row can be drawn.
 func TestCoverage(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := looptest.DrawSpace(t, 5, 4)

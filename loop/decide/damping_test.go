@@ -277,7 +277,7 @@ func TestIdleSlicesAreForgotten(t *testing.T) {
 		if findRemembered(&r.Memory, low) == nil {
 			t.Fatalf("round %d has forgotten what is in quarantine", number)
 		}
-		// What is in force is said every time, what was done once.
+		// A measure in force is noted in every round, and an action only once.
 		if text := strings.Join(r.Notes, "\n"); text != "it is quarantined" {
 			t.Errorf("round %d notes %q", number, text)
 		}

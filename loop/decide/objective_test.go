@@ -95,8 +95,7 @@ func TestCountIsWorthLess(t *testing.T) {
 	}
 }
 
-// What a sample costs divides its slice's value; few samples say little, and the
-// policy may forbid it.
+// A slice's value is divided by its cost per sample. A few samples have little effect, and the policy may disable this.
 func TestCost(t *testing.T) {
 	slice := space.Slice{{Factor: 0, Level: 0}}
 	made := func(own evidence.Made) []evidence.Made {
@@ -144,7 +143,7 @@ func TestCost(t *testing.T) {
 	}
 }
 
-// What nothing is known of yet is no failure rate of 0.
+// An objective without evidence does not count as a failure rate of 0.
 func TestFailureRateIsOfObjectivesWithEvidence(t *testing.T) {
 	s := looptest.Shapes()
 	e := twoLines(t, s, 4)

@@ -66,9 +66,8 @@ func TestPinHolds(t *testing.T) {
 	}
 }
 
-// What fails at another level of a pinned factor is evidence, but of nothing that
-// can be made: it neither becomes a boost nor makes one. What fails at the pinned
-// level does, without a word of the pin.
+// Failures at another level of a pinned factor concern samples that cannot be generated, so they cause no boost.
+// Failures at the pinned level do, and the boost does not mention the pin.
 func TestPinnedEvidence(t *testing.T) {
 	worse := map[string]float64{"background=metal light=low": .7, "occlusion=strong rotation=r225 light=day": .9}
 	e := sized(t, looptest.Shapes(), 12_000, .04, worse)

@@ -142,8 +142,7 @@ func TestOverridesHoldAtOnce(t *testing.T) {
 	}
 }
 
-// What a pin takes comes from the base while it has more than its least, then from
-// the boosts.
+// A pin takes its share from the base until the base is at its minimum, and then from the boosts.
 func TestPinIsTakenFromTheBase(t *testing.T) {
 	s, e, _ := press(.01)
 	s.Protected = nil
@@ -287,7 +286,7 @@ func TestOverridesAreRefused(t *testing.T) {
 	}
 }
 
-// What is pinned inside a protected slice counts towards its floor, and both hold.
+// A pin inside a protected slice counts towards that slice's floor, and both hold.
 func TestPinsAndProtectedSlices(t *testing.T) {
 	s, e, _ := press(.3)
 	for _, share := range []float64{.05, .29, .3, .5} {

@@ -50,9 +50,8 @@ func probes(t testing.TB, s *space.Space, e *evidence.Evidence, r *space.Round, 
 	return out
 }
 
-// What is suspected is probed, in an evaluation component of its own; it is
-// boosted in the next round if its fresh rows fail, and not if they do not: what
-// made it suspected does not count twice.
+// A suspected slice is probed in its own evaluation component. It is boosted in the next round only if its fresh rows
+// fail: the rows that raised the suspicion do not count twice.
 func TestProbesConfirm(t *testing.T) {
 	s := looptest.Shapes()
 	slice := looptest.Slice(t, s, "occlusion", "strong", "rotation", "r225")

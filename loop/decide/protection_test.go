@@ -55,7 +55,7 @@ func TestProtectedSliceIsToppedUp(t *testing.T) {
 					boosted += float64(c.Share) / space.Whole
 				}
 			}
-			// What is drawn otherwise has hands as often as the base has.
+			// The other draws have hands as often as the base has.
 			base := space.LevelShare(r.Base[0], 1)
 			if own != nil {
 				rest = float64(own.Share) / space.Whole

@@ -36,8 +36,7 @@ func drawRequests(t *rapid.T, s *space.Space) []space.Request {
 	return requests
 }
 
-// What is requested is what is made: each request has its count to the sample,
-// by however many parts, in scenarios that fit it; and the importance weight is
+// Each request gets exactly its count, in any number of parts, in scenarios that match it. The importance weight is
 // that of deployment against all requests together.
 func TestMakeKeepsItsPromises(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -172,9 +171,8 @@ func BenchmarkMake(b *testing.B) {
 	}
 }
 
-// What can never be made is refused when it is asked for, in words that say why:
-// at another level of a pinned factor, or so rare that its importance weight
-// would say nothing.
+// An infeasible request is rejected at once, with the reason: it is at another level of a pinned factor, or so rare
+// that its importance weight would be meaningless.
 func TestNeverMade(t *testing.T) {
 	s := &space.Space{Name: "s"}
 	var rare space.Slice

@@ -74,8 +74,7 @@ func TestCurriculumTilts(t *testing.T) {
 	}
 }
 
-// What a sample is worth is what its weights make of it: all of it where the
-// mixture is the target, else 1/∫π²/q by an enumeration.
+// The effective size of a sample follows from its weights: 1 if the mixture is the target, else 1/∫π²/q by enumeration.
 func TestEffective(t *testing.T) {
 	s := looptest.Rig()
 	p := policy()

@@ -130,8 +130,7 @@ func TestKnownSentence(t *testing.T) {
 	}
 }
 
-// Whatever the evidence, the report is of every factor, finite, and the same
-// however rows are grouped into lines.
+// For any evidence, the report covers every factor, is finite, and does not depend on how rows are grouped into lines.
 func TestKnownOfAnything(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := looptest.DrawSpace(t, 4, 3)

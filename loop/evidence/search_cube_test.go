@@ -9,8 +9,8 @@ import (
 	"hone/loop/space"
 )
 
-// What is read off cubes equals what is counted row by row, whether rows stand for
-// themselves, have weights or come many to a line, and however many levels factors have.
+// Counts from cubes equal counts made row by row, for plain rows, weighted rows and lines of many rows, and for any
+// number of levels.
 func TestCubesEqualTheirTwin(t *testing.T) {
 	columns, tuples := make(map[int]int), 0
 	for seed := range uint64(100) {

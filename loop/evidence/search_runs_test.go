@@ -167,9 +167,8 @@ func TestPlantedRunsCoverEqualsItsTwin(t *testing.T) {
 	}
 }
 
-// What fails over a few levels too weakly for any of them to show is found as the
-// run that it is; without runs it is not, and where nothing has an order the search
-// is the one that it was.
+// A failure that spans a few levels, too weakly to show in any one, is found as a run, and is missed without runs. If
+// no factor is ordered, runs do not change the search.
 func TestSurveyFindsRuns(t *testing.T) {
 	search := DefaultSearch()
 	for name, c := range map[string]struct {

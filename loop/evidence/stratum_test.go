@@ -57,8 +57,7 @@ func TestBoostedChildDoesNotConvictItsParent(t *testing.T) {
 	if raw, _ := rate(plain, parent); raw < .3 {
 		t.Errorf("unweighted it fails %v: nothing is tested here", raw)
 	}
-	// What was boosted as a whole loses no row's worth, and the rate as a whole is
-	// that of deployment.
+	// A slice that was boosted as a whole loses no effective sample size, and the overall rate is that of deployment.
 	if weighted, n := rate(e, child); math.Abs(weighted-.5) > .03 || n < 4000 {
 		t.Errorf("the child fails %v in %v rows", weighted, n)
 	}

@@ -120,8 +120,8 @@ func equal(a, b []int) bool {
 	return len(a) == len(b)
 }
 
-// Whatever the rows, the tree is one: every factor after what it depends on, rows
-// that sum to one, and a space with them is valid.
+// For any rows, the result is a tree: every factor follows the factor that it depends on, the rows sum to one, and a
+// space with them is valid.
 func TestTreeMakesASpace(t *testing.T) {
 	found := 0
 	rapid.Check(t, func(t *rapid.T) {

@@ -264,7 +264,7 @@ func TestWhatIsExpectedHolds(t *testing.T) {
 				if size == 1 {
 					r.Group = nil
 				}
-				// What many more rows say is the truth.
+				// A much larger sample serves as the ground truth.
 				more := clips(rng, 40_000, 1, factors, levels, chance)
 				s, err := r.Survey(DefaultSearch())
 				if err != nil {

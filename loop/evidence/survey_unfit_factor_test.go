@@ -100,7 +100,7 @@ func TestTautologies(t *testing.T) {
 	}
 }
 
-// What says the same as a column that errors are made of is no factor.
+// A duplicate of a column that the errors are computed from is not a factor.
 func TestCopiesOfWhatErrorsAreMadeOf(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 1))
 	all := columnsOf([]string{"light", "copy", "score"}, 500, func(int) ([]string, bool) {

@@ -232,7 +232,7 @@ func TestReadSampleRefuses(t *testing.T) {
 	}
 }
 
-// Whatever is accepted has exactly one encoding: its own.
+// Every accepted sample has exactly one encoding: the input.
 func FuzzReadSample(f *testing.F) {
 	good, _, err := AppendSample(nil, "r1-t0-i0-a0", shape)
 	if err != nil {

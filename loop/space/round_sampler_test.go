@@ -68,8 +68,8 @@ func TestDensitiesSumToOne(t *testing.T) {
 	})
 }
 
-// What is drawn is feasible, complete, in its slice, and as frequent as its
-// density says. Sticky factors change from each index drawn to the next.
+// Drawn scenarios are feasible, complete, in their slice, and as frequent as their density says. Sticky factors change
+// from each index drawn to the next.
 func TestScenariosFollowTheirDensity(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

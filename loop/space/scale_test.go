@@ -108,7 +108,7 @@ func TestObservedValues(t *testing.T) {
 			t.Errorf("%s %v: bin %d (%v), want %d (%v)", test.Categorical.Scale, test.value, got, ok, test.want, test.ok)
 		}
 	}
-	// What is kept of an observed angle lies in the range, in the bin of its code.
+	// A wrapped angle lies in the range, in the bin of its code.
 	for value, want := range map[float64]float64{350: -10, -45: -45, 315: -45, 100: 100, 460: 100, -45 - 1e-9: 315} {
 		if got := angle.Wrap(value); math.Abs(got-want) > 1e-9 || got < -45 || got >= 315 {
 			t.Errorf("Wrap(%v) = %v, want %v", value, got, want)

@@ -157,7 +157,7 @@ func TestCanaryLeavesAlone(t *testing.T) {
 	})
 }
 
-// What no campaign could try is refused where it is put, with whose it is.
+// A canary that no campaign could try is rejected when it is put, and the error names the campaign.
 func TestCanaryIsRefused(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.learning(fiveRounds)
@@ -230,8 +230,7 @@ func TestCanaryIsProposed(t *testing.T) {
 	})
 }
 
-// What was rejected is proposed again when a canary ends or begins: the campaign's
-// policy has changed.
+// A rejected round is proposed again when a canary ends or begins, because the campaign's policy has changed.
 func TestCanaryIsRejected(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
@@ -316,7 +315,7 @@ func TestCanaryIsCompared(t *testing.T) {
 		if r := trial.Rounds[0]; r.Above != nil || !strings.Contains(r.Refused, "at least 30 of each are needed") {
 			t.Errorf("of too few it says %+v, %q", r.Above, r.Refused)
 		}
-		// What was tried is compared also when it has ended, by its version.
+		// A canary that has ended can still be compared, by its version.
 		w.Must("POST", plainRoutes+"withdraw", `{}`)
 		if ended := asked[api.CanaryComparison](w, "GET", plainRoutes+"canary?version=2", ""); len(ended.Campaigns) != 1 || ended.Campaigns[0].Running || len(ended.Campaigns[0].Rounds) != 2 {
 			t.Errorf("%+v", ended)

@@ -25,7 +25,7 @@ func TestDocs(t *testing.T) {
 		if !strings.HasPrefix(policy, "default-src 'self';") || strings.Contains(policy, "unsafe") {
 			t.Errorf("the policy is %q", policy)
 		}
-		// What a browser would load or run.
+		// Find everything that a browser would load or run.
 		for _, m := range regexp.MustCompile(`(?i)(?:src|srcset|action)="?|<link[^>]*href="([^"]*)"|<script|style="|\son[a-z]+="|url\(`).FindAllStringSubmatch(page, -1) {
 			if m[1] != "docs/style.css" {
 				t.Errorf("the page has %s", m[0])
@@ -63,7 +63,7 @@ func TestDocs(t *testing.T) {
 		if css.Code != 200 || !strings.HasPrefix(css.Header().Get("Content-Type"), "text/css") || regexp.MustCompile(`@import|url\(|//`).MatchString(css.Body.String()) {
 			t.Errorf("the style: %d %v", css.Code, css.Header())
 		}
-		// What a caller calls this server is shown, and is no markup.
+		// The caller's name for this server is shown as text, not as markup.
 		hostile := httptest.NewRequestWithContext(t.Context(), "GET", "/docs", nil)
 		hostile.Host = "<script>alert(1)</script>"
 		shown := httptest.NewRecorder()

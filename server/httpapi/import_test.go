@@ -127,7 +127,7 @@ func TestImportDataset(t *testing.T) {
 	})
 }
 
-// What is wrong is told by example and column, and nothing of it is imported.
+// Errors are reported by example and column, and nothing invalid is imported.
 func TestImportMistakes(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)

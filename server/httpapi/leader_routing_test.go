@@ -190,7 +190,7 @@ func TestDeposedLeaderSettlesNothing(t *testing.T) {
 	})
 }
 
-// Who appends on a node that does not lead hears that it is in vain there.
+// A node that does not lead rejects an append, and names the leader.
 func TestFollowerNamesTheLeader(t *testing.T) {
 	replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
 		_, err := coordinator.New(coordinator.Options{Node: c.Follower().Node}).Append(t.Context(), nil, loop.Object{})

@@ -366,9 +366,8 @@ func (o *open) trouble(dice *rand.Rand, end time.Time) {
 	o.Network.Heal()
 }
 
-// What clients are answered by the HTTP API is what one node would have
-// answered that does one thing after another (C10, and reads that are
-// linearizable), whatever happens to the leaders.
+// The HTTP API responds as a single sequential node would (C10, and linearizable reads), whatever happens to the
+// leaders.
 func TestLinearizable(t *testing.T) {
 	seeds := 2 // HONE_HISTORIES=N for more
 	if n, err := strconv.Atoi(os.Getenv("HONE_HISTORIES")); err == nil {

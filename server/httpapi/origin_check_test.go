@@ -68,8 +68,8 @@ func TestHostCheck(t *testing.T) {
 	}
 }
 
-// Whatever a page of another origin asks for is refused, be it a POST that browsers send
-// without asking first, a read, or the workers' socket. Programs and links are let in.
+// Every request from a page of another origin is rejected: a POST without a preflight, a read, or the workers' socket.
+// Programs and links are accepted.
 func TestCrossOriginRequestsAreRejected(t *testing.T) {
 	d := door(t, true)
 	const host = "127.0.0.1:7070"

@@ -159,8 +159,7 @@ func TestCampaignAdoptsPolicy(t *testing.T) {
 	})
 }
 
-// What has expired holds no more in the rounds after its last day, and a replay
-// goes by the day of its round (I4).
+// An expired pin does not apply to rounds after its last day, and a replay uses the day of its round (I4).
 func TestPinExpires(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)

@@ -92,8 +92,7 @@ type nothingSeen struct{ route.Queries }
 
 func (nothingSeen) Sequence() uint64 { return 0 }
 
-// What scales workers learns how much work there is for them: what is owed now.
-// The metrics tell the same to who watches.
+// An autoscaler can read the current demand for workers. The metrics report the same.
 func TestDemand(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		demand := func(generator string, want int) {

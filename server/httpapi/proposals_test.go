@@ -66,7 +66,7 @@ func TestProposeAmendApprove(t *testing.T) {
 		if p.Standing != "proposed" || p.Digest != second.Digest || p.Guards == nil || p.Price.Training != 100 || p.Price.Evaluation != 20 || len(p.Slices) < 2 || len(p.Factors) != 2 {
 			t.Fatalf("%+v", p)
 		}
-		// What is made has more of what is dark, as deployment has a quarter of it.
+		// The round has more dark samples than deployment, which has a quarter.
 		if dark := p.Factors[0].Levels[0]; dark.Level != "low" || dark.From > .4 || dark.To < dark.From+.05 {
 			t.Errorf("the factor that fails goes from %.3f to %.3f", dark.From, dark.To)
 		}
@@ -189,8 +189,8 @@ func TestRejectedRoundIsProposedAgain(t *testing.T) {
 	}
 }
 
-// What waits is proposed again, with what was amended, when the campaign is
-// extended or a newer model is sealed; while the campaign is paused nothing opens.
+// A waiting round is proposed again, with the amendments, when the campaign is extended or a newer model is sealed. No
+// round opens while the campaign is paused.
 func TestWaitingRoundIsProposedAgain(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)

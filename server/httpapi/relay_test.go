@@ -22,8 +22,8 @@ type carrier func(*http.Request) (*http.Response, error)
 
 func (c carrier) RoundTrip(r *http.Request) (*http.Response, error) { return c(r) }
 
-// Who comes through a proxy may reach no node by itself: one that does not lead answers for the leader.
-// It waits no longer for a leader than that one leads.
+// A client behind a proxy may be unable to reach a particular node, so a follower relays its request to the leader. The
+// follower waits for that leader only while it leads.
 func TestRelay(t *testing.T) {
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		nodes := map[string]http.Handler{}

@@ -10,8 +10,8 @@ import (
 	"hone/tests/coordinatortest"
 )
 
-// What is promised of a campaign follows from what its worker took so far: a sample takes it 10 s in
-// each of two slots. Until that is known any deadline is taken, but one that has passed.
+// A campaign's ETA follows from its worker's times so far: 10 s per sample in each of two slots. Until those are known,
+// any future deadline is accepted.
 func TestDeadline(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		soon := func(d time.Duration) string { return time.Now().Add(d).UTC().Format(time.RFC3339) }

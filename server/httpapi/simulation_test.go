@@ -53,7 +53,7 @@ func TestSimulate(t *testing.T) {
 		if k := next.Total.Slices; len(k) == 0 || k[0].Quota.From == 0 || k[0].Quota.To >= k[0].Quota.From {
 			t.Errorf("a policy without boosts takes nothing from %+v", k)
 		}
-		// What fails is made less, so that less of what is made fails.
+		// The failing slice gets fewer samples, so a smaller share of the samples fails.
 		if d := next.Rounds[0].Yields[0].Difference; d == nil || d.Upper >= 0 {
 			t.Errorf("the difference is %+v", d)
 		}
@@ -70,7 +70,7 @@ func TestSimulate(t *testing.T) {
 	})
 }
 
-// What cannot be simulated is refused, with the reason.
+// An impossible simulation is rejected, with the reason.
 func TestSimulateRefuses(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)

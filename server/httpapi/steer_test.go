@@ -125,7 +125,7 @@ func TestClose(t *testing.T) {
 		if d := w.Must("GET", "/v1/datasets/c/1", ""); !strings.Contains(d, `"samples":30`) {
 			t.Error(d)
 		}
-		// What comes too late changes nothing, now and after a restart.
+		// A late delivery changes nothing, now or after a restart.
 		for range 2 {
 			if standing, err := w.Deliver(s, "ann", units[0]); err != nil || standing.Fresh > 0 {
 				t.Errorf("a late delivery stood %+v, %v", standing, err)
@@ -227,8 +227,8 @@ func TestEndedIsPublished(t *testing.T) {
 	}
 }
 
-// Who waits for a round of a closed campaign is answered: with what there is of
-// it, whichever of its sets that is, or that nothing will come.
+// A caller that waits for a round of a closed campaign gets a response: the round's existing samples, in either of its
+// sets, or the information that none will come.
 func TestWaitForARoundOfAClosedCampaign(t *testing.T) {
 	o := coordinator.Options{Schedule: schedule.Options{FirstLease: time.Minute, MinLease: time.Minute}}
 	for _, made := range []bool{true, false} {
@@ -340,7 +340,7 @@ func TestExtendGrowing(t *testing.T) {
 	})
 }
 
-// What people ask for at the same time neither undoes the other's nor is refused.
+// Concurrent requests neither undo each other nor are rejected.
 func TestSteeringAtOnce(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.FourRounds)
@@ -413,8 +413,8 @@ func TestWatchCampaign(t *testing.T) {
 	})
 }
 
-// Who waits for a lease while a campaign may have none is handed one as soon as it may:
-// when it is resumed, and when it has more money.
+// A worker that waits while a campaign may not lease gets a lease as soon as the campaign is resumed or its budget is
+// raised.
 func TestWhoWaitsIsWoken(t *testing.T) {
 	for name, test := range map[string]struct {
 		campaign   string

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// Whatever the points are, nothing is drawn outside a chart.
+// For any points, nothing is drawn outside a chart.
 func TestChartsStayInside(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	pair := regexp.MustCompile(`^(-?[0-9.]+),(-?[0-9.]+)$`)

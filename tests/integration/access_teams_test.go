@@ -141,7 +141,7 @@ func workerNamesAreBound(g *guarded, ann, bob string) {
 	g.wants(403, ann, "PUT /v1/staging/w"+file, "bytes", "only the role worker")
 	g.wants(403, gpus, "PUT /v1/staging/"+api.ImportWorker+file, "bytes", "only the role tuner")
 
-	// What a campaign publishes is its owner's, too.
+	// The datasets that a campaign publishes belong to its owner too.
 	digest := anyDigest.FindString(g.wants(200, bob, "GET /v1/datasets/c/1/manifest", ""))
 	g.wants(403, bob, "POST /v1/samples/withdraw", `{"digests":["`+digest+`"],"reason":"mine"}`, "belongs to vision")
 	g.wants(403, bob, "POST /v1/datasets/c/1/retire", "{}", "belongs to vision")

@@ -590,7 +590,7 @@ func TestContract(t *testing.T) {
 		held.hold("GET "+path, answer.StatusCode, "", nil)
 	}
 
-	// What a person is shown, to check the labels: where to open what the poster named.
+	// To check the labels, a person is shown where to open the examples that the poster named.
 	for _, x := range []struct{ more, want string }{
 		{"", "Round 1 of campaign c has no slice that is quarantined, damped or seemingly unlearnable.\n"},
 		{"1 --where light=low --top 1", "light=low is not damped.\n   2 groups of net@1 failed; review these:\nEVAL SET  EXAMPLE  LOSS  OPEN\n          a         2.5  s3://field/a.png\n"},

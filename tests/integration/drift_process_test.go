@@ -42,7 +42,7 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 	if err := os.WriteFile(field, []byte(rows), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	// Whatever is no answer has another exit code than a drift, and than none.
+	// An error has an exit code that differs from those for drift and for no drift.
 	hone("space drift shapes", 2)
 	hone("space drift shapes --since lately", 2)
 	hone("space drift shapes --field "+field+".gone", 2)

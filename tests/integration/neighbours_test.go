@@ -114,8 +114,8 @@ func TestTerm(t *testing.T) {
 	}
 	t.Logf("the server stopped after %v", time.Since(began).Round(time.Millisecond))
 	<-polled // whatever it heard, it does not hang
-	// What was acknowledged is there when it is back, and so is the worker, by
-	// itself. It delivers what it has, and ends too.
+	// Acknowledged samples are there when the server is back. The worker reconnects by itself, delivers its units, and
+	// ends too.
 	c.start("server")
 	now, err := c.client.Campaign(c.ctx, "one")
 	if err != nil || now.Committed < 200 {

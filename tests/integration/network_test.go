@@ -160,7 +160,7 @@ func TestNetworkCuts(t *testing.T) {
 	}
 	a, b := n.host("a"), n.host("b")
 	reaches := func(from, to string) bool {
-		// What comes back takes the other way, so it is one packet, and who gets it that tells.
+		// A reply would take the opposite route, so the test sends one packet and the receiver reports it.
 		listener := n.on(map[string]string{a: "a", b: "b"}[to], exec.Command(os.Args[0]))
 		listener.Env = append(os.Environ(), datagramEnv+"="+to+":4000")
 		out, err := listener.StdoutPipe()

@@ -107,7 +107,7 @@ func TestOutcomesOfTables(t *testing.T) {
 		t.Errorf("another task: %s", stderr)
 	}
 
-	// What the server made of it comes back as a table, and is pushed again.
+	// The stored outcomes come back as a table, which is pushed again.
 	code, stdout, stderr := run("sql", `select example, "select"::varchar s, distance, visible::varchar v, correct, iou, error_mm, task from parts.outcomes order by example`)
 	want := `{"example":"001","s":"it's \"low\"","distance":2.5,"v":"yes","correct":true,"iou":0.75,"error_mm":null,"task":"detect"},` +
 		`{"example":"002","s":"🙂","distance":null,"v":null,"correct":false,"iou":0.25,"error_mm":1,"task":"detect"},` +

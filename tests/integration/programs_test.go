@@ -152,7 +152,7 @@ func marks(what string) (n int) {
 	return n
 }
 
-// What cannot be run is said at once, with the program's own last words.
+// A program that cannot start is reported at once, with its last output.
 func TestProgramsThatDoNotStart(t *testing.T) {
 	dir := t.TempDir()
 	for _, c := range []struct {

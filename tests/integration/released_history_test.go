@@ -98,7 +98,7 @@ func pack(archive, dir string, names ...string) error {
 			if err != nil {
 				return err
 			}
-			// What analysts ask is a copy of the view.
+			// Analysts query a copy of the view.
 			if strings.HasPrefix(entry.Name(), "_copy") {
 				return nil
 			}

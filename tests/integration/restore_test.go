@@ -44,7 +44,7 @@ func TestRestore(t *testing.T) {
 	}
 	refused(t, cmdutil.ExitConflict, "in use", "cluster", "snapshot", "--data", c.data("server"), "--to", saved)
 	c.kill("server")
-	// What the dead node knew last is on its disk.
+	// The dead node's last state is on its disk.
 	refused(t, cmdutil.ExitNotFound, "no node", "cluster", "snapshot", "--data", c.data("nowhere"), "--to", saved)
 	stranger := c.data("stranger")
 	if err := errors.Join(os.MkdirAll(filepath.Join(stranger, "raft", "log"), 0o755), os.WriteFile(filepath.Join(stranger, "raft", "cluster"), []byte("of-others joined\n"), 0o600)); err != nil {

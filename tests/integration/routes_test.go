@@ -191,8 +191,8 @@ func TestEveryBodyMayBeJSON(t *testing.T) {
 	}
 }
 
-// What a command does at a server, any program can do: each of its routes is
-// described, and every route that is described is a command's or a program's.
+// Any program can do what a command does: each route of a command is documented, and every documented route belongs to
+// a command or a program.
 func TestEveryCommandsRoute(t *testing.T) {
 	var document struct{ Paths map[string]map[string]any }
 	if err := json.Unmarshal(openAPI(t), &document); err != nil {

@@ -197,8 +197,8 @@ func TestHostileTables(t *testing.T) {
 	}
 }
 
-// Whatever columns and values are called, the space that is written reads, and
-// holds each column once: as a factor or in a comment with the reason.
+// For any column names and values, the written space parses and holds each column once: as a factor, or in a comment
+// with the reason.
 func TestSpaceInitWritesSpaces(t *testing.T) {
 	t.Chdir(t.TempDir())
 	names := []string{"select", "light level", "Größe", "🦊", "a: b", "#", "x__level", "digest", "2nd", "", "-", "a\tb", "A", "a", strings.Repeat("long", 40), `"quoted"`, "null", "loss", "absent", "{", "true"}
@@ -260,7 +260,7 @@ func TestSpaceInitWritesSpaces(t *testing.T) {
 		if !strings.HasPrefix(stdout, "# yaml-language-server: $schema=") {
 			t.Errorf("seed %d: no schema:\n%s", seed, stdout)
 		}
-		// What is suggested in comments reads as well, whether or not it can be met.
+		// The suggestions in comments parse too, whether or not they can be satisfied.
 		suggested := strings.ReplaceAll(strings.ReplaceAll(stdout, "\n#constraints:", "\nconstraints:"), "\n#  - forbid", "\n  - forbid")
 		if _, err := spec.ParseSpace([]byte(suggested)); err != nil && !strings.Contains(err.Error(), "feasible") {
 			t.Errorf("seed %d: with its suggestions: %v\n%s", seed, err, suggested)

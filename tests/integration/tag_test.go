@@ -9,7 +9,7 @@ import (
 	"hone/cli/cmdutil"
 )
 
-// What the Python part answers is shown in words: which factors have no tags, and why.
+// The response of the Python package is shown in words: which factors have no tags, and why.
 func TestTagApply(t *testing.T) {
 	python := filepath.Join(t.TempDir(), "python")
 	script := `#!/bin/sh

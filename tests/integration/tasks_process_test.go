@@ -154,8 +154,8 @@ gates: [format, blank]
 	if len(e.Made) != 1 || len(e.Made[0].Slice) != 0 || e.Made[0].Accepted+e.Made[0].Abandoned != 950 || e.Made[0].Millis != 0 {
 		t.Errorf("made %+v", e.Made)
 	}
-	// What forecasts and suspects call a failure is what the campaign learns from, each thing
-	// by itself, and not that another metric was missed.
+	// Forecasts and suspects use the campaign's definition of failure, object by object, and not that of another
+	// metric.
 	forecast, err := c.client.Forecast(c.ctx, "two", api.Ahead{})
 	if err != nil || len(forecast.Slices) != 2 {
 		t.Fatalf("%+v, %v", forecast, err)

@@ -18,8 +18,8 @@ import (
 	"hone/api"
 )
 
-// What every node's DuckDB must say of samples and outcomes: of each component
-// how many, and of all their digests in order one sum; of each model how many rows.
+// Queries on which every node's DuckDB must agree: the samples per component with one checksum of their ordered
+// digests, and the rows per model.
 const (
 	samplesQuery = `SELECT campaign, split::VARCHAR, round, component, count(*), count(DISTINCT "index"),
 	md5(string_agg(digest || '-' || attempt, ',' ORDER BY "index"))

@@ -204,7 +204,7 @@ func TestWhatIsSyncedIsKept(t *testing.T) {
 			if got := tree(t, at); !maps.Equal(got, tc.want) {
 				t.Errorf("there is %q, want %q", got, tc.want)
 			}
-			// What is there now is as durable as it was.
+			// The remaining data is durable: a second cut loses nothing.
 			if loss := cut(t, d, nil); loss != (Loss{}) {
 				t.Errorf("cut again, %+v is lost", loss)
 			}
@@ -340,7 +340,7 @@ func newDirectory() *node {
 	return &node{dir: true, twin: twin{now: map[string]*node{}, kept: map[string]*node{}}}
 }
 
-// Whatever is done to it through the kernel, the disk is what its naive twin is.
+// For any operations through the kernel, the disk equals its naive reference model.
 func TestTwin(t *testing.T) {
 	if err := Supported(); err != nil {
 		t.Skip(err)

@@ -104,8 +104,8 @@ type onlyFile struct{ *walfs.File }
 
 func (f onlyFile) Sync() error { return f.File.File.Sync() }
 
-// What the log has acknowledged is there after any loss of power, however torn;
-// and if the log forgot to sync, it is not.
+// Entries that the log has acknowledged survive any power loss, however torn the writes. Without the log's sync, they
+// do not.
 func TestLogOutlivesLossOfPower(t *testing.T) {
 	for _, tc := range []struct {
 		forgets string
@@ -163,7 +163,7 @@ func runLog(t *testing.T, dir, forgets string, batches int) (has, kept uint64, e
 		}
 	}
 	_ = cmd.Process.Kill() // or it has ended already
-	// What it had acknowledged before it was killed counts as well.
+	// Entries that it acknowledged before it was killed count too.
 	for lines.Scan() {
 		if number, ok := strings.CutPrefix(lines.Text(), "kept "); ok {
 			kept, _ = strconv.ParseUint(number, 10, 64)

@@ -77,7 +77,7 @@ func TestExamplesOfAFolder(t *testing.T) {
 	}
 }
 
-// What a word means is said, and can be told.
+// The importer reports how it interprets a word, and the user can override that.
 func TestWordsAreTold(t *testing.T) {
 	files := holding("john.smith.jpg", "john.doe.jpg", "ann.lee.jpg", "x.seg.png", "x.png")
 	f, err := Read(files, nil)

@@ -10,8 +10,8 @@ import (
 	"hone/loop"
 )
 
-// What was spent adds up over slices and attempts, and what no longer pays is named
-// with what a round no longer spends on it.
+// Spending adds up over slices and attempts. A slice that no longer pays is named, with the amount that a round no
+// longer spends on it.
 func TestSpending(t *testing.T) {
 	low, day := loop.Slice{{Factor: 0, Level: 0}}, loop.Slice{{Factor: 0, Level: 1}}
 	round := func(number int, low_, day_ uint64, memory ...loop.Remembered) state.Round {
