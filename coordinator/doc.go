@@ -17,6 +17,18 @@
 // It does not serve HTTP: package httpapi handles requests and calls the coordinator for anything that needs the
 // leader. Ingest and gpuworker use it through their own interfaces.
 //
+// # Subpackages
+//
+//   - [hone/coordinator/replica]: a Raft node: log, state replica and cluster membership
+//   - [hone/coordinator/state]: the replicated state machine: commands, events and snapshots
+//   - [hone/coordinator/leader]: the leader's decision logic, without I/O
+//   - [hone/coordinator/schedule]: the scheduler, which assigns units to workers and sizes autoscaled pools
+//   - [hone/coordinator/health]: distinguishing faulty workers from hard samples
+//   - [hone/coordinator/budget]: budgets: spending, reservations, admission and cost reports
+//   - [hone/coordinator/fleet]: capacity planning: the real scheduler on a simulated fleet, in virtual time
+//   - [hone/coordinator/operations]: long-running operations, which outlive their request
+//   - [hone/coordinator/webhook]: notifying HTTP endpoints of items that need a user's attention
+//
 // # Failures
 //
 // A failed campaign step (a decision, a publication) is retried with backoff until the term ends. Meanwhile the error

@@ -15,6 +15,13 @@
 // gate only scores, and [Calibrated] turns its scores into verdicts (C30). [Stage.Likeness] scores a whole set
 // of samples against the reference of the gate likeness, for the tilt.
 //
+// # Subpackages
+//
+// These have no compatibility guarantee.
+//
+//   - [hone/gate/gatepool]: both ends of the gate machines' WebSocket: dispatching batches and verifying results
+//   - [hone/gate/gatepool/audit]: choosing the samples that a second judge checks, and resolving disputes
+//
 // # Failures
 //
 // loop.ErrGateLoading means that a delivery must wait for a gate's references. A failed load is retried.

@@ -68,6 +68,14 @@
 // worker makes it. A stopping hub grants no more leases but lets deliveries being judged complete. Units that
 // are not committed in time are redelivered after the next start.
 //
+// # Subpackages
+//
+// These have no compatibility guarantee.
+//
+//   - [hone/gpuworker/wire]: the frame format of the worker WebSocket
+//   - [hone/gpuworker/gpu]: GPU discovery and health
+//   - [hone/gpuworker/assetcache]: the cache of assets on a worker's disk
+//
 // # Invariants and rules guarded here
 //
 // C5 (seeds), C9 (two responses; spooled until the last one), C10 (unknown is never

@@ -50,6 +50,10 @@
 // key, so a put can simply be retried. A crash during an upload of more than 512 MiB leaves an incomplete multipart
 // upload, which a bucket lifecycle rule can expire.
 //
+// # Subpackages
+//
+//   - [hone/lake/laketest]: an S3 server for tests
+//
 // # Invariants and rules guarded here
 //
 //   - I1, C17: when a put returns, the object's bytes, its name and every directory above it have been synced, or the

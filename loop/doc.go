@@ -32,6 +32,13 @@
 //   - [hone/loop/evidence]: aggregated outcomes, failure rates and slice discovery
 //   - [hone/loop/decide]: policies, strategies, the next round, and what-if analysis
 //
+// They share these helpers:
+//
+//   - [hone/loop/statistics]: confidence intervals, tail probabilities and priors of rates; rank regression
+//   - [hone/loop/internal/invalid]: validation errors
+//   - [hone/loop/internal/display]: formatting for messages and explanations
+//   - [hone/loop/internal/looptest]: fixtures for tests
+//
 // Programs import only this package. The files alias_*.go give it the subpackages' public names: an alias for
 // each type, a constant for each constant and a wrapper for each function. The other exported names of the
 // subpackages serve the packages above them, and have no compatibility guarantee.

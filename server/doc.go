@@ -5,6 +5,18 @@
 // implementations; adapters.go has those that need an adapter. The package also divides the memory budget among the
 // components, and locks the data directory.
 //
+// # Subpackages
+//
+//   - [hone/server/httpapi]: the HTTP API: middleware, leader routing, and a subpackage of routes for each resource
+//   - [hone/server/web]: the web UI, on top of the HTTP API
+//   - [hone/server/report]: HTML campaign reports and contact sheets
+//   - [hone/server/flight]: the Arrow Flight SQL server
+//   - [hone/server/ca]: a secure cluster's CA: node certificates, derived keys and the TLS listener
+//   - [hone/server/sso]: single sign-on with OpenID Connect, and the mapping of groups to roles and owners
+//   - [hone/server/comparison]: the paired comparison of models on one evaluation set
+//   - [hone/server/resultcache]: sharing expensive results between clients that poll
+//   - [hone/server/sqlconsole]: schema queries and value formatting, for `hone sql` and the SQL page
+//
 // # Failures
 //
 // If one component fails, [Run] stops the others, each before its dependencies, and returns the error. Invalid

@@ -31,5 +31,6 @@
 // # Rules guarded here
 //
 // C29 (gate machines), C16 (a machine writes final keys, for bytes that it hashed), C17 (the leader confirms that a
-// pack exists before it is proposed), C18 (packs of the requested epoch), C9 (missing bytes are again).
+// pack exists before it is proposed), C18 (packs of the requested epoch), C9 (a unit whose staged bytes are
+// missing gets the response "again").
 package gatepool

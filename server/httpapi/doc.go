@@ -8,8 +8,9 @@
 //	                     ▼               └─▶ Samples, Queries, Objects: views and the lake
 //	                the leader
 //
-// This package has the middleware and assembles the API. The routes are in the resource packages spaces, campaigns,
-// models, datasets, reviews and cluster, which [Register] calls. They share package route, and never import this package.
+// This package has the middleware and assembles the API. The routes are in the resource packages, which [Register]
+// calls: assets, attention, browse, budgets, campaigns, cluster, datasets, deletions, models, reviews and spaces. They
+// share package route, and never import this package.
 // Package apidocs renders /docs. Tests that send requests to a whole node are here.
 //
 // A handler parses the request, calls its dependencies, and responds with types from package api. State changes are

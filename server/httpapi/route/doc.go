@@ -2,6 +2,6 @@
 // description of a route ([Operation]), the conversion of errors to problem documents ([Server.Problem]), and common
 // parameters. It registers no route itself.
 //
-// Package analytics needs cgo, and packages gate and lake are siblings of the coordinator, so the routes use them
-// through the interfaces that are declared here.
+// The routes use the analytics view, the gates and the lake through the interfaces that are declared here. So they
+// build without cgo, which package analytics needs, and tests can substitute each.
 package route
