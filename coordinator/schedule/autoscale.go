@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"hone/coordinator/schedule/simplex"
 	"hone/loop"
 )
 
@@ -168,119 +167,6 @@ func (r *Rental) one(can []bool, machines []int) {
 	}
 	if best >= 0 {
 		machines[best] = 1
-	}
-}
-
-func (r *Rental) solve(machines []int) {
-	prices := r.prices()
-	// cost returns the cost of the samples in the cheapest and in the most expensive pool.
-	cost := func(w *rented, samples float64) (least, most float64) {
-		for p, each := range w.each {
-			if each > 0 {
-				of := prices[p] * each * samples
-				if most = math.Max(most, of); least == 0 || of < least {
-					least = of
-				}
-			}
-		}
-		return least, most
-	}
-	last, all := len(r.ends)-1, 0.0
-	for m := range r.work {
-		least, _ := cost(&r.work[m], r.work[m].due[last])
-		all += least
-	}
-	if all == 0 {
-		return // no pool can do the work
-	}
-	var lp simplex.Programme
-	add := func(gain, most float64) int {
-		lp.Gain, lp.Most = append(lp.Gain, gain/all), append(lp.Most, most)
-		return len(lp.Gain) - 1
-	}
-	type use struct{ pool, model, interval, variable int }
-	var uses []use
-	type part struct {
-		model, interval, variable int
-		samples                   float64
-	}
-	var parts []part
-	lengths, begin := make([]float64, len(r.ends)), 0.0
-	for k, end := range r.ends {
-		lengths[k], begin = end-begin, end
-		for m := range r.work {
-			w := &r.work[m]
-			if k == 0 && w.due[k] > 0 || k > 0 && w.due[k] > w.due[k-1] {
-				_, most := cost(w, w.due[k])
-				parts = append(parts, part{m, k, add(10*most*float64(len(r.ends)-k), 1), w.due[k]})
-			}
-			if w.steady[k] > w.due[k] {
-				least, _ := cost(w, w.steady[k])
-				parts = append(parts, part{m, k, add(evenly*least, 1), w.steady[k]})
-			}
-			for p := range r.pools {
-				if w.each[p] == 0 {
-					continue
-				}
-				costs, most := prices[p]*r.time(p)*lengths[k], 1.0
-				if !w.tried[p] && slices.Contains(w.tried, true) {
-					costs, most = costs/optimism, 1/float64(r.pools[p].Most)
-				}
-				uses = append(uses, use{p, m, k, add(-costs, most)})
-			}
-		}
-	}
-	more := make([][]int, len(r.pools)) // machines that are started, by pool and interval
-	for p := range r.pools {
-		for range r.ends {
-			more[p] = append(more[p], add(-prices[p]*r.time(p)*starting, 1))
-		}
-	}
-	row := func(limit float64) []float64 {
-		of := make([]float64, len(lp.Gain))
-		lp.Rows, lp.Limits = append(lp.Rows, of), append(lp.Limits, limit)
-		return of
-	}
-	for _, of := range parts {
-		done := row(0)
-		done[of.variable] = 1
-		for _, u := range uses {
-			if u.model == of.model && u.interval <= of.interval {
-				done[u.variable] = -r.time(u.pool) * lengths[u.interval] / r.work[u.model].each[u.pool] / of.samples
-			}
-		}
-	}
-	for p := range r.pools {
-		if r.pools[p].Most == 0 {
-			continue
-		}
-		for k := range r.ends {
-			had := 0.0 // running machines pay no startup cost
-			if k == 0 {
-				had = math.Min(1, float64(r.pools[p].There)/float64(r.pools[p].Most))
-			}
-			there, busy := row(had), row(1)
-			there[more[p][k]] = -1
-			for _, u := range uses {
-				switch {
-				case u.pool != p:
-				case u.interval == k:
-					there[u.variable], busy[u.variable] = 1, 1
-				case u.interval == k-1:
-					there[u.variable] = -1
-				}
-			}
-		}
-	}
-	x, _ := lp.Solve(20 * len(lp.Rows))
-	wanted := make([]float64, len(r.pools))
-	for _, u := range uses {
-		if u.interval == 0 {
-			wanted[u.pool] += x[u.variable] * float64(r.pools[u.pool].Most)
-		}
-	}
-	for p := range wanted {
-		machines[p] = min(max(0, int(math.Ceil(wanted[p]-roundingSlack))), r.pools[p].Most)
 	}
 }
 

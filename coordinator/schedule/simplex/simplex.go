@@ -17,6 +17,19 @@ type Programme struct {
 	Limits []float64
 }
 
+// AddVariable adds a variable with its gain and upper bound, and returns its index. Add all variables before any row.
+func (p *Programme) AddVariable(gain, most float64) int {
+	p.Gain, p.Most = append(p.Gain, gain), append(p.Most, most)
+	return len(p.Gain) - 1
+}
+
+// AddRow adds a constraint, and returns its coefficients for the caller to set.
+func (p *Programme) AddRow(limit float64) []float64 {
+	row := make([]float64, len(p.Gain))
+	p.Rows, p.Limits = append(p.Rows, row), append(p.Limits, limit)
+	return row
+}
+
 const (
 	// tiny is the tolerance below which a coefficient counts as 0.
 	tiny = 1e-9
