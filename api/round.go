@@ -211,7 +211,12 @@ func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Du
 
 // CanonicalRound returns the canonical bytes of a decision (I4).
 func (c *Client) CanonicalRound(ctx context.Context, campaign string, n int) ([]byte, error) {
-	return c.download(ctx, segments("v1", "campaigns", campaign, "rounds", number(n), "canonical"))
+	answer, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "campaigns", campaign, "rounds", number(n), "canonical")})
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	return io.ReadAll(io.LimitReader(answer.Body, maxResponse))
 }
 
 // The states of the evidence object that a round was decided from.
@@ -254,13 +259,4 @@ type ReplayList struct {
 // ReplayRound recomputes a past round and compares the result with the original (I4).
 func (c *Client) ReplayRound(ctx context.Context, campaign string, n int) (Replay, error) {
 	return postJSON[Replay](ctx, c, segments("v1", "campaigns", campaign, "rounds", number(n), "replay"), struct{}{})
-}
-
-func (c *Client) download(ctx context.Context, path string) ([]byte, error) {
-	answer, err := c.send(ctx, request{method: http.MethodGet, path: path})
-	if err != nil {
-		return nil, err
-	}
-	defer answer.Body.Close()
-	return io.ReadAll(io.LimitReader(answer.Body, maxResponse))
 }
