@@ -35,7 +35,7 @@
 // lineage measures the latency of tracing one of ten million samples to its causes.
 //
 // scale measures the CPU time, memory and disk of each operation on a campaign of millions of samples, at several
-// sizes; see docs/capacity.md.
+// sizes; see SCALE.md.
 //
 // schedule compares the scheduler's makespan and cost with a lower bound and with baseline schedulers. Fleets are
 // simulated in virtual time, with the leader's scheduler.

@@ -37,7 +37,7 @@ func scaleCommand() *cli.Command {
 		Description: `For each size, new servers and one worker run a campaign of 64-byte samples in ten rounds, with the
 duplicates gate. The leader is killed in the sixth round. The counts are checked, and then each
 operation is measured once. Figures go to stderr as they are measured, and the table to stdout.
-It needs Linux. docs/capacity.md describes the method.`,
+It needs Linux. bench/SCALE.md describes the method.`,
 		UsageText: "bench scale --samples 500000,5000000\n" +
 			"bench scale --samples 50000 --nodes 3 --skip export,log_scores",
 		Flags: []cli.Flag{
