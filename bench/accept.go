@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 
 	"github.com/urfave/cli/v2"
+
+	"hone/bench/measure"
 )
 
 func acceptCommand() *cli.Command {
@@ -30,10 +32,10 @@ func acceptCommand() *cli.Command {
 			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
 		},
 		Action: func(c *cli.Context) error {
-			if c.Int("seeds") < orQuick(2, 1) {
+			if c.Int("seeds") < measure.OrQuick(2, 1) {
 				return errors.New("--seeds must be at least 2 for a confidence interval")
 			}
-			if quick && !c.IsSet("to") {
+			if measure.Quick && !c.IsSet("to") {
 				return errors.New("--quick needs a file of its own in --to: a full run would resume from its results")
 			}
 			a := &acceptance{first: c.Uint64("first"), seeds: c.Int("seeds"), to: c.String("to"), hone: c.String("hone")}
@@ -115,7 +117,7 @@ func (a *acceptance) run(ctx context.Context) error {
 func demo(ctx context.Context, binary, data, world string, seed uint64) (accepted, error) {
 	line := accepted{World: world, Seed: seed}
 	defer os.RemoveAll(data)
-	command := exec.CommandContext(ctx, binary, "demo", "--output", "json", "--world", world, "--seed", fmt.Sprint(seed), "--data", data, fmt.Sprint("--quick=", quick))
+	command := exec.CommandContext(ctx, binary, "demo", "--output", "json", "--world", world, "--seed", fmt.Sprint(seed), "--data", data, fmt.Sprint("--quick=", measure.Quick))
 	command.Cancel = func() error { return command.Process.Signal(os.Interrupt) }
 	out, err := command.Output()
 	if err != nil {
@@ -127,7 +129,7 @@ func demo(ctx context.Context, binary, data, world string, seed uint64) (accepte
 	if err := json.Unmarshal(out, &line); err != nil {
 		return line, fmt.Errorf("hone demo printed no result: %w", err)
 	}
-	line.PeakMiB = peakMiB(command.ProcessState)
+	line.PeakMiB = measure.PeakMiB(command.ProcessState)
 	return line, nil
 }
 
@@ -182,9 +184,9 @@ func (a *acceptance) judge(w io.Writer, done []accepted) error {
 		seconds = max(seconds, p.Elapsed, n.Elapsed)
 		memory = max(memory, p.PeakMiB, n.PeakMiB)
 	}
-	mean, lower, upper := interval(ratios)
-	loss, _, _ := interval(losses)
-	nullLoss, _, _ := interval(nullLosses)
+	mean, lower, upper := measure.Interval(ratios)
+	loss, _, _ := measure.Interval(losses)
+	nullLoss, _, _ := measure.Interval(nullLosses)
 	kept := true
 	say := func(ok bool, format string, args ...any) {
 		verdict := "ok  "
@@ -200,7 +202,7 @@ func (a *acceptance) judge(w io.Writer, done []accepted) error {
 	say(exact, "every quota exact in every run")
 	say(seconds <= 180, "longest run: %.0f s (<= 180)", seconds)
 	say(memory <= 1536, "most memory: %.0f MiB (<= 1536)", memory)
-	if !kept && !quick { // the criteria are those of the full demo
+	if !kept && !measure.Quick { // the criteria are those of the full demo
 		return errors.New("an acceptance criterion failed")
 	}
 	return nil

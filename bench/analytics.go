@@ -24,6 +24,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/bench/measure"
 )
 
 func analyticsCommand() *cli.Command {
@@ -41,7 +42,7 @@ func analyticsCommand() *cli.Command {
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table or json"},
 		},
 		Action: func(c *cli.Context) (err error) {
-			var measures []measure
+			var measures []measure.Measure
 			switch {
 			case c.Duration("each") < time.Millisecond:
 				return errors.New("--each must be at least 1ms")
@@ -53,12 +54,12 @@ func analyticsCommand() *cli.Command {
 				measures, err = measureAnalytics(c.Context, c.String("hone"), c.Duration("each"), c.Int("held"))
 			}
 			if to := c.String("to"); to != "" && err == nil {
-				err = writeInto(to, "analytics", measures)
+				err = measure.WriteInto(to, "analytics", measures)
 			}
 			if c.String("output") == "json" {
-				return errors.Join(err, writeLines(os.Stdout, measures))
+				return errors.Join(err, measure.WriteLines(os.Stdout, measures))
 			}
-			writeTable(os.Stdout, measures)
+			measure.WriteTable(os.Stdout, measures)
 			return err
 		},
 	}
@@ -177,7 +178,7 @@ func (b *analystBench) stop() {
 	_ = b.server.process.Wait() // it was interrupted above
 }
 
-func measureAnalytics(ctx context.Context, binary string, each time.Duration, held int) (all []measure, err error) {
+func measureAnalytics(ctx context.Context, binary string, each time.Duration, held int) (all []measure.Measure, err error) {
 	dir, err := os.MkdirTemp("", "hone-analytics-")
 	if err != nil {
 		return nil, err
@@ -192,15 +193,15 @@ func measureAnalytics(ctx context.Context, binary string, each time.Duration, he
 	}
 	defer func() {
 		b.stop()
-		peak := peakMiB(b.server.process.ProcessState)
-		all = append(all, measure{Name: "memory/server", Value: peak, Unit: "MiB"}.goal(peak < 2048, "below 2048"))
+		peak := measure.PeakMiB(b.server.process.ProcessState)
+		all = append(all, measure.Measure{Name: "memory/server", Value: peak, Unit: "MiB"}.WithGoal(peak < 2048, "below 2048"))
 	}()
 	plain, err := openPlain(ctx, filepath.Join(dir, "plain.duckdb"))
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, plain.close()) }()
-	for _, rows := range []int{10_000, 100, orQuick(100_000, 1000)} { // the server merges small parts for a while, which must not disturb a measure that has a goal
+	for _, rows := range []int{10_000, 100, measure.OrQuick(100_000, 1000)} { // the server merges small parts for a while, which must not disturb a measure that has a goal
 		measures, err := b.compareIngest(ctx, plain, rows)
 		if err != nil {
 			return all, err
@@ -211,13 +212,13 @@ func measureAnalytics(ctx context.Context, binary string, each time.Duration, he
 	if err != nil {
 		return all, err
 	}
-	all = append(all, measure{Name: "small/p99", Value: alone, Unit: "ms", Note: "1,000 single-row posts a second; median of five runs"}.goal(alone < 50, "below 50"),
-		measure{Name: "small/p99/analysts", Value: beside, Unit: "ms", Note: "the same during two long-running queries"}.against(alone).goal(beside < 1.2*alone, "below 1.2 times that without"))
+	all = append(all, measure.Measure{Name: "small/p99", Value: alone, Unit: "ms", Note: "1,000 single-row posts a second; median of five runs"}.WithGoal(alone < 50, "below 50"),
+		measure.Measure{Name: "small/p99/analysts", Value: beside, Unit: "ms", Note: "the same during two long-running queries"}.Against(alone).WithGoal(beside < 1.2*alone, "below 1.2 times that without"))
 	few, many, err := b.hold(ctx, held)
 	if err != nil {
 		return all, err
 	}
-	all = append(all, measure{Name: "held/processors", Value: many, Unit: "µs/row", Note: fmt.Sprintf("CPU time per row with %d rows stored; the baseline is the first rows", held)}.against(few).goal(many < 1.2*few, "below 1.2 times that"))
+	all = append(all, measure.Measure{Name: "held/processors", Value: many, Unit: "µs/row", Note: fmt.Sprintf("CPU time per row with %d rows stored; the baseline is the first rows", held)}.Against(few).WithGoal(many < 1.2*few, "below 1.2 times that"))
 	sent, err := b.stream(ctx)
 	if err != nil {
 		return all, err
@@ -226,12 +227,12 @@ func measureAnalytics(ctx context.Context, binary string, each time.Duration, he
 	if err != nil {
 		return all, err
 	}
-	all = append(all, measure{Name: "stream/arrow", Value: sent, Unit: "rows/s"}.against(read).goal(sent >= 2.5e6, "at least 2.5 million"))
+	all = append(all, measure.Measure{Name: "stream/arrow", Value: sent, Unit: "rows/s"}.Against(read).WithGoal(sent >= 2.5e6, "at least 2.5 million"))
 	before, err := b.server.used()
 	if err != nil {
 		return all, err
 	}
-	took, err := b.reweighed(ctx, orQuick(20, 2), 10_000)
+	took, err := b.reweighed(ctx, measure.OrQuick(20, 2), 10_000)
 	if err != nil {
 		return all, err
 	}
@@ -239,16 +240,16 @@ func measureAnalytics(ctx context.Context, binary string, each time.Duration, he
 	if err != nil {
 		return all, err
 	}
-	all = append(all, measure{Name: "round/processors", Value: float64((after.cpu - before.cpu).Milliseconds()) / float64(len(took)), Unit: "ms", Note: "server CPU time per round, from its outcomes to its samples"},
-		measure{Name: "round/median", Value: float64(took[len(took)/2].Microseconds()) / 1000, Unit: "ms"})
+	all = append(all, measure.Measure{Name: "round/processors", Value: float64((after.cpu - before.cpu).Milliseconds()) / float64(len(took)), Unit: "ms", Note: "server CPU time per round, from its outcomes to its samples"},
+		measure.Measure{Name: "round/median", Value: float64(took[len(took)/2].Microseconds()) / 1000, Unit: "ms"})
 	last := float64(took[len(took)*99/100].Microseconds()) / 1000
-	return append(all, measure{Name: "round/p99", Value: last, Unit: "ms", Note: "from 10,000 outcomes of a new model version until a worker has a unit of the round decided from them"}.goal(last < 500, "below 500")), nil
+	return append(all, measure.Measure{Name: "round/p99", Value: last, Unit: "ms", Note: "from 10,000 outcomes of a new model version until a worker has a unit of the round decided from them"}.WithGoal(last < 500, "below 500")), nil
 }
 
 // hold posts until the server stores the given number of rows. It returns the CPU time per row for the first and the
 // last tenth.
 func (b *analystBench) hold(ctx context.Context, rows int) (first, last float64, err error) {
-	large := orQuick(100_000, 1000)
+	large := measure.OrQuick(100_000, 1000)
 	tenth := max(rows/10, large)
 	if _, first, err = b.ingest(ctx, large, tenth); err != nil {
 		return 0, 0, err
@@ -264,8 +265,8 @@ func (b *analystBench) hold(ctx context.Context, rows int) (first, last float64,
 
 // compareIngest compares ingest throughput at a batch size with DuckDB's appender. The two alternate, because
 // background load changes from second to second.
-func (b *analystBench) compareIngest(ctx context.Context, plain *plainDuckDB, rows int) ([]measure, error) {
-	turns := orQuick(6.0, 1)
+func (b *analystBench) compareIngest(ctx context.Context, plain *plainDuckDB, rows int) ([]measure.Measure, error) {
+	turns := measure.OrQuick(6.0, 1)
 	var hone, cost, duck, plainCost float64
 	for range int(turns) {
 		speed, each, err := b.ingest(ctx, rows, 0)
@@ -273,25 +274,25 @@ func (b *analystBench) compareIngest(ctx context.Context, plain *plainDuckDB, ro
 			return nil, err
 		}
 		hone, cost = hone+speed/turns, cost+each/turns
-		spent, first := processorTime(), plain.next
+		spent, first := measure.ProcessorTime(), plain.next
 		if speed, err = plain.ingest(rows, b.each); err != nil {
 			return nil, err
 		}
-		duck, plainCost = duck+speed/turns, plainCost+float64((processorTime()-spent).Microseconds())/float64(plain.next-first)/turns
+		duck, plainCost = duck+speed/turns, plainCost+float64((measure.ProcessorTime()-spent).Microseconds())/float64(plain.next-first)/turns
 	}
-	m := measure{Name: fmt.Sprintf("ingest/%d", rows), Value: hone, Unit: "rows/s"}.against(duck)
+	m := measure.Measure{Name: fmt.Sprintf("ingest/%d", rows), Value: hone, Unit: "rows/s"}.Against(duck)
 	if rows == 10_000 {
-		m = m.goal(hone >= .8*duck, "at least 0.8 of DuckDB's appender")
+		m = m.WithGoal(hone >= .8*duck, "at least 0.8 of DuckDB's appender")
 	}
-	return []measure{m, measure{Name: fmt.Sprintf("ingest/%d/processors", rows), Value: cost, Unit: "µs/row",
-		Note: "server CPU time until queries see the rows; the baseline is DuckDB's appender, in process"}.against(plainCost)}, nil
+	return []measure.Measure{m, measure.Measure{Name: fmt.Sprintf("ingest/%d/processors", rows), Value: cost, Unit: "µs/row",
+		Note: "server CPU time until queries see the rows; the baseline is DuckDB's appender, in process"}.Against(plainCost)}, nil
 }
 
 // compareSmall returns the p99 latency of small posts in milliseconds, alternately alone and during two expensive
 // queries.
 func (b *analystBench) compareSmall(ctx context.Context) (alone, beside float64, err error) {
 	var each [2][]float64 // the p99 of each run; the median is reported, because a disk stall can dominate a run
-	for i := range orQuick(10, 2) {
+	for i := range measure.OrQuick(10, 2) {
 		asking, stop := context.WithCancel(ctx)
 		var analysts sync.WaitGroup
 		for range 2 * (i % 2) {
@@ -303,7 +304,7 @@ func (b *analystBench) compareSmall(ctx context.Context) (alone, beside float64,
 		}
 		var err error
 		if i%2 > 0 { // a new query counts as interactive and yields less CPU, so wait until both are older
-			err = until(ctx, startWithin, "both queries are under way", func() bool { return b.server.busy(orQuick(time.Second, 0)) >= 2 })
+			err = until(ctx, startWithin, "both queries are under way", func() bool { return b.server.busy(measure.OrQuick(time.Second, 0)) >= 2 })
 		}
 		var posts []time.Duration
 		if err == nil {

@@ -12,12 +12,14 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"hone/bench/measure"
 )
 
 // dispatchPart is one part of the dispatch benchmark.
 type dispatchPart interface {
 	name() string
-	run(ctx context.Context, o *dispatchOptions) ([]measure, error)
+	run(ctx context.Context, o *dispatchOptions) ([]measure.Measure, error)
 }
 
 // dispatchParts are run in this order.
@@ -142,7 +144,7 @@ func readDispatch(c *cli.Context) (*dispatchOptions, []dispatchPart, error) {
 		repeat: c.Int("repeat"), times: c.Int("times"), idle: c.Int("idle"), idleFor: c.Duration("idle-for"), profile: c.String("profile"),
 		peers: c.String("peers"), kinds: c.StringSlice("peer"), clusters: c.IntSlice("nodes"),
 	}
-	names, err := chosenOf("cycle", c.StringSlice("cycle"), []string{string(product), string(core), string(secure)})
+	names, err := measure.ChosenOf("cycle", c.StringSlice("cycle"), []string{string(product), string(core), string(secure)})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -152,7 +154,7 @@ func readDispatch(c *cli.Context) (*dispatchOptions, []dispatchPart, error) {
 	for _, name := range names {
 		o.cycles = append(o.cycles, cycle(name))
 	}
-	if names, err = chosenOf("part", c.StringSlice("part"), dispatchNames()); err != nil {
+	if names, err = measure.ChosenOf("part", c.StringSlice("part"), dispatchNames()); err != nil {
 		return nil, nil, err
 	}
 	var chosen []dispatchPart
@@ -188,13 +190,13 @@ func dispatch(c *cli.Context, o *dispatchOptions, chosen []dispatchPart) (err er
 		}
 		defer end()
 	}
-	var measures []measure
+	var measures []measure.Measure
 	var failed error
 	for _, p := range chosen {
-		for _, step := range []func() ([]measure, error){
-			func() ([]measure, error) { return o.syncs(p.name() + "/fsync/before") },
-			func() ([]measure, error) { return p.run(c.Context, o) },
-			func() ([]measure, error) { return o.syncs(p.name() + "/fsync/after") },
+		for _, step := range []func() ([]measure.Measure, error){
+			func() ([]measure.Measure, error) { return o.syncs(p.name() + "/fsync/before") },
+			func() ([]measure.Measure, error) { return p.run(c.Context, o) },
+			func() ([]measure.Measure, error) { return o.syncs(p.name() + "/fsync/after") },
 		} {
 			found, err := step()
 			measures = append(measures, found...)
@@ -207,10 +209,10 @@ func dispatch(c *cli.Context, o *dispatchOptions, chosen []dispatchPart) (err er
 		}
 	}
 	if c.String("output") == "json" {
-		return errors.Join(failed, writeLines(os.Stdout, measures))
+		return errors.Join(failed, measure.WriteLines(os.Stdout, measures))
 	}
 	if len(measures) > 0 {
-		writeTable(os.Stdout, measures)
+		measure.WriteTable(os.Stdout, measures)
 	}
 	return failed
 }

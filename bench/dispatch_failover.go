@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hone/bench/measure"
 	"hone/gpuworker"
 	"hone/loop"
 )
@@ -33,7 +34,7 @@ const (
 	flows = time.Second
 )
 
-func (p failoverPart) run(ctx context.Context, o *dispatchOptions) (all []measure, err error) {
+func (p failoverPart) run(ctx context.Context, o *dispatchOptions) (all []measure.Measure, err error) {
 	for _, size := range o.clusters {
 		found, err := p.runOn(ctx, o, size)
 		if all = append(all, found...); err != nil {
@@ -43,7 +44,7 @@ func (p failoverPart) run(ctx context.Context, o *dispatchOptions) (all []measur
 	return all, nil
 }
 
-func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ []measure, err error) {
+func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ []measure.Measure, err error) {
 	sized := *o
 	sized.nodes = size
 	cluster, err := sized.start(ctx, product)
@@ -105,19 +106,19 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 	deliveries, units := acks.count()
 	lost := max(0, units*o.unit-int(committed))
 	name := fmt.Sprintf("failover/%d nodes/", size)
-	measures := []measure{{Name: name + "times", Value: float64(len(gaps)), Unit: "leaders",
+	measures := []measure.Measure{{Name: name + "times", Value: float64(len(gaps)), Unit: "leaders",
 		Note: fmt.Sprintf("kill -9 of the leader; %d workers of %d slots, units of %v; defaults as shipped", failoverWorkers, failoverSlots, failoverUnit)},
-		measure{Name: name + "lost", Value: float64(lost), Unit: "samples", Note: "acknowledged, and not counted by the cluster"}.goal(lost == 0, "0"),
+		measure.Measure{Name: name + "lost", Value: float64(lost), Unit: "samples", Note: "acknowledged, and not counted by the cluster"}.WithGoal(lost == 0, "0"),
 		{Name: name + "again", Value: float64(deliveries-units) / float64(len(gaps)), Unit: "units per leader", Note: "made twice, and counted once"}}
 	return slices.Concat(measures, failoverTimes(name+"gap", gaps, "until a unit is acknowledged"),
 		failoverTimes(name+"leased", leased, "until a unit of the new leader is leased, made and acknowledged")), nil
 }
 
 // failoverTimes summarises the times from the kills until an event.
-func failoverTimes(name string, taken []time.Duration, until string) []measure {
+func failoverTimes(name string, taken []time.Duration, until string) []measure.Measure {
 	quick := len(slices.DeleteFunc(slices.Clone(taken), func(d time.Duration) bool { return d >= time.Second }))
-	return []measure{quantile(name+"/p50", taken, .5), quantile(name+"/p95", taken, .95), quantile(name+"/max", taken, 1),
-		measure{Name: name + "/under 1 s", Value: float64(quick), Unit: "leaders", Note: until}.goal(100*quick >= 95*len(taken), ">= 95 %%")}
+	return []measure.Measure{quantile(name+"/p50", taken, .5), quantile(name+"/p95", taken, .95), quantile(name+"/max", taken, 1),
+		measure.Measure{Name: name + "/under 1 s", Value: float64(quick), Unit: "leaders", Note: until}.WithGoal(100*quick >= 95*len(taken), ">= 95 %%")}
 }
 
 // restart starts a killed node, and waits until the cluster is healthy and the node has replayed its log.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"hone/bench/measure"
 )
 
 // idlePart measures the leader's memory and CPU cost of idle workers.
@@ -12,7 +14,7 @@ type idlePart struct{}
 
 func (idlePart) name() string { return "idle" }
 
-func (idlePart) run(ctx context.Context, o *dispatchOptions) (measures []measure, err error) {
+func (idlePart) run(ctx context.Context, o *dispatchOptions) (measures []measure.Measure, err error) {
 	for _, of := range o.cycles {
 		found, err := o.idleness(ctx, of)
 		measures = append(measures, found...)
@@ -23,7 +25,7 @@ func (idlePart) run(ctx context.Context, o *dispatchOptions) (measures []measure
 	return measures, nil
 }
 
-func (o *dispatchOptions) idleness(ctx context.Context, of cycle) (_ []measure, err error) {
+func (o *dispatchOptions) idleness(ctx context.Context, of cycle) (_ []measure.Measure, err error) {
 	cluster, err := o.start(ctx, of)
 	if err != nil {
 		return nil, err
@@ -64,10 +66,10 @@ func (o *dispatchOptions) idleness(ctx context.Context, of cycle) (_ []measure, 
 	const mebi = 1 << 20
 	name := "idle/" + string(of)
 	resident := float64(after.resident) / mebi
-	return []measure{
+	return []measure.Measure{
 		{Name: name + "/workers", Value: float64(o.idle), Unit: "workers", Note: fmt.Sprintf("connected within %v; each has asked for a unit", took.Round(time.Second/10))},
-		measure{Name: name + "/memory", Value: resident, Unit: "MiB", Note: "resident memory of the leader; the workers run in another process"}.
-			against(float64(empty.resident)/mebi).goal(resident <= 200, "<= 200"),
+		measure.Measure{Name: name + "/memory", Value: resident, Unit: "MiB", Note: "resident memory of the leader; the workers run in another process"}.
+			Against(float64(empty.resident)/mebi).WithGoal(resident <= 200, "<= 200"),
 		{Name: name + "/each", Value: float64(after.resident-empty.resident) / 1024 / float64(o.idle), Unit: "KiB per worker"},
 		{Name: name + "/cpu", Value: (after.cpu - before.cpu).Seconds() / o.idleFor.Seconds() * 100, Unit: "% of a core"},
 	}, nil

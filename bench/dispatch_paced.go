@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"hone/bench/measure"
 )
 
 // pacedPart requests units at a constant rate and measures lease latency at the worker, including the network round
@@ -16,7 +18,7 @@ func (pacedPart) name() string { return "gate" }
 // pacedWorkers share the rate.
 const pacedWorkers = 16
 
-func (p pacedPart) run(ctx context.Context, o *dispatchOptions) (measures []measure, err error) {
+func (p pacedPart) run(ctx context.Context, o *dispatchOptions) (measures []measure.Measure, err error) {
 	for _, of := range o.cycles {
 		found, err := p.cycle(ctx, o, of)
 		measures = append(measures, found...)
@@ -27,7 +29,7 @@ func (p pacedPart) run(ctx context.Context, o *dispatchOptions) (measures []meas
 	return measures, nil
 }
 
-func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, of cycle) (_ []measure, err error) {
+func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, of cycle) (_ []measure.Measure, err error) {
 	cluster, err := o.start(ctx, of)
 	if err != nil {
 		return nil, err
@@ -41,7 +43,7 @@ func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, of cycle) (_ [
 		return nil, err
 	}
 	defer load.leave()
-	if err := errors.Join(load.paced(o.rate, orQuick(warmFor, warmFor/30)), load.pass(lastFor)); err != nil {
+	if err := errors.Join(load.paced(o.rate, measure.OrQuick(warmFor, warmFor/30)), load.pass(lastFor)); err != nil {
 		return nil, err
 	}
 	before, err := cluster.used()
@@ -62,13 +64,13 @@ func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, of cycle) (_ [
 	got, seconds := load.tally.end(), o.seconds.Seconds()
 	name := "gate/" + string(of)
 	reached := float64(got.committed) / seconds
-	measures := []measure{measure{Name: name + "/units", Value: reached, Unit: "units/s", Note: o.unitNote(of)}.
-		goal(reached >= .99*float64(o.rate), "%d, sustained for %v", o.rate, o.seconds),
+	measures := []measure.Measure{measure.Measure{Name: name + "/units", Value: reached, Unit: "units/s", Note: o.unitNote(of)}.
+		WithGoal(reached >= .99*float64(o.rate), "%d, sustained for %v", o.rate, o.seconds),
 		{Name: name + "/samples", Value: reached * float64(o.unit), Unit: "samples/s"},
 		{Name: name + "/lost", Value: float64(got.lost + got.later), Unit: "units"}}
 	for _, m := range quantiles(name+"/start", got.starts) {
 		if m.Name == name+"/start/p99" {
-			m = m.goal(m.Value <= 5, "<= 5 ms")
+			m = m.WithGoal(m.Value <= 5, "<= 5 ms")
 			m.Note = "from when the worker asked until it had the lease"
 		}
 		measures = append(measures, m)
@@ -131,15 +133,15 @@ func (c *cluster) used() ([]usage, error) {
 }
 
 // shares returns the CPU use, in percent of one core, of the busiest node (the leader) and of all nodes together.
-func (c *cluster) shares(name string, before, after []usage, seconds float64, held bool) []measure {
+func (c *cluster) shares(name string, before, after []usage, seconds float64, held bool) []measure.Measure {
 	most, sum := 0.0, 0.0
 	for i := range before {
 		share := (after[i].cpu - before[i].cpu).Seconds() / seconds * 100
 		most, sum = max(most, share), sum+share
 	}
-	leader := measure{Name: name + "/cpu/leader", Value: most, Unit: "% of a core"}
+	leader := measure.Measure{Name: name + "/cpu/leader", Value: most, Unit: "% of a core"}
 	if held {
-		leader = leader.goal(most < 20, "< 20")
+		leader = leader.WithGoal(most < 20, "< 20")
 	}
-	return []measure{leader, {Name: name + "/cpu/nodes", Value: sum, Unit: "% of a core", Note: "of all three nodes"}}
+	return []measure.Measure{leader, {Name: name + "/cpu/nodes", Value: sum, Unit: "% of a core", Note: "of all three nodes"}}
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"hone/bench/measure"
 )
 
 // peakPart measures peak throughput in a closed loop: a worker requests a unit whenever one of its units is committed.
@@ -29,10 +31,10 @@ type reading struct {
 	// cost is the nodes' CPU time per unit in microseconds, or 0 if unknown.
 	cost     float64
 	note     string
-	measures []measure
+	measures []measure.Measure
 }
 
-func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measure, err error) {
+func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measure.Measure, err error) {
 	var all []contender
 	defer func() {
 		for _, c := range all {
@@ -74,8 +76,8 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 		}
 	}
 	for _, cell := range order {
-		mean, lower, upper := interval(rates[cell])
-		measures = append(measures, measure{Name: cell + "/units", Value: mean, Unit: "units/s", Note: last[cell].note}.within(lower, upper))
+		mean, lower, upper := measure.Interval(rates[cell])
+		measures = append(measures, measure.Measure{Name: cell + "/units", Value: mean, Unit: "units/s", Note: last[cell].note}.Within(lower, upper))
 		measures = append(measures, last[cell].measures...)
 	}
 	for _, n := range o.connections {
@@ -118,7 +120,7 @@ func (u *honeContender) read(ctx context.Context, connections int) (r reading, e
 	for _, w := range load.workers {
 		w.ask(window)
 	}
-	if err := load.pass(orQuick(settleFor, settleFor/20)); err != nil {
+	if err := load.pass(measure.OrQuick(settleFor, settleFor/20)); err != nil {
 		return r, err
 	}
 	before, err := u.cluster.used()
@@ -148,10 +150,10 @@ func (u *honeContender) read(ctx context.Context, connections int) (r reading, e
 	}
 	name := fmt.Sprintf("peak/%s/%d", u.name(), connections)
 	r.measures = append(r.measures,
-		measure{Name: name + "/samples", Value: r.rate * float64(u.o.unit), Unit: "samples/s"},
-		measure{Name: name + "/batch", Value: float64(got.committed) / float64(max(1, then-entries)), Unit: "units per entry"},
-		measure{Name: name + "/window", Value: float64(window * connections), Unit: "units out"},
-		measure{Name: name + "/lost", Value: float64(got.lost + got.later), Unit: "units"})
+		measure.Measure{Name: name + "/samples", Value: r.rate * float64(u.o.unit), Unit: "samples/s"},
+		measure.Measure{Name: name + "/batch", Value: float64(got.committed) / float64(max(1, then-entries)), Unit: "units per entry"},
+		measure.Measure{Name: name + "/window", Value: float64(window * connections), Unit: "units out"},
+		measure.Measure{Name: name + "/lost", Value: float64(got.lost + got.later), Unit: "units"})
 	r.measures = append(r.measures, quantiles(name+"/start", got.starts)...)
 	r.measures = append(r.measures, quantiles(name+"/commit", got.cycles)...)
 	r.measures = append(r.measures, u.cluster.shares(name, before, after, got.seconds, false)...)

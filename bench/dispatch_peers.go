@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"hone/bench/measure"
 )
 
 // peer is a third-party job queue. The bench/peers binary starts it empty for each run.
@@ -27,7 +29,7 @@ func (o *dispatchOptions) contending(ctx context.Context) ([]contender, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", o.peers, err)
 	}
-	kinds, err := chosenOf("peer", o.kinds, strings.Fields(string(out)))
+	kinds, err := measure.ChosenOf("peer", o.kinds, strings.Fields(string(out)))
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +55,7 @@ func (p *peer) read(ctx context.Context, connections int) (r reading, err error)
 		return r, fmt.Errorf("%s: %w\n%s", p.o.peers, err, problems.String())
 	}
 	for decoder := json.NewDecoder(bytes.NewReader(out)); decoder.More(); {
-		var m measure
+		var m measure.Measure
 		if err := decoder.Decode(&m); err != nil {
 			return r, fmt.Errorf("%s: %w", p.o.peers, err)
 		}

@@ -1,14 +1,6 @@
 // Command bench runs Hone's benchmarks.
 //
-// decision measures the quality of decisions, in process. Each part has a file and implements the interface part;
-// --output json prints a line per measure. The part samples compares the sample efficiency of each strategy with
-// uniform sampling, in two synthetic worlds that have a renderer and a learner. unseen repeats that without evaluation
-// samples, and growing with a small first round. recall counts the planted slices that slice discovery finds, and
-// search times it. holdout checks findings and their confidence intervals on held-out rows. determinism checks that
-// equal inputs give byte-identical rounds, and stability measures how much the mixture changes between rounds.
-// Decisions, scenarios, seeds and importance weights come from production code. Storage and transport do not affect
-// them. unseen has the demo's policy, but trains with larger batches and without weight averaging, so its figures
-// differ from the demo's.
+// decision measures the quality of decisions, in process; see RESULTS.md.
 //
 // real measures accuracy on real data against the number of real labels. It runs five tasks, each through a real
 // server; see REAL.md.
@@ -37,11 +29,16 @@
 // scale measures the CPU time, memory and disk of each operation on a campaign of millions of samples, at several
 // sizes; see SCALE.md.
 //
-// schedule compares the scheduler's makespan and cost with a lower bound and with baseline schedulers. Fleets are
-// simulated in virtual time, with the leader's scheduler.
+// schedule compares the scheduler with a lower bound and with baseline schedulers; see SCHEDULE.md.
 //
 // `bench --quick COMMAND` only checks that a benchmark runs; .ci/bench does that for all of them.
 //
 // The command imports the packages that it measures and enforces no invariant itself. On failure it prints one line to
 // stderr and exits with status 1.
+//
+// # Subpackages
+//
+//   - [hone/bench/decision], [hone/bench/gates], [hone/bench/scheduling]: the commands decision, gates and schedule
+//   - [hone/bench/measure]: what the benchmarks share: figures, their output formats, and --quick
+//   - peers, a separate module: the baselines from other projects
 package main

@@ -17,6 +17,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/bench/measure"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/lake"
@@ -38,9 +39,9 @@ func lineageCommand() *cli.Command {
 		Action: func(c *cli.Context) error {
 			measures, err := measureLineage(c.Context, c.String("hone"), c.String("data"), c.Uint64("samples"))
 			if c.String("output") == "json" {
-				return errors.Join(err, writeLines(os.Stdout, measures))
+				return errors.Join(err, measure.WriteLines(os.Stdout, measures))
 			}
-			writeTable(os.Stdout, measures)
+			measure.WriteTable(os.Stdout, measures)
 			return err
 		},
 	}
@@ -49,7 +50,7 @@ func lineageCommand() *cli.Command {
 // traced is the campaign whose samples are traced.
 const traced = "traced"
 
-func measureLineage(ctx context.Context, binary, dir string, samples uint64) (all []measure, err error) {
+func measureLineage(ctx context.Context, binary, dir string, samples uint64) (all []measure.Measure, err error) {
 	if dir == "" {
 		if dir, err = os.MkdirTemp("", "hone-lineage-"); err != nil {
 			return nil, err
@@ -267,13 +268,13 @@ func (c *committing) publish(ctx context.Context) error {
 	return err
 }
 
-func traceSamples(ctx context.Context, binary string, client *api.Client, server *os.Process, samples uint64) ([]measure, error) {
+func traceSamples(ctx context.Context, binary string, client *api.Client, server *os.Process, samples uint64) ([]measure.Measure, error) {
 	began := time.Now()
 	digest := tracedDigest(0, 0)
 	if _, err := client.Why(ctx, digest); err != nil { // waits for the view
 		return nil, err
 	}
-	all := []measure{{Name: "lineage/view", Value: time.Since(began).Seconds(), Unit: "s", Note: "from server start until the view is ready"}}
+	all := []measure.Measure{{Name: "lineage/view", Value: time.Since(began).Seconds(), Unit: "s", Note: "from server start until the view is ready"}}
 	if _, err := client.SQL(ctx, "SELECT 1", 0); err != nil { // waits for the query copy of the view
 		return nil, err
 	}
@@ -288,9 +289,9 @@ func traceSamples(ctx context.Context, binary string, client *api.Client, server
 			each = append(each, float64(time.Since(began).Microseconds())/1000)
 		}
 		slices.Sort(each)
-		m := measure{Name: "lineage/" + name, Value: each[len(each)/2], Unit: "ms", Note: fmt.Sprintf("the median of %d; %.0f to %.0f", times, each[0], each[len(each)-1])}
+		m := measure.Measure{Name: "lineage/" + name, Value: each[len(each)/2], Unit: "ms", Note: fmt.Sprintf("the median of %d; %.0f to %.0f", times, each[0], each[len(each)-1])}
 		if goal > 0 {
-			m = m.goal(m.Value < goal, "below %.0f", goal)
+			m = m.WithGoal(m.Value < goal, "below %.0f", goal)
 		}
 		all = append(all, m)
 		return nil
@@ -310,7 +311,7 @@ func traceSamples(ctx context.Context, binary string, client *api.Client, server
 			return err
 		}
 	}
-	questions := orQuick(50, 1)
+	questions := measure.OrQuick(50, 1)
 	before, err := usageOf(server)
 	if err != nil {
 		return nil, err
@@ -323,13 +324,13 @@ func traceSamples(ctx context.Context, binary string, client *api.Client, server
 	if err = errors.Join(err, failed); err != nil {
 		return all, err
 	}
-	all = append(all, measure{Name: "lineage/why/cpu", Value: 1000 * (after.cpu - before.cpu).Seconds() / float64(questions), Unit: "ms", Note: "server CPU time per query: the latency on an idle machine"})
+	all = append(all, measure.Measure{Name: "lineage/why/cpu", Value: 1000 * (after.cpu - before.cpu).Seconds() / float64(questions), Unit: "ms", Note: "server CPU time per query: the latency on an idle machine"})
 	return all, errors.Join(
-		took("command", orQuick(20, 1), 0, func(d loop.Digest) error {
+		took("command", measure.OrQuick(20, 1), 0, func(d loop.Digest) error {
 			return command("sample", "why", d.String(), "--server", client.Servers.Turn()[0])
 		}),
-		took("command/version", orQuick(20, 1), 0, func(loop.Digest) error { return command("version") }),
-		took("sql/literal", orQuick(5, 1), 0, sql("SELECT count(*) FROM %s.lineage_of('%s')")),
-		took("sql/subselect", orQuick(5, 1), 0, sql("SELECT count(*) FROM %[1]s.lineage_of((SELECT any_value(digest) FROM %[1]s.samples WHERE component = 0 AND \"index\" = 7 AND '%[2]s' <> ''))")),
+		took("command/version", measure.OrQuick(20, 1), 0, func(loop.Digest) error { return command("version") }),
+		took("sql/literal", measure.OrQuick(5, 1), 0, sql("SELECT count(*) FROM %s.lineage_of('%s')")),
+		took("sql/subselect", measure.OrQuick(5, 1), 0, sql("SELECT count(*) FROM %[1]s.lineage_of((SELECT any_value(digest) FROM %[1]s.samples WHERE component = 0 AND \"index\" = 7 AND '%[2]s' <> ''))")),
 	)
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 	"gonum.org/v1/gonum/stat"
+
+	"hone/bench/measure"
 )
 
 //go:embed loader.py
@@ -41,10 +43,10 @@ over HTTP and are hashed; webdataset's come from the page cache and are not.`,
 			if out := c.String("output"); out != "table" && out != "json" {
 				return fmt.Errorf("--output %q: table or json", out)
 			}
-			if c.Int("turns") < orQuick(2, 1) || c.Int("samples") < 1 || c.Int("workers") < 0 {
+			if c.Int("turns") < measure.OrQuick(2, 1) || c.Int("samples") < 1 || c.Int("workers") < 0 {
 				return errors.New("--turns must be at least 2 for a confidence interval, --samples at least 1 and --workers at least 0")
 			}
-			packages := orQuick("torch, webdataset, PIL", "webdataset, PIL")
+			packages := measure.OrQuick("torch, webdataset, PIL", "webdataset, PIL")
 			if out, err := exec.CommandContext(c.Context, c.String("python"), "-c", "import "+packages).CombinedOutput(); err != nil {
 				return fmt.Errorf("bench loader needs %s; name a Python that has them by --python: %w\n%s", packages, err, out)
 			}
@@ -64,9 +66,9 @@ over HTTP and are hashed; webdataset's come from the page cache and are not.`,
 			}
 			measures := compared(turns)
 			if c.String("output") == "json" {
-				return writeLines(os.Stdout, measures)
+				return measure.WriteLines(os.Stdout, measures)
 			}
-			writeTable(os.Stdout, measures)
+			measure.WriteTable(os.Stdout, measures)
 			return nil
 		},
 	}
@@ -151,7 +153,7 @@ func (l *loaderBench) read(ctx context.Context, samples, turns, workers int) (_ 
 }
 
 // compared returns a measure each for samples and batches, paired by turn.
-func compared(turns []turn) (out []measure) {
+func compared(turns []turn) (out []measure.Measure) {
 	for _, name := range []string{"samples", "batches"} {
 		var ours, theirs, ratios []float64
 		for _, t := range turns {
@@ -162,11 +164,11 @@ func compared(turns []turn) (out []measure) {
 		if ratios == nil { // batches need PyTorch, which --quick does not require
 			continue
 		}
-		ratio, lower, upper := interval(ratios)
-		m := measure{Name: "loader/" + name, Value: stat.Mean(ours, nil), Unit: "samples a second",
-			Note: "the baseline is webdataset, which reads the same samples from tars"}.against(stat.Mean(theirs, nil)).within(lower, upper)
+		ratio, lower, upper := measure.Interval(ratios)
+		m := measure.Measure{Name: "loader/" + name, Value: stat.Mean(ours, nil), Unit: "samples a second",
+			Note: "the baseline is webdataset, which reads the same samples from tars"}.Against(stat.Mean(theirs, nil)).Within(lower, upper)
 		m.Ratio = &ratio
-		out = append(out, m.goal(ratio >= 1, "at least as fast"))
+		out = append(out, m.WithGoal(ratio >= 1, "at least as fast"))
 	}
 	return out
 }

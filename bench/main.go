@@ -3,24 +3,17 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 
 	"github.com/urfave/cli/v2"
 
+	"hone/bench/decision"
 	"hone/bench/gates"
+	"hone/bench/measure"
+	"hone/bench/scheduling"
 )
-
-// quick is the flag --quick.
-var quick bool
-
-// orQuick returns a benchmark's full size, or the small one with --quick.
-func orQuick[T any](full, small T) T {
-	if quick {
-		return small
-	}
-	return full
-}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -28,18 +21,34 @@ func main() {
 	app := &cli.App{
 		Name:  "bench",
 		Usage: "run Hone's benchmarks",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "quick", EnvVars: []string{"BENCH_QUICK"}, Destination: &quick,
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "quick", EnvVars: []string{"BENCH_QUICK"}, Destination: &measure.Quick,
 			Usage: "shrink the sizes and warm-ups that have no flag, to check that a benchmark runs; its figures mean nothing"}},
 		Before: func(*cli.Context) error {
-			if quick {
+			if measure.Quick {
 				fmt.Fprintln(os.Stderr, "bench: --quick is set, so the figures are not measurements")
 			}
 			return nil
 		},
-		Commands: []*cli.Command{decisionCommand(), acceptCommand(), scheduleCommand(), dispatchCommand(), workerCommand(), loaderCommand(), analyticsCommand(), lineageCommand(), scaleCommand(), realCommand(), gates.Command(writeGates), webCommand(), coreNodeCommand()},
+		Commands: []*cli.Command{decision.Command(), acceptCommand(), scheduling.Command(), dispatchCommand(), workerCommand(), loaderCommand(), analyticsCommand(), lineageCommand(), scaleCommand(), realCommand(), gates.Command(writeGates), webCommand(), coreNodeCommand()},
 	}
 	if err := app.RunContext(ctx, os.Args); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
+}
+
+// writeGates prints the measures of the gates benchmark as a table or as JSON lines.
+func writeGates(w io.Writer, output string, measured []gates.Measure) error {
+	measures := make([]measure.Measure, len(measured))
+	for i, m := range measured {
+		measures[i] = measure.Measure{Name: m.Name, Value: m.Value, Unit: m.Unit, Lower: m.Lower, Upper: m.Upper, Note: m.Note}
+		if m.Baseline != nil {
+			measures[i] = measures[i].Against(*m.Baseline)
+		}
+	}
+	if output == "json" {
+		return measure.WriteLines(w, measures)
+	}
+	measure.WriteTable(w, measures)
+	return nil
 }

@@ -18,6 +18,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
+
+	"hone/bench/measure"
 )
 
 // realTask is a task of bench/real/arms.py.
@@ -167,7 +169,7 @@ func (b *realBench) arms(ctx context.Context, hone, task string, seed int) ([]by
 	if b.like {
 		c.Args = append(c.Args, "--like")
 	}
-	if quick {
+	if measure.Quick {
 		c.Args = append(c.Args, "--quick")
 	}
 	path := []string{filepath.Join(root, "python/src"), filepath.Join(root, "examples/handwriting"), filepath.Join(root, "examples/detection")}

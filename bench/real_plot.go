@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"hone/bench/measure"
 )
 
 // The plot area of a panel of the label-efficiency curves.
@@ -29,7 +31,7 @@ func plotReal(results []realResult) string {
 	const title = "Accuracy on real test data, by number of real labels"
 	width := 2*curveMargin + curvePanel*float64(max(4, len(tasks)))
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %.0f %.0f" width="%.0[1]f" height="%.0[2]f" role="img" aria-label="%s">`, width, curveTotal, title)
-	fmt.Fprintf(&b, `%s<rect width="100%%" height="100%%" class="paper"/><text x="20" y="30" class="title">%s</text>`, plotStyle, title)
+	fmt.Fprintf(&b, `%s<rect width="100%%" height="100%%" class="paper"/><text x="20" y="30" class="title">%s</text>`, measure.PlotStyle, title)
 	first := curvesOf(results, tasks[0].name)
 	fmt.Fprintf(&b, `<text x="20" y="49" class="soft">Every label is trained on, and Hone and the baseline have equally many generated samples. `+
 		`Mean of %d seeds, with 95 %% confidence intervals.</text>`, len(first.values("hone", "", first.counts("hone")[0])))
@@ -62,7 +64,7 @@ func (c realCurves) panel(b *strings.Builder) {
 	for _, labels := range counts {
 		for _, a := range curveArms {
 			if values := c.values(a.arm, "", labels); len(values) > 0 {
-				_, lower, upper := interval(values)
+				_, lower, upper := measure.Interval(values)
 				if high = max(high, upper); a.arm != "real alone" { // that curve may start far below the others
 					low = min(low, lower)
 				}
@@ -83,7 +85,7 @@ func (c realCurves) panel(b *strings.Builder) {
 	for _, a := range curveArms {
 		var line, over, under string
 		for _, labels := range c.counts(a.arm) {
-			mean, lower, upper := interval(c.values(a.arm, "", labels))
+			mean, lower, upper := measure.Interval(c.values(a.arm, "", labels))
 			point := func(accuracy float64) string { return fmt.Sprintf("%.1f,%.1f ", x(labels), y(accuracy)) }
 			line, over, under = line+point(mean), over+point(upper), point(lower)+under
 		}

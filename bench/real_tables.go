@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"gonum.org/v1/gonum/stat"
+
+	"hone/bench/measure"
 )
 
 // realCurves are the results of one task.
@@ -50,7 +52,7 @@ func (c realCurves) cell(arm, over string, labels int) string {
 	if len(values) == 0 {
 		return ""
 	}
-	mean, _, upper := interval(values)
+	mean, _, upper := measure.Interval(values)
 	if over == "" {
 		return fmt.Sprintf("%.1f ± %.1f", mean, upper-mean)
 	}
@@ -80,7 +82,7 @@ func (c realCurves) worth(labels int) string {
 		return ""
 	}
 	baseline := stat.Mean(c.values("baseline", "", labels), nil)
-	gain, lower, upper := interval(c.values("hone", "baseline", labels))
+	gain, lower, upper := measure.Interval(c.values("hone", "baseline", labels))
 	if worst := c.labelsFor(baseline + lower); strings.HasPrefix(worst, ">") {
 		return worst
 	}
@@ -122,14 +124,14 @@ func writeReal(w io.Writer, results []realResult) {
 			rows = append(rows, row(r.title, func(labels int) string { return c.cell(r.arm, r.over, labels) }))
 		}
 		fmt.Fprintf(&b, "### %s\n\n", task.title)
-		writeMarkdown(&b, row("real labels", strconv.Itoa), append(rows, row("random labels that match Hone", c.worth)))
+		measure.WriteMarkdown(&b, row("real labels", strconv.Itoa), append(rows, row("random labels that match Hone", c.worth)))
 		for _, labels := range c.counts("withheld") {
 			weights = append(weights, []string{task.title, strconv.Itoa(labels), c.cell("withheld", "", labels), c.cell("withheld, weights", "withheld", labels)})
 		}
 	}
 	if len(weights) > 0 {
 		b.WriteString("### Real examples that are not trained on\n\n")
-		writeMarkdown(&b, []string{"task", "real labels", "tilt, %", "with `hone.sample_weights`"}, weights)
+		measure.WriteMarkdown(&b, []string{"task", "real labels", "tilt, %", "with `hone.sample_weights`"}, weights)
 	}
 	fmt.Fprint(w, b.String())
 }

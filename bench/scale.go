@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"hone/bench/measure"
 )
 
 // scaleOptions are the flags of bench scale.
@@ -61,7 +63,7 @@ It needs Linux. bench/SCALE.md describes the method.`,
 				return errors.New("--nodes must be at least 1, and --samples at least 100")
 			}
 			if c.IsSet("skip") {
-				if o.skip, err = chosenOf("skip", c.StringSlice("skip"), names); err != nil {
+				if o.skip, err = measure.ChosenOf("skip", c.StringSlice("skip"), names); err != nil {
 					return err
 				}
 			}
@@ -92,7 +94,7 @@ func (o *scaleOptions) run(ctx context.Context, w io.Writer) (failed error) {
 			break
 		}
 	}
-	_, err := fmt.Fprintf(w, "%s · --nodes %d\n\n%s", machineAndDate(), o.nodes, scaleTable(o.sizes, columns))
+	_, err := fmt.Fprintf(w, "%s · --nodes %d\n\n%s", measure.MachineAndDate(), o.nodes, scaleTable(o.sizes, columns))
 	return errors.Join(failed, err)
 }
 
@@ -127,7 +129,7 @@ func scaleTable(sizes []int, columns [][]scaleRow) string {
 			for i, column := range columns {
 				for _, r := range column {
 					if r.operation == first.operation && f < len(r.figures) {
-						values[i], cells[i] = r.figures[f], figure(r.figures[f])
+						values[i], cells[i] = r.figures[f], measure.Figure(r.figures[f])
 					}
 				}
 			}
@@ -143,6 +145,6 @@ func scaleTable(sizes []int, columns [][]scaleRow) string {
 		rows = append(rows, row)
 	}
 	var b strings.Builder
-	writeMarkdown(&b, header, rows)
+	measure.WriteMarkdown(&b, header, rows)
 	return b.String()
 }

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"hone/bench/measure"
 )
 
 // processMeter measures CPU time and peak memory of processes and their descendants, from /proc.
@@ -78,7 +80,7 @@ func (m *processMeter) poll(ctx context.Context, every time.Duration) {
 // settle waits until the processes use under 4 % of a core each, so that an operation's background work is counted
 // with it.
 func (m *processMeter) settle(ctx context.Context, processes int) error {
-	quiet := orQuick(time.Second, 100*time.Millisecond)
+	quiet := measure.OrQuick(time.Second, 100*time.Millisecond)
 	for {
 		before, _ := m.read()
 		select {
@@ -86,7 +88,7 @@ func (m *processMeter) settle(ctx context.Context, processes int) error {
 		case <-ctx.Done():
 			return fmt.Errorf("the servers do not become idle: %w", ctx.Err())
 		}
-		if after, _ := m.read(); quick || after-before < time.Duration(processes)*quiet/25 {
+		if after, _ := m.read(); measure.Quick || after-before < time.Duration(processes)*quiet/25 {
 			return nil
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/bench/measure"
 	"hone/gpuworker"
 	"hone/loop"
 )
@@ -132,7 +133,7 @@ func (r *scaleRun) record(operation string, took time.Duration, figures ...float
 	r.rows = append(r.rows, scaleRow{operation, figures})
 	line := fmt.Sprintf("%d samples, %s:", r.size, operation)
 	for i, f := range figures {
-		line += fmt.Sprintf(" %s %s,", figure(f), scaleFigures[i])
+		line += fmt.Sprintf(" %s %s,", measure.Figure(f), scaleFigures[i])
 	}
 	fmt.Fprintf(r.log, "%s in %.1f s\n", line, took.Seconds())
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/bench/measure"
 	"hone/server"
 )
 
@@ -29,23 +30,23 @@ func operatorToken(ctx context.Context, data string) (token string, err error) {
 
 // againstPlain compares runs on a secure server with the plain runs that they alternated with. Its ratio is the mean
 // of the pairs' ratios.
-func againstPlain(name, unit string, secure, plain []float64) measure {
+func againstPlain(name, unit string, secure, plain []float64) measure.Measure {
 	ratios := make([]float64, min(len(secure), len(plain)))
 	for i := range ratios {
 		ratios[i] = secure[i] / plain[i]
 	}
-	value, _, _ := interval(secure)
-	baseline, _, _ := interval(plain)
-	ratio, lower, upper := interval(ratios)
-	m := measure{Name: name, Value: value, Unit: unit, Baseline: &baseline, Ratio: &ratio, Note: "with TLS and tokens; the baseline has neither"}.within(lower, upper)
+	value, _, _ := measure.Interval(secure)
+	baseline, _, _ := measure.Interval(plain)
+	ratio, lower, upper := measure.Interval(ratios)
+	m := measure.Measure{Name: name, Value: value, Unit: unit, Baseline: &baseline, Ratio: &ratio, Note: "with TLS and tokens; the baseline has neither"}.Within(lower, upper)
 	if strings.HasSuffix(unit, "/s") {
-		m = m.goal(ratio > 1-maxSecureCost, "above %.2f of the baseline", 1-maxSecureCost)
+		m = m.WithGoal(ratio > 1-maxSecureCost, "above %.2f of the baseline", 1-maxSecureCost)
 	}
 	return m
 }
 
 // measureSecureAnalytics runs the same posts and queries on a plain and a secure server, alternately.
-func measureSecureAnalytics(ctx context.Context, binary string, each time.Duration) (all []measure, err error) {
+func measureSecureAnalytics(ctx context.Context, binary string, each time.Duration) (all []measure.Measure, err error) {
 	dir, err := os.MkdirTemp("", "hone-analytics-")
 	if err != nil {
 		return nil, err
@@ -64,7 +65,7 @@ func measureSecureAnalytics(ctx context.Context, binary string, each time.Durati
 	// compare alternates the servers, and which of them goes first. run returns one figure for each of names.
 	compare := func(names, units []string, run func(b *analystBench) ([]float64, error)) error {
 		figures := make([][2][]float64, len(names))
-		for turn := range orQuick(10, 1) {
+		for turn := range measure.OrQuick(10, 1) {
 			for _, i := range []int{turn % 2, 1 - turn%2} {
 				got, err := run(servers[i])
 				if err != nil {

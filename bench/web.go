@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
 
+	"hone/bench/measure"
 	"hone/gpuworker/wire"
 	"hone/loop"
 )
@@ -62,10 +63,10 @@ on all of them. It loads pages of 60 examples with their images, which no cache 
 					return fmt.Errorf("--%s must be at least 1", name)
 				}
 			}
-			var measures []measure
+			var measures []measure.Measure
 			var err error
 			for _, name := range c.StringSlice("part") {
-				part, ok := map[string]func(*cli.Context) ([]measure, error){"fleet": measureWeb, "examples": measureExamples}[name]
+				part, ok := map[string]func(*cli.Context) ([]measure.Measure, error){"fleet": measureWeb, "examples": measureExamples}[name]
 				if !ok {
 					return fmt.Errorf("--part: %q is neither fleet nor examples", name)
 				}
@@ -73,17 +74,17 @@ on all of them. It loads pages of 60 examples with their images, which no cache 
 				measures, err = append(measures, found...), errors.Join(err, failure)
 			}
 			if c.String("output") == "json" {
-				return errors.Join(err, writeLines(os.Stdout, measures))
+				return errors.Join(err, measure.WriteLines(os.Stdout, measures))
 			}
 			if len(measures) > 0 {
-				writeTable(os.Stdout, measures)
+				measure.WriteTable(os.Stdout, measures)
 			}
 			return err
 		},
 	}
 }
 
-func measureWeb(c *cli.Context) (measures []measure, err error) {
+func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 	ctx, o := c.Context, &dispatchOptions{log: os.Stderr, hone: c.String("hone"), payload: 300, repeat: c.Int("repeat"), seconds: c.Duration("seconds")}
 	if o.dir, err = os.MkdirTemp("", "hone-web-"); err != nil {
 		return nil, err
@@ -123,7 +124,7 @@ func measureWeb(c *cli.Context) (measures []measure, err error) {
 	if _, err := cluster.client.SQL(ctx, "SELECT count(*) FROM bench.samples", status.Sequence); err != nil {
 		return nil, err
 	}
-	if err := load.pass(orQuick(webWarmUp, time.Second/2)); err != nil {
+	if err := load.pass(measure.OrQuick(webWarmUp, time.Second/2)); err != nil {
 		return nil, err
 	}
 	if measures, err = o.paints(ctx, c.String("chromium"), leader.url); err != nil {
@@ -165,7 +166,7 @@ func (c *loadGenerator) reportGPUs() {
 }
 
 // paints measures each view's first paint and size.
-func (o *dispatchOptions) paints(ctx context.Context, chromium, server string) (measures []measure, err error) {
+func (o *dispatchOptions) paints(ctx context.Context, chromium, server string) (measures []measure.Measure, err error) {
 	b, err := startBrowser(ctx, chromium, o.dir)
 	if err != nil {
 		return nil, err
@@ -186,9 +187,9 @@ func (o *dispatchOptions) paints(ctx context.Context, chromium, server string) (
 		slices.Sort(paints)
 		median, name := paints[len(paints)/2], "web/"+view[0]
 		measures = append(measures,
-			measure{Name: name + "/first paint", Value: median, Unit: "ms", Note: "the median first contentful paint, with an empty cache"}.goal(median < 300, "< 300"),
-			measure{Name: name + "/transferred", Value: last.Transferred / 1000, Unit: "kB", Note: "the page with its styles, scripts and icons, compressed"}.goal(last.Transferred < 100_000, "< 100"),
-			measure{Name: name + "/uncompressed", Value: last.Decoded / 1000, Unit: "kB"})
+			measure.Measure{Name: name + "/first paint", Value: median, Unit: "ms", Note: "the median first contentful paint, with an empty cache"}.WithGoal(median < 300, "< 300"),
+			measure.Measure{Name: name + "/transferred", Value: last.Transferred / 1000, Unit: "kB", Note: "the page with its styles, scripts and icons, compressed"}.WithGoal(last.Transferred < 100_000, "< 100"),
+			measure.Measure{Name: name + "/uncompressed", Value: last.Decoded / 1000, Unit: "kB"})
 	}
 	return measures, nil
 }
@@ -210,7 +211,7 @@ func (o *dispatchOptions) period(load *loadGenerator, leader *node, pages int) (
 		}
 		streams.Go(func() error { return readUpdates(ctx, page, &events) })
 	}
-	warmed := load.pass(orQuick(webWarmUp, time.Second/2))
+	warmed := load.pass(measure.OrQuick(webWarmUp, time.Second/2))
 	before, first := leader.used()
 	events.Store(0)
 	passed := load.pass(o.seconds)
@@ -222,7 +223,7 @@ func (o *dispatchOptions) period(load *loadGenerator, leader *node, pages int) (
 }
 
 // openPages measures the CPU time that open pages add to the leader's.
-func (o *dispatchOptions) openPages(load *loadGenerator, leader *node, pages int) ([]measure, error) {
+func (o *dispatchOptions) openPages(load *loadGenerator, leader *node, pages int) ([]measure.Measure, error) {
 	var without, added, queries []float64
 	var updates float64
 	for range o.repeat {
@@ -237,14 +238,14 @@ func (o *dispatchOptions) openPages(load *loadGenerator, leader *node, pages int
 		without, added, queries = append(without, closed.leader), append(added, open.leader-closed.leader), append(queries, open.queries-closed.queries)
 		updates += open.updates
 	}
-	cpu := func(name string, values []float64, note string) measure {
-		mean, lower, upper := interval(values)
-		return measure{Name: "web/leader/" + name, Value: mean, Unit: "% of a core", Note: note}.within(lower, upper)
+	cpu := func(name string, values []float64, note string) measure.Measure {
+		mean, lower, upper := measure.Interval(values)
+		return measure.Measure{Name: "web/leader/" + name, Value: mean, Unit: "% of a core", Note: note}.Within(lower, upper)
 	}
 	byPages := cpu("added by pages", added, fmt.Sprintf("%d open pages", pages))
-	return []measure{
+	return []measure.Measure{
 		cpu("without pages", without, ""),
-		byPages.goal(byPages.Value < 2, "< 2"),
+		byPages.WithGoal(byPages.Value < 2, "< 2"),
 		cpu("added by queries", queries, "the SQL processes of the one open campaign, which keeps changing"),
 		{Name: "web/leader/update interval", Value: o.seconds.Seconds() * float64(o.repeat*pages) / max(updates, 1), Unit: "s"},
 	}, nil

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/api"
+	"hone/bench/measure"
 	"hone/loop"
 )
 
@@ -40,7 +41,7 @@ var examplePages = [][2]string{
 }
 
 // measureExamples measures the pages that list examples.
-func measureExamples(c *cli.Context) (measures []measure, err error) {
+func measureExamples(c *cli.Context) (measures []measure.Measure, err error) {
 	ctx := c.Context
 	dir, err := os.MkdirTemp("", "hone-examples-")
 	if err != nil {
@@ -82,9 +83,9 @@ func measureExamples(c *cli.Context) (measures []measure, err error) {
 		}
 		middle := func(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 		measures = append(measures,
-			measure{Name: name + "/page", Value: middle(documents), Unit: "ms", Note: "the median; the baseline is SQL for the names of 60 failures"}.against(middle(baselines)).goal(middle(documents) < 300, "< 300"),
-			measure{Name: name + "/with images", Value: middle(whole), Unit: "ms", Note: "the page, and then its 60 images over six connections"}.goal(middle(whole) < 300, "< 300"),
-			measure{Name: name + "/first visit", Value: first, Unit: "ms", Note: "with images; it also finds the evaluation set, and starts counting the whole set"})
+			measure.Measure{Name: name + "/page", Value: middle(documents), Unit: "ms", Note: "the median; the baseline is SQL for the names of 60 failures"}.Against(middle(baselines)).WithGoal(middle(documents) < 300, "< 300"),
+			measure.Measure{Name: name + "/with images", Value: middle(whole), Unit: "ms", Note: "the page, and then its 60 images over six connections"}.WithGoal(middle(whole) < 300, "< 300"),
+			measure.Measure{Name: name + "/first visit", Value: first, Unit: "ms", Note: "with images; it also finds the evaluation set, and starts counting the whole set"})
 	}
 	return measures, nil
 }

@@ -16,6 +16,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 	"gonum.org/v1/gonum/stat"
+
+	"hone/bench/measure"
 )
 
 //go:embed painter.py
@@ -54,7 +56,7 @@ They use the package openai against a mock on this machine, which answers after 
 			if out := c.String("output"); out != "table" && out != "json" {
 				return fmt.Errorf("--output %q: table or json", out)
 			}
-			if c.Int("turns") < orQuick(2, 1) || c.Int("batches") < 2 {
+			if c.Int("turns") < measure.OrQuick(2, 1) || c.Int("batches") < 2 {
 				return errors.New("--turns and --batches must be at least 2, for a confidence interval and a gap between calls")
 			}
 			dir, err := os.MkdirTemp("", "hone-worker-")
@@ -66,11 +68,11 @@ They use the package openai against a mock on this machine, which answers after 
 			if err := binary.build(c.Context); err != nil {
 				return err
 			}
-			var measures []measure
+			var measures []measure.Measure
 			for i, part := range c.StringSlice("part") {
 				s := &workerBench{dir: filepath.Join(dir, fmt.Sprint(i)), python: c.String("python"), hone: binary.hone,
 					batches: c.Int("batches"), step: c.Duration("step"), samples: c.Int("samples")}
-				run, packages := s.measurePictures, orQuick("torch, numpy", "numpy")
+				run, packages := s.measurePictures, measure.OrQuick("torch, numpy", "numpy")
 				if part == "api" {
 					run, packages = s.measureAPI, "openai"
 				} else if part != "pictures" {
@@ -86,9 +88,9 @@ They use the package openai against a mock on this machine, which answers after 
 				measures = append(measures, rows...)
 			}
 			if c.String("output") == "json" {
-				return writeLines(os.Stdout, measures)
+				return measure.WriteLines(os.Stdout, measures)
 			}
-			writeTable(os.Stdout, measures)
+			measure.WriteTable(os.Stdout, measures)
 			return nil
 		},
 	}
@@ -122,8 +124,8 @@ func (s *workerBench) ready(ctx context.Context, packages string) (err error) {
 // runHone runs a command of the CLI against the benchmark's server.
 type runHone func(args ...string) error
 
-// serving calls measure while a server with these flags, and a worker with this --generator-cmd, are running.
-func (s *workerBench) serving(ctx context.Context, generator string, flags []string, measure func(context.Context, runHone) error) (err error) {
+// serving calls during while a server with these flags, and a worker with this --generator-cmd, are running.
+func (s *workerBench) serving(ctx context.Context, generator string, flags []string, during func(context.Context, runHone) error) (err error) {
 	address, _, err := freePorts()
 	if err != nil {
 		return err
@@ -171,11 +173,11 @@ func (s *workerBench) serving(ctx context.Context, generator string, flags []str
 		_ = worker.Process.Signal(os.Interrupt) // it may have exited already
 		<-gone
 	}()
-	return measure(ctx, run)
+	return during(ctx, run)
 }
 
 // measurePictures alternates between the painter under Hone and the bare function.
-func (s *workerBench) measurePictures(ctx context.Context, turns int) (all []measure, err error) {
+func (s *workerBench) measurePictures(ctx context.Context, turns int) (all []measure.Measure, err error) {
 	err = s.serving(ctx, "painter="+s.python+" "+filepath.Join(s.dir, "painter.py"), nil, func(ctx context.Context, run runHone) (err error) {
 		all, err = s.alternatePainters(ctx, run, turns)
 		return err
@@ -183,7 +185,7 @@ func (s *workerBench) measurePictures(ctx context.Context, turns int) (all []mea
 	return all, err
 }
 
-func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns int) ([]measure, error) {
+func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns int) ([]measure.Measure, error) {
 	alone := s.command(ctx, "alone", s.python, filepath.Join(s.dir, "painter.py"), "alone")
 	alone.Stderr = os.Stderr
 	asks, err := alone.StdinPipe()
@@ -228,12 +230,12 @@ func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns 
 		}
 		ratios, with, without, gaps = append(ratios, ours/theirs), append(with, ours), append(without, theirs), append(gaps, gap.Seconds()*1000)
 	}
-	ratio, lower, upper := interval(ratios)
-	pictures := measure{Name: "worker/pictures", Value: stat.Mean(with, nil), Unit: "a second",
-		Note: "the baseline is the same function, called without Hone in turn"}.against(stat.Mean(without, nil)).within(lower, upper)
+	ratio, lower, upper := measure.Interval(ratios)
+	pictures := measure.Measure{Name: "worker/pictures", Value: stat.Mean(with, nil), Unit: "a second",
+		Note: "the baseline is the same function, called without Hone in turn"}.Against(stat.Mean(without, nil)).Within(lower, upper)
 	pictures.Ratio = &ratio
-	return []measure{
-		pictures.goal(ratio >= .98, "at least 98 %%"),
+	return []measure.Measure{
+		pictures.WithGoal(ratio >= .98, "at least 98 %%"),
 		{Name: "worker/between", Value: stat.Mean(gaps, nil), Unit: "ms", Note: "mean time between two calls of the function, in which the GPU is idle"},
 	}, nil
 }

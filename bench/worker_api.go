@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"gonum.org/v1/gonum/stat"
+
+	"hone/bench/measure"
 )
 
 //go:embed caller.py
@@ -56,7 +58,7 @@ func (m *mockAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	inFlight[asked.Model]++
 	m.most[asked.Model] = max(m.most[asked.Model], inFlight[asked.Model])
 	m.mu.Unlock()
-	time.Sleep(orQuick(500*time.Millisecond+rand.N(1500*time.Millisecond), 10*time.Millisecond))
+	time.Sleep(measure.OrQuick(500*time.Millisecond+rand.N(1500*time.Millisecond), 10*time.Millisecond))
 	m.mu.Lock()
 	inFlight[asked.Model]--
 	m.answered, m.last = m.answered+1, time.Now()
@@ -75,7 +77,7 @@ func (m *mockAPI) take() traffic {
 }
 
 // measureAPI alternates between the caller under Hone and the bare client, first without a gate and then with one.
-func (s *workerBench) measureAPI(ctx context.Context, turns int) (all []measure, err error) {
+func (s *workerBench) measureAPI(ctx context.Context, turns int) (all []measure.Measure, err error) {
 	mock := new(mockAPI)
 	endpoint := httptest.NewServer(mock)
 	defer endpoint.Close()
@@ -119,11 +121,11 @@ func (s *workerBench) measureAPI(ctx context.Context, turns int) (all []measure,
 				}
 				ratios, with, without = append(ratios, ours/theirs), append(with, ours), append(without, theirs)
 			}
-			ratio, lower, upper := interval(ratios)
-			row := measure{Name: part.name, Value: stat.Mean(with, nil), Unit: "a second",
-				Note: fmt.Sprintf("the baseline is the same client without Hone; up to %d requests in flight from one process", most)}.against(stat.Mean(without, nil)).within(lower, upper)
+			ratio, lower, upper := measure.Interval(ratios)
+			row := measure.Measure{Name: part.name, Value: stat.Mean(with, nil), Unit: "a second",
+				Note: fmt.Sprintf("the baseline is the same client without Hone; up to %d requests in flight from one process", most)}.Against(stat.Mean(without, nil)).Within(lower, upper)
 			row.Ratio = &ratio
-			all = append(all, row.goal(ratio >= .9, "at least 90 %%"))
+			all = append(all, row.WithGoal(ratio >= .9, "at least 90 %%"))
 		}
 		return nil
 	})

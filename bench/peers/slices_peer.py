@@ -14,7 +14,8 @@ from divexplorer import DivergenceExplorer, DivergencePatternProcessor
 from numpy.typing import NDArray
 from sliceline.slicefinder import Slicefinder
 
-# As in bench/search.go, except for the support: divexplorer has no depth limit, and takes hours at a support of 1%.
+# As in bench/decision/search.go, except for the support: divexplorer has no depth limit, and takes hours at a
+# support of 1%.
 ALPHA, DEPTH, SUPPORT, DIVERGENCE_SUPPORT, REDUNDANT = 0.95, 3, 0.01, 0.05, 0.01
 
 

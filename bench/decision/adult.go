@@ -1,0 +1,240 @@
+package decision
+
+import (
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/loop"
+)
+
+// The file names of UCI Adult's training and test splits.
+const adultTrain, adultTest = "adult-train.csv", "adult-test.csv"
+
+// adultFiles returns the paths of both splits. path is their directory, or the training file with the test file beside
+// it.
+func adultFiles(path string) []string {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return []string{filepath.Join(path, adultTrain), filepath.Join(path, adultTest)}
+	}
+	return []string{path, filepath.Join(filepath.Dir(path), adultTest)}
+}
+
+// adultNames are the feature columns. The last column, the label, is omitted.
+var adultNames = []string{"age", "workclass", "fnlwgt", "education", "education_num", "marital_status", "occupation",
+	"relationship", "race", "sex", "capital_gain", "capital_loss", "hours", "country"}
+
+// adultNumbers are the numeric columns. adultWeight is the census sampling weight, which is not a feature.
+var adultNumbers = []int{0, 4, 10, 11, 12}
+
+const adultWeight = 2
+
+// readTable reads the rows of Adult.
+func readTable(paths ...string) (table [][]string, err error) {
+	for _, path := range paths {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		reader := csv.NewReader(file)
+		reader.TrimLeadingSpace, reader.FieldsPerRecord = true, -1
+		for {
+			record, err := reader.Read()
+			if errors.Is(err, io.EOF) {
+				break
+			}
+			if err != nil {
+				return nil, errors.Join(err, file.Close())
+			}
+			if len(record) == len(adultNames)+1 {
+				table = append(table, record)
+			}
+		}
+		if err := file.Close(); err != nil {
+			return nil, err
+		}
+	}
+	if len(table) == 0 {
+		return nil, fmt.Errorf("%s: no row has the %d columns of Adult", strings.Join(paths, ", "), len(adultNames)+1)
+	}
+	return table, nil
+}
+
+// incomeLabels returns the labels: 1 for an income above 50,000.
+func incomeLabels(table [][]string) []float64 {
+	label := make([]float64, len(table))
+	for i := range table {
+		if strings.HasPrefix(table[i][len(adultNames)], ">50K") {
+			label[i] = 1
+		}
+	}
+	return label
+}
+
+// binned encodes every column as categorical, with ten equal-width bins for numeric columns.
+func binned(table [][]string) (*loop.Rows, error) {
+	r := &loop.Rows{Space: &loop.Space{Name: "adult"}}
+	for column := range adultNames {
+		if column == adultWeight {
+			continue
+		}
+		codes, names, err := code(table, column, slices.Contains(adultNumbers, column))
+		if err != nil {
+			return nil, err
+		}
+		factor := loop.Factor{Name: fmt.Sprint("column", column+1), Kind: loop.Categorical}
+		for _, name := range names {
+			factor.Levels = append(factor.Levels, loop.Level{Name: name})
+		}
+		r.Codes, r.Space.Factors = append(r.Codes, codes), append(r.Space.Factors, factor)
+	}
+	return r, nil
+}
+
+// cuts is the maximum number of quantile bins per numeric column.
+const cuts = 8
+
+// raw keeps the column types: numeric columns are ordered and split into up to eight quantile bins, and missing values
+// become loop.Unknown.
+func raw(table [][]string) (*loop.Rows, error) {
+	r := &loop.Rows{Space: &loop.Space{Name: "adult"}}
+	for column, name := range adultNames {
+		if column == adultWeight {
+			continue
+		}
+		factor, codes := loop.Factor{Name: name, Kind: loop.Categorical}, make([]loop.Code, len(table))
+		if slices.Contains(adultNumbers, column) {
+			values := make([]float64, len(table))
+			for i := range table {
+				x, err := strconv.ParseFloat(table[i][column], 64)
+				if err != nil {
+					return nil, fmt.Errorf("row %d, column %s: %w", i+1, name, err)
+				}
+				values[i] = x
+			}
+			sorted, edges := slices.Sorted(slices.Values(values)), []float64(nil)
+			for q := range cuts {
+				edges = append(edges, sorted[q*len(sorted)/cuts])
+			}
+			edges = slices.Compact(edges)
+			factor.Kind = loop.Numeric
+			for l, low := range edges {
+				high := sorted[len(sorted)-1] + 1
+				if l+1 < len(edges) {
+					high = edges[l+1]
+				}
+				factor.Levels = append(factor.Levels, loop.Level{Name: fmt.Sprintf("[%v,%v)", low, high), Low: low, High: high})
+			}
+			for i, x := range values {
+				at, found := slices.BinarySearch(edges, x)
+				if !found {
+					at--
+				}
+				codes[i] = loop.Code(at)
+			}
+		} else {
+			var names []string
+			for i := range table {
+				if table[i][column] != "?" {
+					names = append(names, table[i][column])
+				}
+			}
+			names = slices.Compact(slices.Sorted(slices.Values(names)))
+			for _, level := range names {
+				factor.Levels = append(factor.Levels, loop.Level{Name: level})
+			}
+			for i := range table {
+				at, known := slices.BinarySearch(names, table[i][column])
+				if codes[i] = loop.Code(at); !known {
+					codes[i] = loop.Unknown
+				}
+			}
+		}
+		r.Codes, r.Space.Factors = append(r.Codes, codes), append(r.Space.Factors, factor)
+	}
+	return r, nil
+}
+
+// code encodes a column: as ten equal-width bins (some may be empty) if it is numeric, otherwise by its sorted values.
+func code(table [][]string, column int, numeric bool) ([]loop.Code, []string, error) {
+	names := make([]string, len(table))
+	for i := range table {
+		names[i] = table[i][column]
+	}
+	if numeric {
+		low, high := math.Inf(1), math.Inf(-1)
+		values := make([]float64, len(table))
+		for i := range names {
+			x, err := strconv.ParseFloat(names[i], 64)
+			if err != nil {
+				return nil, nil, fmt.Errorf("row %d, column %d: %w", i+1, column+1, err)
+			}
+			values[i], low, high = x, min(low, x), max(high, x)
+		}
+		for i, x := range values {
+			names[i] = fmt.Sprintf("bin%02d", min(9, int(10*(x-low)/(high-low)))+1)
+		}
+	}
+	all := slices.Clone(names)
+	for bin := range 10 {
+		if numeric {
+			all = append(all, fmt.Sprintf("bin%02d", bin+1))
+		}
+	}
+	levels := slices.Compact(slices.Sorted(slices.Values(all)))
+	codes := make([]loop.Code, len(names))
+	for i, name := range names {
+		at, _ := slices.BinarySearch(levels, name)
+		codes[i] = loop.Code(at)
+	}
+	return codes, levels, nil
+}
+
+// fitted returns each row's predicted probability under a logistic regression on the one-hot columns, fitted to all
+// rows by a fixed number of gradient descent steps.
+func fitted(r *loop.Rows, label []float64) []float64 {
+	const steps, rate = 300, 2.0
+	weights := make([][]float64, len(r.Codes))
+	for f := range weights {
+		weights[f] = make([]float64, len(r.Space.Factors[f].Levels))
+	}
+	bias, n := 0.0, float64(len(label))
+	predict := func(i int) float64 {
+		x := bias
+		for f := range weights {
+			x += weights[f][r.Codes[f][i]]
+		}
+		return 1 / (1 + math.Exp(-x))
+	}
+	for range steps {
+		slope, slopes := 0.0, make([][]float64, len(weights))
+		for f := range slopes {
+			slopes[f] = make([]float64, len(weights[f]))
+		}
+		for i := range label {
+			d := predict(i) - label[i]
+			slope += d
+			for f := range slopes {
+				slopes[f][r.Codes[f][i]] += d
+			}
+		}
+		bias -= rate * slope / n
+		for f := range weights {
+			for l := range weights[f] {
+				weights[f][l] -= rate * slopes[f][l] / n
+			}
+		}
+	}
+	out := make([]float64, len(label))
+	for i := range label {
+		out[i] = predict(i)
+	}
+	return out
+}

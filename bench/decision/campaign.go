@@ -1,0 +1,273 @@
+package decision
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+
+	"hone/examples/shapes"
+	"hone/loop"
+)
+
+// arm runs a campaign and its training job in process. Decisions, scenarios, seeds and importance weights come from
+// production code.
+type arm struct {
+	settings
+	world *world
+	exam  *shapes.Exam
+	log   io.Writer // nil disables logging
+
+	policy  loop.Policy
+	learner *shapes.Learner
+	// recent is the outcomes of the newest model versions, newest first.
+	recent []*loop.Evidence
+	// samplers belong to the last three rounds at most, newest first.
+	samplers []*loop.Sampler
+}
+
+// settings identify a campaign: equal settings give equal results.
+type settings struct {
+	World    string `json:"world"`
+	Null     bool   `json:"null,omitempty"`
+	Strategy string `json:"strategy"`
+	Seed     uint64 `json:"seed"`
+	// Rounds is the number of rounds that always run. The campaign continues for up to Long rounds, until the worst
+	// slice reaches mark.
+	Rounds  int    `json:"rounds"`
+	Long    int    `json:"long"`
+	Samples uint64 `json:"samples"`
+	// First is the size of the first round if rounds grow. Samples is then the mean size of the first Rounds rounds,
+	// and the size of each later one.
+	First      uint64 `json:"first,omitempty"`
+	Evaluation uint64 `json:"evaluation"`
+	Steps      int    `json:"steps"`
+	// Temper is the exponent that the learner applies to importance weights.
+	Temper float64 `json:"temper"`
+}
+
+// campaign is the result of running an arm.
+type campaign struct {
+	settings
+	Points []point `json:"points"`
+	// Noise is the fraction of the first Rounds rounds' training samples that lie in the unlearnable slice.
+	Noise float64 `json:"noise"`
+	// Seconds is the wall time; it is not part of the result.
+	Seconds float64 `json:"seconds"`
+}
+
+// point is the state after a round.
+type point struct {
+	// Samples and Rows are the cumulative numbers of training samples and evaluation rows.
+	Samples int `json:"samples"`
+	Rows    int `json:"rows"`
+	// Mean is the accuracy in deployment, and Slices the accuracy of each learnable slice.
+	Mean   float64   `json:"mean"`
+	Slices []float64 `json:"slices"`
+	// Move and Turn are the total variation distances (0 to 1) to the mixtures of one and two rounds earlier.
+	Move float64 `json:"move"`
+	Turn float64 `json:"turn"`
+}
+
+func (p *point) worst() float64 { return slices.Min(p.Slices) }
+
+// mark is the worst-slice accuracy at which sample efficiency is measured.
+const mark = .35
+
+// last returns the state after Rounds rounds.
+func (c *campaign) last() *point { return &c.Points[min(c.Rounds, len(c.Points))-1] }
+
+// toMark returns the first state in which the worst slice reaches mark, or else the final state and false.
+func (c *campaign) toMark() (*point, bool) {
+	for i := range c.Points {
+		if c.Points[i].worst() >= mark {
+			return &c.Points[i], true
+		}
+	}
+	return &c.Points[len(c.Points)-1], false
+}
+
+func (a *arm) run(ctx context.Context) (*campaign, error) {
+	a.policy = loop.DefaultPolicy()
+	a.policy.Name, a.policy.Version, a.policy.Strategy = a.Strategy, 1, a.Strategy
+	if a.Evaluation == 0 {
+		a.policy.MinimumRows, a.policy.Search.MinimumSupport = shapes.MinimumRows, shapes.MinimumSupport
+	}
+	a.learner = shapes.NewLearner(shapes.LearnerOptions{Seed: a.Seed, Steps: a.Steps, Temper: a.Temper})
+	result := &campaign{settings: a.settings}
+	var previous *loop.Round
+	rows, inNoise := 0, 0
+	asked := loop.Campaign{Samples: a.Samples * uint64(a.Rounds), Rounds: a.Rounds, FirstSamples: a.First}
+	for number := 1; number <= a.Rounds || number <= a.Long; number++ {
+		if number > a.Rounds {
+			if _, ok := result.toMark(); ok {
+				break
+			}
+		}
+		budget := loop.Budget{Campaign: "loop", Number: number, Train: a.Samples, Evaluation: plan(a.Evaluation), Revision: loop.LatestRevision}
+		if number <= a.Rounds {
+			budget.Train = asked.RoundSamples(number)
+		}
+		round, err := loop.Decide(a.world.space, &a.policy, previous, a.evidence(), budget, a.Seed)
+		if err != nil {
+			return nil, fmt.Errorf("round %d: %w", number, err)
+		}
+		previous = &round
+		a.tell(&round)
+		var drawn [][]loop.Code
+		var fresh []shapes.Sample
+		err = a.world.make(&round, loop.Train, func(s made) {
+			fresh = append(fresh, shapes.Sample{Picture: s.picture, Class: s.class, Weight: s.weight})
+			drawn = append(drawn, s.codes)
+			if a.world.unlearnable.Matches(s.codes) {
+				inNoise++
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+		tested, err := a.train(ctx, fresh)
+		if err != nil {
+			return nil, err
+		}
+		if number == a.Rounds {
+			result.Noise = float64(inNoise) / float64(a.learner.Len())
+		}
+		p := point{Samples: a.learner.Len()}
+		if p.Move, p.Turn, err = a.moved(&round, drawn); err != nil {
+			return nil, err
+		}
+		unseen := &loop.Evidence{}
+		for _, t := range tested {
+			unseen.Append(outcome(drawn[t.At], loop.SourceMixture, fresh[t.At].Weight, t.Judgement))
+		}
+		evaluated, err := a.evaluate(&round, unseen)
+		if err != nil {
+			return nil, err
+		}
+		rows += evaluated
+		_, score := a.exam.Take(a.learner)
+		p.Rows, p.Mean, p.Slices = rows, score.Mean, score.Slices
+		result.Points = append(result.Points, p)
+		if a.log != nil {
+			fmt.Fprintf(a.log, "%s seed %d %s round %d: mean %.4f slices %.3f move %.3f\n", a.World, a.Seed, a.Strategy, number, p.Mean, p.Slices, p.Move)
+		}
+	}
+	return result, nil
+}
+
+// train trains on a round. Without evaluation samples, it tests the training samples first.
+func (a *arm) train(ctx context.Context, samples []shapes.Sample) ([]shapes.Tested, error) {
+	if a.Evaluation == 0 {
+		return a.learner.TestThenTrain(ctx, samples)
+	}
+	for i := range samples {
+		a.learner.Add(&samples[i].Picture, samples[i].Class, samples[i].Weight)
+	}
+	return nil, a.learner.Train(ctx)
+}
+
+// plan splits the evaluation rows: half from the mixture, and half from the target. A sixth of the target's half goes
+// to probes if the strategy suspects any slice.
+func plan(rows uint64) loop.EvaluationPlan {
+	probe := rows / 12
+	return loop.EvaluationPlan{Target: rows/2 - probe, Mixture: rows - rows/2, Probe: probe}
+}
+
+// evaluate runs the learner on the round's evaluation samples and adds the outcomes to e, the newest model version's
+// evidence.
+func (a *arm) evaluate(round *loop.Round, e *loop.Evidence) (rows int, err error) {
+	var pictures []shapes.Picture
+	var classes []uint8
+	var samples []made
+	err = a.world.make(round, loop.Evaluation, func(s made) {
+		pictures, classes, samples = append(pictures, s.picture), append(classes, uint8(s.class)), append(samples, s)
+	})
+	if err != nil {
+		return 0, err
+	}
+	for i, j := range a.learner.Evaluate(pictures, classes) {
+		s := &samples[i]
+		e.Append(outcome(s.codes, s.component.Source, s.weight, j))
+	}
+	a.recent = append([]*loop.Evidence{e}, a.recent...)
+	a.recent = a.recent[:min(len(a.recent), a.policy.Window)]
+	return len(samples), nil
+}
+
+// outcome returns the evidence line for one synthetic sample.
+func outcome(codes []loop.Code, source loop.Source, weight float64, j shapes.Judgement) loop.Line {
+	line := loop.Line{Codes: codes, Source: source, Origin: loop.Synthetic, Rows: 1,
+		Weight: min(max(1, int64(math.Round(weight*loop.MicroUnits))), 1e6*loop.MicroUnits),
+		Loss:   int64(math.Round(j.Loss * loop.MicroUnits))}
+	if !j.Correct {
+		line.Failures = 1
+	}
+	return line
+}
+
+// evidence merges the evidence of the newest model versions; it returns nil if there is none yet.
+func (a *arm) evidence() *loop.Evidence {
+	if len(a.recent) == 0 {
+		return nil
+	}
+	all := &loop.Evidence{}
+	for age, e := range a.recent {
+		for i := range e.Len() {
+			codes := make([]loop.Code, len(e.Codes))
+			for f := range codes {
+				codes[f] = e.Codes[f][i]
+			}
+			all.Append(loop.Line{Codes: codes, Age: uint8(age), Source: e.Source[i], Origin: e.Origin[i], Weight: e.Weight[i],
+				Rows: e.Rows[i], Failures: e.Failures[i], Loss: e.Loss[i]})
+		}
+	}
+	all.Sort()
+	return all
+}
+
+// moved returns the total variation distance from the round's mixture to each of the two previous ones, or 0 for a
+// missing one. drawn holds the round's training scenarios.
+func (a *arm) moved(round *loop.Round, drawn [][]loop.Code) (move, turn float64, err error) {
+	sampler, err := loop.NewSampler(a.world.space, round)
+	if err != nil {
+		return 0, 0, err
+	}
+	a.samplers = append([]*loop.Sampler{sampler}, a.samplers...)
+	a.samplers = a.samplers[:min(len(a.samplers), 3)]
+	if len(a.samplers) > 1 {
+		move = variation(drawn, sampler, a.samplers[1])
+	}
+	if len(a.samplers) > 2 {
+		turn = variation(drawn, sampler, a.samplers[2])
+	}
+	return move, turn, nil
+}
+
+// variation estimates the total variation between two mixtures from scenarios
+// drawn from the first: TV = E max(0, 1 - q(x)/p(x)).
+func variation(drawn [][]loop.Code, p, q *loop.Sampler) float64 {
+	if len(drawn) == 0 {
+		return 0
+	}
+	sum := 0.0
+	for _, codes := range drawn {
+		sum += max(0, 1-q.Density(codes)/p.Density(codes))
+	}
+	return sum / float64(len(drawn))
+}
+
+func (a *arm) tell(round *loop.Round) {
+	if a.log == nil {
+		return
+	}
+	for i := range round.Components {
+		if c := &round.Components[i]; c.Domain == loop.Train && c.Reason != nil {
+			fmt.Fprintf(a.log, "%s seed %d %s round %d: %4d of %s\n", a.World, a.Seed, a.Strategy, round.Number, c.Quota, c.Reason.Sentence)
+		}
+	}
+	for _, note := range round.Notes {
+		fmt.Fprintf(a.log, "%s seed %d %s round %d: note: %s\n", a.World, a.Seed, a.Strategy, round.Number, note)
+	}
+}

@@ -1,0 +1,208 @@
+package decision
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+
+	"hone/bench/measure"
+	"hone/loop"
+)
+
+// holdout measures whether findings replicate: it searches some rows of UCI Adult and verifies the findings on held-out
+// rows. Errors are drawn from known probabilities, which also gives the coverage of the confidence intervals. With a
+// Python that has scikit-learn, it also uses the errors of models trained on the remaining rows.
+type holdout struct{}
+
+func (holdout) name() string { return "holdout" }
+
+const (
+	// heldRows is the size of the search split and of the verification split.
+	heldRows = 10_000
+	// heldSplits is the number of splits on which each model is trained.
+	heldSplits = 6
+)
+
+// held is a table with a search split and a verification split.
+type held struct {
+	rows *loop.Rows // all of them
+	// chance is each row's true failure probability, or nil if unknown.
+	chance         []float64
+	search, verify []int
+}
+
+// part returns the rows with the given indices.
+func (h *held) part(of []int) *loop.Rows {
+	r := &loop.Rows{Space: h.rows.Space, Codes: make([][]loop.Code, len(h.rows.Codes)), Error: make([]float64, len(of))}
+	for f := range r.Codes {
+		r.Codes[f] = make([]loop.Code, len(of))
+		for i, at := range of {
+			r.Codes[f][i] = h.rows.Codes[f][at]
+		}
+	}
+	for i, at := range of {
+		r.Error[i] = h.rows.Error[at]
+	}
+	return r
+}
+
+// coded is one encoding of Adult: raw columns or categories.
+type coded struct {
+	name string
+	rows *loop.Rows
+}
+
+func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
+	if o.adult == "" {
+		fmt.Fprintln(o.log, "holdout: skipped without --adult FILE")
+		return nil, nil
+	}
+	table, err := readTable(adultFiles(o.adult)...)
+	if err != nil {
+		return nil, err
+	}
+	if len(table) < 2*heldRows {
+		return nil, fmt.Errorf("%s has %d rows; %d are needed", o.adult, len(table), 2*heldRows)
+	}
+	columns, err := raw(table)
+	if err != nil {
+		return nil, err
+	}
+	categories, err := binned(table)
+	if err != nil {
+		return nil, err
+	}
+	codings := []coded{{"columns", columns}, {"categories", categories}}
+	out, err := knownTruth(ctx, o, codings, fitted(categories, incomeLabels(table)))
+	if err != nil {
+		return nil, err
+	}
+	if o.python == "" {
+		fmt.Fprintln(o.log, "holdout: trained models and other packages are skipped without --python COMMAND")
+		return out, nil
+	}
+	real, err := realErrors(ctx, o, codings)
+	return append(out, real...), err
+}
+
+// knownTruth searches tables whose errors are drawn from known probabilities, several per seed.
+func knownTruth(ctx context.Context, o *options, codings []coded, likely []float64) ([]measure.Measure, error) {
+	var out []measure.Measure
+	var all [][]verdict
+	for _, c := range chances {
+		var tables [][]verdict
+		for _, seed := range o.seedList() {
+			for n, coding := range codings {
+				if err := ctx.Err(); err != nil {
+					return nil, err
+				}
+				random := rand.New(rand.NewPCG(seed, uint64(n)))
+				r := coding.rows
+				h := &held{rows: &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(likely))}, chance: c.of(r, likely, random)}
+				for i, p := range h.chance {
+					if random.Float64() < p {
+						h.rows.Error[i] = 1
+					}
+				}
+				order := random.Perm(len(likely))
+				h.search, h.verify = order[:heldRows], order[heldRows:2*heldRows]
+				found, err := h.find()
+				if err != nil {
+					return nil, err
+				}
+				tables = append(tables, found)
+			}
+		}
+		fmt.Fprintf(o.log, "holdout: errors by %s, %d tables\n", c.name, len(tables))
+		out = append(out, heldUp("holdout/known truth/"+c.name, o.seedList(), tables)...)
+		all = append(all, tables...)
+	}
+	total := heldUp("holdout/known truth/all", o.seedList(), all)
+	total[0] = total[0].WithGoal(total[0].Value >= .95, ">= 0.95")
+	return append(append(total, intervals("holdout/intervals", o.seedList(), all)...), out...), nil
+}
+
+// find searches the search split and verifies the findings on the other.
+func (h *held) find() ([]verdict, error) {
+	survey, err := h.part(h.search).Survey(loop.DefaultSearch())
+	if err != nil {
+		return nil, err
+	}
+	verify := h.part(h.verify)
+	out := make([]verdict, len(survey.Findings))
+	for i, f := range survey.Findings {
+		out[i] = verdict{rank: i + 1, holds: holds(verify, f.Slice), repeated: f.Repeated}
+		if h.chance != nil {
+			out[i].compare(&f, h.truth(f.Slice))
+		}
+	}
+	return out, nil
+}
+
+// truth returns the true failure rate of a slice.
+func (h *held) truth(slice loop.Slice) float64 {
+	n, sum := 0.0, 0.0
+	inside(h.rows, slice, func(i int) { n, sum = n+1, sum+h.chance[i] })
+	return sum / n
+}
+
+// chances are error models. Each returns every row's true failure probability, given a classifier's predictions.
+var chances = []struct {
+	name string
+	of   func(r *loop.Rows, likely []float64, random *rand.Rand) []float64
+}{
+	// The error rate of a calibrated classifier.
+	{"doubt", func(_ *loop.Rows, likely []float64, _ *rand.Rand) []float64 {
+		return apply(likely, func(p float64) float64 { return min(p, 1-p) })
+	}},
+	// The same, concentrated on the most uncertain rows.
+	{"great doubt", func(_ *loop.Rows, likely []float64, _ *rand.Rand) []float64 {
+		return apply(likely, func(p float64) float64 { return 2 * min(p, 1-p) * min(p, 1-p) })
+	}},
+	// Every level has a small effect.
+	{"conditions", func(r *loop.Rows, _ []float64, random *rand.Rand) []float64 { return effects(r, random, 1, .35) }},
+	// Every pair of levels has a small effect.
+	{"pairs", func(r *loop.Rows, _ []float64, random *rand.Rand) []float64 { return effects(r, random, 2, .15) }},
+}
+
+// effects gives each level, or pair of levels, a normally distributed effect on the logit scale, and sums them per row
+// around a base rate of 8 %.
+func effects(r *loop.Rows, random *rand.Rand, order int, size float64) []float64 {
+	out := make([]float64, len(r.Codes[0]))
+	place := func(f, i int) int {
+		if code := r.Codes[f][i]; code.IsLevel() {
+			return int(code) + 1
+		}
+		return 0
+	}
+	add := func(f, g int) {
+		width := len(r.Space.Factors[g].Levels) + 1
+		effect := make([]float64, (len(r.Space.Factors[f].Levels)+1)*width)
+		for i := range effect {
+			effect[i] = size * random.NormFloat64()
+		}
+		for i := range out {
+			out[i] += effect[place(f, i)*width+place(g, i)]
+		}
+	}
+	for f := range r.Codes {
+		if order == 1 {
+			add(f, f)
+			continue
+		}
+		for g := range f {
+			add(f, g)
+		}
+	}
+	middle := math.Log(tableRate / (1 - tableRate))
+	return apply(out, func(x float64) float64 { return 1 / (1 + math.Exp(-middle-x)) })
+}
+
+func apply(values []float64, f func(float64) float64) []float64 {
+	out := make([]float64, len(values))
+	for i, x := range values {
+		out[i] = f(x)
+	}
+	return out
+}

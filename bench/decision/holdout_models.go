@@ -1,0 +1,176 @@
+package decision
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"hone/bench/measure"
+	"hone/loop"
+)
+
+// realErrors searches the errors of models trained on the remaining rows, and has other packages find the same number
+// of slices in the same tables.
+func realErrors(ctx context.Context, o *options, codings []coded) ([]measure.Measure, error) {
+	fmt.Fprintln(o.log, "holdout: training models")
+	said, err := o.ask(ctx, "bench/peers/adult_errors.py", append([]string{strconv.Itoa(measure.OrQuick(heldSplits, 1))}, adultFiles(o.adult)...)...)
+	if err != nil {
+		return nil, err
+	}
+	var out []measure.Measure
+	var all [][]verdict
+	for _, coding := range codings {
+		var splits []*held
+		var tables [][]verdict
+		for _, letters := range strings.Fields(said) {
+			h, err := splitBy(letters, coding.rows)
+			if err != nil {
+				return nil, err
+			}
+			found, err := h.find()
+			if err != nil {
+				return nil, err
+			}
+			splits, tables = append(splits, h), append(tables, found)
+		}
+		out = append(out, heldUp("holdout/models/"+coding.name, nil, tables)...)
+		all = append(all, tables...)
+		if coding.name != "categories" {
+			continue // the other packages support only categories
+		}
+		others, err := otherPackages(ctx, o, splits, tables)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, others...)
+	}
+	total := heldUp("holdout/models/all", nil, all)
+	total[0] = total[0].WithGoal(total[0].Value >= .95, ">= 0.95")
+	total[0].Note = fmt.Sprintf("two scikit-learn models, %d splits each, on raw columns and on categories", measure.OrQuick(heldSplits, 1))
+	return append(total, out...), nil
+}
+
+// splitBy decodes the output of adult_errors.py, a letter per row: s for search, v for verify, upper case for an error.
+func splitBy(letters string, r *loop.Rows) (*held, error) {
+	if len(letters) != len(r.Codes[0]) {
+		return nil, fmt.Errorf("bench/peers/adult_errors.py printed %d letters for %d rows", len(letters), len(r.Codes[0]))
+	}
+	h := &held{rows: &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(letters))}}
+	for i, letter := range letters {
+		switch letter {
+		case 's', 'S':
+			h.search = append(h.search, i)
+		case 'v', 'V':
+			h.verify = append(h.verify, i)
+		}
+		if letter == 'S' || letter == 'V' {
+			h.rows.Error[i] = 1
+		}
+	}
+	return h, nil
+}
+
+// ask runs a script, and returns what it prints.
+func (o *options) ask(ctx context.Context, script string, args ...string) (string, error) {
+	command := exec.CommandContext(ctx, o.python, append([]string{script}, args...)...)
+	command.Stderr = o.log
+	said, err := command.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", script, err)
+	}
+	return string(said), nil
+}
+
+// otherPackages has sliceline and divexplorer find as many slices per table as Hone, and verifies them the same way.
+func otherPackages(ctx context.Context, o *options, splits []*held, found [][]verdict) (out []measure.Measure, err error) {
+	fmt.Fprintln(o.log, "holdout: the packages sliceline and divexplorer")
+	dir, err := os.MkdirTemp("", "holdout-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	var args []string
+	for i, h := range splits {
+		path := filepath.Join(dir, fmt.Sprintf("%d.csv", i))
+		if err := writeCodes(path, h.part(h.search)); err != nil {
+			return nil, err
+		}
+		args = append(args, strconv.Itoa(len(found[i])), path)
+	}
+	said, err := o.ask(ctx, "bench/peers/slices_peer.py", args...)
+	if err != nil {
+		return nil, err
+	}
+	for _, peer := range []struct{ name, how string }{
+		{"sliceline", "as many slices as Hone finds in the same categories; alpha 0.95, up to 3 conditions, support 0.01"},
+		{"divexplorer", "likewise, by divergence; support 0.05, redundancy 0.01"},
+	} {
+		tables := make([][]verdict, len(splits))
+		taken := make([][]loop.Slice, len(splits))
+		for line := range strings.Lines(said) {
+			words := strings.Fields(line)
+			if len(words) < 3 || words[1] != peer.name {
+				continue
+			}
+			table, err := strconv.Atoi(words[0])
+			if err != nil || table >= len(splits) {
+				return nil, fmt.Errorf("bench/peers/slices_peer.py printed %q", line)
+			}
+			var slice loop.Slice
+			for _, word := range words[2:] {
+				var p loop.Predicate
+				if _, err := fmt.Sscanf(word, "%d=%d", &p.Factor, &p.Level); err != nil {
+					return nil, fmt.Errorf("bench/peers/slices_peer.py printed %q: %w", line, err)
+				}
+				p.Level-- // 0 is unknown
+				slice = slice.With(p)
+			}
+			h := splits[table]
+			tables[table] = append(tables[table], verdict{holds: holds(h.part(h.verify), slice), repeated: repeated(h.part(h.search), slice, taken[table])})
+			taken[table] = append(taken[table], slice)
+		}
+		up := heldUp("holdout/models/"+peer.name, nil, tables)
+		up[0].Note = peer.how
+		out = append(out, up...)
+	}
+	return out, nil
+}
+
+// repeated returns the fraction of a slice's rows that also lie in the other slices.
+func repeated(r *loop.Rows, slice loop.Slice, others []loop.Slice) float64 {
+	rows, in := 0.0, make([]bool, len(r.Error))
+	for _, other := range others {
+		inside(r, other, func(i int) { in[i] = true })
+	}
+	again := 0.0
+	inside(r, slice, func(i int) {
+		rows++
+		if in[i] {
+			again++
+		}
+	})
+	return again / max(1, rows)
+}
+
+// writeCodes writes a CSV line per row: its error, then each factor's level, counted from 1; 0 is unknown.
+func writeCodes(path string, r *loop.Rows) error {
+	var b bytes.Buffer
+	for i, e := range r.Error {
+		b.WriteString(strconv.FormatFloat(e, 'g', -1, 64))
+		for f := range r.Codes {
+			level := 0
+			if code := r.Codes[f][i]; code.IsLevel() {
+				level = int(code) + 1
+			}
+			fmt.Fprintf(&b, ",%d", level)
+		}
+		b.WriteByte('\n')
+	}
+	return os.WriteFile(path, b.Bytes(), 0o600)
+}

@@ -1,0 +1,243 @@
+package decision
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"hone/bench/measure"
+	"hone/loop"
+)
+
+// samples compares the sample efficiency of strategies on the same seeds, test sets and numbers of evaluation rows. The
+// "charged" measures also count evaluation rows, for the strategies that use them.
+type samples struct{}
+
+func (samples) name() string { return "samples" }
+
+func (samples) run(ctx context.Context, o *options) ([]measure.Measure, error) {
+	campaigns, err := o.campaigns(ctx, o.sampled())
+	if err != nil {
+		return nil, err
+	}
+	var out []measure.Measure
+	for _, name := range o.worlds {
+		w, err := newWorld(name, false)
+		if err != nil {
+			return nil, err
+		}
+		natural, err := w.space.Mass(w.unlearnable)
+		if err != nil {
+			return nil, err
+		}
+		uniform := of(campaigns, name, false, loop.StrategyUniform)
+		for _, strategy := range o.compared() {
+			c := comparison{name: "samples/" + name + "/" + strategy, seeds: o.seedList(),
+				with: of(campaigns, name, false, strategy), uniform: uniform, natural: natural, goals: strategy == loop.StrategyHone}
+			out = append(out, c.measures()...)
+		}
+		if hone := of(campaigns, name, true, loop.StrategyHone); len(hone) > 0 {
+			out = append(out, lostToNull("samples/"+name, o.seedList(), hone, of(campaigns, name, true, loop.StrategyUniform)))
+		}
+	}
+	return out, nil
+}
+
+// compared returns the requested strategies, with uniform and hone first.
+func (o *options) compared() []string {
+	out := []string{loop.StrategyUniform}
+	for _, s := range append([]string{loop.StrategyHone}, loop.Strategies()...) {
+		if slices.Contains(o.strategies, s) && !slices.Contains(out, s) {
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// sampled returns the campaigns of the part samples, ordered by seed so that an interrupted run leaves complete seeds.
+func (o *options) sampled() []settings {
+	var out []settings
+	for _, seed := range o.seedList() {
+		for _, world := range o.worlds {
+			for _, strategy := range o.compared() {
+				out = append(out, o.settings(world, strategy, seed, false))
+			}
+			if slices.Contains(o.strategies, loop.StrategyHone) {
+				out = append(out, o.settings(world, loop.StrategyHone, seed, true), o.settings(world, loop.StrategyUniform, seed, true))
+			}
+		}
+	}
+	return out
+}
+
+// separateTemper is the power of the importance weights where evaluation samples are generated.
+const separateTemper = .5
+
+func (o *options) settings(world, strategy string, seed uint64, null bool) settings {
+	s := settings{World: world, Null: null, Strategy: strategy, Seed: seed, Rounds: o.rounds, Long: o.rounds,
+		Samples: o.samples, Evaluation: o.evaluation, Steps: o.steps, Temper: separateTemper}
+	if strategy == loop.StrategyUniform && !null {
+		s.Long = o.long
+	}
+	return s
+}
+
+func of(campaigns []*campaign, world string, null bool, strategy string) []*campaign {
+	var out []*campaign
+	for _, c := range campaigns {
+		if c.World == world && c.Null == null && c.Strategy == strategy {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// comparison pairs one strategy's campaigns with uniform's, by seed.
+type comparison struct {
+	name          string
+	seeds         []uint64
+	with, uniform []*campaign
+	natural       float64 // the unlearnable slice's mass in deployment
+	goals         bool
+}
+
+func (c *comparison) measures() []measure.Measure {
+	out := []measure.Measure{c.worst(), c.lost(), c.noise(), c.toMark(false), c.toMark(true)}
+	for i := range out {
+		out[i].Seeds = c.seeds
+	}
+	return out
+}
+
+// blind lists the strategies that use no evidence.
+var blind = []string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}
+
+func each(campaigns []*campaign, f func(*campaign) float64) []float64 {
+	out := make([]float64, len(campaigns))
+	for i, c := range campaigns {
+		out[i] = f(c)
+	}
+	return out
+}
+
+func mean(values []float64) float64 {
+	m, _, _ := measure.Interval(values)
+	return m
+}
+
+// worst is the accuracy of the worst slice after the campaign's rounds.
+func (c *comparison) worst() measure.Measure {
+	worst := func(c *campaign) float64 { return c.last().worst() }
+	with, uniform := each(c.with, worst), each(c.uniform, worst)
+	ratios := make([]float64, len(with))
+	for i := range ratios {
+		ratios[i] = with[i] / max(uniform[i], 1e-3)
+	}
+	ratio, lower, upper := measure.Interval(ratios)
+	m := measure.Measure{Name: c.name + "/worst", Value: mean(with), Unit: "accuracy"}.Against(mean(uniform)).Within(lower, upper)
+	m.Ratio = &ratio
+	if c.goals {
+		m = m.WithGoal(ratio >= 3 && m.Value >= .6, "ratio >= 3, value >= 0.6")
+	}
+	return m
+}
+
+// lost returns uniform's advantage in deployment accuracy, in points per seed.
+func lost(with, uniform []*campaign) []float64 {
+	out := make([]float64, len(with))
+	for i := range out {
+		out[i] = 100 * (uniform[i].last().Mean - with[i].last().Mean)
+	}
+	return out
+}
+
+// lostToNull measures the accuracy that hone loses in a world without planted slices.
+func lostToNull(name string, seeds []uint64, hone, uniform []*campaign) measure.Measure {
+	m, lower, upper := measure.Interval(lost(hone, uniform))
+	return measure.Measure{Name: name + "-null/hone/mean-lost", Value: m, Unit: "points", Seeds: seeds,
+		Note: "deployment accuracy lost against uniform in a world without planted slices"}.
+		Within(lower, upper).WithGoal(m <= .5, "<= 0.5")
+}
+
+func (c *comparison) lost() measure.Measure {
+	value, lower, upper := measure.Interval(lost(c.with, c.uniform))
+	m := measure.Measure{Name: c.name + "/mean-lost", Value: value, Unit: "points",
+		Note: fmt.Sprintf("deployment accuracy lost against uniform, which reaches %.4f", mean(each(c.uniform, func(c *campaign) float64 { return c.last().Mean })))}.
+		Within(lower, upper)
+	if c.goals {
+		m = m.WithGoal(value <= 1, "<= 1")
+	}
+	return m
+}
+
+// noise measures the share of training samples spent on the unlearnable slice.
+func (c *comparison) noise() measure.Measure {
+	shares := each(c.with, func(c *campaign) float64 { return c.Noise })
+	times := each(c.with, func(x *campaign) float64 { return x.Noise / c.natural })
+	ratio, lower, upper := measure.Interval(times)
+	m := measure.Measure{Name: c.name + "/noise", Value: mean(shares), Unit: "share",
+		Note: fmt.Sprintf("maximum over seeds %.3f", slices.Max(shares))}.
+		Against(c.natural).Within(lower, upper)
+	if c.goals {
+		m = m.WithGoal(ratio <= 2, "ratio <= 2")
+	}
+	return m
+}
+
+// toMark measures the samples needed until the worst slice reaches mark. A campaign that never reaches it is censored
+// at its end. That overstates the ratio if the campaign is uniform's and understates it otherwise; the note says so.
+func (c *comparison) toMark(charged bool) measure.Measure {
+	name, goal := c.name+"/to-mark", 1.0/12
+	count := func(p *point) float64 { return float64(p.Samples) }
+	if charged {
+		name, goal = name+"-charged", 1.0/5
+		count = func(p *point) float64 { return float64(p.Samples + p.Rows) }
+	}
+	never, uniformNever := 0, 0
+	var with, uniform, logs []float64
+	for i := range c.with {
+		p, ok := c.with[i].toMark()
+		if !ok {
+			never++
+		}
+		q, ok := c.uniform[i].toMark()
+		if !ok {
+			uniformNever++
+		}
+		n := count(p)
+		if slices.Contains(blind, c.with[i].Strategy) {
+			n = float64(p.Samples)
+		}
+		with, uniform = append(with, n), append(uniform, float64(q.Samples))
+		logs = append(logs, math.Log(n/float64(q.Samples)))
+	}
+	l, lower, upper := measure.Interval(logs)
+	ratio := math.Exp(l)
+	m := measure.Measure{Name: name, Value: mean(with), Unit: "samples"}.Against(mean(uniform)).Within(math.Exp(lower), math.Exp(upper))
+	m.Ratio = &ratio
+	if c.with[0].Strategy == loop.StrategyUniform {
+		uniformNever = 0
+	}
+	switch {
+	case never > 0 && uniformNever > 0:
+		m.Bound = measure.Unbounded
+	case never > 0:
+		m.Bound = measure.AtLeast
+	case uniformNever > 0:
+		m.Bound = measure.AtMost
+	}
+	if never > 0 {
+		m.Note = fmt.Sprintf("%d of %d runs never reached %.2f and are counted at their last round", never, len(with), mark)
+	}
+	if uniformNever > 0 {
+		if m.Note != "" {
+			m.Note += "; "
+		}
+		m.Note += fmt.Sprintf("%d uniform runs never reached the mark and are counted at their last round", uniformNever)
+	}
+	if c.goals {
+		m = m.WithGoal(ratio <= goal && never == 0, "ratio <= 1/%.0f", 1/goal)
+	}
+	return m
+}

@@ -1,0 +1,63 @@
+package decision
+
+import (
+	"context"
+	"fmt"
+
+	"hone/bench/measure"
+	"hone/examples/shapes"
+	"hone/loop"
+)
+
+// unseen measures campaigns that generate no evaluation samples, as the demo's: the learner
+// tests each training sample before it trains on it. Every generated sample is therefore
+// counted. On the first half of the seeds it also measures other uses of the importance
+// weights, and the worlds in which nothing is planted.
+type unseen struct{}
+
+func (unseen) name() string { return "unseen" }
+
+func (unseen) run(ctx context.Context, o *options) (out []measure.Measure, err error) {
+	seeds := o.seedList()
+	half := seeds[:max(min(2, len(seeds)), len(seeds)/2)]
+	run := func(world, strategy string, seeds []uint64, null bool, temper float64) []*campaign {
+		var wanted []settings
+		for _, seed := range seeds {
+			s := o.settings(world, strategy, seed, null)
+			s.Evaluation, s.Temper = 0, temper
+			wanted = append(wanted, s)
+		}
+		var campaigns []*campaign
+		if err == nil {
+			campaigns, err = o.campaigns(ctx, wanted)
+		}
+		return campaigns
+	}
+	for _, name := range o.worlds {
+		uniform := run(name, loop.StrategyUniform, seeds, false, shapes.Temper)
+		compared := []comparison{{name: "unseen/" + name + "/hone", seeds: seeds, with: run(name, loop.StrategyHone, seeds, false, shapes.Temper)}}
+		for _, temper := range []float64{0, 1} {
+			compared = append(compared, comparison{name: fmt.Sprintf("unseen/%s/hone, weights^%g", name, temper), seeds: half,
+				with: run(name, loop.StrategyHone, half, false, temper)})
+		}
+		hone, control := run(name, loop.StrategyHone, half, true, shapes.Temper), run(name, loop.StrategyUniform, half, true, shapes.Temper)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range compared {
+			c.uniform = uniform[:len(c.with)]
+			toMark := c.toMark(false)
+			if c.with[0].Temper == shapes.Temper {
+				toMark = toMark.WithGoal(*toMark.Ratio <= .25 && toMark.Bound != measure.AtLeast && toMark.Bound != measure.Unbounded, "ratio <= 1/4")
+			}
+			for _, m := range []measure.Measure{c.worst(), c.lost(), toMark} {
+				m.Seeds = c.seeds
+				out = append(out, m)
+			}
+		}
+		null := lostToNull("unseen/"+name, half, hone, control)
+		null.Goal, null.Met = "", nil
+		out = append(out, null)
+	}
+	return out, nil
+}

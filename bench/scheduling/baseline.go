@@ -1,0 +1,207 @@
+package scheduling
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"hone/coordinator/fleet"
+	"hone/coordinator/schedule"
+	"hone/loop"
+)
+
+// baselineScheduler leases a unit to any free worker, and is given unit durations instead of learning
+// them.
+type baselineScheduler struct {
+	choose     func(r *baselineScheduler, w *baselineWorker) *lane
+	campaigns  map[string]*fleet.Campaign
+	generators map[string]*fleet.Generator
+	lanes      []*lane // in order of arrival
+	workers    map[string]*baselineWorker
+	left       uint64
+	random     *rand.Rand
+}
+
+// lane is a campaign's queue of remaining work.
+type lane struct {
+	*fleet.Campaign
+	generator *fleet.Generator
+	runs      []schedule.Run
+	left      uint64
+}
+
+// baselineWorker is a worker and the model that it has loaded.
+type baselineWorker struct {
+	loop.Worker
+	loaded string
+	barred bool
+	makes  []loop.Lease
+}
+
+func newBaseline(f *fleet.Fleet, told float64, choose func(r *baselineScheduler, w *baselineWorker) *lane) *baselineScheduler {
+	r := &baselineScheduler{choose: choose, campaigns: make(map[string]*fleet.Campaign), generators: make(map[string]*fleet.Generator),
+		workers: make(map[string]*baselineWorker), random: rand.New(rand.NewPCG(f.Seed, 3))}
+	for i := range f.Campaigns {
+		r.campaigns[f.Campaigns[i].Name] = &f.Campaigns[i]
+	}
+	for i := range f.Generators {
+		g := f.Generators[i]
+		each := make(map[string]time.Duration, len(g.Each))
+		for _, kind := range slices.Sorted(maps.Keys(g.Each)) {
+			each[kind] = time.Duration(float64(g.Each[kind]) * math.Exp(told*r.random.NormFloat64()))
+		}
+		g.Each = each
+		r.generators[g.Name] = &g
+	}
+	return r
+}
+
+// can yields the nonempty lanes that a worker can serve.
+func (r *baselineScheduler) can(w *baselineWorker) func(yield func(*lane) bool) {
+	return func(yield func(*lane) bool) {
+		if w.barred {
+			return
+		}
+		for _, l := range r.lanes {
+			if l.left > 0 && slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == l.Generator }) && !yield(l) {
+				return
+			}
+		}
+	}
+}
+
+// fifo picks the oldest campaign, and breaks ties at random in proportion to the remaining work.
+func fifo(r *baselineScheduler, w *baselineWorker) (first *lane) {
+	total := uint64(0)
+	for l := range r.can(w) {
+		if first != nil && l.From > first.From {
+			break
+		}
+		if total += l.left; r.random.Uint64N(total) < l.left {
+			first = l
+		}
+	}
+	return first
+}
+
+// earliestFinish picks the unit that the worker would finish first, including the model's load time.
+func earliestFinish(r *baselineScheduler, w *baselineWorker) (first *lane) {
+	least := time.Duration(0)
+	for l := range r.can(w) {
+		took := l.generator.Each[w.Type] * time.Duration(l.UnitSize)
+		if w.loaded != l.Generator {
+			took += l.generator.Loading
+		}
+		if first == nil || took < least {
+			first, least = l, took
+		}
+	}
+	return first
+}
+
+// earliestDeadline picks the earliest deadline. Ties go to the loaded model, then to the most remaining work.
+func earliestDeadline(r *baselineScheduler, w *baselineWorker) (first *lane) {
+	due := func(l *lane) time.Duration { return cmp.Or(l.Deadline, fleet.Limit) }
+	for l := range r.can(w) {
+		if first == nil || cmp.Or(cmp.Compare(due(l), due(first)), before(l.Generator == w.loaded, first.Generator == w.loaded), cmp.Compare(first.left, l.left)) < 0 {
+			first = l
+		}
+	}
+	return first
+}
+
+// before orders true before false.
+func before(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
+
+func (r *baselineScheduler) Join(w loop.Worker, _ time.Time) {
+	r.workers[w.Name] = &baselineWorker{Worker: w}
+}
+
+func (r *baselineScheduler) Bar(name, _ string, barred bool) { r.workers[name].barred = barred }
+
+func (*baselineScheduler) Agree(string, schedule.Terms, time.Time) {}
+
+func (r *baselineScheduler) Leave(name string, _ time.Time) {
+	for _, l := range r.workers[name].makes {
+		r.open(l.Unit)
+	}
+	r.workers[name].makes, r.workers[name].loaded = nil, ""
+}
+
+// open requeues a unit.
+func (r *baselineScheduler) open(u loop.Unit) {
+	r.Offer(schedule.Run{Place: schedule.PlaceOf(u), Attempt: u.Attempt, First: u.First, Count: uint64(u.Count)}, time.Time{})
+}
+
+func (r *baselineScheduler) Offer(run schedule.Run, _ time.Time) {
+	i := slices.IndexFunc(r.lanes, func(l *lane) bool { return l.Name == run.Campaign })
+	if i < 0 {
+		c := r.campaigns[run.Campaign]
+		i = len(r.lanes)
+		r.lanes = append(r.lanes, &lane{Campaign: c, generator: r.generators[c.Generator]})
+	}
+	l := r.lanes[i]
+	l.runs = append(l.runs, run)
+	l.left += run.Count
+	r.left += run.Count
+}
+
+func (r *baselineScheduler) Next(name string, free int, _ time.Time) (leases []loop.Lease) {
+	w := r.workers[name]
+	for len(leases) < free {
+		l := r.choose(r, w)
+		if l == nil {
+			break
+		}
+		run := &l.runs[len(l.runs)-1]
+		n := min(run.Count, uint64(l.UnitSize))
+		u := loop.Unit{Campaign: run.Campaign, Round: run.Round, Domain: run.Domain, Component: run.Component, Attempt: run.Attempt, First: run.First, Count: int(n)}
+		run.First, run.Count = run.First+n, run.Count-n
+		if run.Count == 0 {
+			l.runs = l.runs[:len(l.runs)-1]
+		}
+		l.left -= n
+		r.left -= n
+		w.loaded = l.Generator
+		leases = append(leases, loop.Lease{Unit: u, Generator: l.Generator})
+	}
+	w.makes = append(w.makes, leases...)
+	return leases
+}
+
+func (r *baselineScheduler) Ready() bool { return r.left > 0 }
+
+func (r *baselineScheduler) Staged(u loop.Unit, name string, _ int64, _ time.Time) { r.drop(u, name) }
+
+func (r *baselineScheduler) drop(u loop.Unit, name string) {
+	w := r.workers[name]
+	w.makes = slices.DeleteFunc(w.makes, func(l loop.Lease) bool { return l.Unit == u })
+}
+
+func (r *baselineScheduler) Settled(u loop.Unit, name string, _ time.Time) { r.drop(u, name) }
+
+func (*baselineScheduler) Asked() {}
+
+func (*baselineScheduler) Loaded(string, int64) {}
+
+func (*baselineScheduler) Done(loop.Unit, time.Time) {}
+
+func (r *baselineScheduler) Failed(u loop.Unit, name string, _ time.Time) {
+	r.drop(u, name)
+	r.open(u)
+}
+
+func (*baselineScheduler) Expire(time.Time) []schedule.Grant { return nil }
+
+func (*baselineScheduler) Due() (at time.Time, ok bool) { return at, false }

@@ -1,0 +1,244 @@
+package scheduling
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"time"
+
+	"hone/coordinator/fleet"
+)
+
+// scenario is a fleet that is simulated with every scheduler.
+type scenario struct {
+	name, about string
+	fleet       func(seed uint64) (*fleet.Fleet, error)
+	// told is the error of the unit durations given to baseline schedulers: the standard deviation of their logarithms.
+	told float64
+	// large scenarios take minutes and run with a third of the seeds.
+	large bool
+	// goals are upper limits for Hone's scheduler, by measure.
+	goals map[string]float64
+}
+
+var scenarios = []scenario{
+	{name: "s1", about: "10 million samples by one generator on 400 workers of three types", fleet: oneGenerator,
+		goals: map[string]float64{"makespan-over-bound": 1.013, "lost-work": .001}},
+	{name: "s2", about: "20 generators of uneven demand, 1,000 workers, three deadlines that take 90 % of the fleet", fleet: manyGenerators,
+		goals: map[string]float64{"makespan-over-bound": 1.05, "missed-deadlines": 0, "loading": .02, "lost-work": .001}},
+	{name: "s2-experienced", about: "as s2, with workers that report their past throughput for all generators", fleet: experienced,
+		goals: map[string]float64{"makespan-over-bound": 1.05, "missed-deadlines": 0, "loading": .02, "lost-work": .001}},
+	{name: "s3", about: "as s1, but machines are preempted, and from the second hour on 5 % of them produce 30 % bad samples", fleet: badMachines,
+		goals: map[string]float64{"makespan-over-available": 1.015, "spoilt-samples": 600, "sound-workers-held": 0, "lost-work": .001}},
+	{name: "s4", about: "47 million frames by 6 generators on 10,000 workers, a quarter of them preempted once in 20 hours, with one deadline that takes 90 % of the fleet", fleet: frames, large: true,
+		goals: map[string]float64{"makespan-over-bound": 1.055, "lost-work": .001}},
+	{name: "s4-experienced", about: "as s4, with workers that report their past throughput", fleet: experiencedFrames, large: true,
+		goals: map[string]float64{"makespan-over-bound": 1.055, "lost-work": .001}},
+	{name: "se", about: "as s2 with deadlines that take 92 %, where the baselines are given durations that are 15 % off", fleet: tighter, told: .15,
+		goals: map[string]float64{"makespan-over-bound": 1.09, "missed-deadlines": 0}},
+	{name: "pairs", about: "24 generators of which two fit an 80 GB GPU, on 400 workers", fleet: pairs},
+	{name: "gates", about: "gates that need 200 ms a sample on 32 cores, which cannot keep up with 400 workers", fleet: slowGates},
+	{name: "week", about: "a week in which a campaign comes every half hour, every third with a deadline, to 100 workers", fleet: week, large: true,
+		goals: map[string]float64{"missed-deadlines": 0}},
+}
+
+const (
+	unitSize = 50
+	// overhead is the fixed cost of a unit, in sample times: 3 % of a unit of 50.
+	overhead = 1.5
+	loading  = 90 * time.Second
+)
+
+// usual holds the fault rates of a healthy fleet.
+var usual = func() fleet.Odds {
+	odds := fleet.Usual
+	odds.Rejected = 7e-5
+	return odds
+}()
+
+// pools returns H100, A100 and L40S pools with hourly prices; the last can be preempted.
+func pools(h100, a100, l40s int, preempted float64) []fleet.Pool {
+	return []fleet.Pool{
+		{Type: "H100", Count: h100, Memory: 80, Models: 1, Price: 2.99},
+		{Type: "A100", Count: a100, Memory: 80, Models: 1, Price: 1.79},
+		{Type: "L40S", Count: l40s, Memory: 42, Models: 1, Price: .55, Preempted: preempted, Away: 10 * time.Minute},
+	}
+}
+
+// perSample converts the seconds per unit of 50 into the time per sample, by GPU type.
+func perSample(h100, a100, l40s float64) map[string]time.Duration {
+	per := func(unit float64) time.Duration {
+		return time.Duration(unit / (unitSize + overhead) * float64(time.Second))
+	}
+	return map[string]time.Duration{"H100": per(h100), "A100": per(a100), "L40S": per(l40s)}
+}
+
+func evenly(samples uint64, parts int) []uint64 {
+	out := make([]uint64, parts)
+	for i := range out {
+		out[i] = samples*uint64(i+1)/uint64(parts) - samples*uint64(i)/uint64(parts)
+	}
+	return out
+}
+
+func oneGenerator(seed uint64) (*fleet.Fleet, error) {
+	return &fleet.Fleet{Seed: seed, Odds: usual, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(160, 160, 80, 0),
+		Generators: []fleet.Generator{{Name: "diffusion", Each: perSample(38, 52, 84), Overhead: overhead, Loading: loading, Memory: 40}},
+		Campaigns:  []fleet.Campaign{{Name: "images", Generator: "diffusion", Quotas: evenly(10_000_000, 40), UnitSize: unitSize}},
+	}, nil
+}
+
+// zoo returns similar generators, each with its own model.
+func zoo(seed uint64, count int) []fleet.Generator {
+	random := rand.New(rand.NewPCG(seed, 2))
+	out := make([]fleet.Generator, count)
+	for i := range out {
+		base := 22 + 20*random.Float64()
+		out[i] = fleet.Generator{Name: fmt.Sprintf("model-%02d", i+1), Overhead: overhead, Loading: loading, Memory: 30 + 16*random.Float64(),
+			Each: perSample(base, base*1.37*math.Exp(.15*random.NormFloat64()), base*2.21*math.Exp(.25*random.NormFloat64()))}
+	}
+	return out
+}
+
+func badMachines(seed uint64) (*fleet.Fleet, error) {
+	f, err := oneGenerator(seed)
+	f.Pools = pools(160, 160, 80, .05)
+	f.Odds.Broken, f.Odds.BadFraction, f.Odds.Breaks = .05, .3, time.Hour
+	return f, err
+}
+
+func manyGenerators(seed uint64) (*fleet.Fleet, error) { return withDeadlines(seed, .9) }
+
+func experienced(seed uint64) (*fleet.Fleet, error) {
+	f, err := manyGenerators(seed)
+	f.Experienced = true
+	return f, err
+}
+
+func tighter(seed uint64) (*fleet.Fleet, error) { return withDeadlines(seed, .92) }
+
+// withDeadlines returns a fleet with three deadlines that need the given fraction of its capacity.
+func withDeadlines(seed uint64, part float64) (*fleet.Fleet, error) {
+	f := &fleet.Fleet{Seed: seed, Odds: usual, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(350, 400, 250, 0), Generators: zoo(seed, 20)}
+	// Each job requests samples from every generator and has one deadline. The deadlines are proportional to the lower
+	// bounds for the first job, the first two, and all three.
+	const samples = 13_000_000
+	for job, share := range []float64{.2, .3, .5} {
+		askAll(f, fmt.Sprintf("job-%d", job+1), share*samples, 10)
+		least, err := fleet.Bound(f)
+		if err != nil {
+			return nil, err
+		}
+		for i := range f.Generators {
+			f.Campaigns[job*len(f.Generators)+i].Deadline = least
+		}
+	}
+	return f, loaded(f, part)
+}
+
+// askAll adds a campaign per generator, with Zipf-distributed sizes (exponent 1.1).
+func askAll(f *fleet.Fleet, name string, samples float64, components int) {
+	weights := 0.0
+	for i := range f.Generators {
+		weights += math.Pow(float64(i+1), -1.1)
+	}
+	for i := range f.Generators {
+		n := samples * math.Pow(float64(i+1), -1.1) / weights
+		f.Campaigns = append(f.Campaigns, fleet.Campaign{Name: fmt.Sprintf("%s-%02d", name, i+1), Generator: f.Generators[i].Name,
+			Quotas: evenly(uint64(n), components), UnitSize: unitSize})
+	}
+}
+
+// loaded scales the deadlines so that meeting them needs the given fraction of the fleet's capacity.
+func loaded(f *fleet.Fleet, part float64) error {
+	load, err := fleet.Load(f, func(c *fleet.Campaign) time.Duration { return c.Deadline })
+	for i := range f.Campaigns {
+		f.Campaigns[i].Deadline = time.Duration(float64(f.Campaigns[i].Deadline) * load / part)
+	}
+	return err
+}
+
+func frames(seed uint64) (*fleet.Fleet, error) {
+	f := &fleet.Fleet{Seed: seed, Odds: usual, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(3000, 4500, 2500, .05), Generators: zoo(seed, 6)}
+	askAll(f, "frames", 47_000_000, 40)
+	least, err := fleet.Bound(f)
+	for i := range f.Campaigns { // one request: without a common deadline the campaigns would get fair shares and finish at different times
+		f.Campaigns[i].Deadline = least * 10 / 9
+	}
+	return f, err
+}
+
+func experiencedFrames(seed uint64) (*fleet.Fleet, error) {
+	f, err := frames(seed)
+	f.Experienced = true
+	return f, err
+}
+
+func pairs(seed uint64) (*fleet.Fleet, error) {
+	f := &fleet.Fleet{Seed: seed, Odds: usual, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(160, 160, 80, 0), Generators: zoo(seed, 24)}
+	for i := range f.Pools {
+		f.Pools[i].Models = 0 // as many as fit
+	}
+	for i := range f.Generators {
+		f.Generators[i].Memory -= 10 // 20 to 36
+	}
+	askAll(f, "pairs", 5_000_000, 10)
+	return f, nil
+}
+
+func slowGates(seed uint64) (*fleet.Fleet, error) {
+	f, err := oneGenerator(seed)
+	f.Gates = fleet.Gates{Each: 200 * time.Millisecond, Cores: 32}
+	f.Campaigns[0].Quotas = evenly(2_000_000, 40)
+	return f, err
+}
+
+// week loads the fleet to 70 %. Campaign sizes vary a hundredfold, and a deadline allows 3 to 8 times the campaign's
+// duration on an idle fleet.
+func week(seed uint64) (*fleet.Fleet, error) {
+	const days, perHour, use = 7, 2, .7
+	f := &fleet.Fleet{Seed: seed, Odds: usual, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(40, 40, 20, .05), Generators: zoo(seed, 12)}
+	random := rand.New(rand.NewPCG(seed, 4))
+	total := time.Duration(0)
+	for at := time.Duration(0); at < days*24*time.Hour; at += time.Duration(random.ExpFloat64() * float64(time.Hour) / perHour) {
+		i := min(random.IntN(12), random.IntN(12))
+		c := fleet.Campaign{Name: fmt.Sprintf("campaign-%03d", len(f.Campaigns)+1), Generator: f.Generators[i].Name, UnitSize: unitSize, From: at,
+			Quotas: evenly(uint64(100_000*math.Exp(random.NormFloat64())), 5)}
+		alone, err := alone(f, &c)
+		if err != nil {
+			return nil, err
+		}
+		total += alone
+		f.Campaigns = append(f.Campaigns, c)
+	}
+	share := use * days * 24 * float64(time.Hour) / float64(total)
+	for i := range f.Campaigns {
+		c := &f.Campaigns[i]
+		c.Quotas = evenly(uint64(share*float64(c.Samples())), len(c.Quotas))
+		if i%3 == 0 {
+			alone, err := alone(f, c)
+			if err != nil {
+				return nil, err
+			}
+			c.Deadline = c.From + 10*time.Minute + time.Duration((3+5*random.Float64())*float64(alone))
+		}
+	}
+	return f, nil
+}
+
+// alone returns the lower bound on a campaign's duration if it has the whole fleet.
+func alone(f *fleet.Fleet, c *fleet.Campaign) (time.Duration, error) {
+	return fleet.Bound(&fleet.Fleet{Pools: f.Pools, Generators: f.Generators, Campaigns: []fleet.Campaign{*c}})
+}
+
+// shrink keeps a twentieth of the workers, and a five-hundredth of the samples of at most 60 campaigns.
+func shrink(f *fleet.Fleet) {
+	for i := range f.Pools {
+		f.Pools[i].Count = (f.Pools[i].Count + 19) / 20
+	}
+	f.Campaigns = f.Campaigns[:min(len(f.Campaigns), 60)]
+	for i := range f.Campaigns {
+		c := &f.Campaigns[i]
+		c.Quotas = evenly(c.Samples()/500+uint64(len(c.Quotas)), len(c.Quotas))
+	}
+}

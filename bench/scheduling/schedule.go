@@ -1,0 +1,293 @@
+package scheduling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/sync/errgroup"
+
+	"hone/bench/measure"
+	"hone/coordinator/fleet"
+	"hone/coordinator/schedule"
+)
+
+// contestant is a scheduler under test.
+type contestant struct {
+	name string
+	of   func(f *fleet.Fleet, told float64) fleet.Schedule
+}
+
+// contestants are the leader's scheduler and the baselines.
+var contestants = []contestant{
+	{"hone", func(*fleet.Fleet, float64) fleet.Schedule { return schedule.New(schedule.Options{}) }},
+	{"fifo", func(f *fleet.Fleet, told float64) fleet.Schedule { return newBaseline(f, told, fifo) }},
+	{"earliest-finish", func(f *fleet.Fleet, told float64) fleet.Schedule { return newBaseline(f, told, earliestFinish) }},
+	{"earliest-deadline", func(f *fleet.Fleet, told float64) fleet.Schedule { return newBaseline(f, told, earliestDeadline) }},
+}
+
+// Command returns the command `schedule`.
+func Command() *cli.Command {
+	var names []string
+	for _, s := range scenarios {
+		names = append(names, s.name)
+	}
+	names = append(names, "decision")
+	var about strings.Builder
+	for _, s := range scenarios {
+		fmt.Fprintf(&about, "%s: %s.\n", s.name, s.about)
+	}
+	about.WriteString("decision: the latency of scheduling decisions, with 10,000 workers and 200 generators.\n")
+	return &cli.Command{
+		Name:  "schedule",
+		Usage: "measure the scheduler on simulated fleets, in virtual time",
+		Description: "Simulates fleets under the leader's scheduler and under baseline schedulers,\n" +
+			"and compares them with a lower bound from a linear programme.\n" + about.String(),
+		UsageText: "bench schedule --seeds 10\nbench schedule --scenario s1 --contestant hone --output json",
+		Flags: []cli.Flag{
+			&cli.StringSliceFlag{Name: "scenario", Usage: "a `SCENARIO` to simulate, repeatable: " + strings.Join(names, ", ") + " (default: all)"},
+			&cli.StringSliceFlag{Name: "contestant", Usage: "a `SCHEDULER` to run, repeatable: " + strings.Join(contestantNames(), ", ") + " (default: all)"},
+			&cli.Uint64Flag{Name: "first", Usage: "the first `SEED`", Value: 1},
+			&cli.IntFlag{Name: "seeds", Usage: "how many seeds", Value: 3},
+			&cli.StringFlag{Name: "to", Usage: "write the results into this Markdown `FILE`, too"},
+			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
+		},
+		Action: func(c *cli.Context) error {
+			if c.NArg() > 0 {
+				return fmt.Errorf("schedule takes no argument, got %q", c.Args().First())
+			}
+			out := c.String("output")
+			if out != "table" && out != "json" {
+				return fmt.Errorf("--output %q: table or json", out)
+			}
+			if c.Int("seeds") < 1 {
+				return errors.New("--seeds must be at least 1")
+			}
+			played, err := measure.ChosenOf("scenario", c.StringSlice("scenario"), names)
+			if err != nil {
+				return err
+			}
+			playing, err := measure.ChosenOf("contestant", c.StringSlice("contestant"), contestantNames())
+			if err != nil {
+				return err
+			}
+			var measures []measure.Measure
+			for i := range scenarios {
+				if !slices.Contains(played, scenarios[i].name) {
+					continue
+				}
+				seeds := measure.Seeds(c.Uint64("first"), c.Int("seeds"))
+				if scenarios[i].large {
+					seeds = seeds[:(len(seeds)+2)/3]
+				}
+				found, err := contest(c.Context, &scenarios[i], playing, seeds)
+				if err != nil {
+					return err
+				}
+				measures = append(measures, found...)
+			}
+			if slices.Contains(played, "decision") {
+				measures = append(measures, decisions()...)
+			}
+			if to := c.String("to"); to != "" {
+				if err := writeSchedules(to, measures); err != nil {
+					return err
+				}
+			}
+			if out == "json" {
+				return measure.WriteLines(os.Stdout, measures)
+			}
+			measure.WriteTable(os.Stdout, measures)
+			return nil
+		},
+	}
+}
+
+func contestantNames() (names []string) {
+	for _, c := range contestants {
+		names = append(names, c.name)
+	}
+	return names
+}
+
+// contest simulates a scenario with each contestant, running seeds in parallel.
+func contest(ctx context.Context, s *scenario, playing []string, seeds []uint64) (measures []measure.Measure, err error) {
+	runs := make([]map[string]played, len(seeds))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(runtime.GOMAXPROCS(0))
+	for i, seed := range seeds {
+		group.Go(func() (err error) {
+			if runs[i], err = s.play(ctx, playing, seed); err != nil {
+				return fmt.Errorf("%s, seed %d: %w", s.name, seed, err)
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	for _, c := range contestants {
+		if slices.Contains(playing, c.name) {
+			of := make([]played, len(runs))
+			for i := range runs {
+				of[i] = runs[i][c.name]
+			}
+			measures = append(measures, s.measures(c.name, of, seeds)...)
+		}
+	}
+	return measures, nil
+}
+
+// play simulates the same fleet with each contestant.
+func (s *scenario) play(ctx context.Context, playing []string, seed uint64) (map[string]played, error) {
+	f, err := s.fleet(seed)
+	if err != nil {
+		return nil, err
+	}
+	if measure.Quick {
+		shrink(f)
+	}
+	f.Stopped = ctx.Err
+	least, err := fleet.Bound(f)
+	if err != nil {
+		return nil, err
+	}
+	runs := make(map[string]played)
+	for _, c := range contestants {
+		if !slices.Contains(playing, c.name) {
+			continue
+		}
+		f.Ahead = 0
+		if c.name == "hone" {
+			f.Ahead = 1 // Hone's workers prefetch one unit
+		}
+		began := time.Now()
+		tally, err := fleet.Play(f, c.of(f, s.told))
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", c.name, err)
+		}
+		fmt.Fprintf(os.Stderr, "%s, seed %d, %s: %s, simulated in %s\n", s.name, seed, c.name, tally.End.Round(time.Second), time.Since(began).Round(10*time.Millisecond))
+		run := played{Tally: tally, least: least}
+		if slices.ContainsFunc(f.Campaigns, func(c fleet.Campaign) bool { return c.From > 0 }) {
+			if run.delay, err = timesAlone(f, &tally); err != nil {
+				return nil, err
+			}
+		}
+		if f.Odds.Broken > 0 {
+			run.available = timesNeeded(f, &tally)
+		}
+		runs[c.name] = run
+	}
+	return runs, nil
+}
+
+// played is the result of a simulation and the lower bound on its makespan.
+type played struct {
+	fleet.Tally
+	least time.Duration
+	// delay is the mean slowdown of campaigns relative to running alone, or 0 if all start together.
+	delay float64
+	// available is, for a fleet with faulty workers, the capacity of the connected and not held workers divided by the
+	// demand.
+	available float64
+}
+
+// timesNeeded computes available for a fleet with one campaign.
+func timesNeeded(f *fleet.Fleet, t *fleet.Tally) float64 {
+	units := 0.0
+	g := &f.Generators[0]
+	each := g.Overhead + float64(f.Campaigns[0].UnitSize)
+	for i, steps := range t.Timeline.Pools {
+		for _, u := range steps {
+			units += float64(u.There-u.Held) / float64(g.Each[f.Pools[i].Type]) / each
+		}
+	}
+	return units * float64(f.Campaigns[0].UnitSize) / float64(f.Campaigns[0].Samples())
+}
+
+// timesAlone returns the mean slowdown of campaigns relative to running alone.
+func timesAlone(f *fleet.Fleet, t *fleet.Tally) (float64, error) {
+	sum := 0.0
+	for i := range t.Campaigns {
+		c := &t.Campaigns[i]
+		least, err := alone(f, c.Campaign)
+		if err != nil {
+			return 0, err
+		}
+		sum += (c.At - c.From).Seconds() / least.Seconds()
+	}
+	return sum / float64(len(t.Campaigns)), nil
+}
+
+// missed returns the numbers of missed and of all deadlines, and the worst ratio of duration to allowed time. Campaigns
+// with the same deadline count once.
+func (p *played) missed() (missed, of int, worst float64) {
+	deadlines := make(map[time.Duration]bool)
+	for i := range p.Campaigns {
+		if c := &p.Campaigns[i]; c.Deadline > 0 {
+			deadlines[c.Deadline] = deadlines[c.Deadline] || c.Late() > 0
+			worst = max(worst, (c.At-c.From).Seconds()/(c.Deadline-c.From).Seconds())
+		}
+	}
+	for _, late := range deadlines {
+		if late {
+			missed++
+		}
+	}
+	return missed, len(deadlines), worst
+}
+
+func (s *scenario) measures(who string, runs []played, seeds []uint64) (out []measure.Measure) {
+	over := func(what, unit string, of func(p *played) float64) {
+		var values []float64
+		for i := range runs {
+			values = append(values, of(&runs[i]))
+		}
+		mean, lower, upper := measure.Interval(values)
+		out = append(out, s.measure(who, what, unit, mean, seeds).Within(max(0, lower), upper)) // no measure is negative
+	}
+	if runs[0].available > 0 {
+		over("makespan-over-available", "", func(p *played) float64 { return p.available })
+		over("spoilt-samples", "", func(p *played) float64 { return float64(p.BadSamples) })
+		over("sound-workers-held", "", func(p *played) float64 { return float64(p.HeldSound) })
+		over("bad-workers-held", "", func(p *played) float64 { return float64(p.HeldBroken) })
+	} else if runs[0].delay > 0 {
+		over("time-over-alone", "", func(p *played) float64 { return p.delay })
+	} else {
+		over("makespan-over-bound", "", func(p *played) float64 { return p.End.Seconds() / p.least.Seconds() })
+	}
+	missed, deadlines, worst := 0, 0, 0.0
+	for i := range runs {
+		m, of, w := runs[i].missed()
+		missed, deadlines, worst = missed+m, deadlines+of, max(worst, w)
+	}
+	if deadlines > 0 {
+		out = append(out, s.measure(who, "missed-deadlines", fmt.Sprintf("of %d", deadlines), float64(missed), seeds),
+			s.measure(who, "worst-end-over-deadline", "", worst, seeds))
+	}
+	over("loading", "of time", func(p *played) float64 { return ofTime(p.Cards.Loading, p.Cards.There) })
+	over("lost-work", "of time", func(p *played) float64 { return ofTime(p.Cards.Lost, p.Cards.There) })
+	over("made-twice", "of time", func(p *played) float64 { return ofTime(p.Cards.Duplicated, p.Cards.There) })
+	over("cost", "USD", func(p *played) float64 { return p.Cost })
+	return out
+}
+
+func ofTime(of, all time.Duration) float64 { return of.Seconds() / all.Seconds() }
+
+func (s *scenario) measure(who, what, unit string, value float64, seeds []uint64) measure.Measure {
+	m := measure.Measure{Name: "schedule/" + s.name + "/" + who + "/" + what, Value: value, Unit: unit, Seeds: seeds}
+	if most, ok := s.goals[what]; ok && who == "hone" {
+		m = m.WithGoal(value <= most, "at most %s", measure.Figure(most))
+	}
+	return m
+}
+
+func writeSchedules(to string, measures []measure.Measure) error {
+	return measure.WriteInto(to, "schedule", measures)
+}
