@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
@@ -15,6 +13,7 @@ import (
 	"time"
 
 	"hone/analytics"
+	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/replica"
 	"hone/coordinator/webhook"
@@ -24,7 +23,6 @@ import (
 	"hone/ingest"
 	"hone/internal/buildinfo"
 	"hone/internal/child"
-	"hone/internal/filelock"
 	"hone/lake"
 	"hone/loop"
 	"hone/program"
@@ -88,20 +86,18 @@ func Run(ctx context.Context, o Options) (err error) {
 	if o.AuditLog != "" && !wantsTLS {
 		return &loop.Error{Field: "--audit-log", Problem: "a server without tokens cannot tell who sends a request", Remedy: "add --secure"}
 	}
-	listener, err := listenAt(ctx, "--listen", o.Listen)
-	if err != nil {
+	p := new(process)
+	if p.listener, err = listenAt(ctx, "--listen", o.Listen); err != nil {
 		return err
 	}
-	defer listener.Close()
-	var flightListener net.Listener
+	defer p.listener.Close()
 	if o.Flight != "" {
-		if flightListener, err = listenAt(ctx, "--flight", o.Flight); err != nil {
+		if p.flightListener, err = listenAt(ctx, "--flight", o.Flight); err != nil {
 			return err
 		}
-		defer flightListener.Close()
+		defer p.flightListener.Close()
 	}
-	hostCheck, err := o.hostCheck(listener.Addr())
-	if err != nil {
+	if p.hostCheck, err = o.hostCheck(p.listener.Addr()); err != nil {
 		return err
 	}
 	unlock, err := LockDir(o.Dir)
@@ -117,31 +113,47 @@ func Run(ctx context.Context, o Options) (err error) {
 	} else if collects && o.DefaultCollection {
 		o.Maintenance.CollectEvery = defaultCollectEvery
 	}
-	var secure *nodeTLS
 	if wantsTLS {
-		if secure, err = o.openTLS(ctx, listener.Addr()); err != nil {
+		if p.secure, err = o.openTLS(ctx, p.listener.Addr()); err != nil {
 			return err
 		}
 	}
-	begin := serveStarting(listener, secure, 10*time.Second)
-	defer begin()
-	self := ownClient(listener.Addr(), secure)
-	o.Programs.Credentials = (*program.Credentials)(child.ReadOnly(self, o.PassEnv))
+	p.begin = serveStarting(p.listener, p.secure, 10*time.Second)
+	defer p.begin()
+	p.self = ownClient(p.listener.Addr(), p.secure)
+	o.Programs.Credentials = (*program.Credentials)(child.ReadOnly(p.self, o.PassEnv))
 	o.Programs.Dir, o.Programs.Logger = filepath.Join(o.Dir, "programs"), o.Logger
 	allGates, stopGates, err := OpenGates(ctx, o.Gates, o.Programs)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stopGates()) }()
-	peers, err := o.Peers.open(ctx, listener.Addr())
+	return p.runNode(ctx, &o, allGates)
+}
+
+// process has a server's listeners and addresses, which the steps of [Run] share.
+type process struct {
+	listener, flightListener net.Listener
+	hostCheck                *httpapi.Door
+	secure                   *nodeTLS // nil without TLS
+	// begin ends the responses that say that the server is still starting.
+	begin func()
+	// self is the server's client of its own API, and url its advertised address.
+	self *api.Client
+	url  string
+}
+
+// runNode opens the lake and the Raft node, checks that they belong to the same cluster, and serves until ctx ends.
+func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (err error) {
+	peers, err := o.Peers.open(ctx, p.listener.Addr())
 	if err != nil {
 		return err
 	}
 	if peers != nil {
-		secure.securePeers(peers)
+		p.secure.securePeers(peers)
 		defer peers.Listener.Close()
 	}
-	cluster, err := o.Peers.clusterToJoin(ctx, o.Dir, secure)
+	cluster, err := o.Peers.clusterToJoin(ctx, o.Dir, p.secure)
 	if err != nil {
 		return err
 	}
@@ -156,11 +168,11 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	url := secure.url(o.Peers.advertised(listener.Addr()))
+	p.url = p.secure.url(o.Peers.advertised(p.listener.Addr()))
 	node, err := replica.New(replica.Options{
 		Dir: RaftDir(o.Dir), Name: o.Peers.Node, Cluster: cluster, Join: urls(o.Peers.Join), Peers: peers,
-		URL: url, Build: buildinfo.Version(), DeadAfter: o.Peers.DeadAfter, Logger: o.Logger,
-		Outside: replica.Outside{Others: secure.others()},
+		URL: p.url, Build: buildinfo.Version(), DeadAfter: o.Peers.DeadAfter, Logger: o.Logger,
+		Outside: replica.Outside{Others: p.secure.others()},
 	})
 	if err != nil {
 		return err
@@ -180,6 +192,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := owns(ctx, node.Cluster()); err != nil {
 		return err
 	}
+	return p.serve(ctx, o, node, store, gates)
+}
+
+// serve connects the components of a node, and runs them until ctx ends or one of them fails.
+func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, store *lake.Lake, gates []gate.Gate) error {
 	memory := budgetOf(o.Memory)
 	memory.heap()
 	workers := new(workerSource)
@@ -191,7 +208,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	current := currentView{view, node, store}
-	stage := gate.New(gate.Options{Lake: store, Gates: allGates, References: gate.ServerReferences{Client: self}, LoadWait: loadWait})
+	stage := gate.New(gate.Options{Lake: store, Gates: gates, References: gate.ServerReferences{Client: p.self}, LoadWait: loadWait})
 	defer stage.Close()
 	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Authorise: boundNames{}.Authorise, Cluster: node.Cluster(), Logger: o.Logger})
 	disk := &diskMeter{ctx: ctx, dir: o.Dir, lakeAt: cmp.Or(o.Lake, filepath.Join(o.Dir, "lake")), lake: store, logger: o.Logger}
@@ -211,22 +228,22 @@ func Run(ctx context.Context, o Options) (err error) {
 	intake := ingest.New(taking)
 
 	mux, requests := http.NewServeMux(), httpapi.NewRequestLog(o.Logger)
-	guard, first := newGuard(coord, secure, o.Dir, o.AuditLog, o.Logger), newFirstToken(secure, coord, o.Dir, url, o.Logger)
+	guard, first := newGuard(coord, p.secure, o.Dir, o.AuditLog, o.Logger), newFirstToken(p.secure, coord, o.Dir, p.url, o.Logger)
 	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies(), guard.Authorise)
 	waiting := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Problems: nodeProblems(view, disk), Logger: o.Logger}))
 	announcer := webhook.New(webhook.Options{Leader: coord, Log: node, Items: waiting.List, Logger: o.Logger})
 	httpapi.Register(routes, httpapi.Options{
 		Webhooks:    announcer,
 		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{View: view}, OwnQueries: queries{View: view, own: true}, Assets: assetStore{view, store},
-		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage, Problems: nodeProblems(view, disk),
+		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: p.secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage, Problems: nodeProblems(view, disk),
 	})
 	guard.Register(routes)
 	intake.Register(routes)
 	RegisterWorkers(routes, hub)
 	RegisterGateMachines(routes, pool)
-	ui := web.New(web.Options{API: httpapi.FrontWithTLS(coord, secure.clientConfig(), mux), Logger: o.Logger})
+	ui := web.New(web.Options{API: httpapi.FrontWithTLS(coord, p.secure.clientConfig(), mux), Logger: o.Logger})
 
-	begin()
+	p.begin()
 	return runInOrder(ctx,
 		func(ctx context.Context) error {
 			<-ctx.Done()
@@ -234,30 +251,23 @@ func Run(ctx context.Context, o Options) (err error) {
 			return nil
 		},
 		func(ctx context.Context) error {
-			return RunHTTP(ctx, secure.httpListener(listener), requests.Wrap(httpapi.Drain(secure.guard(hostCheck.Guard(guard.Filter(ui))))), func() {
-				noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(leaderless(node)) })
-				defer noLeader.Stop()
-				select {
-				case <-coord.Ready():
-					first.wait(ctx)
-					o.Ready(url)
-				case <-ctx.Done():
-				}
+			return RunHTTP(ctx, p.secure.httpListener(p.listener), requests.Wrap(httpapi.Drain(p.secure.guard(p.hostCheck.Guard(guard.Filter(ui))))), func() {
+				p.reportReady(ctx, o, node, coord, first)
 			})
 		},
 		func(ctx context.Context) error {
-			if flightListener == nil {
+			if p.flightListener == nil {
 				<-ctx.Done()
 				return ctx.Err()
 			}
-			return flight.Serve(ctx, secure.flightListener(flightListener), flight.Options{Queries: flightQueries{view, coord}, Admit: guard.AdmitReader, Catalog: analytics.Catalog, Version: buildinfo.Version(), Logger: o.Logger})
+			return flight.Serve(ctx, p.secure.flightListener(p.flightListener), flight.Options{Queries: flightQueries{view, coord}, Admit: guard.AdmitReader, Catalog: analytics.Catalog, Version: buildinfo.Version(), Logger: o.Logger})
 		},
 		func(ctx context.Context) error { return store.Keep(ctx, node.Cluster()) },
 		func(ctx context.Context) error { return describeLake(ctx, coord, store, o.Logger) },
 		func(ctx context.Context) error {
 			return followDeletions(ctx, nodeFollowsEvery, localDeletions(node), stage, store, o.Logger)
 		},
-		func(ctx context.Context) error { return secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
+		func(ctx context.Context) error { return p.secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
 		first.run,
 		guard.Run,
 		announcer.Run,
@@ -267,6 +277,18 @@ func Run(ctx context.Context, o Options) (err error) {
 		coord.Run,
 		view.Run,
 	)
+}
+
+// reportReady calls Options.Ready once the node can serve requests, and warns if it finds no leader meanwhile.
+func (p *process) reportReady(ctx context.Context, o *Options, node *replica.Node, coord *coordinator.Coordinator, first *firstToken) {
+	noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(leaderless(node)) })
+	defer noLeader.Stop()
+	select {
+	case <-coord.Ready():
+		first.wait(ctx)
+		o.Ready(p.url)
+	case <-ctx.Done():
+	}
 }
 
 // leaderless explains why a node knows of no leader.
@@ -304,28 +326,6 @@ func transferLeadership(node *replica.Node) {
 
 const transferTimeout = 2 * time.Second
 
-// RequireLake checks that the directory of a cluster's lake exists, so that a mistyped path does not create a new,
-// empty lake.
-func RequireLake(at string) error {
-	if at == "" || strings.HasPrefix(at, "s3://") {
-		return nil
-	}
-	if _, err := os.Stat(at); errors.Is(err, fs.ErrNotExist) {
-		return loop.NotFound("--lake", "%s does not exist: pass the lake that the cluster uses", at)
-	}
-	return nil
-}
-
-// OpenLake opens the lake given by --lake for the node whose data is in dir.
-func OpenLake(at, dir string, copyLimit int64) (*lake.Lake, error) {
-	if strings.HasPrefix(at, "s3://") {
-		// The cache has its own directory, never that of an earlier local lake, because anything in it may be
-		// evicted.
-		return lake.Open(lake.Options{Dir: filepath.Join(dir, "lake-copies"), Bucket: at, CopyLimit: copyLimit})
-	}
-	return lake.Open(lake.Options{Dir: cmp.Or(at, filepath.Join(dir, "lake"))})
-}
-
 // smallBundle is the size limit for a bundle that is sent inline with its delivery, which is faster than syncing a
 // file.
 const smallBundle = 64 << 10
@@ -360,32 +360,4 @@ func runInOrder(ctx context.Context, parts ...func(context.Context) error) error
 		}
 	}
 	return err
-}
-
-// LockDir creates the directory and takes an exclusive lock on it.
-func LockDir(dir string) (unlock func(), err error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("open %s: %w", dir, err)
-	}
-	file, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644)
-	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", dir, err)
-	}
-	if err := filelock.TryLock(file); err != nil {
-		_ = file.Close()
-		if !errors.Is(err, filelock.ErrLocked) {
-			return nil, &loop.Error{Field: "data", Problem: fmt.Sprintf("%s cannot be locked: %v", dir, err), Remedy: "choose a --data on a disk of this machine"}
-		}
-		return nil, loop.Conflict("data", "%s is in use by another process: stop that one, or choose another --data", dir)
-	}
-	return func() { _ = file.Close() }, nil
-}
-
-// keepPrivate removes group and other permissions from an existing directory.
-func keepPrivate(dir string) error {
-	info, err := os.Stat(dir)
-	if err != nil || info.Mode().Perm()&0o077 == 0 {
-		return err
-	}
-	return os.Chmod(dir, info.Mode()&^0o077)
 }

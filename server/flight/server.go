@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"time"
@@ -81,7 +82,9 @@ type server struct {
 func newServer(o Options) *server {
 	o.Patience, o.Logger = cmp.Or(o.Patience, time.Minute), cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	s := &server{o: o}
-	for id, value := range s.information() {
+	info := maps.Clone(sqlInfo)
+	info[flightsql.SqlInfoFlightSqlServerVersion] = o.Version
+	for id, value := range info {
 		if err := s.RegisterSqlInfo(id, value); err != nil {
 			panic(err) // a value of an unsupported type
 		}

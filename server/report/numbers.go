@@ -182,32 +182,17 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 		return nil, err
 	}
 	n.Version = status.Version
-	if a.Round > 0 {
-		latest, err := client.Round(ctx, o.Campaign, a.Round, 0)
-		if err != nil {
-			return nil, err
-		}
-		n.latest = latest.Decision
-	}
-	if n.latest != nil {
-		for _, m := range n.latest.Memory {
-			if m.Quarantined || m.Sentence != "" {
-				n.Damped = append(n.Damped, m)
-			}
-		}
-		n.Notes = append(n.Notes, n.latest.Notes...)
-		n.Tilt, n.Advice, n.Twins = n.latest.Tilt, n.latest.Advice, n.latest.Twins
+	if err := n.addLatestRound(ctx, client, a); err != nil {
+		return nil, err
 	}
 	if n.Forecast, err = client.Forecast(ctx, o.Campaign, api.Ahead{}); err != nil {
 		return nil, err
 	}
-	n.Gaps, err = client.Gaps(ctx, o.Campaign)
-	if problem, ok := errors.AsType[*api.Problem](err); err != nil && (!ok || problem.Status >= 500) {
-		return nil, err // a 4xx is ignored: an older server lacks the route, or the space has too many constraints
+	if n.Gaps, err = client.Gaps(ctx, o.Campaign); failsReport(err) {
+		return nil, err
 	}
-	n.Drift, err = client.Drift(ctx, a.space.Name, api.DriftOptions{Version: a.space.Version})
-	if problem, ok := errors.AsType[*api.Problem](err); err != nil && (!ok || problem.Status >= 500) {
-		return nil, err // a 4xx is ignored, as above
+	if n.Drift, err = client.Drift(ctx, a.space.Name, api.DriftOptions{Version: a.space.Version}); failsReport(err) {
+		return nil, err
 	}
 	for _, name := range []string{o.Campaign, loop.EvaluationSet(o.Campaign)} {
 		version, err := client.Dataset(ctx, name, 0)
@@ -230,8 +215,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	if err := n.addCurves(ctx, client.OwnSQL, arms, n.Accuracy); err != nil {
 		return nil, err
 	}
-	boosts := n.Accuracy[1:]
-	if err := q.gates(ctx, n, boosts); err != nil {
+	if err := q.gates(ctx, n, n.Accuracy[1:]); err != nil { // the curves of the boosted slices
 		return nil, err
 	}
 	if n.Alignment, err = q.alignment(ctx); err != nil {
@@ -262,6 +246,33 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 		return nil, err
 	}
 	return n, q.thumbnails(ctx, n)
+}
+
+// failsReport reports whether the error of an optional part fails the whole report. A 4xx does not: an older server
+// lacks the route, or the space has too many constraints.
+func failsReport(err error) bool {
+	problem, ok := errors.AsType[*api.Problem](err)
+	return err != nil && (!ok || problem.Status >= 500)
+}
+
+// addLatestRound adds the decision of the campaign's latest round, if it has one.
+func (n *Numbers) addLatestRound(ctx context.Context, client *api.Client, a *arm) error {
+	if a.Round == 0 {
+		return nil
+	}
+	latest, err := client.Round(ctx, a.Name, a.Round, 0)
+	if err != nil || latest.Decision == nil {
+		return err
+	}
+	n.latest = latest.Decision
+	for _, m := range n.latest.Memory {
+		if m.Quarantined || m.Sentence != "" {
+			n.Damped = append(n.Damped, m)
+		}
+	}
+	n.Notes = append(n.Notes, n.latest.Notes...)
+	n.Tilt, n.Advice, n.Twins = n.latest.Tilt, n.latest.Advice, n.latest.Twins
+	return nil
 }
 
 // chooseSlices picks the slices to chart. The forecast lists the boosted ones.

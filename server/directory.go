@@ -1,0 +1,65 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"hone/internal/filelock"
+	"hone/lake"
+	"hone/loop"
+)
+
+// LockDir creates the directory and takes an exclusive lock on it.
+func LockDir(dir string) (unlock func(), err error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, fmt.Errorf("open %s: %w", dir, err)
+	}
+	file, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644)
+	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", dir, err)
+	}
+	if err := filelock.TryLock(file); err != nil {
+		_ = file.Close()
+		if !errors.Is(err, filelock.ErrLocked) {
+			return nil, &loop.Error{Field: "data", Problem: fmt.Sprintf("%s cannot be locked: %v", dir, err), Remedy: "choose a --data on a disk of this machine"}
+		}
+		return nil, loop.Conflict("data", "%s is in use by another process: stop that one, or choose another --data", dir)
+	}
+	return func() { _ = file.Close() }, nil
+}
+
+// keepPrivate removes group and other permissions from an existing directory.
+func keepPrivate(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil || info.Mode().Perm()&0o077 == 0 {
+		return err
+	}
+	return os.Chmod(dir, info.Mode()&^0o077)
+}
+
+// RequireLake checks that the directory of a cluster's lake exists, so that a mistyped path does not create a new,
+// empty lake.
+func RequireLake(at string) error {
+	if at == "" || strings.HasPrefix(at, "s3://") {
+		return nil
+	}
+	if _, err := os.Stat(at); errors.Is(err, fs.ErrNotExist) {
+		return loop.NotFound("--lake", "%s does not exist: pass the lake that the cluster uses", at)
+	}
+	return nil
+}
+
+// OpenLake opens the lake given by --lake for the node whose data is in dir.
+func OpenLake(at, dir string, copyLimit int64) (*lake.Lake, error) {
+	if strings.HasPrefix(at, "s3://") {
+		// The cache has its own directory, never that of an earlier local lake, because anything in it may be
+		// evicted.
+		return lake.Open(lake.Options{Dir: filepath.Join(dir, "lake-copies"), Bucket: at, CopyLimit: copyLimit})
+	}
+	return lake.Open(lake.Options{Dir: cmp.Or(at, filepath.Join(dir, "lake"))})
+}
