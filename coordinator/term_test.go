@@ -106,7 +106,7 @@ func TestAbandonedIsDoneShort(t *testing.T) {
 		w.Campaign(coordinatortest.OneRound + "max_attempts: 3\n")
 		w.Work(w.Join("ann"), "ann")
 		w.Ends("c", "done_short", api.Counts{Requested: 100, Committed: 99, Rejected: 3, Abandoned: 1})
-		if c := w.Show("c"); len(c.Reasons) != 1 || !strings.Contains(c.Reasons[0], `1 samples abandoned by gate "blank": one colour`) {
+		if c := w.Show("c"); len(c.Reasons) != 1 || !strings.Contains(c.Reasons[0], `1 sample abandoned by gate "blank": one colour`) {
 			t.Errorf("reasons: %q", c.Reasons)
 		}
 	})

@@ -201,13 +201,13 @@ func (a *Answer) reportUnknown(t *Table, search loop.Search) error {
 	if t.All == nil || len(t.All.Codes) == 0 {
 		return nil
 	}
-	what := " has no outcome in "
+	what := "outcome"
 	if a.Survey.Loss {
-		what = " has no finite loss in "
+		what = "finite loss"
 	}
 	t.All.Each = t.Rows.Each
 	_, err := a.add(t, t.All, search, Unknown, func(f *Finding) {
-		f.Sentence = f.Name + strings.Replace(strings.TrimPrefix(f.Sentence, f.Name), " fails in ", what, 1)
+		f.Sentence = fmt.Sprintf("%s has no %s in %.0f of %d rows (%s), against %s elsewhere.", f.Name, what, f.Failures, f.Rows, humanize.Percent(f.Rate), humanize.Percent(f.Elsewhere))
 	})
 	return err
 }

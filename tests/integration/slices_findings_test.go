@@ -54,6 +54,17 @@ func findingsOf(t *testing.T, args ...string) (found []listedFinding, notes stri
 	return found, stderr
 }
 
+// A slice without finite losses is described by its counts, and not as failing.
+func TestUnknownErrorSentence(t *testing.T) {
+	rows := plantedRows(0, func(i int, in, _ bool) string {
+		return either(in, "fp16,", "fp32,") + either(i%6 == 0, "inf", fmt.Sprint(float64(i%7)/10))
+	})
+	_, stdout, stderr := hone(t, "", "slices", saved(t, "t.csv", "dtype,loss\n"+strings.Join(rows, "\n")), "--error", "loss")
+	if want := "dtype=fp16 has no finite loss in 150 of 300 rows (50.0%), against 0.0% elsewhere.\n"; !strings.Contains(stdout, want) {
+		t.Errorf("want %q in %s%s", want, stdout, stderr)
+	}
+}
+
 // However a table spells the slice that fails, that slice is the first finding, with exactly its
 // 300 rows, and the finding's SQL selects those rows.
 func TestPlantedSliceInEveryNotation(t *testing.T) {

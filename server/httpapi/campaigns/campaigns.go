@@ -299,8 +299,8 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		}
 		for _, a := range campaign.Abandoned {
 			by := humanize.Optional(" by gate %q", a.Gate)
-			out.Reasons = append(out.Reasons, fmt.Sprintf("round %d, %s component %d: %d samples abandoned%s: %s",
-				a.Round, a.Domain, a.Component, a.Indices.Count(), by, a.Reason))
+			out.Reasons = append(out.Reasons, fmt.Sprintf("round %d, %s component %d: %d %s abandoned%s: %s",
+				a.Round, a.Domain, a.Component, a.Indices.Count(), humanize.Plural(a.Indices.Count(), "sample"), by, a.Reason))
 		}
 	})
 	if err == nil {
