@@ -88,25 +88,7 @@ Example:
 					return cmdutil.ShowResult(c, cluster, err, writeCluster)
 				},
 			},
-			{
-				Name:  "verify",
-				Usage: "check that all nodes have the same state at one log index",
-				Description: `Fails if two nodes differ. No machine failure should cause that: stop the node that differs and
-report a bug.
-
-Example:
-   hone cluster verify`,
-				Action: cmdutil.NoArgs(func(c *cli.Context) error {
-					v, err := cmdutil.NewClient(c).Verify(c.Context)
-					if err := cmdutil.ShowResult(c, v, err, writeVerification); err != nil {
-						return err
-					}
-					if !v.Equal {
-						return fmt.Errorf("the states differ at entry %d", v.Index)
-					}
-					return nil
-				}),
-			},
+			clusterVerifyCommand(),
 			{
 				Name:  "confirm-clock",
 				Usage: "confirm the leader's clock when it rejects writes because of clock skew",
@@ -125,6 +107,28 @@ Example:
 			clusterSnapshotCommand(),
 			clusterRestoreCommand(),
 		},
+	}
+}
+
+func clusterVerifyCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "verify",
+		Usage: "check that all nodes have the same state at one log index",
+		Description: `Fails if two nodes differ. No machine failure should cause that: stop the node that differs and
+report a bug.
+
+Example:
+   hone cluster verify`,
+		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+			v, err := cmdutil.NewClient(c).Verify(c.Context)
+			if err := cmdutil.ShowResult(c, v, err, writeVerification); err != nil {
+				return err
+			}
+			if !v.Equal {
+				return fmt.Errorf("the states differ at entry %d", v.Index)
+			}
+			return nil
+		}),
 	}
 }
 

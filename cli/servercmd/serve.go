@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/cli/cmdutil"
 	"hone/cli/worker"
 	"hone/coordinator"
 	"hone/coordinator/leader"
@@ -76,61 +77,61 @@ Examples:
 			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
 			worker.LogFormatFlag(),
 		}, append(tlsFlags(), peerFlags()...)...),
-		Action: func(c *cli.Context) error {
-			if c.NArg() > 0 {
-				return usage.Errorf("serve takes no arguments, got %q", c.Args().First())
-			}
-			if c.Duration("start-timeout") <= 0 || c.Duration("gate-timeout") <= 0 || c.Int("gate-slots") < 1 {
-				return usage.Errorf("--gate-slots, --start-timeout and --gate-timeout must be more than 0")
-			}
-			peers, err := peersOf(c)
-			if err != nil {
-				return err
-			}
-			if len(peers.Join) > 0 && c.String("lake") == "" {
-				return usage.Errorf("--join needs --lake: the nodes of a cluster share one, by the same directory or bucket on all of them")
-			}
-			secure, err := tlsOf(c)
-			if err != nil {
-				return err
-			}
-			if c.Int64("lake-cache") < 1 {
-				return usage.Errorf("--lake-cache must be at least 1")
-			}
-			staging := c.Float64("staging-limit")
-			if !(staging >= 0.001 && staging <= 1<<30) {
-				return usage.Errorf("--staging-limit is in GiB, from 0.001 to %d", 1<<30)
-			}
-			maintenance, err := maintenanceOf(c)
-			if err != nil {
-				return err
-			}
-			memory := int64(c.Float64("memory") * (1 << 30))
-			if c.IsSet("memory") && memory < server.MinMemory {
-				return usage.Errorf("--memory must be at least 1 GiB, not %v", c.Float64("memory"))
-			}
-			return server.Run(c.Context, server.Options{
-				Dir: c.String("data"), AuditLog: c.String("audit-log"), Lake: c.String("lake"), StagingLimit: int64(staging * (1 << 30)), NoDirectUploads: c.Bool("no-direct-uploads"), LakeCopies: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
-				Maintenance: maintenance, DefaultCollection: !c.IsSet("gc-every"),
-				Logger: worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
-					Processes: c.Int("gate-slots"), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
-				},
-				TLS: secure, PassEnv: c.StringSlice("pass-env"),
-				Ready: func(url string) {
-					fmt.Fprintf(c.App.ErrWriter, "hone serves %s, data in %s\n", url, c.String("data"))
-					if strings.HasPrefix(url, "https:") {
-						fmt.Fprintf(c.App.ErrWriter, "web UI: %s/ (hone open signs you in)\n", url)
-					} else {
-						fmt.Fprintf(c.App.ErrWriter, "web UI: %s/\n", url)
-					}
-					path := server.OperatorTokenPath(c.String("data"))
-					if _, err := os.Stat(path); err == nil {
-						fmt.Fprintf(c.App.ErrWriter, "the operator's token is in %s\n", path)
-					}
-				},
-			})
-		},
+		Action: cmdutil.NoArgs(serve),
 	}
+}
+
+// serve checks the flags, and runs a server until the command is interrupted.
+func serve(c *cli.Context) error {
+	if c.Duration("start-timeout") <= 0 || c.Duration("gate-timeout") <= 0 || c.Int("gate-slots") < 1 {
+		return usage.Errorf("--gate-slots, --start-timeout and --gate-timeout must be more than 0")
+	}
+	peers, err := peersOf(c)
+	if err != nil {
+		return err
+	}
+	if len(peers.Join) > 0 && c.String("lake") == "" {
+		return usage.Errorf("--join needs --lake: the nodes of a cluster share one, by the same directory or bucket on all of them")
+	}
+	secure, err := tlsOf(c)
+	if err != nil {
+		return err
+	}
+	if c.Int64("lake-cache") < 1 {
+		return usage.Errorf("--lake-cache must be at least 1")
+	}
+	staging := c.Float64("staging-limit")
+	if !(staging >= 0.001 && staging <= 1<<30) {
+		return usage.Errorf("--staging-limit is in GiB, from 0.001 to %d", 1<<30)
+	}
+	maintenance, err := maintenanceOf(c)
+	if err != nil {
+		return err
+	}
+	memory := int64(c.Float64("memory") * (1 << 30))
+	if c.IsSet("memory") && memory < server.MinMemory {
+		return usage.Errorf("--memory must be at least 1 GiB, not %v", c.Float64("memory"))
+	}
+	return server.Run(c.Context, server.Options{
+		Dir: c.String("data"), AuditLog: c.String("audit-log"), Lake: c.String("lake"), StagingLimit: int64(staging * (1 << 30)), NoDirectUploads: c.Bool("no-direct-uploads"), LakeCopies: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
+		Maintenance: maintenance, DefaultCollection: !c.IsSet("gc-every"),
+		Logger: worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
+			Processes: c.Int("gate-slots"), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),
+		},
+		TLS: secure, PassEnv: c.StringSlice("pass-env"),
+		Ready: func(url string) {
+			fmt.Fprintf(c.App.ErrWriter, "hone serves %s, data in %s\n", url, c.String("data"))
+			if strings.HasPrefix(url, "https:") {
+				fmt.Fprintf(c.App.ErrWriter, "web UI: %s/ (hone open signs you in)\n", url)
+			} else {
+				fmt.Fprintf(c.App.ErrWriter, "web UI: %s/\n", url)
+			}
+			path := server.OperatorTokenPath(c.String("data"))
+			if _, err := os.Stat(path); err == nil {
+				fmt.Fprintf(c.App.ErrWriter, "the operator's token is in %s\n", path)
+			}
+		},
+	})
 }
 
 func maintenanceOf(c *cli.Context) (coordinator.Maintenance, error) {

@@ -60,85 +60,88 @@ Examples:
 			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
 			LogFormatFlag(),
 		}, append(gpuFlags(), spotFlags()...)...),
-		Action: func(c *cli.Context) (err error) {
-			if c.NArg() > 0 {
-				return usage.Errorf("work takes no arguments, got %q", c.Args().First())
-			}
-			if c.Duration("start-timeout") <= 0 || c.Duration("unit-timeout") <= 0 || c.Duration("grace") <= 0 {
-				return usage.Errorf("--start-timeout, --unit-timeout and --grace must be more than 0s")
-			}
-			if size := c.Float64("asset-cache"); !(size >= 0.001 && size <= 1<<30) {
-				return usage.Errorf("--asset-cache is in GiB, from 0.001 to %d", 1<<30)
-			}
-			if strings.HasPrefix(c.String("lake"), "s3://") {
-				return usage.Errorf("--lake is only for a directory: for a bucket, the leader sends presigned URLs, so omit it")
-			}
-			client := Client(c)
-			if err := client.Err(); err != nil {
-				return err
-			}
-			dir := cmp.Or(c.String("data"), "hone-worker-"+c.String("name"))
-			notice, err := noticeOf(c)
-			if err != nil {
-				return err
-			}
-			pool, err := poolOf(c)
-			if err != nil {
-				return err
-			}
-			if err := gpuworker.CheckDir(dir); err != nil {
-				return err
-			}
-			on, err := hardwareOf(c)
-			if err != nil {
-				return err
-			}
-			log := Logger(c)
-			for _, command := range c.StringSlice("generator-cmd") {
-				fmt.Fprintf(c.App.ErrWriter, "starting %s\n", command) // it may load for minutes
-			}
-			began := time.Now()
-			var room *program.Room
-			if len(c.StringSlice("generator-cmd")) > 1 && len(on.cards) > 0 {
-				room = program.NewRoom(on) // they may not fit on a GPU together
-			}
-			generators, stop, err := openGenerators(c.Context, c.StringSlice("generator-cmd"), program.Options{
-				Dir: filepath.Join(dir, "programs"), Processes: on.slots, Places: on, Room: room, Logger: log, Credentials: ProgramCredentials(client, c.StringSlice("pass-env")),
-				StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("unit-timeout"),
-				StopWithin: c.Duration("grace") - c.Duration("grace")/20, // the rest is for cleaning up
-			}, c.App.ErrWriter)
-			if err != nil {
-				return err
-			}
-			defer func() { err = errors.Join(err, stop()) }()
-			if len(generators) > 0 {
-				fmt.Fprintf(c.App.ErrWriter, "loaded within %s\n", time.Since(began).Round(10*time.Millisecond))
-				on.compare(generators, c.App.ErrWriter)
-			}
-			if dir, err = filepath.Abs(dir); err != nil {
-				return err
-			}
-			o := gpuworker.AgentOptions{
-				Server: Servers(c), Token: client.Token, Name: c.String("name"), Type: on.kind, Memory: on.largest(), Pool: pool, Slots: on.slots, Dir: dir, Lake: c.String("lake"), Logger: log,
-				AssetCache: int64(c.Float64("asset-cache") * (1 << 30)),
-				Generators: append(generators, shapes.Generator{}), UnitTimeout: c.Duration("unit-timeout"), Cards: on.read(), Grace: c.Duration("grace") - c.Duration("grace")/10, // the rest is for the programs
-			}
-			if len(generators) > 0 {
-				// Programs enforce the unit timeout themselves, and may have to start first.
-				o.UnitTimeout += c.Duration("start-timeout") + time.Minute
-			}
-			work := func(ctx context.Context) error {
-				agent, err := gpuworker.NewAgent(o)
-				if err != nil {
-					return err
-				}
-				fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", c.String("name"), client.Servers) // Servers omits any password
-				return agent.Run(ctx)
-			}
-			if notice != nil {
-				return notice.between(c.Context, work)
-			}
-			return work(c.Context)
-		},
+		Action: run,
 	}
+}
+
+// run starts the generator programs, and works until the command is interrupted.
+func run(c *cli.Context) (err error) {
+	if c.NArg() > 0 {
+		return usage.Errorf("work takes no arguments, got %q", c.Args().First())
+	}
+	if c.Duration("start-timeout") <= 0 || c.Duration("unit-timeout") <= 0 || c.Duration("grace") <= 0 {
+		return usage.Errorf("--start-timeout, --unit-timeout and --grace must be more than 0s")
+	}
+	if size := c.Float64("asset-cache"); !(size >= 0.001 && size <= 1<<30) {
+		return usage.Errorf("--asset-cache is in GiB, from 0.001 to %d", 1<<30)
+	}
+	if strings.HasPrefix(c.String("lake"), "s3://") {
+		return usage.Errorf("--lake is only for a directory: for a bucket, the leader sends presigned URLs, so omit it")
+	}
+	client := Client(c)
+	if err := client.Err(); err != nil {
+		return err
+	}
+	dir := cmp.Or(c.String("data"), "hone-worker-"+c.String("name"))
+	notice, err := noticeOf(c)
+	if err != nil {
+		return err
+	}
+	pool, err := poolOf(c)
+	if err != nil {
+		return err
+	}
+	if err := gpuworker.CheckDir(dir); err != nil {
+		return err
+	}
+	on, err := hardwareOf(c)
+	if err != nil {
+		return err
+	}
+	log := Logger(c)
+	for _, command := range c.StringSlice("generator-cmd") {
+		fmt.Fprintf(c.App.ErrWriter, "starting %s\n", command) // it may load for minutes
+	}
+	began := time.Now()
+	var room *program.Room
+	if len(c.StringSlice("generator-cmd")) > 1 && len(on.cards) > 0 {
+		room = program.NewRoom(on) // they may not fit on a GPU together
+	}
+	generators, stop, err := openGenerators(c.Context, c.StringSlice("generator-cmd"), program.Options{
+		Dir: filepath.Join(dir, "programs"), Processes: on.slots, Places: on, Room: room, Logger: log, Credentials: ProgramCredentials(client, c.StringSlice("pass-env")),
+		StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("unit-timeout"),
+		StopWithin: c.Duration("grace") - c.Duration("grace")/20, // the rest is for cleaning up
+	}, c.App.ErrWriter)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stop()) }()
+	if len(generators) > 0 {
+		fmt.Fprintf(c.App.ErrWriter, "loaded within %s\n", time.Since(began).Round(10*time.Millisecond))
+		on.compare(generators, c.App.ErrWriter)
+	}
+	if dir, err = filepath.Abs(dir); err != nil {
+		return err
+	}
+	o := gpuworker.AgentOptions{
+		Server: Servers(c), Token: client.Token, Name: c.String("name"), Type: on.kind, Memory: on.largest(), Pool: pool, Slots: on.slots, Dir: dir, Lake: c.String("lake"), Logger: log,
+		AssetCache: int64(c.Float64("asset-cache") * (1 << 30)),
+		Generators: append(generators, shapes.Generator{}), UnitTimeout: c.Duration("unit-timeout"), Cards: on.read(), Grace: c.Duration("grace") - c.Duration("grace")/10, // the rest is for the programs
+	}
+	if len(generators) > 0 {
+		// Programs enforce the unit timeout themselves, and may have to start first.
+		o.UnitTimeout += c.Duration("start-timeout") + time.Minute
+	}
+	work := func(ctx context.Context) error {
+		agent, err := gpuworker.NewAgent(o)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", c.String("name"), client.Servers) // Servers omits any password
+		return agent.Run(ctx)
+	}
+	if notice != nil {
+		return notice.between(c.Context, work)
+	}
+	return work(c.Context)
 }

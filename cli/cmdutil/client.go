@@ -1,0 +1,76 @@
+package cmdutil
+
+import (
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/worker"
+	"hone/loop"
+	"hone/spec"
+)
+
+// NewClient returns a client for the servers on the command line. It gives up quickly on a single unreachable server,
+// but waits long enough for a cluster to elect a leader.
+func NewClient(c *cli.Context) *api.Client {
+	client := worker.Client(c)
+	client.Patience, client.Election = 2*time.Second, 10*time.Second
+	if len(client.Servers.Turn()) > 1 {
+		client.Patience = client.Election
+	}
+	client.Stale = c.Bool("stale")
+	var once sync.Once
+	client.Labelled = func(sequence string) {
+		once.Do(func() {
+			fmt.Fprintf(c.App.ErrWriter, "stale: read from one node's local state, up to sequence %s\n", sequence)
+		})
+	}
+	client.Waiting = warnWaiting(c.App.ErrWriter)
+	return client
+}
+
+// warnWaiting returns a callback that prints one warning per outage. It stays silent for the first seconds, which
+// is enough for an election.
+func warnWaiting(w io.Writer) func(error) {
+	var mu sync.Mutex
+	var since, last time.Time
+	told := false
+	return func(err error) {
+		mu.Lock()
+		defer mu.Unlock()
+		now := time.Now()
+		if now.Sub(last) > 5*time.Minute { // one attempt may take two minutes
+			since, told = now, false
+		}
+		if last = now; !told && now.Sub(since) > 3*time.Second {
+			told = true
+			fmt.Fprintf(w, "still waiting for a response: %v\n", err)
+		}
+	}
+}
+
+// RetryingClient returns a client for long-running commands, which retries for a minute so that it survives a
+// server restart.
+func RetryingClient(c *cli.Context) *api.Client {
+	client := NewClient(c)
+	client.Patience = time.Minute
+	return client
+}
+
+// ShownSpace fetches a version of a space from the server; 0 is the latest.
+func ShownSpace(c *cli.Context, client *api.Client, name string, version int) (*loop.Space, error) {
+	definition, err := client.ShowSpace(c.Context, name, version)
+	if err != nil {
+		return nil, err
+	}
+	space, err := spec.ParseSpace([]byte(definition.Document))
+	if err != nil {
+		return nil, fmt.Errorf("space %s: %w", definition.Name, err)
+	}
+	space.Version = definition.Version
+	return &space, nil
+}

@@ -1,0 +1,52 @@
+package cmdutil
+
+import (
+	"cmp"
+	"os"
+	"os/user"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/internal/usage"
+)
+
+// RequireFlags returns a usage error if one of the flags is missing. The library's own check returns an error that
+// cannot be distinguished from a failure.
+func RequireFlags(c *cli.Context, flags ...string) error {
+	for _, f := range flags {
+		if !c.IsSet(f) {
+			return usage.Errorf("%s needs --%s (see %s --help)", c.Command.HelpName, f, c.Command.HelpName)
+		}
+	}
+	return nil
+}
+
+// RejectFlags returns a usage error for the first of the flags that is set. The message continues with problem after
+// the flag's name.
+func RejectFlags(c *cli.Context, problem string, flags ...string) error {
+	if flag, ok := lists.First(flags, c.IsSet); ok {
+		return usage.Errorf("--%s%s", flag, problem)
+	}
+	return nil
+}
+
+// AuditFlags returns the flags that record the author of a change and its reason.
+func AuditFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "reason", Usage: "the `REASON` to record with the change"},
+		&cli.StringFlag{Name: "author", Usage: "the `NAME` to record as the author", DefaultText: "your login name", EnvVars: []string{"HONE_AUTHOR"}},
+	}
+}
+
+// AuditInfo returns the author and reason from the flags. The author defaults to the login name.
+func AuditInfo(c *cli.Context) api.Steer {
+	author := cmp.Or(c.String("author"), os.Getenv("USER"))
+	if author == "" {
+		if u, err := user.Current(); err == nil {
+			author = u.Username
+		}
+	}
+	return api.Steer{Author: author, Reason: c.String("reason")}
+}
