@@ -8,6 +8,7 @@ import (
 
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -70,12 +71,10 @@ func (t *term) finishWithdrawals(ctx context.Context) error {
 	for pause := retryAfter; ; pause = min(2*pause, time.Hour) {
 		_, err := t.c.revokeRemaining(ctx, "")
 		if err == nil || ctx.Err() != nil {
-			return nil
+			return nil //nolint:nilerr // the term has ended, and the next leader continues
 		}
 		t.c.log.Warn("cannot finish the withdrawal of assets; retrying", "error", err)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return nil
 		}
 	}

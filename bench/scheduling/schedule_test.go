@@ -46,7 +46,7 @@ func TestPromisedLoad(t *testing.T) {
 
 func TestWriteSchedules(t *testing.T) {
 	page := filepath.Join(t.TempDir(), "page.md")
-	text, err := os.ReadFile("SCHEDULE.md")
+	text, err := os.ReadFile("../SCHEDULE.md")
 	if err != nil {
 		t.Fatal(err)
 	}
