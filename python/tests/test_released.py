@@ -20,7 +20,7 @@ with hone.Run(space="shapes", model="released@1") as run:
         run.log({"sample": sample, "correct": bool(sample.members)})
 assert len(data) == run.posted > 0, (len(data), run.posted)
 """
-RECORDED = ROOT / "internal" / "testing" / "released" / "testdata"
+RECORDED = ROOT / "tests" / "released" / "testdata"
 
 
 @pytest.fixture(scope="module", params=["python.zip", *sorted(path.name for path in RECORDED.glob("python.*.zip"))])
