@@ -116,8 +116,13 @@ func (n *Node) register(ctx context.Context, member bool) error {
 			}
 		}
 	})
-	if n.Leading() { // a new leader registers itself before it starts serving
-		return nil
+	if n.Leading() {
+		// A new leader registers itself before it starts serving. If nodes have swapped addresses, another node's
+		// concurrent admission may then overwrite the leader's address in the configuration.
+		if known.Name == "" || n.addressInConfiguration(about.Address) {
+			return nil
+		}
+		return n.Admit(ctx, n.Cluster(), about)
 	}
 	if known == about && time.Since(n.raft.LastContact()) < leaderSilenceLimit && n.addressInConfiguration(about.Address) {
 		return nil

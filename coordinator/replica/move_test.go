@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/loop"
@@ -130,6 +132,17 @@ func TestAllNodesMove(t *testing.T) {
 			return false
 		})
 	}
+	// Concurrent admissions can leave a placeholder as the leader's own address. The leader corrects it.
+	var leader *running
+	await("a placeholder as the leader's address", func() bool {
+		i := slices.IndexFunc(nodes, func(n *running) bool { return n.Leading() })
+		if i < 0 {
+			return false
+		}
+		leader = nodes[i]
+		return leader.raft.AddNonvoter(raft.ServerID(leader.o.Name), raft.ServerAddress(leader.o.Name), 0, time.Second).Error() == nil
+	})
+	await("the leader's address in the configuration", func() bool { return leader.addressInConfiguration(leader.address()) })
 	for _, n := range nodes {
 		n.stop()
 	}
