@@ -34,23 +34,16 @@ type CommandGroup struct {
 	Commands []*cli.Command
 }
 
-// CommandGroups returns all top-level commands, in the order of the help. The first group has the ten that a newcomer
-// needs.
+// CommandGroups returns all top-level commands, in the order of the help.
 func CommandGroups() []CommandGroup {
 	return []CommandGroup{
 		{"Start", []*cli.Command{
 			spacecmd.InitCommand(),
 			runcmd.Command(),
 			demo.Command(),
-			analysiscmd.SlicesCommand(),
-			datacmd.MakeCommand(),
-			servercmd.ServeCommand(),
-			worker.Command(),
-			campaigncmd.CampaignCommand(),
-			fleetcmd.StatusCommand(),
-			accesscmd.OpenCommand(),
 		}},
 		{"Analyze", []*cli.Command{
+			analysiscmd.SlicesCommand(),
 			analysiscmd.GapsCommand(),
 			analysiscmd.ReportCommand(),
 			sqlcmd.Command(),
@@ -63,10 +56,13 @@ func CommandGroups() []CommandGroup {
 			spacecmd.GateCommand(servercmd.GateWorkCommand()),
 			spacecmd.SchemaCommand(),
 		}},
-		{"Steer", []*cli.Command{
+		{"Run", []*cli.Command{
+			campaigncmd.CampaignCommand(),
 			campaigncmd.RoundCommand(),
 			campaigncmd.ExperimentCommand(),
+			datacmd.MakeCommand(),
 			fleetcmd.WatchCommand(),
+			accesscmd.OpenCommand(),
 		}},
 		{"Data", []*cli.Command{
 			datacmd.OutcomesCommand(),
@@ -78,18 +74,19 @@ func CommandGroups() []CommandGroup {
 			datacmd.ImportCommand(),
 			datacmd.TagCommand(),
 		}},
-		{"Access", []*cli.Command{
-			accesscmd.LoginCommand(),
-			accesscmd.LogoutCommand(),
-			accesscmd.TokenCommand(),
-			accesscmd.OwnerCommand(),
-		}},
 		{"Operate", []*cli.Command{
+			servercmd.ServeCommand(),
+			worker.Command(),
 			fleetcmd.WorkerCommand(),
+			fleetcmd.StatusCommand(),
 			budgetcmd.BudgetCommand(),
 			budgetcmd.WebhookCommand(),
 			fleetcmd.FleetCommand(),
 			servercmd.ClusterCommand(),
+			accesscmd.LoginCommand(),
+			accesscmd.LogoutCommand(),
+			accesscmd.TokenCommand(),
+			accesscmd.OwnerCommand(),
 			servercmd.LakeCommand(),
 			servercmd.OperationCommand(),
 			completionCommand(),

@@ -102,7 +102,7 @@ func Complete(level []*cli.Command, words []string) []string {
 	case wanting != "":
 		return nil
 	case strings.HasPrefix(last, "-"):
-		offers = lists.Map((&cli.Command{Flags: flags}).VisibleFlags(), func(f cli.Flag) string { return "--" + f.Names()[0] })
+		offers = lists.Map(flags, func(f cli.Flag) string { return "--" + f.Names()[0] })
 	default:
 		offers = names(level)
 	}

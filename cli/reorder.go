@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -15,8 +14,7 @@ import (
 )
 
 // reorderArgs rewrites a command line into the only order that the flag library accepts, `hone COMMAND ... FLAGS
-// -- ARGUMENTS`, so that users can put flags anywhere. It rejects unknown commands. If the line asks for help,
-// it also hides the aliases of app.
+// -- ARGUMENTS`, so that users can put flags anywhere. It rejects unknown commands.
 func reorderArgs(app *cli.App, args []string) ([]string, error) {
 	if len(args) == 0 {
 		return args, nil
@@ -65,8 +63,7 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 		return nil, usage.Errorf("hone %s needs one of the commands %s", path[1], strings.Join(names(level), ", "))
 	}
 	if slices.ContainsFunc(options, isHelp) {
-		HideAliases(app.Commands)
-		return append(path, "--help"), nil // the library would treat an argument as a help topic
+		arguments = nil // the library would treat an argument as a help topic
 	}
 	out := append(path, options...)
 	if len(arguments) > 0 {
@@ -76,19 +73,6 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 }
 
 func isHelp(option string) bool { return option == "--help" || option == "-help" || option == "-h" }
-
-// HideAliases removes the other spellings of commands and flags, which the library would print in the help. The
-// one-letter forms of flags stay.
-func HideAliases(commands []*cli.Command) {
-	for _, c := range commands {
-		c.Aliases = nil
-		for _, f := range c.Flags {
-			aliases := reflect.ValueOf(f).Elem().FieldByName("Aliases").Addr().Interface().(*[]string) // flags share no setter
-			*aliases = lists.Filter(*aliases, func(alias string) bool { return len(alias) == 1 })
-		}
-		HideAliases(c.Subcommands)
-	}
-}
 
 // FindCommand returns the command with the given name or alias, or nil.
 func FindCommand(commands []*cli.Command, name string) *cli.Command {
