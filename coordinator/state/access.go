@@ -373,7 +373,7 @@ func (s *State) signIn(t Token) Event {
 
 func (t Token) needsSigningOn() bool { return t.Subject != "" || len(t.SignedOut) > 0 }
 
-// NameTaken reports whether somebody other than the subject has a token with this name, even an ended one.
+// NameTaken reports whether a user other than the subject has a token with this name, even one that is no longer valid.
 func (s *State) NameTaken(name, subject string) bool {
 	for _, t := range s.access.tokens {
 		if t.Name == name && t.Subject != subject {
