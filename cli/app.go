@@ -34,16 +34,23 @@ type CommandGroup struct {
 	Commands []*cli.Command
 }
 
-// CommandGroups returns all top-level commands, in the order of the help.
+// CommandGroups returns all top-level commands, in the order of the help. The first group has the ten that a newcomer
+// needs.
 func CommandGroups() []CommandGroup {
 	return []CommandGroup{
 		{"Start", []*cli.Command{
 			spacecmd.InitCommand(),
 			runcmd.Command(),
 			demo.Command(),
+			analysiscmd.SlicesCommand(),
+			datacmd.MakeCommand(),
+			servercmd.ServeCommand(),
+			worker.Command(),
+			campaigncmd.CampaignCommand(),
+			fleetcmd.StatusCommand(),
+			accesscmd.OpenCommand(),
 		}},
 		{"Analyze", []*cli.Command{
-			analysiscmd.SlicesCommand(),
 			analysiscmd.GapsCommand(),
 			analysiscmd.ReportCommand(),
 			sqlcmd.Command(),
@@ -56,13 +63,10 @@ func CommandGroups() []CommandGroup {
 			spacecmd.GateCommand(servercmd.GateWorkCommand()),
 			spacecmd.SchemaCommand(),
 		}},
-		{"Run", []*cli.Command{
-			campaigncmd.CampaignCommand(),
+		{"Steer", []*cli.Command{
 			campaigncmd.RoundCommand(),
 			campaigncmd.ExperimentCommand(),
-			datacmd.MakeCommand(),
 			fleetcmd.WatchCommand(),
-			accesscmd.OpenCommand(),
 		}},
 		{"Data", []*cli.Command{
 			datacmd.OutcomesCommand(),
@@ -74,19 +78,18 @@ func CommandGroups() []CommandGroup {
 			datacmd.ImportCommand(),
 			datacmd.TagCommand(),
 		}},
-		{"Operate", []*cli.Command{
-			servercmd.ServeCommand(),
-			worker.Command(),
-			fleetcmd.WorkerCommand(),
-			fleetcmd.StatusCommand(),
-			budgetcmd.BudgetCommand(),
-			budgetcmd.WebhookCommand(),
-			fleetcmd.FleetCommand(),
-			servercmd.ClusterCommand(),
+		{"Access", []*cli.Command{
 			accesscmd.LoginCommand(),
 			accesscmd.LogoutCommand(),
 			accesscmd.TokenCommand(),
 			accesscmd.OwnerCommand(),
+		}},
+		{"Operate", []*cli.Command{
+			fleetcmd.WorkerCommand(),
+			budgetcmd.BudgetCommand(),
+			budgetcmd.WebhookCommand(),
+			fleetcmd.FleetCommand(),
+			servercmd.ClusterCommand(),
 			servercmd.LakeCommand(),
 			servercmd.OperationCommand(),
 			completionCommand(),
@@ -99,14 +102,18 @@ func CommandGroups() []CommandGroup {
 // own categories are sorted alphabetically and indent commands further, which breaks scripts that read the help.
 func groupedHelpTemplate(groups []CommandGroup) string {
 	var sections []string
+	aliases := "\n  Aliases:"
 	for _, g := range groups {
 		section := "\n  " + g.Title + ":"
 		for _, c := range g.Commands {
 			section += fmt.Sprintf("\n   %-12s %s", c.Name, c.Usage)
+			for _, alias := range c.Aliases {
+				aliases += fmt.Sprintf("\n   %-12s alias of %s", alias, c.Name)
+			}
 		}
 		sections = append(sections, section)
 	}
-	return strings.Replace(cli.AppHelpTemplate, `{{template "visibleCommandCategoryTemplate" .}}`, strings.Join(sections, "\n"), 1)
+	return strings.Replace(cli.AppHelpTemplate, `{{template "visibleCommandCategoryTemplate" .}}`, strings.Join(append(sections, aliases), "\n"), 1)
 }
 
 // Run executes a command line and returns the exit code.

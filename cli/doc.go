@@ -3,9 +3,21 @@
 //
 // # Layout
 //
-// The commands are in the packages whose names end in cmd, grouped by resource, and are listed in app.go. A command
-// parses its flags, calls the API and prints the result. Code that commands share is in cmdutil and tableinput. Other
-// client-side logic has its own package here, where it is tested without starting a process.
+// A command parses its flags, calls the API and prints the result. app.go lists the commands. Other client-side logic
+// has its own package, where it is tested without starting a process.
+//
+//   - Commands, by resource: accesscmd, analysiscmd, assetcmd, budgetcmd, campaigncmd, datacmd, deletecmd, fleetcmd,
+//     reviewcmd, runcmd, servercmd, spacecmd and sqlcmd; also demo, and worker (hone work).
+//   - Shared by commands: cmdutil (the client, arguments, output, exit codes) and tableinput (the flags for a table).
+//   - Reading the user's data: tablefile (tables), outcomes (posting them), importing (datasets) and asset (assets).
+//   - Producing data: request (hone make) and export (datasets as files).
+//   - Analysis: findings (hone slices), draft (a first space or fleet), spacediff and gatetrial (hone gate test).
+//
+// # Conventions
+//
+// A command or flag has one documented name; the manual, the examples and completion use no other. The help also lists
+// aliases, because scripts read it to find out what a binary offers. -o is --output. A resource with show has list. An
+// argument that can have only one value is optional. tests/integration/conventions_test.go checks these rules.
 //
 // Commands talk to a server only through package api, so a script can do anything that they can. Data goes to stdout,
 // everything else to stderr. docs/cli.md is generated from the commands' help by TestCLIPage in tests/integration.

@@ -14,7 +14,8 @@ import (
 )
 
 // reorderArgs rewrites a command line into the only order that the flag library accepts, `hone COMMAND ... FLAGS
-// -- ARGUMENTS`, so that users can put flags anywhere. It rejects unknown commands.
+// -- ARGUMENTS`, so that users can put flags anywhere. It rejects unknown commands. If the line asks for help,
+// it also prepares the aliases of app for it.
 func reorderArgs(app *cli.App, args []string) ([]string, error) {
 	if len(args) == 0 {
 		return args, nil
@@ -63,7 +64,8 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 		return nil, usage.Errorf("hone %s needs one of the commands %s", path[1], strings.Join(names(level), ", "))
 	}
 	if slices.ContainsFunc(options, isHelp) {
-		arguments = nil // the library would treat an argument as a help topic
+		app.Commands = separateAliases(app.Commands)
+		return append(path, "--help"), nil // the library would treat an argument as a help topic
 	}
 	out := append(path, options...)
 	if len(arguments) > 0 {
@@ -73,6 +75,19 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 }
 
 func isHelp(option string) bool { return option == "--help" || option == "-help" || option == "-h" }
+
+// separateAliases gives each alias of a command its own line in the help, after the commands. The library would print
+// it beside the documented name, as if the two were equal choices.
+func separateAliases(commands []*cli.Command) []*cli.Command {
+	var aliases []*cli.Command
+	for _, c := range commands {
+		for _, alias := range c.Aliases {
+			aliases = append(aliases, &cli.Command{Name: alias, Usage: "alias of " + c.Name})
+		}
+		c.Aliases, c.Subcommands = nil, separateAliases(c.Subcommands)
+	}
+	return append(commands, aliases...)
+}
 
 // FindCommand returns the command with the given name or alias, or nil.
 func FindCommand(commands []*cli.Command, name string) *cli.Command {

@@ -28,7 +28,7 @@ the budget was spent and why, damped and seemingly unlearnable slices, coverage,
 with real data, cost, the forecast for more samples, and the newest samples of boosted slices.
 
 With --output json or yaml, prints the report's data instead, and writes a file only if --to is
-given. -o is --output if it names a format, and otherwise --to.
+given.
 
 Examples:
    hone report loop --to report.html --control uniform --eval-set test
@@ -37,16 +37,16 @@ Examples:
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Aliases: []string{"file"}, Usage: "write `FILE`; - is stdout", Value: "report.html"},
 			&cli.StringFlag{Name: "control", Usage: "compare with `CAMPAIGN`", DefaultText: "the control of its experiment, if any"},
-			&cli.StringFlag{Name: "exam", Aliases: []string{"eval-set"}, Usage: "measure accuracy on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
+			&cli.StringFlag{Name: "eval-set", Aliases: []string{"exam"}, Usage: "measure accuracy on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
 			&cli.Float64Flag{Name: "price-per-hour", Usage: "the price `X` of one hour of generation, for reporting costs", DefaultText: "the campaign's price, if any"},
-			&cli.StringFlag{Name: "o", Usage: "--output if `VALUE` is table, json or yaml, and otherwise --to"},
+			&cli.StringFlag{Name: "o", Usage: "short for --output `FORMAT`"},
 			&cli.StringFlag{Name: "output", Usage: "the output `FORMAT`: table, json or yaml", Value: cmdutil.OutputTable},
 		},
 		Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
 			if err := resolveShortFlag(c); err != nil {
 				return err
 			}
-			o := report.Options{Campaign: campaign, Control: c.String("control"), Exam: c.String("exam"), Price: c.Float64("price-per-hour"), Now: time.Now()}
+			o := report.Options{Campaign: campaign, Control: c.String("control"), Exam: c.String("eval-set"), Price: c.Float64("price-per-hour"), Now: time.Now()}
 			if !(o.Price >= 0 && o.Price <= 1e9) {
 				return usage.Errorf("--price-per-hour %v: 0 or more", o.Price)
 			}
@@ -76,7 +76,7 @@ Examples:
 }
 
 // resolveShortFlag passes -o on. It names a format, as in other commands, or else the file, as it does in released
-// scripts.
+// scripts; that use is deprecated.
 func resolveShortFlag(c *cli.Context) error {
 	switch value := c.String("o"); {
 	case !c.IsSet("o"):
@@ -86,6 +86,7 @@ func resolveShortFlag(c *cli.Context) error {
 	case slices.Contains([]string{"csv", "ndjson", "parquet", "arrow"}, value):
 		return usage.Errorf("-o %s: the formats of a report are table, json and yaml; to write a file of that name, use --to", value)
 	default:
+		fmt.Fprintf(c.App.ErrWriter, "-o FILE is deprecated, because -o is the output format: use --to %s\n", value)
 		return c.Set("to", value)
 	}
 }

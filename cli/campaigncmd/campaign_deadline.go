@@ -24,12 +24,12 @@ func ForceFlag() cli.Flag {
 
 func prioritizeCommand() *cli.Command {
 	return &cli.Command{
-		Name:      "prioritise",
-		Aliases:   []string{"prioritize"},
+		Name:      "prioritize",
+		Aliases:   []string{"prioritise"},
 		Usage:     "set a campaign's scheduling priority",
 		ArgsUsage: "NAME low|normal|high",
 		Description: "Workers serve campaigns of higher priority before campaigns of lower priority.\n\n" +
-			"Example:\n   hone campaign prioritise loop high --reason \"the demo is tomorrow\"",
+			"Example:\n   hone campaign prioritize loop high --reason \"the demo is tomorrow\"",
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "PRIORITY", func(c *cli.Context, name, priority string) error {
 			now, err := cmdutil.NewClient(c).PrioritiseCampaign(c.Context, name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)})

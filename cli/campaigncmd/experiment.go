@@ -3,6 +3,7 @@ package campaigncmd
 import (
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
@@ -49,6 +51,12 @@ Examples:
 				Action: cmdutil.OneArg("FILE", createExperiment),
 			},
 			{
+				Name:        "list",
+				Usage:       "list the experiments and their arms",
+				Description: "An experiment is a campaign NAME.control with the other campaigns NAME.ARM.\n\nExample:\n   hone experiment list",
+				Action:      cmdutil.NoArgs(listExperiments),
+			},
+			{
 				Name:      "show",
 				Usage:     "compare the arms' samples, cost and accuracy",
 				ArgsUsage: "NAME",
@@ -66,6 +74,27 @@ Example:
 			},
 		},
 	}
+}
+
+// listedExperiment is a row of `hone experiment list`.
+type listedExperiment struct {
+	Experiment string   `json:"experiment"`
+	Arms       []string `json:"arms"`
+}
+
+func listExperiments(c *cli.Context) error {
+	campaigns, err := cmdutil.NewClient(c).Campaigns(c.Context)
+	arms := map[string][]string{}
+	for _, campaign := range campaigns {
+		if dot := strings.LastIndex(campaign.Name, "."); dot > 0 {
+			arms[campaign.Name[:dot]] = append(arms[campaign.Name[:dot]], campaign.Name[dot+1:])
+		}
+	}
+	names := lists.Filter(slices.Sorted(maps.Keys(arms)), func(name string) bool { return slices.Contains(arms[name], controlArm) })
+	list := lists.Map(names, func(name string) listedExperiment { return listedExperiment{name, arms[name]} })
+	return cmdutil.ShowList(c, list, err, func(w io.Writer, list []listedExperiment) {
+		cmdutil.WriteList(w, []string{"EXPERIMENT", "ARMS"}, list, func(e listedExperiment) []string { return []string{e.Experiment, strings.Join(e.Arms, ", ")} })
+	})
 }
 
 // plannedArm is an arm before it is created.

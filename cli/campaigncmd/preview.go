@@ -24,7 +24,7 @@ func previewCommand() *cli.Command {
 			"be decided now. Changes nothing.\n\n" +
 			"Examples:\n   hone round preview loop\n   hone round preview loop 4 --output json",
 		Action: func(c *cli.Context) error {
-			name, n, err := optionalRoundArguments(c)
+			name, n, err := roundArguments(c)
 			if err != nil {
 				return err
 			}

@@ -49,7 +49,7 @@ func proposalCommands() []*cli.Command {
 				return cmdutil.ShowResult(c, p, err, writeProposal)
 			}),
 		},
-		ruleCommand("approve", "approve a proposed round and open it exactly as proposed", "Repeating the command has no effect.",
+		ruleCommand("approve", "approve a proposed round and open it exactly as proposed", "With N or --digest, repeating the command never approves another round.",
 			"the night shift needs it", (*api.Client).ApproveRound),
 		ruleCommand("reject", "reject a proposed round", "The campaign waits for new evidence, another policy, or `hone round propose`.",
 			"too much glare", (*api.Client).RejectRound),
@@ -63,7 +63,7 @@ func digestFlag() cli.Flag {
 }
 
 // waitingProposal returns the last proposal of the round named by CAMPAIGN N. It need not be pending, which makes
-// repeated commands idempotent.
+// repeated commands idempotent. Without N, it returns the pending proposal.
 func waitingProposal(c *cli.Context) (api.Proposal, error) {
 	campaign, n, err := roundArguments(c)
 	if err != nil {
@@ -75,15 +75,18 @@ func waitingProposal(c *cli.Context) (api.Proposal, error) {
 	}
 	var last *api.Proposal
 	for i := range list {
-		if list[i].Round == n {
+		if list[i].Round == n || n == 0 && list[i].State == api.ProposalWaiting {
 			last = &list[i]
 		}
+	}
+	if last == nil && n == 0 {
+		return api.Proposal{}, loop.NotFound("round", "no round of campaign %q waits for approval (hone round proposals %[1]s)", campaign)
 	}
 	if last == nil {
 		return api.Proposal{}, loop.NotFound("round", "no round %d of campaign %q is proposed (rounds wait for approval only if the campaign has decide: propose)", n, campaign)
 	}
 	if seen := strings.TrimPrefix(c.String("digest"), "sha256:"); !strings.HasPrefix(strings.TrimPrefix(last.Digest.String(), "sha256:"), seen) {
-		return api.Proposal{}, loop.Conflict("digest", "the proposal has changed to %s: review it first (hone round preview %s %d)", last.Digest, campaign, n)
+		return api.Proposal{}, loop.Conflict("digest", "the proposal has changed to %s: review it first (hone round preview %s %d)", last.Digest, campaign, last.Round)
 	}
 	return *last, nil
 }
@@ -92,8 +95,8 @@ func ruleCommand(verb, what, more, because string, rule func(*api.Client, contex
 	return &cli.Command{
 		Name:        verb,
 		Usage:       what,
-		ArgsUsage:   "CAMPAIGN N",
-		Description: fmt.Sprintf("%s\n\nExample:\n   hone round %s loop 4 --reason %q", more, verb, because),
+		ArgsUsage:   "CAMPAIGN [N]",
+		Description: fmt.Sprintf("N defaults to the round that waits for approval.\n%s\n\nExample:\n   hone round %s loop --reason %q", more, verb, because),
 		Flags:       append(cmdutil.AuditFlags(), digestFlag()),
 		Action: func(c *cli.Context) error {
 			p, err := waitingProposal(c)
@@ -110,10 +113,10 @@ func amendCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "amend",
 		Usage:     "pin or ban a slice in a proposed round",
-		ArgsUsage: "CAMPAIGN N",
+		ArgsUsage: "CAMPAIGN [N]",
 		Description: "Decides the round again from the same evidence, with the change applied to this round only, and\n" +
 			"creates a new proposal to review and approve. Earlier amendments are kept. To affect all future\n" +
-			"rounds, change the policy.\n\n" +
+			"rounds, change the policy. N defaults to the round that waits for approval.\n\n" +
 			"Examples:\n   hone round amend loop 4 --where 'light=low & glove=yes' --share 10% --reason \"the night shift\"\n" +
 			"   hone round amend loop 4 --where 'light=glare' --ban --reason \"the camera is being replaced\"",
 		Flags: append([]cli.Flag{

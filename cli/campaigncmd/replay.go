@@ -24,7 +24,7 @@ func replayCommand() *cli.Command {
 			"differences and exits with 1. Changes nothing.\n\n" +
 			"Examples:\n   hone round replay loop\n   hone round replay loop 3 --output json",
 		Action: func(c *cli.Context) error {
-			campaign, n, err := optionalRoundArguments(c)
+			campaign, n, err := roundArguments(c)
 			if err != nil {
 				return err
 			}

@@ -21,10 +21,20 @@ func RoundCommand() *cli.Command {
 		Usage: "inspect, explain and approve a campaign's rounds",
 		Subcommands: append([]*cli.Command{
 			{
+				Name:        "list",
+				Usage:       "list a campaign's rounds",
+				ArgsUsage:   "CAMPAIGN",
+				Description: "Example:\n   hone round list loop",
+				Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+					rounds, err := cmdutil.NewClient(c).Rounds(c.Context, campaign)
+					return cmdutil.ShowList(c, rounds, err, writeRounds)
+				}),
+			},
+			{
 				Name:      "show",
 				Usage:     "show a round's mixture and progress",
-				ArgsUsage: "CAMPAIGN N",
-				Description: "Rounds are numbered from 1.\n\n" +
+				ArgsUsage: "CAMPAIGN [N]",
+				Description: "Rounds are numbered from 1. N defaults to the latest round.\n\n" +
 					"Example:\n   hone round show loop 3",
 				Action: func(c *cli.Context) error {
 					r, err := namedRound(c)
@@ -34,8 +44,8 @@ func RoundCommand() *cli.Command {
 			{
 				Name:      "explain",
 				Usage:     "explain why a round has its mixture",
-				ArgsUsage: "CAMPAIGN N",
-				Description: "Shows the reason and the evidence for every boosted slice.\n\n" +
+				ArgsUsage: "CAMPAIGN [N]",
+				Description: "Shows the reason and the evidence for every boosted slice. N defaults to the latest round.\n\n" +
 					"Example:\n   hone round explain loop 3",
 				Action: func(c *cli.Context) error {
 					r, err := namedRound(c)
@@ -51,8 +61,12 @@ func RoundCommand() *cli.Command {
 	}
 }
 
-// roundArguments parses the arguments CAMPAIGN N.
+// roundArguments parses the arguments CAMPAIGN [N]. Without N, n is 0.
 func roundArguments(c *cli.Context) (campaign string, n int, err error) {
+	if c.NArg() < 2 {
+		_, err = cmdutil.Arguments(c, "CAMPAIGN")
+		return c.Args().First(), 0, err
+	}
 	args, err := cmdutil.Arguments(c, "CAMPAIGN", "N")
 	if err != nil {
 		return "", 0, err
@@ -61,17 +75,17 @@ func roundArguments(c *cli.Context) (campaign string, n int, err error) {
 	return args[0], n, err
 }
 
-// optionalRoundArguments parses the arguments CAMPAIGN [N]. Without N, n is 0.
-func optionalRoundArguments(c *cli.Context) (campaign string, n int, err error) {
-	if c.NArg() > 1 {
-		return roundArguments(c)
+// latestRoundArguments parses the arguments CAMPAIGN [N]. Without N, n is the campaign's latest round.
+func latestRoundArguments(c *cli.Context) (name string, n int, err error) {
+	if name, n, err = roundArguments(c); err != nil || n > 0 {
+		return name, n, err
 	}
-	_, err = cmdutil.Arguments(c, "CAMPAIGN")
-	return c.Args().First(), 0, err
+	campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+	return name, max(campaign.Round, 1), err
 }
 
 func namedRound(c *cli.Context) (api.Round, error) {
-	campaign, n, err := roundArguments(c)
+	campaign, n, err := latestRoundArguments(c)
 	if err != nil {
 		return api.Round{}, err
 	}
@@ -80,6 +94,12 @@ func namedRound(c *cli.Context) (api.Round, error) {
 		err = fmt.Errorf("the server sent round %d of %s without its decision", n, campaign)
 	}
 	return r, err
+}
+
+func writeRounds(w io.Writer, rounds []api.Round) {
+	cmdutil.WriteList(w, []string{"ROUND", "STATE", "REQUESTED", "COMMITTED", "DATASET"}, rounds, func(r api.Round) []string {
+		return []string{cmdutil.Digits(r.Round), r.State, humanize.Thousands(r.Requested), humanize.Thousands(r.Committed), r.Dataset}
+	})
 }
 
 func writeRound(w io.Writer, r *api.Round) {

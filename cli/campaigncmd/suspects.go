@@ -28,19 +28,12 @@ func suspectsCommand() *cli.Command {
 			&cli.StringFlag{Name: "where", Usage: "list this `SLICE` instead, even if it is not damped, such as 'light=low & glove=yes'"},
 		},
 		Action: func(c *cli.Context) error {
-			name, n, err := optionalRoundArguments(c)
-			if err != nil {
-				return err
-			}
 			if top := c.Int("top"); top < 1 || top > 1000 {
 				return usage.Errorf("--top must be from 1 to 1000, not %d", top)
 			}
-			if n == 0 {
-				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
-				if err != nil {
-					return err
-				}
-				n = max(campaign.Round, 1)
+			name, n, err := latestRoundArguments(c)
+			if err != nil {
+				return err
 			}
 			s, err := cmdutil.NewClient(c).Suspects(c.Context, name, n, c.Int("top"), c.String("where"))
 			return cmdutil.ShowResult(c, s, err, writeSuspects)

@@ -1,8 +1,10 @@
 package datacmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -11,13 +13,14 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/deletecmd"
 	"hone/internal/usage"
+	"hone/loop"
 )
 
 // ModelCommand returns `hone model`.
 func ModelCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "model",
-		Usage: "list and seal model versions, and record their training data",
+		Usage: "list, show and seal model versions, and record their training data",
 		Subcommands: []*cli.Command{{
 			Name:      "seal",
 			Usage:     "mark a model version's outcomes as complete",
@@ -77,8 +80,24 @@ func ModelCommand() *cli.Command {
 				models, err := cmdutil.NewClient(c).Models(c.Context)
 				return cmdutil.ShowList(c, models, err, writeModels)
 			}),
+		}, {
+			Name:        "show",
+			Usage:       "show a model version's rows, training data and state",
+			ArgsUsage:   "LINE[@VERSION]",
+			Description: "VERSION defaults to the newest, by its first post. hone outcomes show has its failure rates.\n\nExample:\n   hone model show detector@7",
+			Action:      cmdutil.OneArg("LINE[@VERSION]", showModel),
 		}},
 	}
+}
+
+func showModel(c *cli.Context, name string) error {
+	models, err := cmdutil.NewClient(c).Models(c.Context)
+	for _, m := range slices.Backward(models) {
+		if name == m.ModelLine || name == m.ModelLine+"@"+m.Version {
+			return cmdutil.Show(c, m, func(w io.Writer) { writeModels(w, []api.Model{m}) })
+		}
+	}
+	return cmp.Or[error](err, loop.NotFound("model", "there is no model %q (hone model list)", name))
 }
 
 func writeModels(w io.Writer, list []api.Model) {

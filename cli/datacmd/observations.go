@@ -15,8 +15,8 @@ import (
 // ObservationsCommand returns `hone observations`.
 func ObservationsCommand() *cli.Command {
 	return &cli.Command{
-		Name:    "observe",
-		Aliases: []string{"observations"},
+		Name:    "observations",
+		Aliases: []string{"observe"},
 		Usage:   "post observations of deployment, for drift detection",
 		Subcommands: []*cli.Command{{
 			Name:      "push",
@@ -35,7 +35,7 @@ func ObservationsCommand() *cli.Command {
 				"Alternatively it has the columns factor, level and count. An empty value means unknown. A value that\n" +
 				"matches no level is kept, and hone space drift lists it. The post is atomic. Each source may report\n" +
 				"a time window only once.\n\n" +
-				"Example:\n   hone observe push week-50.csv --space shapes --source line-2 --from 2026-12-07 --until 2026-12-13\n" +
+				"Example:\n   hone observations push week-50.csv --space shapes --source line-2 --from 2026-12-07 --until 2026-12-13\n" +
 				"   hone observations push frames.parquet --space shapes --group clip --ignore '*'",
 			Action: cmdutil.OneArg("FILE", pushObservations),
 		}},

@@ -20,11 +20,11 @@ import (
 func WorkerCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "worker",
-		Usage: "run, list, hold (cordon), drain and release workers",
+		Usage: "list, hold (cordon), drain and release workers",
 		Description: `Hone compares the workers' rejection rates, and automatically holds (cordons) a worker whose samples
 are rejected far more often than the others'. The first hold lasts 15 minutes; the worker is then on
 probation and gets one unit at a time. hone status shows holds. Use these commands to override the
-automatic decision.`,
+automatic decision. hone work starts a worker.`,
 		Subcommands: []*cli.Command{
 			runCommand(),
 			{
@@ -124,10 +124,10 @@ func writeGPUs(w io.Writer, cards []loop.Card) {
 	})
 }
 
-// runCommand returns `hone worker run`, which is `hone work` under its standard name.
+// runCommand returns `hone worker run`, an alias of `hone work`.
 func runCommand() *cli.Command {
 	c := worker.Command()
-	c.Name, c.Usage = "run", "run a worker on this machine"
+	c.Name, c.Usage = "run", "alias of hone work"
 	c.Description = "This is the same command as hone work; hone help work describes it in full.\n\n" +
 		"Example:\n   hone worker run --server http://127.0.0.1:7070 --name gpu-1 --slots 2"
 	return c

@@ -2,6 +2,7 @@ package reviewcmd
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -28,8 +29,8 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name:      "review",
 		Usage:     "list the samples that need human review, or record verdicts on them",
-		ArgsUsage: "CAMPAIGN [SAMPLE...]",
-		Description: `Without --verdict, lists the campaign's queue, or shows the named samples with their scores.
+		ArgsUsage: "list CAMPAIGN | show CAMPAIGN SAMPLE... | CAMPAIGN SAMPLE... --verdict VERDICT",
+		Description: `list prints the campaign's queue, and show prints the named samples with their scores.
 The queue holds a sample of each newly boosted slice and of each tilted round, samples that a gate
 had no threshold for, suspected label errors, and some rejected samples.
 
@@ -37,7 +38,8 @@ With --verdict, records the verdict on all named samples, or on none if one of t
 verdict (exit code 4). reject and wrong_label withdraw a committed sample, and are final.
 
 Examples:
-   hone review loop --sheet queue.html
+   hone review list loop --sheet queue.html
+   hone review show loop r2-t1-i0-a0
    hone review loop r2-t1-i0-a0 r2-t1-i1-a0 --verdict accept
    hone review loop r2-t1-i2-a0 --verdict wrong_label --reason "it is a 7, not a 1"`,
 		Flags: append([]cli.Flag{
@@ -50,10 +52,14 @@ Examples:
 			&cli.BoolFlag{Name: "overrule", Usage: "let the verdict replace earlier acceptances"},
 		}, cmdutil.AuditFlags()...),
 		Action: func(c *cli.Context) error {
-			if c.NArg() == 0 {
-				return usage.Errorf("name a campaign: hone review CAMPAIGN [SAMPLE...]")
+			args := c.Args().Slice()
+			if startsWithVerb(c) {
+				args = args[1:]
 			}
-			campaign, samples := c.Args().First(), c.Args().Tail()
+			if len(args) == 0 {
+				return usage.Errorf("name a campaign: hone review %s", c.Command.ArgsUsage)
+			}
+			campaign, samples := args[0], args[1:]
 			for i := range samples {
 				samples[i] = strings.TrimPrefix(samples[i], campaign+"/") // as hone sample why prints it
 				if _, err := loop.ParseKey(samples[i]); err != nil {
@@ -68,6 +74,21 @@ Examples:
 	}
 }
 
+// startsWithVerb reports whether the first argument is the verb list or show. Released scripts give no verb, so the
+// word names a campaign if a sample follows it, or if it stands alone and the campaign may exist.
+func startsWithVerb(c *cli.Context) bool {
+	word := c.Args().First()
+	if word != "list" && word != "show" || c.IsSet("verdict") {
+		return false
+	}
+	if c.NArg() == 1 {
+		_, err := cmdutil.NewClient(c).Campaign(c.Context, word)
+		return errors.Is(err, loop.ErrNotFound)
+	}
+	_, err := loop.ParseKey(strings.TrimPrefix(c.Args().Get(1), word+"/"))
+	return err != nil
+}
+
 func record(c *cli.Context, campaign string, samples []string) error {
 	by := cmdutil.AuditInfo(c)
 	v := api.Verdicts{Samples: samples, Verdict: loop.ReviewVerdict(c.String("verdict")), Author: by.Author, Reason: by.Reason, Overrule: c.Bool("overrule")}
@@ -78,7 +99,7 @@ func record(c *cli.Context, campaign string, samples []string) error {
 	case err != nil:
 		return usage.Errorf("%v", err)
 	case len(samples) == 0 || len(samples) > maxPage:
-		return usage.Errorf("--verdict needs 1 to %d samples, named as hone review %s lists them", maxPage, campaign)
+		return usage.Errorf("--verdict needs 1 to %d samples, named as hone review list %s prints them", maxPage, campaign)
 	case v.Reason == "" && v.Verdict != loop.ReviewAccept:
 		return usage.Errorf("the verdict %s needs a --reason", v.Verdict)
 	}

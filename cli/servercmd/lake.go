@@ -18,8 +18,8 @@ func LakeCommand() *cli.Command {
 		Name:  "lake",
 		Usage: "manage the object store",
 		Subcommands: []*cli.Command{{
-			Name:    "collect",
-			Aliases: []string{"gc"},
+			Name:    "gc",
+			Aliases: []string{"collect"},
 			Usage:   "garbage-collect unreferenced objects",
 			Flags: []cli.Flag{
 				&cli.BoolFlag{Name: "dry-run", Usage: "delete nothing; report what would be deleted if no writes were in progress"},
@@ -32,7 +32,7 @@ withdrawn later. Snapshots in the lake keep the objects that they reference; a s
 elsewhere does not, so take a new one afterwards. hone serve --gc-every runs this on a schedule.
 
 Examples:
-   hone lake collect --dry-run
+   hone lake gc --dry-run
    hone lake gc`,
 			Action: cmdutil.NoArgs(func(c *cli.Context) error {
 				client, working := cmdutil.OperationClient(c)

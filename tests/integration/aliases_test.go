@@ -14,7 +14,8 @@ func TestAliases(t *testing.T) {
 		{"lake gc", "lake collect", "extra", "takes no argument"},
 		{"campaign prioritize", "campaign prioritise", "night", "needs PRIORITY"},
 		{"observations push", "observe push", "", "push needs FILE"},
-		{"worker run", "work", "--grace 0s", "--grace must be more than 0s"},
+		{"work", "worker run", "--grace 0s", "--grace must be more than 0s"},
+		{"report --eval-set", "report --exam", "test", "needs CAMPAIGN"},
 		{"serve --lake-cache", "serve --lake-copies", "0", "--lake-cache must be at least 1"},
 	} {
 		for _, name := range []string{c.standard, c.released} {

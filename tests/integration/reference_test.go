@@ -29,8 +29,11 @@ func TestCLIPage(t *testing.T) {
 	readPage(t, "docs/cli.md") // applies the rules for all pages
 }
 
-// TestHelpIsGrouped checks that `hone --help` lists every command under its group, in order.
+// TestHelpIsGrouped checks that `hone --help` lists ten commands first, and every command under its group, in order.
 func TestHelpIsGrouped(t *testing.T) {
+	if n := len(honecli.CommandGroups()[0].Commands); n != 10 {
+		t.Errorf("the first group has %d commands: a newcomer gets ten", n)
+	}
 	_, rest, _ := hone(t, "", "--help")
 	for _, g := range honecli.CommandGroups() {
 		lines := []string{"\n  " + g.Title + ":"}
@@ -48,6 +51,7 @@ func TestHelpIsGrouped(t *testing.T) {
 
 func cliPage() string {
 	app := honecli.NewApp(nil, io.Discard, io.Discard)
+	honecli.HideAliases(app.Commands)
 	var b strings.Builder
 	b.WriteString("<!-- Generated from the commands' help: go test -tags duckdb_arrow ./tests/integration -run TestCLIPage -update -->\n\n" +
 		"# CLI reference\n\n" +
@@ -81,9 +85,6 @@ func writeCommandReference(b *strings.Builder, heading, parent string, c *cli.Co
 	fmt.Fprintf(b, "\n%s %s\n\n%s.\n", heading, path, markdown(strings.ToUpper(c.Usage[:1])+c.Usage[1:]))
 	if len(c.Subcommands) == 0 {
 		fmt.Fprintf(b, "\nUsage: `%s`\n", strings.TrimSpace(path+" [flags] "+c.ArgsUsage))
-	}
-	for _, alias := range c.Aliases {
-		fmt.Fprintf(b, "\nAlias: `%s %s`\n", parent, alias)
 	}
 	writeDescription(b, c.Description)
 	writeFlagTable(b, slices.DeleteFunc(slices.Clone(c.Flags), func(f cli.Flag) bool {

@@ -1,0 +1,181 @@
+package integration
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	honecli "hone/cli"
+	"hone/cli/cmdutil"
+	"hone/loop"
+)
+
+// allCommands returns every command and group by its path, such as "round show".
+func allCommands() map[string]*cli.Command {
+	all := map[string]*cli.Command{}
+	var walk func(parent string, level []*cli.Command)
+	walk = func(parent string, level []*cli.Command) {
+		for _, c := range level {
+			all[parent+c.Name] = c
+			walk(parent+c.Name+" ", c.Subcommands)
+		}
+	}
+	walk("", honecli.NewApp(nil, io.Discard, io.Discard).Commands)
+	return all
+}
+
+// Neither the help nor the manual shows an alias or a hidden command.
+func TestOneDocumentedName(t *testing.T) {
+	texts, aliases := map[string]string{}, []string{}
+	for path, c := range allCommands() {
+		if c.Hidden {
+			aliases = append(aliases, "hone "+path)
+			continue
+		}
+		_, texts["the help of "+path], _ = hone(t, "", strings.Fields(path+" --help")...)
+		for _, alias := range c.Aliases {
+			aliases = append(aliases, "hone "+strings.TrimSuffix(path, c.Name)+alias, c.Name+", "+alias)
+		}
+		for _, f := range c.Flags {
+			for _, alias := range f.Names()[1:] {
+				if len(alias) > 1 {
+					aliases = append(aliases, "--"+alias)
+				}
+			}
+		}
+	}
+	if !slices.Contains(aliases, "hone observe") || !slices.Contains(aliases, "--exam") {
+		t.Fatalf("the aliases are only %q", aliases)
+	}
+	pages, _ := filepath.Glob("../../docs/*.md")
+	for _, page := range append(pages, "../../README.md") {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts[page] = string(text)
+	}
+	for _, alias := range aliases {
+		word := regexp.MustCompile(regexp.QuoteMeta(alias) + `[^\w-]`)
+		for where, text := range texts {
+			if word.MatchString(text) {
+				t.Errorf("%s shows the alias %q: use the documented name", where, alias)
+			}
+		}
+	}
+}
+
+// Every command reads -o as a format, and so refuses one that only hone sql has.
+func TestShortOutputFlag(t *testing.T) {
+	t.Setenv("HONE_SERVER", newService(t).URL)
+	for path, c := range allCommands() {
+		if len(c.Subcommands) > 0 {
+			continue
+		}
+		format := "csv"
+		if path == "sql" {
+			format = "xml"
+		}
+		code, _, stderr := hone(t, "", strings.Fields(path+" x -o "+format)...)
+		if code != cmdutil.ExitUsage || !strings.Contains(stderr, "table, json") {
+			t.Errorf("hone %s -o %s: exit code %d, %q; want a usage error that lists the formats", path, format, code, stderr)
+		}
+	}
+}
+
+// A user can list the names that show takes, and show an item unless the list prints all of it.
+func TestListAndShow(t *testing.T) {
+	listedBy := map[string]string{"outcomes": "model"}
+	completeLists := []string{"asset", "budget", "gate", "operation", "owner", "webhook"}
+	all := allCommands()
+	for path := range all {
+		if resource, ok := strings.CutSuffix(path, " show"); ok && all[resource+" list"] == nil && all[listedBy[resource]+" list"] == nil {
+			t.Errorf("hone %s has show, but no list", resource)
+		}
+		if resource, ok := strings.CutSuffix(path, " list"); ok && all[resource+" show"] == nil && !slices.Contains(completeLists, resource) {
+			t.Errorf("hone %s has list, but no show", resource)
+		}
+	}
+}
+
+// No command needs the number of a round.
+func TestRoundNumberIsOptional(t *testing.T) {
+	s := newService(t)
+	s.answer("/", api.NewProblem(http.StatusNotFound, "there is no campaign"))
+	for path, c := range allCommands() {
+		if !strings.HasPrefix(path, "round ") {
+			continue
+		}
+		line := path + " loop --server " + s.URL
+		if c.Name == "amend" {
+			line += " --where light=low --ban"
+		}
+		if code, _, stderr := hone(t, "", strings.Fields(line)...); code != cmdutil.ExitNotFound || slices.Contains(strings.Fields(c.ArgsUsage), "N") {
+			t.Errorf("hone %s %s: exit code %d without N: %s", path, c.ArgsUsage, code, stderr)
+		}
+	}
+}
+
+// Each line has an exit code, and a text in its output with spaces collapsed.
+func TestListsAndDefaults(t *testing.T) {
+	s := newService(t)
+	s.answers()
+	s.answer("/", api.NewProblem(http.StatusNotFound, "it is not there"))
+	s.answer("GET /v1/campaigns/loop/rounds", api.RoundList{Rounds: []api.Round{{Round: 1, State: "published", Dataset: "loop@1", Counts: api.Counts{Requested: 9, Committed: 8}}}})
+	approved := api.Proposal{Campaign: "loop", Round: 3, State: api.ProposalApproved}
+	s.answer("GET /v1/campaigns/idle/proposals", api.ProposalList{Proposals: []api.Proposal{approved}})
+	s.answer("GET /v1/campaigns/loop/proposals", api.ProposalList{Proposals: []api.Proposal{approved, {Campaign: "loop", Round: 4, State: api.ProposalWaiting, Digest: loop.Digest{0xab}}}})
+	s.answer("POST /v1/campaigns/loop/rounds/4/approve", api.Proposal{Campaign: "loop", Round: 4})
+	s.answer("GET /v1/campaigns/show", api.Campaign{Name: "show"})
+	for i, campaign := range []string{"loop", "show"} {
+		s.answer("GET /v1/campaigns/"+campaign+"/review", api.ReviewQueue{Pending: 5 + i})
+		s.answer("GET /v1/campaigns/"+campaign+"/review/r1-t0-i0-a0", api.ReviewItem{Sample: "of " + campaign})
+	}
+	for _, c := range []struct {
+		line string
+		code int
+		want string
+	}{
+		{"model show learner@3", cmdutil.ExitOK, "learner@3 3000 loop@3 sealed"},
+		{"model show learner -o json", cmdutil.ExitOK, `{"model_line":"learner","version":"5"`},
+		{"model show learner@9", cmdutil.ExitNotFound, "hone model list"},
+		{"experiment list -o json", cmdutil.ExitOK, "[]"},
+		{"round list loop", cmdutil.ExitOK, "1 published 9 8 loop@1"},
+		{"round show loop", cmdutil.ExitOK, "3 of campaign loop"},
+		{"round approve loop", cmdutil.ExitOK, "4 of campaign loop"},
+		{"round approve loop --digest cd", cmdutil.ExitConflict, "hone round preview loop 4"},
+		{"round approve idle", cmdutil.ExitNotFound, `no round of campaign "idle" waits`},
+		{"review list loop", cmdutil.ExitOK, "5 samples to review"},
+		{"review show loop r1-t0-i0-a0", cmdutil.ExitOK, "of loop"},
+		{"review list", cmdutil.ExitUsage, "name a campaign"},
+		{"review list loop r1-t0-i0-a0 --verdict accept", cmdutil.ExitUsage, "loop"},
+		// Released forms, also for a campaign that is named like a verb.
+		{"review loop", cmdutil.ExitOK, "5 samples to review"},
+		{"review show", cmdutil.ExitOK, "6 samples to review"},
+		{"review show show/r1-t0-i0-a0", cmdutil.ExitOK, "of show"},
+	} {
+		code, stdout, stderr := hone(t, "", strings.Fields(c.line+" --server "+s.URL)...)
+		if got := strings.Join(strings.Fields(stdout+stderr), " "); code != c.code || !strings.Contains(got, c.want) {
+			t.Errorf("hone %s: exit code %d, %q; want %d and %q", c.line, code, got, c.code, c.want)
+		}
+	}
+}
+
+// An experiment's name may contain dots, and campaigns without a control are no experiment.
+func TestExperimentList(t *testing.T) {
+	s := newService(t)
+	s.answer("GET /v1/campaigns", api.CampaignList{Campaigns: []api.CampaignSummary{
+		{Name: "a.control"}, {Name: "a.hone"}, {Name: "a.v2.bold"}, {Name: "a.v2.control"}, {Name: "b.hone"}, {Name: "control"}}})
+	_, stdout, stderr := hone(t, "", "experiment", "list", "-o", "json", "--server", s.URL)
+	if want := `[{"experiment":"a","arms":["control","hone"]},{"experiment":"a.v2","arms":["bold","control"]}]` + "\n"; stdout != want {
+		t.Errorf("got %s%s, want %s", stdout, stderr, want)
+	}
+}
