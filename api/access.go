@@ -162,7 +162,7 @@ func (c *Client) SignOut(ctx context.Context) error {
 	return c.call(ctx, request{method: http.MethodDelete, path: "/v1/session"}, new(Identity))
 }
 
-// Whoami returns who the server takes the client for, and what it may do.
+// Whoami returns the identity that the server authenticates the client as, and its allowed operations.
 func (c *Client) Whoami(ctx context.Context) (Identity, error) {
 	return get[Identity](ctx, c, "/v1/whoami", nil)
 }

@@ -128,12 +128,12 @@ func (c *Client) SpaceAssets(ctx context.Context, space *loop.Space, to io.Write
 func (c *Client) downloadVerified(ctx context.Context, path string, digest loop.Digest, size int64, to io.Writer) error {
 	sum, written := sha256.New(), int64(0)
 	err := c.readResuming(ctx, func() (progressed bool, err error) {
-		answer, err := c.tryServers(ctx, request{method: http.MethodGet, path: path, query: url.Values{"from": {fmt.Sprint(written)}}})
+		resp, err := c.tryServers(ctx, request{method: http.MethodGet, path: path, query: url.Values{"from": {fmt.Sprint(written)}}})
 		if err != nil {
 			return false, err
 		}
-		defer answer.Body.Close()
-		body := &recordingReader{Reader: answer.Body}
+		defer resp.Body.Close()
+		body := &recordingReader{Reader: resp.Body}
 		n, err := io.CopyN(io.MultiWriter(to, sum), body, size-written)
 		written += n
 		if err != nil && (body.err != nil || errors.Is(err, io.EOF)) {

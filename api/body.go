@@ -23,11 +23,11 @@ func reopen(body io.Reader) (open func() (io.ReadCloser, error), size int64, err
 			return func() (io.ReadCloser, error) { return r.open() }, end - start, nil
 		}
 	}
-	held, err := io.ReadAll(body)
+	buffered, err := io.ReadAll(body)
 	if err != nil {
 		return nil, 0, fmt.Errorf("body: %w", err)
 	}
-	return func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(held)), nil }, int64(len(held)), nil
+	return func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(buffered)), nil }, int64(len(buffered)), nil
 }
 
 // rewindableBody rewinds a seeker for each attempt. The transport may still be reading for the previous attempt when
@@ -49,15 +49,15 @@ func (r *rewindableBody) open() (io.ReadCloser, error) {
 	return r.latest, nil
 }
 
-type attemptReader struct{ of *rewindableBody }
+type attemptReader struct{ body *rewindableBody }
 
 func (t *attemptReader) Read(p []byte) (int, error) {
-	t.of.mu.Lock()
-	defer t.of.mu.Unlock()
-	if t.of.latest != t {
+	t.body.mu.Lock()
+	defer t.body.mu.Unlock()
+	if t.body.latest != t {
 		return 0, errors.New("body: superseded by a retry")
 	}
-	return t.of.seeker.Read(p)
+	return t.body.seeker.Read(p)
 }
 
 // Close does nothing: the caller owns the seeker.

@@ -291,12 +291,12 @@ func (o ThumbnailOptions) Values() url.Values {
 }
 
 // Thumbnail returns a sample's image, scaled down and with its labels drawn, and its media type: PNG or JPEG.
-func (c *Client) Thumbnail(ctx context.Context, digest loop.Digest, o ThumbnailOptions) (picture []byte, mediaType string, err error) {
-	answer, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "samples", digest.String(), "thumbnail"), query: o.Values()})
+func (c *Client) Thumbnail(ctx context.Context, digest loop.Digest, o ThumbnailOptions) (image []byte, mediaType string, err error) {
+	resp, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "samples", digest.String(), "thumbnail"), query: o.Values()})
 	if err != nil {
 		return nil, "", err
 	}
-	defer answer.Body.Close()
-	picture, err = io.ReadAll(io.LimitReader(answer.Body, maxResponse))
-	return picture, answer.Header.Get("Content-Type"), err
+	defer resp.Body.Close()
+	image, err = io.ReadAll(io.LimitReader(resp.Body, maxResponse))
+	return image, resp.Header.Get("Content-Type"), err
 }

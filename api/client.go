@@ -52,12 +52,12 @@ type Client struct {
 	// Working, if set, is called every second with the progress of a long-running operation.
 	Working func(now Operation)
 
-	// invalid is the error from parsing the server list passed to New.
-	invalid error
+	// parseErr is the error from parsing the server list passed to New.
+	parseErr error
 	// probes counts leader probes, to rotate them among the nodes.
 	probes *atomic.Uint64
-	// pins are the token's. public lists the hosts that may have a public certificate instead, and pinned is the
-	// transport that checks both.
+	// pins are the token's CA pins. public lists the hosts that may have a public certificate instead, and pinned is
+	// the transport that checks both.
 	pins   []CAPin
 	public []string
 	pinned http.RoundTripper
@@ -72,9 +72,9 @@ func New(servers string) *Client {
 	// longer than maxWait.
 	transport.ResponseHeaderTimeout = 2 * time.Minute
 	c := &Client{HTTP: &http.Client{Transport: transport}, Patience: 30 * time.Second, Pause: 100 * time.Millisecond, probes: new(atomic.Uint64)}
-	if c.Servers, c.invalid = NewServers(servers); c.invalid != nil {
-		shown := redact(servers)
-		c.Servers = &Servers{given: []string{shown}, known: []string{shown}}
+	if c.Servers, c.parseErr = NewServers(servers); c.parseErr != nil {
+		redacted := redact(servers)
+		c.Servers = &Servers{configured: []string{redacted}, known: []string{redacted}}
 	}
 	return c
 }
@@ -86,9 +86,9 @@ const (
 	// maxElectionPause is the longest backoff while a node is reachable: if it has no leader, an election will end
 	// soon.
 	maxElectionPause = time.Second
-	// silence is how long a server may stay silent during a request before the client probes the other nodes for a
+	// silenceTimeout is how long a server may stay silent during a request before the client probes the other nodes for a
 	// new leader. An election has usually ended by then.
-	silence = 600 * time.Millisecond
+	silenceTimeout = 600 * time.Millisecond
 	// maxResponse bounds a JSON response, in bytes.
 	maxResponse = 1 << 30
 	// largeBody is the size in bytes above which a body is sent with Expect: 100-continue, so that it is not
@@ -118,12 +118,12 @@ func (r *request) target() string {
 
 // send sends the request, retrying while servers are unavailable, until the retry budget or ctx ends. It returns a
 // 2xx response, whose body the caller closes. Any other response becomes a *Problem.
-func (c *Client) send(ctx context.Context, r request) (answer *http.Response, err error) {
+func (c *Client) send(ctx context.Context, r request) (resp *http.Response, err error) {
 	err = c.retry(ctx, func() error {
-		answer, err = c.tryServers(ctx, r) //nolint:bodyclose // the caller closes it
+		resp, err = c.tryServers(ctx, r) //nolint:bodyclose // the caller closes it
 		return err
 	})
-	return answer, err
+	return resp, err
 }
 
 // maxCountedAttempt is the longest attempt that counts against the retry budget. Nodes without a leader block a
@@ -141,8 +141,8 @@ func (c *Client) retry(ctx context.Context, try func() error) error {
 		if !ok || !(p.Unreached || retryable(p.Status)) || ctx.Err() != nil {
 			return err
 		}
-		if held := time.Since(began); !first && held <= maxCountedAttempt {
-			spent += held
+		if elapsed := time.Since(began); !first && elapsed <= maxCountedAttempt {
+			spent += elapsed
 		}
 		pause = min(pause, maxPause)
 		if !p.Unreached {
@@ -152,11 +152,11 @@ func (c *Client) retry(ctx context.Context, try func() error) error {
 		if p.RetryAfter > wait {
 			wait = p.RetryAfter + rand.N(p.RetryAfter/8+1)
 		}
-		patience := c.Patience
+		budget := c.Patience
 		if !p.Unreached {
-			patience = max(patience, c.Election)
+			budget = max(budget, c.Election)
 		}
-		if spent+wait > patience {
+		if spent+wait > budget {
 			return err
 		}
 		spent += wait
@@ -188,8 +188,8 @@ type serverFailure struct {
 
 // tryServers tries each server at most once, following redirects, until one gives a response that is not retryable.
 func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, error) {
-	if c.invalid != nil {
-		return nil, c.invalid
+	if c.parseErr != nil {
+		return nil, c.parseErr
 	}
 	if c.Stale && (r.method == http.MethodGet || r.path == sqlPath) {
 		r.query = maps.Clone(r.query)
@@ -201,16 +201,16 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 	var failures []serverFailure
 	for _, server := range c.Servers.Turn() {
 		for hops := 0; server != ""; hops++ {
-			if slices.ContainsFunc(failures, func(t serverFailure) bool { return t.server == server }) {
+			if slices.ContainsFunc(failures, func(failure serverFailure) bool { return failure.server == server }) {
 				break // already tried
 			}
 			var next string
-			answer, err := c.ask(ctx, r, server)
+			resp, err := c.sendWatched(ctx, r, server)
 			if err == nil {
-				next, err = Redirected(answer, server, r.target())
+				next, err = Redirected(resp, server, r.target())
 			}
-			if moved, ok := errors.AsType[*leaderChangedError](err); ok {
-				next = moved.to
+			if changed, ok := errors.AsType[*leaderChangedError](err); ok {
+				next = changed.to
 			}
 			switch {
 			case ctx.Err() != nil:
@@ -220,20 +220,20 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 				next = ""
 			case next != "" && err == nil:
 				err = fmt.Errorf("it names %s as the leader", next)
-			case err == nil && !retryable(answer.StatusCode):
-				return c.finalResponse(answer, server)
+			case err == nil && !retryable(resp.StatusCode):
+				return c.finalResponse(resp, server)
 			}
-			t := serverFailure{server, err, answer != nil}
-			if answer != nil {
+			failure := serverFailure{server, err, resp != nil}
+			if resp != nil {
 				if err == nil {
-					t.err = ReadProblem(answer)
+					failure.err = ReadProblem(resp)
 				}
-				answer.Body.Close()
+				resp.Body.Close()
 			} else if !isNoResponse(err) {
 				return nil, err
 			}
 			c.Servers.Failed(server)
-			failures = append(failures, t)
+			failures = append(failures, failure)
 			server = next
 		}
 	}
@@ -241,18 +241,18 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 }
 
 // finalResponse handles a final response: it remembers the server, and turns errors and HTML pages into Go errors.
-func (c *Client) finalResponse(answer *http.Response, server string) (*http.Response, error) {
+func (c *Client) finalResponse(resp *http.Response, server string) (*http.Response, error) {
 	c.Servers.Answered(server)
-	if c.Labelled != nil && answer.Header.Get("Hone-Consistency") == "stale" {
-		c.Labelled(answer.Header.Get("Hone-Sequence"))
+	if c.Labelled != nil && resp.Header.Get("Hone-Consistency") == "stale" {
+		c.Labelled(resp.Header.Get("Hone-Sequence"))
 	}
-	page := strings.HasPrefix(answer.Header.Get("Content-Type"), "text/html") // the client never requests HTML
-	if answer.StatusCode/100 == 2 && !page {
-		return answer, nil
+	isHTML := strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") // the client never requests HTML
+	if resp.StatusCode/100 == 2 && !isHTML {
+		return resp, nil
 	}
-	defer answer.Body.Close()
-	p := ReadProblem(answer)
-	if answer.StatusCode/100 == 2 {
+	defer resp.Body.Close()
+	p := ReadProblem(resp)
+	if resp.StatusCode/100 == 2 {
 		return nil, fmt.Errorf("%s: %s (check the server's URL and any proxy in front of it)", server, p.Detail)
 	}
 	return nil, p
@@ -261,24 +261,24 @@ func (c *Client) finalResponse(answer *http.Response, server string) (*http.Resp
 // combineFailures combines the failures of all servers into one Problem, or a TrustError if none is trusted.
 func combineFailures(failures []serverFailure) error {
 	responded, untrusted := false, true
-	for _, t := range failures {
-		_, rejected := errors.AsType[*TrustError](t.err)
-		responded, untrusted = responded || t.responded, untrusted && rejected
+	for _, f := range failures {
+		_, rejected := errors.AsType[*TrustError](f.err)
+		responded, untrusted = responded || f.responded, untrusted && rejected
 	}
 	if untrusted { // a retry would not help
 		return fmt.Errorf("%s: %w", failures[0].server, failures[0].err)
 	}
 	var p *Problem
 	if first := failures[0]; len(failures) > 1 {
-		each := lists.Map(failures, func(t serverFailure) string { return t.server + ": " + t.err.Error() })
-		p = NewProblem(http.StatusServiceUnavailable, "no server is available: "+strings.Join(each, "; "))
-		for _, t := range failures { // use the shortest Retry-After
-			if said, ok := errors.AsType[*Problem](t.err); ok && said.RetryAfter > 0 && (p.RetryAfter == 0 || said.RetryAfter < p.RetryAfter) {
-				p.RetryAfter = said.RetryAfter
+		messages := lists.Map(failures, func(f serverFailure) string { return f.server + ": " + f.err.Error() })
+		p = NewProblem(http.StatusServiceUnavailable, "no server is available: "+strings.Join(messages, "; "))
+		for _, f := range failures { // use the shortest Retry-After
+			if problem, ok := errors.AsType[*Problem](f.err); ok && problem.RetryAfter > 0 && (p.RetryAfter == 0 || problem.RetryAfter < p.RetryAfter) {
+				p.RetryAfter = problem.RetryAfter
 			}
 		}
-	} else if said, ok := errors.AsType[*Problem](first.err); ok {
-		p = said
+	} else if problem, ok := errors.AsType[*Problem](first.err); ok {
+		p = problem
 	} else {
 		p = NewProblem(http.StatusServiceUnavailable, fmt.Sprintf("no server answers at %s: %v", first.server, first.err))
 	}
@@ -301,75 +301,75 @@ type leaderChangedError struct{ to string }
 
 func (e *leaderChangedError) Error() string { return "no response, and " + e.to + " is now the leader" }
 
-// ask sends the request to one server. If that server goes silent and another node becomes the leader, it aborts
+// sendWatched sends the request to one server. If that server goes silent and another node becomes the leader, it aborts
 // the wait for the response, or for the rest of its body.
-func (c *Client) ask(ctx context.Context, r request, server string) (*http.Response, error) {
+func (c *Client) sendWatched(ctx context.Context, r request, server string) (*http.Response, error) {
 	if c.Stale {
-		return c.once(ctx, r, server) // any node may serve a stale read
+		return c.sendOnce(ctx, r, server) // any node may serve a stale read
 	}
-	own, cancel := context.WithCancelCause(ctx)
-	vigil := c.Vigil(server, silence, func(leader string) {
+	watchedCtx, cancel := context.WithCancelCause(ctx)
+	watch := c.Vigil(server, silenceTimeout, func(leader string) {
 		c.Servers.Failed(server)
 		c.Servers.Answered(leader) // as reported by another node
 		cancel(&leaderChangedError{leader})
 	})
-	answer, err := c.once(own, r, server)
+	resp, err := c.sendOnce(watchedCtx, r, server)
 	if err != nil {
-		vigil.End()
-		if moved, ok := errors.AsType[*leaderChangedError](context.Cause(own)); ok && ctx.Err() == nil {
-			err = &noResponseError{moved}
+		watch.End()
+		if changed, ok := errors.AsType[*leaderChangedError](context.Cause(watchedCtx)); ok && ctx.Err() == nil {
+			err = &noResponseError{changed}
 		}
 		cancel(nil)
 		return nil, err
 	}
-	vigil.Rest()
-	answer.Body = &body{answer.Body, vigil, cancel}
-	return answer, nil
+	watch.Rest()
+	resp.Body = &watchedBody{resp.Body, watch, cancel}
+	return resp, nil
 }
 
-// body is a response body that watches for a leader change while a Read blocks.
-type body struct {
+// watchedBody is a response body that watches for a leader change while a Read blocks.
+type watchedBody struct {
 	io.ReadCloser
-	vigil  *LeaderWatch
+	watch  *LeaderWatch
 	cancel context.CancelCauseFunc
 }
 
-func (b *body) Read(p []byte) (int, error) {
-	b.vigil.Heard()
-	defer b.vigil.Rest()
+func (b *watchedBody) Read(p []byte) (int, error) {
+	b.watch.Heard()
+	defer b.watch.Rest()
 	return b.ReadCloser.Read(p)
 }
 
-func (b *body) Close() error {
-	b.vigil.End()
+func (b *watchedBody) Close() error {
+	b.watch.End()
 	defer b.cancel(nil)
 	return b.ReadCloser.Close()
 }
 
-// once makes a single attempt on one server, without following redirects.
-func (c *Client) once(ctx context.Context, r request, server string) (*http.Response, error) {
+// sendOnce makes a single attempt on one server, without following redirects.
+func (c *Client) sendOnce(ctx context.Context, r request, server string) (*http.Response, error) {
 	target := server + r.target()
-	q, err := http.NewRequestWithContext(ctx, r.method, target, nil)
+	req, err := http.NewRequestWithContext(ctx, r.method, target, nil)
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w", r.method, target, err)
 	}
-	maps.Copy(q.Header, r.header)
-	q.Header.Set("User-Agent", "hone")
+	maps.Copy(req.Header, r.header)
+	req.Header.Set("User-Agent", "hone")
 	if credentials := c.Credentials(server); credentials != "" {
-		q.Header.Set("Authorization", credentials)
+		req.Header.Set("Authorization", credentials)
 	}
 	if r.body != nil {
-		q.GetBody, q.ContentLength = r.body, r.size
+		req.GetBody, req.ContentLength = r.body, r.size
 		if r.size < 0 || r.size > largeBody {
-			q.Header.Set("Expect", "100-continue")
+			req.Header.Set("Expect", "100-continue")
 		}
-		if q.Body, err = r.body(); err != nil {
+		if req.Body, err = r.body(); err != nil {
 			return nil, fmt.Errorf("%s %s: body: %w", r.method, target, err)
 		}
 	}
-	direct := *c.HTTP
-	direct.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	answer, err := direct.Do(q)
+	noRedirects := *c.HTTP
+	noRedirects.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	resp, err := noRedirects.Do(req)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
@@ -379,18 +379,18 @@ func (c *Client) once(ctx context.Context, r request, server string) (*http.Resp
 		}
 		return nil, &noResponseError{explainCertificate(err)}
 	}
-	return answer, nil
+	return resp, nil
 }
 
 // call sends a request and decodes the JSON response into out. It retries if the response is truncated.
 func (c *Client) call(ctx context.Context, r request, out any) error {
 	return c.readResuming(ctx, func() (progressed bool, err error) {
-		answer, err := c.tryServers(ctx, r)
+		resp, err := c.tryServers(ctx, r)
 		if err != nil {
 			return false, err
 		}
-		defer answer.Body.Close()
-		source := &recordingReader{Reader: io.LimitReader(answer.Body, maxResponse)}
+		defer resp.Body.Close()
+		source := &recordingReader{Reader: io.LimitReader(resp.Body, maxResponse)}
 		decoder := json.NewDecoder(source)
 		decoder.UseNumber()
 		switch err := decoder.Decode(out); {
@@ -436,8 +436,8 @@ func post[T any](ctx context.Context, c *Client, path, contentType string, body 
 func postJSON[T any](ctx context.Context, c *Client, path string, body any) (T, error) {
 	encoded, err := json.Marshal(body)
 	if err != nil {
-		var none T
-		return none, fmt.Errorf("POST %s: %w", path, err)
+		var zero T
+		return zero, fmt.Errorf("POST %s: %w", path, err)
 	}
 	return post[T](ctx, c, path, "application/json", encoded)
 }

@@ -108,12 +108,12 @@ func TestRetryAfter(t *testing.T) {
 		c := New("")
 		c.HTTP = &http.Client{Transport: tripper(func(r *http.Request) (*http.Response, error) {
 			asked = append(asked, time.Since(began))
-			answer := &http.Response{StatusCode: 200, Header: http.Header{}, Body: io.NopCloser(strings.NewReader("{}")), Request: r}
+			resp := &http.Response{StatusCode: 200, Header: http.Header{}, Body: io.NopCloser(strings.NewReader("{}")), Request: r}
 			if len(asked) < 3 {
-				answer.StatusCode = 429
-				answer.Header.Set("Retry-After", after)
+				resp.StatusCode = 429
+				resp.Header.Set("Retry-After", after)
 			}
-			return answer, nil
+			return resp, nil
 		})}
 		if _, err := c.Status(t.Context()); err != nil || len(asked) != 3 || asked[1] < 3*time.Second || asked[2] < asked[1]+3*time.Second || asked[2] > 7*time.Second {
 			t.Errorf("asked after %v: %v", asked, err)
@@ -135,11 +135,11 @@ func TestOperate(t *testing.T) {
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked = append(asked, r.Method+" "+r.URL.Path)
-		answer := answers[len(asked)-1]
-		if answer == "404" {
+		resp := answers[len(asked)-1]
+		if resp == "404" {
 			w.WriteHeader(404)
 		}
-		io.WriteString(w, answer)
+		io.WriteString(w, resp)
 	}))
 	defer server.Close()
 	c := quick(server.URL)

@@ -141,13 +141,13 @@ func (c *Client) RemoveMember(ctx context.Context, name string) (Cluster, error)
 	if err != nil {
 		return before, err
 	}
-	ask := request{method: http.MethodDelete, path: "/v1/cluster/members" + segments(name)}
-	at := slices.IndexFunc(before.Members, func(m Member) bool { return m.Name == name })
-	if at >= 0 {
-		ask.query = url.Values{"instance": {before.Members[at].Instance}}
+	req := request{method: http.MethodDelete, path: "/v1/cluster/members" + segments(name)}
+	i := slices.IndexFunc(before.Members, func(m Member) bool { return m.Name == name })
+	if i >= 0 {
+		req.query = url.Values{"instance": {before.Members[i].Instance}}
 	}
-	out, err := do[Cluster](ctx, c, ask)
-	if errors.Is(err, loop.ErrNotFound) && at >= 0 {
+	out, err := do[Cluster](ctx, c, req)
+	if errors.Is(err, loop.ErrNotFound) && i >= 0 {
 		return c.Cluster(ctx) // it was removed, but the response was lost
 	}
 	return out, err
@@ -163,9 +163,9 @@ func (c *Client) Transfer(ctx context.Context, to string) (Cluster, error) {
 	if err != nil {
 		return before, err
 	}
-	ask := postRequest("/v1/cluster/transfer", "application/json", body)
-	ask.query = url.Values{"from": {before.Leader}}
-	return do[Cluster](ctx, c, ask)
+	req := postRequest("/v1/cluster/transfer", "application/json", body)
+	req.query = url.Values{"from": {before.Leader}}
+	return do[Cluster](ctx, c, req)
 }
 
 // ConfirmClock confirms that the leader's clock is correct, even if it disagrees with the log's time.
@@ -180,11 +180,11 @@ func (c *Client) Verify(ctx context.Context) (Verification, error) {
 
 // Snapshot opens a snapshot of the leader's state; it ends with its SHA-256.
 func (c *Client) Snapshot(ctx context.Context) (io.ReadCloser, error) {
-	answer, err := c.send(ctx, request{method: http.MethodGet, path: "/v1/cluster/snapshot"})
+	resp, err := c.send(ctx, request{method: http.MethodGet, path: "/v1/cluster/snapshot"})
 	if err != nil {
 		return nil, err
 	}
-	return answer.Body, nil
+	return resp.Body, nil
 }
 
 // Snapshot describes a snapshot of a cluster's state.

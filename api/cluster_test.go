@@ -153,8 +153,8 @@ func TestRedirected(t *testing.T) {
 		{307, "http://%zz/v1/x?y=1", "", "not a valid URL"},
 		{307, "", "", "not a valid URL"},
 	} {
-		answer := &http.Response{StatusCode: c.status, Header: http.Header{"Location": {c.location}}}
-		got, err := Redirected(answer, "http://n1/base", "/v1/x?y=1")
+		resp := &http.Response{StatusCode: c.status, Header: http.Header{"Location": {c.location}}}
+		got, err := Redirected(resp, "http://n1/base", "/v1/x?y=1")
 		if got != c.want || (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
 			t.Errorf("%d to %q: %q, %v; want %q, %q", c.status, c.location, got, err, c.want, c.problem)
 		}

@@ -103,41 +103,41 @@ func (e *Erased) Rows() map[int64]bool {
 	return rows
 }
 
-// identified gives a request an ID, so that the client's retries are recognised.
-func (d Delete) identified() Delete {
+// withID gives a request an ID, so that the client's retries are recognised.
+func (d Delete) withID() Delete {
 	d.ID = cmp.Or(d.ID, rand.Text())
 	return d
 }
 
-func deleted(r OperationResult) *Deletion { return r.Deleted }
+func deletionResult(r OperationResult) *Deletion { return r.Deleted }
 
 // DeleteDataset deletes one or all versions of a dataset.
 func (c *Client) DeleteDataset(ctx context.Context, name string, d DeleteDataset) (Deletion, error) {
-	d.Delete = d.identified()
-	return postLong(ctx, c, segments("v1", "datasets", name, "delete"), d, deleted)
+	d.Delete = d.withID()
+	return postLong(ctx, c, segments("v1", "datasets", name, "delete"), d, deletionResult)
 }
 
 // DeleteCampaign deletes a finished campaign with its samples and datasets.
 func (c *Client) DeleteCampaign(ctx context.Context, name string, d DeleteCampaign) (Deletion, error) {
-	d.Delete = d.identified()
-	return postLong(ctx, c, segments("v1", "campaigns", name, "delete"), d, deleted)
+	d.Delete = d.withID()
+	return postLong(ctx, c, segments("v1", "campaigns", name, "delete"), d, deletionResult)
 }
 
 // DeleteRows deletes the outcomes, scores or observations that match a condition.
 func (c *Client) DeleteRows(ctx context.Context, d DeleteRows) (Deletion, error) {
-	d.Delete = d.identified()
-	return postLong(ctx, c, "/v1/outcomes/delete", d, deleted)
+	d.Delete = d.withID()
+	return postLong(ctx, c, "/v1/outcomes/delete", d, deletionResult)
 }
 
 // Erase erases samples from every dataset version, with the outcomes and scores that name them.
 func (c *Client) Erase(ctx context.Context, e Erase) (Deletion, error) {
-	e.Delete = e.identified()
-	return postLong(ctx, c, "/v1/samples/erase", e, deleted)
+	e.Delete = e.withID()
+	return postLong(ctx, c, "/v1/samples/erase", e, deletionResult)
 }
 
 // UnsealModel takes back the seal of a model version that no round has used.
 func (c *Client) UnsealModel(ctx context.Context, line, version string, d Delete) (Deletion, error) {
-	return postJSON[Deletion](ctx, c, segments("v1", "models", line, version, "unseal"), d.identified())
+	return postJSON[Deletion](ctx, c, segments("v1", "models", line, version, "unseal"), d.withID())
 }
 
 // Deletions lists all deletions, oldest first.

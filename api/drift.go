@@ -119,12 +119,12 @@ func DriftOf(space *loop.Space, d *loop.Drift) Drift {
 		from := &d.Factors[i]
 		factor := &space.Factors[from.Factor]
 		f := FactorDrift{Factor: factor.Name, Drifted: from.Drifted, OnlyNew: from.OnlyNew, Things: from.Things, Effect: from.Effect, Evidence: min(from.Evidence, math.MaxFloat64)}
-		listed := 1.0
+		knownShare := 1.0
 		for _, v := range from.New {
-			listed -= v.Things / from.Things
+			knownShare -= v.Things / from.Things
 		}
 		for l, level := range from.Levels {
-			f.Levels = append(f.Levels, LevelDrift{Level: factor.Levels[l].Name, Target: level.Target, Observed: level.Observed * max(0, listed), Next: level.Next})
+			f.Levels = append(f.Levels, LevelDrift{Level: factor.Levels[l].Name, Target: level.Target, Observed: level.Observed * max(0, knownShare), Next: level.Next})
 		}
 		for _, v := range from.New {
 			f.New = append(f.New, NewValue(v))
@@ -134,7 +134,7 @@ func DriftOf(space *loop.Space, d *loop.Drift) Drift {
 		}
 	}
 	for f := range space.Factors {
-		if len(d.Factors) > 0 && !slices.ContainsFunc(d.Factors, func(seen loop.FactorDrift) bool { return seen.Factor == f }) {
+		if len(d.Factors) > 0 && !slices.ContainsFunc(d.Factors, func(observed loop.FactorDrift) bool { return observed.Factor == f }) {
 			out.Unobserved = append(out.Unobserved, space.Factors[f].Name)
 		}
 	}

@@ -22,37 +22,37 @@ func retryable(status int) bool {
 }
 
 // ReadProblem reads an error response, which may come from a proxy instead of Hone. The caller closes the body.
-func ReadProblem(answer *http.Response) *Problem {
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<20))
+func ReadProblem(resp *http.Response) *Problem {
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
 	p := &Problem{}
-	if !strings.Contains(answer.Header.Get("Content-Type"), "json") || json.Unmarshal(text, p) != nil || p.Detail == "" && p.Title == "" {
-		p = NewProblem(answer.StatusCode, describeForeign(answer, string(text)))
+	if !strings.Contains(resp.Header.Get("Content-Type"), "json") || json.Unmarshal(text, p) != nil || p.Detail == "" && p.Title == "" {
+		p = NewProblem(resp.StatusCode, describeForeign(resp, string(text)))
 	}
-	p.Status, p.RetryAfter = answer.StatusCode, retryAfter(answer.Header.Get("Retry-After"))
+	p.Status, p.RetryAfter = resp.StatusCode, retryAfter(resp.Header.Get("Retry-After"))
 	return p
 }
 
 // describeForeign describes an error response that did not come from Hone, and suggests a remedy.
-func describeForeign(answer *http.Response, text string) string {
-	said := strings.TrimSpace(text)
-	if page := htmlTitle(text); page != "" {
-		said = fmt.Sprintf("got a web page instead of a Hone response: %q", page)
-	} else if len(said) > 200 {
-		said = said[:200] + "..."
-	} else if said == "" {
-		said = answer.Status
+func describeForeign(resp *http.Response, text string) string {
+	detail := strings.TrimSpace(text)
+	if title := htmlTitle(text); title != "" {
+		detail = fmt.Sprintf("got a web page instead of a Hone response: %q", title)
+	} else if len(detail) > 200 {
+		detail = detail[:200] + "..."
+	} else if detail == "" {
+		detail = resp.Status
 	}
-	if remedy := remedyOf(answer); remedy != "" {
-		said += " (" + remedy + ")"
+	if remedy := remedyOf(resp); remedy != "" {
+		detail += " (" + remedy + ")"
 	}
-	return said
+	return detail
 }
 
 // remedyOf suggests a remedy for a proxy's error response.
-func remedyOf(answer *http.Response) string {
-	switch answer.StatusCode {
+func remedyOf(resp *http.Response) string {
+	switch resp.StatusCode {
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther:
-		return fmt.Sprintf("redirected to %s; if that is the server, use that URL; if it is a login page, set HONE_TOKEN", redact(answer.Header.Get("Location")))
+		return fmt.Sprintf("redirected to %s; if that is the server, use that URL; if it is a login page, set HONE_TOKEN", redact(resp.Header.Get("Location")))
 	case http.StatusUnauthorized, http.StatusProxyAuthRequired:
 		return "set HONE_TOKEN, or put a user and password into the server's URL; credentials are sent only to the servers that you list"
 	case http.StatusRequestEntityTooLarge:
@@ -73,8 +73,8 @@ func htmlTitle(text string) string {
 		return ""
 	}
 	for _, m := range titlePattern.FindAllStringSubmatch(text, -1) {
-		if found := strings.Join(strings.Fields(html.UnescapeString(m[1])), " "); found != "" {
-			return found[:min(len(found), 200)]
+		if title := strings.Join(strings.Fields(html.UnescapeString(m[1])), " "); title != "" {
+			return title[:min(len(title), 200)]
 		}
 	}
 	return "without a title"

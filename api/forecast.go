@@ -111,9 +111,9 @@ type SliceForecast struct {
 }
 
 // Learned describes the subject of the forecast: model line, task and metric.
-func (s *SliceForecast) Learned() string { return learned(s.ModelLine, s.Task, s.Metric) }
+func (s *SliceForecast) Learned() string { return describeSubject(s.ModelLine, s.Task, s.Metric) }
 
-func learned(line, task, metric string) string {
+func describeSubject(line, task, metric string) string {
 	if task != "" {
 		line += " at " + task
 	}

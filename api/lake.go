@@ -92,13 +92,13 @@ func (c *Client) Staged(ctx context.Context, worker string, unit loop.Unit, name
 // OpenStaged downloads a staged file from the leader and returns its size, or loop.ErrNotFound. The size is
 // math.MaxInt64 if a proxy hides it. The caller closes the file.
 func (c *Client) OpenStaged(ctx context.Context, worker, unitID, name string) (io.ReadCloser, int64, error) {
-	answer, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "staging", worker, unitID, name, "content"),
+	resp, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "staging", worker, unitID, name, "content"),
 		header: http.Header{"Accept-Encoding": {"identity"}}}) // so that a proxy keeps the length
 	if err != nil {
 		return nil, 0, err
 	}
-	if answer.ContentLength < 0 {
-		return answer.Body, math.MaxInt64, nil
+	if resp.ContentLength < 0 {
+		return resp.Body, math.MaxInt64, nil
 	}
-	return answer.Body, answer.ContentLength, nil
+	return resp.Body, resp.ContentLength, nil
 }

@@ -16,16 +16,16 @@ import (
 //
 // A nil LeaderWatch does nothing.
 type LeaderWatch struct {
-	client  *Client
-	server  string
-	silence time.Duration
-	found   func(leader string)
-	ctx     context.Context
-	end     context.CancelFunc
+	client      *Client
+	server      string
+	silence     time.Duration
+	onNewLeader func(leader string)
+	ctx         context.Context
+	cancel      context.CancelFunc
 
-	mu    sync.Mutex
-	timer *time.Timer
-	pause time.Duration
+	mu      sync.Mutex
+	timer   *time.Timer
+	backoff time.Duration
 	// activity counts activity from the server, so that activity during a probe is not missed.
 	activity uint64
 }
@@ -46,9 +46,9 @@ const (
 
 // Vigil starts watching a server. If the server stays silent for the given duration and another node leads, found
 // is called once with the new leader's URL, and the watch ends.
-func (c *Client) Vigil(server string, silence time.Duration, found func(leader string)) *LeaderWatch {
-	v := &LeaderWatch{client: c, server: server, silence: silence, found: found}
-	v.ctx, v.end = context.WithCancel(context.Background())
+func (c *Client) Vigil(server string, silence time.Duration, onNewLeader func(leader string)) *LeaderWatch {
+	v := &LeaderWatch{client: c, server: server, silence: silence, onNewLeader: onNewLeader}
+	v.ctx, v.cancel = context.WithCancel(context.Background())
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.timer = time.AfterFunc(silence, v.probe)
@@ -72,18 +72,18 @@ func (v *LeaderWatch) Rest() {
 // End stops the watch.
 func (v *LeaderWatch) End() {
 	if v != nil {
-		v.end()
+		v.cancel()
 		v.reset(false)
 	}
 }
 
-func (v *LeaderWatch) reset(wait bool) {
+func (v *LeaderWatch) reset(rearm bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.activity++
-	v.pause = 0
+	v.backoff = 0
 	v.timer.Stop()
-	if wait && v.ctx.Err() == nil {
+	if rearm && v.ctx.Err() == nil {
 		v.timer.Reset(v.silence)
 	}
 }
@@ -95,18 +95,18 @@ func (v *LeaderWatch) probe() {
 	v.mu.Unlock()
 	leader := v.client.otherLeader(v.ctx, v.server)
 	v.mu.Lock()
-	still := v.activity == activity && v.ctx.Err() == nil
-	over := still && leader != ""
+	stillSilent := v.activity == activity && v.ctx.Err() == nil
+	leaderChanged := stillSilent && leader != ""
 	switch {
-	case over:
-		v.end()
-	case still:
-		v.pause = min(max(2*v.pause, minProbePause), maxProbePause)
-		v.timer.Reset(v.pause/2 + rand.N(v.pause/2+1))
+	case leaderChanged:
+		v.cancel()
+	case stillSilent:
+		v.backoff = min(max(2*v.backoff, minProbePause), maxProbePause)
+		v.timer.Reset(v.backoff/2 + rand.N(v.backoff/2+1))
 	}
 	v.mu.Unlock()
-	if over {
-		v.found(leader)
+	if leaderChanged {
+		v.onNewLeader(leader)
 	}
 }
 
@@ -126,18 +126,18 @@ func (c *Client) otherLeader(ctx context.Context, watched string) string {
 }
 
 // leaderOf returns the leader according to a server, which may be that server, or "" if it names none in time.
-func (c *Client) leaderOf(ctx context.Context, server string, within time.Duration) string {
-	ctx, cancel := context.WithTimeout(ctx, within)
+func (c *Client) leaderOf(ctx context.Context, server string, timeout time.Duration) string {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	answer, err := c.once(ctx, request{method: http.MethodHead, path: statusPath}, server)
+	resp, err := c.sendOnce(ctx, request{method: http.MethodHead, path: statusPath}, server)
 	if err != nil {
 		return ""
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode == http.StatusOK {
+	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusOK {
 		return server
 	}
-	to, err := Redirected(answer, server, statusPath)
+	to, err := Redirected(resp, server, statusPath)
 	if err != nil {
 		return ""
 	}

@@ -89,73 +89,73 @@ func postLong[T any](ctx context.Context, c *Client, path string, body any, fiel
 	return out, err
 }
 
-// operate posts a request that starts an operation, and waits for its end. If the route responds with the result and not
-// with an operation, it decodes that into direct.
-func (c *Client) operate(ctx context.Context, path string, body, direct any) (OperationResult, error) {
+// operate posts a request that starts an operation, and waits for its end. If the route responds with the result and
+// not with an operation, operate decodes the result into syncResult.
+func (c *Client) operate(ctx context.Context, path string, body, syncResult any) (OperationResult, error) {
 	encoded, err := json.Marshal(body)
 	if err != nil {
 		return OperationResult{}, fmt.Errorf("POST %s: %w", path, err)
 	}
-	begin := postRequest(path, "application/json", encoded)
-	if direct == nil {
-		begin.query = url.Values{"wait": {pollInterval.String()}}
+	start := postRequest(path, "application/json", encoded)
+	if syncResult == nil {
+		start.query = url.Values{"wait": {pollInterval.String()}}
 	} else {
-		begin.header.Set("Prefer", "respond-async")
+		start.header.Set("Prefer", "respond-async")
 	}
-	var now Operation
-	var other error // a request error; follow has already retried it
+	var op Operation
+	var requestErr error // a request error; follow has already retried it
 	err = c.retry(ctx, func() error {
-		now, other = c.follow(ctx, begin, direct)
-		if now.Problem != nil {
-			return now.Problem
+		op, requestErr = c.follow(ctx, start, syncResult)
+		if op.Problem != nil {
+			return op.Problem
 		}
 		return nil
 	})
-	return now.Result, cmp.Or(other, err)
+	return op.Result, cmp.Or(requestErr, err)
 }
 
 // follow starts or joins an operation and polls until it ends.
-func (c *Client) follow(ctx context.Context, begin request, direct any) (Operation, error) {
+func (c *Client) follow(ctx context.Context, start request, syncResult any) (Operation, error) {
 	wait := url.Values{"wait": {pollInterval.String()}}
 	for {
-		var now Operation
-		response, err := do[json.RawMessage](ctx, c, begin)
+		var op Operation
+		response, err := do[json.RawMessage](ctx, c, start)
 		if err == nil {
-			err = json.Unmarshal(response, &now)
+			err = json.Unmarshal(response, &op)
 		}
-		if err == nil && now.State == "" && direct != nil {
-			err = json.Unmarshal(response, direct)
+		if err == nil && op.State == "" && syncResult != nil {
+			err = json.Unmarshal(response, syncResult)
 		}
 		if err != nil {
-			return now, err
+			return op, err
 		}
-		for now.State == OperationRunning {
+		for op.State == OperationRunning {
 			if c.Working != nil {
-				c.Working(now)
+				c.Working(op)
 			}
-			next, err := get[Operation](ctx, c, segments("v1", "operations", now.ID), wait)
+			next, err := get[Operation](ctx, c, segments("v1", "operations", op.ID), wait)
 			if errors.Is(err, loop.ErrNotFound) {
 				break // a new leader does not know the operation: start it again
 			}
 			if err != nil {
-				return now, err
+				return op, err
 			}
-			now = next
+			op = next
 		}
-		if now.State != OperationRunning {
-			return now, nil
+		if op.State != OperationRunning {
+			return op, nil
 		}
 	}
 }
 
 // resultField dereferences the expected field of an OperationResult.
-func resultField[T any](of *T, err error) (T, error) {
-	if of == nil {
-		var none T
+func resultField[T any](field *T, err error) (T, error) {
+	if field == nil {
+		var zero T
 		if err == nil {
 			err = errors.New("the server returned the result of a different kind of operation")
 		}
-		return none, err
+		return zero, err
 	}
-	return *of, err
+	return *field, err
 }

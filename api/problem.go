@@ -89,7 +89,7 @@ func ProblemFrom(err error) *Problem {
 		return p
 	}
 	status := http.StatusInternalServerError
-	refusal, refused := errors.AsType[*loop.Error](err)
+	loopErr, isLoopErr := errors.AsType[*loop.Error](err)
 	switch {
 	case errors.Is(err, context.Canceled): // if the client cancelled, it never sees this response
 		return NewProblem(http.StatusServiceUnavailable, "this node is stopping or is no longer the leader; retry the request")
@@ -99,19 +99,19 @@ func ProblemFrom(err error) *Problem {
 		status = http.StatusConflict
 	case errors.Is(err, loop.ErrUnavailable):
 		p := NewProblem(http.StatusServiceUnavailable, "the request timed out and its outcome is unknown: retry it")
-		if refused {
-			p.Detail = refusal.Error()
+		if isLoopErr {
+			p.Detail = loopErr.Error()
 		}
 		return p
-	case refused:
+	case isLoopErr:
 		status = http.StatusUnprocessableEntity
 	default:
 		return NewProblem(status, "the server failed; its log says why")
 	}
-	if !refused {
+	if !isLoopErr {
 		return NewProblem(status, err.Error())
 	}
-	return NewProblem(status, refusal.Error(), MistakeFrom(refusal))
+	return NewProblem(status, loopErr.Error(), MistakeFrom(loopErr))
 }
 
 // MistakeFrom converts a validation error to a field error.

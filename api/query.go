@@ -52,9 +52,9 @@ func (c *Client) SQLRows(ctx context.Context, query string, atLeast uint64, form
 	}
 	r := postRequest(sqlPath, "application/json", body)
 	r.header.Set("Accept", format)
-	answer, err := c.send(ctx, r)
+	resp, err := c.send(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	return answer.Body, nil
+	return resp.Body, nil
 }

@@ -131,13 +131,13 @@ func (c *Client) ReviewItem(ctx context.Context, campaign, sample string) (Revie
 
 // ReviewFiles downloads an item's members, and verifies them against its digest.
 func (c *Client) ReviewFiles(ctx context.Context, campaign string, item *ReviewItem) ([]loop.Member, error) {
-	answer, err := c.tryServers(ctx, request{method: http.MethodGet, path: segments("v1", "campaigns", campaign, "review", item.Sample, "files")})
+	resp, err := c.tryServers(ctx, request{method: http.MethodGet, path: segments("v1", "campaigns", campaign, "review", item.Sample, "files")})
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
+	defer resp.Body.Close()
 	end := len(loop.AppendEnd(nil))
-	tar, err := io.ReadAll(io.LimitReader(answer.Body, int64(loop.MaxSampleBytes+end)))
+	tar, err := io.ReadAll(io.LimitReader(resp.Body, int64(loop.MaxSampleBytes+end)))
 	if err != nil {
 		return nil, fmt.Errorf("download %s: %w", item.Sample, err)
 	}

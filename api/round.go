@@ -115,8 +115,8 @@ type MarginalLevel struct {
 // ReplayName is the name of the components that replay failures on real examples.
 const ReplayName = "replay of real failures"
 
-// whole is the sum of the shares of a domain's components, and of a marginal.
-const whole = 1 << 32
+// shareScale is the sum of the shares of a domain's components, and of a marginal.
+const shareScale = 1 << 32
 
 // NewDecision converts a round to its API form. space must be the version that the round was decided for.
 func NewDecision(space *loop.Space, round *loop.Round) *Decision {
@@ -133,7 +133,7 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		c := &round.Components[i]
 		out := Component{
 			Domain: c.Domain.String(), Number: c.Number, Name: space.Describe(c.Fixed()), Over: string(c.Over),
-			Slice: space.Names(c.Slice), Share: float64(c.Share) / whole, Quota: c.Quota,
+			Slice: space.Names(c.Slice), Share: float64(c.Share) / shareScale, Quota: c.Quota,
 			Source: string(c.Source), Reason: c.Reason, Canary: c.Canary, Replay: c.Replay,
 		}
 		if c.Replay {
@@ -161,18 +161,18 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		}
 		d.Base = append(d.Base, m)
 	}
-	d.Memory = memory(space, round.Memory.Slices)
+	d.Memory = newMemory(space, round.Memory.Slices)
 	d.Tilt, d.Twins = newTilt(space, round), newTwins(space, round.Twins)
 	d.Advice = newAdvice(space, round)
-	if k := round.Canary; k != nil {
-		d.Canary = &CanaryArm{PolicyVersion: k.PolicyVersion, Strategy: k.Strategy, Share: float64(k.Share) / loop.MicroUnits,
-			Quota: round.Arm(true).Quota(loop.Train), Step: k.Step, KL: k.KL, Memory: memory(space, k.Memory.Slices), Notes: k.Notes,
+	if canary := round.Canary; canary != nil {
+		d.Canary = &CanaryArm{PolicyVersion: canary.PolicyVersion, Strategy: canary.Strategy, Share: float64(canary.Share) / loop.MicroUnits,
+			Quota: round.Arm(true).Quota(loop.Train), Step: canary.Step, KL: canary.KL, Memory: newMemory(space, canary.Memory.Slices), Notes: canary.Notes,
 			Tilt: newTilt(space, round.Arm(true))}
 	}
 	return d
 }
 
-func memory(space *loop.Space, remembered []loop.Remembered) (out []Memory) {
+func newMemory(space *loop.Space, remembered []loop.Remembered) (out []Memory) {
 	for _, r := range remembered {
 		out = append(out, Memory{
 			Name: space.Describe(r.Slice), Slice: space.Names(r.Slice), Since: r.Round, Samples: r.Samples,
@@ -211,12 +211,12 @@ func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Du
 
 // CanonicalRound returns the canonical bytes of a decision (I4).
 func (c *Client) CanonicalRound(ctx context.Context, campaign string, n int) ([]byte, error) {
-	answer, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "campaigns", campaign, "rounds", number(n), "canonical")})
+	resp, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "campaigns", campaign, "rounds", number(n), "canonical")})
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
-	return io.ReadAll(io.LimitReader(answer.Body, maxResponse))
+	defer resp.Body.Close()
+	return io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 }
 
 // The states of the evidence object that a round was decided from.

@@ -70,7 +70,7 @@ func DescribeImported(space *loop.Space, s *loop.ImportedSample) Described {
 		name := space.Factors[f].Name
 		if code == loop.Unknown {
 			d.Scenario[name] = nil
-		} else if _, there := d.Scenario[name]; there && f < len(s.Values) && !math.IsNaN(s.Values[f]) {
+		} else if _, ok := d.Scenario[name]; ok && f < len(s.Values) && !math.IsNaN(s.Values[f]) {
 			d.Scenario[name] = s.Values[f]
 		}
 	}
@@ -126,12 +126,12 @@ func (c *Client) Rows(ctx context.Context, name string, version int, from int64)
 		next := from
 		err := c.readResuming(ctx, func() (progressed bool, err error) {
 			if body == nil {
-				var again RowsHeader
-				if body, again, err = c.openRows(ctx, name, version, next); err != nil {
+				var resumed RowsHeader
+				if body, resumed, err = c.openRows(ctx, name, version, next); err != nil {
 					return false, err
 				}
-				if again.Space != header.Space {
-					err = fmt.Errorf("the space is now %s, but was %s when the download started: restart the download", again.Space, header.Space)
+				if resumed.Space != header.Space {
+					err = fmt.Errorf("the space is now %s, but was %s when the download started: restart the download", resumed.Space, header.Space)
 				}
 			}
 			defer func() {
@@ -164,12 +164,12 @@ type rowStream struct {
 
 func (c *Client) openRows(ctx context.Context, name string, version int, from int64) (*rowStream, RowsHeader, error) {
 	var header RowsHeader
-	wanted := request{method: http.MethodGet, path: segments("v1", "datasets", name, number(version), "rows"), query: url.Values{"from": {strconv.FormatInt(from, 10)}}}
-	answer, err := c.tryServers(ctx, wanted) //nolint:bodyclose // the stream closes it
+	req := request{method: http.MethodGet, path: segments("v1", "datasets", name, number(version), "rows"), query: url.Values{"from": {strconv.FormatInt(from, 10)}}}
+	resp, err := c.tryServers(ctx, req) //nolint:bodyclose // the stream closes it
 	if err != nil {
 		return nil, header, err
 	}
-	s := &rowStream{bufio.NewReaderSize(answer.Body, maxRow), answer.Body.Close}
+	s := &rowStream{bufio.NewReaderSize(resp.Body, maxRow), resp.Body.Close}
 	if err := s.decode(&header); err != nil {
 		_ = s.close()
 		return nil, header, err

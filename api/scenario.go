@@ -15,17 +15,17 @@ import (
 // (float64 or json.Number) for a numeric factor, and null or nothing if the value is unknown. A number beyond the
 // edges has no bin. A factor that another factor's level rules out is absent. Each error has its factor as the
 // field.
-func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario, refusals []*loop.Error) {
+func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario, errs []*loop.Error) {
 	s = loop.Scenario{Codes: make([]loop.Code, len(space.Factors)), Fractions: make([]uint32, len(space.Factors))}
-	refuse := func(f int, remedy, problem string, args ...any) {
-		refusals = append(refusals, &loop.Error{Field: space.Factors[f].Name, Problem: fmt.Sprintf(problem, args...), Remedy: remedy})
+	reject := func(f int, remedy, problem string, args ...any) {
+		errs = append(errs, &loop.Error{Field: space.Factors[f].Name, Problem: fmt.Sprintf(problem, args...), Remedy: remedy})
 	}
 	known := 0
 	for f := range space.Factors {
 		s.Codes[f] = loop.Unknown
 		factor := &space.Factors[f]
-		value, there := described[factor.Name]
-		if there {
+		value, ok := described[factor.Name]
+		if ok {
 			known++
 		}
 		if value == nil {
@@ -33,28 +33,28 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 		}
 		if code, fraction, ok := ReadLevel(factor, value); ok {
 			s.Codes[f], s.Fractions[f] = code, fraction
-		} else if x, err := strconv.ParseFloat(fmt.Sprint(value), 64); err == nil && !isText(value) && factor.Beyond(x) != "" {
+		} else if x, err := strconv.ParseFloat(fmt.Sprint(value), 64); err == nil && !isString(value) && factor.Beyond(x) != "" {
 			continue // its bin is unknown, and its value is kept
 		} else if factor.Kind == loop.Numeric {
-			refuse(f, fmt.Sprintf("a number from %v to %v, or null", factor.Levels[0].Low, factor.Levels[len(factor.Levels)-1].High), "%v lies in no bin", value)
+			reject(f, fmt.Sprintf("a number from %v to %v, or null", factor.Levels[0].Low, factor.Levels[len(factor.Levels)-1].High), "%v lies in no bin", value)
 		} else {
-			refuse(f, "a level's name, or null", "%v is not a level", quoted(value))
+			reject(f, "a level's name, or null", "%v is not a level", quoted(value))
 		}
 	}
 	if known < len(described) {
 		for name := range described {
 			if space.Factor(name) < 0 {
-				refusals = append(refusals, &loop.Error{Field: name, Problem: fmt.Sprintf("%q is not a factor of space %q", name, space.Name)})
+				errs = append(errs, &loop.Error{Field: name, Problem: fmt.Sprintf("%q is not a factor of space %q", name, space.Name)})
 			}
 		}
-		slices.SortFunc(refusals, func(a, b *loop.Error) int { return strings.Compare(a.Field, b.Field) })
+		slices.SortFunc(errs, func(a, b *loop.Error) int { return strings.Compare(a.Field, b.Field) })
 	}
 	// A parent factor precedes its children.
 	for f, code := range s.Codes {
 		when := space.Factors[f].When
 		if when == nil {
 			if code == loop.Absent {
-				refuse(f, "null where it is not known", "it is always present")
+				reject(f, "null where it is not known", "it is always present")
 			}
 			continue
 		}
@@ -66,14 +66,14 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 		where := space.Factors[when.Factor].Name + "=" + space.Text(when.Factor, parent)
 		switch {
 		case present && code == loop.Absent:
-			refuse(f, "null where it is not known", "it is present where %s", where)
+			reject(f, "null where it is not known", "it is present where %s", where)
 		case !present && code.IsLevel():
-			refuse(f, "leave it out", "it is absent where %s, but is said to be %s", where, space.Text(f, code))
+			reject(f, "leave it out", "it is absent where %s, but is said to be %s", where, space.Text(f, code))
 		case !present:
 			s.Codes[f], s.Fractions[f] = loop.Absent, 0
 		}
 	}
-	return s, refusals
+	return s, errs
 }
 
 // ReadLevel parses one value of a factor: a level name, a number for a numeric factor, "absent" or "unknown".
@@ -103,7 +103,7 @@ func ReadLevel(factor *loop.Factor, value any) (code loop.Code, fraction uint32,
 	return loop.Unknown, 0, false
 }
 
-func isText(value any) bool {
+func isString(value any) bool {
 	_, ok := value.(string)
 	return ok
 }

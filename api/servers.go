@@ -22,9 +22,9 @@ const (
 // Servers is a client's list of cluster nodes: the configured ones, and the leaders discovered through redirects.
 // Turn, Answered and Failed implement failover. All methods are safe for concurrent use.
 type Servers struct {
-	given []string
-	// users maps each server whose URL had a user to its Authorization header.
-	users map[string]string
+	configured []string
+	// basicAuth maps each server whose URL had a user to its Authorization header.
+	basicAuth map[string]string
 
 	mu sync.Mutex
 	// known lists the configured servers, then the discovered ones, oldest first.
@@ -37,12 +37,12 @@ type Servers struct {
 // is http, and "" means DefaultServer. An invalid URL causes a *loop.Error. Credentials are stripped from the URLs,
 // so that they never appear in logs.
 func NewServers(list string) (*Servers, error) {
-	s := &Servers{users: make(map[string]string)}
-	for given := range strings.SplitSeq(list, ",") {
-		if given = strings.TrimSpace(given); given == "" {
+	s := &Servers{basicAuth: make(map[string]string)}
+	for entry := range strings.SplitSeq(list, ",") {
+		if entry = strings.TrimSpace(entry); entry == "" {
 			continue
 		}
-		server := given
+		server := entry
 		if !strings.Contains(server, "://") {
 			server = "http://" + server
 		}
@@ -50,25 +50,25 @@ func NewServers(list string) (*Servers, error) {
 		if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery+u.Fragment != "" {
 			remedy := "e.g. " + DefaultServer + ", or a comma-separated list"
 			if strings.Contains(list, "@") { // the invalid entry may be part of a password
-				given, remedy = redact(list), remedy+"; in a password write %2C for a comma, and percent-encode other reserved characters as %XX"
+				entry, remedy = redact(list), remedy+"; in a password write %2C for a comma, and percent-encode other reserved characters as %XX"
 			}
-			return nil, &loop.Error{Field: "server", Problem: fmt.Sprintf("%q is not a server's URL", given), Remedy: remedy}
+			return nil, &loop.Error{Field: "server", Problem: fmt.Sprintf("%q is not a server's URL", entry), Remedy: remedy}
 		}
 		user := u.User
 		u.User = nil
-		if server = strings.TrimRight(u.String(), "/"); slices.Contains(s.given, server) {
+		if server = strings.TrimRight(u.String(), "/"); slices.Contains(s.configured, server) {
 			continue
 		}
-		s.given = append(s.given, server)
+		s.configured = append(s.configured, server)
 		if user != nil {
 			password, _ := user.Password()
-			s.users[server] = "Basic " + base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password))
+			s.basicAuth[server] = "Basic " + base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password))
 		}
 	}
-	if len(s.given) == 0 {
-		s.given = []string{DefaultServer}
+	if len(s.configured) == 0 {
+		s.configured = []string{DefaultServer}
 	}
-	s.known = slices.Clone(s.given)
+	s.known = slices.Clone(s.configured)
 	return s, nil
 }
 
@@ -84,18 +84,18 @@ func redact(text string) string {
 // Credentials returns the Authorization header for a server. A redirect can point anywhere, so a server that was not
 // configured gets the token only if the connection to it checks the pin (C34).
 func (c *Client) Credentials(server string) string {
-	if user := c.Servers.users[server]; user != "" {
+	if user := c.Servers.basicAuth[server]; user != "" {
 		return user
 	}
 	checked := c.pinned != nil && c.HTTP.Transport == c.pinned && strings.HasPrefix(server, "https://")
-	if token := strings.TrimSpace(c.Token); token != "" && (checked || slices.Contains(c.Servers.given, server)) {
+	if token := strings.TrimSpace(c.Token); token != "" && (checked || slices.Contains(c.Servers.configured, server)) {
 		return "Bearer " + token
 	}
 	return ""
 }
 
 // String returns the configured list, without credentials.
-func (s *Servers) String() string { return strings.Join(s.given, ",") }
+func (s *Servers) String() string { return strings.Join(s.configured, ",") }
 
 // Turn returns the servers in the order in which to try them, starting with the one that responded last.
 func (s *Servers) Turn() []string {
@@ -113,8 +113,8 @@ func (s *Servers) Answered(server string) {
 		s.first = i
 		return
 	}
-	if len(s.known) == len(s.given)+maxDiscovered {
-		s.known = slices.Delete(s.known, len(s.given), len(s.given)+1)
+	if len(s.known) == len(s.configured)+maxDiscovered {
+		s.known = slices.Delete(s.known, len(s.configured), len(s.configured)+1)
 	}
 	s.known = append(s.known, server)
 	s.first = len(s.known) - 1
@@ -129,7 +129,7 @@ func (s *Servers) Failed(server string) {
 	if i < 0 {
 		return
 	}
-	if i >= len(s.given) {
+	if i >= len(s.configured) {
 		s.known = slices.Delete(s.known, i, i+1)
 		if i < s.first {
 			s.first--
@@ -143,11 +143,11 @@ func (s *Servers) Failed(server string) {
 // Redirected returns the server that a 307 or 308 response redirects to, or "" for any other response. The request
 // URL was server followed by target, its path and query. A node redirects only to the same target on the leader;
 // any other redirect is an error.
-func Redirected(answer *http.Response, server, target string) (to string, err error) {
-	if answer.StatusCode != http.StatusTemporaryRedirect && answer.StatusCode != http.StatusPermanentRedirect {
+func Redirected(resp *http.Response, server, target string) (to string, err error) {
+	if resp.StatusCode != http.StatusTemporaryRedirect && resp.StatusCode != http.StatusPermanentRedirect {
 		return "", nil
 	}
-	location := answer.Header.Get("Location")
+	location := resp.Header.Get("Location")
 	from, err := url.Parse(server + target)
 	if err != nil {
 		return "", fmt.Errorf("redirect from %s: %w", server, err)

@@ -151,7 +151,7 @@ func NewSimulation(space *loop.Space, price loop.Price, m *loop.Simulation, lear
 		return Simulation{}, err
 	}
 	if ok {
-		out.Total.Coverage = &SimulatedPairs{Possible: to.Possible, Covered: moved(from.Covered, to.Covered), Never: moved(from.Never, to.Never)}
+		out.Total.Coverage = &SimulatedPairs{Possible: to.Possible, Covered: newMove(from.Covered, to.Covered), Never: newMove(from.Never, to.Never)}
 	}
 	for i := range last.Components {
 		if k := &last.Components[i]; k.Domain == loop.Train && k.Reason != nil && k.Reason.Sentence != "" {
@@ -161,7 +161,7 @@ func NewSimulation(space *loop.Space, price loop.Price, m *loop.Simulation, lear
 	return out, nil
 }
 
-func moved[T int | uint64 | float64](from, to T) Move { return Move{float64(from), float64(to)} }
+func newMove[T int | uint64 | float64](from, to T) Move { return Move{float64(from), float64(to)} }
 
 func newSimulatedRound(space *loop.Space, price loop.Price, r *loop.SimulatedRound, learned []loop.Learned) SimulatedRound {
 	out := SimulatedRound{Round: r.Number, Step: r.Step, Beyond: r.Beyond, Yields: []SimulatedYield{},
@@ -204,11 +204,11 @@ func newYield(space *loop.Space, y *loop.Yield) *Yield {
 }
 
 func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profile) SimulatedTotal {
-	out := SimulatedTotal{Samples: moved(from.Samples, to.Samples), Base: moved(from.Base, to.Base),
-		Effective: moved(from.Effective, to.Effective), Slices: []SimulatedSlice{}, Levels: []SimulatedLevel{}}
+	out := SimulatedTotal{Samples: newMove(from.Samples, to.Samples), Base: newMove(from.Base, to.Base),
+		Effective: newMove(from.Effective, to.Effective), Slices: []SimulatedSlice{}, Levels: []SimulatedLevel{}}
 	// Generator time is known either for all entries or for none.
 	known := from.Seconds > 0 || to.Seconds > 0
-	spent := func(from, to float64) (seconds, money *Move) {
+	cost := func(from, to float64) (seconds, money *Move) {
 		if !known {
 			return nil, nil
 		}
@@ -218,13 +218,13 @@ func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profil
 		}
 		return seconds, money
 	}
-	out.Seconds, out.Money = spent(from.Seconds, to.Seconds)
+	out.Seconds, out.Money = cost(from.Seconds, to.Seconds)
 	// Both list the same slices in the same order.
 	for i, s := range to.Slices {
 		f := from.Slices[i]
 		slice := SimulatedSlice{Name: space.Describe(s.Slice), Slice: space.Names(s.Slice),
-			Share: moved(f.Share, s.Share), Quota: moved(f.Quota, s.Quota), Samples: moved(f.Samples, s.Samples)}
-		slice.Seconds, slice.Money = spent(f.Seconds, s.Seconds)
+			Share: newMove(f.Share, s.Share), Quota: newMove(f.Quota, s.Quota), Samples: newMove(f.Samples, s.Samples)}
+		slice.Seconds, slice.Money = cost(f.Seconds, s.Seconds)
 		out.Slices = append(out.Slices, slice)
 	}
 	slices.SortStableFunc(out.Slices, func(a, b SimulatedSlice) int {
@@ -232,8 +232,8 @@ func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profil
 	})
 	for f := range min(len(to.Levels), len(space.Factors)) {
 		for l, n := range to.Levels[f] {
-			level := SimulatedLevel{Factor: space.Factors[f].Name, Level: space.Factors[f].Levels[l].Name, Samples: moved(from.Levels[f][l], n)}
-			level.Seconds, level.Money = spent(from.Spent[f][l], to.Spent[f][l])
+			level := SimulatedLevel{Factor: space.Factors[f].Name, Level: space.Factors[f].Levels[l].Name, Samples: newMove(from.Levels[f][l], n)}
+			level.Seconds, level.Money = cost(from.Spent[f][l], to.Spent[f][l])
 			out.Levels = append(out.Levels, level)
 		}
 	}

@@ -16,10 +16,10 @@ func SQLName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `"
 // SQLText quotes a string literal.
 func SQLText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-// Schema returns the SQL schema that holds a space's tables, whose name can differ from the space's. ask runs a
+// Schema returns the SQL schema that holds a space's tables, whose name can differ from the space's. runQuery runs a
 // query, as [Client.SQL] does.
-func Schema(ctx context.Context, ask func(ctx context.Context, query string, atLeast uint64) (Table, error), space string, atLeast uint64) (string, error) {
-	table, err := ask(ctx, "SELECT min(schema) FROM main.spaces WHERE space = "+SQLText(space), atLeast)
+func Schema(ctx context.Context, runQuery func(ctx context.Context, query string, atLeast uint64) (Table, error), space string, atLeast uint64) (string, error) {
+	table, err := runQuery(ctx, "SELECT min(schema) FROM main.spaces WHERE space = "+SQLText(space), atLeast)
 	if err != nil {
 		return "", err
 	}
@@ -97,11 +97,11 @@ type JudgedBy struct {
 // Query selects the rows of the view SCHEMA.judged, or of SCHEMA.examined if Exam is set. It adds the column
 // _fixed, which maps factors to the levels fixed by the component that generated the evaluated sample.
 func (j *JudgedBy) Query() string {
-	view, made, where := "judged", j.Campaign.Name, j.Where
+	view, generatedBy, where := "judged", j.Campaign.Name, j.Where
 	if j.Exam != "" {
 		view, where = "examined", OnEvalSet("eval_set", SQLText(j.Exam))+" AND "+where
 		if by := loop.EvaluatedCampaign(j.Exam); by != "" {
-			made = by
+			generatedBy = by
 		}
 	} else if j.AnySet {
 		view = "examined"
@@ -111,8 +111,8 @@ func (j *JudgedBy) Query() string {
 ) o LEFT JOIN (
 	SELECT s.digest, s.place, c.levels AS fixed FROM (%[7]s) s
 	JOIN (SELECT * FROM main.components WHERE campaign = %[3]s AND split = 'evaluation') c USING (round, component)
-) k ON %[8]s`, SQLName(j.Schema), view, SQLText(made), SQLText(j.Campaign.Name), j.Entry, where,
-		SamplesByPlace(j.Schema, "campaign = "+SQLText(made)+" AND split = 'evaluation'"), OfSample("o", "k"))
+) k ON %[8]s`, SQLName(j.Schema), view, SQLText(generatedBy), SQLText(j.Campaign.Name), j.Entry, where,
+		SamplesByPlace(j.Schema, "campaign = "+SQLText(generatedBy)+" AND split = 'evaluation'"), OfSample("o", "k"))
 }
 
 // PlaceOf returns the SQL equivalent of [loop.Place.String] for a row of the table samples.
@@ -155,7 +155,7 @@ func (j *JudgedBy) Learned() string {
 // excludes rows whose component fixes more factors than the slice does, or only some levels of a range. In a broad
 // slice, those rows would reflect the current boosts and not the model's performance on the slice.
 func StandsFor(space *loop.Space, slice loop.Slice, quotaBy string) string {
-	var factors, runs []string
+	var factors, rangeConditions []string
 	if quotaBy != "" {
 		factors = append(factors, SQLText(quotaBy)) // every component fixes one level of this factor
 	}
@@ -163,8 +163,8 @@ func StandsFor(space *loop.Space, slice loop.Slice, quotaBy string) string {
 		f := &space.Factors[p.Factor]
 		factors = append(factors, SQLText(f.Name))
 		if p.Run > 0 {
-			runs = append(runs, fmt.Sprintf(" AND coalesce(list_has_all(_fixed[%s], list_value%s), true)", SQLText(f.Name), levelNames(f, p)))
+			rangeConditions = append(rangeConditions, fmt.Sprintf(" AND coalesce(list_has_all(_fixed[%s], list_value%s), true)", SQLText(f.Name), levelNames(f, p)))
 		}
 	}
-	return "list_has_all([" + strings.Join(factors, ", ") + "], map_keys(_fixed))" + strings.Join(runs, "")
+	return "list_has_all([" + strings.Join(factors, ", ") + "], map_keys(_fixed))" + strings.Join(rangeConditions, "")
 }

@@ -36,17 +36,17 @@ func TestSliceInSQL(t *testing.T) {
 // The tables of a space are where the server says, not where its name does: of "parts" and
 // "Parts", which SQL does not tell apart, one has another schema.
 func TestSchema(t *testing.T) {
-	answer := Table{Rows: [][]any{{"Parts_2"}}}
+	resp := Table{Rows: [][]any{{"Parts_2"}}}
 	ask := func(_ context.Context, query string, _ uint64) (Table, error) {
 		if query != `SELECT min(schema) FROM main.spaces WHERE space = 'Parts'` {
 			t.Errorf("asked %s", query)
 		}
-		return answer, nil
+		return resp, nil
 	}
 	if got, err := Schema(t.Context(), ask, "Parts", 7); got != "Parts_2" || err != nil {
 		t.Errorf("%s, %v", got, err)
 	}
-	answer = Table{Rows: [][]any{{nil}}}
+	resp = Table{Rows: [][]any{{nil}}}
 	if _, err := Schema(t.Context(), ask, "Parts", 7); !errors.Is(err, loop.ErrNotFound) {
 		t.Errorf("of a space that is not there yet: %v", err)
 	}

@@ -33,40 +33,40 @@ func (s *Sample) Member(ext string) []byte {
 	return m.Bytes
 }
 
-func manifestOf(name string, version int) request {
+func manifestRequest(name string, version int) request {
 	return request{method: http.MethodGet, path: segments("v1", "datasets", name, number(version), "manifest")}
 }
 
 // OpenManifest opens the bytes of a version's manifest, whose SHA-256 is the
 // version's manifest_sha256. The caller closes it.
 func (c *Client) OpenManifest(ctx context.Context, name string, version int) (io.ReadCloser, error) {
-	answer, err := c.send(ctx, manifestOf(name, version))
+	resp, err := c.send(ctx, manifestRequest(name, version))
 	if err != nil {
 		return nil, err
 	}
-	return answer.Body, nil
+	return resp.Body, nil
 }
 
 // Manifest yields the rows of a version's manifest in order, and stops at the first error. A version never changes
 // (I8), so an interrupted download resumes at the row where it stopped.
 func (c *Client) Manifest(ctx context.Context, name string, version int) iter.Seq2[ManifestRow, error] {
 	return func(yield func(ManifestRow, error) bool) {
-		seen := 0
+		yielded := 0
 		err := c.readResuming(ctx, func() (progressed bool, err error) {
-			answer, err := c.tryServers(ctx, manifestOf(name, version))
+			resp, err := c.tryServers(ctx, manifestRequest(name, version))
 			if err != nil {
 				return false, err
 			}
-			defer answer.Body.Close()
+			defer resp.Body.Close()
 			row := 0
-			for r, err := range DecodeManifest(answer.Body) {
+			for r, err := range DecodeManifest(resp.Body) {
 				if err != nil {
 					return progressed, err
 				}
-				if row++; row <= seen {
+				if row++; row <= yielded {
 					continue
 				}
-				seen, progressed = seen+1, true
+				yielded, progressed = yielded+1, true
 				if !yield(r, nil) {
 					return true, errStopped
 				}
@@ -88,13 +88,13 @@ func (e *truncatedError) Unwrap() error { return e.err }
 // errStopped ends a download because the consumer has stopped iterating.
 var errStopped = errors.New("enough")
 
-// readResuming reads a response that may be truncated, calling part again after each truncation. part resumes where it
-// stopped and reports whether it made progress. Attempts without progress are retried with backoff until the retry
-// budget ends.
-func (c *Client) readResuming(ctx context.Context, part func() (progressed bool, err error)) error {
+// readResuming reads a response that may be truncated, calling readPart again after each truncation. readPart resumes
+// where it stopped and reports whether it made progress. Attempts without progress are retried with backoff until the
+// retry budget ends.
+func (c *Client) readResuming(ctx context.Context, readPart func() (progressed bool, err error)) error {
 	for {
 		err := c.retry(ctx, func() error {
-			progressed, err := part()
+			progressed, err := readPart()
 			if _, truncated := errors.AsType[*truncatedError](err); truncated && !progressed {
 				p := NewProblem(http.StatusServiceUnavailable, err.Error())
 				p.Unreached = true
@@ -128,8 +128,8 @@ func DecodeManifest(r io.Reader) iter.Seq2[ManifestRow, error] {
 				return
 			}
 			var row ManifestRow
-			if bad := decodeLine(n, line, &row); bad != nil {
-				yield(ManifestRow{}, fmt.Errorf("line %d: %w", n, bad))
+			if decodeErr := decodeLine(n, line, &row); decodeErr != nil {
+				yield(ManifestRow{}, fmt.Errorf("line %d: %w", n, decodeErr))
 				return
 			}
 			if n > 1 && !yield(row, nil) || err != nil {
@@ -168,13 +168,13 @@ func (c *Client) DatasetRows(ctx context.Context, dataset string, rows []int64, 
 	return c.samples(ctx, digests, func(from, to int) Wanted { return Wanted{Dataset: dataset, Rows: rows[from:to]} })
 }
 
-// samples yields the samples with the given digests. wanted builds the request for digests[from:to].
-func (c *Client) samples(ctx context.Context, digests []loop.Digest, wanted func(from, to int) Wanted) iter.Seq2[Sample, error] {
+// samples yields the samples with the given digests. buildRequest builds the request for digests[from:to].
+func (c *Client) samples(ctx context.Context, digests []loop.Digest, buildRequest func(from, to int) Wanted) iter.Seq2[Sample, error] {
 	return func(yield func(Sample, error) bool) {
 		for done := 0; done < len(digests); {
 			err := c.readResuming(ctx, func() (bool, error) {
 				to := min(len(digests), done+MaxWanted)
-				n, err := c.fetch(ctx, wanted(done, to), digests[done:to], yield)
+				n, err := c.fetch(ctx, buildRequest(done, to), digests[done:to], yield)
 				done += n
 				return n > 0, err
 			})
@@ -189,32 +189,32 @@ func (c *Client) samples(ctx context.Context, digests []loop.Digest, wanted func
 }
 
 // fetch requests one batch of samples and returns how many it yielded.
-func (c *Client) fetch(ctx context.Context, asked Wanted, wanted []loop.Digest, yield func(Sample, error) bool) (n int, err error) {
-	body, err := json.Marshal(asked)
+func (c *Client) fetch(ctx context.Context, selection Wanted, digests []loop.Digest, yield func(Sample, error) bool) (n int, err error) {
+	body, err := json.Marshal(selection)
 	if err != nil {
 		return 0, err
 	}
-	answer, err := c.tryServers(ctx, postRequest("/v1/samples", "application/json", body))
+	resp, err := c.tryServers(ctx, postRequest("/v1/samples", "application/json", body))
 	if err != nil {
 		return 0, err
 	}
-	defer answer.Body.Close()
-	for s, err := range DecodeSamples(answer.Body) {
+	defer resp.Body.Close()
+	for s, err := range DecodeSamples(resp.Body) {
 		switch {
 		case err != nil:
 			return n, err
-		case n == len(wanted):
-			return n, fmt.Errorf("samples: the server sent more than the %d asked for", len(wanted))
-		case s.Digest != wanted[n]:
-			return n, fmt.Errorf("samples: asked for %s, but received %s", wanted[n], s.Digest)
+		case n == len(digests):
+			return n, fmt.Errorf("samples: the server sent more than the %d asked for", len(digests))
+		case s.Digest != digests[n]:
+			return n, fmt.Errorf("samples: asked for %s, but received %s", digests[n], s.Digest)
 		}
 		n++
 		if !yield(s, nil) {
 			return n, errStopped
 		}
 	}
-	if n < len(wanted) {
-		return n, fmt.Errorf("samples: the server sent %d of the %d asked for", n, len(wanted))
+	if n < len(digests) {
+		return n, fmt.Errorf("samples: the server sent %d of the %d asked for", n, len(digests))
 	}
 	return n, nil
 }
@@ -277,10 +277,10 @@ const tarBlock = 512
 // archive/tar takes ten times as long, and leaves all others to that package.
 func nextHeader(r *bufio.Reader) (*tar.Header, error) {
 	if b, err := r.Peek(tarBlock); err == nil && b[156] == tar.TypeReg && string(b[257:263]) == "ustar\x00" && b[345] == 0 {
-		size, badSize := strconv.ParseUint(string(b[124:135]), 8, 63)
-		stated, badSum := strconv.ParseUint(string(b[148:154]), 8, 63)
+		size, sizeErr := strconv.ParseUint(string(b[124:135]), 8, 63)
+		checksum, checksumErr := strconv.ParseUint(string(b[148:154]), 8, 63)
 		sum := func(b []byte) uint64 { return lists.SumOf(b, func(c byte) uint64 { return uint64(c) }) }
-		if badSize == nil && badSum == nil && b[135] == 0 && stated == sum(b)-sum(b[148:156])+8*' ' {
+		if sizeErr == nil && checksumErr == nil && b[135] == 0 && checksum == sum(b)-sum(b[148:156])+8*' ' {
 			name, _, _ := bytes.Cut(b[:100], []byte{0})
 			header := &tar.Header{Typeflag: tar.TypeReg, Name: string(name), Size: int64(size)}
 			_, err = r.Discard(tarBlock)

@@ -37,7 +37,7 @@ func (s *SuspectSlice) Learned() string {
 	if s.ModelVersion != "" {
 		name += "@" + s.ModelVersion
 	}
-	return learned(name, s.Task, s.Metric)
+	return describeSubject(name, s.Task, s.Metric)
 }
 
 // Failure is one failed outcome, for manual inspection.

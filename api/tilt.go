@@ -66,8 +66,8 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 	for _, f := range t.Factors {
 		ranks[f.Factor] = f.Ranks
 	}
-	var distances []float64 // of each entry of Within from the whole base
-	at := map[int]int{}     // the entry of each stratum
+	var distances []float64  // of each entry of Within from the whole base
+	entryOf := map[int]int{} // the index into Within of each stratum
 	for _, l := range t.Levels(space, round.Base) {
 		level := TiltedLevel{Factor: space.Factors[l.Factor].Name, Level: space.Factors[l.Factor].Levels[l.Level].Name, From: l.From, To: l.To}
 		if l.Stratum < 0 {
@@ -77,8 +77,8 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 		}
 		level.Stratum = space.Describe(loop.Slice{{Factor: *t.By, Level: l.Stratum}})
 		distance := l.To - overall[l.Factor][l.Level]
-		if i, known := at[l.Stratum]; !known {
-			at[l.Stratum], out.Within, distances = len(distances), append(out.Within, level), append(distances, distance)
+		if i, known := entryOf[l.Stratum]; !known {
+			entryOf[l.Stratum], out.Within, distances = len(distances), append(out.Within, level), append(distances, distance)
 		} else if distance > distances[i] {
 			out.Within[i], distances[i] = level, distance
 		}

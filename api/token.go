@@ -21,7 +21,7 @@ import (
 // TokenPrefix begins every token string of a Hone cluster.
 const TokenPrefix = "hone1_"
 
-// Token is all that a client needs to use a secure cluster: where the nodes are, how to recognise them, and a
+// Token is all that a client needs to use a secure cluster: the nodes' addresses, the pins of their CA, and a
 // credential. Clients send its encoding as a bearer token.
 type Token struct {
 	// Servers are the nodes' URLs.
@@ -104,8 +104,8 @@ func decodeToken(b []byte) (t Token, ok bool) {
 	}
 	t.readOnly, t.Secret = b[0] == 1, [32]byte(b[1:])
 	rest := b[1+len(t.Secret) : end]
-	// counted cuts a count, and that many elements of the given size, off rest.
-	counted := func(size int) (field []byte, ok bool) {
+	// cutPrefixed cuts a one-byte count, and that many elements of the given size, off rest.
+	cutPrefixed := func(size int) (field []byte, ok bool) {
 		if len(rest) == 0 || len(rest) < 1+size*int(rest[0]) {
 			return nil, false
 		}
@@ -113,8 +113,8 @@ func decodeToken(b []byte) (t Token, ok bool) {
 		field, rest = rest[1:n], rest[n:]
 		return field, true
 	}
-	id, hasID := counted(1)
-	pins, hasPins := counted(len(CAPin{}))
+	id, hasID := cutPrefixed(1)
+	pins, hasPins := cutPrefixed(len(CAPin{}))
 	t.ID = string(id)
 	for ; len(pins) > 0; pins = pins[len(CAPin{}):] {
 		t.Pins = append(t.Pins, CAPin(pins))
@@ -172,6 +172,6 @@ func FromEnv(servers string) *Client {
 		token = LoginToken(servers)
 	}
 	c := NewWithToken(servers, token)
-	c.invalid = cmp.Or(err, c.invalid)
+	c.parseErr = cmp.Or(err, c.parseErr)
 	return c
 }

@@ -59,14 +59,14 @@ func VerifyPinned(chain []*x509.Certificate, pins []CAPin, now time.Time) error 
 // other error unchanged.
 func explainCertificate(err error) error {
 	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
-	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
-	_, misnamed := errors.AsType[x509.HostnameError](err)
+	_, unknownCA := errors.AsType[x509.UnknownAuthorityError](err)
+	_, wrongHost := errors.AsType[x509.HostnameError](err)
 	switch {
 	case isInvalid && invalid.Reason == x509.Expired:
 		return &TrustError{fmt.Sprintf("the server's certificate has expired or is not valid yet (%s): check the clocks of both machines, or renew the certificate if it is your own", invalid.Detail)}
-	case unknown:
+	case unknownCA:
 		return &TrustError{"the server's certificate is from an unknown CA: for a secure cluster, set HONE_TOKEN or HONE_TOKEN_FILE to one of its tokens, or pass --pin to hone login; for a proxy, name its CA in SSL_CERT_FILE"}
-	case isInvalid, misnamed:
+	case isInvalid, wrongHost:
 		return &TrustError{"the server's certificate is rejected: " + err.Error()}
 	}
 	return err
@@ -80,7 +80,7 @@ func NewWithToken(servers, token string) *Client {
 	if err != nil {
 		c := New(servers)
 		if c.Token = token; IsToken(token) {
-			c.invalid = err
+			c.parseErr = err
 		}
 		return c
 	}
@@ -93,14 +93,14 @@ func NewWithToken(servers, token string) *Client {
 	c := New(strings.Join(list, ","))
 	c.Token = token
 	var public []string
-	for _, server := range c.Servers.given {
+	for _, server := range c.Servers.configured {
 		u, err := url.Parse(server)
 		switch {
 		case err != nil || slices.Contains(t.Servers, server): // New has rejected an invalid URL
 		case u.Scheme == "https":
 			public = append(public, u.Hostname())
 		case u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback():
-			c.invalid = cmp.Or(c.invalid, error(&loop.Error{Field: "server", Problem: server + " would receive the token unencrypted",
+			c.parseErr = cmp.Or(c.parseErr, error(&loop.Error{Field: "server", Problem: server + " would receive the token unencrypted",
 				Remedy: "write https://, or omit --server and HONE_SERVER to use the token's addresses"}))
 		}
 	}
@@ -112,7 +112,7 @@ func NewWithToken(servers, token string) *Client {
 }
 
 // Err returns the error in the client's servers or token, which every request would return.
-func (c *Client) Err() error { return c.invalid }
+func (c *Client) Err() error { return c.parseErr }
 
 // TLSConfig returns a new TLS configuration that trusts what the client trusts, or nil if the client has no pin.
 func (c *Client) TLSConfig() *tls.Config {
@@ -141,12 +141,12 @@ func (c *Client) verify(s tls.ConnectionState) error {
 		for _, certificate := range s.PeerCertificates[1:] {
 			intermediates.AddCert(certificate)
 		}
-		_, problem := s.PeerCertificates[0].Verify(x509.VerifyOptions{DNSName: host, Intermediates: intermediates})
-		if problem == nil {
+		_, verifyErr := s.PeerCertificates[0].Verify(x509.VerifyOptions{DNSName: host, Intermediates: intermediates})
+		if verifyErr == nil {
 			return nil
 		}
-		if _, invalid := errors.AsType[x509.CertificateInvalidError](problem); invalid {
-			err = explainCertificate(problem)
+		if _, invalid := errors.AsType[x509.CertificateInvalidError](verifyErr); invalid {
+			err = explainCertificate(verifyErr)
 		}
 	}
 	return err
@@ -171,15 +171,15 @@ func (c *Client) CA(ctx context.Context) ([]byte, error) {
 
 // fetchCA also reports whether the client reached a node itself, and not a proxy or a public certificate.
 func (c *Client) fetchCA(ctx context.Context) (text []byte, direct bool, err error) {
-	answer, err := c.send(ctx, request{method: http.MethodGet, path: CAPath})
+	resp, err := c.send(ctx, request{method: http.MethodGet, path: CAPath})
 	if errors.Is(err, loop.ErrNotFound) {
 		return nil, false, loop.NotFound("server", "%s has no CA and uses no tokens: start it with --secure", c.Servers)
 	} else if err != nil {
 		return nil, false, err
 	}
-	defer answer.Body.Close()
-	text, err = io.ReadAll(io.LimitReader(answer.Body, 64<<10))
-	return text, len(c.pins) > 0 && answer.TLS != nil && VerifyPinned(answer.TLS.PeerCertificates, c.pins, time.Now()) == nil, err
+	defer resp.Body.Close()
+	text, err = io.ReadAll(io.LimitReader(resp.Body, 64<<10))
+	return text, len(c.pins) > 0 && resp.TLS != nil && VerifyPinned(resp.TLS.PeerCertificates, c.pins, time.Now()) == nil, err
 }
 
 // GenerateToken returns a random token, which the cluster does not know yet, with the addresses of all nodes and the pins of
@@ -188,7 +188,7 @@ func (c *Client) GenerateToken(ctx context.Context) (Token, error) {
 	t := GenerateToken()
 	text, direct, err := c.fetchCA(ctx)
 	if err != nil || !direct {
-		t.Servers = slices.Clone(c.Servers.given)
+		t.Servers = slices.Clone(c.Servers.configured)
 		return t, err
 	}
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {

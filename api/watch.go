@@ -18,28 +18,28 @@ func (c *Client) WatchCampaign(ctx context.Context, name string) iter.Seq2[Campa
 	return func(yield func(Campaign, error) bool) {
 		var last Campaign
 		for {
-			answer, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "campaigns", name, "watch")})
+			resp, err := c.send(ctx, request{method: http.MethodGet, path: segments("v1", "campaigns", name, "watch")})
 			if err != nil {
 				yield(Campaign{}, err)
 				return
 			}
-			for now, err := range decodeCampaigns(answer.Body) {
+			for campaign, err := range decodeCampaigns(resp.Body) {
 				if err != nil {
 					if _, truncated := errors.AsType[*truncatedError](err); truncated && ctx.Err() == nil {
 						break // the server is gone: try the next one
 					}
-					answer.Body.Close()
+					resp.Body.Close()
 					yield(Campaign{}, fmt.Errorf("watch %s: %w", name, err))
 					return
 				}
 				// A new stream starts with the current status, which may have been yielded already.
-				if !reflect.DeepEqual(now, last) && !yield(now, nil) || now.Ended() {
-					answer.Body.Close()
+				if !reflect.DeepEqual(campaign, last) && !yield(campaign, nil) || campaign.Ended() {
+					resp.Body.Close()
 					return
 				}
-				last = now
+				last = campaign
 			}
-			answer.Body.Close()
+			resp.Body.Close()
 			if err := sleep(ctx, c.Pause); err != nil {
 				yield(Campaign{}, err)
 				return
@@ -62,12 +62,12 @@ func decodeCampaigns(r io.Reader) iter.Seq2[Campaign, error] {
 				yield(Campaign{}, &truncatedError{err})
 				return
 			}
-			var now Campaign
-			if err := json.Unmarshal(line, &now); err != nil {
+			var campaign Campaign
+			if err := json.Unmarshal(line, &campaign); err != nil {
 				yield(Campaign{}, err)
 				return
 			}
-			if !yield(now, nil) {
+			if !yield(campaign, nil) {
 				return
 			}
 		}

@@ -215,11 +215,11 @@ func (l *LearnFrom) validate(s *Space, field string) error {
 		return invalid.Errorf(field+".task", "space %q has no task %q", s.Name, l.Task).
 			WithRemedy("the task of outcomes that can be posted: %s", space.TaskNames(s))
 	case l.Metric != "" && l.Metric != MetricLoss && space.FindMetric(s, l.Task, l.Metric) == nil:
-		of := "space " + strconv.Quote(s.Name)
+		scope := "space " + strconv.Quote(s.Name)
 		if l.Task != "" {
-			of = "task " + strconv.Quote(l.Task)
+			scope = "task " + strconv.Quote(l.Task)
 		}
-		return invalid.Errorf(field+".metric", "%s has no metric %q", of, l.Metric).
+		return invalid.Errorf(field+".metric", "%s has no metric %q", scope, l.Metric).
 			WithRemedy("one of %s; omit it to use the correct column", strings.Join(append(space.MetricNames(s, l.Task), MetricLoss), ", "))
 	case !(l.Importance >= 0 && l.Importance <= maxImportance):
 		return invalid.Errorf(field+".importance", "%v is not an importance", l.Importance).WithRemedy("above 0, at most %g", maxImportance)

@@ -29,11 +29,11 @@ func (c *Campaign) growth() float64 {
 	if c.FirstSamples == 0 {
 		return 1
 	}
-	times := float64(c.Samples) / float64(c.FirstSamples)
-	low, high := 1.0, max(1, times)
+	multiple := float64(c.Samples) / float64(c.FirstSamples)
+	low, high := 1.0, max(1, multiple)
 	for range 64 {
 		middle := (low + high) / 2
-		if series(middle, c.Rounds, times) <= times {
+		if geometricSum(middle, c.Rounds, multiple) <= multiple {
 			low = middle
 		} else {
 			high = middle
@@ -42,26 +42,26 @@ func (c *Campaign) growth() float64 {
 	return low
 }
 
-// nextSamples returns the size of the next round when left samples are spread over rounds rounds that grow by
+// nextSamples returns the size of the next round when the remaining samples are spread over rounds rounds that grow by
 // the factor growth. If possible, it leaves at least one sample for each later round.
-func nextSamples(left uint64, rounds int, growth float64) uint64 {
+func nextSamples(remaining uint64, rounds int, growth float64) uint64 {
 	if rounds < 2 {
-		return left
+		return remaining
 	}
-	even := (left + uint64(rounds) - 1) / uint64(rounds)
+	even := (remaining + uint64(rounds) - 1) / uint64(rounds)
 	if growth <= 1 {
 		return even
 	}
-	first := math.Round(float64(left) / series(growth, rounds, math.MaxFloat64))
+	first := math.Round(float64(remaining) / geometricSum(growth, rounds, math.MaxFloat64))
 	return min(even, max(1, uint64(first)))
 }
 
-// series returns the geometric series 1 + growth + growth² + …, with one term per round. It stops once the
-// sum exceeds enough.
-func series(growth float64, rounds int, enough float64) float64 {
+// geometricSum returns the geometric series 1 + growth + growth² + …, with one term per round. It stops once the
+// sum exceeds limit.
+func geometricSum(growth float64, rounds int, limit float64) float64 {
 	sum := 0.0
 	for range rounds {
-		if sum = float64(sum*growth) + 1; sum > enough { // not fused, so that it is the same on any machine
+		if sum = float64(sum*growth) + 1; sum > limit { // not fused, so that it is the same on any machine
 			break
 		}
 	}

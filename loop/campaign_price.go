@@ -27,14 +27,14 @@ const (
 	MaxMoney = 1e12
 )
 
-// currency matches a code such as EUR, or a currency symbol.
-var currency = regexp.MustCompile(`^[A-Za-z$€£¥]{1,8}$`)
+// currencyPattern matches a code such as EUR, or a currency symbol.
+var currencyPattern = regexp.MustCompile(`^[A-Za-z$€£¥]{1,8}$`)
 
 func (p *Price) validate() error {
 	switch {
 	case !(p.GPUHour >= 0 && p.GPUHour <= maxPrice):
 		return invalid.Errorf("price.gpu_hour", "%v is not a price", p.GPUHour).WithRemedy("above 0, at most %g", maxPrice)
-	case p.Currency != "" && !currency.MatchString(p.Currency):
+	case p.Currency != "" && !currencyPattern.MatchString(p.Currency):
 		return invalid.Errorf("price.currency", "%q is not a currency", p.Currency).WithRemedy("up to 8 letters, for example EUR")
 	case p.PerMillion != nil:
 		return p.PerMillion.validate()
@@ -95,48 +95,48 @@ func (c *Campaign) validateMoney() error {
 }
 
 // Afford replans the campaign within its spending limit. It returns the affordable total of training samples
-// and rounds, assuming that the rounds up to now.Round are complete and that the cost per sample stays the
-// same. why explains the change, and is empty if there is none.
+// and rounds, assuming that the rounds up to progress.Round are complete and that the cost per sample stays the
+// same. reason explains the change, and is empty if there is none.
 //
 // Each remaining round also pays for its evaluation samples. The result never exceeds wanted, unless ByMoney
 // is set, and is never below the samples already decided. The number of rounds is reduced if most of the
 // money would otherwise go to evaluation. wanted is the user's request: the plan may shrink after an
 // expensive round and grow back after cheap ones.
-func (c *Campaign) Afford(now *Progress, wanted Extent) (samples uint64, rounds int, why string) {
+func (c *Campaign) Afford(progress *Progress, wanted Extent) (samples uint64, rounds int, reason string) {
 	if c.ByMoney {
 		wanted.Samples = max(wanted.Samples, c.Samples)
 	}
-	decided, left := now.Decided, wanted.Rounds-now.Round
-	asked := float64(wanted.Samples - min(wanted.Samples, decided))
+	decided, roundsLeft := progress.Decided, wanted.Rounds-progress.Round
+	requested := float64(wanted.Samples - min(wanted.Samples, decided))
 	if !c.ByMoney {
-		left = int(min(float64(left), asked)) // each round needs a sample
+		roundsLeft = int(min(float64(roundsLeft), requested)) // each round needs a sample
 	}
-	each := statistics.Ratio(now.Money, float64(now.Samples+now.Evaluation))
-	if c.Money == 0 || left < 1 || !(each > 0) {
+	sampleCost := statistics.Ratio(progress.Money, float64(progress.Samples+progress.Evaluation))
+	if c.Money == 0 || roundsLeft < 1 || !(sampleCost > 0) {
 		return c.Samples, c.Rounds, ""
 	}
-	pays := max(0, (c.Money-now.Money)/each)
-	least := max(1, min(float64(c.Evaluation.Samples()), asked/float64(left)))
-	spent := c.Price.Amount(now.Money) + " of " + c.Price.Amount(c.Money) + " are spent"
-	for ; left > 0; left-- {
-		train := math.Floor(pays - float64(left)*float64(c.Evaluation.Samples()))
+	affordable := max(0, (c.Money-progress.Money)/sampleCost)
+	minPerRound := max(1, min(float64(c.Evaluation.Samples()), requested/float64(roundsLeft)))
+	spent := c.Price.Amount(progress.Money) + " of " + c.Price.Amount(c.Money) + " are spent"
+	for ; roundsLeft > 0; roundsLeft-- {
+		train := math.Floor(affordable - float64(roundsLeft)*float64(c.Evaluation.Samples()))
 		switch {
-		case train < 1, left > 1 && train < float64(left)*least:
+		case train < 1, roundsLeft > 1 && train < float64(roundsLeft)*minPerRound:
 			continue
 		case !c.ByMoney:
-			train = min(train, asked)
+			train = min(train, requested)
 		}
-		samples, rounds = decided+uint64(min(train, float64(MaxQuota-1-min(decided, MaxQuota-1)))), now.Round+left
+		samples, rounds = decided+uint64(min(train, float64(MaxQuota-1-min(decided, MaxQuota-1)))), progress.Round+roundsLeft
 		// Costs vary from round to round. A change of less than 1% of the remaining samples is ignored, except for the
 		// last round.
-		off := math.Abs(float64(samples) - float64(c.Samples))
-		if rounds == c.Rounds && (off == 0 || left > 1 && off <= .01*float64(samples-decided)) {
+		change := math.Abs(float64(samples) - float64(c.Samples))
+		if rounds == c.Rounds && (change == 0 || roundsLeft > 1 && change <= .01*float64(samples-decided)) {
 			return c.Samples, c.Rounds, ""
 		}
-		return samples, rounds, "money: " + spent + ", and a sample costs " + c.Price.Amount(each) + ": the rest pays for " +
+		return samples, rounds, "money: " + spent + ", and a sample costs " + c.Price.Amount(sampleCost) + ": the rest pays for " +
 			strconv.FormatUint(samples-decided, 10) + " training samples more, with what is made to evaluate them"
 	}
-	return decided, now.Round, "money: " + spent + ", and the rest does not pay for another round, at " + c.Price.Amount(each) + " a sample"
+	return decided, progress.Round, "money: " + spent + ", and the rest does not pay for another round, at " + c.Price.Amount(sampleCost) + " a sample"
 }
 
 // Extent is the size of a campaign: its total training samples and its number of rounds.
@@ -148,11 +148,11 @@ type Extent struct {
 // Pays returns how many more training samples the remaining money buys, after the committed samples and the
 // outstanding evaluation samples. ok is false if there is no spending limit or the cost of a sample is
 // unknown.
-func (c *Campaign) Pays(now *Progress) (samples uint64, ok bool) {
-	if c.Money == 0 || now.Samples+now.Evaluation == 0 || !(now.Money > 0) {
+func (c *Campaign) Pays(progress *Progress) (samples uint64, ok bool) {
+	if c.Money == 0 || progress.Samples+progress.Evaluation == 0 || !(progress.Money > 0) {
 		return 0, false
 	}
-	evaluation := max(0, float64(c.Rounds)*float64(c.Evaluation.Samples())-float64(now.Evaluation))
-	pays := (c.Money-now.Money)/now.Money*float64(now.Samples+now.Evaluation) - evaluation
-	return uint64(min(max(0, pays), float64(MaxQuota))), true
+	evaluation := max(0, float64(c.Rounds)*float64(c.Evaluation.Samples())-float64(progress.Evaluation))
+	affordable := (c.Money-progress.Money)/progress.Money*float64(progress.Samples+progress.Evaluation) - evaluation
+	return uint64(min(max(0, affordable), float64(MaxQuota))), true
 }

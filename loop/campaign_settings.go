@@ -20,9 +20,9 @@ type Choices map[string][]string
 
 // Limits on the number of settings, on the choices that a generator lists for each, and on their size.
 const (
-	maxSettings = 32
-	maxSetting  = 1 << 10 // bytes of a value
-	maxChoices  = 64
+	maxSettings     = 32
+	maxSettingBytes = 1 << 10 // bytes of a value
+	maxChoices      = 64
 )
 
 // String formats the settings as "fidelity=draft, steps=20".
@@ -46,8 +46,8 @@ func checkSetting(field, name, value string) error {
 	switch {
 	case !ValidName(name):
 		return invalid.Errorf(field, "%q is not a name", name).WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
-	case len(value) > maxSetting || !utf8.ValidString(value):
-		return invalid.Errorf(field, "a value of %d bytes", len(value)).WithRemedy("text of at most %d bytes", maxSetting)
+	case len(value) > maxSettingBytes || !utf8.ValidString(value):
+		return invalid.Errorf(field, "a value of %d bytes", len(value)).WithRemedy("text of at most %d bytes", maxSettingBytes)
 	}
 	return nil
 }

@@ -159,32 +159,32 @@ type VersionProgress struct {
 
 // Reached returns the index of the first condition that holds and an explanation, or -1 if none holds. If the
 // campaign learns from several model lines, a condition must hold for each of them.
-func (c *Campaign) Reached(s *Space, now Progress) (int, string) {
+func (c *Campaign) Reached(s *Space, progress Progress) (int, string) {
 	for i := range c.Until {
-		if why := c.Until[i].reached(i, s, &c.Price, &now); why != "" {
-			return i, why
+		if reason := c.Until[i].stopReason(i, s, &c.Price, &progress); reason != "" {
+			return i, reason
 		}
 	}
 	return -1, ""
 }
 
-func (u *Until) reached(i int, s *Space, price *Price, now *Progress) string {
+func (u *Until) stopReason(i int, s *Space, price *Price, progress *Progress) string {
 	switch {
 	case u.Failure != nil:
-		return u.Failure.reached(i, s, now)
+		return u.Failure.stopReason(i, s, progress)
 	case u.Gain != nil:
-		return u.Gain.reached(price, now)
+		return u.Gain.stopReason(price, progress)
 	case u.Plateau != nil:
-		return u.Plateau.reached(now)
+		return u.Plateau.stopReason(progress)
 	case u.Spend != nil && u.Spend.Money > 0:
-		if now.Money >= u.Spend.Money {
-			return fmt.Sprintf("%s are spent of the %s that may be", price.Amount(now.Money), price.Amount(u.Spend.Money))
+		if progress.Money >= u.Spend.Money {
+			return fmt.Sprintf("%s are spent of the %s that may be", price.Amount(progress.Money), price.Amount(u.Spend.Money))
 		}
 	case u.Spend != nil:
-		if hours := now.Millis / millisPerHour; hours >= u.Spend.GPUHours {
+		if hours := progress.Millis / millisPerHour; hours >= u.Spend.GPUHours {
 			return fmt.Sprintf("generators have worked %.3g hours of the %.3g that they may", hours, u.Spend.GPUHours)
 		}
-	case u.Over(now.Day):
+	case u.Over(progress.Day):
 		return "the last day, " + u.Date + ", is over"
 	}
 	return ""
@@ -194,54 +194,54 @@ const (
 	millisPerHour = 3_600_000
 )
 
-func (f *UntilFailure) reached(i int, s *Space, now *Progress) string {
-	rate, most := 0.0, 0.0 // those of the worst line
-	for _, line := range now.Lines {
+func (f *UntilFailure) stopReason(i int, s *Space, progress *Progress) string {
+	rate, upper := 0.0, 0.0 // the highest failure rate and upper confidence bound of any model line
+	for _, line := range progress.Lines {
 		p := line.Slices[i]
-		rate, most = max(rate, p.Rate), max(most, statistics.AtMost(p.Rate, p.Effective, f.Confidence))
+		rate, upper = max(rate, p.Rate), max(upper, statistics.AtMost(p.Rate, p.Effective, f.Confidence))
 	}
-	if most > f.AtMost {
+	if upper > f.AtMost {
 		return ""
 	}
 	return fmt.Sprintf("%s fails %s, at most %s with %s confidence (asked: %s)", s.Describe(f.Slice),
-		display.Percent(rate), display.Percent(most), display.Percent(f.Confidence), display.Percent(f.AtMost))
+		display.Percent(rate), display.Percent(upper), display.Percent(f.Confidence), display.Percent(f.AtMost))
 }
 
-func (g *UntilGain) reached(price *Price, now *Progress) string {
-	more := g.Samples
-	what := fmt.Sprintf("%d samples more", more)
+func (g *UntilGain) stopReason(price *Price, progress *Progress) string {
+	extraSamples := g.Samples
+	investment := fmt.Sprintf("%d samples more", extraSamples)
 	if g.Samples == 0 {
 		// The cost of evaluation is part of what a training sample costs.
-		part, of := g.GPUHours*millisPerHour, now.Millis
+		planned, spent := g.GPUHours*millisPerHour, progress.Millis
 		if g.Money > 0 {
-			part, of = g.Money, now.Money
+			planned, spent = g.Money, progress.Money
 		}
-		if now.Samples == 0 || !(of > 0) {
+		if progress.Samples == 0 || !(spent > 0) {
 			return ""
 		}
-		more = uint64(min(part/of*float64(now.Samples), float64(MaxQuota)))
-		if what = fmt.Sprintf("%.3g GPU hours more (%d samples)", g.GPUHours, more); g.Money > 0 {
-			what = fmt.Sprintf("%s more (%d samples)", price.Amount(g.Money), more)
+		extraSamples = uint64(min(planned/spent*float64(progress.Samples), float64(MaxQuota)))
+		if investment = fmt.Sprintf("%.3g GPU hours more (%d samples)", g.GPUHours, extraSamples); g.Money > 0 {
+			investment = fmt.Sprintf("%s more (%d samples)", price.Amount(g.Money), extraSamples)
 		}
 	}
-	most := 0.0
-	for _, line := range now.Lines {
+	maxGain := 0.0
+	for _, line := range progress.Lines {
 		points := make([]CurvePoint, len(line.Versions))
 		for i, v := range line.Versions {
 			rows := int64(v.Effective)
 			points[i] = CurvePoint{Samples: v.Samples, Rows: rows, Groups: rows, Failures: min(rows, int64(v.Rate*v.Effective+.5))}
 		}
-		forecast := Extrapolate(points, more)
+		forecast := Extrapolate(points, extraSamples)
 		if !forecast.Enough || forecast.Gain.Expected >= g.Below {
 			return ""
 		}
-		most = max(most, forecast.Gain.Expected)
+		maxGain = max(maxGain, forecast.Gain.Expected)
 	}
-	return fmt.Sprintf("%s are expected to lower the failure rate by %s, less than %s", what, display.Percent(most), display.Percent(g.Below))
+	return fmt.Sprintf("%s are expected to lower the failure rate by %s, less than %s", investment, display.Percent(maxGain), display.Percent(g.Below))
 }
 
-func (p *UntilPlateau) reached(now *Progress) string {
-	for _, line := range now.Lines {
+func (p *UntilPlateau) stopReason(progress *Progress) string {
+	for _, line := range progress.Lines {
 		// A version without evidence cannot be the best one.
 		versions := slices.DeleteFunc(slices.Clone(line.Versions), func(v VersionProgress) bool { return v.Effective <= 0 })
 		cut := len(versions) - p.Versions
@@ -250,7 +250,7 @@ func (p *UntilPlateau) reached(now *Progress) string {
 		}
 		best := slices.MinFunc(versions[:cut], func(a, b VersionProgress) int { return cmp.Compare(a.Rate, b.Rate) }).Proportion
 		for _, v := range versions[cut:] {
-			if v.Rate < best.Rate-deviation(best, v.Proportion) {
+			if v.Rate < best.Rate-standardError(best, v.Proportion) {
 				return ""
 			}
 		}
@@ -258,8 +258,8 @@ func (p *UntilPlateau) reached(now *Progress) string {
 	return fmt.Sprintf("none of the %d newest versions is better than the best before them", p.Versions)
 }
 
-// deviation is the standard error of the difference of two failure rates.
-func deviation(a, b Proportion) float64 {
+// standardError is the standard error of the difference of two failure rates.
+func standardError(a, b Proportion) float64 {
 	variance := 0.0
 	for _, p := range []Proportion{a, b} {
 		if p.Effective <= 0 {

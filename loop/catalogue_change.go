@@ -102,7 +102,7 @@ type Void struct {
 	Rows      []uint32 `json:"rows"`
 }
 
-// DecidedRound is a round with its envelope.
+// DecidedRound is a round with the context in which it was decided.
 type DecidedRound struct {
 	Round Round `json:"round"`
 	// Space and Policy are the names to which the round's SpaceVersion and PolicyVersion refer.

@@ -73,7 +73,7 @@ func (n Need) Validate() error {
 	return nil
 }
 
-// Upper bounds of a Need. A larger number is a mistake.
+// Upper bounds of a Need, which Validate enforces.
 const (
 	maxBatch        = 1 << 20
 	maxNeededMemory = 1 << 24 // MiB: 16 TiB

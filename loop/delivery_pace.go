@@ -23,7 +23,7 @@ type Pace struct {
 // MaxPaces is the number of paces that a worker keeps.
 const MaxPaces = 64
 
-// Upper bounds of a Pace. A larger number is a mistake.
+// Upper bounds of a Pace, which Validate enforces.
 const (
 	maxPaceSamples = 1 << 30
 	maxPaceMillis  = 1 << 40 // about 35 years
@@ -52,20 +52,20 @@ const paceWindow = 5
 // Add records a unit's duration in an exponential moving average. At MaxPaces, a new entry evicts the least recently
 // updated one.
 func (p *Paces) Add(generator string, settings Settings, samples int, millis, loading int64) {
-	now := Pace{Generator: generator, Settings: settings, Samples: samples, Millis: max(millis, 1), Loading: loading}
+	updated := Pace{Generator: generator, Settings: settings, Samples: samples, Millis: max(millis, 1), Loading: loading}
 	if i := slices.IndexFunc(*p, func(old Pace) bool { return old.Generator == generator && maps.Equal(old.Settings, settings) }); i >= 0 {
 		old := (*p)[i]
-		counts := (old.Samples*(paceWindow-1) + paceWindow - 1) / paceWindow
-		now.Samples += counts
-		now.Millis += int64(old.Each() * float64(counts))
+		carriedSamples := (old.Samples*(paceWindow-1) + paceWindow - 1) / paceWindow
+		updated.Samples += carriedSamples
+		updated.Millis += int64(old.Each() * float64(carriedSamples))
 		if loading == 0 {
-			now.Loading = old.Loading
+			updated.Loading = old.Loading
 		}
 		*p = slices.Delete(*p, i, i+1)
 	} else if len(*p) == MaxPaces {
 		*p = slices.Delete(*p, 0, 1)
 	}
-	*p = append(*p, now)
+	*p = append(*p, updated)
 }
 
 // Latest returns a generator's most recent time per sample, or 0 if there is no record.

@@ -47,15 +47,15 @@ func checkUsageName(field, name string) error {
 
 // Plus returns the sum of two usages, and changes neither. The sum stays within the bounds: amounts saturate, and new
 // names beyond [MaxUsageNames] are dropped.
-func (u Usage) Plus(more Usage) Usage {
-	if len(more) == 0 {
+func (u Usage) Plus(other Usage) Usage {
+	if len(other) == 0 {
 		return u
 	}
-	sum := make(Usage, len(u)+len(more))
+	sum := make(Usage, len(u)+len(other))
 	maps.Copy(sum, u)
-	for _, name := range slices.Sorted(maps.Keys(more)) {
-		if _, known := sum[name]; more[name] > 0 && (known || len(sum) < MaxUsageNames) {
-			sum[name] = min(sum[name]+min(more[name], MaxUsageAmount), MaxUsageAmount)
+	for _, name := range slices.Sorted(maps.Keys(other)) {
+		if _, known := sum[name]; other[name] > 0 && (known || len(sum) < MaxUsageNames) {
+			sum[name] = min(sum[name]+min(other[name], MaxUsageAmount), MaxUsageAmount)
 		}
 	}
 	return sum
@@ -88,11 +88,11 @@ func (p *Price) OfAmount(name string, amount uint64) (money float64, ok bool) {
 	if p.PerMillion == nil {
 		return 0, false
 	}
-	each, ok := (*p.PerMillion)[name]
+	perMillion, ok := (*p.PerMillion)[name]
 	if !ok {
-		each, ok = (*p.PerMillion)[name[strings.LastIndexByte(name, '.')+1:]]
+		perMillion, ok = (*p.PerMillion)[name[strings.LastIndexByte(name, '.')+1:]]
 	}
-	return each * float64(amount) / 1e6, ok
+	return perMillion * float64(amount) / 1e6, ok
 }
 
 // OfUsage returns the cost of the priced part of a usage.
@@ -107,7 +107,7 @@ func (p *Price) OfUsage(u Usage) (money float64) {
 // Including returns the price with usage folded into the hourly rate, given what usage has cost during millis of
 // generator time. Estimates use it to convert between time and money.
 func (p *Price) Including(usageMoney, millis float64) Price {
-	all := *p
-	all.GPUHour += usageMoney / max(1, millis) * millisPerHour
-	return all
+	effective := *p
+	effective.GPUHour += usageMoney / max(1, millis) * millisPerHour
+	return effective
 }

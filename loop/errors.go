@@ -46,19 +46,19 @@ func (d *Damage) Unwrap() error { return d.Err }
 
 // NotFound returns an error that wraps an *Error and ErrNotFound.
 func NotFound(field, format string, args ...any) error {
-	return &refusal{ErrNotFound, invalid.Errorf(field, format, args...)}
+	return &sentinelError{ErrNotFound, invalid.Errorf(field, format, args...)}
 }
 
 // Conflict returns an error that wraps an *Error and ErrConflict.
 func Conflict(field, format string, args ...any) error {
-	return &refusal{ErrConflict, invalid.Errorf(field, format, args...)}
+	return &sentinelError{ErrConflict, invalid.Errorf(field, format, args...)}
 }
 
-// refusal pairs an *Error with a sentinel error.
-type refusal struct {
-	kind error
-	err  *Error
+// sentinelError pairs an *Error with a sentinel error.
+type sentinelError struct {
+	sentinel error
+	err      *Error
 }
 
-func (r *refusal) Error() string   { return r.err.Error() }
-func (r *refusal) Unwrap() []error { return []error{r.kind, r.err} }
+func (r *sentinelError) Error() string   { return r.err.Error() }
+func (r *sentinelError) Unwrap() []error { return []error{r.sentinel, r.err} }

@@ -77,38 +77,38 @@ const (
 //
 // The intervals are calibrated if the power law holds. A model that suddenly learns something new falls
 // outside them.
-func Extrapolate(points []CurvePoint, more uint64) Forecast {
-	f := Forecast{Outlook: Unclear, More: more}
+func Extrapolate(points []CurvePoint, extraSamples uint64) Forecast {
+	f := Forecast{Outlook: Unclear, More: extraSamples}
 	curve := newCurve(points)
 	if curve == nil {
 		return f
 	}
 	f.Enough = true
 	curve.fit()
-	f.Now = curve.quantity(func(r, _, _ float64) float64 { return r })
+	f.Now = curve.credibleInterval(func(r, _, _ float64) float64 { return r })
 	gain := func(samples uint64) func(r, floor, b float64) float64 {
 		ratio := math.Log((curve.last + 1 + float64(samples)) / (curve.last + 1))
 		return func(r, floor, b float64) float64 { return r * (1 - floor) * -math.Expm1(-b*ratio) }
 	}
-	f.Gain = curve.quantity(gain(more))
-	g := gain(more)
-	f.Then = curve.quantity(func(r, floor, b float64) float64 { return r - g(r, floor, b) })
+	f.Gain = curve.credibleInterval(gain(extraSamples))
+	expectedGain := gain(extraSamples)
+	f.Then = curve.credibleInterval(func(r, floor, b float64) float64 { return r - expectedGain(r, floor, b) })
 
-	best := gain(BestSamples)
-	f.Best = curve.quantity(func(r, floor, b float64) float64 { return r - best(r, floor, b) })
-	worth := curve.probability(func(r, floor, b float64) bool {
-		return best(r, floor, b) >= max(minAbsoluteGain, minRelativeGain*r)
+	bestGain := gain(BestSamples)
+	f.Best = curve.credibleInterval(func(r, floor, b float64) float64 { return r - bestGain(r, floor, b) })
+	probPays := curve.probability(func(r, floor, b float64) bool {
+		return bestGain(r, floor, b) >= max(minAbsoluteGain, minRelativeGain*r)
 	})
-	stuck := curve.probability(func(r, floor, b float64) bool {
+	probUnlearnable := curve.probability(func(r, floor, b float64) bool {
 		first := min(1, r*(floor+(1-floor)*math.Exp(-b*curve.x[0])))
 		return r >= unlearnableRate && first-r < unlearnableFall*first
 	})
 	switch {
-	case stuck >= forecastCertainty && curve.last-curve.first >= unlearnableSamples:
+	case probUnlearnable >= forecastCertainty && curve.last-curve.first >= unlearnableSamples:
 		f.Outlook = Unlearnable
-	case worth >= .5:
+	case probPays >= .5:
 		f.Outlook = Pays
-	case worth <= 1-forecastCertainty:
+	case probPays <= 1-forecastCertainty:
 		f.Outlook = NoLongerPays
 	}
 	return f

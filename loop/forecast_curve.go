@@ -20,7 +20,8 @@ const (
 	curveMemory = .85
 )
 
-// curve is the Bayesian fit of one learning curve.
+// curve is the Bayesian fit of one learning curve, on the grid that [Extrapolate] describes. Each cell of the grid has
+// three parameters: the current failure rate r, the floor as a fraction of r, and the exponent b.
 type curve struct {
 	// x is log((n+1)/(N+1)) of each version, where N is the number of samples of the
 	// latest. successes and failures are effective rows.
@@ -100,17 +101,17 @@ func (c *curve) cells(f func(i int, r, floor, b, prior float64)) {
 func (c *curve) fit() {
 	c.low, c.high = 0, math.Pi/2
 	for range 4 {
-		c.pass()
-		const negligible = 1e-6 // relative to the heaviest rate
+		c.computePosterior()
+		const negligible = 1e-6 // relative to the peak of the rate's marginal
 		var marginal [gridRates]float64
-		heaviest := 0.0
+		peak := 0.0
 		for i, w := range c.weight {
 			marginal[i%gridRates] += w
-			heaviest = max(heaviest, marginal[i%gridRates])
+			peak = max(peak, marginal[i%gridRates])
 		}
 		first, last := gridRates, 0
 		for t, w := range marginal {
-			if w > negligible*heaviest {
+			if w > negligible*peak {
 				first, last = min(first, t), t
 			}
 		}
@@ -120,36 +121,36 @@ func (c *curve) fit() {
 		width := (c.high - c.low) / gridRates
 		c.low, c.high = max(0, c.low+width*float64(first-1)), min(math.Pi/2, c.low+width*float64(last+2))
 	}
-	c.pass()
+	c.computePosterior()
 }
 
-// pass computes the posterior on the current grid.
-func (c *curve) pass() {
+// computePosterior computes the posterior on the current grid.
+func (c *curve) computePosterior() {
 	c.weight = make([]float64, gridExponents*gridFloors*gridRates)
 	powers := make([]float64, len(c.x))
-	before, best, chi := math.NaN(), math.Inf(-1), 0.0
+	lastExponent, maxLogLikelihood, chi := math.NaN(), math.Inf(-1), 0.0
 	c.cells(func(i int, r, floor, b, _ float64) {
-		if b != before {
+		if b != lastExponent {
 			for j, x := range c.x {
 				powers[j] = math.Exp(-b * x)
 			}
-			before = b
+			lastExponent = b
 		}
-		sum := 0.0
+		logLikelihood := 0.0
 		for j, power := range powers {
 			p := min(r*(floor+(1-floor)*power), almostOne)
-			sum += c.failures[j]*math.Log(p) + c.successes[j]*math.Log1p(-p)
+			logLikelihood += c.failures[j]*math.Log(p) + c.successes[j]*math.Log1p(-p)
 		}
-		if c.weight[i] = sum; sum > best {
-			best, chi = sum, c.chiSquared(r, floor, powers)
+		if c.weight[i] = logLikelihood; logLikelihood > maxLogLikelihood {
+			maxLogLikelihood, chi = logLikelihood, c.chiSquared(r, floor, powers)
 		}
 	})
 	// Estimate the overdispersion. Three parameters were fitted. One extra degree of freedom at the binomial
 	// value stabilises the estimate when there are as few as four versions.
-	spread := max(1, (chi+1)/(max(0, float64(len(c.x)-3))+1))
+	dispersion := max(1, (chi+1)/(max(0, float64(len(c.x)-3))+1))
 	total := 0.0
 	c.cells(func(i int, _, _, _, prior float64) {
-		c.weight[i] = prior * math.Exp((c.weight[i]-best)/spread)
+		c.weight[i] = prior * math.Exp((c.weight[i]-maxLogLikelihood)/dispersion)
 		total += c.weight[i]
 	})
 	for i := range c.weight {
@@ -174,39 +175,39 @@ func (c *curve) chiSquared(r, floor float64, powers []float64) float64 {
 	return chi
 }
 
-// probability returns the posterior probability that holds is true.
-func (c *curve) probability(holds func(r, floor, b float64) bool) float64 {
+// probability returns the posterior probability that predicate is true.
+func (c *curve) probability(predicate func(r, floor, b float64) bool) float64 {
 	sum := 0.0
 	c.cells(func(i int, r, floor, b, _ float64) {
-		if holds(r, floor, b) {
+		if predicate(r, floor, b) {
 			sum += c.weight[i]
 		}
 	})
 	return sum
 }
 
-// bins is the histogram resolution with which quantity computes quantiles.
+// bins is the histogram resolution with which credibleInterval computes quantiles.
 const bins = 2000
 
-// quantity returns the posterior mean of a function of the parameters, with its central 90 % interval.
-func (c *curve) quantity(of func(r, floor, b float64) float64) Interval {
+// credibleInterval returns the posterior mean of a function of the parameters, with its central 90 % interval.
+func (c *curve) credibleInterval(f func(r, floor, b float64) float64) Interval {
 	mean, lowest, highest := 0.0, math.Inf(1), math.Inf(-1)
 	c.cells(func(i int, r, floor, b, _ float64) {
-		v := of(r, floor, b)
+		v := f(r, floor, b)
 		mean += c.weight[i] * v
 		lowest, highest = min(lowest, v), max(highest, v)
 	})
 	width := max(highest-lowest, math.SmallestNonzeroFloat32) / bins
 	var histogram [bins + 1]float64
 	c.cells(func(i int, r, floor, b, _ float64) {
-		histogram[int((of(r, floor, b)-lowest)/width+.5)] += c.weight[i]
+		histogram[int((f(r, floor, b)-lowest)/width+.5)] += c.weight[i]
 	})
 	const tail = .05
-	out, sum, low := Interval{Expected: mean, Upper: highest}, 0.0, false
+	out, sum, lowerFound := Interval{Expected: mean, Upper: highest}, 0.0, false
 	for i, w := range histogram {
 		sum += w
-		if !low && sum > tail {
-			out.Lower, low = lowest+float64(i)*width, true
+		if !lowerFound && sum > tail {
+			out.Lower, lowerFound = lowest+float64(i)*width, true
 		}
 		if sum >= 1-tail {
 			out.Upper = lowest + float64(i)*width

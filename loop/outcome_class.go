@@ -24,12 +24,12 @@ const (
 
 // Validate checks names, size limits and keypoint pairs.
 func (c *ObjectClass) Validate() error {
-	long := func(name string) bool { return name == "" || len(name) > 1024 }
+	invalidName := func(name string) bool { return name == "" || len(name) > 1024 }
 	unknown := func(pair [2]string) bool {
 		return !slices.Contains(c.Keypoints, pair[0]) || !slices.Contains(c.Keypoints, pair[1])
 	}
 	switch {
-	case long(c.Name) || slices.ContainsFunc(c.Keypoints, long):
+	case invalidName(c.Name) || slices.ContainsFunc(c.Keypoints, invalidName):
 		return invalid.Errorf("classes", "class %.40q or one of its keypoints has no name of 1 to 1024 bytes", c.Name)
 	case len(c.Keypoints) > MaxKeypoints || len(c.Skeleton)+len(c.Mirror) > 8*MaxKeypoints:
 		return invalid.Errorf("classes", "class %q has more than %d keypoints, or too many pairs of them", c.Name, MaxKeypoints)
@@ -43,25 +43,25 @@ func (c *ObjectClass) Validate() error {
 // entries keep their positions, so positions can serve as IDs.
 func WithClasses(list, more []ObjectClass) (all []ObjectClass, changed bool) {
 	all = slices.Clone(list)
-	at := make(map[string]int, len(all))
+	indexOf := make(map[string]int, len(all))
 	for i := range all {
-		at[all[i].Name] = i
+		indexOf[all[i].Name] = i
 	}
 	for _, c := range more {
-		if _, ok := at[c.Name]; !ok {
-			at[c.Name], all, changed = len(all), append(all, ObjectClass{Name: c.Name}), true
+		if _, ok := indexOf[c.Name]; !ok {
+			indexOf[c.Name], all, changed = len(all), append(all, ObjectClass{Name: c.Name}), true
 		}
-		own := &all[at[c.Name]]
+		merged := &all[indexOf[c.Name]]
 		for _, name := range c.Keypoints {
-			if !slices.Contains(own.Keypoints, name) {
-				own.Keypoints, changed = append(slices.Clip(own.Keypoints), name), true
+			if !slices.Contains(merged.Keypoints, name) {
+				merged.Keypoints, changed = append(slices.Clip(merged.Keypoints), name), true
 			}
 		}
-		if len(own.Skeleton) == 0 && len(c.Skeleton) > 0 {
-			own.Skeleton, changed = c.Skeleton, true
+		if len(merged.Skeleton) == 0 && len(c.Skeleton) > 0 {
+			merged.Skeleton, changed = c.Skeleton, true
 		}
-		if len(own.Mirror) == 0 && len(c.Mirror) > 0 {
-			own.Mirror, changed = c.Mirror, true
+		if len(merged.Mirror) == 0 && len(c.Mirror) > 0 {
+			merged.Mirror, changed = c.Mirror, true
 		}
 	}
 	return all, changed

@@ -124,7 +124,7 @@ func ReadSample(b []byte, limit int) (key string, members []Member, digest Diges
 
 // readHeader parses the name and size in the header block at offset, then requires the block to equal the one
 // that appendHeader writes for them. Other tar fields are inspected only to improve error messages.
-func readHeader(b []byte, offset int) (name string, size int, refusal *invalid.Error) {
+func readHeader(b []byte, offset int) (name string, size int, err *invalid.Error) {
 	if len(b)-offset < tarBlock {
 		return "", 0, invalid.Errorf("sample", "truncated tar archive: %d bytes remain, less than a header", len(b)-offset)
 	}

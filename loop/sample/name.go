@@ -84,8 +84,8 @@ const MaxUnit = 512
 // ID identifies the unit within the cluster: campaign.round-component-attempt-first-count, where the
 // component is prefixed with the initial of its domain (C16). It is safe as a path element.
 func (u Unit) ID() string {
-	var room [128]byte
-	return string(u.appendID(room[:0]))
+	var buf [128]byte
+	return string(u.appendID(buf[:0]))
 }
 
 func (u Unit) appendID(b []byte) []byte {
@@ -104,12 +104,12 @@ func (u Unit) Name(i int) Name {
 
 // ParseUnit is the inverse of ID. It accepts only the canonical form that ID returns.
 func ParseUnit(id string) (Unit, error) {
-	bad := func() (Unit, error) {
+	fail := func() (Unit, error) {
 		return Unit{}, invalid.Errorf("unit", "%q is not a unit", id).WithRemedy("campaign.round-component-attempt-first-count")
 	}
 	dot := strings.LastIndexByte(id, '.')
 	if dot < 0 {
-		return bad()
+		return fail()
 	}
 	u := Unit{Campaign: id[:dot]}
 	var parts [5]string
@@ -117,11 +117,11 @@ func ParseUnit(id string) (Unit, error) {
 	for i := range parts {
 		var more bool
 		if parts[i], rest, more = strings.Cut(rest, "-"); more != (i < len(parts)-1) {
-			return bad()
+			return fail()
 		}
 	}
 	if parts[1] == "" {
-		return bad()
+		return fail()
 	}
 	u.Domain = Domain(strings.IndexByte("tpe", parts[1][0])) // Validate rejects the result for any other initial
 	var err [5]error
@@ -130,9 +130,9 @@ func ParseUnit(id string) (Unit, error) {
 	u.Attempt, err[2] = strconv.Atoi(parts[2])
 	u.First, err[3] = strconv.ParseUint(parts[3], 10, 64)
 	u.Count, err[4] = strconv.Atoi(parts[4])
-	var room [128]byte
-	if errors.Join(err[:]...) != nil || u.Validate() != nil || string(u.appendID(room[:0])) != id {
-		return bad()
+	var buf [128]byte
+	if errors.Join(err[:]...) != nil || u.Validate() != nil || string(u.appendID(buf[:0])) != id {
+		return fail()
 	}
 	return u, nil
 }

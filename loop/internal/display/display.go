@@ -33,10 +33,10 @@ func Join(parts []string) string {
 
 // List joins the names of the first few of n items and counts the rest.
 func List(n int, name func(int) string) string {
-	const most = 12
-	names := lists.Tabulate(min(n, most), name)
-	if n > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), n-most)
+	const maxNames = 12
+	names := lists.Tabulate(min(n, maxNames), name)
+	if n > maxNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), n-maxNames)
 	}
 	return strings.Join(names, ", ")
 }

@@ -79,8 +79,8 @@ func Rig() *space.Space {
 	return s
 }
 
-// Joint is a space whose first factors, of ten levels, go together in a table of so
-// many cells.
+// Joint is a space whose first five factors, of ten levels each, have a joint distribution: a table with the given
+// number of cells.
 func Joint(cells int) *space.Space {
 	s := &space.Space{Name: "joint", Version: 1}
 	for f := range 8 {
@@ -112,30 +112,29 @@ func Joint(cells int) *space.Space {
 	return s
 }
 
-// Weather is a space with a factor of every kind, one of them conditional on one
-// with an order, one given another.
+// Weather is a space with a factor of every kind. One factor is conditional on an ordinal factor.
 func Weather() *space.Space {
-	even := func(names ...string) (levels []space.Level) {
+	uniformLevels := func(names ...string) (levels []space.Level) {
 		for _, n := range names {
 			levels = append(levels, space.Level{Name: n, Target: 1 / float64(len(names))})
 		}
 		return levels
 	}
-	speed := space.Factor{Name: "speed", Kind: space.Numeric, Levels: even("[0,20)", "[20,40)", "[40,60)", "[60,80)", "[80,100)")}
+	speed := space.Factor{Name: "speed", Kind: space.Numeric, Levels: uniformLevels("[0,20)", "[20,40)", "[40,60)", "[60,80)", "[80,100)")}
 	for l := range speed.Levels {
 		speed.Levels[l].Low, speed.Levels[l].High = float64(20*l), float64(20*l+20)
 	}
 	return &space.Space{Name: "weather", Version: 1, Factors: []space.Factor{
-		{Name: "sky", Kind: space.Categorical, Levels: even("clear", "cloud", "rain", "fog")},
-		{Name: "rain", Kind: space.Ordinal, Levels: even("none", "0..1", "1..5", "5..10", "10..50")},
+		{Name: "sky", Kind: space.Categorical, Levels: uniformLevels("clear", "cloud", "rain", "fog")},
+		{Name: "rain", Kind: space.Ordinal, Levels: uniformLevels("none", "0..1", "1..5", "5..10", "10..50")},
 		speed,
-		{Name: "spray", Kind: space.Ordinal, Levels: even("low", "mid", "high"), When: &space.LevelSet{Factor: 1, Levels: []int{3, 4}}},
+		{Name: "spray", Kind: space.Ordinal, Levels: uniformLevels("low", "mid", "high"), When: &space.LevelSet{Factor: 1, Levels: []int{3, 4}}},
 	}}
 }
 
-// Chained is a space whose constraints tie every factor to the next, or all to
-// the first or the last.
-func Chained(factors, levels int, tie func(i int) (a, b int)) *space.Space {
+// Chained is a space whose constraints couple pairs of factors. pair returns the i-th pair: for example, each factor and
+// the next (a chain), or each factor and the first or the last (a star).
+func Chained(factors, levels int, pair func(i int) (a, b int)) *space.Space {
 	s := &space.Space{Name: "chained", Version: 1}
 	for f := range factors {
 		factor := space.Factor{Name: fmt.Sprintf("f%d", f), Kind: space.Categorical}
@@ -145,7 +144,7 @@ func Chained(factors, levels int, tie func(i int) (a, b int)) *space.Space {
 		s.Factors = append(s.Factors, factor)
 	}
 	for i := range factors - 1 {
-		a, b := tie(i)
+		a, b := pair(i)
 		s.Constraints = append(s.Constraints,
 			space.Constraint{When: []space.LevelSet{{Factor: a, Levels: []int{0, 1, 2}}}, Then: []space.LevelSet{{Factor: b, Levels: []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15}}}},
 			space.Constraint{When: []space.LevelSet{{Factor: a, Levels: []int{i % levels}}, {Factor: b, Levels: []int{i % 10, i%10 + 5}}}})
@@ -153,8 +152,8 @@ func Chained(factors, levels int, tie func(i int) (a, b int)) *space.Space {
 	return s
 }
 
-// Wide is a space of so many factors of 20 levels, some of which depend on a hidden
-// class where there are any.
+// Wide is a space with the given number of factors, of 20 levels each. If classes is not 0, some of the factors depend
+// on a hidden class.
 func Wide(factors, classes int) *space.Space {
 	s := &space.Space{Name: "wide", Version: 1}
 	for k := range classes {
@@ -193,7 +192,8 @@ func ReplayedRound() space.Round {
 	}}
 }
 
-// UniformSpace has factors with so many equally likely levels, called 0, 1, 2 ...
+// UniformSpace builds a space from alternating factor names and level counts. Levels are equally likely, and are called
+// 0, 1, 2 ...
 func UniformSpace(factors ...any) *space.Space {
 	s := &space.Space{Name: "s", Version: 1}
 	for i := 0; i < len(factors); i += 2 {

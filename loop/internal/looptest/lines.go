@@ -20,9 +20,9 @@ type Line struct {
 	Rows, Failures int64
 }
 
-// PlantedLines returns the given number of rows of the newest version, drawn from the base. They fail at
-// the given rate, except in the slices that worse names, such as "light=low blur=soft".
-func PlantedLines(t testing.TB, s *space.Space, rows int, rate float64, worse map[string]float64) (lines []Line) {
+// PlantedLines returns the given number of rows of the newest version, drawn from the base. They fail at the given
+// rate, except in the slices that are keys of sliceRates, such as "light=low blur=soft".
+func PlantedLines(t testing.TB, s *space.Space, rows int, rate float64, sliceRates map[string]float64) (lines []Line) {
 	t.Helper()
 	base := space.BaseMarginals(s, .2)
 	r := &space.Round{Number: 1, Seed: 99, Base: base, Target: space.TargetMarginals(s),
@@ -37,7 +37,7 @@ func PlantedLines(t testing.TB, s *space.Space, rows int, rate float64, worse ma
 			t.Fatal(err)
 		}
 		p := rate
-		for name, r := range worse {
+		for name, r := range sliceRates {
 			var slice space.Slice
 			for _, term := range strings.Fields(name) {
 				factor, level, _ := strings.Cut(term, "=")
@@ -57,12 +57,12 @@ func PlantedLines(t testing.TB, s *space.Space, rows int, rate float64, worse ma
 	return lines
 }
 
-// DrawLines makes random lines of evidence over a space: any codes, unknown
-// and absent ones among them, several versions, with some slice that fails more.
+// DrawLines draws random lines of evidence over a space: arbitrary codes, including unknown and absent ones, several
+// model versions, and one slice with a failure rate of its own.
 func DrawLines(t *rapid.T, s *space.Space, maxLines int) (lines []Line) {
-	bad := DrawSlice(t, s, 3)
+	failing := DrawSlice(t, s, 3)
 	rate := rapid.SampledFrom([]float64{0, .02, .1, .5, 1}).Draw(t, "rate")
-	worse := rapid.SampledFrom([]float64{0, .3, .9, 1}).Draw(t, "worse")
+	sliceRate := rapid.SampledFrom([]float64{0, .3, .9, 1}).Draw(t, "worse")
 	seed := rapid.Uint64().Draw(t, "evidence")
 	draw := func(n uint64) uint64 { seed = sample.Mix64(seed); return seed % n }
 	for range rapid.SampledFrom([]int{maxLines, maxLines / 2, 30, 1, 0}).Draw(t, "lines") {
@@ -81,7 +81,7 @@ func DrawLines(t *rapid.T, s *space.Space, maxLines int) (lines []Line) {
 			case 1:
 				code = space.Absent
 			case 2, 3, 4:
-				if p := bad.Of(f); p != nil {
+				if p := failing.Of(f); p != nil {
 					if code = space.Code(p.Level); p.Run > 0 {
 						code += space.Code(draw(uint64(p.Run + 1)))
 					}
@@ -90,8 +90,8 @@ func DrawLines(t *rapid.T, s *space.Space, maxLines int) (lines []Line) {
 			l.Codes = append(l.Codes, code)
 		}
 		p := rate
-		if bad.Matches(l.Codes) {
-			p = worse
+		if failing.Matches(l.Codes) {
+			p = sliceRate
 		}
 		for range l.Rows {
 			if float64(draw(1<<20))/(1<<20) < p {

@@ -77,8 +77,8 @@ func drawShares(t *rapid.T, levels int) []float64 {
 	return shares
 }
 
-// drawGiven lets a factor depend on one before it, or on the class, where that
-// may be: where the former is present wherever it is, and as sticky.
+// drawGiven makes f depend on an earlier factor or on the hidden class, if that is valid: the parent must be present
+// wherever f is, and be sticky over a multiple of f's samples.
 func drawGiven(t *rapid.T, s *space.Space, f *space.Factor) {
 	parent := rapid.IntRange(-1, len(s.Factors)-1).Draw(t, "given")
 	g := &space.Given{Factor: parent}
@@ -157,7 +157,7 @@ func DrawSlice(t *rapid.T, s *space.Space, maxOrder int) space.Slice {
 	return out
 }
 
-// DrawPredicate draws a level of a factor or, now and then, a run of levels.
+// DrawPredicate draws a level of a factor or, sometimes, a range of levels.
 func DrawPredicate(t *rapid.T, s *space.Space, factor int) space.Predicate {
 	levels := len(s.Factors[factor].Levels)
 	p := space.Predicate{Factor: factor, Level: rapid.IntRange(0, levels-1).Draw(t, "slice level")}

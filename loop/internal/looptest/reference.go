@@ -10,11 +10,11 @@ import (
 // InSlice says whether codes lie in a slice, level by level.
 func InSlice(slice space.Slice, codes []space.Code) bool {
 	for _, p := range slice {
-		some := false
+		matches := false
 		for l := p.Level; l <= p.Level+p.Run; l++ {
-			some = some || codes[p.Factor] == space.Code(l)
+			matches = matches || codes[p.Factor] == space.Code(l)
 		}
-		if !some {
+		if !matches {
 			return false
 		}
 	}
@@ -27,22 +27,22 @@ type Weighted struct {
 	P     float64
 }
 
-// Enumerate lists every scenario of a space, feasible or not, with its probability under
-// a tree of marginals. It is the slow twin of acceptances, masses and densities.
+// Enumerate lists every scenario of a space, feasible or not, with its probability under a tree of marginals. It is
+// the brute-force oracle for acceptance rates, masses and densities.
 func Enumerate(s *space.Space, marginals []space.Marginal) []Weighted {
 	if len(s.Classes) == 0 {
 		return enumerateClass(s, marginals, 0)
 	}
 	var all []Weighted
-	known := map[string]int{}
+	indexOf := map[string]int{}
 	for k := range s.Classes {
 		for _, x := range enumerateClass(s, marginals, k) {
 			x.P *= space.LevelShare(marginals[len(s.Factors)], k)
-			if i, ok := known[Key(x.Codes)]; ok {
+			if i, ok := indexOf[Key(x.Codes)]; ok {
 				all[i].P += x.P
 				continue
 			}
-			known[Key(x.Codes)] = len(all)
+			indexOf[Key(x.Codes)] = len(all)
 			all = append(all, x)
 		}
 	}
@@ -61,11 +61,11 @@ func enumerateClass(s *space.Space, marginals []space.Marginal, class int) []Wei
 			}
 			row := marginals[f]
 			if len(row) > levels {
-				g, at := s.Factors[f].Given, class
+				g, parentLevel := s.Factors[f].Given, class
 				if g.Factor != space.Hidden {
-					at = int(x.Codes[g.Factor])
+					parentLevel = int(x.Codes[g.Factor])
 				}
-				row = row[g.Of[at]*levels:][:levels]
+				row = row[g.Of[parentLevel]*levels:][:levels]
 			}
 			for l := range levels {
 				next = append(next, Weighted{append(slices.Clone(x.Codes), space.Code(l)), x.P * space.LevelShare(row, l)})
@@ -76,8 +76,8 @@ func enumerateClass(s *space.Space, marginals []space.Marginal, class int) []Wei
 	return all
 }
 
-// Allowed is feasible in the words of Constraint: wherever all of When hold, all
-// of Then must hold; an empty Then forbids.
+// Allowed reports whether codes satisfy the constraints, by the definition of [space.Constraint]: wherever all of When
+// hold, all of Then must hold; an empty Then forbids the combination.
 func Allowed(s *space.Space, codes []space.Code) bool {
 	holds := func(sets []space.LevelSet) bool {
 		for _, set := range sets {

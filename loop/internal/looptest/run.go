@@ -8,32 +8,32 @@ import (
 	"testing"
 )
 
-// Effort is how much a test with random data does: little in every run of the tests, and
-// much in the long form (just statistics).
-func Effort(little, much int) int {
+// Effort returns the size of a test with random data: short in an ordinary test run, and long in the long form (the
+// recipe "just statistics").
+func Effort(short, long int) int {
 	if os.Getenv("HONE_STATISTICS") == "all" {
-		return much
+		return long
 	}
-	return little
+	return short
 }
 
 // Main is the TestMain of packages with property tests. Unless -rapid.checks is given, it checks each property
 // on 50 cases, or on 1,000 in the long form.
 func Main(m *testing.M) {
 	flag.Parse()
-	given := false
-	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "rapid.checks" })
-	if !given {
+	explicit := false
+	flag.Visit(func(f *flag.Flag) { explicit = explicit || f.Name == "rapid.checks" })
+	if !explicit {
 		_ = flag.Set("rapid.checks", strconv.Itoa(Effort(50, 1000)))
 	}
 	os.Exit(m.Run())
 }
 
-// Together runs all parts at the same time.
+// Together calls do(0) to do(n-1) concurrently, and waits for all calls to return.
 func Together(n int, do func(i int)) {
-	var parts sync.WaitGroup
+	var wg sync.WaitGroup
 	for i := range n {
-		parts.Go(func() { do(i) })
+		wg.Go(func() { do(i) })
 	}
-	parts.Wait()
+	wg.Wait()
 }
